@@ -1,9 +1,9 @@
-// Package provider says what a maker of machines must do for kluster: hold
-// node images, make networks with fixed addresses, and make, start, reach and
-// remove the machines ("nodes") of a cluster.
+// Package provider says what a maker of machines must do for kluster: make networks
+// with fixed addresses, and make, start, reach and remove the machines ("nodes") of a
+// cluster. What not every provider can do is in Abilities.
 //
-// It knows nothing of Kubernetes, and nothing above it knows what a node is
-// made of; provider/docker makes nodes that are containers of a Docker engine.
+// Nothing above it knows what a node is made of: a container of a Docker engine
+// (provider/docker) or a pod of a Kubernetes cluster (provider/kubernetes).
 // provider/providertest holds an in-memory provider for tests and the contract
 // that every provider must pass.
 package provider
@@ -14,10 +14,6 @@ import (
 	"io"
 	"net/netip"
 	"time"
-
-	v1 "github.com/google/go-containerregistry/pkg/v1"
-
-	"github.com/kluster-project/kluster/internal/pieces"
 )
 
 // Errors that callers tell apart with errors.Is. A provider wraps them with
@@ -47,28 +43,10 @@ type Provider interface {
 	// It returns ErrUnavailable when the engine cannot be reached.
 	Host(ctx context.Context) (Host, error)
 
-	// Images lists the images whose labels match sel.
-	Images(ctx context.Context, sel Selector) ([]Image, error)
-	// Image describes one image by reference; ErrNotFound if it is not held.
+	// Abilities are what it can do besides. The call costs nothing.
+	Abilities() Abilities
+	// Image describes an image that nodes can be made of; ErrNotFound if there is none.
 	Image(ctx context.Context, ref string) (Image, error)
-	// LoadImage brings img into the engine under ref, sending only what the
-	// engine lacks where it can. The tag appears only when all is there; ErrNoSpace
-	// says what was needed.
-	// progress may be nil; it is told bytes sent and bytes in all.
-	LoadImage(ctx context.Context, ref string, img v1.Image, progress func(done, total int64)) error
-	// ReadImage gives put those layers of an image that are wanted, by diff ID
-	// ("sha256:..."), each once and in any order; then all is returned that makes
-	// it an image. ErrNotFound if it is not held.
-	ReadImage(ctx context.Context, ref string, wanted map[string]bool, put func(ImageLayer, io.Reader) error) (ImageContent, error)
-	// OpenImage opens an image whose layers lie in files of this machine, to be read by
-	// several at once. It checks that the files of those that are wanted are there, but not
-	// that they are what their digests say. errors.ErrUnsupported says that only ReadImage
-	// can read them.
-	OpenImage(ctx context.Context, ref string, wanted map[string]bool) (ImageFiles, error)
-	// TagImage gives an image one more name; ErrNotFound if it is not held.
-	TagImage(ctx context.Context, ref, name string) error
-	// RemoveImage removes ref; no error if it is not held.
-	RemoveImage(ctx context.Context, ref string) error
 
 	// Access says how to get to what nodes publish.
 	Access(ctx context.Context) (Access, error)
@@ -79,16 +57,6 @@ type Provider interface {
 	// CreateNetwork makes a network; ErrSubnetTaken when its subnet overlaps.
 	CreateNetwork(ctx context.Context, spec NetworkSpec) (Network, error)
 
-	// Connect puts a node, running or not, on a further network, where it is also
-	// found by names; ErrNotFound if there is no such node or network. It stays on
-	// it over restarts. Being on it already is not an error; being on one that had its
-	// name and has gone is not being on it.
-	Connect(ctx context.Context, id, network string, names []string) error
-	// Disconnect takes a node off a network, which need not exist any more: a node
-	// does not start while it is on one that has gone. Not being on it is not an
-	// error.
-	Disconnect(ctx context.Context, id, network string) error
-
 	// Nodes lists the nodes, running or not, whose labels match sel, by name.
 	Nodes(ctx context.Context, sel Selector) ([]Node, error)
 	// CreateNode makes a node and does not start it; its network need not
@@ -98,20 +66,6 @@ type Provider interface {
 	// StartNode starts a node; ErrPortTaken if a published port is in use.
 	// Starting a running node is not an error; a paused one cannot be started.
 	StartNode(ctx context.Context, id string) error
-	// StopNode asks a node to stop and kills it after grace. It stays down until
-	// StartNode, whatever becomes of the engine. Stopping one that does not run is not
-	// an error: that it stays down holds from then on.
-	StopNode(ctx context.Context, id string, grace time.Duration) error
-	// KillNode sends a signal ("KILL", "TERM", ...) to a node's first process. KILL
-	// also ends one that is paused; ErrNotRunning if it does not run. A node that is
-	// killed is down until StartNode, or until the engine comes back (NodeSpec.Restart).
-	KillNode(ctx context.Context, id, signal string) error
-	// PauseNode freezes all processes of a node: they keep what they have, and their
-	// connections, and do nothing. Pausing a paused node is not an error;
-	// ErrNotRunning if it does not run.
-	PauseNode(ctx context.Context, id string) error
-	// UnpauseNode lets a paused node go on. One that is not paused is left as it is.
-	UnpauseNode(ctx context.Context, id string) error
 
 	// Exec runs a command in a running node and waits for it.
 	// A command that ends with another code than 0 gives *ExecError.
@@ -125,18 +79,10 @@ type Provider interface {
 	// Logs writes what the node's first process printed to w, started or not.
 	Logs(ctx context.Context, id string, opt LogOptions, w io.Writer) error
 
-	// Use tells what a node uses now; one that does not run uses nothing, the zero
-	// Use. ErrNotFound if there is no such node.
-	Use(ctx context.Context, id string) (Use, error)
-
 	// Remove kills and removes every node (with its volumes), volume and
 	// network whose labels match sel, which must not be empty. Nothing to
 	// remove is not an error.
 	Remove(ctx context.Context, sel Selector) error
-	// Credentials are what the user of this machine has for a registry ("docker.io",
-	// "registry.example:5000"); empty when there are none.
-	Credentials(ctx context.Context, registry string) (Credentials, error)
-
 	// Leftovers names, one per line of text ("volume x"), what of sel is
 	// still there, nodes, volumes and networks alike.
 	Leftovers(ctx context.Context, sel Selector) ([]string, error)
@@ -199,44 +145,6 @@ type Host struct {
 	// Prune and PruneNetworks are the engine's own commands that make room, for images
 	// and for networks. They are words for people, and spare what stopped nodes need.
 	Prune, PruneNetworks string
-}
-
-// Image is an image the engine holds.
-type Image struct {
-	ID string
-	// Config is the digest of its configuration, by which everybody else knows it; "" where
-	// the engine has another ID for it, and only who reads it learns that one.
-	Config  string
-	Refs    []string
-	Labels  map[string]string
-	Size    int64 // bytes
-	Created time.Time
-	// DiffIDs ("sha256:...") are its layers from the lowest up, and OS and Arch, as
-	// Go names them, its platform. Images does not tell them.
-	DiffIDs  []string
-	OS, Arch string
-}
-
-// ImageLayer is a layer of an image as the engine gives it out.
-type ImageLayer struct {
-	// DiffID is the digest of the plain layer; Digest and Size (bytes) are of what is
-	// read, which is compressed as Compression says.
-	DiffID, Digest string
-	Size           int64
-	Compression    Compression
-}
-
-// ImageContent is an image without the content of its layers.
-type ImageContent struct {
-	Config []byte // whose digest is Image.Config
-	Layers []ImageLayer
-}
-
-// ImageFiles is an image whose layers lie in files.
-type ImageFiles interface {
-	Content() ImageContent
-	// Layer reads one of the layers that were wanted, by diff ID, as long as ctx lasts.
-	Layer(ctx context.Context, diffID string) pieces.Seq
 }
 
 // NetworkSpec is a network to make.

@@ -86,5 +86,5 @@ func (m *Manager) JoinNetwork(ctx context.Context, network string, from provider
 	if from.Machine == "" {
 		return nil
 	}
-	return m.Provider.Connect(ctx, from.Machine, network, nil)
+	return m.Provider.Abilities().Connector.Connect(ctx, from.Machine, network, nil)
 }

@@ -48,6 +48,9 @@ func New(p provider.Provider, o Options) *Manager {
 	return &Manager{Provider: p, Reporter: o.Reporter, CacheDir: o.CacheDir, Program: o.Program, Repository: o.Images, Clients: clientsOf, Readyz: readyz}
 }
 
+// ImageStore is where this machine's images are.
+func (m *Manager) ImageStore() provider.ImageStore { return m.Provider.Abilities().Images }
+
 // Summary is what a create leaves.
 type Summary struct {
 	Name       string        `json:"name"`

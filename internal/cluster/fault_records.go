@@ -155,18 +155,29 @@ func (m *Manager) UndoGuarded(ctx context.Context, cluster, id string) error {
 
 // remedy is how a fault hits a node from outside, the state that it leaves it in, and its undo.
 type remedy struct {
-	Hit  func(p provider.Provider, ctx context.Context, id string) error
+	Hit  func(ctx context.Context, p provider.Provider, id string) error
 	left provider.State
-	undo func(p provider.Provider, ctx context.Context, id string) error
+	undo func(ctx context.Context, p provider.Provider, id string) error
 }
 
 // Remedies are those of the faults that have a guard.
 var Remedies = map[fault.Kind]remedy{
-	fault.Kill: {
-		func(p provider.Provider, ctx context.Context, id string) error { return p.KillNode(ctx, id, "KILL") },
-		provider.StateStopped, provider.Provider.StartNode,
-	},
-	fault.Pause: {provider.Provider.PauseNode, provider.StatePaused, provider.Provider.UnpauseNode},
+	fault.Kill:  {kill, provider.StateStopped, start},
+	fault.Pause: {pause, provider.StatePaused, unpause},
+}
+
+func kill(ctx context.Context, p provider.Provider, id string) error {
+	return p.Abilities().Stopper.KillNode(ctx, id, "KILL")
+}
+
+func start(ctx context.Context, p provider.Provider, id string) error { return p.StartNode(ctx, id) }
+
+func pause(ctx context.Context, p provider.Provider, id string) error {
+	return p.Abilities().Pauser.PauseNode(ctx, id)
+}
+
+func unpause(ctx context.Context, p provider.Provider, id string) error {
+	return p.Abilities().Pauser.UnpauseNode(ctx, id)
 }
 
 // UndoFault undoes a fault and then removes its record. Nodes that have gone, or that
@@ -185,7 +196,7 @@ func (m *Manager) UndoFault(ctx context.Context, g GuardedFault) error {
 		if !slices.Contains(g.Targets, n.ID) || n.State != remedy.left {
 			continue
 		}
-		if err := remedy.undo(m.Provider, ctx, n.ID); !errors.Is(err, provider.ErrNotFound) {
+		if err := remedy.undo(ctx, m.Provider, n.ID); !errors.Is(err, provider.ErrNotFound) {
 			errs = append(errs, err)
 		}
 	}

@@ -167,7 +167,7 @@ func (m *Manager) Connect(ctx context.Context, s Spec, network string) error {
 	if err != nil {
 		return err
 	}
-	return m.provider.Connect(ctx, node.ID, network, []string{s.host()})
+	return m.provider.Abilities().Connector.Connect(ctx, node.ID, network, []string{s.host()})
 }
 
 // existing is find of a registry that must be there.
@@ -194,7 +194,7 @@ func (m *Manager) StartFor(ctx context.Context, network string) ([]string, error
 		s, err := specOf(n)
 		if err == nil && n.State == provider.StatePaused {
 			n.State = provider.StateRunning
-			err = m.provider.UnpauseNode(ctx, n.ID)
+			err = m.provider.Abilities().Pauser.UnpauseNode(ctx, n.ID)
 		}
 		if err == nil {
 			err = m.start(ctx, n, s)
@@ -214,7 +214,7 @@ func (m *Manager) Disconnect(ctx context.Context, s Spec, network string) error 
 	if err != nil {
 		return err
 	}
-	return m.provider.Disconnect(ctx, node.ID, network)
+	return m.provider.Abilities().Connector.Disconnect(ctx, node.ID, network)
 }
 
 // Info is a registry as it is now.

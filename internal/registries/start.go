@@ -87,7 +87,7 @@ func (m *Manager) leaveGone(ctx context.Context, n provider.Node) error {
 	}
 	for _, name := range n.Networks {
 		if !slices.ContainsFunc(networks, func(network provider.Network) bool { return isOn(n, network, name) }) {
-			if err := m.provider.Disconnect(ctx, n.ID, name); err != nil {
+			if err := m.provider.Abilities().Connector.Disconnect(ctx, n.ID, name); err != nil {
 				return err
 			}
 		}
@@ -211,7 +211,7 @@ echo '{"ServerURL": "", "Username": "", "Secret": ""}'
 // password that are empty, with which the registry asks as nobody.
 func (m *Manager) credentials(ctx context.Context, s Spec) ([]byte, error) {
 	registry := s.asks()
-	c, err := m.provider.Credentials(ctx, registry)
+	c, err := m.provider.Abilities().Credentials(ctx, registry)
 	if err != nil {
 		return nil, err
 	}

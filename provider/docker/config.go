@@ -61,9 +61,9 @@ func proxyEnv(file *configfile.ConfigFile, host string) map[string]string {
 // hubKey is what the docker command calls Docker Hub in its configuration.
 const hubKey = "https://index.docker.io/v1/"
 
-// Credentials implements provider.Provider, with those that "docker login" left,
+// Credentials is that of provider.Abilities, with those that "docker login" left,
 // in its file or in a credential helper.
-func (p *Provider) Credentials(ctx context.Context, registry string) (provider.Credentials, error) {
+func Credentials(ctx context.Context, registry string) (provider.Credentials, error) {
 	none := provider.Credentials{}
 	if err := ctx.Err(); err != nil {
 		return none, fmt.Errorf("looking for credentials of %s: %w", registry, err)

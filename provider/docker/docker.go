@@ -76,6 +76,11 @@ func once[T any](ask func(context.Context) (T, error)) func(context.Context) (T,
 	}
 }
 
+// Abilities implements provider.Provider.
+func (p *Provider) Abilities() provider.Abilities {
+	return provider.Abilities{Images: p, Stopper: p, Pauser: p, Meter: p, Connector: p, Credentials: Credentials}
+}
+
 // Close drops idle connections to the engine.
 func (p *Provider) Close() error { return p.api.Close() }
 

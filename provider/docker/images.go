@@ -12,7 +12,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Images implements provider.Provider.
+// Images implements provider.ImageStore.
 func (p *Provider) Images(ctx context.Context, sel provider.Selector) ([]provider.Image, error) {
 	list, err := p.api.ImageList(ctx, image.ListOptions{Filters: labelFilter(sel)})
 	if err != nil {
@@ -58,7 +58,7 @@ func byManifest(held image.InspectResponse) bool {
 	return held.Descriptor != nil || held.GraphDriver.Name == "overlayfs"
 }
 
-// TagImage implements provider.Provider.
+// TagImage implements provider.ImageStore.
 func (p *Provider) TagImage(ctx context.Context, ref, name string) error {
 	if err := p.api.ImageTag(ctx, ref, name); err != nil {
 		return fmt.Errorf("naming image %q %q: %w", ref, name, explain(err))
@@ -66,7 +66,7 @@ func (p *Provider) TagImage(ctx context.Context, ref, name string) error {
 	return nil
 }
 
-// RemoveImage implements provider.Provider.
+// RemoveImage implements provider.ImageStore.
 func (p *Provider) RemoveImage(ctx context.Context, ref string) error {
 	_, err := p.api.ImageRemove(ctx, ref, image.RemoveOptions{PruneChildren: true})
 	if err != nil && !errdefs.IsNotFound(err) {

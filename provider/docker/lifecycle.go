@@ -22,7 +22,7 @@ func (p *Provider) StartNode(ctx context.Context, id string) error {
 	return p.about(ctx, id, "starting", err)
 }
 
-// StopNode implements provider.Provider. The engine counts grace in seconds, so
+// StopNode implements provider.Stopper. The engine counts grace in seconds, so
 // it is rounded up.
 func (p *Provider) StopNode(ctx context.Context, id string, grace time.Duration) error {
 	seconds := max(0, int(math.Ceil(grace.Seconds())))
@@ -33,7 +33,7 @@ func (p *Provider) StopNode(ctx context.Context, id string, grace time.Duration)
 	return p.about(ctx, id, "stopping", err)
 }
 
-// KillNode implements provider.Provider.
+// KillNode implements provider.Stopper.
 func (p *Provider) KillNode(ctx context.Context, id, signal string) error {
 	err := p.api.ContainerKill(ctx, id, signal)
 	return p.about(ctx, id, "sending "+signal+" to", p.explainState(ctx, id, err))

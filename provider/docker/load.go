@@ -18,7 +18,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// LoadImage implements provider.Provider. The engine tags an image after it has
+// LoadImage implements provider.ImageStore. The engine tags an image after it has
 // unpacked and checked every layer, so a load that ends early leaves no tag.
 func (p *Provider) LoadImage(ctx context.Context, ref string, img v1.Image, progress func(done, total int64)) error {
 	a, err := newArchive(ref, img)

@@ -72,7 +72,7 @@ func (p *Provider) CreateNetwork(ctx context.Context, spec provider.NetworkSpec)
 	return networkOf(n), nil
 }
 
-// Connect implements provider.Provider.
+// Connect implements provider.Connector.
 func (p *Provider) Connect(ctx context.Context, id, name string, names []string) error {
 	node, err := p.node(ctx, id)
 	if err != nil {
@@ -102,7 +102,7 @@ func isOn(node provider.Node, there network.Inspect) bool {
 	return slices.Contains(node.Networks, there.Name) && (id == "" || id == there.ID)
 }
 
-// Disconnect implements provider.Provider.
+// Disconnect implements provider.Connector.
 func (p *Provider) Disconnect(ctx context.Context, id, name string) error {
 	node, err := p.node(ctx, id)
 	if err != nil || !slices.Contains(node.Networks, name) {

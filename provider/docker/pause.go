@@ -21,7 +21,7 @@ const (
 	freezePause = 100 * time.Millisecond
 )
 
-// PauseNode implements provider.Provider.
+// PauseNode implements provider.Pauser.
 func (p *Provider) PauseNode(ctx context.Context, id string) error {
 	for deadline := time.Now().Add(freezeTime); ; {
 		err := p.api.ContainerPause(ctx, id)
@@ -35,7 +35,7 @@ func (p *Provider) PauseNode(ctx context.Context, id string) error {
 	}
 }
 
-// UnpauseNode implements provider.Provider.
+// UnpauseNode implements provider.Pauser.
 func (p *Provider) UnpauseNode(ctx context.Context, id string) error {
 	err := p.api.ContainerUnpause(ctx, id)
 	if err == nil || p.isIn(ctx, id, provider.StateRunning, provider.StateStopped, provider.StateCreated) {

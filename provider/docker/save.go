@@ -23,7 +23,7 @@ import (
 // maxText bounds a file of an archive that is read into memory.
 const maxText = 4 << 20
 
-// ReadImage implements provider.Provider. Layers are read from the engine's own store
+// ReadImage implements provider.ImageStore. Layers are read from the engine's own store
 // where this process may; else the engine saves all of the image, and what is not
 // wanted is dropped.
 func (p *Provider) ReadImage(
@@ -75,7 +75,7 @@ func (p *Provider) inspect(ctx context.Context, ref string) (system.Info, image.
 	return info, held, nil
 }
 
-// OpenImage implements provider.Provider, where this process may read the engine's own
+// OpenImage implements provider.ImageStore, where this process may read the engine's own
 // store.
 func (p *Provider) OpenImage(ctx context.Context, ref string, wanted map[string]bool) (provider.ImageFiles, error) {
 	info, held, err := p.inspect(ctx, ref)

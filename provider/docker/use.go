@@ -11,7 +11,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Use implements provider.Provider. One-shot: the engine would otherwise wait for a
+// Use implements provider.Meter. One-shot: the engine would otherwise wait for a
 // second look, to tell what was used between the two.
 func (p *Provider) Use(ctx context.Context, id string) (provider.Use, error) {
 	resp, err := p.api.ContainerStatsOneShot(ctx, id)

@@ -34,11 +34,11 @@ func Contract(t *testing.T, p provider.Provider, opts Options) {
 	t.Helper()
 	s := &suite{p: p, image: opts.Image, prefix: opts.Prefix + randomText() + "-"}
 	s.ref = s.prefix + "image:1"
-	if err := p.LoadImage(t.Context(), s.ref, opts.Image, nil); err != nil {
+	if err := p.Abilities().Images.LoadImage(t.Context(), s.ref, opts.Image, nil); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if err := p.RemoveImage(context.WithoutCancel(t.Context()), s.ref); err != nil {
+		if err := p.Abilities().Images.RemoveImage(context.WithoutCancel(t.Context()), s.ref); err != nil {
 			t.Error(err)
 		}
 	})

@@ -71,7 +71,7 @@ func (s *suite) TestExecErrors(t *testing.T) {
 		})
 	}
 	t.Run("stopped node", func(t *testing.T) {
-		s.do(t, s.p.StopNode(t.Context(), node.ID, time.Second))
+		s.do(t, s.p.Abilities().Stopper.StopNode(t.Context(), node.ID, time.Second))
 		err := s.p.Exec(t.Context(), node.ID, provider.Command{Args: []string{program.Path, "echo"}})
 		if err == nil {
 			t.Error("a command ran in a stopped node")

@@ -27,7 +27,7 @@ func (s *suite) TestLogs(t *testing.T) {
 	wantIs(t, await(t, ended), context.Canceled)
 
 	ended = s.follow(t.Context(), t, id)
-	s.do(t, s.p.StopNode(t.Context(), id, 10*time.Second))
+	s.do(t, s.p.Abilities().Stopper.StopNode(t.Context(), id, 10*time.Second))
 	if err := await(t, ended); err != nil {
 		t.Errorf("the node has stopped: %v", err)
 	}

@@ -35,12 +35,12 @@ func (s *suite) TestNodeLife(t *testing.T) {
 	if got := s.output(t, id, "echo", "hello"); got != "hello\n" {
 		t.Errorf("echo gave %q", got)
 	}
-	s.do(t, s.p.StopNode(t.Context(), id, 10*time.Second))
+	s.do(t, s.p.Abilities().Stopper.StopNode(t.Context(), id, 10*time.Second))
 	s.wantNode(t, spec, provider.StateStopped)
 	s.do(t, s.p.StartNode(t.Context(), id))
 	s.wantNode(t, spec, provider.StateRunning)
 	s.waitForGreetings(t, id, 2)
-	s.do(t, s.p.KillNode(t.Context(), id, "KILL"))
+	s.do(t, s.p.Abilities().Stopper.KillNode(t.Context(), id, "KILL"))
 	s.wantNode(t, spec, provider.StateStopped)
 	if got := s.node(t, "a").ExitCode; got != 137 {
 		t.Errorf("exit code after KILL is %d, want 137", got)
@@ -52,9 +52,9 @@ func (s *suite) TestRestart(t *testing.T) {
 	spec := s.spec("a")
 	spec.Restart = true
 	id := s.create(t, spec).ID
-	stop := func() error { return s.p.StopNode(t.Context(), id, 10*time.Second) }
+	stop := func() error { return s.p.Abilities().Stopper.StopNode(t.Context(), id, 10*time.Second) }
 	start := func() error { return s.p.StartNode(t.Context(), id) }
-	kill := func() error { return s.p.KillNode(t.Context(), id, "KILL") }
+	kill := func() error { return s.p.Abilities().Stopper.KillNode(t.Context(), id, "KILL") }
 	for i, step := range []struct {
 		do   func() error
 		want provider.State
@@ -143,10 +143,10 @@ func (s *suite) TestNodeMissing(t *testing.T) {
 	missing := s.prefix + "missing"
 	for name, call := range map[string]func() error{
 		"StartNode": func() error { return s.p.StartNode(t.Context(), missing) },
-		"StopNode":  func() error { return s.p.StopNode(t.Context(), missing, 0) },
-		"KillNode":  func() error { return s.p.KillNode(t.Context(), missing, "KILL") },
-		"Pause":     func() error { return s.p.PauseNode(t.Context(), missing) },
-		"Unpause":   func() error { return s.p.UnpauseNode(t.Context(), missing) },
+		"StopNode":  func() error { return s.p.Abilities().Stopper.StopNode(t.Context(), missing, 0) },
+		"KillNode":  func() error { return s.p.Abilities().Stopper.KillNode(t.Context(), missing, "KILL") },
+		"Pause":     func() error { return s.p.Abilities().Pauser.PauseNode(t.Context(), missing) },
+		"Unpause":   func() error { return s.p.Abilities().Pauser.UnpauseNode(t.Context(), missing) },
 		"Logs":      func() error { return s.p.Logs(t.Context(), missing, provider.LogOptions{}, &bytes.Buffer{}) },
 		"CopyTo":    func() error { return s.p.CopyTo(t.Context(), missing, "/", &bytes.Buffer{}) },
 		"CopyFrom":  func() error { _, err := s.p.CopyFrom(t.Context(), missing, "/"); return err },

@@ -51,7 +51,7 @@ func (s *suite) TestImages(t *testing.T) {
 	wantIs(t, err, provider.ErrNotFound)
 
 	var done, total int64
-	s.do(t, s.p.LoadImage(t.Context(), ref, img, func(d, all int64) { done, total = d, all }))
+	s.do(t, s.p.Abilities().Images.LoadImage(t.Context(), ref, img, func(d, all int64) { done, total = d, all }))
 	if done != total || total == 0 {
 		t.Errorf("progress ended at %d of %d bytes", done, total)
 	}
@@ -73,18 +73,18 @@ func (s *suite) TestImages(t *testing.T) {
 		testImageSelectors(t, s, ref, name, value)
 	}
 	other := ref + "-too"
-	if err := s.p.TagImage(t.Context(), ref, other); err != nil {
+	if err := s.p.Abilities().Images.TagImage(t.Context(), ref, other); err != nil {
 		t.Error(err)
 	}
 	if again, err := s.p.Image(t.Context(), other); err != nil || again.ID != held.ID {
 		t.Errorf("by its other name it is %+v, %v", again, err)
 	}
-	if err := s.p.RemoveImage(t.Context(), other); err != nil {
+	if err := s.p.Abilities().Images.RemoveImage(t.Context(), other); err != nil {
 		t.Error(err)
 	}
-	wantIs(t, s.p.TagImage(t.Context(), ref+"-none", other), provider.ErrNotFound)
+	wantIs(t, s.p.Abilities().Images.TagImage(t.Context(), ref+"-none", other), provider.ErrNotFound)
 	for range 2 { // the second time there is nothing to remove
-		if err := s.p.RemoveImage(t.Context(), ref); err != nil {
+		if err := s.p.Abilities().Images.RemoveImage(t.Context(), ref); err != nil {
 			t.Error(err)
 		}
 	}
@@ -103,7 +103,7 @@ func testImageSelectors(t *testing.T, s *suite, ref, name, value string) {
 		{provider.Selector{name: value + "x"}, false},
 		{provider.Selector{name: value, name + "x": ""}, false},
 	} {
-		images, err := s.p.Images(t.Context(), test.sel)
+		images, err := s.p.Abilities().Images.Images(t.Context(), test.sel)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -158,10 +158,10 @@ func (s *suite) TestConnect(t *testing.T) {
 	spec := s.spec("a")
 	spec.Network = first.Name
 	id := s.create(t, spec).ID
-	wantIs(t, s.p.Connect(t.Context(), id, s.prefix+"missing", nil), provider.ErrNotFound)
-	wantIs(t, s.p.Connect(t.Context(), s.prefix+"missing", second.Name, nil), provider.ErrNotFound)
+	wantIs(t, s.p.Abilities().Connector.Connect(t.Context(), id, s.prefix+"missing", nil), provider.ErrNotFound)
+	wantIs(t, s.p.Abilities().Connector.Connect(t.Context(), s.prefix+"missing", second.Name, nil), provider.ErrNotFound)
 	for range 2 { // the second time it is on it
-		s.do(t, s.p.Connect(t.Context(), id, second.Name, []string{"a.example"}))
+		s.do(t, s.p.Abilities().Connector.Connect(t.Context(), id, second.Name, []string{"a.example"}))
 	}
 	want := []string{first.Name, second.Name}
 	slices.Sort(want)
@@ -173,7 +173,7 @@ func (s *suite) TestConnect(t *testing.T) {
 		t.Error("a node started on a network that has gone")
 	}
 	for range 2 {
-		s.do(t, s.p.Disconnect(t.Context(), id, second.Name))
+		s.do(t, s.p.Abilities().Connector.Disconnect(t.Context(), id, second.Name))
 	}
 	s.do(t, s.p.StartNode(t.Context(), id))
 	if got := s.node(t, "a").Networks; !slices.Equal(got, []string{first.Name}) {
@@ -186,18 +186,18 @@ func (s *suite) TestConnectRemade(t *testing.T) {
 	other := s.fresh(t, "ConnectRemade-other")
 	id := s.create(t, s.spec("a")).ID
 	before, _ := other.network(t, "net")
-	s.do(t, s.p.Connect(t.Context(), id, before.Name, nil))
+	s.do(t, s.p.Abilities().Connector.Connect(t.Context(), id, before.Name, nil))
 	s.do(t, s.p.StartNode(t.Context(), id))
 	if got := s.node(t, "a").NetworkIDs[before.Name]; got != before.ID {
 		t.Errorf("it is on the network %q, want %q", got, before.ID)
 	}
-	s.do(t, s.p.StopNode(t.Context(), id, 0))
+	s.do(t, s.p.Abilities().Stopper.StopNode(t.Context(), id, 0))
 	s.do(t, s.p.Remove(t.Context(), other.selector()))
 	now, _ := other.network(t, "net")
 	if got := s.node(t, "a").NetworkIDs[before.Name]; got != before.ID {
 		t.Errorf("it is on the network %q, want %q, which has gone", got, before.ID)
 	}
-	s.do(t, s.p.Connect(t.Context(), id, now.Name, nil))
+	s.do(t, s.p.Abilities().Connector.Connect(t.Context(), id, now.Name, nil))
 	s.do(t, s.p.StartNode(t.Context(), id))
 	if got := s.node(t, "a").NetworkIDs[now.Name]; got != now.ID {
 		t.Errorf("it is on the network %q, want %q", got, now.ID)

@@ -29,9 +29,9 @@ func (s *suite) TestReadImage(t *testing.T) {
 		}
 	}
 	ref := s.prefix + "read:1"
-	s.do(t, s.p.LoadImage(t.Context(), ref, img, nil))
+	s.do(t, s.p.Abilities().Images.LoadImage(t.Context(), ref, img, nil))
 	t.Cleanup(func() {
-		if err := s.p.RemoveImage(context.WithoutCancel(t.Context()), ref); err != nil {
+		if err := s.p.Abilities().Images.RemoveImage(context.WithoutCancel(t.Context()), ref); err != nil {
 			t.Error(err)
 		}
 	})
@@ -48,7 +48,7 @@ func (s *suite) TestReadImage(t *testing.T) {
 	}
 	var got []string
 	wanted := map[string]bool{held.DiffIDs[0]: true, held.DiffIDs[1]: true}
-	content, err := s.p.ReadImage(t.Context(), ref, wanted, func(l provider.ImageLayer, r io.Reader) error {
+	content, err := s.p.Abilities().Images.ReadImage(t.Context(), ref, wanted, func(l provider.ImageLayer, r io.Reader) error {
 		got = append(got, l.DiffID)
 		sum := digest.Canonical.Digester()
 		n, err := io.Copy(sum.Hash(), r)
@@ -74,14 +74,14 @@ func (s *suite) TestReadImage(t *testing.T) {
 		t.Errorf("layers (-want +got):\n%s", diff)
 	}
 	s.openImage(t, ref, content, wanted)
-	_, err = s.p.ReadImage(t.Context(), s.prefix+"none:1", nil, nil)
+	_, err = s.p.Abilities().Images.ReadImage(t.Context(), s.prefix+"none:1", nil, nil)
 	wantIs(t, err, provider.ErrNotFound)
 }
 
 // openImage reads the same from files, two at once, if there are any.
 func (s *suite) openImage(t *testing.T, ref string, want provider.ImageContent, wanted map[string]bool) {
 	t.Helper()
-	opened, err := s.p.OpenImage(t.Context(), ref, wanted)
+	opened, err := s.p.Abilities().Images.OpenImage(t.Context(), ref, wanted)
 	if errors.Is(err, errors.ErrUnsupported) {
 		return
 	}

@@ -14,26 +14,26 @@ func (s *suite) TestUse(t *testing.T) {
 	s.wantIdle(t, node.ID)
 	s.do(t, s.p.StartNode(t.Context(), node.ID))
 	s.waitForGreetings(t, node.ID, 1)
-	first, err := s.p.Use(t.Context(), node.ID)
+	first, err := s.p.Abilities().Meter.Use(t.Context(), node.ID)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if first.Memory <= 0 || first.MemoryLimit < first.Memory || first.CPU < 0 || time.Since(first.At).Abs() > time.Minute {
 		t.Errorf("a running node uses %+v", first)
 	}
-	second, err := s.p.Use(t.Context(), node.ID)
+	second, err := s.p.Abilities().Meter.Use(t.Context(), node.ID)
 	if err != nil || second.CPU < first.CPU || second.At.Before(first.At) {
 		t.Errorf("first %+v, then %+v, %v", first, second, err)
 	}
-	s.do(t, s.p.StopNode(t.Context(), node.ID, 10*time.Second))
+	s.do(t, s.p.Abilities().Stopper.StopNode(t.Context(), node.ID, 10*time.Second))
 	s.wantIdle(t, node.ID)
-	_, err = s.p.Use(t.Context(), s.prefix+"none")
+	_, err = s.p.Abilities().Meter.Use(t.Context(), s.prefix+"none")
 	wantIs(t, err, provider.ErrNotFound)
 }
 
 func (s *suite) wantIdle(t *testing.T, id string) {
 	t.Helper()
-	if use, err := s.p.Use(t.Context(), id); use != (provider.Use{}) || err != nil {
+	if use, err := s.p.Abilities().Meter.Use(t.Context(), id); use != (provider.Use{}) || err != nil {
 		t.Errorf("a node that does not run uses %+v, %v", use, err)
 	}
 }

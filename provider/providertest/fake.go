@@ -137,6 +137,11 @@ func (p *Provider) Host(ctx context.Context) (provider.Host, error) {
 	return p.HostInfo, p.begin(ctx, "Host", "")
 }
 
+// Abilities implements provider.Provider.
+func (p *Provider) Abilities() provider.Abilities {
+	return provider.Abilities{Images: p, Stopper: p, Pauser: p, Meter: p, Connector: p, Credentials: p.Credentials}
+}
+
 // Access implements provider.Provider.
 func (p *Provider) Access(ctx context.Context) (provider.Access, error) {
 	return p.From, p.begin(ctx, "Access", "")

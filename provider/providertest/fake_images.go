@@ -17,7 +17,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Images implements provider.Provider.
+// Images implements provider.ImageStore.
 func (p *Provider) Images(ctx context.Context, sel provider.Selector) ([]provider.Image, error) {
 	if err := p.begin(ctx, "Images", ""); err != nil {
 		return nil, err
@@ -53,7 +53,7 @@ func (p *Provider) Image(ctx context.Context, ref string) (provider.Image, error
 	return img, nil
 }
 
-// LoadImage implements provider.Provider.
+// LoadImage implements provider.ImageStore.
 func (p *Provider) LoadImage(ctx context.Context, ref string, img v1.Image, progress func(done, total int64)) error {
 	if err := p.begin(ctx, "LoadImage", ref); err != nil {
 		return err
@@ -101,7 +101,7 @@ func describe(ref string, img v1.Image) (*fakeImage, error) {
 	return held, nil
 }
 
-// TagImage implements provider.Provider.
+// TagImage implements provider.ImageStore.
 func (p *Provider) TagImage(ctx context.Context, ref, name string) error {
 	if err := p.begin(ctx, "TagImage", ref); err != nil {
 		return err
@@ -118,7 +118,7 @@ func (p *Provider) TagImage(ctx context.Context, ref, name string) error {
 	return nil
 }
 
-// RemoveImage implements provider.Provider.
+// RemoveImage implements provider.ImageStore.
 func (p *Provider) RemoveImage(ctx context.Context, ref string) error {
 	if err := p.begin(ctx, "RemoveImage", ref); err != nil {
 		return err
@@ -129,7 +129,7 @@ func (p *Provider) RemoveImage(ctx context.Context, ref string) error {
 	return nil
 }
 
-// ReadImage implements provider.Provider.
+// ReadImage implements provider.ImageStore.
 func (p *Provider) ReadImage(
 	ctx context.Context, ref string, wanted map[string]bool, put func(provider.ImageLayer, io.Reader) error,
 ) (provider.ImageContent, error) {
@@ -156,7 +156,7 @@ func (p *Provider) ReadImage(
 	return content, err
 }
 
-// OpenImage implements provider.Provider, if Local.
+// OpenImage implements provider.ImageStore, if Local.
 func (p *Provider) OpenImage(ctx context.Context, ref string, wanted map[string]bool) (provider.ImageFiles, error) {
 	if err := p.begin(ctx, "OpenImage", ref); err != nil {
 		return nil, err

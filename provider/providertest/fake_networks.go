@@ -46,7 +46,7 @@ func (p *Provider) CreateNetwork(ctx context.Context, spec provider.NetworkSpec)
 	return n, nil
 }
 
-// Connect implements provider.Provider.
+// Connect implements provider.Connector.
 func (p *Provider) Connect(ctx context.Context, id, network string, _ []string) error {
 	return p.on(ctx, "Connect", id, func(node *fakeNode) error {
 		i := slices.IndexFunc(p.networks, func(n provider.Network) bool { return n.Name == network })
@@ -59,7 +59,7 @@ func (p *Provider) Connect(ctx context.Context, id, network string, _ []string) 
 	})
 }
 
-// Disconnect implements provider.Provider.
+// Disconnect implements provider.Connector.
 func (p *Provider) Disconnect(ctx context.Context, id, network string) error {
 	return p.on(ctx, "Disconnect", id, func(node *fakeNode) error { node.leave(network); return nil })
 }
@@ -80,7 +80,7 @@ func (n *fakeNode) leave(network string) {
 	delete(n.NetworkIDs, network)
 }
 
-// Credentials implements provider.Provider.
+// Credentials is that of provider.Abilities.
 func (p *Provider) Credentials(ctx context.Context, registry string) (provider.Credentials, error) {
 	return p.Auth[registry], p.begin(ctx, "Credentials", registry)
 }

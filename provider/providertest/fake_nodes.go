@@ -151,7 +151,7 @@ func (p *Provider) canStart(node *fakeNode) error {
 	return nil
 }
 
-// StopNode implements provider.Provider.
+// StopNode implements provider.Stopper.
 func (p *Provider) StopNode(ctx context.Context, id string, _ time.Duration) error {
 	return p.on(ctx, "StopNode", id, func(node *fakeNode) error {
 		node.halt(0)
@@ -163,7 +163,7 @@ func (p *Provider) StopNode(ctx context.Context, id string, _ time.Duration) err
 // exitCodes of a node by the signal that ends it; others do nothing.
 var exitCodes = map[string]int{"KILL": 137, "SIGKILL": 137, "TERM": 0, "SIGTERM": 0}
 
-// KillNode implements provider.Provider.
+// KillNode implements provider.Stopper.
 func (p *Provider) KillNode(ctx context.Context, id, signal string) error {
 	code, ends := exitCodes[signal]
 	if !ends {
@@ -177,7 +177,7 @@ func (p *Provider) KillNode(ctx context.Context, id, signal string) error {
 	})
 }
 
-// PauseNode implements provider.Provider.
+// PauseNode implements provider.Pauser.
 func (p *Provider) PauseNode(ctx context.Context, id string) error {
 	return p.on(ctx, "PauseNode", id, func(node *fakeNode) error {
 		if !node.lives() {
@@ -188,7 +188,7 @@ func (p *Provider) PauseNode(ctx context.Context, id string) error {
 	})
 }
 
-// UnpauseNode implements provider.Provider.
+// UnpauseNode implements provider.Pauser.
 func (p *Provider) UnpauseNode(ctx context.Context, id string) error {
 	return p.on(ctx, "UnpauseNode", id, func(node *fakeNode) error {
 		if node.State == provider.StatePaused {
@@ -246,7 +246,7 @@ func (p *Provider) Logs(ctx context.Context, id string, opt provider.LogOptions,
 	}
 }
 
-// Use implements provider.Provider.
+// Use implements provider.Meter.
 func (p *Provider) Use(ctx context.Context, id string) (use provider.Use, err error) {
 	err = p.on(ctx, "Use", id, func(node *fakeNode) error {
 		now := time.Now()

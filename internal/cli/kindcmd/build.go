@@ -66,7 +66,7 @@ func (a *app) build(ctx context.Context, source string, opts *buildOptions) erro
 	if err != nil {
 		return err
 	}
-	if err := p.TagImage(ctx, made.Ref, opts.image); err != nil {
+	if err := p.Abilities().Images.TagImage(ctx, made.Ref, opts.image); err != nil {
 		return err
 	}
 	a.say("Image %q build completed.", opts.image)

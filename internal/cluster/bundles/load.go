@@ -92,7 +92,7 @@ func (l *bundleLoad) images(ctx context.Context, step status.Step) error {
 		if err := build.NoteImage(l.m.CacheDir, img.Ref); err != nil {
 			return err
 		}
-		held, err := l.m.Provider.Image(ctx, img.Ref)
+		held, err := l.m.ImageStore().Image(ctx, img.Ref)
 		if err != nil && !errors.Is(err, provider.ErrNotFound) {
 			return err
 		}
@@ -106,7 +106,7 @@ func (l *bundleLoad) images(ctx context.Context, step status.Step) error {
 			}
 		}
 		load := step.Step(img.Ref, 0)
-		err = l.m.Provider.LoadImage(ctx, img.Ref, img, load.Progress)
+		err = l.m.ImageStore().LoadImage(ctx, img.Ref, img, load.Progress)
 		load.End(err)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)

@@ -84,7 +84,7 @@ func (s *bundleSave) ensureImages(ctx context.Context) (err error) {
 		if err != nil {
 			return err
 		}
-		img, err := s.m.Provider.Image(ctx, ref)
+		img, err := s.m.ImageStore().Image(ctx, ref)
 		if err != nil {
 			return err
 		}
@@ -184,7 +184,7 @@ func (s *bundleSave) image(ctx context.Context, b *bundle.Writer, ref string, im
 	for _, id := range img.DiffIDs {
 		wanted[id] = !b.HasLayer(id)
 	}
-	content, err := s.m.Provider.ReadImage(ctx, ref, wanted, func(l provider.ImageLayer, r io.Reader) error {
+	content, err := s.m.ImageStore().ReadImage(ctx, ref, wanted, func(l provider.ImageLayer, r io.Reader) error {
 		plain, err := l.Compression.Unpack(bundle.Telling(r, tell))
 		if err != nil {
 			return fmt.Errorf("layer %s: %w", l.DiffID, err)

@@ -73,7 +73,7 @@ func (n *machine) become(state provider.State) {
 func (l *lifecycle) resume(ctx context.Context) error {
 	return l.each(isPaused, func(n *machine) error {
 		n.since, n.resumed = time.Now(), true
-		if err := l.m.Provider.UnpauseNode(ctx, n.ID); err != nil {
+		if err := l.m.Provider.Abilities().Pauser.UnpauseNode(ctx, n.ID); err != nil {
 			return err
 		}
 		n.become(provider.StateRunning)
@@ -83,7 +83,7 @@ func (l *lifecycle) resume(ctx context.Context) error {
 
 func (l *lifecycle) pause(ctx context.Context) error {
 	return l.each(isUp, func(n *machine) error {
-		if err := l.m.Provider.PauseNode(ctx, n.ID); err != nil {
+		if err := l.m.Provider.Abilities().Pauser.PauseNode(ctx, n.ID); err != nil {
 			return err
 		}
 		n.become(provider.StatePaused)
@@ -98,7 +98,7 @@ const stopGrace = 20 * time.Second
 // which would start it again when it comes back.
 func (l *lifecycle) stop(ctx context.Context) error {
 	return l.each(nil, func(n *machine) error {
-		if err := l.m.Provider.StopNode(ctx, n.ID, stopGrace); err != nil {
+		if err := l.m.Provider.Abilities().Stopper.StopNode(ctx, n.ID, stopGrace); err != nil {
 			return err
 		}
 		if isUp(n) {

@@ -132,7 +132,7 @@ func (p *pruning) failures(context.Context) error {
 // images removes node images that no node is made of: with Unused only those that
 // this kluster would not use again.
 func (p *pruning) images(ctx context.Context) error {
-	held, err := p.m.Provider.Images(ctx, provider.Selector{nodespec.LabelManifest: ""})
+	held, err := p.m.ImageStore().Images(ctx, provider.Selector{nodespec.LabelManifest: ""})
 	if err != nil {
 		return err
 	}
@@ -160,7 +160,7 @@ func (p *pruning) images(ctx context.Context) error {
 				item.Bytes = img.Size
 			}
 			err := p.take(item, func() error {
-				return errors.Join(p.m.Provider.RemoveImage(ctx, ref), build.ForgetImage(p.m.CacheDir, ref))
+				return errors.Join(p.m.ImageStore().RemoveImage(ctx, ref), build.ForgetImage(p.m.CacheDir, ref))
 			})
 			if err != nil {
 				return err

@@ -6,8 +6,6 @@ import (
 	"strings"
 	"sync"
 
-	v1 "github.com/google/go-containerregistry/pkg/v1"
-
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/trace"
 	"github.com/kluster-project/kluster/provider"
@@ -58,19 +56,9 @@ func (p *tracedProvider) Host(ctx context.Context) (h provider.Host, err error) 
 	return p.Provider.Host(ctx)
 }
 
-func (p *tracedProvider) Images(ctx context.Context, sel provider.Selector) (l []provider.Image, err error) {
-	defer act(ctx, engineLane, "list images")(&err)
-	return p.Provider.Images(ctx, sel)
-}
-
 func (p *tracedProvider) Image(ctx context.Context, ref string) (i provider.Image, err error) {
 	defer act(ctx, engineLane, "look at image "+ref)(&err)
 	return p.Provider.Image(ctx, ref)
-}
-
-func (p *tracedProvider) LoadImage(ctx context.Context, ref string, img v1.Image, progress func(done, total int64)) (err error) {
-	defer act(ctx, engineLane, "load image "+ref)(&err)
-	return p.Provider.LoadImage(ctx, ref, img, progress)
 }
 
 func (p *tracedProvider) Networks(ctx context.Context, sel provider.Selector) (l []provider.Network, err error) {
@@ -81,11 +69,6 @@ func (p *tracedProvider) Networks(ctx context.Context, sel provider.Selector) (l
 func (p *tracedProvider) CreateNetwork(ctx context.Context, spec provider.NetworkSpec) (n provider.Network, err error) {
 	defer act(ctx, engineLane, "create network "+spec.Name)(&err)
 	return p.Provider.CreateNetwork(ctx, spec)
-}
-
-func (p *tracedProvider) Connect(ctx context.Context, id, network string, names []string) (err error) {
-	defer act(ctx, p.lane(id), "connect to network "+network)(&err)
-	return p.Provider.Connect(ctx, id, network, names)
 }
 
 func (p *tracedProvider) Nodes(ctx context.Context, sel provider.Selector) (l []provider.Node, err error) {

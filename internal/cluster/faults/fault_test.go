@@ -222,7 +222,7 @@ func (h *hurting) killedGuard(t *testing.T, kind fault.Kind, until time.Time) st
 	if err := h.record(id, kind, until); err != nil {
 		t.Fatal(err)
 	}
-	if err := cluster.Remedies[kind].Hit(h.Provider, t.Context(), h.id("c-worker-1")); err != nil {
+	if err := cluster.Remedies[kind].Hit(t.Context(), h.Provider, h.id("c-worker-1")); err != nil {
 		t.Fatal(err)
 	}
 	return id
@@ -390,7 +390,7 @@ func (p *meddling) CreateNode(ctx context.Context, spec provider.NodeSpec) (prov
 }
 
 func (p *meddling) PauseNode(ctx context.Context, id string) error {
-	err := p.Provider.PauseNode(ctx, id)
+	err := p.Provider.Abilities().Pauser.PauseNode(ctx, id)
 	if err == nil && id == p.h.id("c-worker-1") {
 		err = p.answer
 	}

@@ -151,7 +151,7 @@ func (m *Manager) beginGuarded(ctx context.Context, g cluster.GuardedFault, answ
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		err := remedy.Hit(m.Provider, ctx, id)
+		err := remedy.Hit(ctx, m.Provider, id)
 		// Any other error may have come after the node was hit.
 		if !errors.Is(err, provider.ErrNotRunning) && !errors.Is(err, provider.ErrNotFound) {
 			hit = append(hit, id)

@@ -44,7 +44,7 @@ func (m *Manager) madeImage(ctx context.Context, spec Options, step status.Step)
 
 // holds reports whether the engine has an image.
 func (m *Manager) holds(ctx context.Context, ref string) (bool, error) {
-	_, err := m.Provider.Image(ctx, ref)
+	_, err := m.ImageStore().Image(ctx, ref)
 	if errors.Is(err, provider.ErrNotFound) {
 		return false, nil
 	}
@@ -103,7 +103,7 @@ func (m *Manager) BuildImage(ctx context.Context, spec Options) (Info, error) {
 	if err != nil {
 		return Info{}, err
 	}
-	img, err := m.Provider.Image(ctx, ref)
+	img, err := m.ImageStore().Image(ctx, ref)
 	if err != nil {
 		return Info{}, err
 	}

@@ -129,7 +129,7 @@ func (m *Manager) RegistryAt(ctx context.Context, repository string) (*bundle.Re
 	if err != nil {
 		return nil, err
 	}
-	user, err := m.Provider.Credentials(ctx, registry.Host())
+	user, err := m.Provider.Abilities().Credentials(ctx, registry.Host())
 	if err != nil {
 		return nil, err
 	}
@@ -146,7 +146,7 @@ func (m *Manager) fittingImage(ctx context.Context, spec Options, _ status.Step)
 	if err != nil {
 		return nil, err
 	}
-	held, err := m.Provider.Images(ctx, provider.Selector{nodespec.LabelManifest: ""})
+	held, err := m.ImageStore().Images(ctx, provider.Selector{nodespec.LabelManifest: ""})
 	if err != nil {
 		return nil, err
 	}

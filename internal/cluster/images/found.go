@@ -41,7 +41,7 @@ func (m *Manager) load(ctx context.Context, f *found, step status.Step) error {
 		}
 	}
 	load := step.Step(title, 0)
-	err := m.Provider.LoadImage(ctx, f.ref, f.content, load.Progress)
+	err := m.ImageStore().LoadImage(ctx, f.ref, f.content, load.Progress)
 	load.End(err)
 	return err
 }

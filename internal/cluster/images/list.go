@@ -62,7 +62,7 @@ type Info struct {
 
 // Images lists the node images of the engine with what they hold.
 func (m *Manager) Images(ctx context.Context) ([]Info, error) {
-	imgs, err := m.Provider.Images(ctx, provider.Selector{nodespec.LabelManifest: ""})
+	imgs, err := m.ImageStore().Images(ctx, provider.Selector{nodespec.LabelManifest: ""})
 	if err != nil {
 		return nil, err
 	}

@@ -79,10 +79,10 @@ func (p *Parts) look(ctx context.Context, folders []string) error {
 func (p *Parts) describe(ctx context.Context) (img provider.Image, sizes map[string]int64, err error) {
 	sizes = map[string]int64{}
 	if p.f.content == nil {
-		if img, err = p.m.Provider.Image(ctx, p.f.ref); err != nil {
+		if img, err = p.m.ImageStore().Image(ctx, p.f.ref); err != nil {
 			return img, nil, err
 		}
-		files, err := p.m.Provider.OpenImage(ctx, p.f.ref, nil)
+		files, err := p.m.ImageStore().OpenImage(ctx, p.f.ref, nil)
 		if errors.Is(err, errors.ErrUnsupported) {
 			return img, sizes, nil
 		}
@@ -114,7 +114,7 @@ func (p *Parts) describe(ctx context.Context) (img provider.Image, sizes map[str
 // Read gives put the layers whose diff IDs are wanted, as plain tar streams.
 func (p *Parts) Read(ctx context.Context, wanted map[string]bool, put func(ctx context.Context, l Layer, r io.Reader) error) error {
 	if p.f.content == nil {
-		_, err := p.m.Provider.ReadImage(ctx, p.f.ref, wanted, func(l provider.ImageLayer, r io.Reader) error {
+		_, err := p.m.ImageStore().ReadImage(ctx, p.f.ref, wanted, func(l provider.ImageLayer, r io.Reader) error {
 			plain, err := l.Compression.Unpack(r)
 			if err != nil {
 				return fmt.Errorf("layer %s: %w", l.DiffID, err)

@@ -61,7 +61,7 @@ func (s Sandbox) load(ctx context.Context, img v1.Image) (string, error) {
 		return "", fmt.Errorf("naming its image: %w", err)
 	}
 	ref := sandboxRepository + ":" + digest.Hex[:12]
-	return ref, s.Provider.LoadImage(ctx, ref, img, nil)
+	return ref, s.Provider.Abilities().Images.LoadImage(ctx, ref, img, nil)
 }
 
 func (s Sandbox) runIn(ctx context.Context, node provider.Node, r build.SandboxRun) error {
@@ -99,6 +99,6 @@ func (s Sandbox) clean(ctx context.Context, sel provider.Selector, ref string) e
 	if err := s.Provider.Remove(ctx, sel); err != nil {
 		return err
 	}
-	_ = s.Provider.RemoveImage(ctx, ref)
+	_ = s.Provider.Abilities().Images.RemoveImage(ctx, ref)
 	return nil
 }

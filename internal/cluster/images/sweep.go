@@ -49,5 +49,5 @@ func (m *Manager) RemoveBuild(ctx context.Context, n provider.Node) error {
 	if err := m.Provider.Remove(ctx, provider.Selector{cluster.BuildLabel: n.Labels[cluster.BuildLabel]}); err != nil {
 		return err
 	}
-	return m.Provider.RemoveImage(ctx, n.Image)
+	return m.ImageStore().RemoveImage(ctx, n.Image)
 }

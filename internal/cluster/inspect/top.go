@@ -127,7 +127,7 @@ func (t *top) uses(ctx context.Context, machines []provider.Node) []NodeUse {
 		group.Go(func() error {
 			uses[i] = NodeUse{Name: n.Name, Role: n.Labels[nodespec.LabelRole], State: string(n.State), Runtime: infos[i].Runtime}
 			var err error
-			if now[i], err = t.m.Provider.Use(ctx, n.ID); err != nil && !errors.Is(err, provider.ErrNotFound) {
+			if now[i], err = t.m.Provider.Abilities().Meter.Use(ctx, n.ID); err != nil && !errors.Is(err, provider.ErrNotFound) {
 				uses[i].Problem = err.Error()
 			}
 			uses[i].Memory, uses[i].MemoryLimit = now[i].Memory, now[i].MemoryLimit

@@ -17,16 +17,16 @@ import (
 
 // engineSource is images that the engine holds.
 type engineSource struct {
-	p      provider.Provider
+	p      provider.ImageStore
 	refs   []string
 	images []*imageload.Image
 }
 
 // heldSource finds images of the engine by name.
 func (m *Manager) heldSource(ctx context.Context, refs []string, want v1.Platform) (imageload.Source, error) {
-	s := &engineSource{p: m.Provider}
+	s := &engineSource{p: m.ImageStore()}
 	for _, ref := range refs {
-		held, err := m.Provider.Image(ctx, ref)
+		held, err := m.ImageStore().Image(ctx, ref)
 		if errors.Is(err, provider.ErrNotFound) {
 			return nil, failure.With(fmt.Errorf("the engine holds no image %q: %w", ref, provider.ErrNotFound),
 				failure.Hint("pull or build it first, or give a file with --archive"))

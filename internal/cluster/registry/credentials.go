@@ -43,7 +43,7 @@ type Auth struct {
 func (m *Manager) UsersAuths(ctx context.Context, registries []string) (map[string]Auth, error) {
 	auths := map[string]Auth{}
 	for _, registry := range registries {
-		found, err := m.Provider.Credentials(ctx, registry)
+		found, err := m.Provider.Abilities().Credentials(ctx, registry)
 		if err != nil {
 			return nil, &cluster.InputError{Err: failure.With(err, failure.Hint("log in to %s, or do without its credentials", registry))}
 		}
