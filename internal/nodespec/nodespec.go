@@ -153,8 +153,9 @@ const (
 
 // Volumes are the folders of a node that must not lie on the image's own file
 // system, since they are written most; besides them the container runtimes' are,
-// because overlayfs cannot stack its upper layers on one.
-var Volumes = []string{"/var/lib/kubelet", "/var/lib/etcd", "/var/log"}
+// because overlayfs cannot stack its upper layers on one. For that reason too claims get
+// one: they may be the disks of another cluster's nodes.
+var Volumes = []string{"/var/lib/kubelet", "/var/lib/etcd", "/var/log", "/var/local-path-provisioner"}
 
 // Pod networks that no add-on brings.
 const (

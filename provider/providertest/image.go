@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/static"
 	"github.com/google/go-containerregistry/pkg/v1/types"
 
+	"github.com/kluster-project/kluster/internal/nodespec"
 	"github.com/kluster-project/kluster/provider/providertest/program"
 )
 
@@ -21,6 +22,7 @@ func Image(binary []byte, labels map[string]string) (v1.Image, error) {
 		File{tar.Header{Name: program.Path[1:], Mode: 0o755, Typeflag: tar.TypeReg}, binary},
 		File{tar.Header{Name: "bin/", Mode: 0o755, Typeflag: tar.TypeDir}, nil},
 		File{tar.Header{Name: "bin/sh", Linkname: program.Path, Typeflag: tar.TypeSymlink}, nil},
+		File{tar.Header{Name: nodespec.NodeBinary[1:], Linkname: program.Path, Typeflag: tar.TypeSymlink}, nil},
 		File{tar.Header{Name: "data/", Mode: 0o755, Typeflag: tar.TypeDir}, nil},
 	)
 	if err != nil {

@@ -123,6 +123,11 @@ var Steps = []Step{
 		Run: pointKubelet,
 	},
 	{
+		Name: "host-node", Needed: true, When: (*Machine).inPod,
+		Why: "the kubelet has the wrong cgroup driver for this host node, and hands out more than the pod's limits",
+		Run: fitKubelet,
+	},
+	{
 		Name: "pod-network-configuration", Needed: true,
 		Why: "the kubelet finds its network configuration at the first look, and the node is Ready seconds sooner",
 		Run: configurePodNetwork,

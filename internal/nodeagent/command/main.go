@@ -45,6 +45,8 @@ func commands() []command {
 		{"kluster-ipam", "CNI address plugin of the default pod network", runIPAM},
 		{"mirrors", "tell the container runtime of mirrors of registries | serve: ask them for one that cannot be told", runMirrors},
 		{"docker-load", "give Docker Engine the stream of images on stdin, layer by layer as they come", alone(runDockerLoad)},
+		{"pull", "pull the images that stdin names from a registry, into: COMMAND", runPull},
+		{"pod", "in a pod, stand in for the container engine", runPod},
 		{"version", "print the protocol version", alone(runVersion)},
 	}
 }

@@ -14,6 +14,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"github.com/kluster-project/kluster/internal/nodespec"
 )
 
 // ErrNoDefaultRoute says that the node has no way out.
@@ -23,7 +25,7 @@ var ErrNoDefaultRoute = errors.New("no default route")
 type Route struct {
 	Interface string
 	Gateway   netip.Addr // IPv4 where there is one
-	MTU       int        // of the interface, bytes
+	MTU       int        // bytes; of the interface, or of the overlay on it that leads to other nodes
 }
 
 // DefaultRoute finds the default route, IPv4 before IPv6, below root ("" or
@@ -36,7 +38,9 @@ func DefaultRoute(root string) (Route, error) {
 	if err != nil {
 		return Route{}, err
 	}
-	route.MTU, err = mtu(root, route.Interface)
+	if route.MTU, err = mtu(root, nodespec.OverlayLink); errors.Is(err, os.ErrNotExist) {
+		route.MTU, err = mtu(root, route.Interface)
+	}
 	return route, err
 }
 

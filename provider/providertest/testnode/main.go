@@ -1,5 +1,5 @@
 // Command testnode is the only program in the image of the provider contract.
-// Called as sh it knows one script, "kill -s KILL -- -PID ...".
+// Called as sh it knows one script, "kill -s KILL -- -PID ...". It is "kluster-node pod", too.
 package main
 
 import (
@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/kluster-project/kluster/internal/nodeagent/podagent"
 	"github.com/kluster-project/kluster/provider/providertest/program"
 )
 
@@ -21,6 +22,8 @@ func run() int {
 	switch {
 	case filepath.Base(os.Args[0]) == "sh":
 		return killGroup(os.Args[len(os.Args)-1])
+	case len(os.Args) > 1 && os.Args[1] == "pod":
+		return podagent.Main(context.Background(), os.Args[2:])
 	case len(os.Args) > 1 && os.Args[1] == "init":
 		return initNode()
 	}

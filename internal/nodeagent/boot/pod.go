@@ -1,0 +1,53 @@
+package boot
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"runtime"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/kluster-project/kluster/internal/nodespec"
+)
+
+// podDropIn gives the kubelet flags, which all versions read and which outlive "kubeadm upgrade".
+const podDropIn = "/etc/systemd/system/kubelet.service.d/05-kluster-pod.conf"
+
+var cgroupDrivers = map[int]string{1: "cgroupfs", 2: "systemd"}
+
+func (m *Machine) inPod() bool { return m.exists(nodespec.PodFile) }
+
+// fitKubelet tells the kubelet what a create cannot know: it depends on the host node that the
+// pod has been scheduled to.
+func fitKubelet(_ context.Context, m *Machine) error {
+	text, err := os.ReadFile(m.path(nodespec.PodFile))
+	if err != nil {
+		return err
+	}
+	var pod nodespec.Pod
+	var all unix.Sysinfo_t
+	if err := errors.Join(json.Unmarshal(text, &pod), unix.Sysinfo(&all)); err != nil {
+		return err
+	}
+	flags := "--runtime-cgroups=/runtime.slice --cgroup-driver=" + cgroupDrivers[m.cgroupVersion()]
+	if rest := beyondLimits(pod, runtime.NumCPU(), int64(all.Totalram)); rest != "" {
+		flags += " --system-reserved=" + rest
+	}
+	return m.write(podDropIn, "[Service]\nEnvironment="+systemdQuote("KUBELET_EXTRA_ARGS="+flags)+"\n", 0o644)
+}
+
+// beyondLimits is what a kubelet sees of the host node and must not hand out.
+func beyondLimits(pod nodespec.Pod, cpus int, memory int64) string {
+	var rest []string
+	if pod.CPUs > 0 && pod.CPUs < float64(cpus) {
+		rest = append(rest, fmt.Sprintf("cpu=%.0fm", (float64(cpus)-pod.CPUs)*1000))
+	}
+	if pod.Memory > 0 && pod.Memory < memory {
+		rest = append(rest, fmt.Sprintf("memory=%d", memory-pod.Memory))
+	}
+	return strings.Join(rest, ",")
+}

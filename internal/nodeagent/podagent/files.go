@@ -1,0 +1,145 @@
+package podagent
+
+import (
+	"archive/tar"
+	"bytes"
+	"cmp"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/nodeagent/files"
+	"github.com/kluster-project/kluster/internal/nodespec"
+)
+
+// serialFile holds the highest nodespec.PodSerial that a disk has got.
+const serialFile = "/.kluster/serial"
+
+// errEmptied keeps control planes that have all lost their disks from forming a second, empty cluster.
+var errEmptied = errors.New("this control plane has lost its disk and cannot rejoin etcd; replace it: kluster node remove, then kluster node add")
+
+// restore gives the disk below root those files of the pod's Secret that it lacks.
+func restore(root string, archive []byte, voted bool) error {
+	mark := filepath.Join(root, serialFile)
+	empty, had := !exists(mark), number(mark, "")
+	if empty && voted {
+		return errEmptied
+	}
+	last := had
+	err := unpack(bytes.NewReader(archive), root, func(h *tar.Header) bool {
+		serial, _ := strconv.ParseInt(h.PAXRecords[nodespec.PodSerial], 10, 64) // none: the disk had it first
+		last = max(last, serial)
+		return empty || serial > had
+	})
+	if err != nil {
+		return err
+	}
+	return files.Write(mark, strconv.AppendInt(nil, last, 10), 0o644)
+}
+
+func missing(path string) error {
+	return failure.New("no such file: "+path, failure.Exit(nodespec.PodNotFound))
+}
+
+// unpack writes the wanted files of a tar stream, all if wanted is nil, below a folder.
+func unpack(stream io.Reader, dir string, wanted func(*tar.Header) bool) error {
+	if !exists(dir) {
+		return missing(dir)
+	}
+	for r := tar.NewReader(stream); ; {
+		h, err := r.Next()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err == nil && (wanted == nil || wanted(h)) {
+			err = put(filepath.Join(dir, filepath.Join("/", h.Name)), h, r)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// put makes one file; no reader sees half of it.
+func put(path string, h *tar.Header, content io.Reader) error {
+	own := func(path string) error {
+		return errors.Join(os.Chown(path, h.Uid, h.Gid), os.Chmod(path, h.FileInfo().Mode()))
+	}
+	if h.Typeflag == tar.TypeDir {
+		return cmp.Or(os.MkdirAll(path, 0o700), own(path))
+	}
+	err := os.MkdirAll(filepath.Dir(path), 0o755)
+	draft := filepath.Join(filepath.Dir(path), "."+rand.Text())
+	defer os.Remove(draft)
+	switch h.Typeflag {
+	case tar.TypeSymlink:
+		err = cmp.Or(err, os.Symlink(h.Linkname, draft))
+	case tar.TypeReg:
+		err = cmp.Or(err, writeNew(draft, content), own(draft))
+	default:
+		err = errors.New("it is no file, folder or symbolic link")
+	}
+	if err != nil {
+		return fmt.Errorf("writing %s: %w", path, err)
+	}
+	return os.Rename(draft, path)
+}
+
+func writeNew(path string, content io.Reader) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(f, content)
+	return errors.Join(err, f.Close())
+}
+
+// pack writes files and folders of dir as a tar stream. At least one of them must exist.
+func pack(stream io.Writer, dir string, names []string) error {
+	found := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !exists(filepath.Join(dir, name)) })
+	if len(found) == 0 {
+		return missing(filepath.Join(dir, names[0]))
+	}
+	w := tar.NewWriter(stream)
+	for _, name := range found {
+		err := filepath.Walk(filepath.Join(dir, name), func(path string, info fs.FileInfo, err error) error {
+			if err == nil && info.Mode().Type()&^(fs.ModeDir|fs.ModeSymlink) == 0 {
+				err = add(w, strings.TrimPrefix(path[len(filepath.Clean(dir)):], "/"), path, info)
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return w.Close()
+}
+
+func add(w *tar.Writer, name, path string, info fs.FileInfo) error {
+	link, _ := os.Readlink(path) // "" of what is no link
+	h, err := tar.FileInfoHeader(info, link)
+	if err != nil {
+		return err
+	}
+	if h.Name = name; info.IsDir() {
+		h.Name += "/"
+	}
+	if err := w.WriteHeader(h); err != nil || h.Size == 0 {
+		return err
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	_, err = io.CopyN(w, f, h.Size) // a log may have grown
+	return err
+}

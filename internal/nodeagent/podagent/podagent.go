@@ -1,0 +1,69 @@
+// Package podagent is "kluster-node pod". It gives a pod what a container of an engine has:
+// a root file system that outlives it, fixed addresses on a link with its peers, and a cgroup
+// namespace. It also does what an engine does from outside: run and cancel commands, copy
+// files, measure.
+package podagent
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/wait"
+)
+
+// commands by name, each with the fewest arguments that it takes.
+var commands = map[string]struct {
+	args int
+	run  func(ctx context.Context, args []string) error
+}{
+	"init":   {0, func(context.Context, []string) error { return start() }},
+	"peers":  {1, func(ctx context.Context, a []string) error { return followPeers(ctx, a[0]) }},
+	"ready":  {0, func(context.Context, []string) error { return nil }},
+	"exec":   {4, func(_ context.Context, a []string) error { return become(a[0], a[1], a[2:]) }},
+	"cancel": {1, func(ctx context.Context, a []string) error { return cancel(ctx, a[0]) }},
+	"crash":  {0, func(context.Context, []string) error { return crash() }},
+	"pack":   {2, func(_ context.Context, a []string) error { return pack(os.Stdout, a[0], a[1:]) }},
+	"unpack": {1, func(_ context.Context, a []string) error { return unpack(os.Stdin, a[0], nil) }},
+	"use":    {0, func(context.Context, []string) error { return printUse(os.Stdout) }},
+}
+
+// Main runs one of the commands, and gives its exit code.
+func Main(ctx context.Context, args []string) int {
+	err := run(ctx, args)
+	if err == nil {
+		return 0
+	}
+	fmt.Fprintln(os.Stderr, err)
+	return failure.Code(err)
+}
+
+func run(ctx context.Context, args []string) error {
+	if len(args) == 0 || commands[args[0]].run == nil || len(args) <= commands[args[0]].args {
+		return fmt.Errorf("usage: kluster-node pod %s", strings.Join(slices.Sorted(maps.Keys(commands)), " | "))
+	}
+	// Namespaces and capabilities belong to a thread, which must be the one that calls exec.
+	runtime.LockOSThread()
+	// Kubernetes runs commands as soon as the container does, before it has its own root.
+	for args[0] != "init" && !exists(nodespec.PodFile) {
+		if !wait.For(ctx, look) {
+			return context.Cause(ctx)
+		}
+	}
+	return commands[args[0]].run(ctx, args[1:])
+}
+
+// look is the pause between looks at what takes milliseconds.
+const look = 20 * time.Millisecond
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
+}
