@@ -13,6 +13,10 @@ type Abilities struct {
 	Pauser    Pauser
 	Meter     Meter
 	Connector Connector
+	// Builder runs the throw-away machines of image builds; nil where Images is missing.
+	Builder Provider
+	// HostCluster is nil for an engine.
+	HostCluster HostCluster
 	// Credentials are what the user of this machine has for a registry ("docker.io",
 	// "registry.example:5000"); empty when there are none.
 	Credentials func(ctx context.Context, registry string) (Credentials, error)

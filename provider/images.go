@@ -50,6 +50,8 @@ type Image struct {
 	// Go names them, its platform. Images does not tell them.
 	DiffIDs  []string
 	OS, Arch string
+	// Command is what its first process runs.
+	Command []string
 }
 
 // ImageLayer is a layer of an image as the engine gives it out.

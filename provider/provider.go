@@ -99,6 +99,8 @@ type Access struct {
 	// Apart: nothing that nodes publish on the loopback address can be reached, and no way
 	// round is known.
 	Apart bool
+	// Inside: this process runs in the host cluster, and reaches a Node.Service.
+	Inside bool
 }
 
 // SeesFiles reports whether a path means the same to the engine as to this process.
@@ -107,6 +109,16 @@ func (a Access) SeesFiles() bool { return a.Machine == "" && a.Host == "" }
 // Selector matches objects that carry all of these labels. An empty value
 // matches any value of that label.
 type Selector map[string]string
+
+// Matches reports whether labels fit sel.
+func (sel Selector) Matches(labels map[string]string) bool {
+	for name, want := range sel {
+		if value, ok := labels[name]; !ok || want != "" && value != want {
+			return false
+		}
+	}
+	return true
+}
 
 // Host is the engine and the machine it runs on.
 type Host struct {
@@ -122,7 +134,7 @@ type Host struct {
 	Arch     string // as Go names it: amd64, arm64
 	CPUs     int
 	Memory   int64 // bytes
-	// CgroupVersion is 1 or 2; StorageDriver is the engine's.
+	// CgroupVersion is 1 or 2, or 0 where nodes find it out themselves; StorageDriver is the engine's.
 	CgroupVersion int
 	StorageDriver string
 	// MissingCgroups are the cgroup controllers among cpu, memory and pids that the engine
@@ -218,6 +230,8 @@ type NodeSpec struct {
 	// Restart asks the engine to start the node again whenever it ends by itself, and
 	// whenever the engine comes back, however that ended, unless StopNode has stopped it.
 	Restart bool
+	// Ephemeral allows a disk that does not outlive a stop, where that is cheaper.
+	Ephemeral bool
 }
 
 // Mount is a host path inside a node.
@@ -264,6 +278,22 @@ type Node struct {
 	NetworkIDs map[string]string
 	Ports      []Port
 	Created    time.Time
+	// Ephemeral: its disk would not outlive a stop.
+	Ephemeral bool `json:",omitempty"`
+	// Service is the name of a load balancer that is the host cluster's own. It finds the control
+	// planes itself, has no files and runs no commands.
+	Service string `json:",omitempty"`
+	// HeldUntil lies ahead for as long as the process runs that made a load balancer, a lock or the
+	// record of a fault. It is zero where the provider does not keep track.
+	HeldUntil time.Time `json:",omitzero"`
+}
+
+// Stoppable says why a node cannot be stopped or killed, nil if it can.
+func (n Node) Stoppable() error {
+	if n.Ephemeral {
+		return Unable(n.Name + " has no claim and would lose its disk; nodes have one without --ephemeral, in a host cluster with a StorageClass")
+	}
+	return nil
 }
 
 // Credentials are a user's for a registry: a name and a password, or an identity

@@ -5,6 +5,7 @@ package naming
 import (
 	"fmt"
 	"net/netip"
+	"strings"
 
 	"github.com/kluster-project/kluster/internal/nodespec"
 )
@@ -62,6 +63,18 @@ func (s Scheme) Context(cluster string) string { return schemes[s].contextPrefix
 // Contexts are all that a cluster of this name can have.
 func Contexts(cluster string) []string {
 	return []string{Kluster.Context(cluster), Kind.Context(cluster)}
+}
+
+// Hosted is the context of a cluster in a host cluster, which may have the same name.
+func Hosted(cluster, hostContext string) string { return Kluster.Context(cluster) + "@" + hostContext }
+
+// HostOf is the host's context in one of Hosted, "" of any other.
+func HostOf(context string) string {
+	if !strings.HasPrefix(context, Kluster.Context("")) {
+		return ""
+	}
+	_, host, _ := strings.Cut(context, "@")
+	return host
 }
 
 // Node is the name of a cluster's node, and of its machine; number counts from 1 in each

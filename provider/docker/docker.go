@@ -6,7 +6,6 @@ package docker
 import (
 	"context"
 	"fmt"
-	"sync"
 
 	"github.com/docker/docker/api/types/system"
 	"github.com/docker/docker/api/types/versions"
@@ -51,7 +50,7 @@ func New(ctx context.Context) (*Provider, error) {
 		return nil, fmt.Errorf("setting up the client of %s: %w", end.address(), err)
 	}
 	p := &Provider{api: api, endpoint: end, proxies: proxyEnv(file, end.host)}
-	p.info, p.missing = once(api.Info), once(p.lackedCaps)
+	p.info, p.missing = provider.Once(api.Info), provider.Once(p.lackedCaps)
 	if err := p.negotiate(ctx); err != nil {
 		api.Close()
 		return nil, err
@@ -59,26 +58,9 @@ func New(ctx context.Context) (*Provider, error) {
 	return p, nil
 }
 
-// once remembers the first answer without an error.
-func once[T any](ask func(context.Context) (T, error)) func(context.Context) (T, error) {
-	var mu sync.Mutex
-	var answer T
-	known := false
-	return func(ctx context.Context) (T, error) {
-		mu.Lock()
-		defer mu.Unlock()
-		var err error
-		if !known {
-			answer, err = ask(ctx)
-			known = err == nil
-		}
-		return answer, err
-	}
-}
-
 // Abilities implements provider.Provider.
 func (p *Provider) Abilities() provider.Abilities {
-	return provider.Abilities{Images: p, Stopper: p, Pauser: p, Meter: p, Connector: p, Credentials: Credentials}
+	return provider.Abilities{Images: p, Stopper: p, Pauser: p, Meter: p, Connector: p, Builder: p, Credentials: Credentials}
 }
 
 // Close drops idle connections to the engine.

@@ -45,7 +45,7 @@ func (p *Provider) Image(ctx context.Context, ref string) (provider.Image, error
 		img.Config = held.ID
 	}
 	if held.Config != nil {
-		img.Labels = held.Config.Labels
+		img.Labels, img.Command = held.Config.Labels, slices.Concat(held.Config.Entrypoint, held.Config.Cmd)
 	}
 	// An image without a date has the zero time.
 	img.Created, _ = time.Parse(time.RFC3339Nano, held.Created)

@@ -139,20 +139,10 @@ func (p *Provider) Host(ctx context.Context) (provider.Host, error) {
 
 // Abilities implements provider.Provider.
 func (p *Provider) Abilities() provider.Abilities {
-	return provider.Abilities{Images: p, Stopper: p, Pauser: p, Meter: p, Connector: p, Credentials: p.Credentials}
+	return provider.Abilities{Images: p, Stopper: p, Pauser: p, Meter: p, Connector: p, Builder: p, Credentials: p.Credentials}
 }
 
 // Access implements provider.Provider.
 func (p *Provider) Access(ctx context.Context) (provider.Access, error) {
 	return p.From, p.begin(ctx, "Access", "")
-}
-
-// matches reports whether labels fit sel.
-func matches(labels map[string]string, sel provider.Selector) bool {
-	for name, want := range sel {
-		if value, ok := labels[name]; !ok || want != "" && value != want {
-			return false
-		}
-	}
-	return true
 }

@@ -27,7 +27,7 @@ func (p *Provider) Images(ctx context.Context, sel provider.Selector) ([]provide
 	byID := map[string]provider.Image{}
 	for _, ref := range slices.Sorted(maps.Keys(p.images)) {
 		img := p.images[ref].Image
-		if matches(img.Labels, sel) {
+		if sel.Matches(img.Labels) {
 			img.Refs = append(byID[img.ID].Refs, ref)
 			byID[img.ID] = img
 		}

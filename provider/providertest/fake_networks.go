@@ -17,7 +17,7 @@ func (p *Provider) Networks(ctx context.Context, sel provider.Selector) ([]provi
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(p.networks), func(n provider.Network) bool {
-		return !matches(n.Labels, sel)
+		return !sel.Matches(n.Labels)
 	}), nil
 }
 

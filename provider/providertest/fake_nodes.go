@@ -21,7 +21,7 @@ func (p *Provider) Nodes(ctx context.Context, sel provider.Selector) ([]provider
 	defer p.mu.Unlock()
 	nodes := []provider.Node{}
 	for _, name := range slices.Sorted(maps.Keys(p.nodes)) {
-		if node := p.nodes[name].Node; matches(node.Labels, sel) {
+		if node := p.nodes[name].Node; sel.Matches(node.Labels) {
 			nodes = append(nodes, node)
 		}
 	}

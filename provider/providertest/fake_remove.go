@@ -22,7 +22,7 @@ func (p *Provider) Remove(ctx context.Context, sel provider.Selector) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	maps.DeleteFunc(p.nodes, func(_ string, node *fakeNode) bool {
-		if !matches(node.Labels, sel) {
+		if !sel.Matches(node.Labels) {
 			return false
 		}
 		node.halt(137)
@@ -31,11 +31,11 @@ func (p *Provider) Remove(ctx context.Context, sel provider.Selector) error {
 	for _, node := range p.nodes { // those of others are taken off what goes
 		if node.lives() {
 			node.Networks = slices.DeleteFunc(slices.Clone(node.Networks), func(name string) bool {
-				return slices.ContainsFunc(p.networks, func(n provider.Network) bool { return n.Name == name && matches(n.Labels, sel) })
+				return slices.ContainsFunc(p.networks, func(n provider.Network) bool { return n.Name == name && sel.Matches(n.Labels) })
 			})
 		}
 	}
-	p.networks = slices.DeleteFunc(p.networks, func(n provider.Network) bool { return matches(n.Labels, sel) })
+	p.networks = slices.DeleteFunc(p.networks, func(n provider.Network) bool { return sel.Matches(n.Labels) })
 	return nil
 }
 
@@ -52,7 +52,7 @@ func (p *Provider) Leftovers(ctx context.Context, sel provider.Selector) ([]stri
 	var nodes, others []string
 	for _, name := range slices.Sorted(maps.Keys(p.nodes)) {
 		node := p.nodes[name]
-		if !matches(node.Labels, sel) {
+		if !sel.Matches(node.Labels) {
 			continue
 		}
 		nodes = append(nodes, "node "+name)
@@ -61,7 +61,7 @@ func (p *Provider) Leftovers(ctx context.Context, sel provider.Selector) ([]stri
 		}
 	}
 	for _, n := range p.networks {
-		if matches(n.Labels, sel) {
+		if sel.Matches(n.Labels) {
 			others = append(others, "network "+n.Name)
 		}
 	}

@@ -1,0 +1,102 @@
+package kubernetes
+
+import (
+	"archive/tar"
+	"bytes"
+	"cmp"
+	"errors"
+	"io"
+	"maps"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// tree is the files of a tar archive, by absolute path.
+type tree map[string]entry
+
+type entry struct {
+	*tar.Header
+	data []byte
+}
+
+func readTree(archive []byte, dir string) (tree, error) {
+	t := tree{}
+	for r := tar.NewReader(bytes.NewReader(archive)); ; {
+		h, err := r.Next()
+		if errors.Is(err, io.EOF) {
+			return t, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		data, err := io.ReadAll(r)
+		if err != nil {
+			return nil, err
+		}
+		t[path.Join(dir, h.Name)] = entry{h, data}
+	}
+}
+
+// archive names the files as seen from a folder above all of them.
+func (t tree) archive(from string) ([]byte, error) {
+	var out bytes.Buffer
+	w := tar.NewWriter(&out)
+	for _, file := range slices.Sorted(maps.Keys(t)) {
+		e := t[file]
+		if e.Name, e.Format = strings.TrimPrefix(file[len(from):], "/"), tar.FormatPAX; e.Typeflag == tar.TypeDir {
+			e.Name += "/"
+		}
+		if err := cmp.Or(w.WriteHeader(e.Header), errorOf(w.Write(e.data))); err != nil {
+			return nil, err
+		}
+	}
+	err := w.Close()
+	return out.Bytes(), err
+}
+
+// merge adds an archive below dir to the kept one. Pending files, which the node's disk lacks,
+// get the next serial; others keep theirs, so that serials never fall.
+func merge(kept []byte, dir string, archive []byte, pending bool) ([]byte, error) {
+	all, err := readTree(kept, "/")
+	if err != nil {
+		return nil, err
+	}
+	more, err := readTree(archive, dir)
+	if err != nil {
+		return nil, err
+	}
+	last := 0
+	for _, e := range all {
+		serial, _ := strconv.Atoi(e.PAXRecords[nodespec.PodSerial]) // none is 0
+		last = max(last, serial)
+	}
+	for file, e := range more {
+		if old, had := all[file]; pending {
+			e.PAXRecords = map[string]string{nodespec.PodSerial: strconv.Itoa(last + 1)}
+		} else if had {
+			e.PAXRecords = old.PAXRecords
+		}
+		all[file] = e
+	}
+	return all.archive("/")
+}
+
+// extract gives a file or folder of the kept archive, as CopyFrom does.
+func extract(kept []byte, file string) ([]byte, error) {
+	all, err := readTree(kept, "/")
+	if err != nil {
+		return nil, err
+	}
+	maps.DeleteFunc(all, func(other string, _ entry) bool {
+		return !strings.HasPrefix(other+"/", strings.TrimSuffix(file, "/")+"/")
+	})
+	if len(all) == 0 {
+		return nil, provider.ErrNotFound
+	}
+	return all.archive(path.Dir(file))
+}

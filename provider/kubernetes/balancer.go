@@ -1,0 +1,44 @@
+package kubernetes
+
+import (
+	"context"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"github.com/kluster-project/kluster/internal/nodespec"
+)
+
+// What jobs in the host cluster find in a cluster's namespace.
+const apiService, kubeconfigSecret = "api", "kubeconfig"
+
+// startBalancer makes the API's Service. A pod with haproxy would take the API along when its
+// host node dies.
+func (p *Provider) startBalancer(ctx context.Context, r *record) error {
+	service := &corev1.Service{ObjectMeta: r.owned(apiService), Spec: corev1.ServiceSpec{
+		Selector: controlPlanes, Ports: []corev1.ServicePort{{Name: "https", Port: nodespec.APIPort, TargetPort: intstr.FromInt32(nodespec.APIServerPort)}},
+	}}
+	if _, err := p.api.CoreV1().Services(r.at.Namespace).Create(ctx, service, metav1.CreateOptions{}); ignore(err, apierrors.IsAlreadyExists) != nil {
+		return err
+	}
+	return p.change(ctx, r.id(), wantRunning)
+}
+
+// ShareKubeconfig implements provider.HostCluster.
+func (p *Provider) ShareKubeconfig(ctx context.Context, balancerID string, conf []byte) error {
+	r, err := p.find(ctx, balancerID)
+	if err != nil {
+		return err
+	}
+	secret := &corev1.Secret{ObjectMeta: r.owned(kubeconfigSecret), Data: map[string][]byte{"config": conf}}
+	return explain(errorOf(p.api.CoreV1().Secrets(r.at.Namespace).Create(ctx, secret, metav1.CreateOptions{})), "creating Secret %s", kubeconfigSecret)
+}
+
+// owned is the metadata of an object that the host cluster removes with the record.
+func (r *record) owned(name string) metav1.ObjectMeta {
+	meta := r.meta()
+	meta.Name, meta.OwnerReferences = name, []metav1.OwnerReference{{APIVersion: "v1", Kind: "ConfigMap", Name: r.at.Name, UID: r.at.UID}}
+	return meta
+}

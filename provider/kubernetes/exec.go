@@ -1,0 +1,144 @@
+package kubernetes
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"sync/atomic"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/httpstream"
+	"k8s.io/client-go/kubernetes/scheme"
+	"k8s.io/client-go/tools/remotecommand"
+	"k8s.io/client-go/transport/spdy"
+	"k8s.io/client-go/util/exec"
+	"k8s.io/klog/v2"
+
+	"github.com/kluster-project/kluster/internal/collect"
+	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// keptOutput is how many bytes of a failed command's standard error its error has.
+const keptOutput = 4 << 10
+
+// agent is a command line of internal/nodeagent/podagent.
+func agent(args ...string) []string { return append([]string{nodespec.NodeBinary, "pod"}, args...) }
+
+// Exec implements provider.Provider.
+func (p *Provider) Exec(ctx context.Context, id string, cmd provider.Command) error {
+	r, pod, err := p.lookUp(ctx, id)
+	switch {
+	case err != nil:
+		return err
+	case r.Pod == nil:
+		return provider.Unable(r.Name + " is a Service of the host cluster, in which no command can run")
+	case !runs(pod):
+		return fmt.Errorf("running %s in %q: %w", cmd.Args[0], r.Name, provider.ErrNotRunning)
+	}
+	mark := rand.Text()
+	err = p.stream(ctx, r, slices.Concat(agent("exec", mark, cmp.Or(cmd.Dir, "/")), cmd.Env, []string{"--"}, cmd.Args), cmd)
+	if failed, ok := errors.AsType[*provider.ExecError](err); ok {
+		failed.Args = cmd.Args
+		return failed
+	}
+	if err != nil && ctx.Err() != nil {
+		ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), answerTime/2)
+		defer cancel()
+		_ = p.stream(ending, r, agent("cancel", mark), provider.Command{}) // else it only loses its streams
+		err = context.Cause(ctx)
+	}
+	return explain(err, "running %s in %q", cmd.Args[0], r.Name)
+}
+
+// stream runs args in a node's pod, with the streams of cmd.
+func (p *Provider) stream(ctx context.Context, r *record, args []string, cmd provider.Command) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	to := p.api.CoreV1().RESTClient().Post().Namespace(r.at.Namespace).Resource("pods").Name(r.podName()).SubResource("exec").
+		VersionedParams(&corev1.PodExecOptions{Container: container, Command: args, Stdin: cmd.Stdin != nil, Stdout: true, Stderr: !cmd.TTY, TTY: cmd.TTY}, scheme.ParameterCodec)
+	transport, upgrader, err := spdy.RoundTripperFor(p.config)
+	if err != nil {
+		return err
+	}
+	s := &session{Upgrader: upgrader}
+	executor, err := remotecommand.NewSPDYExecutorForTransports(transport, s, http.MethodPost, to.URL())
+	if err != nil {
+		return err
+	}
+	tail := &collect.End{Most: keptOutput}
+	streams := remotecommand.StreamOptions{Stdin: cmd.Stdin, Stdout: cmp.Or(cmd.Stdout, io.Discard), Tty: cmd.TTY}
+	if cmd.TTY {
+		streams.TerminalSizeQueue = &sizes{first: [2]uint{cmd.Cols, cmd.Rows}, later: cmd.Resize, done: ctx.Done()}
+	} else {
+		streams.Stderr = cmp.Or[io.Writer](cmd.Stderr, tail)
+	}
+	// What client-go logs of streams that break is in the error, too.
+	err = executor.StreamWithContext(klog.NewContext(ctx, klog.Logger{}), streams)
+	if ended, ok := errors.AsType[exec.CodeExitError](err); ok {
+		return &provider.ExecError{Node: r.Name, Args: args, Code: ended.Code, Output: string(tail.Bytes())}
+	}
+	if err == nil && !s.ended.Load() {
+		return errors.New("the connection broke before the command had ended")
+	}
+	return err
+}
+
+// session notices whether the kubelet has said how a command ended: client-go takes a
+// connection that breaks for success.
+type session struct {
+	spdy.Upgrader
+	httpstream.Connection
+	ended atomic.Bool
+}
+
+func (s *session) NewConnection(answer *http.Response) (_ httpstream.Connection, err error) {
+	s.Connection, err = s.Upgrader.NewConnection(answer)
+	return s, err
+}
+
+func (s *session) CreateStream(headers http.Header) (httpstream.Stream, error) {
+	stream, err := s.Connection.CreateStream(headers)
+	if err == nil && headers.Get(corev1.StreamType) == corev1.StreamTypeError {
+		stream = statusStream{stream, &s.ended}
+	}
+	return stream, err
+}
+
+type statusStream struct {
+	httpstream.Stream
+	heard *atomic.Bool
+}
+
+func (s statusStream) Read(to []byte) (int, error) {
+	n, err := s.Stream.Read(to)
+	s.heard.CompareAndSwap(false, n > 0)
+	return n, err
+}
+
+// sizes are those of a terminal, as columns and rows.
+type sizes struct {
+	first [2]uint
+	later <-chan [2]uint
+	done  <-chan struct{}
+}
+
+func (s *sizes) Next() *remotecommand.TerminalSize {
+	size, more := s.first, true
+	if s.first = [2]uint{}; size == s.first {
+		select {
+		case size, more = <-s.later:
+		case <-s.done:
+			more = false
+		}
+	}
+	if !more {
+		return nil
+	}
+	return &remotecommand.TerminalSize{Width: uint16(size[0]), Height: uint16(size[1])}
+}

@@ -1,0 +1,189 @@
+package kubernetes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/client-go/tools/portforward"
+	"k8s.io/client-go/transport/spdy"
+	"k8s.io/streaming/pkg/httpstream"
+
+	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/provider"
+)
+
+const (
+	// forwardLook is the pause between looks whether the cluster is still there.
+	forwardLook = 2 * time.Second
+	// forwardPatience is how long the host cluster may be out of reach. It may be gone for good,
+	// and the next command forwards again.
+	forwardPatience = 10 * time.Minute
+	// headStart is how long one control plane is tried alone. The pod of a dead host node counts
+	// as ready for most of a minute.
+	headStart = time.Second
+)
+
+// forwarder leads connections to a ready control plane. Unlike "kubectl port-forward" it has a
+// tunnel for each, so it outlives any pod, and one slow reader holds up no other.
+type forwarder struct {
+	p         *Provider
+	namespace string
+	last      atomic.Value // the name of the pod that answered last
+}
+
+// Forward implements provider.HostCluster.
+func (p *Provider) Forward(ctx context.Context, balancerID string, from net.Listener) error {
+	namespace, _, _ := strings.Cut(balancerID, "/")
+	f := &forwarder{p: p, namespace: namespace}
+	var all sync.WaitGroup
+	defer all.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	all.Go(func() {
+		p.awaitRemoval(ctx, balancerID)
+		from.Close()
+	})
+	for {
+		client, err := from.Accept()
+		if errors.Is(err, net.ErrClosed) {
+			return nil
+		}
+		if err != nil {
+			return fmt.Errorf("forwarding %s: %w", from.Addr(), err)
+		}
+		all.Go(func() {
+			if err := f.serve(ctx, client); err != nil {
+				slog.DebugContext(ctx, "connection not forwarded", "error", err)
+			}
+		})
+	}
+}
+
+func (p *Provider) awaitRemoval(ctx context.Context, id string) {
+	for seen := time.Now(); time.Since(seen) < forwardPatience && wait.For(ctx, forwardLook); {
+		if _, err := p.find(ctx, id); err == nil {
+			seen = time.Now()
+		} else if errors.Is(err, provider.ErrNotFound) {
+			return
+		}
+	}
+}
+
+func (f *forwarder) serve(ctx context.Context, client net.Conn) error {
+	defer client.Close()
+	ctx, cancel := context.WithCancel(ctx) // closes the tunnels
+	defer cancel()
+	pods, err := f.ready(ctx)
+	if err != nil {
+		return err
+	}
+	server, err := firstOf(ctx, pods, func(pod string) (io.ReadWriter, error) { return f.dial(ctx, pod) })
+	if err != nil {
+		return err
+	}
+	go func() {
+		defer cancel()
+		_, _ = io.Copy(server, client) // either side may hang up
+	}()
+	return errorOf(io.Copy(client, server))
+}
+
+// ready names the pods whose API servers are, first the one that answered last.
+func (f *forwarder) ready(ctx context.Context) ([]string, error) {
+	list, err := f.p.api.CoreV1().Pods(f.namespace).List(ctx, listing(controlPlanes))
+	if err != nil {
+		return nil, err
+	}
+	var pods []string
+	for _, pod := range list.Items {
+		switch {
+		case !runs(&pod) || !has(&pod, corev1.PodReady):
+		case f.last.Load() == pod.Name:
+			pods = slices.Insert(pods, 0, pod.Name)
+		default:
+			pods = append(pods, pod.Name)
+		}
+	}
+	return pods, nil
+}
+
+// firstOf tries one pod after the other, without waiting long for any, and gives the first that answers.
+func firstOf(ctx context.Context, pods []string, dial func(pod string) (io.ReadWriter, error)) (io.ReadWriter, error) {
+	answers, failures := make(chan io.ReadWriter, len(pods)), make(chan error, len(pods))
+	err := errors.New("no control plane is ready")
+	for tried, failed := 0, 0; failed < len(pods); tried++ {
+		if tried < len(pods) {
+			go func(pod string) {
+				if server, err := dial(pod); err != nil {
+					failures <- err
+				} else {
+					answers <- server
+				}
+			}(pods[tried])
+		}
+		select {
+		case server := <-answers:
+			return server, nil
+		case err = <-failures:
+			failed++
+		case <-time.After(headStart):
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		}
+	}
+	return nil, err
+}
+
+// dial connects to the API server in a pod, for as long as ctx lasts.
+func (f *forwarder) dial(ctx context.Context, pod string) (io.ReadWriter, error) {
+	tunnel, err := f.tunnel(ctx, pod)
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, func() { tunnel.Close() })
+	open := func(kind string) (httpstream.Stream, error) {
+		headers := http.Header{}
+		headers.Set(corev1.StreamType, kind)
+		headers.Set(corev1.PortHeader, strconv.Itoa(nodespec.APIServerPort))
+		headers.Set(corev1.PortForwardRequestIDHeader, "0")
+		return tunnel.CreateStream(headers)
+	}
+	problems, err := open(corev1.StreamTypeError)
+	if err != nil {
+		return nil, err
+	}
+	go func() {
+		if text, _ := io.ReadAll(problems); len(text) > 0 {
+			tunnel.Close()
+		}
+	}()
+	f.last.Store(pod)
+	return open(corev1.StreamTypeData)
+}
+
+func (f *forwarder) tunnel(ctx context.Context, pod string) (httpstream.Connection, error) {
+	transport, upgrader, err := spdy.RoundTripperFor(f.p.config)
+	if err != nil {
+		return nil, err
+	}
+	to := f.p.api.CoreV1().RESTClient().Post().Namespace(f.namespace).Resource("pods").Name(pod).SubResource("portforward")
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, to.URL().String(), nil)
+	if err != nil {
+		return nil, err
+	}
+	tunnel, _, err := spdy.NegotiateStreaming(upgrader, &http.Client{Transport: transport}, request, portforward.PortForwardProtocolV1Name)
+	return tunnel, err
+}

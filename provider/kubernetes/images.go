@@ -1,0 +1,150 @@
+package kubernetes
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/remote"
+	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/yaml"
+
+	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// image is one as a pod names it.
+type image struct {
+	provider.Image
+	ref  string
+	pull corev1.PullPolicy
+}
+
+// Image implements provider.Provider.
+func (p *Provider) Image(ctx context.Context, ref string) (provider.Image, error) {
+	img, err := p.resolve(ctx, ref)
+	return img.Image, err
+}
+
+// resolve looks for an image in registries, and then in this machine's engine: somebody may have
+// loaded it into the host nodes. Such a name is never pulled, or a privileged pod would run
+// whatever a stranger has by that name on Docker Hub.
+func (p *Provider) resolve(ctx context.Context, ref string) (image, error) {
+	if known, ok := p.images.Load(ref); ok {
+		return known.(image), ctx.Err()
+	}
+	places, err := p.placesOf(ctx, ref)
+	if err != nil {
+		return image{}, err
+	}
+	var unreachable error
+	for _, at := range places {
+		img, err := p.pulled(ctx, at)
+		if err == nil {
+			p.images.Store(ref, img)
+			return img, nil
+		}
+		if !errors.Is(err, provider.ErrNotFound) {
+			unreachable = cmp.Or(unreachable, err)
+		}
+	}
+	img, err := image{ref: ref, pull: corev1.PullNever}, fmt.Errorf("looking up image %q: %w", ref, provider.ErrNotFound)
+	if p.opt.Builder != nil {
+		img.Image, err = p.opt.Builder.Image(ctx, ref)
+	}
+	if err != nil {
+		return image{}, cmp.Or(unreachable, err)
+	}
+	return img, nil
+}
+
+// placesOf are the whole names that an image may have.
+func (p *Provider) placesOf(ctx context.Context, ref string) ([]provider.Registry, error) {
+	if provider.NamesRegistry(ref) {
+		return []provider.Registry{{Here: ref, OnMachines: ref}}, nil
+	}
+	var places []provider.Registry
+	own, err := p.registry(ctx)
+	if own.Here != "" {
+		places = append(places, own.Below(ref))
+	}
+	if tag, ok := strings.CutPrefix(ref, nodespec.ImageRepository+":"); ok && p.opt.Published != "" {
+		places = append(places, provider.Registry{Here: p.opt.Published + ":" + tag, OnMachines: p.opt.Published + ":" + tag})
+	}
+	return places, err
+}
+
+// pulled describes an image of a registry. Pods name it by digest, since their disks hold changes
+// of that very image.
+func (p *Provider) pulled(ctx context.Context, at provider.Registry) (image, error) {
+	h, err := p.Host(ctx)
+	if err != nil {
+		return image{}, err
+	}
+	ref, options, err := at.Open(ctx, p.opt.Credentials)
+	if err != nil {
+		return image{}, err
+	}
+	found, err := remote.Image(ref, append(options, remote.WithPlatform(v1.Platform{OS: "linux", Architecture: h.Arch}))...)
+	if answer, ok := errors.AsType[*transport.Error](err); ok && answer.StatusCode == http.StatusNotFound {
+		err = provider.ErrNotFound
+	}
+	var img provider.Image
+	if err == nil {
+		img, err = describe(found)
+	}
+	if err != nil {
+		return image{}, fmt.Errorf("looking up image %q: %w", at.Here, err)
+	}
+	tagged, _, _ := strings.Cut(at.OnMachines, "@")
+	return image{img, tagged + "@" + img.ID, corev1.PullIfNotPresent}, nil
+}
+
+func describe(img v1.Image) (provider.Image, error) {
+	file, err := img.ConfigFile()
+	if err != nil {
+		return provider.Image{}, err
+	}
+	id, err := img.Digest()
+	return provider.Image{
+		ID: id.String(), Labels: file.Config.Labels, Created: file.Created.Time, OS: file.OS, Arch: file.Architecture,
+		Command: slices.Concat(file.Config.Entrypoint, file.Config.Cmd),
+	}, err
+}
+
+// Registry implements provider.HostCluster.
+func (p *Provider) Registry(ctx context.Context) (provider.Registry, error) { return p.registry(ctx) }
+
+// findRegistry takes the user's, else the one that the host cluster announces (KEP-1755).
+func (p *Provider) findRegistry(ctx context.Context) (provider.Registry, error) {
+	if named := os.Getenv(registryVariable); named != "" {
+		at, plain := strings.CutPrefix(strings.TrimSuffix(strings.TrimPrefix(named, "https://"), "/"), "http://")
+		if !provider.NamesRegistry(at + "/") {
+			return provider.Registry{}, failure.New(fmt.Sprintf("%s=%s names no host, as registry.example/team does", registryVariable, named), failure.Exit(failure.CodeUsage))
+		}
+		return provider.Registry{Here: at, OnMachines: at, InPods: at, Plain: plain}, nil
+	}
+	var hosting struct{ Host, HostFromContainerRuntime, HostFromClusterNetwork string }
+	announced, err := p.api.CoreV1().ConfigMaps(metav1.NamespacePublic).Get(ctx, "local-registry-hosting", metav1.GetOptions{})
+	if err == nil {
+		err = yaml.Unmarshal([]byte(announced.Data["localRegistryHosting.v1"]), &hosting)
+	}
+	if err != nil {
+		return provider.Registry{}, explain(ignore(err, apierrors.IsNotFound), "looking for the host cluster's registry")
+	}
+	r := provider.Registry{Here: hosting.Host, OnMachines: cmp.Or(hosting.HostFromContainerRuntime, hosting.Host), InPods: hosting.HostFromClusterNetwork, Plain: true}
+	if p.Name() == inCluster {
+		r.Here = r.InPods
+	}
+	return r, nil
+}

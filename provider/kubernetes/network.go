@@ -1,0 +1,105 @@
+package kubernetes
+
+import (
+	"cmp"
+	"context"
+	"math/rand/v2"
+	"net/netip"
+
+	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// peersService is the headless Service by which nodes find each other. It also names the record
+// of a namespace's one network.
+const peersService = "nodes"
+
+// Networks implements provider.Provider.
+func (p *Provider) Networks(ctx context.Context, sel provider.Selector) ([]provider.Network, error) {
+	all, err := p.records(ctx, sel)
+	var networks []provider.Network
+	for _, r := range all {
+		if r.isNetwork() {
+			networks = append(networks, r.network())
+		}
+	}
+	return networks, explain(err, "listing networks")
+}
+
+func (r *record) network() provider.Network {
+	return provider.Network{ID: r.id(), Name: r.Name, Labels: r.Labels, Subnets: r.Subnets}
+}
+
+// CreateNetwork implements provider.Provider. Each is an overlay of its own, so subnets never
+// clash. Its random ID keeps out packets for a pod whose address another cluster has by now.
+func (p *Provider) CreateNetwork(ctx context.Context, spec provider.NetworkSpec) (provider.Network, error) {
+	r := &record{Name: spec.Name, Labels: spec.Labels, Subnets: spec.Subnets, VNI: 1 + rand.IntN(1<<24-1)}
+	err := p.keep(ctx, r, peersService)
+	if ns, create := r.at.Namespace, (metav1.CreateOptions{}); err == nil {
+		err = cmp.Or(
+			errorOf(p.api.CoreV1().Services(ns).Create(ctx, r.peers(), create)),
+			errorOf(p.api.NetworkingV1().NetworkPolicies(ns).Create(ctx, r.isolation(), create)),
+			errorOf(p.api.PolicyV1().PodDisruptionBudgets(ns).Create(ctx, r.budget(), create)),
+		)
+	}
+	return r.network(), explain(err, "creating network %q", spec.Name)
+}
+
+// What selects pods.
+var (
+	allNodes      = map[string]string{managedLabel: managedBy}
+	controlPlanes = map[string]string{managedLabel: managedBy, nodespec.LabelRole: string(nodespec.RoleControlPlane)}
+)
+
+// peers also lists pods that are not ready: etcd's members must find each other before any is.
+func (r *record) peers() *corev1.Service {
+	return &corev1.Service{ObjectMeta: r.meta(), Spec: corev1.ServiceSpec{
+		ClusterIP: corev1.ClusterIPNone, PublishNotReadyAddresses: true, Selector: allNodes, IPFamilies: []corev1.IPFamily{corev1.IPv4Protocol},
+	}}
+}
+
+// isolation leaves other namespaces the API alone: the overlay asks nobody who they are.
+func (r *record) isolation() *networkingv1.NetworkPolicy {
+	return &networkingv1.NetworkPolicy{ObjectMeta: r.meta(), Spec: networkingv1.NetworkPolicySpec{
+		PodSelector: metav1.LabelSelector{MatchLabels: allNodes},
+		Ingress: []networkingv1.NetworkPolicyIngressRule{
+			{From: []networkingv1.NetworkPolicyPeer{{PodSelector: &metav1.LabelSelector{}}}},
+			{Ports: []networkingv1.NetworkPolicyPort{{Port: new(intstr.FromInt32(nodespec.APIServerPort))}}},
+		},
+	}}
+}
+
+// budget lets drains of host nodes take one control plane at a time. A broken test cluster
+// holds up no drain.
+func (r *record) budget() *policyv1.PodDisruptionBudget {
+	return &policyv1.PodDisruptionBudget{ObjectMeta: r.meta(), Spec: policyv1.PodDisruptionBudgetSpec{
+		Selector: &metav1.LabelSelector{MatchLabels: controlPlanes}, MaxUnavailable: new(intstr.FromInt32(1)),
+		UnhealthyPodEvictionPolicy: new(policyv1.AlwaysAllow),
+	}}
+}
+
+// onNetwork is a node's pod with its place on the overlay.
+func (p *Provider) onNetwork(ctx context.Context, r *record) (nodespec.Pod, error) {
+	pod := *r.Pod
+	if r.Network == "" {
+		return pod, nil
+	}
+	network, err := p.find(ctx, r.at.Namespace+"/"+peersService)
+	if err != nil {
+		return pod, err
+	}
+	for _, addr := range r.Addrs {
+		for _, subnet := range network.Subnets {
+			if subnet.Contains(addr) {
+				pod.Addrs, pod.VNI, pod.Peers = append(pod.Addrs, netip.PrefixFrom(addr, subnet.Bits())), network.VNI, peersService
+			}
+		}
+	}
+	return pod, nil
+}

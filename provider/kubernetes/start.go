@@ -1,0 +1,128 @@
+package kubernetes
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/kluster-project/kluster/internal/encode"
+	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// StartNode implements provider.Provider. It returns when commands can run in the node.
+func (p *Provider) StartNode(ctx context.Context, id string) error {
+	r, err := p.find(ctx, id)
+	if err != nil {
+		return err
+	}
+	if r.Pod == nil {
+		return explain(p.startBalancer(ctx, r), "starting %q", r.Name)
+	}
+	return explain(p.startPod(ctx, r), "starting node %q", r.Name)
+}
+
+func (p *Provider) startPod(ctx context.Context, r *record) error {
+	pod, err := p.onNetwork(ctx, r)
+	if err != nil {
+		return err
+	}
+	if err := p.setKey(ctx, r, nodespec.PodKey, encode.JSON(pod)); err != nil {
+		return err
+	}
+	if err := p.change(ctx, r.id(), wantRunning); err != nil {
+		return err
+	}
+	if err := p.scale(ctx, r, 1); err != nil {
+		return err
+	}
+	if err := p.awaitPod(ctx, r); err != nil || r.role() != nodespec.RoleControlPlane {
+		return err
+	}
+	return p.setKey(ctx, r, nodespec.PodVotedKey, []byte("true"))
+}
+
+func wantRunning(r *record) { r.Wanted, r.ExitCode = provider.StateRunning, 0 }
+
+// setKey sets one key of a node's Secret.
+func (p *Provider) setKey(ctx context.Context, r *record, key string, value []byte) error {
+	patch := encode.JSON(map[string]any{"data": map[string][]byte{key: value}})
+	return errorOf(p.api.CoreV1().Secrets(r.at.Namespace).Patch(ctx, r.at.Name, types.MergePatchType, patch, metav1.PatchOptions{}))
+}
+
+func (p *Provider) scale(ctx context.Context, r *record, pods int) error {
+	patch := fmt.Appendf(nil, `{"spec": {"replicas": %d}}`, pods)
+	return errorOf(p.api.AppsV1().StatefulSets(r.at.Namespace).Patch(ctx, r.at.Name, types.MergePatchType, patch, metav1.PatchOptions{}))
+}
+
+// patience is how long a pod may wait before the user hears what for.
+const patience = 20 * time.Second
+
+// awaitPod also waits for a pod that fits nowhere: the host cluster may grow.
+func (p *Provider) awaitPod(ctx context.Context, r *record) error {
+	began, why, told := time.Now(), "", ""
+	err := until(ctx, func() (bool, error) {
+		_, pod, err := p.lookUp(ctx, r.id())
+		if err != nil {
+			return false, err
+		}
+		if why = waitsFor(pod); runs(pod) {
+			if err = p.stream(ctx, r, agent("ready"), provider.Command{}); err == nil || apierrors.IsForbidden(err) {
+				return true, err
+			}
+			why = err.Error()
+		}
+		if why != told && time.Since(began) > patience {
+			told = why
+			slog.WarnContext(ctx, r.Name+" waits: "+why)
+		}
+		return false, hopeless(pod)
+	})
+	if err != nil && ctx.Err() != nil {
+		return fmt.Errorf("waiting for its pod (%s): %w", why, err)
+	}
+	return err
+}
+
+// waitsFor says why a pod does not run yet.
+func waitsFor(pod *corev1.Pod) string {
+	if pod == nil {
+		return "its StatefulSet has made no pod"
+	}
+	for _, c := range pod.Status.Conditions {
+		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
+			return c.Message
+		}
+	}
+	if pod.Spec.NodeName == "" {
+		return "its claim is not bound"
+	}
+	return "host node " + pod.Spec.NodeName + " pulls the image and starts the pod"
+}
+
+// noImage are the kubelet's words for an image that it will not get.
+var noImage = []string{"ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName"}
+
+// hopeless is the error of a pod that is not worth waiting for.
+func hopeless(pod *corev1.Pod) error {
+	c, end := containerOf(pod), lastEnd(pod)
+	switch {
+	case c.State.Waiting != nil && slices.Contains(noImage, c.State.Waiting.Reason):
+		return failure.New(fmt.Sprintf("host node %s does not get the image: %s", pod.Spec.NodeName, c.State.Waiting.Message), failure.Exit(failure.CodeHost),
+			failure.Hint("set %s to a registry that you may push to and the host nodes pull from", registryVariable))
+	case c.State.Running != nil || end == nil || end.ExitCode == 0 || end.ExitCode > 128: // a reboot ends by a signal
+		return nil
+	case strings.HasPrefix(end.Message, "usage: kluster-node"):
+		return failure.New("its image is too old to run as a pod", failure.Exit(failure.CodeHost), failure.Hint("build it again: kluster build node-image"))
+	}
+	return fmt.Errorf("its pod ended with code %d: %s", end.ExitCode, strings.TrimSpace(end.Message))
+}
