@@ -261,6 +261,7 @@ graphs:
 # "extract" takes a file of a root; {triplet} is Debian's name of the architecture.
 # "file" takes a file of the graph's first module as it is. "onDemand" is for what only
 # some node images need. With a "package" and an "own", the first is for checkouts.
+# "member" takes a file of the release's archive, whatever the source of the other programs.
 components:
 - {name: kube-apiserver, graph: kubernetes, package: k8s.io/kubernetes/cmd/kube-apiserver, own: control-plane, release: kubernetes}
 - {name: kube-controller-manager, graph: kubernetes, package: k8s.io/kubernetes/cmd/kube-controller-manager, own: control-plane, release: kubernetes}
@@ -292,6 +293,13 @@ components:
 - {name: libyajl, root: crun, extract: "usr/lib/{triplet}/libyajl.so.2", target: "/usr/lib/{triplet}/libyajl.so.2", layer: crun}
 - {name: runsc, graph: gvisor, package: gvisor.dev/gvisor/runsc, target: /usr/local/sbin/runsc, layer: runsc, shared: true, onDemand: true}
 - {name: containerd-shim-runsc-v1, graph: gvisor, own: containerd-shim-runsc-v1, target: /usr/local/bin/containerd-shim-runsc-v1, layer: runsc, shared: true, onDemand: true}
+- &kata {name: kata, release: kata, member: opt/kata/bin/containerd-shim-kata-v2, target: /usr/local/bin/containerd-shim-kata-v2, layer: kata, shared: true, onDemand: true}
+# Upstream's configuration for Cloud Hypervisor, and the files that it names.
+- {<<: *kata, name: kata-configuration, member: opt/kata/share/defaults/kata-containers/configuration-clh.toml, target: /etc/kata-containers/configuration.toml, shared: false}
+- {<<: *kata, name: cloud-hypervisor, member: opt/kata/bin/cloud-hypervisor, target: /opt/kata/bin/cloud-hypervisor}
+- {<<: *kata, name: virtiofsd, member: opt/kata/libexec/virtiofsd, target: /opt/kata/libexec/virtiofsd}
+- {<<: *kata, name: kata-kernel, member: opt/kata/share/kata-containers/vmlinux.container, target: /opt/kata/share/kata-containers/vmlinux.container}
+- {<<: *kata, name: kata-guest, member: opt/kata/share/kata-containers/kata-containers.img, target: /opt/kata/share/kata-containers/kata-containers.img}
 - {name: crictl, graph: cri-tools, package: sigs.k8s.io/cri-tools/cmd/crictl, release: cri-tools, target: /usr/local/bin/crictl, layer: crictl}
 - {name: registry, graph: distribution, own: registry, target: /usr/local/bin/registry, layer: registry, onDemand: true}
 - {name: nginx, root: balancer-nginx, extract: usr/sbin/nginx, target: /usr/sbin/nginx, layer: nginx, onDemand: true}
@@ -358,7 +366,7 @@ suite:
 # review each change, not from the server the file comes from:
 # - kubernetes: kops, pkg/assets/assetdata/k8s-MINOR.yaml; kubespray has those of
 #   kubelet, kubeadm and kubectl too, which must agree.
-# - etcd, crictl: kubespray, roles/kubespray_defaults/vars/main/checksums.yml;
+# - etcd, crictl, Kata Containers: kubespray, roles/kubespray_defaults/vars/main/checksums.yml;
 #   what has left it is in its history.
 # - CoreDNS: tianon/dockerfiles, coredns/Dockerfile and its history.
 # - CNI plugins: both, and minikube's cni-plugins-latest.hash; all must agree.
@@ -498,6 +506,12 @@ releases:
   sha256:
     v1.36.0/amd64: 83855e114566a8a8c44c548d515670f51de3a5e1da8b2effb59870e2f10c25a3
     v1.36.0/arm64: 68328594ccf780a80ae2b092d9f6ce484eec7cf540c275242e8fd954bfd95332
+- name: kata
+  version: v3.32.0
+  url: https://github.com/kata-containers/kata-containers/releases/download/{number}/kata-static-{number}-{arch}.tar.zst
+  sha256:
+    v3.32.0/amd64: 1449ecea50bd91fa73a94648db195d18950fe869ba4b1f12d05f55f1fa7c1b01
+    v3.32.0/arm64: 8736c054d9223974735394f822000823baef509e1c33405ec798240fa9b6e4b5
 - name: agnhost
   image: registry.k8s.io/e2e-test-images/agnhost:{agnhost}
   member: agnhost

@@ -111,7 +111,7 @@ func named[T any](list []T, name string, of func(T) string) *T {
 var RuntimeLayers = []string{"runc", "containerd", "docker", "cri-o"}
 
 // HelperLayers are further programs of runtimes, which no store is made with.
-var HelperLayers = []string{"conmon", "crun", "runsc"}
+var HelperLayers = []string{"conmon", "crun", "runsc", "kata"}
 
 // ProgramLayers lie above the store, the most often changed ones last.
 var ProgramLayers = []string{"manifests", "cni", "crictl", "registry", "nginx", "keepalived", "kubeadm", "kubelet"}

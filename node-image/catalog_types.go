@@ -107,6 +107,8 @@ type Component struct {
 	// Debian packages.
 	Extract string `yaml:"extract"`
 	Root    string `yaml:"root"`
+	// Member is its path in the archive of Release, for one that cannot be built.
+	Member string `yaml:"member"`
 	// Runtimes are the container runtimes that need it; none for all nodes.
 	Runtimes []string `yaml:"runtimes"`
 	Release  string   `yaml:"release"` // where upstream publishes it, by Release.Name
@@ -143,7 +145,7 @@ type Release struct {
 	// Fingerprints which primary keys of these count.
 	Keys         string   `yaml:"keys"`
 	Fingerprints []string `yaml:"fingerprints"`
-	// Member is the program's path in the archive that URL names (.tar.gz), or in the image.
+	// Member is the program's path in the archive that URL names (.tar.gz, .tar.zst), or in the image.
 	Member string `yaml:"member"`
 	// Required: a build from releases is refused where nothing vouches for the file.
 	// Without, the program is compiled then.

@@ -268,7 +268,7 @@ func (x *Resolver) program(comp Component) (Program, error) {
 			return p, fmt.Errorf("reading component %s: %w", comp.Name, err)
 		}
 		p.Kind, p.Source, p.Digest, p.Path = KindFile, SourceFile, digest, file
-	case x.published(comp):
+	case comp.Member != "" || x.published(comp):
 		return p, x.release(&p, comp)
 	case comp.Extract != "":
 		p.Kind, p.Source, p.Version, p.Root, p.File = KindDebian, "debian", "", comp.Root, x.Expand(comp.Extract, comp.Name, "")
@@ -329,7 +329,7 @@ func (x *Resolver) release(p *Program, comp Component) error {
 	rel := x.C.Release(comp.Release)
 	p.Version = cmp.Or(rel.Version, p.Version)
 	expand := func(s string) string { return x.Expand(s, comp.Name, p.Version) }
-	p.Kind, p.URL, p.Member, p.Image = KindRelease, expand(cmp.Or(rel.Image, rel.URL)), expand(rel.Member), rel.Image != ""
+	p.Kind, p.URL, p.Member, p.Image = KindRelease, expand(cmp.Or(rel.Image, rel.URL)), expand(cmp.Or(comp.Member, rel.Member)), rel.Image != ""
 	if sum := x.pin(rel, comp); sum != "" {
 		p.Digest, p.Source = "sha256:"+sum, "release "+p.URL+" (sha256 pinned)"
 		return nil

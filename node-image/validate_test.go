@@ -48,7 +48,7 @@ images: [{ref: "x:{none}", root: none, files: [{component: b, path: x}]}]
 	if err == nil {
 		t.Fatal("no error")
 	}
-	for _, want := range []string{`kubernetes "1.36"`, "component a: twice", `no graph "none"`, "needs one of package, own, c, file and extract", "absolute path", `no layer "nowhere"`, "shared, but in no layer", `no root "none"`, `no component "b"`, "has no version of what its name asks for"} {
+	for _, want := range []string{`kubernetes "1.36"`, "component a: twice", `no graph "none"`, "needs one of package, own, c, file, member and extract", "absolute path", `no layer "nowhere"`, "shared, but in no layer", `no root "none"`, `no component "b"`, "has no version of what its name asks for"} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("%q is not in: %v", want, err)
 		}
@@ -199,13 +199,17 @@ func (c *Catalog) checkSuite(p *problems) {
 }
 
 func (c *Catalog) checkComponent(p *problems, x Component) {
-	if count(x.Package+x.Own, x.C, x.File, x.Extract) != 1 {
-		p.add("component %s: needs one of package, own, c, file and extract", x.Name)
+	if count(x.Package+x.Own, x.C, x.File, x.Member, x.Extract) != 1 {
+		p.add("component %s: needs one of package, own, c, file, member and extract", x.Name)
 	}
 	switch g := c.Graph(x.Graph); {
 	case x.Extract != "":
 		if c.root(x.Root) == nil || x.Graph != "" {
 			p.add("component %s: no root %q, or a graph too", x.Name, x.Root)
+		}
+	case x.Member != "":
+		if x.Release == "" || x.Graph != "" {
+			p.add("component %s: a member needs a release, and no graph", x.Name)
 		}
 	case g == nil:
 		p.add("component %s: no graph %q", x.Name, x.Graph)

@@ -193,7 +193,7 @@ func TestEveryReleaseIsVouchedFor(t *testing.T) {
 	files, pins := map[string]string{}, 0
 	for _, version := range c.Versions() {
 		for _, arch := range []string{"amd64", "arm64"} {
-			r, err := nodeimage.Resolve(t.Context(), nodeimage.Spec{Kubernetes: version, Arch: arch, Source: nodeimage.SourceRelease}, m.env)
+			r, err := nodeimage.Resolve(t.Context(), nodeimage.Spec{Kubernetes: version, Arch: arch, Source: nodeimage.SourceRelease, Extra: nodeimage.HelperLayers}, m.env)
 			if err != nil && !pinned(c, version) {
 				continue // none of its files yet: nobody to take digests from
 			}

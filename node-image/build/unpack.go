@@ -2,12 +2,15 @@ package build
 
 import (
 	"archive/tar"
+	"bufio"
 	"compress/gzip"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path"
+
+	"github.com/klauspost/compress/zstd"
 )
 
 // eachMember calls do with every entry of a tar stream, and reads the stream to its end.
@@ -30,28 +33,64 @@ func eachMember(r io.Reader, do func(h *tar.Header, r io.Reader) error) error {
 // errNoMember is that of an archive that lacks a file.
 var errNoMember = errors.New("not in it")
 
-// unpackMember copies one file out of a .tar.gz. It returns errNoMember.
+// maxLinks ends links that go in circles.
+const maxLinks = 8
+
+// unpackMember copies one file out of a .tar.gz or .tar.zst, following links within the
+// archive. It returns errNoMember.
 func unpackMember(archive, member, file string) error {
-	f, err := os.Open(archive)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	zr, err := gzip.NewReader(f)
-	if err != nil {
-		return fmt.Errorf("unpacking a release: %w", err)
-	}
-	tr := tar.NewReader(zr)
-	for {
-		h, err := tr.Next()
-		if errors.Is(err, io.EOF) {
-			return fmt.Errorf("unpacking a release: %s is %w", member, errNoMember)
-		}
+	for range maxLinks {
+		target, err := copyMember(archive, member, file)
 		if err != nil {
 			return fmt.Errorf("unpacking a release: %w", err)
 		}
-		if path.Clean(h.Name) == path.Clean(member) && h.Typeflag == tar.TypeReg {
-			return writeFile(file, tr)
+		if target == "" {
+			return nil
+		}
+		member = target
+	}
+	return fmt.Errorf("unpacking a release: too many links lead to %s", member)
+}
+
+// copyMember copies a regular file. Of a link it returns the target instead, which may have
+// gone by in the stream.
+func copyMember(archive, member, file string) (target string, err error) {
+	f, err := os.Open(archive)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	plain, err := decompress(bufio.NewReader(f))
+	if err != nil {
+		return "", err
+	}
+	defer plain.Close()
+	for tr := tar.NewReader(plain); ; {
+		switch h, err := tr.Next(); {
+		case errors.Is(err, io.EOF):
+			return "", fmt.Errorf("%s is %w", member, errNoMember)
+		case err != nil:
+			return "", err
+		case path.Join("/", h.Name) != path.Join("/", member):
+		case h.Typeflag == tar.TypeReg:
+			return "", writeFile(file, tr)
+		case h.Typeflag == tar.TypeSymlink && !path.IsAbs(h.Linkname):
+			return path.Join(path.Dir(member), h.Linkname), nil
+		case h.Linkname != "":
+			return h.Linkname, nil
 		}
 	}
+}
+
+const zstdMagic = "\x28\xb5\x2f\xfd"
+
+func decompress(r *bufio.Reader) (io.ReadCloser, error) {
+	if head, _ := r.Peek(len(zstdMagic)); string(head) != zstdMagic { // gzip reports a failed read
+		return gzip.NewReader(r)
+	}
+	zr, err := zstd.NewReader(r)
+	if err != nil {
+		return nil, err
+	}
+	return zr.IOReadCloser(), nil
 }
