@@ -161,7 +161,7 @@ func TestBadTables(t *testing.T) {
 		"addons: [{name: base, description: d, patches: [{kind: A, patch: '{{.'}]}]":                                                       "A ",
 		"addons: [{name: base, description: d, csiDriver: {DriverInfo: {}}}]":                                                              "DriverInfo.Name",
 		"addons: [{name: base, description: d}, {name: other, description: d}]":                                                            "files or a folder",
-		"addons: [{name: base, description: d, ociRuntime: kata}]":                                                                         "unknown OCI runtime",
+		"addons: [{name: base, description: d, ociRuntime: youki}]":                                                                         "unknown OCI runtime",
 		"addons: {": "reading the table",
 	} {
 		if _, err := some(text, nil); err == nil || !strings.Contains(err.Error(), want) {

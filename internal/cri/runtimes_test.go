@@ -160,7 +160,7 @@ func TestGetOCI(t *testing.T) {
 			t.Errorf("%q: %v, %v", name, o, err)
 		}
 	}
-	if _, err := GetOCI("kata"); err == nil || !strings.Contains(err.Error(), "runc, crun") {
+	if _, err := GetOCI("youki"); err == nil || !strings.Contains(err.Error(), "runc, crun") {
 		t.Errorf("error does not say what is known: %v", err)
 	}
 }

@@ -478,7 +478,7 @@ func TestSwapsThatAreRefused(t *testing.T) {
 		err     string
 	}{
 		"an unknown runtime":      {three, nil, nil, SwapOptions{Runtime: "rkt"}, failure.CodeUsage, `unknown container runtime "rkt"`},
-		"an unknown OCI runtime":  {three, nil, nil, SwapOptions{Runtime: "cri-o", OCIRuntime: "kata"}, failure.CodeUsage, `unknown OCI runtime "kata"`},
+		"an unknown OCI runtime":  {three, nil, nil, SwapOptions{Runtime: "cri-o", OCIRuntime: "youki"}, failure.CodeUsage, `unknown OCI runtime "youki"`},
 		"a runtime of kubelets":   {three, nil, nil, SwapOptions{Runtime: "dockershim"}, failure.CodeUsage, "dockershim is a part of the kubelet"},
 		"no such node":            {three, nil, nil, SwapOptions{Runtime: "cri-o", Nodes: []string{"c-9"}}, failure.CodeUsage, `no node "c-9"`},
 		"the load balancer":       {three, nil, nil, SwapOptions{Runtime: "cri-o", Nodes: []string{"c-lb"}}, failure.CodeUsage, "c-lb is the load balancer"},

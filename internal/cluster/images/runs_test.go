@@ -26,7 +26,7 @@ func TestRunsOf(t *testing.T) {
 		{config.Node{Runtime: "cri-o", OCIRuntime: "crun"}, []string{"runc", "crun"}, ""},
 		{config.Node{Runtime: "cri-dockerd"}, nil, ""},
 		{config.Node{Runtime: "containerd"}, nil, "kluster build node-image --runtime containerd"},
-		{config.Node{Runtime: "cri-o", OCIRuntime: "kata"}, nil, "unknown OCI runtime"},
+		{config.Node{Runtime: "cri-o", OCIRuntime: "youki"}, nil, "unknown OCI runtime"},
 	} {
 		got, err := RunsOf(tc.node, twoRuntimes)
 		if (err != nil) != (tc.err != "") || err != nil && !strings.Contains(err.Error(), tc.err) {
