@@ -26,8 +26,8 @@ type Cluster struct {
 	Runtime string `json:"runtime,omitempty" jsonschema:"enum=containerd,enum=cri-dockerd,enum=cri-o,enum=dockershim"`
 	// OCI runtime, which starts the containers, of every node that names none. With
 	// runsc, pods that ask for the RuntimeClass gvisor run in gVisor, and all others
-	// with runc. Default: runc.
-	OCIRuntime string `json:"ociRuntime,omitempty" jsonschema:"enum=runc,enum=crun,enum=runsc"`
+	// with runc; likewise with kata, which needs /dev/kvm. Default: runc.
+	OCIRuntime string `json:"ociRuntime,omitempty" jsonschema:"enum=runc,enum=crun,enum=runsc,enum=kata"`
 	// Whether the cluster may be lost in a power cut or a crash of its host: etcd
 	// does not wait for the disk, and container logs are kept short. A node that is
 	// killed still loses nothing. Default: false.
@@ -80,7 +80,7 @@ type Node struct {
 	// Container runtime. Default: the cluster's.
 	Runtime string `json:"runtime,omitempty" jsonschema:"enum=containerd,enum=cri-dockerd,enum=cri-o,enum=dockershim"`
 	// OCI runtime. Default: the cluster's.
-	OCIRuntime string `json:"ociRuntime,omitempty" jsonschema:"enum=runc,enum=crun,enum=runsc"`
+	OCIRuntime string `json:"ociRuntime,omitempty" jsonschema:"enum=runc,enum=crun,enum=runsc,enum=kata"`
 	// Labels of the Kubernetes node. Default: none but Kubernetes' own.
 	Labels map[string]string `json:"labels,omitempty"`
 	// Taints of the Kubernetes node; an empty list means no taint. Default: none

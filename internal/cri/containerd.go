@@ -64,7 +64,7 @@ func configureContainerd(s Settings) ([]nodespec.File, error) {
 	files := takeHosts(conf)
 	trees := map[string]tomlTree{containerdConfig: conf}
 	for _, o := range s.allOCI() {
-		if o.Sandbox != nil {
+		if o.Sandbox != nil && o.Sandbox.Config != nil {
 			trees[o.Sandbox.File] = o.Sandbox.Config(s)
 		}
 	}
@@ -114,7 +114,11 @@ func handlers(s Settings) tomlTree {
 }
 
 func (x *Sandbox) handler() tomlTree {
-	return tomlTree{"runtime_type": x.Type, "options": tomlTree{"TypeUrl": x.Type + ".options", "ConfigPath": x.File}}
+	h := tomlTree{"runtime_type": x.Type, "options": tomlTree{"TypeUrl": x.Type + ".options", "ConfigPath": x.File}}
+	if x.KVM { // a privileged container gets the guest's devices: the node's cannot be passed in
+		h["privileged_without_host_devices"] = true
+	}
+	return h
 }
 
 func containerdRuntime(s Settings) tomlTree {

@@ -187,3 +187,19 @@ func TestBadPatches(t *testing.T) {
 		}
 	}
 }
+
+func TestContainerdWithKata(t *testing.T) {
+	kata, err := GetOCI("kata")
+	if err != nil {
+		t.Fatal(err)
+	}
+	all := files(t, containerd, Settings{OCI: []OCI{runc, kata}})
+	for key, want := range map[string]any{"runtime_type": "io.containerd.kata.v2", "privileged_without_host_devices": true} {
+		if got := at(t, all[containerdConfig], "plugins", pluginRuntime, "containerd", "runtimes", "kata", key); got != want {
+			t.Errorf("%s = %v, want %v", key, got, want)
+		}
+	}
+	if _, written := all[kata.Sandbox.File]; written {
+		t.Error("upstream's configuration is overwritten")
+	}
+}

@@ -28,9 +28,11 @@ type Sandbox struct {
 	// Class is the name of the RuntimeClass.
 	Class string
 	// Type is what containerd calls its shim ("io.containerd.runsc.v1"), File is what the
-	// shim reads, and Config gives the text of that.
+	// shim reads, and Config gives the text of that; nil where the node image has it.
 	Type, File string
 	Config     func(Settings) tomlTree
+	// KVM: pods are virtual machines, so that nodes need /dev/kvm.
+	KVM bool
 }
 
 var runc = OCI{Name: "runc", Program: "/usr/local/sbin/runc", Shim: "/usr/local/sbin/kluster-oci"}
@@ -41,6 +43,10 @@ var ociTable = []OCI{
 	// Debian 12's crun refuses all but 1.0, which newer ones only add to.
 	{Name: "crun", Program: "/usr/bin/crun", Shim: "/usr/local/sbin/kluster-oci-crun", Spec: "1.0.2"},
 	runsc,
+	// With Cloud Hypervisor, which unlike QEMU needs no vhost devices of the host.
+	{Name: "kata", Program: "/usr/local/bin/containerd-shim-kata-v2", Sandbox: &Sandbox{
+		Class: "kata", Type: "io.containerd.kata.v2", File: "/etc/kata-containers/configuration.toml", KVM: true,
+	}},
 }
 
 // AllOCI lists the OCI runtimes, the default first.

@@ -1,11 +1,21 @@
 package create
 
 import (
+	"context"
 	"slices"
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/cri"
 )
+
+// checkRuntimes checks that the host can run the nodes' OCI runtimes.
+func (c *creation) checkRuntimes(ctx context.Context) error {
+	var names []string
+	for _, n := range c.Cfg.Nodes {
+		names = append(names, n.OCIRuntime)
+	}
+	return c.CheckKVM(ctx, names...)
+}
 
 // noteRuntimes says what users of the nodes' runtimes must know.
 func (c *creation) noteRuntimes() {
