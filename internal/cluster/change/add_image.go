@@ -15,6 +15,9 @@ import (
 // bringImage finds or makes an image for new nodes whose runtimes no image of the cluster
 // holds, as a create does. Whatever else is wrong is for the add to say.
 func (m *Manager) bringImage(ctx context.Context, opt *AddOptions, machines []provider.Node) error {
+	if err := m.CheckKVM(ctx, opt.OCIRuntime); err != nil {
+		return err
+	}
 	controlPlane := slices.IndexFunc(machines, func(n provider.Node) bool { return cluster.IsControlPlane(n) && n.State == provider.StateRunning })
 	if opt.Image != "" || controlPlane < 0 {
 		return nil
