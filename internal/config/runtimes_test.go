@@ -99,3 +99,15 @@ func TestAddonOfAnOCIRuntime(t *testing.T) {
 		t.Errorf("without it: %v", err)
 	}
 }
+
+func TestWhatIsNotOfferedNamesAWayOut(t *testing.T) {
+	for set, want := range map[string]string{
+		"networking.cni=calico":          "--cni none",
+		"ociRuntime=firecracker":         "--oci-runtime kata",
+		"runtime=firecracker-containerd": "--oci-runtime kata",
+	} {
+		if _, err := FromFlags(Flags{Set: []string{set}}, runtimeOptions); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v", set, err)
+		}
+	}
+}

@@ -63,8 +63,11 @@ func nearestOrAll(written string, known []string) string {
 	return "known: " + strings.Join(known, ", ")
 }
 
-// nearest is `did you mean "x"?`, or "" where no known word is near.
+// nearest is `did you mean "x"?`, or what to do without a thing that kluster lacks, or "".
 func nearest(written string, known []string) string {
+	if hint := unoffered[written]; hint != "" {
+		return hint
+	}
 	if plain := width.Fold.String(written); plain != written && slices.Contains(known, plain) {
 		return fmt.Sprintf("these are full-width letters: type %q", plain)
 	}
