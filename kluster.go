@@ -39,6 +39,9 @@ type Options struct {
 	CacheDir string
 	// Log, if not nil, is told of the steps of long work, a line each.
 	Log io.Writer
+	// Provider is "docker", or "kubernetes" for nodes that are pods of the cluster of the
+	// kubeconfig context HostContext. The defaults are those of the command's flags.
+	Provider, HostContext string
 }
 
 // Engine is a container engine of this machine, with its clusters.
@@ -50,7 +53,7 @@ type Engine struct {
 // Connect reaches the engine, as DOCKER_HOST or the current context of the docker
 // command say.
 func Connect(ctx context.Context, opt Options) (*Engine, error) {
-	p, err := local.Connect(ctx)
+	p, err := local.Target{Provider: opt.Provider, HostContext: opt.HostContext}.Connect(ctx, local.Connect)
 	if err != nil {
 		return nil, err
 	}
@@ -129,8 +132,10 @@ func (e *Engine) Create(ctx context.Context, opt CreateOptions) (*Cluster, error
 	if err != nil {
 		return nil, err
 	}
-	if err := doctor.RaiseInotify(e.log); err != nil {
-		return nil, err
+	if e.manager.HostCluster() == nil {
+		if err := doctor.RaiseInotify(e.log); err != nil {
+			return nil, err
+		}
 	}
 	_, err = e.manager.Create(ctx, create.Options{
 		Config: cfg, Wait: cmp.Or(opt.Timeout, usualTime), Retain: opt.Retain, Kubeconfig: opt.Kubeconfig, NoKubeconfig: opt.Kubeconfig == "",

@@ -153,6 +153,7 @@ var bans = []struct {
 }{
 	{"github.com/docker/docker", []string{"provider/docker", "e2e/suites"}, "the provider interface"},
 	{module + "/provider/docker", []string{"provider/docker", "internal/local"}, "the provider interface"},
+	{module + "/provider/kubernetes", []string{"internal/local"}, "the provider interface"},
 	{module + "/provider/providertest", []string{"provider", "internal/cluster/clustertest"}, "a real provider: this one is for tests"},
 	{"github.com/spf13/cobra", []string{"internal/cli", "cmd"}, "plain functions"},
 	{"k8s.io/kubernetes", nil, "a module graph of its own, as node images do"},

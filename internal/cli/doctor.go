@@ -13,7 +13,7 @@ import (
 )
 
 const doctorLong = `Checks whether this machine can run clusters, and says how to fix what is
-missing. It changes nothing.
+missing. It changes nothing. With --provider kubernetes it checks the host cluster.
 The exit code is 4 when clusters cannot be made.`
 
 func newDoctorCmd(a *app) *cobra.Command {
@@ -30,7 +30,11 @@ func newDoctorCmd(a *app) *cobra.Command {
 }
 
 func runDoctor(ctx context.Context, a *app, format string) error {
-	checks, err := doctor.Examine(ctx, doctor.ThisHost(a.Deps.Connect, a.Deps.FreeSubnets))
+	examine := doctor.Examine
+	if a.InHostCluster() {
+		examine = doctor.ExamineHostCluster
+	}
+	checks, err := examine(ctx, doctor.ThisHost(a.Connect, a.Deps.FreeSubnets))
 	if err != nil {
 		return err
 	}

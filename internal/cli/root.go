@@ -1,12 +1,17 @@
 package cli
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cli/e2ecmd"
 	"github.com/kluster-project/kluster/internal/cli/faultcmd"
 	"github.com/kluster-project/kluster/internal/cli/topcmd"
+	"github.com/kluster-project/kluster/internal/local"
+	"github.com/kluster-project/kluster/provider"
 )
 
 const rootLong = `kluster makes real Kubernetes clusters of several nodes on one Docker engine:
@@ -41,11 +46,14 @@ func newRootCmd(a *app) *cobra.Command {
 				a.Begin(cmd.Context())
 				cmd.SetContext(a.signalAt(cmd.Context()))
 			}
-			return nil
+			return a.chooseProvider(cmd)
 		},
 	}
 	cmd.PersistentFlags().BoolVarP(&a.Verbose, "verbose", "v", false, "print details of what is done")
 	cmd.PersistentFlags().BoolVarP(&a.Quiet, "quiet", "q", false, "print results and errors only")
+	cmd.PersistentFlags().StringVar(&a.Target.Provider, "provider", "", "where nodes run: "+strings.Join(local.Providers, " or ")+" (default: $"+provider.Variable+", else the first)")
+	cmd.PersistentFlags().StringVar(&a.Target.HostContext, "host-context", "", "run nodes as pods in the cluster of this kubeconfig context")
+	command.Complete(cmd, "provider", cobra.FixedCompletions(local.Providers, cobra.ShellCompDirectiveNoFileComp))
 	cmd.Flags().BoolVar(&tellVersion, "version", false, "print the version of kluster")
 	cmd.SetFlagErrorFunc(command.FlagError)
 	cmd.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
@@ -55,6 +63,7 @@ func newRootCmd(a *app) *cobra.Command {
 		newLifeCmd(a, pauseLife), newLifeCmd(a, resumeLife),
 		newKubectlCmd(a), newRuntimeCmd(a), newAddonCmd(a), newRegistryCmd(a), e2ecmd.New(a.App), newDoctorCmd(a), newVersionCmd(a),
 		topcmd.New(a.App), newBundleCmd(a), newPruneCmd(a), newNodeCmd(a), faultcmd.New(a.App), newPortCmd(a), newKindCmd(a), newUpgradeCmd(a),
+		newForwardCmd(a),
 	)
 	cmd.InitDefaultCompletionCmd()
 	return cmd
@@ -63,4 +72,16 @@ func newRootCmd(a *app) *cobra.Command {
 // isCompletion reports whether cmd is one of those the shell calls on each Tab.
 func isCompletion(cmd *cobra.Command) bool {
 	return cmd.Name() == cobra.ShellCompRequestCmd || cmd.Name() == cobra.ShellCompNoDescRequestCmd
+}
+
+// ofEngine are the commands that are about this machine's images and registries.
+var ofEngine = []string{"build", "bundle", "prune", "get images", "registry create", "registry list", "registry delete"}
+
+// chooseProvider checks the choice, and takes it back for commands that it is not about.
+func (a *app) chooseProvider(cmd *cobra.Command) error {
+	_, err := a.Target.InHostCluster()
+	if slices.ContainsFunc(ofEngine, func(verb string) bool { return strings.HasPrefix(cmd.CommandPath(), "kluster "+verb) }) {
+		a.UseEngine()
+	}
+	return err
 }

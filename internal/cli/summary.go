@@ -5,6 +5,7 @@ import (
 	"os/exec"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/naming"
 	"github.com/kluster-project/kluster/internal/nodespec"
 	"github.com/kluster-project/kluster/internal/shell"
 )
@@ -33,6 +34,9 @@ func nodesInWords(n int) string {
 // for, "" for the one that kubectl reads anyway.
 func advice(s *cluster.Summary, kubeconfig string) string {
 	if _, err := exec.LookPath("kubectl"); err != nil {
+		if host := naming.HostOf(s.Context); host != "" {
+			return fmt.Sprintf("kluster kubectl --host-context %s --cluster %s -- get nodes", shell.Quote(host), s.Name)
+		}
 		return fmt.Sprintf("kluster kubectl --cluster %s -- get nodes", s.Name)
 	}
 	if kubeconfig == "" {

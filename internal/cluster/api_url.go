@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -37,7 +38,7 @@ func PublishesAPI(n provider.Node, machines []provider.Node) bool {
 // ServerOf is the API's URL from here: what one of a cluster's nodes publishes, or that
 // machine itself for who is on its network.
 func ServerOf(nodes []provider.Node, from provider.Access) (string, error) {
-	if from.Machine != "" {
+	if from.Machine != "" || from.Inside {
 		return InternalServer(nodes)
 	}
 	_, port, err := apiOf(nodes)
@@ -61,7 +62,7 @@ func InternalServer(nodes []provider.Node) (string, error) {
 		}
 	}
 	n, port, err := apiOf(nodes)
-	return urlOf(n.Name, port.NodePort), err
+	return urlOf(cmp.Or(n.Service, n.Name), port.NodePort), err
 }
 
 func urlOf(host string, port int) string {

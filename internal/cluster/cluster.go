@@ -9,11 +9,13 @@ package cluster
 import (
 	"context"
 	"net/http"
+	"slices"
 	"time"
 
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/kubernetes"
 
+	"github.com/kluster-project/kluster/internal/naming"
 	"github.com/kluster-project/kluster/internal/status"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -50,6 +52,22 @@ func New(p provider.Provider, o Options) *Manager {
 
 // ImageStore is where this machine's images are.
 func (m *Manager) ImageStore() provider.ImageStore { return m.Provider.Abilities().Images }
+
+// HostCluster is the one whose pods the nodes are; nil on an engine.
+func (m *Manager) HostCluster() provider.HostCluster { return m.Provider.Abilities().HostCluster }
+
+// ContextOf is the kubeconfig context of a cluster.
+func (m *Manager) ContextOf(names naming.Scheme, cluster string) string {
+	if h := m.HostCluster(); h != nil {
+		return naming.Hosted(cluster, h.Name())
+	}
+	return names.Context(cluster)
+}
+
+// contextsOf are all that a cluster of this name can have, that of kluster's names first.
+func (m *Manager) contextsOf(cluster string) []string {
+	return slices.Compact([]string{m.ContextOf(naming.Kluster, cluster), m.ContextOf(naming.Kind, cluster)})
+}
 
 // Summary is what a create leaves.
 type Summary struct {

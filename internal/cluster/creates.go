@@ -4,9 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"syscall"
+	"time"
 
-	"github.com/kluster-project/kluster/internal/host"
 	"github.com/kluster-project/kluster/internal/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -132,11 +133,15 @@ func (m *Manager) StateOf(ctx context.Context, nodes []provider.Node) (CreateSta
 	if err != nil {
 		return CreateNone, err
 	}
+	var heldUntil time.Time
+	if i := slices.IndexFunc(nodes, IsLoadBalancer); i >= 0 {
+		heldUntil = nodes[i].HeldUntil
+	}
 	for _, n := range nodes {
 		if isLock(n) || isFault(n) {
 			continue // of what is done to a cluster, not of its create
 		}
-		if by, ok := ParseCreator(n.Labels[nodespec.LabelCreator]); ok && by.MayRun(self, host.Started) {
+		if by, ok := ParseCreator(n.Labels[nodespec.LabelCreator]); ok && by.mayHold(self, heldUntil) {
 			return CreateRuns, nil
 		}
 	}

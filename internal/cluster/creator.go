@@ -6,6 +6,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/kluster-project/kluster/internal/host"
 	"github.com/kluster-project/kluster/internal/nodespec"
@@ -66,6 +67,19 @@ func (c Creator) MayRun(viewer Creator, started func(pid int) (string, error)) b
 	}
 	now, err := started(c.PID)
 	return err == nil && now == c.Started
+}
+
+// mayHold is MayRun for the creator of a node with that provider.Node.HeldUntil. Where the
+// provider keeps track, it knows better of a process that cannot be seen.
+func (c Creator) mayHold(viewer Creator, heldUntil time.Time) bool {
+	if heldUntil.IsZero() || c.seenBy(viewer) {
+		return c.MayRun(viewer, host.Started)
+	}
+	return time.Now().Before(heldUntil)
+}
+
+func (c Creator) seenBy(viewer Creator) bool {
+	return c.Boot == viewer.Boot && c.PIDNamespace == viewer.PIDNamespace
 }
 
 // BuildLabel marks the throw-away machines of image builds, each with an ID of

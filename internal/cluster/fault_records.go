@@ -11,7 +11,6 @@ import (
 
 	"github.com/kluster-project/kluster/internal/encode"
 	"github.com/kluster-project/kluster/internal/fault"
-	"github.com/kluster-project/kluster/internal/host"
 	"github.com/kluster-project/kluster/internal/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -38,8 +37,9 @@ type GuardedFault struct {
 	Image    string `json:"image"`
 	Creation string `json:"creation"`
 
-	guard Creator   // known once there is a record
-	made  time.Time // when that was
+	guard     Creator   // known once there is a record
+	made      time.Time // when that was
+	heldUntil time.Time
 }
 
 // Later reports whether the record of another fault was made before: the IDs decide where both were at once.
@@ -100,6 +100,7 @@ func guardedOf(n provider.Node) (g GuardedFault, err error) {
 	}
 	// The labels decide what is touched, whatever the text says.
 	g.ID, g.Cluster, g.made = n.Labels[FaultLabel], n.Labels[nodespec.LabelCluster], n.Created
+	g.heldUntil = n.HeldUntil
 	g.guard, _ = ParseCreator(n.Labels[nodespec.LabelCreator])
 	return g, nil
 }
@@ -110,7 +111,7 @@ const overdueAfter = 5 * time.Second
 
 // overdue reports whether nobody but us will undo a fault.
 func (g GuardedFault) overdue(viewer Creator, now time.Time) bool {
-	return now.After(g.Until.Add(overdueAfter)) || !g.guard.MayRun(viewer, host.Started)
+	return now.After(g.Until.Add(overdueAfter)) || !g.guard.mayHold(viewer, g.heldUntil)
 }
 
 // UndoOverdue undoes the faults whose guard has died or is late, of all clusters: one
@@ -155,15 +156,17 @@ func (m *Manager) UndoGuarded(ctx context.Context, cluster, id string) error {
 
 // remedy is how a fault hits a node from outside, the state that it leaves it in, and its undo.
 type remedy struct {
-	Hit  func(ctx context.Context, p provider.Provider, id string) error
-	left provider.State
-	undo func(ctx context.Context, p provider.Provider, id string) error
+	// Forbids says why a node cannot be hit, nil if it can.
+	Forbids func(p provider.Provider, n provider.Node) error
+	Hit     func(ctx context.Context, p provider.Provider, id string) error
+	left    provider.State
+	undo    func(ctx context.Context, p provider.Provider, id string) error
 }
 
 // Remedies are those of the faults that have a guard.
 var Remedies = map[fault.Kind]remedy{
-	fault.Kill:  {kill, provider.StateStopped, start},
-	fault.Pause: {pause, provider.StatePaused, unpause},
+	fault.Kill:  {Unstoppable, kill, provider.StateStopped, start},
+	fault.Pause: {Unpausable, pause, provider.StatePaused, unpause},
 }
 
 func kill(ctx context.Context, p provider.Provider, id string) error {

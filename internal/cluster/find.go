@@ -32,15 +32,15 @@ func (m *Manager) Only(ctx context.Context, name string) (string, error) {
 	}
 	current := kubeconfig.Current(UsualKubeconfigs(""))
 	for _, n := range names {
-		if !slices.Contains(naming.Contexts(n), current) {
+		if !slices.Contains(m.contextsOf(n), current) {
 			continue
 		}
-		if _, f, err := m.MachinesOf(ctx, n); err == nil && f.Naming.Context(n) == current {
+		if _, f, err := m.MachinesOf(ctx, n); err == nil && m.ContextOf(f.Naming, n) == current {
 			return n, nil
 		}
 	}
 	return "", failure.New(fmt.Sprintf("there are %d clusters: %s", len(names), strings.Join(names, ", ")), failure.Exit(failure.CodeUsage),
-		failure.Hint("choose one with --cluster NAME, or for all commands with: kubectl config use-context %s", naming.Kluster.Context("NAME")))
+		failure.Hint("choose one with --cluster NAME, or for all commands with: kubectl config use-context %s", m.ContextOf(naming.Kluster, "NAME")))
 }
 
 // Exec runs a command in a node of a cluster.

@@ -54,7 +54,7 @@ func (m *Manager) Kubeconfig(ctx context.Context, cluster string, internal bool)
 			return nil, err
 		}
 		f, _ := FactsOf(nodes) // without facts it has kluster's names
-		return kubeconfig.Rewrite(conf, f.Naming.Context(cluster), server)
+		return kubeconfig.Rewrite(conf, m.ContextOf(f.Naming, cluster), server)
 	}
 	return nil, fmt.Errorf("cluster %q has no control plane", cluster)
 }
@@ -66,6 +66,9 @@ func (m *Manager) server(ctx context.Context, nodes []provider.Node) (string, er
 		return "", err
 	}
 	if err := m.JoinNetwork(ctx, NetworkOf(nodes), access); err != nil {
+		return "", err
+	}
+	if err := m.KeepForward(ctx, nodes, access); err != nil {
 		return "", err
 	}
 	return ServerOf(nodes, access)
@@ -88,7 +91,7 @@ func (m *Manager) ReadFile(ctx context.Context, id, path string) ([]byte, error)
 func (m *Manager) RemoveEntry(ctx context.Context, paths []string, cluster string, creations []string) error {
 	var errs []error
 	for _, p := range paths {
-		for _, entry := range entriesIn(p, cluster) {
+		for _, entry := range m.entriesIn(p, cluster) {
 			warning, err := kubeconfig.Remove(ctx, p, entry, creations)
 			if warning != "" {
 				m.Reporter.Note("%s", warning)
@@ -101,13 +104,11 @@ func (m *Manager) RemoveEntry(ctx context.Context, paths []string, cluster strin
 
 // entriesIn are the contexts in a kubeconfig that can be of a cluster of that name. One with
 // kind's name is kind's own unless it says which create of kluster's made it.
-func entriesIn(path, cluster string) []string {
-	entries := []string{naming.Kluster.Context(cluster)}
-	conf, err := os.ReadFile(path)
-	if other := naming.Kind.Context(cluster); err == nil && kubeconfig.CreationIn(conf, other) != "" {
-		entries = append(entries, other)
-	}
-	return entries
+func (m *Manager) entriesIn(path, cluster string) []string {
+	conf, _ := os.ReadFile(path) // without the file there is no entry
+	return slices.DeleteFunc(m.contextsOf(cluster), func(entry string) bool {
+		return entry == naming.Kind.Context(cluster) && kubeconfig.CreationIn(conf, entry) == ""
+	})
 }
 
 // UsualKubeconfigs are the files that may hold a cluster's entry: explicit, or else
@@ -122,14 +123,14 @@ func UsualKubeconfigs(explicit string) []string {
 }
 
 // EntryCreations are the creates that a cluster's entries in these kubeconfigs are of.
-func EntryCreations(paths []string, cluster string) []string {
+func (m *Manager) EntryCreations(paths []string, cluster string) []string {
 	var ids []string
 	for _, p := range paths {
 		conf, err := os.ReadFile(p)
 		if err != nil {
 			continue
 		}
-		for _, entry := range naming.Contexts(cluster) {
+		for _, entry := range m.contextsOf(cluster) {
 			if id := kubeconfig.CreationIn(conf, entry); id != "" {
 				ids = append(ids, id)
 			}

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -10,7 +11,6 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/host"
 	"github.com/kluster-project/kluster/internal/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -172,11 +172,12 @@ func Underway(cluster string, nodes []provider.Node) (*UnderwayError, error) {
 	}
 	labels := nodes[i].Labels
 	by, ok := ParseCreator(labels[nodespec.LabelCreator])
-	if !ok || !by.MayRun(self, host.Started) {
+	if !ok || !by.mayHold(self, nodes[i].HeldUntil) {
 		return nil, nil
 	}
 	until, _ := time.Parse(time.RFC3339, labels[LockUntilLabel]) // without it the time is up
-	seen := by.PIDNamespace == self.PIDNamespace
+	until = cmp.Or(nodes[i].HeldUntil, until)
+	seen := by.seenBy(self)
 	if !seen && time.Now().After(until) {
 		return nil, nil
 	}

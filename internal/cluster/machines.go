@@ -107,3 +107,18 @@ func (m *Manager) MachinesOf(ctx context.Context, cluster string) ([]provider.No
 func IsControlPlane(n provider.Node) bool {
 	return n.Labels[nodespec.LabelRole] == string(nodespec.RoleControlPlane)
 }
+
+// Unstoppable says why a machine cannot be stopped or killed, nil if it can.
+func Unstoppable(p provider.Provider, n provider.Node) error {
+	return cmp.Or(provider.Lacks(p.Abilities().Stopper), n.Stoppable())
+}
+
+// Unpausable says why a machine cannot be paused, nil if it can.
+func Unpausable(p provider.Provider, _ provider.Node) error {
+	return provider.Lacks(p.Abilities().Pauser)
+}
+
+// ServiceError refuses to take down a load balancer that is the host cluster's.
+func ServiceError(n provider.Node) error {
+	return provider.Unable(n.Name + " is a Service of the host cluster, which has no process to stop")
+}

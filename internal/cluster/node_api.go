@@ -167,9 +167,9 @@ func (m *Manager) PutFiles(ctx context.Context, n provider.Node, files ...nodesp
 	return m.Provider.CopyTo(ctx, n.ID, "/", archive)
 }
 
-// Balancers are the load balancers among machines.
+// Balancers are the load balancers among machines that kluster configures.
 func Balancers(machines []provider.Node) []provider.Node {
-	return slices.DeleteFunc(slices.Clone(machines), func(n provider.Node) bool { return !IsLoadBalancer(n) })
+	return slices.DeleteFunc(slices.Clone(machines), func(n provider.Node) bool { return !IsLoadBalancer(n) || n.Service != "" })
 }
 
 // ErrNoAPI is a cluster none of whose API servers can be asked.

@@ -29,6 +29,17 @@ func Candidates(pools, taken []netip.Prefix) iter.Seq[netip.Prefix] {
 	return freeIn(append(slices.Clone(pools), SubnetPool), subnetBits, taken)
 }
 
+// sparePools are for pods and Services whose usual subnets are taken.
+var sparePools = []netip.Prefix{netip.MustParsePrefix("10.248.0.0/13"), netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("100.64.0.0/10")}
+
+// SpareSubnet is one of a size that overlaps none of taken; the zero value if there is none.
+func SpareSubnet(bits int, taken []netip.Prefix) netip.Prefix {
+	for p := range freeIn(sparePools, bits, taken) {
+		return p
+	}
+	return netip.Prefix{}
+}
+
 // freeIn yields the IPv4 subnets of a size in pools that overlap none of taken, in order.
 func freeIn(pools []netip.Prefix, bits int, taken []netip.Prefix) iter.Seq[netip.Prefix] {
 	return func(yield func(netip.Prefix) bool) {

@@ -104,6 +104,10 @@ type finding struct {
 	value, advice string
 }
 
+func (f finding) named(name string) Check {
+	return Check{Name: name, Level: f.level, Value: f.value, Advice: f.advice}
+}
+
 func ok(format string, args ...any) finding { return finding{OK, fmt.Sprintf(format, args...), ""} }
 
 // unknown is for what cannot be told without an engine, which is a failed check
@@ -113,10 +117,7 @@ var unknown = finding{Warn, "not known", "make the engine reachable first"}
 // Examine runs every check. Only the context's end stops it early; what cannot
 // be found out is a finding too.
 func Examine(ctx context.Context, host Host) ([]Check, error) {
-	e := &examination{host: host}
-	if e.engine, e.err = host.Connect(ctx); e.err == nil {
-		e.info, e.err = e.engine.Host(ctx)
-	}
+	e := examine(ctx, host)
 	found := make([]Check, 0, len(checks))
 	for _, c := range checks {
 		if err := context.Cause(ctx); err != nil {
@@ -126,7 +127,15 @@ func Examine(ctx context.Context, host Host) ([]Check, error) {
 		if e.err == nil || !c.ofEngine {
 			f = c.look(e, ctx)
 		}
-		found = append(found, Check{Name: c.name, Level: f.level, Value: f.value, Advice: f.advice})
+		found = append(found, f.named(c.name))
 	}
 	return found, nil
+}
+
+func examine(ctx context.Context, host Host) *examination {
+	e := &examination{host: host}
+	if e.engine, e.err = host.Connect(ctx); e.err == nil {
+		e.info, e.err = e.engine.Host(ctx)
+	}
+	return e
 }

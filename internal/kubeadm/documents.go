@@ -146,7 +146,10 @@ func (r *renderer) kubeletConfiguration() object {
 		},
 	}
 	if r.in.CgroupVersion == 1 {
-		doc["cgroupDriver"], doc["failCgroupV1"] = "cgroupfs", false
+		doc["cgroupDriver"] = "cgroupfs"
+	}
+	if r.in.CgroupVersion != 2 {
+		doc["failCgroupV1"] = false
 	}
 	if r.in.Cluster.Ephemeral {
 		doc["containerLogMaxSize"], doc["containerLogMaxFiles"] = shortLogSize, shortLogFiles

@@ -30,7 +30,7 @@ type Input struct {
 	SANs []string
 	// Runtimes are every node's container runtime.
 	Runtimes map[string]Runtime
-	// CgroupVersion of the host, 1 or 2.
+	// CgroupVersion of the host, 1 or 2; 0 where each node sets its kubelet's driver itself.
 	CgroupVersion int
 	// Rootless engines' nodes may not set the connection tracking's time-outs.
 	Rootless bool

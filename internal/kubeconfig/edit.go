@@ -7,6 +7,8 @@ import (
 
 	"go.yaml.in/yaml/v4"
 	"k8s.io/client-go/tools/clientcmd"
+
+	"github.com/kluster-project/kluster/internal/naming"
 )
 
 // lists are a kubeconfig's lists of named things.
@@ -59,7 +61,7 @@ func withoutEntry(data []byte, name string) ([]byte, error) {
 			}
 		}
 		if c := field(root, "current-context"); c != nil && c.Value == name {
-			set(root, "current-context", text(""))
+			set(root, "current-context", text(hostIn(data, name)))
 			changed = true
 		}
 		return nil
@@ -68,6 +70,15 @@ func withoutEntry(data []byte, name string) ([]byte, error) {
 		return data, err
 	}
 	return out, nil
+}
+
+// hostIn is the context of the host cluster of an entry, if the kubeconfig has it: the next
+// command needs it again.
+func hostIn(data []byte, name string) string {
+	if c, err := clientcmd.Load(data); err != nil || c.Contexts[naming.HostOf(name)] == nil {
+		return ""
+	}
+	return naming.HostOf(name)
 }
 
 // edit applies f to the document in data. What comes in and what goes out must

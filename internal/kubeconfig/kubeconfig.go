@@ -14,6 +14,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd/api"
 
 	"github.com/kluster-project/kluster/internal/encode"
+	"github.com/kluster-project/kluster/internal/naming"
 )
 
 // Entry is one cluster in a kubeconfig: a cluster, a user and a context, all
@@ -41,6 +42,9 @@ func Render(e Entry) ([]byte, error) {
 	c.Clusters[e.Name] = &api.Cluster{Server: e.Server, CertificateAuthorityData: e.CA}
 	c.AuthInfos[e.Name] = &api.AuthInfo{ClientCertificateData: e.ClientCertificate, ClientKeyData: e.ClientKey}
 	c.Contexts[e.Name] = &api.Context{Cluster: e.Name, AuthInfo: e.Name, Extensions: e.extensions()}
+	if naming.HostOf(e.Name) != "" {
+		c.Contexts[e.Name].Namespace = "default" // kubectl in a pod would take that of its service account
+	}
 	c.CurrentContext = e.Name
 	b, err := clientcmd.Write(*c)
 	if err != nil {

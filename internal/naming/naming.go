@@ -60,11 +60,6 @@ func (s Scheme) DefaultCluster() string { return schemes[s].cluster }
 // Context is the kubeconfig context of a cluster.
 func (s Scheme) Context(cluster string) string { return schemes[s].contextPrefix + cluster }
 
-// Contexts are all that a cluster of this name can have.
-func Contexts(cluster string) []string {
-	return []string{Kluster.Context(cluster), Kind.Context(cluster)}
-}
-
 // Hosted is the context of a cluster in a host cluster, which may have the same name.
 func Hosted(cluster, hostContext string) string { return Kluster.Context(cluster) + "@" + hostContext }
 

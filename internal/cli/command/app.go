@@ -13,7 +13,9 @@ import (
 
 	"github.com/kluster-project/kluster/internal/config"
 	"github.com/kluster-project/kluster/internal/fault"
+	"github.com/kluster-project/kluster/internal/local"
 	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/provider"
 )
 
 // App is one run of the command: what its verbs share.
@@ -21,6 +23,7 @@ type App struct {
 	Streams        Streams
 	Deps           Deps
 	Verbose, Quiet bool
+	Target         local.Target
 
 	ctx      context.Context //nolint:containedctx // the command's, by which an interruption is told
 	display  *status.Display
@@ -99,9 +102,23 @@ func (a *App) Manager(ctx context.Context) (Clusters, error) {
 	return clusters, nil
 }
 
+// Connect reaches the provider that was chosen.
+func (a *App) Connect(ctx context.Context) (provider.Provider, error) {
+	return a.Target.Connect(ctx, a.Deps.Connect)
+}
+
+// InHostCluster reports whether nodes are pods. Connect says what is wrong with the choice.
+func (a *App) InHostCluster() bool {
+	pods, _ := a.Target.InHostCluster()
+	return pods
+}
+
+// UseEngine is for commands that are about this machine, wherever other nodes run.
+func (a *App) UseEngine() { a.Target = local.Target{Provider: local.Providers[0]} }
+
 // Reach gives the clusters of the engine.
 func (a *App) Reach(ctx context.Context) (Clusters, error) {
-	p, err := a.Deps.Connect(ctx)
+	p, err := a.Connect(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -131,7 +148,7 @@ func (a *App) undoOverdue(ctx context.Context) {
 
 // RaiseInotify tells what was raised as any other line of talk.
 func (a *App) RaiseInotify() error {
-	if a.Deps.RaiseInotify == nil {
+	if a.Deps.RaiseInotify == nil || a.InHostCluster() {
 		return nil
 	}
 	var told strings.Builder

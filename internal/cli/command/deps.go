@@ -39,6 +39,7 @@ type Clusters interface {
 	NodesNow(ctx context.Context, name string) ([]cluster.NodeInfo, error)
 	KubernetesVersion(ctx context.Context, name string) (string, error)
 	ControlPlane(ctx context.Context, name string) (string, error)
+	Forward(ctx context.Context, name string) error
 	UserKubeconfig(ctx context.Context, opt create.UserOptions) ([]byte, error)
 
 	CheckCreate(ctx context.Context, opt create.Options) error

@@ -39,6 +39,7 @@ func Main(ctx context.Context, args []string, streams command.Streams, deps comm
 		return o, err
 	}
 	a.App = command.NewApp(streams, deps)
+	a.UseEngine() // scripts for kind look for containers
 	root := newRootCmd(a)
 	root.SetArgs(args)
 	err := root.ExecuteContext(ctx)

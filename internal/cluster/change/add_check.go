@@ -126,6 +126,9 @@ func (a *addition) chooseImage(ctx context.Context) error {
 	if ref == "" {
 		ref = a.imageWith(want)
 	}
+	if err := images.New(a.Manager).Offer(ctx, ref, a.Reporter); err != nil {
+		return err
+	}
 	img, err := a.m.Provider.Image(ctx, ref)
 	if errors.Is(err, provider.ErrNotFound) {
 		return fmt.Errorf("image %q: %w", ref, cluster.ErrNoImage)

@@ -193,6 +193,12 @@ func (l *lifecycle) check(ctx context.Context) error {
 // forbids says what about a single machine forbids the verb.
 func (l *lifecycle) forbids(n *machine) error {
 	switch {
+	case l.opt.Verb == Pause:
+		return cluster.Unpausable(l.m.Provider, n.Node)
+	case l.plan.away && n.Service != "" && len(l.opt.Nodes) > 0:
+		return cluster.ServiceError(n.Node)
+	case l.opt.Verb == Stop, l.opt.Verb == Restart:
+		return cluster.Unstoppable(l.m.Provider, n.Node)
 	case l.opt.Verb != Reboot:
 		return nil
 	case cluster.IsLoadBalancer(n.Node):

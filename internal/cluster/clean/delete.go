@@ -23,7 +23,7 @@ func (m *Manager) Delete(ctx context.Context, name, kubeconfigPath string) (exis
 	// Read first: an entry that is written later is of a create that began later, or
 	// of one whose nodes are found below.
 	paths := cluster.UsualKubeconfigs(kubeconfigPath)
-	ids := cluster.EntryCreations(paths, name)
+	ids := m.EntryCreations(paths, name)
 	sel := provider.Selector{nodespec.LabelCluster: name}
 	left, err := m.Provider.Leftovers(ctx, sel)
 	if err != nil {

@@ -72,7 +72,7 @@ func (c *creation) handOver(ctx context.Context, step status.Step) error {
 	}
 	c.kept = true
 	c.Reporter.Note("cluster %q can be used, by context %s; its add-ons follow (%s), and Ctrl-C leaves the cluster",
-		c.Cfg.Name, c.Cfg.Naming.Context(c.Cfg.Name), strings.Join(c.Cfg.Addons, ", "))
+		c.Cfg.Name, c.kubeContext(), strings.Join(c.Cfg.Addons, ", "))
 	return nil
 }
 

@@ -34,7 +34,7 @@ func (c *creation) connectAsAdmin() error {
 		return err
 	}
 	conf, err := kubeconfig.Render(kubeconfig.Entry{
-		Name: c.Cfg.Naming.Context(c.Cfg.Name), Server: c.server, CA: c.CA.CACertificate(),
+		Name: c.kubeContext(), Server: c.server, CA: c.CA.CACertificate(),
 		ClientCertificate: admin.Certificate, ClientKey: admin.Key,
 	})
 	if err != nil {

@@ -43,6 +43,9 @@ func (c *creation) lookAtHost(ctx context.Context) error {
 	if err := c.checkKubeconfig(); err != nil {
 		return err
 	}
+	if err := c.fitHostCluster(ctx); err != nil {
+		return err
+	}
 	if err := c.checkAccess(ctx); err != nil {
 		return err
 	}
@@ -91,7 +94,7 @@ func (c *creation) checkKubeconfig() error {
 	if err != nil {
 		return &cluster.InputError{Err: err}
 	}
-	if err := kubeconfig.Check(path, c.Cfg.Naming.Context(c.Cfg.Name)); err != nil {
+	if err := kubeconfig.Check(path, c.kubeContext()); err != nil {
 		return &cluster.InputError{Err: failure.With(err, failure.Hint("mend it, or name another file with --kubeconfig"))}
 	}
 	c.kubeconfig = path

@@ -52,6 +52,7 @@ type creation struct {
 	kept    bool           // the cluster is its user's, whatever becomes of its add-ons
 
 	host            provider.Host
+	hostRanges      []netip.Prefix // of the host cluster
 	access          provider.Access
 	pauseImage      string
 	mirrors         map[string][]nodespec.Mirror // by source, nodespec.MirrorsOfUser and so on
@@ -136,7 +137,9 @@ const ephemeralNote = "ephemeral: this cluster does not survive a power cut or a
 
 // summary describes what was made, as the engine sees it now.
 func (c *creation) summary(ctx context.Context) (*cluster.Summary, error) {
-	if c.Cfg.Ephemeral {
+	if c.Nodes[c.Cfg.Nodes[0].Name].Ephemeral {
+		c.Note("the nodes have no claims: one whose pod is deleted or evicted loses its disk")
+	} else if c.Cfg.Ephemeral {
 		c.Note(ephemeralNote)
 	}
 	if addr := c.Facts.VirtualAddr(); addr.IsValid() {
@@ -157,7 +160,7 @@ func (c *creation) summary(ctx context.Context) (*cluster.Summary, error) {
 	s := &cluster.Summary{
 		Name: c.Cfg.Name, Kubernetes: c.Facts.Kubernetes, Runtime: cluster.RuntimesOf(nodes), CNI: c.Cfg.Networking.CNI,
 		Image: c.Image[c.Cfg.Nodes[0].Name], Server: c.server,
-		Context: c.Cfg.Naming.Context(c.Cfg.Name), Kubeconfig: c.kubeconfig, Notes: c.Notes,
+		Context: c.kubeContext(), Kubeconfig: c.kubeconfig, Notes: c.Notes,
 		Took: time.Since(c.Began), Nodes: nodes, Addons: c.Cfg.Addons,
 	}
 	s.Seconds = s.Took.Seconds()

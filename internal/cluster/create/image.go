@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/images"
@@ -37,6 +39,11 @@ func (c *creation) ensureImage(ctx context.Context, step status.Step) error {
 			ref = fallback
 		}
 		c.Image[n.Name] = ref
+	}
+	for _, ref := range slices.Compact(slices.Sorted(maps.Values(c.Image))) {
+		if err := images.New(c.Manager).Offer(ctx, ref, step); err != nil {
+			return err
+		}
 	}
 	if err := c.checkImages(ctx); err != nil || c.access.SeesFiles() {
 		return err

@@ -13,8 +13,8 @@ func (c *creation) writeKubeconfig(ctx context.Context, step status.Step) error 
 	if err := c.markMade(ctx); err != nil {
 		return err
 	}
-	if c.opt.NoKubeconfig {
-		return nil
+	if err := c.shareKubeconfig(ctx); err != nil || c.opt.NoKubeconfig {
+		return err
 	}
 	conf, err := c.Kubeconfig(ctx, c.Cfg.Name, false)
 	if err != nil {
@@ -39,3 +39,5 @@ func (c *creation) removeKubeconfig(ctx context.Context) error {
 	}
 	return c.RemoveEntry(ctx, []string{c.kubeconfig}, c.Cfg.Name, []string{c.ID})
 }
+
+func (c *creation) kubeContext() string { return c.ContextOf(c.Cfg.Naming, c.Cfg.Name) }

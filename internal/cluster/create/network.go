@@ -141,11 +141,14 @@ func (c *creation) takenPrefixes(ctx context.Context) ([]netip.Prefix, error) {
 
 // ownPrefixes are takenPrefixes without the host's: nothing can overlap these.
 func (c *creation) ownPrefixes(ctx context.Context) ([]netip.Prefix, error) {
+	taken := slices.Concat(c.Cfg.Networking.PodSubnets, c.Cfg.Networking.ServiceSubnets, c.hostRanges)
+	if c.HostCluster() != nil {
+		return taken, nil // its networks do not see each other
+	}
 	nets, err := c.Provider.Networks(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
-	taken := slices.Concat(c.Cfg.Networking.PodSubnets, c.Cfg.Networking.ServiceSubnets)
 	for _, n := range nets {
 		taken = append(taken, n.Subnets...)
 	}

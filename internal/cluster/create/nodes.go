@@ -22,8 +22,11 @@ func (c *creation) createNodes(ctx context.Context) error {
 	if err := c.MakeNodes(ctx, c.createNode, c.startLoadBalancer); err != nil {
 		return err
 	}
-	var err error
-	c.server, err = cluster.ServerOf(slices.Collect(maps.Values(c.Nodes)), c.access)
+	machines := slices.Collect(maps.Values(c.Nodes))
+	err := c.KeepForward(ctx, machines, c.access)
+	if err == nil {
+		c.server, err = cluster.ServerOf(machines, c.access)
+	}
 	return err
 }
 
@@ -64,13 +67,16 @@ func (c *creation) publishesAPI(n config.Node) bool {
 }
 
 func (c *creation) startLoadBalancer(ctx context.Context) error {
+	lb := c.Nodes[c.Balancer()]
+	if lb.Service != "" {
+		return c.Provider.StartNode(ctx, lb.ID)
+	}
 	cfg := loadbalancer.Config{Port: c.Cfg.Naming.APIPort(), IPv6: c.Cfg.Networking.IPFamily != "ipv4", Backends: c.balanced()}
 	for i, m := range c.Cfg.Networking.LoadBalancerPorts {
 		cfg.Services = append(cfg.Services, loadbalancer.Service{
 			Listen: nodespec.FirstServicePort + i, Port: m.ContainerPort, Addrs: cluster.FirstAddrs(c.balancerAddrs()),
 		})
 	}
-	lb := c.Nodes[c.Balancer()]
 	files, err := cluster.BalancerFiles(lb, cfg)
 	if err != nil {
 		return err

@@ -1,6 +1,7 @@
 package create
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"github.com/kluster-project/kluster/internal/config"
 	"github.com/kluster-project/kluster/internal/kubeadm"
 	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/provider"
 )
 
 // renderNodes renders the configuration of all nodes.
@@ -28,11 +30,15 @@ func (c *creation) renderNodes(context.Context) (err error) {
 		key = make([]byte, kubeadm.EncryptionKeySize)
 		_, _ = rand.Read(key) // it never fails
 	}
+	seen := c.host
+	if c.HostCluster() != nil {
+		seen = provider.Host{} // each node measures its own machine
+	}
 	c.Kubeadm, err = kubeadm.Render(kubeadm.Input{
 		Cluster: c.Cfg, Addrs: c.Addrs, APIHost: cluster.APIHost(c.Cfg.Name),
 		SANs:     c.apiNames(),
 		Runtimes: runtimes, CgroupVersion: c.host.CgroupVersion, Rootless: c.host.Rootless,
-		HostCPUs: c.host.CPUs, HostMemory: c.host.Memory,
+		HostCPUs: seen.CPUs, HostMemory: seen.Memory,
 		CA: c.CA.CACertificate(), EtcdToken: c.Cfg.Name + "-" + rand.Text(), EncryptionKey: key,
 	})
 	return err
@@ -40,7 +46,7 @@ func (c *creation) renderNodes(context.Context) (err error) {
 
 // apiNames are the further names the API is reached by.
 func (c *creation) apiNames() []string {
-	names := []string{c.Balancer()}
+	names := []string{cmp.Or(c.Nodes[c.Balancer()].Service, c.Balancer())}
 	if a := c.Cfg.Networking.APIServerAddress; !a.IsUnspecified() {
 		names = append(names, a.String())
 	}

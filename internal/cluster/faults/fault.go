@@ -1,6 +1,7 @@
 package faults
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -64,7 +65,7 @@ func (m *Manager) Fault(ctx context.Context, name string, spec fault.Spec) (*fau
 	if err != nil {
 		return nil, err
 	}
-	if err := errors.Join(canBeHit(info, targets), canBeKilled(spec, targets)); err != nil {
+	if err := errors.Join(canBeHit(info, targets), m.forbids(spec.Kind, targets), canBeKilled(spec, targets)); err != nil {
 		return nil, err
 	}
 	now := time.Now().Round(time.Millisecond)
@@ -112,11 +113,23 @@ func canBeHit(info fault.Info, targets []provider.Node) error {
 		switch {
 		case !info.TakesRole(nodespec.Role(role)):
 			errs = append(errs, &cluster.InputError{Err: fmt.Errorf("fault %s is not for %s, a %s", info.Kind, n.Name, role)})
+		case n.Service != "":
+			errs = append(errs, cluster.ServiceError(n))
 		case n.State != provider.StateRunning:
 			errs = append(errs, failure.New(fmt.Sprintf("%s is %s; nothing was changed", n.Name, n.State), failure.Exit(failure.CodeHost)))
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// forbids says why the provider cannot do a fault to one of the machines.
+func (m *Manager) forbids(kind fault.Kind, targets []provider.Node) (err error) {
+	if remedy, ok := cluster.Remedies[kind]; ok {
+		for _, n := range targets {
+			err = cmp.Or(err, remedy.Forbids(m.Provider, n))
+		}
+	}
+	return err
 }
 
 // canBeKilled checks that machines have the process that is to be killed.

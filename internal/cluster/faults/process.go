@@ -6,13 +6,11 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"slices"
 	"syscall"
 
 	"github.com/kluster-project/kluster/internal/failure"
 	"github.com/kluster-project/kluster/internal/fault"
-	"github.com/kluster-project/kluster/internal/host"
 )
 
 // guardProcess is a guard that was started.
@@ -49,12 +47,9 @@ func (m *Manager) startGuardProcess(order []byte) (guardProcess, error) {
 		return guardProcess{}, fmt.Errorf("starting the guard of the fault: %w", err)
 	}
 	defer theirs.Close()
-	// Not with a context: it outlives this process.
-	cmd := exec.Command(m.Program, append(slices.Clone(GuardArgs), guarded.Cluster)...) //nolint:noctx // see above
+	cmd := m.Background(append(slices.Clone(GuardArgs), guarded.Cluster)...)
 	cmd.Stdin = bytes.NewReader(order)
 	cmd.ExtraFiles = []*os.File{theirs}
-	cmd.Dir = "/"
-	host.Apart(cmd)
 	if err := cmd.Start(); err != nil {
 		answers.Close()
 		return guardProcess{}, fmt.Errorf("starting the guard of the fault: %w", err)

@@ -30,6 +30,9 @@ const (
 // AddPorts leads further ports of the host to the Services of a cluster that runs, and
 // returns when they answer. If one cannot, none is added.
 func (m *Manager) AddPorts(ctx context.Context, name string, ports []config.PortMapping) (added []Info, err error) {
+	if m.HostCluster() != nil {
+		return nil, cluster.UnfitError(errors.New("nodes that are pods cannot have ports of this machine"), "kubectl port-forward reaches Services")
+	}
 	machines, err := m.Existing(ctx, name)
 	if err != nil {
 		return nil, err

@@ -98,12 +98,15 @@ func (m *Manager) fullCacheError(err error) error {
 // BuildImage is EnsureImage for a user who asked for the image itself.
 func (m *Manager) BuildImage(ctx context.Context, spec Options) (Info, error) {
 	step := m.Reporter.Step("node image", 0)
-	ref, err := m.EnsureImage(ctx, spec, step)
+	ref, err := m.hostedImage(ctx, spec)
+	if ref == "" && err == nil {
+		ref, err = m.EnsureImage(ctx, spec, step)
+	}
 	step.End(err)
 	if err != nil {
 		return Info{}, err
 	}
-	img, err := m.ImageStore().Image(ctx, ref)
+	img, err := m.Provider.Image(ctx, ref)
 	if err != nil {
 		return Info{}, err
 	}

@@ -46,13 +46,36 @@ func Sources() []string {
 
 // FindImage gives the name of an image for spec, by the quickest way that this machine has,
 // or by the one that from names. A way that fails is told of, and the next one tried. The
-// engine holds the image when it returns.
+// engine holds the image when it returns, or a registry of the host cluster.
 func (m *Manager) FindImage(ctx context.Context, spec Options, from string, step status.Step) (string, error) {
+	if from == "" {
+		if ref, err := m.hostedImage(ctx, spec); ref != "" || err != nil {
+			return ref, err
+		}
+	}
 	f, err := m.find(ctx, spec, from, step, m.load)
 	if err != nil {
 		return "", err
 	}
 	return f.ref, nil
+}
+
+// hostedImage names the image for spec if a host cluster can have it as it is; else it is "".
+func (m *Manager) hostedImage(ctx context.Context, spec Options) (string, error) {
+	if m.HostCluster() == nil {
+		return "", nil
+	}
+	recipe, err := nodeimage.Resolve(ctx, spec, nodeimage.Env{})
+	if err != nil {
+		return "", err
+	}
+	if _, err = m.Provider.Image(ctx, recipe.Ref()); err == nil {
+		return recipe.Ref(), nil
+	}
+	if why := provider.Lacks(m.ImageStore()); why != nil {
+		return "", failure.With(fmt.Errorf("%w; %w", err, why), failure.Hint("name an image in a registry with --image, or a repository with KLUSTER_IMAGES"))
+	}
+	return "", nil
 }
 
 // find finds an image for spec, and lets take have it. A way whose image take refuses has
@@ -137,9 +160,9 @@ func (m *Manager) RegistryAt(ctx context.Context, repository string) (*bundle.Re
 }
 
 // fittingImage is one that another release of kluster has made, with the wished version
-// and runtimes.
+// and runtimes. It may be too old to run as a pod.
 func (m *Manager) fittingImage(ctx context.Context, spec Options, _ status.Step) (*found, error) {
-	if spec.Checkout != "" || len(spec.Overrides) > 0 || spec.Conformance {
+	if spec.Checkout != "" || len(spec.Overrides) > 0 || spec.Conformance || m.HostCluster() != nil {
 		return nil, nil
 	}
 	want, err := nodeimage.Resolve(ctx, spec, nodeimage.Env{})

@@ -25,6 +25,11 @@ var _ build.Sandbox = Sandbox{}
 
 // Run implements build.Sandbox.
 func (s Sandbox) Run(ctx context.Context, r build.SandboxRun) (err error) {
+	can := s.Provider.Abilities()
+	if err := provider.Lacks(can.Images); err != nil {
+		return err
+	}
+	s.Provider = can.Builder
 	access, err := s.Provider.Access(ctx)
 	if err != nil {
 		return err

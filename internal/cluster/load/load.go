@@ -67,7 +67,7 @@ func (m *Manager) Send(ctx context.Context, targets []provider.Node, src imagelo
 	if err := l.fit(); err != nil {
 		return err
 	}
-	err = l.send(ctx, l.targets)
+	err = l.send(ctx, l.sendByRegistry(ctx))
 	for _, more := range []func(*target, *loader){(*target).byImport, (*target).withAll} {
 		if again := l.again(more); err == nil && len(again) > 0 {
 			if err = l.open(ctx, again); err == nil {

@@ -73,7 +73,7 @@ func (b *Batch) NodeSpec(ctx context.Context, n config.Node, env map[string]stri
 		Hosts:  map[string]netip.Addr{cluster.APIHost(b.Cfg.Name): loopback},
 		System: true, Privileged: own.Privileged, Volumes: ownVolumes(n, b.Runs[n.Name].Held), Tmpfs: []string{"/run", "/tmp"},
 		LayerMounts: b.Layers[b.Image[n.Name]],
-		Restart:     true, CPUs: n.CPUs, Memory: n.Memory, Env: env,
+		Restart:     true, CPUs: n.CPUs, Memory: n.Memory, Env: env, Ephemeral: own.Ephemeral,
 	}
 	for _, m := range n.Mounts {
 		spec.Mounts = append(spec.Mounts, provider.Mount{

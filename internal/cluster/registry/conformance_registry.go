@@ -30,6 +30,8 @@ const (
 	registryPort = 5000
 	// Folder holds the images, and is in every node image.
 	Folder = "/srv"
+	// filledFile appears when all of them are there.
+	filledFile = Folder + "/filled"
 	// registryTime bounds the registry's start, and registryPoll is how often it is
 	// asked whether it answers.
 	registryTime = 20 * time.Second
@@ -123,8 +125,8 @@ func (r *registry) create(ctx context.Context) (err error) {
 	labels[registryLabel], labels[nodespec.LabelRole], labels[nodespec.LabelNode] = r.images.Digest(), string(nodespec.RoleRegistry), Name(r.cluster)
 	node, err := r.m.Provider.CreateNode(ctx, provider.NodeSpec{
 		Name: Name(r.cluster), Image: r.nodes[0].Image, Labels: labels,
-		Network: r.facts.NetworkOf(r.cluster), Addrs: r.addrs(), Restart: true, Confined: true,
-		Command: []string{nodespec.NodeBinary, "registry", Folder, ":" + strconv.Itoa(registryPort)},
+		Network: r.facts.NetworkOf(r.cluster), Addrs: r.addrs(), Restart: true, Confined: true, Ephemeral: r.facts.Ephemeral,
+		Command: []string{"sh", "-c", fmt.Sprintf("%[1]s await file %[2]s && exec %[1]s registry %[3]s :%[4]d", nodespec.NodeBinary, filledFile, Folder, registryPort)},
 	})
 	if errors.Is(err, provider.ErrNameTaken) {
 		return fmt.Errorf("another process makes it, or its name is in use: %w", err)
@@ -140,14 +142,17 @@ func (r *registry) create(ctx context.Context) (err error) {
 	return nil
 }
 
-// fill streams the images into a registry that has not run yet, and starts it.
+// fill starts a new registry and streams the images into it: a pod takes them only while it runs.
 func (r *registry) fill(ctx context.Context, n provider.Node) error {
+	if err := r.m.Provider.StartNode(ctx, n.ID); err != nil {
+		return err
+	}
 	stream := images.StreamOf(r.images)
 	defer stream.Close()
 	if err := r.m.Provider.CopyTo(ctx, n.ID, Folder, stream); err != nil {
 		return err
 	}
-	if err := r.m.Provider.StartNode(ctx, n.ID); err != nil {
+	if err := r.m.PutFiles(ctx, n, nodespec.File{Path: filledFile, Mode: 0o644}); err != nil {
 		return err
 	}
 	return r.answers(ctx, n)

@@ -69,6 +69,9 @@ func (m *Manager) DeleteRegistries(ctx context.Context, names []string, force bo
 // ConnectRegistries gives a cluster that there is the registries of these names, or all
 // when there are none, and names them. Pulls that begin afterwards use them.
 func (m *Manager) ConnectRegistries(ctx context.Context, cluster string, names []string) ([]string, error) {
+	if err := provider.Lacks(m.Provider.Abilities().Connector); err != nil {
+		return nil, err
+	}
 	nodes, err := m.Existing(ctx, cluster)
 	if err != nil {
 		return nil, err
