@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -35,37 +33,16 @@ func newProvider(t *testing.T) *Provider {
 	return p
 }
 
-// testImage builds the contract's program and its image.
-func testImage(t *testing.T) v1.Image {
-	t.Helper()
-	out := filepath.Join(t.TempDir(), "testnode")
-	build := exec.CommandContext(t.Context(), "go", "build", "-o", out,
-		"github.com/kluster-project/kluster/provider/providertest/testnode")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if text, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("building the contract's program: %v\n%s", err, text)
-	}
-	binary, err := os.ReadFile(out)
-	if err != nil {
-		t.Fatal(err)
-	}
-	img, err := providertest.Image(binary, map[string]string{"io.kluster.test-image": t.Name()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return img
-}
-
 func TestContract(t *testing.T) {
 	p := newProvider(t)
-	providertest.Contract(t, p, providertest.Options{Prefix: testPrefix, Image: testImage(t)})
+	providertest.Contract(t, p, providertest.Options{Prefix: testPrefix, Image: providertest.BuildImage(t)})
 }
 
 // TestLoadSendsWhatIsMissing loads an image, and then one with a layer more. The
 // containerd store must be sent both as a whole.
 func TestLoadSendsWhatIsMissing(t *testing.T) {
 	p := newProvider(t)
-	base := testImage(t)
+	base := providertest.BuildImage(t)
 	// A layer of its own, so that no other image holds what is sent first.
 	own, err := providertest.Layer(providertest.File{
 		Header: tar.Header{Name: "data/own", Mode: 0o644, Typeflag: tar.TypeReg},
@@ -130,7 +107,7 @@ func TestLoadLeavesNoTag(t *testing.T) {
 	t.Cleanup(remove)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	err := p.LoadImage(ctx, ref, testImage(t), func(done, total int64) {
+	err := p.LoadImage(ctx, ref, providertest.BuildImage(t), func(done, total int64) {
 		if done > total/2 {
 			cancel()
 		}
@@ -147,7 +124,7 @@ func TestLoadLeavesNoTag(t *testing.T) {
 // engine would refuse at the end.
 func TestLoadRefusesBadReference(t *testing.T) {
 	p := newProvider(t)
-	err := p.LoadImage(t.Context(), testPrefix+"UPPER:1", testImage(t), func(int64, int64) {
+	err := p.LoadImage(t.Context(), testPrefix+"UPPER:1", providertest.BuildImage(t), func(int64, int64) {
 		t.Error("bytes were sent")
 	})
 	if err == nil || !strings.Contains(err.Error(), "UPPER") {

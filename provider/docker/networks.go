@@ -12,6 +12,7 @@ import (
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/network"
 
+	"github.com/kluster-project/kluster/internal/failure"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -54,6 +55,9 @@ func networkOf(n network.Inspect) provider.Network {
 // first address of its dynamic range, so that it is never a node's fixed one.
 func (p *Provider) CreateNetwork(ctx context.Context, spec provider.NetworkSpec) (provider.Network, error) {
 	none := provider.Network{}
+	if slices.Contains([]string{network.NetworkDefault, network.NetworkHost, network.NetworkNone, network.NetworkBridge}, spec.Name) {
+		return none, failure.New(fmt.Sprintf("Docker keeps the network name %q for itself", spec.Name), failure.Hint("choose another --name"))
+	}
 	options, err := p.networkOptions(ctx, spec)
 	if err != nil {
 		return none, fmt.Errorf("creating network %q: %w", spec.Name, err)

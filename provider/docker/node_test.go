@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/kluster-project/kluster/provider"
+	"github.com/kluster-project/kluster/provider/providertest"
 	"github.com/kluster-project/kluster/provider/providertest/program"
 )
 
@@ -119,7 +120,7 @@ func withImage(t *testing.T, name string) (*Provider, provider.NodeSpec) {
 	t.Helper()
 	p := newProvider(t)
 	ref, sel := testPrefix+name+":1", provider.Selector{"io.kluster.test": testPrefix + name}
-	if err := p.LoadImage(t.Context(), ref, testImage(t), nil); err != nil {
+	if err := p.LoadImage(t.Context(), ref, providertest.BuildImage(t), nil); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {

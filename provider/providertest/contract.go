@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,8 +18,8 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest/program"
 )
 
-// contractLabel is on all that the contract makes.
-const contractLabel = "io.kluster.test"
+// Label is on all that the contract makes.
+const Label = "io.kluster.test"
 
 // Options of the contract.
 type Options struct {
@@ -26,6 +27,8 @@ type Options struct {
 	Prefix string
 	// Image is what nodes are made of; see Image.
 	Image v1.Image
+	// Offer, if not nil, brings an image of the provider's store to the machines that run nodes.
+	Offer func(ref string) error
 }
 
 // Contract tests what package provider promises of every provider. It makes
@@ -42,34 +45,54 @@ func Contract(t *testing.T, p provider.Provider, opts Options) {
 			t.Error(err)
 		}
 	})
-	for _, test := range []struct {
-		name string
-		run  func(s *suite, t *testing.T)
-	}{
-		{"Host", (*suite).TestHost},
-		{"Images", (*suite).TestImages},
-		{"ReadImage", (*suite).TestReadImage},
-		{"Networks", (*suite).TestNetworks},
-		{"NetworkClashes", (*suite).TestNetworkClashes},
-		{"Connect", (*suite).TestConnect},
-		{"ConnectRemade", (*suite).TestConnectRemade},
-		{"NodeLife", (*suite).TestNodeLife},
-		{"Restart", (*suite).TestRestart},
-		{"Pause", (*suite).TestPause},
-		{"NodeClashes", (*suite).TestNodeClashes},
-		{"NodeMissing", (*suite).TestNodeMissing},
-		{"Ports", (*suite).TestPorts},
-		{"Copy", (*suite).TestCopy},
-		{"Logs", (*suite).TestLogs},
-		{"Use", (*suite).TestUse},
-		{"Exec", (*suite).TestExec},
-		{"ExecErrors", (*suite).TestExecErrors},
-		{"ExecCancel", (*suite).TestExecCancel},
-		{"Remove", (*suite).TestRemove},
-		{"Cancelled", (*suite).TestCancelled},
-	} {
+	if opts.Offer != nil {
+		s.do(t, opts.Offer(s.ref))
+	}
+	own := ofHostClusters
+	if s.isEngine() {
+		own = ofEngines
+	}
+	for _, test := range slices.Concat(ofAll, own) {
 		t.Run(test.name, func(t *testing.T) { test.run(s.fresh(t, test.name), t) })
 	}
+}
+
+type test struct {
+	name string
+	run  func(s *suite, t *testing.T)
+}
+
+var ofAll = []test{
+	{"Host", (*suite).TestHost},
+	{"Networks", (*suite).TestNetworks},
+	{"NodeLife", (*suite).TestNodeLife},
+	{"Restart", (*suite).TestRestart},
+	{"NodeClashes", (*suite).TestNodeClashes},
+	{"NodeMissing", (*suite).TestNodeMissing},
+	{"Copy", (*suite).TestCopy},
+	{"FilesOutliveStop", (*suite).TestFilesOutliveStop},
+	{"Logs", (*suite).TestLogs},
+	{"Use", (*suite).TestUse},
+	{"Exec", (*suite).TestExec},
+	{"ExecErrors", (*suite).TestExecErrors},
+	{"ExecCancel", (*suite).TestExecCancel},
+	{"Remove", (*suite).TestRemove},
+	{"Cancelled", (*suite).TestCancelled},
+}
+
+// ofEngines are the tests of providers with all abilities.
+var ofEngines = []test{
+	{"Images", (*suite).TestImages},
+	{"ReadImage", (*suite).TestReadImage},
+	{"NetworkClashes", (*suite).TestNetworkClashes},
+	{"Connect", (*suite).TestConnect},
+	{"ConnectRemade", (*suite).TestConnectRemade},
+	{"Pause", (*suite).TestPause},
+	{"Ports", (*suite).TestPorts},
+}
+
+var ofHostClusters = []test{
+	{"Refusals", (*suite).TestRefusals},
 }
 
 // suite is what one test of the contract works with. Its Test methods are the
@@ -87,7 +110,7 @@ func (s *suite) fresh(t *testing.T, name string) *suite {
 	t.Helper()
 	own := *s
 	own.prefix = s.prefix + strings.ToLower(name) + "-"
-	own.labels = map[string]string{contractLabel: own.prefix}
+	own.labels = map[string]string{Label: own.prefix}
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), time.Minute)
 		defer cancel()
@@ -187,3 +210,5 @@ func randomText() string {
 	rand.Read(b)
 	return hex.EncodeToString(b)
 }
+
+func (s *suite) isEngine() bool { return s.p.Abilities().HostCluster == nil }

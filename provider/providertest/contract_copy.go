@@ -5,7 +5,9 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -71,5 +73,28 @@ func (s *suite) read(t *testing.T, id, path string) map[string]copied {
 			t.Fatal(err)
 		}
 		files[header.Name] = copied{header.Mode & 0o7777, header.Uid, header.Gid, string(data)}
+	}
+}
+
+// TestFilesOutliveStop writes to a node that runs and to one that is down. It has both afterwards,
+// and meanwhile they can be read.
+func (s *suite) TestFilesOutliveStop(t *testing.T) {
+	id := s.start(t, "a").ID
+	write := func(name, text string) {
+		stream, err := Tar(File{tar.Header{Name: name, Mode: 0o644, Typeflag: tar.TypeReg}, []byte(text)})
+		s.do(t, err)
+		s.do(t, s.p.CopyTo(t.Context(), id, "/data", bytes.NewReader(stream)))
+	}
+	big := strings.Repeat("x", 2<<20)
+	write("big", big)
+	write("small", "first")
+	s.do(t, s.p.Abilities().Stopper.StopNode(t.Context(), id, time.Second))
+	if got := s.read(t, id, "/data/small")["small"].Data; got != "first" {
+		t.Errorf("the stopped node has %q", got)
+	}
+	write("small", "second")
+	s.do(t, s.p.StartNode(t.Context(), id))
+	if got := s.read(t, id, "/data"); got["data/small"].Data != "second" || got["data/big"].Data != big {
+		t.Errorf("after its start it has %q and %d bytes", got["data/small"].Data, len(got["data/big"].Data))
 	}
 }

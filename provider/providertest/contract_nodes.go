@@ -154,7 +154,7 @@ func (s *suite) TestNodeMissing(t *testing.T) {
 			return s.p.Exec(t.Context(), missing, provider.Command{Args: []string{program.Path}})
 		},
 	} {
-		t.Run(name, func(t *testing.T) { wantIs(t, call(), provider.ErrNotFound) })
+		t.Run(name, func(t *testing.T) { s.wantIsOrUnable(t, call(), provider.ErrNotFound) })
 	}
 }
 
@@ -174,7 +174,7 @@ func (s *suite) TestPorts(t *testing.T) {
 	second.Network, second.Addrs = network.Name, []netip.Addr{network.Subnets[0].Addr().Next().Next()}
 	second.Volumes = []string{"/data"}
 	second.Labels = maps.Clone(s.labels)
-	second.Labels[contractLabel+".node"] = "b"
+	second.Labels[Label+".node"] = "b"
 	wantIs(t, s.p.StartNode(t.Context(), s.create(t, second).ID), provider.ErrPortTaken)
 	s.do(t, s.p.Remove(t.Context(), second.Labels))
 	second.Ports[0].HostPort = freePort(t)

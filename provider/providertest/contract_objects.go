@@ -22,14 +22,14 @@ func (s *suite) TestHost(t *testing.T) {
 		"Engine":        host.Engine == "",
 		"APIVersion":    host.APIVersion == "",
 		"Endpoint":      host.Endpoint == "",
-		"Local":         !host.Local,
+		"Local":         s.isEngine() && !host.Local,
 		"Kernel":        host.Kernel == "",
 		"Arch":          host.Arch != "amd64" && host.Arch != "arm64",
 		"CPUs":          host.CPUs < 1,
 		"Memory":        host.Memory < 1<<20,
-		"CgroupVersion": host.CgroupVersion != 1 && host.CgroupVersion != 2,
-		"StorageDriver": host.StorageDriver == "",
-		"DataRoot":      host.DataRoot == "",
+		"CgroupVersion": s.isEngine() && host.CgroupVersion != 1 && host.CgroupVersion != 2,
+		"StorageDriver": s.isEngine() && host.StorageDriver == "",
+		"DataRoot":      s.isEngine() && host.DataRoot == "",
 	} {
 		if missing {
 			t.Errorf("%s is not right in %+v", name, host)
@@ -120,10 +120,10 @@ func (s *suite) TestNetworks(t *testing.T) {
 	if diff := cmp.Diff(want, made, cmpopts.IgnoreFields(provider.Network{}, "Gateways"), compareAddrs); diff != "" {
 		t.Errorf("network (-want +got):\n%s", diff)
 	}
-	if len(made.Gateways) != 1 || !spec.Dynamic[0].Contains(made.Gateways[0]) {
+	if s.isEngine() && (len(made.Gateways) != 1 || !spec.Dynamic[0].Contains(made.Gateways[0])) {
 		t.Errorf("gateways are %v, want one in %v", made.Gateways, spec.Dynamic)
 	}
-	for _, sel := range []provider.Selector{nil, s.selector(), {contractLabel: ""}} {
+	for _, sel := range []provider.Selector{nil, s.selector(), {Label: ""}} {
 		list, err := s.p.Networks(t.Context(), sel)
 		if err != nil {
 			t.Fatal(err)

@@ -23,7 +23,9 @@ func (s *suite) TestRemove(t *testing.T) {
 	s.create(t, s.spec("b"))
 	// A node of others on the network does not keep the network.
 	guest := other.spec("guest")
-	guest.Network = n.Name
+	if s.isEngine() {
+		guest.Network = n.Name
+	}
 	s.do(t, s.p.StartNode(t.Context(), other.create(t, guest).ID))
 
 	left, err := s.p.Leftovers(t.Context(), s.selector())
@@ -35,7 +37,7 @@ func (s *suite) TestRemove(t *testing.T) {
 			t.Errorf("leftovers are %q, want %q among them", left, want)
 		}
 	}
-	if got := countPrefix(left, "volume "); got != 2 {
+	if got := countPrefix(left, "volume "); got != 2 { // one for each folder, or for each node
 		t.Errorf("%d volumes are left, want 2: %q", got, left)
 	}
 	for range 2 { // the second time there is nothing to remove
@@ -98,7 +100,7 @@ func (s *suite) TestCancelled(t *testing.T) {
 		"Remove":        func() error { return s.p.Remove(ctx, s.selector()) },
 		"Leftovers":     func() error { _, err := s.p.Leftovers(ctx, s.selector()); return err },
 	} {
-		t.Run(name, func(t *testing.T) { wantIs(t, call(), context.Canceled) })
+		t.Run(name, func(t *testing.T) { s.wantIsOrUnable(t, call(), context.Canceled) })
 	}
 	if got := s.node(t, "a").State; got != provider.StateRunning {
 		t.Errorf("the node is %s, want it untouched", got)

@@ -3,7 +3,11 @@ package providertest
 import (
 	"archive/tar"
 	"bytes"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"runtime"
+	"testing"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/empty"
@@ -73,4 +77,25 @@ func Layer(files ...File) (v1.Layer, error) {
 		return nil, err
 	}
 	return static.NewLayer(data, types.DockerUncompressedLayer), nil
+}
+
+// BuildImage builds the contract's program and its image.
+func BuildImage(t *testing.T) v1.Image {
+	t.Helper()
+	out := filepath.Join(t.TempDir(), "testnode")
+	build := exec.CommandContext(t.Context(), "go", "build", "-o", out,
+		"github.com/kluster-project/kluster/provider/providertest/testnode")
+	build.Env = append(os.Environ(), "CGO_ENABLED=0")
+	if text, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("building the contract's program: %v\n%s", err, text)
+	}
+	binary, err := os.ReadFile(out)
+	if err != nil {
+		t.Fatal(err)
+	}
+	img, err := Image(binary, map[string]string{"io.kluster.test-image": t.Name()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return img
 }

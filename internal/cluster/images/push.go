@@ -52,8 +52,8 @@ func (m *Manager) Offer(ctx context.Context, ref string, to status.Reporter) err
 		return nil
 	}
 	held, err := m.ImageStore().Image(ctx, ref)
-	if errors.Is(err, provider.ErrNotFound) || err == nil && held.Labels[nodespec.LabelManifest] == "" {
-		return nil // the check of the image says so
+	if errors.Is(err, provider.ErrNotFound) {
+		return nil // the registry may have it
 	}
 	if err != nil {
 		return err

@@ -106,9 +106,11 @@ func (k *Kluster) Create(ctx context.Context, name string, args ...string) *Clus
 	ginkgo.GinkgoHelper()
 	r := k.Must(ctx, append([]string{"create", "--name", name, "-o", "json"}, args...)...)
 	ginkgo.AddReportEntry("kluster create "+strings.Join(args, " "), r.Took.Round(100*time.Millisecond).String())
-	c, err := Connect(k, name)
+	var made Summary
+	r.Decode(&made)
+	c, err := connect(k, name, made.Context, nil)
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
-	r.Decode(&c.Summary)
+	c.Summary = made
 	return c
 }
 
