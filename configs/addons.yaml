@@ -150,6 +150,8 @@ addons:
       - {op: replace, path: /spec/template/spec/containers/0/image, value: '{{image "metrics-server"}}'}
       # Kubelets serve with certificates of the cluster's authority.
       - {op: add, path: /spec/template/spec/containers/0/args/-, value: --kubelet-certificate-authority=/var/run/secrets/kubernetes.io/serviceaccount/ca.crt}
+      # Simulated nodes have no kubelet to ask.
+      - {op: add, path: /spec/template/spec/containers/0/args/-, value: '--node-selector=type!=kwok'}
       # The least that it takes, for which a look must take less, and a probe that sees at
       # once when the second look at the nodes is through: there is no figure before.
       - {op: add, path: /spec/template/spec/containers/0/args/-, value: --kubelet-request-timeout=5s}
@@ -212,3 +214,13 @@ addons:
 - name: gvisor
   description: every pod that can runs in gVisor, unless it picks another RuntimeClass
   ociRuntime: runsc
+- name: kwok
+  description: kwok, which plays the kubelets of simulated nodes; comes with --simulated-nodes
+  images: [kwok]
+  files:
+  - {graph: kwok, path: kustomize/crd/bases/kwok.x-k8s.io_stages.yaml}
+  - {graph: kwok, path: kustomize/rbac/service_account.yaml}
+  - {graph: kwok, path: kustomize/rbac/role*.yaml}
+  - {graph: kwok, path: kustomize/stage/node/fast/node-initialize.yaml}
+  - {graph: kwok, path: kustomize/stage/node/heartbeat-with-lease/node-heartbeat-with-lease.yaml}
+  - {graph: kwok, path: kustomize/stage/pod/fast/pod-*.yaml}

@@ -204,6 +204,10 @@ graphs:
   modules: [sigs.k8s.io/metrics-server]
   stamp: {k8s.io/client-go/pkg/version.gitVersion: "{version}"}
   estimate: 120s
+- name: kwok
+  version: v0.8.0
+  modules: [sigs.k8s.io/kwok]
+  estimate: 90s
 - name: metallb
   version: v0.16.2
   modules: [go.universe.tf/metallb]
@@ -331,6 +335,7 @@ components:
 - {name: metallb-speaker, graph: metallb, package: go.universe.tf/metallb/speaker, release: metallb-speaker}
 - {name: metallb-manifests, graph: metallb, file: config/manifests/metallb-native.yaml, target: /usr/local/share/kluster/metallb/metallb.yaml, layer: manifests}
 - {name: traefik, graph: traefik, package: github.com/traefik/traefik/v3/cmd/traefik}
+- {name: kwok, graph: kwok, package: sigs.k8s.io/kwok/cmd/kwok}
 - {name: flanneld, graph: flannel, own: flanneld}
 - {name: kluster-csi, graph: kluster-csi, own: kluster-csi}
 - {name: csi-provisioner, graph: csi-provisioner, package: github.com/kubernetes-csi/external-provisioner/v6/cmd/csi-provisioner}
@@ -679,6 +684,11 @@ images:
   files: [{component: metrics-server, path: /metrics-server}]
   user: "65534"
   entrypoint: [/metrics-server]
+- ref: registry.k8s.io/kwok/kwok:v{kwok}
+  onDemand: true
+  files: [{component: kwok, path: /usr/local/bin/kwok}]
+  user: "65534"
+  entrypoint: [/usr/local/bin/kwok]
 - ref: quay.io/metallb/controller:v{metallb}
   files: [{component: metallb-controller, path: /controller}]
   entrypoint: [/controller]

@@ -34,6 +34,7 @@ spec:
     spec:
       serviceAccountName: csi-local
       priorityClassName: system-node-critical
+      nodeSelector: {kubernetes.io/os: linux} # which simulated nodes lack
       tolerations:
       - operator: Exists
       containers:
