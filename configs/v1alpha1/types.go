@@ -43,6 +43,10 @@ type Cluster struct {
 	// Nodes of the cluster, at most 32, at least one of them a control plane,
 	// but not two of them. Default: one control plane.
 	Nodes []Node `json:"nodes,omitempty" jsonschema:"maxItems=32"`
+	// Nodes without a machine beside the real ones, simulated by kwok: pods that
+	// tolerate their taint are scheduled and reported as running, and run nothing.
+	// Default: 0.
+	SimulatedNodes *int `json:"simulatedNodes,omitempty" jsonschema:"minimum=0,maximum=10000" flag:"add this number of nodes simulated by kwok, for work on schedulers and controllers"`
 	// Networking of the cluster.
 	Networking Networking `json:"networking,omitzero"`
 	// Where images come from besides their own registries. Default: nowhere.

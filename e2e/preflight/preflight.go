@@ -104,9 +104,10 @@ type examination struct {
 	Target
 	client kubernetes.Interface
 
-	server string // the API server's version
-	nodes  []corev1.Node
-	unfit  bool // there is an error already: nothing is waited for
+	server    string        // the API server's version
+	nodes     []corev1.Node // the real ones
+	simulated int
+	unfit     bool // there is an error already: nothing is waited for
 }
 
 func (e *examination) run(ctx context.Context) (report.Cluster, []Problem, error) {
@@ -133,7 +134,8 @@ func (e *examination) reach(ctx context.Context) []Problem {
 	if err != nil {
 		return []Problem{unreachable(ctx, err)}
 	}
-	e.nodes = nodes.Items
+	e.nodes = slices.DeleteFunc(nodes.Items, isSimulated)
+	e.simulated = len(nodes.Items) - len(e.nodes)
 	return nil
 }
 
@@ -158,6 +160,7 @@ func Version(ctx context.Context, client kubernetes.Interface) (string, error) {
 // the system's pods, which may have to wait, comes after them.
 var checks = []func(e *examination, ctx context.Context) []Problem{
 	(*examination).rights,
+	(*examination).allReal,
 	(*examination).ready,
 	(*examination).room,
 	(*examination).blocked,

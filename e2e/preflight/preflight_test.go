@@ -225,6 +225,14 @@ func TestCheck(t *testing.T) {
 			func(w *world) { w.nodes[1].Spec.Unschedulable = true },
 			[]string{"error suite conformance needs 2 nodes that any pod may run on, and the cluster has 1: cp has the taint node-role.kubernetes.io/control-plane:NoSchedule, w1 is cordoned"},
 		},
+		"a simulated node": {
+			func(w *world) {
+				n := node("s1", corev1.Taint{Key: "kwok.x-k8s.io/node", Effect: corev1.TaintEffectNoSchedule})
+				n.Labels = map[string]string{"type": "kwok"}
+				w.nodes = append(w.nodes, n)
+			},
+			[]string{"error 1 of 4 nodes are simulated: Kubernetes' suite expects every node to run containers"},
+		},
 		"an unknown taint": {
 			func(w *world) {
 				w.target.Suite.Nodes = 1

@@ -149,10 +149,10 @@ func TestBadTables(t *testing.T) {
 	for text, want := range map[string]string{
 		"addons: [{name: base, description: d, color: red}]":                   "color",
 		"addons: [{name: base, description: d}, {name: base, description: d}]": "twice",
-		"addons: [{name: base}]":                                               "needs a description",
-		"addons: [{name: Base, description: d}]":                               "not a name",
-		"addons: [{name: base, description: d, builtIn: soon}]":                "builtIn",
-		"addons: [{name: base, description: d, requires: [base]}]":             "requires",
+		"addons: [{name: base}]":                                   "needs a description",
+		"addons: [{name: Base, description: d}]":                   "not a name",
+		"addons: [{name: base, description: d, builtIn: soon}]":    "builtIn",
+		"addons: [{name: base, description: d, requires: [base]}]": "requires",
 		"addons: [{name: base, description: d, builtIn: late}, {name: b, description: d, requires: [base], files: [{graph: g, path: a}]}]": "requires",
 		"addons: [{name: base, description: d, builtIn: late, files: [{graph: g, path: a}]}]":                                              "excludes",
 		"addons: [{name: base, description: d, files: [{graph: g, path: /a}]}]":                                                            "path",
@@ -161,7 +161,7 @@ func TestBadTables(t *testing.T) {
 		"addons: [{name: base, description: d, patches: [{kind: A, patch: '{{.'}]}]":                                                       "A ",
 		"addons: [{name: base, description: d, csiDriver: {DriverInfo: {}}}]":                                                              "DriverInfo.Name",
 		"addons: [{name: base, description: d}, {name: other, description: d}]":                                                            "files or a folder",
-		"addons: [{name: base, description: d, ociRuntime: youki}]":                                                                         "unknown OCI runtime",
+		"addons: [{name: base, description: d, ociRuntime: youki}]":                                                                        "unknown OCI runtime",
 		"addons: {": "reading the table",
 	} {
 		if _, err := some(text, nil); err == nil || !strings.Contains(err.Error(), want) {

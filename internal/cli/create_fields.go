@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"reflect"
 	"strconv"
@@ -41,6 +42,13 @@ func addFieldsOf(cmd *cobra.Command, value reflect.Value) {
 				set, err := strconv.ParseBool(text)
 				*at = &set
 				return err
+			})
+		case **int:
+			// pflag calls the value by the word in back quotes.
+			cmd.Flags().Func(name, strings.Replace(usage, "number", "`number`", 1), func(text string) error {
+				set, err := strconv.Atoi(text)
+				*at = &set
+				return errors.Unwrap(err) // without the name of Go's function
 			})
 		default:
 			panic(fmt.Sprintf("no flag can set %s", field.Name)) // which every test of create would meet

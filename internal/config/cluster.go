@@ -47,6 +47,8 @@ type Cluster struct {
 	// RuntimeConfig is kube-apiserver's --runtime-config.
 	RuntimeConfig map[string]string
 	Patches       Patches
+	// SimulatedNodes is how many there are beside Nodes.
+	SimulatedNodes int `json:",omitempty"`
 	// Addons are those that were asked for, by name, each once.
 	Addons []string `json:",omitempty"`
 	// Notes tell how what was asked for has been understood.

@@ -42,6 +42,7 @@ func resolve(w wish, o Options, p *problems) (*Cluster, error) {
 	resolveNodes(&w, c, o, p)
 	resolveNetworking(&w, c, o, p)
 	resolveAddons(&w, c, o, p)
+	resolveSimulated(&w, c, p)
 	resolveRegistries(&w, c, p)
 	c.CertificateAuthorities = authorities(&w, o, p)
 	checkProxy(w.Proxy, p)

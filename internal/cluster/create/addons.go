@@ -78,6 +78,10 @@ func (c *creation) handOver(ctx context.Context, step status.Step) error {
 
 // withoutAddons is the error of a create that leaves a cluster whose add-ons are not there.
 func (c *creation) withoutAddons(err error) error {
+	if c.Cfg.SimulatedNodes > 0 { // which only a create makes
+		return failure.With(fmt.Errorf("cluster %q is ready, but lacks add-ons or simulated nodes: %w", c.Cfg.Name, err),
+			failure.Hint("run kluster delete %s and create it again; many simulated nodes may need a longer --wait", c.Cfg.Name))
+	}
 	return failure.With(fmt.Errorf("cluster %q is ready, but without its add-ons: %w", c.Cfg.Name, err),
 		failure.Hint("go on with: kluster addon install %s --cluster %s", strings.Join(c.Cfg.Addons, " "), c.Cfg.Name))
 }
@@ -95,7 +99,10 @@ func (c *creation) prepareAddons(ctx context.Context, step status.Step) (err err
 func (c *creation) installChosen(ctx context.Context, step status.Step) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, c.opt.Wait, cluster.LateReady(c.opt.Wait))
 	defer cancel()
-	return c.install(ctx, c.addons, step)
+	if err := c.install(ctx, c.addons, step); err != nil || c.Cfg.SimulatedNodes == 0 {
+		return err
+	}
+	return addon.Simulate(ctx, c.Client, c.addonValues(), c.Cfg.SimulatedNodes, step)
 }
 
 // install brings add-ons into the new cluster.

@@ -1,0 +1,90 @@
+package addon
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	corev1 "k8s.io/api/core/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
+
+	"github.com/kluster-project/kluster/internal/addons"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/wait"
+)
+
+// Simulate adds simulated nodes to a cluster that has their add-on, and returns when all of
+// them take pods.
+func Simulate(ctx context.Context, client kubernetes.Interface, v addons.Values, count int, reporter status.Reporter) (err error) {
+	step := reporter.Step("simulated nodes", 0)
+	defer func() { step.End(err) }()
+	owner, err := ownerOfSimulated(ctx, client)
+	if err != nil {
+		return err
+	}
+	group, making := errgroup.WithContext(ctx)
+	group.SetLimit(nodesAtOnce)
+	for i := 1; i <= count && making.Err() == nil; i++ {
+		node := v.SimulatedNode(i)
+		node.OwnerReferences = []metav1.OwnerReference{owner}
+		group.Go(func() error { return register(making, client, node) })
+	}
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	return waitSimulated(ctx, client, count, step)
+}
+
+// nodesAtOnce bounds the load in place of the client's rate limit, which is made for polling.
+const nodesAtOnce = 4
+
+// ownerOfSimulated is an object of the add-on, so that the nodes go when it is uninstalled.
+func ownerOfSimulated(ctx context.Context, client kubernetes.Interface) (owner metav1.OwnerReference, err error) {
+	err = cluster.Persist(ctx, "looking for kwok", func(ctx context.Context) error {
+		role, err := client.RbacV1().ClusterRoles().Get(ctx, "kwok-controller", metav1.GetOptions{})
+		if err == nil {
+			owner = *metav1.NewControllerRef(role, rbacv1.SchemeGroupVersion.WithKind("ClusterRole"))
+		}
+		return err
+	})
+	return owner, err
+}
+
+func register(ctx context.Context, client kubernetes.Interface, node *corev1.Node) error {
+	return cluster.Persist(ctx, "creating node "+node.Name, func(ctx context.Context) error {
+		err := client.CoreV1().RESTClient().Post().Resource("nodes").Throttle(nil).Body(node).Do(ctx).Error()
+		return cluster.Ignore(err, apierrors.IsAlreadyExists) // by a try whose answer was lost
+	})
+}
+
+func waitSimulated(ctx context.Context, client kubernetes.Interface, count int, step status.Step) error {
+	for ready := 0; ; {
+		err := cluster.Persist(ctx, "listing simulated nodes", func(ctx context.Context) error {
+			list, err := client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: nodespec.SimulatedNodes, ResourceVersion: "0"})
+			if err == nil {
+				ready = len(slices.DeleteFunc(list.Items, takesNoPods))
+			}
+			return err
+		})
+		if ready >= count || err != nil && ctx.Err() == nil {
+			return err
+		}
+		state := fmt.Sprintf("%d of %d are Ready", ready, count)
+		step.Detail(state)
+		if !wait.For(ctx, waitPoll+time.Duration(count)*time.Millisecond) { // long lists slow down what is waited for
+			return fmt.Errorf("waiting for simulated nodes (%s): %w", state, context.Cause(ctx))
+		}
+	}
+}
+
+// takesNoPods also looks for the taint that new nodes keep a little longer than they are not Ready.
+func takesNoPods(n corev1.Node) bool {
+	return cluster.NotReady(&n) != "" || slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == corev1.TaintNodeNotReady })
+}
