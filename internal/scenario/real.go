@@ -152,7 +152,7 @@ func (r *Real) Unready(ctx context.Context) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	list, err := r.client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
+	list, err := r.client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: nodespec.RealNodes})
 	if err != nil {
 		return nil, fmt.Errorf("listing nodes: %w", err)
 	}

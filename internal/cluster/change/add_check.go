@@ -91,7 +91,7 @@ func (a *addition) lookAtCluster(ctx context.Context) (err error) {
 		return err
 	}
 	return cluster.Persist(ctx, "listing nodes", func(ctx context.Context) error {
-		list, err := a.Client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
+		list, err := a.Client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: nodespec.RealNodes})
 		if err != nil {
 			return err
 		}

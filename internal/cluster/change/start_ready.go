@@ -106,7 +106,7 @@ func (l *lifecycle) unready(ctx context.Context) []string {
 
 // heard gives what the API knows of nodes, by name.
 func (l *lifecycle) heard(ctx context.Context) (map[string]*corev1.Node, map[string]*coordinationv1.Lease, error) {
-	list, err := l.client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
+	list, err := l.client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: nodespec.RealNodes})
 	if err != nil {
 		return nil, nil, err
 	}
