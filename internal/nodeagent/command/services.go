@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/client-go/tools/cache"
 
@@ -156,7 +157,7 @@ func runPodNetwork(ctx context.Context, log *slog.Logger, node nodespec.Node, ga
 	network := &podnet.Service{
 		Name: node.Name, Pods: node.PodSubnets, Services: node.ServiceSubnets, API: nearServer(node),
 		Self:  cache.NewListWatchFromClient(client, "nodes", "", fields.OneTermEqualSelector("metadata.name", node.Name)),
-		Nodes: cache.NewListWatchFromClient(client, "nodes", "", fields.Everything()),
+		Nodes: cache.NewFilteredListWatchFromClient(client, "nodes", "", func(o *metav1.ListOptions) { o.LabelSelector = nodespec.RealNodes }),
 		Host:  podnet.LinuxHost{NetworkFile: nodespec.NetworkFile, MTU: route.MTU}, Log: log,
 	}
 	var running sync.WaitGroup
