@@ -69,7 +69,7 @@ func waitSimulated(ctx context.Context, client kubernetes.Interface, count int, 
 		err := cluster.Persist(ctx, "listing simulated nodes", func(ctx context.Context) error {
 			list, err := client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: nodespec.SimulatedNodes, ResourceVersion: "0"})
 			if err == nil {
-				ready = len(slices.DeleteFunc(list.Items, takesNoPods))
+				ready = len(slices.DeleteFunc(list.Items, func(n corev1.Node) bool { return cluster.NotReady(&n) != "" }))
 			}
 			return err
 		})
@@ -82,9 +82,4 @@ func waitSimulated(ctx context.Context, client kubernetes.Interface, count int, 
 			return fmt.Errorf("waiting for simulated nodes (%s): %w", state, context.Cause(ctx))
 		}
 	}
-}
-
-// takesNoPods also looks for the taint that new nodes keep a little longer than they are not Ready.
-func takesNoPods(n corev1.Node) bool {
-	return cluster.NotReady(&n) != "" || slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == corev1.TaintNodeNotReady })
 }

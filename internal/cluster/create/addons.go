@@ -80,7 +80,7 @@ func (c *creation) handOver(ctx context.Context, step status.Step) error {
 func (c *creation) withoutAddons(err error) error {
 	if c.Cfg.SimulatedNodes > 0 { // which only a create makes
 		return failure.With(fmt.Errorf("cluster %q is ready, but lacks add-ons or simulated nodes: %w", c.Cfg.Name, err),
-			failure.Hint("run kluster delete %s and create it again; many simulated nodes may need a longer --wait", c.Cfg.Name))
+			failure.Hint("run kluster delete %s and create it again", c.Cfg.Name))
 	}
 	return failure.With(fmt.Errorf("cluster %q is ready, but without its add-ons: %w", c.Cfg.Name, err),
 		failure.Hint("go on with: kluster addon install %s --cluster %s", strings.Join(c.Cfg.Addons, " "), c.Cfg.Name))
