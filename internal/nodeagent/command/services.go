@@ -157,7 +157,7 @@ func runPodNetwork(ctx context.Context, log *slog.Logger, node nodespec.Node, ga
 	network := &podnet.Service{
 		Name: node.Name, Pods: node.PodSubnets, Services: node.ServiceSubnets, API: nearServer(node),
 		Self:  cache.NewListWatchFromClient(client, "nodes", "", fields.OneTermEqualSelector("metadata.name", node.Name)),
-		Nodes: cache.NewFilteredListWatchFromClient(client, "nodes", "", func(o *metav1.ListOptions) { o.LabelSelector = "type!=kwok" }), // no packet reaches a simulated node
+		Nodes: cache.NewFilteredListWatchFromClient(client, "nodes", "", func(o *metav1.ListOptions) { o.LabelSelector = nodespec.RealNodes }),
 		Host:  podnet.LinuxHost{NetworkFile: nodespec.NetworkFile, MTU: route.MTU}, Log: log,
 	}
 	var running sync.WaitGroup
