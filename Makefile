@@ -163,6 +163,12 @@ chaos: build engine ## break a cluster in every way there is, and report how it 
 	KLUSTER_INTEGRATION=1 KLUSTER_BIN=$(CURDIR)/$(KLUSTER) \
 		go test -v -count=1 -timeout 60m ./e2e/suites/chaos -ginkgo.v $(CHAOS)
 
+.PHONY: pods
+pods: build engine ## make, use and break clusters whose nodes are pods of a cluster in Docker
+	$(KLUSTER) build node-image
+	KLUSTER_INTEGRATION=1 KLUSTER_BIN=$(CURDIR)/$(KLUSTER) \
+		go test -v -count=1 -timeout 120m ./e2e/suites/pods -ginkgo.v
+
 .PHONY: offline
 offline: build engine ## make a bundle, and a cluster of it on a second engine without a network (as root)
 	KLUSTER_INTEGRATION=1 KLUSTER_BIN=$(CURDIR)/$(KLUSTER) \
@@ -175,7 +181,7 @@ readme: build engine ## run all examples of README.md, on an engine of their own
 		go test -count=1 -timeout 120m ./e2e/suites/readme -ginkgo.v
 
 .PHONY: vm
-vm: build engine ## make and use clusters in a virtual machine with another kernel, engine and cgroups (as root; VM='root user rootless userns')
+vm: build engine ## make and use clusters in a virtual machine with another kernel, engine and cgroups (as root; VM='root user rootless userns pods')
 	hack/need.sh qemu-system-x86_64=qemu-system-x86 ssh=openssh-client ssh-keygen=openssh-client mke2fs=e2fsprogs
 	KLUSTER=$(KLUSTER) hack/vm/vm.sh $(VM)
 

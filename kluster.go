@@ -53,7 +53,11 @@ type Engine struct {
 // Connect reaches the engine, as DOCKER_HOST or the current context of the docker
 // command say.
 func Connect(ctx context.Context, opt Options) (*Engine, error) {
-	p, err := local.Target{Provider: opt.Provider, HostContext: opt.HostContext}.Connect(ctx, local.Connect)
+	if opt.Log == nil {
+		opt.Log = io.Discard
+	}
+	reporter := status.New(status.Options{Out: opt.Log})
+	p, err := local.Target{Provider: opt.Provider, HostContext: opt.HostContext}.Connect(ctx, reporter, local.Connect)
 	if err != nil {
 		return nil, err
 	}
@@ -67,11 +71,8 @@ func Connect(ctx context.Context, opt Options) (*Engine, error) {
 			return nil, err
 		}
 	}
-	if opt.Log == nil {
-		opt.Log = io.Discard
-	}
 	e := &Engine{log: opt.Log, manager: clusters.New(p, cluster.Options{
-		Reporter: status.New(status.Options{Out: opt.Log}), CacheDir: opt.CacheDir, Images: local.Images(), Program: opt.Program,
+		Reporter: reporter, CacheDir: opt.CacheDir, Images: local.Images(), Program: opt.Program,
 	})}
 	undoOverdue(ctx, e.manager.UndoOverdue, e.log)
 	return e, nil

@@ -3,14 +3,6 @@
 # is made of IMAGE, used, restarted and deleted.
 set -euo pipefail
 
-# timed WHAT COMMAND... says how long a step took.
-timed() {
-	local what=$1 began=$SECONDS
-	shift
-	"$@"
-	echo "vm: $what: $((SECONDS - began)) s"
-}
-
 kubectl() { kluster kubectl -- "$@"; }
 
 # app makes an image that only the engine holds: a page, and what serves it.

@@ -15,7 +15,8 @@ import (
 )
 
 const rootLong = `kluster makes real Kubernetes clusters of several nodes on one Docker engine:
-upstream binaries, kubeadm's own layout, highly available from the start.`
+upstream binaries, kubeadm's own layout, highly available from the start.
+With --provider kubernetes their nodes are pods of an existing cluster.`
 
 const rootExample = `  kluster create --nodes 3
   kluster kubectl -- get nodes

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/status"
 	"github.com/kluster-project/kluster/provider"
 	"github.com/kluster-project/kluster/provider/docker"
 	"github.com/kluster-project/kluster/provider/kubernetes"
@@ -42,7 +43,7 @@ func (t Target) InHostCluster() (bool, error) {
 const builderTime = 5 * time.Second
 
 // Connect reaches the target; engine reaches this machine's.
-func (t Target) Connect(ctx context.Context, engine func(context.Context) (provider.Provider, error)) (provider.Provider, error) {
+func (t Target) Connect(ctx context.Context, to status.Reporter, engine func(context.Context) (provider.Provider, error)) (provider.Provider, error) {
 	pods, err := t.InHostCluster()
 	if err != nil {
 		return nil, err
@@ -50,7 +51,7 @@ func (t Target) Connect(ctx context.Context, engine func(context.Context) (provi
 	if !pods {
 		return engine(ctx)
 	}
-	opt := kubernetes.Options{Context: t.HostContext, Credentials: docker.Credentials, Published: Images()}
+	opt := kubernetes.Options{Context: t.HostContext, Credentials: docker.Credentials, Published: Images(), Reporter: to}
 	brief, cancel := context.WithTimeout(ctx, builderTime)
 	defer cancel()
 	opt.Builder, _ = engine(brief) // what needs it says that there is none

@@ -27,6 +27,7 @@ import (
 	"github.com/kluster-project/kluster/internal/failure"
 	"github.com/kluster-project/kluster/internal/naming"
 	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/status"
 	"github.com/kluster-project/kluster/internal/wait"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -57,6 +58,8 @@ type Options struct {
 	Builder provider.Provider
 	// Credentials are the user's for registries.
 	Credentials func(ctx context.Context, registry string) (provider.Credentials, error)
+	// Reporter, if not nil, hears what pods wait for.
+	Reporter status.Reporter
 	// Published is the repository of released node images; "" for none.
 	Published string
 	// ClusterLabel is the label whose value decides on the namespace; "" for the cluster's name.
@@ -95,6 +98,9 @@ func New(ctx context.Context, opt Options) (*Provider, error) {
 
 func configure(opt Options) (*Provider, error) {
 	opt.Context, opt.ClusterLabel = cmp.Or(opt.Context, os.Getenv(ContextVariable)), cmp.Or(opt.ClusterLabel, nodespec.LabelCluster)
+	if opt.Reporter == nil {
+		opt.Reporter = status.Discard
+	}
 	size, err := resource.ParseQuantity(cmp.Or(os.Getenv(sizeVariable), "20Gi"))
 	if err != nil || size.Sign() <= 0 {
 		return nil, failure.New(fmt.Sprintf("%s=%s is no size such as 20Gi", sizeVariable, os.Getenv(sizeVariable)), failure.Exit(failure.CodeUsage))

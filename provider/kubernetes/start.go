@@ -3,7 +3,6 @@ package kubernetes
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -83,7 +82,7 @@ func (p *Provider) awaitPod(ctx context.Context, r *record) error {
 		}
 		if why != told && time.Since(began) > patience {
 			told = why
-			slog.WarnContext(ctx, r.Name+" waits: "+why)
+			p.opt.Reporter.Note("%s waits: %s", r.Name, why)
 		}
 		return false, hopeless(pod)
 	})

@@ -20,6 +20,8 @@ type Provider struct {
 	// HostInfo is what Host gives, and From what Access does.
 	HostInfo provider.Host
 	From     provider.Access
+	// HostCluster is that of Abilities.
+	HostCluster provider.HostCluster
 	// Fail, if not nil, is asked before every operation ("CreateNode") on an
 	// object (its name, or "" for lists); an error makes the operation fail.
 	Fail func(op, object string) error
@@ -139,7 +141,7 @@ func (p *Provider) Host(ctx context.Context) (provider.Host, error) {
 
 // Abilities implements provider.Provider.
 func (p *Provider) Abilities() provider.Abilities {
-	return provider.Abilities{Images: p, Stopper: p, Pauser: p, Meter: p, Connector: p, Builder: p, Credentials: p.Credentials}
+	return provider.Abilities{Images: p, Stopper: p, Pauser: p, Meter: p, Connector: p, Builder: p, HostCluster: p.HostCluster, Credentials: p.Credentials}
 }
 
 // Access implements provider.Provider.

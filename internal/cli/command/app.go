@@ -104,7 +104,7 @@ func (a *App) Manager(ctx context.Context) (Clusters, error) {
 
 // Connect reaches the provider that was chosen.
 func (a *App) Connect(ctx context.Context) (provider.Provider, error) {
-	return a.Target.Connect(ctx, a.Deps.Connect)
+	return a.Target.Connect(ctx, a.Reporter(), a.Deps.Connect)
 }
 
 // InHostCluster reports whether nodes are pods. Connect says what is wrong with the choice.

@@ -389,6 +389,16 @@ func (p *meddling) CreateNode(ctx context.Context, spec provider.NodeSpec) (prov
 	return p.Provider.CreateNode(ctx, spec)
 }
 
+func (p *meddling) Abilities() provider.Abilities {
+	can := p.Provider.Abilities()
+	can.Pauser = p
+	return can
+}
+
+func (p *meddling) UnpauseNode(ctx context.Context, id string) error {
+	return p.Provider.Abilities().Pauser.UnpauseNode(ctx, id)
+}
+
 func (p *meddling) PauseNode(ctx context.Context, id string) error {
 	err := p.Provider.Abilities().Pauser.PauseNode(ctx, id)
 	if err == nil && id == p.h.id("c-worker-1") {

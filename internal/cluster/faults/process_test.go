@@ -9,6 +9,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/provider/providertest"
 )
 
 // guardScript is a guard that tells of itself, and of its end, in files beside it.
@@ -36,7 +37,7 @@ func guardIn(t *testing.T, answer string) (string, guardProcess, error) {
 	if err := os.WriteFile(program, []byte(strings.ReplaceAll(guardScript, "ANSWER", answer)), 0o700); err != nil { //nolint:gosec // it is run
 		t.Fatal(err)
 	}
-	m := New(cluster.New(nil, cluster.Options{Program: program}))
+	m := New(cluster.New(providertest.New(), cluster.Options{Program: program}))
 	guard, err := m.startGuard([]byte(theOrder))
 	return dir, guard, err
 }
@@ -87,7 +88,7 @@ func TestGuardThatFails(t *testing.T) {
 			}
 		})
 	}
-	if _, err := New(cluster.New(nil, cluster.Options{})).startGuard(nil); failure.Code(err) != failure.CodeHost {
+	if _, err := New(cluster.New(providertest.New(), cluster.Options{})).startGuard(nil); failure.Code(err) != failure.CodeHost {
 		t.Errorf("without a program: %v", err)
 	}
 }
