@@ -16,7 +16,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// ForwardVerb, with a cluster's name, makes kluster run Manager.Forward.
+// ForwardVerb is the command of kluster that runs Manager.Forward.
 const ForwardVerb = "forward"
 
 // Forward leads the port that a cluster's kubeconfig names to its API in the host cluster, until

@@ -101,21 +101,27 @@ func (f *forwarder) serve(ctx context.Context, client net.Conn) error {
 	return errorOf(io.Copy(client, server))
 }
 
-// ready names the pods whose API servers are, first the one that answered last.
+// ready names the pods whose API servers are, first the one that answered last. If none is after
+// one has been, it names all that run: on busy machines all probes fail at once.
 func (f *forwarder) ready(ctx context.Context) ([]string, error) {
 	list, err := f.p.api.CoreV1().Pods(f.namespace).List(ctx, listing(controlPlanes))
 	if err != nil {
 		return nil, err
 	}
-	var pods []string
+	var pods, slow []string
 	for _, pod := range list.Items {
 		switch {
-		case !runs(&pod) || !has(&pod, corev1.PodReady):
+		case !runs(&pod):
+		case !has(&pod, corev1.PodReady):
+			slow = append(slow, pod.Name)
 		case f.last.Load() == pod.Name:
 			pods = slices.Insert(pods, 0, pod.Name)
 		default:
 			pods = append(pods, pod.Name)
 		}
+	}
+	if len(pods) == 0 && f.last.Load() != nil {
+		return slow, nil
 	}
 	return pods, nil
 }

@@ -93,7 +93,7 @@ func (r *record) container(spec provider.NodeSpec, img image) corev1.Container {
 	if r.role() == nodespec.RoleControlPlane {
 		c.Resources = resourcesOf(spec, controlPlaneRequests)
 		// For the API's Service and the disruption budget. A slow answer is not a dead server.
-		c.ReadinessProbe = &corev1.Probe{PeriodSeconds: 1, TimeoutSeconds: 5, FailureThreshold: 3, ProbeHandler: corev1.ProbeHandler{
+		c.ReadinessProbe = &corev1.Probe{PeriodSeconds: 2, TimeoutSeconds: 5, FailureThreshold: 3, ProbeHandler: corev1.ProbeHandler{
 			HTTPGet: &corev1.HTTPGetAction{Scheme: corev1.URISchemeHTTPS, Port: intstr.FromInt32(nodespec.APIServerPort), Path: "/readyz"},
 		}}
 	}

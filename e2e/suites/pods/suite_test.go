@@ -47,8 +47,8 @@ func newBed(ctx SpecContext, args ...string) *bed {
 	GinkgoHelper()
 	k, name := harness.SuiteKluster(), harness.Name("host")
 	DeferCleanup(k.Delete, name)
-	return &bed{k.Create(ctx, name, args...), harness.SpecEngine(ctx),
-		&harness.Kluster{Bin: k.Bin, Kubeconfig: k.Kubeconfig, Env: []string{"KLUSTER_PROVIDER=kubernetes"}}}
+	pods := &harness.Kluster{Bin: k.Bin, Kubeconfig: k.Kubeconfig, Env: []string{"KLUSTER_PROVIDER=kubernetes"}}
+	return &bed{k.Create(ctx, name, args...), harness.SpecEngine(ctx), pods}
 }
 
 // nest makes a cluster that goes with the spec or container.
@@ -159,6 +159,14 @@ var _ = Describe("a host cluster of three workers", Ordered, ContinueOnFailure, 
 		harness.SuiteKluster().LocalRegistry(ctx)
 		*b = *newBed(ctx, "--control-planes", "1", "--workers", "3", "--registry", "--ephemeral")
 	}, limit)
+
+	JustAfterEach(func(ctx SpecContext) {
+		if CurrentSpecReport().Failed() && b.pods != nil {
+			dir, err := harness.EvidenceDir("pods")
+			Expect(err).NotTo(HaveOccurred())
+			GinkgoWriter.Println(b.pods.Run(ctx, "export", "logs", dir+"/logs"))
+		}
+	})
 
 	It("passes the provider contract", limit, b.passesContract)
 	Describe("with a control plane and two workers", b.useSpecs)
