@@ -2,13 +2,17 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/kubeconfig"
+	"github.com/kluster-project/kluster/internal/naming"
 	"github.com/kluster-project/kluster/internal/suggest"
 )
 
@@ -87,6 +91,10 @@ func runDelete(ctx context.Context, a *app, opts *deleteOptions) error {
 		a.Reporter().Note("there is no cluster")
 		return nil
 	}
+	if opts.name == "" && !isMeant(name, kubeconfig.Current(cluster.UsualKubeconfigs(opts.kubeconfig)), a.InHostCluster()) {
+		return failure.New(fmt.Sprintf("the only cluster of this provider is %q, which is not that of the current context", name),
+			failure.Hint("name the one to delete; a cluster of pods needs --provider kubernetes"), failure.Exit(failure.CodeUsage))
+	}
 	// Of one that is not listed there may still be volumes, or a context.
 	done := func(error) {}
 	if slices.Contains(names, name) {
@@ -117,4 +125,14 @@ func nameToDelete(name string, names []string) (string, error) {
 	}
 	return "", failure.New("which cluster? there are "+strings.Join(names, ", "),
 		failure.Hint("kluster delete NAME deletes one, kluster delete --all every one"), failure.Exit(failure.CodeUsage))
+}
+
+// isMeant reports whether the only cluster can go without being named. That of a host cluster may be a
+// colleague's, and that of the engine the host of the one that the user works with.
+func isMeant(only, current string, pods bool) bool {
+	host := naming.HostOf(current)
+	if pods {
+		return current == naming.Hosted(only, host)
+	}
+	return host == ""
 }

@@ -13,7 +13,8 @@ import (
 )
 
 const doctorLong = `Checks whether this machine can run clusters, and says how to fix what is
-missing. It changes nothing. With --provider kubernetes it checks the host cluster.
+missing. It changes nothing. With --provider kubernetes it checks the host
+cluster.
 The exit code is 4 when clusters cannot be made.`
 
 func newDoctorCmd(a *app) *cobra.Command {

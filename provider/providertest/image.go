@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"strconv"
 	"testing"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
@@ -93,7 +94,7 @@ func BuildImage(t *testing.T) v1.Image {
 	if err != nil {
 		t.Fatal(err)
 	}
-	img, err := Image(binary, map[string]string{"io.kluster.test-image": t.Name()})
+	img, err := Image(binary, map[string]string{"io.kluster.test-image": t.Name(), nodespec.LabelProtocol: strconv.Itoa(nodespec.Protocol)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -173,6 +173,11 @@ var _ = Describe("a host cluster of three workers", Ordered, ContinueOnFailure, 
 	Describe("with three control planes", b.lossSpecs)
 	Describe("with three control planes without claims", b.emptiedSpecs)
 	It("lets a job with the documented role make a cluster", limit, b.runsJob)
+	It("adds simulated nodes", limit, func(ctx SpecContext) {
+		c := b.nest(ctx, harness.Name("pods"), "--simulated-nodes", "50", "--ephemeral")
+		Expect(c.Nodes(ctx)).To(HaveLen(51))
+		Expect(c.NotReady(ctx)).To(BeEmpty())
+	})
 	It("runs smoke on two clusters at once", limit, func(ctx SpecContext) {
 		r := b.pods.Must(ctx, "e2e", "run", "--suite", "smoke", "--create", "--clusters", "2", "--report-dir", GinkgoT().TempDir()+"/report")
 		AddReportEntry("smoke", r.Stdout)

@@ -52,8 +52,8 @@ func (m *Manager) Offer(ctx context.Context, ref string, to status.Reporter) err
 		return nil
 	}
 	held, err := m.ImageStore().Image(ctx, ref)
-	if errors.Is(err, provider.ErrNotFound) {
-		return nil // the registry may have it
+	if errors.Is(err, provider.ErrNotFound) || err == nil && held.Labels[nodespec.LabelProtocol] == "" {
+		return nil // the registry may have it; and a mistyped name must not publish some other image
 	}
 	if err != nil {
 		return err

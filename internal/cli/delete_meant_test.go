@@ -1,0 +1,22 @@
+package cli
+
+import (
+	"testing"
+)
+
+func TestDeleteWithoutAName(t *testing.T) {
+	for _, test := range []struct {
+		current    string
+		pods, want bool
+	}{
+		{"", false, true},
+		{"admin@other", false, true},
+		{"kluster-b@kluster-a", false, false},
+		{"kluster-a@big", true, true},
+		{"big", true, false},
+	} {
+		if got := isMeant("a", test.current, test.pods); got != test.want {
+			t.Errorf("%+v: got %t", test, got)
+		}
+	}
+}
