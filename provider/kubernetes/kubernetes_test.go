@@ -119,7 +119,7 @@ func TestRecordOfVersion1(t *testing.T) {
 }
 
 func TestPodOfDeadHostNodeDoesNotRun(t *testing.T) {
-	pod := &corev1.Pod{Status: corev1.PodStatus{ContainerStatuses: []corev1.ContainerStatus{{Name: container, State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}}}}
+	pod := &corev1.Pod{Status: corev1.PodStatus{ContainerStatuses: []corev1.ContainerStatus{{Name: container, Started: new(true), State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}}}}
 	if !runs(pod) {
 		t.Error("one whose API server is not ready yet does not run")
 	}

@@ -146,7 +146,7 @@ func (p *Provider) lookUp(ctx context.Context, id string) (*record, *corev1.Pod,
 // runs reports whether commands can run in a pod. When its host node dies, a controller takes
 // its readiness, and all else stays as the kubelet last said.
 func runs(pod *corev1.Pod) bool {
-	if containerOf(pod).State.Running == nil || pod.DeletionTimestamp != nil {
+	if c := containerOf(pod); c.State.Running == nil || c.Started == nil || !*c.Started || pod.DeletionTimestamp != nil {
 		return false
 	}
 	return has(pod, corev1.PodReady) || !has(pod, corev1.ContainersReady)

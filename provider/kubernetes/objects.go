@@ -83,7 +83,11 @@ func (r *record) container(spec provider.NodeSpec, img image) corev1.Container {
 		TerminationMessagePolicy: corev1.TerminationMessageFallbackToLogsOnError,
 		VolumeMounts:             []corev1.VolumeMount{{Name: "disk", MountPath: nodespec.PodDisk}, {Name: "secret", MountPath: nodespec.PodSecret, ReadOnly: true}},
 		Env:                      []corev1.EnvVar{{Name: "HOSTNAME", Value: spec.Name}},
-		Resources:                resourcesOf(spec, otherRequests),
+		// The pod is a machine once this answers. One that refuses to boot never counts as running.
+		StartupProbe: &corev1.Probe{PeriodSeconds: 1, TimeoutSeconds: 60, FailureThreshold: 60, ProbeHandler: corev1.ProbeHandler{
+			Exec: &corev1.ExecAction{Command: agent("ready")},
+		}},
+		Resources: resourcesOf(spec, otherRequests),
 	}
 	// From the Secret, since those of proxies may hold passwords.
 	for _, key := range slices.Sorted(maps.Keys(spec.Env)) {

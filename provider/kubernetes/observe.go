@@ -28,7 +28,7 @@ func (p *Provider) Logs(ctx context.Context, id string, opt provider.LogOptions,
 	} else if r.Log != "" {
 		_, err = io.WriteString(w, r.Log)
 	}
-	if err != nil || !runs(pod) && lastEnd(pod) == nil {
+	if err != nil || containerOf(pod).State.Running == nil && lastEnd(pod) == nil {
 		return err
 	}
 	log, err := p.api.CoreV1().Pods(pod.Namespace).GetLogs(pod.Name, options).Stream(ctx)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -71,16 +70,10 @@ func (p *Provider) awaitPod(ctx context.Context, r *record) error {
 	began, why, told := time.Now(), "", ""
 	err := until(ctx, func() (bool, error) {
 		_, pod, err := p.lookUp(ctx, r.id())
-		if err != nil {
-			return false, err
+		if err != nil || runs(pod) {
+			return true, err
 		}
-		if why = waitsFor(pod); runs(pod) {
-			if err = p.stream(ctx, r, agent("ready"), provider.Command{}); err == nil || apierrors.IsForbidden(err) {
-				return true, err
-			}
-			why = err.Error()
-		}
-		if why != told && time.Since(began) > patience {
+		if why = waitsFor(pod); why != told && time.Since(began) > patience {
 			told = why
 			p.opt.Reporter.Note("%s waits: %s", r.Name, why)
 		}
