@@ -38,7 +38,7 @@ until there root true; do
 done
 echo "vm: boot: $((SECONDS - began)) s"
 there root 'cat >/usr/local/bin/kluster && chmod 755 /usr/local/bin/kluster' <"$kluster"
-there root kluster delete --all # one that a failed run left on this engine would slow down the next kind, too
+[[ $1 == pods ]] || there root kluster delete --all # one that a failed run left on this engine would slow down the next kind, too
 
 # timed WHAT COMMAND... says how long a step took; it is for the scripts in the machine.
 timed() {
@@ -51,7 +51,8 @@ timed() {
 # engine KIND starts that engine, and says how to reach it.
 engine() {
 	case $1 in
-	root | user | pods) there root 'rm -f /etc/docker/daemon.json && systemctl restart docker' ;;
+	pods) there root '! rm /etc/docker/daemon.json 2>/dev/null || systemctl restart docker' ;;
+	root | user) there root 'rm -f /etc/docker/daemon.json && systemctl restart docker' ;;
 	userns) there root 'mkdir -p /etc/docker && echo "{\"userns-remap\": \"default\"}" >/etc/docker/daemon.json && systemctl restart docker' ;;
 	rootless) there root bash -s <hack/vm/rootless.sh ;;
 	*)
