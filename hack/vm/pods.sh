@@ -21,6 +21,7 @@ fi
 # node has no peers to look up.
 retry kluster exec control-plane-1 -- sh -c 'sed -i "s/failureThreshold: 8$/failureThreshold: 800/; s/periodSeconds: 1$/periodSeconds: 30/" /etc/kubernetes/manifests/*.yaml'
 timed "the node image into it" retry kluster load "$IMAGE"
+sync # a run that fails cuts the machine's power
 retry kluster kubectl -- scale -n kube-system deployment coredns --replicas 0
 
 export KLUSTER_PROVIDER=kubernetes

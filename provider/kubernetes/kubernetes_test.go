@@ -236,3 +236,17 @@ func TestNamesWithDots(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestPodThatCannotStartIsNotWaitedFor(t *testing.T) {
+	for end, want := range map[corev1.ContainerStateTerminated]string{
+		{ExitCode: 255, Reason: "Error", Message: "exec format error"}: "exec format error",
+		{ExitCode: 2, Message: "usage: kluster-node COMMAND"}:          "too old",
+		{ExitCode: 255, Reason: "Unknown"}:                             "<nil>",
+		{ExitCode: 129}:                                                "<nil>",
+	} {
+		statuses := []corev1.ContainerStatus{{Name: container, LastTerminationState: corev1.ContainerState{Terminated: &end}}}
+		if got := fmt.Sprint(hopeless(&corev1.Pod{Status: corev1.PodStatus{ContainerStatuses: statuses}})); !strings.Contains(got, want) {
+			t.Errorf("%+v: got %s", end, got)
+		}
+	}
+}

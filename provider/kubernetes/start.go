@@ -104,6 +104,9 @@ func waitsFor(pod *corev1.Pod) string {
 // noImage are the kubelet's words for an image that it will not get.
 var noImage = []string{"ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName"}
 
+// rebooted are the exit codes of a node that has rebooted or halted.
+var rebooted = []int32{0, 129, 130, 133}
+
 // hopeless is the error of a pod that is not worth waiting for.
 func hopeless(pod *corev1.Pod) error {
 	c, end := containerOf(pod), lastEnd(pod)
@@ -111,7 +114,7 @@ func hopeless(pod *corev1.Pod) error {
 	case c.State.Waiting != nil && slices.Contains(noImage, c.State.Waiting.Reason):
 		return failure.New(fmt.Sprintf("host node %s does not get the image: %s", pod.Spec.NodeName, c.State.Waiting.Message), failure.Exit(failure.CodeHost),
 			failure.Hint("set %s to a registry that you may push to and the host nodes pull from", registryVariable))
-	case c.State.Running != nil || end == nil || end.ExitCode == 0 || end.ExitCode > 128: // a reboot ends by a signal
+	case c.State.Running != nil || end == nil || slices.Contains(rebooted, end.ExitCode) || end.Reason == "Unknown": // as after a reboot of its host node
 		return nil
 	case strings.HasPrefix(end.Message, "usage: kluster-node"):
 		return failure.New("its image is too old to run as a pod", failure.Exit(failure.CodeHost), failure.Hint("build it again: kluster build node-image"))
