@@ -15,6 +15,9 @@ import (
 // nobody is a user without rights.
 const nobody = 65534
 
+// The main thread is kept from asOrdinaryUser: it never ends, and /proc shows its user as that of the process.
+func init() { runtime.LockOSThread() }
+
 // asOrdinaryUser calls do as a user who is not root, and who owns dir.
 func asOrdinaryUser(t *testing.T, dir string, do func()) {
 	t.Helper()
