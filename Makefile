@@ -28,9 +28,10 @@ NODES ?= 3
 E2E ?=
 # Flags of the chaos suite for "make chaos", of ginkgo.
 CHAOS ?=
-# What "make bench" measures, how often, and a kind to measure beside it.
+# What "make bench" measures, how often, and an earlier kluster and a kind to measure beside it.
 SHAPES ?= 1 1+2 3 3+3
 ROUNDS ?= 3
+BEFORE ?=
 KIND ?=
 KIND_IMAGE ?=
 # What engines "make vm" tries, one after the other.
@@ -191,14 +192,18 @@ engine-restarts: build engine ## end, kill and start an engine of its own under 
 		go test -count=1 -timeout 120m ./e2e/suites/engine -ginkgo.v
 
 .PHONY: bench
-bench: build engine ## measure creates and deletes beside etcd and kube-apiserver alone (SHAPES='1 3' ROUNDS=5 KIND=path KIND_IMAGE=name)
+bench: build engine ## measure creates and deletes beside etcd and kube-apiserver alone (SHAPES='1 3 10x1' ROUNDS=5 BEFORE=path KIND=path KIND_IMAGE=name)
 	hack/need.sh jq=jq curl=curl
-	KLUSTER=$(KLUSTER) SHAPES='$(SHAPES)' ROUNDS=$(ROUNDS) KIND='$(KIND)' KIND_IMAGE='$(KIND_IMAGE)' hack/bench/bench.sh
+	KLUSTER=$(KLUSTER) SHAPES='$(SHAPES)' ROUNDS=$(ROUNDS) BEFORE='$(BEFORE)' KIND='$(KIND)' KIND_IMAGE='$(KIND_IMAGE)' hack/bench/bench.sh
 
 .PHONY: bench-check
 bench-check: ## fail where creates take over a tenth more processor time or programs than recorded (hack/bench/recorded.json)
 	$(MAKE) bench SHAPES='1 3' IDLE=0
 	jq -rs -f hack/bench/check.jq --slurpfile recorded hack/bench/recorded.json bin/bench.json
+
+.PHONY: bench-record
+bench-record: ## record the last bench, for bench-check and in docs/figures.md
+	hack/bench/record.sh
 
 .PHONY: docs
 docs: ## write docs/cli anew

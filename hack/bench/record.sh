@@ -1,0 +1,7 @@
+#!/usr/bin/env bash
+# record.sh makes the last bench the one that "make bench-check" compares with, and that the docs show.
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+jq -rs -f hack/bench/report.jq bin/bench.json >bin/bench.md
+cp bin/bench.json hack/bench/recorded.json
+sed -i -e '/^<!-- make bench-record/r bin/bench.md' -e '/^<!-- make bench-record/,/^<!-- end/{/^<!--/!d}' docs/figures.md
