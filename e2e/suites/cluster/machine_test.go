@@ -40,6 +40,17 @@ var _ = Describe("A pod that asks much of its machine", harness.Short, func() {
 	})
 })
 
+var _ = Describe("Timers", harness.Short, func() {
+	It("may be late in Kubernetes' own programs, and not in pods", func(ctx SpecContext) {
+		ns := c.Namespace(ctx)
+		c.RunPod(ctx, ns, harness.Pod("timers", controlPlane(1), harness.Idle(c.Image(ctx, "busybox"))))
+		Expect(c.PodExec(ctx, ns, "timers", "cat", "/proc/self/timerslack_ns").Stdout).To(Equal("50000\n"))
+		Eventually(ctx, func() string {
+			return c.MustExec(ctx, controlPlane(1), "sh", "-c", "for p in etcd kubelet kube-proxy; do cat /proc/$(pgrep -xo $p)/timerslack_ns; done")
+		}).WithTimeout(time.Minute).Should(Equal("10000000\n10000000\n50000\n"))
+	})
+})
+
 var _ = Describe("A kubelet", harness.Short, func() {
 	It("tells what the container runtime uses", func(ctx SpecContext) {
 		path := "/api/v1/nodes/" + controlPlane(1) + "/proxy/stats/summary"

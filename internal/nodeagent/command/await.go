@@ -12,18 +12,24 @@ import (
 
 	"github.com/kluster-project/kluster/internal/nodeagent/apiproxy"
 	"github.com/kluster-project/kluster/internal/nodeagent/bootstrap"
+	"github.com/kluster-project/kluster/internal/nodeagent/timerslack"
+	"github.com/kluster-project/kluster/internal/nodespec"
 	"github.com/kluster-project/kluster/internal/wait"
 )
 
 const (
-	awaitPoll = 20 * time.Millisecond
+	awaitPoll = 50 * time.Millisecond
 	// awaitLimit ends a wait whose caller is gone. How long to wait is for the caller to say.
 	awaitLimit = 24 * time.Hour
 )
 
-// runBootstrap is the service that runs at a control plane's first start.
+// runBootstrap is the service that runs at a control plane's first start, until its cluster is made.
 func runBootstrap(ctx context.Context, _ *slog.Logger) error {
-	return bootstrap.Run(ctx, "", os.Stdout)
+	err := bootstrap.Run(ctx, "", os.Stdout)
+	if err == nil {
+		err = await(ctx, "the end of the create", func() error { return exists(nodespec.ReadyFile) })
+	}
+	return errors.Join(err, timerslack.Node.Restore())
 }
 
 // runAwait returns when what it is told to wait for has come.

@@ -9,6 +9,8 @@ import (
 
 	"github.com/kluster-project/kluster/internal/loadbalancer"
 	"github.com/kluster-project/kluster/internal/nodeagent/boot"
+	"github.com/kluster-project/kluster/internal/nodeagent/bootstrap"
+	"github.com/kluster-project/kluster/internal/nodeagent/timerslack"
 	"github.com/kluster-project/kluster/internal/nodespec"
 )
 
@@ -26,6 +28,11 @@ func runInit(ctx context.Context, log *slog.Logger, args []string) error {
 	}
 	if err := boot.Run(ctx, machine, boot.Steps); err != nil {
 		return err
+	}
+	if bootstrap.Pending("") { // runBootstrap takes it back
+		if err := timerslack.Node.Lend(); err != nil {
+			log.Warn("the control plane will take longer to start", "error", err)
+		}
 	}
 	log.Info("node is prepared, starting systemd")
 	if err := syscall.Exec(systemd, append([]string{systemd}, args...), os.Environ()); err != nil {

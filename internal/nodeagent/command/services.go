@@ -27,6 +27,7 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/podnet"
 	"github.com/kluster-project/kluster/internal/nodeagent/servicelb"
 	"github.com/kluster-project/kluster/internal/nodeagent/store"
+	"github.com/kluster-project/kluster/internal/nodeagent/timerslack"
 	"github.com/kluster-project/kluster/internal/nodespec"
 )
 
@@ -58,6 +59,11 @@ func runAPIProxy(ctx context.Context, log *slog.Logger, node nodespec.Node) erro
 	if err != nil {
 		return err
 	}
+	go func() { // here, since every node runs this service, and another would take memory
+		if err := timerslack.Node.Keep(ctx); err != nil {
+			log.Warn("the idle node takes more processor time", "error", err)
+		}
+	}()
 	release := holdAPIClients(ctx, ownServer(node), log)
 	defer release(context.WithoutCancel(ctx))
 	notifyReady(ctx, log)

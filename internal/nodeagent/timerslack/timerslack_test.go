@@ -1,0 +1,63 @@
+package timerslack
+
+import (
+	"context"
+	"errors"
+	"os"
+	"testing"
+)
+
+// start makes a process with one thread that runs and one that has ended.
+func (p Proc) start(t *testing.T, pid, name, network, slack string) {
+	t.Helper()
+	if err := errors.Join(
+		os.MkdirAll(p.path(pid, "task/"+pid), 0o755), os.Mkdir(p.path(pid, "task/999"), 0o755), os.Mkdir(p.path(pid, "ns"), 0o755),
+		os.Symlink(network, p.path(pid, "ns/net")), os.WriteFile(p.path(pid, "comm"), []byte(name+"\n"), 0o644),
+		os.WriteFile(p.path(pid, "timerslack_ns"), []byte(slack), 0o644),
+	); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// has expects no error, and the slack of each process.
+func (p Proc) has(t *testing.T, err error, slacks ...string) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, want := range slacks {
+		if got, err := os.ReadFile(p.path(p.ids(everyProcess)[i], "timerslack_ns")); string(got) != want {
+			t.Errorf("process %d has %s, want %s (%v)", i+1, got, want, err)
+		}
+	}
+}
+
+func TestLendAndRestore(t *testing.T) {
+	p := Proc(t.TempDir())
+	p.start(t, "1", "systemd", "node", usual+"\n")
+	p.start(t, "2", "chooser", "node", kept)
+	p.has(t, p.Lend(), lent, kept)
+	p.start(t, "3", "heir", "pod", lent)
+	p.has(t, p.Restore(), usual, kept, usual)
+}
+
+func TestNothingIsLentThatCannotBeRestored(t *testing.T) {
+	p := Proc(t.TempDir())
+	p.start(t, "1", "systemd", "node", usual)
+	p.has(t, os.MkdirAll(p.path("999", "timerslack_ns"), 0o755))
+	if p.Lend() == nil {
+		t.Error("no error")
+	}
+	p.has(t, nil, usual)
+}
+
+func TestKeep(t *testing.T) {
+	p := Proc(t.TempDir())
+	p.start(t, "1", "containerd", "node", usual)
+	p.start(t, "2", "etcd", "node", usual)
+	p.start(t, "3", "etcd", "pod", usual)
+	p.start(t, "4", "kubelet", "node", "49000")
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	p.has(t, p.Keep(ctx), usual, kept, usual, "49000")
+}
