@@ -2,6 +2,7 @@ package apiproxy
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -50,6 +51,7 @@ func Hold(ctx context.Context, own netip.AddrPort) (release func(context.Context
 		once.Do(func() {
 			err = holdRule(ctx, "-D", own) // first: what enters a queue that is closed is lost
 			letGo()
+			err = errors.Join(err, <-failed)
 		})
 		return err
 	}, nil
