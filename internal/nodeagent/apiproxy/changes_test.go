@@ -2,6 +2,7 @@ package apiproxy
 
 import (
 	"io"
+	"log/slog"
 	"testing"
 	"time"
 )
@@ -101,5 +102,24 @@ func TestDoubt(t *testing.T) {
 		for range checks {
 			<-s.nudge
 		}
+	}
+}
+
+func TestSpareServersRestUntilTheOwnOneFails(t *testing.T) {
+	pool := newPool(Config{Servers: []string{"a", "b"}, Own: "a", Timing: timing, Log: slog.New(slog.DiscardHandler)})
+	own, other := pool.servers[0], pool.servers[1]
+	pool.report(own, true)
+	pool.report(other, true)
+	if a, b := pool.rest(own, true), pool.rest(other, true); a != timing.Interval || b <= a {
+		t.Errorf("the own server rests for %v, the other for %v", a, b)
+	}
+	pool.report(own, false)
+	pool.report(own, false)
+	if len(other.nudge) == 0 || len(pool.left()) > 0 {
+		t.Errorf("an old check counts: %d new ones are asked for, and %v are left", len(other.nudge), pool.left())
+	}
+	pool.report(other, true)
+	if rest := pool.rest(other, true); rest != timing.Interval || len(pool.left()) != 1 {
+		t.Errorf("the only server rests for %v, and %v are left", rest, pool.left())
 	}
 }

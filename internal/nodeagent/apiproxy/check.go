@@ -10,6 +10,8 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"slices"
+	"time"
 
 	"github.com/kluster-project/kluster/internal/wait"
 )
@@ -28,16 +30,43 @@ func (p *pool) watch(ctx context.Context, s *server, c *checker) {
 		if !errors.Is(err, errNoCA) {
 			p.report(s, err == nil)
 		}
-		if err != nil {
-			if !pace.ForOr(ctx, s.nudge) {
-				return
-			}
-			continue
+		if pause := p.rest(s, err == nil); pause > 0 {
+			wait.ForOr(ctx, pause, s.nudge)
+			pace = wait.Every(p.timing.Retry)
+		} else {
+			pace.ForOr(ctx, s.nudge)
 		}
-		if !wait.ForOr(ctx, p.timing.Interval, s.nudge) {
-			return
+	}
+}
+
+// spareIntervals is how many intervals pass between checks of a server that nobody needs.
+const spareIntervals = 10
+
+// rest is the pause after a check, 0 if the next one is urgent. Each costs an API server and etcd
+// a request, and all nodes check all servers.
+func (p *pool) rest(s *server, passed bool) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch {
+	case s.spare() && slices.ContainsFunc(p.servers, func(s *server) bool { return s.own && s.sound() }):
+		return spareIntervals * p.timing.Interval
+	case passed, s.spare() && p.own != "" && !p.hasBegun():
+		return p.timing.Interval
+	}
+	return 0
+}
+
+// spare servers are those of other nodes that nobody here talks to.
+func (s *server) spare() bool { return !s.own && len(s.sessions) == 0 }
+
+// doubtSpares has the spare servers checked now. None is sound until it has passed: its last check
+// may be long ago. It is called with mu held.
+func (p *pool) doubtSpares() {
+	for _, s := range p.servers {
+		if s.spare() {
+			s.fails = max(s.fails, 1)
+			wait.Nudge(s.nudge)
 		}
-		pace = wait.Every(p.timing.Retry)
 	}
 }
 

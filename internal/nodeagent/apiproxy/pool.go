@@ -164,6 +164,9 @@ func (p *pool) join(s *server, session *session) bool {
 	if p.closed || (s.health == dead || s.retired) && p.anyReady() {
 		return false
 	}
+	if p.own != "" && s.spare() {
+		wait.Nudge(s.nudge) // its rest is over
+	}
 	s.sessions[session] = struct{}{}
 	return true
 }
@@ -196,6 +199,15 @@ func (p *pool) begin(s *server) {
 	}
 }
 
+func (p *pool) hasBegun() bool {
+	select {
+	case <-p.begun:
+		return true
+	default:
+		return false
+	}
+}
+
 func closeOnce(c chan struct{}) {
 	select {
 	case <-c:
@@ -214,6 +226,9 @@ func (p *pool) report(s *server, ok bool) {
 		p.begin(s)
 	} else if s.fails++; s.fails >= p.timing.Fails {
 		s.health = dead
+	}
+	if s.own && sound && !ok {
+		p.doubtSpares()
 	}
 	if s.health != before {
 		p.log.Info("API server changed", "server", s.addr, "from", before, "to", s.health)

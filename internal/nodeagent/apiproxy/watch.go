@@ -40,9 +40,7 @@ func (p *pool) left() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	leaving := p.leaving()
-	select {
-	case <-p.begun:
-	default:
+	if !p.hasBegun() {
 		leaving = p.dead()
 	}
 	var addrs []string
