@@ -627,14 +627,15 @@ images:
     text: |
       #!/bin/sh
       # Rules of two kinds of iptables side by side do not see each other. The kubelet
-      # leaves a hint in the kind that the node uses. The shell itself reads the names of
-      # tables, since kube-proxy starts this dozens of times.
+      # leaves a hint in the kind that the node uses. kube-proxy starts this dozens of times,
+      # so that it gives way to that kind where it can.
       kind=nft names=/proc/net/ip_tables_names
       [ ! -r $names ] || while read -r table; do
         if [ "$table" = mangle ] && iptables-legacy-save -t mangle | grep -q KUBE-IPTABLES-HINT; then
           kind=legacy
         fi
       done <$names
+      ln -sf "/usr/sbin/xtables-$kind-multi" /usr/local/sbin/iptables 2>/dev/null
       exec "xtables-$kind-multi" "${0##*/}" "$@"
   links: &iptables
   - target: iptables

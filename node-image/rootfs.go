@@ -37,6 +37,12 @@ var masked = []string{
 	"systemd-oomd.service", "systemd-vconsole-setup.service", "systemd-boot-system-token.service", "wpa_supplicant.service",
 }
 
+// maskedGenerators make units of the host's disks, consoles and kernel command line, at each start
+// and reload of systemd.
+var maskedGenerators = []string{
+	"cryptsetup", "debug", "getty", "gpt-auto", "hibernate-resume", "integritysetup", "run", "system-update", "veritysetup",
+}
+
 // enabled are kluster's units that start with a node. Those of its container runtime
 // are enabled when it boots.
 var enabled = []string{"keepalived.service", "kubelet.service", "kluster-api-proxy.service", "kluster-booted.service", "kluster-bootstrap.service", "kluster-network.service"}
@@ -76,6 +82,9 @@ func RootEntries() []RootEntry {
 	})
 	for _, u := range masked {
 		out = append(out, RootEntry{Name: "etc/systemd/system/" + u, Link: "/dev/null"})
+	}
+	for _, g := range maskedGenerators {
+		out = append(out, RootEntry{Name: "etc/systemd/system-generators/systemd-" + g + "-generator", Link: "/dev/null"})
 	}
 	for _, u := range enabled {
 		out = append(out, RootEntry{Name: "etc/systemd/system/multi-user.target.wants/" + u, Link: "/usr/lib/systemd/system/" + u})

@@ -127,7 +127,9 @@ func containerdRuntime(s Settings) tomlTree {
 		"disable_apparmor":                    true,
 		"tolerate_missing_hugetlb_controller": true,
 		"containerd":                          tomlTree{"default_runtime_name": s.defaultOCI().Name, "runtimes": handlers(s)},
-		"cni":                                 tomlTree{"bin_dirs": []any{"/opt/cni/bin"}, "conf_dir": "/etc/cni/net.d"},
+		"cni":                                 tomlTree{"bin_dirs": []any{"/opt/cni/bin"}, "conf_dir": "/etc/cni/net.d", "use_internal_loopback": true},
+		// As often as the kubelet takes its own. Each second, they wake every pod's shim.
+		"stats_collect_period": "10s",
 	}
 }
 

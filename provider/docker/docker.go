@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/docker/docker/api/types"
 	"github.com/docker/docker/api/types/system"
 	"github.com/docker/docker/api/types/versions"
 	"github.com/docker/docker/client"
@@ -23,8 +24,9 @@ type Provider struct {
 	api      *client.Client
 	endpoint endpoint
 	proxies  map[string]string
-	// info is what the engine says about itself, and missing the capabilities that it lacks;
-	// both are looked up once.
+	// What the engine says about itself, and the capabilities that it lacks. They are looked up
+	// once: the engine starts programs for each answer.
+	version func(context.Context) (types.Version, error)
 	info    func(context.Context) (system.Info, error)
 	missing func(context.Context) ([]string, error)
 }
@@ -50,7 +52,7 @@ func New(ctx context.Context) (*Provider, error) {
 		return nil, fmt.Errorf("setting up the client of %s: %w", end.address(), err)
 	}
 	p := &Provider{api: api, endpoint: end, proxies: proxyEnv(file, end.host)}
-	p.info, p.missing = provider.Once(api.Info), provider.Once(p.lackedCaps)
+	p.info, p.version, p.missing = provider.Once(api.Info), provider.Once(api.ServerVersion), provider.Once(p.lackedCaps)
 	if err := p.negotiate(ctx); err != nil {
 		api.Close()
 		return nil, err

@@ -210,3 +210,27 @@ func TestPodman(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+// TestHostAsksOnce: the engine starts programs for each of these answers.
+func TestHostAsksOnce(t *testing.T) {
+	asked := make(chan string, 16)
+	fakeEngine(t, "1.47", "linux", func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/info" || r.URL.Path == "/version" {
+			asked <- r.URL.Path
+		}
+		_, _ = w.Write([]byte("{}"))
+	})
+	p, err := New(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.Close()
+	for range 3 {
+		if _, err := p.Host(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if len(asked) != 2 {
+		t.Errorf("the engine was asked %d times", len(asked))
+	}
+}

@@ -18,8 +18,8 @@ import (
 
 // Host implements provider.Provider.
 func (p *Provider) Host(ctx context.Context) (provider.Host, error) {
-	version, err := p.api.ServerVersion(ctx)
-	if err != nil {
+	version, err := p.version(ctx)
+	if err = cmp.Or(err, ctx.Err()); err != nil {
 		return provider.Host{}, fmt.Errorf("asking the engine for its version: %w", explain(err))
 	}
 	if name := engineName(version); strings.HasPrefix(name, podman) {

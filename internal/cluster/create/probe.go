@@ -22,6 +22,11 @@ const (
 	probeNamespace = metav1.NamespaceSystem
 )
 
+// probeScript starts no program: bash resolves the name for a socket that sends nothing, and pauses
+// by reading from an empty pipe. It asks for both families of addresses at once, so that no
+// question goes on to the search domains of the host, whose servers may be silent.
+const probeScript = `exec 3<> <(:); until : 2>/dev/null >/dev/udp/kubernetes.default/443; do read -t 0.1 -u 3; done; echo resolved`
+
 // proveDNS returns when a pod has resolved kubernetes.default, and removes it.
 func (c *creation) proveDNS(ctx context.Context, step status.Step) error {
 	if err := c.startProbe(ctx); err != nil {
@@ -65,8 +70,8 @@ func (c *creation) probe() *corev1.Pod {
 			TerminationGracePeriodSeconds: &grace,
 			Tolerations:                   []corev1.Toleration{{Operator: corev1.TolerationOpExists}},
 			Containers: []corev1.Container{{
-				Name: "resolve", Image: c.images.proxy, ImagePullPolicy: corev1.PullNever, // it has a shell and getent
-				Command: []string{"sh", "-c", "until getent hosts kubernetes.default; do sleep 0.1; done"},
+				Name: "resolve", Image: c.images.proxy, ImagePullPolicy: corev1.PullNever, // it has bash
+				Command: []string{"bash", "-c", probeScript},
 				// A question that is lost is asked again soon.
 				Env: []corev1.EnvVar{{Name: "RES_OPTIONS", Value: "timeout:1 attempts:1"}},
 			}},
@@ -109,8 +114,8 @@ func (c *creation) waitProbe(ctx context.Context, step status.Step) error {
 	return nil
 }
 
-// probeSpeaks follows the log of the pod that proves DNS, where the address
-// appears when it is found; the kubelet notices the end of the pod up to a second
+// probeSpeaks follows the log of the pod that proves DNS, where a line
+// appears when the name is found; the kubelet notices the end of the pod up to a second
 // later. It is false when the log could not be followed to that point.
 func (c *creation) probeSpeaks(ctx context.Context) bool {
 	log, err := c.Client.CoreV1().Pods(probeNamespace).GetLogs(probeName, &corev1.PodLogOptions{Follow: true}).Stream(ctx)

@@ -209,7 +209,7 @@ func TestPodNetworkConfiguration(t *testing.T) {
 	}
 	want := map[string]any{"cniVersion": "0.4.0", "name": "kluster", "plugins": []any{
 		map[string]any{"type": "ptp", "mtu": 1450.0, "ipam": map[string]any{"type": "kluster-ipam"}},
-		map[string]any{"type": "portmap", "capabilities": map[string]any{"portMappings": true}},
+		map[string]any{"type": "portmap", "backend": "iptables", "capabilities": map[string]any{"portMappings": true}},
 	}}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)

@@ -41,7 +41,8 @@ func configurePodNetwork(_ context.Context, m *Machine) error {
 	// Dockershim reads no newer version.
 	text := encode.Indented(map[string]any{"cniVersion": "0.4.0", "name": "kluster", "plugins": []map[string]any{
 		{"type": "ptp", "mtu": mtu, "ipam": map[string]any{"type": "kluster-ipam"}},
-		{"type": "portmap", "capabilities": map[string]bool{"portMappings": true}},
+		// Without a backend it runs iptables for each pod, to find one.
+		{"type": "portmap", "backend": "iptables", "capabilities": map[string]bool{"portMappings": true}},
 	}})
 	return m.write(file, string(text)+"\n", 0o644)
 }

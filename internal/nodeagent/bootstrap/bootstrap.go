@@ -28,8 +28,8 @@ type Result struct {
 	Error string `json:"error,omitempty"`
 }
 
-// poll is how often Wait looks for the result.
-const poll = 20 * time.Millisecond
+// poll is how often Wait looks for the result. Pods start meanwhile, so that no create waits for it.
+const poll = 250 * time.Millisecond
 
 // Run runs the commands below root ("" on a node) one after the other, with their
 // output to out, and leaves the result. It does nothing where there is nothing to

@@ -28,15 +28,20 @@ const (
 	restarts = 10
 	// words is how many lines are its last words.
 	words = 5
+	// kubeletRun is systemd's link to the ID of the kubelet's present run.
+	kubeletRun = "/run/systemd/units/invocation:kubelet.service"
 )
 
 // watch returns with the reason when a component cannot start, and nil when ctx ends.
 func watch(ctx context.Context, root string) error {
+	last := ""
 	for pace := wait.Every(lookEvery); pace.For(ctx); {
 		if err := staticPod(root); err != nil {
 			return err
 		}
-		if root == "" {
+		now, _ := os.Readlink(kubeletRun) // there is none between two runs
+		steady := now != "" && (now == last || last == "")
+		if last = now; root == "" && !steady { // asking systemd starts a program
 			if err := kubelet(ctx); err != nil {
 				return err
 			}
