@@ -17,12 +17,10 @@ if [[ $(kluster get clusters -o name) != outer ]]; then
 	kluster delete --all
 	timed "the host cluster" kluster create --name outer --ephemeral --image "$IMAGE" --wait 40m
 fi
-# Two emulated processors hardly carry two control planes. Probes must not kill the host's, and one
-# node has no peers to look up.
+# Two emulated processors hardly carry two control planes. Probes must not kill the host's.
 retry kluster exec control-plane-1 -- sh -c 'sed -i "s/failureThreshold: 8$/failureThreshold: 800/; s/periodSeconds: 1$/periodSeconds: 30/" /etc/kubernetes/manifests/*.yaml'
 timed "the node image into it" retry kluster load "$IMAGE"
 sync # a run that fails cuts the machine's power
-retry kluster kubectl -- scale -n kube-system deployment coredns --replicas 0
 
 export KLUSTER_PROVIDER=kubernetes
 retry kluster doctor

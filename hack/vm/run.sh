@@ -4,11 +4,12 @@
 # with the machine.
 set -euo pipefail
 cd "$1"
-accel=(-accel tcg,thread=multi,tb-size=1024 -cpu max)
-[[ ! -w /dev/kvm ]] || accel=(-accel kvm -cpu host)
+# What newer processors do quickly is slow in the emulator, and so is any clock but the processor's own.
+accel=(-accel tcg,thread=multi,tb-size=1024 -cpu Westmere) kernel='tsc=reliable mitigations=off init_on_alloc=0'
+[[ ! -w /dev/kvm ]] || accel=(-accel kvm -cpu host) kernel=
 drive=format=raw,if=virtio,cache=unsafe
 exec qemu-system-x86_64 "${accel[@]}" -smp 2 -m "${MEMORY:-8G}" \
-	-kernel vmlinuz -initrd initrd -append "root=/dev/vda rw console=ttyS0 net.ifnames=0 quiet" \
+	-kernel vmlinuz -initrd initrd -append "root=/dev/vda rw console=ttyS0 net.ifnames=0 quiet $kernel" \
 	-drive "file=disk.raw,$drive" -drive "file=$2,$drive" \
 	-netdev user,id=n0,hostfwd=tcp:127.0.0.1:2222-:22 -device virtio-net-pci,netdev=n0,romfile= \
 	-device virtio-rng-pci -display none -serial file:console.log -no-reboot
