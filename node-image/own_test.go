@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/kluster-project/kluster/internal/quickgo"
 )
 
 // TestOwnPrograms runs the tests of programs of kluster's own: each in the module graph
@@ -52,7 +54,7 @@ func runOwnTests(t *testing.T, c *Catalog, g Graph, name string) {
 	if err := os.CopyFS(filepath.Join(dir, name), os.DirFS(path.Join("_own", name))); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.CommandContext(t.Context(), "go", "test", "-trimpath", "-mod=readonly", "./"+name)
+	cmd := exec.CommandContext(t.Context(), "go", "test", "-trimpath", quickgo.NoDebugInfo, "-mod=readonly", "./"+name) // as builds compile
 	cmd.Dir, cmd.Env = dir, GoEnv("CGO_ENABLED=0")
 	if said, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, said)
