@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # pods.sh runs in the machine: a cluster of IMAGE becomes the host of a control plane that is a pod.
-# After a run that failed it goes on with that host, which takes a quarter of an hour to make without KVM.
+# After a run that failed it goes on with that host, which takes minutes to make without KVM.
 set -euo pipefail
 
 # retry COMMAND... gives a slow host cluster ten minutes.
