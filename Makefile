@@ -170,6 +170,12 @@ pods: build engine ## make, use and break clusters whose nodes are pods of a clu
 	KLUSTER_INTEGRATION=1 KLUSTER_BIN=$(CURDIR)/$(KLUSTER) \
 		go test -v -count=1 -timeout 120m ./e2e/suites/pods -ginkgo.v
 
+.PHONY: snapshots
+snapshots: build engine ## save and restore large clusters, on all runtimes and a second engine, and time it (as root)
+	$(KLUSTER) build node-image
+	KLUSTER_INTEGRATION=1 KLUSTER_BIN=$(CURDIR)/$(KLUSTER) \
+		go test -v -count=1 -timeout 120m ./e2e/suites/snapshots -ginkgo.v
+
 .PHONY: offline
 offline: build engine ## make a bundle, and a cluster of it on a second engine without a network (as root)
 	KLUSTER_INTEGRATION=1 KLUSTER_BIN=$(CURDIR)/$(KLUSTER) \

@@ -17,15 +17,17 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/create"
 	"github.com/kluster-project/kluster/internal/cluster/load"
+	"github.com/kluster-project/kluster/internal/cluster/snapshots"
 	"github.com/kluster-project/kluster/internal/clusters"
 	"github.com/kluster-project/kluster/internal/config"
 	"github.com/kluster-project/kluster/internal/doctor"
 	"github.com/kluster-project/kluster/internal/fault"
 	"github.com/kluster-project/kluster/internal/local"
+	"github.com/kluster-project/kluster/internal/snapshot"
 	"github.com/kluster-project/kluster/internal/status"
 )
 
-// ErrNotFound is what errors of clusters and nodes that do not exist are.
+// ErrNotFound is what errors of clusters, nodes and snapshots that do not exist are.
 var ErrNotFound = errors.New("not found")
 
 // Options say what an Engine works with. The zero value is what the kluster command
@@ -113,6 +115,12 @@ type CreateOptions struct {
 	Ephemeral bool
 	Addons    []string
 
+	// From is a snapshot to begin with: a name, a file or REGISTRY/REPOSITORY:TAG. Its configuration
+	// counts unless another is given, and Create also waits for its pods. An encrypted file needs the
+	// file of an age Identity, or a Passphrase. NewCA replaces its certificate authorities.
+	From, Identity, Passphrase string
+	NewCA                      bool
+
 	// Kubeconfig is a file to merge a context into; "" for none. See
 	// Cluster.Kubeconfig.
 	Kubeconfig string
@@ -129,7 +137,16 @@ const usualTime = 5 * time.Minute
 // Create makes a cluster and returns when it is ready: all nodes are, and a pod has
 // resolved a name. A create that fails, or whose context ends, removes what it made.
 func (e *Engine) Create(ctx context.Context, opt CreateOptions) (*Cluster, error) {
-	cfg, err := opt.resolve()
+	var from *snapshot.Snapshot
+	if opt.From != "" {
+		var err error
+		if from, err = e.manager.OpenSnapshot(ctx, opt.From, keysOf(opt.Identity, opt.Passphrase)); err != nil {
+			return nil, told(err)
+		}
+		defer from.Close()
+		opt.KubernetesVersion = cmp.Or(opt.KubernetesVersion, from.Content.Kubernetes)
+	}
+	cfg, err := opt.resolve(from)
 	if err != nil {
 		return nil, err
 	}
@@ -140,6 +157,7 @@ func (e *Engine) Create(ctx context.Context, opt CreateOptions) (*Cluster, error
 	}
 	_, err = e.manager.Create(ctx, create.Options{
 		Config: cfg, Wait: cmp.Or(opt.Timeout, usualTime), Retain: opt.Retain, Kubeconfig: opt.Kubeconfig, NoKubeconfig: opt.Kubeconfig == "",
+		From: from, NewCA: opt.NewCA,
 	})
 	if err != nil {
 		return nil, err
@@ -148,7 +166,7 @@ func (e *Engine) Create(ctx context.Context, opt CreateOptions) (*Cluster, error
 }
 
 // resolve gives the cluster that is wished for, or every problem at once.
-func (o CreateOptions) resolve() (*config.Cluster, error) {
+func (o CreateOptions) resolve(from *snapshot.Snapshot) (*config.Cluster, error) {
 	options, err := local.Config()
 	if err != nil {
 		return nil, err
@@ -163,6 +181,8 @@ func (o CreateOptions) resolve() (*config.Cluster, error) {
 		return nil, errors.New("both Config and ConfigFile are given")
 	case o.ConfigFile != "":
 		return config.Load(o.ConfigFile, strings.NewReader(""), flags, options)
+	case o.Config == nil && from != nil:
+		return from.Setup.Config.Resolve(flags, options)
 	case o.Config == nil:
 		return config.FromFlags(flags, options)
 	}
@@ -215,7 +235,7 @@ func (e *Engine) Delete(ctx context.Context, name string) error {
 
 // told makes an error of something that does not exist one that is ErrNotFound.
 func told(err error) error {
-	if _, ok := errors.AsType[*cluster.NotFoundError](err); ok {
+	if _, ok := errors.AsType[*cluster.NotFoundError](err); ok || errors.Is(err, snapshots.ErrNotStored) {
 		return &notFoundError{err}
 	}
 	return err

@@ -13,6 +13,7 @@ type Abilities struct {
 	Pauser    Pauser
 	Meter     Meter
 	Connector Connector
+	Volumes   Volumes
 	// Builder runs the throw-away machines of image builds; nil where Images is missing.
 	Builder Provider
 	// HostCluster is nil for an engine.
@@ -62,4 +63,25 @@ type Connector interface {
 	// does not start while it is on one that has gone. Not being on it is not an
 	// error.
 	Disconnect(ctx context.Context, id, network string) error
+}
+
+// Volumes looks after those that nodes share and that outlive them; see NodeSpec.Shared.
+type Volumes interface {
+	// Volumes lists those whose labels match sel.
+	Volumes(ctx context.Context, sel Selector) ([]Volume, error)
+	// RemoveUnused removes a volume unless a node has it. Neither that nor a missing one is an error.
+	RemoveUnused(ctx context.Context, name string) error
+}
+
+// Volume is one with a name.
+type Volume struct {
+	Name   string            `json:"name"`
+	Labels map[string]string `json:"labels"`
+}
+
+// SharedVolume is a Volume inside a node.
+type SharedVolume struct {
+	Volume
+	Path     string
+	ReadOnly bool
 }

@@ -213,6 +213,8 @@ type NodeSpec struct {
 	// Volumes are paths that get a volume of their own, empty at first, which
 	// carries Labels and goes when the node goes.
 	Volumes []string
+	// Shared are volumes that the first node with them makes, empty. They need Abilities.Volumes.
+	Shared []SharedVolume
 	// LayerMounts are folders that exactly one layer of the image makes up,
 	// each with that layer's diff ID ("sha256:..."). The node stacks file
 	// systems of its own on them, or runs big programs from them. An engine

@@ -62,3 +62,9 @@ func (u Unable) Connect(context.Context, string, string, []string) error { retur
 
 // Disconnect fails.
 func (u Unable) Disconnect(context.Context, string, string) error { return u }
+
+// Volumes fails.
+func (u Unable) Volumes(context.Context, Selector) ([]Volume, error) { return nil, u }
+
+// RemoveUnused fails.
+func (u Unable) RemoveUnused(context.Context, string) error { return u }

@@ -13,6 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster/bundles"
 	"github.com/kluster-project/kluster/internal/cri"
+	"github.com/kluster-project/kluster/internal/host"
 )
 
 func newBundleCmd(a *app) *cobra.Command {
@@ -105,7 +106,7 @@ func runBundleSave(ctx context.Context, a *app, opts *bundleOptions) error {
 		return err
 	}
 	var info *bundles.Info
-	err = command.WriteWhole(opts.file, 0o644, func(w io.Writer) (err error) {
+	err = host.WriteWhole(opts.file, 0o644, func(w io.Writer) (err error) {
 		info, err = clusters.SaveBundle(ctx, w, save)
 		return err
 	})

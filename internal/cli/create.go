@@ -19,6 +19,8 @@ import (
 type createOptions struct {
 	flags      config.Flags
 	file       string
+	from       command.From
+	newCA      bool
 	kubeconfig string
 	wait       time.Duration
 	retain     bool
@@ -34,6 +36,9 @@ is pulled or built first.
 --nodes 1 gives one control plane, 2 a control plane and a worker, and 3 or more
 three control planes that also run pods. --control-planes and --workers set each
 number instead. A file (--config) sets everything else; kind's files work, too.
+
+--from restores a snapshot (see "kluster snapshot") and waits for its pods. It
+has the saved name, nodes and configuration, unless flags or a file give others.
 
 --ephemeral is faster and lighter, for CI: etcd does not wait for the disk, and
 container logs are short. A power cut may lose such a cluster.
@@ -59,6 +64,7 @@ given.`
 const createExample = `  kluster create --nodes 3
   kluster create --name two --control-planes 1 --workers 2
   kluster create --runtime cri-o --oci-runtime crun
+  kluster create --from base --name fork --nodes 1
   kluster create --addon metrics-server
   kluster create --nodes 3 --cni flannel
   kluster create --nodes 3 --port 8080:80 --port 8443:443
@@ -77,6 +83,9 @@ func newCreateCmd(a *app, run func(context.Context, *app, *createOptions) error)
 		Example: createExample,
 		Args:    clusterWord(command.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := opts.from.Check(cmd, "new-ca"); err != nil {
+				return err
+			}
 			if build {
 				opts.flags.Fields.ImageFrom = "source"
 			}
@@ -93,6 +102,8 @@ func newCreateCmd(a *app, run func(context.Context, *app, *createOptions) error)
 	f.IntVar(&workers, "workers", 0, "number of workers")
 	f.StringVarP(&opts.file, "config", "f", "", "configuration `FILE`, - for standard input")
 	f.StringVar(&opts.flags.Image, "image", "", "node image (default: the one of the Kubernetes version)")
+	a.AddFrom(cmd, &opts.from)
+	f.BoolVar(&opts.newCA, "new-ca", false, "with --from: make new certificate authorities, so that no credentials of the saved cluster work")
 	addFields(cmd, &opts.flags.Fields)
 	f.BoolVar(&build, "build", false, "build the node image from source, the same as --image-from source")
 	f.StringVar(&opts.flags.KubernetesVersion, "kubernetes-version", "", "Kubernetes version (default: the newest that kluster knows)")
@@ -138,8 +149,13 @@ func runCreate(ctx context.Context, a *app, opts *createOptions) error {
 	if opts.output.Value == command.FormatYAML && !opts.dryRun {
 		return command.BadInput("-o yaml prints the configuration of --dry-run, which is missing")
 	}
+	from, err := a.OpenSnapshot(ctx, opts.from)
+	if err != nil {
+		return err
+	}
+	defer from.Close()
 	step := stepOf(ctx, "configuration")
-	cfg, err := a.LoadConfig(opts.flags, opts.file)
+	cfg, err := a.ConfigFrom(from, opts.flags, opts.file)
 	step.EndWith(err)
 	if err != nil {
 		return err
@@ -150,7 +166,7 @@ func runCreate(ctx context.Context, a *app, opts *createOptions) error {
 	if err != nil {
 		return err
 	}
-	options := create.Options{Config: cfg, Wait: opts.wait, Retain: opts.retain, KeepReady: true, Kubeconfig: opts.kubeconfig}
+	options := create.Options{Config: cfg, Wait: opts.wait, Retain: opts.retain, KeepReady: true, Kubeconfig: opts.kubeconfig, From: from, NewCA: opts.newCA}
 	if opts.dryRun {
 		return a.dryRun(ctx, clusters, options, opts.output.Value)
 	}

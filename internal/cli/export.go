@@ -15,6 +15,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster/inspect"
 	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/host"
 	"github.com/kluster-project/kluster/internal/logs"
 )
 
@@ -151,7 +152,7 @@ func (a *app) exportTar(ctx context.Context, clusters command.Clusters, opt insp
 	if target == "" {
 		err = pack(a.Streams.Out)
 	} else {
-		err = command.WriteWhole(target, 0o600, pack)
+		err = host.WriteWhole(target, 0o600, pack)
 	}
 	if err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/host"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -117,7 +118,7 @@ func saveKubectl(ctx context.Context, a *app, opts *kubectlOptions) error {
 	if err != nil {
 		return err
 	}
-	err = command.WriteWhole(opts.save, 0o755, func(w io.Writer) error {
+	err = host.WriteWhole(opts.save, 0o755, func(w io.Writer) error {
 		cat := provider.Command{Args: []string{"sh", "-c", `exec cat "$(command -v kubectl)"`}, Stdout: w}
 		return clusters.Exec(ctx, opts.cluster, node, cat)
 	})

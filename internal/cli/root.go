@@ -64,7 +64,7 @@ func newRootCmd(a *app) *cobra.Command {
 		newLifeCmd(a, pauseLife), newLifeCmd(a, resumeLife),
 		newKubectlCmd(a), newRuntimeCmd(a), newAddonCmd(a), newRegistryCmd(a), e2ecmd.New(a.App), newDoctorCmd(a), newVersionCmd(a),
 		topcmd.New(a.App), newBundleCmd(a), newPruneCmd(a), newNodeCmd(a), faultcmd.New(a.App), newPortCmd(a), newKindCmd(a), newUpgradeCmd(a),
-		newForwardCmd(a),
+		newForwardCmd(a), newSnapshotCmd(a),
 	)
 	cmd.InitDefaultCompletionCmd()
 	return cmd

@@ -33,6 +33,8 @@ type Facts struct {
 	// Kubeconfig is the absolute path of the file that the create merged its
 	// entry into.
 	Kubeconfig string `json:"kubeconfig,omitempty"`
+	// Unpacked are the images of the snapshot that the cluster was made from.
+	Unpacked []Unpacked `json:"unpacked,omitempty"`
 }
 
 // Label is the label that holds the facts.

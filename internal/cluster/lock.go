@@ -46,12 +46,13 @@ type Work struct {
 
 // All kinds of work.
 var (
-	SwapWork    = Work{"swap", "the container runtimes of cluster %q are being swapped", "the node that it is at then gets back what it had", false}
-	AddWork     = Work{"add", "nodes are being added to cluster %q", "what it has made is then removed", false}
-	RemoveWork  = Work{"remove", "nodes are being removed from cluster %q", "removing the same nodes again goes on with it", false}
-	UpgradeWork = Work{"upgrade", "cluster %q is being upgraded", "the same upgrade again goes on with it", false}
-	PortWork    = Work{"port", "ports of the host are being added to or removed from cluster %q", "what it has made is then removed", false}
-	Works       = slices.AppendSeq([]Work{SwapWork, AddWork, RemoveWork, UpgradeWork, PortWork}, maps.Values(LifeWorks))
+	SwapWork     = Work{"swap", "the container runtimes of cluster %q are being swapped", "the node that it is at then gets back what it had", false}
+	AddWork      = Work{"add", "nodes are being added to cluster %q", "what it has made is then removed", false}
+	RemoveWork   = Work{"remove", "nodes are being removed from cluster %q", "removing the same nodes again goes on with it", false}
+	UpgradeWork  = Work{"upgrade", "cluster %q is being upgraded", "the same upgrade again goes on with it", false}
+	PortWork     = Work{"port", "ports of the host are being added to or removed from cluster %q", "what it has made is then removed", false}
+	SnapshotWork = Work{"snapshot", "cluster %q is being saved", "nothing is saved then", false}
+	Works        = slices.AppendSeq([]Work{SwapWork, AddWork, RemoveWork, UpgradeWork, PortWork, SnapshotWork}, maps.Values(LifeWorks))
 )
 
 // WorkNamed is the work of that name; an unknown one is a later kluster's.

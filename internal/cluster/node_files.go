@@ -71,6 +71,18 @@ var everyNodes = []struct {
 	{"/etc/systemd/system/sockets.target.wants", func(name string) bool { return strings.HasPrefix(name, "kluster-registry@") }},
 }
 
+// ReadKeys reads the files of pki.Shared from a control plane, by name.
+func (m *Manager) ReadKeys(ctx context.Context, from provider.Node) (map[string]nodespec.File, error) {
+	all, err := m.readTree(ctx, from.ID, pki.Dir)
+	byName := map[string]nodespec.File{}
+	for _, f := range all {
+		if name := strings.TrimPrefix(f.Path, pki.Dir+"/"); slices.Contains(pki.Shared, name) {
+			byName[name] = f
+		}
+	}
+	return byName, err
+}
+
 // ReadShared reads it from a control plane, with paths that its programs read besides.
 func (m *Manager) ReadShared(ctx context.Context, from provider.Node, mounted []string) (*Shared, error) {
 	read := func(at string) ([]nodespec.File, error) {
@@ -78,13 +90,9 @@ func (m *Manager) ReadShared(ctx context.Context, from provider.Node, mounted []
 		return files, Ignore(err, func(err error) bool { return errors.Is(err, provider.ErrNotFound) })
 	}
 	s := &Shared{}
-	all, err := read(pki.Dir)
+	byName, err := m.ReadKeys(ctx, from)
 	if err != nil {
 		return nil, err
-	}
-	byName := map[string]nodespec.File{}
-	for _, f := range all {
-		byName[strings.TrimPrefix(f.Path, pki.Dir+"/")] = f
 	}
 	for _, name := range pki.Shared {
 		if f, ok := byName[name]; ok {
@@ -103,7 +111,7 @@ func (m *Manager) ReadShared(ctx context.Context, from provider.Node, mounted []
 	}
 	// Of the rest every node has its own.
 	mounted = slices.DeleteFunc(slices.Clone(mounted), func(at string) bool { return Within(at, pki.Dir) || !Within(at, "/etc") })
-	for _, at := range append(mounted, nodespec.ReadyFile) {
+	for _, at := range append(mounted, nodespec.RecordFile, nodespec.ReadyFile) {
 		files, err := read(at)
 		if err != nil {
 			return nil, err

@@ -14,6 +14,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/inspect"
 	"github.com/kluster-project/kluster/internal/cluster/load"
 	"github.com/kluster-project/kluster/internal/cluster/registry"
+	"github.com/kluster-project/kluster/internal/cluster/snapshots"
 	"github.com/kluster-project/kluster/internal/cluster/suiteimages"
 	"github.com/kluster-project/kluster/internal/cluster/upgrade"
 	"github.com/kluster-project/kluster/provider"
@@ -32,6 +33,7 @@ type (
 	changer    = change.Manager
 	hostPorts  = hostport.Manager
 	registries = registry.Manager
+	saver      = snapshots.Manager
 	tests      = suiteimages.Manager
 	upgrader   = upgrade.Manager
 )
@@ -50,6 +52,7 @@ type Clusters struct {
 	*changer
 	*hostPorts
 	*registries
+	*saver
 	*tests
 	*upgrader
 }
@@ -62,6 +65,6 @@ func New(p provider.Provider, o cluster.Options) *Clusters {
 func join(m *cluster.Manager) *Clusters {
 	return &Clusters{
 		m, addon.New(m), bundles.New(m), clean.New(m), create.New(m), faults.New(m), images.New(m), inspect.New(m),
-		load.New(m), change.New(m), hostport.New(m), registry.New(m), suiteimages.New(m), upgrade.New(m),
+		load.New(m), change.New(m), hostport.New(m), registry.New(m), snapshots.New(m), suiteimages.New(m), upgrade.New(m),
 	}
 }

@@ -57,6 +57,7 @@ func asksForTheSame(t *testing.T, name, text string, f Flags) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	recordsTheSame(t, *want)
 	file, err := want.File()
 	if has := strings.Contains(text, "6902"); has != (err != nil) {
 		t.Fatalf("JSON patches: %v, %v", has, err)
@@ -83,4 +84,16 @@ func resolved(t *testing.T, c *Cluster) string {
 		t.Fatal(err)
 	}
 	return string(text)
+}
+
+func recordsTheSame(t *testing.T, want Cluster) {
+	t.Helper()
+	got, err := want.Record().Resolve(Flags{}, testOptions())
+	if err != nil {
+		t.Fatal(err)
+	}
+	want.Addons, want.SimulatedNodes, want.ImageFrom = nil, 0, ""
+	if diff := cmp.Diff(resolved(t, &want), resolved(t, got)); diff != "" {
+		t.Errorf("its record: %s", diff)
+	}
 }

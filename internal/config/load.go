@@ -83,7 +83,7 @@ func Parse(name string, data []byte, f Flags, o Options) (*Cluster, error) {
 // readRoot is the one document of a file. begin and single are hints for a file that has
 // none, or several.
 func readRoot(data []byte, p *problems, begin, single string) (*yaml.Node, bool) {
-	data = plainText(data)
+	data = PlainText(data)
 	switch {
 	case len(data) > maxFileSize:
 		p.add("", "", "the file is larger than %d MiB", maxFileSize>>20)

@@ -13,9 +13,9 @@ import (
 	"github.com/kluster-project/kluster/internal/suggest"
 )
 
-// plainText decodes a file that begins with a byte-order mark: PowerShell's ">" and some
+// PlainText decodes a file that begins with a byte-order mark: PowerShell's ">" and some
 // editors save UTF-16. What has none stays as it is.
-func plainText(data []byte) []byte {
+func PlainText(data []byte) []byte {
 	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), data)
 	if err != nil {
 		return data

@@ -13,6 +13,9 @@ const containerdSocket = "unix:///run/containerd/containerd.sock"
 //go:embed fill/containerd.sh
 var fillContainerd string
 
+//go:embed read/containerd.sh
+var readContainerd string
+
 //go:embed load/containerd.sh
 var holdsContainerd string
 
@@ -28,6 +31,7 @@ var containerd = Runtime{
 	Holds:        script(holdsContainerd),
 	Load:         []string{"kluster-containerd"},
 	Import:       []string{"ctr", "-n", "k8s.io", "images", "import", "-"},
+	Read:         readContainerd,
 	Debug:        []string{"crictl", "--runtime-endpoint", containerdSocket},
 	Mirrors:      Mirrors{Files: containerdMirrors, Glob: containerdHosts + "/*/hosts.toml"},
 	StateDir:     "/var/lib/containerd",
@@ -41,8 +45,9 @@ var containerd = Runtime{
 		Blobs:  "io.containerd.content.v1.content/blobs/sha256",
 		Copied: []string{"io.containerd.snapshotter.v1.overlayfs/metadata.db", "io.containerd.metadata.v1.bolt/meta.db"},
 	},
-	Classes:   true,
-	Sandboxes: true,
+	Classes:          true,
+	Sandboxes:        true,
+	TakesDigestNames: true,
 }
 
 // containerdConfig is where containerd looks for its configuration.

@@ -44,6 +44,10 @@ type Runtime struct {
 	// or, when it fails or is killed, none. Import is the same, slower, for what Load does
 	// not take; nil where there is nothing of the kind.
 	Holds, Load, Import []string
+	// Read defines functions of bash that find the parts of images; see ReadScript.
+	Read string
+	// TakesDigestNames: an imported image may be called REPOSITORY@DIGEST, whatever its digest is.
+	TakesDigestNames bool
 	// Mirrors say how it is told where else than from a registry to pull.
 	Mirrors Mirrors
 	// StateDir is the folder that holds images and containers, and Volumes are
@@ -68,6 +72,15 @@ type Runtime struct {
 	// run. Last is the last minor version of Kubernetes that has such ("v1.23"), else "".
 	KubeletArgs map[string]string
 	Last        string
+}
+
+// ReadScript begins a script that can call these functions. Digests are without "sha256:".
+//
+//	preloaded                 lists the IDs of the node image's images, among others
+//	config ID                 prints an image's configuration
+//	layer CHAIN-ID DIFF-ID... prints the folder of the last of these layers
+func (r Runtime) ReadScript() string {
+	return fmt.Sprintf("set -e\nimage_store=%s/%s snapshot_store=%s/%[2]s\n%[4]s", nodespec.StoreDir, r.Name, nodespec.SnapshotStoreDir, r.Read)
 }
 
 // InKubelet says that the runtime speaks CRI by its kubelet alone.
@@ -208,8 +221,8 @@ type Settings struct {
 	BaseSpec string
 	Hook     []string
 	// Store is the folder of preloaded images that are read in place, "" for
-	// none; see Store.InPlace.
-	Store string
+	// none; see Store.InPlace. SnapshotStore is that of a snapshot's.
+	Store, SnapshotStore string
 	// Patches are merged over the configuration and JSONPatches (RFC 6902,
 	// as JSON or YAML) then applied to it.
 	Patches, JSONPatches []string

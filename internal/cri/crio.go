@@ -4,6 +4,7 @@ import (
 	_ "embed" // of scripts
 	"fmt"
 	"path"
+	"slices"
 
 	"github.com/kluster-project/kluster/internal/encode"
 	"github.com/kluster-project/kluster/internal/nodespec"
@@ -13,6 +14,9 @@ const crioSocket = "unix:///var/run/crio/crio.sock"
 
 //go:embed fill/crio.sh
 var fillCRIO string
+
+//go:embed read/crio.sh
+var readCRIO string
 
 //go:embed load/crio.sh
 var holdsCRIO string
@@ -29,6 +33,7 @@ var crio = Runtime{
 	Configure: configureCRIO,
 	Holds:     script(holdsCRIO),
 	Load:      script(loadCRIO),
+	Read:      readCRIO,
 	Debug:     []string{"crictl", "--runtime-endpoint", crioSocket},
 	Mirrors:   Mirrors{Files: crioMirrors},
 	StateDir:  crioStorage,
@@ -140,8 +145,8 @@ func crioImage(s Settings) tomlTree {
 // crioStores is storage.conf, which CRI-O and kluster-images both read.
 func crioStores(s Settings) tomlTree {
 	options := tomlTree{}
-	if s.Store != "" {
-		options["additionalimagestores"] = []any{s.Store}
+	if stores := slices.DeleteFunc([]any{s.SnapshotStore, s.Store}, func(dir any) bool { return dir == "" }); len(stores) > 0 {
+		options["additionalimagestores"] = stores
 	}
 	return tomlTree{"storage": tomlTree{
 		"driver": "overlay", "graphroot": crioStorage, "runroot": crioRun, "options": options,

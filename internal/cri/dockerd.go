@@ -12,6 +12,9 @@ const dockerdSocket = "unix:///run/cri-dockerd.sock"
 //go:embed fill/dockerd.sh
 var fillDockerd string
 
+//go:embed read/dockerd.sh
+var readDockerd string
+
 //go:embed load/dockerd.sh
 var holdsDockerd string
 
@@ -34,6 +37,7 @@ var dockerd = Runtime{
 	Holds:     script(holdsDockerd),
 	Load:      []string{"kluster-node", "docker-load"},
 	Import:    script(loadDockerd),
+	Read:      readDockerd,
 	Debug:     []string{"crictl", "--runtime-endpoint", dockerdSocket},
 	StateDir:  "/var/lib/docker",
 	// containerd keeps the state of Docker's containers.

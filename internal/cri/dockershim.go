@@ -16,6 +16,7 @@ var dockershim = Runtime{
 	Holds:     dockerd.Holds,
 	Load:      dockerd.Load,
 	Import:    dockerd.Import,
+	Read:      dockerd.Read,
 	Debug:     []string{"crictl", "--runtime-endpoint", dockershimSocket},
 	StateDir:  dockerd.StateDir,
 	Volumes:   dockerd.Volumes,

@@ -15,8 +15,10 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/create"
 	"github.com/kluster-project/kluster/internal/cluster/images"
+	"github.com/kluster-project/kluster/internal/cluster/snapshots"
 	"github.com/kluster-project/kluster/internal/cluster/suiteimages"
 	"github.com/kluster-project/kluster/internal/config"
+	"github.com/kluster-project/kluster/internal/snapshot"
 	"github.com/kluster-project/kluster/internal/status"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/provider"
@@ -28,6 +30,7 @@ type Clusters interface {
 	Delete(ctx context.Context, name, kubeconfig string) (existed bool, err error)
 	Kubeconfig(ctx context.Context, name string, internal bool) ([]byte, error)
 	Exec(ctx context.Context, name, node string, cmd provider.Command) error
+	SaveSnapshot(ctx context.Context, opt snapshots.SaveOptions) (*snapshots.Info, error)
 	BuildImage(ctx context.Context, spec nodeimage.Spec) (images.Info, error)
 	// PrepareConformance puts the images of conformance specs, and a registry for
 	// those that are pulled, into a cluster.
@@ -58,6 +61,9 @@ type Options struct {
 	CSIDrivers []string
 	// KeepNamespaces leaves those of failed specs in the cluster.
 	KeepNamespaces bool
+	// KeepFailed saves the cluster of the first spec that fails, encrypted if there are Recipients.
+	KeepFailed bool
+	Recipients []snapshot.Recipient
 	// Resume takes up the run in Dir as it was recorded there: the options must say
 	// the same, but for Seed, which may be 0.
 	Resume bool
@@ -97,6 +103,8 @@ type Target struct {
 	Kubeconfig string // a file, of any cluster
 	// Create are clusters to make for the run and to delete after it.
 	Create []*config.Cluster
+	// From, if not nil, is what they begin with.
+	From *snapshot.Snapshot
 }
 
 // Runner runs suites.

@@ -134,7 +134,13 @@ func (r *run) compile(ctx context.Context, folder string, shown status.Step) err
 		}
 		p.Env = append(r.suite.Handover("", report.Cluster{}), binaryEnv+"="+r.Binary)
 	}
-	if err := goRun(ctx, in, "test", "-c", "-o", p.Path, "."); err != nil {
+	var hooked []string
+	if r.opt.KeepFailed {
+		if hooked, err = hookFlags(in, dir); err != nil {
+			return err
+		}
+	}
+	if err := goRun(ctx, in, append([]string{"test", "-c", "-o", p.Path}, hooked...)...); err != nil {
 		return err
 	}
 	if r.opt.Procs > 1 {

@@ -307,7 +307,7 @@ func (r *run) deal(context.Context, status.Step) error {
 		return err
 	}
 	for i, t := range r.clusters {
-		x.Clusters[i].CA = digest(t.config.CAData)
+		x.Clusters[i].CA = r.identity(t)
 	}
 	if r.record != nil {
 		x.Begun, x.Flags, x.Parts, x.LeftOut = r.record.Begun, r.record.Flags, r.record.Parts, r.record.LeftOut

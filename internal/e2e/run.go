@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kluster-project/kluster/e2e/plan"
@@ -46,6 +48,11 @@ type run struct {
 	report         *report.Report
 	starts         bool   // the run is not only planned
 	ahead          *ahead // nil unless clusters are made before their turn
+
+	// Of Options.KeepFailed.
+	failedOnce atomic.Bool
+	hooks      []net.Listener
+	hearing    sync.WaitGroup
 
 	mu      sync.Mutex
 	cleanup []func()

@@ -74,6 +74,7 @@ func (r *run) runSpecs(ctx context.Context, _ status.Step) error {
 		r.deadline = time.Now().Add(r.opt.Timeout)
 	}
 	err := r.runPrograms(ctx)
+	r.endKeeping(ctx)
 	if r.report == nil || r.suite.Program == plan.Package || r.suite.Program == plan.CRI {
 		return err
 	}
@@ -133,7 +134,7 @@ func (r *run) runProgram(ctx context.Context, p program, parts []recordedPart) (
 		o := whole
 		o.Dir, o.Plan, o.Exact = filepath.Join(r.opt.Dir, part.Dir), part.Plan, part.Exact
 		if i := slices.IndexFunc(r.clusters, func(t *target) bool { return t.name == part.Cluster }); i >= 0 {
-			if err := r.aim(&o, r.clusters[i]); err != nil {
+			if err := r.aim(ctx, &o, r.clusters[i]); err != nil {
 				return nil, err
 			}
 		}
@@ -143,7 +144,7 @@ func (r *run) runProgram(ctx context.Context, p program, parts []recordedPart) (
 }
 
 // aim gives a part its cluster, and has evidence collected from it.
-func (r *run) aim(part *runner.Options, t *target) error {
+func (r *run) aim(ctx context.Context, part *runner.Options, t *target) error {
 	part.Cluster, part.Clusters = t.name, []report.Cluster{t.facts}
 	if r.suite.Program == plan.CRI {
 		return nil // there is no API to ask or to watch
@@ -161,7 +162,7 @@ func (r *run) aim(part *runner.Options, t *target) error {
 		return err
 	}
 	part.Evidence = collector.Collect
-	return nil
+	return r.keepOnFailure(ctx, part)
 }
 
 // again is the command that runs just one spec again.

@@ -177,7 +177,7 @@ func (r *run) createClusters(ctx context.Context) error {
 		}
 		r.later(r.nameWhenKilled(cfg.Name))
 		// A create that fails removes what it has made; the name may be another's.
-		if _, err := r.Clusters.Create(ctx, create.Options{Config: cfg, Wait: createWait, Kubeconfig: kubeconfig}); err != nil {
+		if _, err := r.Clusters.Create(ctx, create.Options{Config: cfg, Wait: createWait, Kubeconfig: kubeconfig, From: r.opt.From}); err != nil {
 			return err
 		}
 		r.later(func() { r.remove(context.WithoutCancel(ctx), cfg.Name, kubeconfig) })
@@ -201,13 +201,21 @@ func (r *run) removeLeft(ctx context.Context, i int, kubeconfig string) error {
 	}
 	name := r.record.Clusters[i].Name
 	t, err := r.own(ctx, name)
-	if err != nil || digest(t.config.CAData) != r.record.Clusters[i].CA {
+	if err != nil || r.identity(t) != r.record.Clusters[i].CA {
 		return nil //nolint:nilerr // there is none, or create says what is in its way
 	}
 	step := r.Reporter.Step("removing what is left of cluster "+name, 0)
 	_, err = r.Clusters.Delete(ctx, name, kubeconfig)
 	step.End(err)
 	return err
+}
+
+// identity tells a cluster from another of its name. Those of one snapshot share their authority.
+func (r *run) identity(t *target) string {
+	if r.opt.From != nil {
+		return digest(t.config.CertData)
+	}
+	return digest(t.config.CAData)
 }
 
 // imageOf is the node image for a cluster: where specs of Kubernetes' own run, one

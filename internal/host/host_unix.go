@@ -90,3 +90,11 @@ func Names(info fs.FileInfo) (file, names uint64, ok bool) {
 
 // OnResize tells when the terminal has another size, until signal.Stop.
 func OnResize(changed chan<- os.Signal) { signal.Notify(changed, syscall.SIGWINCH) }
+
+func openScratch(name string) (*os.File, error) {
+	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	return f, os.Remove(name)
+}

@@ -80,3 +80,7 @@ func Names(fs.FileInfo) (file, names uint64, ok bool) { return 0, 0, false }
 
 // OnResize tells nothing: Windows has no signal for it.
 func OnResize(chan<- os.Signal) {}
+
+func openScratch(name string) (*os.File, error) {
+	return os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL|windows.FILE_FLAG_DELETE_ON_CLOSE, 0o600)
+}

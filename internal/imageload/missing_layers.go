@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/distribution/reference"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/opencontainers/go-digest"
 )
@@ -21,9 +22,20 @@ type Held struct {
 	Blobs map[string]bool
 	// Names are the images' IDs by whole name.
 	Names map[string]string
+	// Images are all, named or not.
+	Images []Listed
 	// Free is how many bytes of disk are free, -1 if that is not known.
 	Free int64
 }
+
+// Listed is an image as a runtime lists it, with whole names.
+type Listed struct {
+	ID            string
+	Tags, Digests []string
+}
+
+// importName begins the names by digest that containerd makes up for what it imports.
+const importName = "docker.io/library/import-"
 
 // imagesLine begins the last part of what ParseHeld reads.
 const imagesLine = "images"
@@ -60,8 +72,9 @@ func tail(text string) string { return text[max(0, len(text)-200):] }
 func (h *Held) parseNames(text string) error {
 	var list struct {
 		Images []struct {
-			ID       string   `json:"id"`
-			RepoTags []string `json:"repoTags"`
+			ID          string   `json:"id"`
+			RepoTags    []string `json:"repoTags"`
+			RepoDigests []string `json:"repoDigests"`
 		} `json:"images"`
 	}
 	if err := json.Unmarshal([]byte(text), &list); err != nil {
@@ -72,11 +85,18 @@ func (h *Held) parseNames(text string) error {
 		if !strings.Contains(id, ":") {
 			id = "sha256:" + id
 		}
+		listed := Listed{ID: id}
 		for _, tag := range img.RepoTags {
 			if whole, err := WholeName(tag); err == nil {
-				h.Names[whole] = id
+				h.Names[whole], listed.Tags = id, append(listed.Tags, whole)
 			}
 		}
+		for _, name := range img.RepoDigests {
+			if whole, err := reference.ParseDockerRef(name); err == nil && !strings.HasPrefix(whole.String(), importName) {
+				listed.Digests = append(listed.Digests, whole.String())
+			}
+		}
+		h.Images = append(h.Images, listed)
 	}
 	return nil
 }

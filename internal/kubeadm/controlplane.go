@@ -66,9 +66,15 @@ func (r *renderer) controlPlane(out *Node, reg object, first bool) {
 	user := takeSkipped(conf)
 	skip = append(skip, user...)
 	config, phases := ConfigFile, lastPhases
+	if r.in.Restored {
+		skip = append(skip, "addon") // they are there, with what the user has changed
+	}
+	if len(r.controls) == 1 || r.in.Restored {
+		// What the cluster keeps of its configuration is for joins and upgrades.
+		phases = append([][]string{{"upload-config", "all"}}, phases...)
+	}
 	if len(r.controls) == 1 {
-		// What the cluster keeps of its configuration is for others that join, too.
-		config, phases = AloneConfigFile, append([][]string{{"upload-config", "all"}}, phases...)
+		config = AloneConfigFile
 		out.Files = append(out.Files, r.configFile(AloneConfigFile, conf, r.withoutElection()))
 	}
 	out.WithoutDNS = first && slices.ContainsFunc(user, func(phase string) bool { return slices.Contains(dnsPhases, phase) })
@@ -154,16 +160,23 @@ func initFrom(reg object, first bool) object {
 
 // withEtcdMembers is ClusterConfiguration with every member of etcd in its flags.
 func (r *renderer) withEtcdMembers() object {
-	var members []string
-	for _, n := range r.controls {
-		peer := netip.AddrPortFrom(r.in.Addrs[n.Name][0], etcdPeerPort)
-		members = append(members, fmt.Sprintf("%s=https://%s", n.Name, peer))
-	}
 	doc := clone(r.cluster)
 	local := ensure(ensure(doc, "etcd"), "local")
-	setArg(local, "initial-cluster", strings.Join(members, ","))
+	setArg(local, "initial-cluster", r.etcdMembers())
 	setArg(local, "initial-cluster-token", r.in.EtcdToken)
 	return doc
+}
+
+func (r *renderer) etcdMembers() string {
+	var members []string
+	for _, n := range r.controls {
+		members = append(members, n.Name+"="+r.etcdPeer(n.Name))
+	}
+	return strings.Join(members, ",")
+}
+
+func (r *renderer) etcdPeer(node string) string {
+	return "https://" + netip.AddrPortFrom(r.in.Addrs[node][0], etcdPeerPort).String()
 }
 
 // LeaderElection is the flag of a controller manager and a scheduler that take turns with

@@ -45,6 +45,8 @@ type Input struct {
 	// EncryptionKey is what a hardened cluster's Secrets are encrypted with:
 	// EncryptionKeySize random bytes.
 	EncryptionKey []byte
+	// Restored says that etcd begins with EtcdSnapshotFile.
+	Restored bool
 }
 
 // Runtime is what kubeadm and the kubelet are told of a node's container runtime.

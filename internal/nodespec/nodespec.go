@@ -85,6 +85,8 @@ const (
 	NodeFile = "/etc/kluster/node.json"
 	// ManifestFile is the Manifest of what a node holds, if that is more than its image does.
 	ManifestFile = "/etc/kluster/manifest.json"
+	// RecordFile, on control planes, is the config.Record of the create, for snapshots.
+	RecordFile = "/etc/kluster/cluster.json"
 	// KubeadmFile is kubeadm's configuration of the node.
 	KubeadmFile = "/etc/kluster/kubeadm.yaml"
 	// ReadyFile appears on the first control plane when a create has ended
@@ -110,6 +112,10 @@ const (
 	// StoreDir holds the preloaded images, one folder per runtime, in the
 	// image's read-only layers ("/opt/kluster/store/containerd").
 	StoreDir = "/opt/kluster/store"
+	// SnapshotStoreDir is like StoreDir, with the images of the snapshot that the cluster was made
+	// from. A runtime's folder there counts if it has the file SnapshotStoreMark.
+	SnapshotStoreDir  = "/opt/kluster/snapshot"
+	SnapshotStoreMark = ".complete"
 	// NetworkFile is what the pod network service tells the CNI plugin: the
 	// node's pod ranges, a PodRanges as JSON.
 	NetworkFile = "/run/kluster/pod-ranges.json"

@@ -144,7 +144,7 @@ func limits(spec provider.NodeSpec) container.Resources {
 	return container.Resources{NanoCPUs: int64(spec.CPUs * 1e9), Memory: spec.Memory, MemorySwap: spec.Memory}
 }
 
-// volumes are anonymous, so that they go with the node, and labelled, so that
+// volumes of a node's own are anonymous, so that they go with the node, and labelled, so that
 // they are found when it went without them.
 func volumes(spec provider.NodeSpec) []mount.Mount {
 	var mounts []mount.Mount
@@ -152,6 +152,12 @@ func volumes(spec provider.NodeSpec) []mount.Mount {
 		mounts = append(mounts, mount.Mount{
 			Type: mount.TypeVolume, Target: path,
 			VolumeOptions: &mount.VolumeOptions{NoCopy: true, Labels: maps.Clone(spec.Labels)},
+		})
+	}
+	for _, v := range spec.Shared {
+		mounts = append(mounts, mount.Mount{
+			Type: mount.TypeVolume, Source: v.Name, Target: v.Path, ReadOnly: v.ReadOnly,
+			VolumeOptions: &mount.VolumeOptions{NoCopy: true, Labels: v.Labels},
 		})
 	}
 	return mounts

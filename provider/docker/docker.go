@@ -62,7 +62,7 @@ func New(ctx context.Context) (*Provider, error) {
 
 // Abilities implements provider.Provider.
 func (p *Provider) Abilities() provider.Abilities {
-	return provider.Abilities{Images: p, Stopper: p, Pauser: p, Meter: p, Connector: p, Builder: p, Credentials: Credentials}
+	return provider.Abilities{Images: p, Stopper: p, Pauser: p, Meter: p, Connector: p, Volumes: p, Builder: p, Credentials: Credentials}
 }
 
 // Close drops idle connections to the engine.

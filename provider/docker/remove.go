@@ -9,7 +9,6 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/network"
-	"github.com/docker/docker/api/types/volume"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/kluster-project/kluster/internal/wait"
@@ -136,12 +135,12 @@ func containerName(c container.Summary) string {
 }
 
 func (p *Provider) volumeObjects(ctx context.Context, sel provider.Selector) ([]object, error) {
-	list, err := p.api.VolumeList(ctx, volume.ListOptions{Filters: labelFilter(sel)})
+	list, err := p.Volumes(ctx, sel)
 	if err != nil {
-		return nil, fmt.Errorf("listing volumes: %w", explain(err))
+		return nil, err
 	}
 	var objects []object
-	for _, v := range list.Volumes {
+	for _, v := range list {
 		objects = append(objects, object{"volume", v.Name, func(ctx context.Context) error {
 			return p.api.VolumeRemove(ctx, v.Name, true)
 		}})

@@ -161,6 +161,7 @@ func (p *Provider) Abilities() provider.Abilities {
 		Stopper: p, Meter: p, HostCluster: p, Builder: p.opt.Builder, Credentials: p.opt.Credentials,
 		Images:    provider.Unable("no Docker engine answers on this machine, and only that builds and holds images"),
 		Pauser:    provider.Unable("nodes that are pods cannot be paused; stop or kill them instead"),
+		Volumes:   provider.Unable("a host cluster neither stores nor restores snapshots; --provider docker does"),
 		Connector: provider.Unable("nodes that are pods cannot use the registries and caches of this machine; --registry-mirror names one that they reach"),
 	}
 	if can.Builder != nil {

@@ -141,7 +141,10 @@ func (p *Provider) Host(ctx context.Context) (provider.Host, error) {
 
 // Abilities implements provider.Provider.
 func (p *Provider) Abilities() provider.Abilities {
-	return provider.Abilities{Images: p, Stopper: p, Pauser: p, Meter: p, Connector: p, Builder: p, HostCluster: p.HostCluster, Credentials: p.Credentials}
+	return provider.Abilities{
+		Images: p, Stopper: p, Pauser: p, Meter: p, Connector: p, Builder: p, HostCluster: p.HostCluster, Credentials: p.Credentials,
+		Volumes: provider.Unable("nodes in memory share no volumes"),
+	}
 }
 
 // Access implements provider.Provider.

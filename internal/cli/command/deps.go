@@ -16,6 +16,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/inspect"
 	"github.com/kluster-project/kluster/internal/cluster/load"
 	"github.com/kluster-project/kluster/internal/cluster/registry"
+	"github.com/kluster-project/kluster/internal/cluster/snapshots"
 	"github.com/kluster-project/kluster/internal/cluster/upgrade"
 	"github.com/kluster-project/kluster/internal/config"
 	"github.com/kluster-project/kluster/internal/e2e"
@@ -23,6 +24,7 @@ import (
 	"github.com/kluster-project/kluster/internal/logs"
 	"github.com/kluster-project/kluster/internal/registries"
 	"github.com/kluster-project/kluster/internal/scenario"
+	"github.com/kluster-project/kluster/internal/snapshot"
 	"github.com/kluster-project/kluster/internal/status"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -76,6 +78,10 @@ type Clusters interface {
 	ConnectRegistries(ctx context.Context, cluster string, names []string) ([]string, error)
 	DisconnectRegistries(ctx context.Context, cluster string, names []string) ([]string, error)
 	GiveCredentials(ctx context.Context, cluster string, registries []string) ([]string, error)
+
+	Snapshots(ctx context.Context) ([]snapshots.Info, error)
+	OpenSnapshot(ctx context.Context, ref string, keys snapshot.Keys) (*snapshot.Snapshot, error)
+	DeleteSnapshots(ctx context.Context, names []string) error
 
 	AwaitFault(ctx context.Context, a fault.Active) error
 	UndoOverdue(ctx context.Context) error

@@ -62,27 +62,3 @@ func copyDuring(ctx context.Context, w io.Writer, r io.Reader) error {
 		return context.Cause(ctx) // the copy ends with its pipe, or with the process
 	}
 }
-
-// WriteWhole has a file written that gets its name when it is whole. Package atomicwriter would also
-// name it when write gives up half-way.
-func WriteWhole(name string, mode os.FileMode, write func(io.Writer) error) (err error) {
-	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
-		return BadInput("%s is there, and is no file", name)
-	}
-	f, err := os.CreateTemp(filepath.Dir(name), "."+filepath.Base(name)+".")
-	if err != nil {
-		return BadInput("making %s: %w", name, err)
-	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, os.Remove(f.Name()))
-		}
-	}()
-	if err := errors.Join(write(f), f.Chmod(mode), f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(f.Name(), name); err != nil {
-		return fmt.Errorf("naming what was written: %w", err)
-	}
-	return nil
-}

@@ -140,7 +140,7 @@ func (a *app) combination(opts *e2eMatrixOptions, values []string) e2e.Combinati
 	c.Name = strings.Join(names, "-")
 	flags.Name += "-" + c.Name
 	c.Runtime = flags.Runtime
-	c.Cluster, c.Refused = a.resolveCluster(opts.file, flags)
+	c.Cluster, c.Refused = a.resolveCluster(nil, opts.file, flags)
 	// As "e2e run" would have recorded it, which takes it up again.
 	c.Flags["create"], c.Flags["name"] = []string{"true"}, []string{flags.Name}
 	if c.Cluster != nil {

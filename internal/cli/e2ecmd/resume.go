@@ -11,6 +11,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/expect"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/e2e"
+	"github.com/kluster-project/kluster/internal/snapshot"
 )
 
 var (
@@ -19,13 +20,14 @@ var (
 	ofOneRun = []string{
 		"focus", "skip", "label-filter", "procs", "seed", "timeout", "rerun-failed", "allow-flaky", "resume", "dry-run",
 		"report-dir", "output", "clusters", "certification-bundle", "product", "keep-namespace-on-failure", "expectations", "quiet", "verbose",
+		"keep-failed", "encrypt",
 	}
 	// ofOneCommand are flags that say nothing of the run.
 	ofOneCommand = []string{"resume", "dry-run", "report-dir", "output", "quiet", "verbose"}
 	// ofExisting are flags that say which cluster that is there already is run on, and
 	// ofCreated those about clusters that are made for the run.
 	ofExisting = []string{"cluster", "kubeconfig"}
-	ofCreated  = []string{"create", "name", "clusters", "config", "control-planes", "workers", "kubernetes-version", "runtime", "oci-runtime", "set"}
+	ofCreated  = []string{"create", "name", "clusters", "config", "control-planes", "workers", "kubernetes-version", "runtime", "oci-runtime", "set", "from", "identity"}
 )
 
 // givenFlags are the flags of the command line, but for some, with their values as
@@ -53,7 +55,7 @@ func valuesOf(f *pflag.Flag) []string {
 		return values
 	}
 	value := f.Value.String()
-	if f.Name == "kubeconfig" || f.Name == "config" && value != "-" {
+	if f.Name == "kubeconfig" || f.Name == "identity" || f.Name == "config" && value != "-" || f.Name == "from" && snapshot.PlaceOf(value) == snapshot.InFile {
 		value = absolute(value)
 	}
 	return []string{value}

@@ -23,6 +23,7 @@ import (
 	"github.com/kluster-project/kluster/internal/config"
 	"github.com/kluster-project/kluster/internal/e2e"
 	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/snapshot"
 	"github.com/kluster-project/kluster/internal/status"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
@@ -33,6 +34,8 @@ type e2eRunOptions struct {
 	create     bool
 	clusters   int
 	file       string
+	from       command.From
+	encrypt    []string
 	flags      config.Flags
 	procs      procsFlag
 	dryRun     bool
@@ -62,6 +65,10 @@ It runs on the current cluster, on --cluster or --kubeconfig, or with
 --create on a cluster (--clusters N: several at once) that is made for the run
 and deleted after it. The first Ctrl-C lets specs clean up and writes what there
 is, and --resume takes the run up again; the second ends it at once.
+
+--from makes these clusters from a snapshot. --keep-failed saves the cluster
+when the first spec fails, as failed.kluster beside the report: "kluster create
+--from" restores it. It holds all Secrets and keys; --encrypt encrypts it.
 
 With --expectations specs that are known to fail on the cluster's container
 runtime do not fail the run, and those of them that pass do: the list is out of
@@ -99,6 +106,9 @@ func newE2ERunCmd(a *app, run func(context.Context, *app, *e2eRunOptions) error)
 				return err
 			}
 			opts.take(cmd)
+			if err := opts.checkSnapshots(cmd); err != nil {
+				return err
+			}
 			if err := opts.check(cmd); err != nil {
 				return err
 			}
@@ -120,6 +130,9 @@ func newE2ERunCmd(a *app, run func(context.Context, *app, *e2eRunOptions) error)
 	f.StringVar(&opts.flags.OCIRuntime, "oci-runtime", "", "with --create: OCI runtime of all nodes")
 	f.StringVar(&opts.Dir, "report-dir", "", "`FOLDER` of the report (default: kluster-e2e-SUITE-TIME)")
 	f.BoolVar(&opts.KeepNamespaces, "keep-namespace-on-failure", false, "leave the namespaces of specs that failed")
+	a.AddFrom(cmd, &opts.from)
+	f.BoolVar(&opts.KeepFailed, "keep-failed", false, "save a snapshot of the cluster when the first spec fails")
+	command.AddEncrypt(cmd, &opts.encrypt)
 	f.BoolVar(&opts.Resume, "resume", false, "take up the run in --report-dir that was cut off; flags that are left out are as they were")
 	f.StringArrayVar(&opts.expectations, "expectations", nil, "`FILE` of failures that are known, or builtin for kluster's own lists (repeatable)")
 	f.StringVar(&opts.bundle, "certification-bundle", "", "write the files that a Certified Kubernetes submission needs to this `FOLDER`")
@@ -188,7 +201,7 @@ func (o *e2eRunOptions) ownCluster(cmd *cobra.Command) error {
 		return nil
 	}
 	flags := map[string]string{"create": "true"}
-	if o.file == "" {
+	if o.file == "" && o.from.Ref == "" {
 		maps.Copy(flags, suite.Cluster)
 	}
 	for name, value := range flags {
@@ -287,6 +300,10 @@ func runE2E(ctx context.Context, a *app, opts *e2eRunOptions) error {
 	if opts.Expectations, err = expect.Load(opts.expectations...); err != nil {
 		return fmt.Errorf("--expectations: %w", err)
 	}
+	if err := a.openSnapshots(ctx, opts); err != nil {
+		return err
+	}
+	defer opts.From.Close()
 	if err := a.aim(ctx, clusters, opts); err != nil {
 		return err
 	}
@@ -386,7 +403,7 @@ func (a *app) resolveClusters(opts *e2eRunOptions) error {
 		if opts.clusters > 1 {
 			flags.Name = fmt.Sprintf("%s-%d", opts.flags.Name, i+1)
 		}
-		cfg, err := a.resolveCluster(opts.file, flags)
+		cfg, err := a.resolveCluster(opts.From, opts.file, flags)
 		if err != nil {
 			return err
 		}
@@ -396,8 +413,8 @@ func (a *app) resolveClusters(opts *e2eRunOptions) error {
 }
 
 // resolveCluster resolves a cluster that is made for a run.
-func (a *app) resolveCluster(file string, flags config.Flags) (*config.Cluster, error) {
-	if file == "" {
+func (a *app) resolveCluster(from *snapshot.Snapshot, file string, flags config.Flags) (*config.Cluster, error) {
+	if file == "" && from == nil {
 		one, two := 1, 2
 		flags.ControlPlanes = cmp.Or(flags.ControlPlanes, &one)
 		flags.Workers = cmp.Or(flags.Workers, &two)
@@ -411,7 +428,7 @@ func (a *app) resolveCluster(file string, flags config.Flags) (*config.Cluster, 
 			flags.Addons = append(slices.Clone(flags.Addons), name)
 		}
 	}
-	return a.LoadConfig(flags, file)
+	return a.ConfigFrom(from, flags, file)
 }
 
 func absolute(path string) string {

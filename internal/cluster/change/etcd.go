@@ -8,21 +8,17 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-	"strconv"
 	"sync"
+	"time"
 
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/pki"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Ports of etcd.
 const (
-	etcdClientPort = 2379
-	etcdPeerPort   = 2380
-	// etcdAnswerSeconds bounds a question to a member, and etcdActSeconds a change of the
-	// members.
-	etcdAnswerSeconds, etcdActSeconds = 3, 15
+	etcdPeerPort = 2380
+	// etcdAnswerTime bounds a question to a member, and etcdActTime a change of the members.
+	etcdAnswerTime, etcdActTime = 3 * time.Second, 15 * time.Second
 )
 
 // etcdMember is a member as etcd's own list has it. One that has not started yet has no
@@ -34,8 +30,7 @@ type etcdMember struct {
 	IsLearner bool     `json:"isLearner"`
 }
 
-// etcd is that of a cluster, asked in one of its control planes with the certificate that
-// this has: curl talks to etcd's own gateway, whatever runs the containers there.
+// etcd is that of a cluster, asked in one of its control planes.
 type etcd struct {
 	m   *Manager
 	via provider.Node
@@ -94,24 +89,12 @@ func (e etcd) handOver(ctx context.Context, from netip.Addr, member etcdMember, 
 
 // ask sends a request to the member at an address, a GET without a body.
 func (e etcd) ask(ctx context.Context, at netip.Addr, path string, body, into any) error {
-	files, limit := pki.Dir+"/etcd/", etcdAnswerSeconds
+	limit := etcdAnswerTime
 	if body != nil {
-		limit = etcdActSeconds
-	}
-	args := []string{
-		"curl", "--silent", "--show-error", "--fail-with-body", "--noproxy", "*", "--max-time", strconv.Itoa(limit),
-		"--cacert", files + "ca.crt", "--cert", files + "server.crt", "--key", files + "server.key",
-	}
-	cmd := provider.Command{Args: args}
-	if body != nil {
-		text, err := json.Marshal(body)
-		if err != nil {
-			return fmt.Errorf("encoding a request to etcd: %w", err)
-		}
-		cmd.Args = append(cmd.Args, "--data", string(text))
+		limit = etcdActTime
 	}
 	var out bytes.Buffer
-	cmd.Args, cmd.Stdout = append(cmd.Args, "https://"+netip.AddrPortFrom(at, etcdClientPort).String()+path), &out
+	cmd := provider.Command{Args: cluster.EtcdRequest(at, path, body, limit), Stdout: &out}
 	if err := e.m.Provider.Exec(ctx, e.via.ID, cmd); err != nil {
 		return etcdError(out.Bytes(), err)
 	}

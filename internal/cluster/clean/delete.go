@@ -49,7 +49,11 @@ func (m *Manager) Delete(ctx context.Context, name, kubeconfigPath string) (exis
 	ids = append(ids, made...)
 	// Both, whatever becomes of the other: with the nodes goes what they know of
 	// the file.
-	return len(left) > 0, errors.Join(m.removeMade(ctx, sel, made), m.RemoveEntry(ctx, cluster.WithToldKubeconfig(paths, nodes), name, ids))
+	err = errors.Join(m.removeMade(ctx, sel, made), m.RemoveEntry(ctx, cluster.WithToldKubeconfig(paths, nodes), name, ids))
+	if facts, _ := cluster.FactsOf(nodes); len(facts.Unpacked) > 0 { // the helper of a killed restore may hold them
+		err = errors.Join(err, images.New(m.Manager).SweepBuilds(ctx), m.ReleaseUnpacked(ctx, facts))
+	}
+	return len(left) > 0, err
 }
 
 // removeMade removes what the creates of these IDs have made of a cluster and, unless

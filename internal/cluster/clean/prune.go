@@ -30,11 +30,12 @@ type PruneOptions struct {
 
 // Kinds of what is pruned.
 const (
-	PrunedImage   = "node image"
-	PrunedBuild   = "left of a build"
-	PrunedCache   = "cache"
-	PrunedLeft    = "temporary"
-	PrunedFailure = "logs of a failed create"
+	PrunedImage    = "node image"
+	PrunedBuild    = "left of a build"
+	PrunedUnpacked = "unpacked images of a snapshot"
+	PrunedCache    = "cache"
+	PrunedLeft     = "temporary"
+	PrunedFailure  = "logs of a failed create"
 )
 
 // PrunedItem is something that went, or would.
@@ -63,7 +64,7 @@ func (m *Manager) Prune(ctx context.Context, opt PruneOptions) (*Pruned, error) 
 		return p.result, err
 	}
 	defer release()
-	for _, part := range []func(context.Context) error{p.cache, p.failures, p.images, p.builds} {
+	for _, part := range []func(context.Context) error{p.cache, p.failures, p.images, p.builds, p.unpacked} {
 		if ctx.Err() != nil {
 			return p.result, context.Cause(ctx)
 		}
@@ -227,4 +228,24 @@ func (p *pruning) builds(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// unpacked removes the images of snapshots that no cluster has. The next restore unpacks them again.
+func (p *pruning) unpacked(ctx context.Context) error {
+	engine := p.m.Provider.Abilities().Volumes
+	if provider.Lacks(engine) != nil {
+		return nil
+	}
+	all, err := engine.Volumes(ctx, provider.Selector{cluster.UnpackedLabel: ""})
+	if err != nil {
+		return err
+	}
+	machines, err := p.m.Machines(ctx, "")
+	for _, v := range all {
+		has := func(n provider.Node) bool { return strings.Contains(n.Labels[nodespec.LabelSpec], v.Name) }
+		if err == nil && !slices.ContainsFunc(machines, has) {
+			err = p.take(PrunedItem{Kind: PrunedUnpacked, Name: v.Name}, func() error { return engine.RemoveUnused(ctx, v.Name) })
+		}
+	}
+	return err
 }

@@ -24,6 +24,9 @@ func (c *creation) installAddons(ctx context.Context) error {
 // would only take processors from these; after, there is a time of little work
 // until the first readiness probe, and a provisioner that starts now finds the API.
 func (c *creation) installLate(ctx context.Context) error {
+	if c.restores() { // it has them, with what the user has changed
+		return c.announceRegistry(ctx)
+	}
 	if c.provesDNS() {
 		select {
 		case <-c.dnsRuns:
@@ -67,8 +70,11 @@ func (c *creation) addonValues() addons.Values {
 // handOver is the step of a create that makes the cluster its user's. Add-ons may take
 // many minutes more, so that they are told of.
 func (c *creation) handOver(ctx context.Context, step status.Step) error {
-	if err := c.writeKubeconfig(ctx, step); err != nil || !c.opt.KeepReady || len(c.Cfg.Addons) == 0 {
+	if err := c.writeKubeconfig(ctx, step); err != nil || !c.opt.KeepReady {
 		return err
+	}
+	if c.restored.usable = c.restores(); len(c.Cfg.Addons) == 0 {
+		return nil
 	}
 	c.kept = true
 	c.Reporter.Note("cluster %q can be used, by context %s; its add-ons follow (%s), and Ctrl-C leaves the cluster",

@@ -63,6 +63,9 @@ func (c *creation) lookAtHost(ctx context.Context) error {
 	if missing := host.MissingCaps; c.Cfg.Privileged && len(missing) > 0 {
 		return cluster.UnfitError(fmt.Errorf("the engine cannot run privileged containers, since it lacks %s itself", strings.Join(missing, ", ")), "leave out --privileged")
 	}
+	if err := c.checkSnapshot(); err != nil {
+		return err
+	}
 	if err := c.checkRuntimes(ctx); err != nil {
 		return err
 	}

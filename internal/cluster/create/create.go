@@ -1,6 +1,7 @@
 package create
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/registry"
 	"github.com/kluster-project/kluster/internal/config"
 	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/snapshot"
 	"github.com/kluster-project/kluster/internal/steps"
 	"github.com/kluster-project/kluster/internal/trace"
 	"github.com/kluster-project/kluster/node-image/cache"
@@ -39,6 +41,9 @@ type Options struct {
 	Kubeconfig string
 	// NoKubeconfig merges into none.
 	NoKubeconfig bool
+	// From, if not nil, is what the cluster begins with; under its authorities, unless NewCA.
+	From  *snapshot.Snapshot
+	NewCA bool
 }
 
 // creation is a create under way.
@@ -68,6 +73,7 @@ type creation struct {
 	network *addon.Job // the pod network, nil if it is no add-on
 
 	kubelets map[string]*images.Parts // by version, those that are older than the cluster's
+	restored restoration
 }
 
 // Create makes a cluster and returns when it is ready and has its add-ons, or removes
@@ -106,6 +112,7 @@ func (m *Manager) Create(ctx context.Context, opt Options) (*cluster.Summary, er
 	c.addons.Close()
 	c.network.Close()
 	c.closeKubelets()
+	err = cmp.Or(err, c.restored.close())
 	trace.FromContext(ctx).Finish() // what follows is no part of the create
 	if err != nil {
 		return nil, c.fail(ctx, err)

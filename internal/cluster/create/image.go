@@ -22,11 +22,13 @@ type ownImages struct{ proxy, busybox, provisioner string }
 // ensureImage finds the image of every node, and builds the one that belongs to
 // the cluster's Kubernetes version when there is none.
 func (c *creation) ensureImage(ctx context.Context, step status.Step) error {
+	c.forgetSavedImage(ctx)
 	fallback := c.Cfg.Image
 	if fallback == "" {
 		balancer := loadbalancer.Get(c.Cfg.Networking.APIBalancer).Name
 		ref, err := images.New(c.Manager).FindImage(ctx, images.Options{
 			Kubernetes: c.Cfg.KubernetesVersion, Runtimes: c.Cfg.Runtimes(), Extra: append(c.Cfg.OCIRuntimes(), balancer),
+			Conformance: c.restores() && c.opt.From.Content.Conformance,
 		}, c.Cfg.ImageFrom, step)
 		if err != nil {
 			return err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -36,7 +37,9 @@ func (c *creation) makeAuthorities() error {
 			}
 		}
 	}
-	ca, err := pki.New(time.Now(), given)
+	keys := c.savedKeys()
+	maps.Copy(keys, given)
+	ca, err := pki.New(time.Now(), keys)
 	if err != nil && len(given) > 0 {
 		return &cluster.InputError{Err: err}
 	}

@@ -17,13 +17,17 @@ import (
 // names are the one thing an engine hands out atomically, so of two creates of
 // one name exactly one gets past here, and the other has made nothing.
 func (c *creation) reserveName(ctx context.Context) error {
+	unpacked, err := c.nameUnpacked(ctx)
+	if err != nil {
+		return err
+	}
 	c.Facts = cluster.Facts{
 		Naming: c.Cfg.Naming, Network: c.Cfg.SharedNetwork,
 		Kubernetes: c.Cfg.KubernetesVersion, Runtime: c.Cfg.Runtime, Ephemeral: c.Cfg.Ephemeral, Hardened: c.Cfg.Hardened, Privileged: c.Cfg.Privileged,
-		CNI: c.Cfg.Networking.CNI, APIBalancer: c.Cfg.Networking.APIBalancer, Kubeconfig: c.kubeconfig,
+		CNI: c.Cfg.Networking.CNI, APIBalancer: c.Cfg.Networking.APIBalancer, Kubeconfig: c.kubeconfig, Unpacked: unpacked,
 	}
 	c.publishesOnNode = c.Cfg.Naming.PublishesOnNode(c.controlPlanes())
-	err := c.takePart(ctx, c.createLoadBalancer)
+	err = c.takePart(ctx, c.createLoadBalancer)
 	if errors.Is(err, provider.ErrNameTaken) {
 		c.made = false
 		return fmt.Errorf("%w (%w)", &cluster.ExistsError{Name: c.Cfg.Name, Why: "is being created by another process, or its name is in use"}, err)

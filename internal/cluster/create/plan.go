@@ -22,9 +22,12 @@ func createPlan() []steps.Step[*creation] {
 		{Name: "network", Run: steps.Quiet((*creation).createNetwork)},
 		// Made here, so that no node waits for another.
 		{Name: "certificates", Run: steps.Quiet((*creation).renderNodes)},
+		{Name: "snapshot", After: []string{"host"}, When: (*creation).restores, Run: steps.Quiet((*creation).readEtcd)},
+		{Name: "saved objects", After: []string{"snapshot", "network"}, When: (*creation).restores, Run: steps.Quiet((*creation).relocateObjects)},
+		{Name: "saved images", After: []string{"name"}, When: (*creation).restoresImages, Run: (*creation).unpackImages},
 		{Name: "artifacts of the pod network", After: []string{"host"}, When: (*creation).addsNetwork, Run: (*creation).prepareNetwork},
 		// These artifacts may take minutes to build, and the create's time limit counts from here.
-		{Name: "nodes", After: []string{"certificates", "artifacts of the pod network"}, Limit: (*creation).inTime, Run: steps.Quiet((*creation).createNodes)},
+		{Name: "nodes", After: []string{"certificates", "artifacts of the pod network", "saved objects", "saved images"}, Limit: (*creation).inTime, Run: steps.Quiet((*creation).createNodes)},
 		{Name: "control plane", Limit: (*creation).inTime, Run: steps.Quiet((*creation).waitControlPlanes)},
 		{Name: "API", After: []string{"nodes"}, Limit: (*creation).inTime, Run: steps.Quiet((*creation).waitAPI)},
 		{Name: "start of older kubelets", After: []string{"nodes"}, When: (*creation).hasOlderKubelets, Limit: (*creation).inTime, Run: steps.Quiet((*creation).startKubelets)},
@@ -36,9 +39,10 @@ func createPlan() []steps.Step[*creation] {
 		{Name: "artifacts of add-ons", After: []string{"host"}, When: (*creation).wantsAddons, Optional: (*creation).keepsReady, Run: (*creation).prepareAddons},
 		// Those that kubelets may not give to their own nodes, after kubeadm has given its own.
 		{Name: "labels", After: []string{"control plane", "API"}, Limit: (*creation).inTime, Run: steps.Quiet((*creation).LabelNodes)},
+		{Name: "workloads", After: []string{"readiness"}, When: (*creation).restores, Optional: (*creation).keepsReady, Limit: (*creation).inTime, Run: (*creation).waitWorkloads},
 		// As soon as the cluster can be used.
 		{Name: "kubeconfig", After: []string{"add-ons", "pod network", "readiness", "storage", "labels", "registries"}, Run: (*creation).handOver},
-		{Name: "chosen add-ons", After: []string{"kubeconfig", "artifacts of add-ons"}, When: (*creation).wantsAddons, Optional: (*creation).keepsReady, Run: (*creation).installChosen},
+		{Name: "chosen add-ons", After: []string{"kubeconfig", "artifacts of add-ons", "workloads"}, When: (*creation).wantsAddons, Optional: (*creation).keepsReady, Run: (*creation).installChosen},
 	}
 }
 

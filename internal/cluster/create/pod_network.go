@@ -8,8 +8,10 @@ import (
 	"github.com/kluster-project/kluster/internal/status"
 )
 
-// addsNetwork reports whether an add-on is the pod network.
-func (c *creation) addsNetwork() bool { return nodespec.AddonNetwork(c.Cfg.Networking.CNI) != "" }
+// addsNetwork reports whether an add-on is to become the pod network. A snapshot has its own.
+func (c *creation) addsNetwork() bool {
+	return nodespec.AddonNetwork(c.Cfg.Networking.CNI) != "" && !c.restores()
+}
 
 // prepareNetwork is the step of a create that gets what the pod network needs.
 func (c *creation) prepareNetwork(ctx context.Context, step status.Step) (err error) {

@@ -25,6 +25,7 @@ func (c *creation) waitReady(ctx context.Context, step status.Step) error {
 		return c.eachNode(waiting, nodespec.RoleWorker, c.WaitBooted)
 	})
 	switch {
+	case c.restores(): // its own pods are the proof; see waitWorkloads
 	case c.provesDNS():
 		group.Go(func() error { return c.proveDNS(waiting, step) })
 	case c.reachesServices():

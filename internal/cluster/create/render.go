@@ -12,6 +12,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/maker"
 	"github.com/kluster-project/kluster/internal/cluster/registry"
 	"github.com/kluster-project/kluster/internal/config"
+	"github.com/kluster-project/kluster/internal/encode"
 	"github.com/kluster-project/kluster/internal/kubeadm"
 	"github.com/kluster-project/kluster/internal/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -39,7 +40,7 @@ func (c *creation) renderNodes(context.Context) (err error) {
 		SANs:     c.apiNames(),
 		Runtimes: runtimes, CgroupVersion: c.host.CgroupVersion, Rootless: c.host.Rootless,
 		HostCPUs: seen.CPUs, HostMemory: seen.Memory,
-		CA: c.CA.CACertificate(), EtcdToken: c.Cfg.Name + "-" + rand.Text(), EncryptionKey: key,
+		CA: c.CA.CACertificate(), EtcdToken: c.Cfg.Name + "-" + rand.Text(), EncryptionKey: key, Restored: c.restores(),
 	})
 	return err
 }
@@ -70,6 +71,7 @@ func (c *creation) nodeFiles(n config.Node) ([]nodespec.File, error) {
 	}
 	authority := c.CA.WorkerFiles()
 	if n.Role == nodespec.RoleControlPlane {
+		own = append(c.withSavedFiles(own), nodespec.File{Path: nodespec.RecordFile, Mode: 0o600, Data: encode.Indented(c.Cfg.Record())})
 		if authority, err = c.CA.ControlPlaneFiles(); err != nil {
 			return nil, fmt.Errorf("packing the authorities of %s: %w", n.Name, err)
 		}

@@ -24,6 +24,8 @@ func (c *creation) fail(ctx context.Context, err error) error {
 		err = fmt.Errorf("cluster %q was deleted while it was being created: %w", c.Cfg.Name, err)
 	case c.kept:
 		return c.withoutAddons(err)
+	case c.restored.usable && ctx.Err() == nil:
+		return fmt.Errorf("cluster %q is restored and stays, but not all of its pods are back: %w", c.Cfg.Name, err)
 	case ctx.Err() == nil:
 		err = c.withEvidence(ctx, c.withSpace(ctx, err))
 	}
@@ -39,7 +41,7 @@ func (c *creation) fail(ctx context.Context, err error) error {
 }
 
 func (c *creation) rollback(ctx context.Context) error {
-	err := errors.Join(c.removeKubeconfig(ctx), c.removeMade(ctx))
+	err := errors.Join(c.removeKubeconfig(ctx), c.removeMade(ctx), c.releaseImages(ctx))
 	if err != nil {
 		return fmt.Errorf("rolling back (kluster delete %s goes on with it): %w", c.Cfg.Name, err)
 	}

@@ -22,6 +22,12 @@ func Preloaded(m nodespec.Manifest, name string) (string, error) {
 	return m.Images[i].Ref, nil
 }
 
+// HasConformance reports whether a node image has the container images of conformance specs.
+func HasConformance(m nodespec.Manifest) bool {
+	_, err := Preloaded(m, "nautilus") // which no other has
+	return err == nil
+}
+
 // ManifestOf reads what an image says it holds.
 func ManifestOf(img provider.Image) (nodespec.Manifest, error) {
 	text, ok := img.Labels[nodespec.LabelManifest]

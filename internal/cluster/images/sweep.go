@@ -2,6 +2,7 @@ package images
 
 import (
 	"context"
+	"strings"
 
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/host"
@@ -48,6 +49,9 @@ func (m *Manager) DeadBuilds(ctx context.Context) ([]provider.Node, error) {
 func (m *Manager) RemoveBuild(ctx context.Context, n provider.Node) error {
 	if err := m.Provider.Remove(ctx, provider.Selector{cluster.BuildLabel: n.Labels[cluster.BuildLabel]}); err != nil {
 		return err
+	}
+	if !strings.HasPrefix(n.Image, sandboxRepository+":") {
+		return nil // a Helper has a node image
 	}
 	return m.ImageStore().RemoveImage(ctx, n.Image)
 }

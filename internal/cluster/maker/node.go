@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
+	"path"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
@@ -74,6 +75,11 @@ func (b *Batch) NodeSpec(ctx context.Context, n config.Node, env map[string]stri
 		System: true, Privileged: own.Privileged, Volumes: ownVolumes(n, b.Runs[n.Name].Held), Tmpfs: []string{"/run", "/tmp"},
 		LayerMounts: b.Layers[b.Image[n.Name]],
 		Restart:     true, CPUs: n.CPUs, Memory: n.Memory, Env: env, Ephemeral: own.Ephemeral,
+	}
+	for _, u := range own.Unpacked {
+		if u.Image == spec.Image {
+			spec.Shared = append(spec.Shared, provider.SharedVolume{Volume: u.Volume, Path: path.Join(nodespec.SnapshotStoreDir, u.Runtime), ReadOnly: true})
+		}
 	}
 	for _, m := range n.Mounts {
 		spec.Mounts = append(spec.Mounts, provider.Mount{

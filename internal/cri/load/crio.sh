@@ -1,7 +1,7 @@
-# Prints what CRI-O's store and the preloaded one beside it have of images; see
+# Prints what CRI-O's store and the preloaded ones beside it have of images; see
 # imageload.ParseHeld. Layers are found by digest, plain or compressed.
 root=/var/lib/containers/storage
-for store in "$root" $(sed -n "s/^ *additionalimagestores *= *\[['\"]\([^'\"]*\)['\"]\].*/\1/p" /etc/containers/storage.conf); do
+for store in "$root" $(grep '^ *additionalimagestores' /etc/containers/storage.conf | grep -o "/[^'\"]*"); do
   cat "$store"/*-layers/layers.json 2> /dev/null |
     grep -o '"\(compressed-\)\?diff-digest":"sha256:[0-9a-f]\{64\}"' | sed 's/.*:"\(.*\)"/blob \1/'
 done

@@ -80,6 +80,7 @@ func (m *Machine) runtimeSettings(ctx context.Context, runtime cri.Runtime) (cri
 	if settings.OCI, err = m.ociRuntimes(runtime); err != nil {
 		return settings, err
 	}
+	settings.SnapshotStore = store.OfSnapshot(m.path("/"), runtime)
 	if settings.Store, err = m.storeInPlace(runtime); err != nil {
 		return settings, err
 	}

@@ -86,7 +86,7 @@ func UseRuntime(ctx context.Context, m *Machine, runtime cri.Runtime, oci string
 }
 
 func (m *Machine) fillStore(ctx context.Context, runtime cri.Runtime) error {
-	src, dst := m.path(store.Dir(runtime)), m.path(runtime.StateDir)
+	src, dst := m.path(store.Source(m.path("/"), runtime)), m.path(runtime.StateDir)
 	if sharesState(runtime) {
 		if err := store.Reclaim(runtime.Store, src, dst); err != nil {
 			return err

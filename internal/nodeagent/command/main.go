@@ -31,7 +31,7 @@ func commands() []command {
 	return []command{
 		{"init", "prepare the node, then become systemd (or run the load balancer)", runInit},
 		{"cgroups", "make the kubelet's cgroups; to run before the runtime and the kubelet start", alone(runCgroups)},
-		{"store", "link the image's preloaded container images; to run before the runtime starts", onNode(runStore)},
+		{"store", "link the image's preloaded container images; to run before the runtime starts: [RUNTIME]", runStore},
 		{"runtime", "change the container runtime: stop R | use R [OCI] | start R | record R [OCI] | restore", runRuntime},
 		{"fault", "do and undo faults: check | start (an order on stdin) | undo ID | work ID | list | addresses", runFault},
 		{"api-proxy", "serve the node-local proxy to the API servers", onNode(runAPIProxy)},

@@ -35,12 +35,19 @@ import (
 const clusterCA = "/etc/kubernetes/pki/ca.crt"
 
 // runStore runs before the container runtime.
-func runStore(ctx context.Context, log *slog.Logger, node nodespec.Node) error {
+func runStore(ctx context.Context, log *slog.Logger, args []string) error {
+	if len(args) == 1 {
+		return linkStore(ctx, log, nodespec.Node{Runtime: args[0]})
+	}
+	return onNode(linkStore)(ctx, log, args)
+}
+
+func linkStore(ctx context.Context, log *slog.Logger, node nodespec.Node) error {
 	runtime, err := cri.Get(node.Runtime)
 	if err != nil {
 		return err
 	}
-	return store.Link(ctx, runtime.Store, store.Dir(runtime), runtime.StateDir, log)
+	return store.Link(ctx, runtime.Store, store.Source("/", runtime), runtime.StateDir, log)
 }
 
 // runAPIProxy serves until it is told to stop. A machine of no cluster has

@@ -16,6 +16,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,6 +36,24 @@ import (
 
 // Dir is where a node image keeps the preloaded images of a runtime.
 func Dir(runtime cri.Runtime) string { return filepath.Join(nodespec.StoreDir, runtime.Name) }
+
+// OfSnapshot is the folder with the images of the snapshot that the node below root was restored
+// from, "" if there is none.
+func OfSnapshot(root string, runtime cri.Runtime) string {
+	dir := filepath.Join(nodespec.SnapshotStoreDir, runtime.Name)
+	if whole, _ := exists(filepath.Join(root, dir, nodespec.SnapshotStoreMark)); !whole {
+		return ""
+	}
+	return dir
+}
+
+// Source is the store to link: a snapshot's has links to all of the node image's.
+func Source(root string, runtime cri.Runtime) string {
+	if runtime.Store.InPlace {
+		return Dir(runtime)
+	}
+	return cmp.Or(OfSnapshot(root, runtime), Dir(runtime))
+}
 
 // Link fills a runtime's state folder dst from the preloaded store src. It
 // does nothing when there is no such store or dst has a state already. The

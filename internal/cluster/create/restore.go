@@ -1,0 +1,154 @@
+package create
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/images"
+	"github.com/kluster-project/kluster/internal/config"
+	"github.com/kluster-project/kluster/internal/kubeadm"
+	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/snapshot"
+	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
+	"github.com/kluster-project/kluster/internal/snapshot/relocate"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// A restore is a create whose etcd begins with a snapshot: the state travels, the machines are new.
+
+// restoration is what a create from a snapshot has besides.
+type restoration struct {
+	move    *relocate.Move
+	db      *etcddb.DB
+	etcd    []byte           // the snapshot of etcd, fitted to the new machines
+	helpers []*images.Helper // they hold the volumes of images until nodes do
+	usable  bool             // the cluster stays for a look if workloads do not come back
+	partial string           // a volume of images that was not filled to its end
+}
+
+func (c *creation) restores() bool { return c.opt.From != nil }
+
+func (r *restoration) close() (err error) {
+	if r.db != nil {
+		err = r.db.Close()
+	}
+	for _, h := range r.helpers {
+		err = errors.Join(err, h.Remove())
+	}
+	return err
+}
+
+// checkSnapshot checks that the snapshot can live in the cluster that is asked for.
+func (c *creation) checkSnapshot() error {
+	if !c.restores() {
+		return nil
+	}
+	if err := provider.Lacks(c.Provider.Abilities().Volumes); err != nil {
+		return err
+	}
+	if saved := c.opt.From.Content; len(saved.Images) > 0 && saved.Arch != c.host.Arch {
+		return cluster.UnfitError(fmt.Errorf("the snapshot's container images are for %s, and the engine is %s", saved.Arch, c.host.Arch), "restore it on a machine like the one that saved it")
+	}
+	return c.opt.From.Setup.Config.Fits(c.Cfg)
+}
+
+// savedKeys are the authorities that the cluster takes over.
+func (c *creation) savedKeys() map[string][]byte {
+	keys := map[string][]byte{}
+	if c.restores() && !c.opt.NewCA {
+		maps.Copy(keys, c.opt.From.Setup.Keys)
+	}
+	return keys
+}
+
+// forgetSavedImage lets the usual node image stand in for one of kluster's that the engine lacks, or
+// that lacks the nodes' runtimes.
+func (c *creation) forgetSavedImage(ctx context.Context) {
+	ref := c.Cfg.Image
+	if !c.restores() || ref != c.opt.From.Setup.Config.Cluster.Image || !strings.HasPrefix(ref, nodespec.ImageRepository+":") {
+		return
+	}
+	img, missing := c.Provider.Image(ctx, ref)
+	holds, foreign := images.ManifestOf(img)
+	_, unfit := images.RunsOf(c.Cfg.Nodes[0], holds)
+	if err := cmp.Or(missing, foreign, unfit); err != nil {
+		c.Note(fmt.Sprintf("nodes have the usual image instead of the snapshot's %s: %v", ref, err))
+		c.Cfg.Image = ""
+	}
+}
+
+func (c *creation) readEtcd(ctx context.Context) error {
+	data, err := c.opt.From.Read(ctx, c.opt.From.Content.Etcd)
+	if err == nil {
+		c.restored.db, err = etcddb.Open(data, c.CacheDir)
+	}
+	return err
+}
+
+// relocateObjects fits the saved objects to the machines that are about to be made.
+func (c *creation) relocateObjects(context.Context) (err error) {
+	r := &c.restored
+	r.move = relocate.New(c.oldPlace(), c.newPlace())
+	if r.db.Entries, err = r.move.Apply(r.db.Entries); err == nil {
+		r.etcd, err = r.db.Encode()
+	}
+	return err
+}
+
+func (c *creation) oldPlace() relocate.Place {
+	saved := c.opt.From.Content
+	p := relocate.Place{Subnets: saved.Subnets, APIHost: cluster.APIHost(saved.Cluster), CA: c.opt.From.Setup.Keys["ca.crt"]}
+	for _, n := range saved.Nodes {
+		p.Nodes = append(p.Nodes, relocate.Node{Node: n})
+	}
+	return p
+}
+
+func (c *creation) newPlace() relocate.Place {
+	p := relocate.Place{Subnets: c.Facts.Subnets, APIHost: cluster.APIHost(c.Cfg.Name), CA: c.CA.CACertificate(), Pool: c.balancerAddrs()}
+	for _, n := range c.Cfg.Nodes {
+		node := relocate.Node{Node: snapshot.Node{Name: n.Name, Role: n.Role, Addrs: c.Addrs[n.Name]}, Classes: c.Runs[n.Name].Classes()}
+		for _, t := range n.Taints {
+			node.Taints = append(node.Taints, t.Key)
+		}
+		p.Nodes = append(p.Nodes, node)
+	}
+	return p
+}
+
+// withSavedFiles are a control plane's files with those of the snapshot.
+func (c *creation) withSavedFiles(files []nodespec.File) []nodespec.File {
+	if !c.restores() {
+		return files
+	}
+	if i := slices.IndexFunc(files, func(f nodespec.File) bool { return f.Path == kubeadm.EncryptionFile }); i >= 0 {
+		files[i].Data = c.opt.From.Setup.Encryption
+	}
+	return append(files, nodespec.File{Path: kubeadm.EtcdSnapshotFile, Mode: 0o600, Data: c.restored.etcd})
+}
+
+// restoreVolumes gives a node that has not started the volumes of those whose heir it is.
+func (c *creation) restoreVolumes(ctx context.Context, n config.Node, machine provider.Node) error {
+	if !c.restores() {
+		return nil
+	}
+	for _, v := range c.opt.From.Content.Volumes {
+		if c.restored.move.Heirs[v.Node].Name != n.Name {
+			continue
+		}
+		if m, at := mountOf(n, v.Path); at != "" {
+			return &cluster.InputError{Err: fmt.Errorf("the mount of %s is in the way: node %s gets %s from the snapshot", m.HostPath, n.Name, v.Path)}
+		}
+		if err := c.opt.From.Unpack(ctx, v.Blob, func(r io.Reader) error { return c.Provider.CopyTo(ctx, machine.ID, "/", r) }); err != nil {
+			return fmt.Errorf("restoring %s: %w", v.Path, err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,188 @@
+package relocate
+
+import (
+	"bytes"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/kluster-project/kluster/internal/addons"
+)
+
+const (
+	root        = "/registry/"
+	nodesFolder = "minions/"
+)
+
+// rule says what becomes of objects, besides that names and addresses are translated.
+type rule struct {
+	// key is one below root, or a folder if it ends with a slash.
+	key string
+	// drop: the new machines make their own.
+	drop bool
+	// data is not translated: it is the user's, or history.
+	data bool
+	// needed: no cluster works unless it can be read.
+	needed bool
+	// before edits an object that still has the old names; nil drops it.
+	before func(m *Move, text []byte) ([]byte, error)
+}
+
+// rules are tried in order.
+var rules = []rule{
+	{key: "masterleases/", drop: true},
+	{key: "peerserverleases/", drop: true},
+	{key: "leases/kube-node-lease/", drop: true},
+	{key: "services/endpoints/default/kubernetes", drop: true},
+	{key: "endpointslices/default/kubernetes", drop: true},
+	{key: "volumeattachments/", drop: true},
+	{key: nodesFolder, needed: true, before: edit((*Move).node)},
+	{key: "pods/", needed: true, before: edit((*Move).pod)},
+	{key: "persistentvolumes/", needed: true},
+	{key: "leases/", before: edit((*Move).lease)},
+	{key: "services/endpoints/", before: edit((*Move).endpoints)},
+	{key: "endpointslices/", before: edit((*Move).endpointSlice)},
+	{key: "metallb.io/ipaddresspools/metallb-system/kluster", before: edit((*Move).pool)},
+	{key: "configmaps/kube-system/kube-proxy", data: true, needed: true, before: edit((*Move).proxyConfig)},
+	{key: "configmaps/", data: true, before: edit((*Move).configMap)},
+	{key: "secrets/", data: true, before: edit((*Move).secret)},
+	{key: "events/", data: true},
+}
+
+func ruleOf(key string) rule {
+	key = strings.TrimPrefix(key, root)
+	for _, r := range rules {
+		if key == r.key || strings.HasSuffix(r.key, "/") && strings.HasPrefix(key, r.key) {
+			return r
+		}
+	}
+	return rule{}
+}
+
+// edit makes a rule's function of one that changes an object and says whether to keep it.
+func edit[T any](change func(*Move, *T) bool) func(*Move, []byte) ([]byte, error) {
+	return func(m *Move, text []byte) ([]byte, error) {
+		o := new(T)
+		if err := json.Unmarshal(text, o); err != nil || !change(m, o) {
+			return nil, err
+		}
+		return json.Marshal(o)
+	}
+}
+
+// node keeps labels, taints and the range of pods. It is not Ready: a kubelet hurries to report that
+// it is only then, and else takes ten seconds.
+func (m *Move) node(n *corev1.Node) bool {
+	heir, ok := m.Heirs[n.Name]
+	if !ok {
+		return true // it is simulated
+	}
+	n.Spec.Taints = slices.DeleteFunc(n.Spec.Taints, func(t corev1.Taint) bool {
+		ofMachine := t.Key == corev1.TaintNodeNotReady || t.Key == corev1.TaintNodeUnreachable
+		return ofMachine || t.Key == "node-role.kubernetes.io/control-plane" && !slices.Contains(heir.Taints, t.Key)
+	})
+	maps.DeleteFunc(n.Labels, func(key, _ string) bool {
+		class, ok := strings.CutPrefix(key, addons.OCILabel)
+		return ok && !slices.Contains(heir.Classes, class)
+	})
+	n.Status.Conditions = []corev1.NodeCondition{{
+		Type: corev1.NodeReady, Status: corev1.ConditionFalse, Reason: "Restored", Message: "its kubelet has not reported yet",
+		LastHeartbeatTime: metav1.Now(), LastTransitionTime: metav1.Now(),
+	}}
+	n.Status.Images, n.Status.VolumesInUse, n.Status.VolumesAttached, n.Status.NodeInfo.BootID = nil, nil, nil, ""
+	return true
+}
+
+// pod has a pod start on its node's successor, or be scheduled again if there is none. One
+// that has ended does not run again.
+func (m *Move) pod(p *corev1.Pod) bool {
+	if _, ok := m.Heirs[p.Spec.NodeName]; !ok {
+		return true
+	}
+	owner, gone := metav1.GetControllerOf(p), m.gone.Has(p.Spec.NodeName)
+	switch {
+	case p.Annotations[corev1.MirrorPodAnnotationKey] != "", gone && owner != nil && owner.Kind == "DaemonSet":
+		return false
+	case p.Status.Phase == corev1.PodSucceeded, p.Status.Phase == corev1.PodFailed:
+		return true
+	case gone && p.DeletionTimestamp == nil:
+		p.Spec.NodeName = ""
+	}
+	if IsReady(p) {
+		m.Ready.Insert(p.UID)
+	}
+	p.Status = corev1.PodStatus{
+		Phase: corev1.PodPending, QOSClass: p.Status.QOSClass, ResourceClaimStatuses: p.Status.ResourceClaimStatuses,
+		// Nobody may be there to open a gate a second time.
+		Conditions: slices.DeleteFunc(p.Status.Conditions, func(c corev1.PodCondition) bool {
+			return !slices.Contains(p.Spec.ReadinessGates, corev1.PodReadinessGate{ConditionType: c.Type})
+		}),
+	}
+	return true
+}
+
+// lease is released: its holder is gone, and the next one would wait for it to run out.
+func (*Move) lease(l *coordinationv1.Lease) bool {
+	l.Spec.HolderIdentity = new("")
+	return l.Labels["apiserver.kubernetes.io/identity"] == ""
+}
+
+func isPod(r *corev1.ObjectReference) bool { return r != nil && r.Kind == "Pod" }
+
+// endpointSlice loses its pods until they are Ready again: others may get their addresses.
+func (m *Move) endpointSlice(s *discoveryv1.EndpointSlice) bool {
+	if s.Labels[discoveryv1.LabelManagedBy] == "endpointslice-controller.k8s.io" {
+		m.Serving.Insert(ServingIn(s)...)
+		s.Endpoints = nil
+	}
+	return true
+}
+
+//nolint:staticcheck // clusters still store Endpoints
+func (*Move) endpoints(e *corev1.Endpoints) bool {
+	e.Subsets = slices.DeleteFunc(e.Subsets, func(s corev1.EndpointSubset) bool {
+		return slices.ContainsFunc(slices.Concat(s.Addresses, s.NotReadyAddresses), func(a corev1.EndpointAddress) bool { return isPod(a.TargetRef) })
+	})
+	return true
+}
+
+func (m *Move) pool(p *unstructured.Unstructured) bool {
+	var ranges []string
+	for _, r := range m.to.Pool {
+		ranges = append(ranges, r.String())
+	}
+	return len(ranges) > 0 && unstructured.SetNestedStringSlice(p.Object, ranges, "spec", "addresses") == nil
+}
+
+func (m *Move) proxyConfig(c *corev1.ConfigMap) bool {
+	for key, text := range c.Data {
+		c.Data[key] = strings.ReplaceAll(text, "//"+m.from.APIHost+":", "//"+m.to.APIHost+":")
+	}
+	return true
+}
+
+func (m *Move) newCA() bool { return !bytes.Equal(m.from.CA, m.to.CA) }
+
+// configMap gives pods the new authority before they start. API servers would add it to the
+// old one in what they publish for extensions.
+func (m *Move) configMap(c *corev1.ConfigMap) bool {
+	if m.newCA() && c.Name == "kube-root-ca.crt" {
+		c.Data = map[string]string{"ca.crt": string(m.to.CA)}
+	}
+	return !m.newCA() || c.Namespace != metav1.NamespaceSystem || c.Name != "extension-apiserver-authentication"
+}
+
+// secret has the controller manager sign a service account's token anew.
+func (m *Move) secret(s *corev1.Secret) bool {
+	if m.newCA() && s.Type == corev1.SecretTypeServiceAccountToken {
+		delete(s.Data, corev1.ServiceAccountTokenKey)
+	}
+	return true
+}

@@ -1,0 +1,138 @@
+package snapshot
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/klauspost/compress/gzip"
+	"github.com/opencontainers/go-digest"
+)
+
+// Source is where the blobs of a snapshot lie. Several may be copied at once.
+type Source interface {
+	// Copy writes a blob as it is, unchecked.
+	Copy(ctx context.Context, b Blob, w io.Writer) error
+	io.Closer
+}
+
+// Snapshot is one that can be read, until it is closed.
+type Snapshot struct {
+	Content Content
+	Setup   Setup
+	// Stored says that it lies in the engine.
+	Stored bool
+	source Source
+}
+
+// maxDocument bounds a manifest or a configuration, in bytes.
+const maxDocument = 16 << 20
+
+// Open reads a snapshot from a source, which it then owns.
+func Open(ctx context.Context, c Content, from Source) (*Snapshot, error) {
+	if err := c.check(); err != nil {
+		return nil, err
+	}
+	s := &Snapshot{Content: c, source: from}
+	text, err := s.Read(ctx, c.Setup)
+	if err != nil {
+		return nil, err
+	}
+	if err := json.Unmarshal(text, &s.Setup); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrDamaged, err)
+	}
+	return s, nil
+}
+
+// openArtifact is Open of what an OCI manifest describes.
+func openArtifact(ctx context.Context, manifest []byte, from Source) (*Snapshot, error) {
+	m, err := v1.ParseManifest(bytes.NewReader(manifest))
+	if err != nil || m.Config.MediaType != contentType {
+		return nil, ErrForeign
+	}
+	text, err := readDocument(ctx, from, m.Config)
+	if err != nil {
+		return nil, err
+	}
+	var c Content
+	if err := json.Unmarshal(text, &c); err != nil {
+		return nil, cmp.Or(c.check(), ErrForeign)
+	}
+	return Open(ctx, c, from)
+}
+
+func readDocument(ctx context.Context, from Source, d v1.Descriptor) ([]byte, error) {
+	if d.Size > maxDocument {
+		return nil, ErrForeign
+	}
+	var text bytes.Buffer
+	err := copyChecked(ctx, from, Blob{d.Digest, d.Size}, &text)
+	return text.Bytes(), err
+}
+
+// Close lets go of the source. A nil snapshot has none.
+func (s *Snapshot) Close() error {
+	if s == nil {
+		return nil
+	}
+	return s.source.Close()
+}
+
+// Copy writes a blob as it is stored. It fails at the end if that is not what its digest says.
+func (s *Snapshot) Copy(ctx context.Context, b Blob, w io.Writer) error {
+	return copyChecked(ctx, s.source, b, w)
+}
+
+func copyChecked(ctx context.Context, from Source, b Blob, w io.Writer) error {
+	sum := digest.Canonical.Digester()
+	if err := from.Copy(ctx, b, io.MultiWriter(sum.Hash(), w)); err != nil {
+		return err
+	}
+	if sum.Digest().String() != b.Digest.String() {
+		return fmt.Errorf("%w: the content of %s has changed", ErrDamaged, b.Digest)
+	}
+	return nil
+}
+
+// Unpack gives read a layer without its compression.
+func (s *Snapshot) Unpack(ctx context.Context, b Blob, read func(io.Reader) error) error {
+	return Pipe(func(w io.Writer) error { return s.Copy(ctx, b, w) }, func(r io.Reader) error {
+		plain, err := gzip.NewReader(r)
+		if err == nil {
+			err = read(plain)
+		}
+		_, _ = io.Copy(io.Discard, r) // damage shows at the end, and is then the cause
+		return err
+	})
+}
+
+// Read is Unpack into memory.
+func (s *Snapshot) Read(ctx context.Context, b Blob) (data []byte, err error) {
+	err = s.Unpack(ctx, b, func(r io.Reader) (err error) {
+		data, err = io.ReadAll(r)
+		return err
+	})
+	return data, err
+}
+
+// Pipe gives read what write writes, and returns the error of the side that failed first.
+func Pipe(write func(io.Writer) error, read func(io.Reader) error) error {
+	r, w := io.Pipe()
+	written := make(chan error)
+	go func() {
+		err := write(w)
+		w.CloseWithError(err)
+		written <- err
+	}()
+	err := read(r)
+	r.Close()
+	if cause := <-written; cause != nil && (err == nil || !errors.Is(cause, io.ErrClosedPipe)) {
+		return cause
+	}
+	return err
+}
