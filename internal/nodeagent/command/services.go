@@ -173,6 +173,9 @@ func runPodNetwork(ctx context.Context, log *slog.Logger, node nodespec.Node, ga
 		Nodes: cache.NewFilteredListWatchFromClient(client, "nodes", "", func(o *metav1.ListOptions) { o.LabelSelector = nodespec.RealNodes }),
 		Host:  podnet.LinuxHost{NetworkFile: nodespec.NetworkFile, MTU: route.MTU}, Log: log,
 	}
+	if exists(nodespec.NetworkFile) != nil {
+		network.Prepare(ctx)
+	}
 	var running sync.WaitGroup
 	running.Go(func() { network.Run(ctx) })
 	running.Go(func() { policies.Run(ctx) })

@@ -59,6 +59,12 @@ type Service struct {
 // retry is how soon a change that could not be made is tried again.
 const retry = time.Second
 
+// Prepare sets the rules that need nothing of the API, on a node that has none yet. Pods on the
+// node's own network wait for no range, and after a restart or a restore they start at once.
+func (s *Service) Prepare(ctx context.Context) {
+	s.try("packet rules", s.Host.Filter(ctx, Rules(nil, s.Pods, s.Services, s.API)))
+}
+
 // Run serves until ctx ends. Routes and rules stay, for the pods that go on running.
 func (s *Service) Run(ctx context.Context) {
 	wake := make(chan struct{}, 1)
