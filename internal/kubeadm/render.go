@@ -102,7 +102,7 @@ func (r *renderer) node(n config.Node, first bool) (Node, error) {
 	if n.Role == nodespec.RoleControlPlane {
 		r.controlPlane(&out, reg, first)
 		if r.in.Restored {
-			out.Commands = slices.Insert(out.Commands, 0, r.restoreEtcd(n.Name))
+			out.Commands = slices.Insert(out.Commands, 1, r.restoreEtcd(n.Name)...) // after the certificates
 		}
 	} else {
 		out.Files = append(out.Files, r.kubeletFiles(reg, false)...)
