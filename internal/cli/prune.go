@@ -26,8 +26,9 @@ type pruneOptions struct {
 }
 
 const pruneLong = `Removes what no cluster uses: node images in the engine that this kluster would
-not use again, what killed builds have left there, and from the cache what
-nothing has used for 14 days. It shows what goes, and asks.
+not use again, what killed builds have left there, the images that restores have
+unpacked, and from the cache what nothing has used for 14 days. Snapshots stay.
+It shows what goes, and asks.
 
 With --all everything goes that no cluster uses: also node images that the next
 create would use, the whole cache, and what "kluster bundle load" has brought.

@@ -71,6 +71,7 @@ var ofAll = []test{
 	{"NodeMissing", (*suite).TestNodeMissing},
 	{"Copy", (*suite).TestCopy},
 	{"FilesOutliveStop", (*suite).TestFilesOutliveStop},
+	{"SharedVolumes", (*suite).TestSharedVolumes},
 	{"Logs", (*suite).TestLogs},
 	{"Use", (*suite).TestUse},
 	{"Exec", (*suite).TestExec},

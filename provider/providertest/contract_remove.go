@@ -106,3 +106,28 @@ func (s *suite) TestCancelled(t *testing.T) {
 		t.Errorf("the node is %s, want it untouched", got)
 	}
 }
+
+// TestSharedVolumes sees that one outlives its node, and is removed only then.
+func (s *suite) TestSharedVolumes(t *testing.T) {
+	engine, own := s.p.Abilities().Volumes, s.fresh(t, "SharedVolumes-volume")
+	if why := provider.Lacks(engine); why != nil {
+		wantIs(t, engine.RemoveUnused(t.Context(), "any"), why)
+		return
+	}
+	want := func(count int) {
+		t.Helper()
+		if all, err := engine.Volumes(t.Context(), own.selector()); err != nil || len(all) != count {
+			t.Errorf("volumes are %v and error %v, want %d", all, err, count)
+		}
+	}
+	spec, name := s.spec("a"), s.prefix+"shared"
+	spec.Shared = []provider.SharedVolume{{Volume: provider.Volume{Name: name, Labels: own.labels}, Path: "/shared"}}
+	s.create(t, spec)
+	s.do(t, engine.RemoveUnused(t.Context(), name))
+	s.do(t, s.p.Remove(t.Context(), s.selector()))
+	want(1)
+	for range 2 {
+		s.do(t, engine.RemoveUnused(t.Context(), name))
+		want(0)
+	}
+}

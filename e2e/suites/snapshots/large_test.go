@@ -9,6 +9,7 @@ import (
 
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
+	"github.com/opencontainers/go-digest"
 
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
@@ -62,6 +63,31 @@ var _ = Describe("three control planes with a large stack, saved and deleted,", 
 		expectWhole(ctx, create(ctx, c.Kluster, "--from", s.Name, "--control-planes", "1"), "--role", "control-plane", "--count", "2")
 	}, mayBuild)
 })
+
+var _ = It("forks that are made at once share their images, also one that is named by digest", harness.Long, func(ctx SpecContext) {
+	k, app, engine := harness.New(), newStack(ctx, 1, 1, 50), harness.SpecEngine(ctx)
+	c, pinned := create(ctx, k), "example.test/pinned@"+digest.FromString("any").String()
+	app.install(ctx, c)
+	c.MustExec(ctx, c.Name+"-control-plane-1", "ctr", "-n", "k8s.io", "images", "tag", appImage, pinned)
+	c.RunPod(ctx, "kube-public", harness.Pod("pinned", "", harness.Command(pinned)))
+	was, s := app.state(ctx, c), save(ctx, c, "--volumes")
+	c.Delete(ctx)
+
+	before, creates := belongings(ctx, engine), map[string]*harness.Process{}
+	for range 3 {
+		name := harness.Name("snap")
+		DeferCleanup(k.Delete, name)
+		creates[name] = must(k.Start(ctx, nil, "create", "--from", s.Name, "--name", name))
+	}
+	for name, p := range creates {
+		Expect(p.Wait()).To(succeed())
+		fork := must(harness.Connect(k, name))
+		app.expectRestored(ctx, fork, was)
+		Expect(readyPods(ctx, fork, "kube-public")).To(Equal(1))
+		Expect(fork.MustExec(ctx, name+"-control-plane-1", "find", "/var/lib/containerd", "-name", "ballast")).To(BeEmpty())
+	}
+	Expect(belongings(ctx, engine)).To(HaveLen(len(before) + 1))
+}, inTime)
 
 var _ = It("a cluster goes from runtime to runtime, by way of a registry", harness.Long, func(ctx SpecContext) {
 	k, app := harness.New(), newStack(ctx, 1, 1, 1)
