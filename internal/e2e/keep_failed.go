@@ -26,9 +26,9 @@ import (
 // FailedFile is the snapshot of Options.KeepFailed, in the report's folder.
 const FailedFile = "failed.kluster"
 
-// keepFailed saves a cluster, once in a run. when tells people the moment.
-func (r *run) keepFailed(ctx context.Context, name, when string) {
-	if !r.opt.KeepFailed || ctx.Err() != nil || r.failedOnce.Swap(true) {
+// keepFailed saves a cluster, once in a run and not for a known failure. when tells people the moment.
+func (r *run) keepFailed(ctx context.Context, name, spec, when string) {
+	if !r.opt.KeepFailed || ctx.Err() != nil || r.isKnown(spec) || r.failedOnce.Swap(true) {
 		return
 	}
 	file := filepath.Join(r.opt.Dir, FailedFile)
@@ -44,10 +44,20 @@ func (r *run) keepFailed(ctx context.Context, name, when string) {
 	})
 }
 
+// isKnown asks what the report would make of a spec's failure.
+func (r *run) isKnown(spec string) bool {
+	would := &report.Report{Specs: []report.Spec{{Name: spec, State: report.Failed}}}
+	for _, t := range r.clusters {
+		would.Clusters = append(would.Clusters, t.facts)
+	}
+	r.opt.Expectations.Apply(would)
+	return would.Specs[0].State == report.ExpectedFailure
+}
+
 // keepOnFailure has a part's cluster saved while a spec that has failed waits to clean up.
 func (r *run) keepOnFailure(ctx context.Context, part *runner.Options) error {
 	name, collect := part.Cluster, part.Evidence
-	failed := func(spec string) { r.keepFailed(ctx, name, fmt.Sprintf("when %q failed", spec)) }
+	failed := func(spec string) { r.keepFailed(ctx, name, spec, fmt.Sprintf("when %q failed", spec)) }
 	part.Evidence = func(short context.Context, failing event.Event, began time.Time) (string, error) {
 		var saving sync.WaitGroup
 		saving.Go(func() { failed(failing.Spec) }) // its images may take longer than evidence may
@@ -66,7 +76,7 @@ func (r *run) keepOnFailure(ctx context.Context, part *runner.Options) error {
 func (r *run) keepAfterwards(ctx context.Context) {
 	for _, s := range r.report.Specs {
 		if s.State == report.Failed && len(s.Attempts) > 0 {
-			r.keepFailed(ctx, cmp.Or(s.Attempts[0].Cluster, r.clusters[0].name), "after the run")
+			r.keepFailed(ctx, cmp.Or(s.Attempts[0].Cluster, r.clusters[0].name), s.Name, "after the run")
 		}
 	}
 }

@@ -92,7 +92,8 @@ var _ = Describe("a snapshot of a hardened cluster", Ordered, ContinueOnFailure,
 		expectBalancer(ctx, fork)
 		old := rest.CopyConfig(fork.Config)
 		old.CertData, old.KeyData = c.Config.CertData, c.Config.KeyData
-		Expect(must(kubernetes.NewForConfig(old)).CoreV1().Nodes().List(ctx, metav1.ListOptions{})).Error().To(MatchError("Unauthorized"))
+		_, err := must(kubernetes.NewForConfig(old)).CoreV1().Nodes().List(ctx, metav1.ListOptions{})
+		Expect(err).To(MatchError("Unauthorized"))
 		Expect(save(ctx, fork, "--volumes").AddedBytes).To(BeNumerically("<", first.Bytes/10), "the fork has the same images")
 	}, inTime)
 

@@ -1,0 +1,36 @@
+package e2e
+
+import (
+	"context"
+	"slices"
+	"testing"
+
+	"github.com/kluster-project/kluster/e2e/expect"
+	"github.com/kluster-project/kluster/e2e/report"
+	"github.com/kluster-project/kluster/internal/cluster/snapshots"
+)
+
+type savingClusters struct {
+	Clusters
+	saved []string
+}
+
+func (c *savingClusters) SaveSnapshot(_ context.Context, opt snapshots.SaveOptions) (*snapshots.Info, error) {
+	c.saved = append(c.saved, opt.Cluster)
+	return &snapshots.Info{}, nil
+}
+
+func TestTheFirstUnknownFailureIsKept(t *testing.T) {
+	clusters := &savingClusters{}
+	r := (&Runner{Clusters: clusters}).newRun(Options{
+		KeepFailed: true, Expectations: expect.Table{{Runtime: "containerd", Kubernetes: "v1.37", Failures: []expect.Failure{{Spec: "known"}}}},
+	})
+	r.clusters = []*target{{facts: report.Cluster{Kubernetes: "v1.37.3", Nodes: []report.Node{{Runtime: "containerd://2"}}}}}
+	r.report = &report.Report{}
+	for _, name := range []string{"known", "first", "second"} {
+		r.report.Specs = append(r.report.Specs, report.Spec{Name: name, State: report.Failed, Attempts: []report.Attempt{{Cluster: name}}})
+	}
+	if r.endKeeping(t.Context()); !slices.Equal(clusters.saved, []string{"first"}) {
+		t.Errorf("saved %q", clusters.saved)
+	}
+}
