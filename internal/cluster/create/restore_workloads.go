@@ -16,11 +16,13 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/snapshot/relocate"
 	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/wait"
 	"github.com/kluster-project/kluster/provider"
 )
 
 const (
 	workloadsLook = 300 * time.Millisecond
+	pausePerPod   = 50 * time.Millisecond
 	// schedulerPatience is how long a pod that fits no node is waited for; the scheduler tries again
 	// within ten seconds of a change.
 	schedulerPatience = 15 * time.Second
@@ -40,7 +42,10 @@ func (c *creation) waitWorkloads(ctx context.Context, step status.Step) error {
 			return false, nil // an API server that restarts is waited for
 		}
 		late, homeless = now, unplaced
-		step.Detail(strings.Join(slices.Concat(late, homeless), "; "))
+		if all := slices.Concat(late, homeless); len(all) > 0 {
+			step.Detail(status.Count(len(all), "pod") + " left; " + all[0])
+			wait.For(ctx, min(time.Duration(len(all)-1)*pausePerPod, time.Second)) // they need the processors
+		}
 		return len(late) == 0 && (len(homeless) == 0 || time.Since(began) > schedulerPatience), nil
 	})
 	if err != nil {
