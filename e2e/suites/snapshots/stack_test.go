@@ -29,6 +29,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
+
 const appImage = "example.test/app:1"
 
 // stack is testdata/stack.yaml in some size, with its image.
@@ -105,6 +106,9 @@ type state struct {
 
 func (s stack) state(ctx context.Context, c *harness.Cluster) state {
 	GinkgoHelper()
+	Eventually(ctx, func() []corev1.Pod {
+		return must(c.Client.CoreV1().Pods("local-path-storage").List(ctx, metav1.ListOptions{})).Items
+	}).WithTimeout(harness.PodTimeout).Should(HaveLen(1), "the provisioner's helpers have gone")
 	is := state{Objects: objects(ctx, c)}
 	for i := range s.Replicas {
 		is.Data = append(is.Data, ask(ctx, c, fmt.Sprint("db-", i), "/"))
