@@ -85,6 +85,9 @@ func (s *stream) file(h *tar.Header, r io.Reader) error {
 	switch l, known := s.layers[name]; {
 	case name == planFile:
 		return s.plan(r)
+	case known && s.store.Exists(l.id):
+		// It came compressed in another way, and may lie in a store that is read-only. The import
+		// finds that out from the file.
 	case h.Uname == layerMark && known && (l.parent == "" || s.store.Exists(l.parent)):
 		return s.put(l, digest.Digest("sha256:"+path.Base(name)), h.Size, r)
 	case h.Typeflag != tar.TypeReg:
