@@ -7,6 +7,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"os"
@@ -602,4 +603,13 @@ func FuzzHeld(f *testing.F) {
 			t.Error(err)
 		}
 	})
+}
+
+func TestNameOfTwoImages(t *testing.T) {
+	const image = `{"id": %q, "repoTags": ["example.test/a:1"]}`
+	id := "sha256:" + strings.Repeat("b", 64)
+	held, err := ParseHeld(fmt.Sprintf("name example.test/a:1 %s\nimages\n"+`{"images": [`+image+","+image+","+image+"]}", id, "a", id, "c"))
+	if err != nil || held.Names["example.test/a:1"] != id || len(held.Images[0].Tags)+len(held.Images[2].Tags) > 0 {
+		t.Errorf("%+v, %v", held, err)
+	}
 }

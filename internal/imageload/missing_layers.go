@@ -2,6 +2,7 @@ package imageload
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -40,9 +41,9 @@ const importName = "docker.io/library/import-"
 // imagesLine begins the last part of what ParseHeld reads.
 const imagesLine = "images"
 
-// ParseHeld reads what a node says it has: lines "chain DIGEST", "blob DIGEST" and
-// "free BYTES", then a line "images", then crictl's list of images as JSON. Other
-// lines are left out.
+// ParseHeld reads what a node says it has: lines "chain DIGEST", "blob DIGEST", "free BYTES"
+// and, where several images have one name, "name NAME ID" of the one that counts; then a line
+// "images", then crictl's list of images as JSON. Other lines are left out.
 func ParseHeld(text string) (Held, error) {
 	h := Held{Chains: map[string]bool{}, Blobs: map[string]bool{}, Names: map[string]string{}, Free: -1}
 	lines := bufio.NewScanner(strings.NewReader(text))
@@ -58,6 +59,10 @@ func ParseHeld(text string) (Held, error) {
 			h.Chains[value] = true
 		case key == "blob" && digest.Digest(value).Validate() == nil:
 			h.Blobs[value] = true
+		case key == "name":
+			if name, id, _ := strings.Cut(value, " "); digest.Digest(id).Validate() == nil {
+				h.Names[name] = id
+			}
 		case key == "free":
 			if n, err := strconv.ParseInt(value, 10, 64); err == nil && n >= 0 {
 				h.Free = n
@@ -87,7 +92,9 @@ func (h *Held) parseNames(text string) error {
 		}
 		listed := Listed{ID: id}
 		for _, tag := range img.RepoTags {
-			if whole, err := WholeName(tag); err == nil {
+			if whole, err := WholeName(tag); err == nil && cmp.Or(h.Names[whole], id) != id {
+				img.RepoDigests = nil // another has taken its place
+			} else if err == nil {
 				h.Names[whole], listed.Tags = id, append(listed.Tags, whole)
 			}
 		}

@@ -14,6 +14,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
+
+
 // largeStack has 20 Deployments, a StatefulSet of three and 500 MB of images.
 func largeStack(ctx context.Context) stack { return newStack(ctx, 20, 3, 500) }
 
@@ -98,9 +100,10 @@ var _ = It("a cluster goes from runtime to runtime, by way of a registry", harne
 		ref := registry.Address + "/snapshots:" + c.Name
 		Expect(save(ctx, c, "--volumes", "--to", ref).Images).To(HaveLen(1))
 		c.Delete(ctx)
+		k.Must(ctx, "build", "node-image", "--runtime", runtime) // or an older one would do
 		c = create(ctx, k, "--from", ref, "--runtime", runtime)
 		app.expectRestored(ctx, c, was)
-		c.Must(ctx, "load", "--cluster", c.Name, "--archive", app.archive) // so that the runtime's own store is read, too
+		c.Must(ctx, "load", "--cluster", c.Name, "--verify", "--archive", app.archive) // so that the runtime's own store is read, too
 	}
 }, mayBuild)
 

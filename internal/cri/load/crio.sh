@@ -6,5 +6,9 @@ for store in "$root" $(grep '^ *additionalimagestores' /etc/containers/storage.c
     grep -o '"\(compressed-\)\?diff-digest":"sha256:[0-9a-f]\{64\}"' | sed 's/.*:"\(.*\)"/blob \1/'
 done
 df -B1 --output=avail "$root" | sed -n '2s/^ */free /p'
-echo images
-exec crictl --timeout 30s images --output json
+list=$(crictl --timeout 30s images --output json) || exit 1
+# An image of a read-only store is still listed by a name that another has taken.
+for name in $(echo "$list" | sed -n 's|^ *"\([^"@]*/[^"@]*\)",\?$|\1|p' | sort | uniq -d); do
+  echo "name $name sha256:$(crictl inspecti --output go-template --template '{{.status.id}}' "$name")"
+done
+printf 'images\n%s\n' "$list"
