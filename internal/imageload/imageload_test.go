@@ -336,7 +336,8 @@ func TestParseHeld(t *testing.T) {
 	}
 	want := Held{
 		Chains: map[string]bool{sha("1"): true}, Blobs: map[string]bool{sha("2"): true}, Free: 12,
-		Names: map[string]string{"docker.io/library/app:1": sha("c"), "localhost/b:1": sha("d")},
+		Names:  map[string]string{"docker.io/library/app:1": sha("c"), "localhost/b:1": sha("d")},
+		Images: []Listed{{ID: sha("c"), Tags: []string{"docker.io/library/app:1"}}, {ID: sha("d"), Tags: []string{"localhost/b:1"}}, {ID: "sha256:e"}},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)

@@ -261,6 +261,8 @@ func TestSweep(t *testing.T) {
 	}
 	s.lock.Close()
 	for deadline := time.Now().Add(endTime); ; {
+		// Again, since the engine may have written the mark after it appeared. It goes with the load.
+		_ = os.Chtimes(filepath.Join(s.dir, s.mark), old, old)
 		e.sweep()
 		select {
 		case err := <-s.said:
