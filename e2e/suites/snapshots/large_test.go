@@ -14,8 +14,6 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-
-
 // largeStack has 20 Deployments, a StatefulSet of three and 500 MB of images.
 func largeStack(ctx context.Context) stack { return newStack(ctx, 20, 3, 500) }
 

@@ -29,7 +29,6 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-
 const appImage = "example.test/app:1"
 
 // stack is testdata/stack.yaml in some size, with its image.
