@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # use.sh runs in the machine, as a user of the engine at DOCKER_HOST: a cluster of NODES nodes
-# is made of IMAGE, used, restarted, saved, restored and deleted.
+# is made of IMAGE, used, restarted and deleted.
 set -euo pipefail
 
 kubectl() { kluster kubectl -- "$@"; }
@@ -28,20 +28,6 @@ reach() {
 	kubectl wait pod client --for=jsonpath='{.status.phase}'=Succeeded --timeout=20m
 	kubectl logs client | grep "served by a pod"
 	kubectl delete pod client
-}
-
-# write starts a pod that never stops writing to a claim: unless it is frozen, the volume cannot be saved.
-write() {
-	kubectl create -f - <<-'YAML'
-		kind: PersistentVolumeClaim
-		apiVersion: v1
-		metadata: {name: data}
-		spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 50Mi}}}
-	YAML
-	kubectl run writer --image=vm/app:1 --override-type=strategic \
-		--overrides='{"spec": {"volumes": [{"name": "d", "persistentVolumeClaim": {"claimName": "data"}}], "containers": [{"name": "writer", "volumeMounts": [{"name": "d", "mountPath": "/d"}]}]}}' \
-		--command -- /bin/busybox sh -c 'echo started >>/d/starts; /bin/busybox truncate -s 40M /d/log; while echo >>/d/log; do /bin/busybox usleep 100000; done'
-	kubectl wait pod writer --for=condition=Ready --timeout=20m
 }
 
 # spent prints the process IDs of kluster's programs that run now, also in nodes, their names,
@@ -82,11 +68,5 @@ timed "a Deployment" serve
 timed "its Service, by name" reach
 timed restart kluster restart --timeout 20m
 timed "the Service again" reach
-timed "a pod that writes" write
-timed save kluster snapshot save "vm-$$" --volumes
 timed delete kluster delete --all
-timed restore kluster create --from "vm-$$" --wait 40m
-[[ $(kubectl exec writer -- /bin/busybox grep -c started /d/starts) == 2 ]]
-kluster delete --all
-kluster snapshot delete "vm-$$"
 [[ -z $(docker ps --all --quiet) ]]

@@ -17,6 +17,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
+
+
 // takeMoment copies etcd and the volumes, while the pods that write to these are frozen.
 func (s *saving) takeMoment(ctx context.Context, step status.Step) (err error) {
 	if err := s.findVolumes(ctx); err != nil {
@@ -57,12 +59,12 @@ func (s *saving) anEtcd(ctx context.Context) (n cluster.Member, err error) {
 	if s.opt.Broken {
 		return s.running[0], nil
 	}
-	return n, cluster.UnfitError(fmt.Errorf("no etcd of a control plane has a quorum: %w", err), "kluster top shows how the cluster is; an external etcd cannot be saved")
+	return n, cluster.UnfitError(fmt.Errorf("no member of etcd answers for a quorum: %w", err), "kluster top shows how the cluster is; an external etcd cannot be saved")
 }
 
 // catchUp returns when a member has every acknowledged write, which a linearizable read waits for.
 func (s *saving) catchUp(ctx context.Context, n cluster.Member) error {
-	read := cluster.EtcdRequest(n.Addrs[0], "/v3/kv/range", map[string][]byte{"key": []byte("health")}, cluster.LookTime)
+	read := cluster.EtcdRequest(n.Addrs[0], "/v3/kv/range", map[string][]byte{"key": []byte("health")}, time.Minute)
 	return s.Provider.Exec(ctx, n.ID, provider.Command{Args: read})
 }
 
