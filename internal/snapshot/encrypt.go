@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -15,6 +16,8 @@ import (
 	"github.com/kluster-project/kluster/internal/config"
 	"github.com/kluster-project/kluster/internal/failure"
 )
+
+
 
 // PassphraseWord stands for a passphrase among recipients.
 const PassphraseWord = "passphrase"
@@ -95,6 +98,9 @@ func (k Keys) decrypt(file *io.SectionReader) (*io.SectionReader, error) {
 	return io.NewSectionReader(plain, 0, size), nil
 }
 
+// lineEnds have the spaces around them that come with a pasted key, and that age refuses.
+var lineEnds = regexp.MustCompile(`\s*[\r\n]\s*`)
+
 func (k Keys) identities() ([]age.Identity, error) {
 	if k.Identity == "" {
 		phrase, err := k.passphrase()
@@ -108,7 +114,7 @@ func (k Keys) identities() ([]age.Identity, error) {
 	if err != nil {
 		return nil, err
 	}
-	all, err := age.ParseIdentities(bytes.NewReader(config.PlainText(text)))
+	all, err := age.ParseIdentities(bytes.NewReader(lineEnds.ReplaceAll(bytes.TrimSpace(config.PlainText(text)), []byte("\n"))))
 	if err != nil { // whose text may quote the key
 		return nil, fmt.Errorf("%s holds no keys as age-keygen writes them", k.Identity)
 	}

@@ -25,6 +25,7 @@ import (
 	"github.com/kluster-project/kluster/internal/nodespec"
 )
 
+
 func must[T any](v T, err error) T {
 	if err != nil {
 		panic(err)
@@ -156,7 +157,7 @@ func TestEncryption(t *testing.T) {
 	if bytes.Contains(must(os.ReadFile(file)), []byte("control-plane")) {
 		t.Error("the file can be read")
 	}
-	wantSame(t, s, must(OpenFile(t.Context(), file, Keys{Identity: fileOf(t, []byte("\ufeff# saved on Windows\r\n"+key.String()+"\r\n"))})))
+	wantSame(t, s, must(OpenFile(t.Context(), file, Keys{Identity: fileOf(t, []byte("\ufeff# saved on Windows\r\n \r\n"+key.String()+" \r\n"))})))
 	for _, keys := range []Keys{{}, {Identity: fileOf(t, []byte(must(age.GenerateX25519Identity()).String()))}} {
 		if _, err := OpenFile(t.Context(), file, keys); !errors.Is(err, errNoKey) {
 			t.Errorf("without its key: %v", err)
