@@ -17,8 +17,6 @@ import (
 	"github.com/kluster-project/kluster/internal/failure"
 )
 
-
-
 // PassphraseWord stands for a passphrase among recipients.
 const PassphraseWord = "passphrase"
 

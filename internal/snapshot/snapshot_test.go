@@ -25,7 +25,6 @@ import (
 	"github.com/kluster-project/kluster/internal/nodespec"
 )
 
-
 func must[T any](v T, err error) T {
 	if err != nil {
 		panic(err)

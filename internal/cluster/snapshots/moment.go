@@ -17,8 +17,6 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-
-
 // takeMoment copies etcd and the volumes, while the pods that write to these are frozen.
 func (s *saving) takeMoment(ctx context.Context, step status.Step) (err error) {
 	if err := s.findVolumes(ctx); err != nil {
