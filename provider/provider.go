@@ -76,6 +76,8 @@ type Provider interface {
 	// CopyFrom gives a tar stream of a file or folder of a node, started or
 	// not; ErrNotFound if there is no such path. The caller closes it.
 	CopyFrom(ctx context.Context, id, path string) (io.ReadCloser, error)
+	// Stat is CopyFrom for who only asks whether the path is there, which costs less.
+	Stat(ctx context.Context, id, path string) error
 	// Logs writes what the node's first process printed to w, started or not.
 	Logs(ctx context.Context, id string, opt LogOptions, w io.Writer) error
 

@@ -14,8 +14,7 @@ import (
 )
 
 // bootPoll is how often a node is looked at for the file it makes when it has
-// booted. Nothing waits for that but the news of a node that fails, and a look
-// costs the engine some 40 ms of CPU: it starts a process.
+// booted. Nothing waits for that but the news of a node that fails.
 const bootPoll = 500 * time.Millisecond
 
 // WaitBooted returns when systemd and the runtime of a node are up.
@@ -23,12 +22,8 @@ func (m *Manager) WaitBooted(ctx context.Context, n provider.Node) error {
 	defer trace.Start(ctx, trace.Act, n.Name, "wait until it has booted").End()
 	wait.For(ctx, bootPoll) // none has booted sooner
 	err := AskUntil(ctx, bootPoll, func(ctx context.Context) (bool, error) {
-		r, err := m.Provider.CopyFrom(ctx, n.ID, nodespec.BootedFile)
-		if err == nil {
-			return true, r.Close()
-		}
-		if !errors.Is(err, provider.ErrNotFound) {
-			return false, err
+		if err := m.Provider.Stat(ctx, n.ID, nodespec.BootedFile); !errors.Is(err, provider.ErrNotFound) {
+			return err == nil, err
 		}
 		return false, m.stillRuns(ctx, n)
 	})

@@ -156,12 +156,8 @@ func (m *Manager) IsMade(ctx context.Context, nodes []provider.Node) (bool, erro
 		if n.Labels[nodespec.LabelRole] != string(nodespec.RoleControlPlane) {
 			continue
 		}
-		r, err := m.Provider.CopyFrom(ctx, n.ID, nodespec.ReadyFile)
-		if err == nil {
-			return true, r.Close()
-		}
-		if !errors.Is(err, provider.ErrNotFound) {
-			return false, err
+		if err := m.Provider.Stat(ctx, n.ID, nodespec.ReadyFile); !errors.Is(err, provider.ErrNotFound) {
+			return err == nil, err
 		}
 	}
 	return false, nil

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
 )
 
@@ -19,4 +20,16 @@ func (p *Provider) CopyTo(ctx context.Context, id, dir string, tar io.Reader) er
 func (p *Provider) CopyFrom(ctx context.Context, id, path string) (io.ReadCloser, error) {
 	stream, _, err := p.api.CopyFromContainer(ctx, id, path)
 	return stream, p.about(ctx, id, fmt.Sprintf("copying %q of", path), explain(err))
+}
+
+// Stat implements provider.Provider. For a copy, older engines start a process.
+func (p *Provider) Stat(ctx context.Context, id, path string) error {
+	_, err := p.api.ContainerStatPath(ctx, id, path)
+	if err != nil && !errdefs.IsNotFound(err) { // the answer to HEAD does not say why
+		var stream io.ReadCloser
+		if stream, _, err = p.api.CopyFromContainer(ctx, id, path); err == nil {
+			return stream.Close()
+		}
+	}
+	return p.about(ctx, id, fmt.Sprintf("looking for %q in", path), explain(err))
 }

@@ -58,6 +58,15 @@ func (p *Provider) CopyFrom(ctx context.Context, id, file string) (io.ReadCloser
 	return archive, explain(err, "copying %s from node %q", file, r.Name)
 }
 
+// Stat implements provider.Provider.
+func (p *Provider) Stat(ctx context.Context, id, file string) error {
+	archive, err := p.CopyFrom(ctx, id, file)
+	if err != nil {
+		return err
+	}
+	return archive.Close()
+}
+
 func (p *Provider) readLive(ctx context.Context, r *record, file string) (io.ReadCloser, error) {
 	from, to := io.Pipe()
 	go func() {

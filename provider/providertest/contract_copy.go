@@ -49,6 +49,8 @@ func (s *suite) TestCopy(t *testing.T) {
 	wantIs(t, s.p.CopyTo(t.Context(), node.ID, "/missing", bytes.NewReader(stream)), provider.ErrNotFound)
 	_, err = s.p.CopyFrom(t.Context(), node.ID, "/data/missing")
 	wantIs(t, err, provider.ErrNotFound)
+	wantIs(t, s.p.Stat(t.Context(), node.ID, "/data/missing"), provider.ErrNotFound)
+	wantIs(t, s.p.Stat(t.Context(), node.ID, "/data"), nil)
 }
 
 // read copies a file or folder out of a node.

@@ -100,6 +100,12 @@ func (p *Provider) CopyFrom(ctx context.Context, id, name string) (stream io.Rea
 	return stream, err
 }
 
+// Stat implements provider.Provider.
+func (p *Provider) Stat(ctx context.Context, id, name string) error {
+	_, err := p.CopyFrom(ctx, id, name)
+	return err
+}
+
 // ReadFile gives what a file of a node holds; ErrNotFound if there is none.
 func (p *Provider) ReadFile(id, name string) ([]byte, error) {
 	p.mu.Lock()

@@ -49,12 +49,23 @@ var _ = Describe("a second engine without a network", Ordered, ContinueOnFailure
 		Expect(unix.Statfs(data, &disk)).To(Succeed())
 		filler := must(os.Create(filepath.Join(data, "filler")))
 		defer filler.Close()
+		DeferCleanup(os.Remove, filler.Name())
 		Expect(unix.Fallocate(int(filler.Fd()), 0, 0, int64(disk.Bfree)*disk.Bsize-80e6)).To(Succeed())
 
 		Expect(there.Run(ctx, "snapshot", "save", "full")).To(failWith(4, "disk is full"))
 		Expect(there.Run(ctx, "snapshot", "save", "full", "--to", filepath.Join(data, "full.kluster"))).To(failWith(4, "no space left"))
 		Expect(there.Run(ctx, "create", "--from", file, "--name", "second")).To(failWith(4, "disk"))
 		Expect(filepath.Glob(filepath.Join(data, "*full.kluster*"))).To(BeEmpty())
+		Expect(belongings(ctx, room.Engine())).To(ConsistOf(before))
+	}, inTime)
+
+	It("prunes unpacked images once no cluster has them, and keeps the snapshot", func(ctx SpecContext) {
+		there.Must(ctx, "snapshot", "save", "kept")
+		before := belongings(ctx, room.Engine())
+		there.Must(ctx, "create", "--from", "kept", "--name", "fork")
+		there.Must(ctx, "delete", "fork")
+		Expect(belongings(ctx, room.Engine())).To(HaveLen(len(before) + 1))
+		there.Must(ctx, "prune", "--yes")
 		Expect(belongings(ctx, room.Engine())).To(ConsistOf(before))
 	}, inTime)
 })

@@ -20,6 +20,10 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
+type failedTest struct{ kluster.Test }
+
+func (failedTest) Failed() bool { return true }
+
 var _ = Describe("a snapshot of a hardened cluster", Ordered, ContinueOnFailure, func() {
 	var (
 		k      *harness.Kluster
@@ -107,10 +111,17 @@ var _ = Describe("a snapshot of a hardened cluster", Ordered, ContinueOnFailure,
 		opt := kluster.CreateOptions{From: file, Name: harness.Name("snap"), Nodes: 1, Kubeconfig: k.Kubeconfig}
 		Expect(api.Create(ctx, opt)).Error().To(MatchError(ContainSubstring("encrypted")))
 		opt.Passphrase = "open sesame"
-		DeferCleanup(must(api.Create(ctx, opt)).Delete)
+		made := must(api.Create(ctx, opt))
+		DeferCleanup(made.Delete)
 		fork := must(harness.Connect(k, opt.Name))
 		w.expectUpTo(ctx, fork, s.Revision)
 		Expect(ask(ctx, fork, "db-0", "/")).NotTo(BeElementOf(was.Data[0], "", "torn"), "a volume without data is empty, and can be written")
+
+		keep := kluster.SnapshotOptions{To: filepath.Join(GinkgoT().TempDir(), "failed.kluster")}
+		made.KeepFailed(ctx, GinkgoT(), keep)
+		Expect(keep.To).NotTo(BeAnExistingFile())
+		made.KeepFailed(ctx, failedTest{GinkgoT()}, keep)
+		Expect(k.Must(ctx, "snapshot", "inspect", keep.To).Stdout).To(ContainSubstring(opt.Name))
 	}, inTime)
 
 	It("gives a run its clusters, and the one that failed is kept", func(ctx SpecContext) {

@@ -278,16 +278,11 @@ func (m *Manager) clearAdded(ctx context.Context, name string) error {
 	}
 	var half []provider.Node
 	for _, n := range nodes {
-		r, err := m.Provider.CopyFrom(ctx, n.ID, nodespec.JoinedFile)
-		switch {
+		switch err := m.Provider.Stat(ctx, n.ID, nodespec.JoinedFile); {
 		case errors.Is(err, provider.ErrNotFound):
 			half = append(half, n)
 		case err != nil:
 			return err
-		default:
-			if err := r.Close(); err != nil {
-				return err
-			}
 		}
 	}
 	if len(half) == 0 {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -41,7 +40,6 @@ func TestDNSRunsWhenAllItsPodsDo(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				done := make(chan struct{})
 				go func() { c.awaitDNSPods(ctx); close(done) }()
-				time.Sleep(2 * dnsLook)
 				synctest.Wait()
 				if got := isClosed(c.dnsRuns); got != tc.want {
 					t.Errorf("runs: %v", got)

@@ -93,10 +93,11 @@ func (c *creation) waitServing(ctx context.Context, step status.Step) error {
 func (c *creation) waitProbe(ctx context.Context, step status.Step) error {
 	defer trace.Start(ctx, trace.Act, "API", "wait for the pod that proves DNS").End()
 	var last string
-	err := c.Poll(ctx, func(ctx context.Context) (bool, error) {
-		pod, err := c.Client.CoreV1().Pods(probeNamespace).Get(ctx, probeName, metav1.GetOptions{})
-		if err != nil {
-			return false, nil // an API server that restarts is waited for
+	which := metav1.ListOptions{FieldSelector: "metadata.name=" + probeName}
+	err := c.FollowPods(ctx, probeNamespace, which, func(pods map[string]*corev1.Pod) (bool, error) {
+		pod := pods[probeNamespace+"/"+probeName]
+		if pod == nil {
+			return false, nil
 		}
 		last = cluster.PodState(pod)
 		step.Detail("DNS from a pod: " + last)

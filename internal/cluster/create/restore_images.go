@@ -80,7 +80,7 @@ func (c *creation) unpack(ctx context.Context, u cluster.Unpacked, step status.S
 		return err
 	}
 	c.restored.helpers = append(c.restored.helpers, helper)
-	if _, err := c.ReadFile(ctx, helper.ID, path.Join(runtime.StateDir, nodespec.SnapshotStoreMark)); !errors.Is(err, provider.ErrNotFound) {
+	if err := c.Provider.Stat(ctx, helper.ID, path.Join(runtime.StateDir, nodespec.SnapshotStoreMark)); !errors.Is(err, provider.ErrNotFound) {
 		return err
 	}
 	all, err := savedImages(ctx, c.opt.From, runtime, step)

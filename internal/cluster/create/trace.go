@@ -98,6 +98,11 @@ func (p *tracedProvider) CopyFrom(ctx context.Context, id, file string) (r io.Re
 	return p.Provider.CopyFrom(ctx, id, file)
 }
 
+func (p *tracedProvider) Stat(ctx context.Context, id, file string) (err error) {
+	defer act(ctx, p.lane(id), "look for "+file)(&err)
+	return p.Provider.Stat(ctx, id, file)
+}
+
 func (p *tracedProvider) Remove(ctx context.Context, sel provider.Selector) (err error) {
 	defer act(ctx, engineLane, "remove")(&err)
 	return p.Provider.Remove(ctx, sel)

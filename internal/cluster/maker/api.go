@@ -42,40 +42,6 @@ func (b *Batch) Poll(ctx context.Context, done func(context.Context) (bool, erro
 	})
 }
 
-// FollowNodes calls done with all nodes, by name, whenever one has changed, until
-// it says so or fails for a reason that will not pass.
-func (b *Batch) FollowNodes(ctx context.Context, done func(map[string]*corev1.Node) (bool, error)) error {
-	return b.Poll(ctx, func(ctx context.Context) (bool, error) {
-		list, err := b.Client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
-		if err != nil {
-			return false, nil // an API server that restarts is waited for
-		}
-		nodes := map[string]*corev1.Node{}
-		for i := range list.Items {
-			nodes[list.Items[i].Name] = &list.Items[i]
-		}
-		if ok, err := done(nodes); ok || err != nil {
-			return ok, cluster.Permanent(err)
-		}
-		w, err := b.Client.CoreV1().Nodes().Watch(ctx, metav1.ListOptions{ResourceVersion: list.ResourceVersion})
-		if err != nil {
-			return false, nil
-		}
-		defer w.Stop()
-		for event := range w.ResultChan() {
-			n, ok := event.Object.(*corev1.Node)
-			if !ok {
-				return false, nil // an error, such as a version that is too old
-			}
-			nodes[n.Name] = n
-			if ok, err := done(nodes); ok || err != nil {
-				return ok, cluster.Permanent(err)
-			}
-		}
-		return false, nil
-	})
-}
-
 // WaitNodes returns when all nodes are registered and, where they can be expected to get so, Ready.
 func (b *Batch) WaitNodes(ctx context.Context, step status.Step, ready bool) error {
 	defer trace.Start(ctx, trace.Act, "API", "wait for the nodes").End()
