@@ -19,12 +19,16 @@ import (
 // with kubeadm. None joins another: each knows all members of etcd, and two of
 // three are a quorum whichever comes first.
 func (c *creation) waitControlPlanes(ctx context.Context) error {
-	return c.eachNode(ctx, nodespec.RoleControlPlane, func(ctx context.Context, n provider.Node) error {
+	err := c.eachNode(ctx, nodespec.RoleControlPlane, func(ctx context.Context, n provider.Node) error {
 		if err := c.WaitBooted(ctx, n); err != nil {
 			return err
 		}
 		return c.Provider.Exec(ctx, n.ID, provider.Command{Args: []string{"kluster-node", "await", "bootstrap"}})
 	})
+	if err == nil && !c.opt.NoKubeconfig { // now, while pods start, and not when all waits for it
+		c.entry, err = c.Kubeconfig(ctx, c.Cfg.Name, false)
+	}
+	return err
 }
 
 // connectAsAdmin makes the create's own client, with a certificate of its own.

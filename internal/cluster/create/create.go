@@ -64,6 +64,7 @@ type creation struct {
 	images          ownImages
 	secrets         []nodespec.File // credentials of registries, for every node
 	kubeconfig      string          // absolute path of the file that the entry goes into
+	entry           []byte          // the cluster's own kubeconfig
 	merged          bool            // that file may hold the entry
 	publishesOnNode bool            // the only control plane publishes the API, not the load balancer
 	server          string          // the API's URL on the host

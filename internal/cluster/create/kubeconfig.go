@@ -16,11 +16,8 @@ func (c *creation) writeKubeconfig(ctx context.Context, step status.Step) error 
 	if err := c.shareKubeconfig(ctx); err != nil || c.opt.NoKubeconfig {
 		return err
 	}
-	conf, err := c.Kubeconfig(ctx, c.Cfg.Name, false)
+	conf, err := kubeconfig.Mark(c.entry, c.ID)
 	if err != nil {
-		return err
-	}
-	if conf, err = kubeconfig.Mark(conf, c.ID); err != nil {
 		return err
 	}
 	// Before the call: one that fails may have written it all the same.
