@@ -1,8 +1,10 @@
 package lifecycle_test
 
 import (
+	"cmp"
 	"context"
 	"os"
+	"strings"
 	"sync"
 	"time"
 
@@ -46,6 +48,9 @@ func whole(file string) (stop func()) {
 	return func() { close(done); <-ended }
 }
 
+// keySums prints a digest of each certificate and key of a node.
+const keySums = "find /etc/kubernetes/pki /var/lib/kubelet/pki -type f -exec sha256sum {} +"
+
 var _ = Describe("Four clusters at once", harness.Long, func() {
 	It("are made together, live side by side and go one by one", func(ctx SpecContext) {
 		k, e := harness.New(), engine(ctx)
@@ -61,7 +66,7 @@ var _ = Describe("Four clusters at once", harness.Long, func() {
 		for _, r := range together(ctx, k, creates...) {
 			Expect(r.Code).To(Equal(0), r.String())
 		}
-		hosts, addrs := map[string]bool{}, map[string]bool{}
+		hosts, addrs, owners := map[string]bool{}, map[string]bool{}, map[string]string{}
 		for _, name := range names {
 			c, err := harness.Connect(k, name)
 			Expect(err).NotTo(HaveOccurred(), "one kubeconfig file holds all")
@@ -70,6 +75,13 @@ var _ = Describe("Four clusters at once", harness.Long, func() {
 			node, err := e.Inspect(ctx, name+"-control-plane-1")
 			Expect(err).NotTo(HaveOccurred())
 			hosts[c.Config.Host], addrs[node.Address] = true, true
+			sums := strings.Split(strings.TrimSpace(c.MustExec(ctx, name+"-control-plane-1", "sh", "-c", keySums)), "\n")
+			Expect(len(sums)).To(BeNumerically(">", 20))
+			for _, line := range sums {
+				sum, file, _ := strings.Cut(line, " ")
+				Expect(cmp.Or(owners[sum], name)).To(Equal(name), "another cluster has%s too", file)
+				owners[sum] = name
+			}
 		}
 		Expect(hosts).To(HaveLen(4), "API ports")
 		Expect(addrs).To(HaveLen(4), "addresses")

@@ -70,6 +70,7 @@ func (c *creation) addonValues() addons.Values {
 // handOver is the step of a create that makes the cluster its user's. Add-ons may take
 // many minutes more, so that they are told of.
 func (c *creation) handOver(ctx context.Context, step status.Step) error {
+	c.endTurn()
 	if err := c.writeKubeconfig(ctx, step); err != nil || !c.opt.KeepReady {
 		return err
 	}

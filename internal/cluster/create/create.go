@@ -53,6 +53,7 @@ type creation struct {
 	// waiting is limit, once the create has begun.
 	waiting func() context.Context
 	looking sync.WaitGroup // who looks at the disk meanwhile
+	turn    func()         // ends it; nil without one
 	made    bool           // objects may exist
 	kept    bool           // the cluster is its user's, whatever becomes of its add-ons
 
@@ -110,6 +111,7 @@ func (m *Manager) Create(ctx context.Context, opt Options) (*cluster.Summary, er
 		s, err = c.summary(ctx)
 		err = steps.WithCause(ctx, err)
 	}
+	c.endTurn()
 	c.addons.Close()
 	c.network.Close()
 	c.closeKubelets()

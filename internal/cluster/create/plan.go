@@ -26,8 +26,9 @@ func createPlan() []steps.Step[*creation] {
 		{Name: "saved objects", After: []string{"snapshot", "network"}, When: (*creation).restores, Run: steps.Quiet((*creation).relocateObjects)},
 		{Name: "saved images", After: []string{"name"}, When: (*creation).restoresImages, Run: (*creation).unpackImages},
 		{Name: "artifacts of the pod network", After: []string{"host"}, When: (*creation).addsNetwork, Run: (*creation).prepareNetwork},
-		// These artifacts may take minutes to build, and the create's time limit counts from here.
-		{Name: "nodes", After: []string{"certificates", "artifacts of the pod network", "saved objects", "saved images"}, Limit: (*creation).inTime, Run: steps.Quiet((*creation).createNodes)},
+		{Name: "turn", After: []string{"certificates", "artifacts of the pod network", "saved objects", "saved images"}, When: (*creation).lacksTurn, Run: (*creation).awaitTurn},
+		// Artifacts and other creates may take minutes, so the create's time limit counts from here.
+		{Name: "nodes", Limit: (*creation).inTime, Run: steps.Quiet((*creation).createNodes)},
 		{Name: "control plane", Limit: (*creation).inTime, Run: steps.Quiet((*creation).waitControlPlanes)},
 		{Name: "API", After: []string{"nodes"}, Limit: (*creation).inTime, Run: steps.Quiet((*creation).waitAPI)},
 		{Name: "start of older kubelets", After: []string{"nodes"}, When: (*creation).hasOlderKubelets, Limit: (*creation).inTime, Run: steps.Quiet((*creation).startKubelets)},
