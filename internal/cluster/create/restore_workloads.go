@@ -2,6 +2,7 @@ package create
 
 import (
 	"context"
+	_ "embed"
 	"fmt"
 	"maps"
 	"slices"
@@ -98,12 +99,8 @@ func (c *creation) findServing(ctx context.Context, pods map[types.UID]string) {
 	}
 }
 
-// proxyScript ends when kube-proxy has no change in its queue, or does not tell. It takes up to a second,
-// in which a webhook would not be reached.
-const proxyScript = `while ((SECONDS < 10)) && curl -s --noproxy '*' --max-time 5 http://localhost:10249/metrics | awk '
-  /^kubeproxy_sync_proxy_rules_last_queued_timestamp_seconds/ { queued[substr($1, 57)] = $2 }
-  /^kubeproxy_sync_proxy_rules_last_timestamp_seconds/ { if ($2 + 0 < queued[substr($1, 50)] + 0) behind = 1 }
-  END { exit !behind }'; do sleep 0.1; done`
+//go:embed restore_proxy.sh
+var proxyScript string
 
 func (c *creation) waitProxies(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
