@@ -10,6 +10,7 @@ import (
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 	"github.com/opencontainers/go-digest"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
@@ -103,6 +104,21 @@ var _ = It("a cluster goes from runtime to runtime, by way of a registry", harne
 		app.expectRestored(ctx, c, was)
 		c.Must(ctx, "load", "--cluster", c.Name, "--verify", "--archive", app.archive) // so that the runtime's own store is read, too
 	}
+}, mayBuild)
+
+var _ = It("a fork has the volumes of csi-local, on Flannel", harness.Long, func(ctx SpecContext) {
+	k := harness.New()
+	c := create(ctx, k, "--nodes", "2", "--cni", "flannel", "--addon", "csi-local")
+	claim, busybox := harness.Claim("data"), c.Image(ctx, "busybox")
+	claim.Spec.StorageClassName = new("csi-local")
+	must(c.Client.CoreV1().PersistentVolumeClaims("default").Create(ctx, claim, metav1.CreateOptions{}))
+	c.FinishPod(ctx, "default", harness.ClaimPod("writer", "", "data", harness.Command(busybox, "sh", "-c", "echo kept >/data/file")))
+	c.RunPod(ctx, "default", harness.ClaimPod("reader", "", "data", harness.Idle(busybox)))
+	s := save(ctx, c, "--volumes")
+	c.Delete(ctx)
+
+	fork := create(ctx, k, "--from", s.Name, "--nodes", "1")
+	Expect(kubectl(ctx, fork, "", "exec", "reader", "--", "cat", "/data/file")).To(HaveField("Stdout", "kept\n"))
 }, mayBuild)
 
 var _ = It("figures: restores beside creates, taking turns", harness.Long, func(ctx SpecContext) {

@@ -42,6 +42,7 @@ func TestApply(t *testing.T) {
 		{"pods/a/static", `{"metadata":{"annotations":{"kubernetes.io/config.mirror":"x"}},"spec":{"nodeName":"old-1"}}`, "", ""},
 		{"persistentvolumes/v", `{"a":["old-2","old-2/v","old-20","my old-2","{\"n\":\"old-1\"}"]}`, `"new-2" "new-2/v" old-20 old-2" \"new-1\"`, ""},
 		{"example.test/things/t", `{"a":["10.0.0.5","10.0.0.130","10.0.0.0/24","10.0.1.5"]}`, `"10.0.7.3","10.0.7.130","10.0.7.0/24","10.0.1.5"`, ""},
+		{"daemonsets/a/old-api", `{"name":"old-api","env":[{"name":"KUBERNETES_SERVICE_HOST","value":"old-api"}]}`, `a/old-api "name":"old-api" "value":"new-api"`, ""},
 		{"leases/a/leader", `{"spec":{"holderIdentity":"someone"}}`, "holderIdentity", "someone"},
 		{"masterleases/10.0.0.2", `{}`, "", ""},
 		{"endpointslices/a/s", `{"metadata":{"labels":{"endpointslice.kubernetes.io/managed-by":"endpointslice-controller.k8s.io"}},"endpoints":[{"addresses":["10.244.0.9"]}]}`, "labels", "10.244"},

@@ -11,6 +11,7 @@ import (
 // string of a JSON text, or begins one before a slash ("NODE/volume", "ADDRESS/24"). So
 // selectors, affinities and custom resources follow, in templates and in their pods alike.
 func (m *Move) translate(text []byte) []byte {
+	text = bytes.ReplaceAll(text, apiVariable(m.from), apiVariable(m.to))
 	parts := bytes.Split(text, []byte(`"`))
 	for i, part := range parts {
 		end := bytes.IndexAny(part, `/\`) // a backslash ends a string of JSON in an annotation
@@ -22,6 +23,12 @@ func (m *Move) translate(text []byte) []byte {
 		}
 	}
 	return bytes.Join(parts, []byte(`"`))
+}
+
+// apiVariable leads a pod, as those of pod networks, to the API without a Service. Elsewhere the
+// API's name stays: a cluster "shop" may well have a Deployment "shop-api".
+func apiVariable(p Place) []byte {
+	return []byte(`"name":"KUBERNETES_SERVICE_HOST","value":"` + p.APIHost + `"`)
 }
 
 // key renames an object as translate does.
