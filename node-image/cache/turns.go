@@ -15,10 +15,11 @@ import (
 type Turns struct {
 	// Dir is the cache's folder, "" for the usual one.
 	Dir string
-	// Of tells these turns from others.
+	// Of names what is shared, such as an engine.
 	Of     string
 	AtOnce int
-	// Patience is how long turns that have all begun keep others out: who has one may hang.
+	// Patience limits waiting, since holders may hang: when no turn has begun for that long,
+	// everybody goes ahead.
 	Patience time.Duration
 }
 

@@ -25,7 +25,7 @@ func (c *creation) waitControlPlanes(ctx context.Context) error {
 		}
 		return c.Provider.Exec(ctx, n.ID, provider.Command{Args: []string{"kluster-node", "await", "bootstrap"}})
 	})
-	if err == nil && !c.opt.NoKubeconfig { // now, while pods start, and not when all waits for it
+	if err == nil && !c.opt.NoKubeconfig { // read while pods start, so that the end does not wait for it
 		c.entry, err = c.Kubeconfig(ctx, c.Cfg.Name, false)
 	}
 	return err

@@ -10,8 +10,8 @@ import (
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
-// Creates take turns, one for each processor of the engine. A cluster that starts polls and retries for
-// as long as it takes, so more of them at once would each cost more, and all be ready later.
+// Creates take turns, one for each processor of the engine. A starting cluster polls and retries until
+// it is up, so a slow start costs more processor time.
 
 const (
 	turnPatience = time.Minute

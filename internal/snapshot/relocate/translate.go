@@ -25,8 +25,8 @@ func (m *Move) translate(text []byte) []byte {
 	return bytes.Join(parts, []byte(`"`))
 }
 
-// apiVariable leads a pod, as those of pod networks, to the API without a Service. Elsewhere the
-// API's name stays: a cluster "shop" may well have a Deployment "shop-api".
+// apiVariable is how pods such as Flannel's reach the API without a Service. The API's name is
+// replaced only there: a cluster "shop" may well have a Deployment "shop-api".
 func apiVariable(p Place) []byte {
 	return []byte(`"name":"KUBERNETES_SERVICE_HOST","value":"` + p.APIHost + `"`)
 }
