@@ -173,6 +173,18 @@ func TestBans(t *testing.T) {
 	}
 }
 
+// TestNodeProgramStartsQuickly: a create starts kluster-node ten times in each node, and each start
+// would register every group of the API.
+func TestNodeProgramStartsQuickly(t *testing.T) {
+	out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", module+"/internal/nodeagent/command").Output()
+	if err != nil {
+		t.Fatalf("go list: %v", err)
+	}
+	if scheme := "k8s.io/client-go/kubernetes/scheme"; slices.Contains(strings.Fields(string(out)), scheme) {
+		t.Errorf("kluster-node imports %s: add the group to those of internal/nodeagent/kube", scheme)
+	}
+}
+
 // engineWords are an engine's own commands, variables and packages, which only
 // its provider may tell a user. (Debian's package has the name of Docker Hub's images.)
 var engineWords = regexp.MustCompile(`\bdocker [a-z]|\bDOCKER_|\bdocker\.(service|sock)\b|\binstall docker\.io\b`)

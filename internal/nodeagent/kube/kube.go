@@ -7,9 +7,11 @@ import (
 	"log/slog"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/client-go/kubernetes/scheme"
+	"k8s.io/apimachinery/pkg/runtime/serializer"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 
@@ -18,6 +20,10 @@ import (
 
 // poll is how often is looked for a kubeconfig.
 const poll = 100 * time.Millisecond
+
+// groups are those that a node's services read. client-go's scheme has every group, which
+// makes kluster-node larger and each of its starts slower.
+var groups = runtime.NewSchemeBuilder(corev1.AddToScheme, networkingv1.AddToScheme)
 
 // Client makes a client of a group of the API. It waits for the kubeconfig, which the
 // bootstrap of the node writes, and for the certificates that it names. Its only error is
@@ -44,11 +50,15 @@ func newClient(kubeconfig string, version schema.GroupVersion) (*rest.RESTClient
 	if err != nil {
 		return nil, fmt.Errorf("reading %s: %w", kubeconfig, err)
 	}
+	scheme := runtime.NewScheme()
+	if err := groups.AddToScheme(scheme); err != nil {
+		return nil, fmt.Errorf("registering the types of the API: %w", err)
+	}
 	config.GroupVersion, config.APIPath = &version, "/apis"
 	if version.Group == "" {
 		config.APIPath = "/api"
 	}
-	config.NegotiatedSerializer = scheme.Codecs.WithoutConversion()
+	config.NegotiatedSerializer = serializer.NewCodecFactory(scheme).WithoutConversion()
 	config.ContentType = runtime.ContentTypeProtobuf
 	config.UserAgent = "kluster-node"
 	return rest.RESTClientFor(config)
