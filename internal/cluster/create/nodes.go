@@ -17,9 +17,13 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// createNodes makes every container, puts its files in, and starts it, all at once.
+// createNodes makes every container, puts its files in, and starts it. The load balancer comes
+// last, while the nodes boot: it has nothing to lead to for seconds.
 func (c *creation) createNodes(ctx context.Context) error {
-	if err := c.MakeNodes(ctx, c.createNode, c.startLoadBalancer); err != nil {
+	if err := c.MakeNodes(ctx, c.createNode); err != nil {
+		return err
+	}
+	if err := c.startLoadBalancer(ctx); err != nil {
 		return err
 	}
 	machines := slices.Collect(maps.Values(c.Nodes))

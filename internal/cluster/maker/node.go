@@ -20,15 +20,12 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// MakeNodes makes all nodes at once, beside whatever else is to be done: a node needs nothing of another to boot.
-func (b *Batch) MakeNodes(ctx context.Context, node func(context.Context, config.Node) (provider.Node, error), beside ...func(context.Context) error) error {
+// MakeNodes makes all nodes at once: a node needs nothing of another to boot.
+func (b *Batch) MakeNodes(ctx context.Context, node func(context.Context, config.Node) (provider.Node, error)) error {
 	g, ctx := errgroup.WithContext(ctx)
 	made := make([]provider.Node, len(b.Cfg.Nodes))
 	for i, n := range b.Cfg.Nodes {
 		g.Go(func() (err error) { made[i], err = node(ctx, n); return err })
-	}
-	for _, do := range beside {
-		g.Go(func() error { return do(ctx) })
 	}
 	if err := g.Wait(); err != nil {
 		return err
