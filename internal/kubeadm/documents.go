@@ -151,6 +151,9 @@ func (r *renderer) kubeletConfiguration() object {
 	if r.in.CgroupVersion != 2 {
 		doc["failCgroupV1"] = false
 	}
+	if r.in.RestrictOOM {
+		doc["oomScoreAdj"] = 0 // each start would try -999 twice, and sleep after each try
+	}
 	if r.in.Cluster.Ephemeral {
 		doc["containerLogMaxSize"], doc["containerLogMaxFiles"] = shortLogSize, shortLogFiles
 	}

@@ -34,6 +34,8 @@ type Input struct {
 	CgroupVersion int
 	// Rootless engines' nodes may not set the connection tracking's time-outs.
 	Rootless bool
+	// RestrictOOM says that the nodes' processes may not lower their oom_score_adj.
+	RestrictOOM bool
 	// HostCPUs and HostMemory (bytes) are what every kubelet sees as its
 	// machine's, whatever its node is limited to.
 	HostCPUs   int

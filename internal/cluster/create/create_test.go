@@ -89,6 +89,35 @@ func TestWhatTheEngineCannotGive(t *testing.T) {
 	}
 }
 
+func TestLoadBalancerStartsAfterTheNodes(t *testing.T) {
+	p := clustertest.Engine(t)
+	_, _ = manager(t, p).Create(t.Context(), wanted(t, "c", 3)) // it ends where kubeadm would run
+	starts := slices.DeleteFunc(p.Calls(), func(call string) bool { return !strings.HasPrefix(call, "StartNode ") })
+	if len(starts) != 4 || starts[3] != "StartNode c-lb" {
+		t.Errorf("starts: %q", starts)
+	}
+}
+
+func TestKubeletAsksForNoOOMScoreThatItCannotHave(t *testing.T) {
+	for name, host := range map[string]struct {
+		missing            []string
+		rootless, restrict bool
+	}{
+		"all capabilities": {},
+		"another missing":  {missing: []string{"CAP_BPF"}},
+		"no SYS_RESOURCE":  {missing: []string{"CAP_SYS_RESOURCE"}, restrict: true},
+		"rootless":         {rootless: true, restrict: true},
+	} {
+		p, opt := clustertest.Engine(t), wanted(t, "c", 1)
+		p.HostInfo.MissingCaps, p.HostInfo.Rootless, opt.Retain = host.missing, host.rootless, true
+		_, _ = manager(t, p).Create(t.Context(), opt) // it ends where kubeadm would run
+		text, err := p.ReadFile("c-control-plane-1", "/var/lib/kubelet/config.yaml")
+		if err != nil || strings.Contains(string(text), "oomScoreAdj: 0") != host.restrict {
+			t.Errorf("%s: %v\n%s", name, err, text)
+		}
+	}
+}
+
 func TestCreateNamesTheStepThatFailed(t *testing.T) {
 	p := clustertest.Engine(t)
 	_, err := manager(t, p).Create(t.Context(), wanted(t, "c", 1))

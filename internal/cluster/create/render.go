@@ -39,7 +39,8 @@ func (c *creation) renderNodes(context.Context) (err error) {
 		Cluster: c.Cfg, Addrs: c.Addrs, APIHost: cluster.APIHost(c.Cfg.Name),
 		SANs:     c.apiNames(),
 		Runtimes: runtimes, CgroupVersion: c.host.CgroupVersion, Rootless: c.host.Rootless,
-		HostCPUs: seen.CPUs, HostMemory: seen.Memory,
+		RestrictOOM: c.host.Rootless || slices.Contains(c.host.MissingCaps, "CAP_SYS_RESOURCE"),
+		HostCPUs:    seen.CPUs, HostMemory: seen.Memory,
 		CA: c.CA.CACertificate(), EtcdToken: c.Cfg.Name + "-" + rand.Text(), EncryptionKey: key, Restored: c.restores(),
 	})
 	return err
