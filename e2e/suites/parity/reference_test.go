@@ -20,6 +20,9 @@ import (
 // configFile is kubeadm's configuration in kluster's control planes.
 const configFile = "/etc/kluster/kubeadm.yaml"
 
+// ownPatches names kluster's patches in it, which a bare node lacks: what they change is a difference.
+const ownPatches = "patches:\n  directory: /etc/kluster/patches\n"
+
 // ignored are the preflight errors that come from running in a container.
 const ignored = "--ignore-preflight-errors=all"
 
@@ -43,7 +46,8 @@ func reference(ctx context.Context, e *harness.Engine, p provider.Provider) clus
 		n.boot(ctx, e, p, c.Name+"-control-plane-1")
 	}
 	first := ref.nodes[0]
-	write(ctx, p, first.Name, "/root", "init.yaml", []byte(ref.translate(ctx, e, sh(ctx, e, c.Name+"-control-plane-1", "cat "+configFile))))
+	conf := strings.Replace(sh(ctx, e, c.Name+"-control-plane-1", "cat "+configFile), ownPatches, "", 1)
+	write(ctx, p, first.Name, "/root", "init.yaml", []byte(ref.translate(ctx, e, conf)))
 	sh(ctx, e, first.Name, "kubeadm init --config /root/init.yaml --upload-certs "+ignored)
 	for _, n := range ref.nodes[1:] {
 		join(ctx, e, p, first.Name, n)
