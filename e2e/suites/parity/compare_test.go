@@ -38,8 +38,6 @@ var allowed = []allowance{
 		"kubeadm's own client certificates may encipher keys, those that a kubelet asks for may not; kluster makes all like kubeadm's"),
 	allow(`/var/lib/kubelet/pki/kubelet\.(crt|key)$`, `^(CERTIFICATE of |(RSA|EC) PRIVATE KEY$)`,
 		"a kubelet signs its serving certificate itself; kluster has the cluster's authority sign it, so that clients can check it"),
-	allow(`^control-plane-[23] /etc/kubernetes/manifests/`, `failureThreshold: (24|8640)$`,
-		"startup probes wait as long as kubeadm does: four minutes in a plain join, a day in kluster's configuration"),
 	allow(`^configmap kube-public/cluster-info$`, `jws-kubeconfig-`,
 		"there is a signature per bootstrap token, and each join has had one of its own"),
 	allow(`^deployment kube-system/coredns$`, `periodSeconds`,

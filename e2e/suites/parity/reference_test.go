@@ -20,7 +20,7 @@ import (
 // configFile is kubeadm's configuration in kluster's control planes.
 const configFile = "/etc/kluster/kubeadm.yaml"
 
-// ownPatches names kluster's patches in it, which a bare node lacks: what they change is a difference.
+// ownPatches is left out of the plain cluster's configuration: its nodes have no such folder.
 const ownPatches = "patches:\n  directory: /etc/kluster/patches\n"
 
 // ignored are the preflight errors that come from running in a container.
@@ -103,6 +103,8 @@ func join(ctx context.Context, e *harness.Engine, p provider.Provider, via strin
 			"token":             after(words, "--token"), "caCertHashes": []any{after(words, "--discovery-token-ca-cert-hash")},
 		}},
 		"nodeRegistration": registration(n),
+		// As in kluster's configuration: kubeadm sets the startup probes by it.
+		"timeouts": map[string]any{"controlPlaneComponentHealthCheck": "24h0m0s"},
 	}
 	if n.Role == nodespec.RoleControlPlane {
 		conf["controlPlane"] = map[string]any{
