@@ -152,7 +152,7 @@ func (r *renderer) kubeletConfiguration() object {
 		doc["failCgroupV1"] = false
 	}
 	if r.in.RestrictOOM {
-		doc["oomScoreAdj"] = 0 // each start would try -999 twice, and sleep after each try
+		doc["oomScoreAdj"] = 0 // a kubelet that cannot set its default, -999, retries for 0.2 s
 	}
 	if r.in.Cluster.Ephemeral {
 		doc["containerLogMaxSize"], doc["containerLogMaxFiles"] = shortLogSize, shortLogFiles

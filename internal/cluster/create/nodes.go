@@ -18,7 +18,7 @@ import (
 )
 
 // createNodes makes every container, puts its files in, and starts it. The load balancer comes
-// last, while the nodes boot: it has nothing to lead to for seconds.
+// last, while the nodes boot: no API server answers for seconds.
 func (c *creation) createNodes(ctx context.Context) error {
 	if err := c.MakeNodes(ctx, c.createNode); err != nil {
 		return err
