@@ -8,6 +8,8 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
@@ -70,60 +72,80 @@ func (r recorder) Filter(context.Context, string) error {
 	return nil
 }
 
+// want lets the service come to rest, and checks its calls since the last check. Make one
+// change at a time: the service may take two in one pass or in two.
 func (r recorder) want(t *testing.T, calls ...string) {
 	t.Helper()
-	for _, want := range calls {
-		if got := <-r.calls; got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
+	synctest.Wait()
+	var got []string
+	for len(r.calls) > 0 {
+		got = append(got, <-r.calls)
+	}
+	if diff := cmp.Diff(calls, got); diff != "" {
+		t.Error(diff)
 	}
 }
 
-func startService(t *testing.T) (self *source.FakeControllerSource, nodes granted, host recorder, stop func()) {
+// startService runs a service in a bubble of synctest, until the test ends.
+func startService(t *testing.T) (self *source.FakeControllerSource, nodes granted, host recorder) {
 	t.Helper()
 	self, nodes = source.NewFakeControllerSource(), granted{source.NewFakeControllerSource(), make(chan struct{})}
-	host = recorder{make(chan string), make(chan error, 1)}
-	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan struct{})
+	host = recorder{make(chan string, 100), make(chan error, 1)}
 	service := &Service{
 		Name: "a", Pods: prefixes("10.244.0.0/16"), Self: self, Nodes: nodes, Host: host, Log: slog.New(slog.DiscardHandler),
 	}
-	go func() { service.Run(ctx); close(done) }()
-	return self, nodes, host, func() { cancel(); <-done }
+	done := make(chan struct{})
+	go func() { service.Run(t.Context()); close(done) }()
+	t.Cleanup(func() {
+		<-done
+		self.Broadcaster.Shutdown()
+		nodes.Broadcaster.Shutdown()
+	})
+	host.want(t)
+	return self, nodes, host
 }
 
 func TestService(t *testing.T) {
-	self, nodes, host, stop := startService(t)
-	own := node("a", "172.30.0.2", "10.244.0.0/24")
-	self.Add(node("a", "172.30.0.2")) // registered, no range yet
-	self.Modify(own)
-	// Routes are left alone until all nodes are known.
-	host.want(t, "filter", "publish [10.244.0.0/24]")
-	b, c := node("b", "172.30.0.3", "10.244.1.0/24", "garbage"), node("c", "fd00::4", "10.244.2.0/24")
-	for _, n := range []*corev1.Node{c, b, own} { // c cannot be reached over IPv4
-		nodes.Add(n)
-	}
-	close(nodes.from)
-	host.want(t, "filter", "route [{10.244.1.0/24 172.30.0.3}]", "publish [10.244.0.0/24]")
-	nodes.Delete(b)
-	host.want(t, "filter", "route []", "publish [10.244.0.0/24]")
-	// The node's own object going away takes nothing from its pods.
-	self.Delete(own)
-	host.want(t, "filter", "route []", "publish [10.244.0.0/24]")
-	nodes.Delete(own)
-	host.want(t, "filter", "route []", "publish [10.244.0.0/24]")
-	nodes.Add(b)
-	host.want(t, "filter", "route [{10.244.1.0/24 172.30.0.3}]", "publish [10.244.0.0/24]")
-	stop()
+	synctest.Test(t, func(t *testing.T) {
+		self, nodes, host := startService(t)
+		own := node("a", "172.30.0.2", "10.244.0.0/24")
+		self.Add(node("a", "172.30.0.2")) // registered, no range yet
+		host.want(t)
+		self.Modify(own)
+		// Routes are left alone until all nodes are known.
+		host.want(t, "filter", "publish [10.244.0.0/24]")
+		b, c := node("b", "172.30.0.3", "10.244.1.0/24", "garbage"), node("c", "fd00::4", "10.244.2.0/24")
+		for _, n := range []*corev1.Node{c, b, own} { // c cannot be reached over IPv4
+			nodes.Add(n)
+		}
+		close(nodes.from)
+		host.want(t, "filter", "route [{10.244.1.0/24 172.30.0.3}]", "publish [10.244.0.0/24]")
+		nodes.Delete(b)
+		host.want(t, "filter", "route []", "publish [10.244.0.0/24]")
+		// The node's own object going away takes nothing from its pods.
+		self.Delete(own)
+		host.want(t, "filter", "route []", "publish [10.244.0.0/24]")
+		nodes.Delete(own)
+		host.want(t, "filter", "route []", "publish [10.244.0.0/24]")
+		nodes.Add(b)
+		host.want(t, "filter", "route [{10.244.1.0/24 172.30.0.3}]", "publish [10.244.0.0/24]")
+	})
 }
 
 func TestServiceTriesAgain(t *testing.T) {
-	self, nodes, host, stop := startService(t)
-	defer close(nodes.from)
-	host.fail <- errors.New("disk full")
-	self.Add(node("a", "172.30.0.2", "10.244.0.0/24"))
-	host.want(t, "filter", "publish [10.244.0.0/24]", "filter", "publish [10.244.0.0/24]")
-	stop()
+	synctest.Test(t, func(t *testing.T) {
+		self, nodes, host := startService(t)
+		defer close(nodes.from)
+		host.fail <- errors.New("disk full")
+		self.Add(node("a", "172.30.0.2", "10.244.0.0/24"))
+		host.want(t, "filter", "publish [10.244.0.0/24]")
+		time.Sleep(retry)
+		host.want(t, "filter", "publish [10.244.0.0/24]")
+		time.Sleep(retry)
+		host.want(t) // it worked
+		time.Sleep(resync - retry)
+		host.want(t, "filter", "publish [10.244.0.0/24]")
+	})
 }
 
 func TestRules(t *testing.T) {
