@@ -8,6 +8,9 @@ SHELL := /bin/bash
 # The same flags for all that is compiled here, tests and node images included, so that Go
 # compiles once what they share.
 export GOFLAGS += -buildvcs=false -trimpath -gcflags=all=-dwarf=false
+# Tests never reach upstream's servers: they compile, or download from the test bed on loopback.
+TESTS := test unit integration integration-all framework smoke conformance chaos pods snapshots offline readme vm engine-restarts bench
+$(TESTS): export KLUSTER_UPSTREAM ?= off
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo devel)
 COMMIT := $(shell git rev-parse HEAD 2>/dev/null)
 CLI := github.com/kluster-project/kluster/internal/cli

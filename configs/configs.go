@@ -6,12 +6,21 @@ package configs
 import (
 	"embed"
 	"io/fs"
+	"slices"
 )
 
-// Components is components.yaml, decoded by package nodeimage.
-//
-//go:embed components.yaml
-var Components []byte
+// Components is the catalog that package nodeimage decodes: versions.yaml, components.yaml
+// and releases.yaml as one document.
+var Components = slices.Concat(versions, components, releases)
+
+var (
+	//go:embed versions.yaml
+	versions []byte
+	//go:embed components.yaml
+	components []byte
+	//go:embed releases.yaml
+	releases []byte
+)
 
 // Modules holds modules/NAME-VERSION/mod and .../sum, the go.mod and go.sum of
 // each module graph. They lack their usual names because go:embed leaves out

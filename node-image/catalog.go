@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
-	"strings"
 
 	"go.yaml.in/yaml/v3"
 
@@ -24,43 +23,6 @@ func parseCatalog(data []byte) (*Catalog, error) {
 		return nil, fmt.Errorf("reading the table of components: %w", err)
 	}
 	return c, nil
-}
-
-// UnknownVersionError is a Kubernetes version without an entry.
-type UnknownVersionError struct {
-	Version string
-	Known   []string
-}
-
-func (e *UnknownVersionError) Error() string {
-	return fmt.Sprintf("Kubernetes version %q is not known; known are: %s", e.Version, strings.Join(e.Known, ", "))
-}
-
-// ExitCode is that of bad input.
-func (e *UnknownVersionError) ExitCode() int { return exitBadInput }
-
-// Versions lists the Kubernetes versions with an entry, the default first.
-func (c *Catalog) Versions() []string {
-	var out []string
-	for _, k := range c.Kubernetes {
-		out = append(out, k.Version)
-	}
-	return out
-}
-
-// Find gives a version's entry; "" is the default, the leading v may be left
-// out. It returns *UnknownVersionError.
-func (c *Catalog) Find(version string) (KubernetesVersion, error) {
-	if version == "" {
-		return c.Kubernetes[0], nil
-	}
-	want := "v" + strings.TrimPrefix(version, "v")
-	for _, k := range c.Kubernetes {
-		if k.Version == want {
-			return k, nil
-		}
-	}
-	return KubernetesVersion{}, &UnknownVersionError{Version: version, Known: c.Versions()}
 }
 
 // VersionOf is the version of a graph, or of a name in the table, for k.

@@ -20,24 +20,6 @@ type Catalog struct {
 	Images     []ContainerImage    `yaml:"images"`
 }
 
-// KubernetesVersion is a version an image can be built for, with the versions
-// of what belongs to it (etcd, CoreDNS, pause ...) by name.
-type KubernetesVersion struct {
-	Version  string            `yaml:"version"`
-	Versions map[string]string `yaml:"versions"`
-	// Without names graphs that cannot be built for it.
-	Without []string `yaml:"without"`
-	// Staging are modules of Kubernetes' own tree that the module proxy has in another patch
-	// release only.
-	Staging map[string]string `yaml:"staging"`
-	// Schema is the program of its own graph that makes the schema of its API, where its module
-	// lacks that.
-	Schema string `yaml:"schema"`
-	// Conformance: the images that its conformance tests ask for are in the
-	// table.
-	Conformance bool `yaml:"conformance"`
-}
-
 // Graph is a module graph: what one run of "go build" builds.
 type Graph struct {
 	Name    string   `yaml:"name"`

@@ -55,6 +55,7 @@ type Recipe struct {
 	Format     int
 	Kubernetes string
 	Arch       string
+	OS         string `json:",omitempty"` // "" for linux; only e2e suites are built for others
 	Runtimes   []string
 	Graphs     []GraphInput
 	Programs   []Program

@@ -154,6 +154,8 @@ type Host struct {
 	// ProxyEnv is the proxy configuration that containers should see, by
 	// variable name in upper case (HTTP_PROXY, HTTPS_PROXY, NO_PROXY).
 	ProxyEnv map[string]string
+	// HubMirrors are the URLs of the Docker Hub mirrors that the engine is configured with.
+	HubMirrors []string
 	// AddressPools are where the engine takes subnets from, if somebody has set that.
 	AddressPools []netip.Prefix
 	// Prune and PruneNetworks are the engine's own commands that make room, for images

@@ -31,6 +31,8 @@ type Options struct {
 	// Published puts an output that somebody has published into a folder, by its name; found
 	// is false without one. It may be nil, and what it fails to bring is made.
 	Published func(ctx context.Context, name, dir string) (found bool, err error)
+	// Offline forbids all network access: only cached inputs are used.
+	Offline bool
 
 	env nodeimage.Env // of another machine than this one, for tests
 }

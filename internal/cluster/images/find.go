@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/bundle"
 	"github.com/kluster-project/kluster/internal/failure"
 	"github.com/kluster-project/kluster/internal/nodespec"
 	"github.com/kluster-project/kluster/internal/status"
@@ -138,27 +137,6 @@ func (m *Manager) pulledImage(ctx context.Context, spec Options, _ status.Step) 
 	return &found{ref: recipe.Ref(), content: img, registry: registry.String()}, nil
 }
 
-// imageRegistry is where published images lie; nil without one.
-func (m *Manager) imageRegistry(ctx context.Context) (*bundle.Registry, error) {
-	if m.Repository == "" {
-		return nil, nil
-	}
-	return m.RegistryAt(ctx, m.Repository)
-}
-
-// RegistryAt is a repository, with the user's credentials for its registry.
-func (m *Manager) RegistryAt(ctx context.Context, repository string) (*bundle.Registry, error) {
-	registry, err := bundle.NewRegistry(repository, "", "")
-	if err != nil {
-		return nil, err
-	}
-	user, err := m.Provider.Abilities().Credentials(ctx, registry.Host())
-	if err != nil {
-		return nil, err
-	}
-	return bundle.NewRegistry(repository, user.Username, user.Password)
-}
-
 // fittingImage is one that another release of kluster has made, with the wished version
 // and runtimes. It may be too old to run as a pod.
 func (m *Manager) fittingImage(ctx context.Context, spec Options, _ status.Step) (*found, error) {
@@ -232,17 +210,4 @@ func (m *Manager) releaseImage(ctx context.Context, spec Options, step status.St
 		return nil, fmt.Errorf("upstream's release: %w", unpinned)
 	}
 	return f, err
-}
-
-// PublishedOutput puts an output of builds that the registry has into a folder.
-func (m *Manager) PublishedOutput(ctx context.Context, name, dir string) (found bool, err error) {
-	registry, err := m.imageRegistry(ctx)
-	if registry == nil || err != nil {
-		return false, err
-	}
-	out, found, err := registry.Output(ctx, name)
-	if !found || err != nil {
-		return false, err
-	}
-	return true, out.Unpack(ctx, dir, nil)
 }

@@ -1,0 +1,46 @@
+# The versions of Kubernetes an image can be built for, newest first, each with
+# the etcd, CoreDNS and pause that its kubeadm defaults to, and the test images
+# that its e2e suite asks for (test/utils/image/manifest.go). The first is the
+# default. "go run ./node-image/modgen -propose VERSION" prints a row. "conformance" says that all images of its conformance tests are in the
+# table, "without" names graphs that cannot be built for a version.
+kubernetes:
+- version: v1.37.3
+  versions: {etcd: v3.7.0, etcd-tools: v3.7.1, coredns: v1.14.6, pause: "3.10.2", agnhost: "2.66.1", busybox: 1.37.0-2,
+    agnhost-previous: "2.55", nginx: 1.27.0-2, dns-testing: "glibc-dns-testing:2.1.1", nautilus: "1.8", kitten: "1.8", nonewprivs: "1.4"}
+  conformance: true
+- version: v1.36.8
+  versions: {etcd: v3.6.8, etcd-tools: v3.6.8, coredns: v1.14.2, pause: "3.10.2", agnhost: "2.66.1", busybox: 1.37.0-1,
+    agnhost-previous: "2.55", nginx: 1.15-4, dns-testing: "glibc-dns-testing:2.0.0", nautilus: "1.8", kitten: "1.8", nonewprivs: "1.4"}
+  conformance: true
+- version: v1.36.3
+  versions: {etcd: v3.6.8, etcd-tools: v3.6.8, coredns: v1.14.2, pause: "3.10.2", agnhost: "2.63.0", busybox: 1.37.0-1,
+    agnhost-previous: "2.55", nginx: 1.15-4, dns-testing: "glibc-dns-testing:2.0.0", nautilus: "1.8", kitten: "1.8", nonewprivs: "1.4"}
+  conformance: true
+- version: v1.35.12
+  versions: {etcd: v3.6.6, etcd-tools: v3.6.6, coredns: v1.13.1, pause: "3.10.1", agnhost: "2.59", busybox: 1.37.0-1,
+    agnhost-previous: "2.55", nginx: 1.14-4, dns-testing: "jessie-dnsutils:1.7", nautilus: "1.7", nonewprivs: "1.3"}
+  conformance: true
+- version: v1.35.4
+  versions: {etcd: v3.6.6, etcd-tools: v3.6.6, coredns: v1.13.1, pause: "3.10.1", agnhost: "2.59", busybox: 1.37.0-1,
+    agnhost-previous: "2.55", nginx: 1.14-4, dns-testing: "jessie-dnsutils:1.7", nautilus: "1.7", nonewprivs: "1.3"}
+  conformance: true
+- version: v1.34.4
+  versions: {etcd: v3.6.5, etcd-tools: v3.6.5, coredns: v1.12.1, pause: "3.10.1", agnhost: "2.56", busybox: 1.37.0-1}
+- version: v1.33.13 # the module proxy does not serve etcdctl and etcdutl of v3.5.24, nor sample-apiserver of v0.33.13
+  without: [e2e]
+  versions: {etcd: v3.5.24, etcd-tools: v3.5.21, coredns: v1.12.0, pause: "3.10", agnhost: "2.53", busybox: 1.36.1-1}
+- version: v1.32.13 # as v1.33.13. The module in "staging" differs from that of v1.32.13 in go.mod alone
+  without: [e2e]
+  staging: {k8s.io/endpointslice: v0.32.12}
+  versions: {etcd: v3.5.24, etcd-tools: v3.5.21, coredns: v1.11.3, pause: "3.10", agnhost: "2.53", busybox: 1.36.1-1}
+- version: v1.31.14 # as v1.32.13
+  without: [e2e]
+  staging: {k8s.io/endpointslice: v0.31.13, k8s.io/kube-controller-manager: v0.31.13, k8s.io/kube-scheduler: v0.31.13, k8s.io/kube-proxy: v0.31.11}
+  versions: {etcd: v3.5.24, etcd-tools: v3.5.21, coredns: v1.11.3, pause: "3.10", agnhost: "2.53", busybox: 1.36.1-1}
+- version: v1.25.0 # its specs have no labels, by which suites are chosen, and its ginkgo lacks what kluster's main is made of
+  without: [e2e]
+  versions: {etcd: v3.5.4, etcd-tools: v3.5.4, coredns: v1.9.3, pause: "3.8", agnhost: "2.39", busybox: 1.29-2}
+- version: v1.23.17 # as v1.25.0; the last minor version with dockershim
+  without: [e2e]
+  schema: k8s.io/kube-openapi/cmd/openapi-gen # makes the schema of the API, which its module lacks
+  versions: {etcd: v3.5.6, etcd-tools: v3.5.6, coredns: v1.8.6, pause: "3.6", agnhost: "2.39", busybox: 1.29-2}
