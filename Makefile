@@ -9,7 +9,7 @@ SHELL := /bin/bash
 # compiles once what they share.
 export GOFLAGS += -buildvcs=false -trimpath -gcflags=all=-dwarf=false
 # Tests never reach upstream's servers: they compile, or download from the test bed on loopback.
-TESTS := test unit integration integration-all framework smoke conformance chaos pods snapshots offline readme vm engine-restarts bench
+TESTS := test unit integration integration-all framework smoke conformance chaos pods snapshots offline readme vm engine-restarts downloads versions bench
 $(TESTS): export KLUSTER_UPSTREAM ?= off
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo devel)
 COMMIT := $(shell git rev-parse HEAD 2>/dev/null)
@@ -23,6 +23,8 @@ GCFLAGS ?= all=-dwarf=false
 # Flags of Go's linker for "make build", and where it puts the program.
 LDFLAGS ?=
 BIN ?= bin
+# An overlay for "make build": the one that hack/carry writes embeds the in-node binaries.
+OVERLAY ?=
 # Where "make install" puts the program: $(PREFIX)/bin.
 PREFIX ?= $(shell test -w /usr/local/bin && echo /usr/local || echo $(HOME)/.local)
 # Nodes that "make cluster" makes.
@@ -50,6 +52,11 @@ UIDMAP := $(if $(filter 0,$(shell id -u)),,newuidmap=uidmap)
 # Runs a command that compiles Go, with a quicker compiler where that pays.
 QUICKGO := bin/quickgo
 
+# Runs specs against real clusters.
+SPECS = KLUSTER_INTEGRATION=1 KLUSTER_BIN=$(CURDIR)/$(KLUSTER) $(QUICKGO) go test -count=1
+# $(call suite,NAME) runs all specs of e2e/suites/NAME.
+suite = $(SPECS) -v -timeout 120m ./e2e/suites/$(1) -ginkgo.v
+
 .PHONY: help
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -65,7 +72,7 @@ test: tools unit lint integration framework smoke ## install what tests need, th
 
 .PHONY: build
 build: $(QUICKGO) ## build bin/kluster
-	CGO_ENABLED=0 $(QUICKGO) go build -gcflags='$(GCFLAGS)' -ldflags '$(LDFLAGS) -X $(CLI).version=$(VERSION) -X $(CLI).commit=$(COMMIT)' -o $(BIN)/ ./cmd/kluster
+	CGO_ENABLED=0 $(QUICKGO) go build $(if $(OVERLAY),-overlay='$(OVERLAY)') -gcflags='$(GCFLAGS)' -ldflags '$(LDFLAGS) -X $(CLI).version=$(VERSION) -X $(CLI).commit=$(COMMIT)' -o $(BIN)/ ./cmd/kluster
 
 $(QUICKGO): $(wildcard hack/quickgo/*.go internal/quickgo/*.go)
 	GOOS= GOARCH= CGO_ENABLED=0 go build -o bin/ ./hack/quickgo
@@ -93,7 +100,7 @@ release-test: ## make a release of what is committed, and use it as people do, i
 .PHONY: tools
 tools: build engine ## install what tests need: a C compiler, a Docker engine, programs that unit tests run
 	hack/need.sh gcc=gcc /usr/include/stdlib.h=libc6-dev jq=jq curl=curl
-	hack/need.sh --wish "some unit tests will be skipped" haproxy=haproxy nft=nftables gpgv=gpgv gpg=gpg
+	hack/need.sh --wish "some unit tests will be skipped" haproxy=haproxy nft=nftables
 	hack/need.sh --wish "e2e's reports are not tried in a browser" 'chromium-headless-shell=chromium-headless-shell|chromium' || echo "note: no browser: tests that need one are skipped" >&2
 
 .PHONY: engine
@@ -141,8 +148,7 @@ bin/golangci-lint: hack/tools/go.mod hack/tools/go.sum | $(QUICKGO)
 .PHONY: integration
 integration: build ## run the specs against real clusters (LABELS= for all)
 	$(KLUSTER) build node-image
-	KLUSTER_INTEGRATION=1 KLUSTER_BIN=$(CURDIR)/$(KLUSTER) \
-		$(QUICKGO) go test -count=1 -p 1 -timeout 60m ./e2e/suites/... -ginkgo.label-filter='$(LABELS)'
+	$(SPECS) -p 1 -timeout 60m ./e2e/suites/... -ginkgo.label-filter='$(LABELS)'
 
 .PHONY: framework
 framework: build ## test the provider for sigs.k8s.io/e2e-framework, a module of its own
@@ -164,31 +170,34 @@ conformance: build engine ## run all of Kubernetes' conformance specs (E2E='--cl
 .PHONY: chaos
 chaos: build engine ## break a cluster in every way there is, and report how it took it (bin/chaos.md; CHAOS='-ginkgo.focus kill')
 	$(KLUSTER) build node-image
-	KLUSTER_INTEGRATION=1 KLUSTER_BIN=$(CURDIR)/$(KLUSTER) \
-		go test -v -count=1 -timeout 60m ./e2e/suites/chaos -ginkgo.v $(CHAOS)
+	$(call suite,chaos) $(CHAOS)
 
 .PHONY: pods
 pods: build engine ## make, use and break clusters whose nodes are pods of a cluster in Docker
 	$(KLUSTER) build node-image
-	KLUSTER_INTEGRATION=1 KLUSTER_BIN=$(CURDIR)/$(KLUSTER) \
-		go test -v -count=1 -timeout 120m ./e2e/suites/pods -ginkgo.v
+	$(call suite,pods)
 
 .PHONY: snapshots
 snapshots: build engine ## save and restore large clusters, on all runtimes and a second engine, and time it (as root)
 	$(KLUSTER) build node-image
-	KLUSTER_INTEGRATION=1 KLUSTER_BIN=$(CURDIR)/$(KLUSTER) \
-		go test -v -count=1 -timeout 120m ./e2e/suites/snapshots -ginkgo.v
+	$(call suite,snapshots)
 
 .PHONY: offline
 offline: build engine ## make a bundle, and a cluster of it on a second engine without a network (as root)
-	KLUSTER_INTEGRATION=1 KLUSTER_BIN=$(CURDIR)/$(KLUSTER) \
-		go test -count=1 -timeout 120m ./e2e/suites/offline -ginkgo.v
+	$(call suite,offline)
+
+.PHONY: downloads
+downloads: build engine ## create clusters from the test bed's downloads, and inject download faults (as root)
+	$(call suite,downloads)
+
+.PHONY: versions
+versions: build engine ## create clusters of older Kubernetes versions
+	$(call suite,versions)
 
 .PHONY: readme
 readme: build engine ## run all examples of README.md, on an engine of their own (as root)
 	hack/need.sh jq=jq curl=curl
-	KLUSTER_INTEGRATION=1 KLUSTER_BIN=$(CURDIR)/$(KLUSTER) \
-		go test -count=1 -timeout 120m ./e2e/suites/readme -ginkgo.v
+	$(call suite,readme)
 
 .PHONY: vm
 vm: build engine ## make and use clusters in a virtual machine with another kernel, engine and cgroups (as root; VM='root user rootless userns pods')
@@ -197,8 +206,7 @@ vm: build engine ## make and use clusters in a virtual machine with another kern
 
 .PHONY: engine-restarts
 engine-restarts: build engine ## end, kill and start an engine of its own under a cluster, and fill its disk (as root)
-	KLUSTER_INTEGRATION=1 KLUSTER_BIN=$(CURDIR)/$(KLUSTER) \
-		go test -count=1 -timeout 120m ./e2e/suites/engine -ginkgo.v
+	$(call suite,engine)
 
 .PHONY: bench
 bench: build engine ## measure creates and deletes beside etcd and kube-apiserver alone (SHAPES='1 3 10x1' ROUNDS=5 BEFORE=path KIND=path KIND_IMAGE=name)
