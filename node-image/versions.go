@@ -1,8 +1,12 @@
 package nodeimage
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
+
+	"github.com/kluster-project/kluster/internal/kubeversion"
 )
 
 // KubernetesVersion is a version an image can be built for, with the versions
@@ -26,14 +30,15 @@ type KubernetesVersion struct {
 	Like string `yaml:"-"`
 }
 
-// UnknownVersionError is a Kubernetes version without an entry.
+// UnknownVersionError is a Kubernetes version that is malformed or too old.
 type UnknownVersionError struct {
 	Version string
 	Known   []string
 }
 
 func (e *UnknownVersionError) Error() string {
-	return fmt.Sprintf("Kubernetes version %q is not known; known are: %s", e.Version, strings.Join(e.Known, ", "))
+	return fmt.Sprintf("Kubernetes version %q is not known: use a full version from %s.0 on, such as %s",
+		e.Version, kubeversion.Oldest, strings.Join(e.Known[:min(2, len(e.Known))], ", "))
 }
 
 // ExitCode is that of bad input.
@@ -48,17 +53,35 @@ func (c *Catalog) Versions() []string {
 	return out
 }
 
-// Find gives a version's entry; "" is the default, the leading v may be left
-// out. It returns *UnknownVersionError.
+// Find returns a version's row; "" is the default, and the leading v is optional. For any other
+// full version from v1.25 on, it returns a copy of the nearest row with Like set. It returns
+// *UnknownVersionError for older and malformed versions.
 func (c *Catalog) Find(version string) (KubernetesVersion, error) {
 	if version == "" {
 		return c.Kubernetes[0], nil
 	}
-	want := "v" + strings.TrimPrefix(version, "v")
-	for _, k := range c.Kubernetes {
-		if k.Version == want {
-			return k, nil
-		}
+	want := kubeversion.Normalize(version)
+	if i := slices.Index(c.Versions(), want); i >= 0 {
+		return c.Kubernetes[i], nil
 	}
-	return KubernetesVersion{}, &UnknownVersionError{Version: version, Known: c.Versions()}
+	if !kubeversion.Supported(want) {
+		return KubernetesVersion{}, &UnknownVersionError{Version: version, Known: c.Versions()}
+	}
+	k := c.nearest(want)
+	k.Version, k.Like = want, k.Version
+	return k, nil
+}
+
+// nearest returns the row with the closest minor version, then the closest patch, then the newer.
+func (c *Catalog) nearest(version string) KubernetesVersion {
+	minor, patch, _ := kubeversion.Parse(version)
+	gap := func(a, b int) int { return max(a-b, b-a) }
+	return slices.MinFunc(c.Kubernetes, func(a, b KubernetesVersion) int {
+		aMinor, aPatch, _ := kubeversion.Parse(a.Version)
+		bMinor, bPatch, _ := kubeversion.Parse(b.Version)
+		if aMinor == minor && bMinor == minor {
+			return cmp.Compare(gap(aPatch, patch), gap(bPatch, patch))
+		}
+		return cmp.Compare(gap(aMinor, minor), gap(bMinor, minor))
+	})
 }
