@@ -34,11 +34,20 @@ func (r Registry) Open(ctx context.Context, credentials func(context.Context, st
 	}
 	at, _, _ := strings.Cut(r.Here, "/")
 	login, err := credentials(ctx, at)
-	auth := authn.Anonymous
-	if login != (Credentials{}) {
-		auth = authn.FromConfig(authn.AuthConfig{Username: login.Username, Password: login.Password, IdentityToken: login.IdentityToken})
+	return ref, []remote.Option{remote.WithContext(ctx), remote.WithAuth(login.Authenticator())}, err
+}
+
+// AuthConfig converts the credentials for go-containerregistry.
+func (c Credentials) AuthConfig() authn.AuthConfig {
+	return authn.AuthConfig{Username: c.Username, Password: c.Password, IdentityToken: c.IdentityToken}
+}
+
+// Authenticator logs in with the credentials. It is authn.Anonymous if they are empty.
+func (c Credentials) Authenticator() authn.Authenticator {
+	if c == (Credentials{}) {
+		return authn.Anonymous
 	}
-	return ref, []remote.Option{remote.WithContext(ctx), remote.WithAuth(auth)}, err
+	return authn.FromConfig(c.AuthConfig())
 }
 
 // NamesRegistry reports whether the name of an image begins with a host.

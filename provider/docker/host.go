@@ -53,6 +53,7 @@ func (p *Provider) Host(ctx context.Context) (provider.Host, error) {
 		Rootless:       isRootless(info),
 		MissingCaps:    slices.Clone(missing),
 		ProxyEnv:       p.proxies,
+		HubMirrors:     hubMirrors(info),
 		AddressPools:   addressPools(info.DefaultAddressPools),
 		Prune:          "docker image prune",
 		PruneNetworks:  "docker network rm NAME",
@@ -70,6 +71,13 @@ func missingCgroups(info system.Info) []string {
 		}
 	}
 	return out
+}
+
+func hubMirrors(info system.Info) []string {
+	if info.RegistryConfig == nil {
+		return nil
+	}
+	return slices.Clone(info.RegistryConfig.Mirrors)
 }
 
 func addressPools(pools []system.NetworkAddressPool) []netip.Prefix {
