@@ -14,7 +14,7 @@ const (
 )
 
 // Dearmor turns armored OpenPGP public keys, with any text around and between
-// them, into the binary keyring that gpgv reads.
+// them, into a binary keyring.
 func Dearmor(text string) ([]byte, error) {
 	var out []byte
 	for {

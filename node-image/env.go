@@ -18,9 +18,10 @@ type Env struct {
 	Go         string // the go command
 	Mmdebstrap string // the mmdebstrap command
 	Keyring    string // file with the keys of Debian's archive
-	Gpgv       string // the gpgv command
-	HTTP       *http.Client
-	Keys       fs.FS // keys of upstreams' signatures
+	// Deprecated: signatures are verified without gpgv, and this field is ignored.
+	Gpgv string
+	HTTP *http.Client
+	Keys fs.FS // keys of upstreams' signatures
 	// HugePages reports whether programs get huge pages when they ask for them, and else not.
 	HugePages func() bool
 	// Sources lists the machine's configured package sources.
@@ -29,7 +30,7 @@ type Env struct {
 
 // WithDefaults fills in the machine as it is.
 func (e Env) WithDefaults() Env {
-	e.Go, e.Mmdebstrap, e.Gpgv = cmp.Or(e.Go, "go"), cmp.Or(e.Mmdebstrap, "mmdebstrap"), cmp.Or(e.Gpgv, "gpgv")
+	e.Go, e.Mmdebstrap = cmp.Or(e.Go, "go"), cmp.Or(e.Mmdebstrap, "mmdebstrap")
 	e.Keyring = cmp.Or(e.Keyring, "/usr/share/keyrings/debian-archive-keyring.gpg")
 	e.HTTP = cmp.Or(e.HTTP, http.DefaultClient)
 	if e.Keys == nil {

@@ -111,7 +111,6 @@ func (m *machine) releases() (*nodeimage.Recipe, map[string]string) {
 }
 
 func TestBuildFromReleases(t *testing.T) {
-	needGpgv(t)
 	m := newMachine(t)
 	r, _ := m.releases()
 	img, manifest, err := Build(context.Background(), r, Options{CacheDir: t.TempDir(), Sandbox: &fakeSandbox{}})
@@ -138,7 +137,6 @@ func TestBuildFromReleases(t *testing.T) {
 }
 
 func TestBuildFromBadReleases(t *testing.T) {
-	needGpgv(t)
 	const kubelet, runc = "/dl.k8s.io/release/v1.36.3/bin/linux/amd64/kubelet", "/github.com/opencontainers/runc/releases/download/v1.5.2/"
 	for name, c := range map[string]struct {
 		file, text string

@@ -5,104 +5,99 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
+	"io"
 	"slices"
-	"strings"
+	"time"
+
+	"github.com/ProtonMail/go-crypto/openpgp"
+	"github.com/ProtonMail/go-crypto/openpgp/armor"
+	"github.com/ProtonMail/go-crypto/openpgp/clearsign"
+	pgperrors "github.com/ProtonMail/go-crypto/openpgp/errors"
+	"github.com/ProtonMail/go-crypto/openpgp/packet"
 
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// verified is the text of s that its signature covers; data is the file.
+// verified returns the part of data, the checksum file of s, that a pinned key has signed.
 func (b *builder) verified(ctx context.Context, s *nodeimage.SumFile, data []byte) ([]byte, error) {
-	dir, err := os.MkdirTemp(filepath.Join(b.cache.Dir, "tmp"), "gpgv-")
-	if err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(dir)
-	keys, err := nodeimage.Dearmor(string(s.Armored))
+	keys, err := readKeys(s.Armored)
 	if err != nil {
 		return nil, fmt.Errorf("reading the keys for %s: %w", s.URL, err)
 	}
-	files := map[string][]byte{"keys": keys, "signed": data}
-	args := []string{"--output", "text", "signed"}
-	if s.Signature != nodeimage.SignatureInside {
-		if files["signature"], err = b.fetchText(ctx, s.Signature); err != nil {
+	if s.Signature == nodeimage.SignatureInside {
+		block, _ := clearsign.Decode(data)
+		if block == nil {
+			return nil, &nodeimage.ChecksumError{What: s.URL, Err: errors.New("its signature is missing or malformed")}
+		}
+		// Not data: text around the block is not signed.
+		data, err = block.Plaintext, checkSignature(keys, s.Fingerprints, block.Bytes, block.ArmoredSignature.Body)
+	} else {
+		var signature []byte
+		if signature, err = b.fetchText(ctx, s.Signature); err != nil {
 			return nil, err
 		}
-		args = []string{"signature", "signed"}
+		err = checkSignature(keys, s.Fingerprints, data, signaturePackets(signature))
 	}
-	for name, data := range files {
-		if err := os.WriteFile(filepath.Join(dir, name), data, 0o600); err != nil {
-			return nil, err
-		}
+	if err != nil {
+		return nil, &nodeimage.ChecksumError{What: s.URL, Err: fmt.Errorf("its signature %w", err)}
 	}
-	if err := b.gpgv(ctx, dir, s, args); err != nil {
+	return data, nil
+}
+
+// readKeys parses a file of armored public keys.
+func readKeys(armored []byte) (openpgp.EntityList, error) {
+	packets, err := nodeimage.Dearmor(string(armored))
+	if err != nil {
 		return nil, err
 	}
-	if s.Signature != nodeimage.SignatureInside {
-		return data, nil
-	}
-	// Not data: what stands around the signed part is not signed.
-	return os.ReadFile(filepath.Join(dir, "text"))
+	return openpgp.ReadKeyRing(bytes.NewReader(packets))
 }
 
-// gpgv checks a signature in dir with the keys there. It must be good, not
-// just correct (of a key that ran out, say), and be of a pinned key.
-func (b *builder) gpgv(ctx context.Context, dir string, s *nodeimage.SumFile, args []string) error {
-	var status bytes.Buffer
-	var said nodeimage.Tail
-	cmd := exec.CommandContext(ctx, b.r.Env.Gpgv, append([]string{"--homedir", dir, "--keyring", filepath.Join(dir, "keys"), "--status-fd", "1"}, args...)...)
-	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, &status, &said
-	cmd.Env = append(os.Environ(), "LC_ALL=C")
-	err := cmd.Run()
-	if ctx.Err() != nil {
-		return ctx.Err()
+// signaturePackets reads a detached signature, armored or binary.
+func signaturePackets(signature []byte) io.Reader {
+	if block, err := armor.Decode(bytes.NewReader(signature)); err == nil {
+		return block.Body
 	}
-	if errors.Is(err, exec.ErrNotFound) || (err != nil && cmd.Process == nil) {
-		return &nodeimage.HostError{Reason: "gpgv, which checks signatures of releases, is not installed", Remedy: "install the package gpgv"}
+	return bytes.NewReader(signature)
+}
+
+// checkSignature accepts a signature by a pinned primary key or one of its subkeys. The key must
+// not be revoked, and must have been valid when it signed: released binaries cannot learn that
+// an embedded key was renewed, and must keep working after its expiry date.
+func checkSignature(keys openpgp.EntityList, pinned []string, text []byte, signature io.Reader) error {
+	sig, signer, err := openpgp.VerifyDetachedSignature(keys, bytes.NewReader(text), signature, nil)
+	// The library reports expiry only after every other check has passed.
+	if errors.Is(err, pgperrors.ErrKeyExpired) && validWhenSigned(signer, sig) {
+		err = nil
+		if sig.SigExpired(time.Now()) {
+			err = pgperrors.ErrSignatureExpired
+		}
 	}
-	reason := checkStatus(status.String(), s.Fingerprints)
-	if reason == nil && err != nil {
-		reason = fmt.Errorf("was not accepted: %w: %s", err, said.String())
-	}
-	if reason != nil {
-		return &nodeimage.ChecksumError{What: s.URL, Err: fmt.Errorf("its signature %w", reason)}
+	switch {
+	case errors.Is(err, pgperrors.ErrUnknownIssuer):
+		return errors.New("was not made by a known key")
+	case errors.Is(err, pgperrors.ErrKeyRevoked):
+		return fmt.Errorf("was made by the revoked key %s", fingerprint(signer))
+	case errors.Is(err, pgperrors.ErrKeyExpired):
+		return fmt.Errorf("was made by the expired key %s", fingerprint(signer))
+	case errors.Is(err, pgperrors.ErrSignatureExpired):
+		return errors.New("has expired or is not valid yet (check the system clock)")
+	case err != nil:
+		return fmt.Errorf("is invalid: %w", err)
+	case !slices.Contains(pinned, fingerprint(signer)):
+		return fmt.Errorf("was made by %s, not by a pinned key", fingerprint(signer))
 	}
 	return nil
 }
 
-// refusals are gpgv's words for signatures that are not good, with what people
-// are told.
-var refusals = map[string]string{
-	"BADSIG":     "does not match",
-	"ERRSIG":     "cannot be checked, perhaps it is of a key that is not known",
-	"EXPSIG":     "has run out",
-	"EXPKEYSIG":  "is of a key that has run out",
-	"REVKEYSIG":  "is of a key that was revoked",
-	"NODATA":     "is missing or broken",
-	"UNEXPECTED": "is missing or broken",
+// validWhenSigned reports whether neither the primary key nor the signing subkey had expired
+// when sig was made.
+func validWhenSigned(signer *openpgp.Entity, sig *packet.Signature) bool {
+	ring := openpgp.EntityList{signer}
+	used := slices.Concat(ring.KeysById(signer.PrimaryKey.KeyId), ring.KeysById(*sig.IssuerKeyId))
+	return !slices.ContainsFunc(used, func(k openpgp.Key) bool {
+		return k.PublicKey.KeyExpired(k.SelfSignature, sig.CreationTime)
+	})
 }
 
-// checkStatus reads gpgv's status lines: every signature must be good, and one
-// of a primary key in pinned.
-func checkStatus(status string, pinned []string) error {
-	var signers []string
-	for _, line := range strings.Split(status, "\n") {
-		f := strings.Fields(strings.TrimPrefix(line, "[GNUPG:] "))
-		if len(f) == 0 {
-			continue
-		}
-		if why, bad := refusals[f[0]]; bad {
-			return fmt.Errorf("%s (%s)", why, strings.Join(f, " "))
-		}
-		if f[0] == "VALIDSIG" {
-			signers = append(signers, f[len(f)-1])
-		}
-	}
-	if !slices.ContainsFunc(signers, func(s string) bool { return slices.Contains(pinned, s) }) {
-		return fmt.Errorf("is by %q, not by a pinned key", signers)
-	}
-	return nil
-}
+func fingerprint(e *openpgp.Entity) string { return fmt.Sprintf("%X", e.PrimaryKey.Fingerprint) }

@@ -1,13 +1,18 @@
 package build
 
 import (
+	"bytes"
 	"errors"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/ProtonMail/go-crypto/openpgp"
+	"github.com/ProtonMail/go-crypto/openpgp/packet"
 
 	"github.com/kluster-project/kluster/configs"
 	nodeimage "github.com/kluster-project/kluster/node-image"
@@ -20,14 +25,6 @@ const (
 	stranger = "5A84F9FE011BE558763BCF9B33DD1516EDE7B88D"
 	expired  = "382F9E7131138B8663302F9CEB55C6713F96F1E3"
 )
-
-// needGpgv: Debian's apt always comes with it.
-func needGpgv(t *testing.T) {
-	t.Helper()
-	if _, err := exec.LookPath("gpgv"); err != nil {
-		t.Skip("no gpgv")
-	}
-}
 
 func signed(t *testing.T, name string) string {
 	t.Helper()
@@ -45,7 +42,6 @@ func sums(t *testing.T, signature, key, pinned string) *nodeimage.SumFile {
 }
 
 func TestSignedSums(t *testing.T) {
-	needGpgv(t)
 	const detached = "/detached.asc"
 	inside, plain := signed(t, "signer.asc"), signed(t, "sums")
 	evil := sumOf("evil") + "  evil\n"
@@ -56,13 +52,13 @@ func TestSignedSums(t *testing.T) {
 	}{
 		"clearsigned":            {inside, nodeimage.SignatureInside, "signer", signer, "runc", ""},
 		"detached":               {plain, detached, "signer", signer, "runc", ""},
-		"changed inside":         {strings.Replace(inside, "runc.amd64", "evil.amd64", 1), nodeimage.SignatureInside, "signer", signer, "runc", "BADSIG"},
-		"changed, detached":      {evil + plain, detached, "signer", signer, "runc", "BADSIG"},
+		"changed inside":         {strings.Replace(inside, "runc.amd64", "evil.amd64", 1), nodeimage.SignatureInside, "signer", signer, "runc", "is invalid"},
+		"changed, detached":      {evil + plain, detached, "signer", signer, "runc", "is invalid"},
 		"not signed":             {plain, nodeimage.SignatureInside, "signer", signer, "runc", "its signature"},
 		"no signature there":     {plain, "/none.asc", "signer", signer, "runc", "404"},
-		"another's signature":    {signed(t, "stranger.asc"), nodeimage.SignatureInside, "signer", signer, "runc", "ERRSIG"},
+		"another's signature":    {signed(t, "stranger.asc"), nodeimage.SignatureInside, "signer", signer, "runc", "not made by a known key"},
 		"key that is not pinned": {signed(t, "stranger.asc"), nodeimage.SignatureInside, "stranger", signer, "runc", "not by a pinned key"},
-		"key that ran out":       {signed(t, "expired.asc"), nodeimage.SignatureInside, "expired", expired, "runc", "EXPKEYSIG"},
+		"key expired since":      {signed(t, "expired.asc"), nodeimage.SignatureInside, "expired", expired, "runc", ""},
 		"text before":            {evil + inside, nodeimage.SignatureInside, "signer", signer, "evil", "no sha256 of evil in it"},
 		"wrong content":          {inside, nodeimage.SignatureInside, "signer", signer, "evil", "its sha256 is"},
 		"signature of no key":    {plain, "/sums", "signer", signer, "runc", "its signature"},
@@ -91,7 +87,7 @@ func TestSignedSums(t *testing.T) {
 	}
 }
 
-// TestNoSums sees what is said when gpgv is not even asked.
+// TestNoSums covers checksum files that cannot be downloaded.
 func TestNoSums(t *testing.T) {
 	for says, files := range map[string]map[string]string{
 		"/sums: the server answered 404 Not Found": {"/runc.amd64": "runc"},
@@ -107,16 +103,56 @@ func TestNoSums(t *testing.T) {
 	}
 }
 
-func TestNoGpgv(t *testing.T) {
-	f := newFetching(t, map[string]string{"/runc.amd64": "runc", "/sums": signed(t, "signer.asc")})
-	for _, gpgv := range []string{"gpgv-that-is-not-there", "/nowhere/gpgv"} {
-		p := release("runc", "/runc.amd64", "", "")
-		p.Sums = sums(t, nodeimage.SignatureInside, "signer", signer)
-		f.b.r.Env.Gpgv = gpgv
-		_, err := f.get(p)
-		var host *nodeimage.HostError
-		if !errors.As(err, &host) || !strings.Contains(err.Error(), "install the package gpgv") {
-			t.Errorf("%s: got %v", gpgv, err)
+func TestKeyValidity(t *testing.T) {
+	const day = 24 * 60 * 60
+	created := time.Date(2024, 1, 1, 0, 0, 0, 0, time.UTC)
+	on := func(days int) *packet.Config {
+		return &packet.Config{Algorithm: packet.PubKeyAlgoEdDSA, Time: func() time.Time { return created.AddDate(0, 0, days) }}
+	}
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	// Each case changes a key after it has signed with its subkey on day 10.
+	expire := func(sig *packet.Signature, days uint32) { sig.KeyLifetimeSecs = new(days * day) }
+	primary := func(e *openpgp.Entity) *packet.Signature { return e.PrimaryIdentity().SelfSignature }
+	subkey := func(e *openpgp.Entity) *openpgp.Subkey { return &e.Subkeys[len(e.Subkeys)-1] }
+	for name, c := range map[string]struct {
+		change   func(*openpgp.Entity)
+		lifetime uint32 // of the signature
+		says     string
+	}{
+		"valid":                 {change: func(*openpgp.Entity) {}},
+		"expired after":         {change: func(e *openpgp.Entity) { expire(primary(e), 11) }},
+		"expired before":        {change: func(e *openpgp.Entity) { expire(primary(e), 9) }, says: "expired key"},
+		"subkey expired after":  {change: func(e *openpgp.Entity) { expire(subkey(e).Sig, 11) }},
+		"subkey expired before": {change: func(e *openpgp.Entity) { expire(subkey(e).Sig, 9) }, says: "expired key"},
+		"signature expired":     {change: func(e *openpgp.Entity) { expire(primary(e), 11) }, lifetime: day, says: "has expired"},
+		"renewed, then expired": {change: func(e *openpgp.Entity) {
+			primary(e).CreationTime = on(20).Now()
+			expire(primary(e), 30)
+		}},
+		"revoked and expired": {says: "revoked key", change: func(e *openpgp.Entity) {
+			must(e.RevokeKey(packet.KeyRetired, "", on(20)))
+			expire(primary(e), 30)
+		}},
+		"subkey revoked": {says: "revoked key", change: func(e *openpgp.Entity) {
+			must(e.RevokeSubkey(subkey(e), packet.KeySuperseded, "", on(20)))
+		}},
+	} {
+		key, err := openpgp.NewEntity("signer", "", "", on(0))
+		must(err)
+		must(key.AddSigningSubkey(on(0)))
+		signing := on(10)
+		signing.SigLifetimeSecs = c.lifetime
+		var signature bytes.Buffer
+		must(openpgp.DetachSign(&signature, key, strings.NewReader("sums"), signing))
+		c.change(key)
+		err = checkSignature(openpgp.EntityList{key}, []string{fingerprint(key)}, []byte("sums"), signaturePackets(signature.Bytes()))
+		if (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) {
+			t.Errorf("%s: got %v, want %q", name, err, c.says)
 		}
 	}
 }
@@ -139,14 +175,12 @@ func TestDearmor(t *testing.T) {
 	}
 }
 
-// TestPinnedKeysAreThere checks that each pinned key is in its file.
-func TestPinnedKeysAreThere(t *testing.T) {
+// TestPinnedKeysCanSign checks the embedded keys as of the day they were last reviewed.
+func TestPinnedKeysCanSign(t *testing.T) {
+	reviewed := time.Date(2026, 12, 26, 0, 0, 0, 0, time.UTC)
 	c, err := nodeimage.LoadCatalog()
 	if err != nil {
 		t.Fatal(err)
-	}
-	if _, err := exec.LookPath("gpg"); err != nil {
-		t.Skip("no gpg")
 	}
 	for _, r := range c.Releases {
 		if r.Keys == "" {
@@ -156,15 +190,16 @@ func TestPinnedKeysAreThere(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		cmd := exec.CommandContext(t.Context(), "gpg", "--homedir", t.TempDir(), "--batch", "--show-keys", "--with-colons")
-		cmd.Stdin = strings.NewReader(string(data))
-		out, err := cmd.Output()
+		keys, err := readKeys(data)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, f := range r.Fingerprints {
-			if !strings.Contains(string(out), ":"+f+":") {
-				t.Errorf("%s: no key %s in %s", r.Name, f, r.Keys)
+			if !slices.ContainsFunc(keys, func(e *openpgp.Entity) bool {
+				_, canSign := e.SigningKey(reviewed)
+				return canSign && fingerprint(e) == f
+			}) {
+				t.Errorf("%s: %s has no key %s that can sign", r.Name, r.Keys, f)
 			}
 		}
 	}
