@@ -34,6 +34,11 @@ var Modules embed.FS
 //go:embed addons.yaml
 var Addons []byte
 
+// Licenses is licenses.yaml, from which package build writes a node image's third-party notices.
+//
+//go:embed licenses.yaml
+var Licenses []byte
+
 // Suites is suites.yaml, decoded by package plan.
 //
 //go:embed suites.yaml
