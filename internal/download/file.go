@@ -1,6 +1,7 @@
 package download
 
 import (
+	"cmp"
 	"context"
 	_ "crypto/sha256" // go-digest only uses hashes that are linked in
 	_ "crypto/sha512"
@@ -109,7 +110,7 @@ func (c *Client) save(ctx context.Context, from source, want digest.Digest, size
 		return err
 	}
 	t := &transfer{from: from, file: file, want: want, size: size, total: size, progress: progress}
-	err = errors.Join(t.run(ctx, c), file.Close())
+	err = cmp.Or(t.run(ctx, c), file.Close())
 	if err == nil {
 		return os.Rename(file.Name(), path)
 	}

@@ -108,6 +108,7 @@ func (s source) describe(err error) error {
 		err = statusError(registry.StatusCode)
 	case errors.As(err, &request): // its message has the URL, which may be signed
 		err = request.Err
+	case errors.As(err, new(StatusError)):
 	default: // further lines would quote a token response
 		line, _, _ := strings.Cut(err.Error(), "\n")
 		err = errors.New(line)
