@@ -3,7 +3,9 @@ package nodeimage
 import (
 	"context"
 	"fmt"
+	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -13,7 +15,7 @@ type AptSource struct{ URI, Suite, Component, Origin string }
 
 // Mirrors are the lines for mmdebstrap that name a suite's sources: the
 // machine's own mirrors of Debian, whatever release the machine has, and no
-// other source. On a machine without any, mmdebstrap's own default is used.
+// other source. The result is empty on a host without any.
 func (e Env) Mirrors(ctx context.Context, suite string) ([]string, error) {
 	list := e.Sources
 	if list == nil {
@@ -23,11 +25,15 @@ func (e Env) Mirrors(ctx context.Context, suite string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	// A source that does not say whose it is may be anybody's: it counts where apt has read
-	// none of Debian's yet.
-	origin := ""
-	if slices.ContainsFunc(sources, func(s AptSource) bool { return s.Origin == debian }) {
-		origin = debian
+	// A source has no origin until apt has read it. It is assumed to be Debian's only on a
+	// Debian host where apt has not read any of Debian's sources yet.
+	origin := debian
+	if e.isDebian() && !slices.ContainsFunc(sources, func(s AptSource) bool { return s.Origin == debian }) {
+		origin = ""
+	}
+	signedBy := ""
+	if e.Keyring != "" {
+		signedBy = "[signed-by=" + e.Keyring + "] "
 	}
 	var out []string
 	for _, s := range sources {
@@ -42,14 +48,22 @@ func (e Env) Mirrors(ctx context.Context, suite string) ([]string, error) {
 		if pocket != "" {
 			name += "-" + pocket
 		}
-		if line := fmt.Sprintf("deb [signed-by=%s] %s %s main", e.Keyring, s.URI, name); !slices.Contains(out, line) {
+		if line := fmt.Sprintf("deb %s%s %s main", signedBy, s.URI, name); !slices.Contains(out, line) {
 			out = append(out, line)
 		}
 	}
 	return out, nil
 }
 
-// debian is what its own sources say whose they are.
+// isDebian reports whether the host runs Debian itself, not a derivative.
+func (e Env) isDebian() bool {
+	text, err := os.ReadFile(e.WithDefaults().OSRelease)
+	return err == nil && debianID.Match(text)
+}
+
+var debianID = regexp.MustCompile(`(?m)^ID=["']?debian["']?$`)
+
+// debian is the origin of Debian's own sources.
 const debian = "Debian"
 
 // debianReleases are the names a Debian machine's own sources go by.

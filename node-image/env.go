@@ -17,7 +17,8 @@ import (
 type Env struct {
 	Go         string // the go command
 	Mmdebstrap string // the mmdebstrap command
-	Keyring    string // file with the keys of Debian's archive
+	Keyring    string // file with the keys of Debian's archive; empty for the embedded keys
+	OSRelease  string // the os-release file
 	// Deprecated: signatures are verified without gpgv, and this field is ignored.
 	Gpgv string
 	HTTP *http.Client
@@ -31,7 +32,7 @@ type Env struct {
 // WithDefaults fills in the machine as it is.
 func (e Env) WithDefaults() Env {
 	e.Go, e.Mmdebstrap = cmp.Or(e.Go, "go"), cmp.Or(e.Mmdebstrap, "mmdebstrap")
-	e.Keyring = cmp.Or(e.Keyring, "/usr/share/keyrings/debian-archive-keyring.gpg")
+	e.OSRelease = cmp.Or(e.OSRelease, "/etc/os-release")
 	e.HTTP = cmp.Or(e.HTTP, http.DefaultClient)
 	if e.Keys == nil {
 		e.Keys = configs.Keys()

@@ -40,14 +40,18 @@ func TestMirrorsAreDebiansOwn(t *testing.T) {
 	}
 }
 
-// TestMirrorsThatAptHasNotRead: before the first "apt-get update" no source says whose it is.
+// TestMirrorsThatAptHasNotRead covers sources without an origin, as before "apt-get update".
 func TestMirrorsThatAptHasNotRead(t *testing.T) {
-	env := nodeimage.Env{Keyring: "/k.gpg", Sources: func() ([]nodeimage.AptSource, error) {
-		return nodeimage.ParseSources("http://m.example/debian/\tbookworm\tmain\t$(ORIGIN)\n"), nil
-	}}
-	got, err := env.Mirrors(t.Context(), "bookworm")
-	if want := []string{"deb [signed-by=/k.gpg] http://m.example/debian/ bookworm main"}; err != nil || !slices.Equal(got, want) {
-		t.Errorf("%q, %v", got, err)
+	for release, want := range map[string][]string{
+		"NAME=Debian\nID=debian\n":    {"deb [signed-by=/k.gpg] http://m.example/debian/ bookworm main"},
+		"ID=ubuntu\nID_LIKE=debian\n": nil,
+	} {
+		env := nodeimage.Env{Keyring: "/k.gpg", OSRelease: newMachine(t).write("os-release", release), Sources: func() ([]nodeimage.AptSource, error) {
+			return nodeimage.ParseSources("http://m.example/debian/\tstable\tmain\t$(ORIGIN)\n"), nil
+		}}
+		if got, err := env.Mirrors(t.Context(), "bookworm"); err != nil || !slices.Equal(got, want) {
+			t.Errorf("%q: got %q, %v", release, got, err)
+		}
 	}
 }
 

@@ -259,7 +259,6 @@ func TestBuildFailures(t *testing.T) {
 func TestBuildOnAnUnfitHost(t *testing.T) {
 	for name, change := range map[string]func(*nodeimage.Env){
 		"no mmdebstrap": func(e *nodeimage.Env) { e.Mmdebstrap = "/nowhere/mmdebstrap" },
-		"no keyring":    func(e *nodeimage.Env) { e.Keyring = "/nowhere/keyring.gpg" },
 		"no uidmap": func(e *nodeimage.Env) {
 			e.Mmdebstrap = filepath.Join(t.TempDir(), "mmdebstrap")
 			text := "#!/bin/sh\necho 'E: unable to pick chroot mode automatically (use --mode for manual selection)' >&2\nexit 25\n"
@@ -282,9 +281,9 @@ func TestBuildOnAnUnfitHost(t *testing.T) {
 
 func TestBuildNeedsAToolchain(t *testing.T) {
 	for says, change := range map[string]func(*machine){
-		"no Go toolchain":         func(m *machine) { m.env.Go = "/nowhere/go" },
-		"go1.20.1 is too old":     func(m *machine) { m.write("go.version", "go1.20.1\n") },
-		"its version is \"1.20\"": func(m *machine) { m.write("go.version", "1.20\n") },
+		"no Go toolchain":          func(m *machine) { m.env.Go = "/nowhere/go" },
+		"go1.20.1 is too old":      func(m *machine) { m.write("go.version", "go1.20.1\n") },
+		"unknown version \"1.20\"": func(m *machine) { m.write("go.version", "1.20\n") },
 	} {
 		m := newMachine(t)
 		change(m)

@@ -4,7 +4,10 @@ import (
 	"archive/tar"
 	"context"
 	"errors"
+	"fmt"
 	"io"
+	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -64,6 +67,9 @@ exec "$@"`
 // sandboxBuild runs go build in the builder. The toolchain, the modules and what is compiled
 // already are the host's own; nothing is downloaded in there.
 func (b *builder) sandboxBuild(ctx context.Context, g *nodeimage.GraphInput, image v1.Image, dir string) error {
+	if err := requireLinux("compiling " + g.Name + " with cgo"); err != nil {
+		return err
+	}
 	work, cleanup, err := workDir(g, b.cache)
 	if err != nil {
 		return err
@@ -76,7 +82,12 @@ func (b *builder) sandboxBuild(ctx context.Context, g *nodeimage.GraphInput, ima
 	if err != nil {
 		return err
 	}
-	args := append([]string{"/usr/local/go/bin/go", "build", "-o", "/out/"}, g.BuildFlags()...)
+	mounts, err := gorootMounts(folders.Root)
+	if err != nil {
+		return fmt.Errorf("reading GOROOT: %w", err)
+	}
+	maps.Copy(mounts, map[string]string{folders.Modules: "/modules", folders.Cache: "/cache", work: "/src"})
+	args := append([]string{sandboxGoroot + "/bin/go", "build", "-o", "/out/"}, g.BuildFlags()...)
 	return b.compileInSandbox(ctx, dir, SandboxRun{
 		Name: "build-" + g.Name, Image: image,
 		Args: append([]string{"sh", "-ec", buildInSandbox, "sh"}, append(args, g.Packages...)...),
@@ -84,9 +95,46 @@ func (b *builder) sandboxBuild(ctx context.Context, g *nodeimage.GraphInput, ima
 			"CGO_ENABLED=1", "GOOS=linux", "GOARCH=" + b.r.Arch, "GOTOOLCHAIN=local", "GOFLAGS=", "GOPROXY=off", "GOSUMDB=off",
 			"GOMODCACHE=/modules", "GOCACHE=/tmp/go-build", "HOME=/root", "PATH=" + nodePath,
 		},
-		Mounts: map[string]string{folders.Root: "/usr/local/go", folders.Modules: "/modules", folders.Cache: "/cache", work: "/src"},
-		System: true, Volumes: []string{"/own"},
+		Mounts: mounts, System: true, Volumes: []string{"/own"},
 	})
+}
+
+const sandboxGoroot = "/usr/local/go"
+
+// gorootMounts returns the mounts for a complete GOROOT in the sandbox. Distributions replace
+// parts of it with symlinks, so each target is mounted where its link points in the sandbox.
+func gorootMounts(goroot string) (map[string]string, error) {
+	goroot, err := filepath.EvalSymlinks(goroot)
+	if err != nil {
+		return nil, err
+	}
+	mounts := map[string]string{goroot: sandboxGoroot}
+	return mounts, fs.WalkDir(os.DirFS(goroot), ".", func(name string, d fs.DirEntry, err error) error {
+		if err != nil || d.Type() != fs.ModeSymlink {
+			return err
+		}
+		link := filepath.Join(goroot, name)
+		target, err := filepath.EvalSymlinks(link)
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil // an optional package, such as the documentation, is not installed
+		} else if err != nil {
+			return err
+		}
+		at, err := os.Readlink(link)
+		if !path.IsAbs(at) {
+			at = path.Join(sandboxGoroot, path.Dir(name), at)
+		}
+		if target != goroot && !within(sandboxGoroot, at) {
+			mounts[target] = at
+		}
+		return err
+	})
+}
+
+// within reports whether name is dir or is below it.
+func within(dir, name string) bool {
+	rel, err := filepath.Rel(dir, name)
+	return err == nil && filepath.IsLocal(rel)
 }
 
 // cBuild compiles a C program of one file or of a folder's, without libraries.

@@ -3,6 +3,7 @@ package build
 import (
 	"bytes"
 	"context"
+	"errors"
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/quickgo"
@@ -25,6 +26,9 @@ func (b *builder) quickerTools(ctx context.Context, packages int) []string {
 		if err != nil {
 			return err
 		}
+		if within(folders.Modules, folders.Root) {
+			return errors.New("go refuses overlays for a toolchain in the module cache")
+		}
 		return quickgo.Make(folders.Root, dir, func(args ...string) error { return b.goRun(ctx, dir, nil, args...) })
 	})
 	if err != nil {
@@ -35,9 +39,9 @@ func (b *builder) quickerTools(ctx context.Context, packages int) []string {
 
 // toCompile asks go how many packages of a graph its cache lacks; 0 if it does not say. Go
 // downloads the graph's modules for that.
-func (b *builder) toCompile(ctx context.Context, g *nodeimage.GraphInput, work string) int {
+func (b *builder) toCompile(ctx context.Context, g *nodeimage.GraphInput, work string, env []string) int {
 	var stale nodeimage.Counter
-	cmd := b.goCommand(ctx, g, work, append([]string{"list", "-deps", "-f", "{{if .Stale}}.{{end}}"}, g.BuildFlags()...))
+	cmd := b.goCommand(ctx, g, work, env, append([]string{"list", "-deps", "-f", "{{if .Stale}}.{{end}}"}, g.BuildFlags()...))
 	cmd.Env = append(cmd.Env, quickgo.ManyDownloads)
 	cmd.Stdout = &stale
 	if nodeimage.RunCommand(ctx, cmd, moduleProxy) != nil {

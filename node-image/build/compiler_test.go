@@ -24,6 +24,16 @@ func TestPackagesAreCounted(t *testing.T) {
 	}
 }
 
+func TestDownloadedCompilerIsNotPatched(t *testing.T) {
+	m := oldGo(t)
+	m.env.HugePages = func() bool { return true }
+	b := m.builder(Options{})
+	m.write("modules/"+b.r.Toolchain+"/"+quickgo.RuntimeFile, quickgo.Mapped)
+	if got := b.quickerTools(t.Context(), manyPackages); got != nil || m.calls("go", "build") > 0 {
+		t.Errorf("the compiler was rebuilt: %q", got)
+	}
+}
+
 // TestQuickerCompiler is about when the compiler is compiled once more: only where it pays.
 func TestQuickerCompiler(t *testing.T) {
 	for name, c := range map[string]struct {

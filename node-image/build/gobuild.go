@@ -1,16 +1,20 @@
 package build
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
+	"github.com/kluster-project/kluster/internal/failure"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/cache"
 )
@@ -46,22 +50,26 @@ func (b *builder) goBuild(ctx context.Context, g *nodeimage.GraphInput, builder 
 // goCompile runs go in a graph's folder, with its flags and packages after args. step is
 // what it is part of.
 func (b *builder) goCompile(ctx context.Context, step string, g *nodeimage.GraphInput, work string, args ...string) error {
-	missing := b.toCompile(ctx, g, work)
+	env, err := b.goEnv(ctx, b.r.Toolchain)
+	if err != nil {
+		return err
+	}
+	missing := b.toCompile(ctx, g, work, env)
 	args = append(append(append(args, "-v"), b.quickerTools(ctx, missing)...), g.BuildFlags()...)
-	cmd := b.goCommand(ctx, g, work, args)
+	cmd := b.goCommand(ctx, g, work, env, args)
 	cmd.Stderr = &packageLog{missing: missing, tell: func(done float64) { b.clock.part(step, done) }}
-	err := nodeimage.RunCommand(ctx, cmd, moduleProxy)
+	err = b.runGo(ctx, cmd)
 	if err != nil || g.Tree == nil {
 		return err
 	}
 	return g.Tree.Unchanged(ctx)
 }
 
-// goCommand is a go command about a graph's packages, for the node's machine.
-func (b *builder) goCommand(ctx context.Context, g *nodeimage.GraphInput, work string, args []string) *exec.Cmd {
+// goCommand is a go command for a graph's packages and the recipe's platform.
+func (b *builder) goCommand(ctx context.Context, g *nodeimage.GraphInput, work string, env, args []string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, b.r.Env.Go, append(args, g.Packages...)...)
 	cmd.Dir = work
-	cmd.Env = nodeimage.GoEnv("CGO_ENABLED=0", "GOOS=linux", "GOARCH="+b.r.Arch)
+	cmd.Env = append(slices.Clone(env), "CGO_ENABLED=0", "GOOS="+cmp.Or(b.r.OS, "linux"), "GOARCH="+b.r.Arch)
 	if g.Tree != nil {
 		cmd.Env = append(cmd.Env, "GOWORK=") // a checkout's go.work and vendor folder belong together
 	} else {
@@ -98,23 +106,47 @@ func (b *builder) moduleDir(ctx context.Context, g *nodeimage.GraphInput, module
 		return "", err
 	}
 	defer cleanup()
-	if err := b.goRun(ctx, work, nil, "mod", "download", module); err != nil {
+	// Not the recipe's toolchain: a recipe that compiles nothing has none.
+	need, err := requiredGo(*g)
+	if err != nil {
+		return "", err
+	}
+	if err := b.goRunWith(ctx, need, work, nil, "mod", "download", module); err != nil {
 		return "", err
 	}
 	var out nodeimage.Tail
-	err = b.goRun(ctx, work, &out, "list", "-mod=readonly", "-m", "-f", "{{.Dir}}", module)
+	err = b.goRunWith(ctx, need, work, &out, "list", "-mod=readonly", "-m", "-f", "{{.Dir}}", module)
 	return out.String(), err
 }
 
-// goRun runs a go command that may talk to the module proxy.
+// goRun runs a go command with the recipe's toolchain.
 func (b *builder) goRun(ctx context.Context, dir string, stdout io.Writer, args ...string) error {
-	cmd := exec.CommandContext(ctx, b.r.Env.Go, args...)
-	cmd.Dir, cmd.Env = dir, nodeimage.GoEnv()
-	if stdout != nil {
-		cmd.Stdout = stdout
-	}
-	return nodeimage.RunCommand(ctx, cmd, moduleProxy)
+	return b.goRunWith(ctx, b.r.Toolchain, dir, stdout, args...)
 }
+
+// goRunWith runs a go command that needs at least the given Go version.
+func (b *builder) goRunWith(ctx context.Context, need, dir string, stdout io.Writer, args ...string) error {
+	env, err := b.goEnv(ctx, need)
+	if err != nil {
+		return err
+	}
+	cmd := exec.CommandContext(ctx, b.r.Env.Go, args...)
+	cmd.Dir, cmd.Env, cmd.Stdout = dir, env, stdout
+	return b.runGo(ctx, cmd)
+}
+
+// runGo runs a go command that may download modules.
+func (b *builder) runGo(ctx context.Context, cmd *exec.Cmd) error {
+	err := nodeimage.RunCommand(ctx, cmd, moduleProxy)
+	if network, ok := errors.AsType[*nodeimage.NetworkError](err); ok && b.opts.Offline {
+		return failure.With(fmt.Errorf("offline mode forbids downloading the missing Go modules: %w", network.Err),
+			failure.Exit(nodeimage.ExitUnfit), failure.Hint(goOnline))
+	}
+	return err
+}
+
+// goOnline is the advice for a build that offline mode has stopped.
+const goOnline = "run again without --offline and KLUSTER_OFFLINE, or run 'kluster bundle load FILE'"
 
 // goFolders are the toolchain's own folder, its module cache, and where it keeps what it
 // has compiled.

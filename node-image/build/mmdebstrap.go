@@ -2,34 +2,46 @@ package build
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strings"
 
+	"github.com/kluster-project/kluster/configs"
+	"github.com/kluster-project/kluster/internal/failure"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
+// mmdebstrap writes a Debian root file system to the tar file out. It is the fallback for when
+// the Debian base image cannot be pulled.
 func (b *builder) mmdebstrap(ctx context.Context, r nodeimage.Root, packages []string, out string) error {
-	if _, err := exec.LookPath(b.r.Env.Mmdebstrap); err != nil {
-		return &nodeimage.HostError{Reason: "mmdebstrap is not installed", Remedy: "install the package mmdebstrap"}
-	}
-	if _, err := os.Stat(b.r.Env.Keyring); err != nil {
-		return &nodeimage.HostError{Reason: "the keys of Debian's archive are missing: " + err.Error(), Remedy: "install the package debian-archive-keyring"}
-	}
-	if err := runsHere(ctx, b.r.Arch); err != nil {
+	if err := b.checkMmdebstrap(ctx); err != nil {
 		return err
 	}
-	mirrors, err := b.r.Env.Mirrors(ctx, r.Suite)
+	env := b.r.Env
+	if env.Keyring == "" {
+		var err error
+		if env.Keyring, err = writeDebianKeyring(); err != nil {
+			return fmt.Errorf("writing Debian's archive keys: %w", err)
+		}
+		defer os.Remove(env.Keyring)
+	}
+	mirrors, err := env.Mirrors(ctx, r.Suite)
 	if err != nil {
 		return err
+	}
+	if len(mirrors) == 0 {
+		mirrors = defaultMirrors(env.Keyring, r.Suite)
 	}
 	args := []string{
 		"--format=tar", "--variant=" + r.Variant, "--architectures=" + b.r.Arch,
 		"--include=" + strings.Join(packages, ","),
+		"--keyring=" + env.Keyring, "--skip=check/signed-by", // the check runs gpg
 	}
 	if !r.Extracted() || r.Name == nodeimage.BuilderRoot { // programs run in these
 		args = append(args, "--hook-dir="+mergedUsr)
@@ -41,23 +53,74 @@ func (b *builder) mmdebstrap(ctx context.Context, r nodeimage.Root, packages []s
 	cmd := exec.CommandContext(ctx, b.r.Env.Mmdebstrap, args...)
 	cmd.Env = append(os.Environ(), fmt.Sprintf("SOURCE_DATE_EPOCH=%d", sourceDate), "LC_ALL=C", "TMPDIR="+rootsDir(out))
 	cmd.SysProcAttr = cache.OwnMounts(ctx)
-	return nodeimage.RunCommand(ctx, cmd, debianArchive)
-}
-
-// runsHere refuses an architecture whose programs this machine cannot run, as packages do
-// when they are installed.
-func runsHere(ctx context.Context, arch string) error {
-	if arch == runtime.GOARCH || exec.CommandContext(ctx, "arch-test", arch).Run() == nil {
-		return nil
+	err = nodeimage.RunCommand(ctx, cmd, debianArchive)
+	if err != nil && strings.Contains(err.Error(), "NO_PUBKEY") {
+		return failure.With(err, failure.Hint("the mirror is not signed by a Debian key that kluster knows: check apt's sources, or upgrade kluster"))
 	}
-	return &nodeimage.HostError{Reason: "this machine does not run programs for " + arch, Remedy: "install the packages qemu-user-static, binfmt-support and arch-test, and start the service binfmt-support"}
+	return err
 }
 
-// rootsDir is where mmdebstrap unpacks packages. Without root it works as another user, who
-// may not pass through the folders of this one.
+// checkMmdebstrap returns why mmdebstrap cannot run, if it cannot.
+func (b *builder) checkMmdebstrap(ctx context.Context) error {
+	const action = "installing Debian packages without the Debian base image"
+	if b.opts.Offline {
+		return &nodeimage.HostError{Reason: "offline mode forbids " + action, Remedy: goOnline}
+	}
+	if err := requireLinux(action); err != nil {
+		return err
+	}
+	if _, err := exec.LookPath(b.r.Env.Mmdebstrap); err != nil {
+		return &nodeimage.HostError{Reason: action + " requires mmdebstrap", Remedy: "install the package mmdebstrap, or avoid it: " + getPrebuilt}
+	}
+	// Packages run their own binaries while they are installed.
+	if b.r.Arch != runtime.GOARCH && exec.CommandContext(ctx, "arch-test", b.r.Arch).Run() != nil {
+		return &nodeimage.HostError{
+			Reason: "the host cannot run " + b.r.Arch + " binaries",
+			Remedy: "install the packages qemu-user-static, binfmt-support and arch-test, and start the binfmt-support service",
+		}
+	}
+	return nil
+}
+
+// sharedTemp is accessible to the other users that apt and a rootless mmdebstrap run as.
+const sharedTemp = "/var/tmp"
+
+// writeDebianKeyring writes the embedded archive keys to a temporary file that apt can read.
+func writeDebianKeyring() (string, error) {
+	armored, err := fs.ReadFile(configs.Keys(), "debian.asc")
+	if err != nil {
+		return "", err
+	}
+	keys, err := nodeimage.Dearmor(string(armored))
+	if err != nil {
+		return "", err
+	}
+	f, err := os.CreateTemp(sharedTemp, "kluster-debian-*.gpg")
+	if err != nil {
+		return "", err
+	}
+	_, err = f.Write(keys)
+	if err = errors.Join(err, f.Chmod(0o644), f.Close()); err != nil {
+		os.Remove(f.Name())
+	}
+	return f.Name(), err
+}
+
+// defaultMirrors are the sources on a host without Debian mirrors. mmdebstrap has the same
+// defaults, but its older versions tie them to the host's keyring.
+func defaultMirrors(keyring, suite string) []string {
+	deb := "deb [signed-by=" + keyring + "] "
+	return []string{
+		deb + "http://deb.debian.org/debian " + suite + " main",
+		deb + "http://deb.debian.org/debian " + suite + "-updates main",
+		deb + "http://deb.debian.org/debian-security " + suite + "-security main",
+	}
+}
+
+// rootsDir is where mmdebstrap unpacks packages.
 func rootsDir(out string) string {
 	if os.Geteuid() != 0 {
-		return "/var/tmp"
+		return sharedTemp
 	}
 	return filepath.Dir(out)
 }

@@ -1,77 +1,200 @@
 package build
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"go/version"
+	"io/fs"
+	"os"
 	"os/exec"
+	"runtime"
 	"slices"
 	"strings"
+	"sync"
 
 	"golang.org/x/mod/modfile"
 
+	"github.com/kluster-project/kluster/configs"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// ToolchainError is a Go toolchain that is missing or too old.
+// ToolchainError reports that Go is missing, or too old and unable to switch to a newer toolchain.
 type ToolchainError struct{ Reason string }
 
-func (e *ToolchainError) Error() string {
-	return e.Reason + "; a node image is built with Go (https://go.dev/dl)"
-}
+func (e *ToolchainError) Error() string { return "compiling requires Go: " + e.Reason }
 
-// ExitCode is that of an unfit host.
+// ExitCode is the status for an unsupported host.
 func (e *ToolchainError) ExitCode() int { return nodeimage.ExitUnfit }
 
-// Hint says what works without Go.
+// Hint lists the ways to continue.
 func (e *ToolchainError) Hint() string {
-	return "without Go: kluster bundle load FILE brings what another machine has built"
+	return "install the latest Go (https://go.dev/dl), or avoid compiling: " + getPrebuilt
 }
 
-// findToolchain asks for the version of Go, which must be new enough for all graphs.
-func findToolchain(ctx context.Context, r *nodeimage.Recipe) (err error) {
+// getPrebuilt is the advice for a host that cannot build something itself.
+const getPrebuilt = "kluster normally downloads this, so check the network and KLUSTER_UPSTREAM, or run 'kluster bundle load FILE'"
+
+// hostOS is a variable for tests.
+var hostOS = runtime.GOOS
+
+// requireLinux refuses an action that needs the files or tools of a Linux host.
+func requireLinux(action string) error {
+	if hostOS == "linux" {
+		return nil
+	}
+	return &nodeimage.HostError{Reason: action + " requires a Linux host", Remedy: getPrebuilt}
+}
+
+// Toolchain is the Go version that a build uses.
+type Toolchain struct {
+	// Installed is the version of the go command, such as "go1.24.4".
+	Installed string
+	// Selected differs from Installed if go switches to a toolchain from the module proxy.
+	Selected string
+}
+
+// CheckToolchain returns the toolchain that can compile every component. It downloads nothing.
+func CheckToolchain(ctx context.Context, env nodeimage.Env, offline bool) (Toolchain, error) {
+	need, err := newestGo()
+	if err != nil {
+		return Toolchain{}, err
+	}
+	goCmd := env.WithDefaults().Go
+	t, err := selectToolchain(ctx, goCmd, need)
+	if err == nil && offline {
+		_, err = t.environ(ctx, goCmd, offline)
+	}
+	return t, err
+}
+
+// findToolchain sets the Go version that compiles the recipe. It downloads nothing.
+func findToolchain(ctx context.Context, r *nodeimage.Recipe) error {
 	if !slices.ContainsFunc(r.Graphs, func(g nodeimage.GraphInput) bool { return len(g.Packages) > 0 }) {
 		return nil
 	}
-	if r.Toolchain, err = goVersion(ctx, r.Env.Go); err != nil {
+	need, err := requiredGo(r.Graphs...)
+	if err != nil {
 		return err
 	}
-	return checkToolchain(r.Toolchain, r.Graphs)
+	t, err := selectToolchain(ctx, r.Env.Go, need)
+	r.Toolchain = t.Selected
+	return err
 }
 
-// goVersion asks the go command for its version, "go1.26.8".
+// selectToolchain prefers the installed Go. If that is older than need, it selects a version that
+// suits all module graphs, so that one download and one build cache serve them all.
+func selectToolchain(ctx context.Context, goCmd, need string) (Toolchain, error) {
+	installed, err := goVersion(ctx, goCmd)
+	if err != nil || version.Compare(installed, need) >= 0 {
+		return Toolchain{installed, installed}, err
+	}
+	tooOld := fmt.Sprintf("%s is too old (need %s)", installed, need)
+	if version.Compare(installed, "go1.21") < 0 { // the first release that switches toolchains
+		return Toolchain{}, &ToolchainError{Reason: tooOld}
+	}
+	policy, err := goSetting(ctx, goCmd, "GOTOOLCHAIN", os.Environ())
+	if err != nil {
+		return Toolchain{}, err
+	}
+	if policy == "local" || strings.HasSuffix(policy, "path") {
+		return Toolchain{}, &ToolchainError{Reason: fmt.Sprintf("%s, and GOTOOLCHAIN=%s forbids downloading a newer toolchain", tooOld, policy)}
+	}
+	newest, err := newestGo()
+	return Toolchain{installed, newerGo(need, newest)}, err
+}
+
+// environ returns the environment in which goCmd runs the selected toolchain, after downloading
+// that toolchain if necessary.
+func (t Toolchain) environ(ctx context.Context, goCmd string, offline bool) ([]string, error) {
+	env := nodeimage.GoEnv()
+	if offline {
+		env = append(env, "GOPROXY=off", "GONOPROXY=none") // private modules bypass GOPROXY
+	}
+	if t.Selected == t.Installed {
+		return env, nil
+	}
+	env = append(env, "GOTOOLCHAIN="+t.Selected)
+	_, err := goSetting(ctx, goCmd, "GOVERSION", env)
+	failed, ok := errors.AsType[*nodeimage.CommandError](err)
+	switch {
+	case !ok:
+		return env, err
+	case offline:
+		return nil, &ToolchainError{Reason: fmt.Sprintf("%s is too old, and offline mode forbids downloading %s", t.Installed, t.Selected)}
+	}
+	return nil, &ToolchainError{Reason: fmt.Sprintf("%s is too old, and downloading %s failed: %s", t.Installed, t.Selected, failed.Output)}
+}
+
+// goEnv returns the environment of a go command that needs at least the given Go version.
+func (b *builder) goEnv(ctx context.Context, need string) ([]string, error) {
+	t, err := selectToolchain(ctx, b.r.Env.Go, need)
+	if err != nil {
+		return nil, err
+	}
+	return t.environ(ctx, b.r.Env.Go, b.opts.Offline)
+}
+
+// goVersion returns the version of the installed go command, such as "go1.26.8".
 func goVersion(ctx context.Context, goCmd string) (string, error) {
-	cmd := exec.CommandContext(ctx, goCmd, "env", "GOVERSION")
-	cmd.Env = nodeimage.GoEnv()
-	out, err := cmd.Output()
+	out, err := goSetting(ctx, goCmd, "GOVERSION", nodeimage.GoEnv())
+	if err != nil {
+		return "", err
+	}
+	v, _, _ := strings.Cut(out, " ")
+	if !version.IsValid(v) {
+		return "", &ToolchainError{Reason: fmt.Sprintf("%s reports the unknown version %q", goCmd, out)}
+	}
+	return v, nil
+}
+
+// goSetting runs "go env NAME".
+func goSetting(ctx context.Context, goCmd, name string, env []string) (string, error) {
+	var out nodeimage.Tail
+	cmd := exec.CommandContext(ctx, goCmd, "env", name)
+	cmd.Env, cmd.Stdout = env, &out
+	err := nodeimage.RunCommand(ctx, cmd, moduleProxy)
 	if ctx.Err() != nil {
 		return "", context.Cause(ctx)
 	}
-	if errors.Is(err, exec.ErrNotFound) || (err != nil && cmd.Process == nil) {
-		return "", &ToolchainError{Reason: "no Go toolchain found: " + err.Error()}
+	if err != nil && cmd.Process == nil {
+		return "", &ToolchainError{Reason: "no Go toolchain found: " + strings.TrimSpace(err.Error())}
 	}
-	if err != nil {
-		return "", fmt.Errorf("asking %s for its version: %w", goCmd, err)
-	}
-	got := strings.Fields(string(bytes.TrimSpace(out)))
-	if len(got) == 0 || !version.IsValid(got[0]) {
-		return "", &ToolchainError{Reason: fmt.Sprintf("%s says its version is %q", goCmd, bytes.TrimSpace(out))}
-	}
-	return got[0], nil
+	return out.String(), err
 }
 
-// checkToolchain compares the toolchain with what the module graphs ask for.
-func checkToolchain(have string, graphs []nodeimage.GraphInput) error {
+// requiredGo returns the oldest toolchain that accepts all the graphs.
+func requiredGo(graphs ...nodeimage.GraphInput) (string, error) {
+	var need string
 	for _, g := range graphs {
 		f, err := modfile.ParseLax(g.Name, g.ModFile, nil)
 		if err != nil {
-			return fmt.Errorf("module graph %s: %w", g.Name, err)
+			return "", fmt.Errorf("module graph %s: %w", g.Name, err)
 		}
-		if f.Go != nil && version.Compare(have, "go"+f.Go.Version) < 0 {
-			return &ToolchainError{Reason: fmt.Sprintf("%s is too old: %s %s needs go%s", have, g.Name, g.Version, f.Go.Version)}
+		if f.Go != nil {
+			need = newerGo(need, "go"+f.Go.Version)
 		}
 	}
-	return nil
+	if need != "" && need == version.Lang(need) { // go1.26 is a language version, not a release
+		need += ".0"
+	}
+	return need, nil
 }
+
+// newestGo returns the oldest toolchain that accepts all embedded module graphs.
+var newestGo = sync.OnceValues(func() (string, error) {
+	names, err := fs.Glob(configs.Modules, "modules/*/mod")
+	if err != nil {
+		return "", err
+	}
+	graphs := make([]nodeimage.GraphInput, len(names))
+	for i, name := range names {
+		graphs[i].Name = name
+		if graphs[i].ModFile, err = fs.ReadFile(configs.Modules, name); err != nil {
+			return "", err
+		}
+	}
+	return requiredGo(graphs...)
+})
+
+func newerGo(a, b string) string { return slices.MaxFunc([]string{a, b}, version.Compare) }

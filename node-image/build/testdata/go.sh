@@ -1,12 +1,20 @@
 #!/bin/sh
 # A go command for tests: "builds" programs that hold their package's name.
 echo "$*" >> "$FAKE_DIR/go.log"
+echo "$1 GOTOOLCHAIN=$GOTOOLCHAIN GOPROXY=$GOPROXY GOOS=$GOOS" >> "$FAKE_DIR/go-env.log"
+goroot=$FAKE_DIR/goroot
+case $GOTOOLCHAIN in go1*) # downloads the toolchain unless it is in the module cache
+  goroot=$FAKE_DIR/modules/$GOTOOLCHAIN
+  if [ ! -d "$goroot" ] && [ "$GOPROXY" = off ]; then echo "go: toolchain not available" >&2; exit 1; fi ;;
+esac
+mkdir -p "$goroot"
 if [ "$1" != env ] && [ -e "$FAKE_DIR/go.fails" ]; then cat "$FAKE_DIR/go.fails" >&2; exit 1; fi
 case $1 in
 env)
   case $2 in
   GOVERSION) cat "$FAKE_DIR/go.version" ;;
-  -json) echo "{\"GOROOT\": \"$FAKE_DIR/goroot\", \"GOMODCACHE\": \"/modules\", \"GOCACHE\": \"$FAKE_DIR/gocache\"}" ;;
+  GOTOOLCHAIN) echo "${GOTOOLCHAIN:-auto}" ;;
+  -json) echo "{\"GOROOT\": \"$goroot\", \"GOMODCACHE\": \"$FAKE_DIR/modules\", \"GOCACHE\": \"$FAKE_DIR/gocache\"}" ;;
   esac ;;
 list)
   case $* in

@@ -1,6 +1,7 @@
 #!/bin/sh
 # An mmdebstrap for tests: a root with a few files.
 echo "$*" >> "$FAKE_DIR/mmdebstrap.log"
+for arg; do case $arg in --keyring=*) cp -p "${arg#*=}" "$FAKE_DIR/used.gpg" ;; esac; done
 for out; do case $out in *.tar) break ;; esac; done
 root=$(mktemp -d)
 mkdir -p "$root/etc/apt" "$root/usr/bin" "$root/usr/sbin" "$root/var/lib/dpkg" "$root/dev" "$root/usr/share/doc/busybox-static"
