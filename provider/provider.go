@@ -103,6 +103,9 @@ type Access struct {
 	Apart bool
 	// Inside: this process runs in the host cluster, and reaches a Node.Service.
 	Inside bool
+	// Unrouted: the host has no route to the nodes' network, so only published ports reach a
+	// cluster. That is so with most engines in a VM, and with rootless and remote ones.
+	Unrouted bool
 }
 
 // SeesFiles reports whether a path means the same to the engine as to this process.
@@ -128,8 +131,11 @@ type Host struct {
 	Engine string
 	// APIVersion is as the engine writes it.
 	APIVersion string
-	// Local reports whether the engine runs on this machine. Endpoint is where it answers,
-	// without credentials.
+	// SharesKernel reports whether nodes are known to run on this process's kernel, so that its
+	// /proc and /sys describe theirs. SharesFiles adds the file system: /dev, /lib/modules, DataRoot.
+	SharesKernel, SharesFiles bool
+	// Local reports whether the engine answers on this machine; it may still run in a VM.
+	// Endpoint is where it answers, without credentials.
 	Local    bool
 	Endpoint string
 	Kernel   string

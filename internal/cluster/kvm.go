@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"slices"
-	"strings"
 
 	"github.com/kluster-project/kluster/internal/cri"
 	"github.com/kluster-project/kluster/provider"
@@ -40,10 +39,9 @@ func needsKVM(name string) bool {
 // hasKVM looks at this machine's files, which tell only of a host with the same kernel. It
 // asks sysfs, as nodes do: a command in a container may have no /dev/kvm where they get one.
 func hasKVM(host provider.Host, root fs.FS) (has, known bool) {
-	release, err := fs.ReadFile(root, "proc/sys/kernel/osrelease")
-	if err != nil || !host.Local || strings.TrimSpace(string(release)) != host.Kernel {
+	if !host.SharesKernel {
 		return false, false
 	}
-	_, err = fs.Stat(root, "sys/class/misc/kvm/dev")
+	_, err := fs.Stat(root, "sys/class/misc/kvm/dev")
 	return err == nil, true
 }

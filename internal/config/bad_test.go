@@ -18,9 +18,7 @@ func TestBadFiles(t *testing.T) {
 	}
 	for _, file := range files {
 		t.Run(filepath.Base(file), func(t *testing.T) {
-			o := testOptions()
-			o.KernelHasIPVS = false
-			_, err := Load(file, nil, Flags{}, o)
+			_, err := Load(file, nil, Flags{}, testOptions())
 			if err == nil {
 				t.Fatal("no error")
 			}

@@ -51,8 +51,6 @@ type Options struct {
 	// AddonOCIRuntimes are, by the names of add-ons, the OCI runtimes that nodes must have
 	// for them.
 	AddonOCIRuntimes map[string]string
-	// KernelHasIPVS allows kubeProxyMode ipvs in a kind file.
-	KernelHasIPVS bool
 	// IsNodeImage reports whether the engine has a node image of kluster's by that name, which may
 	// be one of kind's; nil says no.
 	IsNodeImage func(ref string) bool

@@ -17,7 +17,6 @@ func testOptions() Options {
 		OCIRuntimes:        []string{"runc", "crun"},
 		Addons:             []string{"overlay", "figures"},
 		PodNetworks:        []string{"overlay"},
-		KernelHasIPVS:      true,
 		PathExists:         func(string) bool { return true },
 		WorkDir:            "/home/me/work",
 	}

@@ -31,7 +31,7 @@ func resolveNetworking(w *wish, c *Cluster, o Options, p *problems) {
 		net.APIBalancer = choice(spec.APIBalancer, loadbalancer.Names(), "networking.apiBalancer", p)
 	}
 	net.LoadBalancerPorts = balancerPorts(w, net.LoadBalancer, p)
-	net.KubeProxyMode = proxyMode(w, o, p)
+	net.KubeProxyMode = proxyMode(w, p)
 	net.DNSSearch = spec.DNSSearch
 	net.APIServerPort = hostPort(w, spec.APIServerPort, "networking.apiServerPort", p)
 	net.APIServerAddress = apiServerAddress(spec, net.IPFamily, p)
@@ -51,14 +51,11 @@ func choice(written string, known []string, field string, p *problems) string {
 	return written
 }
 
-// proxyMode knows ipvs for a kind file only, where the kernel has it.
-func proxyMode(w *wish, o Options, p *problems) string {
+// proxyMode knows ipvs for a kind file only. Create checks the kernel.
+func proxyMode(w *wish, p *problems) string {
 	const field = "networking.kubeProxyMode"
 	if w.Networking.KubeProxyMode != "ipvs" || !w.kind {
 		return choice(w.Networking.KubeProxyMode, proxyModes, field, p)
-	}
-	if !o.KernelHasIPVS {
-		p.add(field, "use iptables or nftables, or load the kernel module ip_vs", "this host's kernel has no IPVS")
 	}
 	return "ipvs"
 }

@@ -4,7 +4,6 @@
 package local
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -12,7 +11,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/kluster-project/kluster/internal/addons"
@@ -107,7 +105,6 @@ func Config() (config.Options, error) {
 		KubernetesVersions: catalog.Versions(),
 		Runtimes:           cri.Known(),
 		OCIRuntimes:        cri.OCINames(),
-		KernelHasIPVS:      kernelHas("ip_vs"),
 		PathExists: func(path string) bool {
 			_, err := os.Stat(path)
 			return err == nil
@@ -131,24 +128,4 @@ func readSome(path string) ([]byte, error) {
 		err = fmt.Errorf("it is larger than %d MiB", maxFileSize>>20)
 	}
 	return text, err
-}
-
-// kernelHas reports whether the running kernel has a module, loaded, built in or
-// there to be loaded.
-func kernelHas(module string) bool {
-	if _, err := os.Stat("/sys/module/" + module); err == nil {
-		return true
-	}
-	release, err := os.ReadFile("/proc/sys/kernel/osrelease")
-	if err != nil {
-		return false
-	}
-	for _, list := range []string{"modules.builtin", "modules.dep"} {
-		// A host without these lists has no modules to load.
-		names, err := os.ReadFile(filepath.Join("/lib/modules", strings.TrimSpace(string(release)), list))
-		if err == nil && bytes.Contains(names, []byte("/"+module+".ko")) {
-			return true
-		}
-	}
-	return false
 }

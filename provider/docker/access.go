@@ -17,7 +17,7 @@ import (
 // Access implements provider.Provider.
 func (p *Provider) Access(ctx context.Context) (provider.Access, error) {
 	if !p.endpoint.local() {
-		return provider.Access{Host: p.endpoint.hostname()}, nil
+		return provider.Access{Host: p.endpoint.hostname(), Unrouted: true}, nil
 	}
 	if id := ownContainer(); id != "" {
 		machine, err := p.networkOwner(ctx, id)
@@ -25,8 +25,17 @@ func (p *Provider) Access(ctx context.Context) (provider.Access, error) {
 			return provider.Access{Machine: machine}, err
 		}
 	}
-	apart, err := p.isApart(ctx)
-	return provider.Access{Apart: apart}, err
+	shared, err := p.shared(ctx)
+	if err != nil {
+		return provider.Access{}, err
+	}
+	info, err := p.info(ctx)
+	if err != nil {
+		return provider.Access{}, fmt.Errorf("asking the engine about its host: %w", explain(err))
+	}
+	// A rootless engine always has its own network namespace, and forwards what it publishes.
+	apart := !isRootless(info) && inOtherNetwork(p.daemonPID(ctx))
+	return provider.Access{Apart: apart, Unrouted: apart || !routesToContainers(info, shared)}, nil
 }
 
 // ownContainer is the container that this process runs in, "" for none.
@@ -66,20 +75,15 @@ func (p *Provider) networkOwner(ctx context.Context, id string) (string, error) 
 	return found.ID, nil
 }
 
-// isApart reports whether the engine listens in another network namespace than this process
-// is in. A rootless engine always does, and hands on what it publishes.
-func (p *Provider) isApart(ctx context.Context) (bool, error) {
-	pid := enginePID(p.endpoint.host)
+// inOtherNetwork reports whether a process is known to be in another network namespace than
+// this one. Only root may look.
+func inOtherNetwork(pid int) bool {
 	own, err := os.Readlink(filepath.Join(procDir, "self/ns/net"))
 	if err != nil || pid == 0 {
-		return false, nil
+		return false
 	}
 	its, err := os.Readlink(filepath.Join(procDir, strconv.Itoa(pid), "ns/net"))
-	if err != nil || its == own { // only root may look
-		return false, nil
-	}
-	host, err := p.Host(ctx)
-	return !host.Rootless, err
+	return err == nil && its != own
 }
 
 // hostname is the endpoint's machine.

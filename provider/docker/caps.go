@@ -22,7 +22,7 @@ const procDir = "/proc"
 // not to be seen, what it can start. Newer engines give all that they have, and those in a
 // virtual machine have all. It is an error while the engine holds no image to try.
 func (p *Provider) lackedCaps(ctx context.Context) ([]string, error) {
-	if pid := enginePID(p.endpoint.host); pid != 0 && p.endpoint.local() {
+	if pid := p.daemonPID(ctx); pid != 0 {
 		return missingCaps(pid), nil
 	}
 	if !p.apiBefore("1.42") {
@@ -131,6 +131,15 @@ func statusField(status []byte, name string) (string, bool) {
 		}
 	}
 	return "", false
+}
+
+// daemonPID is the engine's process, 0 if it is not visible. A dockerd on the client's machine
+// says nothing about an engine in a VM.
+func (p *Provider) daemonPID(ctx context.Context) int {
+	if shared, err := p.shared(ctx); err != nil || !shared.kernel {
+		return 0
+	}
+	return enginePID(p.endpoint.host)
 }
 
 // enginePID is the process of the engine behind host, 0 if it is not found.

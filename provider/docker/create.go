@@ -42,17 +42,28 @@ func (p *Provider) CreateNode(ctx context.Context, spec provider.NodeSpec) (prov
 	return p.node(ctx, id)
 }
 
-// create makes the container. Engines refuse to drop a capability that they do
-// not know, and such a one is not among all of theirs: it is left out.
+// create creates the container. If the engine rejects an optional part of the request, it
+// tries again without: a capability to drop that the engine does not know, or a host directory
+// that its machine lacks.
 func (p *Provider) create(ctx context.Context, name string, req *request) (id string, err error) {
-	for {
-		made, err := p.api.ContainerCreate(ctx, req.config, req.host, req.network, nil, name)
-		known := knownCaps(req.host.CapDrop, err)
-		if err == nil || len(known) == len(req.host.CapDrop) {
+	for h := req.host; ; {
+		made, err := p.api.ContainerCreate(ctx, req.config, h, req.network, nil, name)
+		caps, mounts := knownCaps(h.CapDrop, err), validMounts(h.Mounts, err)
+		if len(caps) == len(h.CapDrop) && len(mounts) == len(h.Mounts) {
 			return made.ID, err
 		}
-		req.host.CapDrop = known
+		h.CapDrop, h.Mounts = caps, mounts
 	}
+}
+
+// validMounts omits the hostFolders that the engine's error names.
+func validMounts(mounts []mount.Mount, err error) []mount.Mount {
+	if err == nil || !strings.Contains(err.Error(), "invalid mount config") {
+		return mounts
+	}
+	return slices.DeleteFunc(slices.Clone(mounts), func(m mount.Mount) bool {
+		return m.Type == mount.TypeBind && strings.Contains(err.Error(), m.Source)
+	})
 }
 
 // knownCaps are those that the engine's error does not call unknown.

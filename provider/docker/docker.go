@@ -29,6 +29,7 @@ type Provider struct {
 	version func(context.Context) (types.Version, error)
 	info    func(context.Context) (system.Info, error)
 	missing func(context.Context) ([]string, error)
+	shared  func(context.Context) (sharing, error)
 }
 
 var _ provider.Provider = (*Provider)(nil)
@@ -53,6 +54,7 @@ func New(ctx context.Context) (*Provider, error) {
 	}
 	p := &Provider{api: api, endpoint: end, proxies: proxyEnv(file, end.host)}
 	p.info, p.version, p.missing = provider.Once(api.Info), provider.Once(api.ServerVersion), provider.Once(p.lackedCaps)
+	p.shared = provider.Once(p.findSharing)
 	if err := p.negotiate(ctx); err != nil {
 		api.Close()
 		return nil, err

@@ -30,15 +30,21 @@ func (p *Provider) Host(ctx context.Context) (provider.Host, error) {
 	if err != nil {
 		return provider.Host{}, fmt.Errorf("asking the engine about its host: %w", explain(err))
 	}
+	shared, err := p.shared(ctx)
+	if err != nil {
+		return provider.Host{}, err
+	}
 	missing, _ := p.missing(ctx) // nobody can tell yet
 	cgroups, _ := strconv.Atoi(info.CgroupVersion)
 	free := int64(0)
-	if p.endpoint.local() {
+	if shared.files {
 		free = freeBytes(info.DockerRootDir)
 	}
 	return provider.Host{
 		Engine:         engineName(version) + " " + version.Version,
 		APIVersion:     p.api.ClientVersion(),
+		SharesKernel:   shared.kernel,
+		SharesFiles:    shared.files,
 		Local:          p.endpoint.local(),
 		Endpoint:       p.endpoint.address(),
 		Kernel:         info.KernelVersion,

@@ -2,7 +2,6 @@ package docker
 
 import (
 	"net/netip"
-	"slices"
 	"testing"
 	"time"
 
@@ -23,7 +22,7 @@ func TestPrivilegedRequest(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			req.system(spec, facts{rootless: test.rootless, dropCaps: []string{"CAP_SYS_TIME"}, exists: func(string) bool { return true }})
+			req.system(spec, facts{rootless: test.rootless, dropCaps: []string{"CAP_SYS_TIME"}})
 			if h := req.host; !h.Privileged || len(h.CapDrop) > 0 {
 				t.Errorf("privileged %v, without %v", h.Privileged, h.CapDrop)
 			}
@@ -46,9 +45,7 @@ func TestSystemRequest(t *testing.T) {
 	}
 	req.system(spec, facts{
 		dropCaps: []string{"CAP_SYS_RESOURCE"},
-		exists: func(path string) bool {
-			return !slices.Contains([]string{"/dev/fuse", "/dev/net/tun", "/dev/kvm"}, path)
-		},
+		devices:  []string{"/dev/kmsg"},
 	})
 	h := req.host
 	type view struct {
@@ -67,14 +64,14 @@ func TestSystemRequest(t *testing.T) {
 	want := view{
 		CapAdd: []string{"ALL"}, CapDrop: []string{"CAP_SYS_RESOURCE"},
 		Security: []string{"seccomp=unconfined", "apparmor=unconfined", "label=disable", "no-new-privileges=false"},
-		Binds:    []string{"/lib/modules:/lib/modules:ro"}, Env: []string{"A=1", "B=2", "container=docker"},
-		Hosts: []string{"api:127.0.0.1"}, Rules: []string{"a *:* rwm"},
+		Env:      []string{"A=1", "B=2", "container=docker"},
+		Hosts:    []string{"api:127.0.0.1"}, Rules: []string{"a *:* rwm"},
 		Devices: []container.DeviceMapping{{PathOnHost: "/dev/kmsg", PathInContainer: "/dev/kmsg", CgroupPermissions: "rwm"}},
 		Tmpfs:   map[string]string{"/run": "", "/tmp": ""},
 		Sysctls: map[string]string{"net.ipv6.conf.all.disable_ipv6": "0", "net.ipv6.conf.all.forwarding": "1"},
 		Mounts: []mount.Mount{{Type: mount.TypeVolume, Target: "/var/lib/etcd", VolumeOptions: &mount.VolumeOptions{
 			NoCopy: true, Labels: map[string]string{"l": "v"},
-		}}},
+		}}, {Type: mount.TypeBind, Source: "/lib/modules", Target: "/lib/modules", ReadOnly: true}},
 		Endpoint: network.EndpointIPAMConfig{IPv4Address: "10.0.0.2", IPv6Address: "fd00::2"},
 		NanoCPUs: 1_500_000_000, Memory: 1 << 30, MemorySwap: 1 << 30,
 		Restart: container.RestartPolicyAlways, Cgroupns: container.CgroupnsModePrivate,

@@ -3,11 +3,11 @@ package docker
 import (
 	"context"
 	"net/netip"
-	"os"
-	"runtime"
+	"path"
 	"slices"
 
 	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/mount"
 
 	"github.com/kluster-project/kluster/provider"
 )
@@ -19,17 +19,22 @@ type facts struct {
 	rootless bool
 	// dropCaps must be named as dropped when all are asked for.
 	dropCaps []string
-	// exists reports whether a path exists on the engine's machine.
-	exists func(path string) bool
+	// devices are those that the engine's machine is known to have. Asking for a missing one
+	// fails the start; a node creates the others itself when it boots.
+	devices []string
+	// noCgroupNS: the engine's kernel is known to lack cgroup namespaces.
+	noCgroupNS bool
 }
 
 // systemFacts looks at the engine and its machine. Engines from API 1.42 on
 // take "all" for those they have themselves, and refuse to drop one they lack.
 func (p *Provider) systemFacts(ctx context.Context) facts {
-	f := facts{dropCaps: withheldCaps(), exists: func(path string) bool {
-		_, err := os.Stat(path)
-		return err == nil
-	}}
+	f := facts{dropCaps: withheldCaps()}
+	shared, _ := p.shared(ctx) // after an error nothing counts as shared
+	if shared.files {
+		f.devices = slices.DeleteFunc(whats(devices), func(device string) bool { return !exists(device) })
+	}
+	f.noCgroupNS = shared.kernel && !exists(path.Join(procDir, "self/ns/cgroup"))
 	if info, err := p.info(ctx); err == nil { // else the create fails, and says more
 		f.rootless = isRootless(info)
 	}
@@ -118,24 +123,21 @@ func (r *request) system(spec provider.NodeSpec, f facts) {
 	// Empty, not nil: nil asks for the engine's own lists.
 	h.MaskedPaths, h.ReadonlyPaths = []string{}, []string{}
 	h.DeviceCgroupRules = whats(deviceRules)
-	for _, path := range whats(devices) {
-		if f.exists(path) {
-			h.Devices = append(h.Devices, container.DeviceMapping{
-				PathOnHost: path, PathInContainer: path, CgroupPermissions: "rwm",
-			})
-		}
+	for _, device := range f.devices {
+		h.Devices = append(h.Devices, container.DeviceMapping{PathOnHost: device, PathInContainer: device, CgroupPermissions: "rwm"})
 	}
-	if runtime.GOOS != "linux" || f.exists("/proc/self/ns/cgroup") {
+	if !f.noCgroupNS {
 		h.CgroupnsMode = container.CgroupnsModePrivate
 	}
-	for _, path := range whats(hostFolders) {
-		if f.exists(path) {
-			h.Binds = append(h.Binds, path+":"+path+":ro")
+	for _, dir := range whats(hostFolders) {
+		if !slices.ContainsFunc(spec.Mounts, func(m provider.Mount) bool { return path.Clean(m.Path) == dir }) {
+			// Unlike Binds, this form has the engine reject a missing source; see Provider.create.
+			h.Mounts = append(h.Mounts, mount.Mount{Type: mount.TypeBind, Source: dir, Target: dir, ReadOnly: true})
 		}
 	}
-	for _, path := range whats(memoryFolders) {
-		if _, ok := h.Tmpfs[path]; !ok {
-			h.Tmpfs[path] = ""
+	for _, dir := range whats(memoryFolders) {
+		if _, ok := h.Tmpfs[dir]; !ok {
+			h.Tmpfs[dir] = ""
 		}
 	}
 	if _, ok := spec.Env["container"]; !ok {

@@ -69,6 +69,11 @@ func (c *creation) lookAtHost(ctx context.Context) error {
 	if err := c.checkRuntimes(ctx); err != nil {
 		return err
 	}
+	if c.Cfg.Networking.KubeProxyMode == "ipvs" {
+		if err := c.CheckIPVS(host); err != nil {
+			return err
+		}
+	}
 	if err := c.checkDisk(); err != nil {
 		return err
 	}

@@ -158,6 +158,10 @@ func (c *creation) summary(ctx context.Context) (*cluster.Summary, error) {
 	for _, note := range cluster.Exposed(c.Cfg.Networking) {
 		c.Note(note)
 	}
+	if c.access.Unrouted {
+		c.Note("LoadBalancer and node addresses are not reachable from the host; " +
+			"forward a host port to a LoadBalancer Service with: kluster port add 8080:80 --cluster " + c.Cfg.Name)
+	}
 	c.noteRuntimes()
 	nodes, err := c.Manager.Nodes(ctx, c.Cfg.Name)
 	if err != nil {

@@ -1,0 +1,77 @@
+package docker
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/system"
+)
+
+// sharing is what this process is known to share with the engine. A local socket proves
+// nothing: it may forward to a VM or another machine, or be mounted into a container.
+type sharing struct {
+	kernel bool // /proc and /sys describe the engine's kernel
+	files  bool // /dev, /lib/modules and the data root are the engine's, too
+}
+
+// clientFacts describe the machine that this process runs on.
+type clientFacts struct {
+	kernel, hostname string
+	inEngine         bool // it runs in one of the engine's containers
+	seesDaemon       bool // dockerd itself listens on the socket
+	seesDataRoot     bool
+}
+
+// sharedWith compares the client with an engine at a local endpoint. Equal kernel releases
+// are not enough: Docker Desktop has that of WSL 2, and a VM may have that of its host.
+func (c clientFacts) sharedWith(info system.Info, socket bool) sharing {
+	if c.kernel == "" || c.kernel != info.KernelVersion {
+		return sharing{}
+	}
+	sameName := c.hostname == info.Name
+	return sharing{
+		kernel: sameName || c.inEngine || c.seesDaemon,
+		files:  sameName && socket && !c.inEngine && c.seesDataRoot,
+	}
+}
+
+func (p *Provider) findSharing(ctx context.Context) (sharing, error) {
+	if !p.endpoint.local() {
+		return sharing{}, nil
+	}
+	info, err := p.info(ctx)
+	if err != nil {
+		return sharing{}, fmt.Errorf("asking the engine about its host: %w", explain(err))
+	}
+	// What cannot be read stays empty and matches no engine.
+	release, _ := os.ReadFile(filepath.Join(procDir, "sys/kernel/osrelease"))
+	hostname, _ := os.Hostname()
+	c := clientFacts{kernel: strings.TrimSpace(string(release)), hostname: hostname, seesDataRoot: exists(info.DockerRootDir)}
+	if path, ok := socketPath(p.endpoint.host); ok {
+		c.seesDaemon = processName(listenerPID(path)) == "dockerd"
+	}
+	if id := ownContainer(); id != "" {
+		_, err := p.api.ContainerInspect(ctx, id)
+		if err != nil && !errdefs.IsNotFound(err) {
+			return sharing{}, fmt.Errorf("looking up the container that this command runs in: %w", explain(err))
+		}
+		c.inEngine = err == nil
+	}
+	return c.sharedWith(info, p.endpoint.isSocket()), nil
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+// routesToContainers reports whether the host of an engine at a local endpoint reaches
+// container addresses. OrbStack sets up routes into its VM; Docker Desktop and Colima do not.
+// A rootless engine keeps its bridges in its own network namespace.
+func routesToContainers(info system.Info, shared sharing) bool {
+	return info.OperatingSystem == "OrbStack" || shared.kernel && !isRootless(info)
+}
