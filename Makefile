@@ -9,7 +9,7 @@ SHELL := /bin/bash
 # compiles once what they share.
 export GOFLAGS += -buildvcs=false -trimpath -gcflags=all=-dwarf=false
 # Tests never reach upstream's servers: they compile, or download from the test bed on loopback.
-TESTS := test unit integration integration-all framework smoke conformance chaos pods snapshots offline readme vm engine-restarts downloads versions bench
+TESTS := test unit integration integration-all framework smoke conformance chaos pods snapshots offline readme vm engine-restarts downloads versions release-test bench
 $(TESTS): export KLUSTER_UPSTREAM ?= off
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo devel)
 COMMIT := $(shell git rev-parse HEAD 2>/dev/null)
@@ -27,7 +27,7 @@ BIN ?= bin
 OVERLAY ?=
 # Where "make install" puts the program: $(PREFIX)/bin.
 PREFIX ?= $(shell test -w /usr/local/bin && echo /usr/local || echo $(HOME)/.local)
-# Nodes that "make cluster" makes.
+# Nodes that "make cluster" creates.
 NODES ?= 3
 # Flags of "kluster e2e run" for "make conformance".
 E2E ?=
@@ -43,11 +43,10 @@ KIND_IMAGE ?=
 VM ?= root user
 # How long "make fuzz" gives each fuzz test.
 FUZZTIME ?= 10s
+# The vulnerability database of "make vulncheck".
+VULNDB ?= https://vuln.go.dev
 # 1: unit tests that need a Docker engine fail where there is none, else they skip.
 KLUSTER_REQUIRE_ENGINE ?= 1
-
-# What mmdebstrap needs where it does not run as root.
-UIDMAP := $(if $(filter 0,$(shell id -u)),,newuidmap=uidmap)
 
 # Runs a command that compiles Go, with a quicker compiler where that pays.
 QUICKGO := bin/quickgo
@@ -59,10 +58,10 @@ suite = $(SPECS) -v -timeout 120m ./e2e/suites/$(1) -ginkgo.v
 
 .PHONY: help
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 .PHONY: cluster
-cluster: build engine ## make a cluster of three nodes, from nothing but Go, git and root or a Docker engine
+cluster: build engine ## create a three-node cluster; needs Go, git, and Docker or root on Debian or Ubuntu
 	KLUSTER=$(KLUSTER) hack/cluster.sh $(NODES)
 	$(KLUSTER) kubectl --cluster kluster --save bin/kubectl
 	@echo "next: $(KLUSTER) kubectl --cluster kluster -- get nodes"
@@ -79,18 +78,24 @@ $(QUICKGO): $(wildcard hack/quickgo/*.go internal/quickgo/*.go)
 
 .PHONY: install
 install: build ## install bin/kluster to PREFIX/bin: /usr/local, or ~/.local where you may not write there
-	@install -D -m 755 $(KLUSTER) $(PREFIX)/bin/kluster
+	@mkdir -p $(PREFIX)/bin
+	@install -m 755 $(KLUSTER) $(PREFIX)/bin/kluster
 	@case ":$$PATH:" in *:$(PREFIX)/bin:*) ;; *) note=", which is not on your PATH" ;; esac; \
 		echo "kluster is in $(PREFIX)/bin$${note:-}"
 
 .PHONY: release
-release: ## make all that people download, of the tag that HEAD has, in dist/
+release: ## build the archives and packages of HEAD's tag in dist/ (docs/releasing.md)
 	hack/need.sh jq=jq
 	hack/release/release.sh
 
 .PHONY: release-images
-release-images: build engine ## make node images for VERSIONS of Kubernetes in dist/, and push them to the repository IMAGES
-	hack/release/images.sh
+release-images: build engine ## build this architecture's node images for VERSIONS of Kubernetes in dist/, and push them to the repository IMAGES
+	hack/need.sh jq=jq
+	VERSION=$(VERSION) hack/release/images.sh
+
+.PHONY: release-index
+release-index: ## publish IMAGES:VERSION for VERSIONS of Kubernetes, from the images that release-images pushed for amd64 and arm64
+	hack/release/index.sh
 
 .PHONY: release-test
 release-test: ## make a release of what is committed, and use it as people do, in a bare Debian too (as root)
@@ -100,12 +105,17 @@ release-test: ## make a release of what is committed, and use it as people do, i
 .PHONY: tools
 tools: build engine ## install what tests need: a C compiler, a Docker engine, programs that unit tests run
 	hack/need.sh gcc=gcc /usr/include/stdlib.h=libc6-dev jq=jq curl=curl
-	hack/need.sh --wish "some unit tests will be skipped" haproxy=haproxy nft=nftables
-	hack/need.sh --wish "e2e's reports are not tried in a browser" 'chromium-headless-shell=chromium-headless-shell|chromium' || echo "note: no browser: tests that need one are skipped" >&2
+	hack/need.sh --optional "some unit tests will be skipped" haproxy=haproxy nft=nftables
+	hack/need.sh --optional "e2e's reports are not tried in a browser" 'chromium-headless-shell=chromium-headless-shell|chromium' || echo "note: no browser: tests that need one are skipped" >&2
+
+.PHONY: source-tools
+source-tools: ## on Debian or Ubuntu, install what builds a node image from source
+ifneq ($(wildcard /usr/bin/apt-get),)
+	hack/need.sh --optional "node images cannot be built from source" mmdebstrap=mmdebstrap /usr/share/keyrings/debian-archive-keyring.gpg=debian-archive-keyring newuidmap=uidmap
+endif
 
 .PHONY: engine
-engine: build ## find a Docker engine; as root on Debian or Ubuntu install and start one
-	hack/need.sh --wish "a node image cannot be built" mmdebstrap=mmdebstrap /usr/share/keyrings/debian-archive-keyring.gpg=debian-archive-keyring $(UIDMAP)
+engine: build source-tools ## find a Docker engine; as root on Debian or Ubuntu install and start one
 	KLUSTER=$(KLUSTER) hack/engine.sh
 
 .PHONY: unit
@@ -138,12 +148,20 @@ fuzz: ## let each fuzz test look for new inputs, for FUZZTIME (their known ones 
 	go test ./internal/trace/nodelog -run='^$$' -fuzz='^FuzzReaders$$' -fuzztime=$(FUZZTIME)
 
 .PHONY: lint
-lint: bin/golangci-lint $(QUICKGO) ## run the linters; check that the command compiles for macOS and Windows, and that nothing released is gone
+lint: bin/golangci-lint bin/actionlint $(QUICKGO) ## run the linters; check that the command compiles for macOS and Windows, and that nothing released is gone
 	$(QUICKGO) bin/golangci-lint run ./...
+	bin/actionlint
 	$(QUICKGO) go test ./internal/archtest -run "OtherSystems|Released" # not with the race detector, which makes them slow
 
 bin/golangci-lint: hack/tools/go.mod hack/tools/go.sum | $(QUICKGO)
 	$(QUICKGO) go build -C hack/tools -o $(CURDIR)/bin/ github.com/golangci/golangci-lint/v2/cmd/golangci-lint
+
+bin/actionlint bin/govulncheck: hack/tools/ci/go.mod hack/tools/ci/go.sum | $(QUICKGO)
+	CGO_ENABLED=0 $(QUICKGO) go build -C hack/tools/ci -o $(CURDIR)/bin/ $$(go list -C hack/tools/ci tool | grep /$(@F)$$)
+
+.PHONY: vulncheck
+vulncheck: bin/govulncheck ## look for known vulnerabilities that kluster's code can reach (needs the internet)
+	bin/govulncheck -db $(VULNDB) ./...
 
 .PHONY: integration
 integration: build ## run the specs against real clusters (LABELS= for all)
@@ -162,6 +180,12 @@ integration-all: ## run all specs, the long ones too
 smoke: build ## run a dozen of Kubernetes' own conformance specs on a cluster made for them
 	rm -rf bin/e2e-smoke
 	$(KLUSTER) e2e run --suite smoke --create --report-dir bin/e2e-smoke
+
+.PHONY: upstream
+upstream: ## create a cluster from upstream's real downloads and run the smoke suite; fails if kluster has to compile (needs the internet)
+	go run ./hack/carry -o bin/carry -arch $$(go env GOARCH)
+	$(MAKE) engine OVERLAY=bin/carry/overlay.json
+	KLUSTER=$(KLUSTER) hack/upstream.sh
 
 .PHONY: conformance
 conformance: build engine ## run all of Kubernetes' conformance specs (E2E='--clusters 2' and other flags)

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
-# cluster.sh NODES makes the cluster "kluster", or says that it is there already.
-# KLUSTER is the kluster program. What a killed create left is no cluster: the
-# next create removes it.
+# cluster.sh NODES creates the cluster "kluster" unless it exists. KLUSTER is the kluster
+# binary. What an interrupted create left behind does not count: the next create removes it.
 set -euo pipefail
 
 kluster=${KLUSTER:-bin/kluster}
@@ -9,10 +8,9 @@ clusters=$("$kluster" get clusters)
 status=$(awk '$1 == "kluster" {print $2}' <<<"$clusters")
 case $status in
 '' | creating | incomplete)
-	"$kluster" build node-image
 	"$kluster" create --name kluster --nodes "$1"
 	;;
 *)
-	echo "cluster kluster is there already ($status); to make it anew: $kluster delete kluster" >&2
+	echo "cluster kluster already exists ($status); to recreate it, first run: $kluster delete kluster" >&2
 	;;
 esac

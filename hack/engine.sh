@@ -55,18 +55,18 @@ start_by_hand() {
 }
 
 if [[ ! -x $kluster ]]; then
-	echo "error: no program $kluster: make build" >&2
+	echo "error: $kluster does not exist: run make build" >&2
 	exit 1
 fi
 reachable && exit 0
 if [[ -n ${DOCKER_HOST:-}${DOCKER_CONTEXT:-} ]]; then
-	give_up "unset DOCKER_HOST and DOCKER_CONTEXT to use an engine of this machine"
-fi
-if ((EUID != 0)); then
-	give_up "start a Docker engine that you may use, or run this as root"
+	give_up "unset DOCKER_HOST and DOCKER_CONTEXT to use Docker on the host"
 fi
 if ! command -v dockerd >/dev/null && ! command -v apt-get >/dev/null; then
-	give_up "install a Docker engine: only on Debian and Ubuntu is it done for you"
+	give_up "install and start Docker: https://docs.docker.com/get-started/get-docker/"
+fi
+if ((EUID != 0)); then
+	give_up "start Docker and join the group docker, or run this as root"
 fi
 install_engine
 if [[ -d /run/systemd/system ]]; then

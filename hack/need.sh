@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# need.sh [--wish WHY] WHAT=PACKAGE[|PACKAGE]... ensures that programs (or files,
-# with a slash) are there, and installs the Debian packages of those that are
-# not, if it may; of several packages the first that the release has. What may
-# not be installed is an error, but with --wish only a note.
+# need.sh [--optional CONSEQUENCE] WHAT=PACKAGE[|PACKAGE]... checks that commands (or files,
+# with a slash) exist, and as root installs the Debian packages of the missing ones: of
+# several packages, the first that apt knows. Without root or apt, a missing one is an
+# error, or with --optional a note.
 set -euo pipefail
 
-wish=
-if [[ ${1:-} == --wish ]]; then
-	wish=$2
+consequence=
+if [[ ${1:-} == --optional ]]; then
+	consequence=$2
 	shift 2
 fi
 
@@ -23,8 +23,8 @@ done
 
 if ((EUID != 0)) || ! command -v apt-get >/dev/null; then
 	names=("${choices[@]%%|*}")
-	if [[ -n $wish ]]; then
-		echo "note: $wish: not installed: ${names[*]}" >&2
+	if [[ -n $consequence ]]; then
+		echo "note: $consequence: not installed: ${names[*]}" >&2
 		exit 0
 	fi
 	echo "error: missing: ${names[*]}" >&2

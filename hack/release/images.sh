@@ -1,19 +1,30 @@
 #!/usr/bin/env bash
-# images.sh makes an OCI image layout of node images in dist/ for each VERSIONS of
-# Kubernetes (default: all that kluster knows), and pushes it to the repository IMAGES if
-# that is set. A kluster released with the same IMAGES pulls from there.
+# images.sh saves this architecture's node images to dist/, for each of VERSIONS of Kubernetes
+# (default: all that kluster lists). If IMAGES is set, it pushes them to that repository, under the
+# tags that kluster pulls and under KUBERNETES-ARCH for index.sh. VERSION is kluster's version.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
 arch=$(go env GOARCH)
-if [[ -z ${VERSIONS:-} ]]; then
-	VERSIONS=$(sed -n '/^kubernetes:/,/^graphs:/s/^- version: \([^ ]*\).*/\1/p' configs/components.yaml)
+kluster=${KLUSTER:-bin/kluster}
+# A tag is the digest of the image's inputs, so the released binary must be the one that computes it.
+archive=dist/kluster_${VERSION:-}_linux_$arch.tar.gz
+if [[ -e $archive ]]; then
+	mkdir -p bin/release
+	tar -xzf "$archive" -C bin/release --strip-components=1 bin/kluster
+	kluster=bin/release/kluster
 fi
+versions=${VERSIONS:-$("$kluster" get versions -o name)}
+
 mkdir -p dist
-for version in $VERSIONS; do
+for version in $versions; do
 	layout=dist/kluster-node_${version}_linux_$arch.tar
-	bin/kluster bundle save "$layout" --no-e2e --kubernetes-version "$version"
+	saved=$("$kluster" bundle save "$layout" --no-e2e --kubernetes-version "$version" -o json)
 	if [[ -n ${IMAGES:-} ]]; then
-		bin/kluster bundle push "$layout" "$IMAGES"
+		"$kluster" bundle push "$layout" "$IMAGES"
+		# A bundle also has an image with the local registry, which a create without flags does not use.
+		image=$("$kluster" get images -o json | jq -er --argjson saved "$saved" \
+			'first(.[] | select(IN(.ref; $saved.images[]) and all(.manifest.components[]; .name != "registry"))).ref')
+		CGO_ENABLED=0 go -C hack/release tool crane tag "$IMAGES:${image##*:}" "$version-$arch"
 	fi
 done

@@ -4,6 +4,7 @@ arch: ${ARCH}
 version: ${VERSION}
 maintainer: The kluster project <kluster-project@users.noreply.github.com>
 homepage: https://github.com/kluster-project/kluster
+license: Apache-2.0
 section: admin
 description: |
   Real multi-node Kubernetes clusters on one Docker engine
@@ -11,11 +12,10 @@ description: |
 contents:
 - {src: "${ROOT}/bin/kluster", dst: /usr/bin/kluster, expand: true}
 - {src: "${ROOT}/share/**", dst: /usr/share, expand: true}
-# Debian's zsh looks in a folder of its own.
+# Debian's zsh uses a different directory.
 - {src: ../site-functions/_kluster, dst: /usr/share/zsh/vendor-completions/_kluster, type: symlink, packager: deb}
 overrides:
   deb:
     recommends: [docker.io | docker-ce]
-    suggests: [mmdebstrap, debian-archive-keyring]
 rpm:
   buildhost: localhost

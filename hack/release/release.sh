@@ -1,12 +1,11 @@
 #!/usr/bin/env bash
-# release.sh makes dist/: all that people download, for each of TARGETS. HEAD must
+# release.sh builds the archives and packages of each of TARGETS in dist/. HEAD must
 # have a tag and no changes. The same tag and Go version give the same bytes: all
-# times are those of the tag's commit.
+# timestamps are those of the tag's commit.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 export LC_ALL=C TZ=UTC
 umask 022
-shopt -s nullglob # there may be no LICENSE
 
 version=$(git describe --tags --exact-match 2>/dev/null || true)
 if ! [[ $version =~ ^v[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.-]+)?$ ]]; then
@@ -15,7 +14,7 @@ if ! [[ $version =~ ^v[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.-]+)?$ ]]; then
 	exit 2
 fi
 if [[ -n $(git status --porcelain) ]]; then
-	echo "error: there are files that are not committed: git status" >&2
+	echo "error: the work tree has uncommitted changes: see git status" >&2
 	exit 2
 fi
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
@@ -25,10 +24,10 @@ tools=$PWD/bin/release
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-# program SYSTEM/ARCH compiles kluster as "make build" does, without its symbols. It looks
-# for node images in the repository IMAGES, where release-images puts them.
-program() {
-	GOOS=${1%/*} GOARCH=${1#*/} make --no-print-directory build VERSION="$version" BIN="$work/$1/bin" \
+# binary SYSTEM/ARCH compiles kluster as "make build" does, stripped and with the in-node binaries
+# embedded. It looks for node images in the repository IMAGES, where release-images puts them.
+binary() {
+	GOOS=${1%/*} GOARCH=${1#*/} make --no-print-directory build VERSION="$version" BIN="$work/$1/bin" OVERLAY="$work/carry/overlay.json" \
 		LDFLAGS="-s -w -X github.com/kluster-project/kluster/internal/local.images=${IMAGES:-}"
 }
 
@@ -44,7 +43,7 @@ man_pages() {
 	done
 }
 
-# completions PROGRAM DIR puts them where each shell looks.
+# completions BINARY DIR puts them where each shell looks.
 completions() {
 	mkdir -p "$2"/{bash-completion/completions,zsh/site-functions,fish/vendor_completions.d}
 	"$1" completion bash >"$2/bash-completion/completions/kluster"
@@ -52,35 +51,46 @@ completions() {
 	"$1" completion fish >"$2/fish/vendor_completions.d/kluster.fish"
 }
 
-# sbom PROGRAM prints what a program is made of, in CycloneDX's form.
+# sbom CLI CARRIED... prints the modules of these binaries as a CycloneDX document.
 sbom() {
-	go version -m -json "$1" | jq --arg version "$version" --argjson time "$SOURCE_DATE_EPOCH" -f hack/release/sbom.jq
+	go version -m -json "$@" | jq -L hack/release --slurp --arg version "$version" --argjson time "$SOURCE_DATE_EPOCH" -f hack/release/sbom.jq
 }
 
-# archive DIR FILE packs files alone: unpacked in /usr/local, folders keep their owner.
+# archive DIR FILE packs only files, so that directories in /usr/local keep their owner.
 archive() {
 	(cd "$1" && find . -type f -printf '%P\0' | sort -z) |
 		tar -C "$1" --null --files-from=- --format=gnu --mtime="@$SOURCE_DATE_EPOCH" \
 			--owner=0 --group=0 --numeric-owner --create | gzip -n9 >"$2"
 }
 
+# The targets by "uname -s" and "uname -m". Archives are also published under these names, without a
+# version, so that one command installs the latest release on each.
+declare -A uname=(
+	[linux/amd64]=Linux_x86_64 [linux/arm64]=Linux_aarch64
+	[darwin/amd64]=Darwin_x86_64 [darwin/arm64]=Darwin_arm64
+)
+
+install -D -m 644 -t "$work/share/doc/kluster" README.md CHANGELOG.md LICENSE
 rm -rf dist
 mkdir dist
 # Flags of "make build", for what both are made of.
 CGO_ENABLED=0 go build -C hack/release -trimpath -gcflags=all=-dwarf=false -o "$tools/" tool
+go run ./hack/carry -o "$work/carry" -arch amd64,arm64
 here=linux/$(go env GOHOSTARCH)
-program "$here"
+binary "$here"
 man_pages "$work/share/man/man1"
 completions "$work/$here/bin/kluster" "$work/share"
-install -D -m 644 -t "$work/share/doc/kluster" README.md CHANGELOG.md LICENSE*
 
 all=({linux,darwin,windows}/{amd64,arm64})
 for target in ${TARGETS:-${all[@]}}; do
 	out=dist/kluster_${version}_${target/\//_}
-	program "$target"
+	binary "$target"
 	cp -r "$work/share" "$work/$target/"
+	binaries=("$work/$target"/bin/kluster* "$work"/carry/{amd64,arm64}/*)
+	hack/release/notices.sh "${binaries[@]}" >"$work/$target/share/doc/kluster/THIRD_PARTY_NOTICES"
+	sbom "${binaries[@]}" >"$out.cdx.json"
 	archive "$work/$target" "$out.tar.gz"
-	sbom "$work/$target"/bin/kluster* >"$out.cdx.json"
+	[[ -z ${uname[$target]:-} ]] || cp "$out.tar.gz" "dist/kluster_${uname[$target]}.tar.gz"
 	[[ $target == linux/* ]] || continue
 	for format in deb rpm; do
 		ARCH=${target#*/} VERSION=$version ROOT=$work/$target \

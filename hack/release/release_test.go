@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/google/go-containerregistry/pkg/crane"
 	"github.com/google/go-containerregistry/pkg/registry"
 	"github.com/rogpeppe/go-internal/testscript"
 )
@@ -66,21 +67,29 @@ func release(t *testing.T) string {
 	return clone
 }
 
-// nodeImages are those of the newest Kubernetes, in a registry that goes with the test.
+// nodeImages publishes the images of the default Kubernetes version and returns their repository.
 func nodeImages(t *testing.T, clone string) string {
+	t.Helper()
+	repository := newRepository(t)
+	run(t, "make", "-C", clone, "build")
+	versions := run(t, filepath.Join(clone, "bin", "kluster"), "get", "versions", "-o", "name")
+	newest, _, _ := strings.Cut(versions, "\n")
+	run(t, "make", "-C", clone, "release-images", "IMAGES="+repository, "VERSIONS="+newest)
+	if _, err := crane.Head(repository + ":" + newest + "-" + runtime.GOARCH); err != nil {
+		t.Errorf("the tag for release-index is missing: %v", err)
+	}
+	return repository
+}
+
+// newRepository returns a repository in a registry that runs until the test ends.
+func newRepository(t *testing.T) string {
 	t.Helper()
 	server := httptest.NewServer(registry.New(
 		registry.WithBlobHandler(registry.NewDiskBlobHandler(t.TempDir())),
 		registry.Logger(log.New(io.Discard, "", 0)),
 	))
 	t.Cleanup(server.Close)
-	repository := strings.TrimPrefix(server.URL, "http://") + "/kluster/node"
-	layout := filepath.Join(t.TempDir(), "node.tar")
-	program := filepath.Join(clone, "bin", "kluster")
-	run(t, "make", "-C", clone, "build")
-	run(t, program, "bundle", "save", layout, "--no-e2e")
-	run(t, program, "bundle", "push", layout, repository)
-	return repository
+	return strings.TrimPrefix(server.URL, "http://") + "/kluster/node"
 }
 
 func sums(t *testing.T, clone string) string {
@@ -92,11 +101,17 @@ func sums(t *testing.T, clone string) string {
 	return string(data)
 }
 
-func run(t *testing.T, name string, args ...string) {
+// run returns the standard output of a command that must succeed.
+func run(t *testing.T, name string, args ...string) string {
 	t.Helper()
-	if out, err := exec.CommandContext(t.Context(), name, args...).CombinedOutput(); err != nil {
-		t.Fatalf("%s %v: %v\n%s", name, args, err, out)
+	var stderr strings.Builder
+	cmd := exec.CommandContext(t.Context(), name, args...)
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%s %v: %v\n%s%s", name, args, err, out, &stderr)
 	}
+	return string(out)
 }
 
 // releasePage gives files away as GitHub does: by a redirect to another place.

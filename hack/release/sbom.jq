@@ -1,9 +1,10 @@
-# sbom.jq makes a CycloneDX document of what "go version -m -json" says of a program.
+# sbom.jq turns "go version -m -json" of the CLI and the binaries that it carries into a CycloneDX document.
+include "modules";
 def purl: "pkg:golang/\(.Path)@\(.Version)";
 def component(type): {type: type, "bom-ref": purl, name: .Path, version: .Version, purl: purl};
 
-(.Main | .Version = $version | component("application")) as $main
-| [.Deps[] | .Replace // .] + [{Path: "stdlib", Version: .GoVersion[2:]}]
+(.[0].Main | .Version = $version | component("application")) as $main
+| modules + (map({Path: "stdlib", Version: .GoVersion[2:]}) | unique)
 | map(component("library")) as $parts
 | {
     bomFormat: "CycloneDX",
