@@ -6,6 +6,7 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 export LC_ALL=C TZ=UTC
 umask 022
+shopt -s extglob
 
 version=$(git describe --tags --exact-match 2>/dev/null || true)
 if ! [[ $version =~ ^v[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.-]+)?$ ]]; then
@@ -86,7 +87,7 @@ for target in ${TARGETS:-${all[@]}}; do
 	out=dist/kluster_${version}_${target/\//_}
 	binary "$target"
 	cp -r "$work/share" "$work/$target/"
-	binaries=("$work/$target"/bin/kluster* "$work"/carry/{amd64,arm64}/*)
+	binaries=("$work/$target"/bin/kluster* "$work"/carry/{amd64,arm64}/!(*.zst))
 	hack/release/notices.sh "${binaries[@]}" >"$work/$target/share/doc/kluster/THIRD_PARTY_NOTICES"
 	sbom "${binaries[@]}" >"$out.cdx.json"
 	archive "$work/$target" "$out.tar.gz"
