@@ -256,8 +256,9 @@ func TestPath(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			env := map[string]string{"KUBECONFIG": tt.list, "HOME": tt.home}
-			got, err := Path(tt.explicit, func(k string) string { return env[k] })
+			t.Setenv("KUBECONFIG", tt.list)
+			t.Setenv("HOME", tt.home)
+			got, err := Path(tt.explicit, os.Getenv)
 			if got != tt.want || (err != nil) != tt.fails {
 				t.Errorf("got %q, %v; want %q", got, err, tt.want)
 			}

@@ -8,17 +8,19 @@ import (
 	"slices"
 
 	"k8s.io/client-go/tools/clientcmd"
+	"k8s.io/client-go/util/homedir"
 )
 
 // Paths are the files that kubectl would read, in its order: those of
-// $KUBECONFIG, a list, or else ~/.kube/config.
+// $KUBECONFIG, a list, or else ~/.kube/config. On Windows, kubectl's home
+// directory may also come from USERPROFILE or HOMEDRIVE and HOMEPATH.
 func Paths(getenv func(string) string) ([]string, error) {
 	list := filepath.SplitList(getenv("KUBECONFIG"))
 	list = slices.DeleteFunc(list, func(p string) bool { return p == "" })
 	if len(list) > 0 {
 		return list, nil
 	}
-	home := getenv("HOME")
+	home := homedir.HomeDir()
 	if home == "" {
 		return nil, errors.New("neither KUBECONFIG nor HOME is set: name a file with --kubeconfig")
 	}
