@@ -3,39 +3,33 @@ package bundle
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"strings"
 
-	"github.com/google/go-containerregistry/pkg/authn"
 	"github.com/google/go-containerregistry/pkg/name"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/partial"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
-	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
+
+	"github.com/kluster-project/kluster/provider"
 )
 
 // Registry is a repository of a registry that holds what bundles hold: node images by the
 // tags of their names, and outputs by theirs.
 type Registry struct {
 	repo name.Repository
-	auth authn.Authenticator
+	// Login is the user's for Host; the zero value is anonymous.
+	Login provider.Credentials
 }
 
-// NewRegistry names a repository, "ghcr.io/kluster-project/node". A name and a password may
-// be empty.
-func NewRegistry(repository, username, password string) (*Registry, error) {
+// NewRegistry names a repository, "ghcr.io/kluster-project/node".
+func NewRegistry(repository string) (*Registry, error) {
 	repo, err := name.NewRepository(repository)
 	if err != nil {
 		return nil, fmt.Errorf("repository %q: %w", repository, err)
 	}
-	auth := authn.Anonymous
-	if username != "" {
-		auth = authn.FromConfig(authn.AuthConfig{Username: username, Password: password})
-	}
-	return &Registry{repo, auth}, nil
+	return &Registry{repo: repo}, nil
 }
 
 func (r *Registry) String() string { return r.repo.Name() }
@@ -47,7 +41,7 @@ func (r *Registry) Host() string { return r.repo.RegistryStr() }
 func tagOf(ref string) string { return ref[strings.LastIndexByte(ref, ':')+1:] }
 
 func (r *Registry) options(ctx context.Context) []remote.Option {
-	return []remote.Option{remote.WithContext(ctx), remote.WithAuth(r.auth)}
+	return []remote.Option{remote.WithContext(ctx), remote.WithAuth(r.Login.Authenticator())}
 }
 
 // Image gives a node image by its name; its layers are read when they are asked for, and
@@ -81,8 +75,7 @@ func (r *Registry) Output(ctx context.Context, output string) (out Output, ok bo
 // manifest is nil if there is none.
 func (r *Registry) manifest(ctx context.Context, ref string) (*v1.Manifest, []byte, error) {
 	d, err := remote.Get(r.repo.Tag(tagOf(ref)), r.options(ctx)...)
-	var answer *transport.Error
-	if errors.As(err, &answer) && answer.StatusCode == http.StatusNotFound {
+	if provider.NotPublished(err, r.Login == provider.Credentials{}) {
 		return nil, nil, nil
 	}
 	if err != nil {

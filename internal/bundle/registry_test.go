@@ -38,7 +38,7 @@ func content(t *testing.T, img v1.Image) string {
 func TestARegistryGivesWhatABundleHad(t *testing.T) {
 	server := httptest.NewServer(registry.New(registry.Logger(slog.NewLogLogger(slog.DiscardHandler, 0))))
 	defer server.Close()
-	r, err := NewRegistry(strings.TrimPrefix(server.URL, "http://")+"/team/kluster", "", "")
+	r, err := NewRegistry(strings.TrimPrefix(server.URL, "http://") + "/team/kluster")
 	if err != nil {
 		t.Fatal(err)
 	}

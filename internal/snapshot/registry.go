@@ -3,9 +3,7 @@ package snapshot
 import (
 	"cmp"
 	"context"
-	"errors"
 	"io"
-	"net/http"
 	"slices"
 	"sync/atomic"
 
@@ -13,12 +11,12 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/partial"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
-	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
 	"github.com/google/go-containerregistry/pkg/v1/static"
 	"github.com/google/go-containerregistry/pkg/v1/types"
 
 	"github.com/kluster-project/kluster/internal/encode"
 	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/provider"
 )
 
 // Repository is a snapshot's place in a registry.
@@ -31,15 +29,10 @@ func (r Repository) with(ctx context.Context) []remote.Option {
 	return append(slices.Clip(r.Options), remote.WithContext(ctx))
 }
 
-func isMissing(err error) bool {
-	answer, ok := errors.AsType[*transport.Error](err)
-	return ok && answer.StatusCode == http.StatusNotFound
-}
-
 // Check fails if the registry does not answer, or the tag is taken.
 func (r Repository) Check(ctx context.Context) error {
 	_, err := remote.Head(r.Ref, r.with(ctx)...)
-	if isMissing(err) {
+	if provider.NotPushedYet(err, r.Ref.Context(), r.with(ctx)) {
 		return nil
 	}
 	return cmp.Or(err, failure.New(r.Ref.String()+" is there already", failure.Exit(failure.CodeUsage), failure.Hint("choose another tag")))
@@ -89,7 +82,7 @@ func (u *upload) Compressed() (io.ReadCloser, error) {
 // Open reads the snapshot; its layers are pulled when they are needed.
 func (r Repository) Open(ctx context.Context) (*Snapshot, error) {
 	found, err := remote.Get(r.Ref, r.with(ctx)...)
-	if isMissing(err) {
+	if provider.NotPublished(err, false) {
 		return nil, failure.New("the registry does not have it", failure.Exit(failure.CodeUsage))
 	}
 	if err != nil {

@@ -130,7 +130,7 @@ func (p *Provider) checkRegistry(ctx context.Context) (found, warning string, er
 	if own.Here == "" {
 		return "none is known", "set " + registryVariable + " to one that you may push to and the host nodes pull from, unless they get the node image otherwise", err
 	}
-	if _, err = p.pulled(ctx, own.Below(nodespec.ImageRepository)); errors.Is(err, provider.ErrNotFound) {
+	if _, err = p.pulled(ctx, place{Registry: own.Below(nodespec.ImageRepository), own: true}); errors.Is(err, provider.ErrNotFound) {
 		err = nil
 	}
 	return own.Here + " answers", "", err

@@ -5,14 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"slices"
 	"strings"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
-	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -68,35 +66,47 @@ func (p *Provider) resolve(ctx context.Context, ref string) (image, error) {
 	return img, nil
 }
 
+// place is where an image may be. It is neither own nor published if the user named it in full.
+type place struct {
+	provider.Registry
+	own       bool // in the host cluster's registry, which the user pushes to
+	published bool // in Options.Published
+}
+
 // placesOf are the whole names that an image may have.
-func (p *Provider) placesOf(ctx context.Context, ref string) ([]provider.Registry, error) {
+func (p *Provider) placesOf(ctx context.Context, ref string) ([]place, error) {
 	if provider.NamesRegistry(ref) {
-		return []provider.Registry{{Here: ref, OnMachines: ref}}, nil
+		return []place{{Registry: provider.Registry{Here: ref, OnMachines: ref}}}, nil
 	}
-	var places []provider.Registry
+	var places []place
 	own, err := p.registry(ctx)
 	if own.Here != "" {
-		places = append(places, own.Below(ref))
+		places = append(places, place{Registry: own.Below(ref), own: true})
 	}
 	if tag, ok := strings.CutPrefix(ref, nodespec.ImageRepository+":"); ok && p.opt.Published != "" {
-		places = append(places, provider.Registry{Here: p.opt.Published + ":" + tag, OnMachines: p.opt.Published + ":" + tag})
+		at := p.opt.Published + ":" + tag
+		places = append(places, place{Registry: provider.Registry{Here: at, OnMachines: at}, published: true})
 	}
 	return places, err
 }
 
 // pulled describes an image of a registry. Pods name it by digest, since their disks hold changes
 // of that very image.
-func (p *Provider) pulled(ctx context.Context, at provider.Registry) (image, error) {
+func (p *Provider) pulled(ctx context.Context, at place) (image, error) {
 	h, err := p.Host(ctx)
 	if err != nil {
 		return image{}, err
 	}
-	ref, options, err := at.Open(ctx, p.opt.Credentials)
+	var login provider.Credentials
+	ref, options, err := at.Open(ctx, func(ctx context.Context, registry string) (_ provider.Credentials, err error) {
+		login, err = p.opt.Credentials(ctx, registry)
+		return login, err
+	})
 	if err != nil {
 		return image{}, err
 	}
 	found, err := remote.Image(ref, append(options, remote.WithPlatform(v1.Platform{OS: "linux", Architecture: h.Arch}))...)
-	if answer, ok := errors.AsType[*transport.Error](err); ok && answer.StatusCode == http.StatusNotFound {
+	if provider.NotPublished(err, at.published && login == provider.Credentials{}) || at.own && provider.NotPushedYet(err, ref.Context(), options) {
 		err = provider.ErrNotFound
 	}
 	var img provider.Image

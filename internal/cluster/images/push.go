@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/google/go-containerregistry/pkg/authn"
 	"github.com/google/go-containerregistry/pkg/name"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/partial"
@@ -29,6 +30,7 @@ type HostRepository struct {
 	at      provider.Registry
 	ref     name.Reference
 	options []remote.Option
+	login   provider.Credentials
 }
 
 // OpenHostRepository opens that of an image's name; nil without such a registry.
@@ -41,7 +43,10 @@ func (m *Manager) OpenHostRepository(ctx context.Context, ref string) (*HostRepo
 		return nil, err
 	}
 	r := &HostRepository{at: own.Below(ref)}
-	r.ref, r.options, err = r.at.Open(ctx, m.Provider.Abilities().Credentials)
+	r.ref, r.options, err = r.at.Open(ctx, func(ctx context.Context, registry string) (_ provider.Credentials, err error) {
+		r.login, err = m.Provider.Abilities().Credentials(ctx, registry)
+		return r.login, err
+	})
 	return r, err
 }
 
@@ -148,11 +153,23 @@ func (b blob) Size() (int64, error)                { return b.d.Size, nil }
 func (b blob) MediaType() (types.MediaType, error) { return b.d.MediaType, nil }
 func (b blob) Compressed() (io.ReadCloser, error)  { return io.NopCloser(b.content), nil }
 
-// ForPods tells pods how to get blobs. Of the user's login they get at most a token that was
-// asked for to pull from this repository, never a password.
+// ForPods tells pods how to get blobs. They get the user's token only if it is visibly limited
+// to pulls from this repository, and otherwise what an anonymous client gets.
 func (r *HostRepository) ForPods() (imageload.Pull, error) {
+	pull, err := r.pullAs(r.login.Authenticator())
+	if err != nil || onlyPulls(strings.TrimPrefix(pull.Authorization, "Bearer "), r.ref.Context().RepositoryStr(), r.login) {
+		return pull, err
+	}
+	if pull, err = r.pullAs(authn.Anonymous); err != nil {
+		return pull, fmt.Errorf("the registry issues no pull-only token, and anonymous access failed: %w", err)
+	}
+	return pull, nil
+}
+
+// pullAs asks for a manifest to learn the registry's scheme and bearer token.
+func (r *HostRepository) pullAs(auth authn.Authenticator) (imageload.Pull, error) {
 	var last lastRequest
-	_, err := remote.Head(r.ref, append(slices.Clip(r.options), remote.WithTransport(&last))...) // there need be no such image
+	_, err := remote.Head(r.ref, append(slices.Clip(r.options), remote.WithAuth(auth), remote.WithTransport(&last))...) // the image need not exist
 	asked := last.Load()
 	if asked == nil {
 		return imageload.Pull{}, err

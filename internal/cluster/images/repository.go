@@ -16,15 +16,14 @@ func (m *Manager) imageRegistry(ctx context.Context) (*bundle.Registry, error) {
 
 // RegistryAt is a repository, with the user's credentials for its registry.
 func (m *Manager) RegistryAt(ctx context.Context, repository string) (*bundle.Registry, error) {
-	registry, err := bundle.NewRegistry(repository, "", "")
+	registry, err := bundle.NewRegistry(repository)
 	if err != nil {
 		return nil, err
 	}
-	user, err := m.Provider.Abilities().Credentials(ctx, registry.Host())
-	if err != nil {
+	if registry.Login, err = m.Provider.Abilities().Credentials(ctx, registry.Host()); err != nil {
 		return nil, err
 	}
-	return bundle.NewRegistry(repository, user.Username, user.Password)
+	return registry, nil
 }
 
 // PublishedOutput puts an output of builds that the registry has into a folder.

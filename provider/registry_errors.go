@@ -1,0 +1,54 @@
+package provider
+
+import (
+	"crypto/rand"
+	"errors"
+	"io"
+	"net/http"
+
+	"github.com/google/go-containerregistry/pkg/name"
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/remote"
+	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
+	"github.com/google/go-containerregistry/pkg/v1/static"
+	"github.com/google/go-containerregistry/pkg/v1/types"
+)
+
+// Many registries answer 401 or 403 instead of 404 for a repository that does not exist.
+
+// NotPublished reports whether err, from reading a manifest, means that the repository does not
+// offer it. A rejected login stays an error.
+func NotPublished(err error, anonymous bool) bool {
+	return registryStatus(err) == http.StatusNotFound || anonymous && denied(err)
+}
+
+// NotPushedYet reports whether err, from reading a manifest, means that the user has yet to
+// push it. After 401 or 403 it asks whether the user may push to repo.
+func NotPushedYet(err error, repo name.Repository, options []remote.Option) bool {
+	if !denied(err) {
+		return registryStatus(err) == http.StatusNotFound
+	}
+	// Unlike remote.CheckPushPermission, this uses the caller's options and context.
+	probe := uploadProbe{static.NewLayer([]byte(rand.Text()), types.OCILayer)}
+	return errors.Is(remote.WriteLayer(repo, probe, options...), errUploadAccepted)
+}
+
+// registryStatus is the HTTP status of a registry's error, 0 for other errors.
+func registryStatus(err error) int {
+	if answer, ok := errors.AsType[*transport.Error](err); ok {
+		return answer.StatusCode
+	}
+	return 0
+}
+
+func denied(err error) bool {
+	status := registryStatus(err)
+	return status == http.StatusUnauthorized || status == http.StatusForbidden
+}
+
+var errUploadAccepted = errors.New("the registry accepted the upload")
+
+// uploadProbe is a layer that aborts its upload once the registry accepts it, so nothing is stored.
+type uploadProbe struct{ v1.Layer }
+
+func (uploadProbe) Compressed() (io.ReadCloser, error) { return nil, errUploadAccepted }
