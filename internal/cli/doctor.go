@@ -12,10 +12,10 @@ import (
 	"github.com/kluster-project/kluster/internal/failure"
 )
 
-const doctorLong = `Checks whether this machine can run clusters, and says how to fix what is
-missing. It changes nothing. With --provider kubernetes it checks the host
-cluster.
-The exit code is 4 when clusters cannot be made.`
+const doctorLong = `Checks whether the host can run clusters, and explains how to fix any problem.
+It also reports the download settings. It changes nothing and downloads
+nothing. With --provider kubernetes it checks the host cluster.
+Exits with status 4 if clusters cannot be created.`
 
 func newDoctorCmd(a *app) *cobra.Command {
 	var output command.Choice
@@ -35,7 +35,9 @@ func runDoctor(ctx context.Context, a *app, format string) error {
 	if a.InHostCluster() {
 		examine = doctor.ExamineHostCluster
 	}
-	checks, err := examine(ctx, doctor.ThisHost(a.Connect, a.Deps.FreeSubnets))
+	host := doctor.ThisHost(a.Connect, a.Deps.FreeSubnets)
+	host.LookupEnv = a.Deps.LookupEnv
+	checks, err := examine(ctx, host)
 	if err != nil {
 		return err
 	}

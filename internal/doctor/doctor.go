@@ -11,6 +11,9 @@ import (
 	"os"
 	"os/exec"
 
+	"github.com/kluster-project/kluster/internal/download"
+	nodeimage "github.com/kluster-project/kluster/node-image"
+	"github.com/kluster-project/kluster/node-image/build"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -43,8 +46,12 @@ type Host struct {
 	Root fs.FS
 	// LookPath finds programs.
 	LookPath func(name string) (string, error)
-	// Command runs a program and gives its standard output.
-	Command func(ctx context.Context, name string, args ...string) (string, error)
+	// LookupEnv reads the download settings.
+	LookupEnv func(name string) (string, bool)
+	// Toolchain selects the Go toolchain as a build does.
+	Toolchain func(ctx context.Context, offline bool) (build.Toolchain, error)
+	// Carries reports whether this kluster includes its in-node binaries for an architecture.
+	Carries func(arch string) bool
 	// FreeSubnets gives the subnets that a new cluster could use, some of them,
 	// given the engine's address pools and the subnets of its networks.
 	FreeSubnets func(pools, taken []netip.Prefix) ([]netip.Prefix, error)
@@ -56,13 +63,14 @@ type Host struct {
 // finds subnets for new clusters.
 func ThisHost(connect func(context.Context) (provider.Provider, error), free func(pools, taken []netip.Prefix) ([]netip.Prefix, error)) Host {
 	return Host{
-		Connect:  connect,
-		Root:     os.DirFS("/"),
-		LookPath: exec.LookPath,
-		Command: func(ctx context.Context, name string, args ...string) (string, error) {
-			out, err := exec.CommandContext(ctx, name, args...).Output()
-			return string(out), err
+		Connect:   connect,
+		Root:      os.DirFS("/"),
+		LookPath:  exec.LookPath,
+		LookupEnv: os.LookupEnv,
+		Toolchain: func(ctx context.Context, offline bool) (build.Toolchain, error) {
+			return build.CheckToolchain(ctx, nodeimage.Env{}, offline)
 		},
+		Carries:     func(string) bool { return false },
 		FreeSubnets: free,
 		Ordinary:    os.Geteuid() != 0,
 	}
@@ -83,9 +91,11 @@ var checks = []struct {
 	{"disk", true, (*examination).disk},
 	{"memory", true, (*examination).memory},
 	{"cpus", true, (*examination).cpus},
-	{"inotify instances", false, instances.look},
-	{"inotify watches", false, watches.look},
+	{"inotify instances", true, instances.look},
+	{"inotify watches", true, watches.look},
 	{"subnets", true, (*examination).subnets},
+	{"downloads", false, (*examination).downloadSettings},
+	{"proxy", false, (*examination).proxy},
 	{"go toolchain", false, (*examination).goToolchain},
 	{"mmdebstrap", false, (*examination).mmdebstrap},
 }
@@ -96,6 +106,9 @@ type examination struct {
 	engine provider.Provider
 	info   provider.Host
 	err    error // why the engine could not be asked
+
+	downloads    *download.Client
+	downloadsErr error // why the download settings are invalid
 }
 
 // finding is a Check without its name.
@@ -134,6 +147,9 @@ func Examine(ctx context.Context, host Host) ([]Check, error) {
 
 func examine(ctx context.Context, host Host) *examination {
 	e := &examination{host: host}
+	if e.downloads, e.downloadsErr = download.FromEnv(host.LookupEnv); e.downloadsErr != nil {
+		e.downloads = &download.Client{}
+	}
 	if e.engine, e.err = host.Connect(ctx); e.err == nil {
 		e.info, e.err = e.engine.Host(ctx)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/doctor"
 	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/node-image/build"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -36,6 +37,7 @@ func goodHost() provider.Host {
 	return provider.Host{
 		Engine: "Docker Engine 28.0.1", APIVersion: "1.48", Local: true, Endpoint: "unix:///run/docker.sock",
 		CPUs: 4, Memory: 16 << 30, CgroupVersion: 2, StorageDriver: "overlay2", DataRoot: "/data", DataFree: 100 << 30,
+		Arch: "arm64", SharesKernel: true, SharesFiles: true,
 	}
 }
 
@@ -44,7 +46,9 @@ type machine struct {
 	engine   engine
 	connect  error
 	programs map[string]string
-	goVer    string
+	goErr    error
+	release  bool
+	env      map[string]string
 	files    fstest.MapFS
 	free     []netip.Prefix
 	freeErr  error
@@ -54,8 +58,7 @@ type machine struct {
 func goodMachine() *machine {
 	return &machine{
 		engine:   engine{host: goodHost()},
-		programs: map[string]string{"go": "/usr/bin/go", "mmdebstrap": "/usr/bin/mmdebstrap"},
-		goVer:    "go1.26.8\n",
+		programs: map[string]string{"mmdebstrap": "/usr/bin/mmdebstrap"},
 		files: fstest.MapFS{
 			"proc/sys/fs/inotify/max_user_instances": {Data: []byte("8192\n")},
 			"proc/sys/fs/inotify/max_user_watches":   {Data: []byte("524288\n")},
@@ -74,7 +77,11 @@ func (m *machine) host() doctor.Host {
 			}
 			return "", exec.ErrNotFound
 		},
-		Command:     func(context.Context, string, ...string) (string, error) { return m.goVer, nil },
+		LookupEnv: func(name string) (string, bool) { return m.env[name], m.env[name] != "" },
+		Toolchain: func(context.Context, bool) (build.Toolchain, error) {
+			return build.Toolchain{Installed: "go1.24.4", Selected: "go1.26.8"}, m.goErr
+		},
+		Carries:     func(arch string) bool { return m.release && arch == "arm64" },
 		FreeSubnets: func(_, _ []netip.Prefix) ([]netip.Prefix, error) { return m.free, m.freeErr },
 		Ordinary:    m.ordinary,
 	}
@@ -91,7 +98,30 @@ func bad(checks []doctor.Check) []string {
 	return lines
 }
 
+func (m *machine) noTools() { m.programs, m.goErr = nil, &build.ToolchainError{Reason: "not found"} }
+
+func TestReportedSettings(t *testing.T) {
+	for _, test := range []struct{ name, value, check, want string }{
+		{"", "", "go toolchain", "1.24.4; builds that need a newer Go download go1.26.8"},
+		{"", "", "proxy", "none"},
+		{"KLUSTER_UPSTREAM", "off", "downloads", "disabled: KLUSTER_UPSTREAM is off"},
+		{
+			"KLUSTER_UPSTREAM", "dl.k8s.io=https://u:secret@a.example,https://u:p@ss@b.example/all",
+			"downloads", "from mirrors: dl.k8s.io=https://a.example,https://b.example/all",
+		},
+		{"https_proxy", "http://u:p@ss@proxy.example:3128", "proxy", "HTTPS_PROXY=proxy.example:3128"},
+	} {
+		m := goodMachine()
+		m.env = map[string]string{test.name: test.value}
+		checks, err := doctor.Examine(t.Context(), m.host())
+		if want := (doctor.Check{Name: test.check, Level: doctor.OK, Value: test.want}); err != nil || !slices.Contains(checks, want) {
+			t.Errorf("got %v, %v; want %v", checks, err, want)
+		}
+	}
+}
+
 func TestExamine(t *testing.T) {
+	upstreamOff := map[string]string{"KLUSTER_UPSTREAM": "off"}
 	tests := map[string]struct {
 		change func(m *machine)
 		want   []string
@@ -103,7 +133,8 @@ func TestExamine(t *testing.T) {
 			want: []string{
 				"fail engine: cannot connect", "warn engine location: not known", "warn capabilities: not known",
 				"warn cgroups: not known", "warn storage driver: not known", "warn disk: not known",
-				"warn memory: not known", "warn cpus: not known", "warn subnets: not known",
+				"warn memory: not known", "warn cpus: not known", "warn inotify instances: not known",
+				"warn inotify watches: not known", "warn subnets: not known",
 			},
 			unfit: true,
 		},
@@ -128,12 +159,33 @@ func TestExamine(t *testing.T) {
 			change: func(m *machine) { delete(m.files, "proc/sys/fs/inotify/max_user_watches") },
 			want:   []string{"warn inotify watches: reading fs.inotify.max_user_watches: open proc/sys/fs/inotify/max_user_watches: file does not exist"},
 		},
-		"no subnet":        {change: func(m *machine) { m.free = nil }, want: []string{"fail subnets: none is free"}, unfit: true},
-		"no routes":        {change: func(m *machine) { m.freeErr = errors.New("no netlink") }, want: []string{"fail subnets: no netlink"}, unfit: true},
-		"no programs":      {change: func(m *machine) { m.programs = nil }, want: []string{"warn go toolchain: not found", "warn mmdebstrap: not found"}},
-		"an ordinary user": {change: func(m *machine) { m.ordinary = true }, want: []string{"warn mmdebstrap: it cannot work without root"}},
-		"an old go":        {change: func(m *machine) { m.goVer = "go1.24.3" }, want: []string{"warn go toolchain: 1.24.3"}},
-		"an unreadable go": {change: func(m *machine) { m.goVer = "devel go1.27-abc" }},
+		"no subnet":               {change: func(m *machine) { m.free = nil }, want: []string{"fail subnets: none is free"}, unfit: true},
+		"no routes":               {change: func(m *machine) { m.freeErr = errors.New("no netlink") }, want: []string{"fail subnets: no netlink"}, unfit: true},
+		"a release without tools": {change: func(m *machine) { m.noTools(); m.release = true }},
+		"a release, offline": {change: func(m *machine) {
+			m.noTools()
+			m.release, m.env = true, map[string]string{"KLUSTER_OFFLINE": "1"}
+		}},
+		"go install without tools": {change: (*machine).noTools, want: []string{"warn go toolchain: not found"}},
+		"source builds without tools": {
+			change: func(m *machine) { m.noTools(); m.release, m.env = true, upstreamOff },
+			want:   []string{"warn go toolchain: not found", "warn mmdebstrap: not found"},
+		},
+		"an ordinary user": {change: func(m *machine) { m.ordinary = true }},
+		"source builds as an ordinary user": {
+			change: func(m *machine) { m.ordinary, m.env = true, upstreamOff },
+			want:   []string{"warn mmdebstrap: cannot run without root"},
+		},
+		"Docker Desktop on a Mac": {change: func(m *machine) {
+			m.noTools()
+			m.release, m.files = true, nil
+			m.engine.host.SharesKernel, m.engine.host.SharesFiles, m.engine.host.DataFree = false, false, 0
+		}},
+		"an invalid setting": {
+			change: func(m *machine) { m.env = map[string]string{"KLUSTER_OFFLINE": "maybe"} },
+			want:   []string{`fail downloads: invalid KLUSTER_OFFLINE "maybe": must be 1, true, 0 or false`},
+			unfit:  true,
+		},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

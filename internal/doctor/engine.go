@@ -69,6 +69,9 @@ func (e *examination) storage(context.Context) finding {
 }
 
 func (e *examination) disk(context.Context) finding {
+	if e.info.DataFree == 0 && !e.info.SharesFiles {
+		return ok("not checked: the engine's disk is not visible from the host")
+	}
 	if e.info.DataFree == 0 {
 		return finding{Warn, "free space below " + e.info.DataRoot + " is not known", fmt.Sprintf("see that %s are free there", size(diskWarn))}
 	}

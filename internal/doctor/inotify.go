@@ -42,6 +42,9 @@ func (l limit) read(root fs.FS) (int64, error) {
 }
 
 func (l limit) look(e *examination, _ context.Context) finding { //nolint:revive // as the methods of examination in the table of checks
+	if !e.info.SharesKernel {
+		return ok("not checked: the engine does not share the host's kernel")
+	}
 	advice := fmt.Sprintf("raise it: sysctl -w %s=%d (kluster create does so when it runs as root)", l.sysctl(), l.recommended)
 	n, err := l.read(e.host.Root)
 	switch {

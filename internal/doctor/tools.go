@@ -1,41 +1,56 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"runtime"
 	"strings"
 
-	"github.com/Masterminds/semver/v3"
+	"github.com/kluster-project/kluster/node-image/build"
 )
 
-// oldestGo is the first Go release that builds every component.
-var oldestGo = semver.MustParse("1.26.0")
+// A missing build tool is a warning only if creating a cluster would need it, and never a
+// failure: existing node images still work.
 
-// Programs are needed only to build node images, so that their absence is no
-// failure: clusters of images that are there can be made.
+const upstreamOff = "KLUSTER_UPSTREAM=off builds node images from source"
 
 func (e *examination) goToolchain(ctx context.Context) finding {
-	const advice = "to build node images, install Go 1.26 or newer"
-	if _, err := e.host.LookPath("go"); err != nil {
-		return finding{Warn, "not found", advice}
+	t, err := e.host.Toolchain(ctx, e.downloads.Offline)
+	installed := strings.TrimPrefix(t.Installed, "go")
+	switch {
+	case err == nil && t.Selected == t.Installed:
+		return ok("%s", installed)
+	case err == nil:
+		return ok("%s; builds that need a newer Go download %s", installed, t.Selected)
 	}
-	out, err := e.host.Command(ctx, "go", "env", "GOVERSION")
-	version := strings.TrimPrefix(strings.TrimSpace(out), "go")
-	if err != nil {
-		return finding{Warn, "go env: " + firstLine(err.Error()), advice}
+	problem := firstLine(err.Error())
+	if unusable, is := errors.AsType[*build.ToolchainError](err); is {
+		problem = firstLine(unusable.Reason)
 	}
-	if v, err := semver.NewVersion(version); err == nil && v.LessThan(oldestGo) {
-		return finding{Warn, version, advice}
+	const install = ": install the latest Go (https://go.dev/dl)"
+	switch {
+	case e.buildsFromSource():
+		return finding{Warn, problem, upstreamOff + install}
+	case !e.host.Carries(cmp.Or(e.info.Arch, runtime.GOARCH)):
+		return finding{Warn, problem, "this kluster compiles its in-node binaries" + install + ", or use a kluster release"}
 	}
-	return ok("%s", version)
+	return optional(problem)
 }
 
 func (e *examination) mmdebstrap(context.Context) finding {
 	path, err := e.host.LookPath("mmdebstrap")
-	if err != nil {
-		return finding{Warn, "not found", "to build node images, install it: apt-get install mmdebstrap"}
+	problem, pkg := "not found", "mmdebstrap"
+	if err == nil {
+		if _, err := e.host.LookPath("newuidmap"); err == nil || !e.host.Ordinary {
+			return ok("%s", path)
+		}
+		problem, pkg = "cannot run without root", "uidmap"
 	}
-	if _, err := e.host.LookPath("newuidmap"); err != nil && e.host.Ordinary {
-		return finding{Warn, "it cannot work without root", "to build node images, install this too: apt-get install uidmap"}
+	if e.buildsFromSource() {
+		return finding{Warn, problem, upstreamOff + ": install the package " + pkg + " (Debian or Ubuntu)"}
 	}
-	return ok("%s", path)
+	return optional(problem)
 }
+
+func optional(problem string) finding { return ok("%s (only needed to build from source)", problem) }

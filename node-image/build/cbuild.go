@@ -78,15 +78,15 @@ func (b *builder) sandboxBuild(ctx context.Context, g *nodeimage.GraphInput, ima
 	if err := b.goRun(ctx, work, nil, "mod", "download"); err != nil {
 		return err
 	}
-	folders, err := b.goFolders(ctx)
+	dirs, err := b.goFolders(ctx)
 	if err != nil {
 		return err
 	}
-	mounts, err := gorootMounts(folders.Root)
+	mounts, err := gorootMounts(dirs.Root)
 	if err != nil {
 		return fmt.Errorf("reading GOROOT: %w", err)
 	}
-	maps.Copy(mounts, map[string]string{folders.Modules: "/modules", folders.Cache: "/cache", work: "/src"})
+	maps.Copy(mounts, map[string]string{dirs.Modules: "/modules", dirs.Cache: "/cache", work: "/src"})
 	args := append([]string{sandboxGoroot + "/bin/go", "build", "-o", "/out/"}, g.BuildFlags()...)
 	return b.compileInSandbox(ctx, dir, SandboxRun{
 		Name: "build-" + g.Name, Image: image,
@@ -198,7 +198,7 @@ func (b *builder) sandboxRun(ctx context.Context, run SandboxRun, path string, t
 }
 
 // unpackFiles puts the regular files of a tar stream into dir, without their
-// folders.
+// dirs.
 func unpackFiles(r io.Reader, dir string) error {
 	return eachMember(r, func(h *tar.Header, r io.Reader) error {
 		if h.Typeflag != tar.TypeReg {

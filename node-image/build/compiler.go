@@ -22,14 +22,14 @@ func (b *builder) quickerTools(ctx context.Context, packages int) []string {
 	}
 	// No step of its own: it is made within that of the graph.
 	dir, err := b.cache.Get(ctx, quickgo.Output(b.r.Toolchain), func(dir string) error {
-		folders, err := b.goFolders(ctx)
+		dirs, err := b.goFolders(ctx)
 		if err != nil {
 			return err
 		}
-		if within(folders.Modules, folders.Root) {
+		if within(dirs.Modules, dirs.Root) {
 			return errors.New("go refuses overlays for a toolchain in the module cache")
 		}
-		return quickgo.Make(folders.Root, dir, func(args ...string) error { return b.goRun(ctx, dir, nil, args...) })
+		return quickgo.Make(dirs.Root, dir, func(args ...string) error { return b.goRun(ctx, dir, nil, args...) })
 	})
 	if err != nil {
 		return nil

@@ -43,7 +43,7 @@ func (b *builder) mmdebstrap(ctx context.Context, r nodeimage.Root, packages []s
 		"--include=" + strings.Join(packages, ","),
 		"--keyring=" + env.Keyring, "--skip=check/signed-by", // the check runs gpg
 	}
-	if !r.Extracted() || r.Name == nodeimage.BuilderRoot { // programs run in these
+	if !r.Extracted() || r.Name == nodeimage.BuilderRoot { // binaries run in these
 		args = append(args, "--hook-dir="+mergedUsr)
 	}
 	for _, o := range nodeimage.AptOptions(ctx) {

@@ -157,6 +157,9 @@ func goSetting(ctx context.Context, goCmd, name string, env []string) (string, e
 	if ctx.Err() != nil {
 		return "", context.Cause(ctx)
 	}
+	if errors.Is(err, exec.ErrNotFound) {
+		return "", &ToolchainError{Reason: "no Go toolchain found in PATH"}
+	}
 	if err != nil && cmd.Process == nil {
 		return "", &ToolchainError{Reason: "no Go toolchain found: " + strings.TrimSpace(err.Error())}
 	}
