@@ -42,6 +42,7 @@ install_kind() {
 	local dir cache=$RUNNER_TOOL_CACHE/kind/$KIND_VERSION
 	for dir in "$home/bin" "$cache/$arch/kind/bin" "$cache/$(uname -m)/kind/bin"; do
 		mkdir -p "$dir"
+		rm -f "$dir/kind" # a self-hosted runner may have cached the real kind
 		kluster kind install "$dir"
 	done
 	echo "KLUSTER_KIND_VERSION=${KIND_VERSION#v}" >>"$GITHUB_ENV"

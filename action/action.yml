@@ -10,7 +10,7 @@ inputs:
   cluster_name:
     description: "name of the cluster (default: the file's, else kluster)"
   node_image:
-    description: "node image (default: the one of kluster's newest Kubernetes)"
+    description: "node image (default: assembled from upstream's releases)"
   wait:
     description: how long to wait for the nodes, such as 10m
   kubeconfig:
@@ -26,7 +26,7 @@ inputs:
   install_only:
     description: "true: install kluster and create no cluster"
   kind_version:
-    description: "version of kind, such as v0.32.0, whose command later steps get from kluster (docs/kind.md)"
+    description: "kind version that kluster stands in for, such as v0.32.0; must equal the version input of helm/kind-action"
 outputs:
   cluster_name:
     description: name of the cluster

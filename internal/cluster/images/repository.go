@@ -26,7 +26,7 @@ func (m *Manager) RegistryAt(ctx context.Context, repository string) (*bundle.Re
 	return registry, nil
 }
 
-// PublishedOutput puts an output of builds that the registry has into a folder.
+// PublishedOutput puts an output of builds that the registry has into a directory.
 func (m *Manager) PublishedOutput(ctx context.Context, name, dir string) (found bool, err error) {
 	registry, err := m.imageRegistry(ctx)
 	if registry == nil || err != nil {
