@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strings"
 	"time"
 
@@ -74,7 +75,8 @@ func Connect(ctx context.Context, opt Options) (*Engine, error) {
 		}
 	}
 	e := &Engine{log: opt.Log, manager: clusters.New(p, cluster.Options{
-		Reporter: reporter, CacheDir: opt.CacheDir, Images: local.Images(), Program: opt.Program,
+		LookupEnv: os.LookupEnv,
+		Reporter:  reporter, CacheDir: opt.CacheDir, Images: local.Images(), Program: opt.Program,
 	})}
 	undoOverdue(ctx, e.manager.UndoOverdue, e.log)
 	return e, nil

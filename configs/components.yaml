@@ -2,7 +2,7 @@
 #
 # {version} is the version of the component's graph, {kubernetes} that of
 # Kubernetes; {number}, {major} and {minor} are {version} without its "v", and
-# its first two parts; {arch} is Go's name of the architecture.
+# its first two parts; {arch} is Go's name of the architecture, {uname} the kernel's.
 
 # Module graphs: what one run of "go build" builds, in a go.mod of its own
 # (modules/NAME-VERSION). Without a version here, Kubernetes' table gives it.
@@ -227,8 +227,8 @@ components:
 - {name: kubelet, graph: kubernetes, package: k8s.io/kubernetes/cmd/kubelet, own: kubelet, release: kubernetes, target: /usr/bin/kubelet, layer: kubelet, shared: true}
 - {name: kubeadm, graph: kubernetes, package: k8s.io/kubernetes/cmd/kubeadm, release: kubernetes, target: /usr/bin/kubeadm, layer: kubeadm, shared: true}
 - {name: kubectl, graph: kubernetes, package: k8s.io/kubernetes/cmd/kubectl, own: kubelet, release: kubernetes, target: /usr/bin/kubectl, layer: kubelet, shared: true}
-- {name: agnhost, graph: kubernetes, package: k8s.io/kubernetes/test/images/agnhost, release: agnhost}
-- {name: pause, graph: kubernetes, c: build/pause/linux/pause.c, version: pause, release: pause}
+- {name: agnhost, graph: kubernetes, package: k8s.io/kubernetes/test/images/agnhost}
+- {name: pause, graph: kubernetes, c: build/pause/linux/pause.c, version: pause}
 - {name: etcd, graph: etcd, package: go.etcd.io/etcd/server/v3, release: etcd}
 - {name: etcdctl, graph: etcd-tools, package: go.etcd.io/etcd/etcdctl/v3, release: etcd}
 - {name: etcdutl, graph: etcd-tools, package: go.etcd.io/etcd/etcdutl/v3, release: etcd}
@@ -239,17 +239,17 @@ components:
 - {name: kluster-node, graph: kluster-node, own: kluster-node, target: /usr/local/bin/kluster-node, layer: kluster-node, shared: true}
 - {name: kluster-oci, graph: kluster-node, own: kluster-oci, target: /usr/local/sbin/kluster-oci, layer: kluster-node, shared: true}
 - {name: runc, graph: runc, package: github.com/opencontainers/runc, release: runc, target: /usr/local/sbin/runc, layer: runc, shared: true}
-- {name: dockerd, graph: docker, package: github.com/docker/docker/cmd/dockerd, target: /usr/local/bin/dockerd, layer: docker, shared: true, runtimes: [cri-dockerd, dockershim]}
-- {name: cri-dockerd, graph: cri-dockerd, package: github.com/Mirantis/cri-dockerd, target: /usr/local/bin/cri-dockerd, layer: docker, shared: true, runtimes: [cri-dockerd]}
-- {name: crio, graph: cri-o, package: github.com/cri-o/cri-o/cmd/crio, target: /usr/local/bin/crio, layer: cri-o, shared: true, runtimes: [cri-o]}
+- {name: dockerd, graph: docker, package: github.com/docker/docker/cmd/dockerd, release: docker, target: /usr/local/bin/dockerd, layer: docker, shared: true, runtimes: [cri-dockerd, dockershim]}
+- {name: cri-dockerd, graph: cri-dockerd, package: github.com/Mirantis/cri-dockerd, release: cri-dockerd, target: /usr/local/bin/cri-dockerd, layer: docker, shared: true, runtimes: [cri-dockerd]}
+- {name: crio, graph: cri-o, package: github.com/cri-o/cri-o/cmd/crio, release: cri-o, target: /usr/local/bin/crio, layer: cri-o, shared: true, runtimes: [cri-o]}
 - {name: kluster-images, graph: kluster-images, own: kluster-images, target: /usr/local/bin/kluster-images, layer: cri-o, shared: true, runtimes: [cri-o]}
-- {name: pinns, graph: cri-o, c: pinns/src/, target: /usr/local/bin/pinns, layer: cri-o, shared: true, runtimes: [cri-o]}
+- {name: pinns, graph: cri-o, c: pinns/src/, release: cri-o, target: /usr/local/bin/pinns, layer: cri-o, shared: true, runtimes: [cri-o]}
 - {name: conmon, root: conmon, extract: usr/bin/conmon, target: /usr/bin/conmon, layer: conmon, shared: true, runtimes: [cri-o]}
 - {name: libglib, root: conmon, extract: "usr/lib/{triplet}/libglib-2.0.so.0", target: "/usr/lib/{triplet}/libglib-2.0.so.0", layer: conmon, shared: true, runtimes: [cri-o]}
 - {name: crun, root: crun, extract: usr/bin/crun, target: /usr/bin/crun, layer: crun}
 - {name: libyajl, root: crun, extract: "usr/lib/{triplet}/libyajl.so.2", target: "/usr/lib/{triplet}/libyajl.so.2", layer: crun}
-- {name: runsc, graph: gvisor, package: gvisor.dev/gvisor/runsc, target: /usr/local/sbin/runsc, layer: runsc, shared: true, onDemand: true}
-- {name: containerd-shim-runsc-v1, graph: gvisor, own: containerd-shim-runsc-v1, target: /usr/local/bin/containerd-shim-runsc-v1, layer: runsc, shared: true, onDemand: true}
+- {name: runsc, graph: gvisor, package: gvisor.dev/gvisor/runsc, release: gvisor, target: /usr/local/sbin/runsc, layer: runsc, shared: true, onDemand: true}
+- {name: containerd-shim-runsc-v1, graph: gvisor, own: containerd-shim-runsc-v1, release: gvisor, target: /usr/local/bin/containerd-shim-runsc-v1, layer: runsc, shared: true, onDemand: true}
 - &kata {name: kata, release: kata, member: opt/kata/bin/containerd-shim-kata-v2, target: /usr/local/bin/containerd-shim-kata-v2, layer: kata, shared: true, onDemand: true}
 # Upstream's configuration for Cloud Hypervisor, and the files that it names.
 - {<<: *kata, name: kata-configuration, member: opt/kata/share/defaults/kata-containers/configuration-clh.toml, target: /etc/kata-containers/configuration.toml, shared: false}
@@ -258,7 +258,7 @@ components:
 - {<<: *kata, name: kata-kernel, member: opt/kata/share/kata-containers/vmlinux.container, target: /opt/kata/share/kata-containers/vmlinux.container}
 - {<<: *kata, name: kata-guest, member: opt/kata/share/kata-containers/kata-containers.img, target: /opt/kata/share/kata-containers/kata-containers.img}
 - {name: crictl, graph: cri-tools, package: sigs.k8s.io/cri-tools/cmd/crictl, release: cri-tools, target: /usr/local/bin/crictl, layer: crictl}
-- {name: registry, graph: distribution, own: registry, target: /usr/local/bin/registry, layer: registry, onDemand: true}
+- {name: registry, graph: distribution, own: registry, release: distribution, target: /usr/local/bin/registry, layer: registry, onDemand: true}
 - {name: nginx, root: balancer-nginx, extract: usr/sbin/nginx, target: /usr/sbin/nginx, layer: nginx, onDemand: true}
 - {name: nginx-stream, root: balancer-nginx, extract: usr/lib/nginx/modules/ngx_stream_module.so, target: /usr/lib/nginx/modules/ngx_stream_module.so, layer: nginx, onDemand: true}
 - &keepalived {name: keepalived, root: keepalived, extract: usr/sbin/keepalived, target: /usr/sbin/keepalived, layer: keepalived, onDemand: true}
@@ -282,10 +282,12 @@ components:
 - {name: portmap, graph: cni-plugins, package: github.com/containernetworking/plugins/plugins/meta/portmap, release: cni-plugins, target: /opt/cni/bin/portmap, layer: cni}
 - {name: ptp, graph: cni-plugins, package: github.com/containernetworking/plugins/plugins/main/ptp, release: cni-plugins, target: /opt/cni/bin/ptp, layer: cni}
 - {name: coredns, graph: coredns, own: coredns, release: coredns}
-- {name: local-path-provisioner, graph: local-path-provisioner, package: github.com/rancher/local-path-provisioner, release: local-path-provisioner}
+- {name: local-path-provisioner, graph: local-path-provisioner, package: github.com/rancher/local-path-provisioner}
 - {name: metrics-server, graph: metrics-server, package: sigs.k8s.io/metrics-server/cmd/metrics-server}
-- {name: metallb-controller, graph: metallb, package: go.universe.tf/metallb/controller, release: metallb-controller}
-- {name: metallb-speaker, graph: metallb, package: go.universe.tf/metallb/speaker, release: metallb-speaker}
+- {name: metallb-controller, graph: metallb, package: go.universe.tf/metallb/controller}
+- {name: metallb-speaker, graph: metallb, package: go.universe.tf/metallb/speaker}
+- {name: metallb-cp-tool, graph: metallb, package: go.universe.tf/metallb/frr-tools/cp-tool}
+- {name: metallb-frr-metrics, graph: metallb, package: go.universe.tf/metallb/frr-tools/metrics}
 - {name: metallb-manifests, graph: metallb, file: config/manifests/metallb-native.yaml, target: /usr/local/share/kluster/metallb/metallb.yaml, layer: manifests}
 - {name: traefik, graph: traefik, package: github.com/traefik/traefik/v3/cmd/traefik}
 - {name: kwok, graph: kwok, package: sigs.k8s.io/kwok/cmd/kwok}
@@ -298,20 +300,24 @@ components:
 - {name: nonewprivs, graph: e2e, package: k8s.io/kubernetes/test/images/nonewprivs}
 - {name: sample-apiserver, graph: sample-apiserver, package: k8s.io/sample-apiserver}
 
-# What an e2e run of a version needs on the host: the program made of the tests of
-# "test", the list of conformance specs, and programs of the same graph. Upstream
-# publishes ginkgo and e2e.test in kubernetes-test-linux-ARCH.tar.gz, whose sha256
-# no project was found to pin: they are always built.
+# What an e2e run needs on the host: the binary built from the tests of "test", the list of
+# conformance specs, and other binaries of the same graph. "downloads" replace the first two
+# when the suite comes from upstream's release.
 suite:
   graph: e2e
   test: k8s.io/kubernetes/test/e2e
   specs: test/conformance/testdata/conformance.yaml
   estimate: 240s
   programs:
-  - {name: ginkgo, graph: e2e, package: github.com/onsi/ginkgo/v2/ginkgo}
+  - {name: ginkgo, graph: e2e, package: github.com/onsi/ginkgo/v2/ginkgo, release: kubernetes-test}
   - {name: kubectl, graph: e2e, package: k8s.io/kubernetes/cmd/kubectl, release: kubernetes}
+  downloads:
+  - {name: e2e.test, graph: e2e, release: kubernetes-test}
+  - {name: conformance.yaml, graph: e2e, release: kubernetes-src}
 
-# Root file systems made of Debian packages of a signed suite, with mmdebstrap.
+# Root file systems made of Debian packages. apt installs them in a container of "base", or
+# mmdebstrap on the host if that image is not available. "extract" only unpacks the packages.
+base: docker.io/library/debian:bookworm-slim
 roots:
 - name: node
   suite: bookworm
@@ -373,7 +379,8 @@ roots:
   packages: [apache2-bin, libapr1, libaprutil1, libexpat1]
   estimate: 5s
 
-# Container images preloaded into the node image, under upstream's names.
+# Container images preloaded into the node image. Each is pulled from upstream by its "ref",
+# unless it is kluster's "own". The other fields describe the stand-in that source builds make.
 # "conformance" marks those that Kubernetes' conformance tests use: "only" is left
 # out of a node image that is not made for them, "also" is in all. Each of these
 # says how it differs from upstream's image ("standIn"). A version that has none of
@@ -460,7 +467,11 @@ images:
   files: [{component: metallb-controller, path: /controller}]
   entrypoint: [/controller]
 - ref: quay.io/metallb/speaker:v{metallb}
-  files: [{component: metallb-speaker, path: /speaker}]
+  files: # all of upstream's, because a user's own MetalLB of this version gets this image too
+  - {component: metallb-speaker, path: /speaker}
+  - {component: metallb-cp-tool, path: /cp-tool}
+  - {component: metallb-frr-metrics, path: /frr-metrics}
+  - {graph: metallb, file: frr-tools/reloader/frr-reloader.sh, path: /frr-reloader.sh, mode: 0o755}
   entrypoint: [/speaker]
 - ref: docker.io/library/traefik:v{traefik}
   onDemand: true
@@ -472,6 +483,7 @@ images:
   files: [{component: flanneld, path: /opt/bin/flanneld}]
   entrypoint: [/opt/bin/flanneld]
 - ref: ghcr.io/kluster-project/kluster-csi:v{kluster-csi}
+  own: true
   onDemand: true
   root: tools # for cp; nodes have these layers for kube-proxy
   files: [{component: kluster-csi, path: /kluster-csi}]
@@ -640,6 +652,7 @@ images:
 cri:
   graph: critest
   test: sigs.k8s.io/cri-tools/cmd/critest
+  release: critest
   estimate: 40s
   registries: [registry.k8s.io, k8s.gcr.io, gcr.io]
   images:

@@ -1,11 +1,9 @@
-# Where upstream publishes programs, for "--source release". Something must
-# vouch for every file: its sha256, pinned here by "VERSION/ARCH" or
-# "VERSION/ARCH/NAME", or upstream's checksum file with an OpenPGP signature,
-# either "clearsigned" or by a detached one at the URL given. "keys" is a file of
-# configs/keys, "fingerprints" are the primary keys that count. Programs that are
-# published in a container image only have an "image", pinned by its tag. What nothing
-# vouches for is compiled; if it is "required", the build is refused. "version" is
-# the newest release that others pin, where the graph's version is newer.
+# Where upstream publishes binaries. Every download is verified: by its sha256, pinned here as
+# "VERSION/ARCH" or "VERSION/ARCH/NAME", or else by upstream's "checksums" file. That file may
+# have an OpenPGP "signature", either "clearsigned" or at a URL; "keys" is a file in configs/keys,
+# and "fingerprints" are the accepted primary keys. A binary with neither is compiled.
+# "version" overrides the graph's version. {url} is the file's URL, {channel} is "release" or
+# "ci", and {os} and {exe} are the target's operating system and executable suffix.
 #
 # To add a version, take its sha256 from projects that pin the same files and
 # review each change, not from the server the file comes from:
@@ -15,12 +13,16 @@
 #   what has left it is in its history.
 # - CoreDNS: tianon/dockerfiles, coredns/Dockerfile and its history.
 # - CNI plugins: both, and minikube's cni-plugins-latest.hash; all must agree.
+# - Docker, cri-dockerd: minikube, the hash files in deploy/iso/minikube-iso/arch/*/package.
+# - CRI-O: kubespray, as above.
+# - distribution: the Dockerfile of the official registry image.
 # - container images, containerd, and etcd v3.7, which kubespray lacks: any two repositories of
 #   unrelated owners that pin the same tag or file by the same sum.
 releases:
 - name: kubernetes
   required: true # compiling it takes longer than all the rest
-  url: https://dl.k8s.io/release/{version}/bin/linux/{arch}/{name}
+  url: https://dl.k8s.io/{channel}/{version}/bin/{os}/{arch}/{name}{exe}
+  checksums: "{url}.sha256"
   sha256:
     v1.37.3/amd64/kube-apiserver: 2c834e8bdf2c75ecdf8688634da436eddd972a8222358189171f927ed3356fd9
     v1.37.3/amd64/kube-controller-manager: 8d42590658ec7bb39636429238207df0c6e2afeb034a49d70d068cc5d59fe507
@@ -92,6 +94,126 @@ releases:
     v1.33.13/arm64/kubelet: db573f065eb9f9153b60270b209ea7992b79849ecac4387dbda88401fb2ed0ff
     v1.33.13/arm64/kubeadm: 8b50c20ebe4600ee65bed74192c2595e89cd9b48e1f5e6e51cd8710d0b07902f
     v1.33.13/arm64/kubectl: 9fe8aadd5aab9421978c7ac95de6fad304a3c4c0ce9dbf4127579779e0699080
+    v1.32.13/amd64/kube-apiserver: 02d8dfd91bd567f962bd41037a9658a5ceb7eae9fb841eb147b1090da1cc9602
+    v1.32.13/amd64/kube-controller-manager: 475223ea82ecaa1d8c602bc4533d9084bd2ebfa268946ad878c1f1574164cf7a
+    v1.32.13/amd64/kube-scheduler: f28eae8144413156dd28c1758f148fc55732ab07b2f485599a8ca1340fe10b50
+    v1.32.13/amd64/kube-proxy: 8e28ebdb8bad2db9d84093b216d4f04eddcac3acf5b67b539fd8b14478019d64
+    v1.32.13/amd64/kubelet: 4bc04c3f50725fa29ac9f0626c553941cfe07d128b3a313b7f5d176b07ab786e
+    v1.32.13/amd64/kubeadm: 9060bc1257ac219cab0a91d66842cac5b9213f5c3159a5cf4aea674e73edd05c
+    v1.32.13/amd64/kubectl: db2ae479a63f3665d7f704ab18c0d4d4050144237980763221835b7305703c4c
+    v1.32.13/arm64/kube-apiserver: 7391dffe8c60bd9988e63d7a4f5f107a366dea529f750e5a84aab882f236bc37
+    v1.32.13/arm64/kube-controller-manager: 74b6b88dc79a2cc5ca1d2a78cd03f5afb97194cf35f165e249e31868f66e625e
+    v1.32.13/arm64/kube-scheduler: e95526e3cadd1ebbef2cf5c5ea7a3a68fa02979265e9f334819fa8448de34f56
+    v1.32.13/arm64/kube-proxy: 5a9cf21816ce8e4df69f640b792770b3693e582a440b5f57d6fa58381562a1bc
+    v1.32.13/arm64/kubelet: 46b5b8d313b47aa027e5a874fb8301503e848f313b56f54b9a2697f75409913c
+    v1.32.13/arm64/kubeadm: 53d7235bb72f25af3613b383600e89b5fd20a902a976a29218f9c4bd1ba08316
+    v1.32.13/arm64/kubectl: b1f87f196633a89208546d79bfa4e2470bda70e7bf42c4d3adb008ec208da9d1
+    v1.31.14/amd64/kube-apiserver: db5ab86ee69c5259d349a74381940059ed7ce520b422995d32bc3199df0ddca0
+    v1.31.14/amd64/kube-controller-manager: a4f225537a1f2c31dfe98f76f3daef30f2b3824059148eb2d948720d679ef466
+    v1.31.14/amd64/kube-scheduler: 959a45dbd333d6671c049e5edaa54926ce654ee7f1cd38c91523e74f85458365
+    v1.31.14/amd64/kube-proxy: 17afedfc3093e727c7fc07d61218b5a28807e75492bf0e757a21af66a32fc2d2
+    v1.31.14/amd64/kubelet: d0c57fcda647babc5e45f2fad27bbc8be2c325fc3ab9c5b55fb1bb83352da099
+    v1.31.14/amd64/kubeadm: 6358aae72b191842b95f0b3a805a5470841c80d6b2e29990afc6624e4840e316
+    v1.31.14/amd64/kubectl: 8791ec7c8966b61420d55103a5fb948de9f0ca3d7306d789734975ad9704bdb0
+    v1.31.14/arm64/kube-apiserver: a04ff7a178700c889b41d55b9f8360a253143e30d738f77b6cdd458ced0f4653
+    v1.31.14/arm64/kube-controller-manager: fd85e181e84fb86266df601c96774c599538cd74020ba32e80b91f0f3e51f56a
+    v1.31.14/arm64/kube-scheduler: 5e72e50565cdd49a658fea3accefeb1464fc7be9d4e0b974b185fff23e12dc7e
+    v1.31.14/arm64/kube-proxy: 08a41eed00b65d789bd680e98ca79c585e5ef920578fb0ca1bfba172fdb08951
+    v1.31.14/arm64/kubelet: e2842f132933b990a8cbc285be3a28ff1cd213fe1a3380e24e37b1d2ce5e0ca6
+    v1.31.14/arm64/kubeadm: ff9d9351423fd9c7b40a39a9be11df077b1f5a40c85b70349ca0ce55cd4fd336
+    v1.31.14/arm64/kubectl: 3abb0c2d7121e1833831f56fd857a93de386e76d14b64baf86220d0afe495209
+    v1.30.14/amd64/kube-apiserver: 71f6dc91587303b31900862ec89dced85398c126f257f5b26b00a68cfce63f7b
+    v1.30.14/amd64/kube-controller-manager: f27012abd84964ce464ae71a0896627bad02e65b0bc99dec63a1a4ea848e9054
+    v1.30.14/amd64/kube-scheduler: 6e28cffebcec44e41746ad59a1bbac2c50ab7f8deb75152fcff4a2018dde7d5e
+    v1.30.14/amd64/kube-proxy: fbb76ab3a0e31bca2604fca05b223764cfd6fa1132727db13c9d2123baa669e2
+    v1.30.14/amd64/kubelet: 46baa60748b179164e80f5565d99dad642d554fb431925d211ffa921b917d5c7
+    v1.30.14/amd64/kubeadm: bf1f8af81af8ecf003cbc03a8700c6e94a74c183ee092bbc77b92270ada2be70
+    v1.30.14/amd64/kubectl: 7ccac981ece0098284d8961973295f5124d78eab7b89ba5023f35591baa16271
+    v1.30.14/arm64/kube-apiserver: 82444de5112e297a23ff92c2a0ffe06e83063275ced21a1bb60575df09425baf
+    v1.30.14/arm64/kube-controller-manager: fdda227a6501d4573f9c9977b8b60c2eb163bbb30e58a8a3894d0e4e01c2187c
+    v1.30.14/arm64/kube-scheduler: cd41604bfb280ca9f2945e131bf859e3a059a107cec838425a104927855ac641
+    v1.30.14/arm64/kube-proxy: 698ee6749632bfb10ff7415892eb585aa9d8e09c2a66edb46a0366709e260376
+    v1.30.14/arm64/kubelet: b70b2dbd8ab4e64deb8522eaf7eb01f038abba3cfad3b7dd20a9e354bbc1b9a5
+    v1.30.14/arm64/kubeadm: 8020618ad265918cbf0268afda624923587ac5d7545848a3029a77f6322093e4
+    v1.30.14/arm64/kubectl: a32e46ae15fe41292dc6a7cd76beba7104282a5a3fa9e3686319000a537f4f5d
+    v1.29.15/amd64/kube-apiserver: 2c9339c2fd71a992cc2aa9f38236e41358f6d8398f1d64c64b2e9cdf54d4453d
+    v1.29.15/amd64/kube-controller-manager: a08265df508e5394720410556a1a84c3a095a22d586f681b62392c2703227b95
+    v1.29.15/amd64/kube-scheduler: 691f6faa13a713ded88cbda7c9d7871c1aa65002d45231b6d68fcb190cdd49cd
+    v1.29.15/amd64/kube-proxy: e311361635e207c4c436241e4addbe8b340c4675b052893cfea2f25d507d6b11
+    v1.29.15/amd64/kubelet: cd0228a5820f98bbb6371344e5d6645f6486d767c30f927a1d0ec8d17eca4da5
+    v1.29.15/amd64/kubeadm: d0744fbaa1e67fc65c4a3409f083e01a4ede58181c759b2feeb08b1ef10d6201
+    v1.29.15/amd64/kubectl: 3473e14c7b024a6e5403c6401b273b3faff8e5b1fed022d633815eb3168e4516
+    v1.29.15/arm64/kube-apiserver: d724b0a2899e0cfaa5744f8213118b2a97de323ab7810cc931e0f09c25981546
+    v1.29.15/arm64/kube-controller-manager: df928de264c85582b7fef45d2c2e05cb3c85b3c0de4a9f93c0cab54a88728d49
+    v1.29.15/arm64/kube-scheduler: fd00ef32fef0b0255d70784fb17a6a473c759b65a28038836a05c7761072a344
+    v1.29.15/arm64/kube-proxy: 7e5ec3628ddf04dbb7f93f8e336caf7b49f7e06bf60c1f6706107b3a017e3fde
+    v1.29.15/arm64/kubelet: 6bba172d4712fd3d01c6df319db7752a57b47aeea1856b23b3d65a0122a346ce
+    v1.29.15/arm64/kubeadm: 5f34cc54cf72426d05f9f10015446fb02dfc8c60c15f4dd8a80eff07d65f054e
+    v1.29.15/arm64/kubectl: a41984dc0ff34ee05f1283ebd9b3121c003b3469b97214738246faa5b6788f7c
+    v1.28.15/amd64/kube-apiserver: a6bed06d5307bb1b8a4e5bdc8eaeb852a40a19a694579f9aa9080cbdaf62b310
+    v1.28.15/amd64/kube-controller-manager: e825d8e073085a72f093ee313348ffa59c97580470998db9a4b86b12be27f988
+    v1.28.15/amd64/kube-scheduler: 52d79cc61368f8f9f7e72483169ae52b9ad97e99f4e158b7862adbf0496ee269
+    v1.28.15/amd64/kube-proxy: d800f4116328a906ced61eb37d1260d9d415c15dd707ccfc0ed132ca22605609
+    v1.28.15/amd64/kubelet: b07a27fd5bd2419c9c623de15c1dd339af84eb27e9276c81070071065db00036
+    v1.28.15/amd64/kubeadm: 0555b2c2fd30efcdb44b7fba5460c3dc3d3e39f2301e1eef7894a9f8976e1b4c
+    v1.28.15/amd64/kubectl: 1f7651ad0b50ef4561aa82e77f3ad06599b5e6b0b2a5fb6c4f474d95a77e41c5
+    v1.28.15/arm64/kube-apiserver: 1f818256ca73b84d18111918a41ddbb626d860d8165874540dedcc7deaf848b7
+    v1.28.15/arm64/kube-controller-manager: 106ac56597cf0a5d5c7712d964d20787a57cb01d14c1b36bd3aca638fd7b670a
+    v1.28.15/arm64/kube-scheduler: 654fe80bb266601dad5e4b4a81791536d2d3c42257495fb952c041f4367380ab
+    v1.28.15/arm64/kube-proxy: edaf585fad5efe571aea3bbc335e214e81c538f0efbe82a200ca4e408b5db30d
+    v1.28.15/arm64/kubelet: 7dfb8087ee0eff9a3f667e1ec749b5a57a0848e59ce9ed42ad00e7ece1c55274
+    v1.28.15/arm64/kubeadm: e907b9e8e47a42ea5c1a15d0f7f493337dd35fc53540d344af6fecf191f5764e
+    v1.28.15/arm64/kubectl: 7d45d9620e67095be41403ed80765fe47fcfbf4b4ed0bf0d1c8fe80345bda7d3
+    v1.27.16/amd64/kube-apiserver: 502149f88302c982fd78e0d295a1793efd3a3d7cc584029d252c7140b03e1e4f
+    v1.27.16/amd64/kube-controller-manager: a8ed11464d6f1c8e29fab2ca88c09dc3db504c951bfa0cd015e1c6409fb5315d
+    v1.27.16/amd64/kube-scheduler: 241737dbf882eb146c8f4f47def0c2e3f21c996209bb8934131cb0dc1f407d1c
+    v1.27.16/amd64/kube-proxy: b5abd5a3f7c8a6031a51d15dc10b21118edf2ca8a48af887da00d627bf3fda19
+    v1.27.16/amd64/kubelet: 1b390641b47c6f9265ed8d19b48a8aa334ac28c825ad7ee8201717a5d9e8b759
+    v1.27.16/amd64/kubeadm: 33622018f83515331ac70c2041eba5d814a6d78a40b8869f089ea502f63a1421
+    v1.27.16/amd64/kubectl: 97ea7cd771d0c6e3332614668a40d2c5996f0053ff11b44b198ea84dba0818cb
+    v1.27.16/arm64/kube-apiserver: fccf4b0d7eaa69df92e48fb8adb2d83f16d91be0c429520fcebef6c14bf71fb8
+    v1.27.16/arm64/kube-controller-manager: 779f1037d208fe51b17e92efe9e1c504e1a19b1aaf596005d596521a8354eba7
+    v1.27.16/arm64/kube-scheduler: 8bbe3e0774bec8d552fb37acabaedf47b612d46de9045920a14b68db568184a4
+    v1.27.16/arm64/kube-proxy: 0d51d5b769013ee34efb6b8e2040d41e5bc50c819022bfb6aeb5581c0c0540d1
+    v1.27.16/arm64/kubelet: 2d3cfefc64e1ff5f1e1b8bcba0589a4a9b247f7bcd43cb78645f346687cbbef3
+    v1.27.16/arm64/kubeadm: 39fb88ab0f6b943bbe61dde5d7ea58ce728045a0556f9b6f56d66fe1f20affcc
+    v1.27.16/arm64/kubectl: 2f50cb29d73f696ffb57437d3e2c95b22c54f019de1dba19e2b834e0b4501eb9
+    v1.26.15/amd64/kube-apiserver: 678d12bccc05b62939a6b88d0f259e74b0a8f89a948683fa8384ed45f96ecb36
+    v1.26.15/amd64/kube-controller-manager: c28537f358853704a8f81ae295d8fe16cb9f5708a45395a8f03df35f8afc37b1
+    v1.26.15/amd64/kube-scheduler: 6a48bed17b490ae94fa17738523422f1d541c405a5f308225d46962c6d7351cc
+    v1.26.15/amd64/kube-proxy: eeb52b9c27b368b14e078720be5fc7f6c203469ce49b89bbfa60164965afc74f
+    v1.26.15/amd64/kubelet: 20db3c21d8e7215a581e48393be5b924267f1bb82ac69e22bd701a10df9f3974
+    v1.26.15/amd64/kubeadm: 7e0f5bd34ddc6fac932cf9a137c57ade150ec53f9558d693e336ed9948d6ba76
+    v1.26.15/amd64/kubectl: b75f359e6fad3cdbf05a0ee9d5872c43383683bb8527a9e078bb5b8a44350a41
+    v1.26.15/arm64/kube-apiserver: 01c28100b8c6525d86ad108db95bf84b3190cfc721f882487d12d4eedab44dc1
+    v1.26.15/arm64/kube-controller-manager: 2eb867bac54b008ed3c82712ca18439bf489c4415d1d4dc4f0180e4f36f6139b
+    v1.26.15/arm64/kube-scheduler: 578e17236a1aae8b6c11a919013a3ab8d40afeef16e2c823299b5e59363851aa
+    v1.26.15/arm64/kube-proxy: ddfd38ea10b7874897d551495b32daf44ca6faaf987752fbf97239f85845ad21
+    v1.26.15/arm64/kubelet: 4de64168aa08fe2149ec4a29cfaa683947a8ad866090aaf2c75336ce547b85b0
+    v1.26.15/arm64/kubeadm: 881a76cc98da0fe91394cb26f909186d0dcbf378262d11803ccf76f2a84a9039
+    v1.26.15/arm64/kubectl: 1396313f0f8e84ab1879757797992f1af043e1050283532e0fd8469902632216
+    v1.25.0/amd64/kube-apiserver: ea00745510624e45c6c70f1b59eb6c78970312ef8c9b55ad8eefb596a82641a9
+    v1.25.0/amd64/kube-controller-manager: 36b85eb5e07975f1739e103180789da02268330d0098a79ba294879e47a5294b
+    v1.25.0/amd64/kube-scheduler: 213fcee23125ef9d1da9f1056744296dc20e8fc8d0f2a0137fa0e5eca631fdb8
+    v1.25.0/amd64/kube-proxy: cb5d7b88af701892d64c17c1ceb65d52a40d657494c9fa519ea9a86fb61465d9
+    v1.25.0/amd64/kubelet: 7f9183fce12606818612ce80b6c09757452c4fb50aefea5fc5843951c5020e24
+    v1.25.0/amd64/kubeadm: 10b30b87af2cdc865983d742891eba467d038f94f3926bf5d0174f1abf6628f8
+    v1.25.0/amd64/kubectl: e23cc7092218c95c22d8ee36fb9499194a36ac5b5349ca476886b7edc0203885
+    v1.25.0/arm64/kube-apiserver: 8d46752083ebcf27d4d2e6051e064acd705d1341c38803ab29030c0f018015fc
+    v1.25.0/arm64/kube-controller-manager: a21b254c61a954f581a5ab8af4a72ccb625dd171ea22d35aa9004dab0b8d26e4
+    v1.25.0/arm64/kube-scheduler: 075663caafdd9b815b0bda127d5775c77d343892842df86bc40ae1b6bead7678
+    v1.25.0/arm64/kube-proxy: 5a1181ee087f2afe0c5d914fe29a091764c7c080ec394b26dee7e2fe6249178d
+    v1.25.0/arm64/kubelet: 69572a7b3d179d4a479aa2e0f90e2f091d8d84ef33a35422fc89975dc137a590
+    v1.25.0/arm64/kubeadm: 07d9c6ffd3676502acd323c0ca92f44328a1f0e89a7d42a664099fd3016cf16b
+    v1.25.0/arm64/kubectl: 24db547bbae294c5c44f2b4a777e45f0e2f3d6295eace0d0c4be2b2dfa45330d
+- name: kubernetes-test
+  url: https://dl.k8s.io/{channel}/{version}/kubernetes-test-{os}-{arch}.tar.gz
+  checksums: "{url}.sha256"
+  member: kubernetes/test/bin/{name}{exe}
+- name: kubernetes-src
+  url: https://dl.k8s.io/{channel}/{version}/kubernetes-src.tar.gz
+  checksums: "{url}.sha256"
+  member: test/conformance/testdata/{name}
 - name: etcd
   url: https://github.com/etcd-io/etcd/releases/download/{version}/etcd-{version}-linux-{arch}.tar.gz
   member: etcd-{version}-linux-{arch}/{name}
@@ -157,30 +279,125 @@ releases:
   sha256:
     v3.32.0/amd64: 1449ecea50bd91fa73a94648db195d18950fe869ba4b1f12d05f55f1fa7c1b01
     v3.32.0/arm64: 8736c054d9223974735394f822000823baef509e1c33405ec798240fa9b6e4b5
-- name: agnhost
-  image: registry.k8s.io/e2e-test-images/agnhost:{agnhost}
-  member: agnhost
+- name: critest
+  url: https://github.com/kubernetes-sigs/cri-tools/releases/download/{version}/critest-{version}-linux-{arch}.tar.gz
+  checksums: "{url}.sha256"
+  member: critest
+- name: distribution
+  url: https://github.com/distribution/distribution/releases/download/{version}/registry_{number}_linux_{arch}.tar.gz
+  member: registry
   sha256:
-    "2.66.1": 6e2eef87d0dc77e070a7549bc5fdfa290c0fefe3359eb33c2ad1eda692fe66a4
-    "2.63.0": a62f40481e05709988fe44e5035b2e0f553cd52bf0ae4e83614928255b00e8c1
-- name: pause
-  image: registry.k8s.io/pause:{pause}
-  member: pause
+    v3.1.2/amd64: 40df2224d410f72ae425c3371873b078bbdbda3b8b612be9571f0e6751f3acc8
+    v3.1.2/arm64: 09d26f88d2c0f161bd1b8bfc6c123571cc3d291dcca8af5477b3cacc4ec95e73
+- name: docker
+  url: https://download.docker.com/linux/static/stable/{uname}/docker-{number}.tgz
+  member: docker/{name}
   sha256:
-    "3.10.2": f548e0e8e3dc1896ca956272154dde3314e8cc4fde0a57577ee9fa1c63f5baf4
-    "3.10.1": 278fb9dbcca9518083ad1e11276933a2e96f23de604a3a08cc3c80002767d24c
-- name: local-path-provisioner
-  image: docker.io/rancher/local-path-provisioner:{version}
-  member: usr/bin/local-path-provisioner
+    v28.5.2/amd64: ea90cfd12e1eeb12aa1c971741adb8bd4ed88e2a574eaac13f5029a1dbc6300d
+    v28.5.2/arm64: 9e4f82996ab790724094475ebed33a736434bfe5d45231b676fef22ffb80044d
+- name: cri-dockerd
+  url: https://github.com/Mirantis/cri-dockerd/releases/download/{version}/cri-dockerd-{number}.{arch}.tgz
+  member: cri-dockerd/{name}
   sha256:
-    v0.0.37: e757967a5ec338f6a9b371c5a9688bedaa8c3578ea3dd4db329ea0084be0a86f
-- name: metallb-controller
-  image: quay.io/metallb/controller:{version}
-  member: controller
+    v0.4.3/amd64: c94c3d6de364a13375d8d7448e4c64f5cb12960fbb1cdd7ac708bece418e4dba
+    v0.4.3/arm64: f1b693ca030f2809b789eacd3fc26ab5f6d85ab68ab184fa3c003572fafe3109
+- name: cri-o
+  url: https://storage.googleapis.com/cri-o/artifacts/cri-o.{arch}.{version}.tar.gz
+  member: cri-o/bin/{name}
   sha256:
-    v0.16.2: 34a6f107f29c4fc6e9d084a7f3bdb781aae7b5ee2b534195a2775ab68c09c503
-- name: metallb-speaker
-  image: quay.io/metallb/speaker:{version}
-  member: speaker
-  sha256:
-    v0.16.2: 01666518b091a6651d68891c802db84b2219495d7e0e41c2e61c46f9976be231
+    v1.36.1/amd64: d4130449e5b74eede2448864efbca233b819ad0df92a7227780a7b9e4400b2c4
+    v1.36.1/arm64: 133eb38d40cd5904b89635c5b30aa41ecf1c8fba56f98a05e067cb6a591ca35e
+- name: gvisor
+  version: "20260223.0"
+  url: https://storage.googleapis.com/gvisor/releases/release/{version}/{uname}/{name}
+  checksums: "{url}.sha512"
+
+# The sha256 of upstream's multi-architecture images. Others are pulled by tag.
+imageDigests:
+  # From docker-library/repo-info, repos/NAME/remote.
+  docker.io/library/debian:bookworm-slim: abd67ffcfa541b485a3dff59865ab629aa048a6c613e639d36e7456b0b229241
+  docker.io/library/traefik:v3.5.4: 4df0a50fcf71b454c0d7ad17675776dc8d37359deae3291895bdaa008c1b9972
+  # From kubernetes/k8s.io, registry.k8s.io/images/*/images.yaml.
+  registry.k8s.io/coredns/coredns:v1.10.1: a0ead06651cf580044aeb0a0feba63591858fb2e43ade8c9dea45a6a89ae7e5e
+  registry.k8s.io/coredns/coredns:v1.11.1: 1eeb4c7316bacb1d4c8ead65571cd92dd21e27359f0d4917f1a5822a73b75db1
+  registry.k8s.io/coredns/coredns:v1.11.3: 9caabbf6238b189a65d0d6e6ac138de60d6a1c419e5a341fbbb7c78382559c6e
+  registry.k8s.io/coredns/coredns:v1.12.0: 40384aa1f5ea6bfdc77997d243aec73da05f27aed0c5e9d65bfa98933c519d97
+  registry.k8s.io/coredns/coredns:v1.12.1: e8c262566636e6bc340ece6473b0eed193cad045384401529721ddbe6463d31c
+  registry.k8s.io/coredns/coredns:v1.13.1: 9b9128672209474da07c91439bf15ed704ae05ad918dd6454e5b6ae14e35fee6
+  registry.k8s.io/coredns/coredns:v1.8.6: 5b6ec0d6de9baaf3e92d0f66cd96a25b9edbce8716f5f15dcd1a616b3abd590e
+  registry.k8s.io/coredns/coredns:v1.9.3: 8e352a029d304ca7431c6507b56800636c321cb52289686a581ab70aaa8a2e2a
+  registry.k8s.io/e2e-test-images/agnhost:2.39: 7e8bdd271312fd25fc5ff5a8f04727be84044eb3d7d8d03611972a6752e2e11e
+  registry.k8s.io/e2e-test-images/agnhost:2.47: cc249acbd34692826b2b335335615e060fdb3c0bca4954507aa3a1d1194de253
+  registry.k8s.io/e2e-test-images/agnhost:2.52: b173c7d0ffe3d805d49f4dfe48375169b7b8d2e1feb81783efd61eb9d08042e6
+  registry.k8s.io/e2e-test-images/agnhost:2.53: 99c6b4bb4a1e1df3f0b3752168c89358794d02258ebebc26bf21c29399011a85
+  registry.k8s.io/e2e-test-images/agnhost:2.55: 541cafada1867e8684b25d24f0cb1132e76aff093401b5987490b654fbd79c0a
+  registry.k8s.io/e2e-test-images/agnhost:2.56: 352a050380078cb2a1c246357a0dfa2fcf243ee416b92ff28b44a01d1b4b0294
+  registry.k8s.io/e2e-test-images/agnhost:2.59: 10ed98804c877e505e17bced991682b6fd50ab1da9cddcd19935b48d645da40a
+  registry.k8s.io/e2e-test-images/agnhost:2.63.0: a62f40481e05709988fe44e5035b2e0f553cd52bf0ae4e83614928255b00e8c1
+  registry.k8s.io/e2e-test-images/busybox:1.29-2: c318242786b139d18676b1c09a0ad7f15fc17f8f16a5b2e625cd0dc8c9703daf
+  registry.k8s.io/e2e-test-images/busybox:1.29-4: 2e0f836850e09b8b7cc937681d6194537a09fbd5f6b9e08f4d646a85128e8937
+  registry.k8s.io/e2e-test-images/busybox:1.36.1-1: a9155b13325b2abef48e71de77bb8ac015412a566829f621d06bfae5c699b1b9
+  registry.k8s.io/e2e-test-images/busybox:1.37.0-1: 0ffbe172f8d245c83f285c6992b452c53d085661e03ddfd3b484332026e6c8bb
+  registry.k8s.io/e2e-test-images/busybox:1.37.0-2: 690925c6f3493b235eb590113f8c481564dcd4f1962cf7d5b321f185980721ef
+  registry.k8s.io/e2e-test-images/glibc-dns-testing:2.0.0: 5017306bb8d1d4c34b7678e69c26b6d6c44168bbe600829c4cae5534c7d0324a
+  registry.k8s.io/e2e-test-images/httpd:2.4.39-4: 3fe7acf013d1264ffded116b80a73dc129a449b0fccdb8d21af8279f2233f36e
+  registry.k8s.io/e2e-test-images/jessie-dnsutils:1.7: 24aaf2626d6b27864c29de2097e8bbb840b3a414271bf7c8995e431e47d8408e
+  registry.k8s.io/e2e-test-images/kitten:1.8: e122d064bcccffaa662f800ea6982cb90de0b5d5d309273e2f99fef6b99c865d
+  registry.k8s.io/e2e-test-images/nautilus:1.7: 80ba6c8c44f9623f06e868a1aa66026c8ec438ad814f9ec95e9333b415fe3550
+  registry.k8s.io/e2e-test-images/nautilus:1.8: f2e26351c2132bf496376a780cb5985805d8f53b71e55571a759292c3325b718
+  registry.k8s.io/e2e-test-images/nginx:1.14-2: 13616070e3f29de4417eee434a8ef472221c9e51b3d037b5a6b46cef08eb7443
+  registry.k8s.io/e2e-test-images/nginx:1.14-4: 5c99cf6a02adda929b10321dbf4ecfa00d87be9ba4fb456006237d530ab4baa1
+  registry.k8s.io/e2e-test-images/nginx:1.15-4: db048754ae68ae337d8fa96494c96d2a1204c3320f5dcf7e8e71085adec85da6
+  registry.k8s.io/e2e-test-images/nonewprivs:1.3: 8ac1264691820febacf3aea5d152cbde6d10685731ec14966a9401c6f47a68ac
+  registry.k8s.io/e2e-test-images/nonewprivs:1.4: 176bf4c0e3555b7be45fb0922a463de6019746cbbb27fa74bd0e97a6dad6af9c
+  registry.k8s.io/e2e-test-images/sample-apiserver:1.29.2: 19d4ecf1e0731b9ea55aca9c070d520f68b96ed0defbcc0e4eefe97b3d663ca3
+  registry.k8s.io/etcd:3.5.10-0: 22f892d7672adc0b9c86df67792afdb8b2dc08880f49f669eaaa59c47d7908c2
+  registry.k8s.io/etcd:3.5.12-0: 44a8e24dcbba3470ee1fee21d5e88d128c936e9b55d4bc51fbef8086f8ed123b
+  registry.k8s.io/etcd:3.5.15-0: a6dc63e6e8cfa0307d7851762fa6b629afb18f28d8aa3fab5a6e91b4af60026a
+  registry.k8s.io/etcd:3.5.16-0: c6a9d11cc5c04b114ccdef39a9265eeef818e3d02f5359be035ae784097fdec5
+  registry.k8s.io/etcd:3.5.24-0: 251e7e490f64859d329cd963bc879dc04acf3d7195bb52c4c50b4a07bedf37d6
+  registry.k8s.io/etcd:3.5.4-0: 6f72b851544986cb0921b53ea655ec04c36131248f16d4ad110cb3ca0c369dc1
+  registry.k8s.io/etcd:3.5.6-0: dd75ec974b0a2a6f6bb47001ba09207976e625db898d1b16735528c009cb171c
+  registry.k8s.io/etcd:3.6.5-0: 042ef9c02799eb9303abf1aa99b09f09d94b8ee3ba0c2dd3f42dc4e1d3dce534
+  registry.k8s.io/etcd:3.6.6-0: 60a30b5d81b2217555e2cfb9537f655b7ba97220b99c39ee2e162a7127225890
+  registry.k8s.io/etcd:3.6.8-0: 397189418d1a00e500c0605ad18d1baf3b541a1004d768448c367e48071622e5
+  registry.k8s.io/kube-apiserver:v1.29.15: fd82c74e0773a10396055904753126411b3a9584cc453e1c7152c81018a933b6
+  registry.k8s.io/kube-apiserver:v1.30.14: be079fe85d6b6804b89ab4fdd6a35cd56341e99ea809881cfe37962f440dc1be
+  registry.k8s.io/kube-apiserver:v1.31.14: 4dad587106d2e96fe12987e525e1d73aeb7fa96c6b84104b259404a18688c5f8
+  registry.k8s.io/kube-apiserver:v1.32.13: 5e9be27d5eff9604717cdb6021861490b060baa2097783fcf2e695e1035a141d
+  registry.k8s.io/kube-apiserver:v1.34.4: f2b5a686d329b24ef4f4b057ddaf61e01874122d584e99c2a19d1e1714e4b7ae
+  registry.k8s.io/kube-apiserver:v1.35.4: 06b4bb208634a107ab9e6c50cdb9df178d05166a700c0cc448d59522091074b5
+  registry.k8s.io/kube-controller-manager:v1.29.15: 4f05be2c0667d9f4975bcc43d5e136b2436946f84c8f7dc2d2da14392e761a71
+  registry.k8s.io/kube-controller-manager:v1.30.14: eba41d76b6af10af941147e2b449c6d68eaa42c1fd0fc8f0ab8ec2ff0ab84964
+  registry.k8s.io/kube-controller-manager:v1.31.14: 3d50471f4d88ebe2ed5961d0e04afcac5d2c0b7bbf114c550667c3341d9838aa
+  registry.k8s.io/kube-controller-manager:v1.32.13: 26bc6935bcd34136dbde00abee2bb99fef2309e20dba0203ca01add7c478501f
+  registry.k8s.io/kube-controller-manager:v1.34.4: b8f0ae8a1bddb70981f4999e63df7e59838b9b4ee27831831802317101164e1e
+  registry.k8s.io/kube-controller-manager:v1.35.4: 7b036c805d57f203e9efaf43672cff6019b9083a9c0eb107ea8500eace29d8fd
+  registry.k8s.io/kube-proxy:v1.29.15: 243026cfce3209b89d9f883789108276ffec87d98190ac2a77776edd4e0e6015
+  registry.k8s.io/kube-proxy:v1.30.14: ac095b8ab9589fcd394702da0809fb3fa844beb04fe909e8df59dc141ef8b63b
+  registry.k8s.io/kube-proxy:v1.31.14: f5f3e526c5f433817fefd0acfe1d602d87af0692358e9d55e4ff9f70f440f018
+  registry.k8s.io/kube-proxy:v1.32.13: 03e2b38f5bebd4eb70962d8834b4aa1625ee8566cdefddc2e979c94dcf1a2bbb
+  registry.k8s.io/kube-proxy:v1.34.4: be6f624483c350da6022d54965ba5b01b35f067737959d7fb11d625f1d975045
+  registry.k8s.io/kube-proxy:v1.35.4: c5daa23c72474e5e4062c320177d3b485fd42e7010f052bc80d657c4c00a0672
+  registry.k8s.io/kube-scheduler:v1.29.15: 276108a4541a51894a010633230f7b6d10e92e730274f24bd21e827e64243d66
+  registry.k8s.io/kube-scheduler:v1.30.14: 74a5cf9cfa9fcc2246f68c650f1f5c7add20da2145f13800fd97ba1d69fc06c8
+  registry.k8s.io/kube-scheduler:v1.31.14: 0a722e448e65bd6015b51d5fe28a445e6fdc6d539ff7b72e2612549852a60390
+  registry.k8s.io/kube-scheduler:v1.32.13: f7e4075c8284a8214028de628e65209178c266dfa178fac6048884147309f6d6
+  registry.k8s.io/kube-scheduler:v1.34.4: 5b0dcf6f7178b6bff5cbf59f2a695b13987181cb1610bfca63cad50b1df8f982
+  registry.k8s.io/kube-scheduler:v1.35.4: 9054fecb4fa04cc63aec47b0913c8deb3487d414190cd15211f864cfe0d0b4d6
+  registry.k8s.io/pause:3.10.1: 278fb9dbcca9518083ad1e11276933a2e96f23de604a3a08cc3c80002767d24c
+  registry.k8s.io/pause:3.10.2: f548e0e8e3dc1896ca956272154dde3314e8cc4fde0a57577ee9fa1c63f5baf4
+  registry.k8s.io/pause:3.10: ee6521f290b2168b6e0935a181d4cff9be1ac3f505666ef0e3c98fae8199917a
+  registry.k8s.io/pause:3.6: 3d380ca8864549e74af4b29c10f9cb0956236dfb01c40ca076fb6c37253234db
+  registry.k8s.io/pause:3.8: 9001185023633d17a2f98ff69b6ff2615b8ea02a825adffa40422f51dfdcde9d
+  registry.k8s.io/pause:3.9: 7031c1b283388d2c2e09b57badb803c05ebed362dc88d84b480cc47f72a21097
+  # Newer than that, or not on registry.k8s.io: each is pinned by at least two unrelated projects.
+  docker.io/rancher/local-path-provisioner:v0.0.37: e757967a5ec338f6a9b371c5a9688bedaa8c3578ea3dd4db329ea0084be0a86f
+  quay.io/metallb/controller:v0.16.2: 34a6f107f29c4fc6e9d084a7f3bdb781aae7b5ee2b534195a2775ab68c09c503
+  quay.io/metallb/speaker:v0.16.2: 01666518b091a6651d68891c802db84b2219495d7e0e41c2e61c46f9976be231
+  registry.k8s.io/coredns/coredns:v1.14.2: e7e6440cfd1e919280958f5b5a6ab2b184d385bba774c12ad2a9e1e4183f90d9
+  registry.k8s.io/coredns/coredns:v1.14.6: 900f9c109f7a33545d3c811516e8376df9019147b750f5ce3e254468769176ea
+  registry.k8s.io/e2e-test-images/agnhost:2.66.1: 6e2eef87d0dc77e070a7549bc5fdfa290c0fefe3359eb33c2ad1eda692fe66a4
+  registry.k8s.io/etcd:3.7.0-0: 6ecefbe2510c4a30573a62a4d6dd175acf881ca67003fcd91849a16df7a724d5
+  registry.k8s.io/kwok/kwok:v0.8.0: 6d25aa8fbdfe78845423160bf125b5513f9522e2770981f0945c2a250c2b26f0
+  registry.k8s.io/metrics-server/metrics-server:v0.9.0: d9862115e7c7881280d3d75ca26bda8ffc0fc213315979575bf23ce9826205c0

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Catalog is configs/components.yaml: all that can be put into a node image.
+// Catalog is configs.Components: everything that can go into a node image.
 type Catalog struct {
 	Kubernetes []KubernetesVersion `yaml:"kubernetes"`
 	Graphs     []Graph             `yaml:"graphs"`
@@ -18,6 +18,10 @@ type Catalog struct {
 	Releases   []Release           `yaml:"releases"`
 	Roots      []Root              `yaml:"roots"`
 	Images     []ContainerImage    `yaml:"images"`
+	// Base is the Debian image in which roots are installed.
+	Base string `yaml:"base"`
+	// ImageDigests pins upstream's images: the sha256 of the multi-architecture index, by reference.
+	ImageDigests map[string]string `yaml:"imageDigests"`
 }
 
 // Graph is a module graph: what one run of "go build" builds.
@@ -56,6 +60,8 @@ type CRITable struct {
 	Graph    string        `yaml:"graph"`
 	Test     string        `yaml:"test"`     // the package whose tests it is
 	Estimate time.Duration `yaml:"estimate"` // of compiling Test
+	// Release publishes Test as a binary.
+	Release string `yaml:"release"`
 	// Registries are the hosts that Images are asked of.
 	Registries []string `yaml:"registries"`
 	// Images are those that its specs pull: see ContainerImage, with StandIn, and
@@ -69,9 +75,11 @@ type SuiteTable struct {
 	Test  string `yaml:"test"` // the package whose tests are the suite
 	// Specs is the file of the graph's first module that lists the conformance
 	// specs.
-	Specs    string        `yaml:"specs"`
-	Programs []Component   `yaml:"programs"`
-	Estimate time.Duration `yaml:"estimate"` // of compiling Test
+	Specs    string      `yaml:"specs"`
+	Programs []Component `yaml:"programs"`
+	// Downloads replace Test and Specs when the suite comes from upstream's release.
+	Downloads []Component   `yaml:"downloads"`
+	Estimate  time.Duration `yaml:"estimate"` // of compiling Test
 }
 
 // Component is a program.
@@ -112,22 +120,22 @@ type Release struct {
 	Version string `yaml:"version"`
 	// URL of the file; {name} is the component's name.
 	URL string `yaml:"url"`
-	// Image is a container image that has the program, in place of a URL. SHA256 pins it
-	// per tag, for all architectures.
-	Image string `yaml:"image"`
+	// Image is unused.
+	//
+	// Deprecated: upstream's images are pulled whole; see Catalog.ImageDigests.
+	Image string `yaml:"-"`
 	// SHA256 pins the file per "VERSION/ARCH" or "VERSION/ARCH/NAME".
 	SHA256 map[string]string `yaml:"sha256"`
-	// Checksums is the URL of a signed file of upstream's that holds the sha256
-	// in a line with the file's name; used where SHA256 has no entry.
+	// Checksums is the URL of upstream's checksum file, used when SHA256 has no entry.
+	// {url} is the file's URL.
 	Checksums string `yaml:"checksums"`
-	// Signature of Checksums: "clearsigned", or the URL of a detached OpenPGP
-	// signature.
+	// Signature of Checksums: "clearsigned", the URL of a detached OpenPGP signature, or "".
 	Signature string `yaml:"signature"`
 	// Keys is the file below configs/keys with the signers' public keys, and
 	// Fingerprints which primary keys of these count.
 	Keys         string   `yaml:"keys"`
 	Fingerprints []string `yaml:"fingerprints"`
-	// Member is the program's path in the archive that URL names (.tar.gz, .tar.zst), or in the image.
+	// Member is the program's path in the archive that URL names (.tar.gz, .tar.zst).
 	Member string `yaml:"member"`
 	// Required: a build from releases is refused where nothing vouches for the file.
 	// Without, the program is compiled then.
@@ -158,6 +166,12 @@ type Root struct {
 // fields that were added later are left out of the JSON form when empty.
 type ContainerImage struct {
 	Ref string `yaml:"ref"`
+	// Own images are kluster's: upstream does not publish them.
+	Own bool `yaml:"own" json:"-"`
+	// Upstream is set in a recipe when the image is pulled instead of assembled. It is the
+	// reference to pull, and Digest its pin, if there is one.
+	Upstream string `yaml:"-" json:",omitempty"`
+	Digest   string `yaml:"-" json:",omitempty"`
 	// OnDemand images are in no node image: add-ons bring them to the clusters that
 	// have them. They are the same for every version of Kubernetes.
 	OnDemand bool `yaml:"onDemand" json:"-"`

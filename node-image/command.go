@@ -2,13 +2,13 @@ package nodeimage
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os/exec"
 	"slices"
 	"strings"
 
+	"github.com/kluster-project/kluster/internal/download"
 	"github.com/kluster-project/kluster/internal/host"
 )
 
@@ -25,39 +25,14 @@ func (e *CommandError) Error() string {
 
 func (e *CommandError) Unwrap() error { return e.Err }
 
-// NetworkError is a server (the module proxy, Debian's archive, a release
-// server) that could not be reached.
-type NetworkError struct {
-	What string
-	Err  error
-}
-
-func (e *NetworkError) Error() string {
-	var status StatusError
-	if errors.As(e.Err, &status) {
-		return fmt.Sprintf("%s: the server answered %s", e.What, status)
-	}
-	return fmt.Sprintf("cannot reach %s; check the network and proxy settings: %v", e.What, e.Err)
-}
-
-func (e *NetworkError) Unwrap() error { return e.Err }
-
-// StatusError is an answer that is not a file, "404 Not Found".
-type StatusError string
-
-func (e StatusError) Error() string { return string(e) }
-
-// ChecksumError is an input that is not what was pinned.
-type ChecksumError struct {
-	What string
-	Err  error
-}
-
-func (e *ChecksumError) Error() string {
-	return fmt.Sprintf("%s is not what was pinned, and was not used: %v", e.What, e.Err)
-}
-
-func (e *ChecksumError) Unwrap() error { return e.Err }
+type (
+	// NetworkError is a server that could not be reached or did not deliver.
+	NetworkError = download.NetworkError
+	// StatusError is an HTTP status other than success, such as "404 Not Found".
+	StatusError = download.StatusError
+	// ChecksumError is an input that does not match its checksum.
+	ChecksumError = download.ChecksumError
+)
 
 // RunCommand runs cmd and all it starts, killed together when ctx ends.
 // network names what the program talks to, for the error.

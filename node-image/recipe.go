@@ -23,21 +23,31 @@ type Spec struct {
 	Conformance bool
 	// Extra are layers of programs that node images have only when they are asked for.
 	Extra []string
-	// Source of the programs: SourceModules (also for "") or SourceRelease.
+	// Source of the binaries and images: SourceModules (also for ""), SourceRelease or SourceAuto.
 	Source string
+	// Unavailable are URLs and image references to build from source instead of downloading.
+	Unavailable []string
+	// Pins add to or replace the catalog's pins: sha256 in hex, by URL or image reference.
+	Pins map[string]string
 	// Overrides are locally built programs: component name to file.
 	Overrides map[string]string
 	// Checkout is a folder with Kubernetes' own source to build its programs
 	// from instead of the published modules; "" for none.
 	Checkout string
 	Arch     string // as Go names it; "" for this machine's
+	OS       string // as Go names it; "" for linux
 }
 
 // Sources of programs.
 const (
 	SourceModules = "modules"
 	SourceRelease = "release"
+	// SourceAuto resolves like SourceRelease. A build then compiles what cannot be downloaded.
+	SourceAuto = "auto"
 )
+
+// Sources are the values of Spec.Source.
+var Sources = []string{SourceAuto, SourceRelease, SourceModules}
 
 // What the manifest calls the source of programs that are no release: the first is the
 // whole of it, the second its beginning.
@@ -62,6 +72,16 @@ type Recipe struct {
 	Roots      []Root
 	Images     []ContainerImage
 	RootFS     string // digest of the embedded files
+	// AskKubeadm is set for a version that is not in the table: its kubeadm names the etcd,
+	// CoreDNS and pause images. See WithImages.
+	AskKubeadm bool `json:",omitempty"`
+
+	// Base is the Debian image in which roots are installed. Like the versions of Debian's
+	// packages, it is not part of the digest.
+	Base ContainerImage `json:"-"`
+	// Unavailable is Spec.Unavailable, for the manifest.
+	Unavailable []string `json:"-"`
+	pins        map[string]string
 
 	// Toolchain compiles it ("go1.26.8"). It is not among the fields above: a newer Go is
 	// no reason for another image.
@@ -117,7 +137,7 @@ type Program struct {
 	File          string   // KindC, KindText: the file in the module; KindDebian: the file in Root
 	Root          string   `json:",omitempty"` // KindDebian
 	URL, Member   string   // KindRelease
-	Image         bool     `json:",omitempty"` // URL names a container image
+	Image         bool     `json:",omitempty"` // Deprecated: always false
 	Digest        string   // KindFile, and KindRelease where it is pinned
 	Sums          *SumFile `json:",omitempty"` // KindRelease where Digest is not
 	Target, Layer string
@@ -135,7 +155,7 @@ func (r *Recipe) Digest() string { return r.digest }
 // Ref is the image's name, "kluster/node:v1.36.3-0123456789ab".
 func (r *Recipe) Ref() string {
 	hex := r.digest[len("sha256:"):]
-	return fmt.Sprintf("%s:%s-%s", nodespec.ImageRepository, r.Kubernetes, hex[:12])
+	return fmt.Sprintf("%s:%s-%s", nodespec.ImageRepository, imageTag(r.Kubernetes), hex[:12])
 }
 
 // Seal settles the digest.
@@ -170,10 +190,10 @@ func Resolve(ctx context.Context, spec Spec, env Env) (*Recipe, error) {
 	return ResolveFrom(ctx, c, spec, env)
 }
 
-// SumFile is a signed file of upstream's that holds the sha256 of its releases.
+// SumFile is upstream's checksum file for a release.
 type SumFile struct {
 	URL          string
-	Signature    string   // SignatureInside, or the URL of a detached OpenPGP signature
+	Signature    string   // SignatureInside, the URL of a detached OpenPGP signature, or ""
 	Keys         string   // digest of the file with the signers' public keys
 	Fingerprints []string // of the signers' primary keys
 
@@ -188,6 +208,9 @@ var SumForm = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
 // trust is what the manifest says of a file that was compared with s.
 func (s *SumFile) trust() string {
+	if s.Signature == "" {
+		return "upstream's checksum"
+	}
 	return "sha256 signed by " + strings.Join(s.Fingerprints, " or ")
 }
 

@@ -43,6 +43,7 @@ func ResolveFrom(ctx context.Context, c *Catalog, spec Spec, env Env) (*Recipe, 
 		return nil, err
 	}
 	x.R.RootFS = rootfsDigest()
+	x.R.AskKubeadm = x.K.Like != "" && x.tree == nil
 	x.R.Seal()
 	return x.R, nil
 }
@@ -58,8 +59,11 @@ func (c *Catalog) check(spec *Spec) error {
 	if spec.Source == "" {
 		spec.Source = SourceModules
 	}
-	if spec.Source != SourceModules && spec.Source != SourceRelease {
-		return &SpecError{"source", fmt.Sprintf("%q is neither %q, %q nor a folder", spec.Source, SourceModules, SourceRelease)}
+	if spec.OS == "linux" {
+		spec.OS = ""
+	}
+	if !slices.Contains(Sources, spec.Source) {
+		return &SpecError{"source", fmt.Sprintf("%q must be %s or a directory", spec.Source, strings.Join(Sources, ", "))}
 	}
 	for name := range spec.Overrides {
 		if c.Component(name) == nil {
@@ -133,7 +137,11 @@ func (c *Catalog) Begin(ctx context.Context, spec Spec, env Env) (*Resolver, err
 	if err := x.orderRuntimes(); err != nil {
 		return nil, err
 	}
-	x.R = &Recipe{Format: format, Kubernetes: x.K.Version, Arch: spec.Arch, Env: env.WithDefaults(), Steps: map[string]time.Duration{}}
+	x.R = &Recipe{Format: format, Kubernetes: x.K.Version, Arch: spec.Arch, OS: spec.OS, Env: env.WithDefaults(), Steps: map[string]time.Duration{}}
+	x.R.Unavailable, x.R.pins = spec.Unavailable, map[string]string{}
+	maps.Copy(x.R.pins, c.ImageDigests)
+	maps.Copy(x.R.pins, spec.Pins)
+	x.R.Base = x.R.pulled(ContainerImage{Ref: c.Base}, c.Base)
 	return x, nil
 }
 
@@ -159,18 +167,6 @@ func (x *Resolver) wanted() error {
 		return x.C.HasConformance(x.K)
 	}
 	return nil
-}
-
-// PickPreloaded picks the container images that the node image has.
-func (x *Resolver) PickPreloaded() {
-	for _, img := range x.C.Images {
-		if img.OnDemand {
-			continue
-		}
-		if img.Conformance != UsedOnly || (x.Spec.Conformance && x.C.Uses(x.K, img)) {
-			x.Containers = append(x.Containers, img)
-		}
-	}
 }
 
 // onNode reports whether a component lies in the node's own file system.
@@ -228,8 +224,9 @@ func (x *Resolver) Expand(s, name, version string) string {
 	if strings.Contains(number, "-") {
 		parts[1] += "+" // between two versions, in Kubernetes' own form
 	}
-	out := strings.NewReplacer("{version}", version, "{number}", number, "{major}", parts[0], "{minor}", parts[1],
-		"{kubernetes}", x.K.Version, "{arch}", x.Spec.Arch, "{name}", name, "{triplet}", triplets[x.Spec.Arch],
+	out := strings.NewReplacer("{os}", cmp.Or(x.Spec.OS, "linux"), "{exe}", Exe(x.Spec.OS), "{channel}", channel(x.K.Version),
+		"{uname}", strings.TrimSuffix(triplets[x.Spec.Arch], "-linux-gnu"), "{version}", version, "{number}", number, "{major}", parts[0], "{minor}", parts[1],
+		"{kubernetes}", imageTag(x.K.Version), "{arch}", x.Spec.Arch, "{name}", name, "{triplet}", triplets[x.Spec.Arch],
 		"{commit}", x.tree.commitID(), "{state}", x.tree.treeState()).Replace(s)
 	return versionOf.ReplaceAllStringFunc(out, func(m string) string {
 		return strings.TrimPrefix(x.C.VersionOf(m[1:len(m)-1], x.K), "v")
@@ -268,7 +265,7 @@ func (x *Resolver) program(comp Component) (Program, error) {
 			return p, fmt.Errorf("reading component %s: %w", comp.Name, err)
 		}
 		p.Kind, p.Source, p.Digest, p.Path = KindFile, SourceFile, digest, file
-	case comp.Member != "" || x.published(comp):
+	case comp.Member != "" || x.Published(comp):
 		return p, x.release(&p, comp)
 	case comp.Extract != "":
 		p.Kind, p.Source, p.Version, p.Root, p.File = KindDebian, "debian", "", comp.Root, x.Expand(comp.Extract, comp.Name, "")
@@ -296,55 +293,12 @@ func (x *Resolver) versionOf(comp Component) string {
 	return x.C.VersionOf(cmp.Or(comp.Version, comp.Graph), x.K)
 }
 
-// published reports whether upstream's release is taken for a component. Where nothing
-// vouches for that version's file it is compiled, unless the release is required.
-func (x *Resolver) published(comp Component) bool {
-	if x.Spec.Source != SourceRelease || comp.Release == "" || x.fromTree(x.C.Graph(comp.Graph)) {
-		return false
-	}
-	rel := x.C.Release(comp.Release)
-	return rel.Required || rel.Signature != "" || x.pin(rel, comp) != ""
-}
-
-// pin is the pinned sha256 of a component's release, "" without one.
-func (x *Resolver) pin(rel *Release, comp Component) string {
-	version := cmp.Or(rel.Version, x.versionOf(comp))
-	if rel.Image != "" {
-		image := x.Expand(rel.Image, comp.Name, version)
-		return rel.SHA256[image[strings.LastIndexByte(image, ':')+1:]]
-	}
-	return rel.pin(version, x.Spec.Arch, comp.Name)
-}
-
 // sourceOf is what the manifest says of a program of a module.
 func (x *Resolver) sourceOf(g *Graph, module string) string {
 	if x.fromTree(g) {
 		return x.tree.Source()
 	}
 	return fmt.Sprintf("module %s@%s", module, g.ModuleVersion(x.C.VersionOf(g.Name, x.K)))
-}
-
-// release makes p a published program. One that nothing vouches for is refused.
-func (x *Resolver) release(p *Program, comp Component) error {
-	rel := x.C.Release(comp.Release)
-	p.Version = cmp.Or(rel.Version, p.Version)
-	expand := func(s string) string { return x.Expand(s, comp.Name, p.Version) }
-	p.Kind, p.URL, p.Member, p.Image = KindRelease, expand(cmp.Or(rel.Image, rel.URL)), expand(cmp.Or(comp.Member, rel.Member)), rel.Image != ""
-	if sum := x.pin(rel, comp); sum != "" {
-		p.Digest, p.Source = "sha256:"+sum, "release "+p.URL+" (sha256 pinned)"
-		return nil
-	}
-	if rel.Checksums == "" || rel.Signature == "" {
-		return Unpinned(p)
-	}
-	p.Sums = &SumFile{URL: expand(rel.Checksums), Signature: expand(rel.Signature), Fingerprints: rel.Fingerprints}
-	p.Source = "release " + p.URL + " (" + p.Sums.trust() + ")"
-	var err error
-	if p.Sums.Armored, err = fs.ReadFile(x.R.Env.Keys, rel.Keys); err != nil {
-		return fmt.Errorf("reading the keys of %s: %w", comp.Release, err)
-	}
-	p.Sums.Keys = DigestOf(p.Sums.Armored)
-	return nil
 }
 
 // execName is the name that "go build" gives a package's program.
@@ -394,6 +348,9 @@ func (x *Resolver) graphs() error {
 
 // Graph pins the inputs of a module graph.
 func (x *Resolver) Graph(g Graph) (GraphInput, error) {
+	if x.K.Like != "" && g.Staging && x.tree == nil {
+		return GraphInput{}, &SpecError{"kubernetes version", fmt.Sprintf("%s can be downloaded but not compiled; the nearest version in the table is %s", x.K.Version, x.K.Like)}
+	}
 	if slices.Contains(x.K.Without, g.Name) && !x.fromTree(&g) {
 		return GraphInput{}, &SpecError{"kubernetes version", fmt.Sprintf("%s cannot be built for %s", g.Name, x.K.Version)}
 	}
@@ -404,7 +361,7 @@ func (x *Resolver) Graph(g Graph) (GraphInput, error) {
 	}
 	in.LDFlags = x.ldflags(g, in.Version)
 	for _, comp := range x.Compiled {
-		if comp.Graph == g.Name && comp.Package != "" && (comp.Own == "" || x.fromTree(&g)) && !x.published(comp) {
+		if comp.Graph == g.Name && comp.Package != "" && (comp.Own == "" || x.fromTree(&g)) && !x.Published(comp) {
 			in.Packages = append(in.Packages, comp.Package)
 		}
 	}
@@ -436,7 +393,7 @@ func modulesDir(graph, version string) string { return path.Join("modules", grap
 func (x *Resolver) ownOf(g Graph) []string {
 	return slices.DeleteFunc(slices.Clone(g.Own), func(own string) bool {
 		return !slices.ContainsFunc(x.Compiled, func(c Component) bool {
-			return c.Own == own && !x.published(c)
+			return c.Own == own && !x.Published(c)
 		})
 	})
 }
@@ -482,58 +439,7 @@ func (x *Resolver) roots(names []string) {
 	}
 }
 
-// images fills in the placeholders of container images.
-func (x *Resolver) images() {
-	for _, img := range x.Containers {
-		img.Ref = x.Expand(img.Ref, "", x.K.Version)
-		img.From = x.Expand(img.From, "", x.K.Version)
-		img.Extract = slices.Clone(img.Extract)
-		for i, e := range img.Extract {
-			img.Extract[i].From, img.Extract[i].Path = x.Expand(e.From, "", ""), x.Expand(e.Path, "", "")
-		}
-		x.R.Images = append(x.R.Images, img)
-	}
-}
-
-// Unpinned refuses a release that nothing vouches for.
-func Unpinned(prog *Program) error {
-	return &SpecError{"source", fmt.Sprintf("nothing vouches for the published %s %s: the table of components has neither its sha256 nor a signed checksum file; build it (--source modules) or put in your own (--component %s=PATH)",
-		prog.Name, prog.Version, prog.Name)}
-}
-
 // StoreStep names the step that makes a runtime's store.
 func StoreStep(runtime string) string { return "store-" + runtime }
 
 const storeEstimate = 30 * time.Second
-
-// ContainersOnly pins the inputs of the images that were picked, and no node's.
-func (x *Resolver) ContainersOnly() (*Recipe, error) {
-	x.use(func(Component) bool { return false })
-	x.Compiled = x.C.Components // as for a node image, whose programs the cache has
-	return x.R, x.Pin()
-}
-
-// PickImages picks images by name, of those that among says, and those they are made
-// from. kind is what an error calls them.
-func (x *Resolver) PickImages(refs []string, kind string, among func(ContainerImage) bool) error {
-	wanted := map[string]bool{}
-	var known []string
-	for _, img := range slices.Backward(x.C.Images) { // an image stands behind the one it is from
-		ref := x.Expand(img.Ref, "", x.K.Version)
-		if among(img) {
-			known = append(known, ref)
-		}
-		if wanted[ref] || (among(img) && slices.Contains(refs, ref)) {
-			wanted[ref] = true
-			wanted[x.Expand(img.From, "", x.K.Version)] = true
-			x.Containers = append(x.Containers, img)
-		}
-	}
-	slices.Reverse(x.Containers)
-	for _, ref := range refs {
-		if !slices.Contains(known, ref) {
-			return &SpecError{"image", fmt.Sprintf("%q is none of the %s: %s", ref, kind, strings.Join(known, ", "))}
-		}
-	}
-	return nil
-}

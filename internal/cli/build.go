@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -32,10 +33,12 @@ type buildNodeImageOptions struct {
 	output      command.Choice
 }
 
-const buildNodeImageLong = `Builds the image that nodes are made from, and prints its name. What was built
-before comes from a cache. Programs are compiled from Go modules, downloaded
-from upstream's releases (--source release), or compiled from a Kubernetes
-checkout (--source DIR); all inputs are pinned and verified.`
+const buildNodeImageLong = `Builds a node image and prints its name. "kluster create" does this for you.
+
+By default the image is assembled in the container engine from upstream's
+releases, and only what cannot be downloaded is compiled. --source release never
+falls back to compiling, --source modules compiles everything, and --source DIR
+compiles Kubernetes from a checkout. All inputs are verified and cached.`
 
 const buildNodeImageExample = `  kluster build node-image
   kluster build node-image --kubernetes-version v1.35.4
@@ -64,15 +67,15 @@ func newBuildNodeImageCmd(a *app) *cobra.Command {
 	f.StringSliceVar(&opts.ociRuntimes, "oci-runtime", nil, "OCI runtimes to put in, of "+strings.Join(cri.OCINames(), ", ")+" (runc and crun are always there)")
 	command.AddChoice(cmd, &opts.balancer, "api-balancer", "", "load balancer of the API to put in (haproxy is always there)", loadbalancer.Names()...)
 	f.BoolVar(&opts.conformance, "conformance", false, "put in the container images of Kubernetes' conformance tests too")
-	f.StringVar(&opts.arch, "arch", "", "target architecture: amd64 or arm64 (default: this machine's)")
-	f.StringVar(&opts.source, "source", nodeimage.SourceModules, "where programs come from: modules, release, or a Kubernetes checkout")
+	f.StringVar(&opts.arch, "arch", "", "target architecture: amd64 or arm64 (default: the container engine's)")
+	f.StringVar(&opts.source, "source", nodeimage.SourceAuto, "where binaries come from: auto, release, modules, or a Kubernetes checkout")
 	f.StringArrayVar(&opts.components, "component", nil, "put in a locally built program, as `NAME=PATH` (repeatable)")
 	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatName, command.FormatJSON)
 	command.Complete(cmd, "kubernetes-version", a.KubernetesVersions)
 	command.Complete(cmd, "runtime", a.RuntimeNames)
 	command.Complete(cmd, "oci-runtime", a.OciRuntimeNames)
 	command.Complete(cmd, "arch", cobra.FixedCompletions([]string{"amd64", "arm64"}, cobra.ShellCompDirectiveNoFileComp))
-	command.Complete(cmd, "source", cobra.FixedCompletions([]string{nodeimage.SourceModules, nodeimage.SourceRelease}, cobra.ShellCompDirectiveDefault))
+	command.Complete(cmd, "source", cobra.FixedCompletions(nodeimage.Sources, cobra.ShellCompDirectiveDefault))
 	return cmd
 }
 
@@ -99,12 +102,12 @@ func (o *buildNodeImageOptions) spec() (nodeimage.Spec, error) {
 			return spec, command.BadInput("--oci-runtime: %w", err)
 		}
 	}
-	if o.source != nodeimage.SourceModules && o.source != nodeimage.SourceRelease {
+	if !slices.Contains(nodeimage.Sources, o.source) {
 		dir, err := checkout(o.source)
 		if err != nil {
 			return nodeimage.Spec{}, err
 		}
-		spec.Source, spec.Checkout = nodeimage.SourceModules, dir
+		spec.Source, spec.Checkout = nodeimage.SourceAuto, dir
 	}
 	var err error
 	spec.Overrides, err = overrides(o.components)
@@ -151,7 +154,7 @@ func overrides(components []string) (map[string]string, error) {
 // checkout is the absolute path of a folder with Kubernetes' source.
 func checkout(dir string) (string, error) {
 	if _, err := os.Stat(filepath.Join(dir, "cmd", "kubeadm")); err != nil {
-		return "", command.BadInput("--source %q: must be modules, release, or a folder with a Kubernetes checkout", dir)
+		return "", command.BadInput("--source %q: must be auto, release, modules, or a directory with a Kubernetes checkout", dir)
 	}
 	abs, err := filepath.Abs(dir)
 	if err != nil {

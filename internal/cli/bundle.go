@@ -25,6 +25,7 @@ type bundleOptions struct {
 	file     string
 	versions []string
 	runtimes []string
+	arch     command.Choice
 	noE2E    bool
 	addons   []string
 	output   command.Choice
@@ -67,6 +68,7 @@ func newBundleSaveCmd(a *app) *cobra.Command {
 	f.StringSliceVar(&opts.versions, "kubernetes-version", nil, "Kubernetes versions (default: the newest that kluster knows)")
 	f.StringSliceVar(&opts.runtimes, "runtime", nil, "container runtimes, of "+strings.Join(cri.Names(), ", ")+" (default: "+cri.Default+"): images for clusters of each, and of all together")
 	f.StringSliceVar(&opts.addons, "addon", nil, "what this add-on needs too (repeatable)")
+	command.AddChoice(cmd, &opts.arch, "arch", "", "architecture of the container engine that loads the bundle (default: this one's)", "amd64", "arm64")
 	f.BoolVar(&opts.noE2E, "no-e2e", false, "leave out what runs of Kubernetes' specs need")
 	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatText, command.FormatJSON)
 	command.Complete(cmd, "kubernetes-version", a.KubernetesVersions)
@@ -94,7 +96,7 @@ func runBundleSave(ctx context.Context, a *app, opts *bundleOptions) error {
 		return fmt.Errorf("finding kluster's own program: %w", err)
 	}
 	save := bundles.SaveOptions{
-		Kubernetes: opts.versions, Runtimes: opts.runtimes, E2E: !opts.noE2E, Source: suite.SourceFor, Addons: opts.addons,
+		Kubernetes: opts.versions, Runtimes: opts.runtimes, Arch: opts.arch.Value, E2E: !opts.noE2E, Source: suite.SourceFor, Addons: opts.addons,
 		Program: self, Version: thisVersion(),
 	}
 	clusters, err := a.Manager(ctx)

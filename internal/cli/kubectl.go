@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
+	"runtime"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -47,7 +49,7 @@ func newKubectlCmd(a *app) *cobra.Command {
 	// Flags behind the first word are kubectl's, with or without "--".
 	cmd.Flags().SetInterspersed(false)
 	a.AddCluster(cmd, &opts.cluster)
-	cmd.Flags().StringVar(&opts.save, "save", "", "write the cluster's own kubectl to `FILE`")
+	cmd.Flags().StringVar(&opts.save, "save", "", "write kubectl for the cluster's version and the host's platform to `FILE`")
 	return cmd
 }
 
@@ -108,22 +110,54 @@ func (a *app) kubectlCluster(ctx context.Context, opts *kubectlOptions) (command
 	return clusters, name, err
 }
 
-// saveKubectl copies kubectl out of a node. The file appears only whole.
+// saveKubectl writes the kubectl of the cluster's version. The file appears only when complete.
 func saveKubectl(ctx context.Context, a *app, opts *kubectlOptions) error {
 	clusters, err := a.Existing(ctx, &opts.cluster)
 	if err != nil {
 		return err
 	}
-	node, err := clusters.ControlPlane(ctx, opts.cluster)
+	p, err := a.Connect(ctx)
 	if err != nil {
 		return err
 	}
-	err = host.WriteWhole(opts.save, 0o755, func(w io.Writer) error {
-		cat := provider.Command{Args: []string{"sh", "-c", `exec cat "$(command -v kubectl)"`}, Stdout: w}
-		return clusters.Exec(ctx, opts.cluster, node, cat)
-	})
+	engine, err := p.Host(ctx)
 	if err != nil {
+		return err
+	}
+	write := downloadKubectl
+	if runtime.GOOS == "linux" && runtime.GOARCH == engine.Arch {
+		write = copyKubectl
+	}
+	if err := host.WriteWhole(opts.save, 0o755, func(w io.Writer) error { return write(ctx, clusters, opts.cluster, w) }); err != nil {
 		return fmt.Errorf("saving kubectl: %w", err)
 	}
 	return a.Print(command.FormatName, nil, opts.save)
+}
+
+// copyKubectl copies kubectl out of a node.
+func copyKubectl(ctx context.Context, clusters command.Clusters, name string, w io.Writer) error {
+	node, err := clusters.ControlPlane(ctx, name)
+	if err != nil {
+		return err
+	}
+	return clusters.Exec(ctx, name, node, provider.Command{Args: []string{"sh", "-c", `exec cat "$(command -v kubectl)"`}, Stdout: w})
+}
+
+// downloadKubectl is for a host that cannot run the nodes' binaries.
+func downloadKubectl(ctx context.Context, clusters command.Clusters, name string, w io.Writer) error {
+	version, err := clusters.KubernetesVersion(ctx, name)
+	if err != nil {
+		return err
+	}
+	file, err := clusters.Kubectl(ctx, version)
+	if err != nil {
+		return err
+	}
+	f, err := os.Open(file)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	_, err = io.Copy(w, f)
+	return err
 }

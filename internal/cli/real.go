@@ -34,5 +34,5 @@ func realClusters(p provider.Provider, r status.Reporter) (command.Clusters, err
 	if err != nil {
 		return nil, fmt.Errorf("finding kluster's own program: %w", err)
 	}
-	return clusters.New(p, cluster.Options{Reporter: r, CacheDir: cache, Images: local.Images(), Program: self}), nil
+	return clusters.New(p, cluster.Options{Reporter: r, CacheDir: cache, Images: local.Images(), Program: self, LookupEnv: os.LookupEnv}), nil
 }

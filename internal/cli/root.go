@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"os"
 	"slices"
 	"strings"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cli/e2ecmd"
 	"github.com/kluster-project/kluster/internal/cli/faultcmd"
 	"github.com/kluster-project/kluster/internal/cli/topcmd"
+	"github.com/kluster-project/kluster/internal/download"
 	"github.com/kluster-project/kluster/internal/local"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -24,7 +26,7 @@ const rootExample = `  kluster create --nodes 3
 
 // newRootCmd is the whole tree.
 func newRootCmd(a *app) *cobra.Command {
-	var tellVersion bool
+	var tellVersion, offline bool
 	cmd := &cobra.Command{
 		Use:           "kluster",
 		Short:         "Real multi-node Kubernetes clusters on one Docker engine",
@@ -43,6 +45,11 @@ func newRootCmd(a *app) *cobra.Command {
 			if a.Verbose && a.Quiet {
 				return command.UsageError(cmd, "--verbose and --quiet exclude each other")
 			}
+			if offline { // in the environment, so that the processes that kluster starts see it too
+				if err := os.Setenv(download.OfflineVariable, "1"); err != nil {
+					return err
+				}
+			}
 			if !isCompletion(cmd) {
 				a.Begin(cmd.Context())
 				cmd.SetContext(a.signalAt(cmd.Context()))
@@ -52,6 +59,7 @@ func newRootCmd(a *app) *cobra.Command {
 	}
 	cmd.PersistentFlags().BoolVarP(&a.Verbose, "verbose", "v", false, "print details of what is done")
 	cmd.PersistentFlags().BoolVarP(&a.Quiet, "quiet", "q", false, "print results and errors only")
+	cmd.PersistentFlags().BoolVar(&offline, "offline", false, "download nothing; use only the container engine and the cache (or set $"+download.OfflineVariable+")")
 	cmd.PersistentFlags().StringVar(&a.Target.Provider, "provider", "", "where nodes run: "+strings.Join(local.Providers, " or ")+" (default: $"+provider.Variable+", else the first)")
 	cmd.PersistentFlags().StringVar(&a.Target.HostContext, "host-context", "", "run nodes as pods in the cluster of this kubeconfig context")
 	command.Complete(cmd, "provider", cobra.FixedCompletions(local.Providers, cobra.ShellCompDirectiveNoFileComp))

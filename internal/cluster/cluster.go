@@ -27,7 +27,8 @@ type Manager struct {
 	CacheDir   string
 	Program    string
 	Clients    func(conf []byte) (kubernetes.Interface, dynamic.Interface, error)
-	Repository string // see Options
+	Repository string                           // see Options
+	LookupEnv  func(name string) (string, bool) // see Options
 	Readyz     func(ctx context.Context, client *http.Client, server string) error
 }
 
@@ -43,11 +44,13 @@ type Options struct {
 	// Program is the path of the kluster program, which guards faults that nodes do not
 	// undo themselves; without it there are none of these.
 	Program string
+	// LookupEnv reads the download settings. If it is nil, nothing is downloaded from upstream.
+	LookupEnv func(name string) (string, bool)
 }
 
 // New returns a Manager.
 func New(p provider.Provider, o Options) *Manager {
-	return &Manager{Provider: p, Reporter: o.Reporter, CacheDir: o.CacheDir, Program: o.Program, Repository: o.Images, Clients: clientsOf, Readyz: readyz}
+	return &Manager{Provider: p, Reporter: o.Reporter, CacheDir: o.CacheDir, Program: o.Program, Repository: o.Images, LookupEnv: o.LookupEnv, Clients: clientsOf, Readyz: readyz}
 }
 
 // ImageStore is where this machine's images are.

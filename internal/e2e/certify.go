@@ -12,6 +12,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/status"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/build"
 )
@@ -43,9 +44,8 @@ func (r *run) certifying() error {
 	return nil
 }
 
-// refuseUnproven ends a run that shall be certified and cannot be, before it has
-// taken its time: kluster's own clusters have stand-ins for the specs' images, and of
-// others the API must not say that theirs are not upstream's.
+// refuseUnproven ends a run early that cannot be certified. kluster's own clusters get upstream's
+// images by download; for other clusters, the API must list them by their known digests.
 func (r *run) refuseUnproven(ctx context.Context) error {
 	if r.opt.Certification == nil {
 		return nil
@@ -54,11 +54,11 @@ func (r *run) refuseUnproven(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if r.opt.Kubeconfig == "" {
+		return r.refuseSourceBuild(ctx, images)
+	}
 	var unknown []string
 	for _, image := range images {
-		if r.opt.Kubeconfig == "" && image.StandIn != "" {
-			r.notePart(report.Part{Name: image.Ref, StandIn: image.StandIn})
-		}
 		if certify.Published(image.Ref) == "" {
 			unknown = append(unknown, image.Ref)
 		}
@@ -70,8 +70,22 @@ func (r *run) refuseUnproven(ctx context.Context) error {
 		failure.Hint("certify a cluster of another version, or run without --certification-bundle"))
 }
 
-// unproven are the specs' images of which no node has told that it is the one that
-// upstream published.
+// refuseSourceBuild refuses a run whose images are certain to be stand-ins.
+func (r *run) refuseSourceBuild(ctx context.Context, images []nodeimage.ConformanceImage) error {
+	opts, err := r.Clusters.BuildOptions(ctx, status.Discard)
+	if err != nil {
+		return err
+	}
+	// Offline, a bundle or the cache may hold upstream's images.
+	if r.opt.Source == nodeimage.SourceModules || !opts.Offline && opts.Downloads.Disabled() != "" {
+		for _, image := range images {
+			r.notePart(report.Part{Name: image.Ref, StandIn: image.StandIn})
+		}
+	}
+	return r.refuseStandIns()
+}
+
+// unproven reports the specs' images that no node has in upstream's form.
 func (r *run) unproven() error {
 	images, err := nodeimage.ConformanceImages(r.version)
 	if err != nil {
@@ -79,8 +93,10 @@ func (r *run) unproven() error {
 	}
 	var names []string
 	for _, image := range images {
-		proof := report.Part{Name: image.Ref, Digest: certify.Published(image.Ref)}
-		if !slices.Contains(r.parts, proof) {
+		proves := func(p report.Part) bool { // see placedPart for kluster's own clusters
+			return p.Name == image.Ref && p.StandIn == "" && (r.opt.Kubeconfig == "" || p.Digest == certify.Published(image.Ref))
+		}
+		if !slices.ContainsFunc(r.parts, proves) {
 			names = append(names, image.Ref)
 		}
 	}
@@ -107,7 +123,7 @@ func (r *run) refuseStandIns() error {
 		return nil
 	}
 	return failure.New("no certification with stand-ins for upstream's parts: "+strings.Join(names, "; "), failure.Exit(failure.CodeUsage),
-		failure.Hint("certify on a cluster that pulls upstream's images (--kubeconfig), or run without --certification-bundle"))
+		failure.Hint("certify on a cluster whose images were downloaded from upstream, or run without --certification-bundle"))
 }
 
 // certify writes the bundle of a run that has ended.

@@ -1,18 +1,21 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/internal/cri"
+	"github.com/kluster-project/kluster/internal/failure"
 	"github.com/kluster-project/kluster/internal/shell"
 	"github.com/kluster-project/kluster/internal/status"
 	"github.com/kluster-project/kluster/node-image/build"
@@ -37,7 +40,15 @@ func (r *run) makeCRI(ctx context.Context, shown status.Step) error {
 		return err
 	}
 	r.later(release)
-	built, err := build.MakeCRITests(ctx, build.Options{CacheDir: r.CacheDir, Progress: shown})
+	opts, err := r.Clusters.BuildOptions(ctx, shown)
+	if err != nil {
+		return err
+	}
+	if runtime.GOOS != "linux" || runtime.GOARCH != opts.Arch {
+		return failure.New(fmt.Sprintf("suite %s needs a linux/%s host, because critest also runs there to list its specs", r.suite.Name, opts.Arch), failure.Exit(failure.CodeHost))
+	}
+	opts.Source = cmp.Or(r.opt.Source, opts.Source)
+	built, err := build.MakeCRITests(ctx, opts)
 	if err != nil {
 		return err
 	}

@@ -14,13 +14,13 @@ import (
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/create"
-	"github.com/kluster-project/kluster/internal/cluster/images"
 	"github.com/kluster-project/kluster/internal/cluster/snapshots"
 	"github.com/kluster-project/kluster/internal/cluster/suiteimages"
 	"github.com/kluster-project/kluster/internal/config"
 	"github.com/kluster-project/kluster/internal/snapshot"
 	"github.com/kluster-project/kluster/internal/status"
 	nodeimage "github.com/kluster-project/kluster/node-image"
+	"github.com/kluster-project/kluster/node-image/build"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -31,7 +31,7 @@ type Clusters interface {
 	Kubeconfig(ctx context.Context, name string, internal bool) ([]byte, error)
 	Exec(ctx context.Context, name, node string, cmd provider.Command) error
 	SaveSnapshot(ctx context.Context, opt snapshots.SaveOptions) (*snapshots.Info, error)
-	BuildImage(ctx context.Context, spec nodeimage.Spec) (images.Info, error)
+	FindImage(ctx context.Context, spec nodeimage.Spec, from string, step status.Step) (string, error)
 	// PrepareConformance puts the images of conformance specs, and a registry for
 	// those that are pulled, into a cluster.
 	PrepareConformance(ctx context.Context, name string) error
@@ -40,8 +40,8 @@ type Clusters interface {
 	// PrepareCRI makes the nodes of a cluster of no use but for cri-tools' specs, with
 	// the images that these pull, and lists the images.
 	PrepareCRI(ctx context.Context, name string) ([]suiteimages.Placed, error)
-	// PublishedOutput brings what builds make from a registry.
-	PublishedOutput(ctx context.Context, name, dir string) (found bool, err error)
+	// BuildOptions say where the suite's binaries come from.
+	BuildOptions(ctx context.Context, step status.Step) (build.Options, error)
 }
 
 // Options of a run.
@@ -71,7 +71,7 @@ type Options struct {
 	Flags map[string][]string
 	// Resumed is the user's command that takes the run up again.
 	Resumed []string
-	// Source of the suite's programs, as for node images: "" for modules.
+	// Source of the suite's programs, as for node images: "" downloads them if it can.
 	Source string
 	// Command is the user's own, to be repeated in what tells how to run one spec
 	// again: "kluster e2e run --cluster c".

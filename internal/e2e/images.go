@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -38,9 +39,19 @@ func (r *run) placeImages(ctx context.Context, _ status.Step) error {
 		return err
 	}
 	for _, image := range slices.Concat(placed...) {
-		r.notePart(report.Part{Name: image.Ref, Digest: image.ID, StandIn: image.StandIn})
+		r.notePart(placedPart(image))
 	}
 	return r.refuseStandIns()
+}
+
+// placedPart names an image of kluster's own cluster in the report. A mirror or KLUSTER_PINS
+// can deliver another image than upstream's.
+func placedPart(image suiteimages.Placed) report.Part {
+	part := report.Part{Name: image.Ref, Digest: cmp.Or(image.Upstream, image.ID), StandIn: image.StandIn}
+	if published := certify.Published(image.Ref); image.Upstream != "" && published != "" && published != image.Upstream {
+		part.StandIn = "it was downloaded, but upstream published it as " + published
+	}
+	return part
 }
 
 // placeIn gives a cluster the images of the specs, and lists them.

@@ -3,18 +3,24 @@ package e2e
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
+
+	"golang.org/x/mod/semver"
 
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/e2e/suite"
+	"github.com/kluster-project/kluster/internal/download"
 	"github.com/kluster-project/kluster/internal/host"
 	"github.com/kluster-project/kluster/internal/status"
+	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/build"
 	"github.com/kluster-project/kluster/node-image/cache"
 )
@@ -58,23 +64,19 @@ func (r *run) makeKubernetes(ctx context.Context, shown status.Step) error {
 		return err
 	}
 	r.later(release)
-	left, err := suiteTime()
+	built, err := r.makeSuite(ctx, shown)
 	if err != nil {
 		return err
 	}
-	told := &building{Step: shown, note: r.Reporter.Note, left: left, nearly: func() { _ = r.makeAhead(ctx, nil) }}
-	built, err := build.MakeSuite(ctx,
-		build.SuiteSpec{Kubernetes: r.version, Source: r.opt.Source, Main: suite.SourceFor(r.version)},
-		build.Options{CacheDir: r.CacheDir, Progress: told, Published: r.Clusters.PublishedOutput})
-	if err != nil {
-		return err
+	if built.Path(build.PartMain) == "" { // downloaded
+		r.suite.Program = plan.Stock
 	}
 	for _, p := range built.Parts {
 		if r.used(p) {
 			r.parts = append(r.parts, partOf(p))
 		}
 	}
-	list, err := os.ReadFile(filepath.Join(built.Dir, build.PartSpecs))
+	list, err := os.ReadFile(built.Path(build.PartSpecs))
 	if err != nil {
 		return fmt.Errorf("reading the list of conformance specs: %w", err)
 	}
@@ -86,11 +88,43 @@ func (r *run) makeKubernetes(ctx context.Context, shown status.Step) error {
 		return err
 	}
 	r.programs = []program{{Program: runner.Program{
-		Path: filepath.Join(built.Dir, kubernetesPrograms[r.suite.Program]), Ginkgo: filepath.Join(built.Dir, partGinkgo),
-		Args: r.kubernetesArgs(built.Dir),
+		Path: built.Path(kubernetesPrograms[r.suite.Program]), Ginkgo: built.Path(partGinkgo),
+		Args: r.kubernetesArgs(built.Path(partKubectl)),
 		Env:  []string{"TMPDIR=" + tmp}, // each process leaves files there
 	}}}
 	return nil
+}
+
+// makeSuite returns Kubernetes' suite for the host's platform. If a version outside the table
+// cannot be downloaded, it substitutes the table's patch release of the same minor version.
+func (r *run) makeSuite(ctx context.Context, shown status.Step) (build.Suite, error) {
+	opts, err := r.Clusters.BuildOptions(ctx, shown)
+	if err != nil {
+		return build.Suite{}, err
+	}
+	opts.Progress = &building{Step: shown, nearly: func() { _ = r.makeAhead(ctx, nil) }}
+	suiteOf := func(version string) (build.Suite, error) {
+		return build.MakeSuite(ctx, build.SuiteSpec{Kubernetes: version, Source: r.opt.Source, OS: runtime.GOOS, Main: suite.SourceFor(version)}, opts)
+	}
+	built, err := suiteOf(r.version)
+	if like := samePatchLine(r.version); like != "" && errors.Is(err, download.ErrUnavailable) {
+		r.Reporter.Note("using the suite of Kubernetes %s for %s, although a few specs change between patch releases: %v", like, r.version, err)
+		return suiteOf(like)
+	}
+	return built, err
+}
+
+// samePatchLine returns the table's version of the same minor version as one that is not in
+// the table, or "".
+func samePatchLine(version string) string {
+	catalog, err := nodeimage.LoadCatalog()
+	if err != nil {
+		return ""
+	}
+	if k, err := catalog.Find(version); err == nil && semver.MajorMinor(k.Like) == semver.MajorMinor(version) {
+		return k.Like
+	}
+	return ""
 }
 
 // kubernetesPrograms are the files of the programs with Kubernetes' specs.
@@ -99,8 +133,8 @@ var kubernetesPrograms = map[plan.Program]string{plan.Own: build.PartMain, plan.
 // kubernetesArgs are the flags of Kubernetes' e2e programs. Skeleton is the
 // provider that knows of no cloud; the framework's own dump of logs is left out,
 // since evidence is collected while there is something to see.
-func (r *run) kubernetesArgs(parts string) []string {
-	args := []string{"--provider=skeleton", "--disable-log-dump", "--kubectl-path=" + filepath.Join(parts, partKubectl)}
+func (r *run) kubernetesArgs(kubectl string) []string {
+	args := []string{"--provider=skeleton", "--disable-log-dump", "--kubectl-path=" + kubectl}
 	for _, d := range r.drivers {
 		args = append(args, "--storage.testdriver="+d.file)
 	}

@@ -1,17 +1,15 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
-	"strings"
 	"time"
 
-	"golang.org/x/mod/semver"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
@@ -64,11 +62,10 @@ func (r *run) findVersion(ctx context.Context, _ status.Step) error {
 	return err
 }
 
-// releaseOf is a version without what a distribution or a vendor adds to it.
-var releaseOf = regexp.MustCompile(`^v\d+\.\d+\.\d+`)
+// releaseOf is a version without the suffix that a distribution or a vendor adds.
+var releaseOf = regexp.MustCompile(`^v\d+\.\d+\.\d+(-(alpha|beta|rc)\.\d+(\.\d+\+[0-9a-f]+)?)?`)
 
-// suiteVersion is that of Kubernetes' specs for an API server: its own, or where
-// there are none another of the same minor version.
+// suiteVersion is the version of Kubernetes' specs for an API server.
 func (r *run) suiteVersion(t *target, server string) (string, error) {
 	if r.suite.Program == plan.Package {
 		return server, nil
@@ -77,18 +74,11 @@ func (r *run) suiteVersion(t *target, server string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	known, release := catalog.Versions(), releaseOf.FindString(server)
-	if slices.Contains(known, release) {
-		return release, nil
+	k, err := catalog.Find(cmp.Or(releaseOf.FindString(server), server))
+	if err != nil {
+		return "", failure.With(fmt.Errorf("cluster %s has no e2e suite: %w", t.name, err), failure.Exit(failure.CodeHost))
 	}
-	for _, other := range known {
-		if semver.MajorMinor(other) == semver.MajorMinor(release) {
-			r.Reporter.Note("%s: the suite is of Kubernetes %s, the API server of %s: a few specs change between patch releases", t.name, other, server)
-			return other, nil
-		}
-	}
-	return "", failure.New(fmt.Sprintf("cluster %s is of Kubernetes %s, of which there are no specs here", t.name, server), failure.Exit(failure.CodeHost),
-		failure.Hint("use a cluster of one of these minor versions: %s", strings.Join(known, ", ")))
+	return k.Version, nil
 }
 
 // serverTime bounds the first question to a cluster.
@@ -230,8 +220,10 @@ func (r *run) imageOf(ctx context.Context, cfg *config.Cluster) (string, error) 
 		spec.Runtimes = append(spec.Runtimes, c.Runtimes()...)
 		spec.Extra = append(append(spec.Extra, c.OCIRuntimes()...), c.Networking.APIBalancer)
 	}
-	image, err := r.Clusters.BuildImage(ctx, spec)
-	return image.Ref, err
+	step := r.Reporter.Step("node image", 0)
+	ref, err := r.Clusters.FindImage(ctx, spec, cfg.ImageFrom, step)
+	step.End(err)
+	return ref, err
 }
 
 // tempDir is a folder that is gone after the run.

@@ -278,6 +278,9 @@ type Manifest struct {
 	Components []ComponentRecord `json:"components"`
 	Packages   []PackageRecord   `json:"packages"` // Debian packages of the base
 	Images     []ImageRecord     `json:"images"`   // preloaded container images
+	// Unavailable are the URLs and image references that could not be downloaded, so that
+	// their content was built from source.
+	Unavailable []string `json:"unavailable,omitempty"`
 }
 
 // ComponentRecord is one program in the image.
@@ -299,6 +302,10 @@ type ImageRecord struct {
 	Ref    string `json:"ref"` // "registry.k8s.io/pause:3.10.2"
 	Digest string `json:"digest"`
 	Size   int64  `json:"size"` // bytes, unpacked
+	// Upstream and ID are set for an image that was pulled: the digest that upstream
+	// published it under, and the digest of its configuration.
+	Upstream string `json:"upstream,omitempty"`
+	ID       string `json:"id,omitempty"`
 	// Without are the container runtimes of the image whose nodes do not have it, and pull it.
 	Without []string `json:"without,omitempty"`
 }

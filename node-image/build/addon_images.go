@@ -34,20 +34,22 @@ func OnDemandImages() (map[string]string, error) {
 // OnDemand makes images of OnDemandImages, by their whole names, from the cache
 // where it can. It returns the errors of Resolve and Build.
 func OnDemand(ctx context.Context, refs []string, opts Options) (*Archive, error) {
-	kept, err := keptOnDemand(ctx, refs, opts)
-	if err != nil || kept != nil {
-		return kept, err
-	}
-	s, err := onDemandSet(ctx, opts, refs...)
-	if err != nil {
-		return nil, err
-	}
-	return s.build(ctx, opts)
+	return withFallback(nodeimage.Spec{}, opts, func(spec nodeimage.Spec, opts Options) (*Archive, error) {
+		kept, err := keptOnDemand(ctx, spec, refs, opts)
+		if err != nil || kept != nil {
+			return kept, err
+		}
+		s, err := onDemandSet(ctx, spec, opts, refs...)
+		if err != nil {
+			return nil, err
+		}
+		return s.build(ctx, opts)
+	})
 }
 
 // onDemandSet is some images of add-ons.
-func onDemandSet(ctx context.Context, opts Options, refs ...string) (imageSet, error) {
-	x, err := nodeimage.Begin(ctx, nodeimage.Spec{}, opts.env)
+func onDemandSet(ctx context.Context, spec nodeimage.Spec, opts Options, refs ...string) (imageSet, error) {
+	x, err := nodeimage.Begin(ctx, spec, opts.env)
 	if err != nil {
 		return imageSet{}, err
 	}
@@ -56,10 +58,10 @@ func onDemandSet(ctx context.Context, opts Options, refs ...string) (imageSet, e
 
 // keptOnDemand takes images of add-ons out of folders that were kept, one each; nil
 // where one is missing.
-func keptOnDemand(ctx context.Context, refs []string, opts Options) (*Archive, error) {
+func keptOnDemand(ctx context.Context, spec nodeimage.Spec, refs []string, opts Options) (*Archive, error) {
 	var all []*Archive
 	for _, ref := range refs {
-		s, err := onDemandSet(ctx, opts, ref)
+		s, err := onDemandSet(ctx, spec, opts, ref)
 		if err != nil {
 			return nil, err
 		}
@@ -94,11 +96,13 @@ func joined(all []*Archive) (*Archive, error) {
 func KeepAddons(ctx context.Context, refs []string, files []ModuleFile, opts Options) ([]Kept, error) {
 	var out []Kept
 	for _, ref := range refs {
-		s, err := onDemandSet(ctx, opts, ref)
-		if err != nil {
-			return nil, err
-		}
-		kept, err := s.keep(ctx, opts)
+		kept, err := withFallback(nodeimage.Spec{}, opts, func(spec nodeimage.Spec, opts Options) (Kept, error) {
+			s, err := onDemandSet(ctx, spec, opts, ref)
+			if err != nil {
+				return Kept{}, err
+			}
+			return s.keep(ctx, opts)
+		})
 		if err != nil {
 			return nil, err
 		}

@@ -27,6 +27,10 @@ type Archive struct {
 // can: those named by refs, which are ConformanceImages' names. It returns the errors
 // of Resolve and Build.
 func MakeArchive(ctx context.Context, spec nodeimage.Spec, refs []string, opts Options) (*Archive, error) {
+	return withFallback(spec, opts, func(spec nodeimage.Spec, opts Options) (*Archive, error) { return makeArchive(ctx, spec, refs, opts) })
+}
+
+func makeArchive(ctx context.Context, spec nodeimage.Spec, refs []string, opts Options) (*Archive, error) {
 	all, err := conformanceSet(ctx, spec, nil, opts)
 	if err != nil {
 		return nil, err
@@ -42,23 +46,39 @@ func MakeArchive(ctx context.Context, spec nodeimage.Spec, refs []string, opts O
 	return s.build(ctx, opts)
 }
 
-// Preloaded makes the container images that a node image of spec has. It returns the errors of
-// Resolve and Build.
+// Preloaded returns the container images that a node image of spec has. It returns the errors
+// of Resolve and Build.
 func Preloaded(ctx context.Context, spec nodeimage.Spec, opts Options) (*Archive, error) {
-	x, err := nodeimage.Begin(ctx, spec, opts.env)
-	if err != nil {
-		return nil, err
-	}
-	x.PickPreloaded()
-	r, err := x.ContainersOnly()
-	if err != nil {
-		return nil, err
-	}
+	return PreloadedAs(ctx, spec, nil, opts)
+}
+
+// PreloadedAs is Preloaded for an existing node image, whose manifest lists refs. They differ
+// from the table's for a version that is not in it.
+func PreloadedAs(ctx context.Context, spec nodeimage.Spec, refs []string, opts Options) (*Archive, error) {
+	return withFallback(spec, opts, func(spec nodeimage.Spec, opts Options) (*Archive, error) {
+		x, err := nodeimage.Begin(ctx, spec, opts.env)
+		if err != nil {
+			return nil, err
+		}
+		x.PickPreloaded()
+		r, err := x.ContainersOnly()
+		if err != nil {
+			return nil, err
+		}
+		if x.K.Like != "" {
+			r = r.WithImages(refs)
+		}
+		return wholeSet(r).build(ctx, opts)
+	})
+}
+
+// wholeSet is all images of a recipe.
+func wholeSet(r *nodeimage.Recipe) imageSet {
 	s := imageSet{recipe: r}
 	for _, img := range r.Images {
 		s.refs = append(s.refs, img.Ref)
 	}
-	return s.build(ctx, opts)
+	return s
 }
 
 // build makes the images of a set.
@@ -103,17 +123,8 @@ func (a *Archive) Source(ctx context.Context) (imageload.Source, error) {
 // WriteTo writes the archive: an OCI layout as a tar stream.
 func (a *Archive) WriteTo(to io.Writer) (int64, error) {
 	counted := &nodeimage.Counter{}
-	w := newLayerWriter(io.MultiWriter(to, counted))
-	w.text("oci-layout", 0o644, layoutVersion)
-	w.text(indexFile, 0o644, string(a.layout.index))
-	for _, b := range a.layout.blobs {
-		if name := blobName("sha256:" + b.hex); b.path == "" {
-			w.text(name, 0o644, string(b.data))
-		} else {
-			w.hostFile(name, 0o644, b.path)
-		}
-	}
-	if err := w.close(); err != nil {
+	plain := ociLayout{index: a.layout.index, blobs: a.layout.blobs}
+	if err := tarOf(plain.write)(io.MultiWriter(to, counted)); err != nil {
 		return counted.N, fmt.Errorf("writing an archive of images: %w", err)
 	}
 	return counted.N, nil

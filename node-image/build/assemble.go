@@ -22,7 +22,7 @@ func (b *builder) assemble(ctx context.Context, p *parts) (v1.Image, nodespec.Ma
 		return nil, none, err
 	}
 	s := newStack()
-	s.add(p.roots["node"].layer, "")
+	s.add(p.roots[nodeRoot].layer, "")
 	if err := b.addPrograms(ctx, p, s, nodeimage.RuntimeLayers); err != nil {
 		return nil, none, err
 	}
@@ -44,6 +44,11 @@ func (b *builder) assemble(ctx context.Context, p *parts) (v1.Image, nodespec.Ma
 	if err != nil {
 		return nil, none, err
 	}
+	licenses, err := b.noticesLayer(ctx, manifest)
+	if err != nil {
+		return nil, none, err
+	}
+	s.add(licenses, "")
 	img, err := b.finish(s, manifest)
 	return img, manifest, err
 }
@@ -57,7 +62,7 @@ func (b *builder) addStores(ctx context.Context, p *parts, s *stack, images []cl
 			return err
 		}
 		own := newStack()
-		own.add(p.roots["node"].layer, "")
+		own.add(p.roots[nodeRoot].layer, "")
 		if err := b.addPrograms(ctx, p, own, b.r.LayersOf(name)); err != nil {
 			return err
 		}
@@ -105,7 +110,7 @@ func (b *builder) addPrograms(ctx context.Context, p *parts, s *stack, names []s
 }
 
 func (b *builder) manifest(ctx context.Context, p *parts, images []clusterImage) (nodespec.Manifest, error) {
-	m := nodespec.Manifest{Kubernetes: b.r.Kubernetes, Arch: b.r.Arch, Runtimes: b.r.Runtimes, Recipe: b.r.Digest()}
+	m := nodespec.Manifest{Kubernetes: b.r.Kubernetes, Arch: b.r.Arch, Runtimes: b.r.Runtimes, Recipe: b.r.Digest(), Unavailable: b.r.Unavailable}
 	for _, prog := range b.r.Programs {
 		if prog.Kind == nodeimage.KindDebian {
 			continue // addPackages tells of its package
@@ -186,6 +191,20 @@ func (b *builder) finish(s *stack, m nodespec.Manifest) (v1.Image, error) {
 func (b *builder) rootfsLayer(ctx context.Context) (*fileLayer, error) {
 	dir, err := b.step(ctx, "layer-rootfs", []string{b.r.RootFS}, func(dir string) error {
 		return writeLayer(dir, func(w *layerWriter) { writeEntries(w, nodeimage.RootEntries()) })
+	})
+	if err != nil {
+		return nil, err
+	}
+	return openLayer(dir)
+}
+
+func (b *builder) noticesLayer(ctx context.Context, m nodespec.Manifest) (*fileLayer, error) {
+	text, err := notices(m)
+	if err != nil {
+		return nil, err
+	}
+	dir, err := b.step(ctx, "layer-notices", text, func(dir string) error {
+		return writeLayer(dir, func(w *layerWriter) { w.text("usr/share/doc/kluster/THIRD_PARTY_NOTICES", 0o644, text) })
 	})
 	if err != nil {
 		return nil, err

@@ -7,7 +7,9 @@
 package build
 
 import (
+	"cmp"
 	"context"
+	"io/fs"
 	"runtime"
 	"sync"
 
@@ -15,7 +17,9 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/kluster-project/kluster/internal/download"
 	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/status"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/cache"
 )
@@ -33,17 +37,42 @@ type Options struct {
 	Published func(ctx context.Context, name, dir string) (found bool, err error)
 	// Offline forbids all network access: only cached inputs are used.
 	Offline bool
+	// Downloads fetches what upstream publishes. If it is nil, a source build downloads nothing
+	// from upstream, and other builds use the default settings.
+	Downloads *download.Client
+	// Reporter shows download progress and announces compilation. It may be nil.
+	Reporter status.Reporter
+	// Source, Arch and Pins are the defaults for those fields of a nodeimage.Spec.
+	Source, Arch string
+	Pins         map[string]string
 
-	env nodeimage.Env // of another machine than this one, for tests
+	missing error         // why this build compiles what it would otherwise download
+	env     nodeimage.Env // replaced in tests
+	carried fs.FS         // replaced in tests
 }
 
 // builder is one run of Build.
 type builder struct {
-	r     *nodeimage.Recipe
-	opts  Options
-	cache *cache.Store
-	jobs  *semaphore.Weighted // as many steps run at once
-	clock *clock
+	r         *nodeimage.Recipe
+	opts      Options
+	cache     *cache.Store
+	jobs      *semaphore.Weighted // limits the steps that run at once
+	clock     *clock
+	transfers *transfers
+	carried   map[string][]string // the files of carried binaries, by graph
+}
+
+// Make resolves spec and builds its image. With nodeimage.SourceAuto it compiles whatever
+// cannot be downloaded, so the recipe may differ from the one that Resolve returns.
+func Make(ctx context.Context, spec nodeimage.Spec, opts Options) (*nodeimage.Recipe, v1.Image, error) {
+	var r *nodeimage.Recipe
+	img, err := withFallback(spec, opts, func(spec nodeimage.Spec, opts Options) (img v1.Image, err error) {
+		if r, err = nodeimage.Resolve(ctx, spec, opts.env); err == nil {
+			img, _, err = Build(ctx, r, opts)
+		}
+		return img, err
+	})
+	return r, img, err
 }
 
 // Build makes the image of a recipe, from the cache where it can. The image's
@@ -51,6 +80,9 @@ type builder struct {
 func Build(ctx context.Context, r *nodeimage.Recipe, opts Options) (v1.Image, nodespec.Manifest, error) {
 	b, err := newBuilder(ctx, r, opts)
 	if err != nil {
+		return nil, nodespec.Manifest{}, err
+	}
+	if err := b.askKubeadm(ctx); err != nil {
 		return nil, nodespec.Manifest{}, err
 	}
 	p, err := b.parts(ctx)
@@ -65,16 +97,21 @@ func newBuilder(ctx context.Context, r *nodeimage.Recipe, opts Options) (*builde
 	if err != nil {
 		return nil, err
 	}
-	if err := findToolchain(ctx, r); err != nil {
-		return nil, err
+	if opts.Downloads == nil {
+		opts.Downloads = &download.Client{HTTP: r.Env.HTTP, Offline: opts.Offline || len(r.Downloads()) == 0}
 	}
-	return &builder{r: r, opts: opts, cache: c, jobs: semaphore.NewWeighted(int64(runtime.NumCPU())), clock: newClock(c, opts.Progress, estimatesOf(r))}, nil
+	opts.Reporter = cmp.Or(opts.Reporter, status.Reporter(status.Discard))
+	b := &builder{opts: opts, cache: c, jobs: semaphore.NewWeighted(int64(runtime.NumCPU())), transfers: &transfers{to: opts.Reporter}}
+	b.r, b.carried = withoutCarried(r, opts.carriedFiles())
+	b.clock = newClock(c, opts.Progress, estimatesOf(b.r))
+	return b, findToolchain(ctx, b.r)
 }
 
 // parts are what the layers are made of.
 type parts struct {
-	outputs map[string]string // folders of graphs by name, and of programs made by themselves by singly
+	outputs map[string]string // directories of graphs by name, and of single binaries by singly
 	roots   map[string]root
+	pulled  map[string]clusterImage // by reference
 
 	mu sync.Mutex
 }
@@ -95,23 +132,35 @@ func (p *parts) setRoot(name string, r root) {
 	p.roots[name] = r
 }
 
-// parts makes, at once as far as the machine allows, all that layers are made of.
+func (p *parts) setPulled(img clusterImage) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.pulled[img.spec.Ref] = img
+}
+
+// parts gathers everything that layers are made of. Compiling waits for the downloads, since
+// a missing one changes what is compiled. Roots only wait until upstream has answered once.
 func (b *builder) parts(ctx context.Context) (*parts, error) {
-	p := &parts{outputs: map[string]string{}, roots: map[string]root{}}
+	p := &parts{outputs: map[string]string{}, roots: map[string]root{}, pulled: map[string]clusterImage{}}
 	g, ctx := errgroup.WithContext(ctx)
-	for _, r := range b.r.Roots {
-		g.Go(func() error { return b.makeRoot(ctx, p, r) })
-	}
-	g.Go(func() error { return b.makeGraphs(ctx, p) })
-	for i := range b.r.Programs {
-		if prog := &b.r.Programs[i]; prog.Kind == nodeimage.KindRelease {
-			g.Go(func() error {
-				dir, err := b.published(ctx, prog)
-				p.setOutput(singly(prog), dir)
-				return err
-			})
+	fetched := make(chan struct{})
+	startRoots := sync.OnceFunc(func() {
+		for _, r := range b.r.Roots {
+			g.Go(func() error { return b.makeRoot(ctx, p, r, fetched) })
 		}
-	}
+	})
+	g.Go(func() error {
+		if err := b.fetch(ctx, p, startRoots); err != nil {
+			return err
+		}
+		b.announceGraphs()
+		close(fetched)
+		startRoots()
+		if err := b.unpackCarried(ctx, p); err != nil {
+			return err
+		}
+		return b.makeGraphs(ctx, p)
+	})
 	return p, g.Wait()
 }
 
@@ -133,15 +182,20 @@ func (b *builder) makeGraphs(ctx context.Context, p *parts) error {
 	return nil
 }
 
-// makeRoot makes a root; the builder's is put to work at once.
-func (b *builder) makeRoot(ctx context.Context, p *parts, r nodeimage.Root) error {
+// makeRoot makes a root. The builder's root then compiles, once fetched is closed.
+func (b *builder) makeRoot(ctx context.Context, p *parts, r nodeimage.Root, fetched <-chan struct{}) error {
 	made, err := b.debianRoot(ctx, r)
 	if err != nil {
 		return err
 	}
 	p.setRoot(r.Name, made)
-	if r.Name == nodeimage.BuilderRoot {
-		return b.inSandbox(ctx, p, made)
+	if r.Name != nodeimage.BuilderRoot {
+		return nil
 	}
-	return nil
+	select {
+	case <-fetched:
+		return b.inSandbox(ctx, p, made)
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }

@@ -26,18 +26,20 @@ type CRIImage struct {
 // it can. They are the same for every version of Kubernetes. It returns the errors of
 // Resolve and Build.
 func MakeCRIImages(ctx context.Context, opts Options) (*CRIImages, error) {
-	x, err := nodeimage.Begin(ctx, nodeimage.Spec{}, opts.env)
+	return withFallback(nodeimage.Spec{}, opts, func(spec nodeimage.Spec, opts Options) (*CRIImages, error) { return makeCRIImages(ctx, spec, opts) })
+}
+
+func makeCRIImages(ctx context.Context, spec nodeimage.Spec, opts Options) (*CRIImages, error) {
+	x, err := nodeimage.Begin(ctx, spec, opts.env)
 	if err != nil {
 		return nil, err
 	}
-	x.Containers = x.C.CRI.Images
-	s := imageSet{}
-	if s.recipe, err = x.ContainersOnly(); err != nil {
+	x.Pick(x.C.CRI.Images...)
+	r, err := x.ContainersOnly()
+	if err != nil {
 		return nil, err
 	}
-	for _, img := range s.recipe.Images {
-		s.refs = append(s.refs, img.Ref)
-	}
+	s := wholeSet(r)
 	out := &CRIImages{Registries: x.C.CRI.Registries}
 	if out.Archive, err = s.build(ctx, opts); err != nil {
 		return nil, err

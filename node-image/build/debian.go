@@ -3,10 +3,12 @@ package build
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
 
+	"github.com/kluster-project/kluster/internal/download"
 	"github.com/kluster-project/kluster/internal/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
@@ -20,8 +22,11 @@ type root struct {
 	dir      string
 }
 
-// debianRoot makes a root file system with mmdebstrap. What it consists of is
-// pinned by the suite's signature; the exact versions are recorded.
+// nodeRoot is the root file system of a node.
+const nodeRoot = "node"
+
+// debianRoot makes a root file system. Debian's signatures verify its packages, and their
+// exact versions are recorded.
 func (b *builder) debianRoot(ctx context.Context, r nodeimage.Root) (root, error) {
 	inputs := struct {
 		Root     nodeimage.Root
@@ -32,7 +37,7 @@ func (b *builder) debianRoot(ctx context.Context, r nodeimage.Root) (root, error
 	inputs.Root.Estimate = 0
 	dir, err := b.step(ctx, "root-"+r.Name, inputs, func(dir string) error {
 		raw := filepath.Join(dir, "raw.tar")
-		if err := b.mmdebstrap(ctx, r, inputs.Packages, raw); err != nil {
+		if err := b.install(ctx, r, inputs.Packages, raw); err != nil {
 			return err
 		}
 		defer os.Remove(raw)
@@ -42,6 +47,19 @@ func (b *builder) debianRoot(ctx context.Context, r nodeimage.Root) (root, error
 		return root{}, err
 	}
 	return openRoot(dir)
+}
+
+// install writes a root as a tar archive: with apt in the engine or, if Debian's image is not
+// available, with mmdebstrap on the host.
+func (b *builder) install(ctx context.Context, r nodeimage.Root, packages []string, out string) error {
+	err := b.installInEngine(ctx, r, packages, out)
+	if !errors.Is(err, download.ErrUnavailable) {
+		return err
+	}
+	if b.opts.Downloads.Disabled() != "" {
+		err = nil // the user knows
+	}
+	return explainFallback(err, b.mmdebstrap(ctx, r, packages, out))
 }
 
 func openRoot(dir string) (root, error) {
@@ -71,4 +89,4 @@ func (b *builder) packagesOf(r nodeimage.Root) []string {
 const sourceDate = 0
 
 // rootFormat changes when the same packages give another root.
-const rootFormat = 4
+const rootFormat = 5

@@ -25,7 +25,7 @@ var dropped = regexp.MustCompile(`^(dev/.+|etc/apt/sources\.list|etc/apt/apt\.co
 	`var/lib/apt/.+|var/cache/(apt|debconf|ldconfig)/.+|var/log/.+|etc/hostname|etc/resolv\.conf|etc/fstab|usr/share/(doc|man|info|locale|lintian|bash-completion)/.+|(etc|usr/lib)/udev/hwdb\..+|run/.+|tmp/.+|var/lib/dpkg/.*-old|` +
 	`usr/lib/[^/]+/gconv/.+|usr/share/zoneinfo/(right|posix)/.+)$`)
 
-// cleanRoot turns mmdebstrap's archive into a layer in dir, without the paths that match
+// cleanRoot turns a root's archive into a layer in dir, without the paths that match
 // without, and records the packages in dir/packages.json.
 func cleanRoot(ctx context.Context, raw, dir, without string) error {
 	unwanted, err := regexp.Compile("^(" + without + ")$")
@@ -79,7 +79,7 @@ func copyCleaned(w *layerWriter, h *tar.Header, r io.Reader, unwanted *regexp.Re
 		}
 		r = bytes.NewReader(data)
 	}
-	if dropped.MatchString(name) || unwanted.MatchString(name) {
+	if dropped.MatchString(name) && !isLicense(name, h) || unwanted.MatchString(name) {
 		return found, nil
 	}
 	if name == "etc/machine-id" { // made anew in each node
@@ -87,6 +87,14 @@ func copyCleaned(w *layerWriter, h *tar.Header, r io.Reader, unwanted *regexp.Re
 	}
 	w.entry(h, name, r)
 	return found, w.err
+}
+
+// isLicense reports whether an entry is a package's copyright file, or the directory or link
+// that leads to it. Redistribution requires them.
+func isLicense(name string, h *tar.Header) bool {
+	rest, ok := strings.CutPrefix(name, "usr/share/doc/")
+	_, file, below := strings.Cut(rest, "/")
+	return ok && (file == "copyright" || !below && h.Typeflag != tar.TypeReg)
 }
 
 const dpkgStatus = "var/lib/dpkg/status"

@@ -29,6 +29,10 @@ type clusterImage struct {
 func (b *builder) clusterImages(ctx context.Context, p *parts) ([]clusterImage, error) {
 	var out []clusterImage
 	for _, spec := range b.r.Images {
+		if spec.Upstream != "" {
+			out = append(out, p.pulled[spec.Ref])
+			continue
+		}
 		img := clusterImage{spec: spec}
 		if spec.From != "" {
 			i := slices.IndexFunc(out, func(o clusterImage) bool { return o.spec.Ref == spec.From })
@@ -84,10 +88,14 @@ func (b *builder) clusterImage(ctx context.Context, p *parts, out *clusterImage)
 	if err != nil {
 		return err
 	}
-	digest, err := out.image.Digest()
-	out.record = nodespec.ImageRecord{Ref: spec.Ref, Digest: digest.String()}
-	for _, l := range out.layers {
-		out.record.Size += l.meta.Size
+	return out.fillRecord()
+}
+
+func (c *clusterImage) fillRecord() error {
+	digest, err := c.image.Digest()
+	c.record.Ref, c.record.Digest = c.spec.Ref, digest.String()
+	for _, l := range c.layers {
+		c.record.Size += l.meta.Size
 	}
 	return err
 }

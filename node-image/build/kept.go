@@ -2,6 +2,7 @@ package build
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -36,11 +37,13 @@ func KeepE2E(ctx context.Context, spec SuiteSpec, opts Options) ([]Kept, error) 
 	if err != nil {
 		return nil, err
 	}
-	s, err := conformanceSet(ctx, nodeimage.Spec{Kubernetes: spec.Kubernetes, Arch: spec.Arch}, nil, opts)
-	if err != nil {
-		return nil, err
-	}
-	images, err := s.keep(ctx, opts)
+	images, err := withFallback(nodeimage.Spec{Kubernetes: spec.Kubernetes, Arch: cmp.Or(opts.Arch, spec.Arch)}, opts, func(spec nodeimage.Spec, opts Options) (Kept, error) {
+		s, err := conformanceSet(ctx, spec, nil, opts)
+		if err != nil {
+			return Kept{}, err
+		}
+		return s.keep(ctx, opts)
+	})
 	return []Kept{keptIn(suite.Dir), images}, err
 }
 
@@ -107,7 +110,7 @@ func publishedOutput(ctx context.Context, c *cache.Store, step string, opts Opti
 		return dir
 	}
 	if !errors.Is(err, errUnpublished) && ctx.Err() == nil {
-		slog.Warn("what is published cannot be had and is built", "name", step, "error", err)
+		slog.Warn("cannot pull the published artifact; building it instead", "name", step, "error", err)
 	}
 	return ""
 }

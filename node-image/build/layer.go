@@ -66,21 +66,34 @@ func openLayer(dir string) (*fileLayer, error) {
 }
 
 // writeLayer makes dir/layer.tar with what fill writes.
-func writeLayer(dir string, fill func(*layerWriter)) (err error) {
+func writeLayer(dir string, fill func(*layerWriter)) error {
+	_, err := storeLayerFile(dir, tarOf(fill))
+	return err
+}
+
+// tarOf returns a function that writes the tar stream that fill describes.
+func tarOf(fill func(*layerWriter)) func(io.Writer) error {
+	return func(to io.Writer) error {
+		w := newLayerWriter(to)
+		fill(w)
+		return w.close()
+	}
+}
+
+// storeLayerFile stores a tar stream as the layer in dir, and returns its diff ID.
+func storeLayerFile(dir string, write func(io.Writer) error) (diffID v1.Hash, err error) {
 	f, err := os.Create(filepath.Join(dir, layerFile))
 	if err != nil {
-		return err
+		return diffID, err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
 	h, count := sha256.New(), &nodeimage.Counter{}
 	buf := bufio.NewWriterSize(io.MultiWriter(f, h, count), 1<<20)
-	w := newLayerWriter(buf)
-	fill(w)
-	if err := errors.Join(w.close(), buf.Flush()); err != nil {
-		return err
+	if err := errors.Join(write(buf), buf.Flush()); err != nil {
+		return diffID, err
 	}
 	meta := layerMeta{DiffID: v1.Hash{Algorithm: "sha256", Hex: hex.EncodeToString(h.Sum(nil))}, Size: count.N}
-	return os.WriteFile(filepath.Join(dir, metaFile), encode.JSON(meta), 0o644)
+	return meta.DiffID, os.WriteFile(filepath.Join(dir, metaFile), encode.JSON(meta), 0o644)
 }
 
 // layerWriter writes a tar archive that depends on nothing but its content:

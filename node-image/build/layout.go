@@ -110,6 +110,22 @@ func (l ociLayout) save(dir string) error {
 	return nodeimage.WriteFiles(dir, files)
 }
 
+// write writes the layout as a tar stream.
+func (l ociLayout) write(w *layerWriter) {
+	w.text("oci-layout", 0o644, layoutVersion)
+	w.text(indexFile, 0o644, string(l.index))
+	if l.docker != nil {
+		w.text("manifest.json", 0o644, string(l.docker))
+	}
+	for _, b := range l.blobs {
+		if name := blobName("sha256:" + b.hex); b.path == "" {
+			w.text(name, 0o644, string(b.data))
+		} else {
+			w.hostFile(name, 0o644, b.path)
+		}
+	}
+}
+
 const indexFile = "index.json"
 
 // layoutVersion is the text of the file oci-layout.

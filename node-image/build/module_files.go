@@ -2,6 +2,7 @@ package build
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -10,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kluster-project/kluster/internal/download"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/cache"
 )
@@ -112,15 +114,27 @@ func (b *builder) moduleFiles(ctx context.Context, g *nodeimage.GraphInput, of, 
 		}
 	}
 	return b.step(ctx, name, inputs, func(dir string) error {
-		if _, err := goVersion(ctx, b.r.Env.Go); err != nil {
-			return err // which says what to do without Go
-		}
-		from, err := b.moduleDir(ctx, g, of)
-		if err != nil {
-			return err
-		}
-		return copyMatching(os.DirFS(from), pattern, dir)
+		return b.copyFromModule(ctx, g, of, pattern, dir)
 	})
+}
+
+// copyFromModule copies files out of a module. Unless the module is compiled anyway, it is
+// downloaded without Go.
+func (b *builder) copyFromModule(ctx context.Context, g *nodeimage.GraphInput, module, pattern, to string) error {
+	var missing error
+	if g.Tree == nil && len(g.Packages) == 0 {
+		if missing = b.copyFromZip(ctx, g, module, pattern, to); !errors.Is(missing, download.ErrUnavailable) {
+			return missing
+		}
+	}
+	if _, err := goVersion(ctx, b.r.Env.Go); err != nil {
+		return explainFallback(missing, err)
+	}
+	from, err := b.moduleDir(ctx, g, module)
+	if err != nil {
+		return err
+	}
+	return copyMatching(os.DirFS(from), pattern, to)
 }
 
 // filesStep is the step of moduleFiles, and what its output depends on.

@@ -19,7 +19,7 @@ func (b *builder) programFile(p *parts, prog *nodeimage.Program) (string, error)
 	case nodeimage.KindFile:
 		return prog.Path, nil
 	case nodeimage.KindModule:
-		return filepath.Join(p.outputs[prog.Graph], prog.Output), nil
+		return filepath.Join(p.outputs[prog.Graph], prog.Output+nodeimage.Exe(b.r.OS)), nil
 	case nodeimage.KindC, nodeimage.KindRelease:
 		return filepath.Join(p.outputs[singly(prog)], prog.Name), nil
 	case nodeimage.KindDebian, nodeimage.KindText:

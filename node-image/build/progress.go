@@ -60,6 +60,13 @@ func newClock(c *cache.Store, tell Progress, estimates map[string]time.Duration)
 	return k
 }
 
+// estimate returns how long a step is expected to take.
+func (k *clock) estimate(step string) time.Duration {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.estimates[step]
+}
+
 // start begins a step, and returns what ends it.
 func (k *clock) start(step string) func(error) {
 	k.mu.Lock()

@@ -33,7 +33,7 @@ func (b *builder) verified(ctx context.Context, s *nodeimage.SumFile, data []byt
 		data, err = block.Plaintext, checkSignature(keys, s.Fingerprints, block.Bytes, block.ArmoredSignature.Body)
 	} else {
 		var signature []byte
-		if signature, err = b.fetchText(ctx, s.Signature); err != nil {
+		if signature, err = b.opts.Downloads.Text(ctx, s.Signature); err != nil {
 			return nil, err
 		}
 		err = checkSignature(keys, s.Fingerprints, data, signaturePackets(signature))

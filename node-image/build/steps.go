@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"runtime"
 	"strings"
 	"time"
 
@@ -16,9 +15,6 @@ import (
 // is its turn.
 func (b *builder) step(ctx context.Context, name string, inputs any, fill func(dir string) error) (string, error) {
 	dir, err := b.cache.Get(ctx, cache.OutputName(name, inputs), func(dir string) error {
-		if err := buildsOn(runtime.GOOS); err != nil {
-			return err
-		}
 		if err := b.jobs.Acquire(ctx, 1); err != nil {
 			return err
 		}
@@ -35,23 +31,13 @@ func (b *builder) step(ctx context.Context, name string, inputs any, fill func(d
 	return dir, nil
 }
 
-// buildsOn refuses systems where nothing of a node can be built.
-func buildsOn(system string) error {
-	if system == "linux" {
-		return nil
-	}
-	return &nodeimage.HostError{
-		Reason: "this is built on Linux only",
-		Remedy: "let KLUSTER_IMAGES name a registry that has it, or bring what a Linux machine has built: kluster bundle load FILE",
-	}
-}
-
 // titles turn the names of steps, which are names of folders, into what people
 // read.
 var titles = []struct{ prefix, text string }{
 	{"build-", "compiling %s"},
 	{"test-", "compiling %s"},
-	{"download-", "downloading %s"},
+	{"carried-", "unpacking %s"},
+	{"kubeadm-", "asking kubeadm for its %s"},
 	{"release-", "unpacking %s"},
 	{"root-", "installing Debian packages (%s)"},
 	{"layer-", "packing %s"},
@@ -74,11 +60,8 @@ func estimatesOf(r *nodeimage.Recipe) map[string]time.Duration {
 	out := map[string]time.Duration{}
 	maps.Copy(out, r.Steps)
 	for _, g := range r.Graphs {
-		out["build-"+g.Name] = g.Estimate
-	}
-	for _, prog := range r.Programs {
-		if prog.Kind == nodeimage.KindRelease {
-			out[downloadStep(&prog)] = downloadEstimate
+		if len(g.Packages) > 0 {
+			out["build-"+g.Name] = g.Estimate
 		}
 	}
 	for _, root := range r.Roots {
@@ -87,7 +70,4 @@ func estimatesOf(r *nodeimage.Recipe) map[string]time.Duration {
 	return out
 }
 
-const (
-	mainEstimate     = 20 * time.Second
-	downloadEstimate = 5 * time.Second
-)
+const mainEstimate = 20 * time.Second

@@ -5,8 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -56,11 +54,6 @@ func (b *builder) fillStore(ctx context.Context, dir string, runtime cri.Runtime
 	if err != nil {
 		return err
 	}
-	folder := filepath.Join(dir, "images")
-	if err := layout.save(folder); err != nil {
-		return err
-	}
-	defer os.RemoveAll(folder)
 	var pinned []string
 	for _, img := range images {
 		if img.spec.Pinned {
@@ -71,7 +64,7 @@ func (b *builder) fillStore(ctx context.Context, dir string, runtime cri.Runtime
 		Name: nodeimage.StoreStep(runtime.Name), Image: under, System: true,
 		Args:    append([]string{"sh", "-euc", runtime.Store.Fill, "sh"}, pinned...),
 		Env:     []string{"PATH=" + nodePath},
-		Mounts:  map[string]string{folder: "/images"},
+		Inputs:  map[string]func(io.Writer) error{"/images": tarOf(layout.write)},
 		Volumes: runtime.Volumes,
 	}
 	return b.sandboxRun(ctx, run, runtime.StateDir, func(r io.Reader) error {

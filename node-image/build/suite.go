@@ -1,6 +1,7 @@
 package build
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -24,8 +25,9 @@ type SuiteSpec struct {
 	// Checkout is a folder with Kubernetes' own source to build from; "" for none.
 	Checkout string
 	Arch     string // as Go names it; "" for this machine's
+	OS       string // as Go names it; "" for linux
 	// Main is the source of kluster's own test program around Kubernetes' test
-	// packages, by file name; nil leaves the program out.
+	// packages, by file name; nil leaves it out, and so does a downloaded suite.
 	Main map[string][]byte
 }
 
@@ -35,6 +37,20 @@ type Suite struct {
 	Dir        string `json:"-"`
 	Kubernetes string // its version, "v1.36.3"
 	Parts      []SuitePart
+	// OS and Arch are the platform of the binaries. OS is "" for linux; Arch is "" in the
+	// suites of older releases, whose bundles name it.
+	OS, Arch string `json:",omitempty"`
+}
+
+// Path returns the file of a part, or "" if the suite does not have it.
+func (s Suite) Path(part string) string {
+	if !slices.ContainsFunc(s.Parts, func(p SuitePart) bool { return p.Name == part }) {
+		return ""
+	}
+	if part != PartSpecs {
+		part += nodeimage.Exe(s.OS)
+	}
+	return filepath.Join(s.Dir, part)
 }
 
 // SuitePart is a file of a Suite.
@@ -62,18 +78,26 @@ const mainStandIn = "kluster's own main around the unmodified test packages of K
 // MakeSuite makes the parts of an e2e suite, from the cache where it can. It
 // returns the errors of Resolve and Build.
 func MakeSuite(ctx context.Context, spec SuiteSpec, opts Options) (Suite, error) {
+	opts.Arch = "" // that of nodes; the suite runs on the host
+	wanted := nodeimage.Spec{Kubernetes: spec.Kubernetes, Source: spec.Source, Checkout: spec.Checkout, Arch: spec.Arch, OS: spec.OS}
+	return withFallback(wanted, opts, func(wanted nodeimage.Spec, opts Options) (Suite, error) {
+		return makeSuite(ctx, wanted, spec.Main, opts)
+	})
+}
+
+func makeSuite(ctx context.Context, spec nodeimage.Spec, main map[string][]byte, opts Options) (Suite, error) {
 	outputs, err := cache.Open(opts.CacheDir)
 	if err != nil {
 		return Suite{}, err
 	}
-	x, err := resolveSuite(ctx, spec, opts.env)
+	x, err := resolveSuite(ctx, spec, main, opts.env)
 	if err != nil {
 		return Suite{}, err
 	}
-	output := suiteOutput(x, spec.Main)
+	output := suiteOutput(x, main)
 	dir, err := outputs.Find(output, func(dir string) bool {
 		s, err := openSuite(dir)
-		return err == nil && s.Kubernetes == x.R.Kubernetes
+		return err == nil && s.Kubernetes == x.R.Kubernetes && s.OS == x.R.OS && cmp.Or(s.Arch, x.R.Arch) == x.R.Arch
 	})
 	if err != nil {
 		return Suite{}, err
@@ -88,7 +112,7 @@ func MakeSuite(ctx context.Context, spec SuiteSpec, opts Options) (Suite, error)
 	if err != nil {
 		return Suite{}, err
 	}
-	s := suiteBuild{builder: b, table: x.C.Suite, graph: x.R.Graph(x.C.Suite.Graph), main: spec.Main}
+	s := suiteBuild{builder: b, table: x.C.Suite, graph: x.R.Graph(x.C.Suite.Graph), main: main}
 	if dir, err = outputs.Get(ctx, output, func(dir string) error { return s.build(ctx, dir) }); err != nil {
 		return Suite{}, err
 	}
@@ -122,23 +146,29 @@ func openSuite(dir string) (Suite, error) {
 }
 
 // resolveSuite pins the programs of a suite.
-func resolveSuite(ctx context.Context, spec SuiteSpec, env nodeimage.Env) (*nodeimage.Resolver, error) {
-	x, err := nodeimage.Begin(ctx, nodeimage.Spec{Kubernetes: spec.Kubernetes, Source: spec.Source, Checkout: spec.Checkout, Arch: spec.Arch}, env)
+func resolveSuite(ctx context.Context, spec nodeimage.Spec, main map[string][]byte, env nodeimage.Env) (*nodeimage.Resolver, error) {
+	x, err := nodeimage.Begin(ctx, spec, env)
 	if err != nil {
 		return nil, err
 	}
-	for name := range spec.Main {
+	for name := range main {
 		if !filepath.IsLocal(name) {
 			return nil, fmt.Errorf("source of %s: %q is no name of a file below a folder", PartMain, name)
 		}
 	}
-	x.Components, x.Compiled = x.C.Suite.Programs, x.C.Suite.Programs
+	x.Components = x.C.Suite.Programs
+	if !slices.ContainsFunc(x.C.Suite.Downloads, func(c nodeimage.Component) bool { return !x.Published(c) }) {
+		x.Components = slices.Concat(x.Components, x.C.Suite.Downloads)
+	} else {
+		x.Spec.Unavailable = append(slices.Clip(x.Spec.Unavailable), x.URLs(x.C.Suite.Downloads)...) // ginkgo must match the tests
+		x.R.Steps[testStep(PartTests)] = x.C.Suite.Estimate
+		if len(main) > 0 {
+			x.R.Steps[testStep(PartMain)] = mainEstimate
+		}
+	}
+	x.Compiled = x.Components
 	if err := x.Pin(); err != nil {
 		return nil, err
-	}
-	x.R.Steps[testStep(PartTests)] = x.C.Suite.Estimate
-	if len(spec.Main) > 0 {
-		x.R.Steps[testStep(PartMain)] = mainEstimate
 	}
 	return x, versionsOfRequired(x.R)
 }
@@ -188,26 +218,39 @@ func (s *suiteBuild) build(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
+	if s.r.Program(PartTests) == nil {
+		compiled, err := s.compile(ctx)
+		if err != nil {
+			return err
+		}
+		files = append(files, compiled...)
+	}
+	out := Suite{Dir: dir, Kubernetes: s.r.Kubernetes, OS: s.r.OS, Arch: s.r.Arch}
+	for _, f := range files {
+		if s.graph != nil && s.graph.Tree != nil && f.StandIn == "" {
+			f.StandIn = "not a release of Kubernetes: " + s.graph.Tree.Source()
+		}
+		out.Parts = append(out.Parts, f.SuitePart)
+		if err := os.Link(f.from, out.Path(f.Name)); err != nil {
+			return err
+		}
+	}
+	return os.WriteFile(filepath.Join(dir, suiteFileName), encode.JSON(out), 0o644)
+}
+
+// compile makes the parts that are not downloaded.
+func (s *suiteBuild) compile(ctx context.Context) ([]suiteFile, error) {
+	var files []suiteFile
 	for _, part := range []func(context.Context) (suiteFile, error){s.tests, s.ownMain, s.specs} {
 		f, err := part(ctx)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if f.Name != "" {
 			files = append(files, f)
 		}
 	}
-	out := Suite{Kubernetes: s.r.Kubernetes}
-	for _, f := range files {
-		if s.graph.Tree != nil && f.StandIn == "" {
-			f.StandIn = "not a release of Kubernetes: " + s.graph.Tree.Source()
-		}
-		if err := os.Link(f.from, filepath.Join(dir, f.Name)); err != nil {
-			return err
-		}
-		out.Parts = append(out.Parts, f.SuitePart)
-	}
-	return os.WriteFile(filepath.Join(dir, suiteFileName), encode.JSON(out), 0o644)
+	return files, nil
 }
 
 // programs are those that the catalog names.
@@ -254,6 +297,7 @@ func (s *suiteBuild) testProgram(ctx context.Context, name, pkg string, source m
 		Source map[string][]byte `json:",omitempty"`
 	}{goBuildInputs{graph, s.r.Toolchain, s.r.Arch}, source}
 	dir, err := s.step(ctx, testStep(name), inputs, func(dir string) error {
+		s.announce([]string{name}, s.clock.estimate(testStep(name)))
 		return s.compileTests(ctx, &graph, filepath.Join(dir, name), source)
 	})
 	if err != nil {

@@ -3,13 +3,14 @@ package build
 import (
 	"archive/tar"
 	"bufio"
-	"compress/gzip"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path"
+	"strings"
 
+	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
 )
 
@@ -82,11 +83,19 @@ func copyMember(archive, member, file string) (target string, err error) {
 	}
 }
 
-const zstdMagic = "\x28\xb5\x2f\xfd"
+const (
+	gzipMagic = "\x1f\x8b"
+	zstdMagic = "\x28\xb5\x2f\xfd"
+)
 
+// decompress reads a stream that is compressed with gzip or zstd, or not at all.
 func decompress(r *bufio.Reader) (io.ReadCloser, error) {
-	if head, _ := r.Peek(len(zstdMagic)); string(head) != zstdMagic { // gzip reports a failed read
+	head, _ := r.Peek(len(zstdMagic)) // the next read reports the error
+	switch {
+	case strings.HasPrefix(string(head), gzipMagic):
 		return gzip.NewReader(r)
+	case string(head) != zstdMagic:
+		return io.NopCloser(r), nil
 	}
 	zr, err := zstd.NewReader(r)
 	if err != nil {

@@ -63,6 +63,8 @@ type Clusters interface {
 	ExportLogs(ctx context.Context, opt inspect.ExportOptions) (*logs.Summary, error)
 
 	Images(ctx context.Context) ([]images.Info, error)
+	BuildImage(ctx context.Context, spec images.Options) (images.Info, error)
+	Kubectl(ctx context.Context, kubernetes string) (file string, err error)
 	Load(ctx context.Context, opt load.Options) error
 	SaveBundle(ctx context.Context, w io.Writer, opt bundles.SaveOptions) (*bundles.Info, error)
 	LoadBundle(ctx context.Context, r io.ReaderAt, size int64) (*bundles.Info, error)

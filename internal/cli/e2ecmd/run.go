@@ -157,7 +157,7 @@ func (o *e2eRunOptions) addSpecFlags(cmd *cobra.Command) {
 	f.Int64Var(&o.Seed, "seed", 0, "ginkgo's seed of the order (default: another one each time)")
 	f.IntVar(&o.RerunFailed, "rerun-failed", 0, "run specs that failed again, alone, up to `N` times")
 	f.BoolVar(&o.allowFlaky, "allow-flaky", false, "specs that passed when they were run again do not fail the run")
-	f.StringVar(&o.source, "source", nodeimage.SourceModules, "where the suite's programs come from: modules or release")
+	f.StringVar(&o.source, "source", nodeimage.SourceAuto, "where the suite's binaries come from: release (download), modules (compile) or auto")
 	command.AddChoice(cmd, &o.output, "output", "o", "output format", "text", command.FormatJSON)
 	command.Complete(cmd, "suite", suiteNames)
 }

@@ -10,12 +10,15 @@ import (
 	"github.com/kluster-project/kluster/node-image/build"
 )
 
-// What add-ons need is made from module graphs, or taken from the cache, which is in
-// use meanwhile (cache.UseCache) and has what a bundle brought.
+// The cache must be in use (cache.UseCache) while these functions run.
 
 // addonFiles reads manifests: for each of files those that it names.
 func (m *Manager) addonFiles(ctx context.Context, files []addons.File, step status.Step) ([][][]byte, error) {
-	return build.ModuleFiles(ctx, moduleFilesOf(files), images.New(m.Manager).BuildOptions(step))
+	opts, err := images.New(m.Manager).BuildOptions(ctx, step)
+	if err != nil {
+		return nil, err
+	}
+	return build.ModuleFiles(ctx, moduleFilesOf(files), opts)
 }
 
 func moduleFilesOf(files []addons.File) []build.ModuleFile {
@@ -28,7 +31,11 @@ func moduleFilesOf(files []addons.File) []build.ModuleFile {
 
 // addonImages gives container images by their whole names ("registry.k8s.io/a/b:v1").
 func (m *Manager) addonImages(ctx context.Context, refs []string, step status.Step) (imageload.Source, error) {
-	archive, err := build.OnDemand(ctx, refs, images.New(m.Manager).BuildOptions(step))
+	opts, err := images.New(m.Manager).BuildOptions(ctx, step)
+	if err != nil {
+		return nil, err
+	}
+	archive, err := build.OnDemand(ctx, refs, opts)
 	if err != nil {
 		return nil, err
 	}

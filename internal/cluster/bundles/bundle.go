@@ -21,6 +21,7 @@ type SuiteSource func(kubernetes string) map[string][]byte
 type bundleWish struct {
 	kubernetes []string
 	runtimes   []string
+	arch       string
 	e2e        bool
 	source     SuiteSource
 	addons     *addon.Job // nil for none
@@ -94,5 +95,5 @@ func (w bundleWish) images() []images.Options {
 }
 
 func (w bundleWish) suite(kubernetes string) build.SuiteSpec {
-	return build.SuiteSpec{Kubernetes: kubernetes, Main: w.source(kubernetes)}
+	return build.SuiteSpec{Kubernetes: kubernetes, Arch: w.arch, Main: w.source(kubernetes)}
 }

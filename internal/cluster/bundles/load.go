@@ -64,7 +64,7 @@ func (l *bundleLoad) fits(ctx context.Context, _ status.Step) error {
 	}
 	if l.b.Arch != host.Arch {
 		return failure.New(fmt.Sprintf("the bundle is for %s, and the engine's machine is %s", l.b.Arch, host.Arch), failure.Exit(failure.CodeUsage),
-			failure.Hint("save one on a machine of that architecture"))
+			failure.Hint("save one with: kluster bundle save --arch %s FILE", host.Arch))
 	}
 	return nil
 }

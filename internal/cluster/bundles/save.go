@@ -1,6 +1,7 @@
 package bundles
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,6 +21,7 @@ import (
 type SaveOptions struct {
 	Kubernetes []string // versions; none for the default
 	Runtimes   []string // container runtimes; none for the default
+	Arch       string   // of the machine that loads it; "" for the engine's
 	E2E        bool     // what runs of Kubernetes' specs need
 	Source     SuiteSource
 	Addons     []string // by name, with those that they require
@@ -53,13 +55,18 @@ func (m *Manager) SaveBundle(ctx context.Context, w io.Writer, opt SaveOptions) 
 	if err != nil {
 		return nil, err
 	}
+	host, err := m.Provider.Host(ctx)
+	if err != nil {
+		return nil, err
+	}
+	wish.arch = cmp.Or(opt.Arch, host.Arch)
 	release, err := cache.UseCache(ctx, m.CacheDir)
 	if err != nil {
 		return nil, err
 	}
 	defer release()
 	s := &bundleSave{m: m, opt: opt, wish: wish, contents: bundle.Contents{
-		Format: bundle.Format, Kluster: opt.Version, Arch: runtime.GOARCH, Kubernetes: wish.kubernetes, Runtimes: wish.runtimes, E2E: wish.e2e,
+		Format: bundle.Format, Kluster: opt.Version, Arch: wish.arch, Kubernetes: wish.kubernetes, Runtimes: wish.runtimes, E2E: wish.e2e,
 		Go: []string{runtime.Version()}, Addons: []string{}, Images: []string{}, Outputs: []string{},
 	}}
 	for _, prepare := range []func(context.Context) error{s.ensureImages, s.ensureOutputs, s.ensureAddons} {
@@ -76,10 +83,17 @@ func (m *Manager) SaveBundle(ctx context.Context, w io.Writer, opt SaveOptions) 
 	return &Info{Contents: s.contents, Size: size, Seconds: time.Since(began).Seconds()}, nil
 }
 
+func (s *bundleSave) buildOptions(ctx context.Context, step status.Step) (build.Options, error) {
+	opts, err := images.New(s.m.Manager).BuildOptions(ctx, step)
+	opts.Arch = s.wish.arch
+	return opts, err
+}
+
 func (s *bundleSave) ensureImages(ctx context.Context) (err error) {
 	step := s.m.Reporter.Step("node images", 0)
 	defer func() { step.End(err) }()
 	for _, spec := range s.wish.images() {
+		spec.Arch = s.wish.arch
 		ref, err := images.New(s.m.Manager).EnsureImage(ctx, spec, step)
 		if err != nil {
 			return err
@@ -99,8 +113,12 @@ func (s *bundleSave) ensureOutputs(ctx context.Context) (err error) {
 	}
 	step := s.m.Reporter.Step("programs and images of the specs", 0)
 	defer func() { step.End(err) }()
+	opts, err := s.buildOptions(ctx, step)
+	if err != nil {
+		return err
+	}
 	for _, v := range s.wish.kubernetes {
-		kept, err := build.KeepE2E(ctx, s.wish.suite(v), build.Options{CacheDir: s.m.CacheDir, Sandbox: images.Sandbox{Provider: s.m.Provider}, Progress: step})
+		kept, err := build.KeepE2E(ctx, s.wish.suite(v), opts)
 		if err != nil {
 			return err
 		}
@@ -119,7 +137,11 @@ func (s *bundleSave) ensureAddons(ctx context.Context) (err error) {
 	step := s.m.Reporter.Step("artifacts of add-ons", 0)
 	defer func() { step.End(err) }()
 	j := s.wish.addons
-	kept, err := build.KeepAddons(ctx, j.Refs, j.ModuleFiles(), images.New(s.m.Manager).BuildOptions(step))
+	opts, err := s.buildOptions(ctx, step)
+	if err != nil {
+		return err
+	}
+	kept, err := build.KeepAddons(ctx, j.Refs, j.ModuleFiles(), opts)
 	if err != nil {
 		return err
 	}

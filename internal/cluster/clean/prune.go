@@ -14,7 +14,6 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/images"
 	"github.com/kluster-project/kluster/internal/nodespec"
 	"github.com/kluster-project/kluster/internal/registries"
-	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/build"
 	"github.com/kluster-project/kluster/node-image/cache"
 	"github.com/kluster-project/kluster/provider"
@@ -204,15 +203,9 @@ func (p *pruning) current(ctx context.Context, img provider.Image) bool {
 	if err != nil {
 		return false
 	}
-	for _, conformance := range []bool{false, true} {
-		spec := images.Options{Kubernetes: manifest.Kubernetes, Runtimes: manifest.Runtimes, Extra: images.ExtraOf(manifest), Conformance: conformance}
-		r, err := nodeimage.Resolve(ctx, spec, nodeimage.Env{})
-		// What cannot be told is kept: the image may be a machine's only one.
-		if err != nil || slices.Contains(img.Refs, r.Ref()) {
-			return true
-		}
-	}
-	return false
+	refs, err := images.New(p.m.Manager).CurrentRefs(ctx, manifest)
+	// When in doubt keep the image: it may be the host's only one.
+	return err != nil || slices.ContainsFunc(refs, func(ref string) bool { return slices.Contains(img.Refs, ref) })
 }
 
 // builds removes the throw-away machines of builds that were killed, and images that

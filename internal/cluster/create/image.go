@@ -17,7 +17,7 @@ import (
 )
 
 // ownImages are the preloaded container images that a create itself uses.
-type ownImages struct{ proxy, busybox, provisioner string }
+type ownImages struct{ agnhost, busybox, provisioner string }
 
 // ensureImage finds the image of every node, and builds the one that belongs to
 // the cluster's Kubernetes version when there is none.
@@ -114,7 +114,7 @@ func (s *ownImages) find(m nodespec.Manifest) error {
 	for _, want := range []struct {
 		name string
 		to   *string
-	}{{"kube-proxy", &s.proxy}, {"busybox", &s.busybox}, {"local-path-provisioner", &s.provisioner}} {
+	}{{"agnhost", &s.agnhost}, {"busybox", &s.busybox}, {"local-path-provisioner", &s.provisioner}} {
 		ref, err := images.Preloaded(m, want.name)
 		*want.to = ref
 		errs = append(errs, err)

@@ -69,11 +69,11 @@ func (c *creation) probe() *corev1.Pod {
 			RestartPolicy:                 corev1.RestartPolicyOnFailure,
 			TerminationGracePeriodSeconds: &grace,
 			Tolerations:                   []corev1.Toleration{{Operator: corev1.TolerationOpExists}},
+			// Retry a lost query soon.
+			DNSConfig: &corev1.PodDNSConfig{Options: []corev1.PodDNSConfigOption{{Name: "timeout", Value: new("1")}, {Name: "attempts", Value: new("1")}}},
 			Containers: []corev1.Container{{
-				Name: "resolve", Image: c.images.proxy, ImagePullPolicy: corev1.PullNever, // it has bash
+				Name: "resolve", Image: c.images.agnhost, ImagePullPolicy: corev1.PullNever, // upstream's only preloaded image with bash
 				Command: []string{"bash", "-c", probeScript},
-				// A question that is lost is asked again soon.
-				Env: []corev1.EnvVar{{Name: "RES_OPTIONS", Value: "timeout:1 attempts:1"}},
 			}},
 		},
 	}

@@ -3,8 +3,7 @@ package images
 import (
 	"context"
 	"io"
-	"slices"
-	"strings"
+	"runtime"
 
 	"github.com/kluster-project/kluster/internal/nodespec"
 	"github.com/kluster-project/kluster/internal/status"
@@ -12,32 +11,44 @@ import (
 	"github.com/kluster-project/kluster/node-image/build"
 )
 
-// BuildOptions are those of a build that tells a step how far it is.
-func (m *Manager) BuildOptions(step status.Step) build.Options {
-	return build.Options{CacheDir: m.CacheDir, Sandbox: Sandbox{m.Provider}, Progress: step, Published: m.PublishedOutput}
-}
-
 // Archive is a build.Archive.
 type Archive interface {
 	io.WriterTo
 	Digest() string
 }
 
-// BuildArchive builds container images of a version of Kubernetes.
+// BuildArchive returns test images of a Kubernetes version. The cache must be in use (cache.UseCache).
 func (m *Manager) BuildArchive(ctx context.Context, kubernetes string, refs []string, step status.Step) (*build.Archive, error) {
-	return build.MakeArchive(ctx, nodeimage.Spec{Kubernetes: kubernetes}, refs, m.BuildOptions(step))
+	opts, err := m.BuildOptions(ctx, step)
+	if err != nil {
+		return nil, err
+	}
+	return build.MakeArchive(ctx, nodeimage.Spec{Kubernetes: kubernetes}, refs, opts)
 }
 
-// Preloaded are the container images that a node image has, made again of what the cache has:
-// a load sends them to nodes of any container runtime. The cache must be in use (cache.UseCache).
+// Preloaded returns the container images of a node image in a form that can be loaded into any
+// container runtime. The cache must be in use (cache.UseCache).
 func (m *Manager) Preloaded(ctx context.Context, image nodespec.Manifest, step status.Step) (*build.Archive, error) {
-	spec := nodeimage.Spec{Kubernetes: image.Kubernetes}
-	if slices.ContainsFunc(image.Components, func(c nodespec.ComponentRecord) bool {
-		return c.Name == "kube-apiserver" && strings.HasPrefix(c.Source, nodeimage.SourceRelease)
-	}) {
-		spec.Source = nodeimage.SourceRelease
+	opts, err := m.BuildOptions(ctx, step)
+	if err != nil {
+		return nil, err
 	}
-	return build.Preloaded(ctx, spec, m.BuildOptions(step))
+	var refs []string
+	for _, img := range image.Images {
+		refs = append(refs, img.Ref)
+	}
+	return build.PreloadedAs(ctx, nodeimage.Spec{Kubernetes: image.Kubernetes, Unavailable: image.Unavailable}, refs, opts)
+}
+
+// Kubectl returns a cached file with kubectl for the host's operating system and architecture.
+func (m *Manager) Kubectl(ctx context.Context, kubernetes string) (file string, err error) {
+	step := m.Reporter.Step("kubectl "+kubernetes, 0)
+	defer func() { step.End(err) }()
+	opts, err := m.BuildOptions(ctx, step)
+	if err != nil {
+		return "", err
+	}
+	return build.Kubectl(ctx, nodeimage.Spec{Kubernetes: kubernetes, OS: runtime.GOOS, Arch: runtime.GOARCH}, opts)
 }
 
 // StreamOf gives what an archive writes. It must be closed.

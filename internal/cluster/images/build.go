@@ -10,37 +10,10 @@ import (
 
 	"github.com/kluster-project/kluster/internal/failure"
 	"github.com/kluster-project/kluster/internal/host"
-	"github.com/kluster-project/kluster/internal/status"
-	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/build"
 	"github.com/kluster-project/kluster/node-image/cache"
 	"github.com/kluster-project/kluster/provider"
 )
-
-// Options are the node image that is wanted.
-type Options = nodeimage.Spec
-
-// EnsureImage gives the name of the image of spec, which the engine holds when
-// it returns; it is built first when the engine has none.
-func (m *Manager) EnsureImage(ctx context.Context, spec Options, step status.Step) (string, error) {
-	f, err := m.madeImage(ctx, spec, step)
-	if err != nil {
-		return "", err
-	}
-	return f.ref, m.load(ctx, f, step)
-}
-
-// madeImage is the image of spec, which is built if the engine has none.
-func (m *Manager) madeImage(ctx context.Context, spec Options, step status.Step) (*found, error) {
-	recipe, err := nodeimage.Resolve(ctx, spec, nodeimage.Env{})
-	if err != nil {
-		return nil, err
-	}
-	if held, err := m.holds(ctx, recipe.Ref()); held || err != nil {
-		return &found{ref: recipe.Ref()}, err
-	}
-	return m.build(ctx, recipe, step)
-}
 
 // holds reports whether the engine has an image.
 func (m *Manager) holds(ctx context.Context, ref string) (bool, error) {
@@ -51,22 +24,21 @@ func (m *Manager) holds(ctx context.Context, ref string) (bool, error) {
 	return err == nil, err
 }
 
-func (m *Manager) build(ctx context.Context, recipe *nodeimage.Recipe, step status.Step) (*found, error) {
-	if err := m.SweepBuilds(ctx); err != nil {
+// built builds the image in the cache.
+func (r *request) built(ctx context.Context) (*found, error) {
+	if err := r.SweepBuilds(ctx); err != nil {
 		return nil, err
 	}
-	release, err := cache.UseCache(ctx, m.CacheDir)
+	release, err := cache.UseCache(ctx, r.CacheDir)
 	if err != nil {
 		return nil, err
 	}
-	img, _, err := build.Build(ctx, recipe, build.Options{
-		CacheDir: m.CacheDir, Sandbox: Sandbox{m.Provider}, Progress: &buildLine{step: step},
-	})
+	recipe, img, err := build.Make(ctx, r.spec, r.opts)
 	if err != nil {
 		release()
 	}
 	if isDiskFull(err) {
-		return nil, m.fullCacheError(err)
+		return nil, r.fullCacheError(err)
 	}
 	if err != nil {
 		return nil, err
@@ -98,10 +70,7 @@ func (m *Manager) fullCacheError(err error) error {
 // BuildImage is EnsureImage for a user who asked for the image itself.
 func (m *Manager) BuildImage(ctx context.Context, spec Options) (Info, error) {
 	step := m.Reporter.Step("node image", 0)
-	ref, err := m.hostedImage(ctx, spec)
-	if ref == "" && err == nil {
-		ref, err = m.EnsureImage(ctx, spec, step)
-	}
+	ref, err := m.EnsureImage(ctx, spec, step)
 	step.End(err)
 	if err != nil {
 		return Info{}, err

@@ -16,88 +16,109 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// imageWay is a way to a node image.
+// imageWay is a place to look for a node image.
 type imageWay struct {
 	name string // of --image-from
-	// get gives the image, nil if it is not to be had this way.
-	get func(m *Manager, ctx context.Context, spec Options, step status.Step) (*found, error)
+	// get returns nil if the image is not there.
+	get func(*request, context.Context) (*found, error)
 }
 
-// imageWays are all ways, the quickest first.
-var imageWays = []imageWay{
-	{"engine", (*Manager).heldImage},
-	{"registry", (*Manager).pulledImage},
-	{"engine", (*Manager).fittingImage},
-	{"release", (*Manager).releaseImage},
-	{"source", (*Manager).madeImage},
-}
+var (
+	fromEngine   = imageWay{"engine", (*request).held}
+	fromRegistry = imageWay{"registry", (*request).pulled}
+	fromOlder    = imageWay{"engine", (*request).fitting}
+	fromBuild    = imageWay{"", (*request).built}
 
-// Sources are the ways that a configuration may name.
+	// imageWays are in the order in which they are tried.
+	imageWays = []imageWay{fromEngine, fromRegistry, fromOlder, fromBuild}
+	// exactWays leave out the images of other releases of kluster.
+	exactWays = []imageWay{fromEngine, fromRegistry, fromBuild}
+)
+
+// buildSources are the values of --image-from that choose how the image is built.
+var buildSources = map[string]string{"release": nodeimage.SourceRelease, "source": nodeimage.SourceModules}
+
+// Sources are the values of --image-from.
 func Sources() []string {
-	var names []string
-	for _, w := range imageWays {
-		if !slices.Contains(names, w.name) {
-			names = append(names, w.name)
-		}
-	}
-	return names
+	return append([]string{fromEngine.name, fromRegistry.name}, slices.Sorted(maps.Keys(buildSources))...)
 }
 
-// FindImage gives the name of an image for spec, by the quickest way that this machine has,
-// or by the one that from names. A way that fails is told of, and the next one tried. The
-// engine holds the image when it returns, or a registry of the host cluster.
+// FindImage returns the name of an image for spec. It looks in the engine and the repository
+// of published images, then builds one from upstream's downloads or from source; from restricts
+// it to one of Sources. The engine, or a registry of the host cluster, then holds the image.
 func (m *Manager) FindImage(ctx context.Context, spec Options, from string, step status.Step) (string, error) {
-	if from == "" {
-		if ref, err := m.hostedImage(ctx, spec); ref != "" || err != nil {
+	ways := imageWays
+	if source := buildSources[from]; source != "" {
+		spec.Source = source
+	} else if from != "" {
+		ways = slices.DeleteFunc(slices.Clone(ways), func(w imageWay) bool { return w.name != from })
+	}
+	return m.provide(ctx, spec, ways, from == "", step)
+}
+
+// EnsureImage is FindImage without the images of other releases of kluster.
+func (m *Manager) EnsureImage(ctx context.Context, spec Options, step status.Step) (string, error) {
+	return m.provide(ctx, spec, exactWays, true, step)
+}
+
+func (m *Manager) provide(ctx context.Context, spec Options, ways []imageWay, hosted bool, step status.Step) (string, error) {
+	r, err := m.newRequest(ctx, spec, step)
+	if err != nil {
+		return "", err
+	}
+	if hosted && m.HostCluster() != nil {
+		if ref, err := r.hosted(ctx); ref != "" || err != nil {
 			return ref, err
 		}
 	}
-	f, err := m.find(ctx, spec, from, step, m.load)
+	f, err := r.find(ctx, ways, m.load)
 	if err != nil {
 		return "", err
 	}
 	return f.ref, nil
 }
 
-// hostedImage names the image for spec if a host cluster can have it as it is; else it is "".
-func (m *Manager) hostedImage(ctx context.Context, spec Options) (string, error) {
-	if m.HostCluster() == nil {
-		return "", nil
-	}
-	recipe, err := nodeimage.Resolve(ctx, spec, nodeimage.Env{})
+// hosted returns the name of the image if the host cluster can pull it, else "".
+func (r *request) hosted(ctx context.Context) (string, error) {
+	refs, err := r.refs(ctx, nil)
 	if err != nil {
 		return "", err
 	}
-	if _, err = m.Provider.Image(ctx, recipe.Ref()); err == nil {
-		return recipe.Ref(), nil
+	for _, ref := range refs {
+		if _, err = r.Provider.Image(ctx, ref); err == nil {
+			return ref, nil
+		}
 	}
-	if why := provider.Lacks(m.ImageStore()); why != nil {
+	if why := provider.Lacks(r.ImageStore()); why != nil {
 		return "", failure.With(fmt.Errorf("%w; %w", err, why), failure.Hint("name an image in a registry with --image, or a repository with KLUSTER_IMAGES"))
 	}
 	return "", nil
 }
 
-// find finds an image for spec, and lets take have it. A way whose image take refuses has
-// failed.
-func (m *Manager) find(ctx context.Context, spec Options, from string, step status.Step, take func(context.Context, *found, status.Step) error) (*found, error) {
+// find passes the first image that it finds to take. If a way or take fails, it warns and
+// tries the next way, unless the content did not match its checksum.
+func (r *request) find(ctx context.Context, ways []imageWay, take func(context.Context, *found, status.Step) error) (*found, error) {
+	if _, err := r.refs(ctx, nil); err != nil {
+		return nil, err
+	}
 	var last error
-	for _, way := range imageWays {
-		if from != "" && way.name != from {
-			continue
-		}
-		if last != nil && from == "" {
-			m.Reporter.Note("%v; trying another way", last)
+	for _, way := range ways {
+		if last != nil {
+			r.Reporter.Note("%v; trying the next source", last)
 		}
 		var f *found
-		if f, last = way.get(m, ctx, spec, step); f != nil && last == nil {
-			last = take(ctx, f, step)
+		if f, last = way.get(r, ctx); f != nil && last == nil {
+			last = take(ctx, f, r.step)
 		}
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
+		if _, mismatch := errors.AsType[*nodeimage.ChecksumError](last); mismatch {
+			break
+		}
 		if f != nil && last == nil {
 			if f.another {
-				m.Reporter.Note("using node image %s, which the engine holds; kluster build node-image makes the one of this kluster", f.ref)
+				r.Reporter.Note("using node image %s, which another release of kluster built; to update it, run: kluster build node-image", f.ref)
 			}
 			return f, nil
 		}
@@ -108,46 +129,64 @@ func (m *Manager) find(ctx context.Context, spec Options, from string, step stat
 	return nil, last
 }
 
-// heldImage is the one that this kluster makes.
-func (m *Manager) heldImage(ctx context.Context, spec Options, _ status.Step) (*found, error) {
-	recipe, err := nodeimage.Resolve(ctx, spec, nodeimage.Env{})
-	if err != nil {
-		return nil, err
+// held finds this kluster's image in the engine: downloaded, compiled, or a mix of both.
+func (r *request) held(ctx context.Context) (*found, error) {
+	mixes := [][]string{nil}
+	if r.spec.Source == nodeimage.SourceAuto {
+		all, err := r.Images(ctx)
+		if err != nil {
+			return nil, err
+		}
+		for _, img := range all {
+			if len(img.Manifest.Unavailable) > 0 {
+				mixes = append(mixes, img.Manifest.Unavailable)
+			}
+		}
 	}
-	if held, err := m.holds(ctx, recipe.Ref()); !held || err != nil {
-		return nil, err
+	for _, unavailable := range mixes {
+		refs, _ := r.refs(ctx, unavailable) // another version's mix may not resolve
+		for _, ref := range refs {
+			if held, err := r.holds(ctx, ref); held || err != nil {
+				return &found{ref: ref}, err
+			}
+		}
 	}
-	return &found{ref: recipe.Ref()}, nil
+	return nil, nil
 }
 
-// pulledImage is the one that this kluster makes, in a registry.
-func (m *Manager) pulledImage(ctx context.Context, spec Options, _ status.Step) (*found, error) {
-	registry, err := m.imageRegistry(ctx)
+// pulled finds this kluster's image in the repository of published images.
+func (r *request) pulled(ctx context.Context) (*found, error) {
+	if r.opts.Offline || r.spec.Source != nodeimage.SourceAuto {
+		return nil, nil
+	}
+	registry, err := r.imageRegistry(ctx)
 	if registry == nil || err != nil {
 		return nil, err
 	}
-	recipe, err := nodeimage.Resolve(ctx, spec, nodeimage.Env{})
+	refs, err := r.refs(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
-	img, ok, err := registry.Image(ctx, recipe.Ref())
-	if !ok || err != nil {
-		return nil, err
+	for _, ref := range refs {
+		if img, ok, err := registry.Image(ctx, ref); ok || err != nil {
+			return &found{ref: ref, content: img, registry: registry.String()}, err
+		}
 	}
-	return &found{ref: recipe.Ref(), content: img, registry: registry.String()}, nil
+	return nil, nil
 }
 
-// fittingImage is one that another release of kluster has made, with the wished version
-// and runtimes. It may be too old to run as a pod.
-func (m *Manager) fittingImage(ctx context.Context, spec Options, _ status.Step) (*found, error) {
-	if spec.Checkout != "" || len(spec.Overrides) > 0 || spec.Conformance || m.HostCluster() != nil {
+// fitting finds the newest image of another release of kluster that has the requested content.
+// Such an image may be too old to run as a pod.
+func (r *request) fitting(ctx context.Context) (*found, error) {
+	spec := r.spec
+	if spec.Source != nodeimage.SourceAuto || spec.Checkout != "" || len(spec.Overrides) > 0 || r.HostCluster() != nil {
 		return nil, nil
 	}
 	want, err := nodeimage.Resolve(ctx, spec, nodeimage.Env{})
 	if err != nil {
 		return nil, err
 	}
-	held, err := m.ImageStore().Images(ctx, provider.Selector{nodespec.LabelManifest: ""})
+	held, err := r.ImageStore().Images(ctx, provider.Selector{nodespec.LabelManifest: ""})
 	if err != nil {
 		return nil, err
 	}
@@ -155,7 +194,7 @@ func (m *Manager) fittingImage(ctx context.Context, spec Options, _ status.Step)
 	for _, img := range held {
 		manifest, err := ManifestOf(img)
 		if err != nil || manifest.Kubernetes != want.Kubernetes || manifest.Arch != want.Arch || hasOwn(manifest) ||
-			!holdsAll(manifest.Runtimes, want.Runtimes) || !holdsAll(ExtraOf(manifest), spec.Extra) {
+			!holdsAll(manifest.Runtimes, want.Runtimes) || !holdsAll(ExtraOf(manifest), spec.Extra) || spec.Conformance && !HasConformance(manifest) {
 			continue
 		}
 		for _, ref := range img.Refs {
@@ -198,16 +237,5 @@ func OwnPrograms(m nodespec.Manifest) ([]string, error) {
 
 // holdsAll reports whether all of wanted are among have.
 func holdsAll(have, wanted []string) bool {
-	return !slices.ContainsFunc(wanted, func(w string) bool { return !slices.Contains(have, w) })
-}
-
-// releaseImage makes an image of upstream's published programs, where digests of those are
-// pinned. What upstream does not publish is compiled.
-func (m *Manager) releaseImage(ctx context.Context, spec Options, step status.Step) (*found, error) {
-	spec.Source = nodeimage.SourceRelease
-	f, err := m.madeImage(ctx, spec, step)
-	if unpinned, ok := errors.AsType[*nodeimage.SpecError](err); ok {
-		return nil, fmt.Errorf("upstream's release: %w", unpinned)
-	}
-	return f, err
+	return !slices.ContainsFunc(wanted, func(w string) bool { return w != "" && !slices.Contains(have, w) })
 }

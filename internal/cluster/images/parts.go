@@ -33,8 +33,12 @@ type Layer struct {
 
 // OpenParts finds an image for spec as FindImage does, but leaves it where it is.
 func (m *Manager) OpenParts(ctx context.Context, spec Options, folders []string, step status.Step) (*Parts, error) {
+	r, err := m.newRequest(ctx, spec, step)
+	if err != nil {
+		return nil, err
+	}
 	var opened *Parts
-	_, err := m.find(ctx, spec, "", step, func(ctx context.Context, f *found, _ status.Step) error {
+	_, err = r.find(ctx, imageWays, func(ctx context.Context, f *found, _ status.Step) error {
 		p := &Parts{m: m, f: f}
 		if err := p.look(ctx, folders); err != nil {
 			p.Close()

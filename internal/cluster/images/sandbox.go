@@ -2,12 +2,14 @@ package images
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
-	"time"
-
-	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
 
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/node-image/build"
@@ -35,17 +37,18 @@ func (s Sandbox) Run(ctx context.Context, r build.SandboxRun) (err error) {
 		return err
 	}
 	if len(r.Mounts) > 0 && !access.SeesFiles() {
-		return cluster.UnfitError(errors.New("the engine does not see this machine's files, and a build needs them"),
-			"use a node image that is made already: KLUSTER_IMAGES names a registry, kluster bundle load takes a file")
+		return cluster.UnfitError(errors.New("compiling C code needs files of the host, which the container engine cannot mount"),
+			"allow downloads from upstream, set KLUSTER_IMAGES to a registry, or run: kluster bundle load FILE")
 	}
-	ref, err := s.load(ctx, r.Image)
-	if err != nil {
-		return fmt.Errorf("preparing a machine for %s: %w", r.Name, err)
+	id := strings.ToLower(rand.Text())
+	ref := sandboxRepository + ":" + id // its own tag: runs on one image overlap
+	if err := can.Images.LoadImage(ctx, ref, r.Image, nil); err != nil {
+		return fmt.Errorf("preparing a container for %s: %w", r.Name, err)
 	}
 	labels := cluster.BuildLabels()
 	spec := provider.NodeSpec{
-		Name: fmt.Sprintf("kluster-build-%s-%d", r.Name, time.Now().UnixNano()), Image: ref, Labels: labels,
-		Command: []string{"sleep", "infinity"}, System: r.System, Volumes: r.Volumes,
+		Name: "kluster-build-" + r.Name + "-" + id[:8], Image: ref, Labels: labels,
+		Command: []string{"sleep", "infinity"}, System: r.System, Volumes: slices.AppendSeq(slices.Clone(r.Volumes), maps.Keys(r.Inputs)),
 		NoNetwork: true, // nothing in it downloads
 	}
 	for host, path := range r.Mounts {
@@ -60,20 +63,16 @@ func (s Sandbox) Run(ctx context.Context, r build.SandboxRun) (err error) {
 	return s.runIn(ctx, node, r)
 }
 
-func (s Sandbox) load(ctx context.Context, img v1.Image) (string, error) {
-	digest, err := img.ConfigName()
-	if err != nil {
-		return "", fmt.Errorf("naming its image: %w", err)
-	}
-	ref := sandboxRepository + ":" + digest.Hex[:12]
-	return ref, s.Provider.Abilities().Images.LoadImage(ctx, ref, img, nil)
-}
-
 func (s Sandbox) runIn(ctx context.Context, node provider.Node, r build.SandboxRun) error {
 	if err := s.Provider.StartNode(ctx, node.ID); err != nil {
 		return err
 	}
-	if err := s.Provider.Exec(ctx, node.ID, provider.Command{Args: r.Args, Env: r.Env}); err != nil {
+	for dir, write := range r.Inputs {
+		if err := s.give(ctx, node, dir, write); err != nil {
+			return err
+		}
+	}
+	if err := s.Provider.Exec(ctx, node.ID, provider.Command{Args: r.Args, Env: r.Env, Stdout: r.Stdout}); err != nil {
 		return err
 	}
 	for path, w := range r.Outputs {
@@ -82,6 +81,15 @@ func (s Sandbox) runIn(ctx context.Context, node provider.Node, r build.SandboxR
 		}
 	}
 	return nil
+}
+
+func (s Sandbox) give(ctx context.Context, node provider.Node, dir string, write func(io.Writer) error) error {
+	r, w := io.Pipe()
+	var writing sync.WaitGroup
+	defer writing.Wait()
+	defer r.Close()
+	writing.Go(func() { w.CloseWithError(write(w)) })
+	return s.Provider.CopyTo(ctx, node.ID, dir, r)
 }
 
 func (s Sandbox) take(ctx context.Context, node provider.Node, path string, w io.Writer) error {
@@ -96,8 +104,7 @@ func (s Sandbox) take(ctx context.Context, node provider.Node, path string, w io
 	return nil
 }
 
-// clean removes the machine and its image's tag, also when ctx has ended. The tag stays while the
-// machine of another build has the image; that build removes it.
+// clean removes the machine and its image's tag, also when ctx has ended.
 func (s Sandbox) clean(ctx context.Context, sel provider.Selector, ref string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTime)
 	defer cancel()

@@ -106,7 +106,7 @@ func (m *Manager) forEach(
 // connectRegistry gives a cluster one registry, but its nodes do not know yet what a
 // cache is for.
 func (m *Manager) connectRegistry(ctx context.Context, name string, s registries.Spec, nodes []provider.Node) error {
-	if err := m.Hosted().Ensure(ctx, s, m.RegistryImage("", nil)); err != nil {
+	if err := m.Hosted().Ensure(ctx, s, m.RegistryImage("", m.Reporter)); err != nil {
 		return err
 	}
 	if err := m.Hosted().Connect(ctx, s, cluster.NetworkOf(nodes)); err != nil || s.IsCache() {
@@ -225,26 +225,29 @@ func (m *Manager) tellCaches(ctx context.Context, cluster string, nodes []provid
 // Hosted manages the registries that clusters share.
 func (m *Manager) Hosted() *registries.Manager { return registries.New(m.Provider, m.Reporter) }
 
-// RegistryImage gives a node image that a registry can be made of: prefer, if that
-// holds the program, else any, and one is built where there is none.
-func (m *Manager) RegistryImage(prefer string, step status.Step) func(context.Context) (string, error) {
-	return func(ctx context.Context) (string, error) {
+// RegistryImage returns a node image that holds the registry binary: prefer if it does, else any
+// in the engine. A new one is prefer with the registry added, so that they share their layers.
+func (m *Manager) RegistryImage(prefer string, to status.Reporter) func(context.Context) (string, error) {
+	return func(ctx context.Context) (ref string, err error) {
 		held, err := images.New(m.Manager).Images(ctx)
 		if err != nil {
 			return "", err
 		}
-		held = slices.DeleteFunc(held, func(i images.Info) bool {
-			return !slices.ContainsFunc(i.Manifest.Components, func(c nodespec.ComponentRecord) bool { return c.Name == registries.Component })
-		})
+		if i := slices.IndexFunc(held, func(i images.Info) bool { return i.Ref == prefer }); i > 0 {
+			held[0], held[i] = held[i], held[0]
+		}
 		for _, i := range held {
-			if i.Ref == prefer {
-				return prefer, nil
+			if slices.Contains(images.ExtraOf(i.Manifest), registries.Component) {
+				return i.Ref, nil
 			}
 		}
-		if len(held) > 0 {
-			return held[0].Ref, nil
+		spec := images.Options{Extra: []string{registries.Component}}
+		if len(held) > 0 && held[0].Ref == prefer {
+			spec.Kubernetes, spec.Runtimes = held[0].Manifest.Kubernetes, held[0].Manifest.Runtimes
 		}
-		return images.New(m.Manager).EnsureImage(ctx, images.Options{Extra: []string{registries.Component}}, step)
+		step := to.Step("registry image", 0)
+		defer func() { step.End(err) }()
+		return images.New(m.Manager).FindImage(ctx, spec, "", step)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/load"
 	"github.com/kluster-project/kluster/internal/cluster/registry"
 	"github.com/kluster-project/kluster/internal/imageload"
+	"github.com/kluster-project/kluster/internal/nodespec"
 	"github.com/kluster-project/kluster/internal/status"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/cache"
@@ -127,6 +128,8 @@ type Placed struct {
 	ID  string // the digest of its configuration, "sha256:..."
 	// StandIn says how it differs from upstream's.
 	StandIn string
+	// Upstream is the digest that upstream published it under, if it is upstream's image.
+	Upstream string
 }
 
 // ConformanceImages lists the conformance images that the running nodes of a cluster
@@ -136,7 +139,51 @@ func (m *Manager) ConformanceImages(ctx context.Context, cluster string) ([]Plac
 	if err != nil {
 		return nil, err
 	}
-	return placedImages(c.wanted, c.held), nil
+	placed := placedImages(c.wanted, c.held)
+	known, err := m.recordsOf(ctx, c, placed)
+	markUpstream(placed, known)
+	return placed, err
+}
+
+// recordsOf describes placed images: by the manifests of node images, or else by the archive that
+// they were loaded from.
+func (m *Manager) recordsOf(ctx context.Context, c conformance, placed []Placed) ([]nodespec.ImageRecord, error) {
+	var known []nodespec.ImageRecord
+	for _, n := range c.nodes {
+		if manifest, err := images.ManifestOf(provider.Image{Labels: n.Labels}); err == nil {
+			known = append(known, manifest.Images...)
+		}
+	}
+	var loaded []string
+	for _, img := range placed {
+		if !slices.Contains(loaded, img.Ref) && !slices.ContainsFunc(known, func(r nodespec.ImageRecord) bool { return r.Ref == img.Ref }) {
+			loaded = append(loaded, img.Ref)
+		}
+	}
+	if len(loaded) == 0 {
+		return known, nil
+	}
+	release, err := cache.UseCache(ctx, m.CacheDir)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	archive, err := images.New(m.Manager).BuildArchive(ctx, c.facts.Kubernetes, loaded, status.Discard)
+	if err != nil {
+		return nil, err
+	}
+	return append(known, archive.Images()...), nil
+}
+
+// markUpstream marks the images whose ID is that of an image pulled from upstream.
+func markUpstream(placed []Placed, known []nodespec.ImageRecord) {
+	for i, img := range placed {
+		for _, r := range known {
+			if r.Ref == img.Ref && r.Upstream != "" && r.ID == "sha256:"+strings.TrimPrefix(img.ID, "sha256:") { // CRI-O omits the algorithm
+				placed[i].StandIn, placed[i].Upstream = "", r.Upstream
+			}
+		}
+	}
 }
 
 func placedImages(wanted []nodeimage.ConformanceImage, held map[string][]HeldImage) []Placed {

@@ -40,7 +40,11 @@ func (m *Manager) PrepareCRI(ctx context.Context, name string) (placed []Placed,
 		return nil, err
 	}
 	defer release()
-	images, err := build.MakeCRIImages(ctx, build.Options{CacheDir: m.CacheDir, Sandbox: images.Sandbox{Provider: m.Provider}, Progress: step})
+	opts, err := images.New(m.Manager).BuildOptions(ctx, step)
+	if err != nil {
+		return nil, err
+	}
+	images, err := build.MakeCRIImages(ctx, opts)
 	if err != nil {
 		return nil, err
 	}

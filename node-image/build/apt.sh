@@ -1,0 +1,41 @@
+# Installs Debian packages in a container without a network. kluster downloads the files, and
+# apt verifies them against the archive's signature. Usage: MODE PACKAGE...
+#   plan-install, plan-extract   print the URI and sha256 of each file that is needed
+#   install, extract             print the resulting root file system as a tar stream
+# $INPUT holds the package lists for a plan, and otherwise the packages.
+mode=$1
+shift
+export DEBIAN_FRONTEND=noninteractive LC_ALL=C
+printf '%s' "$SOURCES" > "$INPUT/sources.list"
+mkdir -p "$INPUT/lists/partial"
+apt() {
+  apt-get -qq -y --no-install-recommends -o Dir::Etc::SourceList="$INPUT/sources.list" -o Dir::Etc::SourceParts=- \
+    -o Dir::State::Lists="$INPUT/lists" -o Dir::Cache::pkgcache="$INPUT/pkgcache.bin" -o APT::Sandbox::User=root \
+    -o APT::Update::Error-Mode=any -o Acquire::By-Hash=no -o Acquire::Languages=none \
+    -o Acquire::GzipIndexes=false -o Acquire::ForceHash=SHA256 -o Dpkg::Use-Pty=0 -o Dpkg::Options::=--force-unsafe-io "$@"
+}
+pack() { tar --create --sort=name --numeric-owner --xattrs --xattrs-include=security.capability "$@" .; }
+
+case $mode in
+plan-install)
+  apt update >&2
+  apt --print-uris dist-upgrade "$@" # with the base image's security updates
+  ;;
+plan-extract)
+  apt update >&2
+  apt --print-uris download "$@"
+  ;;
+install)
+  apt install "$INPUT"/*.deb >&2
+  pack -C / --anchored --exclude='./proc/*' --exclude='./sys/*' --exclude='./dev/*' \
+    --exclude=".$INPUT" --exclude=./.dockerenv --exclude=./etc/hosts
+  ;;
+extract)
+  mkdir -p "$INPUT/root/var/lib/dpkg"
+  for deb in "$INPUT"/*.deb; do
+    dpkg-deb --extract "$deb" "$INPUT/root"
+    dpkg-deb --show --showformat='Package: ${Package}\nVersion: ${Version}\nStatus: install ok installed\n\n' "$deb" >> "$INPUT/root/var/lib/dpkg/status"
+  done
+  pack -C "$INPUT/root"
+  ;;
+esac

@@ -1,0 +1,125 @@
+package build
+
+import (
+	"bufio"
+	"context"
+	"embed"
+	"io/fs"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	nodeimage "github.com/kluster-project/kluster/node-image"
+)
+
+// embedded holds kluster's in-node binaries in a release build, so that users need no Go.
+//
+//go:embed carried
+var embedded embed.FS
+
+// CarriedFile is the path, below this package's directory, at which a release build embeds a
+// zstd-compressed binary.
+func CarriedFile(arch, name string) string { return path.Join("carried", name+"."+arch+".zst") }
+
+// Carries reports whether this kluster can assemble a default node image without Go.
+func Carries(arch string) bool {
+	_, err := fs.Stat(embedded, CarriedFile(arch, nodeimage.NodeLayer))
+	return err == nil
+}
+
+func (o Options) carriedFiles() fs.FS {
+	if o.carried != nil {
+		return o.carried
+	}
+	return embedded
+}
+
+// withoutCarried returns a copy of r that compiles no graph whose binaries are all carried,
+// and the names of those binaries by graph.
+func withoutCarried(r *nodeimage.Recipe, files fs.FS) (*nodeimage.Recipe, map[string][]string) {
+	out, carried := *r, map[string][]string{}
+	out.Graphs = slices.Clone(r.Graphs)
+	for i, g := range out.Graphs {
+		var names []string
+		for _, pkg := range g.Packages {
+			name, own := strings.CutPrefix(pkg, "./")
+			if _, err := fs.Stat(files, CarriedFile(r.Arch, name)); own && err == nil {
+				names = append(names, name)
+			}
+		}
+		if len(names) > 0 && len(names) == len(g.Packages) {
+			carried[g.Name], out.Graphs[i].Packages = names, nil
+		}
+	}
+	return &out, carried
+}
+
+// unpackCarried provides the output of each graph whose binaries are carried.
+func (b *builder) unpackCarried(ctx context.Context, p *parts) error {
+	for graph, names := range b.carried {
+		dir, err := b.step(ctx, "carried-"+graph, goBuildInputs{Graph: *b.r.Graph(graph), Arch: b.r.Arch}, func(dir string) error {
+			for _, name := range names {
+				if err := unpackFile(b.opts.carriedFiles(), CarriedFile(b.r.Arch, name), filepath.Join(dir, name)); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		p.setOutput(graph, dir)
+	}
+	return nil
+}
+
+func unpackFile(files fs.FS, name, to string) error {
+	f, err := files.Open(name)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	plain, err := decompress(bufio.NewReader(f))
+	if err != nil {
+		return err
+	}
+	defer plain.Close()
+	return writeFile(to, plain)
+}
+
+// CompileOwn compiles the in-node binaries that a release carries, or those of them that
+// names lists. It returns their files by name.
+func CompileOwn(ctx context.Context, names []string, opts Options) (map[string]string, error) {
+	x, err := nodeimage.Begin(ctx, nodeimage.Spec{Source: nodeimage.SourceRelease, Arch: opts.Arch}, opts.env)
+	if err != nil {
+		return nil, err
+	}
+	for _, comp := range x.C.Components {
+		if strings.HasPrefix(comp.Name, "kluster-") && (len(names) == 0 || slices.Contains(names, comp.Name)) {
+			x.Components = append(x.Components, comp)
+		}
+	}
+	if len(x.Components) < len(names) {
+		return nil, &nodeimage.SpecError{Field: "component", Reason: "not all are kluster's own binaries: " + strings.Join(names, ", ")}
+	}
+	x.Compiled = x.Components
+	if err := x.Pin(); err != nil {
+		return nil, err
+	}
+	b, err := newBuilder(ctx, x.R, opts)
+	if err != nil {
+		return nil, err
+	}
+	p, err := b.parts(ctx)
+	if err != nil {
+		return nil, err
+	}
+	files := map[string]string{}
+	for _, prog := range b.r.Programs {
+		if files[prog.Name], err = b.programFile(p, &prog); err != nil {
+			return nil, err
+		}
+	}
+	return files, nil
+}

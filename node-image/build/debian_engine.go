@@ -1,0 +1,143 @@
+package build
+
+import (
+	"bytes"
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+
+	"github.com/opencontainers/go-digest"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/kluster-project/kluster/internal/download"
+	nodeimage "github.com/kluster-project/kluster/node-image"
+)
+
+//go:embed apt.sh
+var aptScript string
+
+const debianHost = "https://deb.debian.org/"
+
+// pockets are the parts of a Debian release. All but the first disappear at its end of life.
+var pockets = []struct{ archive, suffix string }{{"debian", ""}, {"debian", "-updates"}, {"debian-security", "-security"}}
+
+// installInEngine writes a root as a tar archive, by running apt in a container of Debian's
+// image. The container has no network: kluster downloads the packages, so that they get the
+// same proxy, CAs, retries and cache as every other download.
+func (b *builder) installInEngine(ctx context.Context, r nodeimage.Root, packages []string, out string) error {
+	base, err := b.pull(ctx, b.r.Base)
+	if err != nil {
+		return err
+	}
+	lists, sources, err := b.packageLists(ctx, r.Suite, filepath.Dir(out))
+	if err != nil {
+		return err
+	}
+	apt := func(mode, sources string, files map[string]string, stdout io.Writer) error {
+		return b.runOn(ctx, base.layers, SandboxRun{
+			Name: "root-" + r.Name, Args: append([]string{"sh", "-euc", aptScript, "sh", mode}, packages...),
+			Env: []string{"INPUT=" + inputDir, "SOURCES=" + sources}, Inputs: inputFiles(files), Stdout: stdout,
+		})
+	}
+	mode := "install"
+	if r.Extracted() && r.Name != nodeimage.BuilderRoot { // whose compiler needs its dependencies
+		mode = "extract"
+	}
+	var plan bytes.Buffer
+	if err := apt("plan-"+mode, sources, lists, &plan); err != nil {
+		return err
+	}
+	debs, err := b.downloadPackages(ctx, plan.String())
+	if err != nil {
+		return err
+	}
+	f, err := os.Create(out)
+	if err != nil {
+		return err
+	}
+	return errors.Join(apt(mode, "", debs, f), f.Close())
+}
+
+// packageLists downloads a suite's package lists. It returns them by their path in the
+// archive, and the sources.list that names them. dir receives the signed release files.
+func (b *builder) packageLists(ctx context.Context, suite, dir string) (files map[string]string, sources string, err error) {
+	files = map[string]string{}
+	index := "main/binary-" + b.r.Arch + "/Packages.xz"
+	for i, pocket := range pockets {
+		name := suite + pocket.suffix
+		dist := path.Join(pocket.archive, "dists", name) + "/"
+		release, err := b.opts.Downloads.Text(ctx, debianHost+dist+"InRelease")
+		if i > 0 && errors.Is(err, download.ErrNotFound) {
+			continue
+		}
+		if err != nil {
+			return nil, "", err
+		}
+		url, sum, err := indexOf(string(release), index)
+		if err != nil {
+			return nil, "", &nodeimage.ChecksumError{What: debianHost + dist + "InRelease", Err: err}
+		}
+		if files[dist+index], err = b.downloadDigest(ctx, debianHost+dist+url, sum); err != nil {
+			return nil, "", err
+		}
+		files[dist+"InRelease"] = filepath.Join(dir, name+".InRelease")
+		if err := os.WriteFile(files[dist+"InRelease"], release, 0o644); err != nil {
+			return nil, "", err
+		}
+		sources += fmt.Sprintf("deb copy:%s/%s %s main\n", inputDir, pocket.archive, name)
+	}
+	return files, sources, nil
+}
+
+// indexOf finds a package list in a release file. It prefers the path by hash, which stays
+// valid while the archive is updated.
+func indexOf(release, index string) (url string, sum digest.Digest, err error) {
+	for line := range strings.Lines(release) {
+		if f := strings.Fields(line); len(f) == 3 && f[2] == index && nodeimage.SumForm.MatchString(f[0]) {
+			if strings.Contains(release, "\nAcquire-By-Hash: yes") {
+				index = path.Dir(index) + "/by-hash/SHA256/" + f[0]
+			}
+			return index, digest.NewDigestFromEncoded(digest.SHA256, f[0]), nil
+		}
+	}
+	return "", "", fmt.Errorf("it has no sha256 for %s", index)
+}
+
+// plannedPackage is a line of "apt-get --print-uris": URI, file name, size and sha256.
+var plannedPackage = regexp.MustCompile(`^'copy:` + inputDir + `/(\S+)' ([^/\s]+\.deb) \d+ SHA256:([0-9a-f]{64})$`)
+
+// downloadPackages downloads the packages of apt's plan, and returns their files by name.
+func (b *builder) downloadPackages(ctx context.Context, plan string) (map[string]string, error) {
+	var planned [][]string
+	for line := range strings.SplitSeq(strings.TrimSpace(plan), "\n") {
+		m := plannedPackage.FindStringSubmatch(line)
+		if m == nil {
+			return nil, fmt.Errorf("unexpected line in apt's list of packages: %q", line)
+		}
+		planned = append(planned, m)
+	}
+	var mu sync.Mutex
+	files := map[string]string{}
+	end := b.transfers.hold()
+	g, ctx := errgroup.WithContext(ctx)
+	for _, m := range planned {
+		g.Go(func() error {
+			file, err := b.downloadDigest(ctx, debianHost+m[1], digest.NewDigestFromEncoded(digest.SHA256, m[3]))
+			mu.Lock()
+			defer mu.Unlock()
+			files[m[2]] = file
+			return err
+		})
+	}
+	err := g.Wait()
+	end(err)
+	return files, err
+}

@@ -1,0 +1,171 @@
+package build
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/kluster-project/kluster/internal/download"
+	"github.com/kluster-project/kluster/internal/status"
+	nodeimage "github.com/kluster-project/kluster/node-image"
+	"github.com/kluster-project/kluster/node-image/cache"
+)
+
+// missingError lists the downloads of a recipe that upstream does not provide.
+type missingError struct {
+	refs  []string // URLs and image references
+	cause error    // of the first
+	// cutOff is set when upstream could not be reached at all.
+	cutOff bool
+}
+
+func (e *missingError) Error() string { return e.cause.Error() }
+func (e *missingError) Unwrap() error { return e.cause }
+
+// withFallback calls try until it no longer fails on a missing download, each time with a spec
+// that builds the missing ones from source. Only nodeimage.SourceAuto falls back.
+func withFallback[T any](spec nodeimage.Spec, opts Options, try func(nodeimage.Spec, Options) (T, error)) (T, error) {
+	spec = opts.complete(spec)
+	for {
+		out, err := try(spec, opts)
+		missing, ok := errors.AsType[*missingError](err)
+		if !ok {
+			return out, explainFallback(opts.missing, err)
+		}
+		known := len(spec.Unavailable)
+		spec.Unavailable = slices.Compact(slices.Sorted(slices.Values(slices.Concat(spec.Unavailable, missing.refs))))
+		if spec.Source != nodeimage.SourceAuto || len(spec.Unavailable) == known {
+			return out, err
+		}
+		if missing.cutOff {
+			spec.Source, spec.Unavailable = nodeimage.SourceModules, nil
+		}
+		opts.missing = cmp.Or(opts.missing, missing.cause)
+	}
+}
+
+// explainFallback adds the failed download to an error that says why nothing can be compiled.
+func explainFallback(missing, err error) error {
+	var refused interface{ ExitCode() int }
+	if missing == nil || !errors.As(err, &refused) || errors.Is(err, download.ErrUnavailable) {
+		return err
+	}
+	return &fallbackError{missing: missing, err: err}
+}
+
+type fallbackError struct{ missing, err error }
+
+func (e *fallbackError) Error() string {
+	return fmt.Sprintf("%v; building from source failed too: %v", e.missing, e.err)
+}
+
+// Unwrap puts the source build's error first, so that its exit status applies.
+func (e *fallbackError) Unwrap() []error { return []error{e.err, e.missing} }
+
+// complete fills in the defaults of a spec.
+func (o Options) complete(spec nodeimage.Spec) nodeimage.Spec {
+	spec.Source, spec.Arch = cmp.Or(spec.Source, o.Source), cmp.Or(spec.Arch, o.Arch)
+	if spec.Pins == nil {
+		spec.Pins = o.Pins
+	}
+	return spec
+}
+
+// fetch downloads the recipe's binaries and images in parallel, and calls reached after each
+// success. It returns *missingError if upstream does not provide some of them.
+func (b *builder) fetch(ctx context.Context, p *parts, reached func()) (err error) {
+	end := b.transfers.hold()
+	defer func() { end(err) }()
+	var mu sync.Mutex
+	failed := map[string]error{}
+	g, ctx := errgroup.WithContext(ctx)
+	get := func(ref string, do func() error) {
+		g.Go(func() error {
+			err := do()
+			if err == nil {
+				reached()
+			}
+			if !errors.Is(err, download.ErrUnavailable) {
+				return err
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			failed[ref] = err
+			return nil
+		})
+	}
+	for i := range b.r.Programs {
+		if prog := &b.r.Programs[i]; prog.Kind == nodeimage.KindRelease {
+			get(prog.URL, func() error {
+				dir, err := b.published(ctx, prog)
+				p.setOutput(singly(prog), dir)
+				return err
+			})
+		}
+	}
+	for _, spec := range b.r.Images {
+		if spec.Upstream != "" {
+			get(spec.Upstream, func() error {
+				img, err := b.pull(ctx, spec)
+				p.setPulled(img)
+				return err
+			})
+		}
+	}
+	if err := g.Wait(); err != nil || len(failed) == 0 {
+		return err
+	}
+	return missingOf(b.r.Downloads(), failed)
+}
+
+func missingOf(all []string, failed map[string]error) *missingError {
+	e := &missingError{cutOff: true}
+	for _, ref := range all {
+		err := failed[ref]
+		if err != nil {
+			e.refs, e.cause = append(e.refs, ref), cmp.Or(e.cause, err)
+		}
+		e.cutOff = e.cutOff && err != nil && !errors.Is(err, download.ErrNotFound)
+	}
+	return e
+}
+
+// announceGraphs announces the graphs that are about to be compiled.
+func (b *builder) announceGraphs() {
+	var names []string
+	var estimate time.Duration
+	for _, g := range b.r.Graphs {
+		if len(g.Packages) > 0 && !b.isCompiled("build-"+g.Name, goBuildInputs{g, b.r.Toolchain, b.r.Arch}) {
+			names, estimate = append(names, g.Name), estimate+b.clock.estimate("build-"+g.Name)
+		}
+	}
+	b.announce(names, estimate)
+}
+
+func (b *builder) isCompiled(step string, inputs any) bool {
+	return cache.IsMade(b.cache.Path(cache.OutputName(step, inputs)))
+}
+
+// announce says what is compiled, why, and for how long.
+func (b *builder) announce(names []string, estimate time.Duration) {
+	if len(names) == 0 {
+		return
+	}
+	why := "a source build was requested"
+	switch {
+	case b.opts.missing != nil:
+		why = b.opts.missing.Error()
+	case len(b.r.Downloads()) > 0:
+		why = "there is no download, and only kluster's releases include its own binaries"
+	}
+	minutes := max(1, int(math.Ceil(estimate.Minutes())))
+	b.opts.Reporter.Note("compiling %s, which takes about %s the first time: %s", strings.Join(names, ", "), status.Count(minutes, "minute"), why)
+}

@@ -1,0 +1,70 @@
+package build
+
+import (
+	"archive/zip"
+	"context"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/opencontainers/go-digest"
+	"golang.org/x/mod/modfile"
+	"golang.org/x/mod/module"
+	"golang.org/x/mod/sumdb/dirhash"
+
+	nodeimage "github.com/kluster-project/kluster/node-image"
+)
+
+const publicModuleProxy = "https://proxy.golang.org/"
+
+// copyFromZip copies files out of a module's zip file, which the graph's go.sum verifies.
+func (b *builder) copyFromZip(ctx context.Context, g *nodeimage.GraphInput, path, pattern, to string) error {
+	mod, err := requiredVersion(g, path)
+	if err != nil {
+		return err
+	}
+	escapedPath, err := module.EscapePath(mod.Path)
+	if err != nil {
+		return err
+	}
+	url := publicModuleProxy + escapedPath + "/@v/" + mod.Version + ".zip"
+	file, err := b.download(ctx, url, mod, func() (digest.Digest, error) { return "", nil })
+	if err != nil {
+		return err
+	}
+	if sum, err := dirhash.HashZip(file, dirhash.Hash1); err != nil || !strings.Contains(string(g.SumFile), mod.Path+" "+mod.Version+" "+sum+"\n") {
+		os.RemoveAll(filepath.Dir(file)) // so that the next run downloads it again
+		return &nodeimage.ChecksumError{What: url, Err: fmt.Errorf("it is not the module in the go.sum of %s", g.Name)}
+	}
+	archive, err := zip.OpenReader(file)
+	if err != nil {
+		return err
+	}
+	defer archive.Close()
+	files, err := fs.Sub(archive, mod.String())
+	if err != nil {
+		return err
+	}
+	return copyMatching(files, pattern, to)
+}
+
+// requiredVersion returns the module that a graph uses for a module path.
+func requiredVersion(g *nodeimage.GraphInput, path string) (module.Version, error) {
+	f, err := modfile.Parse(g.Name, g.ModFile, nil)
+	if err != nil {
+		return module.Version{}, fmt.Errorf("module graph %s: %w", g.Name, err)
+	}
+	for _, r := range f.Replace {
+		if r.Old.Path == path {
+			return r.New, nil
+		}
+	}
+	for _, r := range f.Require {
+		if r.Mod.Path == path {
+			return r.Mod, nil
+		}
+	}
+	return module.Version{}, fmt.Errorf("module graph %s does not require %s", g.Name, path)
+}

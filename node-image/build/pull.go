@@ -1,0 +1,150 @@
+package build
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/partial"
+	"github.com/google/go-containerregistry/pkg/v1/types"
+	"github.com/opencontainers/go-digest"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/kluster-project/kluster/internal/download"
+	"github.com/kluster-project/kluster/internal/encode"
+	"github.com/kluster-project/kluster/internal/nodespec"
+	nodeimage "github.com/kluster-project/kluster/node-image"
+	"github.com/kluster-project/kluster/node-image/cache"
+)
+
+// pull returns upstream's image with its layers uncompressed, like every layer of a build. The
+// configuration is kept byte for byte, so the image has upstream's ID.
+func (b *builder) pull(ctx context.Context, spec nodeimage.ContainerImage) (clusterImage, error) {
+	out := clusterImage{spec: spec}
+	remote, err := b.describe(ctx, spec)
+	if err != nil {
+		return out, err
+	}
+	config, err := v1.ParseConfigFile(bytes.NewReader(remote.Config))
+	if err != nil {
+		return out, fmt.Errorf("reading the configuration of %s: %w", spec.Upstream, err)
+	}
+	if len(config.RootFS.DiffIDs) != len(remote.Layers) {
+		return out, fmt.Errorf("image %s has %d layers, but its configuration lists %d", spec.Upstream, len(remote.Layers), len(config.RootFS.DiffIDs))
+	}
+	out.spec.User, out.spec.Entrypoint, out.spec.Cmd = config.Config.User, config.Config.Entrypoint, config.Config.Cmd
+	out.layers = make([]*fileLayer, len(remote.Layers))
+	g, ctx := errgroup.WithContext(ctx)
+	for i, layer := range remote.Layers {
+		g.Go(func() (err error) {
+			out.layers[i], err = b.pullLayer(ctx, spec.Upstream, layer, config.RootFS.DiffIDs[i])
+			return err
+		})
+	}
+	if err := g.Wait(); err != nil {
+		return out, err
+	}
+	if out.image, err = partial.CompressedToImage(pulledImage{remote.Config, out.layers}); err != nil {
+		return out, err
+	}
+	out.record = nodespec.ImageRecord{Upstream: remote.Digest.String(), ID: nodeimage.DigestOf(remote.Config)}
+	return out, out.fillRecord()
+}
+
+// describe returns the cached manifest and configuration of upstream's image.
+func (b *builder) describe(ctx context.Context, spec nodeimage.ContainerImage) (img download.Image, err error) {
+	const file = "image.json"
+	output := cache.OutputName("pull-"+nodeimage.ShortName(spec.Upstream), []string{spec.Upstream, spec.Digest, b.r.Arch})
+	dir, err := b.cache.Get(ctx, output, func(dir string) error {
+		img, err := b.opts.Downloads.Image(ctx, spec.Upstream, digest.Digest(spec.Digest), b.r.Arch)
+		if err != nil {
+			return err
+		}
+		return os.WriteFile(filepath.Join(dir, file), encode.JSON(img), 0o644)
+	})
+	if err != nil {
+		return img, err
+	}
+	data, err := os.ReadFile(filepath.Join(dir, file))
+	if err != nil {
+		return img, err
+	}
+	return img, json.Unmarshal(data, &img)
+}
+
+// pullLayer caches layers by diff ID, so that images share the ones they have in common.
+func (b *builder) pullLayer(ctx context.Context, ref string, layer v1.Descriptor, diffID v1.Hash) (*fileLayer, error) {
+	output := cache.OutputName("blob", diffID)
+	dir, err := b.cache.Get(ctx, output, func(dir string) error {
+		packed := b.resumable(output)
+		err := b.transfers.run(layer.Size, func(progress download.Progress) error {
+			return b.opts.Downloads.Blob(ctx, ref, layer, packed, progress)
+		})
+		if err != nil {
+			return err
+		}
+		defer os.Remove(packed)
+		got, err := unpackLayer(packed, dir)
+		if err != nil {
+			return fmt.Errorf("unpacking layer %s of %s: %w", layer.Digest, ref, err)
+		}
+		if got != diffID {
+			return &nodeimage.ChecksumError{What: ref, Err: fmt.Errorf("a layer unpacks to %s instead of %s", got, diffID)}
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return openLayer(dir)
+}
+
+// unpackLayer stores a compressed layer in dir, and returns its diff ID.
+func unpackLayer(packed, dir string) (v1.Hash, error) {
+	f, err := os.Open(packed)
+	if err != nil {
+		return v1.Hash{}, err
+	}
+	defer f.Close()
+	plain, err := decompress(bufio.NewReaderSize(f, 1<<20))
+	if err != nil {
+		return v1.Hash{}, err
+	}
+	defer plain.Close()
+	return storeLayerFile(dir, func(w io.Writer) error {
+		_, err := io.Copy(w, plain)
+		return err
+	})
+}
+
+// pulledImage is upstream's configuration with uncompressed layers.
+type pulledImage struct {
+	config []byte
+	layers []*fileLayer
+}
+
+func (p pulledImage) MediaType() (types.MediaType, error) { return types.OCIManifestSchema1, nil }
+func (p pulledImage) RawConfigFile() ([]byte, error)      { return p.config, nil }
+
+func (p pulledImage) RawManifest() (_ []byte, err error) {
+	m := v1.Manifest{SchemaVersion: 2, MediaType: types.OCIManifestSchema1, Config: v1.Descriptor{MediaType: types.OCIConfigJSON}}
+	m.Config.Digest, m.Config.Size, err = v1.SHA256(bytes.NewReader(p.config))
+	for _, l := range p.layers {
+		m.Layers = append(m.Layers, v1.Descriptor{MediaType: types.OCIUncompressedLayer, Digest: l.meta.DiffID, Size: l.meta.Size})
+	}
+	return encode.JSON(m), err
+}
+
+func (p pulledImage) LayerByDigest(h v1.Hash) (partial.CompressedLayer, error) {
+	if i := slices.IndexFunc(p.layers, func(l *fileLayer) bool { return l.meta.DiffID == h }); i >= 0 {
+		return p.layers[i], nil
+	}
+	return nil, fmt.Errorf("layer %s not found", h)
+}

@@ -1,0 +1,113 @@
+package build
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+
+	"github.com/opencontainers/go-digest"
+
+	"github.com/kluster-project/kluster/internal/download"
+	nodeimage "github.com/kluster-project/kluster/node-image"
+	"github.com/kluster-project/kluster/node-image/cache"
+)
+
+// published returns a directory with a binary of upstream's release.
+func (b *builder) published(ctx context.Context, prog *nodeimage.Program) (string, error) {
+	inputs := struct {
+		URL, Digest string
+		Sums        *nodeimage.SumFile
+	}{prog.URL, prog.Digest, prog.Sums}
+	from, err := b.download(ctx, prog.URL, inputs, func() (digest.Digest, error) { return b.expectedDigest(ctx, prog) })
+	if err != nil {
+		return "", err
+	}
+	return b.step(ctx, "release-"+prog.Name, prog, func(dir string) error {
+		file := filepath.Join(dir, prog.Name)
+		if prog.Member != "" {
+			return unpackMember(from, prog.Member, file)
+		}
+		if err := os.Chmod(from, 0o755); err != nil {
+			return err
+		}
+		return os.Link(from, file)
+	})
+}
+
+// download returns the cached file at url, which inputs identify. expected is only called
+// if the file must be downloaded.
+func (b *builder) download(ctx context.Context, url string, inputs any, expected func() (digest.Digest, error)) (string, error) {
+	const name = "file"
+	output := cache.OutputName("download-"+path.Base(url), inputs)
+	dir, err := b.cache.Get(ctx, output, func(dir string) error {
+		want, err := expected()
+		if err != nil {
+			return err
+		}
+		err = b.transfers.run(0, func(progress download.Progress) error {
+			return b.opts.Downloads.File(ctx, url, want, b.resumable(output), progress)
+		})
+		if err != nil {
+			return err
+		}
+		return os.Rename(b.resumable(output), filepath.Join(dir, name))
+	})
+	return filepath.Join(dir, name), err
+}
+
+// downloadDigest is download for a file whose digest is known.
+func (b *builder) downloadDigest(ctx context.Context, url string, want digest.Digest) (string, error) {
+	return b.download(ctx, url, want, func() (digest.Digest, error) { return want, nil })
+}
+
+// resumable is the path that an output is downloaded to. It is the same in every run, so that
+// an interrupted download resumes; the output's lock protects it.
+func (b *builder) resumable(output string) string { return filepath.Join(b.cache.Dir, "tmp", output) }
+
+// expectedDigest returns a release's pin, or else its digest in upstream's checksum file.
+func (b *builder) expectedDigest(ctx context.Context, prog *nodeimage.Program) (digest.Digest, error) {
+	if prog.Digest != "" {
+		return digest.Parse(prog.Digest)
+	}
+	if prog.Sums == nil {
+		return "", nodeimage.Unpinned(prog)
+	}
+	text, err := b.opts.Downloads.Text(ctx, prog.Sums.URL)
+	if err != nil {
+		return "", err
+	}
+	signed := prog.Sums.Signature != ""
+	if signed {
+		if text, err = b.verified(ctx, prog.Sums, text); err != nil {
+			return "", err
+		}
+	}
+	sum, err := findSum(string(text), path.Base(prog.URL), signed)
+	if err != nil {
+		return "", &nodeimage.ChecksumError{What: prog.Sums.URL, Err: err}
+	}
+	return sum, nil
+}
+
+// findSum finds a file's sha256 or sha512 in a checksum file, which may also hold the bare
+// sum. A signed one must name the file: its signature would be valid for any release.
+func findSum(text, name string, signed bool) (digest.Digest, error) {
+	if f := strings.Fields(text); len(f) == 1 && !signed {
+		text = f[0] + " " + name
+	}
+	for line := range strings.Lines(text) {
+		f := strings.Fields(line)
+		if len(f) != 2 || path.Base(strings.TrimPrefix(f[1], "*")) != name {
+			continue
+		}
+		for _, algorithm := range []digest.Algorithm{digest.SHA256, digest.SHA512} {
+			if algorithm.Validate(f[0]) == nil {
+				return digest.NewDigestFromEncoded(algorithm, f[0]), nil
+			}
+		}
+	}
+	return "", fmt.Errorf("it has no checksum for %s", name)
+}

@@ -1,0 +1,67 @@
+package build
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+
+	"github.com/kluster-project/kluster/internal/download"
+	"github.com/kluster-project/kluster/internal/status"
+)
+
+// transfers shows parallel downloads as one step with a bar in bytes. The step appears with
+// the first byte, so that a build from the cache shows none.
+type transfers struct {
+	to status.Reporter
+
+	mu          sync.Mutex
+	step        status.Step
+	holders     int
+	done, total int64
+}
+
+// hold keeps the step open until the returned function is called.
+func (t *transfers) hold() (end func(error)) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.holders++
+	return func(err error) {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		if t.holders--; t.holders == 0 && t.step != nil {
+			t.step.End(err)
+			t.step, t.done, t.total = nil, 0, 0
+		}
+	}
+}
+
+// run shows one transfer of size bytes, or 0 if the size is not known yet.
+func (t *transfers) run(size int64, transfer func(download.Progress) error) error {
+	end := t.hold()
+	var done, total int64
+	update := func(nowDone, nowTotal int64) {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		nowTotal = max(nowTotal, nowDone, size)
+		t.done, t.total = t.done+nowDone-done, t.total+nowTotal-total
+		done, total = nowDone, nowTotal
+		t.show()
+	}
+	update(0, size)
+	err := transfer(update)
+	end(err)
+	return err
+}
+
+func (t *transfers) show() {
+	if t.done == 0 {
+		return
+	}
+	if t.step == nil {
+		t.step = t.to.Step("downloading", 0)
+	}
+	const width = 20
+	filled := int(width * t.done / t.total)
+	t.step.Progress(t.done, t.total)
+	t.step.Detail(fmt.Sprintf("[%s%s] %.1f/%.1f MB", strings.Repeat("=", filled), strings.Repeat(" ", width-filled), float64(t.done)/1e6, float64(t.total)/1e6))
+}

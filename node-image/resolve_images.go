@@ -1,0 +1,140 @@
+package nodeimage
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+)
+
+// ciRegistry holds the control plane images of Kubernetes' CI builds.
+const ciRegistry = "gcr.io/k8s-staging-ci-images"
+
+// imageTag returns a version as an image tag, as kubeadm does.
+func imageTag(version string) string { return strings.ReplaceAll(version, "+", "_") }
+
+// PickPreloaded picks the container images that the node image has.
+func (x *Resolver) PickPreloaded() {
+	for _, img := range x.C.Images {
+		if img.OnDemand {
+			continue
+		}
+		if img.Conformance != UsedOnly || (x.Spec.Conformance && x.C.Uses(x.K, img)) {
+			x.Pick(img)
+		}
+	}
+}
+
+// Pick adds images of the catalog to the recipe.
+func (x *Resolver) Pick(images ...ContainerImage) {
+	for _, img := range images {
+		x.Containers = append(x.Containers, x.sourced(img))
+	}
+}
+
+// PickImages picks the images that refs name, among those that the filter accepts, and the
+// images that they are built on. kind names such images in errors.
+func (x *Resolver) PickImages(refs []string, kind string, among func(ContainerImage) bool) error {
+	wanted := map[string]bool{}
+	var known []string
+	for _, img := range slices.Backward(x.C.Images) { // an image is listed after its base
+		ref := x.Expand(img.Ref, "", x.K.Version)
+		if among(img) {
+			known = append(known, ref)
+		}
+		if wanted[ref] || (among(img) && slices.Contains(refs, ref)) {
+			img = x.sourced(img)
+			wanted[x.Expand(img.From, "", x.K.Version)] = true
+			x.Containers = append(x.Containers, img)
+		}
+	}
+	slices.Reverse(x.Containers)
+	for _, ref := range refs {
+		if !slices.Contains(known, ref) {
+			return &SpecError{"image", fmt.Sprintf("%q is none of the %s: %s", ref, kind, strings.Join(known, ", "))}
+		}
+	}
+	return nil
+}
+
+// sourced returns upstream's image in place of the catalog's stand-in, unless the image must
+// be built.
+func (x *Resolver) sourced(img ContainerImage) ContainerImage {
+	ref := x.Expand(img.Ref, "", x.K.Version)
+	if channel(x.K.Version) == ciChannel && strings.Contains(img.Ref, "{kubernetes}") {
+		ref = path.Join(ciRegistry, path.Base(ref))
+	}
+	if !x.downloads() || img.Own || slices.Contains(x.Spec.Unavailable, ref) || slices.ContainsFunc(img.Files, x.isLocal) {
+		return img
+	}
+	return x.R.pulled(img, ref)
+}
+
+// isLocal reports whether a file is a component that the user supplies, as a binary or a checkout.
+func (x *Resolver) isLocal(f ImageFile) bool {
+	comp := x.C.Component(f.Component)
+	return comp != nil && (x.Spec.Overrides[comp.Name] != "" || x.fromTree(x.C.Graph(comp.Graph)))
+}
+
+// pulled returns img as pulled from upstream.
+func (r *Recipe) pulled(img ContainerImage, upstream string) ContainerImage {
+	out := ContainerImage{Ref: img.Ref, Upstream: upstream, Pinned: img.Pinned, Mounted: img.Mounted}
+	if sum := r.pins[upstream]; sum != "" {
+		out.Digest = "sha256:" + sum
+	}
+	return out
+}
+
+// WithImages returns a copy of the recipe in which each of refs replaces the pulled image of
+// the same name.
+func (r *Recipe) WithImages(refs []string) *Recipe {
+	out := *r
+	out.Images = slices.Clone(r.Images)
+	for i, img := range out.Images {
+		at := slices.IndexFunc(refs, func(ref string) bool { return ShortName(ref) == ShortName(img.Ref) })
+		if at >= 0 && img.Upstream != "" && !slices.Contains(refs, img.Ref) {
+			img.Ref = refs[at]
+			out.Images[i] = r.pulled(img, img.Ref)
+		}
+	}
+	return &out
+}
+
+// Downloads lists the URLs and image references that the recipe takes from upstream.
+func (r *Recipe) Downloads() []string {
+	var all []string
+	for _, p := range r.Programs {
+		if p.Kind == KindRelease {
+			all = append(all, p.URL)
+		}
+	}
+	for _, img := range r.Images {
+		if img.Upstream != "" {
+			all = append(all, img.Upstream)
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// images fills in the placeholders of container images.
+func (x *Resolver) images() {
+	for _, img := range x.Containers {
+		img.Ref = x.Expand(img.Ref, "", x.K.Version)
+		img.From = x.Expand(img.From, "", x.K.Version)
+		img.Extract = slices.Clone(img.Extract)
+		for i, e := range img.Extract {
+			img.Extract[i].From, img.Extract[i].Path = x.Expand(e.From, "", ""), x.Expand(e.Path, "", "")
+		}
+		x.R.Images = append(x.R.Images, img)
+	}
+}
+
+// ContainersOnly pins the inputs of the picked images, without those of a node.
+func (x *Resolver) ContainersOnly() (*Recipe, error) {
+	x.use(func(Component) bool { return false })
+	if !x.downloads() {
+		x.Compiled = x.C.Components // as for a node image, so that its cached binaries are reused
+	}
+	return x.R, x.Pin()
+}

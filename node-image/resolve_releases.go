@@ -1,0 +1,100 @@
+package nodeimage
+
+import (
+	"cmp"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+)
+
+// Published reports whether a component is downloaded instead of compiled. A release that
+// cannot be verified is compiled, unless it is required.
+func (x *Resolver) Published(comp Component) bool {
+	if !x.downloads() || comp.Release == "" || x.fromTree(x.C.Graph(comp.Graph)) {
+		return false
+	}
+	rel := x.C.Release(comp.Release)
+	return !slices.Contains(x.Spec.Unavailable, x.expandRelease(rel.URL, comp)) && (rel.Required || rel.Checksums != "" || x.pin(comp) != "")
+}
+
+// URLs returns where upstream publishes components.
+func (x *Resolver) URLs(comps []Component) []string {
+	var urls []string
+	for _, comp := range comps {
+		urls = append(urls, x.expandRelease(x.C.Release(comp.Release).URL, comp))
+	}
+	return urls
+}
+
+func (x *Resolver) downloads() bool {
+	return x.Spec.Source == SourceRelease || x.Spec.Source == SourceAuto
+}
+
+func (x *Resolver) releaseVersion(comp Component) string {
+	return cmp.Or(x.C.Release(comp.Release).Version, x.versionOf(comp))
+}
+
+func (x *Resolver) expandRelease(s string, comp Component) string {
+	s = strings.ReplaceAll(s, "{url}", x.C.Release(comp.Release).URL)
+	return x.Expand(s, comp.Name, x.releaseVersion(comp))
+}
+
+// pin returns the pinned sha256 of a component's release, or "".
+func (x *Resolver) pin(comp Component) string {
+	rel := x.C.Release(comp.Release)
+	sum := x.Spec.Pins[x.expandRelease(rel.URL, comp)]
+	if sum == "" && x.Spec.OS == "" { // the catalog pins Linux binaries only
+		sum = rel.pin(x.releaseVersion(comp), x.Spec.Arch, comp.Name)
+	}
+	return sum
+}
+
+// release makes p a download, verified by its pin or else by upstream's checksum file.
+func (x *Resolver) release(p *Program, comp Component) error {
+	rel := x.C.Release(comp.Release)
+	p.Kind, p.Version = KindRelease, x.releaseVersion(comp)
+	p.URL, p.Member = x.expandRelease(rel.URL, comp), x.expandRelease(cmp.Or(comp.Member, rel.Member), comp)
+	if sum := x.pin(comp); sum != "" {
+		p.Digest, p.Source = "sha256:"+sum, "release "+p.URL+" (sha256 pinned)"
+		return nil
+	}
+	if rel.Checksums == "" {
+		return Unpinned(p)
+	}
+	p.Sums = &SumFile{URL: x.expandRelease(rel.Checksums, comp), Signature: x.expandRelease(rel.Signature, comp), Fingerprints: rel.Fingerprints}
+	p.Source = "release " + p.URL + " (" + p.Sums.trust() + ")"
+	if rel.Signature == "" {
+		return nil
+	}
+	var err error
+	if p.Sums.Armored, err = fs.ReadFile(x.R.Env.Keys, rel.Keys); err != nil {
+		return fmt.Errorf("reading the keys of %s: %w", comp.Release, err)
+	}
+	p.Sums.Keys = DigestOf(p.Sums.Armored)
+	return nil
+}
+
+// Unpinned refuses a release that cannot be verified.
+func Unpinned(prog *Program) error {
+	return &SpecError{"source", fmt.Sprintf("cannot verify the release of %s %s: it has neither a pinned sha256 nor a checksum file; compile it (--source modules) or supply your own (--component %s=PATH)",
+		prog.Name, prog.Version, prog.Name)}
+}
+
+// channel is the directory of dl.k8s.io that holds a version. Only CI builds have build metadata.
+func channel(version string) string {
+	if strings.Contains(version, "+") {
+		return ciChannel
+	}
+	return "release"
+}
+
+const ciChannel = "ci"
+
+// Exe returns the file name extension of executables on an operating system.
+func Exe(goos string) string {
+	if goos == "windows" {
+		return ".exe"
+	}
+	return ""
+}
