@@ -70,7 +70,7 @@ func ThisHost(connect func(context.Context) (provider.Provider, error), free fun
 		Toolchain: func(ctx context.Context, offline bool) (build.Toolchain, error) {
 			return build.CheckToolchain(ctx, nodeimage.Env{}, offline)
 		},
-		Carries:     func(string) bool { return false },
+		Carries:     build.Carries,
 		FreeSubnets: free,
 		Ordinary:    os.Geteuid() != 0,
 	}
