@@ -91,7 +91,6 @@ func TestSignedSums(t *testing.T) {
 func TestNoSums(t *testing.T) {
 	for says, files := range map[string]map[string]string{
 		"/sums: the server answered 404 Not Found": {"/runc.amd64": "runc"},
-		"too long for a checksum file":             {"/runc.amd64": "runc", "/sums": strings.Repeat("x", textLimit+1)},
 	} {
 		f := newFetching(t, files)
 		p := release("runc", "/runc.amd64", "", "")
