@@ -59,7 +59,7 @@ func TestSignedSums(t *testing.T) {
 		"another's signature":    {signed(t, "stranger.asc"), nodeimage.SignatureInside, "signer", signer, "runc", "not made by a known key"},
 		"key that is not pinned": {signed(t, "stranger.asc"), nodeimage.SignatureInside, "stranger", signer, "runc", "not by a pinned key"},
 		"key expired since":      {signed(t, "expired.asc"), nodeimage.SignatureInside, "expired", expired, "runc", ""},
-		"text before":            {evil + inside, nodeimage.SignatureInside, "signer", signer, "evil", "no sha256 of evil in it"},
+		"text before":            {evil + inside, nodeimage.SignatureInside, "signer", signer, "evil", "no checksum for evil"},
 		"wrong content":          {inside, nodeimage.SignatureInside, "signer", signer, "evil", "its sha256 is"},
 		"signature of no key":    {plain, "/sums", "signer", signer, "runc", "its signature"},
 	} {
@@ -90,7 +90,7 @@ func TestSignedSums(t *testing.T) {
 // TestNoSums covers checksum files that cannot be downloaded.
 func TestNoSums(t *testing.T) {
 	for says, files := range map[string]map[string]string{
-		"/sums: the server answered 404 Not Found": {"/runc.amd64": "runc"},
+		"/sums: the server returned 404 Not Found": {"/runc.amd64": "runc"},
 	} {
 		f := newFetching(t, files)
 		p := release("runc", "/runc.amd64", "", "")
