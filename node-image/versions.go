@@ -25,6 +25,8 @@ type KubernetesVersion struct {
 	// Conformance: the images that its conformance tests ask for are in the
 	// table.
 	Conformance bool `yaml:"conformance"`
+	// Tested lists what has been run on clusters of this version.
+	Tested []string `yaml:"tested"`
 	// Like is set for a version that is not in the table. It names the row that the other
 	// fields were copied from. Such a version can be downloaded but not compiled.
 	Like string `yaml:"-"`
@@ -68,7 +70,7 @@ func (c *Catalog) Find(version string) (KubernetesVersion, error) {
 		return KubernetesVersion{}, &UnknownVersionError{Version: version, Known: c.Versions()}
 	}
 	k := c.nearest(want)
-	k.Version, k.Like = want, k.Version
+	k.Version, k.Like, k.Tested = want, k.Version, nil
 	return k, nil
 }
 

@@ -17,7 +17,10 @@ var since = []struct {
 	field, version, what string
 	asked                func(*Cluster) bool
 }{
-	{"networking.kubeProxyMode", "v1.31", "nftables mode of kube-proxy", func(c *Cluster) bool { return c.Networking.KubeProxyMode == "nftables" }},
+	{"networking.kubeProxyMode", "v1.31", "nftables mode of kube-proxy", func(c *Cluster) bool {
+		return c.Networking.KubeProxyMode == "nftables" && !c.FeatureGates["NFTablesProxyMode"]
+	}},
+	{"featureGates", "v1.29", "feature gate NFTablesProxyMode", func(c *Cluster) bool { return c.FeatureGates["NFTablesProxyMode"] }},
 	{"addons", "v1.36", "MutatingAdmissionPolicy, by which the add-on gvisor works", func(c *Cluster) bool { return slices.Contains(c.Addons, "gvisor") }},
 	{"hardened", "v1.31", "way to limit what kube-apiserver tells anybody", func(c *Cluster) bool { return c.Hardened }},
 }

@@ -20,6 +20,8 @@ func TestLacking(t *testing.T) {
 		{"kubernetesVersion: v1.23.17\nruntime: dockershim\n", ""},
 		{"kubernetesVersion: v1.25.0\nruntime: dockershim\n", "f:4:1: runtime: dockershim is not in Kubernetes v1.25.0: v1.23 was the last"},
 		{"kubernetesVersion: v1.36.3\nnodes: [{role: control-plane}, {role: worker, runtime: dockershim}]\n", "f:1:1: runtime: dockershim is not in Kubernetes v1.36.3"},
+		{"kubernetesVersion: v1.29.2\nnetworking: {kubeProxyMode: nftables}\nfeatureGates: {NFTablesProxyMode: true}\n", ""},
+		{"kubernetesVersion: v1.28.2\nfeatureGates: {NFTablesProxyMode: true}\n", "f:4:1: featureGates: Kubernetes v1.28.2 has no feature gate"},
 		{"kubernetesVersion: v1.25.0\nhardened: true\n", "f:4:1: hardened: Kubernetes v1.25.0 has no "},
 		{"kubernetesVersion: v1.25.0\npatches: {kubeadm: [\"kind: ClusterConfiguration\\nproxy: {disabled: true}\"]}\n", "f:4:1: patches: Kubernetes v1.25.0 has no ClusterConfiguration.proxy.disabled"},
 	} {

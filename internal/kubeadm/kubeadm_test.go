@@ -60,6 +60,8 @@ func TestRenderGolden(t *testing.T) {
 		{name: "ephemeral", in: input("v1.36.3", 1, 1), with: ephemeral},
 		{name: "hardened", in: input("v1.36.3", 3, 1), with: hardened},
 		{name: "v1.25", in: input("v1.25.0", 3, 1), with: limited},
+		{name: "v1.27", in: input("v1.27.16", 3, 1), with: limited},
+		{name: "v1.30", in: input("v1.30.14", 3, 1), with: limited},
 		{name: "v1.23", in: input("v1.23.17", 3, 1), with: withDockershim},
 		{name: "v1.32", in: input("v1.32.13", 3, 0)},
 		{name: "hardened-v1.31", in: input("v1.31.14", 1, 0), with: hardened},

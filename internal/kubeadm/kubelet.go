@@ -54,8 +54,14 @@ func (r *renderer) forNode(n config.Node, own patches) (*renderer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.release.noDropIns {
-		mine.expanded = clone(r.expanded)
+	kubelet := r.release
+	if n.KubernetesVersion != "" {
+		if kubelet, err = releaseOf(n.KubernetesVersion); err != nil {
+			return nil, err
+		}
+	}
+	if kubelet.noDropIns {
+		mine.expanded = kubelet.known(clone(r.expanded))
 		merge(mine.expanded, limits)
 		merge(mine.expanded, diff)
 		return &mine, nil

@@ -133,7 +133,7 @@ func TestRenderErrors(t *testing.T) {
 		with func(*Input)
 		want string
 	}{
-		{"too old", func(in *Input) { in.Cluster.KubernetesVersion = "v1.30.14" }, "known are v1.23, v1.25, v1.31"},
+		{"too old", func(in *Input) { in.Cluster.KubernetesVersion = "v1.24.17" }, "known are v1.23, v1.25, v1.26"},
 		{"no version", func(in *Input) { in.Cluster.KubernetesVersion = "latest" }, `"latest" is not of the form`},
 		{"no address", func(in *Input) { in.Addrs = nil }, "demo-control-plane-1 has no address"},
 		{"no control plane", func(in *Input) { in.Cluster.Nodes = in.Cluster.Nodes[1:] }, "not a control plane"},

@@ -3,6 +3,7 @@ package kubeadm
 import (
 	"fmt"
 
+	"golang.org/x/mod/semver"
 	"sigs.k8s.io/yaml"
 )
 
@@ -14,6 +15,9 @@ func UpgradeCommand(to string, first, back bool, config []byte) ([]string, error
 	command := []string{"kubeadm", "upgrade", "node"}
 	if first {
 		command = []string{"kubeadm", "upgrade", "apply", to, "--yes"}
+		if semver.Prerelease(to) != "" {
+			command = append(command, "--allow-experimental-upgrades") // includes release candidates
+		}
 	}
 	if back {
 		command = append(command, "--force", "--ignore-preflight-errors=all")

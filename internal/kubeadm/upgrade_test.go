@@ -14,6 +14,9 @@ func TestUpgradeCommand(t *testing.T) {
 		"kubeadm upgrade apply v1.36.8 --yes --force --ignore-preflight-errors=all": func() ([]string, error) {
 			return UpgradeCommand("v1.36.8", true, true, nil)
 		},
+		"kubeadm upgrade apply v1.38.0-rc.1 --yes --allow-experimental-upgrades --ignore-preflight-errors=SystemVerification": func() ([]string, error) {
+			return UpgradeCommand("v1.38.0-rc.1", true, false, nil)
+		},
 		"kubeadm upgrade node --ignore-preflight-errors=SystemVerification": func() ([]string, error) {
 			return UpgradeCommand("v1.37.3", false, false, nil)
 		},

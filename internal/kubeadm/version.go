@@ -42,12 +42,18 @@ type release struct {
 // releases by minor version. Newer ones than the last are taken to be like it.
 var releases = map[string]release{
 	"v1.23": {
-		api: v1beta3, noDropIns: true, pause: "3.6", phases: phasesOfV1beta3, kubeletArgs: []arg{{"container-runtime", "remote"}}, unknown: unknownUpToV125,
+		api: v1beta3, noDropIns: true, pause: "3.6", phases: phasesUpToV125, kubeletArgs: []arg{{"container-runtime", "remote"}}, unknown: unknownUpToV126,
 		gates: object{"UnversionedKubeletConfigMap": true}, // as later ones name it
 	},
 	"v1.25": {
-		api: v1beta3, noDropIns: true, pause: "3.8", phases: phasesOfV1beta3, kubeletArgs: []arg{{"container-runtime", "remote"}}, unknown: unknownUpToV125,
+		api: v1beta3, noDropIns: true, pause: "3.8", phases: phasesUpToV125, kubeletArgs: []arg{{"container-runtime", "remote"}}, unknown: unknownUpToV126,
 	},
+	"v1.26": {api: v1beta3, noDropIns: true, pause: "3.9", phases: phasesUpToV129, unknown: unknownUpToV126},
+	"v1.27": {api: v1beta3, noDropIns: true, pause: "3.9", phases: phasesUpToV129, unknown: unknownUpToV128},
+	// Kubelets v1.28 and v1.29 refuse --config-dir unless an environment variable enables the alpha feature.
+	"v1.28": {api: v1beta3, noDropIns: true, pause: "3.9", phases: phasesUpToV129, unknown: unknownUpToV128},
+	"v1.29": {api: v1beta3, noDropIns: true, pause: "3.9", phases: phasesUpToV129, unknown: unknownUpToV129},
+	"v1.30": {api: v1beta3, pause: "3.9", phases: phasesUpToV130, unknown: unknownUpToV130},
 	"v1.31": {api: v1beta4, authentication: "v1beta1", anonymousGate: "AnonymousAuthConfigurableEndpoints", pause: "3.10"},
 	"v1.32": {api: v1beta4, authentication: "v1beta1", pause: "3.10"},
 	"v1.33": {api: v1beta4, localKubelet: true, authentication: "v1beta1", pause: "3.10"},
@@ -57,11 +63,21 @@ var releases = map[string]release{
 }
 
 var (
-	phasesOfV1beta3 = map[string]string{
-		"show-join-command": "", "etcd-join": "control-plane-join/etcd", "kubelet-wait-bootstrap": "", "wait-control-plane": "",
-	}
-	unknownUpToV125 = []string{"containerRuntimeEndpoint", "crashLoopBackOff", "failCgroupV1", "imageMaximumGCAge", "logging.options.text"}
+	phasesUpToV130 = map[string]string{"etcd-join": "control-plane-join/etcd", "kubelet-wait-bootstrap": ""}
+	phasesUpToV129 = alsoLacking(phasesUpToV130, "wait-control-plane") // of "kubeadm join"
+	phasesUpToV125 = alsoLacking(phasesUpToV129, "show-join-command")
+
+	unknownUpToV130 = []string{"crashLoopBackOff", "failCgroupV1"}
+	unknownUpToV129 = append([]string{"logging.options.text"}, unknownUpToV130...)
+	unknownUpToV128 = append([]string{"imageMaximumGCAge"}, unknownUpToV129...)
+	unknownUpToV126 = append([]string{"containerRuntimeEndpoint"}, unknownUpToV128...)
 )
+
+func alsoLacking(phases map[string]string, phase string) map[string]string {
+	phases = maps.Clone(phases)
+	phases[phase] = ""
+	return phases
+}
 
 func releaseOf(version string) (release, error) {
 	minor := semver.MajorMinor(version)
