@@ -23,6 +23,7 @@ import (
 	"github.com/kluster-project/kluster/internal/config"
 	"github.com/kluster-project/kluster/internal/doctor"
 	"github.com/kluster-project/kluster/internal/fault"
+	"github.com/kluster-project/kluster/internal/kubeversion"
 	"github.com/kluster-project/kluster/internal/local"
 	"github.com/kluster-project/kluster/internal/snapshot"
 	"github.com/kluster-project/kluster/internal/status"
@@ -148,7 +149,7 @@ func (e *Engine) Create(ctx context.Context, opt CreateOptions) (*Cluster, error
 		defer from.Close()
 		opt.KubernetesVersion = cmp.Or(opt.KubernetesVersion, from.Content.Kubernetes)
 	}
-	cfg, err := opt.resolve(from)
+	cfg, err := opt.resolve(ctx, from)
 	if err != nil {
 		return nil, err
 	}
@@ -168,11 +169,12 @@ func (e *Engine) Create(ctx context.Context, opt CreateOptions) (*Cluster, error
 }
 
 // resolve gives the cluster that is wished for, or every problem at once.
-func (o CreateOptions) resolve(from *snapshot.Snapshot) (*config.Cluster, error) {
+func (o CreateOptions) resolve(ctx context.Context, from *snapshot.Snapshot) (*config.Cluster, error) {
 	options, err := local.Config()
 	if err != nil {
 		return nil, err
 	}
+	options.LookupVersion = kubeversion.Upstream(ctx)
 	flags := config.Flags{
 		Name: o.Name, Image: o.Image, KubernetesVersion: o.KubernetesVersion, Runtime: o.Runtime, OCIRuntime: o.OCIRuntime,
 		Nodes: unlessZero(o.Nodes), ControlPlanes: unlessZero(o.ControlPlanes), Workers: unlessZero(o.Workers),

@@ -15,7 +15,7 @@ import (
 )
 
 func newGetCmd(a *app) *cobra.Command {
-	return command.NewGroupCmd("get", "List clusters, nodes and images, and print kubeconfigs",
+	return command.NewGroupCmd("get", "List clusters, nodes, images and versions, and print kubeconfigs",
 		command.NewListCmd(a.App, &cobra.Command{
 			Use:     "clusters",
 			Aliases: []string{"cluster"},
@@ -31,6 +31,7 @@ func newGetCmd(a *app) *cobra.Command {
 			Aliases: []string{"image"},
 			Short:   "List node images (with -o json also their components)",
 		}, command.Clusters.Images, imageTable),
+		newGetVersionsCmd(a),
 		newGetKubeconfigCmd(a))
 }
 

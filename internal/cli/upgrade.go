@@ -49,7 +49,7 @@ func newUpgradeCmd(a *app) *cobra.Command {
 	}
 	a.AddCluster(cmd, &opts.Cluster)
 	f := cmd.Flags()
-	f.StringVar(&opts.To, "to", "", "version of Kubernetes to upgrade to")
+	f.StringVar(&opts.To, "to", "", "Kubernetes version to upgrade to, such as v1.37.3, v1.37 or stable")
 	f.BoolVar(&opts.Force, "force", false, "also delete pods without a controller")
 	f.DurationVar(&opts.Timeout, "timeout", defaultTimeout, "time limit for each node, including its drain")
 	command.AddChoice(cmd, &output, "output", "o", "output format", command.FormatName, command.FormatJSON)
@@ -60,6 +60,9 @@ func newUpgradeCmd(a *app) *cobra.Command {
 func runUpgrade(ctx context.Context, a *app, opts upgrade.Options, format string) error {
 	clusters, err := a.Existing(ctx, &opts.Cluster)
 	if err != nil {
+		return err
+	}
+	if opts.To, err = a.ResolveVersion(opts.To); err != nil {
 		return err
 	}
 	began := time.Now()

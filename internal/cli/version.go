@@ -23,7 +23,7 @@ type buildInfo struct {
 	Platform string `json:"platform"`
 	// Protocol that node images must speak.
 	Protocol int `json:"protocol"`
-	// Kubernetes versions that images can be built for, the default first.
+	// Kubernetes versions in the table, the default first.
 	Kubernetes []string `json:"kubernetes"`
 }
 

@@ -26,6 +26,9 @@ type Cluster struct {
 	// label says it; when both are set, they must agree.
 	KubernetesVersion string
 	Image             string
+	// Substitutes maps versions that came from kindest/node tags to the patch release that may
+	// replace each if it cannot be downloaded.
+	Substitutes map[string]string `json:"-"`
 	// ImageFrom is a way to the image of KubernetesVersion, "" for the quickest.
 	ImageFrom string `json:",omitempty"`
 	// Runtime and OCIRuntime are those of nodes that name none.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
+	"github.com/kluster-project/kluster/internal/kubeversion"
 	"github.com/kluster-project/kluster/internal/naming"
 )
 
@@ -36,9 +37,12 @@ type Flags struct {
 type Options struct {
 	// Naming is how the cluster's machines are called.
 	Naming naming.Scheme
-	// KubernetesVersions that a node image can be built for, as "v1.36.3"; the
+	// KubernetesVersions are the rows of the version table, as "v1.36.3"; the
 	// first is the default.
 	KubernetesVersions []string
+	// LookupVersion resolves labels such as "stable"; nil rejects them. Its failures are returned
+	// as they are, not as an *Invalid.
+	LookupVersion kubeversion.Lookup
 	// Runtimes that a node can have; the first is the default.
 	Runtimes []string
 	// OCIRuntimes that a node can have; the first is the default.

@@ -84,8 +84,8 @@ func TestBadFlags(t *testing.T) {
 		{"name", Flags{Name: "a_b"}, kluster(""), `--name: "a_b" is not a cluster name: it must be lower case letters, digits, "-" and ".", with letters or digits at both ends and beside each dot (did you mean "a-b"?)`},
 		{"long name", Flags{Name: strings.Repeat("a", 48)}, "", "--name: must be at most 47 characters here, not 48 (node names must fit 63 characters)"},
 		{"long name, two digits", Flags{Name: strings.Repeat("a", 47), ControlPlanes: number(11)}, "", "--name: must be at most 46 characters here, not 47 (node names must fit 63 characters)"},
-		{"version", Flags{KubernetesVersion: "v1.36.5"}, "", `--kubernetes-version: Kubernetes v1.36.5 is not known (did you mean "v1.36.3"?)`},
-		{"version word", Flags{KubernetesVersion: "latest"}, "", `--kubernetes-version: "latest" is not a Kubernetes version (write it as v1.36.3)`},
+		{"version", Flags{KubernetesVersion: "v1.24.5"}, "", `--kubernetes-version: Kubernetes v1.24.5 is not supported (use v1.25 or newer; kluster get versions lists the tested ones)`},
+		{"version word", Flags{KubernetesVersion: "newest"}, "", `--kubernetes-version: "newest" is not a Kubernetes version (write it as v1.36.3, v1.36, stable, stable-1.36 or ci/latest)`},
 		{"runtime", Flags{Runtime: "containrd"}, "", `--runtime: no container runtime "containrd" (did you mean "containerd"?)`},
 		{"image and version", Flags{Image: "kluster/node:v1.35.4-0123456789ab", KubernetesVersion: "v1.36.3"}, "", "--image: asks for Kubernetes v1.35.4, but --kubernetes-version for v1.36.3 (all nodes of a cluster run one version)"},
 	} {

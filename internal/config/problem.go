@@ -69,6 +69,8 @@ type problems struct {
 	// flags are what gave fields that are not from the file, by the field.
 	flags map[string]string
 	list  []Problem
+	// failed is an error that is not the configuration's fault, such as a failed download.
+	failed error
 }
 
 // given notes which flag gave a field.
@@ -120,6 +122,9 @@ func (p *problems) find(field string) position {
 
 // err is nil, or an *Invalid with everything found.
 func (p *problems) err() error {
+	if p.failed != nil {
+		return p.failed
+	}
 	if len(p.list) == 0 {
 		return nil
 	}

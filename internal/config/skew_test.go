@@ -29,7 +29,7 @@ func TestKubeletVersions(t *testing.T) {
 		"the same":      {kluster("nodes: [{kubernetesVersion: v1.36.3}, {role: worker, kubernetesVersion: 1.36.3}]"), "v1.36.3: , "},
 		"kind's":        {ofKind("v1.34.4", "v1.36.3"), "v1.36.3: , v1.34.4"},
 		"newer":         {kluster("kubernetesVersion: v1.35\nnodes: [{role: control-plane}, {role: worker, kubernetesVersion: v1.36}]"), "f:4:47: nodes[1].kubernetesVersion: kubelet v1.36.3 is newer than the cluster's v1.35.4"},
-		"unknown":       {kluster("nodes: [{}, {role: worker, kubernetesVersion: v1.20.1}]"), "nodes[1].kubernetesVersion: Kubernetes v1.20.1 is not known"},
+		"unknown":       {kluster("nodes: [{}, {role: worker, kubernetesVersion: v1.20.1}]"), "nodes[1].kubernetesVersion: Kubernetes v1.20.1 is not supported"},
 		"control plane": {kluster("nodes: [{kubernetesVersion: v1.35.4}]"), "a control plane has the cluster's version v1.36.3, not v1.35.4 (only workers can have an older one)"},
 		"an image":      {kluster("image: mine\nnodes: [{}, {role: worker, kubernetesVersion: v1.35.4}]"), "(give kubernetesVersion of the cluster, too)"},
 		"kind's newer":  {ofKind("v1.36.3", "v1.34.4"), "kubelet v1.36.3 is newer than the cluster's v1.34.4"},

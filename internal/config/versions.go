@@ -1,7 +1,7 @@
 package config
 
 import (
-	"fmt"
+	"errors"
 	"regexp"
 	"slices"
 	"strings"
@@ -10,53 +10,68 @@ import (
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
 	"github.com/kluster-project/kluster/internal/cri"
+	"github.com/kluster-project/kluster/internal/kubeversion"
 	"github.com/kluster-project/kluster/internal/nodespec"
 )
 
 var (
 	kindImage = regexp.MustCompile(`^(?:.*/)?kindest/node(?::([^@]*))?(?:@.*)?$`)
 	// klusterImage's tag begins with the Kubernetes version and ends with the
-	// recipe's digest.
-	klusterImage = regexp.MustCompile(`^` + regexp.QuoteMeta(nodespec.ImageRepository) + `:(v\d+\.\d+\.\d+(?:-(?:alpha|beta|rc)\.\d+)?)(?:-[0-9a-f]+)?(?:@.*)?$`)
+	// recipe's digest. A CI build has "_" in place of "+".
+	klusterImage = regexp.MustCompile(`^` + regexp.QuoteMeta(nodespec.ImageRepository) +
+		`:(v\d+\.\d+\.\d+(?:-(?:alpha|beta|rc)\.\d+|-[a-z0-9.]+_[0-9a-f]+)?)(?:-[0-9a-f]+)?(?:@.*)?$`)
 )
 
 func isKindImage(image string) bool { return kindImage.MatchString(image) }
 
 // versionWish is a Kubernetes version and the field that asks for it.
-type versionWish struct{ version, field string }
+type versionWish struct {
+	version, field string
+	// ofKind is true if the version is the tag of a kindest/node image.
+	ofKind bool
+}
 
 // resolveVersion finds the cluster's Kubernetes version. kind's images cannot
 // run here: they stand for the version that their tag names.
 func resolveVersion(w *wish, c *Cluster, o Options, p *problems) {
 	var wishes []versionWish
-	add := func(version, field string) {
-		if version != "" {
-			wishes = append(wishes, versionWish{version, field})
+	var explicit []string // kubelet versions that are never substituted
+	for _, n := range w.Nodes {
+		explicit = append(explicit, kubeversion.Normalize(n.KubernetesVersion))
+	}
+	add := func(v versionWish) {
+		if v.version != "" {
+			wishes = append(wishes, v)
 		}
 	}
-	add(givenVersion(w, o, p), "kubernetesVersion")
-	add(w.versionOfImage(&w.Image, "image", o, p), "image")
+	add(versionWish{version: givenVersion(w, o, p), field: "kubernetesVersion"})
+	add(w.versionOfImage(&w.Image, "image", o, p))
 	for _, role := range []nodespec.Role{nodespec.RoleControlPlane, nodespec.RoleWorker} {
 		for i := range w.Nodes {
-			n, field := &w.Nodes[i], item("nodes", i)+".image"
+			n := &w.Nodes[i]
 			if (n.Role == string(nodespec.RoleWorker)) != (role == nodespec.RoleWorker) {
 				continue
 			}
-			ofKind := isKindImage(n.Image)
-			version := w.versionOfImage(&n.Image, field, o, p)
-			if ofKind && n.Image == "" && n.KubernetesVersion == "" && role == nodespec.RoleWorker && len(wishes) > 0 {
-				n.KubernetesVersion = version // so kind's users ask for older kubelets
+			v := w.versionOfImage(&n.Image, item("nodes", i)+".image", o, p)
+			if v.ofKind && n.KubernetesVersion == "" && role == nodespec.RoleWorker && len(wishes) > 0 {
+				n.KubernetesVersion = w.kindKubelet(v, wishes[0].version, c, o)
 				continue
 			}
-			add(version, field)
+			add(v)
 		}
 	}
-	c.Notes = w.notes
 	for _, other := range wishes[min(1, len(wishes)):] {
-		if first := wishes[0]; other.version != first.version {
+		if first := wishes[0]; other.version != first.version && !w.yields(other, first.version) {
 			p.add(other.field, "all nodes of a cluster run one version", "asks for Kubernetes %s, but %s for %s", other.version, p.called(first.field), first.version)
 		}
 	}
+	if len(wishes) > 0 && !slices.ContainsFunc(wishes, func(v versionWish) bool { return !v.ofKind }) {
+		c.allowSubstitute(wishes[0].version, o)
+	}
+	for _, version := range explicit {
+		delete(c.Substitutes, version)
+	}
+	c.Notes = w.notes
 	c.Image, c.ImageFrom = w.Image, w.ImageFrom
 	if w.ImageFrom != "" && len(o.ImageSources) > 0 && !slices.Contains(o.ImageSources, w.ImageFrom) {
 		p.add("imageFrom", "must be one of: "+strings.Join(o.ImageSources, ", "), "%q is not known", w.ImageFrom)
@@ -69,97 +84,99 @@ func resolveVersion(w *wish, c *Cluster, o Options, p *problems) {
 	}
 }
 
-// givenVersion completes and checks kubernetesVersion. With an image of one's
-// own any version will do.
-func givenVersion(w *wish, o Options, p *problems) string {
-	given := w.KubernetesVersion
-	if given == "" {
+// kindKubelet returns the kubelet version of a worker with a kindest/node image, which is how
+// kind's users ask for older kubelets. It returns "" for the cluster's version.
+func (w *wish) kindKubelet(v versionWish, cluster string, c *Cluster, o Options) string {
+	if v.version == cluster || semver.Compare(v.version, cluster) > 0 && w.yields(v, cluster) {
 		return ""
 	}
-	version := withV(given)
-	if _, known := knownVersion(version, o); !known && w.Image != "" && !isKindImage(w.Image) && semver.IsValid(version) && semver.Canonical(version) == version {
+	c.allowSubstitute(v.version, o)
+	return v.version
+}
+
+// yields reports whether v gives way to the cluster's version, and warns if it does. kind accepts
+// nodes of different patch releases, so its configuration files may mix them.
+func (w *wish) yields(v versionWish, cluster string) bool {
+	if !v.ofKind || semver.MajorMinor(v.version) != semver.MajorMinor(cluster) {
+		return false
+	}
+	w.note(kubeversion.Substitution(v.version, cluster, "that is the cluster's version"))
+	return true
+}
+
+func (w *wish) note(text string) {
+	if !slices.Contains(w.notes, text) {
+		w.notes = append(w.notes, text)
+	}
+}
+
+// allowSubstitute lets the newest row of a minor version replace a version that has no row.
+func (c *Cluster) allowSubstitute(version string, o Options) {
+	row := kubeversion.NewestOfMinor(version, o.KubernetesVersions)
+	if row == "" || slices.Contains(o.KubernetesVersions, version) {
+		return
+	}
+	if c.Substitutes == nil {
+		c.Substitutes = map[string]string{}
+	}
+	c.Substitutes[version] = row
+}
+
+// givenVersion resolves kubernetesVersion. With a custom image, any full version is accepted.
+func givenVersion(w *wish, o Options, p *problems) string {
+	if w.KubernetesVersion == "" {
+		return ""
+	}
+	version := kubeversion.Normalize(w.KubernetesVersion)
+	if w.Image != "" && !isKindImage(w.Image) && semver.Canonical(version)+semver.Build(version) == version {
 		return version
 	}
-	return checkedVersion(given, "kubernetesVersion", o, p)
+	return checkedVersion(w.KubernetesVersion, "kubernetesVersion", o, p)
 }
 
-// checkedVersion is the known version that is asked for, "" if there is none.
-func checkedVersion(given, field string, o Options, p *problems) string {
-	version := withV(given)
-	known, ok := knownVersion(version, o)
-	switch {
-	case !semver.IsValid(version):
-		p.add(field, "write it as v1.36.3", "%q is not a Kubernetes version", shorten(given))
-	case !ok:
-		p.add(field, versionHint(version, o), "Kubernetes %s is not known", version)
+// checkedVersion returns the full version for a request, or "" if there is none.
+func checkedVersion(request, field string, o Options, p *problems) string {
+	version, err := kubeversion.Resolve(request, o.KubernetesVersions, o.lookupVersion)
+	if bad, ok := errors.AsType[*kubeversion.Error](err); ok {
+		p.add(field, bad.Hint, "%s", bad.Message)
+	} else if err != nil {
+		p.failed = err
 	}
-	return known
+	return version
 }
 
-// withV writes a version as Kubernetes does.
-func withV(version string) string { return "v" + strings.TrimPrefix(version, "v") }
-
-// knownVersion is the known version that v means: itself, or for "v1.36" the
-// newest of that minor version.
-func knownVersion(v string, o Options) (string, bool) {
-	if slices.Contains(o.KubernetesVersions, v) {
-		return v, true
+func (o Options) lookupVersion(label string) (string, error) {
+	if o.LookupVersion == nil {
+		return "", &kubeversion.Error{Message: "version label " + label + " cannot be used here", Hint: "name a full version"}
 	}
-	best := ""
-	for _, k := range o.KubernetesVersions {
-		if semver.MajorMinor(k) == v && (best == "" || semver.Compare(k, best) > 0) {
-			best = k
-		}
-	}
-	return best, best != ""
+	return o.LookupVersion(label)
 }
 
-// NearestVersion is the known version to use for v: itself, or the newest of the same minor
-// version, with a note that says so of what asks for v; "" if there is none.
-func NearestVersion(asks, v string, o Options) (known, note string) {
-	if known, ok := knownVersion(v, o); ok {
-		return known, ""
-	}
-	if known, ok := knownVersion(semver.MajorMinor(v), o); ok {
-		return known, fmt.Sprintf("%s is not available: using Kubernetes %s", asks, known)
-	}
-	return "", ""
-}
-
-// versionHint offers the known version of the same minor version, or all.
-func versionHint(v string, o Options) string {
-	if known, ok := knownVersion(semver.MajorMinor(v), o); ok {
-		return fmt.Sprintf("did you mean %q?", known)
-	}
-	return "known: " + strings.Join(o.KubernetesVersions, ", ")
-}
-
-// versionOfImage is the Kubernetes version that an image's name tells, if any.
-// An image of kind's is replaced by "", kluster's own for that version or the newest of the
-// same minor version; one that the engine has as a node image of kluster's stays.
-func (w *wish) versionOfImage(image *string, field string, o Options, p *problems) string {
+// versionOfImage returns the Kubernetes version in an image's name, if any. It replaces a
+// kindest/node image by "", unless the engine has a kluster node image by that name.
+func (w *wish) versionOfImage(image *string, field string, o Options, p *problems) versionWish {
 	if m := klusterImage.FindStringSubmatch(*image); m != nil {
-		return m[1]
+		return versionWish{version: kubeversion.Normalize(m[1]), field: field}
 	}
 	m := kindImage.FindStringSubmatch(*image)
 	if m == nil || o.IsNodeImage != nil && o.IsNodeImage(*image) {
-		return ""
+		return versionWish{}
 	}
-	name, version := *image, withV(m[1]) // the tag may lack the v: an engine goes by the digest after it
 	*image = ""
-	if known, note := NearestVersion(name, version, o); known != "" {
-		if note != "" && !slices.Contains(w.notes, note) {
-			w.notes = append(w.notes, note)
-		}
-		return known
+	return versionWish{version: w.versionOfKindTag(m[1], field, o, p), field: field, ofKind: true}
+}
+
+func (w *wish) versionOfKindTag(tag, field string, o Options, p *problems) string {
+	version := kubeversion.Normalize(tag) // the tag may lack the v: an engine goes by the digest after it
+	switch row := kubeversion.NewestOfMinor(version, o.KubernetesVersions); {
+	case !semver.IsValid(version):
+		p.add(field, "pass --kubernetes-version", "kind's node images cannot be used, and this one names no Kubernetes version")
+		return ""
+	case row != "" && version != semver.MajorMinor(version) && !kubeversion.Supported(version) && !slices.Contains(o.KubernetesVersions, version):
+		w.note(kubeversion.Substitution(version, row, "that version cannot be downloaded"))
+		return row
 	}
-	hint := versionHint(version, o) + "; or pass --kubernetes-version"
-	if semver.IsValid(version) {
-		p.add(field, hint, "kind's image stands for Kubernetes %s here, which is not known", version)
-	} else {
-		p.add(field, hint, "kind's node images cannot be used, and this one names no Kubernetes version")
-	}
-	return ""
+	return checkedVersion(version, field, o, p)
 }
 
 // nodeRuntimes gives each node its runtimes: its own or the cluster's.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/config"
 	"github.com/kluster-project/kluster/internal/fault"
+	"github.com/kluster-project/kluster/internal/kubeversion"
 	"github.com/kluster-project/kluster/internal/local"
 	"github.com/kluster-project/kluster/internal/status"
 	"github.com/kluster-project/kluster/provider"
@@ -25,7 +26,8 @@ type App struct {
 	Verbose, Quiet bool
 	Target         local.Target
 
-	ctx      context.Context //nolint:containedctx // the command's, by which an interruption is told
+	ctx      context.Context    //nolint:containedctx // the command's, by which an interruption is told
+	labels   kubeversion.Lookup // nil during shell completion
 	display  *status.Display
 	unsay    func() // the display tells of interruptions until then
 	clusters Clusters
@@ -36,7 +38,13 @@ func NewApp(streams Streams, deps Deps) *App {
 	if deps.LookupEnv == nil {
 		deps.LookupEnv = os.LookupEnv
 	}
-	return &App{Streams: streams, Deps: deps}
+	a := &App{Streams: streams, Deps: deps}
+	a.Deps.Config = func() (config.Options, error) {
+		options, err := deps.Config()
+		options.LookupVersion = a.labels
+		return options, err
+	}
+	return a
 }
 
 // Begin starts the display, once the flags are known.
@@ -48,6 +56,7 @@ func (a *App) Begin(ctx context.Context) {
 	a.display = status.New(a.Screen())
 	slog.SetDefault(a.display.Logger(level))
 	a.ctx = ctx
+	a.labels = kubeversion.Upstream(ctx)
 	a.unsay = a.SayThrough(func(text string) { a.display.Note("%s", text) })
 }
 
@@ -157,6 +166,16 @@ func (a *App) RaiseInotify() error {
 		a.Reporter().Note("%s", told.String())
 	}
 	return err
+}
+
+// ResolveVersion returns the full Kubernetes version for a flag's value: a full version, a minor
+// version or a label such as "stable". "" stays "".
+func (a *App) ResolveVersion(request string) (string, error) {
+	options, err := a.Deps.Config()
+	if err != nil || request == "" {
+		return "", err
+	}
+	return kubeversion.Resolve(request, options.KubernetesVersions, a.labels)
 }
 
 // LoadConfig resolves the cluster that the flags and the file ask for.

@@ -70,9 +70,9 @@ func (a *App) options() config.Options {
 	return options
 }
 
-// KubernetesVersions completes the versions that images can be built for.
+// KubernetesVersions completes the versions in the table, and labels.
 func (a *App) KubernetesVersions(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-	return a.options().KubernetesVersions, cobra.ShellCompDirectiveNoFileComp
+	return slices.Concat(a.options().KubernetesVersions, []string{"stable", "latest", "ci/latest"}), cobra.ShellCompDirectiveNoFileComp
 }
 
 // RuntimeNames completes container runtimes.

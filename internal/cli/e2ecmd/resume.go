@@ -126,14 +126,15 @@ func (o *e2eRunOptions) takeUp(cmd *cobra.Command, folder bool) error {
 // some that were not: the same again must find it too.
 func (o *e2eRunOptions) recordedFlags() map[string][]string {
 	flags := o.given
-	found := func(name, value string) {
-		if _, given := flags[name]; !given && value != "" {
-			flags[name] = []string{value}
-		}
+	if _, given := flags["cluster"]; !given && o.Cluster != "" {
+		flags["cluster"] = []string{o.Cluster}
 	}
-	found("cluster", o.Cluster)
 	if len(o.Create) > 0 {
-		found("kubernetes-version", o.Create[0].KubernetesVersion)
+		// A label may have moved by then. A kindest/node tag is not recorded if it may be
+		// substituted, because the flag would forbid that.
+		if cfg := o.Create[0]; cfg.KubernetesVersion != "" && cfg.Substitutes[cfg.KubernetesVersion] == "" {
+			flags["kubernetes-version"] = []string{cfg.KubernetesVersion}
+		}
 	}
 	return flags
 }

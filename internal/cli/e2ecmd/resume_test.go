@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/kluster-project/kluster/internal/config"
 	"github.com/kluster-project/kluster/internal/e2e"
 	"github.com/kluster-project/kluster/internal/failure"
 )
@@ -113,5 +114,9 @@ func TestWhatIsRecorded(t *testing.T) {
 	want := map[string][]string{"focus": {"a", "b"}, "kubeconfig": {absolute("conf")}, "cluster": {"only"}}
 	if diff := cmp.Diff(want, got.recordedFlags()); diff != "" {
 		t.Errorf("recorded (-want +got):\n%s", diff)
+	}
+	got.given["kubernetes-version"], got.Create = []string{"stable"}, []*config.Cluster{{KubernetesVersion: "v1.37.4"}}
+	if diff := cmp.Diff([]string{"v1.37.4"}, got.recordedFlags()["kubernetes-version"]); diff != "" {
+		t.Errorf("recorded version of a label (-want +got):\n%s", diff)
 	}
 }

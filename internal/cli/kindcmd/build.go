@@ -8,13 +8,16 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/mod/semver"
 
-	"github.com/kluster-project/kluster/internal/config"
+	"github.com/kluster-project/kluster/internal/cli/command"
+	"github.com/kluster-project/kluster/internal/cluster/images"
 	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/kubeversion"
 	"github.com/kluster-project/kluster/internal/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
@@ -58,7 +61,7 @@ func (a *app) build(ctx context.Context, source string, opts *buildOptions) erro
 	if err != nil {
 		return err
 	}
-	made, err := clusters.BuildImage(ctx, spec)
+	made, err := a.buildImage(ctx, clusters, spec)
 	if err != nil {
 		return err
 	}
@@ -86,17 +89,15 @@ func (a *app) isNodeImage(ctx context.Context, ref string) bool {
 // specOf finds out what to build of: a version, the folder of a checkout, or an archive of
 // Kubernetes' programs, which it unpacks to dir.
 func (a *app) specOf(ctx context.Context, source, arch, dir string) (nodeimage.Spec, error) {
-	spec := nodeimage.Spec{Source: nodeimage.SourceModules, Arch: arch}
+	spec := nodeimage.Spec{Arch: arch}
 	var err error
 	info, statErr := os.Stat(source)
 	switch {
 	case statErr == nil && !info.IsDir():
 		spec.Kubernetes, spec.Overrides, err = unpackFile(source, dir)
-	case strings.HasPrefix(source, "ci/"), strings.Contains(source, "://"):
-		if source, err = a.archiveURL(ctx, source, arch); err == nil {
-			spec.Kubernetes, spec.Overrides, err = a.unpackURL(ctx, source, dir)
-		}
-	case semver.IsValid(source):
+	case strings.Contains(source, "://"):
+		spec.Kubernetes, spec.Overrides, err = a.unpackURL(ctx, source, dir)
+	case semver.IsValid(source), statErr != nil && (kubeversion.IsLabel(source) || strings.HasPrefix(source, "ci/")):
 		spec.Kubernetes = source
 	default:
 		return a.checkout(spec, source)
@@ -113,23 +114,39 @@ func (a *app) checkout(spec nodeimage.Spec, dir string) (nodeimage.Spec, error) 
 			failure.Hint("name a checkout, a version such as v1.37.3, or the file or URL of a kubernetes-server-linux-%s.tar.gz", spec.Arch))
 	}
 	var err error
+	spec.Source = nodeimage.SourceModules
 	spec.Checkout, err = filepath.Abs(dir)
 	return spec, err
 }
 
-// settleVersion replaces the version by the nearest one that node images are known for.
+// settleVersion resolves the version. One that upstream does not publish, such as that of a custom
+// archive, is replaced by the newest row of its minor version.
 func (a *app) settleVersion(spec *nodeimage.Spec) error {
-	options, err := a.Deps.Config()
-	if err != nil {
+	version, err := a.ResolveVersion(spec.Kubernetes)
+	if row := a.substitute(spec.Kubernetes); err != nil && row != "" {
+		if spec.Overrides == nil {
+			a.Reporter().Note("%s", kubeversion.Substitution(spec.Kubernetes, row, err))
+		}
+		version, err = row, nil
+	}
+	spec.Kubernetes = version
+	return err
+}
+
+// substitute returns the row that may replace a version without a row, or "".
+func (a *app) substitute(version string) string {
+	options, _ := a.Deps.Config() // ResolveVersion reports the error
+	if slices.Contains(options.KubernetesVersions, version) {
+		return ""
+	}
+	return kubeversion.NewestOfMinor(version, options.KubernetesVersions)
+}
+
+func (a *app) buildImage(ctx context.Context, clusters command.Clusters, spec nodeimage.Spec) (made images.Info, err error) {
+	_, err = kubeversion.OrSubstitute(spec.Kubernetes, a.substitute(spec.Kubernetes), a.Reporter().Note, func(version string) (err error) {
+		spec.Kubernetes = version
+		made, err = clusters.BuildImage(ctx, spec)
 		return err
-	}
-	known, note := config.NearestVersion(spec.Kubernetes, spec.Kubernetes, options)
-	if known == "" {
-		return fmt.Errorf("version %s of Kubernetes is not known; known: %s", spec.Kubernetes, strings.Join(options.KubernetesVersions, ", "))
-	}
-	if note != "" && spec.Overrides == nil {
-		a.Reporter().Note("%s", note)
-	}
-	spec.Kubernetes = known
-	return nil
+	})
+	return made, err
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/inspect"
 	"github.com/kluster-project/kluster/internal/cluster/load"
 	"github.com/kluster-project/kluster/internal/config"
+	"github.com/kluster-project/kluster/internal/download"
 	"github.com/kluster-project/kluster/internal/kubeconfig"
 	"github.com/kluster-project/kluster/internal/logs"
 	"github.com/kluster-project/kluster/internal/naming"
@@ -30,6 +31,9 @@ import (
 )
 
 const nodeImage = "kluster/node:test"
+
+// unavailable is a version that cannot be downloaded.
+const unavailable = "v1.36.2"
 
 // fakeClusters makes machines that do nothing, in a fake engine.
 type fakeClusters struct {
@@ -97,6 +101,9 @@ func (f *fakeClusters) Load(_ context.Context, opt load.Options) error {
 }
 
 func (f *fakeClusters) BuildImage(_ context.Context, spec nodeimage.Spec) (images.Info, error) {
+	if spec.Kubernetes == unavailable {
+		return images.Info{}, download.ErrUnavailable
+	}
 	f.built, f.programs = spec, map[string]string{}
 	for name, file := range spec.Overrides {
 		text, err := os.ReadFile(file)
@@ -189,7 +196,7 @@ func TestCommands(t *testing.T) {
 		{args: "frob", code: 1, talks: `ERROR: unknown command "frob" for "kind"\n`},
 		{args: "create cluster", none: true, talks: `(?s).*Set kubectl context to "kind-kind"\n`},
 		{args: "create cluster -n b --wait 0s -v 4", talks: `(?s).*Set kubectl context to "kind-b"\n`},
-		{args: "create cluster --name=b --wait=60s --verbosity=0 --image=kindest/node:v1.36.1", talks: `(?s).*kindest/node:v1.36.1 is not available: using Kubernetes v1.36.8.*`},
+		{args: "create cluster --name=b --wait=60s --verbosity=0 --image=kindest/node:v1.36.1", talks: `Set kubectl context to "kind-b"\n`},
 		{args: "create cluster", env: "KIND_CLUSTER_NAME=b", talks: `(?s).*Set kubectl context to "kind-b"\n`},
 		{args: "create cluster b", code: 1, talks: `(?s)ERROR: .*`},
 		{args: "create cluster", code: 1, talks: `ERROR: failed to create cluster: node\(s\) already exist for a cluster with the name "kind"\n`},
@@ -222,9 +229,10 @@ func TestCommands(t *testing.T) {
 		{args: "load docker-image app:1 --name b", code: 1, talks: `ERROR: no nodes found for cluster "b"\n`},
 		{args: "load docker-image app:1 --nodes x", code: 1, talks: `ERROR: unknown node: "x"\n`},
 		{args: "load image-archive /none/such", code: 1, talks: `ERROR: .*/none/such.*\n`},
-		{args: "build node-image v1.36.1", talks: `v1\.36\.1 is not available: using Kubernetes v1\.36\.8\nImage "kindest/node:latest" build completed\.\n`},
+		{args: "build node-image v1.36.1", talks: `Image "kindest/node:latest" build completed\.\n`},
+		{args: "build node-image " + unavailable, talks: `WARNING: using Kubernetes v1\.36\.8 instead of v1\.36\.2: not available from upstream\nImage .*\n`},
 		{args: "build node-image v1.37.3 --image my/node:1 --base-image x --type release", talks: `Image "my/node:1" build completed\.\n`},
-		{args: "build node-image v1.20.0", code: 1, talks: `(?s)ERROR: error building node image: version v1\.20\.0 of Kubernetes is not known.*`},
+		{args: "build node-image v1.20.0", code: 1, talks: `(?s)ERROR: error building node image: Kubernetes v1\.20\.0 is not supported.*`},
 		{args: "build node-image /none/such.tar.gz", code: 1, talks: `(?s)ERROR: error building node image: .*`},
 		{args: "version", out: `kind v0\.32\.0 go\S+ \w+/\w+\n`},
 		{args: "version -q", out: `0\.32\.0\n`},

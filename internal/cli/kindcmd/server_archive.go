@@ -18,6 +18,8 @@ import (
 	"strings"
 
 	"golang.org/x/mod/semver"
+
+	"github.com/kluster-project/kluster/internal/download"
 )
 
 // serverPrograms are what a node takes of Kubernetes' "kubernetes-server-linux-ARCH.tar.gz".
@@ -90,23 +92,6 @@ func writeProgram(file string, text io.Reader) error {
 	return errors.Join(err, f.Close())
 }
 
-// continuous is where Kubernetes' project publishes what it builds of each change.
-const continuous = "https://dl.k8s.io/ci/"
-
-// archiveURL is the address of a source that lies elsewhere: "ci/latest" and "ci/latest-1.36" stand
-// for the newest archive that Kubernetes' project has built.
-func (a *app) archiveURL(ctx context.Context, source, arch string) (string, error) {
-	name, ok := strings.CutPrefix(source, "ci/")
-	if !ok {
-		return source, nil
-	}
-	version, err := a.text(ctx, continuous+name+".txt")
-	if err != nil {
-		return "", err
-	}
-	return continuous + version + "/kubernetes-server-linux-" + arch + ".tar.gz", nil
-}
-
 // unpackURL is unpackServer for an archive that is downloaded. It must have the checksum that is
 // published beside it, if any is.
 func (a *app) unpackURL(ctx context.Context, url, dir string) (version string, files map[string]string, err error) {
@@ -150,6 +135,13 @@ func (a *app) text(ctx context.Context, url string) (string, error) {
 }
 
 func (a *app) open(ctx context.Context, url string) (io.ReadCloser, error) {
+	client, err := download.FromEnv(a.Deps.LookupEnv)
+	if err != nil {
+		return nil, err
+	}
+	if client.Offline {
+		return nil, fmt.Errorf("cannot download %s: %s", url, client.Disabled())
+	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return nil, err

@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/kluster-project/kluster/internal/download"
 )
 
 // serverArchive is one as Kubernetes' project publishes it, without some of its programs.
@@ -78,7 +80,7 @@ func TestBuildOfAnArchive(t *testing.T) {
 		{file("cut.tar.gz", good[:len(good)/2]), "is no archive of Kubernetes' programs: unexpected EOF"},
 		{file("text.tar.gz", []byte("no archive, but text")), "is no archive of Kubernetes' programs: gzip: invalid header"},
 		{file("client.tar.gz", serverArchive(t, "v1.37.9", "kubelet")), "it has no kubernetes/server/bin/kubelet"},
-		{file("old.tar.gz", serverArchive(t, "v1.20.0")), "version v1.20.0 of Kubernetes is not known"},
+		{file("old.tar.gz", serverArchive(t, "v1.20.0")), "Kubernetes v1.20.0 is not supported"},
 	} {
 		k := newKind(t)
 		code, _, talk := k.run("build", "node-image", test.source)
@@ -91,24 +93,19 @@ func TestBuildOfAnArchive(t *testing.T) {
 	}
 }
 
-// TestNewestBuilds: "ci/latest" is the address of the newest archive.
-func TestNewestBuilds(t *testing.T) {
-	a := &app{http: &http.Client{Transport: answers{"https://dl.k8s.io/ci/latest-1.36.txt": "v1.36.9-12+abc\n"}}}
-	url, err := a.archiveURL(t.Context(), "ci/latest-1.36", "arm64")
-	if want := "https://dl.k8s.io/ci/v1.36.9-12+abc/kubernetes-server-linux-arm64.tar.gz"; err != nil || url != want {
-		t.Errorf("%s, %v", url, err)
+func TestBuildOfALabel(t *testing.T) {
+	const version = "v1.36.9-12+0123456789abcd"
+	mux := http.NewServeMux()
+	mux.HandleFunc("/ci/latest-1.36.txt", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, version) })
+	server := httptest.NewServer(mux)
+	defer server.Close()
+	t.Setenv(download.UpstreamVariable, "dl.k8s.io="+server.URL)
+	k := newKind(t)
+	if code, _, talk := k.run("build", "node-image", "ci/latest-1.36"); code != 0 || k.clusters.built.Kubernetes != version {
+		t.Errorf("code %d, built %+v, said %q", code, k.clusters.built, talk)
 	}
-}
-
-// answers is a network of small files.
-type answers map[string]string
-
-func (a answers) RoundTrip(r *http.Request) (*http.Response, error) {
-	w := httptest.NewRecorder()
-	if text, ok := a[r.URL.String()]; ok {
-		_, err := w.WriteString(text)
-		return w.Result(), err
+	k.env[download.OfflineVariable] = "1"
+	if code, _, talk := k.run("build", "node-image", server.URL+"/server.tar.gz"); code == 0 || !strings.Contains(talk, "cannot download") {
+		t.Errorf("offline: code %d, said %q", code, talk)
 	}
-	http.NotFound(w, r)
-	return w.Result(), nil
 }

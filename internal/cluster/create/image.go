@@ -10,6 +10,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/images"
 	"github.com/kluster-project/kluster/internal/config"
+	"github.com/kluster-project/kluster/internal/kubeversion"
 	"github.com/kluster-project/kluster/internal/loadbalancer"
 	"github.com/kluster-project/kluster/internal/nodespec"
 	"github.com/kluster-project/kluster/internal/status"
@@ -25,15 +26,10 @@ func (c *creation) ensureImage(ctx context.Context, step status.Step) error {
 	c.forgetSavedImage(ctx)
 	fallback := c.Cfg.Image
 	if fallback == "" {
-		balancer := loadbalancer.Get(c.Cfg.Networking.APIBalancer).Name
-		ref, err := images.New(c.Manager).FindImage(ctx, images.Options{
-			Kubernetes: c.Cfg.KubernetesVersion, Runtimes: c.Cfg.Runtimes(), Extra: append(c.Cfg.OCIRuntimes(), balancer),
-			Conformance: c.restores() && c.opt.From.Content.Conformance,
-		}, c.Cfg.ImageFrom, step)
-		if err != nil {
+		var err error
+		if fallback, err = c.findImage(ctx, step); err != nil {
 			return err
 		}
-		fallback = ref
 	}
 	for _, n := range c.Cfg.Nodes {
 		ref := n.Image
@@ -54,6 +50,20 @@ func (c *creation) ensureImage(ctx context.Context, step status.Step) error {
 	var err error
 	c.host, err = c.Provider.Host(ctx)
 	return err
+}
+
+// findImage returns the node image of the cluster's version, which it may replace by its substitute.
+func (c *creation) findImage(ctx context.Context, step status.Step) (ref string, err error) {
+	balancer := loadbalancer.Get(c.Cfg.Networking.APIBalancer).Name
+	asked := c.Cfg.KubernetesVersion
+	c.Cfg.KubernetesVersion, err = kubeversion.OrSubstitute(asked, c.Cfg.Substitutes[asked], c.Reporter.Note, func(version string) (err error) {
+		ref, err = images.New(c.Manager).FindImage(ctx, images.Options{
+			Kubernetes: version, Runtimes: c.Cfg.Runtimes(), Extra: append(c.Cfg.OCIRuntimes(), balancer),
+			Conformance: c.restores() && c.opt.From.Content.Conformance,
+		}, c.Cfg.ImageFrom, step)
+		return err
+	})
+	return ref, err
 }
 
 // checkImages checks that all images are there and speak our protocol, and takes

@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/config"
 	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/kubeversion"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -98,10 +100,11 @@ func (n *node) fits(catalog *nodeimage.Catalog, clusters string) error {
 	if minor(to) <= minor(from)+1 {
 		return nil
 	}
+	next := fmt.Sprintf("v1.%d", minor(from)+1)
 	err := errors.New(has + ", and " + to + " is more than one minor version away")
-	versions := catalog.Versions()
-	if next := slices.IndexFunc(versions, func(v string) bool { return minor(v) == minor(from)+1 }); next >= 0 {
-		err = failure.With(err, failure.Hint("go there step by step, first: kluster upgrade --to %s", versions[next]))
+	if kubeversion.Supported(next + ".0") {
+		next = cmp.Or(kubeversion.NewestOfMinor(next, catalog.Versions()), next)
+		err = failure.With(err, failure.Hint("go there step by step, first: kluster upgrade --to %s", next))
 	}
 	return &cluster.InputError{Err: err}
 }

@@ -1,7 +1,7 @@
 apiVersion: kluster.dev/v1alpha1
 kind: Cluster
 name: My_Cluster
-kubernetesVersion: v1.36.4
+kubernetesVersion: v1.24.4
 runtim: crio
 nodes:
 - role: controlplane
