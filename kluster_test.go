@@ -99,7 +99,7 @@ func TestConfigurations(t *testing.T) {
 			Patches: v1alpha1.Patches{Kubelet: "maxPods: 50"},
 		}}, "kluster", 1},
 	} {
-		cfg, err := test.opt.resolve(nil)
+		cfg, err := test.opt.resolve(t.Context(), nil)
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue
@@ -117,7 +117,7 @@ func TestConfigurationsThatAreBad(t *testing.T) {
 		"name":                                 {Name: "Not A Name"},
 		"runtime":                              {Config: &v1alpha1.Cluster{Runtime: "rkt"}},
 	} {
-		_, err := opt.resolve(nil)
+		_, err := opt.resolve(t.Context(), nil)
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}

@@ -89,7 +89,7 @@ func (a *app) isNodeImage(ctx context.Context, ref string) bool {
 // specOf finds out what to build of: a version, the folder of a checkout, or an archive of
 // Kubernetes' programs, which it unpacks to dir.
 func (a *app) specOf(ctx context.Context, source, arch, dir string) (nodeimage.Spec, error) {
-	spec := nodeimage.Spec{Arch: arch}
+	spec := nodeimage.Spec{Source: nodeimage.SourceAuto, Arch: arch}
 	var err error
 	info, statErr := os.Stat(source)
 	switch {
