@@ -51,7 +51,7 @@ func TestJoinIsWhatCreateMakes(t *testing.T) {
 	}{
 		"v1.25": {in: input("v1.25.0", 3, 1)}, "v1.36": {in: input("v1.36.3", 3, 1)}, "v1.35": {in: input("v1.35.4", 3, 1)},
 		"v1.34": {in: input("v1.34.4", 3, 1)}, "v1.33 on cgroup v1": {input("v1.33.13", 3, 1), func(in *Input) { in.CgroupVersion = 1 }},
-		"v1.26": {in: input("v1.26.13", 3, 1)}, "v1.30": {in: input("v1.30.14", 3, 1)},
+		"v1.26": {in: input("v1.26.15", 3, 1)}, "v1.30": {in: input("v1.30.14", 3, 1)},
 		"dual stack": {input("v1.36.3", 3, 1), dualStack}, "ephemeral": {input("v1.36.3", 3, 1), ephemeral},
 		"runtimes": {input("v1.36.3", 3, 1), runtimes}, "hardened": {input("v1.36.3", 3, 1), hardened},
 	} {

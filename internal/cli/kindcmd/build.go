@@ -114,7 +114,6 @@ func (a *app) checkout(spec nodeimage.Spec, dir string) (nodeimage.Spec, error) 
 			failure.Hint("name a checkout, a version such as v1.37.3, or the file or URL of a kubernetes-server-linux-%s.tar.gz", spec.Arch))
 	}
 	var err error
-	spec.Source = nodeimage.SourceModules
 	spec.Checkout, err = filepath.Abs(dir)
 	return spec, err
 }
