@@ -2,6 +2,7 @@ package nodeimage
 
 import (
 	"io/fs"
+	"maps"
 	"regexp"
 	"strings"
 	"testing"
@@ -13,8 +14,7 @@ var fingerprintForm = regexp.MustCompile(`^[0-9A-F]{40}$`)
 
 func TestValidateReleases(t *testing.T) {
 	for text, want := range map[string]string{
-		`{name: r, url: "https://x"}`:                                                                                  "needs a url or an image, and checksums or sha256",
-		`{name: r, url: "https://x", checksums: "https://x"}`:                                                          "signature must be",
+		`{name: r, url: "https://x"}`: "needs a url, and checksums or sha256",
 		`{name: r, url: "https://x", checksums: "https://x", signature: unsigned}`:                                     "signature must be",
 		`{name: r, url: "https://x", checksums: "https://x", signature: clearsigned, keys: runc.asc}`:                  "needs fingerprints",
 		`{name: r, url: "https://x", checksums: "https://x", signature: clearsigned, keys: no, fingerprints: [x]}`:     "keys: ",
@@ -27,18 +27,17 @@ func TestValidateReleases(t *testing.T) {
 	}
 }
 
-// check checks that something vouches for what is published: a sha256 or a
-// signature.
+// check checks that a release can be verified.
 func (r *Release) check(p *problems) {
-	if (r.URL == "") == (r.Image == "") || (r.Checksums == "" && len(r.SHA256) == 0) {
-		p.add("release %s: needs a url or an image, and checksums or sha256", r.Name)
+	if r.URL == "" || (r.Checksums == "" && len(r.SHA256) == 0) {
+		p.add("release %s: needs a url, and checksums or sha256", r.Name)
 	}
 	for key, sum := range r.SHA256 {
 		if !SumForm.MatchString(sum) {
 			p.add("release %s: sha256 of %s: %q is none", r.Name, key, sum)
 		}
 	}
-	if r.Checksums == "" {
+	if r.Signature == "" {
 		return
 	}
 	if r.Signature != SignatureInside && !strings.Contains(r.Signature, "://") {
@@ -62,5 +61,32 @@ func (r *Release) checkKeys(p *problems) {
 	}
 	if err != nil {
 		p.add("release %s: keys: %w", r.Name, err)
+	}
+}
+
+func TestImageDigests(t *testing.T) {
+	c, err := LoadCatalog()
+	if err != nil {
+		t.Fatal(err)
+	}
+	seen := map[string]string{}
+	for ref, sum := range c.ImageDigests {
+		if !SumForm.MatchString(sum) || seen[sum] != "" {
+			t.Errorf("%s: %q is not a sha256, or is also that of %q", ref, sum, seen[sum])
+		}
+		seen[sum] = ref
+	}
+}
+
+func TestParsePins(t *testing.T) {
+	a, b := strings.Repeat("a", 64), strings.Repeat("b", 64)
+	got, err := ParsePins("\ufeff# mine\r\n\r\n" + strings.ToUpper(a) + "  https://example.com/x\r\nsha256:" + b + "\texample.com/i:1")
+	if err != nil || !maps.Equal(got, map[string]string{"https://example.com/x": a, "example.com/i:1": b}) {
+		t.Errorf("got %v, %v", got, err)
+	}
+	for _, bad := range []string{a, a[1:] + " a/b", a + " kubelet", "a/b " + a, a + " a/b c", b + " a/first"} {
+		if _, err := ParsePins(a + " a/first\n" + bad); err == nil || !strings.HasPrefix(err.Error(), "line 2: ") {
+			t.Errorf("%q: got %v", bad, err)
+		}
 	}
 }

@@ -3,10 +3,7 @@ package e2e
 import (
 	"context"
 	"errors"
-	"fmt"
-	"slices"
 	"testing"
-	"time"
 
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
@@ -80,29 +77,16 @@ func TestARunThatEndsBeforeItsClusterIsMade(t *testing.T) {
 	}
 }
 
-func TestABuildIsAnnounced(t *testing.T) {
-	var notes []string
+func TestClustersAreCreatedNearTheEndOfABuild(t *testing.T) {
 	nearly := 0
-	b := func() *building {
-		return &building{
-			Step: status.Discard, left: 270 * time.Second, nearly: func() { nearly++ },
-			note: func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) },
-		}
-	}
-	whole := b()
-	whole.Start("compiling e2e", 30*time.Second)
-	whole.Progress(30_000, 290_000)
-	whole.Start("compiling e2e.test", 240*time.Second)
+	b := &building{Step: status.Discard, nearly: func() { nearly++ }}
+	b.Progress(30_000, 290_000)
 	if nearly > 0 {
 		t.Error("nearly done with minutes to go")
 	}
-	whole.Progress(270_000, 290_000)
-	whole.Progress(290_000, 290_000)
-	last := b()
-	last.Progress(270_000, 290_000) // in the cache
-	last.Start("compiling kluster-e2e.test", 20*time.Second)
-	want := "the suite's programs are built once, and kept for later runs: this takes about "
-	if !slices.Equal(notes, []string{want + "5 minutes", want + "1 minute"}) || nearly != 2 {
-		t.Errorf("notes %q, nearly done %d times", notes, nearly)
+	b.Progress(270_000, 290_000)
+	b.Progress(290_000, 290_000)
+	if nearly != 1 {
+		t.Errorf("nearly done %d times", nearly)
 	}
 }

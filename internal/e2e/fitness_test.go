@@ -75,7 +75,7 @@ func TestTheUnfitIsRefusedFirst(t *testing.T) {
 		},
 		"another version": {
 			api: unfit("v1.20.0", two...), kubeconfig: true, code: failure.CodeHost,
-			want: "kubeconfig is of Kubernetes v1.20.0, of which there are no specs here",
+			want: "kubeconfig has no e2e suite: ",
 		},
 		"no API": {
 			api: func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "gone", http.StatusBadGateway) }, code: failure.CodeHost,

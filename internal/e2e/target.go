@@ -76,7 +76,8 @@ func (r *run) suiteVersion(t *target, server string) (string, error) {
 	}
 	k, err := catalog.Find(cmp.Or(releaseOf.FindString(server), server))
 	if err != nil {
-		return "", failure.With(fmt.Errorf("cluster %s has no e2e suite: %w", t.name, err), failure.Exit(failure.CodeHost))
+		return "", failure.With(fmt.Errorf("cluster %s has no e2e suite: %w", t.name, err), failure.Exit(failure.CodeHost),
+			failure.Hint("use a cluster of a newer version; see: kluster get versions"))
 	}
 	return k.Version, nil
 }

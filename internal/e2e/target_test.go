@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/kluster-project/kluster/e2e/plan"
-	"github.com/kluster-project/kluster/internal/cluster/images"
 	"github.com/kluster-project/kluster/internal/config"
+	"github.com/kluster-project/kluster/internal/status"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
@@ -17,16 +17,16 @@ type builtFor struct {
 	spec nodeimage.Spec
 }
 
-func (b *builtFor) BuildImage(_ context.Context, spec nodeimage.Spec) (images.Info, error) {
+func (b *builtFor) FindImage(_ context.Context, spec nodeimage.Spec, _ string, _ status.Step) (string, error) {
 	b.spec = spec
-	return images.Info{Ref: "node"}, nil
+	return "node", nil
 }
 
 // TestTheImageHasWhatItsClustersNeed: also what ordinary node images do not hold.
 func TestTheImageHasWhatItsClustersNeed(t *testing.T) {
 	clusters := &builtFor{}
 	other := &config.Cluster{Runtime: "cri-o", Networking: config.Networking{APIBalancer: "nginx"}}
-	r := (&Runner{Clusters: clusters}).newRun(Options{ImageFor: []*config.Cluster{other}})
+	r := (&Runner{Clusters: clusters, Reporter: status.Discard}).newRun(Options{ImageFor: []*config.Cluster{other}})
 	r.suite.Program = plan.Own
 	if _, err := r.imageOf(t.Context(), &config.Cluster{Runtime: "containerd", OCIRuntime: "runsc"}); err != nil {
 		t.Fatal(err)
@@ -38,5 +38,17 @@ func TestTheImageHasWhatItsClustersNeed(t *testing.T) {
 	}
 	if !slices.Equal(clusters.spec.Runtimes, []string{"containerd", "cri-o"}) || !clusters.spec.Conformance {
 		t.Errorf("%+v", clusters.spec)
+	}
+}
+
+func TestSuiteVersion(t *testing.T) {
+	r := (&Runner{}).newRun(Options{})
+	r.suite.Program = plan.Own
+	for server, want := range map[string]string{
+		"v1.36.3+k3s1": "v1.36.3", "v1.36.1-gke.100": "v1.36.1", "v1.38.0-rc.1": "v1.38.0-rc.1", "v1.38.0-alpha.0.7+0123abcd": "v1.38.0-alpha.0.7+0123abcd",
+	} {
+		if got, err := r.suiteVersion(&target{}, server); got != want || err != nil {
+			t.Errorf("%s: got %s, %v", server, got, err)
+		}
 	}
 }

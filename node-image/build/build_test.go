@@ -383,12 +383,3 @@ func TestFoldersOfOneLayer(t *testing.T) {
 		t.Error(diff)
 	}
 }
-
-func TestBuildsOn(t *testing.T) {
-	if err := buildsOn("linux"); err != nil {
-		t.Error(err)
-	}
-	if err := buildsOn("darwin"); err == nil || !strings.Contains(err.Error(), "kluster bundle load") {
-		t.Errorf("on macOS: %v", err)
-	}
-}

@@ -2,6 +2,8 @@ package build
 
 import (
 	"archive/tar"
+	"bytes"
+	"cmp"
 	"context"
 	"io"
 	"os"
@@ -31,6 +33,7 @@ func newMachine(t *testing.T) *machine {
 	m.write("module/test/images/agnhost/porter/localhost.crt", "certificate")
 	m.write("module/test/images/agnhost/porter/localhost.key", "key")
 	m.write("module/config/manifests/metallb-native.yaml", "MetalLB")
+	m.write("module/frr-tools/reloader/frr-reloader.sh", "reloader")
 	for _, name := range []string{"nautilus/html/data.json", "nautilus/html/nautilus.jpg", "kitten/html/data.json", "kitten/html/kitten.jpg"} {
 		m.write("module/test/images/"+name, name)
 	}
@@ -94,18 +97,24 @@ func (m *machine) resolve(spec nodeimage.Spec) *nodeimage.Recipe {
 type fakeSandbox struct {
 	mu   sync.Mutex
 	runs []string
+	// answers are the standard output of runs, by name and by apt.sh's mode.
+	answers map[string]string
 }
 
 func (f *fakeSandbox) Run(_ context.Context, run SandboxRun) error {
 	f.mu.Lock()
 	f.runs = append(f.runs, run.Name)
 	f.mu.Unlock()
+	if run.Stdout != nil {
+		_, err := io.WriteString(run.Stdout, cmp.Or(f.answers[run.Name], f.answers[run.Args[4]]))
+		return err
+	}
 	files := map[string]string{"out/" + strings.TrimPrefix(run.Name, "build-"): run.Name}
 	if run.Name == "build-cri-o" {
 		files = map[string]string{"out/crio": run.Name}
 	}
 	if name, ok := strings.CutPrefix(run.Name, "store-"); ok {
-		index, err := os.ReadFile(filepath.Join(hostOf(run, "/images"), "index.json"))
+		index, err := inputOf(run, "/images", "index.json")
 		if err != nil {
 			return err
 		}
@@ -127,13 +136,19 @@ func (f *fakeSandbox) Run(_ context.Context, run SandboxRun) error {
 	return nil
 }
 
-func hostOf(run SandboxRun, path string) string {
-	for host, p := range run.Mounts {
-		if p == path {
-			return host
-		}
+// inputOf returns a file that a run gets in a directory.
+func inputOf(run SandboxRun, dir, name string) (data []byte, err error) {
+	var stream bytes.Buffer
+	if err := run.Inputs[dir](&stream); err != nil {
+		return nil, err
 	}
-	return ""
+	err = eachMember(&stream, func(h *tar.Header, r io.Reader) (err error) {
+		if h.Name == name {
+			data, err = io.ReadAll(r)
+		}
+		return err
+	})
+	return data, err
 }
 
 func writeTar(w io.Writer, files map[string]string) error {

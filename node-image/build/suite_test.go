@@ -148,23 +148,3 @@ func TestSuiteOfACheckout(t *testing.T) {
 		}
 	}
 }
-
-func TestSuiteOfARelease(t *testing.T) {
-	m := newMachine(t)
-	spec := m.suiteSpec()
-	spec.Source = nodeimage.SourceRelease
-	x, err := resolveSuite(context.Background(), spec, m.env)
-	if err != nil {
-		t.Fatal(err)
-	}
-	r := x.R
-	if p := r.Program("kubectl"); p.Kind != nodeimage.KindRelease || !strings.HasSuffix(p.URL, "/v1.36.3/bin/linux/amd64/kubectl") || p.Digest == "" {
-		t.Errorf("kubectl is %+v", p)
-	}
-	if p := r.Program("ginkgo"); p.Kind != nodeimage.KindModule || p.Version != "v2.28.1" {
-		t.Errorf("ginkgo is %+v", p)
-	}
-	if got := r.Graph("e2e").Packages; len(got) != 1 {
-		t.Errorf("compiled are %v", got)
-	}
-}

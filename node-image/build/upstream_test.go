@@ -7,8 +7,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"strconv"
-	"strings"
 	"sync"
 	"testing"
 
@@ -23,9 +21,6 @@ type upstream struct {
 	hits map[string]int
 }
 
-// truncated begins files of which the server promises more than it sends.
-const truncated = "truncated:"
-
 func newUpstream(t *testing.T, files map[string]string) *upstream {
 	t.Helper()
 	u := &upstream{hits: map[string]int{}}
@@ -37,10 +32,6 @@ func newUpstream(t *testing.T, files map[string]string) *upstream {
 		if !ok {
 			http.NotFound(w, r)
 			return
-		}
-		if rest, cut := strings.CutPrefix(text, truncated); cut {
-			w.Header().Set("Content-Length", strconv.Itoa(len(text)+1000))
-			text = rest
 		}
 		_, _ = w.Write([]byte(text))
 	}))
@@ -74,4 +65,19 @@ func gzipped(t *testing.T, files map[string]string) string {
 		t.Fatal(err)
 	}
 	return buf.String()
+}
+
+// oneServer sends every request to one server, below a folder per host.
+type oneServer struct {
+	to   *url.URL
+	next http.RoundTripper
+}
+
+func (o oneServer) RoundTrip(req *http.Request) (*http.Response, error) {
+	if req.URL.Scheme != "https" {
+		return nil, errors.New("not https: " + req.URL.String())
+	}
+	sent := req.Clone(req.Context())
+	sent.URL.Path, sent.URL.Host = "/"+req.URL.Host+req.URL.Path, o.to.Host
+	return o.next.RoundTrip(sent)
 }

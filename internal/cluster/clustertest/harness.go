@@ -90,7 +90,7 @@ func EngineWith(t *testing.T, file string) *providertest.Provider {
 	p.Handle = func(context.Context, provider.Node, provider.Command) int { return 1 }
 	Hold(t, p, Image, file, nodespec.Manifest{Kubernetes: "v1.36.3", Runtimes: []string{"containerd"}, Images: []nodespec.ImageRecord{
 		{Ref: "registry.k8s.io/pause:3.10.2"},
-		{Ref: "example.com/kube-proxy:1"},
+		{Ref: "example.com/agnhost:1"},
 		{Ref: "example.com/busybox:1"},
 		{Ref: "docker.io/rancher/local-path-provisioner:v0.0.30"},
 	}})

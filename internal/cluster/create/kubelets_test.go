@@ -36,7 +36,7 @@ func TestOlderKubelets(t *testing.T) {
 	clustertest.Hold(t, l.Provider, clustertest.Image, clustertest.Booted, nodespec.Manifest{
 		Kubernetes: "v1.36.3", Runtimes: []string{"containerd"},
 		Components: []nodespec.ComponentRecord{{Name: "kubelet", Version: "v1.36.3"}, {Name: "kubeadm", Version: "v1.36.3"}},
-		Images:     []nodespec.ImageRecord{{Ref: "a/pause:1"}, {Ref: "a/kube-proxy:1"}, {Ref: "a/busybox:1"}, {Ref: "a/local-path-provisioner:1"}},
+		Images:     []nodespec.ImageRecord{{Ref: "a/pause:1"}, {Ref: "a/agnhost:1"}, {Ref: "a/busybox:1"}, {Ref: "a/local-path-provisioner:1"}},
 	})
 	var mu sync.Mutex
 	var did []string // to kubelets

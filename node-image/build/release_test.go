@@ -3,12 +3,12 @@ package build
 import (
 	"context"
 	"errors"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/kluster-project/kluster/internal/download"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
@@ -20,8 +20,6 @@ func published(t *testing.T) map[string]string {
 		"/kubelet":                    "kubelet",
 		"/c/containerd.tar.gz":        archive,
 		"/bad/kubelet":                "something else",
-		"/short/kubelet":              truncated + "kube",
-		"/short/containerd.tar.gz":    truncated + archive[:100],
 		"/tampered/containerd.tar.gz": gzipped(t, map[string]string{"./bin/ctr": "evil", "./bin/containerd": "containerd"}),
 	}
 }
@@ -43,15 +41,13 @@ func TestDownload(t *testing.T) {
 		want any // type of the error
 		text string
 	}{
-		"program":           {release("kubelet", "/kubelet", "", "kubelet"), nil, "kubelet"},
-		"archive":           {release("ctr", "/c/containerd.tar.gz", "bin/ctr", archive), nil, "ctr"},
-		"wrong content":     {release("kubelet", "/bad/kubelet", "", "kubelet"), new(*nodeimage.ChecksumError), "its sha256 is"},
-		"wrong archive":     {release("ctr", "/tampered/containerd.tar.gz", "bin/ctr", archive), new(*nodeimage.ChecksumError), "its sha256 is"},
-		"nothing vouches":   {release("kubelet", "/kubelet", "", ""), new(*nodeimage.SpecError), "nothing vouches for the published kubelet v1.36.3"},
-		"not there":         {release("x", "/x", "", "x"), new(*nodeimage.NetworkError), "/x: the server answered 404 Not Found"},
-		"truncated":         {release("kubelet", "/short/kubelet", "", "kubelet"), new(*nodeimage.NetworkError), "unexpected EOF"},
-		"truncated archive": {release("ctr", "/short/containerd.tar.gz", "bin/ctr", archive), new(*nodeimage.NetworkError), "unexpected EOF"},
-		"no such member":    {release("runc", "/c/containerd.tar.gz", "bin/runc", archive), new(error), "bin/runc is not in it"},
+		"program":        {release("kubelet", "/kubelet", "", "kubelet"), nil, "kubelet"},
+		"archive":        {release("ctr", "/c/containerd.tar.gz", "bin/ctr", archive), nil, "ctr"},
+		"wrong content":  {release("kubelet", "/bad/kubelet", "", "kubelet"), new(*nodeimage.ChecksumError), "sha256"},
+		"wrong archive":  {release("ctr", "/tampered/containerd.tar.gz", "bin/ctr", archive), new(*nodeimage.ChecksumError), "sha256"},
+		"unverifiable":   {release("kubelet", "/kubelet", "", ""), new(*nodeimage.SpecError), "cannot verify the release of kubelet v1.36.3"},
+		"not there":      {release("x", "/x", "", "x"), new(*nodeimage.NetworkError), "404 Not Found"},
+		"no such member": {release("runc", "/c/containerd.tar.gz", "bin/runc", archive), new(error), "bin/runc is not in it"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFetching(t, files)
@@ -80,7 +76,7 @@ type fetching struct {
 func newFetching(t *testing.T, files map[string]string) *fetching {
 	t.Helper()
 	s := newUpstream(t, files)
-	b, err := newBuilder(t.Context(), &nodeimage.Recipe{Env: nodeimage.Env{HTTP: s.Client()}.WithDefaults()}, Options{CacheDir: t.TempDir()})
+	b, err := newBuilder(t.Context(), &nodeimage.Recipe{Env: nodeimage.Env{HTTP: s.Client()}.WithDefaults()}, Options{CacheDir: t.TempDir(), Downloads: &download.Client{HTTP: s.Client()}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -133,40 +129,28 @@ func TestArchiveIsDownloadedOnce(t *testing.T) {
 	}
 }
 
-func TestDownloadUnreachable(t *testing.T) {
-	f := newFetching(t, nil)
-	f.s.Close()
-	_, err := f.get(release("x", "/x", "", "x"))
-	var network *nodeimage.NetworkError
-	if !errors.As(err, &network) {
-		t.Errorf("got %v", err)
-	}
-}
-
-func TestRedirectMustKeepTLS(t *testing.T) {
-	f := newFetching(t, map[string]string{"/ok": "x"})
-	f.s.Config.Handler = http.RedirectHandler("http://plain.example/x", http.StatusFound)
-	_, err := f.get(release("x", "/x", "", "x"))
-	if err == nil || !strings.Contains(err.Error(), "not https") {
-		t.Errorf("got %v", err)
-	}
-}
-
 func TestFindSum(t *testing.T) {
 	sum, other := sumOf("kubelet"), sumOf("other")
-	for name, c := range map[string]struct{ text, want string }{
-		"named":         {other + "  other\n" + sum + "  kubelet\n", sum},
-		"binary":        {sum + " *kubelet\n", sum},
-		"in a folder":   {sum + "  ./bin/kubelet\n", sum},
-		"empty":         {"", ""},
-		"of another":    {other + "  other\n", ""},
-		"of any":        {sum + "\n", ""}, // without a name
-		"not a sum":     {sum[1:] + "  kubelet\n", ""},
-		"longer name":   {sum + "  kubelet.exe\n", ""},
-		"name too much": {sum + "  kubelet kubelet\n", ""},
+	want := "sha256:" + sum
+	for name, c := range map[string]struct {
+		text, want string
+		signed     bool
+	}{
+		"named":          {text: other + "  other\n" + sum + "  kubelet\n", want: want},
+		"binary":         {text: sum + " *kubelet\n", want: want},
+		"in a directory": {text: sum + "  ./bin/kubelet\n", want: want},
+		"bare":           {text: sum, want: want},
+		"sha512":         {text: sum + other + "  kubelet\n", want: "sha512:" + sum + other},
+		"bare, signed":   {text: sum + "\n", signed: true},
+		"empty":          {},
+		"of another":     {text: other + "  other\n"},
+		"not a sum":      {text: sum[1:] + "  kubelet\n"},
+		"a login page":   {text: "<html>"},
+		"longer name":    {text: sum + "  kubelet.exe\n"},
+		"name too much":  {text: sum + "  kubelet kubelet\n"},
 	} {
-		got, err := findSum(c.text, "kubelet")
-		if got != c.want || (err == nil) != (c.want != "") {
+		got, err := findSum(c.text, "kubelet", c.signed)
+		if got.String() != c.want || (err == nil) != (c.want != "") {
 			t.Errorf("%s: got %q, %v", name, got, err)
 		}
 	}

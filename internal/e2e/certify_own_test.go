@@ -1,0 +1,66 @@
+package e2e
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/kluster-project/kluster/e2e/certify"
+	"github.com/kluster-project/kluster/internal/cluster/suiteimages"
+	"github.com/kluster-project/kluster/internal/download"
+	"github.com/kluster-project/kluster/internal/status"
+	nodeimage "github.com/kluster-project/kluster/node-image"
+	"github.com/kluster-project/kluster/node-image/build"
+)
+
+// BuildOptions are those of a host that does not download from upstream.
+func (*fakeClusters) BuildOptions(context.Context, status.Step) (build.Options, error) {
+	off, err := download.ParseUpstream("off")
+	return build.Options{Downloads: &download.Client{Upstream: off}}, err
+}
+
+// holding are clusters with internet access whose nodes hold some images.
+type holding struct {
+	Clusters
+	placed []suiteimages.Placed
+}
+
+func (holding) BuildOptions(context.Context, status.Step) (build.Options, error) {
+	return build.Options{Downloads: &download.Client{}}, nil
+}
+func (holding) PrepareConformance(context.Context, string) error { return nil }
+func (h holding) ConformanceImages(context.Context, string) ([]suiteimages.Placed, error) {
+	return h.placed, nil
+}
+
+func TestCertifyingAnOwnCluster(t *testing.T) {
+	const pause = "registry.k8s.io/pause:3.10.2"
+	for name, c := range map[string]struct {
+		pause suiteimages.Placed
+		want  string
+	}{
+		"upstream's images": {suiteimages.Placed{Ref: pause, Upstream: certify.Published(pause)}, ""},
+		"a stand-in":        {suiteimages.Placed{Ref: pause, StandIn: "compiled"}, "no certification with stand-ins"},
+		"a mirror's image":  {suiteimages.Placed{Ref: pause, Upstream: "sha256:1"}, "upstream published it as"},
+		"a missing image":   {suiteimages.Placed{Ref: "other"}, "no node lists upstream's image of " + pause},
+	} {
+		wanted, err := nodeimage.ConformanceImages("v1.37.3")
+		if err != nil {
+			t.Fatal(err)
+		}
+		placed := []suiteimages.Placed{c.pause}
+		for _, img := range wanted {
+			if img.Ref != pause {
+				placed = append(placed, suiteimages.Placed{Ref: img.Ref, Upstream: cmp.Or(certify.Published(img.Ref), "sha256:2")})
+			}
+		}
+		r := (&Runner{Clusters: holding{placed: placed}}).newRun(Options{Certification: &Certification{}})
+		r.version, r.clusters = "v1.37.3", []*target{{exec: func(context.Context, string, []string, io.Writer) error { return nil }}}
+		err = cmp.Or(r.refuseUnproven(t.Context()), r.placeImages(t.Context(), nil), r.unproven())
+		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s: got %v, want %q", name, err, c.want)
+		}
+	}
+}
