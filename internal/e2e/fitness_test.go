@@ -15,7 +15,6 @@ import (
 	"github.com/kluster-project/kluster/e2e/certify"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/status"
 )
 
 // unfit is an API of some version, with these nodes.
@@ -134,21 +133,6 @@ func TestTheUnfitIsRefusedFirst(t *testing.T) {
 				t.Errorf("%s is there", opt.Dir)
 			}
 		})
-	}
-}
-
-func TestSuiteVersion(t *testing.T) {
-	for server, want := range map[string]string{
-		"v1.36.3": "v1.36.3", "v1.36.3+k3s1": "v1.36.3", "v1.36.1-eks-1": "v1.36.8", "v1.35.9": "v1.35.12", "v1.38.0-alpha.1": "", "odd": "",
-	} {
-		told := &notes{Reporter: status.Discard}
-		got, err := (&Runner{Reporter: told}).newRun(Options{}).suiteVersion(&target{name: "c"}, server)
-		if got != want || (err == nil) != (want != "") {
-			t.Errorf("%s: %q, %v", server, got, err)
-		}
-		if another := want != "" && !strings.HasPrefix(server, want); another != (len(told.texts) == 1) {
-			t.Errorf("%s: told %q", server, told.texts)
-		}
 	}
 }
 

@@ -46,9 +46,15 @@ func TestSuiteVersion(t *testing.T) {
 	r.suite.Program = plan.Own
 	for server, want := range map[string]string{
 		"v1.36.3+k3s1": "v1.36.3", "v1.36.1-gke.100": "v1.36.1", "v1.38.0-rc.1": "v1.38.0-rc.1", "v1.38.0-alpha.0.7+0123abcd": "v1.38.0-alpha.0.7+0123abcd",
+		"v1.20.0": "", "odd": "",
 	} {
-		if got, err := r.suiteVersion(&target{}, server); got != want || err != nil {
+		if got, err := r.suiteVersion(&target{}, server); got != want || (err == nil) != (want != "") {
 			t.Errorf("%s: got %s, %v", server, got, err)
+		}
+	}
+	for version, want := range map[string]string{"v1.36.1": "v1.36.3", "v1.36.3": "", "v1.38.0": ""} {
+		if got := samePatchLine(version); got != want {
+			t.Errorf("the substitute for %s is %q, want %q", version, got, want)
 		}
 	}
 }

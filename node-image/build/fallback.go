@@ -143,7 +143,7 @@ func (b *builder) announceGraphs() {
 	var names []string
 	var estimate time.Duration
 	for _, g := range b.r.Graphs {
-		if len(g.Packages) > 0 && !b.isCompiled("build-"+g.Name, goBuildInputs{g, b.r.Toolchain, b.r.Arch}) {
+		if len(g.Packages) > 0 && !b.isCompiled("build-"+g.Name, b.inputsOf(g)) {
 			names, estimate = append(names, g.Name), estimate+b.clock.estimate("build-"+g.Name)
 		}
 	}

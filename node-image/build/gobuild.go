@@ -25,12 +25,17 @@ const moduleProxy = "the Go module proxy"
 type goBuildInputs struct {
 	Graph    nodeimage.GraphInput
 	Go, Arch string
+	OS       string `json:",omitempty"`
+}
+
+func (b *builder) inputsOf(g nodeimage.GraphInput) goBuildInputs {
+	return goBuildInputs{g, b.r.Toolchain, b.r.Arch, b.r.OS}
 }
 
 // goBuild builds a graph's programs; the folder holds them by name. builder is
 // where graphs with cgo are built.
 func (b *builder) goBuild(ctx context.Context, g *nodeimage.GraphInput, builder v1.Image) (string, error) {
-	return b.step(ctx, "build-"+g.Name, goBuildInputs{*g, b.r.Toolchain, b.r.Arch}, func(dir string) error {
+	return b.step(ctx, "build-"+g.Name, b.inputsOf(*g), func(dir string) error {
 		if g.CGO {
 			return b.sandboxBuild(ctx, g, builder, dir)
 		}

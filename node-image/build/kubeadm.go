@@ -19,6 +19,7 @@ func (b *builder) askKubeadm(ctx context.Context) error {
 		return nil
 	}
 	only := *b
+	only.carried = nil
 	only.r = &nodeimage.Recipe{
 		Arch: b.r.Arch, Env: b.r.Env, Base: b.r.Base, Programs: []nodeimage.Program{*kubeadm},
 		Roots: slices.DeleteFunc(slices.Clone(b.r.Roots), func(r nodeimage.Root) bool { return r.Name != nodeRoot }),

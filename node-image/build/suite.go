@@ -295,7 +295,7 @@ func (s *suiteBuild) testProgram(ctx context.Context, name, pkg string, source m
 	inputs := struct {
 		goBuildInputs
 		Source map[string][]byte `json:",omitempty"`
-	}{goBuildInputs{graph, s.r.Toolchain, s.r.Arch}, source}
+	}{s.inputsOf(graph), source}
 	dir, err := s.step(ctx, testStep(name), inputs, func(dir string) error {
 		s.announce([]string{name}, s.clock.estimate(testStep(name)))
 		return s.compileTests(ctx, &graph, filepath.Join(dir, name), source)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
 	"github.com/kluster-project/kluster/internal/cluster/images"
+	"github.com/kluster-project/kluster/internal/download"
 	"github.com/kluster-project/kluster/internal/nodespec"
 	"github.com/kluster-project/kluster/internal/registries"
 	"github.com/kluster-project/kluster/internal/status"
@@ -50,10 +51,10 @@ func TestFindImage(t *testing.T) {
 		says  string // in a note or the error
 	}{
 		"its own":                    {map[string]nodespec.Manifest{other: made, wanted.Ref(): made}, nil, "", wanted.Ref(), ""},
-		"of another release":         {map[string]nodespec.Manifest{other: made}, nil, "", other, "which the engine holds"},
+		"of another release":         {map[string]nodespec.Manifest{other: made}, nil, "", other, "another release of kluster built"},
 		"with a program of a user's": {map[string]nodespec.Manifest{other: own}, nil, "engine", "", "no such node image"},
 		"another Kubernetes":         {map[string]nodespec.Manifest{other: older}, nil, "engine", "", "no such node image"},
-		"with a registry's program":  {map[string]nodespec.Manifest{other: registry}, []string{registries.Component}, "engine", other, "which the engine holds"},
+		"with a registry's program":  {map[string]nodespec.Manifest{other: registry}, []string{registries.Component}, "engine", other, "another release of kluster built"},
 		"without that":               {map[string]nodespec.Manifest{other: made}, []string{registries.Component}, "engine", "", "no such node image"},
 		"no registry":                {nil, nil, "registry", "", "no such node image"},
 	} {
@@ -85,7 +86,12 @@ func TestImagesComeFromARegistry(t *testing.T) {
 	to := install(t)
 	to.Repository = repository
 	t.Setenv("PATH", t.TempDir()) // no Go
-	ref, err := images.New(to.Manager.Manager).FindImage(t.Context(), images.Options{Runtimes: []string{"cri-o"}}, "", status.Discard)
+	to.LookupEnv = func(name string) (string, bool) { return map[string]string{download.OfflineVariable: "1"}[name], true }
+	if ref, err := images.New(to.Manager.Manager).FindImage(t.Context(), images.Options{Runtimes: []string{"cri-o"}}, "", status.Discard); err == nil {
+		t.Errorf("%s was pulled in offline mode", ref)
+	}
+	to.LookupEnv = nil
+	ref, err := images.New(to.Manager.Manager).EnsureImage(t.Context(), images.Options{Runtimes: []string{"cri-o"}}, status.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}

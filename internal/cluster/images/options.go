@@ -107,16 +107,15 @@ func (r *request) refs(ctx context.Context, unavailable []string) ([]string, err
 	return refs, nil
 }
 
-// SpecOf returns the request that a node image answers.
-func SpecOf(m nodespec.Manifest) Options {
-	return Options{Kubernetes: m.Kubernetes, Arch: m.Arch, Runtimes: m.Runtimes, Extra: ExtraOf(m), Conformance: HasConformance(m)}
-}
-
-// CurrentRefs are the names that this kluster would give an image with the content of manifest.
+// CurrentRefs are the names that this kluster gives images with the version and runtimes of manifest.
 func (m *Manager) CurrentRefs(ctx context.Context, manifest nodespec.Manifest) ([]string, error) {
-	r, err := m.newRequest(ctx, SpecOf(manifest), status.Discard)
+	spec := Options{Kubernetes: manifest.Kubernetes, Arch: manifest.Arch, Runtimes: manifest.Runtimes, Extra: ExtraOf(manifest)}
+	r, err := m.newRequest(ctx, spec, status.Discard)
 	if err != nil {
 		return nil, err
 	}
-	return r.refs(ctx, manifest.Unavailable)
+	plain, err := r.refs(ctx, manifest.Unavailable)
+	r.spec.Conformance = true
+	conformance, _ := r.refs(ctx, manifest.Unavailable) // not every version has test images
+	return append(plain, conformance...), err
 }

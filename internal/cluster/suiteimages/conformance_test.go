@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
+	"github.com/kluster-project/kluster/internal/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -103,4 +104,17 @@ func FuzzParseImages(f *testing.F) {
 			t.Errorf("both %v and %v", images, err)
 		}
 	})
+}
+
+func TestOnlyUpstreamsIDIsNotAStandIn(t *testing.T) {
+	placed := []Placed{
+		{Ref: "a", ID: "sha256:1", StandIn: "s"}, {Ref: "a", ID: "1", StandIn: "s"}, {Ref: "a", ID: "sha256:2", StandIn: "s"}, {Ref: "b", ID: "sha256:1", StandIn: "s"},
+	}
+	markUpstream(placed, []nodespec.ImageRecord{{Ref: "a", ID: "sha256:1", Upstream: "sha256:9"}, {Ref: "b"}})
+	want := []Placed{
+		{Ref: "a", ID: "sha256:1", Upstream: "sha256:9"}, {Ref: "a", ID: "1", Upstream: "sha256:9"}, {Ref: "a", ID: "sha256:2", StandIn: "s"}, {Ref: "b", ID: "sha256:1", StandIn: "s"},
+	}
+	if diff := cmp.Diff(want, placed); diff != "" {
+		t.Error(diff)
+	}
 }
