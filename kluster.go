@@ -153,7 +153,11 @@ func (e *Engine) Create(ctx context.Context, opt CreateOptions) (*Cluster, error
 	if err != nil {
 		return nil, err
 	}
-	if e.manager.HostCluster() == nil {
+	host, err := e.manager.Provider.Host(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if host.SharesKernel {
 		if err := doctor.RaiseInotify(e.log); err != nil {
 			return nil, err
 		}

@@ -171,7 +171,7 @@ func runCreate(ctx context.Context, a *app, opts *createOptions) error {
 		return a.dryRun(ctx, clusters, options, opts.output.Value)
 	}
 	step = stepOf(ctx, "inotify")
-	err = a.RaiseInotify()
+	err = a.RaiseInotify(ctx)
 	step.EndWith(err)
 	if err != nil {
 		return err

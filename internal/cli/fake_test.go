@@ -75,6 +75,7 @@ func (fakeEngine) Host(context.Context) (provider.Host, error) {
 	return provider.Host{
 		Engine: "Fake Engine 1.0", APIVersion: "1.48", Local: true, Endpoint: "fake:", CPUs: 4, Memory: 16 << 30,
 		CgroupVersion: 2, StorageDriver: "overlay2", DataRoot: "/data", DataFree: free,
+		SharesKernel: os.Getenv("FAKE_ENGINE") != "vm",
 	}, nil
 }
 

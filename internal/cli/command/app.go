@@ -31,6 +31,7 @@ type App struct {
 	display  *status.Display
 	unsay    func() // the display tells of interruptions until then
 	clusters Clusters
+	engine   provider.Provider // that of clusters
 }
 
 // NewApp gives what commands share, for these streams.
@@ -131,6 +132,7 @@ func (a *App) Reach(ctx context.Context) (Clusters, error) {
 	if err != nil {
 		return nil, err
 	}
+	a.engine = p
 	return a.Deps.Clusters(p, a.Reporter())
 }
 
@@ -155,13 +157,17 @@ func (a *App) undoOverdue(ctx context.Context) {
 	}
 }
 
-// RaiseInotify tells what was raised as any other line of talk.
-func (a *App) RaiseInotify() error {
-	if a.Deps.RaiseInotify == nil || a.InHostCluster() {
-		return nil
+// RaiseInotify raises the host's inotify limits if the nodes run on its kernel, and reports it.
+func (a *App) RaiseInotify(ctx context.Context) error {
+	if _, err := a.Manager(ctx); err != nil || a.Deps.RaiseInotify == nil {
+		return err
+	}
+	host, err := a.engine.Host(ctx)
+	if err != nil || !host.SharesKernel {
+		return err
 	}
 	var told strings.Builder
-	err := a.Deps.RaiseInotify(&told)
+	err = a.Deps.RaiseInotify(&told)
 	if told.Len() > 0 {
 		a.Reporter().Note("%s", told.String())
 	}

@@ -137,7 +137,7 @@ func runE2EMatrix(ctx context.Context, a *app, opts *e2eMatrixOptions) error {
 	if opts.dryRun {
 		return a.printMatrixPlan(ctx, r, opts, m)
 	}
-	if err := a.RaiseInotify(); err != nil {
+	if err := a.RaiseInotify(ctx); err != nil {
 		return err
 	}
 	m.Show = a.showSpecs

@@ -312,7 +312,7 @@ func runE2E(ctx context.Context, a *app, opts *e2eRunOptions) error {
 		return err
 	}
 	if opts.create && !opts.dryRun {
-		if err := a.RaiseInotify(); err != nil {
+		if err := a.RaiseInotify(ctx); err != nil {
 			return err
 		}
 	}

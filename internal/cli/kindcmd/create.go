@@ -68,7 +68,7 @@ func (a *app) create(ctx context.Context, opts *createOptions) error {
 	if err != nil {
 		return err
 	}
-	if err := a.RaiseInotify(); err != nil {
+	if err := a.RaiseInotify(ctx); err != nil {
 		return err
 	}
 	made, err := clusters.Create(ctx, create.Options{
