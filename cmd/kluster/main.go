@@ -6,6 +6,7 @@ import (
 	"context"
 	"os"
 	"os/user"
+	"runtime"
 
 	"github.com/kluster-project/kluster/internal/cli"
 	"github.com/kluster-project/kluster/internal/cli/command"
@@ -19,9 +20,10 @@ func main() {
 	os.Exit(code)
 }
 
-// setHome gives HOME to those who were started without: by cloud-init, say.
+// setHome sets HOME if it is unset, as under cloud-init. On Windows that would change where
+// kubectl looks for its configuration.
 func setHome() {
-	if me, err := user.Current(); err == nil && os.Getenv("HOME") == "" {
+	if me, err := user.Current(); err == nil && os.Getenv("HOME") == "" && runtime.GOOS != "windows" {
 		_ = os.Setenv("HOME", me.HomeDir) // which fails only for names
 	}
 }

@@ -5,7 +5,10 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/http"
 	"strings"
+	"sync/atomic"
+	"time"
 
 	"github.com/google/go-containerregistry/pkg/name"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
@@ -21,6 +24,10 @@ type Registry struct {
 	repo name.Repository
 	// Login is the user's for Host; the zero value is anonymous.
 	Login provider.Credentials
+	// Fetch downloads a blob of the repository. Image and Output need it.
+	Fetch func(ctx context.Context, blob v1.Hash) (io.ReadCloser, error)
+
+	scheme atomic.Pointer[string] // of the last request for a manifest
 }
 
 // NewRegistry names a repository, "ghcr.io/kluster-project/node".
@@ -36,6 +43,21 @@ func (r *Registry) String() string { return r.repo.Name() }
 
 // Host is the registry's name, "ghcr.io".
 func (r *Registry) Host() string { return r.repo.RegistryStr() }
+
+// URL is the registry's server. It is known once Image or Output has found something, because
+// a private registry may use either scheme.
+func (r *Registry) URL() string { return *r.scheme.Load() + "://" + r.Host() }
+
+// RoundTrip records the scheme that the registry answers on.
+func (r *Registry) RoundTrip(req *http.Request) (*http.Response, error) {
+	if req.URL.Host == r.Host() && strings.Contains(req.URL.Path, "/manifests/") {
+		r.scheme.Store(&req.URL.Scheme)
+	}
+	return remote.DefaultTransport.RoundTrip(req)
+}
+
+// manifestTime limits the wait for a registry that accepts connections but does not answer.
+const manifestTime = 30 * time.Second
 
 // tagOf is the tag by which an image or an output lies in a repository.
 func tagOf(ref string) string { return ref[strings.LastIndexByte(ref, ':')+1:] }
@@ -74,7 +96,9 @@ func (r *Registry) Output(ctx context.Context, output string) (out Output, ok bo
 
 // manifest is nil if there is none.
 func (r *Registry) manifest(ctx context.Context, ref string) (*v1.Manifest, []byte, error) {
-	d, err := remote.Get(r.repo.Tag(tagOf(ref)), r.options(ctx)...)
+	ctx, cancel := context.WithTimeout(ctx, manifestTime)
+	defer cancel()
+	d, err := remote.Get(r.repo.Tag(tagOf(ref)), append(r.options(ctx), remote.WithTransport(r))...)
 	if provider.NotPublished(err, r.Login == provider.Credentials{}) {
 		return nil, nil, nil
 	}
@@ -91,11 +115,7 @@ type registryBlobs struct {
 }
 
 func (b registryBlobs) blob(digest v1.Hash) (io.ReadCloser, error) {
-	l, err := remote.Layer(b.repo.Digest(digest.String()), b.options(b.ctx)...)
-	if err != nil {
-		return nil, err
-	}
-	return l.Compressed()
+	return b.Fetch(b.ctx, digest)
 }
 
 func (b registryBlobs) text(digest v1.Hash) ([]byte, error) {

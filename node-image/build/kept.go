@@ -94,10 +94,11 @@ func noteOf(dir, ref string) (string, error) {
 // errUnpublished ends the making of an output that nobody has published.
 var errUnpublished = errors.New("it is not published")
 
-// publishedOutput brings an output that is not here, "" if it cannot be had.
-func publishedOutput(ctx context.Context, c *cache.Store, step string, opts Options) string {
+// publishedOutput pulls an output into the cache. It returns "" if the output must be built
+// instead; only a checksum mismatch is an error.
+func publishedOutput(ctx context.Context, c *cache.Store, step string, opts Options) (string, error) {
 	if opts.Published == nil {
-		return ""
+		return "", nil
 	}
 	dir, err := c.Get(ctx, step, func(dir string) error {
 		found, err := opts.Published(ctx, step, dir)
@@ -106,13 +107,13 @@ func publishedOutput(ctx context.Context, c *cache.Store, step string, opts Opti
 		}
 		return err
 	})
-	if err == nil {
-		return dir
+	if err == nil || errors.As(err, new(*nodeimage.ChecksumError)) {
+		return dir, err
 	}
 	if !errors.Is(err, errUnpublished) && ctx.Err() == nil {
 		slog.Warn("cannot pull the published artifact; building it instead", "name", step, "error", err)
 	}
-	return ""
+	return "", nil
 }
 
 // imageSet is some container images, by name, with their inputs pinned.
@@ -189,7 +190,7 @@ func (s imageSet) kept(ctx context.Context, refs []string, opts Options) (*Archi
 	}
 	dir, err := outputs.Find(name, func(dir string) bool { return len(recordsOf(dir, refs)) == len(refs) })
 	if dir == "" && err == nil {
-		dir = publishedOutput(ctx, outputs, name, opts)
+		dir, err = publishedOutput(ctx, outputs, name, opts)
 	}
 	if dir == "" || err != nil {
 		return nil, err

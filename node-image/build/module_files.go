@@ -109,8 +109,8 @@ func (b *builder) moduleFiles(ctx context.Context, g *nodeimage.GraphInput, of, 
 	}
 	step := cache.OutputName(name, inputs)
 	if !cache.IsMade(b.cache.Path(step)) {
-		if dir := publishedOutput(ctx, b.cache, step, b.opts); dir != "" {
-			return dir, nil
+		if dir, err := publishedOutput(ctx, b.cache, step, b.opts); dir != "" || err != nil {
+			return dir, err
 		}
 	}
 	return b.step(ctx, name, inputs, func(dir string) error {

@@ -106,6 +106,29 @@ func (b *builder) pullLayer(ctx context.Context, ref string, layer v1.Descriptor
 	return openLayer(dir)
 }
 
+// Blobs downloads blobs of the image ref into the cache in parallel, and returns their files.
+// The cache must be in use (cache.UseCache).
+func Blobs(ctx context.Context, ref string, blobs []v1.Descriptor, opts Options) ([]string, error) {
+	b, err := newBuilder(ctx, &nodeimage.Recipe{}, opts)
+	if err != nil {
+		return nil, err
+	}
+	files := make([]string, len(blobs))
+	end := b.transfers.hold()
+	g, ctx := errgroup.WithContext(ctx)
+	for i, blob := range blobs {
+		g.Go(func() (err error) {
+			files[i], err = b.downloadOnce(ctx, cache.OutputName("download-blob", blob.Digest), blob.Size, func(to string, progress download.Progress) error {
+				return b.opts.Downloads.Blob(ctx, ref, blob, to, progress)
+			})
+			return err
+		})
+	}
+	err = g.Wait()
+	end(err)
+	return files, err
+}
+
 // unpackLayer stores a compressed layer in dir, and returns its diff ID.
 func unpackLayer(packed, dir string) (v1.Hash, error) {
 	f, err := os.Open(packed)

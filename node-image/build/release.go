@@ -40,17 +40,20 @@ func (b *builder) published(ctx context.Context, prog *nodeimage.Program) (strin
 // download returns the cached file at url, which inputs identify. expected is only called
 // if the file must be downloaded.
 func (b *builder) download(ctx context.Context, url string, inputs any, expected func() (digest.Digest, error)) (string, error) {
-	const name = "file"
-	output := cache.OutputName("download-"+path.Base(url), inputs)
-	dir, err := b.cache.Get(ctx, output, func(dir string) error {
+	return b.downloadOnce(ctx, cache.OutputName("download-"+path.Base(url), inputs), 0, func(to string, progress download.Progress) error {
 		want, err := expected()
 		if err != nil {
 			return err
 		}
-		err = b.transfers.run(0, func(progress download.Progress) error {
-			return b.opts.Downloads.File(ctx, url, want, b.resumable(output), progress)
-		})
-		if err != nil {
+		return b.opts.Downloads.File(ctx, url, want, to, progress)
+	})
+}
+
+// downloadOnce returns the file that transfer writes, as an output of the cache.
+func (b *builder) downloadOnce(ctx context.Context, output string, size int64, transfer func(to string, progress download.Progress) error) (string, error) {
+	const name = "file"
+	dir, err := b.cache.Get(ctx, output, func(dir string) error {
+		if err := b.transfers.run(size, func(progress download.Progress) error { return transfer(b.resumable(output), progress) }); err != nil {
 			return err
 		}
 		return os.Rename(b.resumable(output), filepath.Join(dir, name))

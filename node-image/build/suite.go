@@ -99,11 +99,11 @@ func makeSuite(ctx context.Context, spec nodeimage.Spec, main map[string][]byte,
 		s, err := openSuite(dir)
 		return err == nil && s.Kubernetes == x.R.Kubernetes && s.OS == x.R.OS && cmp.Or(s.Arch, x.R.Arch) == x.R.Arch
 	})
+	if dir == "" && err == nil {
+		dir, err = publishedOutput(ctx, outputs, output, opts)
+	}
 	if err != nil {
 		return Suite{}, err
-	}
-	if dir == "" {
-		dir = publishedOutput(ctx, outputs, output, opts)
 	}
 	if dir != "" {
 		return openSuite(dir)

@@ -53,8 +53,11 @@ func (t *transfers) run(size int64, transfer func(download.Progress) error) erro
 	return err
 }
 
+// worthShowing keeps manifests and other small files from getting a line of their own.
+const worthShowing = 16 << 10
+
 func (t *transfers) show() {
-	if t.done == 0 {
+	if t.done == 0 || t.step == nil && t.total < worthShowing {
 		return
 	}
 	if t.step == nil {

@@ -2,11 +2,15 @@ package bundles
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"net/http/httptest"
 	"runtime"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 
 	fakeregistry "github.com/google/go-containerregistry/pkg/registry"
@@ -113,5 +117,46 @@ func TestImagesComeFromARegistry(t *testing.T) {
 	}
 	if _, err := to.PushBundle(t.Context(), bytes.NewReader(data), int64(len(data)), "Not A Name"); err == nil {
 		t.Error("a repository of no form was taken")
+	}
+}
+
+// TestPullsSurviveFaultsButNotWrongBytes breaks the first or every download of each blob.
+func TestPullsSurviveFaultsButNotWrongBytes(t *testing.T) {
+	var corrupt, faulty atomic.Bool
+	var seen sync.Map
+	registry := fakeregistry.New(fakeregistry.Logger(slog.NewLogLogger(slog.DiscardHandler, 0)))
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet && strings.Contains(r.URL.Path, "/blobs/") {
+			if corrupt.Load() {
+				fmt.Fprint(w, "wrong bytes")
+				return
+			}
+			if _, again := seen.LoadOrStore(r.URL.Path, true); faulty.Load() && !again {
+				w.Header().Set("Content-Length", "1000") // and none of them arrive
+				return
+			}
+		}
+		registry.ServeHTTP(w, r)
+	}))
+	defer server.Close()
+	from, to := install(t), install(t)
+	to.Repository = strings.TrimPrefix(server.URL, "http://") + "/kluster/node"
+	data := saved(t, from)
+	if _, err := from.PushBundle(t.Context(), bytes.NewReader(data), int64(len(data)), to.Repository); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", t.TempDir()) // no Go
+	find := func() error {
+		_, err := images.New(to.Manager.Manager).FindImage(t.Context(), images.Options{Runtimes: []string{"cri-o"}}, "", status.Discard)
+		return err
+	}
+	corrupt.Store(true)
+	if err := find(); !errors.As(err, new(*download.ChecksumError)) {
+		t.Errorf("wrong bytes: %v", err)
+	}
+	corrupt.Store(false)
+	faulty.Store(true)
+	if err := find(); err != nil {
+		t.Errorf("broken connections: %v", err)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/nodespec"
 	"github.com/kluster-project/kluster/internal/status"
 	nodeimage "github.com/kluster-project/kluster/node-image"
+	"github.com/kluster-project/kluster/node-image/cache"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -159,7 +160,7 @@ func (r *request) pulled(ctx context.Context) (*found, error) {
 	if r.opts.Offline || r.spec.Source != nodeimage.SourceAuto {
 		return nil, nil
 	}
-	registry, err := r.imageRegistry(ctx)
+	registry, err := r.openRepository(ctx, r.step)
 	if registry == nil || err != nil {
 		return nil, err
 	}
@@ -167,11 +168,21 @@ func (r *request) pulled(ctx context.Context) (*found, error) {
 	if err != nil {
 		return nil, err
 	}
+	release, err := cache.UseCache(ctx, r.CacheDir)
+	if err != nil {
+		return nil, err
+	}
 	for _, ref := range refs {
-		if img, ok, err := registry.Image(ctx, ref); ok || err != nil {
-			return &found{ref: ref, content: img, registry: registry.String()}, err
+		img, ok, err := registry.Image(ctx, ref)
+		if ok {
+			return &found{ref: ref, content: img, registry: registry, release: release}, nil
+		}
+		if err != nil {
+			release()
+			return nil, err
 		}
 	}
+	release()
 	return nil, nil
 }
 

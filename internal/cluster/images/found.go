@@ -15,8 +15,8 @@ type found struct {
 	ref     string
 	another bool     // it is of another release
 	content v1.Image // nil if the engine holds it
-	// registry is where the content comes from, "" for this machine's cache.
-	registry string
+	// registry is where the content comes from, nil for the cache.
+	registry *repository
 	// release lets go of the cache; nil if nothing of it is used.
 	release func()
 }
@@ -33,14 +33,18 @@ func (m *Manager) load(ctx context.Context, f *found, step status.Step) error {
 	if f.content == nil {
 		return nil
 	}
-	title := "loading into the engine"
-	if f.registry != "" {
-		title = "pulling from " + f.registry
+	if f.registry != nil {
+		pull := step.Step("pulling from "+f.registry.String(), 0)
+		f.registry.to = pull
+		err := f.registry.prefetch(ctx, f.content)
+		if pull.End(err); err != nil {
+			return err
+		}
 		if err := build.NoteImage(m.CacheDir, f.ref); err != nil {
 			return err
 		}
 	}
-	load := step.Step(title, 0)
+	load := step.Step("loading into the engine", 0)
 	err := m.ImageStore().LoadImage(ctx, f.ref, f.content, load.Progress)
 	load.End(err)
 	return err

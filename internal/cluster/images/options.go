@@ -37,7 +37,9 @@ func (m *Manager) BuildOptions(ctx context.Context, step status.Step) (build.Opt
 	opts.Downloads.HubMirrors, opts.Downloads.Login = host.HubMirrors, m.login
 	opts.Arch, opts.Offline = host.Arch, opts.Downloads.Offline
 	if !opts.Offline {
-		opts.Published = m.PublishedOutput
+		opts.Published = func(ctx context.Context, name, dir string) (bool, error) {
+			return m.publishedOutput(ctx, name, dir, step)
+		}
 	}
 	opts.Pins, err = m.pins()
 	return opts, err
