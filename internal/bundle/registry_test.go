@@ -2,8 +2,10 @@ package bundle
 
 import (
 	"bytes"
+	"context"
 	"io"
 	"log/slog"
+	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -41,6 +43,17 @@ func TestARegistryGivesWhatABundleHad(t *testing.T) {
 	r, err := NewRegistry(strings.TrimPrefix(server.URL, "http://") + "/team/kluster")
 	if err != nil {
 		t.Fatal(err)
+	}
+	r.Fetch = func(ctx context.Context, blob v1.Hash) (io.ReadCloser, error) {
+		req, err := http.NewRequestWithContext(ctx, http.MethodGet, r.URL()+"/v2/team/kluster/blobs/"+blob.String(), nil)
+		if err != nil {
+			return nil, err
+		}
+		resp, err := server.Client().Do(req)
+		if err != nil {
+			return nil, err
+		}
+		return resp.Body, nil
 	}
 	data, images := bundle(t)
 	b, err := Open(bytes.NewReader(data), int64(len(data)))

@@ -84,6 +84,11 @@ func runBuildNodeImage(ctx context.Context, a *app, opts *buildNodeImageOptions)
 	if err != nil {
 		return err
 	}
+	if spec.Kubernetes != "" {
+		if spec.Kubernetes, err = a.ResolveVersion(spec.Kubernetes); err != nil {
+			return err
+		}
+	}
 	clusters, err := a.Manager(ctx)
 	if err != nil {
 		return err

@@ -95,6 +95,11 @@ func runBundleSave(ctx context.Context, a *app, opts *bundleOptions) error {
 	if err != nil {
 		return fmt.Errorf("finding kluster's own program: %w", err)
 	}
+	for i, version := range opts.versions {
+		if opts.versions[i], err = a.ResolveVersion(version); err != nil {
+			return err
+		}
+	}
 	save := bundles.SaveOptions{
 		Kubernetes: opts.versions, Runtimes: opts.runtimes, Arch: opts.arch.Value, E2E: !opts.noE2E, Source: suite.SourceFor, Addons: opts.addons,
 		Program: self, Version: thisVersion(),
