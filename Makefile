@@ -179,6 +179,7 @@ integration-all: ## run all specs, the long ones too
 .PHONY: smoke
 smoke: build ## run a dozen of Kubernetes' own conformance specs on a cluster made for them
 	rm -rf bin/e2e-smoke
+	$(KLUSTER) build node-image --conformance # this checkout's, not an older one that the engine has
 	$(KLUSTER) e2e run --suite smoke --create --report-dir bin/e2e-smoke
 
 .PHONY: upstream

@@ -66,7 +66,7 @@ const intro = `# Configuration file
 
 ` + "`kluster create --config FILE`" + ` reads this file, or kind's. For editors there is a [JSON schema](../configs/schema.json), for a start [examples](../configs/examples). Flags win over the file; ` + "`--set FIELD=VALUE`" + ` sets any single field. ` + "`kluster create --dry-run -o yaml`" + ` prints what both give together.
 
-Environment variables: ` + "`KLUSTER_IMAGES`" + ` is the repository of [published images](images.md#publish-node-images), ` + "`KLUSTER_CACHE`" + ` the folder of [builds](node-image.md#the-cache). ` + "`DOCKER_HOST`, `DOCKER_CONTEXT` and `KUBECONFIG`" + ` mean what they mean to docker and kubectl.
+Environment variables: ` + "`KLUSTER_IMAGES`" + ` is the repository of [published images](images.md#publish-node-images), ` + "`KLUSTER_CACHE`" + ` the directory of [the cache](downloads.md#the-cache); [downloads.md](downloads.md) describes the download settings. ` + "`DOCKER_HOST`, `DOCKER_CONTEXT` and `KUBECONFIG`" + ` mean what they mean to docker and kubectl.
 `
 
 // page lists all fields, those of the file itself first, for people.

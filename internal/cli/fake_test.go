@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -73,6 +75,7 @@ func (fakeEngine) Host(context.Context) (provider.Host, error) {
 		free = 1 << 20
 	}
 	return provider.Host{
+		Arch:   cmp.Or(os.Getenv("FAKE_ARCH"), runtime.GOARCH),
 		Engine: "Fake Engine 1.0", APIVersion: "1.48", Local: true, Endpoint: "fake:", CPUs: 4, Memory: 16 << 30,
 		CgroupVersion: 2, StorageDriver: "overlay2", DataRoot: "/data", DataFree: free,
 		SharesKernel: os.Getenv("FAKE_ENGINE") != "vm",
@@ -287,6 +290,10 @@ func (f *fakeClusters) Images(context.Context) ([]images.Info, error) {
 func (f *fakeClusters) BuildImage(_ context.Context, spec nodeimage.Spec) (images.Info, error) {
 	f.reporter.Start("node image", 0)(nil)
 	return f.image(spec.Kubernetes), nil
+}
+
+func (f *fakeClusters) Kubectl(_ context.Context, kubernetes string) (string, error) {
+	return "downloaded", os.WriteFile("downloaded", []byte("kubectl "+kubernetes+" for the host"), 0o600)
 }
 
 func (f *fakeClusters) Kubeconfig(_ context.Context, name string, internal bool) ([]byte, error) {
