@@ -8,6 +8,7 @@ clusters=$("$kluster" get clusters)
 status=$(awk '$1 == "kluster" {print $2}' <<<"$clusters")
 case $status in
 '' | creating | incomplete)
+	"$kluster" build node-image # with this checkout's in-node binaries, even if the engine has an older image
 	"$kluster" create --name kluster --nodes "$1"
 	;;
 *)

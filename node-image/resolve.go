@@ -21,6 +21,9 @@ import (
 // SpecError is a field of a Spec that asks for what cannot be built.
 type SpecError struct{ Field, Reason string }
 
+// FieldKubernetes is the Field of a Kubernetes version that cannot be compiled.
+const FieldKubernetes = "kubernetes version"
+
 func (e *SpecError) Error() string { return e.Field + ": " + e.Reason }
 
 // ExitCode is that of bad input.
@@ -349,10 +352,10 @@ func (x *Resolver) graphs() error {
 // Graph pins the inputs of a module graph.
 func (x *Resolver) Graph(g Graph) (GraphInput, error) {
 	if x.K.Like != "" && g.Staging && x.tree == nil {
-		return GraphInput{}, &SpecError{"kubernetes version", fmt.Sprintf("%s can be downloaded but not compiled; the nearest version in the table is %s", x.K.Version, x.K.Like)}
+		return GraphInput{}, &SpecError{FieldKubernetes, fmt.Sprintf("%s can be downloaded but not compiled; the nearest version in the table is %s", x.K.Version, x.K.Like)}
 	}
 	if slices.Contains(x.K.Without, g.Name) && !x.fromTree(&g) {
-		return GraphInput{}, &SpecError{"kubernetes version", fmt.Sprintf("%s cannot be built for %s", g.Name, x.K.Version)}
+		return GraphInput{}, &SpecError{FieldKubernetes, fmt.Sprintf("%s cannot be built for %s", g.Name, x.K.Version)}
 	}
 	version := x.C.VersionOf(g.Name, x.K)
 	in := GraphInput{Name: g.Name, Version: version, Modules: g.Modules, CGO: g.CGO, Tags: g.Tags, Estimate: g.Estimate}

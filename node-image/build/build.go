@@ -60,6 +60,8 @@ type builder struct {
 	clock     *clock
 	transfers *transfers
 	carried   map[string][]string // the files of carried binaries, by graph
+	// noToolchain is reported once upstream answers. If it does not, that is the first cause.
+	noToolchain error
 }
 
 // Make resolves spec and builds its image. With nodeimage.SourceAuto it compiles whatever
@@ -104,7 +106,10 @@ func newBuilder(ctx context.Context, r *nodeimage.Recipe, opts Options) (*builde
 	b := &builder{opts: opts, cache: c, jobs: semaphore.NewWeighted(int64(runtime.NumCPU())), transfers: &transfers{to: opts.Reporter}}
 	b.r, b.carried = withoutCarried(r, opts.carriedFiles())
 	b.clock = newClock(c, opts.Progress, estimatesOf(b.r))
-	return b, findToolchain(ctx, b.r)
+	if b.noToolchain = findToolchain(ctx, b.r); len(r.Downloads()) == 0 {
+		return b, b.noToolchain
+	}
+	return b, nil
 }
 
 // parts are what the layers are made of.
@@ -145,13 +150,17 @@ func (b *builder) parts(ctx context.Context) (*parts, error) {
 	g, ctx := errgroup.WithContext(ctx)
 	fetched := make(chan struct{})
 	startRoots := sync.OnceFunc(func() {
+		if b.noToolchain != nil {
+			g.Go(func() error { return b.noToolchain })
+			return
+		}
 		for _, r := range b.r.Roots {
 			g.Go(func() error { return b.makeRoot(ctx, p, r, fetched) })
 		}
 	})
 	g.Go(func() error {
-		if err := b.fetch(ctx, p, startRoots); err != nil {
-			return err
+		if err := b.fetch(ctx, p, startRoots); err != nil || b.noToolchain != nil {
+			return cmp.Or(err, b.noToolchain)
 		}
 		b.announceGraphs()
 		close(fetched)

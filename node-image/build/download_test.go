@@ -341,3 +341,17 @@ func TestStandInOfMetalLBHasUpstreamsTools(t *testing.T) {
 	}
 	t.Error("upstream's FRR manifests would not start")
 }
+
+// TestWithoutGoOrCarriedBinaries: callers substitute a version only if upstream is the first cause.
+func TestWithoutGoOrCarriedBinaries(t *testing.T) {
+	n := newInternet(t)
+	n.env.Go = n.path("no-go")
+	spec := nodeimage.Spec{Kubernetes: "v1.36.1"}
+	if _, _, err := Make(t.Context(), spec, n.options()); !errors.Is(err, download.ErrUnavailable) {
+		t.Errorf("without upstream: %v", err)
+	}
+	n.publishNode(spec.Kubernetes)
+	if _, _, err := Make(t.Context(), spec, n.options()); !errors.As(err, new(*ToolchainError)) || errors.Is(err, download.ErrUnavailable) {
+		t.Errorf("with upstream: %v", err)
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kluster-project/kluster/internal/download"
 	"github.com/kluster-project/kluster/internal/failure"
 	"github.com/kluster-project/kluster/internal/nodespec"
 	"github.com/kluster-project/kluster/internal/status"
@@ -100,6 +101,9 @@ func (r *request) hosted(ctx context.Context) (string, error) {
 // tries the next way, unless the content did not match its checksum.
 func (r *request) find(ctx context.Context, ways []imageWay, take func(context.Context, *found, status.Step) error) (*found, error) {
 	if _, err := r.refs(ctx, nil); err != nil {
+		if bad, ok := errors.AsType[*nodeimage.SpecError](err); ok && bad.Field == nodeimage.FieldKubernetes {
+			err = unavailableError{err}
+		}
 		return nil, err
 	}
 	var last error
@@ -125,10 +129,17 @@ func (r *request) find(ctx context.Context, ways []imageWay, take func(context.C
 		}
 	}
 	if last == nil {
-		last = failure.New("there is no such node image", failure.Hint("leave out --image-from, or choose another of: %s", strings.Join(Sources(), ", ")))
+		last = unavailableError{failure.New("there is no such node image", failure.Hint("leave out --image-from, or choose another of: %s", strings.Join(Sources(), ", ")))}
 	}
 	return nil, last
 }
+
+// unavailableError is a version that the allowed sources do not have, so that a caller may
+// substitute another.
+type unavailableError struct{ error }
+
+func (e unavailableError) Unwrap() error      { return e.error }
+func (unavailableError) Is(target error) bool { return target == download.ErrUnavailable }
 
 // held finds this kluster's image in the engine: downloaded, compiled, or a mix of both.
 func (r *request) held(ctx context.Context) (*found, error) {

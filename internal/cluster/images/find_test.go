@@ -2,6 +2,7 @@ package images
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -122,6 +123,15 @@ func TestBadDownloadSettings(t *testing.T) {
 		f.env[bad[0]] = bad[1]
 		if _, err := f.FindImage(t.Context(), Options{}, "", status.Discard); failure.Code(err) != failure.CodeUsage || !strings.Contains(err.Error(), bad[0]) {
 			t.Errorf("%q: got %v", bad, err)
+		}
+	}
+}
+
+func TestAVersionOutsideTheTableMayBeSubstitutedWithEverySource(t *testing.T) {
+	f := newFinder(t)
+	for _, from := range append(Sources(), "") {
+		if _, err := f.FindImage(t.Context(), Options{Kubernetes: "v1.36.1"}, from, status.Discard); !errors.Is(err, download.ErrUnavailable) {
+			t.Errorf("--image-from %q: %v", from, err)
 		}
 	}
 }
