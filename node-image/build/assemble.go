@@ -2,6 +2,7 @@ package build
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strconv"
 
@@ -20,6 +21,11 @@ func (b *builder) assemble(ctx context.Context, p *parts) (v1.Image, nodespec.Ma
 	images, err := b.clusterImages(ctx, p)
 	if err != nil {
 		return nil, none, err
+	}
+	for i, img := range images {
+		if images[i], err = b.applyDeletions(ctx, img); err != nil {
+			return nil, none, fmt.Errorf("image %s: %w", img.spec.Ref, err)
+		}
 	}
 	s := newStack()
 	s.add(p.roots[nodeRoot].layer, "")

@@ -1,0 +1,119 @@
+package build
+
+import (
+	"archive/tar"
+	"context"
+	"errors"
+	"io"
+	"os"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/google/go-containerregistry/pkg/v1/partial"
+
+	"github.com/kluster-project/kluster/internal/encode"
+	nodeimage "github.com/kluster-project/kluster/node-image"
+)
+
+// A layer deletes NAME with the entry ".wh.NAME", and empties a directory with ".wh..wh..opq".
+const (
+	whiteoutPrefix = ".wh."
+	opaqueWhiteout = ".wh..wh..opq"
+)
+
+// applyDeletions returns an image with the same files whose layers delete nothing. Unpacked
+// deletions are overlayfs whiteouts. Inside a node image the engine's own overlayfs would
+// consume those, and the deleted files would reappear in pods.
+func (b *builder) applyDeletions(ctx context.Context, img clusterImage) (clusterImage, error) {
+	layers := slices.Clone(img.layers)
+	var above []string // the whiteouts of higher layers
+	for i, layer := range slices.Backward(img.layers) {
+		names, err := entryNames(layer.path)
+		if err != nil {
+			return img, err
+		}
+		own := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !isWhiteout(name) })
+		deletes := slices.ContainsFunc(own, func(name string) bool { return path.Base(name) != opaqueWhiteout })
+		if deletes || slices.ContainsFunc(names, func(name string) bool { return isDeleted(name, above) }) {
+			if layers[i], err = b.withoutDeleted(ctx, layer, above); err != nil {
+				return img, err
+			}
+		}
+		above = append(above, own...)
+	}
+	if slices.Equal(layers, img.layers) {
+		return img, nil
+	}
+	config, err := img.image.ConfigFile()
+	if err != nil {
+		return img, err
+	}
+	config.RootFS = rootFS(layers)
+	raw := encode.JSON(config)
+	if img.image, err = partial.CompressedToImage(pulledImage{raw, layers}); err != nil {
+		return img, err
+	}
+	img.layers, img.record.ID, img.record.Size = layers, nodeimage.DigestOf(raw), 0
+	return img, img.fillRecord()
+}
+
+func isWhiteout(name string) bool { return strings.HasPrefix(path.Base(name), whiteoutPrefix) }
+
+// isDeleted reports whether one of whiteouts hides a file. All names are absolute.
+func isDeleted(name string, whiteouts []string) bool {
+	return slices.ContainsFunc(whiteouts, func(whiteout string) bool {
+		dir, base := path.Split(whiteout)
+		if base == opaqueWhiteout {
+			return strings.HasPrefix(name, dir)
+		}
+		return strings.HasPrefix(name+"/", dir+strings.TrimPrefix(base, whiteoutPrefix)+"/")
+	})
+}
+
+// entryNames lists a layer without reading its files.
+func entryNames(layer string) ([]string, error) {
+	f, err := os.Open(layer)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	var names []string
+	for r := tar.NewReader(f); ; {
+		h, err := r.Next()
+		if errors.Is(err, io.EOF) {
+			return names, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		names = append(names, path.Join("/", h.Name))
+	}
+}
+
+// withoutDeleted copies a layer without its own whiteouts and the files that above hides.
+func (b *builder) withoutDeleted(ctx context.Context, layer *fileLayer, above []string) (*fileLayer, error) {
+	dir, err := b.step(ctx, "layer-deletions", append([]string{layer.meta.DiffID.String()}, above...), func(dir string) error {
+		f, err := os.Open(layer.path)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		return writeLayer(dir, func(w *layerWriter) {
+			w.fail(eachMember(f, func(h *tar.Header, r io.Reader) error {
+				switch name := path.Join("/", h.Name); {
+				case name == "/" || isWhiteout(name) || isDeleted(name, above):
+				case h.Typeflag == tar.TypeLink && isDeleted(path.Join("/", h.Linkname), above):
+					w.member(name, layer.path, h.Linkname)
+				default:
+					w.entry(h, name[1:], r)
+				}
+				return w.err
+			}))
+		})
+	})
+	if err != nil {
+		return nil, err
+	}
+	return openLayer(dir)
+}
