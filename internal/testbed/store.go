@@ -6,7 +6,6 @@ package testbed
 import (
 	"archive/tar"
 	"bytes"
-	"compress/gzip"
 	_ "crypto/sha256" // go-digest only uses hashes that are linked in
 	"errors"
 	"io"
@@ -20,6 +19,7 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/empty"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
+	"github.com/klauspost/compress/gzip"
 	"github.com/opencontainers/go-digest"
 )
 
@@ -146,16 +146,34 @@ func (s Store) addRaw(raw func() ([]byte, error)) (digest.Digest, error) {
 	return sum, create(s.path("blobs", sum.Encoded()), bytesOf(data))
 }
 
+// Tagged returns the digest that a tag names.
+func (s Store) Tagged(ref string) (digest.Digest, error) {
+	file, err := s.tagFile(ref)
+	if err != nil {
+		return "", err
+	}
+	sum, err := os.ReadFile(file)
+	return digest.Digest(sum), err
+}
+
 func (s Store) tag(ref string, sum digest.Digest) error {
-	tag, err := name.NewTag(ref)
+	file, err := s.tagFile(ref)
 	if err != nil {
 		return err
+	}
+	return create(file, bytesOf([]byte(sum)))
+}
+
+func (s Store) tagFile(ref string) (string, error) {
+	tag, err := name.NewTag(ref)
+	if err != nil {
+		return "", err
 	}
 	host := tag.RegistryStr()
 	if host == name.DefaultRegistry {
 		host = "docker.io"
 	}
-	return create(s.path("tags", host, tag.RepositoryStr(), "_"+tag.TagStr()), bytesOf([]byte(sum)))
+	return s.path("tags", host, tag.RepositoryStr(), "_"+tag.TagStr()), nil
 }
 
 func bytesOf(data []byte) func(io.Writer) error {

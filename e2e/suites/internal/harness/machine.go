@@ -3,9 +3,9 @@ package harness
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -30,6 +30,8 @@ type Room struct {
 	Dir string
 	// API is the engine's.
 	API *client.Client
+	// Flags are additional flags for the next start of the engine.
+	Flags []string
 
 	first  *exec.Cmd // whose end is that of all others
 	daemon *daemon   // that was started last
@@ -143,7 +145,7 @@ func (r *Room) StartEngine(ctx context.Context) {
 		"dockerd", "--config-file", r.Path("daemon.json"), "--data-root", r.Path("data"), "--exec-root", r.Path("exec"),
 		"--pidfile", r.Path("pid"), "--host", "unix://" + r.Path("sock"),
 	}
-	cmd := r.Command(context.WithoutCancel(ctx), args...)
+	cmd := r.Command(context.WithoutCancel(ctx), append(args, r.Flags...)...)
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	gomega.Expect(cmd.Start()).To(gomega.Succeed())
@@ -212,32 +214,46 @@ func (r *Room) Connect(k *Kluster, name string) (*Cluster, error) {
 }
 
 // Dial connects from inside.
-func (r *Room) Dial(ctx context.Context, network, address string) (net.Conn, error) {
-	type dialled struct {
-		conn net.Conn
-		err  error
-	}
-	done := make(chan dialled, 1)
-	go func() {
-		// The thread ends with the goroutine, for it is of the room from now on.
-		runtime.LockOSThread()
-		conn, err := r.dialHere(ctx, network, address)
-		done <- dialled{conn, err}
-	}()
-	d := <-done
-	return d.conn, d.err
+func (r *Room) Dial(ctx context.Context, network, address string) (conn net.Conn, err error) {
+	err = r.inNetwork(func() (err error) {
+		conn, err = new(net.Dialer).DialContext(ctx, network, address)
+		return err
+	})
+	return conn, err
 }
 
-func (r *Room) dialHere(ctx context.Context, network, address string) (_ net.Conn, err error) {
+// Serve serves HTTP on the room's loopback interface until the spec or container ends. The
+// handler itself uses the host's network.
+func (r *Room) Serve(ctx context.Context, h http.Handler) net.Addr {
+	ginkgo.GinkgoHelper()
+	var listener net.Listener
+	gomega.Expect(r.inNetwork(func() (err error) {
+		listener, err = new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
+		return err
+	})).To(gomega.Succeed())
+	server := &http.Server{Handler: h}
+	go func() { _ = server.Serve(listener) }() // Close ends it
+	ginkgo.DeferCleanup(server.Close)
+	return listener.Addr()
+}
+
+// inNetwork runs f on a thread in the room's network namespace.
+func (r *Room) inNetwork(f func() error) error {
 	ns, err := os.Open(r.ns("net"))
 	if err != nil {
-		return nil, err
+		return err
 	}
-	defer func() { err = errors.Join(err, ns.Close()) }()
-	if err := unix.Setns(int(ns.Fd()), unix.CLONE_NEWNET); err != nil {
-		return nil, fmt.Errorf("entering the room's network: %w", err)
-	}
-	return new(net.Dialer).DialContext(ctx, network, address)
+	defer ns.Close()
+	done := make(chan error, 1)
+	go func() {
+		runtime.LockOSThread() // never unlocked, so the thread ends with the goroutine
+		if err := unix.Setns(int(ns.Fd()), unix.CLONE_NEWNET); err != nil {
+			done <- fmt.Errorf("entering the room's network: %w", err)
+			return
+		}
+		done <- f()
+	}()
+	return <-done
 }
 
 // addDisk gives the engine's data a disk of so many bytes: a file with a file system.

@@ -1,0 +1,69 @@
+// Command testbed fills a test bed from the source build and serves it until it is interrupted:
+//
+//	go run ./hack/testbed [-listen ADDRESS] [-fault KIND:COUNT:REGEXP]... [PART...]
+//
+// It prints the variables that point kluster at it. See docs/testing.md.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+
+	"github.com/kluster-project/kluster/hack/testbed/upstream"
+	"github.com/kluster-project/kluster/internal/testbed"
+)
+
+func main() {
+	listen := flag.String("listen", "127.0.0.1:0", "`address` to listen on")
+	var faults []testbed.Fault
+	flag.Func("fault", fmt.Sprintf("inject `KIND:COUNT:REGEXP` into requests whose path matches; KIND is one of %v, COUNT a number or \"always\"", testbed.Kinds), func(text string) error {
+		fault, err := testbed.ParseFault(text)
+		faults = append(faults, fault)
+		return err
+	})
+	flag.Usage = func() {
+		parts, _ := upstream.Parts() // run reports the error
+		fmt.Fprintf(os.Stderr, "usage: testbed [flags] [PART...]\nThe default node image is always served. Other parts: %s\n", strings.Join(parts, ", "))
+		flag.PrintDefaults()
+	}
+	flag.Parse()
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	err := run(ctx, *listen, faults, flag.Args())
+	stop()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "testbed:", err)
+		os.Exit(1)
+	}
+}
+
+func run(ctx context.Context, address string, faults []testbed.Fault, parts []string) error {
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
+	if err != nil {
+		return err
+	}
+	defer listener.Close()
+	bed, err := upstream.Open(ctx, os.Stderr, parts...)
+	if err != nil {
+		return err
+	}
+	defer bed.Close()
+	for _, fault := range faults {
+		bed.Inject(fault)
+	}
+	fmt.Println("export", strings.Join(bed.Env(listener.Addr()), " "))
+	server := &http.Server{Handler: bed}
+	defer context.AfterFunc(ctx, func() { _ = server.Close() })()
+	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
+		return err
+	}
+	fmt.Fprintf(os.Stderr, "served %d bytes in %d requests\n", bed.Served(), len(bed.Requests()))
+	return nil
+}

@@ -1,0 +1,153 @@
+// Package upstream fills a test bed with the files and images that the catalog expects from
+// upstream. Their content comes from the source build.
+package upstream
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/opencontainers/go-digest"
+
+	"github.com/kluster-project/kluster/internal/cluster/images"
+	"github.com/kluster-project/kluster/internal/download"
+	"github.com/kluster-project/kluster/internal/local"
+	"github.com/kluster-project/kluster/internal/testbed"
+	nodeimage "github.com/kluster-project/kluster/node-image"
+	"github.com/kluster-project/kluster/node-image/build"
+	"github.com/kluster-project/kluster/node-image/cache"
+)
+
+// Bed is a filled test bed.
+type Bed struct {
+	*testbed.Server
+	// Patch is the Kubernetes version that the part "patch" adds. It is not in the table.
+	Patch string
+
+	log     io.Writer
+	cache   *cache.Store
+	options build.Options
+	release func()
+	pins    map[string]digest.Digest
+	served  map[string]bool // URLs and image references
+}
+
+// Open returns a test bed with the default node image's downloads and the named Parts. It
+// compiles what the cache lacks, which needs a container engine, and logs its progress.
+func Open(ctx context.Context, log io.Writer, names ...string) (_ *Bed, err error) {
+	table, err := parts()
+	if err != nil {
+		return nil, err
+	}
+	steps := []part{(*Bed).addBase, nodePart(nodeimage.Spec{})}
+	for _, name := range names {
+		if table[name] == nil {
+			return nil, fmt.Errorf("unknown part %q: must be one of %s", name, strings.Join(slices.Sorted(maps.Keys(table)), ", "))
+		}
+		steps = append(steps, table[name])
+	}
+	engine, err := local.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	b, err := newBed(ctx, log)
+	if err != nil {
+		return nil, err
+	}
+	b.options = build.Options{CacheDir: b.cache.Dir, Sandbox: images.Sandbox{Provider: engine}, Source: nodeimage.SourceModules}
+	for _, step := range append(steps, (*Bed).addMarkers, (*Bed).addMirrors, (*Bed).writePins) {
+		if err := step(b, ctx); err != nil {
+			b.Close()
+			return nil, err
+		}
+	}
+	return b, nil
+}
+
+func newBed(ctx context.Context, log io.Writer) (*Bed, error) {
+	b := &Bed{log: log, pins: map[string]digest.Digest{}, served: map[string]bool{}}
+	dir, err := local.CacheDir()
+	if err != nil {
+		return nil, err
+	}
+	if b.cache, err = cache.Open(dir); err != nil {
+		return nil, err
+	}
+	if b.release, err = cache.UseCache(ctx, dir); err != nil {
+		return nil, err
+	}
+	store, err := b.tempDir()
+	if err != nil {
+		b.release()
+		return nil, err
+	}
+	b.Server = testbed.New(testbed.Store(store))
+	return b, nil
+}
+
+// Close removes the bed's directory. Its content stays in kluster's cache.
+func (b *Bed) Close() {
+	os.RemoveAll(string(b.Store))
+	b.release()
+}
+
+// PinsFile is the file for KLUSTER_PINS. It replaces the real files' pins and signatures.
+func (b *Bed) PinsFile() string { return filepath.Join(string(b.Store), "pins") }
+
+// Env returns the variables that point kluster at the bed, if it listens on address.
+func (b *Bed) Env(address net.Addr) []string {
+	return []string{download.UpstreamVariable + "=http://" + address.String(), images.PinsVariable + "=" + b.PinsFile()}
+}
+
+func (b *Bed) writePins(context.Context) error {
+	var text strings.Builder
+	for _, ref := range slices.Sorted(maps.Keys(b.pins)) {
+		fmt.Fprintf(&text, "%s  %s\n", b.pins[ref].Encoded(), ref)
+	}
+	return os.WriteFile(b.PinsFile(), []byte(text.String()), 0o644)
+}
+
+func (b *Bed) tempDir() (string, error) {
+	parent, err := cache.TempDir(b.cache.Dir)
+	if err != nil {
+		return "", err
+	}
+	return os.MkdirTemp(parent, "testbed-")
+}
+
+// format changes when the same inputs are published differently.
+const format = 1
+
+// publish adds the content that fill writes to a store. That store is kept in kluster's
+// cache, by its inputs.
+func (b *Bed) publish(ctx context.Context, name string, inputs any, fill func(testbed.Store) error) error {
+	dir, err := b.cache.Get(ctx, cache.OutputName("testbed-"+name, []any{format, inputs}), func(dir string) error {
+		fmt.Fprintln(b.log, "publishing", name)
+		return fill(testbed.Store(filepath.Join(dir, "store")))
+	})
+	if err != nil {
+		return fmt.Errorf("publishing %s: %w", name, err)
+	}
+	dir = filepath.Join(dir, "store")
+	return fs.WalkDir(os.DirFS(dir), ".", func(file string, entry fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		to := filepath.Join(string(b.Store), file)
+		if entry.IsDir() {
+			return os.MkdirAll(to, 0o755)
+		}
+		if err := os.Link(filepath.Join(dir, file), to); !errors.Is(err, fs.ErrExist) {
+			return err
+		}
+		return nil
+	})
+}

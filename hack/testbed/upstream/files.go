@@ -1,0 +1,144 @@
+package upstream
+
+import (
+	"archive/tar"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"slices"
+	"strings"
+
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/opencontainers/go-digest"
+
+	"github.com/kluster-project/kluster/internal/testbed"
+	nodeimage "github.com/kluster-project/kluster/node-image"
+)
+
+// binary is a file of the source build.
+type binary struct {
+	digest string
+	read   func() ([]byte, error)
+}
+
+// addPrograms publishes the files that hold a recipe's downloaded binaries.
+func (b *Bed) addPrograms(ctx context.Context, programs []nodeimage.Program, binaries map[string]binary, version stamp) error {
+	for _, p := range programs {
+		if p.Kind != nodeimage.KindRelease || b.served[p.URL] {
+			continue
+		}
+		b.served[p.URL] = true
+		members, digests := map[string]binary{}, map[string]string{}
+		for _, other := range programs {
+			if other.URL != p.URL {
+				continue
+			}
+			built, ok := binaries[other.Name]
+			if !ok {
+				return fmt.Errorf("the source build has no %s for %s", other.Name, p.URL)
+			}
+			members[other.Member], digests[other.Member] = built, built.digest
+		}
+		err := b.publish(ctx, path.Base(p.URL), []any{p.URL, digests, version}, func(store testbed.Store) error {
+			return addFile(store, p.URL, members, version)
+		})
+		if err != nil {
+			return err
+		}
+		if err := b.vouch(p); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addFile publishes an archive of members, or the bare file if the only member has no name.
+func addFile(store testbed.Store, url string, members map[string]binary, version stamp) (err error) {
+	files := map[string][]byte{}
+	for member, built := range members {
+		data, err := built.read()
+		if err != nil {
+			return err
+		}
+		files[member] = version.apply(data)
+	}
+	if data, bare := files[""]; bare {
+		_, err = store.AddFile(url, data)
+	} else {
+		_, err = store.AddTarGz(url, files)
+	}
+	return err
+}
+
+// vouch makes a file verifiable in the way that the catalog expects. A pin replaces upstream's
+// pin or signature.
+func (b *Bed) vouch(p nodeimage.Program) error {
+	pinned, algorithm := p.Sums == nil || p.Sums.Signature != "", digest.SHA256
+	if !pinned && strings.HasSuffix(p.Sums.URL, ".sha512") {
+		algorithm = digest.SHA512
+	}
+	file, err := b.Path(p.URL)
+	if err != nil {
+		return err
+	}
+	f, err := os.Open(file)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	sum, err := algorithm.FromReader(f)
+	if err != nil {
+		return err
+	}
+	if pinned {
+		b.pins[p.URL] = sum
+		return nil
+	}
+	text := sum.Encoded()
+	if !strings.HasSuffix(p.Sums.URL, ".sha256") { // those hold the bare sum
+		text += "  " + path.Base(p.URL) + "\n"
+	}
+	_, err = b.AddFile(p.Sums.URL, []byte(text))
+	return err
+}
+
+// readProgram reads a binary from the layers of a node image.
+func readProgram(image v1.Image, p *nodeimage.Program) ([]byte, error) {
+	file := p.Target
+	if p.Shared {
+		file = path.Join(nodeimage.ProgramFolder(p.Layer), p.Name)
+	}
+	layers, err := image.Layers()
+	if err != nil {
+		return nil, err
+	}
+	for _, layer := range slices.Backward(layers) {
+		if data, err := readMember(layer, file); !errors.Is(err, io.EOF) {
+			return data, err
+		}
+	}
+	return nil, fmt.Errorf("the node image has no %s", file)
+}
+
+// readMember returns io.EOF if the layer does not have the file.
+func readMember(layer v1.Layer, file string) ([]byte, error) {
+	r, err := layer.Uncompressed()
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	for archive := tar.NewReader(r); ; {
+		switch h, err := archive.Next(); {
+		case err != nil:
+			return nil, err
+		case path.Join("/", h.Name) != path.Join("/", file):
+		case h.Typeflag == tar.TypeLink:
+			return readMember(layer, h.Linkname)
+		default:
+			return io.ReadAll(archive)
+		}
+	}
+}

@@ -1,0 +1,83 @@
+package upstream
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/download"
+	"github.com/kluster-project/kluster/internal/testbed"
+	nodeimage "github.com/kluster-project/kluster/node-image"
+	"github.com/kluster-project/kluster/node-image/cache"
+)
+
+// addMirrors serves Debian's archives from the host's apt mirrors, and Go modules from its
+// module cache.
+func (b *Bed) addMirrors(ctx context.Context) error {
+	mirrors, err := debianMirrors(ctx)
+	if err != nil {
+		return err
+	}
+	for archive, mirror := range mirrors {
+		b.Handle("deb.debian.org/"+archive, b.debian(mirror))
+	}
+	modules, err := exec.CommandContext(ctx, "go", "env", "GOMODCACHE").Output()
+	if err != nil {
+		return fmt.Errorf("finding Go's module cache: %w", err)
+	}
+	b.Handle("proxy.golang.org", http.FileServer(http.Dir(filepath.Join(strings.TrimSpace(string(modules)), "cache", "download"))))
+	return nil
+}
+
+// debianMirrors returns the URLs of Debian's archives that the source build uses, by name.
+func debianMirrors(ctx context.Context) (map[string]string, error) {
+	sources, err := nodeimage.Env{}.Mirrors(ctx, "stable")
+	mirrors := map[string]string{}
+	for archive, suite := range map[string]string{"debian": "stable", "debian-security": "stable-security"} {
+		mirrors[archive] = "http://deb.debian.org/" + archive
+		for _, line := range sources {
+			fields := strings.Fields(line)
+			if i := slices.Index(fields, suite); i > 0 {
+				mirrors[archive] = strings.TrimSuffix(fields[i-1], "/")
+			}
+		}
+	}
+	return mirrors, err
+}
+
+// debian passes requests on to a mirror.
+func (b *Bed) debian(mirror string) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		switch err := b.serveDebian(w, r, mirror+r.URL.EscapedPath()); {
+		case errors.Is(err, download.ErrNotFound):
+			http.NotFound(w, r)
+		case err != nil && r.Context().Err() == nil:
+			fmt.Fprintln(b.log, err)
+			w.WriteHeader(http.StatusBadGateway)
+		}
+	}
+}
+
+func (b *Bed) serveDebian(w http.ResponseWriter, r *http.Request, url string) (err error) {
+	const name = "file"
+	fetch := func(dir string) error {
+		return new(download.Client).File(r.Context(), url, "", filepath.Join(dir, name), nil)
+	}
+	var dir string
+	if strings.HasPrefix(r.URL.Path, "/pool/") || strings.Contains(r.URL.Path, "/by-hash/") { // these never change
+		dir, err = b.cache.Get(r.Context(), cache.OutputName("testbed-mirror", r.URL.Path), fetch)
+	} else if dir, err = b.tempDir(); err == nil {
+		defer os.RemoveAll(dir)
+		err = fetch(dir)
+	}
+	if err == nil {
+		testbed.ServeFile(w, r, filepath.Join(dir, name))
+	}
+	return err
+}

@@ -1,0 +1,176 @@
+package upstream
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+
+	"golang.org/x/mod/semver"
+
+	"github.com/kluster-project/kluster/internal/cri"
+	"github.com/kluster-project/kluster/internal/registries"
+	nodeimage "github.com/kluster-project/kluster/node-image"
+	"github.com/kluster-project/kluster/node-image/build"
+)
+
+// part adds something to a bed.
+type part func(*Bed, context.Context) error
+
+// Parts lists what Open can add to the default node image: container runtimes, the images
+// of add-ons, "registry", "e2e" and "patch".
+func Parts() ([]string, error) {
+	table, err := parts()
+	return slices.Sorted(maps.Keys(table)), err
+}
+
+func parts() (map[string]part, error) {
+	table := map[string]part{
+		"registry": nodePart(nodeimage.Spec{Extra: []string{registries.Component}}),
+		"e2e":      (*Bed).addSuite,
+		"patch":    (*Bed).addPatch,
+	}
+	for _, runtime := range cri.Known() {
+		table[runtime] = nodePart(nodeimage.Spec{Runtimes: []string{cri.Default, runtime}})
+	}
+	addons, err := build.OnDemandImages()
+	for name, ref := range addons {
+		table[name] = func(b *Bed, ctx context.Context) error {
+			archive, err := build.OnDemand(ctx, []string{ref}, b.options)
+			if err != nil {
+				return err
+			}
+			return b.addPicked(ctx, archive, []string{ref})
+		}
+	}
+	return table, err
+}
+
+func nodePart(spec nodeimage.Spec) part {
+	return func(b *Bed, ctx context.Context) error { return b.addNode(ctx, spec, stamp{}) }
+}
+
+// addNode publishes the downloads of a node image.
+func (b *Bed) addNode(ctx context.Context, spec nodeimage.Spec, version stamp) error {
+	spec.Source = nodeimage.SourceModules
+	source, err := nodeimage.Resolve(ctx, spec, nodeimage.Env{})
+	if err != nil {
+		return err
+	}
+	fmt.Fprintln(b.log, "building", source.Ref())
+	image, manifest, err := build.Build(ctx, source, b.options)
+	if err != nil {
+		return err
+	}
+	preloaded, err := build.Preloaded(ctx, spec, b.options)
+	if err != nil {
+		return err
+	}
+	binaries := map[string]binary{}
+	for _, component := range manifest.Components {
+		if program := source.Program(component.Name); program != nil {
+			binaries[component.Name] = binary{component.Digest, func() ([]byte, error) { return readProgram(image, program) }}
+		}
+	}
+	spec.Source, spec.Kubernetes = nodeimage.SourceRelease, version.New
+	release, err := nodeimage.Resolve(ctx, spec, nodeimage.Env{})
+	if err != nil {
+		return err
+	}
+	if err := b.addPrograms(ctx, release.Programs, binaries, version); err != nil {
+		return err
+	}
+	return b.addImages(ctx, release.Images, preloaded, version)
+}
+
+// addSuite publishes Kubernetes' e2e tests and the images that they use.
+func (b *Bed) addSuite(ctx context.Context) error {
+	fmt.Fprintln(b.log, "building the e2e suite")
+	suite, err := build.MakeSuite(ctx, build.SuiteSpec{}, b.options)
+	if err != nil {
+		return err
+	}
+	binaries := map[string]binary{}
+	for _, p := range suite.Parts {
+		binaries[p.Name] = binary{p.Digest, func() ([]byte, error) { return os.ReadFile(suite.Path(p.Name)) }}
+	}
+	x, err := beginRelease(ctx)
+	if err != nil {
+		return err
+	}
+	x.Components = slices.Concat(x.C.Suite.Programs, x.C.Suite.Downloads)
+	if err := x.Pin(); err != nil {
+		return err
+	}
+	if err := b.addPrograms(ctx, x.R.Programs, binaries, stamp{}); err != nil {
+		return err
+	}
+	images, err := x.C.ConformanceImages(x.K)
+	if err != nil {
+		return err
+	}
+	var refs []string
+	for _, image := range images {
+		refs = append(refs, image.Ref)
+	}
+	archive, err := build.MakeArchive(ctx, nodeimage.Spec{}, refs, b.options)
+	if err != nil {
+		return err
+	}
+	return b.addPicked(ctx, archive, refs)
+}
+
+// addPicked publishes the images of an archive that refs name.
+func (b *Bed) addPicked(ctx context.Context, archive *build.Archive, refs []string) error {
+	x, err := beginRelease(ctx)
+	if err != nil {
+		return err
+	}
+	if err := x.PickImages(refs, "images", func(nodeimage.ContainerImage) bool { return true }); err != nil {
+		return err
+	}
+	release, err := x.ContainersOnly()
+	if err != nil {
+		return err
+	}
+	return b.addImages(ctx, release.Images, archive, stamp{})
+}
+
+func beginRelease(ctx context.Context) (*nodeimage.Resolver, error) {
+	return nodeimage.Begin(ctx, nodeimage.Spec{Source: nodeimage.SourceRelease}, nodeimage.Env{})
+}
+
+// addPatch publishes the default version again, as a patch release that is not in the table.
+func (b *Bed) addPatch(ctx context.Context) error {
+	catalog, err := nodeimage.LoadCatalog()
+	if err != nil {
+		return err
+	}
+	version, err := unlisted(catalog.Versions())
+	if err != nil {
+		return err
+	}
+	b.Patch = version.New
+	fmt.Fprintln(b.log, "the patch release is", b.Patch)
+	return b.addNode(ctx, nodeimage.Spec{}, version)
+}
+
+// addMarkers points Kubernetes' version markers at the patch release, or else the default version.
+func (b *Bed) addMarkers(context.Context) error {
+	version := b.Patch
+	if version == "" {
+		catalog, err := nodeimage.LoadCatalog()
+		if err != nil {
+			return err
+		}
+		version = catalog.Versions()[0]
+	}
+	minor := semver.MajorMinor(version)[1:]
+	for _, marker := range []string{"release/stable", "release/stable-" + minor, "release/latest", "release/latest-" + minor, "ci/latest"} {
+		if _, err := b.AddFile("https://dl.k8s.io/"+marker+".txt", []byte(version)); err != nil {
+			return err
+		}
+	}
+	return nil
+}

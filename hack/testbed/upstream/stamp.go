@@ -1,0 +1,31 @@
+package upstream
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+)
+
+// stamp changes the Kubernetes version that the linker wrote into binaries. Both versions
+// have the same length, so nothing has to be linked again. The zero value changes nothing.
+type stamp struct{ Old, New string }
+
+// unlisted returns the stamp that turns the first of versions into a patch release that is
+// not among them, preferably the next one.
+func unlisted(versions []string) (stamp, error) {
+	old := versions[0]
+	prefix, last := old[:len(old)-1], int(old[len(old)-1]-'0')
+	for i := range 10 {
+		if version := fmt.Sprint(prefix, (last+i)%10); !slices.Contains(versions, version) {
+			return stamp{old, version}, nil
+		}
+	}
+	return stamp{}, fmt.Errorf("every patch release near %s is in the table", old)
+}
+
+func (s stamp) apply(data []byte) []byte {
+	if s == (stamp{}) {
+		return data
+	}
+	return bytes.ReplaceAll(data, []byte(s.Old), []byte(s.New))
+}
