@@ -467,7 +467,7 @@ images:
   files: [{component: metallb-controller, path: /controller}]
   entrypoint: [/controller]
 - ref: quay.io/metallb/speaker:v{metallb}
-  files: # all of upstream's, because a user's own MetalLB of this version gets this image too
+  files: # the same as in upstream's image, because a user's own MetalLB of this version gets this image too
   - {component: metallb-speaker, path: /speaker}
   - {component: metallb-cp-tool, path: /cp-tool}
   - {component: metallb-frr-metrics, path: /frr-metrics}

@@ -312,7 +312,7 @@ releases:
   url: https://storage.googleapis.com/gvisor/releases/release/{version}/{uname}/{name}
   checksums: "{url}.sha512"
 
-# The sha256 of upstream's multi-architecture images. Others are pulled by tag.
+# Digests of multi-architecture images. Images without one are pulled by tag.
 imageDigests:
   # From docker-library/repo-info, repos/NAME/remote.
   docker.io/library/debian:bookworm-slim: abd67ffcfa541b485a3dff59865ab629aa048a6c613e639d36e7456b0b229241

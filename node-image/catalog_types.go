@@ -126,7 +126,7 @@ type Release struct {
 	Image string `yaml:"-"`
 	// SHA256 pins the file per "VERSION/ARCH" or "VERSION/ARCH/NAME".
 	SHA256 map[string]string `yaml:"sha256"`
-	// Checksums is the URL of upstream's checksum file, used when SHA256 has no entry.
+	// Checksums is the URL of the upstream checksum file, used when SHA256 has no entry.
 	// {url} is the file's URL.
 	Checksums string `yaml:"checksums"`
 	// Signature of Checksums: "clearsigned", the URL of a detached OpenPGP signature, or "".
@@ -135,7 +135,7 @@ type Release struct {
 	// Fingerprints which primary keys of these count.
 	Keys         string   `yaml:"keys"`
 	Fingerprints []string `yaml:"fingerprints"`
-	// Member is the program's path in the archive that URL names (.tar.gz, .tar.zst).
+	// Member is the binary's path in the archive that URL names (.tar.gz, .tar.zst).
 	Member string `yaml:"member"`
 	// Required: a build from releases is refused where nothing vouches for the file.
 	// Without, the program is compiled then.

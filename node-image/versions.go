@@ -19,7 +19,7 @@ type KubernetesVersion struct {
 	// Staging are modules of Kubernetes' own tree that the module proxy has in another patch
 	// release only.
 	Staging map[string]string `yaml:"staging"`
-	// Schema is the program of its own graph that makes the schema of its API, where its module
+	// Schema is the generator in its own graph that creates the schema of its API, where its module
 	// lacks that.
 	Schema string `yaml:"schema"`
 	// Conformance: the images that its conformance tests ask for are in the

@@ -71,7 +71,7 @@ type Options struct {
 	Flags map[string][]string
 	// Resumed is the user's command that takes the run up again.
 	Resumed []string
-	// Source of the suite's programs, as for node images: "" downloads them if it can.
+	// Source of the suite's binaries, as for node images: "" downloads them if it can.
 	Source string
 	// Command is the user's own, to be repeated in what tells how to run one spec
 	// again: "kluster e2e run --cluster c".

@@ -44,7 +44,7 @@ func (r *run) placeImages(ctx context.Context, _ status.Step) error {
 	return r.refuseStandIns()
 }
 
-// placedPart names an image of kluster's own cluster in the report. A mirror or KLUSTER_PINS
+// placedPart names a kluster cluster's image in the report. A mirror or KLUSTER_PINS
 // can deliver another image than upstream's.
 func placedPart(image suiteimages.Placed) report.Part {
 	part := report.Part{Name: image.Ref, Digest: cmp.Or(image.Upstream, image.ID), StandIn: image.StandIn}

@@ -120,7 +120,8 @@ func TestOrSubstitute(t *testing.T) {
 		"explicit":      {"", unavailable, []string{"v1.36.1"}, ""},
 		"another error": {"v1.36.8", errors.New("checksum mismatch"), []string{"v1.36.1"}, ""},
 		"unavailable": {
-			"v1.36.8", unavailable, []string{"v1.36.1", "v1.36.8"},
+			"v1.36.8", unavailable,
+			[]string{"v1.36.1", "v1.36.8"},
 			"WARNING: using Kubernetes v1.36.8 instead of v1.36.1: kubelet: not available from upstream",
 		},
 	} {

@@ -89,8 +89,8 @@ func copyCleaned(w *layerWriter, h *tar.Header, r io.Reader, unwanted *regexp.Re
 	return found, w.err
 }
 
-// isLicense reports whether an entry is a package's copyright file, or the directory or link
-// that leads to it. Redistribution requires them.
+// isLicense reports whether an entry is a package's copyright file, or its directory or a link
+// to that. Redistribution requires them.
 func isLicense(name string, h *tar.Header) bool {
 	rest, ok := strings.CutPrefix(name, "usr/share/doc/")
 	_, file, below := strings.Cut(rest, "/")

@@ -58,7 +58,7 @@ func (b *builder) pull(ctx context.Context, spec nodeimage.ContainerImage) (clus
 	return out, out.fillRecord()
 }
 
-// describe returns the cached manifest and configuration of upstream's image.
+// describe returns the cached manifest and configuration of an upstream image.
 func (b *builder) describe(ctx context.Context, spec nodeimage.ContainerImage) (img download.Image, err error) {
 	const file = "image.json"
 	output := cache.OutputName("pull-"+nodeimage.ShortName(spec.Upstream), []string{spec.Upstream, spec.Digest, b.r.Arch})

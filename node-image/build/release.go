@@ -15,7 +15,7 @@ import (
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
-// published returns a directory with a binary of upstream's release.
+// published returns a directory with a released binary.
 func (b *builder) published(ctx context.Context, prog *nodeimage.Program) (string, error) {
 	inputs := struct {
 		URL, Digest string

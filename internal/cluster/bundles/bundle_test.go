@@ -29,6 +29,7 @@ type installation struct {
 	*Manager
 	engine         *providertest.Provider
 	program, cache string
+	arch           string // of the bundles that it saves; "" for the engine's
 }
 
 // install puts kluster onto a machine.
@@ -54,6 +55,7 @@ func (i *installation) refs(t *testing.T) []string {
 		{Runtimes: []string{"cri-o"}},
 		{Runtimes: []string{"containerd", "cri-o"}},
 	} {
+		spec.Arch = i.arch
 		r, err := nodeimage.Resolve(t.Context(), spec, nodeimage.Env{})
 		if err != nil {
 			t.Fatal(err)
@@ -76,7 +78,7 @@ func saved(t *testing.T, i *installation) []byte {
 		}
 	}
 	var out bytes.Buffer
-	info, err := i.SaveBundle(t.Context(), &out, SaveOptions{Runtimes: []string{"cri-o", "containerd"}, Program: i.program, Version: "v1"})
+	info, err := i.SaveBundle(t.Context(), &out, SaveOptions{Runtimes: []string{"cri-o", "containerd"}, Arch: i.arch, Program: i.program, Version: "v1"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -100,6 +102,16 @@ func (i *installation) untouched(t *testing.T) {
 	}
 	if noted, err := os.ReadDir(filepath.Join(i.cache, "brought")); len(noted) > 0 {
 		t.Errorf("the cache was changed: %v, %v", noted, err)
+	}
+}
+
+func TestABundleForAnotherArchitecture(t *testing.T) {
+	from, to := install(t), install(t)
+	from.engine.HostInfo.Arch, from.arch, to.engine.HostInfo.Arch = "amd64", "arm64", "arm64"
+	t.Setenv("PATH", t.TempDir()) // no Go
+	info, err := to.load(t.Context(), saved(t, from))
+	if err != nil || info.Arch != "arm64" || !slices.Equal(info.Images, from.refs(t)) {
+		t.Errorf("got %+v, %v", info, err)
 	}
 }
 
