@@ -21,8 +21,8 @@ import (
 // services, installs no documentation, keeps apt's lists compressed, and has no package cache.
 var slim = []string{
 	"--format=tar", "--variant=minbase", "--include=debian-archive-keyring,tzdata",
-	"--hook-dir=/usr/share/mmdebstrap/hooks/merged-usr",
-	`--customize-hook=cd "$1" && rm -rf usr/share/man/* usr/share/info/* usr/share/locale/* &&
+	"--hook-dir=/usr/share/mmdebstrap/hooks/merged-usr", "--skip=chroot/policy-rc.d",
+	`--customize-hook=cd "$1" && rm -rf usr/share/man/* usr/share/info/* usr/share/locale/* var/cache/apt/*.bin &&
 		find usr/share/doc -type f ! -name copyright -delete &&
 		printf '#!/bin/sh\nexit 101\n' >usr/sbin/policy-rc.d && chmod +x usr/sbin/policy-rc.d &&
 		printf 'path-exclude /usr/share/%s/*\n' doc info locale man >etc/dpkg/dpkg.cfg.d/docker &&
