@@ -27,8 +27,10 @@ plan-extract)
   ;;
 install)
   apt install "$INPUT"/*.deb >&2
-  pack -C / --anchored --exclude='./proc/*' --exclude='./sys/*' --exclude='./dev/*' \
-    --exclude=".$INPUT" --exclude=./.dockerenv --exclude=./etc/hosts
+  # Empty directories stand in for the mount points: tar fails if /sys changes while it runs.
+  mkdir "$INPUT/dev" "$INPUT/proc" "$INPUT/sys"
+  pack --anchored --exclude=./dev --exclude=./proc --exclude=./sys --exclude=".$INPUT" \
+    --exclude=./.dockerenv --exclude=./etc/hosts -C "$INPUT" dev proc sys -C /
   ;;
 extract)
   mkdir -p "$INPUT/root/var/lib/dpkg"
