@@ -54,7 +54,7 @@ var _ = Describe("a container with only kluster and the engine's socket", Ordere
 	}, commandTimeout)
 
 	It("swaps the container runtime", func(ctx SpecContext) {
-		h.must(ctx, "runtime", "swap", "--cluster", c.Name, "--to", "cri-dockerd")
+		h.must(ctx, "runtime", "swap", "--cluster", c.Name, "--all", "--to", "cri-dockerd")
 		Expect(c.Nodes(ctx)).To(HaveEach(HaveField("Status.NodeInfo.ContainerRuntimeVersion", HavePrefix("docker://"))))
 		expectWorking(ctx, c)
 	}, commandTimeout)
