@@ -43,8 +43,9 @@ func (b *builder) installInEngine(ctx context.Context, r nodeimage.Root, package
 	}
 	apt := func(mode, sources string, files map[string]string, stdout io.Writer) error {
 		return b.runOn(ctx, base.layers, SandboxRun{
-			Name: "root-" + r.Name, Args: append([]string{"sh", "-euc", aptScript, "sh", mode}, packages...),
-			Env: []string{"INPUT=" + inputDir, "SOURCES=" + sources}, Inputs: inputFiles(files), Stdout: stdout,
+			// The script is not an argument, because errors quote those.
+			Name: "root-" + r.Name, Args: append([]string{"sh", "-euc", `eval "$KLUSTER_SCRIPT"`, "sh", mode}, packages...),
+			Env: []string{"KLUSTER_SCRIPT=" + aptScript, "INPUT=" + inputDir, "SOURCES=" + sources}, Inputs: inputFiles(files), Stdout: stdout,
 		})
 	}
 	mode := "install"
