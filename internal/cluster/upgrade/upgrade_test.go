@@ -314,7 +314,8 @@ func TestUpgradesThatAreRefused(t *testing.T) {
 		code    int
 		err     string
 	}{
-		"an unknown version":   {"v1.99.0", nil, failure.CodeUsage, "not known"},
+		"an unknown version":   {"v1.2.0", nil, failure.CodeUsage, "v1.25"},
+		"a distant one":        {"v1.99.0", nil, failure.CodeUsage, "more than one minor version away"},
 		"an older one":         {"v1.36.3", nil, failure.CodeUsage, "no way back to v1.36.3"},
 		"a node that is down":  {to, func(a *aging) error { return a.StopNode(context.Background(), "c-a-worker", 0) }, failure.CodeHost, "c-a-worker is stopped"},
 		"one that is not well": {to, func(a *aging) error { return a.unready("c-3") }, failure.CodeHost, "c-3 is not Ready"},
