@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -145,6 +146,10 @@ func checkKubelet(t *testing.T, run func(*testing.T, ...string) string, version 
 		})
 		if err != nil {
 			t.Fatal(err)
+		}
+		rendered := slices.ContainsFunc(node.Files, func(f nodespec.File) bool { return f.Path == kubeletDir+name })
+		if name == "instance-config.yaml" && got == nil && !rendered {
+			continue // neither writes it before v1.34
 		}
 		if diff := cmp.Diff(string(got), file(t, node, kubeletDir+name)); diff != "" {
 			t.Errorf("%s differs from kubeadm's (-kubeadm +kluster):\n%s", name, diff)
