@@ -42,15 +42,19 @@ kubernetes:
   staging: {k8s.io/endpointslice: v0.31.13, k8s.io/kube-controller-manager: v0.31.13, k8s.io/kube-scheduler: v0.31.13, k8s.io/kube-proxy: v0.31.11}
   versions: {etcd: v3.5.24, etcd-tools: v3.5.21, coredns: v1.11.3, pause: "3.10", agnhost: "2.53", busybox: 1.36.1-1}
 - version: v1.30.14 # the module proxy does not serve sample-apiserver of v0.30.14
+  tested: [create]
   without: [e2e]
   versions: {etcd: v3.5.15, etcd-tools: v3.5.15, coredns: v1.11.3, pause: "3.9", agnhost: "2.47", busybox: 1.36.1-1}
 - version: v1.29.15
+  tested: [create]
   without: [e2e]
   versions: {etcd: v3.5.16, etcd-tools: v3.5.16, coredns: v1.11.1, pause: "3.9", agnhost: "2.47", busybox: 1.36.1-1}
 - version: v1.28.15
+  tested: [create]
   without: [e2e]
   versions: {etcd: v3.5.15, etcd-tools: v3.5.15, coredns: v1.10.1, pause: "3.9", agnhost: "2.47", busybox: 1.29-4}
 - version: v1.27.16
+  tested: [create]
   without: [e2e]
   versions: {etcd: v3.5.12, etcd-tools: v3.5.12, coredns: v1.10.1, pause: "3.9", agnhost: "2.47", busybox: 1.29-4}
 - version: v1.26.15 # the modules in "staging" differ from those of v1.26.15 in go.mod and go.sum alone
