@@ -1,7 +1,7 @@
 // Package servicelb sees to it that Services of type LoadBalancer are served: when the
 // first one appears it applies MetalLB, whose manifests and images lie in the node,
 // with the addresses that the cluster's network has for these Services. A cluster
-// without such a Service pays for one watch that never hears anything.
+// without such a Service pays for one watch of Services.
 //
 // It runs on every control plane. The first one applies; the others look, one after
 // the other, whether that is done, and do it where it is not.
@@ -93,9 +93,8 @@ func (s *Service) firstService(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// The API server tells only of these, so that others cost nothing.
-	ofType := fields.OneTermEqualSelector("spec.type", string(corev1.ServiceTypeLoadBalancer))
-	list := cache.NewListWatchFromClient(client, "services", corev1.NamespaceAll, ofType)
+	// API servers before v1.31 reject a field selector on spec.type, so ours filters instead.
+	list := cache.NewListWatchFromClient(client, "services", corev1.NamespaceAll, fields.Everything())
 	_, err = watchtools.UntilWithSync(ctx, list, &corev1.Service{}, nil, func(e watch.Event) (bool, error) {
 		return e.Type != watch.Deleted && ours(e.Object), nil
 	})

@@ -24,7 +24,7 @@ func served(t *testing.T, list, later string) (kubeconfig string) {
 	t.Helper()
 	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		q := r.URL.Query()
-		if r.URL.Path != "/api/v1/services" || q.Get("fieldSelector") != "spec.type=LoadBalancer" {
+		if r.URL.Path != "/api/v1/services" || q.Get("fieldSelector") != "" {
 			http.Error(w, r.URL.String(), http.StatusNotFound)
 			return
 		}
