@@ -12,8 +12,8 @@ type Cluster struct {
 	// Name of the cluster, a DNS label; its nodes are NAME-control-plane-1,
 	// NAME-worker-1 and so on. Default: kluster.
 	Name string `json:"name,omitempty" jsonschema:"pattern=^[a-z0-9]([-a-z0-9]*[a-z0-9])?$,maxLength=47"`
-	// Kubernetes version, "v1.36.3", or "v1.36" for the newest known of that
-	// minor version. Default: the newest known.
+	// Kubernetes version: "v1.36.1", a minor version such as "v1.36", or a label
+	// such as "stable". Default: see "kluster get versions".
 	KubernetesVersion string `json:"kubernetesVersion,omitempty" jsonschema:"example=v1.36.3"`
 	// Node image of every node that names none. Default: the image that
 	// "kluster build node-image" makes for the Kubernetes version.

@@ -57,9 +57,13 @@ func (m *Manager) versionOf(ctx context.Context, n provider.Node) string {
 // of the container images there.
 func KubeletOf(holds nodespec.Manifest) string {
 	i := slices.IndexFunc(holds.Components, func(c nodespec.ComponentRecord) bool { return c.Name == "kubelet" })
-	// Somebody's own kubelet may have any version, or none.
-	if i >= 0 && semver.Canonical(holds.Components[i].Version) == holds.Components[i].Version && semver.Prerelease(holds.Components[i].Version) == "" {
-		return holds.Components[i].Version
+	if i < 0 {
+		return holds.Kubernetes
+	}
+	// A user's own kubelet may have any version, or none.
+	kubelet := holds.Components[i]
+	if strings.HasPrefix(kubelet.Source, "release ") || semver.Canonical(kubelet.Version) == kubelet.Version && semver.Prerelease(kubelet.Version) == "" {
+		return kubelet.Version
 	}
 	return holds.Kubernetes
 }

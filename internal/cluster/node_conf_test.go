@@ -36,3 +36,12 @@ func TestEachNodeHasItsRuntime(t *testing.T) {
 		t.Errorf("a load balancer runs no containers: %+v", info)
 	}
 }
+
+func TestKubeletOfAPrerelease(t *testing.T) {
+	for source, want := range map[string]string{"release https://dl.k8s.io/x": "v1.36.0-rc.1", "checkout 0123": "v1.37.3"} {
+		m := nodespec.Manifest{Kubernetes: "v1.37.3", Components: []nodespec.ComponentRecord{{Name: "kubelet", Version: "v1.36.0-rc.1", Source: source}}}
+		if got := KubeletOf(m); got != want {
+			t.Errorf("%s: got %s, want %s", source, got, want)
+		}
+	}
+}
