@@ -40,7 +40,7 @@ func TestEachNodeHasItsRuntime(t *testing.T) {
 func TestKubeletOfAPrerelease(t *testing.T) {
 	for source, want := range map[string]string{"release https://dl.k8s.io/x": "v1.36.0-rc.1", "checkout 0123": "v1.37.3"} {
 		m := nodespec.Manifest{Kubernetes: "v1.37.3", Components: []nodespec.ComponentRecord{{Name: "kubelet", Version: "v1.36.0-rc.1", Source: source}}}
-		if got := KubeletOf(m); got != want {
+		if got := cluster.KubeletOf(m); got != want {
 			t.Errorf("%s: got %s, want %s", source, got, want)
 		}
 	}
