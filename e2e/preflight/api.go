@@ -76,7 +76,17 @@ func (e *examination) systemPods(ctx context.Context) []Problem {
 	}
 }
 
-func isGrownUp(pod corev1.Pod) bool { return time.Since(pod.CreationTimestamp.Time) > youth }
+// isGrownUp reports whether a pod has had time to get ready. The time counts from when it was
+// last ready, because a runtime swap or a reboot restarts old pods.
+func isGrownUp(pod corev1.Pod) bool {
+	since := pod.CreationTimestamp.Time
+	for _, c := range pod.Status.Conditions {
+		if c.Type == corev1.PodReady && c.LastTransitionTime.After(since) {
+			since = c.LastTransitionTime.Time
+		}
+	}
+	return time.Since(since) > youth
+}
 
 func (e *examination) notReadyPods(troubled []corev1.Pod, all int) []Problem {
 	var why []string

@@ -124,6 +124,17 @@ func TestYoungPodsAreWaitedFor(t *testing.T) {
 	}
 }
 
+func TestRestartedPodsAreWaitedFor(t *testing.T) {
+	old := pod("etcd", corev1.PodRunning, corev1.ConditionFalse)
+	if !isGrownUp(old) {
+		t.Error("a pod that has long been unready is waited for")
+	}
+	old.Status.Conditions[0].LastTransitionTime = metav1.Now()
+	if isGrownUp(old) {
+		t.Error("a pod that was ready a moment ago is not waited for")
+	}
+}
+
 // TestNothingIsWaitedForInVain: an unfit cluster is refused at once, however young.
 func TestNothingIsWaitedForInVain(t *testing.T) {
 	w := good(t)
