@@ -32,8 +32,31 @@ func (m *Manager) LoadNetwork(ctx context.Context, cni string, client dynamic.In
 	if name == "" || err != nil {
 		return err
 	}
-	j, err := m.NewJob([]string{name})
+	return m.loadImages(ctx, []string{name}, nodes, step)
+}
+
+// LoadInstalled loads the images of a cluster's add-ons into nodes, except the pod network's.
+func (m *Manager) LoadInstalled(ctx context.Context, client dynamic.Interface, nodes []provider.Node, step status.Step) error {
+	table, err := addons.Load()
 	if err != nil {
+		return err
+	}
+	have, err := readRecords(ctx, client)
+	if err != nil {
+		return err
+	}
+	var names []string
+	for _, r := range have {
+		if slices.Contains(table.Names(), r.Name) && !slices.Contains(table.PodNetworks(), r.Name) {
+			names = append(names, r.Name)
+		}
+	}
+	return m.loadImages(ctx, names, nodes, step)
+}
+
+func (m *Manager) loadImages(ctx context.Context, names []string, nodes []provider.Node, step status.Step) error {
+	j, err := m.NewJob(names)
+	if err != nil || len(j.Refs) == 0 {
 		return err
 	}
 	defer j.Close()

@@ -42,3 +42,13 @@ func (s *swap) mayNeedNetwork() bool { return addon.MayBeNetwork(s.cni) }
 func (s *swap) loadNetwork(ctx context.Context, step status.Step) error {
 	return addon.New(s.Manager).LoadNetwork(ctx, s.cni, s.dynamic, []provider.Node{s.Machine}, step)
 }
+
+// loadAddons loads the images of the other add-ons into the new runtime. A failure is only a
+// warning, because the node may be able to pull them.
+func (s *swap) loadAddons(ctx context.Context, step status.Step) error {
+	err := addon.New(s.Manager).LoadInstalled(ctx, s.dynamic, []provider.Node{s.Machine}, step)
+	if err != nil && ctx.Err() == nil {
+		s.Reporter.Note("%s will have to pull the images of add-ons: %v", s.Machine.Name, err)
+	}
+	return ctx.Err()
+}

@@ -100,6 +100,7 @@ func swapPlan() []steps.Step[*swap] {
 		{Name: "labels", Run: steps.Quiet((*swap).label), Undo: (*swap).labelBack},
 		{Name: "record", Run: steps.Quiet((*swap).record), Undo: (*swap).recordBack},
 		{Name: "pod network", When: (*swap).mayNeedNetwork, Run: (*swap).loadNetwork},
+		{Name: "add-on images", Run: (*swap).loadAddons},
 		{Name: "uncordon", Run: steps.Quiet((*swap).Uncordon)},
 	}
 }

@@ -20,6 +20,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/dynamic"
 	dynamicfake "k8s.io/client-go/dynamic/fake"
 	"k8s.io/client-go/kubernetes"
@@ -71,7 +72,7 @@ func newSwapping(t *testing.T, nodes map[string]nodespec.Role, objects ...runtim
 	}
 	s.Handle = s.handle
 	s.client.PrependReactor("create", "pods", s.eviction)
-	scheme := dynamicfake.NewSimpleDynamicClient(runtime.NewScheme())
+	scheme := dynamicfake.NewSimpleDynamicClientWithCustomListKinds(runtime.NewScheme(), map[schema.GroupVersionResource]string{cluster.ConfigMaps: "ConfigMapList"})
 	scheme.PrependReactor("patch", "*", func(a ktesting.Action) (bool, runtime.Object, error) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
