@@ -4,8 +4,11 @@ package runner
 
 import (
 	"bufio"
+	"cmp"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"os/exec"
 	"strconv"
@@ -40,8 +43,9 @@ kill -KILL 0
 // guard is a shell that leads the process group of a suite's program, which ends
 // with the runner also when that is killed and can do nothing more.
 type guard struct {
-	cmd *exec.Cmd
-	in  io.WriteCloser
+	cmd   *exec.Cmd // nil on a host without a shell, where the suite leads the group
+	in    io.Writer
+	group int // 0 until the group exists
 }
 
 // newGuard starts a guard that is on its guard. grace is how long the program may
@@ -61,10 +65,13 @@ func newGuard(grace time.Duration, lock *os.File) (*guard, error) {
 	if err != nil {
 		return nil, fmt.Errorf("starting the suite's guard: %w", err)
 	}
-	if err := cmd.Start(); err != nil {
+	if err := cmd.Start(); errors.Is(err, fs.ErrNotExist) {
+		// Such a host is a container, whose processes end with kluster.
+		return &guard{in: io.Discard}, nil
+	} else if err != nil {
 		return nil, fmt.Errorf("starting the suite's guard: %w", err)
 	}
-	g := &guard{cmd, in}
+	g := &guard{cmd, in, cmd.Process.Pid}
 	if _, err := bufio.NewReader(out).ReadString('\n'); err != nil {
 		g.end()
 		return nil, fmt.Errorf("starting the suite's guard: %w", err)
@@ -74,10 +81,11 @@ func newGuard(grace time.Duration, lock *os.File) (*guard, error) {
 
 // start starts a program in the guard's group.
 func (g *guard) start(cmd *exec.Cmd) error {
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: g.cmd.Process.Pid}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: g.group}
 	if err := cmd.Start(); err != nil {
 		return err
 	}
+	g.group = cmp.Or(g.group, cmd.Process.Pid)
 	g.tell(strconv.Itoa(cmd.Process.Pid))
 	return nil
 }
@@ -90,10 +98,16 @@ func (g *guard) watches() { g.tell("watches") }
 func (g *guard) tell(word string) { _, _ = io.WriteString(g.in, word+"\n") }
 
 // signal signals the whole group.
-func (g *guard) signal(s syscall.Signal) { _ = syscall.Kill(-g.cmd.Process.Pid, s) }
+func (g *guard) signal(s syscall.Signal) {
+	if g.group != 0 {
+		_ = syscall.Kill(-g.group, s)
+	}
+}
 
 // end ends what is left of the group.
 func (g *guard) end() {
 	g.signal(syscall.SIGKILL)
-	_ = g.cmd.Wait() // killed
+	if g.cmd != nil {
+		_ = g.cmd.Wait() // killed
+	}
 }
