@@ -58,6 +58,7 @@ kubernetes:
   without: [e2e]
   versions: {etcd: v3.5.12, etcd-tools: v3.5.12, coredns: v1.10.1, pause: "3.9", agnhost: "2.47", busybox: 1.29-4}
 - version: v1.26.15 # the modules in "staging" differ from those of v1.26.15 in go.mod and go.sum alone
+  tested: [create]
   staging: {k8s.io/controller-manager: v0.26.13, k8s.io/kube-controller-manager: v0.26.13, k8s.io/kube-proxy: v0.26.13}
   without: [e2e]
   versions: {etcd: v3.5.10, etcd-tools: v3.5.10, coredns: v1.9.3, pause: "3.9", agnhost: "2.43", busybox: 1.29-4}
