@@ -104,7 +104,7 @@ release-test: ## make a release of what is committed, and use it as people do, i
 
 .PHONY: tools
 tools: build engine ## install what tests need: a C compiler, a Docker engine, programs that unit tests run
-	hack/need.sh gcc=gcc /usr/include/stdlib.h=libc6-dev jq=jq curl=curl
+	hack/need.sh gcc=gcc /usr/include/stdlib.h=libc6-dev jq=jq curl=curl ip=iproute2 pgrep=procps
 	hack/need.sh --optional "some unit tests will be skipped" haproxy=haproxy nft=nftables
 	hack/need.sh --optional "e2e's reports are not tried in a browser" 'chromium-headless-shell=chromium-headless-shell|chromium' || echo "note: no browser: tests that need one are skipped" >&2
 
@@ -212,7 +212,7 @@ offline: build engine ## make a bundle, and a cluster of it on a second engine w
 	$(call suite,offline)
 
 .PHONY: downloads
-downloads: build engine ## create clusters from the test bed's downloads, and inject download faults (as root)
+downloads: tools ## create clusters from the test bed's downloads, and inject download faults (as root)
 	$(call suite,downloads)
 
 .PHONY: versions
