@@ -43,8 +43,8 @@ func TestDownload(t *testing.T) {
 	}{
 		"program":        {release("kubelet", "/kubelet", "", "kubelet"), nil, "kubelet"},
 		"archive":        {release("ctr", "/c/containerd.tar.gz", "bin/ctr", archive), nil, "ctr"},
-		"wrong content":  {release("kubelet", "/bad/kubelet", "", "kubelet"), new(*nodeimage.ChecksumError), "sha256"},
-		"wrong archive":  {release("ctr", "/tampered/containerd.tar.gz", "bin/ctr", archive), new(*nodeimage.ChecksumError), "sha256"},
+		"wrong content":  {release("kubelet", "/bad/kubelet", "", "kubelet"), new(*nodeimage.ChecksumError), "its sha256 is"},
+		"wrong archive":  {release("ctr", "/tampered/containerd.tar.gz", "bin/ctr", archive), new(*nodeimage.ChecksumError), "its sha256 is"},
 		"unverifiable":   {release("kubelet", "/kubelet", "", ""), new(*nodeimage.SpecError), "cannot verify the release of kubelet v1.36.3"},
 		"not there":      {release("x", "/x", "", "x"), new(*nodeimage.NetworkError), "404 Not Found"},
 		"no such member": {release("runc", "/c/containerd.tar.gz", "bin/runc", archive), new(error), "bin/runc is not in it"},

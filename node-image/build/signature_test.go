@@ -60,7 +60,7 @@ func TestSignedSums(t *testing.T) {
 		"key that is not pinned": {signed(t, "stranger.asc"), nodeimage.SignatureInside, "stranger", signer, "runc", "not by a pinned key"},
 		"key expired since":      {signed(t, "expired.asc"), nodeimage.SignatureInside, "expired", expired, "runc", ""},
 		"text before":            {evil + inside, nodeimage.SignatureInside, "signer", signer, "evil", "no checksum for evil"},
-		"wrong content":          {inside, nodeimage.SignatureInside, "signer", signer, "evil", "sha256"},
+		"wrong content":          {inside, nodeimage.SignatureInside, "signer", signer, "evil", "its sha256 is"},
 		"signature of no key":    {plain, "/sums", "signer", signer, "runc", "its signature"},
 	} {
 		t.Run(name, func(t *testing.T) {
