@@ -6,14 +6,14 @@
 
 # Module graphs: what one run of "go build" builds, in a go.mod of its own
 # (modules/NAME-VERSION). Without a version here, Kubernetes' table gives it.
-# "staging" is a graph of Kubernetes' own version, and replaces the k8s.io modules
-# that Kubernetes keeps in its own tree.
-# "cgo" builds in a container made from the node's own base. "replace" are modules
-# to take in another version than the ones that are asked for. "incompatible" says
-# that the modules have no go.mod: what they need stands in their vendor.mod. "own"
-# is a program of kluster's own that is built with the graph's modules. Graphs of the
-# default Kubernetes' image take the versions of modules that Kubernetes has, so that Go
-# compiles once what both are made of; those that are "apart" do not.
+# Every graph has the dependency versions of upstream's go.mod.
+#   staging       has Kubernetes' version, and replaces its in-tree k8s.io modules with the published ones
+#   cgo           builds in a container of the node's Debian
+#   replace       substitutes modules that the module proxy does not serve
+#   incompatible  has no go.mod; vendor.mod lists its dependencies
+#   own           lists kluster's main packages (node-image/_own) that use the graph's modules
+#   differs       says how the build differs from upstream's. Its version gets "+kluster", its image tag "-kluster"
+#   earlierSums   are digests of its go.sum in earlier releases, whose bundles name add-on manifests by them
 graphs:
 - name: kubernetes
   modules: [k8s.io/kubernetes]
@@ -29,7 +29,6 @@ graphs:
     k8s.io/client-go/pkg/version.gitMinor: "{minor}"
     k8s.io/client-go/pkg/version.gitTreeState: clean
     k8s.io/client-go/pkg/version.buildDate: "2000-01-01T00:00:00Z"
-  own: [control-plane, kubelet] # four programs in one, and two
   stampCheckout: &stampCheckout # {version} is what "git describe" says; {commit} and {state} are the work tree's
     k8s.io/component-base/version.gitCommit: "{commit}"
     k8s.io/component-base/version.gitTreeState: "{state}"
@@ -53,12 +52,7 @@ graphs:
 - name: containerd
   version: v2.4.3
   modules: [github.com/containerd/containerd/v2]
-  own: [containerd, kluster-containerd] # containerd with ctr, and the client that loads images
-  replace: # goes with the version of OpenTelemetry that Kubernetes has
-    go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp: v1.44.0
-    github.com/containerd/containerd/api: v1.12.0
-    github.com/containerd/log: v0.2.0
-    github.com/sirupsen/logrus: v1.10.2
+  own: [kluster-containerd] # loads images
   stamp: {github.com/containerd/containerd/v2/version.Version: "{version}"}
   estimate: 60s
 - name: kluster-node # the program inside nodes; from kluster's own go.mod
@@ -74,21 +68,19 @@ graphs:
   static: true
   estimate: 60s
 - name: gvisor
-  apart: true
   version: v0.0.0-20260224225140-573d5e7127a8 # later ones need programs in C and, at last, a newer Go
   modules: [gvisor.dev/gvisor]
-  own: [containerd-shim-runsc-v1] # which also starts where nodes lack a capability
+  own: [containerd-shim-runsc-v1]
+  differs: the shim starts without OOM protection on nodes that lack CAP_SYS_RESOURCE
   stamp: {gvisor.dev/gvisor/runsc/version.version: "{version}"}
   estimate: 150s
 - name: docker
-  apart: true
   version: v28.5.2
   modules: [github.com/docker/docker]
   incompatible: true
   stamp: {github.com/docker/docker/dockerversion.Version: "{number}"}
   estimate: 100s
 - name: cri-dockerd
-  apart: true
   version: v0.4.3
   modules: [github.com/Mirantis/cri-dockerd]
   stamp:
@@ -96,10 +88,11 @@ graphs:
     github.com/Mirantis/cri-dockerd/cmd/version.GitCommit: "{version}"
   estimate: 90s
 - name: cri-o
-  apart: true
   version: &cri-o v1.36.1
   modules: &cri-o-modules [github.com/cri-o/cri-o]
-  replace: &cri-o-replace # of the v0.36.0-rc.0 that it names, which the module proxy does not serve
+  differs: built with the k8s.io modules of v0.36.0, because the module proxy does not serve k8s.io/cri-client v0.36.0-rc.0
+  stamp: {github.com/cri-o/cri-o/internal/version.buildCommit: "{version}"} # its version is a constant
+  replace: &cri-o-replace
     k8s.io/api: &cri-o-kubernetes v0.36.0
     k8s.io/apimachinery: *cri-o-kubernetes
     k8s.io/client-go: *cri-o-kubernetes
@@ -113,7 +106,6 @@ graphs:
   tags: [seccomp, containers_image_openpgp, exclude_graphdriver_btrfs, exclude_graphdriver_devicemapper]
   estimate: 200s
 - name: kluster-images # of CRI-O's modules, so that both know the same store
-  apart: true
   version: *cri-o
   modules: *cri-o-modules
   replace: *cri-o-replace
@@ -136,17 +128,16 @@ graphs:
   stamp: {sigs.k8s.io/cri-tools/pkg/version.Version: "{version}"}
   estimate: 40s
 - name: distribution # a registry: the local one and pull-through caches
-  apart: true
   version: v3.1.2
   modules: [github.com/distribution/distribution/v3]
-  own: [registry] # whose only package for storage is that of folders
+  own: [registry]
+  differs: has only the filesystem storage driver, and shorter timeouts for upstream registries
   stamp: {github.com/distribution/distribution/v3/version.version: "{version}"}
   estimate: 60s
 - name: coredns
   modules: [github.com/coredns/coredns]
-  own: [coredns] # without the clients of cloud providers
   stamp: {github.com/coredns/coredns/coremain.GitCommit: "{version}"}
-  estimate: 120s
+  estimate: 240s
 - name: local-path-provisioner
   version: v0.0.37
   modules: [github.com/rancher/local-path-provisioner]
@@ -155,22 +146,29 @@ graphs:
 - name: metrics-server
   version: v0.9.0
   modules: [sigs.k8s.io/metrics-server]
+  earlierSums:
+  - sha256:6a362faf53794c877680e5927e3d84dc4b41c6b5a40f91a0cca07783a8ef4d5f
+  - sha256:65c5f936d2f37cd2c3c3845f8c714fd87c12302b59cd925b00ff9677af749bd2
   stamp: {k8s.io/client-go/pkg/version.gitVersion: "{version}"}
   estimate: 120s
 - name: kwok
   version: v0.8.0
   modules: [sigs.k8s.io/kwok]
+  earlierSums:
+  - sha256:dc390c871a6f10f51893e6ff1b9c276c971b3d756ffc43ccdd0ac16e8021d92d
   estimate: 90s
 - name: metallb
   version: v0.16.2
   modules: [go.universe.tf/metallb]
-  replace: {github.com/mdlayher/socket: v0.2.1} # which its packets go with
   stamp: {go.universe.tf/metallb/internal/version.gitCommit: "{version}"}
   estimate: 60s
 - name: flannel
   version: v0.28.11
   modules: [github.com/flannel-io/flannel]
-  own: [flanneld] # without the clients of a cloud provider
+  earlierSums:
+  - sha256:e544f256ef7a420d709d7ef16df80cda1737a80c3a7f67420d64ccb98e336e07
+  own: [flanneld]
+  differs: supports only VXLAN, nftables and four flags, because the module proxy does not serve Tencent Cloud's SDK
   stamp: {github.com/flannel-io/flannel/pkg/version.Version: "{version}"}
   estimate: 90s
 - name: kluster-csi # a storage driver; from kluster's own go.mod
@@ -194,16 +192,16 @@ graphs:
 - name: csi-snapshotter
   version: v8.7.1
   modules: [github.com/kubernetes-csi/external-snapshotter/v8]
+  earlierSums:
+  - sha256:0b41e19e72a95e14a0796e3df9b3e1fa4d862491f132ec970632d327c47edae7
   stamp: {main.version: "{version}"}
   estimate: 40s
 - name: traefik # the newest of which the module proxy and the checksum database have all that it needs
-  apart: true
   version: v3.5.4
   modules: [github.com/traefik/traefik/v3]
   stamp: {github.com/traefik/traefik/v3/pkg/version.Version: "{number}"}
   estimate: 480s
 - name: sample-apiserver # of Kubernetes 1.29, whatever version is tested: the spec is about an old one
-  apart: true
   version: v0.29.2
   modules: [k8s.io/sample-apiserver]
   estimate: 60s
@@ -217,25 +215,25 @@ graphs:
 # are shared, too: nodes that change their runtime get the folders.
 # "extract" takes a file of a root; {triplet} is Debian's name of the architecture.
 # "file" takes a file of the graph's first module as it is. "onDemand" is for what only
-# some node images need. With a "package" and an "own", the first is for checkouts.
+# some node images need.
 # "member" takes a file of the release's archive, whatever the source of the other programs.
 components:
-- {name: kube-apiserver, graph: kubernetes, package: k8s.io/kubernetes/cmd/kube-apiserver, own: control-plane, release: kubernetes}
-- {name: kube-controller-manager, graph: kubernetes, package: k8s.io/kubernetes/cmd/kube-controller-manager, own: control-plane, release: kubernetes}
-- {name: kube-scheduler, graph: kubernetes, package: k8s.io/kubernetes/cmd/kube-scheduler, own: control-plane, release: kubernetes}
-- {name: kube-proxy, graph: kubernetes, package: k8s.io/kubernetes/cmd/kube-proxy, own: control-plane, release: kubernetes}
-- {name: kubelet, graph: kubernetes, package: k8s.io/kubernetes/cmd/kubelet, own: kubelet, release: kubernetes, target: /usr/bin/kubelet, layer: kubelet, shared: true}
+- {name: kube-apiserver, graph: kubernetes, package: k8s.io/kubernetes/cmd/kube-apiserver, release: kubernetes}
+- {name: kube-controller-manager, graph: kubernetes, package: k8s.io/kubernetes/cmd/kube-controller-manager, release: kubernetes}
+- {name: kube-scheduler, graph: kubernetes, package: k8s.io/kubernetes/cmd/kube-scheduler, release: kubernetes}
+- {name: kube-proxy, graph: kubernetes, package: k8s.io/kubernetes/cmd/kube-proxy, release: kubernetes}
+- {name: kubelet, graph: kubernetes, package: k8s.io/kubernetes/cmd/kubelet, release: kubernetes, target: /usr/bin/kubelet, layer: kubelet, shared: true}
 - {name: kubeadm, graph: kubernetes, package: k8s.io/kubernetes/cmd/kubeadm, release: kubernetes, target: /usr/bin/kubeadm, layer: kubeadm, shared: true}
-- {name: kubectl, graph: kubernetes, package: k8s.io/kubernetes/cmd/kubectl, own: kubelet, release: kubernetes, target: /usr/bin/kubectl, layer: kubelet, shared: true}
+- {name: kubectl, graph: kubernetes, package: k8s.io/kubernetes/cmd/kubectl, release: kubernetes, target: /usr/bin/kubectl, layer: kubelet, shared: true}
 - {name: agnhost, graph: kubernetes, package: k8s.io/kubernetes/test/images/agnhost}
 - {name: pause, graph: kubernetes, c: build/pause/linux/pause.c, version: pause}
 - {name: etcd, graph: etcd, package: go.etcd.io/etcd/server/v3, release: etcd}
 - {name: etcdctl, graph: etcd-tools, package: go.etcd.io/etcd/etcdctl/v3, release: etcd}
 - {name: etcdutl, graph: etcd-tools, package: go.etcd.io/etcd/etcdutl/v3, release: etcd}
-- {name: containerd, graph: containerd, own: containerd, release: containerd, target: /usr/local/bin/containerd, layer: containerd, shared: true, runtimes: &uses-containerd [containerd, cri-dockerd, dockershim]}
+- {name: containerd, graph: containerd, package: github.com/containerd/containerd/v2/cmd/containerd, release: containerd, target: /usr/local/bin/containerd, layer: containerd, shared: true, runtimes: &uses-containerd [containerd, cri-dockerd, dockershim]}
 - {name: containerd-shim-runc-v2, graph: containerd, package: github.com/containerd/containerd/v2/cmd/containerd-shim-runc-v2, release: containerd, target: /usr/local/bin/containerd-shim-runc-v2, layer: containerd, shared: true, runtimes: *uses-containerd}
 - {name: kluster-containerd, graph: containerd, own: kluster-containerd, target: /usr/local/bin/kluster-containerd, layer: containerd, shared: true, runtimes: [containerd]}
-- {name: ctr, graph: containerd, own: containerd, release: containerd, target: /usr/local/bin/ctr, layer: containerd, shared: true, runtimes: *uses-containerd}
+- {name: ctr, graph: containerd, package: github.com/containerd/containerd/v2/cmd/ctr, release: containerd, target: /usr/local/bin/ctr, layer: containerd, shared: true, runtimes: *uses-containerd}
 - {name: kluster-node, graph: kluster-node, own: kluster-node, target: /usr/local/bin/kluster-node, layer: kluster-node, shared: true}
 - {name: kluster-oci, graph: kluster-node, own: kluster-oci, target: /usr/local/sbin/kluster-oci, layer: kluster-node, shared: true}
 - {name: runc, graph: runc, package: github.com/opencontainers/runc, release: runc, target: /usr/local/sbin/runc, layer: runc, shared: true}
@@ -281,7 +279,7 @@ components:
 - {name: loopback, graph: cni-plugins, package: github.com/containernetworking/plugins/plugins/main/loopback, release: cni-plugins, target: /opt/cni/bin/loopback, layer: cni}
 - {name: portmap, graph: cni-plugins, package: github.com/containernetworking/plugins/plugins/meta/portmap, release: cni-plugins, target: /opt/cni/bin/portmap, layer: cni}
 - {name: ptp, graph: cni-plugins, package: github.com/containernetworking/plugins/plugins/main/ptp, release: cni-plugins, target: /opt/cni/bin/ptp, layer: cni}
-- {name: coredns, graph: coredns, own: coredns, release: coredns}
+- {name: coredns, graph: coredns, package: github.com/coredns/coredns, release: coredns}
 - {name: local-path-provisioner, graph: local-path-provisioner, package: github.com/rancher/local-path-provisioner}
 - {name: metrics-server, graph: metrics-server, package: sigs.k8s.io/metrics-server/cmd/metrics-server}
 - {name: metallb-controller, graph: metallb, package: go.universe.tf/metallb/controller}
@@ -323,7 +321,10 @@ roots:
   suite: bookworm
   variant: minbase
   packages: [systemd, systemd-sysv, dbus, libseccomp2, iptables, nftables, conntrack, ebtables, ipset, iproute2, ethtool, jq, socat,
-    kmod, mount, util-linux, ca-certificates, haproxy, curl, bash, procps, hostname, iputils-ping, tzdata]
+    kmod, mount, util-linux, ca-certificates, haproxy, curl, bash, procps, hostname, iputils-ping, tzdata,
+    e2fsprogs, fuse-overlayfs, nfs-common, open-iscsi, pigz] # as in kind's nodes
+  # Their services are installed but not enabled, as in kind's nodes.
+  without: etc/systemd/system/[^/]+\.wants/(rpcbind|nfs-client|iscsid|open-iscsi)\..+|etc/rc.\.d/S..(rpcbind|nfs-common|iscsid|open-iscsi)
   estimate: 60s
 - name: crun
   suite: bookworm
@@ -389,11 +390,17 @@ roots:
 # "onDemand" is in no node image: an add-on (addons.yaml) brings it.
 images:
 - ref: registry.k8s.io/kube-apiserver:{kubernetes}
-  root: tools # which kube-proxy needs: the four images have their layers in common
-  files: &control-plane
-  - {component: kube-apiserver, path: /usr/local/bin/kube-apiserver}
-  - {component: kube-controller-manager, path: /usr/local/bin/kube-controller-manager}
-  - {component: kube-scheduler, path: /usr/local/bin/kube-scheduler}
+  files: [{component: kube-apiserver, path: /usr/local/bin/kube-apiserver}]
+  entrypoint: [/usr/local/bin/kube-apiserver]
+- ref: registry.k8s.io/kube-controller-manager:{kubernetes}
+  files: [{component: kube-controller-manager, path: /usr/local/bin/kube-controller-manager}]
+  entrypoint: [/usr/local/bin/kube-controller-manager]
+- ref: registry.k8s.io/kube-scheduler:{kubernetes}
+  files: [{component: kube-scheduler, path: /usr/local/bin/kube-scheduler}]
+  entrypoint: [/usr/local/bin/kube-scheduler]
+- ref: registry.k8s.io/kube-proxy:{kubernetes}
+  root: tools
+  files:
   - {component: kube-proxy, path: /usr/local/bin/kube-proxy}
   - path: /usr/local/sbin/iptables
     mode: 0o755
@@ -410,25 +417,10 @@ images:
       done <$names
       ln -sf "/usr/sbin/xtables-$kind-multi" /usr/local/sbin/iptables 2>/dev/null
       exec "xtables-$kind-multi" "${0##*/}" "$@"
-  links: &iptables
+  links:
   - target: iptables
     paths: [/usr/local/sbin/iptables-save, /usr/local/sbin/iptables-restore, /usr/local/sbin/ip6tables,
       /usr/local/sbin/ip6tables-save, /usr/local/sbin/ip6tables-restore]
-  entrypoint: [/usr/local/bin/kube-apiserver]
-- ref: registry.k8s.io/kube-controller-manager:{kubernetes}
-  root: tools
-  files: *control-plane
-  links: *iptables
-  entrypoint: [/usr/local/bin/kube-controller-manager]
-- ref: registry.k8s.io/kube-scheduler:{kubernetes}
-  root: tools
-  files: *control-plane
-  links: *iptables
-  entrypoint: [/usr/local/bin/kube-scheduler]
-- ref: registry.k8s.io/kube-proxy:{kubernetes}
-  root: tools
-  files: *control-plane
-  links: *iptables
   entrypoint: [/usr/local/bin/kube-proxy]
 - ref: registry.k8s.io/etcd:{etcd}-0
   files:
@@ -447,7 +439,6 @@ images:
   files: [{component: pause, path: /pause}]
   user: "65535:65535"
   entrypoint: [/pause]
-  pinned: true
   conformance: also
   standIn: pause compiled from Kubernetes' source with Debian's compiler
 - ref: docker.io/rancher/local-path-provisioner:v{local-path-provisioner}

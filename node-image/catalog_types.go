@@ -42,9 +42,14 @@ type Graph struct {
 	// Staging: of Kubernetes' own version, and the k8s.io modules at v0.0.0 are
 	// replaced by v0.MINOR.PATCH.
 	Staging bool `yaml:"staging"`
-	// Apart: it keeps the versions that its modules ask for. Other graphs take those
-	// that the default Kubernetes has, and Go compiles once what both are made of.
-	Apart bool `yaml:"apart"`
+	// Differs says how the build differs from upstream's, if it does.
+	Differs string `yaml:"differs"`
+	// EarlierSums are the digests of its go.sum in earlier releases of kluster.
+	EarlierSums []string `yaml:"earlierSums"`
+	// Apart is unused.
+	//
+	// Deprecated: every graph has the dependency versions of its own go.mod.
+	Apart bool `yaml:"-"`
 	// CGO: built in a container made from the node's own base.
 	CGO    bool              `yaml:"cgo"`
 	Static bool              `yaml:"static"` // cgo, but without shared libraries
@@ -202,7 +207,8 @@ type ContainerImage struct {
 	Entrypoint []string          `yaml:"entrypoint"`
 	Cmd        []string          `yaml:"cmd"`
 	Labels     map[string]string `yaml:"labels" json:",omitempty"`
-	Pinned     bool              `yaml:"pinned"` // never collected as garbage
+	// Pinned is set in a recipe for the images that a cluster needs. They are never pruned.
+	Pinned bool `yaml:"-"`
 }
 
 // Values of ContainerImage.Conformance.

@@ -62,8 +62,8 @@ func runOwnTests(t *testing.T, c *Catalog, g Graph, name string) {
 }
 
 func TestOwnSourceHasNoTests(t *testing.T) {
-	source, err := OwnSource("containerd")
-	if err != nil || source["containerd/main.go"] == nil {
+	source, err := OwnSource("kluster-csi")
+	if err != nil || source["kluster-csi/main.go"] == nil {
 		t.Fatal(source, err)
 	}
 	for name := range source {

@@ -111,6 +111,7 @@ type GraphInput struct {
 	ownFile          map[string][]byte // their files, by path
 	Tree             *checkout         `json:"-"`
 	Estimate         time.Duration     `json:"-"`
+	EarlierSums      []string          `json:"-"` // see Graph
 }
 
 // Kind says where a program comes from.
@@ -132,6 +133,7 @@ type Program struct {
 	Name, Version string
 	Kind          Kind
 	Source        string   // as the manifest says it
+	Differs       string   `json:",omitempty"` // how a KindModule differs from upstream's binary
 	Graph         string   // KindModule, KindC, KindText
 	Output        string   // KindModule: the file's name in go build's output
 	File          string   // KindC, KindText: the file in the module; KindDebian: the file in Root

@@ -16,6 +16,7 @@ import (
 
 	"github.com/kluster-project/kluster/configs"
 	"github.com/kluster-project/kluster/internal/cri"
+	"github.com/kluster-project/kluster/internal/nodespec"
 )
 
 // SpecError is a field of a Spec that asks for what cannot be built.
@@ -273,9 +274,9 @@ func (x *Resolver) program(comp Component) (Program, error) {
 	case comp.Extract != "":
 		p.Kind, p.Source, p.Version, p.Root, p.File = KindDebian, "debian", "", comp.Root, x.Expand(comp.Extract, comp.Name, "")
 		p.Target = x.Expand(comp.Target, comp.Name, "")
-	case comp.Own != "" && !x.fromTree(graph):
+	case comp.Own != "":
 		p.Kind, p.Graph, p.Output, p.Source = KindModule, comp.Graph, comp.Own, "kluster's own"
-		if !strings.HasPrefix(comp.Name, "kluster-") { // upstream's, beside others in one program
+		if !strings.HasPrefix(comp.Name, "kluster-") { // upstream's code with another main package
 			p.Source = x.sourceOf(graph, graph.Modules[0])
 		}
 	case comp.C != "":
@@ -288,7 +289,24 @@ func (x *Resolver) program(comp Component) (Program, error) {
 		p.Kind, p.Graph, p.Output, p.Pkg = KindModule, comp.Graph, execName(comp.Package), comp.Package
 		p.Source = x.sourceOf(graph, moduleOf(graph, comp.Package))
 	}
+	if p.Kind == KindModule {
+		if p.Differs = x.differs(graph); p.Differs != "" {
+			p.Version += nodespec.Modified
+		}
+	}
 	return p, nil
+}
+
+// differs says how the source build of a graph differs from upstream's, or "" if it does not.
+func (x *Resolver) differs(g *Graph) string {
+	if !g.Staging || len(x.K.Staging) == 0 || x.fromTree(g) {
+		return g.Differs
+	}
+	var modules []string
+	for _, m := range slices.Sorted(maps.Keys(x.K.Staging)) {
+		modules = append(modules, m+" "+x.K.Staging[m])
+	}
+	return "built with " + strings.Join(modules, ", ") + ", because the module proxy does not serve the matching versions"
 }
 
 // versionOf is the version of a component in the table.
@@ -358,13 +376,13 @@ func (x *Resolver) Graph(g Graph) (GraphInput, error) {
 		return GraphInput{}, &SpecError{FieldKubernetes, fmt.Sprintf("%s cannot be built for %s", g.Name, x.K.Version)}
 	}
 	version := x.C.VersionOf(g.Name, x.K)
-	in := GraphInput{Name: g.Name, Version: version, Modules: g.Modules, CGO: g.CGO, Tags: g.Tags, Estimate: g.Estimate}
+	in := GraphInput{Name: g.Name, Version: version, Modules: g.Modules, CGO: g.CGO, Tags: g.Tags, Estimate: g.Estimate, EarlierSums: g.EarlierSums}
 	if x.fromTree(&g) {
 		in.Tree, in.ModFile, in.Checkout, in.Version = x.tree, x.tree.mod, x.tree.digest, x.tree.version
 	}
 	in.LDFlags = x.ldflags(g, in.Version)
 	for _, comp := range x.Compiled {
-		if comp.Graph == g.Name && comp.Package != "" && (comp.Own == "" || x.fromTree(&g)) && !x.Published(comp) {
+		if comp.Graph == g.Name && comp.Package != "" && !x.Published(comp) {
 			in.Packages = append(in.Packages, comp.Package)
 		}
 	}
@@ -405,6 +423,9 @@ func (x *Resolver) ldflags(g Graph, version string) string {
 	flags := []string{"-s", "-w"}
 	if g.Static {
 		flags = append(flags, "-extldflags=-static")
+	}
+	if x.differs(&g) != "" {
+		version += nodespec.Modified
 	}
 	fixed := len(flags)
 	stamp := maps.Clone(g.Stamp)

@@ -19,7 +19,8 @@ func (x *Resolver) PickPreloaded() {
 		if img.OnDemand {
 			continue
 		}
-		if img.Conformance != UsedOnly || (x.Spec.Conformance && x.C.Uses(x.K, img)) {
+		img.Pinned = img.Conformance != UsedOnly
+		if img.Pinned || (x.Spec.Conformance && x.C.Uses(x.K, img)) {
 			x.Pick(img)
 		}
 	}
@@ -137,4 +138,13 @@ func (x *Resolver) ContainersOnly() (*Recipe, error) {
 		x.Compiled = x.C.Components // as for a node image, so that its cached binaries are reused
 	}
 	return x.R, x.Pin()
+}
+
+// IsModified reports whether the source build of an image has a binary that differs from upstream's.
+func (c *Catalog) IsModified(ref string) bool {
+	img := named(c.Images, ShortName(ref), func(img ContainerImage) string { return ShortName(img.Ref) })
+	return img != nil && slices.ContainsFunc(img.Files, func(f ImageFile) bool {
+		comp := c.Component(f.Component)
+		return comp != nil && c.Graph(comp.Graph).Differs != ""
+	})
 }

@@ -56,6 +56,11 @@ var rootLinks = map[string]string{
 	"etc/systemd/system/ctrl-alt-del.target": "/dev/null",
 	"etc/systemd/system/rescue.target":       "/dev/null",
 	"etc/systemd/system/emergency.target":    "/dev/null",
+
+	// Where kind's nodes have them, and scripts edit them.
+	"etc/systemd/system/containerd.service":                "/usr/lib/systemd/system/containerd.service",
+	"etc/systemd/system/kubelet.service":                   "/usr/lib/systemd/system/kubelet.service",
+	"etc/systemd/system/kubelet.service.d/10-kubeadm.conf": "/usr/lib/systemd/system/kubelet.service.d/10-kubeadm.conf",
 }
 
 // RootEntry is a file or link of the rootfs layer.
@@ -99,7 +104,7 @@ func RootEntries() []RootEntry {
 // rootDirs are empty folders of a node, besides those of container runtimes.
 var rootDirs = []string{
 	"etc/cni/net.d", "etc/kluster", "etc/kubernetes/manifests", "var/lib/kubelet", "var/lib/etcd",
-	"var/log/containers", "var/log/pods", "var/local-path-provisioner", "usr/libexec/kubernetes/kubelet-plugins/volume/exec",
+	"var/log/apt", "var/log/containers", "var/log/pods", "var/local-path-provisioner", "usr/libexec/kubernetes/kubelet-plugins/volume/exec",
 }
 
 // AllDirs are all empty folders of a node, whatever container runtimes it has.

@@ -62,6 +62,7 @@ func KubeletOf(holds nodespec.Manifest) string {
 	}
 	// A user's own kubelet may have any version, or none.
 	kubelet := holds.Components[i]
+	kubelet.Version = nodespec.Release(kubelet.Version)
 	if strings.HasPrefix(kubelet.Source, "release ") || semver.Canonical(kubelet.Version) == kubelet.Version && semver.Prerelease(kubelet.Version) == "" {
 		return kubelet.Version
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/create"
 	"github.com/kluster-project/kluster/internal/config"
 	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/nodespec"
 	"github.com/kluster-project/kluster/internal/status"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/provider"
@@ -93,7 +94,7 @@ func serverVersion(ctx context.Context, t *target) (string, error) {
 		return "", failure.With(fmt.Errorf("asking cluster %s for its version: %w", t.name, err), failure.Exit(failure.CodeHost),
 			failure.Hint("see that it runs and answers: kubectl --kubeconfig %s get --raw /readyz", t.kubeconfig))
 	}
-	return version, nil
+	return nodespec.Release(version), nil
 }
 
 // existing is the cluster that is there already.

@@ -3,7 +3,10 @@
 // of what an image holds. It has no logic of its own beyond encoding.
 package nodespec
 
-import "net/netip"
+import (
+	"net/netip"
+	"strings"
+)
 
 // Labels on containers, volumes, networks and images.
 const (
@@ -234,6 +237,12 @@ type Node struct {
 	// runtime that takes none leaves them for one that the node has later.
 	RuntimePatches     []string `json:"runtimePatches,omitempty"`
 	RuntimeJSONPatches []string `json:"runtimeJSONPatches,omitempty"`
+	// KubeadmDefaults turns off the node's tuning.
+	KubeadmDefaults bool `json:"kubeadmDefaults,omitempty"`
+	// SelfSignedKubelet is set if the kubelet signs its own serving certificate, as with kubeadm.
+	SelfSignedKubelet bool `json:"selfSignedKubelet,omitempty"`
+	// Mounts are the paths at which the user mounted files and directories.
+	Mounts []string `json:"mounts,omitempty"`
 }
 
 // Sources of mirrors, the one that is asked first first; see MirrorsDir.
@@ -281,6 +290,8 @@ type Manifest struct {
 	// Unavailable are the URLs and image references that could not be downloaded, so that
 	// their content was built from source.
 	Unavailable []string `json:"unavailable,omitempty"`
+	// KubeadmDefaults is set if the image honours Node.KubeadmDefaults.
+	KubeadmDefaults bool `json:"kubeadmDefaults,omitempty"`
 }
 
 // ComponentRecord is one program in the image.
@@ -289,7 +300,15 @@ type ComponentRecord struct {
 	Version string `json:"version"`
 	Source  string `json:"source"` // "module example.com/x@v1", "release URL", "debian", "file"
 	Digest  string `json:"digest"` // "sha256:..." of the program or its layer
+	// Differs says how the binary differs from upstream's. Version then ends in Modified.
+	Differs string `json:"differs,omitempty"`
 }
+
+// Modified ends the version of a source build that differs from upstream's.
+const Modified = "+kluster"
+
+// Release returns the upstream version that a component's version is based on.
+func Release(version string) string { return strings.TrimSuffix(version, Modified) }
 
 // PackageRecord is one Debian package.
 type PackageRecord struct {

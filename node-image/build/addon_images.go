@@ -31,9 +31,32 @@ func OnDemandImages() (map[string]string, error) {
 	return refs, nil
 }
 
+// ModifiedTag ends the tag of a source-built image whose binary differs from upstream's.
+const ModifiedTag = "-kluster"
+
 // OnDemand makes images of OnDemandImages, by their whole names, from the cache
-// where it can. It returns the errors of Resolve and Build.
+// where it can. See ModifiedTag for the names that they get.
+// It returns the errors of Resolve and Build.
 func OnDemand(ctx context.Context, refs []string, opts Options) (*Archive, error) {
+	c, err := nodeimage.LoadCatalog()
+	if err != nil {
+		return nil, err
+	}
+	a, err := onDemand(ctx, refs, opts)
+	if err != nil {
+		return nil, err
+	}
+	for _, img := range a.Images() {
+		if img.Upstream == "" && c.IsModified(img.Ref) {
+			if err := a.Rename(img.Ref + ModifiedTag); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return a, nil
+}
+
+func onDemand(ctx context.Context, refs []string, opts Options) (*Archive, error) {
 	return withFallback(nodeimage.Spec{}, opts, func(spec nodeimage.Spec, opts Options) (*Archive, error) {
 		kept, err := keptOnDemand(ctx, spec, refs, opts)
 		if err != nil || kept != nil {

@@ -41,7 +41,7 @@ func TestOnDemandImagesAreInNoNodeImage(t *testing.T) {
 
 func TestBuildOnDemand(t *testing.T) {
 	m := newMachine(t)
-	const ref = "registry.k8s.io/metrics-server/metrics-server:v0.9.0"
+	const ref = metricsServer
 	opts := Options{CacheDir: t.TempDir(), Sandbox: &fakeSandbox{}, env: m.env}
 	archive, err := OnDemand(t.Context(), []string{ref}, opts)
 	if err != nil {
@@ -180,7 +180,7 @@ func TestModuleFiles(t *testing.T) {
 func TestKeptAddons(t *testing.T) {
 	m := newMachine(t)
 	m.write("module/crds/a.yaml", "a")
-	const ref = "registry.k8s.io/metrics-server/metrics-server:v0.9.0"
+	const ref = metricsServer
 	files := []ModuleFile{{Graph: "metrics-server", Path: "crds/*.yaml"}}
 	kept, err := KeepAddons(t.Context(), []string{ref}, files, m.options(t.TempDir()))
 	if err != nil {

@@ -1,6 +1,7 @@
 package build
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -8,6 +9,7 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
+	"github.com/kluster-project/kluster/internal/encode"
 	"github.com/kluster-project/kluster/internal/imageload"
 	"github.com/kluster-project/kluster/internal/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
@@ -106,6 +108,27 @@ func (s imageSet) build(ctx context.Context, opts Options) (*Archive, error) {
 
 // Images lists what the archive holds.
 func (a *Archive) Images() []nodespec.ImageRecord { return a.records }
+
+// Rename gives the name ref to the image with the same short name, if the archive has one.
+func (a *Archive) Rename(ref string) error {
+	index, err := v1.ParseIndexManifest(bytes.NewReader(a.layout.index))
+	if err != nil {
+		return fmt.Errorf("reading the index of the images: %w", err)
+	}
+	name := nodeimage.ShortName(ref)
+	for _, m := range index.Manifests {
+		if nodeimage.ShortName(m.Annotations[imageName]) == name {
+			m.Annotations[imageName] = ref
+		}
+	}
+	for i, r := range a.records {
+		if nodeimage.ShortName(r.Ref) == name {
+			a.records[i].Ref = ref
+		}
+	}
+	a.layout.index, a.layout.docker = encode.JSON(index), nil
+	return nil
+}
 
 // Digest is that of the archive's index: equal digests, equal images.
 func (a *Archive) Digest() string { return nodeimage.DigestOf(a.layout.index) }

@@ -117,6 +117,7 @@ func (b *builder) addPrograms(ctx context.Context, p *parts, s *stack, names []s
 
 func (b *builder) manifest(ctx context.Context, p *parts, images []clusterImage) (nodespec.Manifest, error) {
 	m := nodespec.Manifest{Kubernetes: b.r.Kubernetes, Arch: b.r.Arch, Runtimes: b.r.Runtimes, Recipe: b.r.Digest(), Unavailable: b.r.Unavailable}
+	m.KubeadmDefaults = true
 	for _, prog := range b.r.Programs {
 		if prog.Kind == nodeimage.KindDebian {
 			continue // addPackages tells of its package
@@ -125,7 +126,7 @@ func (b *builder) manifest(ctx context.Context, p *parts, images []clusterImage)
 		if err != nil {
 			return m, err
 		}
-		m.Components = append(m.Components, nodespec.ComponentRecord{Name: prog.Name, Version: prog.Version, Source: prog.Source, Digest: digest})
+		m.Components = append(m.Components, nodespec.ComponentRecord{Name: prog.Name, Version: prog.Version, Source: prog.Source, Digest: digest, Differs: prog.Differs})
 	}
 	b.addPackages(p, &m)
 	var err error

@@ -91,7 +91,7 @@ func TestOnlyAMissingDownloadIsCompiled(t *testing.T) {
 	if got["usr/local/bin/crictl"] != "sigs.k8s.io/cri-tools/cmd/crictl\n" || got["opt/kluster/programs/kubelet/kubelet"] != "kubelet" || n.calls("go", "build") != 2 {
 		t.Errorf("crictl is %q after %d builds", got["usr/local/bin/crictl"], n.calls("go", "build"))
 	}
-	if notes := n.report.notes; len(notes) != 1 || !regexp.MustCompile(`^compiling cri-tools, coredns, which takes about 3 minutes .*404 Not Found`).MatchString(notes[0]) {
+	if notes := n.report.notes; len(notes) != 1 || !regexp.MustCompile(`^compiling cri-tools, coredns, which takes about 5 minutes .*404 Not Found`).MatchString(notes[0]) {
 		t.Errorf("notes: %q", notes)
 	}
 	// The manifest lets later commands recognize the image as this kluster's.

@@ -109,6 +109,9 @@ func (b *builder) moduleFiles(ctx context.Context, g *nodeimage.GraphInput, of, 
 	}
 	step := cache.OutputName(name, inputs)
 	if !cache.IsMade(b.cache.Path(step)) {
+		if dir := b.earlierFiles(*g, of, pattern); dir != "" {
+			return dir, nil
+		}
 		if dir, err := publishedOutput(ctx, b.cache, step, b.opts); dir != "" || err != nil {
 			return dir, err
 		}
@@ -116,6 +119,17 @@ func (b *builder) moduleFiles(ctx context.Context, g *nodeimage.GraphInput, of, 
 	return b.step(ctx, name, inputs, func(dir string) error {
 		return b.copyFromModule(ctx, g, of, pattern, dir)
 	})
+}
+
+// earlierFiles returns the same files as an earlier release of kluster stored them, or "".
+func (b *builder) earlierFiles(g nodeimage.GraphInput, of, pattern string) string {
+	for _, g.Sum = range g.EarlierSums {
+		name, inputs, err := filesStep(&g, of, pattern)
+		if dir := b.cache.Path(cache.OutputName(name, inputs)); err == nil && cache.IsMade(dir) {
+			return dir
+		}
+	}
+	return ""
 }
 
 // copyFromModule copies files out of a module. Unless the module is compiled anyway, it is

@@ -22,15 +22,13 @@ type job struct {
 	version  string
 	packages []string
 	tests    []string // packages whose tests are programs
-	// align: the default Kubernetes' image has it, and it takes that graph's versions.
-	align bool
 }
 
 // jobs lists every graph in every version that some Kubernetes version needs.
 func jobs(c *nodeimage.Catalog) []job {
 	var out []job
 	seen := map[string]bool{}
-	for i, k := range c.Kubernetes {
+	for _, k := range c.Kubernetes {
 		for _, g := range c.Graphs {
 			if g.Staging && len(k.Staging) > 0 {
 				g.Replace = maps.Clone(g.Replace)
@@ -39,7 +37,7 @@ func jobs(c *nodeimage.Catalog) []job {
 				}
 				maps.Copy(g.Replace, k.Staging)
 			}
-			j := job{graph: g, version: c.VersionOf(g.Name, k), align: i == 0 && !g.Staging && !g.Apart}
+			j := job{graph: g, version: c.VersionOf(g.Name, k)}
 			key := g.Name + j.version
 			if seen[key] || slices.Contains(k.Without, g.Name) {
 				continue
@@ -65,8 +63,8 @@ func jobs(c *nodeimage.Catalog) []job {
 	return out
 }
 
-// generate writes out/mod and out/sum. shared are the versions that aligned graphs take.
-func (j job) generate(ctx context.Context, out string, shared map[string]string) error {
+// generate writes out/mod and out/sum.
+func (j job) generate(ctx context.Context, out string) error {
 	tmp, err := os.MkdirTemp("", "modgen-")
 	if err != nil {
 		return err
@@ -93,15 +91,6 @@ func (j job) generate(ctx context.Context, out string, shared map[string]string)
 	}
 	if err := tidy(ctx, tmp); err != nil {
 		return err
-	}
-	if j.align {
-		shared = maps.Clone(shared)
-		for m := range j.graph.Replace {
-			delete(shared, m)
-		}
-		if err := align(ctx, tmp, shared); err != nil {
-			return err
-		}
 	}
 	for _, p := range j.tests {
 		if err := importTests(ctx, tmp, p); err != nil {
@@ -238,11 +227,15 @@ func upstreamMod(ctx context.Context, module, version string) (*modfile.File, er
 	if strings.HasSuffix(version, "+incompatible") {
 		got.GoMod = filepath.Join(got.Dir, "vendor.mod")
 	}
-	text, err := os.ReadFile(got.GoMod)
+	return readMod(got.GoMod)
+}
+
+func readMod(file string) (*modfile.File, error) {
+	text, err := os.ReadFile(file)
 	if err != nil {
 		return nil, err
 	}
-	return modfile.Parse(got.GoMod, text, nil)
+	return modfile.Parse(file, text, nil)
 }
 
 func goRun(ctx context.Context, dir string, args ...string) ([]byte, error) {

@@ -41,18 +41,12 @@ func run(ctx context.Context, dir string, want []string) error {
 	if err != nil {
 		return err
 	}
-	var shared map[string]string
 	for _, j := range jobs(c) {
-		if j.align && shared == nil { // Kubernetes' own graph is the first of the table
-			if shared, err = versionsOf(filepath.Join(dir, "kubernetes-"+c.Kubernetes[0].Version, "mod")); err != nil {
-				return err
-			}
-		}
 		out := filepath.Join(dir, j.graph.Name+"-"+j.version)
 		_, err := os.Stat(filepath.Join(out, "mod"))
 		if slices.Contains(want, filepath.Base(out)) || (len(want) == 0 && err != nil) {
 			fmt.Fprintln(os.Stderr, out)
-			if err := j.generate(ctx, out, shared); err != nil {
+			if err := j.generate(ctx, out); err != nil {
 				return fmt.Errorf("%s: %w", out, err)
 			}
 		}

@@ -10,8 +10,8 @@ import (
 
 	"github.com/kluster-project/kluster/internal/addons"
 	"github.com/kluster-project/kluster/internal/cluster/load"
-	"github.com/kluster-project/kluster/internal/imageload"
 	"github.com/kluster-project/kluster/internal/status"
+	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/build"
 	"github.com/kluster-project/kluster/node-image/cache"
 	"github.com/kluster-project/kluster/provider"
@@ -25,7 +25,7 @@ type Job struct {
 	Refs  []string       // whole names of the images that must be brought
 	named map[string]string
 
-	images  imageload.Source // nil if none is to be loaded
+	images  *build.Archive // nil if none is to be loaded
 	release func()
 
 	Nodes  []provider.Node
@@ -79,10 +79,14 @@ func (j *Job) Prepare(ctx context.Context, refs []string, step status.Step) (err
 		}
 		j.files = append(j.files, texts)
 	}
-	if len(refs) > 0 {
-		if j.images, err = j.m.addonImages(ctx, refs, step); err != nil {
-			return fmt.Errorf("images of add-ons: %w", err)
-		}
+	if len(refs) == 0 {
+		return nil
+	}
+	if j.images, err = j.m.addonImages(ctx, refs, step); err != nil {
+		return fmt.Errorf("images of add-ons: %w", err)
+	}
+	for _, img := range j.images.Images() { // a stand-in has another tag
+		j.named[nodeimage.ShortName(img.Ref)] = img.Ref
 	}
 	return nil
 }
@@ -123,5 +127,9 @@ func (j *Job) Load(ctx context.Context, reporter status.Reporter) error {
 	if j.images == nil {
 		return nil
 	}
-	return load.New(j.m.Manager).Send(ctx, j.Nodes, j.images, false, reporter)
+	source, err := j.images.Source(ctx)
+	if err != nil {
+		return err
+	}
+	return load.New(j.m.Manager).Send(ctx, j.Nodes, source, false, reporter)
 }

@@ -4,9 +4,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/kubernetes"
 
@@ -14,6 +18,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/nodespec"
 	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/node-image/build"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -32,7 +37,34 @@ func (m *Manager) LoadNetwork(ctx context.Context, cni string, client dynamic.In
 	if name == "" || err != nil {
 		return err
 	}
-	return m.loadImages(ctx, []string{name}, nodes, step)
+	inUse, err := daemonImages(ctx, client, name)
+	if err != nil {
+		return err
+	}
+	return m.loadImages(ctx, []string{name}, inUse, nodes, step)
+}
+
+// daemonImages lists the images of an add-on's DaemonSets.
+func daemonImages(ctx context.Context, client dynamic.Interface, addon string) ([]string, error) {
+	var list *unstructured.UnstructuredList
+	err := cluster.Persist(ctx, "listing the DaemonSets of "+addon, func(ctx context.Context) (err error) {
+		list, err = client.Resource(appsv1.SchemeGroupVersion.WithResource("daemonsets")).List(ctx, metav1.ListOptions{LabelSelector: addonLabel + "=" + addon})
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	var images []string
+	for _, item := range list.Items {
+		var set appsv1.DaemonSet
+		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(item.Object, &set); err != nil {
+			return nil, fmt.Errorf("reading DaemonSet %s: %w", item.GetName(), err)
+		}
+		for _, c := range set.Spec.Template.Spec.Containers {
+			images = append(images, c.Image)
+		}
+	}
+	return images, nil
 }
 
 // LoadInstalled loads the images of a cluster's add-ons into nodes, except the pod network's.
@@ -51,10 +83,12 @@ func (m *Manager) LoadInstalled(ctx context.Context, client dynamic.Interface, n
 			names = append(names, r.Name)
 		}
 	}
-	return m.loadImages(ctx, names, nodes, step)
+	return m.loadImages(ctx, names, nil, nodes, step)
 }
 
-func (m *Manager) loadImages(ctx context.Context, names []string, nodes []provider.Node, step status.Step) error {
+// loadImages loads the images of add-ons. inUse are the names that the cluster has for them:
+// it may have been created with upstream's image and now get the stand-in, or the reverse.
+func (m *Manager) loadImages(ctx context.Context, names, inUse []string, nodes []provider.Node, step status.Step) error {
 	j, err := m.NewJob(names)
 	if err != nil || len(j.Refs) == 0 {
 		return err
@@ -62,6 +96,14 @@ func (m *Manager) loadImages(ctx context.Context, names []string, nodes []provid
 	defer j.Close()
 	if err := j.Prepare(ctx, j.Refs, step); err != nil {
 		return err
+	}
+	for _, ref := range inUse {
+		if !slices.Contains(j.Refs, strings.TrimSuffix(ref, build.ModifiedTag)) {
+			continue // the user's own
+		}
+		if err := j.images.Rename(ref); err != nil {
+			return err
+		}
 	}
 	j.Nodes = nodes
 	return j.Load(ctx, step)

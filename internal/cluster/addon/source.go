@@ -5,7 +5,6 @@ import (
 
 	"github.com/kluster-project/kluster/internal/addons"
 	"github.com/kluster-project/kluster/internal/cluster/images"
-	"github.com/kluster-project/kluster/internal/imageload"
 	"github.com/kluster-project/kluster/internal/status"
 	"github.com/kluster-project/kluster/node-image/build"
 )
@@ -30,14 +29,10 @@ func moduleFilesOf(files []addons.File) []build.ModuleFile {
 }
 
 // addonImages gives container images by their whole names ("registry.k8s.io/a/b:v1").
-func (m *Manager) addonImages(ctx context.Context, refs []string, step status.Step) (imageload.Source, error) {
+func (m *Manager) addonImages(ctx context.Context, refs []string, step status.Step) (*build.Archive, error) {
 	opts, err := images.New(m.Manager).BuildOptions(ctx, step)
 	if err != nil {
 		return nil, err
 	}
-	archive, err := build.OnDemand(ctx, refs, opts)
-	if err != nil {
-		return nil, err
-	}
-	return archive.Source(ctx)
+	return build.OnDemand(ctx, refs, opts)
 }

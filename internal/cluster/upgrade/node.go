@@ -206,7 +206,7 @@ func (n *node) await(ctx context.Context, step status.Step) error {
 
 func (n *node) awaitVersion(ctx context.Context, step status.Step, version string) error {
 	return n.Await(ctx, step, n.started, func(info corev1.NodeSystemInfo) string {
-		if info.KubeletVersion != version {
+		if nodespec.Release(info.KubeletVersion) != version {
 			return "its kubelet has " + info.KubeletVersion
 		}
 		return ""
