@@ -48,7 +48,7 @@ VULNDB ?= https://vuln.go.dev
 # 1: unit tests that need a Docker engine fail where there is none, else they skip.
 KLUSTER_REQUIRE_ENGINE ?= 1
 
-# Runs a command that compiles Go, with a quicker compiler where that pays.
+# Compiles tests and linters with the faster compiler of node image builds (KLUSTER_STOCK_COMPILER=1 turns it off).
 QUICKGO := bin/quickgo
 
 # Runs specs against real clusters.
@@ -70,8 +70,8 @@ cluster: build engine ## create a three-node cluster; needs Go, git, and Docker 
 test: tools unit lint integration framework smoke ## install what tests need, then run them all
 
 .PHONY: build
-build: $(QUICKGO) ## build bin/kluster
-	CGO_ENABLED=0 $(QUICKGO) go build $(if $(OVERLAY),-overlay='$(OVERLAY)') -gcflags='$(GCFLAGS)' -ldflags '$(LDFLAGS) -X $(CLI).version=$(VERSION) -X $(CLI).commit=$(COMMIT)' -o $(BIN)/ ./cmd/kluster
+build: ## build bin/kluster
+	CGO_ENABLED=0 go build $(if $(OVERLAY),-overlay='$(OVERLAY)') -gcflags='$(GCFLAGS)' -ldflags '$(LDFLAGS) -X $(CLI).version=$(VERSION) -X $(CLI).commit=$(COMMIT)' -o $(BIN)/ ./cmd/kluster
 
 $(QUICKGO): $(wildcard hack/quickgo/*.go internal/quickgo/*.go)
 	GOOS= GOARCH= CGO_ENABLED=0 go build -o bin/ ./hack/quickgo

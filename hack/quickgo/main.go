@@ -1,6 +1,5 @@
-// Command quickgo runs a command that compiles Go, with a compiler that is quicker on this
-// machine if one was made. Where hardly anything is compiled yet, it is made first, while
-// kluster's modules are downloaded.
+// Command quickgo runs a command that compiles tests or linters with the compiler of
+// internal/quickgo, which it builds first if needed. kluster itself is built without it.
 package main
 
 import (
@@ -33,16 +32,16 @@ func main() {
 	os.Exit(1)
 }
 
-// fewCompiled is less than one of the 256 folders of Go's cache has after a build of kluster.
-const fewCompiled = 8
-
 // compiler is the argument by which go uses the compiler; "" if it is not worth while.
 func compiler(ctx context.Context) (string, error) {
-	out, err := exec.CommandContext(ctx, "go", "env", "-json", "GOVERSION", "GOROOT", "GOCACHE").Output()
+	if quickgo.Disabled() || !quickgo.HugePages() {
+		return "", nil
+	}
+	out, err := exec.CommandContext(ctx, "go", "env", "-json", "GOVERSION", "GOROOT").Output()
 	if err != nil {
 		return "", err
 	}
-	var env struct{ GOVERSION, GOROOT, GOCACHE string }
+	var env struct{ GOVERSION, GOROOT string }
 	if err := json.Unmarshal(out, &env); err != nil {
 		return "", err
 	}
@@ -54,25 +53,7 @@ func compiler(ctx context.Context) (string, error) {
 	if _, err := os.Stat(dir); err == nil {
 		return quickgo.Flag(dir), nil
 	}
-	if compiled, _ := os.ReadDir(filepath.Join(env.GOCACHE, "00")); len(compiled) >= fewCompiled {
-		return "", nil
-	}
-	defer downloadModules(ctx)()
-	if !quickgo.HugePages() {
-		return "", nil
-	}
 	return quickgo.Flag(dir), build(ctx, env.GOROOT, dir)
-}
-
-// downloadModules begins to download what kluster is compiled of, and returns how to wait for
-// it. What fails here is tried again, and reported, by the command that needs it.
-func downloadModules(ctx context.Context) (wait func()) {
-	cmd := exec.CommandContext(ctx, "go", "list", "-deps", "./cmd/kluster")
-	cmd.Env = append(os.Environ(), quickgo.ManyDownloads)
-	if cmd.Start() != nil {
-		return func() {}
-	}
-	return func() { _ = cmd.Wait() }
 }
 
 // outputs is the folder in which kluster keeps what builds have made.

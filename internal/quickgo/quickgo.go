@@ -16,6 +16,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strconv"
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/encode"
@@ -38,10 +39,16 @@ exec "$@"
 `
 )
 
-// HugePages reports whether programs get huge pages when they ask, and else not.
+// HugePages reports whether processes get huge pages only on request.
 func HugePages() bool {
 	mode, err := os.ReadFile(hugePagesFile)
 	return err == nil && bytes.Contains(mode, []byte("[madvise]"))
+}
+
+// Disabled reports whether the user asked for Go's unmodified compiler.
+func Disabled() bool {
+	off, _ := strconv.ParseBool(os.Getenv("KLUSTER_STOCK_COMPILER"))
+	return off
 }
 
 // Output is the name of the compiler's folder among the outputs of builds.

@@ -17,7 +17,7 @@ const manyPackages = 500
 // quickerTools are the arguments by which go compiles with the compiler of our own; none
 // where that does not pay or cannot be made: go's own does the same, only slower.
 func (b *builder) quickerTools(ctx context.Context, packages int) []string {
-	if packages < manyPackages || !b.r.Env.HugePages() {
+	if packages < manyPackages || quickgo.Disabled() || !b.r.Env.HugePages() {
 		return nil
 	}
 	// No step of its own: it is made within that of the graph.

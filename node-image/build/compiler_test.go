@@ -1,8 +1,10 @@
 package build
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/kluster-project/kluster/internal/quickgo"
@@ -61,6 +63,24 @@ func TestQuickerCompiler(t *testing.T) {
 		}
 		if left, _ := filepath.Glob(filepath.Join(b.cache.Dir, "tmp", "*")); len(left) > 0 {
 			t.Errorf("%s: left in tmp: %v", name, left)
+		}
+	}
+}
+
+func TestStockCompiler(t *testing.T) {
+	for setting, wantPatched := range map[string]int{"": 1, "1": 0} {
+		t.Setenv("KLUSTER_STOCK_COMPILER", setting)
+		m := newMachine(t)
+		m.write("goroot/"+quickgo.RuntimeFile, quickgo.Mapped)
+		m.write("go.stale", strings.Repeat(".\n", manyPackages))
+		m.env.HugePages = func() bool { return true }
+		// The fake go fails with a patched compiler.
+		if _, err := OnDemand(t.Context(), []string{metricsServer}, m.options(t.TempDir())); err != nil {
+			t.Fatalf("KLUSTER_STOCK_COMPILER=%s: %v", setting, err)
+		}
+		log, err := os.ReadFile(m.path("go.log"))
+		if got := strings.Count(string(log), "-toolexec="); err != nil || got != wantPatched {
+			t.Errorf("KLUSTER_STOCK_COMPILER=%s: %d builds with the patched compiler, want %d (%v)", setting, got, wantPatched, err)
 		}
 	}
 }

@@ -60,10 +60,15 @@ func (b *builder) goCompile(ctx context.Context, step string, g *nodeimage.Graph
 		return err
 	}
 	missing := b.toCompile(ctx, g, work, env)
-	args = append(append(append(args, "-v"), b.quickerTools(ctx, missing)...), g.BuildFlags()...)
-	cmd := b.goCommand(ctx, g, work, env, args)
-	cmd.Stderr = &packageLog{missing: missing, tell: func(done float64) { b.clock.part(step, done) }}
-	err = b.runGo(ctx, cmd)
+	compile := func(tools []string) error {
+		cmd := b.goCommand(ctx, g, work, env, slices.Concat(args, []string{"-v"}, tools, g.BuildFlags()))
+		cmd.Stderr = &packageLog{missing: missing, tell: func(done float64) { b.clock.part(step, done) }}
+		return b.runGo(ctx, cmd)
+	}
+	tools := b.quickerTools(ctx, missing)
+	if err = compile(tools); err != nil && len(tools) > 0 && ctx.Err() == nil {
+		err = compile(nil) // the patched compiler may be the cause
+	}
 	if err != nil || g.Tree == nil {
 		return err
 	}

@@ -18,6 +18,7 @@ env)
   esac ;;
 list)
   case $* in
+  *.Stale*) cat "$FAKE_DIR/go.stale" 2>/dev/null || true ;;
   *-deps*kube-apiserver/app) printf '%s\n' "k8s.io/marked $FAKE_DIR/marked" "k8s.io/plain $FAKE_DIR/plain" ;;
   *) echo "$FAKE_DIR/module" ;;
   esac ;;
@@ -29,6 +30,7 @@ test) # -c -o PROGRAM ... PACKAGE
   for p; do :; done
   echo "$p" > "$out" ;;
 build)
+  case $* in *-toolexec=*) echo "the patched compiler crashed" >&2; exit 1 ;; esac
   mkdir "$GOTMPDIR/go-build1" # as go does, which is killed before it removes it
   out=$3
   shift 3
