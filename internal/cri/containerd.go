@@ -67,7 +67,7 @@ func configureContainerd(s Settings) ([]nodespec.File, error) {
 		return nil, err
 	}
 	files := takeHosts(conf)
-	trees := map[string]tomlTree{containerdConfig: conf}
+	trees := map[string]tomlTree{containerdConfig: asVersion2(conf)}
 	for _, o := range s.allOCI() {
 		if o.Sandbox != nil && o.Sandbox.Config != nil {
 			trees[o.Sandbox.File] = o.Sandbox.Config(s)
@@ -127,15 +127,22 @@ func (x *Sandbox) handler() tomlTree {
 }
 
 func containerdRuntime(s Settings) tomlTree {
-	return tomlTree{
+	t := tomlTree{
 		"restrict_oom_score_adj":              s.RestrictOOM,
 		"disable_apparmor":                    true,
 		"tolerate_missing_hugetlb_controller": true,
 		"containerd":                          tomlTree{"default_runtime_name": s.defaultOCI().Name, "runtimes": handlers(s)},
-		"cni":                                 tomlTree{"bin_dirs": []any{"/opt/cni/bin"}, "conf_dir": "/etc/cni/net.d", "use_internal_loopback": true},
-		// As often as the kubelet takes its own. Each second, they wake every pod's shim.
-		"stats_collect_period": "10s",
+		"cni":                                 defaultCNI(),
 	}
+	if !s.Untuned {
+		t["stats_collect_period"] = "10s" // as the kubelet; the default wakes every shim each second
+	}
+	return t
+}
+
+// defaultCNI spells out containerd's defaults, for JSON patches to change.
+func defaultCNI() tomlTree {
+	return tomlTree{"bin_dirs": []any{"/opt/cni/bin"}, "conf_dir": "/etc/cni/net.d"}
 }
 
 func containerdImages(s Settings) tomlTree {

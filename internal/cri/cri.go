@@ -215,6 +215,8 @@ type Settings struct {
 	// LacksCaps says that the node lacks capabilities that the kernel has: a runtime
 	// that gives a privileged container all of the kernel's must be helped.
 	LacksCaps bool
+	// Untuned leaves the runtime's defaults wherever the node works with them.
+	Untuned bool
 	// BaseSpec is the path of an OCI spec that containers start from; "" is
 	// the runtime's own. Hook is the path and arguments of a program to run
 	// when a container was created; nil for none. A runtime knows one of both.

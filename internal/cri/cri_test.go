@@ -133,7 +133,7 @@ func TestContainerd(t *testing.T) {
 func TestContainerdWithGVisor(t *testing.T) {
 	for version, want := range map[int]string{1: "false", 2: "true"} {
 		all := files(t, containerd, Settings{CgroupVersion: version, OCI: []OCI{runc, runsc}})
-		handler := at(t, all[containerdConfig], "plugins", pluginRuntime, "containerd", "runtimes", "runsc", "options", "ConfigPath")
+		handler := at(t, all[containerdConfig], "plugins", pluginGRPC, "containerd", "runtimes", "runsc", "options", "ConfigPath")
 		text, ok := all[fmt.Sprint(handler)]
 		if !ok {
 			t.Fatalf("the shim reads %v, which is not written", handler)
@@ -195,7 +195,7 @@ func TestContainerdWithKata(t *testing.T) {
 	}
 	all := files(t, containerd, Settings{OCI: []OCI{runc, kata}})
 	for key, want := range map[string]any{"runtime_type": "io.containerd.kata.v2", "privileged_without_host_devices": true} {
-		if got := at(t, all[containerdConfig], "plugins", pluginRuntime, "containerd", "runtimes", "kata", key); got != want {
+		if got := at(t, all[containerdConfig], "plugins", pluginGRPC, "containerd", "runtimes", "kata", key); got != want {
 			t.Errorf("%s = %v, want %v", key, got, want)
 		}
 	}

@@ -81,11 +81,11 @@ func kubelet(node string, want any, path ...string) check {
 	}}
 }
 
-// containerd checks a field of a node's containerd configuration.
+// containerd checks a field of a node's containerd configuration, as containerd reads it.
 func containerd(node string, want any, path ...string) check {
 	return check{fmt.Sprintf("containerd of %s: %v is %v", node, path, want), func(ctx SpecContext, c *made) {
 		var doc map[string]any
-		text := c.MustExec(ctx, c.node(node), "cat", "/etc/containerd/config.toml")
+		text := c.MustExec(ctx, c.node(node), "containerd", "config", "dump")
 		Expect(toml.Unmarshal([]byte(text), &doc)).To(Succeed())
 		holds(dig(doc, path...), want)
 	}}
