@@ -116,7 +116,9 @@ type CreateOptions struct {
 	Runtime, OCIRuntime string
 	// Ephemeral spares the disk: the cluster does not survive a power cut.
 	Ephemeral bool
-	Addons    []string
+	// KubeadmDefaults turns off kluster's tuning; see docs/differences.md.
+	KubeadmDefaults bool
+	Addons          []string
 
 	// From is a snapshot to begin with: a name, a file or REGISTRY/REPOSITORY:TAG. Its configuration
 	// counts unless another is given, and Create also waits for its pods. An encrypted file needs the
@@ -182,7 +184,7 @@ func (o CreateOptions) resolve(ctx context.Context, from *snapshot.Snapshot) (*c
 	flags := config.Flags{
 		Name: o.Name, Image: o.Image, KubernetesVersion: o.KubernetesVersion, Runtime: o.Runtime, OCIRuntime: o.OCIRuntime,
 		Nodes: unlessZero(o.Nodes), ControlPlanes: unlessZero(o.ControlPlanes), Workers: unlessZero(o.Workers),
-		Fields: v1alpha1.Cluster{Ephemeral: unlessZero(o.Ephemeral)}, Addons: o.Addons,
+		Fields: v1alpha1.Cluster{Ephemeral: unlessZero(o.Ephemeral), KubeadmDefaults: unlessZero(o.KubeadmDefaults)}, Addons: o.Addons,
 	}
 	switch {
 	case o.Config != nil && o.ConfigFile != "":

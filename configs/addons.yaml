@@ -148,8 +148,11 @@ addons:
       - {op: add, path: /spec/template/spec/tolerations, value: [{key: node-role.kubernetes.io/control-plane, operator: Exists, effect: NoSchedule}]}
       - {op: test, path: /spec/template/spec/containers/0/name, value: metrics-server}
       - {op: replace, path: /spec/template/spec/containers/0/image, value: '{{image "metrics-server"}}'}
-      # Kubelets serve with certificates of the cluster's authority.
+      {{- if .SelfSignedKubelets}}
+      - {op: add, path: /spec/template/spec/containers/0/args/-, value: --kubelet-insecure-tls}
+      {{- else}}
       - {op: add, path: /spec/template/spec/containers/0/args/-, value: --kubelet-certificate-authority=/var/run/secrets/kubernetes.io/serviceaccount/ca.crt}
+      {{- end}}
       # Simulated nodes have no kubelet to ask.
       - {op: add, path: /spec/template/spec/containers/0/args/-, value: '--node-selector=type!=kwok'}
       # The least that it takes, for which a look must take less, and a probe that sees at

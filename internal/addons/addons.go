@@ -30,6 +30,8 @@ type Values struct {
 	Images map[string]string
 	// PodNetwork: kluster's own pod network is used.
 	PodNetwork bool
+	// SelfSignedKubelets: the cluster CA did not sign the kubelets' serving certificates.
+	SelfSignedKubelets bool
 	// OCIRuntimes are those that pods can pick on some node.
 	OCIRuntimes []string
 	// Cluster is the cluster's name, Kubernetes its version, "v1.36.3", and Subnets

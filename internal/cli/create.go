@@ -52,6 +52,8 @@ pull-through caches, which all clusters share (see "kluster registry").
 --addon installs add-ons (see "kluster addon list"). If one fails, the cluster
 stays. --cni picks the pod network (docs/networking.md).
 
+--kubeadm-defaults turns off kluster's tuning (docs/differences.md).
+
 --hardened enforces Pod Security "baseline", encrypts Secrets and verifies
 kubelet certificates (docs/security.md). --privileged gives nodes every device
 and capability of this machine, as kind does; most workloads do not need it.

@@ -37,6 +37,8 @@ type Cluster struct {
 	Ephemeral bool
 	// Hardened asks for what docs/security.md says of it.
 	Hardened bool `json:",omitempty"`
+	// KubeadmDefaults turns off the tuning that docs/differences.md lists.
+	KubeadmDefaults bool `json:",omitempty"`
 	// Privileged nodes may do what root may on the engine's machine.
 	Privileged bool `json:",omitempty"`
 	Nodes      []Node

@@ -138,6 +138,7 @@ var fixedFields = []struct {
 }{
 	{"kubernetesVersion", func(c v1alpha1.Cluster) any { return c.KubernetesVersion }},
 	{"hardened", func(c v1alpha1.Cluster) any { return c.Hardened != nil && *c.Hardened }},
+	{"kubeadmDefaults", func(c v1alpha1.Cluster) any { return c.KubeadmDefaults != nil && *c.KubeadmDefaults }},
 	{"networking.podSubnet", func(c v1alpha1.Cluster) any { return c.Networking.PodSubnet }},
 	{"networking.serviceSubnet", func(c v1alpha1.Cluster) any { return c.Networking.ServiceSubnet }},
 	{"networking.cni", func(c v1alpha1.Cluster) any { return c.Networking.CNI }},

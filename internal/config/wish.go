@@ -35,6 +35,7 @@ func resolve(w wish, o Options, p *problems) (*Cluster, error) {
 		Privileged:   w.Privileged != nil && *w.Privileged,
 		FeatureGates: w.FeatureGates, RuntimeConfig: w.RuntimeConfig, Patches: w.patches, Proxy: w.Proxy,
 	}
+	c.KubeadmDefaults = w.KubeadmDefaults != nil && *w.KubeadmDefaults
 	resolveVersion(&w, c, o, p)
 	c.Runtime = oneOf("container runtime", w.Runtime, o.Runtimes, "runtime", p)
 	c.OCIRuntime = oneOf("OCI runtime", w.OCIRuntime, o.OCIRuntimes, "ociRuntime", p)

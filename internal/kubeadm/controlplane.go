@@ -58,7 +58,7 @@ func (r *renderer) controlPlane(out *Node, reg object, first bool) {
 		out.Files = append(out.Files, r.kubeletFiles(reg, true)...)
 		skip = append(skip, "kubelet-start")
 	}
-	if first && kubelet {
+	if first && kubelet && r.tuned() {
 		conf["patches"] = object{"directory": path.Dir(dnsPatch.Path)}
 		out.Files = append(out.Files, dnsPatch)
 	}
@@ -69,11 +69,12 @@ func (r *renderer) controlPlane(out *Node, reg object, first bool) {
 	if r.in.Restored {
 		skip = append(skip, "addon") // they are there, with what the user has changed
 	}
-	if len(r.controls) == 1 || r.in.Restored {
+	alone := len(r.controls) == 1 && r.tuned()
+	if alone || r.in.Restored {
 		// What the cluster keeps of its configuration is for joins and upgrades.
 		phases = append([][]string{{"upload-config", "all"}}, phases...)
 	}
-	if len(r.controls) == 1 {
+	if alone {
 		config = AloneConfigFile
 		out.Files = append(out.Files, r.configFile(AloneConfigFile, conf, r.withoutElection()))
 	}

@@ -10,29 +10,11 @@ import (
 	"github.com/kluster-project/kluster/internal/nodespec"
 )
 
-// tokenTTL is how long the bootstrap token lives that kubeadm makes in the node.
-// Nothing in a create uses it; later joins make their own.
-const tokenTTL = "15m0s"
-
-// ecdsa is what the keys of certificates are made with, which takes less time than RSA.
-const ecdsa = "ECDSA-P256"
-
 // featureGates is the flag that turns features of a component on and off.
 const featureGates = "feature-gates"
 
 // components of the control plane whose flags ClusterConfiguration holds.
 var components = []string{"apiServer", "controllerManager", "scheduler"}
-
-// defaultArgs are flags that every cluster gets. Patches may set others. Profiles are of
-// no use to most, and show what a component does to whoever may ask it.
-var defaultArgs = map[string][]arg{
-	"apiServer": append([]arg{{"profiling", "false"}}, auditArgs...),
-	"scheduler": {{"profiling", "false"}},
-	// A controller manager that starts asks for a service account and a token for
-	// each of its some forty controllers, 200 requests and more; its own limit of
-	// 20 a second makes that take ten seconds, in which no pod is made.
-	"controllerManager": {{"kube-api-burst", "400"}, {"kube-api-qps", "200"}, {"profiling", "false"}},
-}
 
 // What an ephemeral cluster spares its host.
 //
@@ -52,19 +34,25 @@ func (r *renderer) clusterConfiguration() object {
 		"clusterName":          c.Name,
 		"kubernetesVersion":    c.KubernetesVersion,
 		"controlPlaneEndpoint": fmt.Sprintf("%s:%d", r.in.APIHost, nodespec.APIPort),
-		"encryptionAlgorithm":  ecdsa,
 		"networking": object{
 			"podSubnet":     joined(c.Networking.PodSubnets),
 			"serviceSubnet": joined(c.Networking.ServiceSubnets),
 			"dnsDomain":     "cluster.local",
 		},
 	}
+	r.tune(doc, clusterTuning)
 	if r.release.gates != nil {
 		doc["featureGates"] = clone(r.release.gates)
 	}
 	for _, name := range components {
 		// Always there, for JSON 6902 patches to add to.
-		args := defaultArgs[name]
+		var args []arg
+		if r.tuned() || c.Hardened {
+			args = securityArgs[name]
+		}
+		if r.tuned() {
+			args = slices.Concat(speedArgs[name], args)
+		}
 		if c.Hardened {
 			args = override(args, hardenedArgs[name])
 		}
@@ -136,8 +124,6 @@ func (r *renderer) kubeletConfiguration() object {
 		"cgroupDriver": "systemd",
 		"cgroupRoot":   "/kubelet",
 		"failSwapOn":   false,
-		// As with the other components; see defaultArgs.
-		"enableProfilingHandler": false,
 		// The disk is the host's: what others fill must not evict pods here.
 		"imageGCHighThresholdPercent": 100,
 		"evictionHard": object{
@@ -145,6 +131,7 @@ func (r *renderer) kubeletConfiguration() object {
 			"nodefs.available": "0%", "nodefs.inodesFree": "0%",
 		},
 	}
+	r.tune(doc, kubeletTuning)
 	if r.in.CgroupVersion == 1 {
 		doc["cgroupDriver"] = "cgroupfs"
 	}
@@ -196,12 +183,11 @@ func (r *renderer) registration(n config.Node, first bool, own patches) (object,
 	case first:
 		k = initKind
 		doc["localAPIEndpoint"] = endpoint
-		// Without a token of its own kubeadm makes a random one, in the node.
-		doc["bootstrapTokens"] = []any{object{"ttl": tokenTTL}}
+		r.tune(doc, initTuning)
 	case n.Role == nodespec.RoleControlPlane:
 		doc["controlPlane"] = object{"localAPIEndpoint": endpoint}
 	}
-	doc["timeouts"] = clone(patient)
+	r.tune(doc, registrationTuning)
 	doc, err := r.patched(k, doc, own)
 	if err != nil {
 		return nil, err
@@ -210,13 +196,6 @@ func (r *renderer) registration(n config.Node, first bool, own patches) (object,
 		return nil, fmt.Errorf("a patch of %s names the node %q: names are the configuration's", k, name)
 	}
 	return doc, nil
-}
-
-// patient are kubeadm's own limits for what takes minutes on a slow machine. How long to wait
-// is for the create to say, which hears of what cannot start.
-var patient = object{
-	"controlPlaneComponentHealthCheck": "24h0m0s", "kubeletHealthCheck": "24h0m0s",
-	"kubernetesAPICall": "24h0m0s", "tlsBootstrap": "24h0m0s",
 }
 
 // nodeIP is the kubelet's --node-ip: both families' where pods have both.

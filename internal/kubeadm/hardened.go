@@ -25,7 +25,7 @@ var strongCiphers = []string{
 	"TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256", "TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256",
 }
 
-// hardenedArgs are what a hardened cluster's components get beside defaultArgs.
+// hardenedArgs are what a hardened cluster's components get besides securityArgs.
 var hardenedArgs = map[string][]arg{
 	"apiServer": {
 		{"admission-control-config-file", admissionFile},
@@ -49,9 +49,10 @@ var hardenedArgs = map[string][]arg{
 // it likes, and they are the host's.
 var hardenedKubelet = object{
 	// Pods that ask for nothing else get the runtime's list of system calls.
-	"seccompDefault":  true,
-	"tlsCipherSuites": anyList(strongCiphers),
-	"tlsMinVersion":   "VersionTLS12",
+	"seccompDefault":         true,
+	"enableProfilingHandler": false,
+	"tlsCipherSuites":        anyList(strongCiphers),
+	"tlsMinVersion":          "VersionTLS12",
 }
 
 // exempt are the namespaces whose pods may have what the host has: Kubernetes' own and

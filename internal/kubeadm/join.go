@@ -24,7 +24,9 @@ type JoinInput struct {
 	// families where DualStack.
 	Addrs     []netip.Addr
 	DualStack bool
-	Runtime   Runtime
+	// KubeadmDefaults is that of the cluster.
+	KubeadmDefaults bool
+	Runtime         Runtime
 	// CA is the cluster's certificate authority as PEM.
 	CA []byte
 }
@@ -77,7 +79,7 @@ func RenderJoin(in JoinInput) (Joining, error) {
 // joinRenderer has the documents of the cluster that there is, whatever patches made them.
 func joinRenderer(in JoinInput) (*renderer, error) {
 	r := &renderer{in: Input{
-		Cluster: &config.Cluster{Nodes: []config.Node{in.Node}, Networking: config.Networking{IPFamily: "ipv4"}},
+		Cluster: &config.Cluster{Nodes: []config.Node{in.Node}, Networking: config.Networking{IPFamily: "ipv4"}, KubeadmDefaults: in.KubeadmDefaults},
 		Addrs:   map[string][]netip.Addr{in.Node.Name: in.Addrs}, Runtimes: map[string]Runtime{in.Node.Name: in.Runtime}, CA: in.CA,
 	}}
 	if in.DualStack {

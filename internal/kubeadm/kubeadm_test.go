@@ -59,6 +59,8 @@ func TestRenderGolden(t *testing.T) {
 		{name: "dual-stack", in: input("v1.36.3", 3, 1), with: dualStack},
 		{name: "ephemeral", in: input("v1.36.3", 1, 1), with: ephemeral},
 		{name: "hardened", in: input("v1.36.3", 3, 1), with: hardened},
+		{name: "kubeadm-defaults", in: input("v1.36.3", 1, 0), with: kubeadmDefaults},
+		{name: "kubeadm-defaults-v1.30", in: input("v1.30.14", 1, 0), with: kubeadmDefaults},
 		{name: "v1.25", in: input("v1.25.0", 3, 1), with: limited},
 		{name: "v1.27", in: input("v1.27.16", 3, 1), with: limited},
 		{name: "v1.30", in: input("v1.30.14", 3, 1), with: limited},
@@ -82,6 +84,8 @@ func TestRenderGolden(t *testing.T) {
 		})
 	}
 }
+
+func kubeadmDefaults(in *Input) { in.Cluster.KubeadmDefaults = true }
 
 // limited gives a worker less than the host has, and a kubelet configuration of its own.
 func limited(in *Input) {

@@ -28,7 +28,7 @@ func TestRealKubeadm(t *testing.T) {
 	if bin == "" {
 		t.Skip("KLUSTER_TEST_KUBEADM does not name a kubeadm to test with")
 	}
-	ca, err := pki.New(time.Now(), nil)
+	ca, err := pki.New(time.Now(), nil, pki.ECDSA)
 	if err != nil {
 		t.Fatal(err)
 	}

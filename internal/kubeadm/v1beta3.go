@@ -18,6 +18,9 @@ func (r *renderer) document(k kind, o object) object {
 	o["apiVersion"] = "kubeadm.k8s.io/" + v1beta3
 	o = eachArgs(o, func(args []arg) any { return argMap(args) })
 	older(o)
+	if k == clusterKind && r.tuned() {
+		ensure(o, "apiServer")["timeoutForControlPlane"] = noTimeout
+	}
 	return o
 }
 
@@ -26,7 +29,6 @@ var inV1beta3 = map[kind]func(object){
 	initKind: func(o object) { delete(o, "timeouts") },
 	joinKind: func(o object) { delete(o, "timeouts") },
 	clusterKind: func(o object) {
-		ensure(o, "apiServer")["timeoutForControlPlane"] = patient["controlPlaneComponentHealthCheck"]
 		if o["encryptionAlgorithm"] == ecdsa {
 			ensure(o, "featureGates")["PublicKeysECDSA"] = true
 		}

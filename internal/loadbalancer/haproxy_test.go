@@ -87,7 +87,7 @@ func testTheyTakeIt(t *testing.T, name string) {
 	t.Helper()
 	installed(t, name)
 	kind := Get(name)
-	ca, err := pki.New(time.Now(), nil)
+	ca, err := pki.New(time.Now(), nil, pki.ECDSA)
 	if err != nil {
 		t.Fatal(err)
 	}

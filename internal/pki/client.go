@@ -73,7 +73,7 @@ func (a *Authority) leaf(user, group string, usage x509.ExtKeyUsage, c *x509.Cer
 	c.Subject = pkix.Name{CommonName: user, Organization: []string{group}}
 	c.KeyUsage, c.ExtKeyUsage = x509.KeyUsageKeyEncipherment|x509.KeyUsageDigitalSignature, []x509.ExtKeyUsage{usage}
 	c.NotAfter = a.now.Add(leafValidity)
-	made, err := sign(a.cluster, c, a.now)
+	made, err := sign(a.cluster, ECDSA, c, a.now)
 	if err != nil {
 		return Credentials{}, err
 	}
@@ -84,7 +84,7 @@ func (a *Authority) leaf(user, group string, usage x509.ExtKeyUsage, c *x509.Cer
 // NewRequest makes a key, and asks with it for a client certificate of a user in some
 // groups: both as PEM. Whoever signs the request never sees the key.
 func NewRequest(user string, groups []string) (request, key []byte, err error) {
-	k, err := newKey()
+	k, err := ECDSA()
 	if err != nil {
 		return nil, nil, fmt.Errorf("making a key for %s: %w", user, err)
 	}

@@ -5,8 +5,7 @@
 // takes the authorities for its own, signs the rest with them in the node, and
 // can check and renew all of it later.
 //
-// All keys are ECDSA P-256: made in microseconds, and what kubeadm's
-// encryptionAlgorithm ECDSA-P256 renews them with.
+// The service account key is RSA, as kubeadm's is: workloads see the algorithm in their tokens.
 package pki
 
 import (
@@ -47,7 +46,7 @@ var Shared = []string{
 
 // New makes the authorities and the service account key of a new cluster, valid
 // from an hour before now for ten years. What the user gives of Shared is used instead.
-func New(now time.Time, given map[string][]byte) (*Authority, error) {
+func New(now time.Time, given map[string][]byte, caKeys KeyType) (*Authority, error) {
 	a := &Authority{now: now.UTC().Truncate(time.Second)}
 	for _, ca := range []struct {
 		name, file string
@@ -59,7 +58,7 @@ func New(now time.Time, given map[string][]byte) (*Authority, error) {
 	} {
 		var err error
 		if *ca.to, err = givenAuthority(given, ca.file); *ca.to == nil && err == nil {
-			*ca.to, err = newAuthority(ca.name, a.now)
+			*ca.to, err = newAuthority(ca.name, caKeys, a.now)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("making the certificate authority %s: %w", ca.name, err)
@@ -99,7 +98,7 @@ func serviceAccountKey(given map[string][]byte) (crypto.Signer, error) {
 	case given["sa.pub"] != nil:
 		return nil, errors.New(Dir + "/sa.pub is of no use without sa.key")
 	}
-	return newKey()
+	return RSA()
 }
 
 // CACertificate is the cluster's authority as PEM, without its key.

@@ -20,7 +20,7 @@ var now = time.Date(2026, 2, 3, 4, 5, 6, 7, time.FixedZone("", 3600))
 
 func authorityOf(t *testing.T) *Authority {
 	t.Helper()
-	a, err := New(now, nil)
+	a, err := New(now, nil, ECDSA)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +85,7 @@ func checkPair(t *testing.T, key, pub []byte) {
 	if k == nil || p == nil {
 		t.Fatal("the service account key is not PEM")
 	}
-	private, err := x509.ParseECPrivateKey(k.Bytes)
+	private, err := x509.ParsePKCS1PrivateKey(k.Bytes) // RSA, so that tokens are RS256
 	if err != nil {
 		t.Fatal(err)
 	}

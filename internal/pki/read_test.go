@@ -12,7 +12,7 @@ import (
 // kept are the certificate and the key that a control plane has of a new authority.
 func kept(t *testing.T) (a *Authority, certificate, key []byte) {
 	t.Helper()
-	a, err := New(time.Now(), nil)
+	a, err := New(time.Now(), nil, ECDSA)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,7 +16,7 @@ type Servers struct{ ca *pair }
 // NewServers makes an authority with a key of its own, valid from an hour before now
 // for ten years.
 func NewServers(name string, now time.Time) (*Servers, error) {
-	ca, err := newAuthority(name, now.UTC().Truncate(time.Second))
+	ca, err := newAuthority(name, ECDSA, now.UTC().Truncate(time.Second))
 	if err != nil {
 		return nil, fmt.Errorf("making the certificate authority %s: %w", name, err)
 	}
@@ -40,7 +40,7 @@ func (s *Servers) For(host string, now time.Time) (*tls.Certificate, error) {
 	} else {
 		template.DNSNames = []string{host}
 	}
-	made, err := sign(s.ca, template, now)
+	made, err := sign(s.ca, ECDSA, template, now)
 	if err != nil {
 		return nil, fmt.Errorf("signing a certificate of %s: %w", host, err)
 	}

@@ -5,6 +5,7 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/rsa"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
@@ -20,8 +21,8 @@ type pair struct {
 }
 
 // newAuthority makes a self-signed authority as kubeadm does.
-func newAuthority(name string, now time.Time) (*pair, error) {
-	return sign(nil, &x509.Certificate{
+func newAuthority(name string, newKey KeyType, now time.Time) (*pair, error) {
+	return sign(nil, newKey, &x509.Certificate{
 		Subject:  pkix.Name{CommonName: name},
 		DNSNames: []string{name},
 		NotAfter: now.Add(caValidity),
@@ -31,7 +32,7 @@ func newAuthority(name string, now time.Time) (*pair, error) {
 }
 
 // sign makes a key, and a certificate of it as c says; without an authority it signs itself.
-func sign(authority *pair, c *x509.Certificate, now time.Time) (*pair, error) {
+func sign(authority *pair, newKey KeyType, c *x509.Certificate, now time.Time) (*pair, error) {
 	key, err := newKey()
 	if err != nil {
 		return nil, err
@@ -48,9 +49,14 @@ func sign(authority *pair, c *x509.Certificate, now time.Time) (*pair, error) {
 	return &pair{cert, key}, err
 }
 
-func newKey() (*ecdsa.PrivateKey, error) {
-	return ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-}
+// KeyType generates a key.
+type KeyType func() (crypto.Signer, error)
+
+// RSA is kubeadm's default key type.
+func RSA() (crypto.Signer, error) { return rsa.GenerateKey(rand.Reader, 2048) }
+
+// ECDSA is much faster to generate, and is what kubelets use for their client certificates.
+func ECDSA() (crypto.Signer, error) { return ecdsa.GenerateKey(elliptic.P256(), rand.Reader) }
 
 func certPEM(c *x509.Certificate) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw})

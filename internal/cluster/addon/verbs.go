@@ -123,6 +123,7 @@ func (m *Manager) InstallAddons(ctx context.Context, opt Options) (done []string
 	}
 	values := addons.Values{
 		Cluster: opt.Cluster, Kubernetes: f.Kubernetes, Subnets: f.Subnets, PodSubnets: nodeConf.PodSubnets, ServiceSubnets: nodeConf.ServiceSubnets,
+		SelfSignedKubelets: nodeConf.SelfSignedKubelet,
 	}
 	if err := j.Install(ctx, values, step); err != nil {
 		return nil, err

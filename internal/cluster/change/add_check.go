@@ -72,6 +72,7 @@ func (a *addition) lookAtMachines(ctx context.Context) (err error) {
 	a.Labels = cluster.LabelsOfCreate(a.source.Node)
 	a.Labels[addedLabel] = a.change
 	nodeConf := a.source.NodeConf
+	a.Cfg.KubeadmDefaults = nodeConf.KubeadmDefaults
 	a.Cfg.Networking = config.Networking{PodSubnets: nodeConf.PodSubnets, ServiceSubnets: nodeConf.ServiceSubnets, CNI: nodeConf.CNI}
 	a.Client, a.Dynamic, err = a.m.ClientsOf(ctx, a.Cfg.Name)
 	return err

@@ -36,6 +36,7 @@ func (a *addition) collect(ctx context.Context) (err error) {
 		part, err := kubeadm.RenderJoin(kubeadm.JoinInput{
 			Cluster: a.cluster.config, Kubelet: a.cluster.kubelet, Kubernetes: a.Cfg.KubernetesVersion,
 			Node: n, Addrs: a.Addrs[n.Name], DualStack: len(a.Cfg.Networking.PodSubnets) > 1, Runtime: runtime, CA: a.CA.CACertificate(),
+			KubeadmDefaults: a.Cfg.KubeadmDefaults,
 		})
 		if err != nil {
 			return fmt.Errorf("node %s: %w", n.Name, err)

@@ -64,6 +64,7 @@ func (c *creation) addonValues() addons.Values {
 		PodNetwork: c.Cfg.Networking.CNI == nodespec.OwnNetwork, OCIRuntimes: c.Classes(),
 		Cluster: c.Cfg.Name, Kubernetes: c.Facts.Kubernetes, Subnets: c.Facts.Subnets,
 		PodSubnets: c.Cfg.Networking.PodSubnets, ServiceSubnets: c.Cfg.Networking.ServiceSubnets,
+		SelfSignedKubelets: c.selfSignedKubelets(),
 	}
 }
 

@@ -88,6 +88,10 @@ func (c *creation) checkImages(ctx context.Context) error {
 		if c.Runs[n.Name], err = images.RunsOf(n, m); err != nil {
 			return &cluster.InputError{Err: fmt.Errorf("node %s: image %q: %w", n.Name, ref, err)}
 		}
+		if c.Cfg.KubeadmDefaults && !m.KubeadmDefaults {
+			return cluster.UnfitError(fmt.Errorf("node image %q is from a release of kluster that does not support --kubeadm-defaults", ref),
+				"build a current image: kluster build node-image --kubernetes-version %s", m.Kubernetes)
+		}
 		if n.Role == nodespec.RoleControlPlane {
 			if err := images.CheckControlPlane(c.Cfg.Networking.APIBalancer, m); err != nil {
 				return &cluster.InputError{Err: fmt.Errorf("node %s: image %q: %w", n.Name, ref, err)}

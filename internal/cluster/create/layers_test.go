@@ -39,8 +39,9 @@ func (l *layered) CreateNode(ctx context.Context, spec provider.NodeSpec) (provi
 	return l.Provider.CreateNode(ctx, spec)
 }
 
-func TestNodesGetTheFoldersOfTheImage(t *testing.T) {
-	p := &layered{Provider: clustertest.Engine(t), label: `{"/a": "sha256:1", "/b": "sha256:2"}`}
+// Binaries are not mounted read-only, so that "docker cp" can replace them.
+func TestNodesMountTheStoresOfTheImage(t *testing.T) {
+	p := &layered{Provider: clustertest.Engine(t), label: `{"/opt/kluster/store/containerd": "sha256:1", "/opt/kluster/programs/kubelet": "sha256:2"}`}
 	if _, err := manager(t, p).Create(t.Context(), wanted(t, "c", 3)); err == nil {
 		t.Fatal("a cluster came up without its programs")
 	}
@@ -50,7 +51,7 @@ func TestNodesGetTheFoldersOfTheImage(t *testing.T) {
 			continue // the load balancer
 		}
 		nodes++
-		if diff := cmp.Diff(map[string]string{"/a": "sha256:1", "/b": "sha256:2"}, spec.LayerMounts); diff != "" {
+		if diff := cmp.Diff(map[string]string{"/opt/kluster/store/containerd": "sha256:1"}, spec.LayerMounts); diff != "" {
 			t.Errorf("node %s: %s", spec.Name, diff)
 		}
 	}

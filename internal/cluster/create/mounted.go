@@ -39,7 +39,11 @@ func (c *creation) makeAuthorities() error {
 	}
 	keys := c.savedKeys()
 	maps.Copy(keys, given)
-	ca, err := pki.New(time.Now(), keys)
+	caKeys := pki.ECDSA
+	if c.Cfg.KubeadmDefaults {
+		caKeys = pki.RSA
+	}
+	ca, err := pki.New(time.Now(), keys, caKeys)
 	if err != nil && len(given) > 0 {
 		return &cluster.InputError{Err: err}
 	}
@@ -78,14 +82,17 @@ func mountOf(n config.Node, at string) (m config.Mount, host string) {
 }
 
 // besideMounted are the files of a node that do not lie in a mount of the user's already:
-// nothing of theirs is ever written over. A file that the node needs with other content is an
-// error.
+// nothing of theirs is ever written over. A configuration file that they mount by itself is
+// used instead of kluster's; any other conflict is an error.
 func (c *creation) besideMounted(n config.Node, files []nodespec.File) ([]nodespec.File, error) {
 	var kept []nodespec.File
 	for _, f := range files {
 		m, host := mountOf(n, f.Path)
 		if host == "" {
 			kept = append(kept, f)
+			continue
+		}
+		if m.ContainerPath == f.Path && !isIdentity(f.Path) {
 			continue
 		}
 		if !c.access.SeesFiles() {
@@ -104,6 +111,11 @@ func (c *creation) besideMounted(n config.Node, files []nodespec.File) ([]nodesp
 		}
 	}
 	return kept, nil
+}
+
+// isIdentity reports whether a file ties a node to this cluster, so that no other can replace it.
+func isIdentity(file string) bool {
+	return path.Dir(file) == path.Dir(nodespec.NodeFile) || file == nodespec.KubeletConf || file == pki.KubeletClientPEM
 }
 
 // blindMountError is a mount at a place where kluster must know what is there.

@@ -22,7 +22,7 @@ import (
 // keysOfUser are a folder with the keys of another cluster, as a user has them.
 func keysOfUser(t *testing.T) string {
 	t.Helper()
-	ca, err := pki.New(time.Now(), nil)
+	ca, err := pki.New(time.Now(), nil, pki.ECDSA)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -173,5 +173,14 @@ func TestFilesInTheWay(t *testing.T) {
 	c.access.Machine = "ide"
 	if _, err := c.besideMounted(controlPlaneWith(config.Mount{HostPath: t.TempDir(), ContainerPath: "/etc/kluster"}), own); err == nil {
 		t.Error("a folder that cannot be seen: no error")
+	}
+}
+
+func TestMountedConfigurationReplacesOurs(t *testing.T) {
+	const file = "/var/lib/kubelet/config.yaml"
+	n := controlPlaneWith(config.Mount{HostPath: filepath.Join(t.TempDir(), "mine.yaml"), ContainerPath: file, ReadOnly: true})
+	kept, err := creating(nil, nil).besideMounted(n, []nodespec.File{{Path: file}, {Path: nodespec.NodeFile}})
+	if err != nil || len(kept) != 1 || kept[0].Path != nodespec.NodeFile {
+		t.Errorf("kept %v, %v", kept, err)
 	}
 }

@@ -124,11 +124,15 @@ func (c *creation) nodeConf(n config.Node) nodespec.Node {
 		RuntimePatches:     slices.Concat(c.Cfg.Patches.Containerd, n.Patches.Containerd),
 		RuntimeJSONPatches: slices.Concat(c.Cfg.Patches.ContainerdJSON6902, n.Patches.ContainerdJSON6902),
 	}
+	conf.KubeadmDefaults, conf.SelfSignedKubelet = c.Cfg.KubeadmDefaults, c.selfSignedKubelets()
 	if net.DNSSearch != nil {
 		conf.DNSSearch = *net.DNSSearch
 	}
 	return conf
 }
+
+// selfSignedKubelets is kubeadm's default. The API servers of a hardened cluster verify kubelets.
+func (c *creation) selfSignedKubelets() bool { return c.Cfg.KubeadmDefaults && !c.Cfg.Hardened }
 
 // BalancerAddrs are what Services of type LoadBalancer get addresses from.
 func (c *creation) balancerAddrs() []nodespec.AddrRange {

@@ -70,7 +70,7 @@ func (b *Batch) NodeSpec(ctx context.Context, n config.Node, env map[string]stri
 		Network: b.Facts.NetworkOf(b.Cfg.Name), Addrs: b.Addrs[n.Name],
 		Hosts:  map[string]netip.Addr{cluster.APIHost(b.Cfg.Name): loopback},
 		System: true, Privileged: own.Privileged, Volumes: ownVolumes(n, b.Runs[n.Name].Held), Tmpfs: []string{"/run", "/tmp"},
-		LayerMounts: b.Layers[b.Image[n.Name]],
+		LayerMounts: b.layerMounts(b.Image[n.Name]),
 		Restart:     true, CPUs: n.CPUs, Memory: n.Memory, Env: env, Ephemeral: own.Ephemeral,
 	}
 	for _, u := range own.Unpacked {
@@ -86,6 +86,16 @@ func (b *Batch) NodeSpec(ctx context.Context, n config.Node, env map[string]stri
 	}
 	spec.Ports, err = b.HostPorts(ctx, n.Ports)
 	return spec, err
+}
+
+// layerMounts are the directories of an image that a node may mount read-only. Those with
+// binaries stay writable, so that "docker cp" can replace one; pods have no such command.
+func (b *Batch) layerMounts(image string) map[string]string {
+	mounts := maps.Clone(b.Layers[image])
+	if b.HostCluster() == nil {
+		maps.DeleteFunc(mounts, func(dir, _ string) bool { return !cluster.Within(dir, nodespec.StoreDir) })
+	}
+	return mounts
 }
 
 // propagations maps Kubernetes' names of mount propagation to Linux's.
@@ -108,9 +118,15 @@ func (b *Batch) OwnFiles(n config.Node, conf nodespec.Node) ([]nodespec.File, er
 	if err != nil {
 		return nil, err
 	}
-	serving, err := b.CA.KubeletServingFiles(n.Name, b.Addrs[n.Name])
-	if err != nil {
-		return nil, err
+	var serving []nodespec.File
+	if !conf.SelfSignedKubelet {
+		if serving, err = b.CA.KubeletServingFiles(n.Name, b.Addrs[n.Name]); err != nil {
+			return nil, err
+		}
+	}
+	conf.Mounts = nil // an added node starts from another node's configuration
+	for _, m := range n.Mounts {
+		conf.Mounts = append(conf.Mounts, m.ContainerPath)
 	}
 	files := slices.Concat([]nodespec.File{{Path: nodespec.NodeFile, Mode: 0o644, Data: encode.Indented(conf)}}, kubelet, serving, b.Kubeadm[n.Name].Files)
 	commands := b.Kubeadm[n.Name].Commands

@@ -13,7 +13,7 @@ import (
 // TestSeen: a key is seen in the forms that it is kept in, and a certificate of it is
 // no secret.
 func TestSeen(t *testing.T) {
-	ca, err := pki.New(time.Now(), nil)
+	ca, err := pki.New(time.Now(), nil, pki.ECDSA)
 	if err != nil {
 		t.Fatal(err)
 	}
