@@ -2,6 +2,7 @@ package cluster_test
 
 import (
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"os"
 	"strings"
@@ -15,13 +16,25 @@ import (
 )
 
 var _ = Describe("A pod that asks much of its machine", harness.Short, func() {
-	It("starts with a capability that nodes do not have", func(ctx SpecContext) {
+	It("starts without a capability that nodes do not have, and gets a warning", func(ctx SpecContext) {
 		ns := c.Namespace(ctx)
 		pod := harness.Pod("clock", "", harness.Idle(c.Image(ctx, "busybox")))
 		pod.Spec.Containers[0].SecurityContext = &corev1.SecurityContext{
 			Capabilities: &corev1.Capabilities{Add: []corev1.Capability{"SYS_TIME"}}, // as node-exporter does
 		}
 		c.RunPod(ctx, ns, pod)
+		Eventually(ctx, func(ctx context.Context) string {
+			return c.Kluster.Must(ctx, "kubectl", "--cluster", c.Name, "--", "describe", "pod", "clock", "-n", ns).Stdout
+		}).WithTimeout(time.Minute).Should(MatchRegexp(`Warning +CapabilityDropped .*SYS_TIME`))
+	})
+
+	It("has the limits and tokens of a kubeadm cluster", func(ctx SpecContext) {
+		ns := c.Namespace(ctx)
+		c.RunPod(ctx, ns, harness.Pod("plain", "", harness.Idle(c.Image(ctx, "busybox"))))
+		limits := strings.Fields(c.PodExec(ctx, ns, "plain", "sh", "-c", "ulimit -Sn; ulimit -Hn").Stdout)
+		Expect(limits).To(HaveExactElements("1024", Not(Equal("1024"))), "soft and hard limits of open files")
+		header, _, _ := strings.Cut(c.PodExec(ctx, ns, "plain", "cat", "/var/run/secrets/kubernetes.io/serviceaccount/token").Stdout, ".")
+		Expect(base64.RawURLEncoding.DecodeString(header)).To(ContainSubstring(`"alg":"RS256"`))
 	})
 
 	It("finds the host's devices", func(ctx SpecContext) {

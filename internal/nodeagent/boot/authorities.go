@@ -13,8 +13,11 @@ import (
 const systemCertificates = "/etc/ssl/certs"
 
 // hasNewAuthorities reports whether there are certificates of authorities that the node's
-// programs do not trust yet.
+// programs do not trust yet. If the user mounted the system's certificates, those decide.
 func (m *Machine) hasNewAuthorities() bool {
+	if m.isMounted(systemCertificates + "/ca-certificates.crt") {
+		return false
+	}
 	found, err := filepath.Glob(m.path(nodespec.AuthoritiesDir + "/*.crt"))
 	if err != nil {
 		return false

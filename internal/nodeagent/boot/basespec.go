@@ -9,7 +9,8 @@ import (
 	"github.com/kluster-project/kluster/internal/nodespec"
 )
 
-const baseSpecPath = "/etc/containerd/base-spec.json"
+// baseSpecPath is kind's, which users edit and name in their own runtime handlers.
+const baseSpecPath = "/etc/containerd/cri-base.json"
 
 // productHook is the OCI hook that hides the host's product files in a container: it
 // gets a /sys of its own, with the host's files in it.
@@ -25,9 +26,9 @@ func (m *Machine) showsProduct() bool {
 	return false
 }
 
-// baseSpec writes the OCI spec that containers start from, the one that a command
-// prints with the product hook, and gives its path; "" without a command.
-func (m *Machine) baseSpec(ctx context.Context, command []string) (string, error) {
+// baseSpec writes the OCI spec that containers start from, and returns its path. command
+// prints the runtime's default spec; without one, the path is "".
+func (m *Machine) baseSpec(ctx context.Context, command, hook []string) (string, error) {
 	if len(command) == 0 {
 		return "", nil
 	}
@@ -35,20 +36,28 @@ func (m *Machine) baseSpec(ctx context.Context, command []string) (string, error
 	if err != nil {
 		return "", fmt.Errorf("asking for the default OCI spec: %w", err)
 	}
-	text, err = withProductHook(text)
-	if err != nil {
-		return "", err
-	}
-	return baseSpecPath, m.write(baseSpecPath, text, 0o644)
-}
-
-func withProductHook(spec string) (string, error) {
-	var fields map[string]json.RawMessage
-	if err := json.Unmarshal([]byte(spec), &fields); err != nil {
+	if text, err = adaptSpec(text, hook); err != nil {
 		return "", fmt.Errorf("reading the default OCI spec: %w", err)
 	}
-	fields["hooks"] = encode.JSON(map[string]any{
-		"createContainer": []map[string]any{{"path": productHook[0], "args": append([]string{"kluster-node"}, productHook[1:]...)}},
-	})
+	return baseSpecPath, m.writeChanged(baseSpecPath, text, 0o644)
+}
+
+// adaptSpec adds a hook, if there is one, and removes the limit of 1,024 open files, as
+// containerd does when it has no base spec.
+func adaptSpec(spec string, hook []string) (string, error) {
+	var fields, process map[string]json.RawMessage
+	if err := json.Unmarshal([]byte(spec), &fields); err != nil {
+		return "", err
+	}
+	if err := json.Unmarshal(fields["process"], &process); err != nil {
+		return "", err
+	}
+	delete(process, "rlimits")
+	fields["process"] = encode.JSON(process)
+	if hook != nil {
+		fields["hooks"] = encode.JSON(map[string]any{
+			"createContainer": []map[string]any{{"path": hook[0], "args": append([]string{"kluster-node"}, hook[1:]...)}},
+		})
+	}
 	return string(encode.Indented(fields)), nil
 }

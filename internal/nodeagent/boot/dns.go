@@ -42,7 +42,7 @@ func exposeDNS(ctx context.Context, m *Machine) error {
 		}
 	}
 	rewritten := rewriteResolvConf(string(text), server, m.Node.DNSSearch, m.Node.KeepDNSSearch || m.Node.Name == "")
-	if rewritten == string(text) {
+	if rewritten == string(text) || m.isUsers(resolvConf) {
 		return nil
 	}
 	// The engine mounts this file: it can be written, not replaced.

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/nodeagent/files"
 	"github.com/kluster-project/kluster/internal/nodespec"
 )
 
@@ -25,14 +24,6 @@ var ProductFiles = map[string]string{
 	"/sys/class/dmi/id/product_name":           productNameFile,
 	"/sys/class/dmi/id/product_uuid":           productUUIDFile,
 	"/sys/devices/virtual/dmi/id/product_uuid": productUUIDFile,
-}
-
-// write makes a file with its folder; no reader ever sees half of it.
-func (m *Machine) write(path, text string, mode os.FileMode) error {
-	if err := files.Write(m.path(path), []byte(text), mode); err != nil {
-		return fmt.Errorf("writing %s: %w", path, err)
-	}
-	return nil
 }
 
 // once gives a file's text, made by create at the first call.
@@ -105,5 +96,5 @@ func (m *Machine) exists(path string) bool {
 
 // forgetBoot takes the mark of the last boot away.
 func forgetBoot(_ context.Context, m *Machine) error {
-	return files.Remove(m.path(nodespec.BootedFile))
+	return m.remove(nodespec.BootedFile)
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -89,7 +90,7 @@ func TestHideProductInContainer(t *testing.T) {
 
 func TestBaseSpecHasTheHook(t *testing.T) {
 	m, kernel := newMachine(t, nil)
-	if path, err := m.baseSpec(t.Context(), nil); err != nil || path != "" {
+	if path, err := m.baseSpec(t.Context(), nil, nil); err != nil || path != "" {
 		t.Errorf("without a command: %q, %v", path, err)
 	}
 	if m.showsProduct() {
@@ -99,8 +100,8 @@ func TestBaseSpecHasTheHook(t *testing.T) {
 	if !m.showsProduct() {
 		t.Error("a machine with DMI shows no product files")
 	}
-	kernel.outputs["ctr oci spec"] = `{"ociVersion":"1.2.0","process":{"args":["sh"]}}`
-	path, err := m.baseSpec(t.Context(), []string{"ctr", "oci", "spec"})
+	kernel.outputs["ctr oci spec"] = `{"ociVersion":"1.2.0","process":{"args":["sh"],"rlimits":[{"type":"RLIMIT_NOFILE","hard":1024}]}}`
+	path, err := m.baseSpec(t.Context(), []string{"ctr", "oci", "spec"}, productHook)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -118,6 +119,9 @@ func TestBaseSpecHasTheHook(t *testing.T) {
 	want := []hook{{"/usr/local/bin/kluster-node", []string{"kluster-node", "hide-product"}}}
 	if diff := cmp.Diff(want, spec.Hooks["createContainer"]); diff != "" || spec.OCIVersion != "1.2.0" {
 		t.Error(diff, spec.OCIVersion)
+	}
+	if text := m.text(t, path); strings.Contains(text, "RLIMIT") || !strings.Contains(text, `"sh"`) {
+		t.Errorf("only the limits must be removed:\n%s", text)
 	}
 }
 

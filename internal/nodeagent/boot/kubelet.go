@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/cri"
-	"github.com/kluster-project/kluster/internal/nodeagent/files"
 	"github.com/kluster-project/kluster/internal/nodespec"
 )
 
@@ -68,7 +67,7 @@ func (m *Machine) pointFile(file string, runtime cri.Runtime) (bool, error) {
 // is only asked for its version where one may be missing.
 func (m *Machine) dropKubeletGates(ctx context.Context, runtime cri.Runtime) error {
 	if len(runtime.Gates) == 0 {
-		return files.Remove(m.path(nodespec.RuntimeDropIn))
+		return m.remove(nodespec.RuntimeDropIn)
 	}
 	if m.exists(nodespec.RuntimeDropIn) {
 		return m.passDropIns()

@@ -122,7 +122,7 @@ func newMachine(t *testing.T, files map[string]string) (*Machine, *fake) {
 	for path, text := range base {
 		put(t, root, path, text)
 	}
-	kernel := &fake{root: root, files: 1 << 20, outputs: map[string]string{}}
+	kernel := &fake{root: root, files: 1 << 20, outputs: map[string]string{"ctr oci spec": `{"process": {}}`}}
 	return &Machine{
 		Root: root, Kernel: kernel, Log: slog.New(slog.DiscardHandler),
 		Getenv: func(string) string { return "" },

@@ -60,7 +60,7 @@ func (m *Machine) forgetMirrors(glob string, written []string) error {
 		if err != nil {
 			return fmt.Errorf("looking at a former mirror: %w", err)
 		}
-		if !strings.HasPrefix(string(text), cri.Mark) {
+		if !strings.HasPrefix(string(text), cri.Mark) || m.isUsers(strings.TrimPrefix(file, m.Root)) {
 			continue
 		}
 		if err := os.Remove(file); err != nil {

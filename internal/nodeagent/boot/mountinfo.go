@@ -48,7 +48,7 @@ var unescape = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\13
 
 // below reports whether the mount is at dir or inside it.
 func (mp mountPoint) below(dir string) bool {
-	return mp.Target == dir || strings.HasPrefix(mp.Target, path.Clean(dir)+"/")
+	return within(mp.Target, path.Clean(dir))
 }
 
 var mountFlags = map[string]uintptr{

@@ -14,8 +14,8 @@ import (
 	"github.com/kluster-project/kluster/internal/nodespec"
 )
 
-// podDropIn gives the kubelet flags, which all versions read and which outlive "kubeadm upgrade".
-const podDropIn = "/etc/systemd/system/kubelet.service.d/05-kluster-pod.conf"
+// kubeletDefaults gives the kubelet flags, which all versions read and which survive "kubeadm upgrade".
+const kubeletDefaults = "/etc/default/kubelet"
 
 var cgroupDrivers = map[int]string{1: "cgroupfs", 2: "systemd"}
 
@@ -37,7 +37,7 @@ func fitKubelet(_ context.Context, m *Machine) error {
 	if rest := beyondLimits(pod, runtime.NumCPU(), int64(all.Totalram)); rest != "" {
 		flags += " --system-reserved=" + rest
 	}
-	return m.write(podDropIn, "[Service]\nEnvironment="+systemdQuote("KUBELET_EXTRA_ARGS="+flags)+"\n", 0o644)
+	return m.writeChanged(kubeletDefaults, "KUBELET_EXTRA_ARGS="+flags+"\n", 0o644)
 }
 
 // beyondLimits is what a kubelet sees of the host node and must not hand out.

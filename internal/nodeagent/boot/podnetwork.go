@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 
 	"github.com/kluster-project/kluster/internal/encode"
-	"github.com/kluster-project/kluster/internal/nodeagent/files"
 	"github.com/kluster-project/kluster/internal/nodeagent/hostnet"
 	"github.com/kluster-project/kluster/internal/nodespec"
 )
@@ -28,7 +27,7 @@ const (
 func configurePodNetwork(_ context.Context, m *Machine) error {
 	file := filepath.Join(conflistDir, cmp.Or(m.Node.CNIFile, conflistName))
 	if m.Node.CNI != nodespec.OwnNetwork {
-		return files.Remove(m.path(file))
+		return m.remove(file)
 	}
 	mtu := engineMTU
 	route, err := hostnet.DefaultRoute(m.Root)

@@ -3,8 +3,6 @@ package boot
 import (
 	"context"
 	"strings"
-
-	"github.com/kluster-project/kluster/internal/nodeagent/files"
 )
 
 // proxyFile holds credentials where the proxy has some: only root reads it.
@@ -17,7 +15,7 @@ var proxyVariables = []string{"HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY", "ALL_PROX
 func passProxy(_ context.Context, m *Machine) error {
 	text := proxyConfig(m.Getenv)
 	if text == "" {
-		return files.Remove(m.path(proxyFile))
+		return m.remove(proxyFile)
 	}
 	return m.write(proxyFile, text, 0o600)
 }

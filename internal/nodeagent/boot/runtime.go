@@ -40,28 +40,6 @@ func configureRuntime(ctx context.Context, m *Machine) error {
 	return m.enableUnits(runtime)
 }
 
-// writtenDir has a copy of each configuration that people may edit, as it was written last.
-const writtenDir = "/etc/kluster/written"
-
-// writeChanged writes a file whose text is another than last time, so that what people change in
-// it outlives a restart. A changed file that must make way is kept beside the new one.
-func (m *Machine) writeChanged(path, text string, mode os.FileMode) error {
-	last, err := os.ReadFile(m.path(writtenDir + path))
-	now, nowErr := os.ReadFile(m.path(path))
-	if err == nil && nowErr == nil && string(now) != string(last) {
-		if string(last) == text {
-			return nil
-		}
-		if err := m.write(path+".bak", string(now), mode); err != nil {
-			return err
-		}
-	}
-	if err := m.write(path, text, mode); err != nil {
-		return err
-	}
-	return m.write(writtenDir+path, text, mode)
-}
-
 func (m *Machine) runtimeSettings(ctx context.Context, runtime cri.Runtime) (cri.Settings, error) {
 	if err := m.tryOverlay(runtime.StateDir); err != nil {
 		return cri.Settings{}, fmt.Errorf("the images that nodes come with need overlayfs, which does not work on the engine's disk (%s): %w", runtime.StateDir, err)
@@ -72,6 +50,7 @@ func (m *Machine) runtimeSettings(ctx context.Context, runtime cri.Runtime) (cri
 		RestrictOOM:   m.restricted(),
 		NoHugetlb:     !ocishim.HasHugetlb(m.Root),
 		LacksCaps:     m.lacksCapabilities(),
+		Untuned:       m.Node.KubeadmDefaults,
 	}
 	if runtime.TakesPatches {
 		settings.Patches, settings.JSONPatches = m.Node.RuntimePatches, m.Node.RuntimeJSONPatches
@@ -86,8 +65,8 @@ func (m *Machine) runtimeSettings(ctx context.Context, runtime cri.Runtime) (cri
 	}
 	if m.showsProduct() {
 		settings.Hook = productHook
-		settings.BaseSpec, err = m.baseSpec(ctx, runtime.DefaultSpec)
 	}
+	settings.BaseSpec, err = m.baseSpec(ctx, runtime.DefaultSpec, settings.Hook)
 	return settings, err
 }
 

@@ -10,7 +10,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/kluster-project/kluster/internal/cri"
-	"github.com/kluster-project/kluster/internal/nodeagent/files"
 	"github.com/kluster-project/kluster/internal/nodeagent/store"
 	"github.com/kluster-project/kluster/internal/nodespec"
 )
@@ -73,7 +72,7 @@ func UseRuntime(ctx context.Context, m *Machine, runtime cri.Runtime, oci string
 	if err := configureRuntime(ctx, &next); err != nil {
 		return err
 	}
-	if err := files.Remove(m.path(nodespec.RuntimeDropIn)); err != nil {
+	if err := m.remove(nodespec.RuntimeDropIn); err != nil {
 		return err
 	}
 	if err := pointKubelet(ctx, &next); err != nil {

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/cri"
-	"github.com/kluster-project/kluster/internal/nodeagent/files"
 )
 
 const (
@@ -24,7 +23,7 @@ var needRuntime = map[string]string{"kubelet.service": "Wants", "kluster-booted.
 func (m *Machine) enableUnits(runtime cri.Runtime) error {
 	for _, other := range cri.All() {
 		for _, unit := range other.Units {
-			if err := files.Remove(m.path(wantsDir + unit)); err != nil {
+			if err := m.remove(wantsDir + unit); err != nil {
 				return fmt.Errorf("disabling %s: %w", unit, err)
 			}
 		}
@@ -33,7 +32,7 @@ func (m *Machine) enableUnits(runtime cri.Runtime) error {
 		return fmt.Errorf("making the folder of enabled units: %w", err)
 	}
 	for i, unit := range runtime.Units {
-		if err := os.Symlink(unitDir+unit, m.path(wantsDir+unit)); err != nil {
+		if err := os.Symlink(unitDir+unit, m.path(wantsDir+unit)); err != nil && !os.IsExist(err) { // in a mount
 			return fmt.Errorf("enabling %s: %w", unit, err)
 		}
 		if err := m.orderUnit(unit, "Wants", runtime.Units[:i]); err != nil {

@@ -29,7 +29,7 @@ func runInit(ctx context.Context, log *slog.Logger, args []string) error {
 	if err := boot.Run(ctx, machine, boot.Steps); err != nil {
 		return err
 	}
-	if bootstrap.Pending("") { // runBootstrap takes it back
+	if bootstrap.Pending("") && !machine.Node.KubeadmDefaults { // runBootstrap takes it back
 		if err := timerslack.Node.Lend(); err != nil {
 			log.Warn("the control plane will take longer to start", "error", err)
 		}

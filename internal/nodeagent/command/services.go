@@ -21,9 +21,11 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/apiproxy"
 	"github.com/kluster-project/kluster/internal/nodeagent/boot"
 	"github.com/kluster-project/kluster/internal/nodeagent/bootstrap"
+	"github.com/kluster-project/kluster/internal/nodeagent/capwarn"
 	"github.com/kluster-project/kluster/internal/nodeagent/hostnet"
 	"github.com/kluster-project/kluster/internal/nodeagent/kube"
 	"github.com/kluster-project/kluster/internal/nodeagent/netpol"
+	"github.com/kluster-project/kluster/internal/nodeagent/ocishim"
 	"github.com/kluster-project/kluster/internal/nodeagent/podnet"
 	"github.com/kluster-project/kluster/internal/nodeagent/servicelb"
 	"github.com/kluster-project/kluster/internal/nodeagent/store"
@@ -66,12 +68,10 @@ func runAPIProxy(ctx context.Context, log *slog.Logger, node nodespec.Node) erro
 	if err != nil {
 		return err
 	}
-	go func() { // here, since every node runs this service, and another would take memory
-		if err := timerslack.Node.Keep(ctx); err != nil {
-			log.Warn("the idle node takes more processor time", "error", err)
-		}
-	}()
-	release := holdAPIClients(ctx, ownServer(node), log)
+	// Every node runs this service, and another one would take memory.
+	go warnOfCapabilities(ctx, log, node)
+	go keepTimerSlack(ctx, log, node)
+	release := holdAPIClients(ctx, node, log)
 	defer release(context.WithoutCancel(ctx))
 	notifyReady(ctx, log)
 	return apiproxy.Serve(ctx, apiproxy.Config{
@@ -80,14 +80,39 @@ func runAPIProxy(ctx context.Context, log *slog.Logger, node nodespec.Node) erro
 	}, listeners)
 }
 
+func keepTimerSlack(ctx context.Context, log *slog.Logger, node nodespec.Node) {
+	if node.KubeadmDefaults {
+		return
+	}
+	if err := timerslack.Node.Keep(ctx); err != nil {
+		log.Warn("the idle node uses more CPU time", "error", err)
+	}
+}
+
+// warnOfCapabilities returns when ctx ends.
+func warnOfCapabilities(ctx context.Context, log *slog.Logger, node nodespec.Node) {
+	client, err := kube.Client(ctx, nodespec.KubeletConf, corev1.SchemeGroupVersion, log)
+	if err != nil {
+		return
+	}
+	warner := capwarn.Warner{
+		Node: node.Name, Missing: ocishim.MissingCapabilities(), Log: log,
+		Pods: cache.NewListWatchFromClient(client, "pods", "", fields.OneTermEqualSelector("spec.nodeName", node.Name)),
+		Post: func(ctx context.Context, event *corev1.Event) error {
+			return client.Post().Namespace(event.Namespace).Resource("events").Body(event).Do(ctx).Error()
+		},
+	}
+	warner.Run(ctx)
+}
+
 // holdAPIClients keeps the clients of this node's own API server, if it has yet to get one,
 // from connecting until release is called. Where that cannot be, the node only takes longer to
 // start. At later starts they must be turned away: a kubelet that had pods asks the API about
 // their volumes before it starts any, its API server among them, and goes on without an answer
 // only if it is refused one.
-func holdAPIClients(ctx context.Context, own string, log *slog.Logger) (release func(context.Context)) {
-	addr, err := netip.ParseAddrPort(own)
-	if err != nil || !bootstrap.Pending("") {
+func holdAPIClients(ctx context.Context, node nodespec.Node, log *slog.Logger) (release func(context.Context)) {
+	addr, err := netip.ParseAddrPort(ownServer(node))
+	if err != nil || node.KubeadmDefaults || !bootstrap.Pending("") {
 		return func(context.Context) {}
 	}
 	letGo, err := apiproxy.Hold(ctx, addr)
@@ -168,10 +193,13 @@ func runPodNetwork(ctx context.Context, log *slog.Logger, node nodespec.Node, ga
 		return nil
 	}
 	network := &podnet.Service{
-		Name: node.Name, Pods: node.PodSubnets, Services: node.ServiceSubnets, API: nearServer(node),
+		Name: node.Name, Pods: node.PodSubnets, Services: node.ServiceSubnets,
 		Self:  cache.NewListWatchFromClient(client, "nodes", "", fields.OneTermEqualSelector("metadata.name", node.Name)),
 		Nodes: cache.NewFilteredListWatchFromClient(client, "nodes", "", func(o *metav1.ListOptions) { o.LabelSelector = nodespec.RealNodes }),
 		Host:  podnet.LinuxHost{NetworkFile: nodespec.NetworkFile, MTU: route.MTU}, Log: log,
+	}
+	if !node.KubeadmDefaults {
+		network.API = nearServer(node)
 	}
 	if exists(nodespec.NetworkFile) != nil {
 		network.Prepare(ctx)

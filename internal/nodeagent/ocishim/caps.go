@@ -48,6 +48,11 @@ func ownCapabilities() func(name string) bool {
 	return bounding(string(status))
 }
 
+// MissingCapabilities lists those that this node cannot give to containers ("SYS_TIME").
+func MissingCapabilities() []string {
+	return slices.DeleteFunc(slices.Clone(capabilityNames), ownCapabilities())
+}
+
 // dropCapabilities leaves out of every set what this node cannot give: a privileged
 // container has what there is.
 func dropCapabilities(process object, may func(string) bool) {

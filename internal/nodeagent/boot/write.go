@@ -1,0 +1,101 @@
+package boot
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/kluster-project/kluster/internal/nodeagent/files"
+)
+
+// writtenDir has a copy of each file that users may edit or mount, as kluster last wrote it.
+const writtenDir = stateDir + "/written"
+
+// checkedDirs hold files that the create put there. It refuses a mounted directory that has
+// files of the same names, so they are kluster's.
+var checkedDirs = []string{stateDir, "/etc/kubernetes", "/var/lib/kubelet"}
+
+// write creates or replaces a file atomically, unless it is the user's.
+func (m *Machine) write(path, text string, mode os.FileMode) error {
+	if m.isUsers(path) {
+		m.Log.Info("using the mounted file", "path", path)
+		return nil
+	}
+	err := files.Write(m.path(path), []byte(text), mode)
+	if m.inMountedDir(path) {
+		if errors.Is(err, syscall.EROFS) {
+			m.Log.Warn("not adding a file to a read-only mount", "path", path)
+			return nil
+		}
+		if err == nil {
+			err = files.Write(m.path(writtenDir+path), []byte(text), mode)
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("writing %s: %w", path, err)
+	}
+	return nil
+}
+
+// writeChanged writes a file only if its text differs from the last one, so that users' edits
+// survive a restart. An edited file that must be replaced is kept as PATH.bak.
+func (m *Machine) writeChanged(path, text string, mode os.FileMode) error {
+	if m.isMounted(path) {
+		return m.write(path, text, mode)
+	}
+	last, err := os.ReadFile(m.path(writtenDir + path))
+	now, nowErr := os.ReadFile(m.path(path))
+	if err == nil && nowErr == nil && string(now) != string(last) {
+		if string(last) == text {
+			return nil
+		}
+		if err := m.write(path+".bak", string(now), mode); err != nil {
+			return err
+		}
+	}
+	if err := m.write(path, text, mode); err != nil {
+		return err
+	}
+	return m.write(writtenDir+path, text, mode)
+}
+
+// remove removes a file if it exists, unless it is the user's.
+func (m *Machine) remove(path string) error {
+	if m.isUsers(path) {
+		return nil
+	}
+	if _, err := os.Lstat(m.path(path)); errors.Is(err, os.ErrNotExist) {
+		return nil // removing it would fail in a read-only mount
+	}
+	return files.Remove(m.path(path))
+}
+
+// isUsers reports whether the user mounted a file, by itself or in a directory.
+func (m *Machine) isUsers(path string) bool {
+	if slices.Contains(m.Node.Mounts, path) {
+		return true
+	}
+	if _, err := os.Lstat(m.path(path)); err != nil || !m.inMountedDir(path) {
+		return false
+	}
+	last, err := os.ReadFile(m.path(writtenDir + path))
+	now, nowErr := os.ReadFile(m.path(path))
+	return err != nil || nowErr != nil || !bytes.Equal(last, now)
+}
+
+// inMountedDir reports whether a path is in a mounted directory that may hold the user's files.
+func (m *Machine) inMountedDir(path string) bool {
+	contains := func(dir string) bool { return within(path, dir) }
+	return m.isMounted(path) && !slices.ContainsFunc(checkedDirs, contains)
+}
+
+// isMounted reports whether a path is at or below one of the user's mounts.
+func (m *Machine) isMounted(path string) bool {
+	return slices.ContainsFunc(m.Node.Mounts, func(at string) bool { return within(path, at) })
+}
+
+func within(path, dir string) bool { return path == dir || strings.HasPrefix(path, dir+"/") }

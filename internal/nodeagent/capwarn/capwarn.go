@@ -1,0 +1,119 @@
+// Package capwarn records a Warning event for each pod that requests a capability that its node
+// cannot give. kluster-oci starts such a container without it.
+package capwarn
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/tools/cache"
+
+	"github.com/kluster-project/kluster/internal/cri"
+	"github.com/kluster-project/kluster/internal/nodeagent/kube"
+)
+
+// Reason is that of the events.
+const Reason = "CapabilityDropped"
+
+const retryAfter = 5 * time.Second
+
+// Warner watches the pods of one node.
+type Warner struct {
+	Node    string
+	Missing []string // capabilities that the node lacks, without "CAP_"
+	Pods    cache.ListerWatcher
+	Post    func(context.Context, *corev1.Event) error
+	Log     *slog.Logger
+}
+
+// Run posts one event for each affected pod, until ctx ends.
+func (w Warner) Run(ctx context.Context) {
+	if len(w.Missing) == 0 {
+		return
+	}
+	wake := make(chan struct{}, 1)
+	pods := kube.Follow[*corev1.Pod](ctx, w.Pods, w.summarize, wake, w.Log)
+	defer pods.Stop()
+	warned := map[types.UID]bool{}
+	var retry <-chan time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-wake:
+		case <-retry:
+		}
+		all, _ := pods.All()
+		before := warned
+		warned = map[types.UID]bool{}
+		for _, pod := range all {
+			if pod.Status.Message == "" {
+				continue
+			}
+			if warned[pod.UID] = before[pod.UID] || w.warn(ctx, pod); !warned[pod.UID] {
+				retry = time.After(retryAfter)
+			}
+		}
+	}
+}
+
+// summarize reduces a pod to its identity, with the warning (if any) as its status message.
+func (w Warner) summarize(object any) (any, error) {
+	pod, ok := object.(*corev1.Pod)
+	if !ok || len(pod.Spec.Containers) == 0 { // summarized already
+		return object, nil
+	}
+	out := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name, UID: pod.UID}}
+	if dropped := w.dropped(&pod.Spec); len(dropped) > 0 {
+		out.Status.Message = fmt.Sprintf("The pod runs without the requested %s, which node %s does not have. "+
+			"Nodes created with \"kluster create --privileged\" have all capabilities of the container engine.", strings.Join(dropped, ", "), w.Node)
+	}
+	return out, nil
+}
+
+// dropped lists the missing capabilities that a pod requests.
+func (w Warner) dropped(spec *corev1.PodSpec) []string {
+	ownKernel := func(o cri.OCI) bool { return o.Sandbox != nil && o.Class() == *spec.RuntimeClassName }
+	if spec.RuntimeClassName != nil && slices.ContainsFunc(cri.AllOCI(), ownKernel) {
+		return nil
+	}
+	containers := slices.Concat(spec.InitContainers, spec.Containers)
+	for _, c := range spec.EphemeralContainers {
+		containers = append(containers, corev1.Container(c.EphemeralContainerCommon))
+	}
+	requested := map[string]bool{}
+	for _, c := range containers {
+		if c.SecurityContext != nil && c.SecurityContext.Capabilities != nil {
+			for _, name := range c.SecurityContext.Capabilities.Add {
+				requested[strings.TrimPrefix(strings.ToUpper(string(name)), "CAP_")] = true
+			}
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(w.Missing), func(name string) bool { return !requested[name] && !requested["ALL"] })
+}
+
+// warn reports whether the event exists afterwards.
+func (w Warner) warn(ctx context.Context, pod *corev1.Pod) bool {
+	now := metav1.Now()
+	err := w.Post(ctx, &corev1.Event{
+		// A fixed name keeps a restart from repeating the event.
+		ObjectMeta:     metav1.ObjectMeta{Namespace: pod.Namespace, Name: string(pod.UID) + ".capabilities"},
+		InvolvedObject: corev1.ObjectReference{APIVersion: "v1", Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name, UID: pod.UID},
+		Type:           corev1.EventTypeWarning, Reason: Reason, Message: pod.Status.Message,
+		Source:         corev1.EventSource{Component: "kluster", Host: w.Node},
+		FirstTimestamp: now, LastTimestamp: now, Count: 1,
+	})
+	if err != nil && !apierrors.IsAlreadyExists(err) {
+		w.Log.Warn("cannot record an event; retrying", "pod", pod.Namespace+"/"+pod.Name, "error", err)
+		return false
+	}
+	return true
+}
