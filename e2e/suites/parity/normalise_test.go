@@ -1,6 +1,7 @@
 package parity_test
 
 import (
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/rsa"
 	"crypto/x509"
@@ -60,18 +61,49 @@ func (n normaliser) text(s string) string {
 	return s
 }
 
-// file is a file's content in normal form; YAML has its keys sorted.
+// file is a file's content in normal form.
 func (n normaliser) file(name string, data []byte) string {
-	switch path.Ext(name) {
-	case ".conf", ".yaml":
-		var v any
-		if err := yaml.Unmarshal(data, &v); err == nil && v != nil {
-			if b, err := yaml.Marshal(v); err == nil {
-				data = b
-			}
-		}
+	var doc map[string]any
+	if ext := path.Ext(name); (ext == ".conf" || ext == ".yaml") && yaml.Unmarshal(data, &doc) == nil {
+		return n.document(doc)
 	}
 	return n.text(string(data))
+}
+
+// document has a sorted line "PATH: VALUE" for each value, so that one line is one setting.
+func (n normaliser) document(doc map[string]any) string {
+	var out []string
+	flatten("", doc, func(at string, value any) { out = append(out, n.text(fmt.Sprintf("%s: %v", at, value))+"\n") })
+	slices.Sort(out)
+	return strings.Join(out, "")
+}
+
+// flatten visits each value, also those of YAML documents in strings. List items are known by
+// their name, if they have one.
+func flatten(at string, value any, visit func(at string, value any)) {
+	switch v := value.(type) {
+	case map[string]any:
+		for key, inner := range v {
+			flatten(at+"."+key, inner, visit)
+		}
+	case []any:
+		for i, item := range v {
+			key := ""
+			if fields, ok := item.(map[string]any); ok {
+				key = fmt.Sprint(cmp.Or(fields["name"], any(i)))
+			}
+			flatten(at+"["+key+"]", item, visit)
+		}
+	case string:
+		var doc map[string]any
+		if strings.HasPrefix(v, "api") && yaml.Unmarshal([]byte(v), &doc) == nil && doc["kind"] != nil {
+			flatten(at, doc, visit)
+			return
+		}
+		visit(at, v)
+	default:
+		visit(at, v)
+	}
 }
 
 // replaceWord replaces whole words: 10.0.0.2 is not part of 10.0.0.21.

@@ -17,22 +17,31 @@ import (
 )
 
 var _ = Describe("A cluster of kluster", Ordered, ContinueOnFailure, harness.Long, func() {
-	It("is what kubeadm init and join would have left", func(ctx SpecContext) {
-		e, p := engine(ctx), machines(ctx)
-		want := reference(ctx, e, p)
-		got := underTest(ctx, e)
-		Expect(len(got.nodes)).To(Equal(4))
-		kubeadms, klusters := want.take(ctx, e), got.take(ctx, e)
+	var kubeadms snapshot
+	BeforeAll(func(ctx SpecContext) {
+		e := engine(ctx)
+		ref := reference(ctx, e, machines(ctx))
+		kubeadms = ref.take(ctx, e)
+		c.Kluster.Delete(ctx, ref.name)
 		Expect(len(kubeadms)).To(BeNumerically(">", 150), "a snapshot that misses most of a cluster proves nothing")
-		diff, used := differences(kubeadms, klusters)
-		for _, a := range allowed {
-			if !used[a.reason] {
-				GinkgoWriter.Printf("not needed here: the allowance that %s\n", a.reason)
-			}
+	})
+
+	expectDocumented := func(ctx SpecContext, cluster *harness.Cluster, tuned bool) {
+		GinkgoHelper()
+		allowed, err := documented(allowances, tuned)
+		Expect(err).NotTo(HaveOccurred())
+		e := engine(ctx)
+		if diff := differences(kubeadms, clusterOf(ctx, e, cluster).take(ctx, e), allowed); len(diff) > 0 {
+			Fail(fmt.Sprintf("%d undocumented differences:\n%s", len(diff), strings.Join(diff, "\n\n")))
 		}
-		if len(diff) > 0 {
-			Fail(fmt.Sprintf("%d differences:\n%s", len(diff), strings.Join(diff, "\n\n")))
-		}
+	}
+
+	It("differs from kubeadm's only as documented", func(ctx SpecContext) { expectDocumented(ctx, c, true) })
+
+	It("has none of the tuning with --kubeadm-defaults", func(ctx SpecContext) {
+		plain := c.Kluster.Create(ctx, harness.Name("plain"), append([]string{"--kubeadm-defaults"}, shape...)...)
+		DeferCleanup(plain.Delete)
+		expectDocumented(ctx, plain, false)
 	})
 
 	It("has its certificates renewed by kubeadm, and goes on", func(ctx SpecContext) {

@@ -17,18 +17,32 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// configFile is kubeadm's configuration in kluster's control planes.
-const configFile = "/etc/kluster/kubeadm.yaml"
+// minimal is the least that kubeadm needs to create a cluster in containers: the cluster's name,
+// version, endpoint and subnets, and the settings without which kubelet and kube-proxy exit.
+const minimal = `apiVersion: kubeadm.k8s.io/v1beta4
+kind: ClusterConfiguration
+clusterName: %s
+kubernetesVersion: %s
+controlPlaneEndpoint: %s:%d
+networking: {podSubnet: %s, serviceSubnet: %s}
+---
+apiVersion: kubelet.config.k8s.io/v1beta1
+kind: KubeletConfiguration
+cgroupRoot: /kubelet
+failSwapOn: false
+%s---
+apiVersion: kubeproxy.config.k8s.io/v1alpha1
+kind: KubeProxyConfiguration
+conntrack: {maxPerCore: 0}
+`
 
-// ownPatches is left out of the plain cluster's configuration: its nodes have no such folder.
-const ownPatches = "patches:\n  directory: /etc/kluster/patches\n"
+const onCgroupV1 = "cgroupDriver: cgroupfs\nfailCgroupV1: false\n"
 
 // ignored are the preflight errors that come from running in a container.
 const ignored = "--ignore-preflight-errors=all"
 
 // reference makes a cluster the plain way: kubeadm init in a bare node, kubeadm
-// join in the others, one after the other. It has the configuration and the
-// nodes of kluster's.
+// join in the others, one after the other. It has the same nodes as kluster's.
 func reference(ctx context.Context, e *harness.Engine, p provider.Provider) clusterUnderTest {
 	GinkgoHelper()
 	ref := clusterUnderTest{name: harness.Name("ref")}
@@ -46,8 +60,12 @@ func reference(ctx context.Context, e *harness.Engine, p provider.Provider) clus
 		n.boot(ctx, e, p, c.Name+"-control-plane-1")
 	}
 	first := ref.nodes[0]
-	conf := strings.Replace(sh(ctx, e, c.Name+"-control-plane-1", "cat "+configFile), ownPatches, "", 1)
-	write(ctx, p, first.Name, "/root", "init.yaml", []byte(ref.translate(ctx, e, conf)))
+	host, err := p.Host(ctx)
+	Expect(err).NotTo(HaveOccurred())
+	node := first.file(ctx, e, c.Name+"-control-plane-1")
+	conf := fmt.Sprintf(minimal, ref.name, c.Summary.KubernetesVersion, node.APIHost, nodespec.APIPort, node.PodSubnets[0], node.ServiceSubnets[0],
+		map[int]string{1: onCgroupV1}[host.CgroupVersion])
+	write(ctx, p, first.Name, "/root", "init.yaml", []byte(conf))
 	sh(ctx, e, first.Name, "kubeadm init --config /root/init.yaml --upload-certs "+ignored)
 	for _, n := range ref.nodes[1:] {
 		join(ctx, e, p, first.Name, n)
@@ -72,14 +90,6 @@ func makeNetwork(ctx context.Context, e *harness.Engine, p provider.Provider, na
 	return subnet
 }
 
-// translate puts this cluster's name and addresses into text about kluster's.
-func (r clusterUnderTest) translate(ctx context.Context, e *harness.Engine, text string) string {
-	for i, n := range underTest(ctx, e).nodes {
-		text = replaceWord(text, n.Addr.String(), r.nodes[i].Addr.String())
-	}
-	return strings.ReplaceAll(text, c.Name, r.name)
-}
-
 // apiServers are where the control planes' APIs will be.
 func (r clusterUnderTest) apiServers() []string {
 	var all []string
@@ -102,15 +112,9 @@ func join(ctx context.Context, e *harness.Engine, p provider.Provider, via strin
 			"apiServerEndpoint": words[2],
 			"token":             after(words, "--token"), "caCertHashes": []any{after(words, "--discovery-token-ca-cert-hash")},
 		}},
-		"nodeRegistration": registration(n),
-		// As in kluster's configuration: kubeadm sets the startup probes by it.
-		"timeouts": map[string]any{"controlPlaneComponentHealthCheck": "24h0m0s"},
 	}
 	if n.Role == nodespec.RoleControlPlane {
-		conf["controlPlane"] = map[string]any{
-			"certificateKey":   uploadCerts(ctx, e, via),
-			"localAPIEndpoint": map[string]any{"advertiseAddress": n.Addr.String(), "bindPort": nodespec.APIServerPort},
-		}
+		conf["controlPlane"] = map[string]any{"certificateKey": uploadCerts(ctx, e, via)}
 	}
 	data, err := yaml.Marshal(conf)
 	Expect(err).NotTo(HaveOccurred())
@@ -118,19 +122,6 @@ func join(ctx context.Context, e *harness.Engine, p provider.Provider, via strin
 	began := time.Now()
 	sh(ctx, e, n.Name, "kubeadm join --config /root/join.yaml "+ignored)
 	AddReportEntry("kubeadm join "+string(n.Role), time.Since(began).Round(100*time.Millisecond).String())
-}
-
-// registration is what kluster gives its nodes: the address, and kubeadm's own
-// taint on control planes.
-func registration(n bareNode) map[string]any {
-	reg := map[string]any{
-		"name": n.Name, "criSocket": "unix:///run/containerd/containerd.sock",
-		"kubeletExtraArgs": []any{map[string]any{"name": "node-ip", "value": n.Addr.String()}},
-	}
-	if n.Role == nodespec.RoleWorker {
-		reg["taints"] = []any{}
-	}
-	return reg
 }
 
 // uploadCerts puts the control plane's keys, encrypted, into a Secret and

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/netip"
 	"path"
 	"slices"
@@ -30,8 +29,10 @@ type clusterUnderTest struct {
 	nodes []bareNode // control planes first
 }
 
-// underTest is kluster's cluster.
-func underTest(ctx context.Context, e *harness.Engine) clusterUnderTest {
+// underTest is the suite's shared cluster.
+func underTest(ctx context.Context, e *harness.Engine) clusterUnderTest { return clusterOf(ctx, e, c) }
+
+func clusterOf(ctx context.Context, e *harness.Engine, c *harness.Cluster) clusterUnderTest {
 	GinkgoHelper()
 	list, err := e.Containers(ctx, c.Name)
 	Expect(err).NotTo(HaveOccurred())
@@ -132,21 +133,13 @@ func (s snapshot) addObjects(norm normaliser, list []byte) error {
 		for _, field := range []string{"uid", "resourceVersion", "creationTimestamp", "managedFields", "generation"} {
 			delete(meta, field)
 		}
-		if labels, ok := meta["labels"].(map[string]any); ok {
-			// For kluster's RuntimeClasses, of which kubeadm knows nothing.
-			maps.DeleteFunc(labels, func(key string, _ any) bool { return strings.HasPrefix(key, "oci.kluster.dev/") })
-		}
 		delete(o, "status")
 		if spec, ok := o["spec"].(map[string]any); ok {
 			// In the order nodes registered; the kubelet's machine, not kubeadm's work.
 			delete(spec, "podCIDR")
 			delete(spec, "podCIDRs")
 		}
-		b, err := yaml.Marshal(o)
-		if err != nil {
-			return err
-		}
-		s[norm.text(key)] = norm.text(string(b))
+		s[norm.text(key)] = norm.document(o)
 	}
 	return nil
 }

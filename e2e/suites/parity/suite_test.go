@@ -1,7 +1,6 @@
-// Package parity_test holds what kluster makes against what kubeadm makes: one
-// cluster by "kubeadm init" and "kubeadm join" in bare nodes and one by "kluster
-// create", of the same configuration, compared file by file and object by
-// object. Then kubeadm goes on to work on kluster's.
+// Package parity_test compares kluster's clusters, file by file and object by object, with one
+// that "kubeadm init" and "kubeadm join" create from a minimal configuration. It then runs
+// kubeadm's own commands on kluster's cluster.
 package parity_test
 
 import (
@@ -16,7 +15,9 @@ import (
 
 func TestParity(t *testing.T) { harness.RunSuite(t, "kluster: the same as kubeadm") }
 
-var c = harness.Shared("parity", "--control-planes", "3", "--workers", "1")
+var shape = []string{"--control-planes", "3", "--workers", "1"}
+
+var c = harness.Shared("parity", shape...)
 
 var engine = harness.SpecEngine
 

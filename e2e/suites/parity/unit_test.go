@@ -35,13 +35,13 @@ func TestNormaliser(t *testing.T) {
 func TestDifferences(t *testing.T) {
 	want := snapshot{
 		"same": "a", "changed": "a\nb", "missing": "m",
-		"control-plane-1 /etc/kubernetes/manifests/etcd.yaml": "x\n- --initial-cluster=one",
+		"control-plane-1 /etc/kubernetes/manifests/etcd.yaml": "x\n- --initial-cluster=one\n",
 	}
 	got := snapshot{
 		"same": "a", "changed": "a\nc", "extra": "e", "clusterrole kluster:network": "r",
-		"control-plane-1 /etc/kubernetes/manifests/etcd.yaml": "x\n- --initial-cluster=one,two",
+		"control-plane-1 /etc/kubernetes/manifests/etcd.yaml": "x\n- --initial-cluster=one,two\n",
 	}
-	diff, used := differences(want, got)
+	diff := differences(want, got, allowances)
 	var heads []string
 	for _, d := range diff {
 		head, _, _ := strings.Cut(d, "\n")
@@ -52,7 +52,23 @@ func TestDifferences(t *testing.T) {
 	}, heads); d != "" {
 		t.Error(d)
 	}
-	if len(used) != 2 {
-		t.Errorf("allowances used: %v, want that of the role and that of etcd's members", used)
+}
+
+func TestOnlyDocumentedDifferencesAreAllowed(t *testing.T) {
+	tuned, err := documented(allowances, true)
+	if err != nil || len(tuned) != len(allowances) {
+		t.Fatalf("%d of %d allowances, %v", len(tuned), len(allowances), err)
+	}
+	plain, err := documented(allowances, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const file = "control-plane-1 /etc/kubernetes/manifests/kube-controller-manager.yaml"
+	want, got := snapshot{file: ""}, snapshot{file: ".command[]: --kube-api-qps=200\n"}
+	if len(differences(want, got, tuned)) != 0 || len(differences(want, got, plain)) != 1 {
+		t.Error("tuning must be allowed by default, and not with --kubeadm-defaults")
+	}
+	if _, err := documented([]allowance{entries("secret tuning", ".")}, true); err == nil {
+		t.Error("an allowance without a row in the page was accepted")
 	}
 }
