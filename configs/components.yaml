@@ -6,7 +6,7 @@
 
 # Module graphs: what one run of "go build" builds, in a go.mod of its own
 # (modules/NAME-VERSION). Without a version here, Kubernetes' table gives it.
-# Every graph has the dependency versions of upstream's go.mod.
+# Every graph has the dependency versions in upstream's go.mod.
 #   staging       has Kubernetes' version, and replaces its in-tree k8s.io modules with the published ones
 #   cgo           builds in a container of the node's Debian
 #   replace       substitutes modules that the module proxy does not serve
@@ -432,7 +432,7 @@ images:
   conformance: also
   standIn: etcd, etcdctl and etcdutl of that version in an image with nothing else in it
 - ref: registry.k8s.io/coredns/coredns:v{coredns}
-  files: [{component: coredns, path: /coredns}]
+  files: [{component: coredns, path: /coredns, netBindService: true}]
   user: nonroot:nonroot
   entrypoint: [/coredns]
 - ref: registry.k8s.io/pause:{pause}

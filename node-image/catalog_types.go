@@ -229,6 +229,8 @@ type ImageFile struct {
 	Path      string `yaml:"path"`
 	// Mode, where it is not that of its kind: 0755 for a component, else 0644.
 	Mode int64 `yaml:"mode" json:",omitempty"`
+	// NetBindService gives a component that file capability, as setcap does.
+	NetBindService bool `yaml:"netBindService" json:",omitempty"`
 }
 
 // ImageCopy takes a file of a root.

@@ -37,7 +37,7 @@ type Cluster struct {
 	// etcd, kubelets' certificates verified, anonymous requests for nothing but health.
 	// Default: false.
 	Hardened *bool `json:"hardened,omitempty" flag:"enable Pod Security baseline, Secret encryption and kubelet certificate checks"`
-	// Whether to turn off all of kluster's tuning, so that the cluster differs from one
+	// Whether to turn off kluster's tuning, so that the cluster differs from one
 	// created by kubeadm only where running in containers requires it. See
 	// docs/differences.md. Default: false.
 	KubeadmDefaults *bool `json:"kubeadmDefaults,omitempty" flag:"turn off kluster's tuning and use kubeadm's defaults; slower to create"`

@@ -1,6 +1,7 @@
 package build
 
 import (
+	"archive/tar"
 	"cmp"
 	"context"
 	"fmt"
@@ -8,7 +9,6 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
@@ -189,19 +189,15 @@ func fillImage(w *layerWriter, p *parts, spec nodeimage.ContainerImage, files []
 	for _, x := range spec.Extract {
 		w.member(x.Path, p.roots[cmp.Or(x.Root, spec.Root)].layer.path, x.From)
 	}
-	written := map[string]string{} // by digest and mode
-	for _, f := range files {
-		key := fmt.Sprint(f.Digest, f.Mode)
-		switch first := written[key]; {
-		case first != "":
-			w.hardLink(f.Path, first)
-			continue
+	for i, f := range files {
+		switch {
 		case f.text != "":
 			w.text(f.Path, f.Mode, f.text)
+		case spec.Files[i].NetBindService:
+			w.hostFileAs(f.Path, tar.Header{Mode: f.Mode, PAXRecords: netBindService()}, f.from)
 		default:
 			w.hostFile(f.Path, f.Mode, f.from)
 		}
-		written[key] = strings.Trim(f.Path, "/")
 	}
 	for _, a := range spec.Append { // to a file of the root, which is written again
 		data, mode, err := readMember(p.roots[spec.Root].layer.path, a.Path)

@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"bufio"
 	"crypto/sha256"
+	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -180,6 +181,20 @@ func (w *layerWriter) hardLink(name, target string) {
 
 // hostFile puts in a file of the host.
 func (w *layerWriter) hostFile(name string, mode int64, from string) {
+	w.hostFileAs(name, tar.Header{Mode: mode}, from)
+}
+
+// netBindService is the extended attribute that "setcap cap_net_bind_service=+ep" writes.
+func netBindService() map[string]string {
+	const revision2Effective, bit = 0x02000001, 10
+	data := make([]byte, 20) // struct vfs_cap_data
+	binary.LittleEndian.PutUint32(data, revision2Effective)
+	binary.LittleEndian.PutUint32(data[4:], 1<<bit)
+	return map[string]string{"SCHILY.xattr.security.capability": string(data)}
+}
+
+// hostFileAs is hostFile with a header's mode and extended attributes.
+func (w *layerWriter) hostFileAs(name string, h tar.Header, from string) {
 	f, err := os.Open(from)
 	if err != nil {
 		w.fail(err)
@@ -191,7 +206,8 @@ func (w *layerWriter) hostFile(name string, mode int64, from string) {
 		w.fail(err)
 		return
 	}
-	w.add(name, &tar.Header{Typeflag: tar.TypeReg, Mode: mode, Size: info.Size()}, f)
+	h.Typeflag, h.Size = tar.TypeReg, info.Size()
+	w.add(name, &h, f)
 }
 
 // member copies a file of another archive.

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"strings"
 
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
@@ -121,14 +120,8 @@ func (b *builder) programLayer(ctx context.Context, name string, files []placedF
 }
 
 func writePrograms(w *layerWriter, files []placedFile) {
-	made := map[string]string{} // by digest: some programs have several names
 	for _, f := range files {
-		if first, ok := made[f.Digest]; ok {
-			w.hardLink(f.Path, first)
-		} else {
-			w.hostFile(f.Path, cmp.Or(f.Mode, 0o755), f.from)
-			made[f.Digest] = strings.Trim(f.Path, "/")
-		}
+		w.hostFile(f.Path, cmp.Or(f.Mode, 0o755), f.from)
 		if f.Link != "" {
 			w.link(f.Link, f.Path)
 		}

@@ -59,6 +59,10 @@ var _ = Describe("A node with --kubeadm-defaults and the user's mounts", harness
 		Expect(c.Client.CoordinationV1().Leases("kube-system").Get(ctx, "kube-controller-manager", metav1.GetOptions{})).Error().NotTo(HaveOccurred())
 	})
 
+	It("runs CoreDNS with its file capability, as upstream's image does", func(ctx SpecContext) {
+		Expect(sh(ctx, "getcap /proc/$(pgrep -xo coredns)/root/coredns")).To(ContainSubstring("cap_net_bind_service=ep"))
+	})
+
 	It("has the commands and paths of kind's nodes", func(ctx SpecContext) {
 		for _, name := range strings.Fields("conntrack curl ethtool fuse-overlayfs iscsiadm jq mkfs.ext4 mount.nfs nft pigz ps") {
 			sh(ctx, "command -v "+name)

@@ -12,8 +12,8 @@ import (
 // nodespec.AuthoritiesDir.
 const systemCertificates = "/etc/ssl/certs"
 
-// hasNewAuthorities reports whether there are certificates of authorities that the node's
-// programs do not trust yet. If the user mounted the system's certificates, those decide.
+// hasNewAuthorities reports whether the node has CA certificates that it does not trust
+// yet. If the user mounted the system's certificates, those decide.
 func (m *Machine) hasNewAuthorities() bool {
 	if m.isMounted(systemCertificates + "/ca-certificates.crt") {
 		return false

@@ -72,7 +72,8 @@ func (p Proc) Keep(ctx context.Context) error {
 	}
 }
 
-// isOwn tells the node's programs from those of the same name in pods by their network.
+// isOwn tells the node's components from workloads of the same name by their network and
+// their arguments, which name kubeadm's files.
 func (p Proc) isOwn(pid string) bool {
 	name, _ := os.ReadFile(p.path(pid, "comm")) // one that has ended has none
 	if !slices.Contains(programs, strings.TrimSpace(string(name))) {
@@ -80,7 +81,8 @@ func (p Proc) isOwn(pid string) bool {
 	}
 	its, err := os.Readlink(p.path(pid, "ns/net"))
 	nodes, _ := os.Readlink(p.path("1", "ns/net"))
-	return err == nil && its == nodes
+	args, _ := os.ReadFile(p.path(pid, "cmdline"))
+	return err == nil && its == nodes && strings.Contains(string(args), "/etc/kubernetes/")
 }
 
 func (p Proc) path(id, file string) string { return filepath.Join(string(p), id, file) }

@@ -14,6 +14,7 @@ func (p Proc) start(t *testing.T, pid, name, network, slack string) {
 		os.MkdirAll(p.path(pid, "task/"+pid), 0o755), os.Mkdir(p.path(pid, "task/999"), 0o755), os.Mkdir(p.path(pid, "ns"), 0o755),
 		os.Symlink(network, p.path(pid, "ns/net")), os.WriteFile(p.path(pid, "comm"), []byte(name+"\n"), 0o644),
 		os.WriteFile(p.path(pid, "timerslack_ns"), []byte(slack), 0o644),
+		os.WriteFile(p.path(pid, "cmdline"), []byte(name+"\x00--config=/etc/kubernetes/x"), 0o644),
 	); err != nil {
 		t.Fatal(err)
 	}
@@ -57,7 +58,9 @@ func TestKeep(t *testing.T) {
 	p.start(t, "2", "etcd", "node", usual)
 	p.start(t, "3", "etcd", "pod", usual)
 	p.start(t, "4", "kubelet", "node", "49000")
+	p.start(t, "5", "etcd", "node", usual) // a workload on the node's network
+	p.has(t, os.WriteFile(p.path("5", "cmdline"), []byte("etcd\x00--data-dir=/data"), 0o644))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	p.has(t, p.Keep(ctx), usual, kept, usual, "49000")
+	p.has(t, p.Keep(ctx), usual, kept, usual, "49000", usual)
 }
