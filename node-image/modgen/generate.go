@@ -165,6 +165,9 @@ func (j job) module(ctx context.Context) ([]byte, error) {
 				steps = append(steps, f.AddReplace(r.Old.Path, r.Old.Version, r.New.Path, r.New.Version))
 			}
 		}
+		for _, x := range upstream.Exclude {
+			steps = append(steps, f.AddExclude(x.Mod.Path, x.Mod.Version))
+		}
 		if j.graph.Staging {
 			steps = append(steps, addStaging(f, upstream, j.version))
 		}

@@ -51,8 +51,8 @@ var _ = Describe("The module graphs of source builds", harness.Short, func() {
 				}
 				ours := readMod(filepath.Join("../../../configs/modules", name, "mod"))
 				problems[name] = deviations(want, required(ours, ""), substitutes(g, k))
-				for _, x := range ours.Exclude {
-					problems[name] = append(problems[name], "excludes "+x.Mod.String())
+				if g.Kluster && len(ours.Exclude) > 0 { // it has no upstream to compare with
+					problems[name] = append(problems[name], "excludes versions that its dependencies require")
 				}
 			}
 		}
