@@ -39,7 +39,6 @@ var allowances = []allowance{
 	lines("audit log", staticPods, `audit-(log|policy)|kluster-(audit|policies)`),
 	lines("profiling", staticPods+`|`+kubeletConfig, `profiling|enableProfilingHandler`),
 
-	lines("eviction and image garbage collection", kubeletConfig, `evictionHard|imageGCHighThresholdPercent`),
 	lines("OOM scores", kubeletConfig, `oomScoreAdj`),
 	lines("addresses", `kubeadm-config$`, `certSANs`),
 	words("addresses", `pki/apiserver.crt$`, ` localhost| CLUSTER-lb|127\.0\.0\.1 `),

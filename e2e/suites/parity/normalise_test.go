@@ -39,6 +39,7 @@ func (u clusterUnderTest) normaliser() normaliser {
 		func(s string) string { return pemBase64.ReplaceAllStringFunc(s, decodePEM) },
 		func(s string) string { return pemText.ReplaceAllStringFunc(s, describePEM) },
 		func(s string) string { return strings.ReplaceAll(s, u.name, "CLUSTER") },
+		func(s string) string { return strings.ReplaceAll(s, "/var/run/", "/run/") }, // the same directory
 	}}
 	for _, node := range u.nodes {
 		n.replace = append(n.replace, func(s string) string {

@@ -18,7 +18,8 @@ import (
 )
 
 // minimal is the least that kubeadm needs to create a cluster in containers: the cluster's name,
-// version, endpoint and subnets, and the settings without which kubelet and kube-proxy exit.
+// version, endpoint and subnets, and the settings without which the kubelet and kube-proxy
+// exit, or pods are evicted because of the host's disk.
 const minimal = `apiVersion: kubeadm.k8s.io/v1beta4
 kind: ClusterConfiguration
 clusterName: %s
@@ -30,6 +31,8 @@ apiVersion: kubelet.config.k8s.io/v1beta1
 kind: KubeletConfiguration
 cgroupRoot: /kubelet
 failSwapOn: false
+evictionHard: {imagefs.available: 0%%, imagefs.inodesFree: 0%%, nodefs.available: 0%%, nodefs.inodesFree: 0%%}
+imageGCHighThresholdPercent: 100
 %s---
 apiVersion: kubeproxy.config.k8s.io/v1alpha1
 kind: KubeProxyConfiguration
