@@ -50,6 +50,7 @@ KLUSTER_REQUIRE_ENGINE ?= 1
 
 # Compiles tests and linters with the faster compiler of node image builds (KLUSTER_STOCK_COMPILER=1 turns it off).
 QUICKGO := bin/quickgo
+$(TESTS): $(QUICKGO)
 
 # Runs specs against real clusters.
 SPECS = KLUSTER_INTEGRATION=1 KLUSTER_BIN=$(CURDIR)/$(KLUSTER) $(QUICKGO) go test -count=1
@@ -119,7 +120,7 @@ engine: build source-tools ## find a Docker engine; as root on Debian or Ubuntu 
 	KLUSTER=$(KLUSTER) hack/engine.sh
 
 .PHONY: unit
-unit: $(QUICKGO) ## run the unit tests, with the race detector (KLUSTER_REQUIRE_ENGINE=0: also without an engine)
+unit: ## run the unit tests, with the race detector (KLUSTER_REQUIRE_ENGINE=0: also without an engine)
 	KLUSTER_REQUIRE_ENGINE=$(KLUSTER_REQUIRE_ENGINE) CGO_ENABLED=1 $(QUICKGO) go test -race -timeout 15m $$(go list ./... | grep -v /e2e/suites/)
 
 .PHONY: fuzz
