@@ -13,6 +13,7 @@
 #   incompatible  has no go.mod; vendor.mod lists its dependencies
 #   own           lists kluster's main packages (node-image/_own) that use the graph's modules
 #   differs       says how the build differs from upstream's. Its version gets "+kluster", its image tag "-kluster"
+#   oldLinknames  lists versions whose dependencies use Go internals that the linker refuses since Go 1.23
 #   earlierSums   are digests of its go.sum in earlier releases, whose bundles name add-on manifests by them
 graphs:
 - name: kubernetes
@@ -136,6 +137,7 @@ graphs:
   estimate: 60s
 - name: coredns
   modules: [github.com/coredns/coredns]
+  oldLinknames: [v1.8.6, v1.9.3]
   stamp: {github.com/coredns/coredns/coremain.GitCommit: "{version}"}
   estimate: 240s
 - name: local-path-provisioner

@@ -44,6 +44,8 @@ type Graph struct {
 	Staging bool `yaml:"staging"`
 	// Differs says how the build differs from upstream's, if it does.
 	Differs string `yaml:"differs"`
+	// OldLinknames are the versions that must be linked with -checklinkname=0.
+	OldLinknames []string `yaml:"oldLinknames"`
 	// EarlierSums are the digests of its go.sum in earlier releases of kluster.
 	EarlierSums []string `yaml:"earlierSums"`
 	// Apart is unused.

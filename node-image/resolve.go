@@ -424,6 +424,9 @@ func (x *Resolver) ldflags(g Graph, version string) string {
 	if g.Static {
 		flags = append(flags, "-extldflags=-static")
 	}
+	if slices.Contains(g.OldLinknames, version) {
+		flags = append(flags, "-checklinkname=0")
+	}
 	if x.differs(&g) != "" {
 		version += nodespec.Modified
 	}
