@@ -39,7 +39,7 @@ var _ = Describe("A cluster of kluster", Ordered, ContinueOnFailure, harness.Lon
 	It("differs from kubeadm's only as documented", func(ctx SpecContext) { expectDocumented(ctx, c, true) })
 
 	It("has none of the tuning with --kubeadm-defaults", func(ctx SpecContext) {
-		plain := c.Kluster.Create(ctx, harness.Name("plain"), append([]string{"--kubeadm-defaults"}, shape...)...)
+		plain := c.Create(ctx, harness.Name("plain"), append([]string{"--kubeadm-defaults"}, shape...)...)
 		DeferCleanup(plain.Delete)
 		expectDocumented(ctx, plain, false)
 	})

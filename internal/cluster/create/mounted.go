@@ -82,7 +82,7 @@ func mountOf(n config.Node, at string) (m config.Mount, host string) {
 }
 
 // besideMounted are the files of a node that do not lie in a mount of the user's already:
-// nothing of theirs is ever written over. A configuration file that they mount by itself 
+// nothing of theirs is ever written over. A configuration file that they mount by itself
 // replaces kluster's; any other conflict is an error.
 func (c *creation) besideMounted(n config.Node, files []nodespec.File) ([]nodespec.File, error) {
 	var kept []nodespec.File
