@@ -31,6 +31,7 @@ var containerd = Runtime{
 	Holds:        script(holdsContainerd),
 	Load:         []string{"kluster-containerd"},
 	Import:       []string{"ctr", "-n", "k8s.io", "images", "import", "-"},
+	Pin:          []string{"sh", "-ec", `for image; do ctr -n k8s.io images label "$image" io.cri-containerd.pinned=pinned; done`, "sh"},
 	Read:         readContainerd,
 	Debug:        []string{"crictl", "--runtime-endpoint", containerdSocket},
 	Mirrors:      Mirrors{Files: containerdMirrors, Glob: containerdHosts + "/*/hosts.toml"},

@@ -44,6 +44,9 @@ type Runtime struct {
 	// or, when it fails or is killed, none. Import is the same, slower, for what Load does
 	// not take; nil where there is nothing of the kind.
 	Holds, Load, Import []string
+	// Pin is the command that protects the images named after it from being pruned; nil if the
+	// runtime cannot do that.
+	Pin []string
 	// Read defines functions of bash that find the parts of images; see ReadScript.
 	Read string
 	// TakesDigestNames: an imported image may be called REPOSITORY@DIGEST, whatever its digest is.

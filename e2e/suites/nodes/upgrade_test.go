@@ -55,6 +55,8 @@ var _ = Describe("Three control planes that are upgraded", Ordered, harness.Long
 		Expect(w.Verify(ctx, "while nodes were upgraded").Gap).To(BeNumerically("<", gap))
 		Expect(m.MustExec(ctx, m.Name+"-control-plane-1", "kubeadm", "upgrade", "plan", next, "--ignore-preflight-errors=all")).
 			NotTo(ContainSubstring(old))
+		Expect(m.MustExec(ctx, m.Name+"-control-plane-1", "crictl", "inspecti", "registry.k8s.io/kube-proxy:"+next)).
+			To(ContainSubstring(`"pinned": true`))
 	}, upgradeLimit)
 
 	It("have the new version after a restart, and get nodes of it", func(ctx SpecContext) {

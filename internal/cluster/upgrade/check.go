@@ -38,6 +38,9 @@ func (m *Manager) nodes(ctx context.Context, opt *Options) ([]*node, error) {
 		if err == nil {
 			err = n.fits(catalog, nodes[0].from)
 		}
+		if err == nil && n.due() {
+			err = n.checkMounts(ctx)
+		}
 	}
 	if err == nil {
 		err = refuse(ctx, nodes)

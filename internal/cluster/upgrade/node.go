@@ -50,6 +50,7 @@ func plan() []steps.Step[*node] {
 		{Name: "kubelet", Run: steps.Quiet((*node).startAnew)},
 		{Name: "readiness", Run: (*node).await},
 		{Name: "back to the load balancer", When: (*node).isOneOfSeveral, Run: steps.Quiet((*node).letClientsBack)},
+		{Name: "pin images", Run: steps.Quiet((*node).pinImages)},
 		{Name: "record", Run: steps.Quiet((*node).record), NoReturn: true},
 		{Name: "uncordon", Run: steps.Quiet((*node).Uncordon)},
 	}
@@ -244,6 +245,19 @@ func (n *node) uncordonBack(ctx context.Context) error {
 		return nil
 	}
 	return n.Uncordon(ctx)
+}
+
+// pinImages protects the new version's images from "crictl rmi --prune", like the preloaded ones.
+func (n *node) pinImages(ctx context.Context) error {
+	runtime, err := n.RuntimeOf(ctx, n.Machine)
+	if err != nil || runtime.Pin == nil {
+		return err
+	}
+	command := slices.Clone(runtime.Pin)
+	for _, img := range n.parts.images.Images() {
+		command = append(command, img.Ref)
+	}
+	return n.Do(ctx, command...)
 }
 
 func (n *node) record(ctx context.Context) error {

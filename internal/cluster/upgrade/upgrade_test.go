@@ -50,6 +50,7 @@ type aging struct {
 	serving  []string          // the API servers that the load balancer was given, each time
 	programs map[string]string // versions by node
 	broken   string            // a command that fails
+	mounted  string            // a file that the user mounted
 	donor    string            // the version of the image that parts come from
 }
 
@@ -206,8 +207,12 @@ func (a *aging) handle(ctx context.Context, n provider.Node, cmd provider.Comman
 	switch {
 	case strings.HasSuffix(line, "balancer cut"):
 		return a.served(n)
+	case cmd.Args[0] == "findmnt":
+		fmt.Fprintln(cmd.Stdout, "/\n/var/lib/kubelet\n/var/lib/kubelet/config.json\n"+a.mounted)
 	case strings.Contains(line, "crictl"):
 		fmt.Fprint(cmd.Stdout, "images\n{}")
+	case strings.Contains(line, "io.cri-containerd.pinned=pinned"):
+		a.commands = append(a.commands, n.Name+": pin "+cmd.Args[len(cmd.Args)-1])
 	case strings.Contains(line, "# Puts links"):
 		a.programs[n.Name] = a.donor
 	case strings.Contains(line, "# Puts back"):
@@ -283,7 +288,8 @@ func TestUpgrade(t *testing.T) {
 		if name != "c-a-worker" {
 			commands = append(commands, name+": sed -i s|server: .*|server: https://c-api:16443| /etc/kubernetes/kubelet.conf", name+": systemctl restart kubelet")
 		}
-		commands = append(commands, name+": flock /run/kluster-upgrade kubeadm upgrade "+how+" --ignore-preflight-errors=SystemVerification", name+": systemctl restart kubelet")
+		commands = append(commands, name+": flock /run/kluster-upgrade kubeadm upgrade "+how+" --ignore-preflight-errors=SystemVerification",
+			name+": systemctl restart kubelet", name+": pin kube-apiserver:"+to)
 	}
 	const all = "c-1 c-2 c-3"
 	serving := []string{"c-2 c-3", all, "c-1 c-3", all, "c-1 c-2", all}
@@ -319,6 +325,10 @@ func TestUpgradesThatAreRefused(t *testing.T) {
 		"an older one":         {"v1.36.3", nil, failure.CodeUsage, "no way back to v1.36.3"},
 		"a node that is down":  {to, func(a *aging) error { return a.StopNode(context.Background(), "c-a-worker", 0) }, failure.CodeHost, "c-a-worker is stopped"},
 		"one that is not well": {to, func(a *aging) error { return a.unready("c-3") }, failure.CodeHost, "c-3 is not Ready"},
+		"a mounted file": {to, func(a *aging) error {
+			a.mounted = "/var/lib/kubelet/config.yaml"
+			return nil
+		}, failure.CodeHost, "overwrite the file that is mounted at /var/lib/kubelet/config.yaml"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a := newAging(t)
