@@ -9,7 +9,7 @@ SHELL := /bin/bash
 # compiles once what they share.
 export GOFLAGS += -buildvcs=false -trimpath -gcflags=all=-dwarf=false
 # Tests never reach upstream's servers: they compile, or download from the test bed on loopback.
-TESTS := test unit integration integration-all framework smoke conformance chaos pods snapshots offline readme vm engine-restarts downloads versions release-test bench
+TESTS := test unit integration integration-all framework smoke conformance chaos pods snapshots offline readme vm engine-restarts downloads versions ecosystem release-test bench
 $(TESTS): export KLUSTER_UPSTREAM ?= off
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo devel)
 COMMIT := $(shell git rev-parse HEAD 2>/dev/null)
@@ -39,8 +39,8 @@ ROUNDS ?= 3
 BEFORE ?=
 KIND ?=
 KIND_IMAGE ?=
-# What engines "make vm" tries, one after the other.
-VM ?= root user
+# What "make vm" runs, one after the other (hack/vm/vm.sh).
+VM ?= root user ha
 # How long "make fuzz" gives each fuzz test.
 FUZZTIME ?= 10s
 # The vulnerability database of "make vulncheck".
@@ -220,13 +220,19 @@ downloads: tools ## create clusters from the test bed's downloads, and inject do
 versions: build engine ## create clusters of older Kubernetes versions
 	$(call suite,versions)
 
+.PHONY: ecosystem
+ecosystem: build engine ## compile Helm, Kubebuilder, cert-manager, Prometheus and Cilium, and use them on three-node clusters
+	hack/need.sh 'docker=docker-cli|docker.io' mmdebstrap=mmdebstrap
+	$(KLUSTER) build node-image
+	$(call suite,ecosystem)
+
 .PHONY: readme
 readme: build engine ## run all examples of README.md, on an engine of their own (as root)
 	hack/need.sh jq=jq curl=curl
 	$(call suite,readme)
 
 .PHONY: vm
-vm: build engine ## make and use clusters in a virtual machine with another kernel, engine and cgroups (as root; VM='root user rootless userns pods')
+vm: build engine ## make and use clusters in a virtual machine with another kernel, engine and cgroups (as root; VM='root user ha rootless userns pods')
 	hack/need.sh qemu-system-x86_64=qemu-system-x86 ssh=openssh-client ssh-keygen=openssh-client mke2fs=e2fsprogs
 	KLUSTER=$(KLUSTER) hack/vm/vm.sh $(VM)
 

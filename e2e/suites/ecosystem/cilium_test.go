@@ -1,0 +1,109 @@
+package ecosystem_test
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"time"
+
+	. "github.com/onsi/ginkgo/v2"
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
+)
+
+// ciliumBase returns Debian with the tools of Cilium's runtime image, as a tar file.
+func ciliumBase(ctx context.Context) string {
+	GinkgoHelper()
+	base := cached("cilium-base.tar")
+	if _, err := os.Stat(base); err != nil {
+		run(ctx, "mmdebstrap", "--variant=essential", "--format=tar", "--include=clang-19,iproute2,iptables,ipset,kmod,mount",
+			`--customize-hook=ln -s clang-19 "$1/usr/bin/clang"`, "trixie", base+".new")
+		Expect(os.Rename(base+".new", base)).To(Succeed())
+	}
+	return base
+}
+
+// ciliumAgent has the layout of upstream's image, without Envoy, Hubble's CLI and the debugging tools.
+func ciliumAgent(ctx context.Context) image {
+	GinkgoHelper()
+	m := ciliumModule
+	return image{base: ciliumBase(ctx), files: map[string]string{
+		"/usr/bin/cilium-agent":            m.build(ctx, "daemon"),
+		"/usr/bin/cilium-dbg":              m.build(ctx, "cilium-dbg"),
+		"/usr/bin/cilium-health-responder": m.build(ctx, "cilium-health/responder"),
+		"/usr/bin/cilium-mount":            m.build(ctx, "tools/mount"),
+		"/usr/bin/cilium-sysctlfix":        m.build(ctx, "tools/sysctlfix"),
+		"/opt/cni/bin/cilium-cni":          m.build(ctx, "plugins/cilium-cni"),
+		"/var/lib/cilium/bpf":              m.file(ctx, "bpf"),
+		"/init-container.sh":               m.file(ctx, "images/cilium/init-container.sh"),
+		"/install-plugin.sh":               m.file(ctx, "plugins/cilium-cni/install-plugin.sh"),
+		"/cni-uninstall.sh":                m.file(ctx, "plugins/cilium-cni/cni-uninstall.sh"),
+	}}
+}
+
+// protectHost keeps Cilium from changing two sysctls of the host's kernel, one of them
+// irreversibly. Cilium tolerates the errors.
+const protectHost = `for name in unprivileged_bpf_disabled timer_migration; do
+	mount --bind -o ro /proc/sys/kernel/$name /proc/sys/kernel/$name
+done`
+
+const ciliumPolicy = `apiVersion: cilium.io/v2
+kind: CiliumNetworkPolicy
+metadata: {name: web, namespace: %s}
+spec:
+  endpointSelector: {matchLabels: {app: web}}
+  ingress: [{fromEndpoints: [{matchLabels: {app: allowed}}]}]
+`
+
+var _ = Describe("Cilium", harness.Long, func() {
+	It("connects pods and enforces a policy in a cluster with --cni none", limit, func(ctx SpecContext) {
+		helm := helmModule.build(ctx, "cmd/helm")
+		agent := ciliumAgent(ctx).build(ctx, "cilium")
+		operator := image{files: map[string]string{"/usr/bin/cilium-operator-generic": ciliumModule.build(ctx, "operator")}}.build(ctx, "cilium-operator")
+		c := newCluster(ctx, "--cni", "none")
+		c.load(ctx, agent, operator)
+		nodes := c.Nodes(ctx)
+		for _, n := range nodes {
+			Expect(harness.NodeReady(n).Status).To(Equal(corev1.ConditionFalse), "%s has no pod network yet", n.Name)
+			c.MustExec(ctx, n.Name, "sh", "-ec", protectHost)
+		}
+
+		c.helm(helm).Must(ctx, "install", "cilium", ciliumModule.file(ctx, "install/kubernetes/cilium"),
+			"--namespace=kube-system", "--wait", "--timeout=10m", "--set=ipam.mode=kubernetes",
+			"--set=image.override="+agent, "--set=operator.image.override="+operator,
+			"--set=envoy.enabled=false,l7Proxy=false") // Envoy is not written in Go
+		c.kubectl(ctx, "wait", "--for=condition=Ready", "--timeout=5m", "nodes", "--all")
+		c.AwaitDeployment(ctx, "kube-system", "coredns")
+
+		By("reaching a pod on every node, and their Service by name")
+		ns := c.Namespace(ctx)
+		web := c.DeployEverywhere(ctx, ns, harness.DaemonSet("web", harness.Web(c.Image(ctx, "agnhost"))))
+		c.kubectl(ctx, "create", "service", "clusterip", "web", "--tcp=80:8080", "--namespace", ns)
+		for _, name := range []string{"allowed", "denied"} {
+			c.RunPod(ctx, ns, harness.Pod(name, nodes[0].Name, harness.Idle(c.Image(ctx, "busybox"))))
+		}
+		get := func(client, host string) AsyncAssertion {
+			return Eventually(ctx, func() harness.Result {
+				return c.PodExec(ctx, ns, client, "wget", "-qO-", "-T", "5", "http://"+host+"/hostname")
+			}).WithTimeout(2 * time.Minute)
+		}
+		for _, p := range web {
+			get("denied", p.Status.PodIP+":8080").Should(HaveField("Stdout", p.Name))
+		}
+		get("denied", "web").Should(HaveField("Stdout", HavePrefix("web-")))
+
+		By("allowing only one client")
+		c.apply(ctx, fmt.Sprintf(ciliumPolicy, ns))
+		for _, p := range web {
+			get("denied", p.Status.PodIP+":8080").Should(HaveField("Stderr", ContainSubstring("timed out")))
+			get("allowed", p.Status.PodIP+":8080").Should(HaveField("Stdout", p.Name))
+		}
+
+		By("passing Cilium's own health probes, which run every two minutes")
+		Eventually(ctx, func() string {
+			return c.kubectl(ctx, "exec", "--namespace=kube-system", "daemonset/cilium", "--", "cilium-dbg", "status")
+		}).WithTimeout(5 * time.Minute).WithPolling(10 * time.Second).Should(ContainSubstring("3/3 reachable"))
+	})
+})
