@@ -3,15 +3,6 @@
 # After a run that failed it goes on with that host, which takes minutes to make without KVM.
 set -euo pipefail
 
-# retry COMMAND... gives a slow host cluster ten minutes.
-retry() {
-	local late=$((SECONDS + 600))
-	until "$@"; do
-		((SECONDS < late))
-		sleep 10
-	done
-}
-
 docker image inspect "$IMAGE" >/dev/null 2>&1 || timed "docker load" docker load -q -i /mnt/node.tar
 if [[ $(kluster get clusters -o name) != outer ]]; then
 	kluster delete --all

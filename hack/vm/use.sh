@@ -3,33 +3,6 @@
 # is made of IMAGE, used, restarted and deleted.
 set -euo pipefail
 
-kubectl() { kluster kubectl -- "$@"; }
-
-# app makes an image that only the engine holds: a page, and what serves it.
-app() {
-	local root
-	root=$(mktemp -d)
-	install -D /bin/busybox "$root/bin/busybox"
-	install -D <(echo "served by a pod") "$root/www/index.html"
-	tar -C "$root" -c . | docker import --change 'ENTRYPOINT ["/bin/busybox", "httpd", "-f", "-p", "8080", "-h", "/www"]' - vm/app:1
-	rm -r "$root"
-}
-
-serve() {
-	kubectl create deployment app --image=vm/app:1
-	kubectl expose deployment app --port=80 --target-port=8080
-	kubectl rollout status deployment app --timeout=20m
-}
-
-# reach asks the Service by its name, from another pod, until it answers: after a restart pods are not waited for.
-reach() {
-	kubectl run client --image=vm/app:1 --restart=Never --command -- \
-		/bin/busybox sh -c 'until /bin/busybox wget -qO- http://app; do /bin/busybox sleep 1; done'
-	kubectl wait pod client --for=jsonpath='{.status.phase}'=Succeeded --timeout=20m
-	kubectl logs client | grep "served by a pod"
-	kubectl delete pod client
-}
-
 # spent prints the process IDs of kluster's programs that run now, also in nodes, their names,
 # and the hundredths of a second that each has had a processor.
 spent() {

@@ -1,0 +1,45 @@
+# Functions for the scripts that run in the VM.
+
+# timed WHAT COMMAND... reports how long a step took by the VM's clock.
+timed() {
+	local what=$1 began=$SECONDS
+	shift
+	"$@"
+	echo "vm: $what: $((SECONDS - began)) s"
+}
+
+# retry COMMAND... gives a slow cluster ten minutes.
+retry() {
+	local late=$((SECONDS + 600))
+	until "$@"; do
+		((SECONDS < late))
+		sleep 10
+	done
+}
+
+kubectl() { kluster kubectl -- "$@"; }
+
+# app makes an image that only the engine holds: a page, and what serves it.
+app() {
+	local root
+	root=$(mktemp -d)
+	install -D /bin/busybox "$root/bin/busybox"
+	install -D <(echo "served by a pod") "$root/www/index.html"
+	tar -C "$root" -c . | docker import --change 'ENTRYPOINT ["/bin/busybox", "httpd", "-f", "-p", "8080", "-h", "/www"]' - vm/app:1
+	rm -r "$root"
+}
+
+serve() {
+	kubectl create deployment app --image=vm/app:1
+	kubectl expose deployment app --port=80 --target-port=8080
+	kubectl rollout status deployment app --timeout=20m
+}
+
+# reach asks the Service by its name, from another pod, until it answers: after a restart pods are not waited for.
+reach() {
+	kubectl run client --image=vm/app:1 --restart=Never --command -- \
+		/bin/busybox sh -c 'until /bin/busybox wget -qO- http://app; do /bin/busybox sleep 1; done'
+	kubectl wait pod client --for=jsonpath='{.status.phase}'=Succeeded --timeout=20m
+	kubectl logs client | grep "served by a pod"
+	kubectl delete pod client
+}
