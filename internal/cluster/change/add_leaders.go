@@ -10,8 +10,8 @@ import (
 
 // turnOnElection has the controller manager and the scheduler of a control plane that was
 // alone take turns with others: the kubelet starts them again. It returns when those that
-// work without an election have ended. The flag is never written out with its value, which
-// would have the shell find itself.
+// work without an election have ended. A node also sees its pods' processes, which may have
+// the same flag.
 const turnOnElection = `flag=--` + kubeadm.LeaderElection + `
 cd /etc/kubernetes
 umask 077
@@ -21,7 +21,7 @@ for name in kube-controller-manager kube-scheduler; do
 		mv $name.new manifests/$name.yaml
 	fi
 done
-while pgrep -f -- "$flag=false" >/dev/null; do sleep 0.1; done`
+while pgrep -f -- "^kube-(controller-manager|scheduler) .*$flag=false" >/dev/null; do sleep 0.1; done`
 
 // electLeaders ends what a control plane did alone, before others join it. It stays so if
 // the add fails, which does no harm.
