@@ -10,6 +10,7 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/client"
 
+	"github.com/kluster-project/kluster/internal/failure"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -56,13 +57,18 @@ func explain(err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
+	case isCanceled(err):
 		return err
 	case client.IsErrConnectionFailed(err):
 		return unreachable(err)
 	}
 	words := strings.TrimPrefix(err.Error(), "Error response from daemon: ")
 	return &engineError{kind: kindOf(err, words), words: words, err: err}
+}
+
+// isCanceled reports whether a request ended with its context. net/http returns the context's cause.
+func isCanceled(err error) bool {
+	return errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, failure.ErrInterrupted)
 }
 
 // about says of an error what was being done with which node; nil stays nil.
@@ -94,7 +100,7 @@ const (
 
 // unreachable explains why there was no answer.
 func unreachable(err error) error {
-	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
+	if isCanceled(err) {
 		return err
 	}
 	hint := hintStart

@@ -57,6 +57,9 @@ func TestExplainByType(t *testing.T) {
 	}
 	defer api.Close()
 	_, noEngine := api.Ping(t.Context())
+	ctx, cancel := context.WithCancelCause(t.Context())
+	cancel(failure.ErrInterrupted)
+	_, interrupted := api.Info(ctx)
 	for _, test := range []struct {
 		name string
 		err  error
@@ -66,6 +69,7 @@ func TestExplainByType(t *testing.T) {
 		{"missing", fmt.Errorf("No such image: a: %w", errdefs.ErrNotFound), provider.ErrNotFound, ""},
 		{"no engine", noEngine, provider.ErrUnavailable, hintStart},
 		{"no permission", unreachable(errors.New("dial unix /var/run/docker.sock: connect: permission denied")), provider.ErrUnavailable, hintGroup},
+		{"signal", interrupted, failure.ErrInterrupted, ""},
 		{"interrupt", fmt.Errorf("x: %w", context.Canceled), context.Canceled, ""},
 	} {
 		t.Run(test.name, func(t *testing.T) {
