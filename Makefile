@@ -125,28 +125,9 @@ unit: ## run the unit tests, with the race detector (KLUSTER_REQUIRE_ENGINE=0: a
 
 .PHONY: fuzz
 fuzz: ## let each fuzz test look for new inputs, for FUZZTIME (their known ones are unit tests)
-	go test ./internal/config -run='^$$' -fuzz='^FuzzParse$$' -fuzztime=$(FUZZTIME)
-	go test ./internal/config -run='^$$' -fuzz='^FuzzPatches$$' -fuzztime=$(FUZZTIME)
-	go test ./internal/config -run='^$$' -fuzz='^FuzzPort$$' -fuzztime=$(FUZZTIME)
-	go test ./internal/scenario -run='^$$' -fuzz='^FuzzParse$$' -fuzztime=$(FUZZTIME)
-	go test ./internal/nodeagent/delay -run='^$$' -fuzz='^FuzzMessages$$' -fuzztime=$(FUZZTIME)
-	go test ./internal/kubeconfig -run='^$$' -fuzz='^FuzzMerge$$' -fuzztime=$(FUZZTIME)
-	go test ./e2e/report -run='^$$' -fuzz='^FuzzParse$$' -fuzztime=$(FUZZTIME)
-	go test ./e2e/runner -run='^$$' -fuzz='^FuzzJournal$$' -fuzztime=$(FUZZTIME)
-	go test ./e2e/timings -run='^$$' -fuzz='^FuzzParse$$' -fuzztime=$(FUZZTIME)
-	go test ./internal/status -run='^$$' -fuzz='^FuzzCut$$' -fuzztime=$(FUZZTIME)
-	go test ./internal/nodeagent/registry -run='^$$' -fuzz='^FuzzIndex$$' -fuzztime=$(FUZZTIME)
-	go test ./internal/cluster/suiteimages -run='^$$' -fuzz='^FuzzParseImages$$' -fuzztime=$(FUZZTIME)
-	go test ./internal/imageload -run='^$$' -fuzz='^FuzzArchive$$' -fuzztime=$(FUZZTIME)
-	go test ./internal/imageload -run='^$$' -fuzz='^FuzzHeld$$' -fuzztime=$(FUZZTIME)
-	go test ./internal/bundle -run='^$$' -fuzz='^FuzzOpen$$' -fuzztime=$(FUZZTIME)
-	go test ./e2e/plan -run='^$$' -fuzz='^FuzzConformance$$' -fuzztime=$(FUZZTIME)
-	go test ./e2e/preflight -run='^$$' -fuzz='^FuzzImages$$' -fuzztime=$(FUZZTIME)
-	go test ./e2e/evidence -run='^$$' -fuzz='^FuzzFolderName$$' -fuzztime=$(FUZZTIME)
-	go test ./internal/redact -run='^$$' -fuzz='^FuzzText$$' -fuzztime=$(FUZZTIME)
-	go test ./internal/nodeagent/netpol -run='^$$' -fuzz='^FuzzCompile$$' -fuzztime=$(FUZZTIME)
-	go test ./internal/trace -run='^$$' -fuzz='^FuzzParseStat$$' -fuzztime=$(FUZZTIME)
-	go test ./internal/trace/nodelog -run='^$$' -fuzz='^FuzzReaders$$' -fuzztime=$(FUZZTIME)
+	git grep -Eo '^func Fuzz\w+' -- '*_test.go' | while IFS=': ' read -r file _ name; do \
+		go test "./$${file%/*}" -run='^$$' -fuzz="^$$name\$$" -fuzztime=$(FUZZTIME) </dev/null; \
+	done
 
 .PHONY: lint
 lint: bin/golangci-lint bin/actionlint $(QUICKGO) ## run the linters; check that the command compiles for macOS and Windows, and that nothing released is gone
