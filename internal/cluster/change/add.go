@@ -98,7 +98,7 @@ func (m *Manager) AddNodes(ctx context.Context, opt AddOptions) (*Added, error) 
 		return nil, err
 	}
 	defer unlock()
-	if err := m.clearAdded(ctx, opt.Cluster); err != nil {
+	if _, err := m.clearAdded(ctx, opt.Cluster); err != nil {
 		return nil, err
 	}
 	a := &addition{Batch: maker.New(m.Manager, &config.Cluster{Name: opt.Cluster}), m: m, add: opt, change: id}

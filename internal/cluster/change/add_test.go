@@ -324,7 +324,7 @@ func TestAddThatWasKilled(t *testing.T) {
 	// It has come to be a member that has no name yet.
 	g.join(n)
 	g.members[1].Name, g.members[1].IsLearner = "", true
-	if err := g.m.clearAdded(t.Context(), "c"); err != nil {
+	if _, err := g.m.clearAdded(t.Context(), "c"); err != nil {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(before, g.state(t)); diff != "" || !slices.Equal(g.deleted, []string{"c-control-plane-2"}) {

@@ -83,16 +83,19 @@ func (m *Manager) RemoveNodes(ctx context.Context, opt RemoveOptions) (done []Re
 	if err := leavesControlPlane(machines, opt.Nodes); err != nil {
 		return nil, err
 	}
-	longest := time.Duration(len(opt.Nodes))*(opt.Timeout+changeBackTime) + cluster.RollbackTime
+	longest := time.Duration(len(opt.Nodes))*(opt.Timeout+changeBackTime) + opt.Timeout + cluster.RollbackTime
 	_, unlock, err := m.Lock(ctx, cluster.RemoveWork, opt.Cluster, machines, longest)
 	if err != nil {
 		return nil, err
 	}
 	defer unlock()
 	defer func() { m.noteEvenLeft(opt.Cluster, machines, done) }()
-	for i, name := range opt.Nodes {
-		if slices.Contains(opt.Nodes[:i], name) {
-			continue // it is named twice
+	if done, err = m.clearForRemoval(ctx, opt, machines); err != nil {
+		return nil, err
+	}
+	for _, name := range opt.Nodes {
+		if slices.ContainsFunc(done, func(r Removed) bool { return r.Node == name }) {
+			continue
 		}
 		began := time.Now()
 		r := &removal{m: m, opt: opt, name: name}
@@ -100,6 +103,23 @@ func (m *Manager) RemoveNodes(ctx context.Context, opt RemoveOptions) (done []Re
 			return done, fmt.Errorf("node %s: %w", name, err)
 		}
 		done = append(done, Removed{Node: name, Role: r.role(), Drained: r.drained, Seconds: time.Since(began).Seconds()})
+	}
+	return done, nil
+}
+
+// clearForRemoval clears what killed adds left, and returns the requested nodes among them.
+func (m *Manager) clearForRemoval(ctx context.Context, opt RemoveOptions, machines []provider.Node) (done []Removed, err error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, opt.Timeout, cluster.LateChange(opt.Timeout))
+	defer cancel()
+	began := time.Now()
+	cleared, err := m.clearAdded(ctx, opt.Cluster)
+	if err != nil {
+		return nil, err
+	}
+	for _, n := range machines {
+		if slices.Contains(cleared, n.Name) && slices.Contains(opt.Nodes, n.Name) {
+			done = append(done, Removed{Node: n.Name, Role: n.Labels[nodespec.LabelRole], Seconds: time.Since(began).Seconds()})
+		}
 	}
 	return done, nil
 }

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
 
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
@@ -46,9 +47,6 @@ func (r *removal) check(ctx context.Context, step status.Step) error {
 
 // look finds what there still is of the node.
 func (r *removal) look(ctx context.Context) (err error) {
-	if err := r.m.clearAdded(ctx, r.opt.Cluster); err != nil {
-		return err
-	}
 	if r.machines, err = r.m.Existing(ctx, r.opt.Cluster); err != nil {
 		return err
 	}
@@ -186,15 +184,20 @@ func (r *removal) losesData(ctx context.Context) error {
 	if r.opt.Force || r.node == nil {
 		return nil
 	}
+	return losesVolumes(ctx, r.client, r.name)
+}
+
+// losesVolumes returns an InputError if PersistentVolumes are stored on a node.
+func losesVolumes(ctx context.Context, client kubernetes.Interface, node string) error {
 	var lost []string
 	err := cluster.Persist(ctx, "listing volumes", func(ctx context.Context) error {
-		list, err := r.client.CoreV1().PersistentVolumes().List(ctx, metav1.ListOptions{})
+		list, err := client.CoreV1().PersistentVolumes().List(ctx, metav1.ListOptions{})
 		if err != nil {
 			return err
 		}
 		lost = nil
 		for _, v := range list.Items {
-			if livesOn(&v, r.name) {
+			if livesOn(&v, node) {
 				lost = append(lost, claimOf(&v))
 			}
 		}

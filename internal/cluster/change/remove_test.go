@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kluster-project/kluster/internal/cluster"
@@ -129,12 +128,7 @@ func TestRemovalThatWasKilled(t *testing.T) {
 }
 
 func TestRemovalsThatAreRefused(t *testing.T) {
-	volume := &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "pv"}, Spec: corev1.PersistentVolumeSpec{
-		ClaimRef: &corev1.ObjectReference{Namespace: "x", Name: "data"},
-		NodeAffinity: &corev1.VolumeNodeAffinity{Required: &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{{
-			MatchExpressions: []corev1.NodeSelectorRequirement{{Key: corev1.LabelHostname, Operator: corev1.NodeSelectorOpIn, Values: []string{"c-worker-1"}}},
-		}}}},
-	}}
+	volume := localVolume("c-worker-1")
 	for name, tt := range map[string]struct {
 		nodes   []string
 		prepare func(t *testing.T, g *growing)

@@ -28,7 +28,7 @@ func (d *Node) Refuse(ctx context.Context) error {
 
 // RefuseDrain says why the node's pods cannot be evicted, if they cannot.
 func (d *Node) RefuseDrain(ctx context.Context) error {
-	if err := d.losesPods(ctx); err != nil {
+	if err := d.LosesPods(ctx); err != nil {
 		return err
 	}
 	return d.neverDrains(ctx)
@@ -77,8 +77,8 @@ func (d *Node) othersDown(ctx context.Context) error {
 	return nil
 }
 
-// losesPods checks that whatever is evicted comes back.
-func (d *Node) losesPods(ctx context.Context) error {
+// LosesPods checks that whatever is evicted comes back.
+func (d *Node) LosesPods(ctx context.Context) error {
 	if d.Force {
 		return nil
 	}
