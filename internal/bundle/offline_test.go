@@ -213,6 +213,13 @@ func repack(tb testing.TB, names []string, content map[string][]byte) []byte {
 	return out.Bytes()
 }
 
+func TestIs(t *testing.T) {
+	data, _ := bundle(t)
+	if !Is(bytes.NewReader(data)) || Is(bytes.NewReader(data[512:])) {
+		t.Error("only a file that begins like a bundle is one")
+	}
+}
+
 func TestEachLayerIsInItOnce(t *testing.T) {
 	data, _ := bundle(t)
 	names, _ := members(t, data)

@@ -52,6 +52,12 @@ func NewWriter(w io.Writer, tmp string, contents Contents, program string) (*Wri
 	return b, b.text(layoutFile, []byte(layoutText))
 }
 
+// Is reports whether r begins like a bundle.
+func Is(r io.Reader) bool {
+	first, err := tar.NewReader(r).Next()
+	return err == nil && first.Name == contentsFile
+}
+
 type counter int64
 
 func (c *counter) Write(p []byte) (int, error) {

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/e2e/suite"
+	"github.com/kluster-project/kluster/internal/bundle"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster/bundles"
 	"github.com/kluster-project/kluster/internal/cri"
@@ -27,6 +28,7 @@ type bundleOptions struct {
 	runtimes []string
 	arch     command.Choice
 	noE2E    bool
+	force    bool
 	addons   []string
 	output   command.Choice
 }
@@ -69,6 +71,7 @@ func newBundleSaveCmd(a *app) *cobra.Command {
 	f.StringSliceVar(&opts.runtimes, "runtime", nil, "container runtimes, of "+strings.Join(cri.Names(), ", ")+" (default: "+cri.Default+"): images for clusters of each, and of all together")
 	f.StringSliceVar(&opts.addons, "addon", nil, "what this add-on needs too (repeatable)")
 	command.AddChoice(cmd, &opts.arch, "arch", "", "architecture of the container engine that loads the bundle (default: this one's)", "amd64", "arm64")
+	command.AddForce(cmd, &opts.force, "FILE")
 	f.BoolVar(&opts.noE2E, "no-e2e", false, "leave out what runs of Kubernetes' specs need")
 	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatText, command.FormatJSON)
 	command.Complete(cmd, "kubernetes-version", a.KubernetesVersions)
@@ -90,6 +93,12 @@ func oneFile(what string) cobra.PositionalArgs {
 func runBundleSave(ctx context.Context, a *app, opts *bundleOptions) error {
 	if opts.file == command.StandardStream && a.PrintsToTerminal() {
 		return command.BadInput("a bundle is not for a terminal: give a file, or send the output to one")
+	}
+	if opts.file != command.StandardStream {
+		out := command.OutFile{Path: opts.file, Force: opts.force}
+		if err := out.Check("a kluster bundle", func(f *os.File) bool { return bundle.Is(f) }); err != nil {
+			return err
+		}
 	}
 	self, err := os.Executable()
 	if err != nil {

@@ -25,7 +25,7 @@ type createOptions struct {
 	wait       time.Duration
 	retain     bool
 	dryRun     bool
-	trace      string
+	trace      command.OutFile
 	output     command.Choice
 }
 
@@ -121,7 +121,8 @@ func newCreateCmd(a *app, run func(context.Context, *app, *createOptions) error)
 	f.DurationVar(&opts.wait, "wait", defaultTimeout, "how long to wait for the cluster to be ready, once there is a node image")
 	f.BoolVar(&opts.dryRun, "dry-run", false, "check everything and make nothing; with -o yaml print the whole configuration")
 	f.BoolVar(&opts.retain, "retain", false, "keep the nodes of a failed create for debugging")
-	f.StringVar(&opts.trace, "trace", "", "write a trace of the create to `FILE`, for ui.perfetto.dev or chrome://tracing")
+	f.StringVar(&opts.trace.Path, "trace", "", "write a trace of the create to `FILE`, for ui.perfetto.dev or chrome://tracing")
+	command.AddForce(cmd, &opts.trace.Force, "the file of --trace")
 	command.AddChoice(cmd, &opts.output, "output", "o", "output format; yaml is for --dry-run", command.FormatName, command.FormatJSON, command.FormatYAML)
 	command.Complete(cmd, "kubernetes-version", a.KubernetesVersions)
 	command.Complete(cmd, "runtime", a.RuntimeNames)

@@ -12,9 +12,16 @@ import (
 
 // traced runs create with a recorder in its context. When it ends, well or not,
 // the trace goes to file. Without a file it only runs create.
-func (a *app) traced(ctx context.Context, file string, create func(context.Context) error) error {
+func (a *app) traced(ctx context.Context, out command.OutFile, create func(context.Context) error) error {
+	file := out.Path
 	if file == "" {
+		if out.Force {
+			return command.BadInput("--force only applies to --trace; to replace a cluster, run kluster delete first")
+		}
 		return create(ctx)
+	}
+	if err := out.Check("a kluster trace", command.Marked(trace.Mark)); err != nil {
+		return err
 	}
 	f, err := openTrace(file)
 	if err != nil {

@@ -30,6 +30,7 @@ import (
 	"github.com/kluster-project/kluster/internal/config"
 	"github.com/kluster-project/kluster/internal/failure"
 	"github.com/kluster-project/kluster/internal/fault"
+	"github.com/kluster-project/kluster/internal/kubeconfig"
 	"github.com/kluster-project/kluster/internal/logs"
 	"github.com/kluster-project/kluster/internal/naming"
 	"github.com/kluster-project/kluster/internal/nodespec"
@@ -297,6 +298,9 @@ func (f *fakeClusters) Kubectl(_ context.Context, kubernetes string) (string, er
 }
 
 func (f *fakeClusters) Kubeconfig(_ context.Context, name string, internal bool) ([]byte, error) {
+	if os.Getenv("FAKE_KUBECONFIG") == "complete" {
+		return kubeconfig.Render(kubeconfig.Entry{Name: naming.Kluster.Context(name), Server: "https://127.0.0.1:6443"})
+	}
 	return fmt.Appendf(nil, "current-context: %s\ninternal: %v\n", naming.Kluster.Context(name), internal), nil
 }
 

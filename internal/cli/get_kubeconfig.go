@@ -1,11 +1,14 @@
 package cli
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
 	"io"
+	"os"
+	"regexp"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -32,7 +35,7 @@ const getKubeconfigExample = `  kluster get kubeconfig --out admin.conf
 // kubeconfigOptions are the flags of "get kubeconfig".
 type kubeconfigOptions struct {
 	user   create.UserOptions
-	out    string
+	out    command.OutFile
 	output command.Choice
 }
 
@@ -59,12 +62,16 @@ func newGetKubeconfigCmd(a *app) *cobra.Command {
 	f.StringVar(&opts.user.User, "user", "", "`NAME` of a user who may do what roles grant")
 	f.StringSliceVar(&opts.user.Groups, "group", nil, "`GROUP` that the user is in (repeatable)")
 	f.DurationVar(&opts.user.Expires, "expires", 24*time.Hour, "how long the user's kubeconfig is good for")
-	f.StringVar(&opts.out, "out", "", "`FILE` to write it to, for its owner alone, in place of printing it")
+	f.StringVar(&opts.out.Path, "out", "", "write it to `FILE` with mode 0600; a kubeconfig with other entries keeps them")
+	command.AddForce(cmd, &opts.out.Force, "the file of --out")
 	command.AddChoice(cmd, &opts.output, "output", "o", "output format; name is the context's", command.FormatYAML, command.FormatJSON, command.FormatName)
 	return cmd
 }
 
 func runGetKubeconfig(ctx context.Context, a *app, opts *kubeconfigOptions, limited bool) error {
+	if err := opts.checkOut(); err != nil {
+		return err
+	}
 	clusters, err := a.Existing(ctx, &opts.user.Cluster)
 	if err != nil {
 		return err
@@ -82,10 +89,36 @@ func runGetKubeconfig(ctx context.Context, a *app, opts *kubeconfigOptions, limi
 	if err := printKubeconfig(&text, opts.output.Value, conf); err != nil {
 		return err
 	}
-	if opts.out != "" {
-		return kubeconfig.Save(opts.out, text.Bytes())
+	if opts.out.Path == "" {
+		_, err = text.WriteTo(a.Streams.Out)
+		return err
 	}
-	_, err = text.WriteTo(a.Streams.Out)
+	if entry, err := kubeconfig.Parse(conf); err == nil && !opts.out.Force && kubeconfig.HasOthers(opts.out.Path, entry.Name) {
+		return a.mergeKubeconfig(ctx, opts.out.Path, conf)
+	}
+	return kubeconfig.Save(opts.out.Path, text.Bytes())
+}
+
+func (o *kubeconfigOptions) checkOut() error {
+	if o.output.Value == command.FormatName {
+		return o.out.Check("a context name", isContextName)
+	}
+	return o.out.Check("a kubeconfig", func(f *os.File) bool { return kubeconfig.Is(f.Name()) })
+}
+
+var contextName = regexp.MustCompile(`^\S*(kluster|kind)-\S+\n$`)
+
+func isContextName(f *os.File) bool { return contextName.MatchReader(bufio.NewReader(f)) }
+
+// mergeKubeconfig always reports the merge, because the file may be meant for somebody else.
+func (a *app) mergeKubeconfig(ctx context.Context, path string, conf []byte) error {
+	warning, err := kubeconfig.Merge(ctx, path, conf)
+	if warning != "" {
+		fmt.Fprintln(a.Streams.Err, "warning:", warning)
+	}
+	if err == nil {
+		fmt.Fprintf(a.Streams.Err, "merged into %s, which keeps its other credentials; --force replaces the file\n", path)
+	}
 	return err
 }
 

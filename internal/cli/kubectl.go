@@ -2,11 +2,13 @@ package cli
 
 import (
 	"context"
+	"debug/buildinfo"
 	"fmt"
 	"io"
 	"os"
 	"runtime"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -19,7 +21,7 @@ import (
 // kubectlOptions are the flags and arguments of "kubectl".
 type kubectlOptions struct {
 	cluster string
-	save    string
+	save    command.OutFile
 	args    []string
 }
 
@@ -39,7 +41,7 @@ func newKubectlCmd(a *app) *cobra.Command {
 		Long:                  kubectlLong,
 		Example:               "  kluster kubectl get pods -A\n  kluster kubectl --cluster ci -- get nodes\n  kluster kubectl -- apply -f - < app.yaml\n  kluster kubectl --save bin/kubectl",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if opts.save != "" && len(args) > 0 {
+			if opts.save.Path != "" && len(args) > 0 {
 				return command.UsageError(cmd, "--save runs nothing: leave out %q", args[0])
 			}
 			opts.args = args
@@ -49,12 +51,13 @@ func newKubectlCmd(a *app) *cobra.Command {
 	// Flags behind the first word are kubectl's, with or without "--".
 	cmd.Flags().SetInterspersed(false)
 	a.AddCluster(cmd, &opts.cluster)
-	cmd.Flags().StringVar(&opts.save, "save", "", "write kubectl for the cluster's version and the host's platform to `FILE`")
+	cmd.Flags().StringVar(&opts.save.Path, "save", "", "write kubectl for the cluster's version and the host's platform to `FILE`")
+	command.AddForce(cmd, &opts.save.Force, "the file of --save")
 	return cmd
 }
 
 func runKubectl(ctx context.Context, a *app, opts *kubectlOptions) error {
-	if opts.save != "" {
+	if opts.save.Path != "" {
 		return saveKubectl(ctx, a, opts)
 	}
 	asking, cancel := context.WithCancel(ctx)
@@ -112,6 +115,9 @@ func (a *app) kubectlCluster(ctx context.Context, opts *kubectlOptions) (command
 
 // saveKubectl writes the kubectl of the cluster's version. The file appears only when complete.
 func saveKubectl(ctx context.Context, a *app, opts *kubectlOptions) error {
+	if err := opts.save.Check("a kubectl binary", isKubectl); err != nil {
+		return err
+	}
 	clusters, err := a.Existing(ctx, &opts.cluster)
 	if err != nil {
 		return err
@@ -128,10 +134,16 @@ func saveKubectl(ctx context.Context, a *app, opts *kubectlOptions) error {
 	if runtime.GOOS == "linux" && runtime.GOARCH == engine.Arch {
 		write = copyKubectl
 	}
-	if err := host.WriteWhole(opts.save, 0o755, func(w io.Writer) error { return write(ctx, clusters, opts.cluster, w) }); err != nil {
+	if err := host.WriteWhole(opts.save.Path, 0o755, func(w io.Writer) error { return write(ctx, clusters, opts.cluster, w) }); err != nil {
 		return fmt.Errorf("saving kubectl: %w", err)
 	}
-	return a.Print(command.FormatName, nil, opts.save)
+	return a.Print(command.FormatName, nil, opts.save.Path)
+}
+
+// isKubectl also recognizes the combined kubelet and kubectl of earlier source builds.
+func isKubectl(f *os.File) bool {
+	info, err := buildinfo.Read(f)
+	return err == nil && (info.Path == "k8s.io/kubernetes/cmd/kubectl" || strings.HasPrefix(info.Path, "kluster.dev/build/kubernetes"))
 }
 
 // copyKubectl copies kubectl out of a node.

@@ -41,9 +41,12 @@ func newRootCmd(a *app) *cobra.Command {
 			}
 			return cmd.Help()
 		},
-		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
+		PersistentPreRunE: func(cmd *cobra.Command, args []string) error {
 			if a.Verbose && a.Quiet {
 				return command.UsageError(cmd, "--verbose and --quiet exclude each other")
+			}
+			if err := refuseEmptyCluster(cmd, args); err != nil {
+				return err
 			}
 			if offline { // in the environment, so that the processes that kluster starts see it too
 				if err := os.Setenv(download.OfflineVariable, "1"); err != nil {
@@ -81,6 +84,19 @@ func newRootCmd(a *app) *cobra.Command {
 // isCompletion reports whether cmd is one of those the shell calls on each Tab.
 func isCompletion(cmd *cobra.Command) bool {
 	return cmd.Name() == cobra.ShellCompRequestCmd || cmd.Name() == cobra.ShellCompNoDescRequestCmd
+}
+
+// refuseEmptyCluster keeps an unset shell variable from selecting the default cluster.
+func refuseEmptyCluster(cmd *cobra.Command, args []string) error {
+	isEmpty := func(name string) bool {
+		flag := cmd.Flags().Lookup(name)
+		return flag != nil && flag.Changed && flag.Value.String() == ""
+	}
+	takesName := cmd.Parent() == cmd.Root() && strings.HasSuffix(cmd.Use, " [NAME]")
+	if isEmpty("cluster") || takesName && (isEmpty("name") || slices.Contains(args, "")) {
+		return command.UsageError(cmd, "the cluster name is empty")
+	}
+	return nil
 }
 
 // ofEngine are the commands that are about this machine's images and registries.

@@ -17,9 +17,13 @@ func WriteWhole(name string, mode os.FileMode, write func(io.Writer) error) (err
 	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
 		return failure.With(fmt.Errorf("%s is there, and is no file", name), failure.Exit(failure.CodeUsage))
 	}
-	f, err := os.CreateTemp(filepath.Dir(name), "."+filepath.Base(name)+".")
+	var f *os.File
+	target, err := Resolve(name)
+	if err == nil {
+		f, err = os.CreateTemp(filepath.Dir(target), "."+filepath.Base(target)+".")
+	}
 	if err != nil {
-		return failure.With(fmt.Errorf("making %s: %w", name, err), failure.Exit(failure.CodeUsage))
+		return failure.With(fmt.Errorf("creating %s: %w", name, err), failure.Exit(failure.CodeUsage))
 	}
 	defer func() {
 		if err != nil {
@@ -29,7 +33,7 @@ func WriteWhole(name string, mode os.FileMode, write func(io.Writer) error) (err
 	if err := errors.Join(write(f), f.Chmod(mode), f.Sync(), f.Close()); err != nil {
 		return err
 	}
-	if err := os.Rename(f.Name(), name); err != nil {
+	if err := os.Rename(f.Name(), target); err != nil {
 		return fmt.Errorf("naming what was written: %w", err)
 	}
 	return nil

@@ -20,7 +20,7 @@ func Check(path, name string) error {
 }
 
 func check(path, name string) error {
-	target, err := follow(path)
+	path, target, err := locate(path)
 	if err != nil {
 		return err
 	}

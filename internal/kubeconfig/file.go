@@ -13,6 +13,8 @@ import (
 	"syscall"
 
 	"k8s.io/client-go/tools/clientcmd"
+
+	"github.com/kluster-project/kluster/internal/host"
 )
 
 // Merge puts the current context of conf, with its cluster and user, into the file
@@ -69,7 +71,7 @@ func CreationIn(conf []byte, name string) string {
 // makeFolders makes the folders of the file that path is, and of the one that it
 // links to.
 func makeFolders(path string) error {
-	target, err := follow(path)
+	path, target, err := locate(path)
 	if err != nil {
 		return err
 	}
@@ -83,7 +85,7 @@ func makeFolders(path string) error {
 
 // change replaces the file that path is, or links to, with what f makes of it.
 func change(ctx context.Context, path string, f func(old []byte) ([]byte, error)) (warning string, err error) {
-	target, err := follow(path)
+	path, target, err := locate(path)
 	if err != nil {
 		return "", err
 	}
@@ -109,17 +111,11 @@ func change(ctx context.Context, path string, f func(old []byte) ([]byte, error)
 	return warning, replace(target, old)
 }
 
-// follow resolves path if it is a symbolic link, dangling ones too.
-func follow(path string) (string, error) {
-	for range 40 { // as many as Linux follows
-		target, err := os.Readlink(path)
-		if err != nil { // not a link, or nothing there
-			return path, nil
-		}
-		if !filepath.IsAbs(target) {
-			target = filepath.Join(filepath.Dir(path), target)
-		}
-		path = target
+// locate returns path with its directory resolved, and the file that it links to.
+func locate(path string) (link, target string, err error) {
+	if link, err = host.ResolveDir(path); err != nil {
+		return "", "", err
 	}
-	return "", fmt.Errorf("%s: too many symbolic links", path)
+	target, err = host.Resolve(link)
+	return link, target, err
 }

@@ -179,6 +179,22 @@ func TestSymlinks(t *testing.T) {
 	}
 }
 
+func TestSymlinkInLinkedDirectory(t *testing.T) {
+	t.Chdir(t.TempDir())
+	err := errors.Join(os.MkdirAll("dot/kube", 0o700), os.Symlink("dot/kube", ".kube"), os.Symlink("../secret/config", "dot/kube/config"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	mergeInto(t, ".kube/config", "kluster-a")
+	if load(t, readFile(t, ".kube/config")).Contexts["kluster-a"] == nil {
+		t.Error("the file that kubectl reads has no entry")
+	}
+	if _, err := os.Stat("secret"); err == nil {
+		t.Error("the key was written to an unrelated directory")
+	}
+	mergeInto(t, ".kube/plain", "kluster-b") // one file by two paths must be locked once
+}
+
 // TestUntouched: what cannot be changed is left as it is, and the error names it.
 func TestUntouched(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "config")

@@ -56,7 +56,7 @@ func save(path string, conf []byte) error {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
 		return writeTo(path, conf)
 	}
-	target, err := follow(path)
+	target, err := host.Resolve(path)
 	if err != nil {
 		return err
 	}

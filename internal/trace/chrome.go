@@ -29,6 +29,9 @@ type document struct {
 	Other  map[string]string `json:"otherData"`
 }
 
+// Mark is how every trace begins.
+const Mark = `{"traceEvents":[{"name":"process_name","ph":"M","ts":0,"pid":1,"tid":0,"args":{"name":"host"}}`
+
 // host is the number of the only process that a trace shows: this machine.
 const host = 1
 

@@ -221,6 +221,15 @@ var _ = Describe("A cluster", harness.Short, func() {
 	})
 })
 
+var _ = Describe("kluster kubectl --save", harness.Short, func() {
+	It("refreshes its own file without --force", func(ctx SpecContext) {
+		file := filepath.Join(GinkgoT().TempDir(), "kubectl")
+		for range 2 {
+			c.Must(ctx, "kubectl", "--cluster", c.Name, "--save", file)
+		}
+	})
+})
+
 var _ = Describe("kluster get kubeconfig --user", harness.Short, func() {
 	It("makes a user who may do what roles grant, and no more", func(ctx SpecContext) {
 		ns, file := c.Namespace(ctx), filepath.Join(GinkgoT().TempDir(), "dev.conf")

@@ -20,7 +20,7 @@ known to fail (see "kluster e2e run --expectations").`
 
 func newE2ECompareCmd(a *app) *cobra.Command {
 	var output command.Choice
-	var html string
+	var html command.OutFile
 	cmd := &cobra.Command{
 		Use:     "compare REPORT REPORT...",
 		Short:   "Compare the reports of several runs",
@@ -35,11 +35,15 @@ func newE2ECompareCmd(a *app) *cobra.Command {
 		RunE: func(_ *cobra.Command, args []string) error { return runE2ECompare(a, args, output.Value, html) },
 	}
 	command.AddChoice(cmd, &output, "output", "o", "output format", "text", command.FormatJSON)
-	cmd.Flags().StringVar(&html, "html", "", "`FILE` to write the comparison to as a page")
+	cmd.Flags().StringVar(&html.Path, "html", "", "`FILE` to write the comparison to as a page")
+	command.AddForce(cmd, &html.Force, "the file of --html")
 	return cmd
 }
 
-func runE2ECompare(a *app, paths []string, format, html string) error {
+func runE2ECompare(a *app, paths []string, format string, html command.OutFile) error {
+	if err := html.Check("a kluster report", command.Marked(`<meta name="generator" content="kluster">`)); err != nil {
+		return err
+	}
 	reports, err := report.LoadAll(paths...)
 	if err != nil {
 		return command.BadInput("%w", err)
@@ -48,8 +52,8 @@ func runE2ECompare(a *app, paths []string, format, html string) error {
 	if err != nil {
 		return err
 	}
-	if html != "" {
-		if err := writePage(html, compared); err != nil {
+	if html.Path != "" {
+		if err := writePage(html.Path, compared); err != nil {
 			return err
 		}
 	}
