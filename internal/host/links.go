@@ -45,7 +45,7 @@ func resolveDir(path string, links int) (string, error) {
 	}
 	resolved, err := filepath.EvalSymlinks(dir)
 	if errors.Is(err, fs.ErrNotExist) && base != "" {
-		resolved, err = resolve(strings.TrimRight(dir, `/`+string(filepath.Separator)), links)
+		resolved, err = resolve(strings.TrimRight(filepath.FromSlash(dir), string(filepath.Separator)), links)
 	}
 	if err != nil {
 		return "", err
