@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -112,8 +114,17 @@ const DeletedLook = 2 * time.Second
 // RequestTime bounds a request to an API server that may go away meanwhile.
 const RequestTime = 5 * time.Second
 
+// rbacSyncTime bounds how long a starting API server denies requests before it has loaded RBAC.
+const rbacSyncTime = 30 * time.Second
+
+// deniedByRBAC tells an authorizer's 403 from an admission plugin's.
+func deniedByRBAC(err error) bool {
+	return apierrors.IsForbidden(err) && strings.Contains(err.Error(), `" cannot `)
+}
+
 // Persist calls do until it succeeds or fails for a reason that will not pass.
 func Persist(ctx context.Context, what string, do func(context.Context) error) error {
+	var firstDenied time.Time
 	for {
 		bounded, cancel := context.WithTimeout(ctx, RequestTime)
 		err := do(bounded)
@@ -122,7 +133,12 @@ func Persist(ctx context.Context, what string, do func(context.Context) error) e
 		if err == nil {
 			return nil
 		}
-		if !late && Permanent(err) != nil || !wait.For(ctx, PollEvery) {
+		permanent := !late && Permanent(err) != nil
+		if deniedByRBAC(err) {
+			firstDenied = cmp.Or(firstDenied, time.Now())
+			permanent = time.Since(firstDenied) > rbacSyncTime
+		}
+		if permanent || !wait.For(ctx, PollEvery) {
 			return fmt.Errorf("%s: %w", what, err)
 		}
 	}
