@@ -115,6 +115,10 @@ func (a *app) kubectlCluster(ctx context.Context, opts *kubectlOptions) (command
 
 // saveKubectl writes the kubectl of the cluster's version. The file appears only when complete.
 func saveKubectl(ctx context.Context, a *app, opts *kubectlOptions) error {
+	// A symlink usually points to a kubectl that Docker Desktop or Homebrew owns.
+	if target, err := os.Readlink(opts.save.Path); err == nil && !opts.save.Force {
+		return command.BadInput("%s is a symlink to %s; choose another file, or overwrite that one with --force", opts.save.Path, target)
+	}
 	if err := opts.save.Check("a kubectl binary", isKubectl); err != nil {
 		return err
 	}
