@@ -8,10 +8,10 @@ import (
 	"strings"
 	"sync"
 	"time"
-	"unicode"
 
 	"github.com/kluster-project/kluster/e2e/event"
 	"github.com/kluster-project/kluster/e2e/runner"
+	"github.com/kluster-project/kluster/internal/encode"
 	"github.com/kluster-project/kluster/internal/status"
 )
 
@@ -98,7 +98,7 @@ func (d *Display) Incident(cluster, text string) {
 	if cluster != "" {
 		text = cluster + ": " + text
 	}
-	d.line("%s %s", d.screen.Paint("!", "33"), plain(text))
+	d.line("%s %s", d.screen.Paint("!", "33"), encode.TerminalLine(text))
 }
 
 // Note prints a line that stays, above the live part.
@@ -110,17 +110,7 @@ func (d *Display) Note(text string) {
 
 func firstLine(text string) string {
 	line, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
-	return plain(line)
-}
-
-// plain is text of a suite without what moves a terminal's cursor.
-func plain(text string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) {
-			return ' '
-		}
-		return r
-	}, text)
+	return encode.TerminalLine(line)
 }
 
 // refresh is one tick.

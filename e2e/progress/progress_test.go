@@ -78,7 +78,7 @@ func TestPlain(t *testing.T) {
 	got := play(t, map[string]float64{"a": 40, "b": 50, "c": 70, "serial e": 5}, aRun)
 	want := `running 5 specs on one, 2 at once
 · e2e 30s: 0 of 5 done, 2 running, ~1m25s left; longest: a (30s)
-✗ b (failed, 41s): expected 1 [2J
+✗ b (failed, 41s): expected 1\x1b[2J
 · e2e 1m00s: 2 of 5 done, 1 failed, 2 running, ~55s left; longest: c (20s)
 - c: skipped: no such device
 ! one: process 2 died

@@ -9,6 +9,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/event"
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/e2e/timings"
+	"github.com/kluster-project/kluster/internal/encode"
 )
 
 // state is how far a run is.
@@ -51,7 +52,7 @@ func (s *state) begin(b runner.Begin) {
 	s.procs[b.Cluster] = b.Procs
 	for _, planned := range b.Specs {
 		before := s.specs[planned.Name]
-		now := &spec{name: plain(planned.Name), cluster: b.Cluster, serial: planned.Serial || b.Round > 0}
+		now := &spec{name: encode.TerminalLine(planned.Name), cluster: b.Cluster, serial: planned.Serial || b.Round > 0}
 		if before != nil {
 			now.failed = before.failed
 		}
@@ -64,7 +65,7 @@ func (s *state) event(cluster string, e event.Event) *spec {
 	s.heard = true
 	sp := s.specs[e.Spec]
 	if sp == nil {
-		sp = &spec{name: plain(e.Spec)}
+		sp = &spec{name: encode.TerminalLine(e.Spec)}
 		s.specs[e.Spec] = sp
 	}
 	sp.cluster = cluster

@@ -254,7 +254,6 @@ func (a *app) printBundle(format, file string, info *bundles.Info) error {
 	if len(info.Addons) > 0 {
 		what += ", " + strings.Join(info.Addons, ", ")
 	}
-	_, err := fmt.Fprintf(a.Streams.Out, "%s: Kubernetes %s, %s, %s (%d MB)\n", file,
-		strings.Join(info.Kubernetes, ", "), strings.Join(info.Runtimes, ", "), what, info.Size/1e6)
-	return err
+	return a.Print(command.FormatText, nil, fmt.Sprintf("%s: Kubernetes %s, %s, %s (%d MB)", file,
+		strings.Join(info.Kubernetes, ", "), strings.Join(info.Runtimes, ", "), what, info.Size/1e6))
 }

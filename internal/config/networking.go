@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
+	"github.com/kluster-project/kluster/internal/encode"
 	"github.com/kluster-project/kluster/internal/loadbalancer"
 	"github.com/kluster-project/kluster/internal/nodespec"
 )
@@ -32,12 +33,21 @@ func resolveNetworking(w *wish, c *Cluster, o Options, p *problems) {
 	}
 	net.LoadBalancerPorts = balancerPorts(w, net.LoadBalancer, p)
 	net.KubeProxyMode = proxyMode(w, p)
-	net.DNSSearch = spec.DNSSearch
+	net.DNSSearch = dnsSearch(spec.DNSSearch, p)
 	net.APIServerPort = hostPort(w, spec.APIServerPort, "networking.apiServerPort", p)
 	net.APIServerAddress = apiServerAddress(spec, net.IPFamily, p)
 	if slices.Contains(families, net.IPFamily) {
 		resolveSubnets(spec, c, p)
 	}
+}
+
+func dnsSearch(domains *[]string, p *problems) *[]string {
+	for i := 0; domains != nil && i < len(*domains); i++ {
+		if domain := (*domains)[i]; !encode.IsLine(domain) {
+			p.add(item("networking.dnsSearch", i), "", "%q contains a control character", shorten(domain))
+		}
+	}
+	return domains
 }
 
 // choice is one of the known words, the first when nothing is given.

@@ -2,7 +2,6 @@ package cri
 
 import (
 	_ "embed" // of scripts
-	"fmt"
 	"path"
 	"slices"
 
@@ -102,7 +101,7 @@ insecure = true
 
 // crioStateAt names the folder without links: runc takes no other path for a container's files.
 func crioStateAt(dir string) nodespec.File {
-	return textFile("/etc/crio/crio.conf.d/10-state.conf", fmt.Sprintf("[crio]\nroot = %q\n", dir))
+	return textFile("/etc/crio/crio.conf.d/10-state.conf", "[crio]\nroot = "+encode.TOML(dir)+"\n")
 }
 
 func crioRuntime(s Settings) tomlTree {

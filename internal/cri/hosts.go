@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kluster-project/kluster/internal/encode"
 	"github.com/kluster-project/kluster/internal/nodespec"
 )
 
@@ -50,7 +51,7 @@ func takeHosts(conf tomlTree) []nodespec.File {
 
 // hostText is an endpoint in a hosts.toml, with its certificates.
 func hostText(endpoint string, configs tomlTree) string {
-	text := fmt.Sprintf("[host.%q]\ncapabilities = [\"pull\", \"resolve\"]\n", endpoint)
+	text := fmt.Sprintf("[host.%s]\ncapabilities = [\"pull\", \"resolve\"]\n", encode.TOML(endpoint))
 	u, err := url.Parse(endpoint)
 	if err != nil {
 		return text
@@ -66,10 +67,10 @@ func hostText(endpoint string, configs tomlTree) string {
 	cert, _ := tls["cert_file"].(string)
 	key, _ := tls["key_file"].(string)
 	if ca != "" {
-		text += fmt.Sprintf("ca = %q\n", ca)
+		text += fmt.Sprintf("ca = %s\n", encode.TOML(ca))
 	}
 	if cert != "" {
-		text += fmt.Sprintf("client = [[%q, %q]]\n", cert, key)
+		text += fmt.Sprintf("client = [[%s, %s]]\n", encode.TOML(cert), encode.TOML(key))
 	}
 	return text
 }

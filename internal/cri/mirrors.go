@@ -6,6 +6,7 @@ import (
 	"path"
 	"strings"
 
+	"github.com/kluster-project/kluster/internal/encode"
 	"github.com/kluster-project/kluster/internal/nodespec"
 )
 
@@ -42,6 +43,8 @@ func ParseEndpoint(text string) (Endpoint, error) {
 		return Endpoint{}, fmt.Errorf("%q is not a URL", text)
 	case u.Scheme != "http" && u.Scheme != "https" || u.Host == "":
 		return Endpoint{}, fmt.Errorf("%q does not begin with http:// or https:// and a host", text)
+	case !encode.IsLine(u.Host + u.Path):
+		return Endpoint{}, fmt.Errorf("%q contains a control character", u.Redacted())
 	case u.User != nil || u.RawQuery != "" || u.Fragment != "":
 		return Endpoint{}, fmt.Errorf("%q has more than a host and a path", u.Redacted())
 	}
@@ -83,7 +86,7 @@ func containerdMirrors(list []nodespec.Mirror) ([]nodespec.File, error) {
 			if e.Prefix != "" {
 				at, own = e.URL+"/v2/"+e.Prefix, "override_path = true\n"
 			}
-			text += fmt.Sprintf("[host.%q]\ncapabilities = [\"pull\", \"resolve\"]\n%s", at, own)
+			text += fmt.Sprintf("[host.%s]\ncapabilities = [\"pull\", \"resolve\"]\n%s", encode.TOML(at), own)
 		}
 		files = append(files, textFile(path.Join(containerdHosts, m.Of, "hosts.toml"), text))
 	}
@@ -98,9 +101,9 @@ func crioMirrors(list []nodespec.Mirror) ([]nodespec.File, error) {
 		if err != nil {
 			return nil, err
 		}
-		text += fmt.Sprintf("[[registry]]\nlocation = %q\n", m.Of)
+		text += fmt.Sprintf("[[registry]]\nlocation = %s\n", encode.TOML(m.Of))
 		for _, e := range all {
-			text += fmt.Sprintf("[[registry.mirror]]\nlocation = %q\ninsecure = %t\n", path.Join(e.Host, e.Prefix), e.Insecure)
+			text += fmt.Sprintf("[[registry.mirror]]\nlocation = %s\ninsecure = %t\n", encode.TOML(path.Join(e.Host, e.Prefix)), e.Insecure)
 		}
 	}
 	return []nodespec.File{textFile(path.Join(crioRegistries, "mirrors.conf"), text)}, nil

@@ -1,5 +1,5 @@
-// Package encode writes values of kluster's own types as JSON. These consist of what JSON has, so
-// that nobody need handle an error that cannot be.
+// Package encode writes values and text in the formats that kluster produces. Encoding
+// kluster's own types as JSON cannot fail, so nothing here returns an error.
 package encode
 
 import "encoding/json"

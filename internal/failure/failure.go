@@ -2,7 +2,7 @@
 // where it is printed: hints on what to try next, the exit code, the output of
 // the command that failed and the place of its log.
 //
-// It imports nothing of kluster. An error type of another package takes part by
+// An error type of another package takes part by
 // having a method: ExitCode() int, Hint() string.
 package failure
 

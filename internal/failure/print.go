@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"io"
 	"strings"
+
+	"github.com/kluster-project/kluster/internal/encode"
 )
 
 // maxOutputLines is how much of a failed command's output is shown.
@@ -30,7 +32,7 @@ func Print(w io.Writer, err error) {
 	for _, hint := range Hints(err) {
 		fmt.Fprintf(&b, "hint: %s\n", strings.ReplaceAll(hint, "\n", "\n  "))
 	}
-	_, _ = io.WriteString(w, b.String()) // nothing is left to tell of a closed stderr
+	_, _ = io.WriteString(w, encode.Terminal(b.String())) // nothing is left to tell of a closed stderr
 }
 
 // writeTail writes the last lines of out, indented.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/collect"
+	"github.com/kluster-project/kluster/internal/encode"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -133,7 +134,7 @@ func (s *Summary) CausesText() string {
 			fmt.Fprintf(&b, "     see %s\n", c.File)
 		}
 	}
-	return b.String()
+	return encode.Terminal(b.String())
 }
 
 // Said is a cause in a line, with its machine where the text does not name it.

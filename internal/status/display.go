@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"sync"
 	"time"
+
+	"github.com/kluster-project/kluster/internal/encode"
 )
 
 // Display is the Reporter for people. Close it before anything else is written
@@ -58,7 +60,7 @@ func (d *Display) Step(name string, estimate time.Duration) Step {
 func (d *Display) Note(format string, args ...any) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.line(fmt.Sprintf(format, args...))
+	d.line(encode.Terminal(fmt.Sprintf(format, args...)))
 }
 
 // line prints whole lines above the live part. d.mu is held.

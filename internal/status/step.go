@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/kluster-project/kluster/internal/encode"
 )
 
 // Off a terminal a step that lasts shows a sign of life first after firstSign,
@@ -44,6 +46,7 @@ func (d *Display) begin(parent *step, name string, estimate time.Duration) *step
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	now := time.Now()
+	name = encode.TerminalLine(name)
 	s := &step{d: d, parent: parent, name: name, title: name, began: now, estimate: estimate, nextSign: now.Add(firstSign)}
 	at := len(d.active)
 	if parent != nil {
@@ -77,7 +80,7 @@ func (s *step) Progress(done, total int64) {
 func (s *step) Detail(text string) {
 	s.d.mu.Lock()
 	defer s.d.mu.Unlock()
-	s.detail = text
+	s.detail = encode.TerminalLine(text)
 }
 
 func (s *step) End(err error) {
@@ -99,7 +102,7 @@ func (s *step) End(err error) {
 // printed once, by whoever ends the program.
 func suffix(err error) string {
 	if errors.Is(err, ErrSkipped) {
-		return ", " + err.Error()
+		return ", " + encode.TerminalLine(err.Error())
 	}
 	return ""
 }

@@ -9,6 +9,8 @@ import (
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
+
+	"github.com/kluster-project/kluster/internal/encode"
 )
 
 // Output formats.
@@ -58,7 +60,11 @@ func PrintJSON(w io.Writer, v any) error {
 func (t Table) Print(w io.Writer) error {
 	tw := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
 	for _, row := range append([][]string{t.Head}, t.Rows...) {
-		fmt.Fprintln(tw, strings.TrimRight(strings.Join(row, "\t"), "\t")) // Flush gives the error
+		var cells []string
+		for _, cell := range row {
+			cells = append(cells, encode.TerminalLine(cell))
+		}
+		fmt.Fprintln(tw, strings.TrimRight(strings.Join(cells, "\t"), "\t")) // Flush gives the error
 	}
 	if err := tw.Flush(); err != nil {
 		return fmt.Errorf("printing the result: %w", err)
@@ -77,7 +83,7 @@ func (t Table) Names() []string {
 
 func printLines(w io.Writer, lines []string) error {
 	for _, line := range lines {
-		if _, err := fmt.Fprintln(w, line); err != nil {
+		if _, err := fmt.Fprintln(w, encode.Terminal(line)); err != nil {
 			return fmt.Errorf("printing the result: %w", err)
 		}
 	}

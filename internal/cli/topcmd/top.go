@@ -16,6 +16,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/inspect"
+	"github.com/kluster-project/kluster/internal/encode"
 	"github.com/kluster-project/kluster/internal/failure"
 	"github.com/kluster-project/kluster/internal/wait"
 )
@@ -213,7 +214,7 @@ func topLines(u *inspect.Use) []string {
 	lines := []string{fmt.Sprintf("%s: %.2f of %d CPUs, %s of %s, at %s", u.Cluster, u.CPU, u.CPUs,
 		mebibytes(u.Memory), mebibytes(u.HostMemory), u.Time.Format(time.TimeOnly))}
 	if u.Problem != "" {
-		lines = append(lines, u.Problem)
+		lines = append(lines, encode.TerminalLine(u.Problem))
 	}
 	return append(lines, strings.Split(strings.TrimRight(text.String(), "\n"), "\n")...)
 }

@@ -3,6 +3,8 @@ package boot
 import (
 	"context"
 	"strings"
+
+	"github.com/kluster-project/kluster/internal/encode"
 )
 
 // proxyFile holds credentials where the proxy has some: only root reads it.
@@ -31,17 +33,11 @@ func proxyConfig(getenv func(string) string) string {
 			value = getenv(lower)
 		}
 		if value != "" {
-			words = append(words, systemdQuote(upper+"="+value), systemdQuote(lower+"="+value))
+			words = append(words, encode.Systemd(upper+"="+value), encode.Systemd(lower+"="+value))
 		}
 	}
 	if len(words) == 0 {
 		return ""
 	}
 	return "[Manager]\nDefaultEnvironment=" + strings.Join(words, " ") + "\n"
-}
-
-// systemdQuote quotes a word for a systemd configuration file, in which "%"
-// begins a specifier.
-func systemdQuote(word string) string {
-	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, `%`, `%%`, "\n", `\n`).Replace(word) + `"`
 }
