@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-//go:embed cri encode failure fault host imageload loadbalancer nodeagent nodespec pieces pki suggest wait
+//go:embed cri encode failure fault host imageload limit loadbalancer nodeagent nodespec pieces pki suggest wait
 var source embed.FS
 
 // NodeSource are the files that kluster-node is compiled from, by path in the module.

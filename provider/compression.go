@@ -6,6 +6,8 @@ import (
 	"io"
 
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/kluster-project/kluster/internal/limit"
 )
 
 // Compression is how a layer is packed.
@@ -26,7 +28,7 @@ func (c Compression) Unpack(r io.Reader) (io.ReadCloser, error) {
 	case Gzip:
 		return gzip.NewReader(r)
 	case Zstd:
-		z, err := zstd.NewReader(r)
+		z, err := zstd.NewReader(r, zstd.WithDecoderMaxWindow(limit.ZstdWindow))
 		if err != nil {
 			return nil, err
 		}

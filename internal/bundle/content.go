@@ -15,6 +15,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/partial"
 	"github.com/google/go-containerregistry/pkg/v1/types"
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/kluster-project/kluster/internal/limit"
 )
 
 // Image is a container image of a bundle.
@@ -228,7 +230,7 @@ func (o Output) unpack(ctx context.Context, root *os.Root, f file, progress func
 	if err := out.Chmod(f.mode); err != nil { // whatever the umask is
 		return err
 	}
-	z, err := zstd.NewReader(during{ctx, r})
+	z, err := zstd.NewReader(during{ctx, r}, zstd.WithDecoderMaxWindow(limit.ZstdWindow))
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/kluster-project/kluster/internal/limit"
 )
 
 // Bundle is one that is read.
@@ -119,6 +121,9 @@ func (b *Bundle) text(name string) ([]byte, error) {
 		return nil, damaged("%s is too big", name)
 	}
 	data, err := io.ReadAll(r)
+	if err == nil {
+		err = limit.CheckJSON(data)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("reading %s of the bundle: %w", name, err)
 	}

@@ -98,6 +98,10 @@ func containerdPatches(texts []patchText, p *problems) []string {
 }
 
 func readTOMLPatch(t patchText, p *problems) (tomlPatch, bool) {
+	if err := p.spent.checkTOMLText(t.text); err != nil {
+		p.add(t.field, "", "%v", err)
+		return tomlPatch{}, false
+	}
 	var doc table
 	if err := toml.Unmarshal([]byte(t.text), &doc); err != nil {
 		var at *toml.DecodeError
@@ -107,6 +111,10 @@ func readTOMLPatch(t patchText, p *problems) (tomlPatch, bool) {
 		} else {
 			p.add(t.field, "", "not valid TOML: %v", err)
 		}
+		return tomlPatch{}, false
+	}
+	if err := p.spent.checkTOML(doc, 0); err != nil {
+		p.add(t.field, "", "%v", err)
 		return tomlPatch{}, false
 	}
 	version, _ := doc["version"].(int64)

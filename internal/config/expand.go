@@ -1,30 +1,54 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
+	"strings"
 
 	yaml "go.yaml.in/yaml/v4"
 )
 
-// Bounds of a file once its aliases are resolved, so that a small file cannot
-// grow without end.
+// Limits of a file together with the patches in it, with aliases resolved.
 const (
-	maxNodes = 100_000
-	maxDepth = 100
+	maxNodes     = 100_000
+	maxExpanded  = 8 << 20 // bytes of keys and values
+	maxDepth     = 100
+	maxTOMLKeys  = 10_000
+	maxTOMLPaths = 1 << 20 // bytes of keys, each with the names of its tables
+	maxPatchOps  = 1000
 )
+
+// spent is how much of each limit has been used. Patches share it with their file, or each of a
+// thousand patches could use it all.
+type spent struct{ nodes, bytes, tomlKeys, tomlPaths, patchOps int }
+
+func (s *spent) checkYAML(at position) error {
+	switch {
+	case s.nodes > maxNodes:
+		return &yamlError{at, fmt.Sprintf("too large once its aliases are resolved: more than %d YAML nodes", maxNodes)}
+	case s.bytes > maxExpanded:
+		return &yamlError{at, fmt.Sprintf("too large once its aliases are resolved: more than %d MiB", maxExpanded>>20)}
+	}
+	return nil
+}
 
 // expand copies a tree with aliases replaced by what they stand for and merge
 // keys ("<<") by the keys they bring. It keeps positions and drops comments.
-func expand(n *yaml.Node, budget *int, depth int) (*yaml.Node, error) {
+func (s *spent) expand(n *yaml.Node, depth int) (*yaml.Node, error) {
 	if n.Kind == yaml.AliasNode {
 		n = n.Alias
 	}
-	if *budget--; *budget < 0 || depth > maxDepth {
-		return nil, &yamlError{position{n.Line, n.Column}, "too deep, or too large once its aliases are resolved"}
+	at := position{n.Line, n.Column}
+	if depth > maxDepth {
+		return nil, &yamlError{at, fmt.Sprintf("too deep: more than %d levels", maxDepth)}
+	}
+	s.nodes, s.bytes = s.nodes+1, s.bytes+len(n.Value)+len(n.Tag)+2*depth
+	if err := s.checkYAML(at); err != nil {
+		return nil, err
 	}
 	out := &yaml.Node{Kind: n.Kind, Style: n.Style, Tag: n.Tag, Value: n.Value, Line: n.Line, Column: n.Column}
 	for _, child := range n.Content {
-		c, err := expand(child, budget, depth+1)
+		c, err := s.expand(child, depth+1)
 		if err != nil {
 			return nil, err
 		}
@@ -34,6 +58,37 @@ func expand(n *yaml.Node, budget *int, depth int) (*yaml.Node, error) {
 		return out, nil
 	}
 	return out, mergeKeys(out)
+}
+
+// checkTOMLText runs before the parser, whose time is quadratic in the number of keys. It
+// counts the characters that can begin one, wherever they are.
+func (s *spent) checkTOMLText(text string) error {
+	for _, mark := range []string{".", "=", "[", "{"} {
+		s.tomlKeys += strings.Count(text, mark)
+	}
+	if s.tomlKeys > maxTOMLKeys {
+		return fmt.Errorf("too large: more than %d keys, tables and dots", maxTOMLKeys)
+	}
+	return nil
+}
+
+// checkTOML runs before the encoder, which repeats a table's whole name for each table in it.
+func (s *spent) checkTOML(value any, path int) error {
+	if s.tomlPaths += path; s.tomlPaths > maxTOMLPaths {
+		return fmt.Errorf("too large: the full names of its keys take more than %d MiB", maxTOMLPaths>>20)
+	}
+	var err error
+	switch value := value.(type) {
+	case table:
+		for key, v := range value {
+			err = cmp.Or(err, s.checkTOML(v, path+len(key)+1))
+		}
+	case []any:
+		for _, v := range value {
+			err = cmp.Or(err, s.checkTOML(v, path))
+		}
+	}
+	return err
 }
 
 // mergeKeys resolves "<<" in a mapping: its own keys win, then earlier sources.

@@ -114,7 +114,7 @@ func nodeMask(c *Cluster, v6 bool) (bits int, ok bool) {
 		}
 	}
 	for _, doc := range c.Patches.Kubeadm {
-		roots, err := parseYAML([]byte(doc))
+		roots, err := new(spent).parseYAML([]byte(doc))
 		if err != nil || len(roots) != 1 {
 			return 0, false
 		}

@@ -33,6 +33,9 @@ func FuzzParse(f *testing.F) {
 		data, _ := fs.ReadFile(configs.Examples, file)
 		f.Add(data)
 	}
+	for _, bomb := range bombs() {
+		f.Add([]byte(bomb.file))
+	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		c, err := Parse("f", data, Flags{}, testOptions())
 		if err == nil {

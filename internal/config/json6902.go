@@ -19,13 +19,17 @@ var operationNames = []string{"add", "remove", "replace", "move", "copy", "test"
 
 // readOperations parses an RFC 6902 patch, written as JSON or YAML.
 func readOperations(t patchText, p *problems) (ops []operation, ok bool) {
-	roots, err := parseYAML([]byte(t.text))
+	roots, err := p.spent.parseYAML([]byte(t.text))
 	switch {
 	case err != nil:
 		p.add(t.field, "", "in the patch: %v", err)
 		return nil, false
 	case len(roots) != 1 || roots[0].Kind != yaml.SequenceNode:
 		p.add(t.field, `write it as [{"op": "add", "path": "/a/b", "value": "c"}]`, "the patch must be one list of operations")
+		return nil, false
+	}
+	if p.spent.patchOps += len(roots[0].Content); p.spent.patchOps > maxPatchOps {
+		p.add(t.field, "", "too large: JSON patches have more than %d operations", maxPatchOps)
 		return nil, false
 	}
 	for _, n := range roots[0].Content {

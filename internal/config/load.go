@@ -92,7 +92,7 @@ func readRoot(data []byte, p *problems, begin, single string) (*yaml.Node, bool)
 		p.add("", "", "the file is not UTF-8 text")
 		return nil, false
 	}
-	roots, err := parseYAML(data)
+	roots, err := p.spent.parseYAML(data)
 	var syntax *yamlError
 	switch {
 	case errors.As(err, &syntax):

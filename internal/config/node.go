@@ -1,20 +1,21 @@
 package config
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
-	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
+	"github.com/kluster-project/kluster/internal/limit"
 )
 
 // resolveNode checks one entry of nodes; its role and name come later.
 func resolveNode(w *wish, spec v1alpha1.Node, field string, o Options, p *problems) Node {
 	checkLabels(spec.Labels, field+".labels", p)
-	checkEnv(spec.Env, field+".env", p)
+	checkEnv(w, spec.Env, field+".env", p)
 	return Node{
 		Image:  spec.Image,
 		Labels: spec.Labels,
@@ -45,10 +46,13 @@ func reason(errs []string) string {
 	return first
 }
 
-func checkEnv(env map[string]string, field string, p *problems) {
+func checkEnv(w *wish, env map[string]string, field string, p *problems) {
 	for _, key := range slices.Sorted(maps.Keys(env)) {
 		if errs := validation.IsEnvVarName(key); len(errs) > 0 {
 			p.add(item(field, key), "", "%q is not an environment variable's name", shorten(key))
+		}
+		if strings.ContainsAny(key, ".-") {
+			w.notes = append(w.notes, fmt.Sprintf("%s: systemd does not pass names with \".\" or \"-\" to services", item(field, key)))
 		}
 		if strings.ContainsAny(env[key], "\x00\n") {
 			p.add(item(field, key), "", "the value must be one line")
@@ -95,7 +99,7 @@ func cpus(written, field string, p *problems) float64 {
 	if written == "" {
 		return 0
 	}
-	q, err := resource.ParseQuantity(written)
+	q, err := limit.Quantity(written)
 	n := q.AsApproximateFloat64()
 	switch {
 	case err != nil:
@@ -110,7 +114,7 @@ func memory(written, field string, p *problems) int64 {
 	if written == "" {
 		return 0
 	}
-	q, err := resource.ParseQuantity(written)
+	q, err := limit.Quantity(written)
 	n := q.Value()
 	switch {
 	case err != nil:

@@ -98,7 +98,7 @@ type patchText struct{ field, text string }
 func kubeadmPatches(texts []patchText, p *problems) []string {
 	var docs []kubePatch
 	for _, t := range texts {
-		roots, err := parseYAML([]byte(t.text))
+		roots, err := p.spent.parseYAML([]byte(t.text))
 		if err != nil {
 			p.add(t.field, "", "in the patch: %v", err)
 			continue
@@ -108,6 +108,9 @@ func kubeadmPatches(texts []patchText, p *problems) []string {
 				docs = append(docs, doc)
 			}
 		}
+	}
+	if p.spent.checkYAML(position{}) != nil { // encoding is the expensive part
+		return nil
 	}
 	var out []string
 	for _, doc := range newestOnly(docs, func(d kubePatch) (string, int) { return d.kind, d.age }) {
@@ -148,7 +151,7 @@ func numbered[S ~string](list []S, field string) []patchText {
 // typedPatch gives a document the kind that its field stands for, unless it
 // names one; "" when it cannot be read, which is noted.
 func typedPatch(written, kind, field string, p *problems) string {
-	roots, err := parseYAML([]byte(written))
+	roots, err := p.spent.parseYAML([]byte(written))
 	switch {
 	case err != nil:
 		p.add(field, "", "in the patch: %v", err)

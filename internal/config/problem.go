@@ -69,6 +69,7 @@ type problems struct {
 	// flags are what gave fields that are not from the file, by the field.
 	flags map[string]string
 	list  []Problem
+	spent spent
 	// failed is an error that is not the configuration's fault, such as a failed download.
 	failed error
 }

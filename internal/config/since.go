@@ -42,7 +42,7 @@ func usesV1beta4(c *Cluster) string {
 		docs = append(docs, n.Patches.Kubeadm...)
 	}
 	for _, doc := range docs {
-		roots, err := parseYAML([]byte(doc))
+		roots, err := new(spent).parseYAML([]byte(doc))
 		if err != nil || len(roots) != 1 {
 			continue // which has been said
 		}

@@ -25,9 +25,11 @@ func (e *yamlError) Error() string {
 
 // parseYAML returns the roots of all documents that are not empty, their
 // anchors and merge keys resolved.
-func parseYAML(data []byte) ([]*yaml.Node, error) {
+func (s *spent) parseYAML(data []byte) ([]*yaml.Node, error) {
+	if err := s.checkYAML(position{}); err != nil {
+		return nil, err
+	}
 	var roots []*yaml.Node
-	budget := maxNodes
 	for d := yaml.NewDecoder(bytes.NewReader(data)); ; {
 		var doc yaml.Node
 		err := d.Decode(&doc)
@@ -40,7 +42,7 @@ func parseYAML(data []byte) ([]*yaml.Node, error) {
 		if len(doc.Content) == 0 || doc.Content[0].ShortTag() == "!!null" {
 			continue
 		}
-		root, err := expand(doc.Content[0], &budget, 0)
+		root, err := s.expand(doc.Content[0], 0)
 		if err != nil {
 			return nil, err
 		}

@@ -7,8 +7,9 @@ import (
 	"math"
 
 	"github.com/pelletier/go-toml/v2"
-	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	"sigs.k8s.io/yaml"
+
+	"github.com/kluster-project/kluster/internal/limit"
 )
 
 // tomlTree is a TOML table of which we know only what we put in: users patch
@@ -70,15 +71,11 @@ func applyJSON(base tomlTree, text string) (tomlTree, error) {
 	if err != nil {
 		return nil, err
 	}
-	patch, err := jsonpatch.DecodePatch(ops)
-	if err != nil {
-		return nil, err
-	}
 	doc, err := json.Marshal(base)
 	if err != nil {
 		return nil, err
 	}
-	if doc, err = patch.Apply(doc); err != nil {
+	if doc, err = limit.Patch(doc, ops); err != nil {
 		return nil, err
 	}
 	var out tomlTree

@@ -10,9 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"k8s.io/apimachinery/pkg/api/resource"
-
 	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/limit"
 	"github.com/kluster-project/kluster/internal/suggest"
 )
 
@@ -161,7 +160,7 @@ func checkSize(value string) error {
 
 // Size reads a number of bytes as Kubernetes writes it: "512Mi".
 func Size(value string) (int64, error) {
-	q, err := resource.ParseQuantity(value)
+	q, err := limit.Quantity(value)
 	if err != nil || q.Sign() <= 0 {
 		return 0, errors.New(`must be a number of bytes more than 0, like "512Mi"`)
 	}

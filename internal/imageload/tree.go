@@ -14,6 +14,8 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
+
+	"github.com/kluster-project/kluster/internal/limit"
 )
 
 // tree is files that hold images.
@@ -61,9 +63,13 @@ type archived struct {
 // openArchive lists what a tar file holds.
 func openArchive(ctx context.Context, file string) (*archiveTree, error) {
 	t := &archiveTree{path: file, files: map[string]archived{}, links: map[string]string{}}
-	kept := int64(0)
+	const entryCost = 512 // a tar header
+	kept, listed := int64(0), 0
 	err := t.each(ctx, func(h *tar.Header, at int64, r io.Reader) error {
 		name := path.Clean(h.Name)
+		if listed += len(h.Name) + len(h.Linkname) + entryCost; listed > maxTexts {
+			return limit.Exceeded("its list of files is larger than %d MiB", maxTexts>>20)
+		}
 		t.once = t.once || at < 0
 		switch h.Typeflag {
 		case tar.TypeSymlink:

@@ -12,6 +12,8 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/kluster-project/kluster/internal/limit"
 )
 
 // eachMember calls do with every entry of a tar stream, and reads the stream to its end.
@@ -97,7 +99,7 @@ func decompress(r *bufio.Reader) (io.ReadCloser, error) {
 	case string(head) != zstdMagic:
 		return io.NopCloser(r), nil
 	}
-	zr, err := zstd.NewReader(r)
+	zr, err := zstd.NewReader(r, zstd.WithDecoderMaxWindow(limit.ZstdWindow))
 	if err != nil {
 		return nil, err
 	}

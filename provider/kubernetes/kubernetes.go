@@ -26,6 +26,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/limit"
 	"github.com/kluster-project/kluster/internal/naming"
 	"github.com/kluster-project/kluster/internal/nodespec"
 	"github.com/kluster-project/kluster/internal/status"
@@ -102,7 +103,7 @@ func configure(opt Options) (*Provider, error) {
 	if opt.Reporter == nil {
 		opt.Reporter = status.Discard
 	}
-	size, err := resource.ParseQuantity(cmp.Or(os.Getenv(sizeVariable), "20Gi"))
+	size, err := limit.Quantity(cmp.Or(os.Getenv(sizeVariable), "20Gi"))
 	if err != nil || size.Sign() <= 0 {
 		return nil, failure.New(fmt.Sprintf("%s=%s is no size such as 20Gi", sizeVariable, os.Getenv(sizeVariable)), failure.Exit(failure.CodeUsage))
 	}
