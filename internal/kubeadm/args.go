@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -21,7 +22,7 @@ func argsOf(v any) (args []arg, ok bool) {
 		return nil, true
 	case object:
 		for _, name := range slices.Sorted(maps.Keys(v)) {
-			args = append(args, arg{name, fmt.Sprint(v[name])})
+			args = append(args, arg{name, argValue(v[name])})
 		}
 		return args, true
 	case []any:
@@ -30,15 +31,22 @@ func argsOf(v any) (args []arg, ok bool) {
 			if !isObject || str(o, "name") == "" {
 				return nil, false
 			}
-			value := ""
-			if o["value"] != nil {
-				value = fmt.Sprint(o["value"])
-			}
-			args = append(args, arg{str(o, "name"), value})
+			args = append(args, arg{str(o, "name"), argValue(o["value"])})
 		}
 		return args, true
 	}
 	return nil, false
+}
+
+// argValue writes a number from a JSON patch without an exponent: 8589934592 must stay an integer.
+func argValue(v any) string {
+	switch v := v.(type) {
+	case nil:
+		return ""
+	case float64:
+		return strconv.FormatFloat(v, 'f', -1, 64)
+	}
+	return fmt.Sprint(v)
 }
 
 // argList is v1beta4's form.

@@ -193,7 +193,7 @@ func (r *renderer) registration(n config.Node, first bool, own patches) (object,
 		return nil, err
 	}
 	if name := str(child(doc, "nodeRegistration"), "name"); name != n.Name {
-		return nil, fmt.Errorf("a patch of %s names the node %q: names are the configuration's", k, name)
+		return nil, fmt.Errorf("a patch of %s sets nodeRegistration.name to %q, but a node must have the name of its container; remove that field", k, name)
 	}
 	return doc, nil
 }

@@ -5,13 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
-	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
 	"sigs.k8s.io/yaml"
 
 	"github.com/kluster-project/kluster/internal/config"
+	"github.com/kluster-project/kluster/internal/limit"
 )
 
 // patches are one level's: the cluster's or a node's.
@@ -124,14 +125,11 @@ func applyJSON6902(p config.JSON6902, doc object) (object, error) {
 	if err != nil {
 		return nil, err
 	}
-	patch, err := jsonpatch.DecodePatch(text)
-	if err != nil {
-		return nil, err
-	}
+	seen := doc
 	if usesArgMaps(p) {
-		doc = eachArgs(doc, func(args []arg) any { return argMap(args) })
+		seen = eachArgs(doc, func(_ string, args []arg) any { return argMap(args) })
 	}
-	b, err := patch.Apply(encoded(doc, json.Marshal))
+	b, err := limit.Patch(encoded(seen, json.Marshal), text)
 	if err != nil {
 		return nil, err
 	}
@@ -139,7 +137,41 @@ func applyJSON6902(p config.JSON6902, doc object) (object, error) {
 	if err := json.Unmarshal(b, &out); err != nil {
 		return nil, fmt.Errorf("the patched document: %w", err)
 	}
-	return eachArgs(out, func(args []arg) any { return argList(args) }), nil
+	before := argsIn(doc)
+	return eachArgs(out, func(at string, args []arg) any {
+		if usesArgMaps(p) {
+			args = withRepeated(args, before[at])
+		}
+		return argList(args)
+	}), nil
+}
+
+// withRepeated puts back the values of repeated flags that a map could not hold, unless the patch
+// has changed or removed the flag.
+func withRepeated(patched, before []arg) []arg {
+	var all []arg
+	for _, a := range patched {
+		if last, had := valueOf(before, a.name); had && last == a.value {
+			all = append(all, named(before, a.name)...)
+		} else {
+			all = append(all, a)
+		}
+	}
+	return all
+}
+
+func named(args []arg, name string) []arg {
+	return slices.DeleteFunc(slices.Clone(args), func(a arg) bool { return a.name != name })
+}
+
+// argsIn returns the lists of flags in a document, by their paths.
+func argsIn(doc object) map[string][]arg {
+	found := map[string][]arg{}
+	eachArgs(doc, func(at string, args []arg) any {
+		found[at] = args
+		return nil
+	})
+	return found
 }
 
 func usesArgMaps(p config.JSON6902) bool {
@@ -147,22 +179,22 @@ func usesArgMaps(p config.JSON6902) bool {
 }
 
 // eachArgs gives o with every list of flags replaced by what f makes of it.
-func eachArgs(o object, f func([]arg) any) object {
+func eachArgs(o object, f func(path string, args []arg) any) object {
 	o = clone(o)
-	walkArgs(o, f)
+	walkArgs(o, "", f)
 	return o
 }
 
-func walkArgs(o object, f func([]arg) any) {
+func walkArgs(o object, path string, f func(path string, args []arg) any) {
 	for key, v := range o {
 		if argLists[key] {
 			if args, ok := argsOf(v); ok {
-				o[key] = f(args)
+				o[key] = f(path+key, args)
 			}
 			continue
 		}
 		if sub, ok := v.(object); ok {
-			walkArgs(sub, f)
+			walkArgs(sub, path+key+".", f)
 		}
 	}
 }

@@ -62,6 +62,15 @@ func TestJSON6902(t *testing.T) {
 	tests := []struct{ name, version, doc, patch, want string }{
 		{"a list in v1beta4", v1beta4, "{extraArgs: []}", "[{op: add, path: /extraArgs/-, value: {name: a, value: b}}]", "{extraArgs: [{name: a, value: b}]}"},
 		{"a map in v1beta3", v1beta3, "{x: {extraArgs: [{name: z, value: w}]}}", `[{"op": "add", "path": "/x/extraArgs/a", "value": "b"}]`, "{x: {extraArgs: [{name: a, value: b}, {name: z, value: w}]}}"},
+		{
+			"a repeated flag survives v1beta3", v1beta3, "{extraArgs: [{name: a, value: '2'}, {name: a, value: '1'}]}", "[{op: add, path: /x, value: z}]",
+			"{x: z, extraArgs: [{name: a, value: '2'}, {name: a, value: '1'}]}",
+		},
+		{
+			"or is replaced whole", v1beta3, "{extraArgs: [{name: a, value: '2'}, {name: a, value: '1'}]}", "[{op: replace, path: /extraArgs/a, value: '3'}]",
+			"{extraArgs: [{name: a, value: '3'}]}",
+		},
+		{"a large number", v1beta3, "{extraArgs: []}", "[{op: add, path: /extraArgs/a, value: 8589934592}]", "{extraArgs: [{name: a, value: '8589934592'}]}"},
 		{"other lists", v1beta4, "{certSANs: [a]}", "- op: add\n  path: /certSANs/-\n  value: b\n", "{certSANs: [a, b]}"},
 	}
 	for _, tt := range tests {
@@ -140,7 +149,7 @@ func TestRenderErrors(t *testing.T) {
 		{"broken patch", patch("kind: [\n"), "kubeadm patch 1"},
 		{"no kind", patch("a: b\n"), "has no kind"},
 		{"unknown kind", patch("kind: Pod\n"), "kind Pod is none of"},
-		{"node name", patch("kind: JoinConfiguration\nnodeRegistration: {name: x}\n"), `node demo-worker-1: a patch of JoinConfiguration names the node "x"`},
+		{"node name", patch("kind: JoinConfiguration\nnodeRegistration: {name: x}\n"), `node demo-worker-1: a patch of JoinConfiguration sets nodeRegistration.name to "x"`},
 		{"JSON 6902 that does not apply", func(in *Input) {
 			in.Cluster.Patches.KubeadmJSON6902 = []config.JSON6902{{Kind: "KubeletConfiguration", Patch: "- {op: remove, path: /nothing}"}}
 		}, "JSON 6902 patch 1, of KubeletConfiguration"},
@@ -230,4 +239,14 @@ func parse(t *testing.T, text string) object {
 		t.Fatal(err)
 	}
 	return o
+}
+
+func TestRepeatedFlagNeedsV1beta4(t *testing.T) {
+	doc := parse(t, "{apiServer: {extraArgs: [{name: a, value: '1'}, {name: a, value: '2'}]}}")
+	for api, refused := range map[string]bool{v1beta3: true, v1beta4: false} {
+		r := &renderer{release: release{api: api}}
+		if _, err := r.patched(clusterKind, doc, patches{}); (err != nil) != refused {
+			t.Errorf("%s: %v", api, err)
+		}
+	}
 }

@@ -79,7 +79,10 @@ func (r *renderer) patched(k kind, doc object, node patches) (object, error) {
 	if err != nil {
 		return nil, err
 	}
-	return node.apply(k, doc)
+	if doc, err = node.apply(k, doc); err != nil {
+		return nil, err
+	}
+	return doc, r.checkRepeated(k, doc)
 }
 
 // node renders one node.

@@ -1,6 +1,10 @@
 package kubeadm
 
-import "maps"
+import (
+	"fmt"
+	"maps"
+	"slices"
+)
 
 // Versions of kubeadm's own configuration.
 const (
@@ -16,12 +20,28 @@ func (r *renderer) document(k kind, o object) object {
 		return o
 	}
 	o["apiVersion"] = "kubeadm.k8s.io/" + v1beta3
-	o = eachArgs(o, func(args []arg) any { return argMap(args) })
+	o = eachArgs(o, func(_ string, args []arg) any { return argMap(args) })
 	older(o)
 	if k == clusterKind && r.tuned() {
 		ensure(o, "apiServer")["timeoutForControlPlane"] = noTimeout
 	}
 	return o
+}
+
+// checkRepeated refuses a repeated flag where kubeadm reads flags as a map and would keep only one value.
+func (r *renderer) checkRepeated(k kind, doc object) error {
+	if _, converted := inV1beta3[k]; !converted || r.release.api != v1beta3 {
+		return nil
+	}
+	lists := argsIn(doc)
+	for _, path := range slices.Sorted(maps.Keys(lists)) {
+		for _, a := range lists[path] {
+			if len(slices.Compact(named(lists[path], a.name))) > 1 {
+				return fmt.Errorf("%s.%s repeats the flag %s, which needs Kubernetes v1.31 or newer", k, path, a.name)
+			}
+		}
+	}
+	return nil
 }
 
 // inV1beta3 put what v1beta4 says otherwise, or alone, where v1beta3 has it.
