@@ -49,6 +49,8 @@ type Input struct {
 	EncryptionKey []byte
 	// Restored says that etcd begins with EtcdSnapshotFile.
 	Restored bool
+	// AwaitsVolumes keeps a restored etcd from starting until VolumesRestoredFile exists.
+	AwaitsVolumes bool
 }
 
 // Runtime is what kubeadm and the kubelet are told of a node's container runtime.

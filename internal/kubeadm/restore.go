@@ -12,6 +12,9 @@ import (
 // EtcdSnapshotFile is what the etcd of a restored control plane begins with. It lies on a volume.
 const EtcdSnapshotFile = "/var/lib/kubelet/etcd-snapshot.db"
 
+// VolumesRestoredFile appears on control planes when all nodes have their saved volumes.
+const VolumesRestoredFile = "/etc/kluster/volumes-restored"
+
 // restoreScript runs etcdutl out of the preloaded image of etcd; old images have only etcdctl.
 const restoreScript = `for tool in ` + nodespec.StoreDir + `/*/*/*/{diff,*/fs}/usr/local/bin/etcd{utl,ctl}; do
   [ -x "$tool" ] || continue
@@ -28,6 +31,9 @@ func (r *renderer) restoreEtcd(node string) [][]string {
 		"--name", node, "--initial-advertise-peer-urls", r.etcdPeer(node),
 		"--initial-cluster", r.etcdMembers(), "--initial-cluster-token", r.in.EtcdToken,
 	}}
+	if r.in.AwaitsVolumes {
+		commands = append(commands, []string{"kluster-node", "await", "file", VolumesRestoredFile})
+	}
 	// A member with data compares it with each peer's before it answers any. Those that start
 	// together wait 7 s for each other, so they start in turn.
 	if i := slices.IndexFunc(r.controls, func(n config.Node) bool { return n.Name == node }); i > 0 {

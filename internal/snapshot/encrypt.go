@@ -96,6 +96,9 @@ func (k Keys) decrypt(file *io.SectionReader) (*io.SectionReader, error) {
 	return io.NewSectionReader(plain, 0, size), nil
 }
 
+// maxWorkFactor bounds the scrypt cost that a file's header asks for: 1 GiB. kluster and age write 18.
+const maxWorkFactor = 20
+
 // lineEnds have the spaces around them that come with a pasted key, and that age refuses.
 var lineEnds = regexp.MustCompile(`\s*[\r\n]\s*`)
 
@@ -106,7 +109,11 @@ func (k Keys) identities() ([]age.Identity, error) {
 			return nil, cmp.Or(err, errNoKey)
 		}
 		only, err := age.NewScryptIdentity(phrase)
-		return []age.Identity{only}, err
+		if err != nil {
+			return nil, err
+		}
+		only.SetMaxWorkFactor(maxWorkFactor)
+		return []age.Identity{only}, nil
 	}
 	text, err := os.ReadFile(k.Identity)
 	if err != nil {

@@ -2,6 +2,8 @@ package snapshot
 
 import (
 	"archive/tar"
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +19,7 @@ import (
 	"github.com/kluster-project/kluster/internal/encode"
 	"github.com/kluster-project/kluster/internal/failure"
 	"github.com/kluster-project/kluster/internal/host"
+	"github.com/kluster-project/kluster/internal/limit"
 )
 
 // A snapshot's file is an OCI image layout as a tar archive, which age may have encrypted.
@@ -142,7 +145,7 @@ func scan(from *io.SectionReader, blobs map[v1.Hash]*io.SectionReader) (index *v
 		case name == layoutFile:
 			isLayout = true
 		case name == indexFile:
-			index, err = v1.ParseIndexManifest(io.LimitReader(files, maxDocument))
+			index, err = readIndex(files)
 		case strings.HasPrefix(name, blobFolder):
 			at, _ := from.Seek(0, io.SeekCurrent) // which only tells where it is
 			blobs[v1.Hash{Algorithm: "sha256", Hex: path.Base(name)}] = io.NewSectionReader(from, at, h.Size)
@@ -157,4 +160,12 @@ func scan(from *io.SectionReader, blobs map[v1.Hash]*io.SectionReader) (index *v
 		return nil, ErrForeign
 	}
 	return index, nil
+}
+
+func readIndex(r io.Reader) (*v1.IndexManifest, error) {
+	text, err := limit.ReadAll(r, maxDocument)
+	if err := cmp.Or(err, limit.CheckJSON(text)); err != nil {
+		return nil, err
+	}
+	return v1.ParseIndexManifest(bytes.NewReader(text))
 }

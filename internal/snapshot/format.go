@@ -89,6 +89,14 @@ type Volume struct {
 	Path string `json:"path"`
 }
 
+// Provisioners are the directories in which kluster's provisioners keep one directory per volume,
+// each with the pattern of what pods have written in a volume's directory.
+var Provisioners = map[string]string{
+	"/var/local-path-provisioner":  "*",
+	"/var/lib/csi-local/volumes":   "data/*",
+	"/var/lib/csi-local/snapshots": "data/*",
+}
+
 // Setup is the layer that machines are made from.
 type Setup struct {
 	Config config.Record `json:"config"`

@@ -12,6 +12,8 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/klauspost/compress/gzip"
 	"github.com/opencontainers/go-digest"
+
+	"github.com/kluster-project/kluster/internal/limit"
 )
 
 // Source is where the blobs of a snapshot lie. Several may be copied at once.
@@ -72,7 +74,7 @@ func readDocument(ctx context.Context, from Source, d v1.Descriptor) ([]byte, er
 	}
 	var text bytes.Buffer
 	err := copyChecked(ctx, from, Blob{d.Digest, d.Size}, &text)
-	return text.Bytes(), err
+	return text.Bytes(), cmp.Or(err, limit.CheckJSON(text.Bytes()))
 }
 
 // Close lets go of the source. A nil snapshot has none.
@@ -111,11 +113,11 @@ func (s *Snapshot) Unpack(ctx context.Context, b Blob, read func(io.Reader) erro
 	})
 }
 
-// Read is Unpack into memory.
+// Read unpacks a JSON document into memory.
 func (s *Snapshot) Read(ctx context.Context, b Blob) (data []byte, err error) {
 	err = s.Unpack(ctx, b, func(r io.Reader) (err error) {
-		data, err = io.ReadAll(r)
-		return err
+		data, err = limit.ReadAll(r, maxDocument)
+		return cmp.Or(err, limit.CheckJSON(data))
 	})
 	return data, err
 }

@@ -201,3 +201,17 @@ func TestPlaceOf(t *testing.T) {
 		}
 	}
 }
+
+func TestSetupThatExpands(t *testing.T) {
+	for says, setup := range map[string][]byte{
+		"more than 16 MiB": make([]byte, maxDocument+1),
+		"JSON objects":     []byte(`{"config":{"nodes":[` + strings.Repeat("{},", 1e5) + `{}]}}`),
+	} {
+		s, d := sample(t, "state"), NewDraft(t.TempDir())
+		t.Cleanup(func() { d.Close() })
+		s.Content.Setup = must(d.AddBytes(setup))
+		if _, err := Open(t.Context(), s.Content, &d.blobs); failure.Code(err) != failure.CodeUsage || !strings.Contains(err.Error(), says) {
+			t.Errorf("%s: %v", says, err)
+		}
+	}
+}

@@ -48,9 +48,6 @@ func (c *creation) createNode(ctx context.Context, n config.Node) (node provider
 		if node, err = c.Provider.CreateNode(ctx, spec); err != nil {
 			return err
 		}
-		if err := c.restoreVolumes(ctx, n, node); err != nil {
-			return err
-		}
 		return c.FillAndStart(ctx, node, files)
 	})
 	return node, err

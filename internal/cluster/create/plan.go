@@ -30,6 +30,7 @@ func createPlan() []steps.Step[*creation] {
 		// Artifacts and other creates may take minutes, so the create's time limit counts from here.
 		{Name: "nodes", Limit: (*creation).inTime, Run: steps.Quiet((*creation).createNodes)},
 		{Name: "control plane", Limit: (*creation).inTime, Run: steps.Quiet((*creation).waitControlPlanes)},
+		{Name: "saved volumes", After: []string{"nodes"}, When: (*creation).restoresVolumes, Limit: (*creation).inTime, Run: steps.Quiet((*creation).restoreVolumes)},
 		{Name: "API", After: []string{"nodes"}, Limit: (*creation).inTime, Run: steps.Quiet((*creation).waitAPI)},
 		{Name: "start of older kubelets", After: []string{"nodes"}, When: (*creation).hasOlderKubelets, Limit: (*creation).inTime, Run: steps.Quiet((*creation).startKubelets)},
 		{Name: "add-ons", After: []string{"API"}, Limit: (*creation).inTime, Run: steps.Quiet((*creation).installAddons)},

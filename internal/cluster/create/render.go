@@ -41,9 +41,12 @@ func (c *creation) renderNodes(context.Context) (err error) {
 		Runtimes: runtimes, CgroupVersion: c.host.CgroupVersion, Rootless: c.host.Rootless,
 		RestrictOOM: c.host.Rootless || slices.Contains(c.host.MissingCaps, "CAP_SYS_RESOURCE"),
 		HostCPUs:    seen.CPUs, HostMemory: seen.Memory,
-		CA: c.CA.CACertificate(), EtcdToken: c.Cfg.Name + "-" + rand.Text(), EncryptionKey: key, Restored: c.restores(),
+		CA: c.CA.CACertificate(), EtcdToken: c.Cfg.Name + "-" + rand.Text(), EncryptionKey: key, Restored: c.restores(), AwaitsVolumes: c.restoresVolumes(),
 	})
-	return err
+	if err != nil {
+		return &cluster.InputError{Err: err}
+	}
+	return nil
 }
 
 // apiNames are the further names the API is reached by.

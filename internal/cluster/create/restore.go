@@ -9,10 +9,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/images"
-	"github.com/kluster-project/kluster/internal/config"
 	"github.com/kluster-project/kluster/internal/kubeadm"
 	"github.com/kluster-project/kluster/internal/nodespec"
 	"github.com/kluster-project/kluster/internal/snapshot"
@@ -36,9 +36,6 @@ type restoration struct {
 func (c *creation) restores() bool { return c.opt.From != nil }
 
 func (r *restoration) close() (err error) {
-	if r.db != nil {
-		err = r.db.Close()
-	}
 	for _, h := range r.helpers {
 		err = errors.Join(err, h.Remove())
 	}
@@ -85,18 +82,21 @@ func (c *creation) forgetSavedImage(ctx context.Context) {
 }
 
 func (c *creation) readEtcd(ctx context.Context) error {
-	data, err := c.opt.From.Read(ctx, c.opt.From.Content.Etcd)
-	if err == nil {
-		c.restored.db, err = etcddb.Open(data, c.CacheDir)
-	}
-	return err
+	return c.opt.From.Unpack(ctx, c.opt.From.Content.Etcd, func(r io.Reader) (err error) {
+		c.restored.db, err = etcddb.Open(r, c.CacheDir)
+		return err
+	})
 }
 
 // relocateObjects fits the saved objects to the machines that are about to be made.
 func (c *creation) relocateObjects(context.Context) (err error) {
 	r := &c.restored
 	r.move = relocate.New(c.oldPlace(), c.newPlace())
+	if err := c.checkVolumes(); err != nil {
+		return err
+	}
 	if r.db.Entries, err = r.move.Apply(r.db.Entries); err == nil {
+		r.db.Bump(time.Now())
 		r.etcd, err = r.db.Encode()
 	}
 	return err
@@ -132,23 +132,4 @@ func (c *creation) withSavedFiles(files []nodespec.File) []nodespec.File {
 		files[i].Data = c.opt.From.Setup.Encryption
 	}
 	return append(files, nodespec.File{Path: kubeadm.EtcdSnapshotFile, Mode: 0o600, Data: c.restored.etcd})
-}
-
-// restoreVolumes gives a node that has not started the volumes of those whose heir it is.
-func (c *creation) restoreVolumes(ctx context.Context, n config.Node, machine provider.Node) error {
-	if !c.restores() {
-		return nil
-	}
-	for _, v := range c.opt.From.Content.Volumes {
-		if c.restored.move.Heirs[v.Node].Name != n.Name {
-			continue
-		}
-		if m, at := mountOf(n, v.Path); at != "" {
-			return &cluster.InputError{Err: fmt.Errorf("the mount of %s is in the way: node %s gets %s from the snapshot", m.HostPath, n.Name, v.Path)}
-		}
-		if err := c.opt.From.Unpack(ctx, v.Blob, func(r io.Reader) error { return c.Provider.CopyTo(ctx, machine.ID, "/", r) }); err != nil {
-			return fmt.Errorf("restoring %s: %w", v.Path, err)
-		}
-	}
-	return nil
 }

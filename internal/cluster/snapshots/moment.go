@@ -1,6 +1,7 @@
 package snapshots
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -87,11 +88,10 @@ func (s *saving) copyEtcd(ctx context.Context, n cluster.Member) error {
 
 // packMoment makes layers of what takeMoment has copied.
 func (s *saving) packMoment(ctx context.Context) error {
-	db, err := etcddb.Open(s.etcd, s.CacheDir)
+	db, err := etcddb.Open(bytes.NewReader(s.etcd), s.CacheDir)
 	if err != nil {
 		return err
 	}
-	defer db.Close()
 	nodes, err := relocate.Nodes(db.Entries)
 	if err != nil {
 		return err

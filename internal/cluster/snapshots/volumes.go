@@ -18,14 +18,6 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// provisioners are the folders where those of kluster keep a folder for each volume, with the
-// pattern of what pods have written in such a folder.
-var provisioners = map[string]string{
-	"/var/local-path-provisioner":  "*",
-	"/var/lib/csi-local/volumes":   "data/*",
-	"/var/lib/csi-local/snapshots": "data/*",
-}
-
 // volume is a folder of a node on its way into a layer.
 type volume struct {
 	node    cluster.Member
@@ -39,7 +31,7 @@ const listFolders = `for dir; do [ ! -d "$dir" ] || find "$dir" -mindepth 1 -max
 func (s *saving) findVolumes(ctx context.Context) error {
 	for _, n := range s.running {
 		var out strings.Builder
-		if err := s.RunScript(ctx, n.ID, listFolders, provider.Command{Args: slices.Sorted(maps.Keys(provisioners)), Stdout: &out}); err != nil {
+		if err := s.RunScript(ctx, n.ID, listFolders, provider.Command{Args: slices.Sorted(maps.Keys(snapshot.Provisioners)), Stdout: &out}); err != nil {
 			return fmt.Errorf("listing the volumes of %s: %w", n.Name, err)
 		}
 		recorded := s.setup.Config.Nodes
@@ -58,6 +50,7 @@ func (s *saving) findVolumes(ctx context.Context) error {
 
 // tarCommand packs the same files into the same bytes, wherever and whenever it runs.
 const tarCommand = `tar --create --blocking-factor=128 --sort=name --numeric-owner --xattrs --format=posix ` +
+	`--sparse --sparse-version=0.0 ` + // later versions put the PID into file names
 	`--pax-option=exthdr.name=%d/PaxHeaders/%f,delete=atime,delete=ctime`
 
 // copyVolume does not compress, since pods wait meanwhile.
@@ -68,7 +61,7 @@ func (s *saving) copyVolume(ctx context.Context, v *volume) (err error) {
 	script, args := tarCommand+` -C / "$@"`, []string{v.path[1:]}
 	if !s.opt.Volumes {
 		script += ` || [ $? = 1 ]` // which says that a folder has changed meanwhile
-		args = slices.Insert(args, 0, "--exclude="+path.Join(args[0], provisioners[path.Dir(v.path)]))
+		args = slices.Insert(args, 0, "--exclude="+path.Join(args[0], snapshot.Provisioners[path.Dir(v.path)]))
 	}
 	if err := s.RunScript(ctx, v.node.ID, script, provider.Command{Args: args, Stdout: v.archive}); err != nil {
 		return fmt.Errorf("copying %s of %s: %w", v.path, v.node.Name, err)

@@ -8,9 +8,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
-	"os"
 	"slices"
+	"time"
 
 	bolt "go.etcd.io/bbolt"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -37,64 +38,90 @@ type Entry struct {
 	revision, rest []byte
 }
 
-// DB is an open snapshot.
+// DB is the content of a snapshot.
 type DB struct {
 	// Revision is that of the last write.
 	Revision int64
 	// Entries are in the order of their last writes. Change or remove some, then call Encode.
 	Entries []*Entry
-	db      *bolt.DB
-	file    *os.File
+
+	others         map[string][]pair // all buckets but keyBucket
+	dir            string
+	size, pageSize int64
 }
 
-// Open reads a snapshot, by way of a nameless file on the disk of dir.
-func Open(data []byte, dir string) (*DB, error) {
-	end := max(0, len(data)-sha256.Size)
-	if sum := sha256.Sum256(data[:end]); !bytes.Equal(sum[:], data[end:]) {
-		return nil, errors.New("etcd's snapshot does not match its checksum")
-	}
-	f, err := host.Scratch(dir)
-	if err != nil {
-		return nil, err
-	}
-	d := &DB{file: f}
-	if _, err = f.Write(data[:end]); err == nil {
-		open := func(string, int, os.FileMode) (*os.File, error) { return f, nil }
-		d.db, err = bolt.Open(f.Name(), 0o600, &bolt.Options{NoSync: true, NoFreelistSync: true, OpenFile: open})
-	}
-	if err != nil {
-		f.Close()
-		return nil, fmt.Errorf("opening etcd's snapshot: %w", err)
-	}
-	if err := d.db.View(d.read); err != nil {
-		return nil, errors.Join(fmt.Errorf("reading etcd's snapshot: %w", err), d.Close())
-	}
-	return d, nil
-}
+type pair struct{ key, value []byte }
 
-// Close removes the file.
-func (d *DB) Close() error { return d.db.Close() }
-
-func (d *DB) read(tx *bolt.Tx) error {
-	writes, meta := tx.Bucket([]byte(keyBucket)), tx.Bucket([]byte(metaBucket))
-	if writes == nil || meta == nil {
-		return errors.New("it lacks etcd's buckets")
-	}
-	d.reach(meta.Get([]byte(compactedKeys[0])))
-	latest := map[string]*Entry{}
-	err := writes.ForEach(func(revision, message []byte) error {
-		e, err := decode(bytes.Clone(revision), bytes.Clone(message))
+// reader returns the transaction that reads the database in f.
+func (d *DB) reader(f io.ReaderAt) func(*bolt.Tx) error {
+	return func(tx *bolt.Tx) error {
+		seen, left := map[uint64]bool{}, d.size
+		if err := d.checkTree(f, uint64(tx.Cursor().Bucket().Root()), seen); err != nil {
+			return err
+		}
+		err := tx.ForEach(func(name []byte, b *bolt.Bucket) error {
+			if len(name) > bolt.MaxKeySize {
+				return errors.New("a bucket has an invalid name")
+			}
+			if b.Root() != 0 { // a small bucket is stored in its parent's page
+				if err := d.checkTree(f, uint64(b.Root()), seen); err != nil {
+					return err
+				}
+			}
+			d.others[string(name)] = nil
+			return b.ForEach(func(key, value []byte) error {
+				if left -= int64(len(key) + len(value)); left < 0 {
+					return errors.New("its entries are larger than the file")
+				}
+				d.others[string(name)] = append(d.others[string(name)], pair{bytes.Clone(key), bytes.Clone(value)})
+				return nil
+			})
+		})
 		if err != nil {
 			return err
 		}
-		d.reach(revision)
-		if latest[e.Key] = e; len(revision) > revisionSize {
+		return d.takeEntries()
+	}
+}
+
+// takeEntries keeps the latest write of each key.
+func (d *DB) takeEntries() error {
+	writes, hasKeys := d.others[keyBucket]
+	meta, hasMeta := d.others[metaBucket]
+	if !hasKeys || !hasMeta {
+		return errors.New("it lacks etcd's buckets")
+	}
+	delete(d.others, keyBucket)
+	for _, p := range meta {
+		if string(p.key) == compactedKeys[0] {
+			d.reach(p.value)
+		}
+	}
+	latest := map[string]*Entry{}
+	for _, w := range writes {
+		e, err := decode(w.key, w.value)
+		if err != nil {
+			return err
+		}
+		d.reach(w.key)
+		if latest[e.Key] = e; len(w.key) > revisionSize {
 			delete(latest, e.Key)
 		}
-		return nil
-	})
+	}
 	d.Entries = slices.SortedFunc(maps.Values(latest), func(a, b *Entry) int { return bytes.Compare(a.revision, b.revision) })
-	return err
+	return nil
+}
+
+// Bump moves Revision past every revision that a client can have seen, so that its watch gets 410 Gone
+// instead of missing changes. A fixed bump would repeat revisions when a snapshot is restored twice.
+// The time in microseconds does not, and is exact as a JSON number.
+func (d *DB) Bump(now time.Time) {
+	const etcdAdvice = 1_000_000_000 // for a host whose clock is behind that of the last restore
+	if now.UnixMicro() > d.Revision {
+		d.Revision = now.UnixMicro()
+	} else {
+		d.Revision += etcdAdvice
+	}
 }
 
 func (d *DB) reach(revision []byte) {
@@ -129,24 +156,41 @@ func (e *Entry) encode() []byte {
 	return protowire.AppendBytes(protowire.AppendTag(message, valueField, protowire.BytesType), e.Value)
 }
 
-// Encode gives a snapshot of Entries. Each keeps its revision, and history is compacted.
+// Encode returns a snapshot of Entries. Each keeps its revision, and history is compacted up to Revision.
 func (d *DB) Encode() ([]byte, error) {
-	if err := d.db.Update(d.write); err != nil {
+	f, err := host.Scratch(d.dir)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	var data []byte
+	err = withBolt(f, false, func(db *bolt.DB) error {
+		if err := db.Update(d.write); err != nil {
+			return err
+		}
+		return db.View(func(tx *bolt.Tx) error {
+			out := bytes.NewBuffer(make([]byte, 0, tx.Size()+sha256.Size))
+			_, err := tx.WriteTo(out)
+			data = out.Bytes()
+			return err
+		})
+	})
+	if err != nil {
 		return nil, fmt.Errorf("writing etcd's snapshot: %w", err)
 	}
-	var data []byte
-	err := d.db.View(func(tx *bolt.Tx) error {
-		data = make([]byte, tx.Size(), tx.Size()+sha256.Size)
-		_, err := d.file.ReadAt(data, 0)
-		return err
-	})
 	sum := sha256.Sum256(data)
-	return append(data, sum[:]...), err
+	return append(data, sum[:]...), nil
 }
 
 func (d *DB) write(tx *bolt.Tx) error {
-	if err := tx.DeleteBucket([]byte(keyBucket)); err != nil {
-		return err
+	for name, pairs := range d.others {
+		bucket, err := tx.CreateBucket([]byte(name))
+		for i := 0; err == nil && i < len(pairs); i++ {
+			err = bucket.Put(pairs[i].key, pairs[i].value)
+		}
+		if err != nil {
+			return err
+		}
 	}
 	writes, err := tx.CreateBucket([]byte(keyBucket))
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/kubernetes/scheme"
@@ -46,6 +47,8 @@ type Move struct {
 	Heirs map[string]Node
 	// gone are old nodes without a successor: their heirs get their volumes, and no more.
 	gone sets.Set[string]
+	// shared are names of old nodes that other objects have too.
+	shared sets.Set[string]
 	// Ready are the pods that were so, and must start again. Serving were ready behind a Service.
 	Ready, Serving sets.Set[types.UID]
 }
@@ -72,6 +75,7 @@ func New(from, to Place) *Move {
 
 // Apply gives the entries that the new cluster begins with.
 func (m *Move) Apply(entries []*etcddb.Entry) ([]*etcddb.Entry, error) {
+	m.findShared(entries)
 	var kept []*etcddb.Entry
 	for _, e := range entries {
 		keep, err := m.entry(e)
@@ -105,15 +109,44 @@ func (m *Move) entry(e *etcddb.Entry) (keep bool, err error) {
 		}
 	}
 	if !r.data {
-		if m.gone.Has(path.Base(e.Key)) {
-			return false, nil // its heir has an object of its own
+		shared := m.shared
+		if _, named := m.Heirs[path.Base(e.Key)]; named && isPerNode(e) {
+			if m.gone.Has(path.Base(e.Key)) {
+				return false, nil // its heir has an object of its own
+			}
+			shared = nil
 		}
-		e.Key, text = m.key(e.Key), m.translate(text)
+		e.Key, text = m.key(e.Key, shared), m.translate(text, shared)
 	}
 	if !bytes.Equal(text, before) {
 		e.Value = text
 	}
 	return true, nil
+}
+
+// isPerNode reports whether an object describes a node: its kind does, or a Node owns it.
+func isPerNode(e *etcddb.Entry) bool {
+	if ruleOf(e.Key).perNode {
+		return true
+	}
+	var o metav1.PartialObjectMetadata
+	text, err := jsonOf(e.Value)
+	return err == nil && json.Unmarshal(text, &o) == nil &&
+		slices.ContainsFunc(o.OwnerReferences, func(r metav1.OwnerReference) bool { return r.Kind == "Node" })
+}
+
+// findShared finds the objects that are merely named like a node. They keep their names. A custom
+// resource may describe a node without saying so, and follows one that has a successor.
+func (m *Move) findShared(entries []*etcddb.Entry) {
+	m.shared = sets.New[string]()
+	for _, e := range entries {
+		name := path.Base(e.Key)
+		group, _, _ := strings.Cut(strings.TrimPrefix(e.Key, root), "/")
+		follows := strings.Contains(group, ".") && !m.gone.Has(name)
+		if _, named := m.Heirs[name]; named && !follows && !ruleOf(e.Key).drop && !isPerNode(e) {
+			m.shared.Insert(name)
+		}
+	}
 }
 
 var errEncrypted = errors.New("it is encrypted in etcd, so it cannot be fitted to new machines")

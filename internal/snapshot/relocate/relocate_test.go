@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"github.com/kluster-project/kluster/internal/nodespec"
 	"github.com/kluster-project/kluster/internal/snapshot"
 	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
@@ -79,5 +81,34 @@ func TestVolumesGoWherePodsMay(t *testing.T) {
 func TestEncryptedPodsAreRefused(t *testing.T) {
 	if _, err := Nodes([]*etcddb.Entry{{Key: root + "pods/a/b", Value: []byte("k8s:enc:aescbc:")}}); !errors.Is(err, errEncrypted) {
 		t.Error(err)
+	}
+}
+
+// old-2 has no successor, and its heir is new-2.
+func TestObjectsNamedLikeANode(t *testing.T) {
+	var entries []*etcddb.Entry
+	want := map[string]string{}
+	for _, o := range []struct{ key, value, after string }{
+		{"persistentvolumes/old-2", `{"metadata":{"name":"old-2"},"values":["old-2"],"volumeHandle":"old-2/v"}`, `{"metadata":{"name":"old-2"},"values":["new-2"],"volumeHandle":"new-2/v"}`},
+		{"persistentvolumeclaims/old-1/c", `{"namespace":"old-1","volumeName":"old-2","x/selected-node":"old-2"}`, `{"namespace":"old-1","volumeName":"old-2","x/selected-node":"new-2"}`},
+		{"namespaces/old-1", `{"name":"old-1"}`, `{"name":"old-1"}`},
+		{"example.test/things/old-2", `{"name":"old-2"}`, `{"name":"old-2"}`},
+		{"cilium.io/ciliumnodes/old-2", `{"metadata":{"ownerReferences":[{"kind":"Node","name":"old-2"}]}}`, ""},
+		{"csinodes/old-2", `{}`, ""},
+	} {
+		entries = append(entries, &etcddb.Entry{Key: root + o.key, Value: []byte(o.value)})
+		if o.after != "" {
+			want[o.key] = o.after
+		}
+	}
+	entries = append(entries, &etcddb.Entry{Key: root + "csinodes/old-1", Value: []byte(`{"name":"old-1"}`)})
+	want["csinodes/new-1"] = `{"name":"new-1"}`
+	kept, err := New(place("old", 0, 3, 1), place("new", 7, 1, 1)).Apply(entries)
+	got := map[string]string{}
+	for _, e := range kept {
+		got[strings.TrimPrefix(e.Key, root)] = string(e.Value)
+	}
+	if diff := cmp.Diff(want, got); diff != "" || err != nil {
+		t.Error(diff, err)
 	}
 }

@@ -29,6 +29,8 @@ type rule struct {
 	drop bool
 	// data is not translated: it is the user's, or history.
 	data bool
+	// perNode objects are named after a node, and are dropped with it.
+	perNode bool
 	// needed: no cluster works unless it can be read.
 	needed bool
 	// before edits an object that still has the old names; nil drops it.
@@ -43,7 +45,8 @@ var rules = []rule{
 	{key: "services/endpoints/default/kubernetes", drop: true},
 	{key: "endpointslices/default/kubernetes", drop: true},
 	{key: "volumeattachments/", drop: true},
-	{key: nodesFolder, needed: true, before: edit((*Move).node)},
+	{key: nodesFolder, perNode: true, needed: true, before: edit((*Move).node)},
+	{key: "csinodes/", perNode: true},
 	{key: "pods/", needed: true, before: edit((*Move).pod)},
 	{key: "persistentvolumes/", needed: true},
 	{key: "leases/", before: edit((*Move).lease)},

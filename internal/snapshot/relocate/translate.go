@@ -3,20 +3,31 @@ package relocate
 import (
 	"bytes"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
+
+	"k8s.io/apimachinery/pkg/util/sets"
 )
 
 // translate replaces names of old nodes and addresses of their network, where one is a whole
 // string of a JSON text, or begins one before a slash ("NODE/volume", "ADDRESS/24"). So
-// selectors, affinities and custom resources follow, in templates and in their pods alike.
-func (m *Move) translate(text []byte) []byte {
+// selectors, affinities and custom resources follow, in templates and in their pods alike. A shared
+// name is replaced only in fields that refer to nodes.
+func (m *Move) translate(text []byte, shared sets.Set[string]) []byte {
 	text = bytes.ReplaceAll(text, apiVariable(m.from), apiVariable(m.to))
 	parts := bytes.Split(text, []byte(`"`))
+	var field []byte // the last key so far
 	for i, part := range parts {
+		if i > 0 && bytes.HasPrefix(part, []byte(":")) {
+			field = parts[i-1]
+		}
 		end := bytes.IndexAny(part, `/\`) // a backslash ends a string of JSON in an annotation
 		if end < 0 {
 			end = len(part)
+		}
+		if shared.Has(string(part[:end])) && !nodeField.Match(field) {
+			continue
 		}
 		if now, ok := m.word(string(part[:end])); ok {
 			parts[i] = append([]byte(now), part[end:]...)
@@ -25,6 +36,9 @@ func (m *Move) translate(text []byte) []byte {
 	return bytes.Join(parts, []byte(`"`))
 }
 
+// nodeField matches nodeName, the hostname label, values of selectors, and csi-local's "NODE/volume".
+var nodeField = regexp.MustCompile(`(?i)node|hostname|^values|^volumeHandle`)
+
 // apiVariable is how pods such as Flannel's reach the API without a Service. The API's name is
 // replaced only there: a cluster "shop" may well have a Deployment "shop-api".
 func apiVariable(p Place) []byte {
@@ -32,10 +46,10 @@ func apiVariable(p Place) []byte {
 }
 
 // key renames an object as translate does.
-func (m *Move) key(old string) string {
+func (m *Move) key(old string, shared sets.Set[string]) string {
 	parts := strings.Split(old, "/")
 	for i, part := range parts {
-		if now, ok := m.word(part); ok {
+		if now, ok := m.word(part); ok && !shared.Has(part) {
 			parts[i] = now
 		}
 	}
