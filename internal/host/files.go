@@ -1,12 +1,14 @@
 package host
 
 import (
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/kluster-project/kluster/internal/failure"
 )
@@ -18,25 +20,52 @@ func WriteWhole(name string, mode os.FileMode, write func(io.Writer) error) (err
 		return failure.With(fmt.Errorf("%s is there, and is no file", name), failure.Exit(failure.CodeUsage))
 	}
 	var f *os.File
+	var link func() error
 	target, err := Resolve(name)
+	temp := fmt.Sprintf("%s%d-%s", tempPrefix(target), os.Getpid(), rand.Text())
 	if err == nil {
-		f, err = os.CreateTemp(filepath.Dir(target), "."+filepath.Base(target)+".")
+		removeStale(target)
+		f, link, err = createHidden(temp)
 	}
 	if err != nil {
 		return failure.With(fmt.Errorf("creating %s: %w", name, err), failure.Exit(failure.CodeUsage))
 	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, os.Remove(f.Name()))
-		}
-	}()
-	if err := errors.Join(write(f), f.Chmod(mode), f.Sync(), f.Close()); err != nil {
+	defer os.Remove(temp)
+	if err = errors.Join(write(f), f.Chmod(mode), f.Sync()); err == nil {
+		err = link()
+	}
+	if err := errors.Join(err, f.Close()); err != nil {
 		return err
 	}
-	if err := os.Rename(f.Name(), target); err != nil {
+	if err := os.Rename(temp, target); err != nil {
 		return fmt.Errorf("naming what was written: %w", err)
 	}
 	return nil
+}
+
+func tempPrefix(target string) string {
+	return filepath.Join(filepath.Dir(target), "."+filepath.Base(target)+".kluster-")
+}
+
+// removeStale removes the temporary files that killed processes left while writing target.
+func removeStale(target string) {
+	dir, prefix := filepath.Split(tempPrefix(target))
+	entries, _ := os.ReadDir(cmp.Or(dir, ".")) // creating the file reports the error
+	for _, e := range entries {
+		rest, ours := strings.CutPrefix(e.Name(), prefix)
+		var pid int
+		if _, err := fmt.Sscanf(rest, "%d-", &pid); !ours || err != nil {
+			continue
+		}
+		if _, err := Started(pid); err != nil {
+			os.Remove(dir + e.Name())
+		}
+	}
+}
+
+func createNamed(name string) (f *os.File, link func() error, err error) {
+	f, err = os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	return f, func() error { return nil }, err
 }
 
 // Scratch makes a file on the disk of dir that goes when it is closed, however the process ends.
