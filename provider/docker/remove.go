@@ -8,6 +8,7 @@ import (
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/network"
 	"golang.org/x/sync/errgroup"
 
@@ -156,26 +157,33 @@ func (p *Provider) networkObjects(ctx context.Context, sel provider.Selector) ([
 	var objects []object
 	for _, n := range list {
 		objects = append(objects, object{"network", n.Name, func(ctx context.Context) error {
-			return p.removeNetwork(ctx, n.ID)
+			return p.removeNetwork(ctx, n.ID, n.Name)
 		}})
 	}
 	return objects, nil
 }
 
-// removeNetwork first takes off containers that others put on the network:
-// the engine does not remove one that is in use.
-func (p *Provider) removeNetwork(ctx context.Context, id string) error {
-	err := p.api.NetworkRemove(ctx, id)
-	if err == nil || errdefs.IsNotFound(err) {
+// removeNetwork first disconnects other people's containers. The engine refuses to remove a network
+// with running containers, and a stopped container could never start again.
+func (p *Provider) removeNetwork(ctx context.Context, id, name string) error {
+	guests, err := p.api.ContainerList(ctx, container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("network", id), filters.Arg("network", name))})
+	if err != nil {
 		return err
 	}
-	n, inspectErr := p.api.NetworkInspect(ctx, id, network.InspectOptions{})
-	if inspectErr != nil || len(n.Containers) == 0 {
-		return err
-	}
-	for containerID := range n.Containers {
-		// What cannot be taken off shows in the removal below.
-		_ = p.api.NetworkDisconnect(ctx, id, containerID, true)
+	for _, c := range guests {
+		if c.NetworkSettings == nil {
+			continue
+		}
+		on := c.NetworkSettings.Networks
+		if end := on[name]; end != nil && end.NetworkID != "" && end.NetworkID != id {
+			continue // another network of the same name
+		}
+		// Errors show when the network is removed. Without any network, the engine
+		// would start the container on the one that it was created with.
+		if len(on) == 1 {
+			_ = p.api.NetworkConnect(ctx, network.NetworkBridge, c.ID, nil)
+		}
+		_ = p.api.NetworkDisconnect(ctx, id, c.ID, true)
 	}
 	return p.api.NetworkRemove(ctx, id)
 }

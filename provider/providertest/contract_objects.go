@@ -169,10 +169,7 @@ func (s *suite) TestConnect(t *testing.T) {
 		t.Errorf("networks are %q, want %q", got, want)
 	}
 	s.do(t, s.p.Remove(t.Context(), other.selector()))
-	if err := s.p.StartNode(t.Context(), id); err == nil {
-		t.Error("a node started on a network that has gone")
-	}
-	for range 2 {
+	for range 2 { // Remove may have disconnected it already
 		s.do(t, s.p.Abilities().Connector.Disconnect(t.Context(), id, second.Name))
 	}
 	s.do(t, s.p.StartNode(t.Context(), id))
@@ -194,8 +191,8 @@ func (s *suite) TestConnectRemade(t *testing.T) {
 	s.do(t, s.p.Abilities().Stopper.StopNode(t.Context(), id, 0))
 	s.do(t, s.p.Remove(t.Context(), other.selector()))
 	now, _ := other.network(t, "net")
-	if got := s.node(t, "a").NetworkIDs[before.Name]; got != before.ID {
-		t.Errorf("it is on the network %q, want %q, which has gone", got, before.ID)
+	if got := s.node(t, "a").NetworkIDs[before.Name]; got == now.ID {
+		t.Errorf("it is on the new network %q before it was connected", got)
 	}
 	s.do(t, s.p.Abilities().Connector.Connect(t.Context(), id, now.Name, nil))
 	s.do(t, s.p.StartNode(t.Context(), id))

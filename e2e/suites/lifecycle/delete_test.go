@@ -1,8 +1,10 @@
 package lifecycle_test
 
 import (
+	"errors"
 	"os"
 
+	"github.com/docker/docker/api/types/container"
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 	"k8s.io/client-go/tools/clientcmd"
@@ -46,6 +48,30 @@ var _ = Describe("kluster delete", harness.Short, func() {
 		Expect(e.Leftovers(ctx, name)).NotTo(BeEmpty(), "the network and the volumes")
 		k.Must(ctx, "delete", name)
 		expectNothingLeft(ctx, k, name)
+	})
+
+	It("refuses commands on a stopped cluster at once, and leaves the user's containers on its network working", func(ctx SpecContext) {
+		k, e := harness.New(), engine(ctx)
+		name := named(k, "guests")
+		k.Create(ctx, name, "--nodes", "1")
+		node, err := e.API.ContainerInspect(ctx, name+"-lb")
+		Expect(err).NotTo(HaveOccurred())
+		guests := []string{harness.Name("running"), harness.Name("stopped"), harness.Name("new")}
+		for _, guest := range guests {
+			config := &container.Config{Image: node.Image, Entrypoint: []string{"sleep", "infinity"}, StopSignal: "SIGKILL"}
+			Expect(e.API.ContainerCreate(ctx, config, &container.HostConfig{NetworkMode: container.NetworkMode(name)}, nil, nil, guest)).Error().To(Succeed())
+			DeferCleanup(e.Remove, guest)
+		}
+		Expect(errors.Join(e.Start(ctx, guests[0]), e.Start(ctx, guests[1]), e.Stop(ctx, guests[1]))).To(Succeed())
+
+		k.Must(ctx, "stop", name)
+		r := k.Run(ctx, "addon", "list", "--cluster", name)
+		Expect(r).To(And(HaveField("Code", 4), HaveField("Stderr", ContainSubstring("kluster start "+name))))
+		k.Must(ctx, "delete", name)
+		expectNothingLeft(ctx, k, name)
+		for _, guest := range guests {
+			Expect(e.Restart(ctx, guest)).To(Succeed())
+		}
 	})
 
 	It("is content when there is no such cluster", func(ctx SpecContext) {
