@@ -79,7 +79,7 @@ func Connect(ctx context.Context, opt Options) (*Engine, error) {
 		LookupEnv: os.LookupEnv,
 		Reporter:  reporter, CacheDir: opt.CacheDir, Images: local.Images(), Program: opt.Program,
 	})}
-	undoOverdue(ctx, e.manager.UndoOverdue, e.log)
+	undoOverdue(ctx, e.manager.Sweep, e.log)
 	return e, nil
 }
 

@@ -27,16 +27,19 @@ func newAddonListCmd(a *app) *cobra.Command {
 	a.AddCluster(cmd, &wanted)
 	return command.NewListCmd(a.App, cmd, func(clusters command.Clusters, ctx context.Context) ([]addon.Info, error) {
 		name := wanted
-		if _, err := a.Existing(ctx, &name); err != nil && (wanted != "" || failure.Code(err) != failure.CodeUsage) {
-			return nil, err
+		var infos []addon.Info
+		_, err := a.Existing(ctx, &name)
+		if err == nil {
+			infos, err = clusters.Addons(ctx, name)
 		}
-		// Without a cluster, or with several, there still is what can be installed.
-		infos, err := clusters.Addons(ctx, name)
-		if err != nil && wanted == "" && ctx.Err() == nil {
-			a.Reporter().Note("cluster %q does not say which it has: %v", name, err)
-			return clusters.Addons(ctx, "")
+		if err == nil || wanted != "" || ctx.Err() != nil {
+			return infos, err
 		}
-		return infos, err
+		// No cluster was requested, so list what can be installed.
+		if failure.Code(err) != failure.CodeUsage {
+			a.Reporter().Note("installed add-ons are unknown: %v", err)
+		}
+		return clusters.Addons(ctx, "")
 	}, addonTable)
 }
 

@@ -128,7 +128,6 @@ func newCreateCmd(a *app, run func(context.Context, *app, *createOptions) error)
 	command.Complete(cmd, "runtime", a.RuntimeNames)
 	command.Complete(cmd, "oci-runtime", a.OciRuntimeNames)
 	command.Complete(cmd, "addon", a.AddonNames)
-	addListSteps(a, cmd)
 	return cmd
 }
 

@@ -13,8 +13,9 @@ import (
 )
 
 const doctorLong = `Checks whether the host can run clusters, and explains how to fix any problem.
-It also reports the download settings. It changes nothing and downloads
-nothing. With --provider kubernetes it checks the host cluster.
+It also reports the download settings, and certificates that expire within 30
+days. It changes nothing and downloads nothing. With --provider kubernetes it
+checks the host cluster.
 Exits with status 4 if clusters cannot be created.`
 
 func newDoctorCmd(a *app) *cobra.Command {
@@ -41,6 +42,7 @@ func runDoctor(ctx context.Context, a *app, format string) error {
 	if err != nil {
 		return err
 	}
+	checks = append(checks, certChecks(ctx, a)...)
 	if err := command.Show(a.Streams.Out, format, checks, checkTable); err != nil {
 		return err
 	}
@@ -54,6 +56,21 @@ func runDoctor(ctx context.Context, a *app, format string) error {
 		return nil
 	}
 	return failure.With(fmt.Errorf("this host is not fit for clusters: %s", strings.Join(failed, ", ")), failure.Exit(failure.CodeHost))
+}
+
+// certChecks warns about each cluster whose certificates expire soon. Other checks report an engine that does not answer.
+func certChecks(ctx context.Context, a *app) (checks []doctor.Check) {
+	clusters, err := a.Reach(ctx)
+	if err != nil {
+		return nil
+	}
+	expiries, _ := clusters.CertExpiries(ctx)
+	for _, e := range expiries {
+		if e.Soon() {
+			checks = append(checks, doctor.Check{Name: "certificates", Level: doctor.Warn, Value: e.String(), Advice: e.Advice()})
+		}
+	}
+	return checks
 }
 
 // checkTable puts advice on a line of its own: it is long.

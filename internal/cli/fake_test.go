@@ -591,7 +591,18 @@ func (f *fakeClusters) ClearFaults(ctx context.Context, name string, ids ...stri
 	return cleared, f.saveFaults(left)
 }
 
-func (f *fakeClusters) UndoOverdue(context.Context) error {
+func (f *fakeClusters) CheckState(context.Context, string, []cluster.State) error { return nil }
+
+// CertExpiries has a certificate that expires tomorrow with $FAKE_ERROR "expiring".
+func (f *fakeClusters) CertExpiries(context.Context) ([]cluster.Expiry, error) {
+	left := 365 * 24 * time.Hour
+	if os.Getenv("FAKE_ERROR") == "expiring" {
+		left = 24 * time.Hour
+	}
+	return []cluster.Expiry{{Cluster: "c", Node: "c-control-plane-1", File: "apiserver.crt", At: time.Now().Add(left)}}, nil
+}
+
+func (f *fakeClusters) Sweep(context.Context) error {
 	if os.Getenv("FAKE_ERROR") == "overdue" {
 		return errors.New("undoing fault pause of x: no answer")
 	}

@@ -68,6 +68,9 @@ func runKubectl(ctx context.Context, a *app, opts *kubectlOptions) error {
 	if err != nil {
 		return err
 	}
+	if err := a.CheckState(ctx, name); err != nil {
+		return err
+	}
 	version, err := clusters.KubernetesVersion(ctx, name)
 	if err != nil {
 		return err
@@ -122,6 +125,7 @@ func saveKubectl(ctx context.Context, a *app, opts *kubectlOptions) error {
 	if err := opts.save.Check("a kubectl binary", isKubectl); err != nil {
 		return err
 	}
+	a.Accepts = filesOnly // a download needs only the cluster's version
 	clusters, err := a.Existing(ctx, &opts.cluster)
 	if err != nil {
 		return err

@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -119,6 +120,8 @@ func runLife(cmd *cobra.Command, a *app, v lifeVerb, opts *lifeOptions) error {
 // tellLife says it in a sentence.
 func (a *app) tellLife(v lifeVerb, opt change.LifeOptions, result *change.LifeResult, took time.Duration) {
 	switch {
+	case !result.Changed() && v.verb == change.Pause && !slices.ContainsFunc(result.Nodes, func(n change.NodeLife) bool { return n.State == v.done }):
+		a.Reporter().Note("cluster %s is stopped, so there is nothing to pause", result.Cluster)
 	case !result.Changed() && len(opt.Nodes) == 0:
 		a.Reporter().Note("cluster %s is %s already", result.Cluster, v.done)
 	case len(opt.Nodes) == 0:

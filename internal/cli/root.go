@@ -55,7 +55,7 @@ func newRootCmd(a *app) *cobra.Command {
 			}
 			if !isCompletion(cmd) {
 				a.Begin(cmd.Context())
-				cmd.SetContext(a.signalAt(cmd.Context()))
+				a.Accepts = acceptedBy(cmd)
 			}
 			return a.chooseProvider(cmd)
 		},
@@ -75,7 +75,7 @@ func newRootCmd(a *app) *cobra.Command {
 		newLifeCmd(a, pauseLife), newLifeCmd(a, resumeLife),
 		newKubectlCmd(a), newRuntimeCmd(a), newAddonCmd(a), newRegistryCmd(a), e2ecmd.New(a.App), newDoctorCmd(a), newVersionCmd(a),
 		topcmd.New(a.App), newBundleCmd(a), newPruneCmd(a), newNodeCmd(a), faultcmd.New(a.App), newPortCmd(a), newKindCmd(a), newUpgradeCmd(a),
-		newForwardCmd(a), newSnapshotCmd(a),
+		newForwardCmd(a), newSnapshotCmd(a), newCertsCmd(a),
 	)
 	cmd.InitDefaultCompletionCmd()
 	return cmd

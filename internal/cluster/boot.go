@@ -1,13 +1,16 @@
 package cluster
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/failure"
 	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/redact"
 	"github.com/kluster-project/kluster/internal/trace"
 	"github.com/kluster-project/kluster/internal/wait"
 	"github.com/kluster-project/kluster/provider"
@@ -44,9 +47,17 @@ func (m *Manager) stillRuns(ctx context.Context, n provider.Node) error {
 		return errors.New("it was removed")
 	}
 	if now := nodes[i]; now.State != provider.StateRunning {
-		return fmt.Errorf("its first process ended (the node is %s, exit code %d)", now.State, now.ExitCode)
+		return m.ExitedError(ctx, now)
 	}
 	return nil
+}
+
+// ExitedError reports a machine that should be running, with the end of its console output.
+func (m *Manager) ExitedError(ctx context.Context, n provider.Node) error {
+	var console bytes.Buffer
+	_ = m.Provider.Logs(ctx, n.ID, provider.LogOptions{Since: time.Now().Add(-time.Minute)}, &console) // the error is useful without it
+	err := fmt.Errorf("%s is %s: its init process exited with status %d", n.Name, n.State, n.ExitCode)
+	return failure.With(err, failure.Output(string(redact.Text(console.Bytes()))))
 }
 
 // AskUntil asks again and again until the answer is yes, an error, or ctx ends. On a busy

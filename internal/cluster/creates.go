@@ -8,7 +8,9 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/failure"
 	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/wait"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -25,13 +27,39 @@ func PortError(what string, err error) error {
 }
 
 // ExistsError is a create of a name that is in use.
-type ExistsError struct{ Name, Why string }
+type ExistsError struct {
+	Name, Why string
+	// By is the process that is creating the cluster, if one is.
+	By *Holder
+}
 
 func (e *ExistsError) Error() string { return fmt.Sprintf("cluster %q %s", e.Name, e.Why) }
 
-// Hint tells what to do about it.
+// Hint implements the convention of package failure.
 func (e *ExistsError) Hint() string {
+	if e.By != nil {
+		return "choose another --name, or " + e.By.Wait()
+	}
 	return fmt.Sprintf("use it as it is, choose another --name, or remove it with: kluster delete %s", e.Name)
+}
+
+// ExitCode implements the convention of package failure.
+func (e *ExistsError) ExitCode() int {
+	if e.By != nil {
+		return failure.CodeHost
+	}
+	return failure.CodeFailed
+}
+
+// LostName returns the error of a create that found the name of its first container taken. It names
+// the winner of a race.
+func (m *Manager) LostName(ctx context.Context, name string, taken error) error {
+	for began := time.Now(); time.Since(began) < raceTime && wait.For(ctx, racePoll); {
+		if _, err := m.DeadCreations(ctx, name); err != nil {
+			return err
+		}
+	}
+	return fmt.Errorf("%w: %w", &ExistsError{Name: name, Why: "needs a container name that is in use"}, taken)
 }
 
 // DeadCreations are the IDs of creates of that name that died. It fails if a cluster of
@@ -43,7 +71,7 @@ func (m *Manager) DeadCreations(ctx context.Context, name string) ([]string, err
 	}
 	var dead []string
 	for id, nodes := range creations {
-		state, err := m.StateOf(ctx, nodes)
+		state, by, err := m.StateOf(ctx, nodes)
 		if err != nil {
 			return nil, err
 		}
@@ -51,7 +79,7 @@ func (m *Manager) DeadCreations(ctx context.Context, name string) ([]string, err
 		case CreateDone:
 			return nil, &ExistsError{Name: name, Why: "exists"}
 		case CreateRuns:
-			return nil, &ExistsError{Name: name, Why: "is being created by another process"}
+			return nil, &ExistsError{Name: name, Why: "is being created by " + by.String(), By: by}
 		default:
 			dead = append(dead, id)
 		}
@@ -117,35 +145,30 @@ const (
 	CreateAbandoned                    // its process ended before the cluster was ready
 )
 
-// StateOf finds out how far the create of some machines got.
-func (m *Manager) StateOf(ctx context.Context, nodes []provider.Node) (CreateState, error) {
+// StateOf reports how far the create of some machines got, and who is running it.
+func (m *Manager) StateOf(ctx context.Context, nodes []provider.Node) (CreateState, *Holder, error) {
 	if len(nodes) == 0 {
-		return CreateNone, nil
+		return CreateNone, nil, nil
 	}
 	made, err := m.IsMade(ctx, nodes)
 	if err != nil {
-		return CreateNone, err
+		return CreateNone, nil, err
 	}
 	if made {
-		return CreateDone, nil
+		return CreateDone, nil, nil
 	}
-	self, err := ThisProcess()
-	if err != nil {
-		return CreateNone, err
+	i := slices.IndexFunc(nodes, IsLoadBalancer) // it has the lease
+	if i < 0 {
+		i = slices.IndexFunc(nodes, isMachine)
 	}
-	var heldUntil time.Time
-	if i := slices.IndexFunc(nodes, IsLoadBalancer); i >= 0 {
-		heldUntil = nodes[i].HeldUntil
+	if i < 0 {
+		return CreateAbandoned, nil, nil
 	}
-	for _, n := range nodes {
-		if isLock(n) || isFault(n) {
-			continue // of what is done to a cluster, not of its create
-		}
-		if by, ok := ParseCreator(n.Labels[nodespec.LabelCreator]); ok && by.mayHold(self, heldUntil) {
-			return CreateRuns, nil
-		}
+	by, err := m.HolderOf(ctx, nodes[i])
+	if by == nil {
+		return CreateAbandoned, nil, err
 	}
-	return CreateAbandoned, nil
+	return CreateRuns, by, nil
 }
 
 // IsMade looks for the mark that a create leaves last, on any control plane.

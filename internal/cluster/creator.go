@@ -1,15 +1,15 @@
 package cluster
 
 import (
+	"context"
 	"crypto/rand"
 	"fmt"
 	"os"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/kluster-project/kluster/internal/host"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/provider"
 )
 
 // Creator names the process that makes a cluster, as
@@ -55,42 +55,15 @@ func ParseCreator(s string) (c Creator, ok bool) {
 	return Creator{Boot: parts[0], PIDNamespace: parts[1], PID: pid, Started: parts[3]}, true
 }
 
-// MayRun reports whether the creator may still be running, seen from viewer. A
-// process of another PID namespace cannot be seen, so it may; one of another
-// boot cannot.
-func (c Creator) MayRun(viewer Creator, started func(pid int) (string, error)) bool {
-	if c.Boot != viewer.Boot {
-		return false
-	}
-	if c.PIDNamespace != viewer.PIDNamespace {
-		return true
-	}
-	now, err := started(c.PID)
-	return err == nil && now == c.Started
-}
-
-// mayHold is MayRun for the creator of a node with that provider.Node.HeldUntil. Where the
-// provider keeps track, it knows better of a process that cannot be seen.
-func (c Creator) mayHold(viewer Creator, heldUntil time.Time) bool {
-	if heldUntil.IsZero() || c.seenBy(viewer) {
-		return c.MayRun(viewer, host.Started)
-	}
-	return time.Now().Before(heldUntil)
-}
-
-func (c Creator) seenBy(viewer Creator) bool {
-	return c.Boot == viewer.Boot && c.PIDNamespace == viewer.PIDNamespace
-}
-
 // BuildLabel marks the throw-away machines of image builds, each with an ID of
 // its own.
 const BuildLabel = "io.kluster.build"
 
-// BuildLabels mark a machine that a build needs, and say whose it is.
-func BuildLabels() map[string]string {
-	labels := map[string]string{BuildLabel: rand.Text()}
-	if self, err := ThisProcess(); err == nil {
-		labels[nodespec.LabelCreator] = self.String()
+// HoldBuild returns the labels of a throw-away machine, and renews its lease until release is called.
+func (m *Manager) HoldBuild(ctx context.Context) (labels map[string]string, release func(), err error) {
+	if labels, err = HolderLabels(); err != nil {
+		return nil, nil, err
 	}
-	return labels
+	labels[BuildLabel] = rand.Text()
+	return labels, m.Hold(ctx, provider.Selector{BuildLabel: labels[BuildLabel]}, nil), nil
 }

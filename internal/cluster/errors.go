@@ -36,12 +36,12 @@ func StoppedError(n provider.Node) error {
 
 // LateReady is the error of what was not ready in time.
 func LateReady(after time.Duration) error {
-	return &steps.TimeoutError{Goal: "ready", After: after, Advice: "the logs tell what it waited for; a slow machine may need a longer --wait, and --retain keeps the nodes for a look"}
+	return &steps.TimeoutError{Goal: "ready", After: after, Advice: "--wait sets this limit"}
 }
 
 // LateChange is the error of a change of nodes that took too long.
 func LateChange(after time.Duration) error {
-	return &steps.TimeoutError{Goal: "done", After: after, Advice: "a slow machine or slow pods may need a longer --timeout"}
+	return &steps.TimeoutError{Goal: "done", After: after, Advice: "--timeout sets this limit"}
 }
 
 // UnfitError is a cluster that is not in a state for a swap: exit code 4.

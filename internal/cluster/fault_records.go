@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -37,28 +38,27 @@ type GuardedFault struct {
 	Image    string `json:"image"`
 	Creation string `json:"creation"`
 
-	guard     Creator   // known once there is a record
-	made      time.Time // when that was
-	heldUntil time.Time
+	record provider.Node // known once it exists
 }
 
 // Later reports whether the record of another fault was made before: the IDs decide where both were at once.
 func (g GuardedFault) Later(other GuardedFault) bool {
-	return cmp.Or(g.made.Compare(other.made), cmp.Compare(g.ID, other.ID)) > 0
+	return cmp.Or(g.record.Created.Compare(other.record.Created), cmp.Compare(g.ID, other.ID)) > 0
 }
 
 // RecordFault writes down that this process guards a fault.
 func (m *Manager) RecordFault(ctx context.Context, g GuardedFault) error {
-	self, err := ThisProcess()
+	labels, err := HolderLabels()
 	if err != nil {
 		return err
 	}
 	name := RecordName(g.Cluster, g.ID)
-	_, err = m.Provider.CreateNode(ctx, provider.NodeSpec{Name: name, Image: g.Image, NoNetwork: true, Labels: map[string]string{
-		nodespec.LabelCluster: g.Cluster, nodespec.LabelCreation: g.Creation, nodespec.LabelCreator: self.String(),
+	maps.Copy(labels, map[string]string{
+		nodespec.LabelCluster: g.Cluster, nodespec.LabelCreation: g.Creation,
 		nodespec.LabelRole: string(nodespec.RoleFault), nodespec.LabelNode: name,
 		FaultLabel: g.ID, FaultSpecLabel: string(encode.JSON(g)),
-	}})
+	})
+	_, err = m.Provider.CreateNode(ctx, provider.NodeSpec{Name: name, Image: g.Image, NoNetwork: true, Labels: labels})
 	if err != nil {
 		return fmt.Errorf("recording the fault: %w", err)
 	}
@@ -99,9 +99,7 @@ func guardedOf(n provider.Node) (g GuardedFault, err error) {
 		return g, fmt.Errorf("reading label %s of %s: %w", FaultSpecLabel, n.Name, err)
 	}
 	// The labels decide what is touched, whatever the text says.
-	g.ID, g.Cluster, g.made = n.Labels[FaultLabel], n.Labels[nodespec.LabelCluster], n.Created
-	g.heldUntil = n.HeldUntil
-	g.guard, _ = ParseCreator(n.Labels[nodespec.LabelCreator])
+	g.ID, g.Cluster, g.record = n.Labels[FaultLabel], n.Labels[nodespec.LabelCluster], n
 	return g, nil
 }
 
@@ -109,9 +107,13 @@ func guardedOf(n provider.Node) (g GuardedFault, err error) {
 // others do.
 const overdueAfter = 5 * time.Second
 
-// overdue reports whether nobody but us will undo a fault.
-func (g GuardedFault) overdue(viewer Creator, now time.Time) bool {
-	return now.After(g.Until.Add(overdueAfter)) || !g.guard.mayHold(viewer, g.heldUntil)
+// overdue reports whether a fault's guard is late or dead.
+func (m *Manager) overdue(ctx context.Context, g GuardedFault) bool {
+	if time.Now().After(g.Until.Add(overdueAfter)) {
+		return true
+	}
+	guard, err := m.HolderOf(ctx, g.record)
+	return err == nil && guard == nil
 }
 
 // UndoOverdue undoes the faults whose guard has died or is late, of all clusters: one
@@ -124,13 +126,9 @@ func (m *Manager) UndoOverdue(ctx context.Context) error {
 	if err != nil || len(all) == 0 {
 		return err
 	}
-	self, err := ThisProcess()
-	if err != nil {
-		return err
-	}
 	var errs []error
 	for _, g := range all {
-		if !g.overdue(self, time.Now()) {
+		if !m.overdue(ctx, g) {
 			continue
 		}
 		m.Reporter.Note("undoing fault %s of cluster %s, which nobody guards any more", g, g.Cluster)

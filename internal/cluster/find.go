@@ -71,7 +71,7 @@ func (m *Manager) ControlPlane(ctx context.Context, cluster string) (string, err
 			return n.Name, nil
 		}
 	}
-	return "", fmt.Errorf("no control plane of cluster %q is running", cluster)
+	return "", UnfitError(fmt.Errorf("no control plane of cluster %q is running", cluster), "start one: kluster start %s", cluster)
 }
 
 // Machine finds a machine of a cluster by its name.

@@ -59,6 +59,19 @@ func (m *Manager) Kubeconfig(ctx context.Context, cluster string, internal bool)
 	return nil, fmt.Errorf("cluster %q has no control plane", cluster)
 }
 
+// ShareKubeconfig stores a cluster's kubeconfig for the host cluster's pods, if there is a host cluster.
+func (m *Manager) ShareKubeconfig(ctx context.Context, cluster string, machines []provider.Node) error {
+	i := slices.IndexFunc(machines, IsLoadBalancer)
+	if m.HostCluster() == nil || i < 0 {
+		return nil
+	}
+	conf, err := m.Kubeconfig(ctx, cluster, true)
+	if err != nil {
+		return err
+	}
+	return m.HostCluster().ShareKubeconfig(ctx, machines[i].ID, conf)
+}
+
 // server is where the API is reached from here, now.
 func (m *Manager) server(ctx context.Context, nodes []provider.Node) (string, error) {
 	access, err := m.Provider.Access(ctx)

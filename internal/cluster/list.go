@@ -40,7 +40,7 @@ func (m *Manager) Inspect(ctx context.Context, name string) (Info, error) {
 		return info, err
 	}
 	if len(nodes) == 0 {
-		info.Status = "incomplete"
+		info.Status = string(Incomplete)
 		return info, nil
 	}
 	if f, err := FactsOf(nodes); err == nil {
@@ -62,34 +62,12 @@ func (m *Manager) Inspect(ctx context.Context, name string) (Info, error) {
 			info.Created = n.Created
 		}
 	}
-	state, err := m.StateOf(ctx, nodes)
+	state, _, err := m.StateOf(ctx, nodes)
 	if err != nil {
 		return info, err
 	}
-	info.Status = statusOf(state, nodes)
+	info.Status = string(statusOf(state, nodes))
 	return info, nil
-}
-
-func statusOf(state CreateState, nodes []provider.Node) string {
-	switch state {
-	case CreateRuns:
-		return "creating"
-	case CreateAbandoned, CreateNone:
-		return "incomplete"
-	}
-	in := map[provider.State]int{}
-	for _, n := range nodes {
-		in[n.State]++
-	}
-	switch len(nodes) {
-	case in[provider.StateRunning]:
-		return "running"
-	case in[provider.StatePaused]:
-		return "paused"
-	case in[provider.StateStopped] + in[provider.StateCreated]:
-		return "stopped"
-	}
-	return "degraded"
 }
 
 // Nodes lists the machines of a cluster, the load balancer included, with the

@@ -83,7 +83,11 @@ func RunsContainers(n provider.Node) bool {
 // records of faults and what leads further ports to it.
 func (m *Manager) Machines(ctx context.Context, cluster string) ([]provider.Node, error) {
 	nodes, err := m.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: cluster})
-	return slices.DeleteFunc(nodes, func(n provider.Node) bool { return IsRegistry(n) || isLock(n) || isFault(n) || IsPort(n) }), err
+	return slices.DeleteFunc(nodes, func(n provider.Node) bool { return !isMachine(n) }), err
+}
+
+func isMachine(n provider.Node) bool {
+	return !IsRegistry(n) && !isLock(n) && !isFault(n) && !IsPort(n)
 }
 
 // MachinesOf are the machines of a cluster that must exist, with its facts as they are now.

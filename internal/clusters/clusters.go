@@ -5,6 +5,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/addon"
 	"github.com/kluster-project/kluster/internal/cluster/bundles"
+	"github.com/kluster-project/kluster/internal/cluster/certs"
 	"github.com/kluster-project/kluster/internal/cluster/change"
 	"github.com/kluster-project/kluster/internal/cluster/clean"
 	"github.com/kluster-project/kluster/internal/cluster/create"
@@ -24,6 +25,7 @@ import (
 type (
 	addons     = addon.Manager
 	archives   = bundles.Manager
+	renewer    = certs.Manager
 	cleaner    = clean.Manager
 	creator    = create.Manager
 	injector   = faults.Manager
@@ -43,6 +45,7 @@ type Clusters struct {
 	*cluster.Manager
 	*addons
 	*archives
+	*renewer
 	*cleaner
 	*creator
 	*injector
@@ -64,7 +67,7 @@ func New(p provider.Provider, o cluster.Options) *Clusters {
 
 func join(m *cluster.Manager) *Clusters {
 	return &Clusters{
-		m, addon.New(m), bundles.New(m), clean.New(m), create.New(m), faults.New(m), images.New(m), inspect.New(m),
+		m, addon.New(m), bundles.New(m), certs.New(m), clean.New(m), create.New(m), faults.New(m), images.New(m), inspect.New(m),
 		load.New(m), change.New(m), hostport.New(m), registry.New(m), snapshots.New(m), suiteimages.New(m), upgrade.New(m),
 	}
 }

@@ -293,7 +293,7 @@ func TestDeleteAgainstLife(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			_, unlock, err := m.Lock(t.Context(), w, "c", nodes, time.Minute)
+			_, unlock, err := m.Lock(t.Context(), w, "c", nodes)
 			if err != nil {
 				t.Fatal(err)
 			}

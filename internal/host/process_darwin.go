@@ -6,6 +6,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// Boot identifies this boot of the host. A Mac's host name is not unique, and changes with its network.
+func Boot() (string, error) {
+	id, err := unix.Sysctl("kern.bootsessionuuid")
+	if err != nil {
+		return "", fmt.Errorf("reading the boot id: %w", err)
+	}
+	return id, nil
+}
+
 // Started is when a process was started.
 func Started(pid int) (string, error) {
 	process, err := unix.SysctlKinfoProc("kern.proc.pid", pid)

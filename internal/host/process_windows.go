@@ -8,6 +8,9 @@ import (
 	"golang.org/x/sys/windows"
 )
 
+// Boot identifies the host. Start times are wall-clock times here, so they differ between boots.
+func Boot() (string, error) { return os.Hostname() }
+
 // Started is when a process was started. One that has ended is os.ErrProcessDone.
 func Started(pid int) (string, error) {
 	process, err := windows.OpenProcess(windows.PROCESS_QUERY_LIMITED_INFORMATION, false, uint32(pid))

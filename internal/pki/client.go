@@ -18,6 +18,11 @@ const (
 	// KubeletClientPEM is what a kubelet.conf points at: a link to the newest
 	// certificate and key.
 	KubeletClientPEM = kubeletDir + "/kubelet-client-current.pem"
+	// KubeletServingCert and KubeletServingKey are what a kubelet serves with. It signs its own if they are missing.
+	KubeletServingCert = kubeletDir + "/kubelet.crt"
+	KubeletServingKey  = kubeletDir + "/kubelet.key"
+	// APIServerCert is a control plane's serving certificate.
+	APIServerCert = Dir + "/apiserver.crt"
 )
 
 // KubeletFiles are node's client certificate and key as the kubelet itself
@@ -49,8 +54,8 @@ func (a *Authority) KubeletServingFiles(node string, addrs []netip.Addr) ([]node
 		return nil, fmt.Errorf("making the serving certificate of the kubelet of %s: %w", node, err)
 	}
 	return []nodespec.File{
-		{Path: kubeletDir + "/kubelet.crt", Mode: 0o644, Data: c.Certificate},
-		{Path: kubeletDir + "/kubelet.key", Mode: 0o600, Data: c.Key},
+		{Path: KubeletServingCert, Mode: 0o644, Data: c.Certificate},
+		{Path: KubeletServingKey, Mode: 0o600, Data: c.Key},
 	}, nil
 }
 

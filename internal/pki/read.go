@@ -22,6 +22,9 @@ func Read(certificate, key []byte, now time.Time) (*Authority, error) {
 	return &Authority{cluster: ca, now: now.UTC().Truncate(time.Second)}, nil
 }
 
+// NotAfter is when the cluster's CA expires.
+func (a *Authority) NotAfter() time.Time { return a.cluster.cert.NotAfter }
+
 func readAuthority(certificate, key []byte) (*pair, error) {
 	block, _ := pem.Decode(certificate)
 	if block == nil {

@@ -33,7 +33,11 @@ func (p *Provider) ShareKubeconfig(ctx context.Context, balancerID string, conf 
 		return err
 	}
 	secret := &corev1.Secret{ObjectMeta: r.owned(kubeconfigSecret), Data: map[string][]byte{"config": conf}}
-	return explain(errorOf(p.api.CoreV1().Secrets(r.at.Namespace).Create(ctx, secret, metav1.CreateOptions{})), "creating Secret %s", kubeconfigSecret)
+	secrets := p.api.CoreV1().Secrets(r.at.Namespace)
+	if _, err = secrets.Create(ctx, secret, metav1.CreateOptions{}); apierrors.IsAlreadyExists(err) { // after a renewal
+		_, err = secrets.Update(ctx, secret, metav1.UpdateOptions{})
+	}
+	return explain(err, "writing Secret %s", kubeconfigSecret)
 }
 
 // owned is the metadata of an object that the host cluster removes with the record.

@@ -68,9 +68,7 @@ var _ = Describe("kluster node", Serial, func() {
 
 	It("is interrupted, and says so", harness.Long, func(ctx SpecContext) {
 		e := engine(ctx)
-		k := *c.Kluster
-		k.Env = append(k.Env, "KLUSTER_TEST_INTERRUPT_AT=readiness")
-		r := k.Run(ctx, "node", "restart", controlPlane(3), "-o", "json")
+		r := c.Kluster.InterruptedAt("readiness").Run(ctx, "node", "restart", controlPlane(3), "-o", "json")
 		Expect(r.Code).To(Equal(130), r.String())
 		Expect(json.Valid([]byte(r.Stdout))).To(BeTrue(), r.String())
 		c.Must(ctx, "node", "start", controlPlane(3))

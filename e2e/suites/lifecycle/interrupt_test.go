@@ -1,32 +1,15 @@
 package lifecycle_test
 
 import (
-	"context"
 	"fmt"
-	"os/exec"
-	"slices"
-	"strings"
 	"syscall"
-	"time"
 
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
+	"github.com/kluster-project/kluster/internal/cluster/create"
 )
-
-// steps are the steps of a create, as the kluster under test lists them.
-func steps() ([]string, error) {
-	bin, err := harness.Binary()
-	if err != nil {
-		return nil, err
-	}
-	// It runs while the tree of specs is made, which has no context.
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
-	defer cancel()
-	out, err := exec.CommandContext(ctx, bin, "create", "--list-steps").Output()
-	return strings.Split(strings.TrimSpace(string(out)), "\n"), err
-}
 
 // lengthOf has a step in the middle and the last one walked in short runs too.
 func lengthOf(i int, all []string) Labels {
@@ -40,18 +23,13 @@ func lengthOf(i int, all []string) Labels {
 const interrupted = 130
 
 var _ = Describe("An interrupted create", func() {
-	all, err := steps()
-	It("has a list of steps", harness.Short, func() {
-		Expect(err).NotTo(HaveOccurred())
-		Expect(len(all)).To(BeNumerically(">", 3))
-	})
+	all := create.Steps()
 	for i, step := range all {
 		It(fmt.Sprintf("leaves nothing behind at step %q", step), lengthOf(i, all), func(ctx SpecContext) {
 			name := harness.Name("int")
 			k := alone(name)
 			DeferCleanup(k.Delete, name)
-			k.Env = append(k.Env, "KLUSTER_TEST_INTERRUPT_AT="+step)
-			r := k.Run(ctx, "create", "--name", name, "--nodes", "3")
+			r := k.InterruptedAt(step).Run(ctx, "create", "--name", name, "--nodes", "3")
 			Expect(r.Code).To(Equal(interrupted), r.String())
 			Expect(r.Stderr).To(ContainSubstring("interrupted"))
 			expectNoTrace(ctx, k, name)
@@ -75,9 +53,8 @@ var _ = Describe("An interrupted create", func() {
 	It("keeps what it made when asked to", harness.Long, func(ctx SpecContext) {
 		Expect(all).NotTo(BeEmpty())
 		k := harness.New()
-		k.Env = []string{"KLUSTER_TEST_INTERRUPT_AT=" + all[len(all)-1]}
 		name := named(k, "retain")
-		r := k.Run(ctx, "create", "--name", name, "--nodes", "1", "--retain")
+		r := k.InterruptedAt(all[len(all)-1]).Run(ctx, "create", "--name", name, "--nodes", "1", "--retain")
 		Expect(r.Code).To(Equal(interrupted), r.String())
 		Expect(r.Stderr).To(ContainSubstring("kluster delete " + name))
 		Expect(engine(ctx).Leftovers(ctx, name)).NotTo(BeEmpty())
@@ -98,16 +75,13 @@ var _ = Describe("A create that is killed", func() {
 		Expect(engine(ctx).Leftovers(ctx, name)).NotTo(BeEmpty())
 	}
 
-	all, err := steps()
+	all := create.Steps()
 	for i, step := range all {
 		It(fmt.Sprintf("at step %q leaves nothing that the next command does not remove", step), lengthOf(i, all), func(ctx SpecContext) {
-			Expect(err).NotTo(HaveOccurred())
 			name := harness.Name("kill")
 			k := alone(name)
 			DeferCleanup(k.Delete, name)
-			doomed := *k
-			doomed.Env = append(slices.Clone(k.Env), "KLUSTER_TEST_KILL_AT="+step)
-			Expect(doomed.Run(ctx, "create", "--name", name, "--nodes", "3").Code).To(Equal(-1))
+			Expect(k.KilledAt(step).Run(ctx, "create", "--name", name, "--nodes", "3").Code).To(Equal(-1))
 			k.Must(ctx, "delete", name)
 			expectNoTrace(ctx, k, name)
 		})
@@ -117,9 +91,7 @@ var _ = Describe("A create that is killed", func() {
 		k := harness.New()
 		shared := k.LocalRegistry(ctx)
 		name := named(k, "kill")
-		doomed := *k
-		doomed.Env = []string{"KLUSTER_TEST_KILL_AT=readiness"}
-		Expect(doomed.Run(ctx, "create", "--name", name, "--nodes", "1", "--registry").Code).To(Equal(-1))
+		Expect(k.KilledAt("readiness").Run(ctx, "create", "--name", name, "--nodes", "1", "--registry").Code).To(Equal(-1))
 		k.Must(ctx, "delete", name)
 		expectNothingLeft(ctx, k, name)
 		Expect(k.Registries(ctx)).To(ContainElement(And(HaveField("Name", shared.Name), HaveField("State", "running"), HaveField("Clusters", Not(ContainElement(name))))))

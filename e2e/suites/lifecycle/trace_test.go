@@ -4,12 +4,12 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
-	"strings"
 
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
+	"github.com/kluster-project/kluster/internal/cluster/create"
 )
 
 // traceEvent is one of the Chrome trace event format.
@@ -51,8 +51,8 @@ var _ = Describe("kluster create --trace", harness.Short, func() {
 		k.Must(ctx, "create", "--name", name, "--control-planes", "1", "--workers", "1", "--trace", file)
 
 		names := spanNames(file)
-		for step := range strings.Lines(k.Must(ctx, "create", "--list-steps").Stdout) {
-			Expect(names["plan"]).To(ContainElement(strings.TrimSpace(step)))
+		for _, step := range create.Steps() {
+			Expect(names["plan"]).To(ContainElement(step))
 		}
 		for _, node := range []string{name + "-control-plane-1", name + "-worker-1"} {
 			Expect(names[node]).To(ContainElements("create", "copy files to it", "start", "wait until it has booted"), node)

@@ -27,15 +27,13 @@ var _ = Describe("Three control planes that are upgraded", Ordered, harness.Long
 		w = m.StartCounter(ctx)
 	}, createLimit)
 
-	upgrade := func(ctx context.Context, env ...string) harness.Result {
-		k := *m.Kluster
-		k.Env = env
+	upgrade := func(ctx context.Context, k *harness.Kluster) harness.Result {
 		return k.Run(ctx, "upgrade", "--cluster", m.Name, "--to", next, "--timeout", "15m")
 	}
 
 	It("get back what they had when that is interrupted at the first", func(ctx SpecContext) {
 		w.Mark()
-		r := upgrade(ctx, "KLUSTER_TEST_INTERRUPT_AT=readiness")
+		r := upgrade(ctx, m.Kluster.InterruptedAt("readiness"))
 		Expect(r.Code).To(Equal(130), r.String())
 		Expect(r.Stderr).To(ContainSubstring("the node has " + old + " as before"))
 		Expect(m.versions(ctx)).To(HaveEach(old))
@@ -45,8 +43,8 @@ var _ = Describe("Three control planes that are upgraded", Ordered, harness.Long
 
 	It("go on when it was killed; they serve, and lose nothing", func(ctx SpecContext) {
 		w.Mark()
-		Expect(upgrade(ctx, "KLUSTER_TEST_KILL_AT=kubelet").Code).To(Equal(-1))
-		r := upgrade(ctx)
+		Expect(upgrade(ctx, m.Kluster.KilledAt("kubelet")).Code).To(Equal(-1))
+		r := upgrade(ctx, m.Kluster)
 		Expect(r.Code).To(BeZero(), r.String())
 		AddReportEntry("upgrade of three nodes", r.Took.Round(time.Second).String())
 		Expect(m.versions(ctx)).To(And(HaveLen(3), HaveEach(next)))

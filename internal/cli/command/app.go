@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/term"
 
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/config"
 	"github.com/kluster-project/kluster/internal/fault"
 	"github.com/kluster-project/kluster/internal/kubeversion"
@@ -25,6 +26,8 @@ type App struct {
 	Deps           Deps
 	Verbose, Quiet bool
 	Target         local.Target
+	// Accepts are the cluster states that the command accepts. Nil accepts all, as shell completion does.
+	Accepts []cluster.State
 
 	ctx      context.Context    //nolint:containedctx // the command's, by which an interruption is told
 	labels   kubeversion.Lookup // nil during shell completion
@@ -97,8 +100,7 @@ func (a *App) Close() {
 	}
 }
 
-// Manager reaches the engine, at the first call, and undoes what faults nobody else
-// will undo.
+// Manager connects to the engine on the first call, and cleans up after killed commands.
 func (a *App) Manager(ctx context.Context) (Clusters, error) {
 	if a.clusters != nil {
 		return a.clusters, nil
@@ -108,7 +110,7 @@ func (a *App) Manager(ctx context.Context) (Clusters, error) {
 		return nil, err
 	}
 	a.clusters = clusters
-	a.undoOverdue(ctx)
+	a.sweep(ctx)
 	return clusters, nil
 }
 
@@ -144,15 +146,14 @@ func (a *App) Reporter() status.Reporter {
 	return a.display
 }
 
-// undoOverdue undoes faults that nobody else will undo. That it fails does not stop a
-// verb, which may have nothing to do with them.
-func (a *App) undoOverdue(ctx context.Context) {
+// sweep only reports errors: the leftovers may have nothing to do with this command.
+func (a *App) sweep(ctx context.Context) {
 	if a.display == nil {
 		return // the shell asks for completions
 	}
 	ctx, cancel := context.WithTimeout(ctx, fault.OverdueTime)
 	defer cancel()
-	if err := a.clusters.UndoOverdue(ctx); err != nil && ctx.Err() == nil {
+	if err := a.clusters.Sweep(ctx); err != nil && ctx.Err() == nil {
 		a.Reporter().Note("%v", err)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/addon"
 	"github.com/kluster-project/kluster/internal/cluster/bundles"
+	"github.com/kluster-project/kluster/internal/cluster/certs"
 	"github.com/kluster-project/kluster/internal/cluster/change"
 	"github.com/kluster-project/kluster/internal/cluster/clean"
 	"github.com/kluster-project/kluster/internal/cluster/create"
@@ -37,6 +38,8 @@ type Clusters interface {
 
 	Names(ctx context.Context) ([]string, error)
 	Only(ctx context.Context, name string) (string, error)
+	CheckState(ctx context.Context, name string, accepted []cluster.State) error
+	Sweep(ctx context.Context) error
 	List(ctx context.Context) ([]cluster.Info, error)
 	NodesNow(ctx context.Context, name string) ([]cluster.NodeInfo, error)
 	KubernetesVersion(ctx context.Context, name string) (string, error)
@@ -54,6 +57,8 @@ type Clusters interface {
 	Runtimes(ctx context.Context, name string) ([]change.NodeRuntime, error)
 	SwapRuntime(ctx context.Context, opt change.SwapOptions) ([]change.Swapped, error)
 	Upgrade(ctx context.Context, opt upgrade.Options) ([]upgrade.Upgraded, error)
+	RenewCerts(ctx context.Context, opt certs.Options) (*certs.Renewed, error)
+	CertExpiries(ctx context.Context) ([]cluster.Expiry, error)
 	Ports(ctx context.Context, name string) ([]hostport.Info, error)
 	AddPorts(ctx context.Context, name string, ports []config.PortMapping) ([]hostport.Info, error)
 	RemovePorts(ctx context.Context, name string, ports []netip.AddrPort) ([]string, error)
@@ -86,7 +91,6 @@ type Clusters interface {
 	DeleteSnapshots(ctx context.Context, names []string) error
 
 	AwaitFault(ctx context.Context, a fault.Active) error
-	UndoOverdue(ctx context.Context) error
 	Guard(ctx context.Context, order io.Reader, answers io.WriteCloser) error
 }
 

@@ -19,6 +19,7 @@ var explanations = []struct {
 	hint string
 }{
 	{provider.ErrUnavailable, failure.CodeHost, "kluster doctor says what the host lacks"},
+	{provider.ErrNotRunning, failure.CodeHost, "kluster get nodes shows which nodes run, and kluster node start NODE starts one"},
 	{provider.ErrPortTaken, failure.CodeHost, "stop what listens there, or choose another port"},
 	{provider.ErrSubnetTaken, failure.CodeHost, "choose another subnet, or remove networks that nobody needs"},
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // Existing reaches the engine and settles which cluster a verb works on: the named one, which must
-// exist, else the one whose nodes the verb is about, else the current one.
+// exist, else the one whose nodes the verb is about, else the current one. It calls CheckState.
 func (a *App) Existing(ctx context.Context, name *string, nodes ...string) (Clusters, error) {
 	clusters, err := a.Manager(ctx)
 	if err != nil {
@@ -22,8 +22,18 @@ func (a *App) Existing(ctx context.Context, name *string, nodes ...string) (Clus
 		}
 		*name = ownerOf(machines, nodes)
 	}
-	*name, err = clusters.Only(ctx, *name)
-	return clusters, err
+	if *name, err = clusters.Only(ctx, *name); err != nil {
+		return nil, err
+	}
+	return clusters, a.CheckState(ctx, *name)
+}
+
+// CheckState refuses a cluster whose state the command does not accept. Call Manager first.
+func (a *App) CheckState(ctx context.Context, name string) error {
+	if a.Accepts == nil {
+		return nil
+	}
+	return a.clusters.CheckState(ctx, name, a.Accepts)
 }
 
 // ExistingNodes is Existing for a verb on nodes, or on all when none is named. They may be called by what

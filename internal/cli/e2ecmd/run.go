@@ -385,8 +385,10 @@ func (a *app) aim(ctx context.Context, clusters command.Clusters, opts *e2eRunOp
 		return nil
 	}
 	var err error
-	opts.Cluster, err = clusters.Only(ctx, opts.Cluster)
-	return err
+	if opts.Cluster, err = clusters.Only(ctx, opts.Cluster); err != nil {
+		return err
+	}
+	return a.CheckState(ctx, opts.Cluster)
 }
 
 // makesClusters reports whether the suite makes its clusters itself. A suite that

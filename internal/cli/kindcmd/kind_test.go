@@ -46,7 +46,7 @@ type fakeClusters struct {
 	programs map[string]string // those that were built of, by name
 }
 
-func (f *fakeClusters) UndoOverdue(context.Context) error { return nil }
+func (f *fakeClusters) Sweep(context.Context) error { return nil }
 
 func (f *fakeClusters) Create(ctx context.Context, opt create.Options) (*cluster.Summary, error) {
 	f.created = opt

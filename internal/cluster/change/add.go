@@ -2,6 +2,7 @@ package change
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"strings"
@@ -93,15 +94,18 @@ func (m *Manager) AddNodes(ctx context.Context, opt AddOptions) (*Added, error) 
 	if err := m.bringImage(ctx, &opt, machines); err != nil {
 		return nil, err
 	}
-	id, unlock, err := m.Lock(ctx, cluster.AddWork, opt.Cluster, machines, time.Duration(len(addPlan()))*opt.Wait+changeBackTime+cluster.RollbackTime)
+	ctx, unlock, err := m.Lock(ctx, cluster.AddWork, opt.Cluster, machines)
 	if err != nil {
 		return nil, err
 	}
 	defer unlock()
+	if err := m.finishSwaps(ctx, opt.Cluster, machines); err != nil {
+		return nil, err
+	}
 	if _, err := m.clearAdded(ctx, opt.Cluster); err != nil {
 		return nil, err
 	}
-	a := &addition{Batch: maker.New(m.Manager, &config.Cluster{Name: opt.Cluster}), m: m, add: opt, change: id}
+	a := &addition{Batch: maker.New(m.Manager, &config.Cluster{Name: opt.Cluster}), m: m, add: opt, change: rand.Text()}
 	whole := m.Reporter.Step(opt.title(), 0)
 	err = steps.Run(ctx, a, whole, changeBack, addPlan())
 	whole.End(err)

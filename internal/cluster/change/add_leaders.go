@@ -21,7 +21,9 @@ for name in kube-controller-manager kube-scheduler; do
 		mv $name.new manifests/$name.yaml
 	fi
 done
-while pgrep -f -- "^kube-(controller-manager|scheduler) .*$flag=false" >/dev/null; do sleep 0.1; done`
+while pgrep -f -- '` + electionOff + `' >/dev/null; do sleep 0.1; done`
+
+const electionOff = `^kube-(controller-manager|scheduler) .*--` + kubeadm.LeaderElection + `=false`
 
 // electLeaders ends what a control plane did alone, before others join it. It stays so if
 // the add fails, which does no harm.

@@ -83,7 +83,6 @@ func TestWorkersAreAdded(t *testing.T) {
 	if _, err := g.remove(t.Context(), RemoveOptions{Nodes: []string{"c-worker-1"}}); err != nil {
 		t.Fatal(err)
 	}
-	g.deleted = nil
 	added, err = g.add(t.Context(), AddOptions{Count: 2})
 	if err != nil || added.Nodes[0].Name != "c-worker-1" || added.Nodes[1].Name != "c-worker-3" {
 		t.Errorf("%+v, %v", added, err)

@@ -55,6 +55,7 @@ type growing struct {
 	commands []string        // "NODE: COMMAND" of those that change something
 	broken   string          // a command that fails
 	deleted  []string        // nodes of the API
+	left     map[string]bool // IDs of their machines: a new one of that name registers again
 	bare     map[string]bool // nodes whose kubelet was stopped
 	unknown  map[string]bool // nodes whose kubelet is silent
 }
@@ -76,7 +77,7 @@ func growBehind(t *testing.T, balancer string, nodes int, objects ...runtime.Obj
 	if _, err := create.New(labManager(t, l, l).Manager).Create(t.Context(), opt); err != nil {
 		t.Fatal(err)
 	}
-	g := &growing{Lab: l, silent: map[string]bool{}, bare: map[string]bool{}, unknown: map[string]bool{}}
+	g := &growing{Lab: l, silent: map[string]bool{}, left: map[string]bool{}, bare: map[string]bool{}, unknown: map[string]bool{}}
 	cluster, kubelet := g.documents(t)
 	g.client = fake.NewClientset(append(objects,
 		&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "kube-system", Name: "kubeadm-config"}, Data: map[string]string{"ClusterConfiguration": cluster}},
@@ -147,16 +148,20 @@ func (g *growing) nodeObjects(a ktesting.Action) (bool, runtime.Object, error) {
 	list := &corev1.NodeList{}
 	for _, m := range machines {
 		role := nodespec.Role(m.Labels[nodespec.LabelRole])
-		if role != nodespec.RoleControlPlane && role != nodespec.RoleWorker || slices.Contains(g.deleted, m.Name) || m.State == provider.StateCreated {
+		if role != nodespec.RoleControlPlane && role != nodespec.RoleWorker || g.left[m.ID] || m.State == provider.StateCreated {
 			continue
 		}
 		status := corev1.ConditionTrue
 		if g.unknown[m.Name] || m.State != provider.StateRunning {
 			status = corev1.ConditionUnknown
 		}
+		heard := metav1.NewTime(time.Now().Add(time.Second))
+		if g.bare[m.Name] {
+			heard = metav1.Time{}
+		}
 		list.Items = append(list.Items, corev1.Node{
 			ObjectMeta: metav1.ObjectMeta{Name: m.Name}, Spec: corev1.NodeSpec{PodCIDRs: []string{"10.244.0.0/24"}},
-			Status: corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: status}}},
+			Status: corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: status, LastHeartbeatTime: heard}}},
 		})
 	}
 	if a.GetVerb() == "list" {
@@ -165,6 +170,9 @@ func (g *growing) nodeObjects(a ktesting.Action) (bool, runtime.Object, error) {
 	name := a.(interface{ GetName() string }).GetName()
 	if a.GetVerb() == "delete" {
 		g.deleted = append(g.deleted, name)
+		for _, m := range machines {
+			g.left[m.ID] = g.left[m.ID] || m.Name == name
+		}
 	}
 	i := slices.IndexFunc(list.Items, func(n corev1.Node) bool { return n.Name == name })
 	if i < 0 {

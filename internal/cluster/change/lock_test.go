@@ -107,9 +107,8 @@ func TestOneSwapOfAClusterAtATime(t *testing.T) {
 
 func TestLockThatASwapLeft(t *testing.T) {
 	self, dead := clustertest.Creators(t)
-	ended, elsewhere := self, self
-	ended.Started = "1"
-	elsewhere.PIDNamespace = "pid:[1]"
+	remote, elsewhere := self, self
+	remote.Boot, elsewhere.PIDNamespace = "another", "pid:[1]"
 	for name, tt := range map[string]struct {
 		by           cluster.Creator
 		until        time.Duration
@@ -117,8 +116,8 @@ func TestLockThatASwapLeft(t *testing.T) {
 	}{
 		"by a process that runs":                              {self, time.Hour, false, false},
 		"by a process that runs and takes long":               {self, -time.Hour, false, false},
-		"by a process that ended":                             {ended, time.Hour, true, true},
-		"before the machine was started":                      {dead, time.Hour, true, true},
+		"by a process that ended":                             {dead, time.Hour, true, true},
+		"by an older kluster on another host":                 {remote, time.Hour, false, true},
 		"by a process that cannot be seen":                    {elsewhere, time.Hour, false, true},
 		"by a process that cannot be seen, and is to be over": {elsewhere, -time.Second, true, true},
 		"by nobody knows whom":                                {cluster.Creator{}, time.Hour, true, true},
@@ -177,7 +176,8 @@ func TestLockThatCannotBeHad(t *testing.T) {
 			}
 		}, broken},
 	} {
-		t.Run(name, func(t *testing.T) {
+		inBubble(t, name, func(t *testing.T) {
+			t.Helper()
 			s := newSwapping(t, three)
 			tt.prepare(t, s)
 			before := s.state(t)
@@ -240,7 +240,7 @@ func TestSwapOfASilentCluster(t *testing.T) {
 // TestWorks: whoever is turned away is told by what, and what an interruption brings.
 func TestWorks(t *testing.T) {
 	for _, w := range append(slices.Clone(cluster.Works), cluster.WorkNamed("of tomorrow")) {
-		e := &cluster.UnderwayError{Cluster: "c", Work: w, By: cluster.Creator{PID: 7}, Seen: true}
+		e := &cluster.UnderwayError{Cluster: "c", Work: w, By: cluster.Holder{PID: 7}}
 		if text := e.Error(); !strings.Contains(text, `cluster "c"`) || !strings.Contains(text, "by process 7") || !strings.Contains(e.Hint(), w.End) || w.End == "" {
 			t.Errorf("%s: %s; %s", w.Name, text, e.Hint())
 		}

@@ -83,13 +83,16 @@ func (m *Manager) RemoveNodes(ctx context.Context, opt RemoveOptions) (done []Re
 	if err := leavesControlPlane(machines, opt.Nodes); err != nil {
 		return nil, err
 	}
-	longest := time.Duration(len(opt.Nodes))*(opt.Timeout+changeBackTime) + opt.Timeout + cluster.RollbackTime
-	_, unlock, err := m.Lock(ctx, cluster.RemoveWork, opt.Cluster, machines, longest)
+	ctx, unlock, err := m.Lock(ctx, cluster.RemoveWork, opt.Cluster, machines)
 	if err != nil {
 		return nil, err
 	}
 	defer unlock()
 	defer func() { m.noteEvenLeft(opt.Cluster, machines, done) }()
+	staying := slices.DeleteFunc(slices.Clone(machines), func(n provider.Node) bool { return slices.Contains(opt.Nodes, n.Name) })
+	if err := m.finishSwaps(ctx, opt.Cluster, staying); err != nil {
+		return nil, err
+	}
 	if done, err = m.clearForRemoval(ctx, opt, machines); err != nil {
 		return nil, err
 	}

@@ -71,6 +71,7 @@ func (r *removal) stopServices(ctx context.Context) error {
 	if !r.runs() {
 		return status.Skip("it does not run")
 	}
+	_ = markChanging(ctx, r.m.Manager, r.node.Node, cluster.RemoveWork.Name) // a node with a full disk must be removable
 	err := r.exec(ctx, nil, "systemctl", "stop", "kubelet")
 	if err == nil && r.isControl {
 		err = r.stopAPIServer(ctx)
@@ -106,7 +107,7 @@ func (r *removal) startServices(ctx context.Context) error {
 	if !r.runs() {
 		return nil
 	}
-	return r.exec(ctx, nil, "systemctl", "start", "kubelet")
+	return errors.Join(r.exec(ctx, nil, "systemctl", "start", "kubelet"), markChanging(ctx, r.m.Manager, r.node.Node, ""))
 }
 
 // exec runs a command in the node.

@@ -101,7 +101,7 @@ func swapPlan() []steps.Step[*swap] {
 		{Name: "record", Run: steps.Quiet((*swap).record), Undo: (*swap).recordBack},
 		{Name: "pod network", When: (*swap).mayNeedNetwork, Run: (*swap).loadNetwork},
 		{Name: "add-on images", Run: (*swap).loadAddons},
-		{Name: "uncordon", Run: steps.Quiet((*swap).Uncordon)},
+		{Name: "uncordon", Run: steps.Quiet((*swap).release)},
 	}
 }
 
@@ -122,11 +122,18 @@ func (m *Manager) SwapRuntime(ctx context.Context, opt SwapOptions) ([]Swapped, 
 	if err != nil {
 		return nil, err
 	}
-	swaps, unlock, err := m.beginSwaps(ctx, opt, runtime, targets, machines)
+	locked, unlock, err := m.Lock(ctx, cluster.SwapWork, opt.Cluster, machines)
+	defer func() { unlock() }()
 	if err != nil {
 		return nil, err
 	}
-	defer func() { unlock() }()
+	if err := m.finishSwaps(locked, opt.Cluster, machines); err != nil {
+		return nil, err
+	}
+	swaps, err := m.checkedSwaps(locked, opt, runtime, targets, machines)
+	if err != nil {
+		return nil, err
+	}
 	if slices.ContainsFunc(swaps, (*swap).lacks) {
 		// Without the lock: an image may have to be built, and others can work meanwhile.
 		unlock()
@@ -135,10 +142,13 @@ func (m *Manager) SwapRuntime(ctx context.Context, opt SwapOptions) ([]Swapped, 
 			return nil, err
 		}
 		defer from.close()
-		if swaps, unlock, err = m.beginSwaps(ctx, opt, runtime, targets, machines); err != nil {
+		if locked, unlock, err = m.Lock(ctx, cluster.SwapWork, opt.Cluster, machines); err != nil {
 			return nil, err
 		}
-		if err := m.bringRuntime(ctx, swaps, from, time.Duration(len(swaps))*opt.Timeout); err != nil {
+		if swaps, err = m.checkedSwaps(locked, opt, runtime, targets, machines); err != nil {
+			return nil, err
+		}
+		if err := m.bringRuntime(locked, swaps, from, time.Duration(len(swaps))*opt.Timeout); err != nil {
 			return nil, err
 		}
 	}
@@ -148,7 +158,10 @@ func (m *Manager) SwapRuntime(ctx context.Context, opt SwapOptions) ([]Swapped, 
 		result := Swapped{Node: s.Machine.Name, From: s.from.String(), To: s.to.String(), Swapped: !s.from.same(s.to)}
 		if !result.Swapped {
 			m.Reporter.Note("%s has %s already", s.Machine.Name, s.to)
-		} else if err := s.run(ctx); err != nil {
+			if err := s.release(locked); err != nil {
+				return done, err
+			}
+		} else if err := s.run(locked); err != nil {
 			return done, err
 		}
 		result.Seconds = time.Since(began).Seconds()
@@ -157,31 +170,19 @@ func (m *Manager) SwapRuntime(ctx context.Context, opt SwapOptions) ([]Swapped, 
 	return done, nil
 }
 
-// beginSwaps prepares the swaps, and keeps other changes of the cluster away until unlock is
-// called. Reasons against any of them are found before the first node is touched.
-func (m *Manager) beginSwaps(ctx context.Context, opt SwapOptions, runtime cri.Runtime, targets, machines []provider.Node) (swaps []*swap, unlock func(), err error) {
-	_, unlock, err = m.Lock(ctx, cluster.SwapWork, opt.Cluster, machines, opt.longest(len(targets)))
-	if err != nil {
-		return nil, func() {}, err
-	}
-	// What the nodes have is looked up only now: another swap may just have ended.
-	swaps, err = m.swaps(ctx, opt, runtime, targets, machines)
+// checkedSwaps prepares the swaps, and finds reasons against any of them before the first node is
+// touched. The caller holds the lock: another swap may just have changed the nodes.
+func (m *Manager) checkedSwaps(ctx context.Context, opt SwapOptions, runtime cri.Runtime, targets, machines []provider.Node) ([]*swap, error) {
+	swaps, err := m.swaps(ctx, opt, runtime, targets, machines)
 	for _, s := range swaps {
 		if err == nil {
 			err = s.refuseInTime(ctx)
 		}
 	}
 	if err != nil {
-		unlock()
-		return nil, func() {}, fmt.Errorf("%w; nothing was changed", err)
+		return nil, fmt.Errorf("%w; nothing was changed", err)
 	}
-	return swaps, unlock, nil
-}
-
-// longest bounds the time that a swap of so many nodes takes, whatever happens.
-func (o SwapOptions) longest(nodes int) time.Duration {
-	each := 3 * o.Timeout // the look before the first is touched, what is brought, and the swap
-	return time.Duration(nodes)*each + swapBackTime + cluster.RollbackTime
+	return swaps, nil
 }
 
 // wanted is the container runtime that is asked for, if that and the OCI runtime exist.

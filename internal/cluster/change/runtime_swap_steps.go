@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/kluster-project/kluster/internal/addons"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/images"
 	"github.com/kluster-project/kluster/internal/cluster/load"
 	"github.com/kluster-project/kluster/internal/cri"
@@ -22,7 +23,25 @@ func (s *swap) act(ctx context.Context, name string, c choice) error {
 }
 
 func (s *swap) stopKubelet(ctx context.Context) error {
+	if err := markChanging(ctx, s.Manager, s.Machine, cluster.SwapWork.Name); err != nil {
+		return err
+	}
 	return s.Do(ctx, "systemctl", "stop", "kubelet")
+}
+
+// release uncordons the node, also if a killed swap cordoned it.
+func (s *swap) release(ctx context.Context) error {
+	left, err := s.Left(ctx)
+	if left {
+		err = s.Cordon(ctx)
+	}
+	if err == nil {
+		err = s.Uncordon(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	return markChanging(ctx, s.Manager, s.Machine, "")
 }
 
 func (s *swap) stopRuntime(ctx context.Context) error { return s.act(ctx, "stop", s.from) }
@@ -76,7 +95,10 @@ func (s *swap) restore(ctx context.Context) error {
 	if err := s.Do(ctx, restoreCommand...); err != nil {
 		return err
 	}
-	return s.waitFor(ctx, s.from.runtime, status.Discard)
+	if err := s.waitFor(ctx, s.from.runtime, status.Discard); err != nil {
+		return err
+	}
+	return markChanging(ctx, s.Manager, s.Machine, "")
 }
 
 func (s *swap) waitNew(ctx context.Context, step status.Step) error {

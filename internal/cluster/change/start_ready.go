@@ -24,6 +24,9 @@ func (l *lifecycle) waitReady(ctx context.Context, step status.Step) error {
 	if err := l.reaches(ctx); err != nil {
 		return err
 	}
+	if err := l.findUnfinished(ctx); err != nil {
+		return err
+	}
 	var why []string
 	err := l.until(ctx, func(ctx context.Context) bool {
 		why = l.unready(ctx)
@@ -34,7 +37,10 @@ func (l *lifecycle) waitReady(ctx context.Context, step status.Step) error {
 		return fmt.Errorf("waiting for nodes (%s): %w", strings.Join(why, "; "), err)
 	}
 	step.Detail("API servers")
-	return l.each(isControlPlaneMachine, func(n *machine) error {
+	for _, n := range l.turn {
+		if !isControlPlaneMachine(n) {
+			continue
+		}
 		var last error
 		err := l.until(ctx, func(ctx context.Context) bool {
 			last = l.m.OwnAPIServes(ctx, n.Node)
@@ -43,11 +49,33 @@ func (l *lifecycle) waitReady(ctx context.Context, step status.Step) error {
 		if err != nil {
 			return fmt.Errorf("waiting for the API server of %s (%w): %w", n.Name, last, err)
 		}
-		return nil
-	})
+		n.life.Seconds = time.Since(n.began).Seconds()
+	}
+	return nil
 }
 
-func isControlPlaneMachine(n *machine) bool { return cluster.IsControlPlane(n.Node) }
+func isControlPlaneMachine(n *machine) bool { return cluster.IsControlPlane(n.Node) && !n.leaving }
+
+// findUnfinished keeps the wait from timing out on what a killed command left.
+func (l *lifecycle) findUnfinished(ctx context.Context) error {
+	_ = l.each(isNode, func(n *machine) error {
+		work, _ := l.m.unfinished(ctx, n.Node) // an unreadable node is waited for
+		if n.leaving = work == cluster.AddWork.Name || work == cluster.RemoveWork.Name; n.leaving {
+			l.m.Reporter.Note("not waiting for %s, whose %q did not finish; remove it with: kluster node remove %[1]s", n.Name, "node "+work)
+		}
+		return nil
+	})
+	if l.opt.Verb != Start && l.opt.Verb != Resume {
+		return nil
+	}
+	var settled []provider.Node // a node that boots undoes a swap by itself
+	for _, n := range l.machines {
+		if n.since.IsZero() || n.resumed {
+			settled = append(settled, n.Node)
+		}
+	}
+	return l.m.finishSwaps(ctx, l.opt.Cluster, settled)
+}
 
 // reaches makes the client that the wait asks. It goes through the load balancer.
 func (l *lifecycle) reaches(ctx context.Context) (err error) {
@@ -62,26 +90,42 @@ func (l *lifecycle) reaches(ctx context.Context) (err error) {
 	return err
 }
 
-// until asks again and again, until it is so or ctx ends. A cluster that is deleted
-// meanwhile is not waited for.
+// until polls until so is true or ctx ends. It fails early if the machines are gone or stay down.
 func (l *lifecycle) until(ctx context.Context, so func(context.Context) bool) error {
 	return cluster.Until(ctx, so, func(ctx context.Context) error {
-		if l.isDeleted(ctx) {
-			return fmt.Errorf("cluster %q was deleted meanwhile", l.opt.Cluster)
+		now, err := l.m.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: l.opt.Cluster})
+		if err != nil {
+			return nil //nolint:nilerr // the next poll asks again
+		}
+		for _, n := range l.machines {
+			i := slices.IndexFunc(now, func(other provider.Node) bool { return other.ID == n.ID })
+			if i < 0 && cluster.IsLoadBalancer(n.Node) {
+				return fmt.Errorf("cluster %q was deleted meanwhile", l.opt.Cluster)
+			}
+			if i >= 0 && now[i].State == provider.StateStopped && isUp(n) && !n.leaving && slices.Contains(l.turn, n) {
+				if err := l.exited(ctx, n, now[i]); err != nil {
+					return err
+				}
+			}
 		}
 		return nil
 	})
 }
 
-// isDeleted reports whether the machine that holds the cluster's name has gone, or is
-// another by now.
-func (l *lifecycle) isDeleted(ctx context.Context) bool {
-	before := slices.IndexFunc(l.machines, func(n *machine) bool { return cluster.IsLoadBalancer(n.Node) })
-	if before < 0 {
-		return false
+// downPolls is how often a machine may be seen stopped: the engine restarts one that exits.
+const downPolls = 5
+
+// exited handles a machine that has stopped during the wait. One that was running when start began
+// was still shutting down from an interrupted stop, and is started now.
+func (l *lifecycle) exited(ctx context.Context, n *machine, now provider.Node) error {
+	if l.opt.Verb == Start && n.since.IsZero() {
+		n.since, n.life.Changed, n.life.Ready = time.Now(), true, false
+		return l.m.Provider.StartNode(ctx, n.ID)
 	}
-	nodes, err := l.m.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: l.opt.Cluster})
-	return err == nil && !slices.ContainsFunc(nodes, func(n provider.Node) bool { return n.ID == l.machines[before].ID })
+	if n.downs++; n.downs < downPolls {
+		return nil
+	}
+	return l.m.ExitedError(ctx, now)
 }
 
 // unready says what is not yet as it shall be.
@@ -92,7 +136,7 @@ func (l *lifecycle) unready(ctx context.Context) []string {
 	}
 	var out []string
 	for _, n := range l.turn {
-		if cluster.IsLoadBalancer(n.Node) || cluster.IsPort(n.Node) || n.life.Ready || !isUp(n) {
+		if !isNode(n) || n.leaving || n.life.Ready || !isUp(n) {
 			continue
 		}
 		if why := l.whyNot(ctx, n, nodes[n.Name], leases[n.Name]); why != "" {

@@ -89,10 +89,13 @@ type machine struct {
 	// since is when it was started or let go on; zero if it was not.
 	since   time.Time
 	resumed bool // which leaves its programs as they are
+	// leaving is set for a node whose add or removal was killed. It may never become Ready.
+	leaving bool
+	downs   int // how often the wait for readiness has seen it stopped
 }
 
 // lifeAdvice is for who has waited in vain.
-const lifeAdvice = "kluster get nodes shows what runs, and kluster logs NODE what a node says; a slow machine may need a longer --timeout"
+const lifeAdvice = "kluster get nodes shows which nodes run, and kluster logs NODE their logs; --timeout sets this limit"
 
 // Life stops, starts or pauses a cluster or some of its nodes, and returns when all running
 // nodes are Ready. It is idempotent. The result says what became of each also when there is an error. While another change of the cluster is under
@@ -108,7 +111,7 @@ func (m *Manager) Life(ctx context.Context, opt LifeOptions) (*LifeResult, error
 		ctx, cancel = context.WithTimeoutCause(ctx, opt.Timeout, &steps.TimeoutError{Goal: "done", After: opt.Timeout, Advice: lifeAdvice})
 		defer cancel()
 	}
-	unlock, err := l.lock(ctx)
+	ctx, unlock, err := l.lock(ctx)
 	defer unlock()
 	if err == nil {
 		err = l.check(ctx)

@@ -3,70 +3,36 @@ package change
 import (
 	"context"
 	"errors"
-	"fmt"
-	"time"
+	"slices"
 
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// lifeLockTime is how long the lock of a verb without a bound counts where nobody can see
-// whether its process runs.
-const lifeLockTime = time.Hour
+// lifeStates are the states in which machines can be stopped and started.
+var lifeStates = slices.DeleteFunc(slices.Clone(cluster.States), func(s cluster.State) bool { return s == cluster.Creating || s == cluster.Locked })
 
-// lock keeps other changes of the cluster away until unlock is called, which is never nil,
-// and then looks up anew what the verb is about: another may just have ended.
-func (l *lifecycle) lock(ctx context.Context) (unlock func(), err error) {
-	nothing := func() {}
-	if err := l.isWhole(ctx); err != nil {
-		return nothing, err
-	}
-	longest := l.opt.Timeout
-	if longest == 0 {
-		longest = lifeLockTime
+// lock takes the cluster's lock and reads the machines again, because another change may just
+// have finished. It returns what cluster.Manager.Lock does.
+func (l *lifecycle) lock(ctx context.Context) (locked context.Context, unlock func(), err error) {
+	if err := l.m.CheckState(ctx, l.opt.Cluster, lifeStates); err != nil {
+		return ctx, func() {}, err
 	}
 	nodes := make([]provider.Node, 0, len(l.machines))
 	for _, n := range l.machines {
 		nodes = append(nodes, n.Node)
 	}
-	_, unlock, err = l.m.Lock(ctx, cluster.LifeWorks[string(l.opt.Verb)], l.opt.Cluster, nodes, longest+cluster.RollbackTime)
+	locked, unlock, err = l.m.Lock(ctx, cluster.LifeWorks[string(l.opt.Verb)], l.opt.Cluster, nodes)
 	switch {
 	case errors.Is(err, provider.ErrNotFound), errors.Is(err, provider.ErrNoSpace):
-		// Its image has gone, or the disk is full. Machines can live without the one, and make
-		// room on the other when they stop.
-		l.m.Reporter.Note("going on without a lock: %v", err)
-		unlock = nothing
+		// Machines run without their image, and stopping them frees disk space.
+		l.m.Reporter.Note("continuing without a lock: %v", err)
 	case err != nil:
-		return nothing, err
+		return locked, unlock, err
 	}
-	now, err := l.m.newLifecycle(ctx, l.opt)
-	if err != nil {
-		return unlock, err
+	now, err := l.m.newLifecycle(locked, l.opt)
+	if err == nil {
+		*l = *now
 	}
-	*l = *now
-	return unlock, nil
-}
-
-// isWhole checks that nobody changes or makes the cluster now.
-func (l *lifecycle) isWhole(ctx context.Context) error {
-	all, err := l.m.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: l.opt.Cluster})
-	if err != nil {
-		return err
-	}
-	now, err := cluster.Underway(l.opt.Cluster, all)
-	if err != nil {
-		return err
-	}
-	if now != nil {
-		return now
-	}
-	state, err := l.m.StateOf(ctx, all)
-	if err != nil {
-		return err
-	}
-	if state == cluster.CreateRuns {
-		return cluster.UnfitError(fmt.Errorf("cluster %q is being created", l.opt.Cluster), "wait until it is ready")
-	}
-	return nil
+	return locked, unlock, err
 }

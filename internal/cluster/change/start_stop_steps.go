@@ -41,18 +41,22 @@ func lifePlans() map[LifeVerb]lifePlan {
 		stop = steps.Step[*lifecycle]{Name: "stop", When: some(isUp), Run: steps.Quiet((*lifecycle).stop)}
 		// All at once: etcd needs a majority of its members before it answers. With the registries, also of a
 		// cluster that runs.
-		start     = steps.Step[*lifecycle]{Name: "start", Run: steps.Quiet((*lifecycle).start)}
+		start = steps.Step[*lifecycle]{Name: "start", Run: steps.Quiet((*lifecycle).start)}
+		// An interrupted stop continues in the engine.
+		settle = steps.Step[*lifecycle]{Name: "finish stopping", When: (*lifecycle).mayBeStopping, Run: steps.Quiet((*lifecycle).finishStopping)}
+		// With expired certificates the wait for readiness could only time out.
+		expiry    = steps.Step[*lifecycle]{Name: "certificates", Run: steps.Quiet((*lifecycle).checkCerts)}
 		readiness = steps.Step[*lifecycle]{Name: "readiness", Run: (*lifecycle).waitReady}
 		reboot    = steps.Step[*lifecycle]{Name: "reboot", When: some(isUp), Run: (*lifecycle).reboot}
 		pause     = steps.Step[*lifecycle]{Name: "pause", When: some(isUp), Run: steps.Quiet((*lifecycle).pause)}
 	)
 	return map[LifeVerb]lifePlan{
 		Stop:    {"stopping", false, true, plan{resume, down}},
-		Start:   {"starting", false, false, plan{resume, start, readiness}},
-		Restart: {"restarting", true, true, plan{resume, stop, start, readiness}},
+		Start:   {"starting", false, false, plan{resume, settle, start, expiry, readiness}},
+		Restart: {"restarting", true, true, plan{resume, stop, start, expiry, readiness}},
 		Reboot:  {"rebooting", true, true, plan{resume, reboot, readiness}},
 		Pause:   {"pausing", false, true, plan{pause}},
-		Resume:  {"resuming", false, false, plan{resume, readiness}},
+		Resume:  {"resuming", false, false, plan{resume, expiry, readiness}},
 	}
 }
 
@@ -108,6 +112,41 @@ func (l *lifecycle) stop(ctx context.Context) error {
 	})
 }
 
+func (l *lifecycle) mayBeStopping() bool { return some(isUp)(l) }
+
+// finishStopping waits for nodes that are shutting down, so that they are started too.
+func (l *lifecycle) finishStopping(ctx context.Context) error {
+	return l.each(func(n *machine) bool { return isUp(n) && isNode(n) }, func(n *machine) error {
+		if !l.m.IsShuttingDown(ctx, n.Node) {
+			return nil
+		}
+		err := l.m.Provider.Abilities().Stopper.StopNode(ctx, n.ID, stopGrace)
+		if err == nil {
+			n.become(provider.StateStopped)
+		}
+		return err
+	})
+}
+
+func isNode(n *machine) bool { return !cluster.IsLoadBalancer(n.Node) && !cluster.IsPort(n.Node) }
+
+// checkCerts warns about certificates that expire soon, and fails if the nodes cannot work with them.
+func (l *lifecycle) checkCerts(ctx context.Context) error {
+	var nodes []provider.Node
+	for _, n := range l.turn {
+		if isNode(n) {
+			nodes = append(nodes, n.Node)
+		}
+	}
+	switch first := l.m.FirstExpiry(ctx, nodes); {
+	case first.Fatal():
+		return cluster.UnfitError(fmt.Errorf("the nodes are running, but %s", first), "%s", first.Advice())
+	case first.Soon():
+		l.m.Reporter.Note("warning: %s; %s", first, first.Advice())
+	}
+	return nil
+}
+
 // startRegistries starts those that a cluster uses: they are nobody's own, so that no stop
 // is about them. Without one the cluster works, but for what is pulled from there.
 func (l *lifecycle) startRegistries(ctx context.Context) {
@@ -126,7 +165,9 @@ func (l *lifecycle) start(ctx context.Context) error {
 	if len(l.opt.Nodes) == 0 {
 		beside.Go(func() { l.startRegistries(ctx) })
 	}
-	return l.each(isDown, func(n *machine) error {
+	// A killed add may have left a container without its files.
+	complete := func(n *machine) bool { return n.State != provider.StateCreated || n.Labels[addedLabel] == "" }
+	return l.each(func(n *machine) bool { return isDown(n) && complete(n) }, func(n *machine) error {
 		n.since = time.Now()
 		err := l.m.Provider.StartNode(ctx, n.ID)
 		if errors.Is(err, provider.ErrPortTaken) {

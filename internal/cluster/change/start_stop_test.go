@@ -65,6 +65,9 @@ func newLiving(t *testing.T, nodes map[string]nodespec.Role) *living {
 			fmt.Fprintf(cmd.Stdout, "1 (systemd) S %s%d 0\n", strings.Repeat("0 ", 18), l.boots[n.Name])
 			return 0
 		case "systemctl":
+			if cmd.Args[1] == "is-system-running" {
+				return 0
+			}
 			l.boot(n.Name)
 		}
 		return inner(ctx, n, cmd)
@@ -361,7 +364,7 @@ func TestLifeOfAClusterThatIsChanged(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, unlock, err := l.m.Lock(t.Context(), cluster.SwapWork, "c", nodes, time.Minute)
+	_, unlock, err := l.m.Lock(t.Context(), cluster.SwapWork, "c", nodes)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"time"
 
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/images"
 	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/wait"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -33,14 +35,8 @@ func (m *Manager) Delete(ctx context.Context, name, kubeconfigPath string) (exis
 	if err != nil {
 		return len(left) > 0, err
 	}
-	// A process that cannot be seen does not count: what it has left, should it have
-	// been killed, must go. Nor does one that only stops or starts what is to go.
-	now, err := cluster.Underway(name, nodes)
-	if err != nil {
+	if err := m.checkUnlocked(ctx, nodes); err != nil {
 		return len(left) > 0, err
-	}
-	if now != nil && now.Seen && !now.Work.Yields {
-		return true, now
 	}
 	made, err := m.creationIDs(ctx, sel)
 	if err != nil {
@@ -54,6 +50,33 @@ func (m *Manager) Delete(ctx context.Context, name, kubeconfigPath string) (exis
 		err = errors.Join(err, images.New(m.Manager).SweepBuilds(ctx), m.ReleaseUnpacked(ctx, facts))
 	}
 	return len(left) > 0, err
+}
+
+// checkUnlocked fails while another process changes the cluster. A CI job's cleanup must get rid
+// of a killed job's cluster, so it waits until a lease is renewed or expires.
+func (m *Manager) checkUnlocked(ctx context.Context, nodes []provider.Node) error {
+	first, err := m.Underway(ctx, nodes)
+	if first == nil || first.Work.Yields {
+		return err
+	}
+	if time.Until(first.By.Until) > 2*cluster.LeaseTime { // an older kluster's lock, which is never renewed
+		return nil
+	}
+	if !first.By.Until.IsZero() {
+		m.Reporter.Note("cluster %q is locked by %s; checking whether that process is alive", first.Cluster, first.By)
+	}
+	for now := first; now != nil; {
+		if now.By.Until.IsZero() || now.By != first.By {
+			return now
+		}
+		if !wait.For(ctx, time.Second) {
+			return context.Cause(ctx)
+		}
+		if now, err = m.SweepLocks(ctx, first.Cluster); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // removeMade removes what the creates of these IDs have made of a cluster and, unless

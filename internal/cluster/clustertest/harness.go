@@ -150,7 +150,7 @@ func Leftovers(t *testing.T, p provider.Provider, cluster string) []string {
 	return left
 }
 
-// Creators are this process and one of an earlier boot, which is dead.
+// Creators are this process and one that has exited.
 func Creators(t *testing.T) (self, dead cluster.Creator) {
 	t.Helper()
 	self, err := cluster.ThisProcess()
@@ -158,7 +158,7 @@ func Creators(t *testing.T) (self, dead cluster.Creator) {
 		t.Fatal(err)
 	}
 	dead = self
-	dead.Boot = "another"
+	dead.Started = "0"
 	return self, dead
 }
 

@@ -15,26 +15,47 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// CheckCreate sees whether a create could begin, and makes nothing.
+// CheckCreate reports what would make a create fail before it starts nodes. It creates, builds and
+// downloads nothing.
 func (m *Manager) CheckCreate(ctx context.Context, opt Options) error {
 	cfg := *opt.Config
 	c := &creation{Batch: maker.New(m.Manager, &cfg), opt: opt, mirrors: map[string][]nodespec.Mirror{}}
 	if err := c.lookAtHost(ctx); err != nil {
 		return err
 	}
+	dead, err := m.DeadCreations(ctx, cfg.Name)
+	if err == nil && len(dead) == 0 { // a create would first remove what holds them
+		err = c.checkFree(ctx)
+	}
+	if err == nil {
+		err = c.rehearseFiles(ctx)
+	}
+	if err != nil {
+		return err
+	}
 	for _, note := range c.Notes {
 		m.Reporter.Note("%s", note)
 	}
-	_, err := m.DeadCreations(ctx, cfg.Name)
-	return err
+	return nil
 }
 
-// checkHost checks that a create can begin; what a dead one of the same name left is removed.
+// checkHost checks that a create can begin, and removes what a killed create of the same name left.
 func (c *creation) checkHost(ctx context.Context) error {
 	if err := c.lookAtHost(ctx); err != nil {
 		return err
 	}
-	return c.ClearName(ctx, c.Cfg.Name)
+	if err := c.ClearName(ctx, c.Cfg.Name); err != nil {
+		return err
+	}
+	return c.checkFree(ctx)
+}
+
+// checkFree checks that the requested host ports and node subnets are free.
+func (c *creation) checkFree(ctx context.Context) error {
+	if err := c.checkPorts(ctx); err != nil {
+		return err
+	}
+	return c.checkSubnets(ctx)
 }
 
 // lookAtHost checks that the engine answers and can do what is asked for, and that the
@@ -83,14 +104,9 @@ func (c *creation) lookAtHost(ctx context.Context) error {
 	if len(c.Cfg.Registries.Mirrors) > 0 {
 		c.mirrors[nodespec.MirrorsOfUser] = c.Cfg.Registries.Mirrors
 	}
-	if err := c.checkPorts(ctx); err != nil {
-		return err
-	}
-	if err := c.checkSubnets(ctx); err != nil {
-		return err
-	}
 	c.warnOfProxies()
-	return nil
+	_, err = c.rehearse(ctx)
+	return err
 }
 
 // checkKubeconfig settles which file the entry will go into.

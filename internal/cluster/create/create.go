@@ -99,6 +99,7 @@ func (m *Manager) Create(ctx context.Context, opt Options) (*cluster.Summary, er
 		nodespec.LabelCreation: c.ID,
 		nodespec.LabelCreator:  self.String(),
 	}
+	defer m.Hold(ctx, provider.Selector{nodespec.LabelCluster: cfg.Name, nodespec.LabelCreation: c.ID, nodespec.LabelRole: string(nodespec.RoleLoadBalancer)}, nil)()
 	bounded, release := context.WithCancel(ctx)
 	defer func() {
 		release()

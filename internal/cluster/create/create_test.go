@@ -21,6 +21,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
 	"github.com/kluster-project/kluster/internal/cluster/images"
 	"github.com/kluster-project/kluster/internal/config"
+	"github.com/kluster-project/kluster/internal/failure"
 	"github.com/kluster-project/kluster/internal/nodespec"
 	"github.com/kluster-project/kluster/internal/steps"
 	"github.com/kluster-project/kluster/provider"
@@ -242,7 +243,7 @@ func TestTwoCreatesOfOneName(t *testing.T) {
 	if lost < 0 {
 		t.Fatalf("neither lost: %v", errs)
 	}
-	if !errors.Is(errs[lost], provider.ErrNameTaken) || errors.Is(errs[1-lost], provider.ErrNameTaken) {
+	if failure.Code(errs[lost]) != failure.CodeHost || !strings.Contains(errs[lost].Error(), "is being created by process") || errors.As(errs[1-lost], new(*cluster.ExistsError)) {
 		t.Errorf("errs = %v", errs)
 	}
 	if len(clustertest.Leftovers(t, p, "c")) == 0 {
@@ -429,7 +430,7 @@ func TestClearingADeadCreateSparesOneThatBegins(t *testing.T) {
 	self, dead := clustertest.Creators(t)
 	add := func(name string, by cluster.Creator) {
 		if _, err := p.CreateNode(t.Context(), provider.NodeSpec{Name: name, Image: clustertest.Image, Labels: map[string]string{
-			nodespec.LabelCluster: "c", nodespec.LabelCreation: by.Boot, nodespec.LabelCreator: by.String(),
+			nodespec.LabelCluster: "c", nodespec.LabelCreation: by.String(), nodespec.LabelCreator: by.String(),
 		}}); err != nil {
 			t.Error(err)
 		}

@@ -23,7 +23,7 @@ const evidenceTime = 30 * time.Second
 const evidenceKept = 10
 
 // withEvidence exports the logs of the nodes before they go, names the folder in the
-// error, and says what is likely wrong.
+// error, and quotes what they show.
 func (c *creation) withEvidence(ctx context.Context, err error) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, evidenceTime, fmt.Errorf("not within %s", evidenceTime))
 	defer cancel()
@@ -51,9 +51,21 @@ func (c *creation) withEvidence(ctx context.Context, err error) error {
 	}
 	options := []failure.Option{failure.Log(dir)}
 	if len(s.Causes) > 0 && !errors.Is(err, provider.ErrNoSpace) { // a full disk is the cause of many
-		options = append(options, failure.Hint("likely cause: %s", s.Causes[0].Said()))
+		options = append(options, failure.Output(findings(s.Causes)))
 	}
 	return failure.With(err, options...)
+}
+
+// findings quotes the first few problems in the logs. Which of them caused the failure is not known.
+func findings(causes []logs.Cause) string {
+	text := "found in the logs:\n"
+	for _, c := range causes[:min(len(causes), 3)] {
+		text += c.Said() + "\n"
+		if c.Line != "" {
+			text += "  last line: " + c.Line + "\n"
+		}
+	}
+	return text
 }
 
 // pruneEvidence removes the folders of all but the newest failed creates.

@@ -74,8 +74,9 @@ func TestFailedCreateExportsLogs(t *testing.T) {
 	if data, err := os.ReadFile(filepath.Join(failed.LogPath(), "summary.txt")); err != nil || !strings.Contains(string(data), "unit kubelet.service is failed (failed)") {
 		t.Errorf("%s, %v", data, err)
 	}
-	if hints := failure.Hints(err); !slices.Contains(hints, "likely cause: c-control-plane-1: unit kubelet.service is failed (failed)") {
-		t.Errorf("hints %q", hints)
+	var said strings.Builder
+	if failure.Print(&said, err); !strings.Contains(said.String(), "| c-control-plane-1: unit kubelet.service is failed (failed)") {
+		t.Error(said.String())
 	}
 	if asked["c-control-plane-1"] == 0 || asked["c-lb"] > 0 {
 		t.Errorf("asked %v", asked)

@@ -72,15 +72,3 @@ func (c *creation) avoidHostRanges(field string, subnets *[]netip.Prefix, asked 
 	return cluster.UnfitError(fmt.Errorf("networking.%s %s overlaps the host cluster's %s", field, clash, cluster.Joined(c.hostRanges)),
 		"choose another, or leave it out")
 }
-
-// shareKubeconfig leaves one for jobs in the host cluster.
-func (c *creation) shareKubeconfig(ctx context.Context) error {
-	if c.HostCluster() == nil {
-		return nil
-	}
-	conf, err := c.Kubeconfig(ctx, c.Cfg.Name, true)
-	if err != nil {
-		return err
-	}
-	return c.HostCluster().ShareKubeconfig(ctx, c.Nodes[c.Balancer()].ID, conf)
-}

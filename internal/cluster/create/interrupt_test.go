@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -138,6 +139,25 @@ func TestCreateKilledAtEveryCallOfTheEngine(t *testing.T) {
 			}
 			l.CheckWhole(t, "c")
 		})
+	})
+}
+
+func TestKilledCreateDoesNotKeepItsSubnet(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := clustertest.NewLab(t)
+		opt := labCreate(t, l, "c")
+		opt.Config.Networking.NodeSubnets = []netip.Prefix{netip.MustParsePrefix("172.28.9.0/24")}
+		left := map[string]string{nodespec.LabelCluster: "c", nodespec.LabelCreation: "killed"}
+		if _, err := l.CreateNetwork(t.Context(), provider.NetworkSpec{Name: "c", Labels: left, Subnets: opt.Config.Networking.NodeSubnets}); err != nil {
+			t.Fatal(err)
+		}
+		if err := labManager(t, l, l).CheckCreate(t.Context(), opt); err != nil || len(clustertest.Leftovers(t, l, "c")) == 0 {
+			t.Errorf("dry run: %v, left %q", err, clustertest.Leftovers(t, l, "c"))
+		}
+		if _, err := labManager(t, l, l).Create(t.Context(), opt); err != nil {
+			t.Fatal(err)
+		}
+		l.CheckWhole(t, "c")
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/kubeconfig"
 	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/provider"
 )
 
 // writeKubeconfig merges the cluster's entry into the user's file, once the
@@ -13,7 +14,7 @@ func (c *creation) writeKubeconfig(ctx context.Context, step status.Step) error 
 	if err := c.markMade(ctx); err != nil {
 		return err
 	}
-	if err := c.shareKubeconfig(ctx); err != nil || c.opt.NoKubeconfig {
+	if err := c.ShareKubeconfig(ctx, c.Cfg.Name, []provider.Node{c.Nodes[c.Balancer()]}); err != nil || c.opt.NoKubeconfig {
 		return err
 	}
 	conf, err := kubeconfig.Mark(c.entry, c.ID)

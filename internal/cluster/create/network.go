@@ -30,7 +30,7 @@ func (c *creation) reserveName(ctx context.Context) error {
 	err = c.takePart(ctx, c.createLoadBalancer)
 	if errors.Is(err, provider.ErrNameTaken) {
 		c.made = false
-		return fmt.Errorf("%w (%w)", &cluster.ExistsError{Name: c.Cfg.Name, Why: "is being created by another process, or its name is in use"}, err)
+		return c.LostName(ctx, c.Cfg.Name, err)
 	}
 	return err
 }
@@ -55,6 +55,11 @@ func (c *creation) createLoadBalancer(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	holder, err := cluster.HolderLabels()
+	if err != nil {
+		return err
+	}
+	maps.Copy(labels, holder)
 	if !c.publishesOnNode { // else it has no part in what others look for
 		maps.Copy(labels, c.Cfg.Naming.Labels(c.Cfg.Name, nodespec.RoleLoadBalancer))
 	}
@@ -77,12 +82,16 @@ func (c *creation) createNetwork(ctx context.Context) error {
 		}
 		c.Facts.Subnets = net.Subnets
 	}
+	c.assignAddrs()
+	return c.JoinNetwork(ctx, c.Facts.NetworkOf(c.Cfg.Name), c.access)
+}
+
+func (c *creation) assignAddrs() {
 	for i, n := range c.Cfg.Nodes {
 		for _, p := range c.Facts.Subnets {
 			c.Addrs[n.Name] = append(c.Addrs[n.Name], cluster.NodeAddr(p, i))
 		}
 	}
-	return c.JoinNetwork(ctx, c.Facts.NetworkOf(c.Cfg.Name), c.access)
 }
 
 func (c *creation) makeNetwork(ctx context.Context) (provider.Network, error) {

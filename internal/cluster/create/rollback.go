@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/failure"
 	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/steps"
 	"github.com/kluster-project/kluster/internal/wait"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -28,6 +30,9 @@ func (c *creation) fail(ctx context.Context, err error) error {
 		return fmt.Errorf("cluster %q is restored and stays, but not all of its pods are back: %w", c.Cfg.Name, err)
 	case ctx.Err() == nil:
 		err = c.withEvidence(ctx, c.withSpace(ctx, err))
+		if _, late := errors.AsType[*steps.TimeoutError](err); late && !c.opt.Retain {
+			err = failure.With(err, failure.Hint("--retain keeps the nodes for debugging"))
+		}
 	}
 	if c.opt.Retain && !deleted {
 		return fmt.Errorf("%w\n(kept as asked; remove it with: kluster delete %s)", err, c.Cfg.Name)

@@ -171,7 +171,7 @@ func (h *hurting) changes(since int) []string {
 			all = append(all, strings.TrimSpace(op+" "+object))
 		}
 	}
-	return all
+	return slices.Compact(all) // a lease is renewed many times
 }
 
 func TestGuardedFaults(t *testing.T) {
@@ -179,8 +179,8 @@ func TestGuardedFaults(t *testing.T) {
 		while   provider.State
 		changes []string
 	}{
-		fault.Kill:  {provider.StateStopped, []string{"CreateNode record", "KillNode c-worker-1", "StartNode c-worker-1", "Remove"}},
-		fault.Pause: {provider.StatePaused, []string{"CreateNode record", "PauseNode c-worker-1", "UnpauseNode c-worker-1", "Remove"}},
+		fault.Kill:  {provider.StateStopped, []string{"CreateNode record", "KillNode c-worker-1", "CopyTo record", "StartNode c-worker-1", "Remove"}},
+		fault.Pause: {provider.StatePaused, []string{"CreateNode record", "PauseNode c-worker-1", "CopyTo record", "UnpauseNode c-worker-1", "Remove"}},
 	} {
 		t.Run(string(kind), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -424,8 +424,12 @@ func (h *hurting) record(id string, kind fault.Kind, until time.Time) error {
 }
 
 func (h *hurting) recordText(id, text string) error {
-	dead := cluster.Creator{Boot: "another", PIDNamespace: "x", PID: 1, Started: "1"}
-	_, err := h.CreateNode(context.Background(), provider.NodeSpec{Name: cluster.RecordName("c", id), Image: clustertest.Image, NoNetwork: true, Labels: map[string]string{
+	dead, err := cluster.ThisProcess()
+	if err != nil {
+		return err
+	}
+	dead.Started = "0"
+	_, err = h.CreateNode(context.Background(), provider.NodeSpec{Name: cluster.RecordName("c", id), Image: clustertest.Image, NoNetwork: true, Labels: map[string]string{
 		nodespec.LabelCluster: "c", nodespec.LabelRole: string(nodespec.RoleFault), nodespec.LabelCreator: dead.String(),
 		nodespec.LabelNode: cluster.RecordName("c", id), cluster.FaultLabel: id, cluster.FaultSpecLabel: text,
 	}})

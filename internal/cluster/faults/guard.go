@@ -121,6 +121,7 @@ func (m *Manager) Guard(ctx context.Context, order io.Reader, answers io.WriteCl
 	var g cluster.GuardedFault
 	err := json.NewDecoder(order).Decode(&g)
 	if err == nil {
+		defer m.Hold(ctx, provider.Selector{nodespec.LabelCluster: g.Cluster, cluster.FaultLabel: g.ID}, nil)()
 		err = m.beginGuarded(ctx, g, answers)
 	}
 	if err != nil {

@@ -3,6 +3,7 @@ package hostport
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"maps"
@@ -48,7 +49,7 @@ func (m *Manager) AddPorts(ctx context.Context, name string, ports []config.Port
 	longest := portTime * time.Duration(len(ports))
 	ctx, cancel := context.WithTimeoutCause(ctx, longest, fmt.Errorf("not done within %v", longest))
 	defer cancel()
-	id, unlock, err := m.Lock(ctx, cluster.PortWork, name, machines, longest+cluster.RollbackTime)
+	ctx, unlock, err := m.Lock(ctx, cluster.PortWork, name, machines)
 	if err != nil {
 		return nil, err
 	}
@@ -56,6 +57,7 @@ func (m *Manager) AddPorts(ctx context.Context, name string, ports []config.Port
 	if err := m.clearPorts(ctx, name); err != nil {
 		return nil, err
 	}
+	id := rand.Text()
 	a.labels[cluster.PortLabel] = id
 	for _, p := range ports {
 		one, err := a.add(ctx, p)
@@ -222,7 +224,7 @@ func (m *Manager) RemovePorts(ctx context.Context, name string, ports []netip.Ad
 	if err != nil {
 		return nil, err
 	}
-	_, unlock, err := m.Lock(ctx, cluster.PortWork, name, machines, portTime+cluster.RollbackTime)
+	ctx, unlock, err := m.Lock(ctx, cluster.PortWork, name, machines)
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
+// HelperPrefix begins the name of a helper.
+const HelperPrefix = "kluster-helper-"
+
 // Helper is a throw-away machine without a network, by which a volume is reached.
 type Helper struct {
 	ID string
@@ -23,9 +26,14 @@ func (m *Manager) NewHelper(ctx context.Context, spec provider.NodeSpec) (*Helpe
 	if err := m.SweepBuilds(ctx); err != nil {
 		return nil, err
 	}
-	spec.Name, spec.Labels = "kluster-helper-"+strings.ToLower(rand.Text()), cluster.BuildLabels()
+	labels, release, err := m.HoldBuild(ctx)
+	if err != nil {
+		return nil, err
+	}
+	spec.Name, spec.Labels = HelperPrefix+strings.ToLower(rand.Text()), labels
 	spec.Command, spec.StopSignal, spec.NoNetwork = []string{"sleep", "infinity"}, "SIGKILL", true
 	remove := sync.OnceValue(func() error {
+		release()
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTime)
 		defer cancel()
 		return m.Provider.Remove(ctx, provider.Selector{cluster.BuildLabel: spec.Labels[cluster.BuildLabel]})

@@ -45,7 +45,11 @@ func (s Sandbox) Run(ctx context.Context, r build.SandboxRun) (err error) {
 	if err := can.Images.LoadImage(ctx, ref, r.Image, nil); err != nil {
 		return fmt.Errorf("preparing a container for %s: %w", r.Name, err)
 	}
-	labels := cluster.BuildLabels()
+	labels, release, err := cluster.New(s.Provider, cluster.Options{}).HoldBuild(ctx)
+	if err != nil {
+		return err
+	}
+	defer release()
 	spec := provider.NodeSpec{
 		Name: "kluster-build-" + r.Name + "-" + id[:8], Image: ref, Labels: labels,
 		Command: []string{"sleep", "infinity"}, System: r.System, Volumes: slices.AppendSeq(slices.Clone(r.Volumes), maps.Keys(r.Inputs)),

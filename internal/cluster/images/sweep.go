@@ -5,8 +5,6 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/host"
-	"github.com/kluster-project/kluster/internal/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -31,14 +29,13 @@ func (m *Manager) DeadBuilds(ctx context.Context) ([]provider.Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	self, err := cluster.ThisProcess()
-	if err != nil {
-		return nil, err
-	}
 	var dead []provider.Node
 	for _, n := range nodes {
-		by, ok := cluster.ParseCreator(n.Labels[nodespec.LabelCreator])
-		if !ok || !by.MayRun(self, host.Started) {
+		by, err := m.HolderOf(ctx, n)
+		if err != nil {
+			return nil, err
+		}
+		if by == nil {
 			dead = append(dead, n)
 		}
 	}

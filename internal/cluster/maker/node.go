@@ -128,12 +128,24 @@ func (b *Batch) OwnFiles(n config.Node, conf nodespec.Node) ([]nodespec.File, er
 	for _, m := range n.Mounts {
 		conf.Mounts = append(conf.Mounts, m.ContainerPath)
 	}
-	files := slices.Concat([]nodespec.File{{Path: nodespec.NodeFile, Mode: 0o644, Data: encode.Indented(conf)}}, kubelet, serving, b.Kubeadm[n.Name].Files)
+	files := slices.Concat([]nodespec.File{{Path: nodespec.NodeFile, Mode: 0o644, Data: encode.Indented(conf)}}, kubelet, serving, serviceEnv(n.Env), b.Kubeadm[n.Name].Files)
 	commands := b.Kubeadm[n.Name].Commands
 	if len(commands) == 0 {
 		return files, nil
 	}
 	return append(files, nodespec.File{Path: nodespec.BootstrapFile, Mode: 0o644, Data: encode.JSON(commands)}), nil
+}
+
+// serviceEnv passes a node's environment to its services: systemd does not pass on its own.
+func serviceEnv(env map[string]string) []nodespec.File {
+	if len(env) == 0 {
+		return nil
+	}
+	text := "[Manager]\n"
+	for _, name := range slices.Sorted(maps.Keys(env)) {
+		text += "DefaultEnvironment=" + encode.Systemd(name+"="+env[name]) + "\n"
+	}
+	return []nodespec.File{{Path: "/etc/systemd/system.conf.d/kluster-env.conf", Mode: 0o600, Data: []byte(text)}}
 }
 
 // KubeadmRuntime is what kubeadm must know of a node's container runtime.

@@ -91,6 +91,11 @@ func (m *Manager) forEach(
 	ctx context.Context, name string, nodes []provider.Node, infos []registries.Info,
 	failed string, do func(context.Context, string, registries.Spec, []provider.Node) error,
 ) (done []string, err error) {
+	if slices.ContainsFunc(infos, func(i registries.Info) bool { return !i.Spec.IsCache() }) { // a ConfigMap announces it
+		if err := m.CheckState(ctx, name, []cluster.State{cluster.Degraded, cluster.Creating, cluster.Incomplete, cluster.Locked}); err != nil {
+			return nil, err
+		}
+	}
 	for _, i := range infos {
 		step := m.Reporter.Step(i.Name, 0)
 		err := do(ctx, name, i.Spec, nodes)

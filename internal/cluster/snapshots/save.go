@@ -42,7 +42,6 @@ type saving struct {
 	facts   cluster.Facts
 	// members are all nodes, control planes first, and running those that can be asked.
 	members, running []cluster.Member
-	unlock           func()
 
 	store *store // nil unless it goes into the engine
 	put   func(context.Context, *snapshot.Snapshot) (added int64, err error)
@@ -63,7 +62,7 @@ var savePlan = []steps.Step[*saving]{
 	{Name: "writing", After: []string{"compressing", "container images"}, Run: steps.Quiet((*saving).write)},
 }
 
-// longestSave is how long the lock of a killed save counts where nobody can see its process.
+// longestSave bounds the copy of etcd.
 const longestSave = 30 * time.Minute
 
 // SaveSnapshot saves a running cluster, which goes on. A save that fails leaves nothing.
@@ -79,9 +78,21 @@ func (m *Manager) SaveSnapshot(ctx context.Context, opt SaveOptions) (*Info, err
 		quiet.Reporter = status.Discard
 		m = New(&quiet)
 	}
-	s := &saving{Manager: m, opt: opt, draft: snapshot.NewDraft(m.CacheDir), unlock: func() {}}
+	machines, err := m.Existing(ctx, opt.Cluster)
+	if err != nil {
+		return nil, err
+	}
+	if made, err := m.IsMade(ctx, machines); !made {
+		return nil, cmp.Or(err, cluster.UnfitError(fmt.Errorf("cluster %q is not complete", opt.Cluster), "wait until its create has ended"))
+	}
+	ctx, unlock, err := m.Lock(ctx, cluster.SnapshotWork, opt.Cluster, machines)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	s := &saving{Manager: m, opt: opt, draft: snapshot.NewDraft(m.CacheDir)}
 	s.content = snapshot.Content{Name: opt.Name, Cluster: opt.Cluster, VolumeData: opt.Volumes}
-	err := steps.Run(ctx, s, m.Reporter, steps.Back{}, savePlan)
+	err = steps.Run(ctx, s, m.Reporter, steps.Back{}, savePlan)
 	if host.DiskFull(err) {
 		err = cluster.UnfitError(err, "a save needs room for the snapshot at its destination, and meanwhile in %s (KLUSTER_CACHE)", m.CacheDir)
 	}
@@ -92,7 +103,6 @@ func (m *Manager) SaveSnapshot(ctx context.Context, opt SaveOptions) (*Info, err
 }
 
 func (s *saving) close(ctx context.Context, failed bool) error {
-	defer s.unlock()
 	for _, v := range s.volumes {
 		v.archive.Close()
 	}
@@ -108,20 +118,8 @@ func (s *saving) close(ctx context.Context, failed bool) error {
 	}
 }
 
-// findCluster locks the cluster's nodes against changes, and looks at them.
-func (s *saving) findCluster(ctx context.Context) error {
-	machines, err := s.Existing(ctx, s.opt.Cluster)
-	if err != nil {
-		return err
-	}
-	if made, err := s.IsMade(ctx, machines); !made {
-		return cmp.Or(err, cluster.UnfitError(fmt.Errorf("cluster %q is not complete", s.opt.Cluster), "wait until its create has ended"))
-	}
-	_, unlock, err := s.Lock(ctx, cluster.SnapshotWork, s.opt.Cluster, machines, longestSave)
-	if err != nil {
-		return err
-	}
-	s.unlock = unlock
+func (s *saving) findCluster(ctx context.Context) (err error) {
+	var machines []provider.Node
 	if machines, s.facts, err = s.MachinesOf(ctx, s.opt.Cluster); err != nil {
 		return err
 	}

@@ -160,3 +160,21 @@ func (s *store) Close() error {
 	}
 	return s.helper.Remove()
 }
+
+// SweepHelpers removes the throw-away machines of killed commands, and what a killed save left in the store.
+func (m *Manager) SweepHelpers(ctx context.Context) error {
+	builds := images.New(m.Manager)
+	dead, err := builds.DeadBuilds(ctx)
+	if err != nil || len(dead) == 0 {
+		return err
+	}
+	i := slices.IndexFunc(dead, func(n provider.Node) bool { return strings.HasPrefix(n.Name, images.HelperPrefix) })
+	if stored, err := m.StoresSnapshots(ctx); i < 0 || !stored {
+		return errors.Join(err, builds.SweepBuilds(ctx))
+	}
+	s, err := m.openStore(ctx, dead[i].Image) // which sweeps
+	if err != nil {
+		return err
+	}
+	return s.remove(ctx)
+}

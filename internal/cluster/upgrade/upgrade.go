@@ -47,8 +47,8 @@ func (m *Manager) Upgrade(ctx context.Context, opt Options) ([]Upgraded, error) 
 			return nil, fmt.Errorf("getting Kubernetes %s: %w; nothing was changed", opt.To, err)
 		}
 		defer parts.close()
-		_, unlock, err := m.Lock(ctx, cluster.UpgradeWork, opt.Cluster, machines, opt.longest(len(nodes)))
-		if err != nil {
+		var unlock func()
+		if ctx, unlock, err = m.Lock(ctx, cluster.UpgradeWork, opt.Cluster, machines); err != nil {
 			return nil, err
 		}
 		defer unlock()
@@ -75,9 +75,4 @@ func (m *Manager) Upgrade(ctx context.Context, opt Options) ([]Upgraded, error) 
 		done = append(done, result)
 	}
 	return done, nil
-}
-
-// longest bounds the time that an upgrade of so many nodes takes, whatever happens.
-func (o Options) longest(nodes int) time.Duration {
-	return time.Duration(nodes+1)*2*o.Timeout + backTime + cluster.RollbackTime
 }

@@ -38,7 +38,7 @@ func RunSuite(t *testing.T, name string) {
 	gomega.SetDefaultEventuallyPollingInterval(250 * time.Millisecond)
 	gomega.SetDefaultConsistentlyPollingInterval(500 * time.Millisecond)
 	suite, reporter := ginkgo.GinkgoConfiguration()
-	suite.Timeout = 2 * time.Hour // "go test -timeout" is the bound
+	suite.Timeout = max(suite.Timeout, 2*time.Hour) // "go test -timeout" is the bound
 	ginkgo.RunSpecs(t, name, suite, reporter)
 }
 

@@ -1,0 +1,50 @@
+package harness
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"github.com/onsi/ginkgo/v2"
+	"github.com/onsi/gomega"
+)
+
+// crashable builds hack/crashable, because the shipped binary has no test hooks.
+var crashable = sync.OnceValues(func() (string, error) {
+	root, err := moduleRoot()
+	if err != nil {
+		return "", err
+	}
+	bin := filepath.Join(root, "bin", "crashable")
+	build := exec.CommandContext(context.Background(), "go", "build", "-o", bin, "./hack/crashable")
+	build.Dir, build.Env = root, append(os.Environ(), "CGO_ENABLED=0")
+	if out, err := build.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("building hack/crashable: %w\n%s", err, out)
+	}
+	return bin, nil
+})
+
+// InterruptedAt returns a kluster that gets Ctrl-C before a step.
+func (k *Kluster) InterruptedAt(step string) *Kluster { return k.hooked("CRASH_INTERRUPT_AT=" + step) }
+
+// KilledAt returns a kluster that is killed before a step.
+func (k *Kluster) KilledAt(step string) *Kluster { return k.hooked("CRASH_KILL_AT=" + step) }
+
+// HeldAt returns a kluster that creates a file before a step, and waits until it is removed.
+func (k *Kluster) HeldAt(step, file string) *Kluster {
+	return k.hooked("CRASH_HOLD_AT=" + step).hooked("CRASH_HOLD_FILE=" + file)
+}
+
+// Recording returns a kluster that appends the name of each step to a file.
+func (k *Kluster) Recording(file string) *Kluster { return k.hooked("CRASH_STEPS_FILE=" + file) }
+
+func (k *Kluster) hooked(variable string) *Kluster {
+	ginkgo.GinkgoHelper()
+	bin, err := crashable()
+	gomega.Expect(err).NotTo(gomega.HaveOccurred())
+	return &Kluster{Bin: bin, Kubeconfig: k.Kubeconfig, Env: append(slices.Clone(k.Env), variable)}
+}

@@ -1,0 +1,184 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kluster-project/kluster/internal/cli/command"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clustertest"
+	"github.com/kluster-project/kluster/internal/clusters"
+	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/provider"
+	"github.com/kluster-project/kluster/provider/providertest"
+)
+
+// leaves are the commands that do something, by their path.
+func leaves() map[string]*cobra.Command {
+	all := map[string]*cobra.Command{}
+	eachCommand(newRootCmd(quietApp()), func(cmd *cobra.Command) {
+		if !cmd.HasSubCommands() {
+			all[strings.TrimPrefix(cmd.CommandPath(), "kluster ")] = cmd
+		}
+	})
+	return all
+}
+
+func TestEveryCommandDeclaresItsStates(t *testing.T) {
+	all := leaves()
+	for path, cmd := range all {
+		if acceptedBy(cmd) == nil {
+			t.Errorf("kluster %s does not say which cluster states it accepts: add it to states.go", path)
+		}
+	}
+	for path := range accepted {
+		if all[path] == nil && !strings.HasSuffix(path, "*") {
+			t.Errorf("states.go lists %q, which is not a command", path)
+		}
+	}
+}
+
+// inState returns an engine with cluster "c" in a state.
+func inState(t *testing.T, state cluster.State) *providertest.Provider {
+	t.Helper()
+	p, ctx := clustertest.Engine(t), t.Context()
+	by, dead := clustertest.Creators(t)
+	if state == cluster.Incomplete {
+		by = dead
+	}
+	const cp, worker, lb = "c-control-plane-1", "c-worker-1", "c-lb"
+	var errs []error
+	for name, role := range map[string]nodespec.Role{cp: nodespec.RoleControlPlane, worker: nodespec.RoleWorker, lb: nodespec.RoleLoadBalancer, "c-lock": nodespec.RoleLock} {
+		spec := provider.NodeSpec{Name: name, Image: clustertest.Image, Labels: map[string]string{
+			nodespec.LabelCluster: "c", nodespec.LabelRole: string(role), nodespec.LabelCreator: by.String(),
+		}}
+		if role == nodespec.RoleLoadBalancer {
+			spec.Ports = []provider.Port{{NodePort: nodespec.APIPort, HostPort: 40000, HostAddr: netip.MustParseAddr("127.0.0.1")}}
+		}
+		if role != nodespec.RoleLock || state == cluster.Locked {
+			_, err := p.CreateNode(ctx, spec)
+			errs = append(errs, err, p.StartNode(ctx, name))
+		}
+	}
+	if state != cluster.Creating && state != cluster.Incomplete {
+		errs = append(errs, p.WriteFile(cp, nodespec.ReadyFile, nil))
+	}
+	down := map[cluster.State][]string{cluster.Degraded: {worker}, cluster.Unreachable: {cp}, cluster.Stopping: {lb}, cluster.Stopped: {cp, worker, lb}}
+	for _, name := range down[state] {
+		errs = append(errs, p.StopNode(ctx, name, 0))
+	}
+	if state == cluster.Paused {
+		errs = append(errs, p.PauseNode(ctx, cp), p.PauseNode(ctx, worker), p.PauseNode(ctx, lb))
+	}
+	p.Handle = func(_ context.Context, _ provider.Node, cmd provider.Command) int {
+		fmt.Fprintln(cmd.Stdout, state)
+		return 1
+	}
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+// gate stops a command after the real check has accepted the state.
+type gate struct{ *clusters.Clusters }
+
+func (g gate) CheckState(ctx context.Context, name string, states []cluster.State) error {
+	if err := g.Clusters.CheckState(ctx, name, states); err != nil {
+		return err
+	}
+	return errors.New("the state is accepted")
+}
+
+// arguments are what commands need besides --cluster.
+var arguments = map[string]string{
+	"addon install": "figures", "addon uninstall": "figures", "e2e run": "--suite smoke", "exec": "worker-1 -- true",
+	"fault bandwidth": "worker-1 --rate 1mbit", "fault cpu": "worker-1", "fault disk-full": "worker-1", "fault kill": "worker-1",
+	"fault kill-process": "worker-1 --process kubelet", "fault latency": "worker-1 --delay 1s", "fault loss": "worker-1 --percent 1",
+	"fault memory": "worker-1 --size 1Mi", "fault partition": "worker-1", "fault pause": "worker-1", "fault run": "SCENARIO",
+	"kubectl": "-- version", "load": "app:1", "node reboot": "worker-1", "node remove": "worker-1", "node restart": "worker-1",
+	"node start": "worker-1", "node stop": "worker-1", "port add": "8080:80", "port remove": "8080",
+	"runtime swap": "--to cri-o --all", "snapshot save": "s", "upgrade": "--to v1.36.3",
+}
+
+func TestEveryCommandInEveryState(t *testing.T) {
+	scenario, err := filepath.Glob("../../configs/scenarios/*.yaml")
+	if err != nil || len(scenario) == 0 {
+		t.Fatal("no scenario: ", err)
+	}
+	for path, cmd := range leaves() {
+		states := acceptedBy(cmd)
+		if len(states) == len(cluster.States) {
+			continue // nothing to refuse
+		}
+		for _, state := range cluster.States {
+			t.Run(path+"/"+string(state), func(t *testing.T) {
+				p := inState(t, state)
+				deps := fakeDeps()
+				deps.Connect = func(context.Context) (provider.Provider, error) { return p, nil }
+				deps.Clusters = func(p provider.Provider, r status.Reporter) (command.Clusters, error) {
+					return gate{clusters.New(p, cluster.Options{Reporter: r})}, nil
+				}
+				var stderr strings.Builder
+				args := strings.Fields(path + " --cluster c " + strings.Replace(arguments[path], "SCENARIO", scenario[0], 1))
+				code := Main(t.Context(), args, command.Streams{In: strings.NewReader(""), Out: io.Discard, Err: &stderr}, deps)
+				said := stderr.String()
+				if slices.Contains(states, state) != strings.Contains(said, "the state is accepted") {
+					t.Fatalf("accepts %v, and said:\n%s", states, said)
+				}
+				if !slices.Contains(states, state) && (code != failure.CodeHost || !strings.Contains(said, nextStep[state])) {
+					t.Errorf("exit status %d:\n%s", code, said)
+				}
+			})
+		}
+	}
+}
+
+var nextStep = map[cluster.State]string{
+	cluster.Creating: fmt.Sprint("being created by process ", os.Getpid()), cluster.Locked: fmt.Sprint("by process ", os.Getpid()),
+	cluster.Incomplete: "kluster delete c", cluster.Paused: "kluster resume c",
+	cluster.Unreachable: "kluster start c", cluster.Stopping: "kluster start c", cluster.Stopped: "kluster start c",
+}
+
+// TestDocsOfStates keeps the table at the end of docs/states.md current.
+func TestDocsOfStates(t *testing.T) {
+	const file, head = "../../docs/states.md", "| commands | refused in these states |\n|---|---|\n"
+	rows := map[string][]string{}
+	all := leaves()
+	for _, path := range slices.Sorted(maps.Keys(accepted)) {
+		if refused := allBut(accepted[path]...); len(refused) > 0 && (all[path] == nil || !all[path].Hidden) {
+			key := strings.ReplaceAll(strings.Trim(fmt.Sprint(refused), "[]"), " ", ", ")
+			rows[key] = append(rows[key], "`"+path+"`")
+		}
+	}
+	old, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, _, _ := strings.Cut(string(old), head)
+	text += head
+	for _, key := range slices.Sorted(maps.Keys(rows)) {
+		text += "| " + strings.Join(rows[key], ", ") + " | " + key + " |\n"
+	}
+	if *update {
+		err = os.WriteFile(file, []byte(text), 0o644)
+	} else if text != string(old) {
+		err = errors.New("it is out of date: run make docs")
+	}
+	if err != nil {
+		t.Errorf("%s: %v", file, err)
+	}
+}

@@ -1,0 +1,152 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/user"
+	"sync"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/host"
+	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// Some containers stand for a running process: a lock, a fault's record, a helper, and the load
+// balancer during a create. A process on another host or in another PID namespace cannot be
+// checked, so it holds a lease on its container. Labels are immutable: a label has the first
+// expiry, and renewals are written to a file in the container.
+const (
+	// HolderLabel holds USER@HOST.
+	HolderLabel = "io.kluster.holder"
+	// LeaseLabel holds the first expiry, in RFC 3339.
+	LeaseLabel = "io.kluster.lease"
+	leaseFile  = "/.kluster-lease"
+
+	// LeaseTime allows for clock skew and for two failed renewals.
+	LeaseTime  = time.Minute
+	renewEvery = 15 * time.Second
+)
+
+// Holder is the live process that a container stands for.
+type Holder struct {
+	Name string // USER@HOST; empty if an older kluster is the holder
+	PID  int
+	// Until is when its lease expires. It is zero for a process that can be checked.
+	Until time.Time
+}
+
+func (h Holder) String() string {
+	if h.Name == "" {
+		return fmt.Sprintf("process %d", h.PID)
+	}
+	return fmt.Sprintf("process %d of %s", h.PID, h.Name)
+}
+
+// Wait is the hint for a user whom the holder keeps from working.
+func (h Holder) Wait() string {
+	if h.Until.IsZero() {
+		return "wait until it finishes"
+	}
+	return fmt.Sprintf("wait until it finishes; if it was killed, its lease expires at %s", h.Until.Local().Format(time.TimeOnly))
+}
+
+// HolderLabels returns the labels of a container that stands for this process. Hold renews its lease.
+func HolderLabels() (map[string]string, error) {
+	self, err := ThisProcess()
+	if err != nil {
+		return nil, err
+	}
+	name, _ := os.Hostname() // only shown in messages
+	if me, err := user.Current(); err == nil {
+		name = me.Username + "@" + name
+	}
+	return map[string]string{nodespec.LabelCreator: self.String(), HolderLabel: name, LeaseLabel: expiry()}, nil
+}
+
+func expiry() string { return time.Now().Add(LeaseTime).UTC().Format(time.RFC3339) }
+
+// HolderOf returns the process that a container stands for, or nil if it has exited or its lease has expired.
+func (m *Manager) HolderOf(ctx context.Context, n provider.Node) (*Holder, error) {
+	self, err := ThisProcess()
+	if err != nil {
+		return nil, err
+	}
+	by, ok := ParseCreator(n.Labels[nodespec.LabelCreator])
+	if !ok {
+		return nil, nil
+	}
+	h := &Holder{Name: n.Labels[HolderLabel], PID: by.PID}
+	if by.Boot == self.Boot && by.PIDNamespace == self.PIDNamespace {
+		if started, err := host.Started(by.PID); err != nil || started != by.Started {
+			return nil, nil
+		}
+		return h, nil
+	}
+	if h.Until, err = m.leaseOf(ctx, n); err != nil || time.Now().After(h.Until) {
+		return nil, err
+	}
+	return h, nil
+}
+
+func (m *Manager) leaseOf(ctx context.Context, n provider.Node) (time.Time, error) {
+	if !n.HeldUntil.IsZero() { // the provider renews it
+		return n.HeldUntil, nil
+	}
+	until, err := time.Parse(time.RFC3339, n.Labels[LeaseLabel])
+	if err != nil {
+		return olderLease(n), nil
+	}
+	renewal, err := m.ReadFile(ctx, n.ID, leaseFile)
+	if err != nil && !errors.Is(err, provider.ErrNotFound) {
+		return until, fmt.Errorf("reading the lease of %s: %w", n.Name, err)
+	}
+	if renewed, err := time.Parse(time.RFC3339, string(renewal)); err == nil {
+		return renewed, nil
+	}
+	return until, nil
+}
+
+// olderLeaseTime is longer than a create by a kluster that has no leases.
+const olderLeaseTime = 10 * time.Minute
+
+func olderLease(n provider.Node) time.Time {
+	if until, err := time.Parse(time.RFC3339, n.Labels[LockUntilLabel]); err == nil {
+		return until
+	}
+	return n.Created.Add(olderLeaseTime)
+}
+
+// Hold renews the leases of the containers that sel matches until release is called, even after ctx
+// is canceled: a rollback needs them too. It calls lost, if not nil, when there are none.
+func (m *Manager) Hold(ctx context.Context, sel provider.Selector, lost func()) (release func()) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	var renewing sync.WaitGroup
+	renewing.Go(func() {
+		for wait.For(ctx, renewEvery) {
+			if m.renew(ctx, sel) && lost != nil {
+				lost()
+			}
+		}
+	})
+	return func() {
+		cancel()
+		renewing.Wait()
+	}
+}
+
+// renew ignores errors: the next renewal tries again.
+func (m *Manager) renew(ctx context.Context, sel provider.Selector) (gone bool) {
+	ctx, cancel := context.WithTimeout(ctx, LeaseTime)
+	defer cancel()
+	nodes, err := m.Provider.Nodes(ctx, sel)
+	for _, n := range nodes {
+		if n.HeldUntil.IsZero() {
+			_ = m.PutFiles(ctx, n, nodespec.File{Path: leaseFile, Mode: 0o644, Data: []byte(expiry())})
+		}
+	}
+	return err == nil && len(nodes) == 0
+}

@@ -1,0 +1,141 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// State is a condition of a cluster that commands accept or refuse.
+type State string
+
+// A cluster is in exactly one of these states, and may be Locked as well.
+const (
+	Creating   State = "creating"
+	Incomplete State = "incomplete" // its create failed or was killed
+	Running    State = "running"
+	Degraded   State = "degraded" // some machines are not running
+	// Unreachable is Degraded without a working API: the machine that publishes it is down, or most control planes are.
+	Unreachable State = "unreachable"
+	Stopping    State = "stopping"
+	Stopped     State = "stopped"
+	Paused      State = "paused"
+	Locked      State = "locked" // another command is changing it
+)
+
+// States lists all states.
+var States = []State{Creating, Incomplete, Running, Degraded, Unreachable, Stopping, Stopped, Paused, Locked}
+
+// refusals say why a state is refused, and which command leaves it.
+var refusals = map[State]struct{ is, next string }{
+	Incomplete:  {"incomplete: its create failed or was killed", "create it again, or remove it: kluster delete %s"},
+	Degraded:    {"degraded: some of its nodes are not running", "start them: kluster start %s"},
+	Unreachable: {"degraded: its API is down because nodes are not running", "start them: kluster start %s"},
+	Stopping:    {"stopping", "start it again: kluster start %s"},
+	Stopped:     {"stopped", "start it: kluster start %s"},
+	Paused:      {"paused", "resume it: kluster resume %s"},
+}
+
+// CheckState returns an error with exit status 4 unless a cluster is in an accepted state. Running
+// is always accepted. It reads only what the answer depends on, and never calls the cluster's API.
+func (m *Manager) CheckState(ctx context.Context, name string, accepted []State) error {
+	refuses := func(s State) bool { return s != Running && !slices.Contains(accepted, s) }
+	if !slices.ContainsFunc(States, refuses) {
+		return nil
+	}
+	all, err := m.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: name})
+	if err != nil {
+		return err
+	}
+	machines := slices.DeleteFunc(slices.Clone(all), func(n provider.Node) bool { return !isMachine(n) })
+	state := m.machineState(ctx, machines)
+	if refuses(state) || refuses(Locked) { // the holder may be about to change the state
+		switch now, err := m.Underway(ctx, all); {
+		case err != nil:
+			return err
+		case now != nil:
+			return now
+		}
+	}
+	if refuses(state) || refuses(Creating) || refuses(Incomplete) {
+		switch create, by, err := m.StateOf(ctx, machines); {
+		case err != nil:
+			return err
+		case create == CreateRuns && refuses(Creating):
+			return UnfitError(fmt.Errorf("cluster %q is being created by %s", name, by), "%s; kluster get clusters shows its status", by.Wait())
+		case create == CreateRuns:
+			return nil
+		case create != CreateDone && refuses(Incomplete):
+			state = Incomplete
+		}
+	}
+	if !refuses(state) {
+		return nil
+	}
+	return UnfitError(fmt.Errorf("cluster %q is %s", name, refusals[state].is), refusals[state].next, name)
+}
+
+// statusOf is the state that "get clusters" shows.
+func statusOf(create CreateState, machines []provider.Node) State {
+	switch create {
+	case CreateRuns:
+		return Creating
+	case CreateAbandoned, CreateNone:
+		return Incomplete
+	}
+	in := map[provider.State]int{}
+	for _, n := range machines {
+		in[n.State]++
+	}
+	switch len(machines) {
+	case 0:
+		return Incomplete
+	case in[provider.StateRunning]:
+		return Running
+	case in[provider.StatePaused]:
+		return Paused
+	case in[provider.StateStopped] + in[provider.StateCreated]:
+		return Stopped
+	}
+	return Degraded
+}
+
+// machineState is statusOf with Degraded split into its three cases.
+func (m *Manager) machineState(ctx context.Context, machines []provider.Node) State {
+	if state := statusOf(CreateDone, machines); state != Degraded {
+		return state
+	}
+	up := slices.DeleteFunc(slices.Clone(machines), func(n provider.Node) bool { return n.State != provider.StateRunning })
+	// The load balancer stops first, because it has nothing to shut down.
+	if len(up) > 0 && !slices.ContainsFunc(up, IsLoadBalancer) && m.IsShuttingDown(ctx, up[0]) {
+		return Stopping
+	}
+	front, _, err := apiOf(machines)
+	if err != nil || front.State != provider.StateRunning || 2*countControlPlanes(up) <= countControlPlanes(machines) {
+		return Unreachable
+	}
+	return Degraded
+}
+
+func countControlPlanes(nodes []provider.Node) (count int) {
+	for _, n := range nodes {
+		if IsControlPlane(n) && n.State != provider.StateCreated { // one that never ran is not a member of etcd
+			count++
+		}
+	}
+	return count
+}
+
+// IsShuttingDown reports whether a running node's systemd is stopping, as after an interrupted stop.
+func (m *Manager) IsShuttingDown(ctx context.Context, n provider.Node) bool {
+	ctx, cancel := context.WithTimeout(ctx, LookTime)
+	defer cancel()
+	var out strings.Builder
+	// It exits with status 1 in every state but "running".
+	_ = m.Provider.Exec(ctx, n.ID, provider.Command{Args: []string{"systemctl", "is-system-running"}, Stdout: &out})
+	return strings.TrimSpace(out.String()) == "stopping"
+}
