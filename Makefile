@@ -9,7 +9,7 @@ SHELL := /bin/bash
 # compiles once what they share.
 export GOFLAGS += -buildvcs=false -trimpath -gcflags=all=-dwarf=false
 # Tests never reach upstream's servers: they compile, or download from the test bed on loopback.
-TESTS := test unit integration integration-all framework smoke conformance chaos pods snapshots offline readme vm engine-restarts downloads versions ecosystem release-test bench
+TESTS := test unit integration integration-all framework smoke conformance chaos crashes pods snapshots offline readme vm engine-restarts downloads versions ecosystem release-test bench
 $(TESTS): export KLUSTER_UPSTREAM ?= off
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo devel)
 COMMIT := $(shell git rev-parse HEAD 2>/dev/null)
@@ -33,6 +33,8 @@ NODES ?= 3
 E2E ?=
 # Flags of the chaos suite for "make chaos", of ginkgo.
 CHAOS ?=
+# Flags of the crashes suite for "make crashes": -every N runs every Nth case.
+CRASHES ?=
 # What "make bench" measures, how often, and an earlier kluster and a kind to measure beside it.
 SHAPES ?= 1 1+2 3 3+3
 ROUNDS ?= 3
@@ -178,6 +180,11 @@ conformance: build engine ## run all of Kubernetes' conformance specs (E2E='--cl
 chaos: build engine ## break a cluster in every way there is, and report how it took it (bin/chaos.md; CHAOS='-ginkgo.focus kill')
 	$(KLUSTER) build node-image
 	$(call suite,chaos) $(CHAOS)
+
+.PHONY: crashes
+crashes: build engine ## interrupt and kill every command at every step; two hosts on one engine; expired certificates (as root; CRASHES='-every 11')
+	$(KLUSTER) build node-image
+	$(call suite,crashes) -timeout 24h -ginkgo.timeout 24h $(CRASHES)
 
 .PHONY: pods
 pods: build engine ## make, use and break clusters whose nodes are pods of a cluster in Docker

@@ -1,0 +1,153 @@
+package crashes_test
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/filters"
+	. "github.com/onsi/ginkgo/v2"
+	. "github.com/onsi/gomega"
+
+	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
+)
+
+var every = flag.Int("every", 1, "run only every Nth case of each command; N should not be a multiple of 2 or 3")
+
+// plan is a command that crashes. In all of its lines, C is the cluster and DIR a temporary directory.
+type plan struct {
+	run string
+	// before are the commands that prepare for it.
+	before []string
+	other  string
+}
+
+const (
+	one      = "create --name C"
+	two      = one + " --workers 1"
+	start    = "start C --timeout 3m"
+	addition = "node add --cluster C"
+)
+
+var plans = map[string]plan{
+	"create":                 {two, nil, "stop C"},
+	"restore":                {one + " --from DIR/s.kluster", []string{one, "snapshot save s --cluster C --to DIR/s.kluster", "delete C"}, "stop C"},
+	"save":                   {"snapshot save C --cluster C", []string{one}, addition},
+	"add a worker":           {addition, []string{one}, start},
+	"add a control plane":    {addition + " --role control-plane", []string{one}, start},
+	"remove a worker":        {"node remove C-worker-1 --cluster C", []string{two}, start},
+	"remove a control plane": {"node remove C-control-plane-3 --cluster C", []string{one + " --nodes 3"}, start},
+	"swap":                   {"runtime swap --cluster C --node worker-1 --to cri-o", []string{two}, start},
+	"upgrade":                {"upgrade --cluster C --to " + newVersion, []string{two + " --kubernetes-version " + oldVersion}, start},
+	"stop":                   {"stop C", []string{one}, start},
+	"start":                  {start, []string{one, "stop C"}, "stop C"},
+	"restart":                {"restart C", []string{one}, start},
+	"reboot":                 {"node reboot C-worker-1", []string{two}, start},
+	"pause":                  {"pause C", []string{one}, start},
+	"resume":                 {"resume C", []string{one, "pause C"}, "stop C"},
+	"renew":                  {"certs renew --cluster C", []string{two}, start},
+}
+
+// trial is one cluster on which a plan runs.
+type trial struct {
+	*harness.Kluster
+	name, dir string
+}
+
+func (p plan) prepare(ctx context.Context) trial {
+	GinkgoHelper()
+	t := trial{harness.New(), harness.Name("crash"), GinkgoT().TempDir()}
+	DeferCleanup(t.Delete, t.name)
+	for _, line := range p.before {
+		t.Must(ctx, t.args(line)...)
+	}
+	return t
+}
+
+func (t trial) args(line string) []string {
+	return strings.Fields(strings.NewReplacer("DIR", t.dir, "C", t.name).Replace(line))
+}
+
+func (p plan) steps(ctx context.Context) []string {
+	GinkgoHelper()
+	t := p.prepare(ctx)
+	file := filepath.Join(GinkgoT().TempDir(), "steps")
+	t.Recording(file).Must(ctx, t.args(p.run)...)
+	t.finish(ctx)
+	var all []string
+	for step := range strings.Lines(string(must(os.ReadFile(file)))) {
+		if step = strings.TrimSpace(step); !slices.Contains(all, step) {
+			all = append(all, step)
+		}
+	}
+	return all
+}
+
+// follow runs the command after the crash, which must succeed or refuse with a hint.
+func (t trial) follow(ctx context.Context, line string, recovers bool) {
+	GinkgoHelper()
+	r := t.Run(ctx, t.args(line)...)
+	exists := strings.Contains(r.Stderr, fmt.Sprintf("cluster %q exists", t.name))
+	if r.Code != 0 {
+		Expect(r.Code == 2 || r.Code == 4 || exists).To(BeTrue(), r.String())
+		Expect(r.Stderr).To(ContainSubstring("hint: "), r.String())
+		AddReportEntry("refused", r.String())
+	}
+	for _, pattern := range []string{t.name + "-lock", "kluster-helper-"} {
+		left := must(must(harness.NewEngine(ctx)).API.ContainerList(ctx, container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("name", pattern))}))
+		Expect(left).To(BeEmpty())
+	}
+	Expect(filepath.Glob(filepath.Join(t.dir, ".*"))).To(BeEmpty())
+	if r.Code == 0 && recovers {
+		Expect(t.Must(ctx, t.args(start)...).Stderr).NotTo(ContainSubstring("did not finish"))
+		Expect(t.Must(ctx, t.args("kubectl --cluster C -- get nodes")...).Stdout).NotTo(MatchRegexp("NotReady|SchedulingDisabled"))
+	}
+}
+
+func (t trial) finish(ctx context.Context) {
+	GinkgoHelper()
+	t.Must(ctx, "delete", t.name)
+	if slices.Contains(t.Must(ctx, "snapshot", "list", "-o", "name").Lines(), t.name) {
+		t.Must(ctx, "snapshot", "delete", t.name)
+	}
+	Expect(must(harness.NewEngine(ctx)).Leftovers(ctx, t.name)).To(BeEmpty())
+}
+
+var _ = Describe("A command that crashes before each step recovers or refuses", harness.Long, func() {
+	for _, name := range slices.Sorted(maps.Keys(plans)) {
+		It(name, func(ctx SpecContext) {
+			p, cases, ran := plans[name], 0, 0
+			for _, step := range p.steps(ctx) {
+				for _, killed := range []bool{false, true} {
+					for _, next := range []string{p.run, p.other, "delete C"} {
+						if cases++; (cases-4)%*every != 0 { // 4 is the first that kills
+							continue
+						}
+						By(fmt.Sprintf("at %q, killed: %v, then %q", step, killed, next))
+						p.crash(ctx, step, killed, next)
+						ran++
+					}
+				}
+			}
+			AddReportEntry("cases", fmt.Sprintf("%d of %d", ran, cases))
+		})
+	}
+})
+
+func (p plan) crash(ctx context.Context, step string, killed bool, next string) {
+	GinkgoHelper()
+	t := p.prepare(ctx)
+	if killed {
+		Expect(t.KilledAt(step).Run(ctx, t.args(p.run)...)).To(HaveField("Code", -1))
+	} else { // past its point of no return it succeeds
+		Expect(t.InterruptedAt(step).Run(ctx, t.args(p.run)...)).To(HaveField("Code", BeElementOf(0, 130)))
+	}
+	t.follow(ctx, next, next == p.run)
+	t.finish(ctx)
+}
