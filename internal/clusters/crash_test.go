@@ -114,7 +114,7 @@ func (w *world) life(verb change.LifeVerb) clustertest.Command {
 func (w *world) running(t *testing.T, run clustertest.Command) clustertest.World {
 	t.Helper()
 	return clustertest.World{
-		Engine: w.Lab.Provider, Manager: w.Clusters.Manager, Run: run, Delete: w.deletion, Done: func() { w.CheckWhole(t, "c") },
+		Engine: w.Provider, Manager: w.Clusters.Manager, Run: run, Delete: w.deletion, Done: func() { w.CheckWhole(t, "c") },
 		Others: map[string]clustertest.Command{"stop": w.life(change.Stop)},
 	}
 }

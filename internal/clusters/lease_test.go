@@ -95,7 +95,7 @@ func TestLostLockCancelsTheChange(t *testing.T) {
 		locked, unlock, err := w.Lock(t.Context(), cluster.UpgradeWork, "c", machines)
 		must(t, err)
 		defer unlock()
-		must(t, w.Lab.Remove(t.Context(), provider.Selector{cluster.LockLabel: ""}))
+		must(t, w.Remove(t.Context(), provider.Selector{cluster.LockLabel: ""}))
 		time.Sleep(cluster.LeaseTime)
 		if !errors.Is(context.Cause(locked), cluster.ErrLockLost) {
 			t.Errorf("the change continues: %v", context.Cause(locked))

@@ -18,9 +18,10 @@ const (
 	// KubeletClientPEM is what a kubelet.conf points at: a link to the newest
 	// certificate and key.
 	KubeletClientPEM = kubeletDir + "/kubelet-client-current.pem"
-	// KubeletServingCert and KubeletServingKey are what a kubelet serves with. It signs its own if they are missing.
+	// KubeletServingCert is what a kubelet serves with. It signs its own if the file is missing.
 	KubeletServingCert = kubeletDir + "/kubelet.crt"
-	KubeletServingKey  = kubeletDir + "/kubelet.key"
+	// KubeletServingKey is its key.
+	KubeletServingKey = kubeletDir + "/kubelet.key"
 	// APIServerCert is a control plane's serving certificate.
 	APIServerCert = Dir + "/apiserver.crt"
 )

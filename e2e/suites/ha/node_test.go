@@ -68,7 +68,7 @@ var _ = Describe("kluster node", Serial, func() {
 
 	It("is interrupted, and says so", harness.Long, func(ctx SpecContext) {
 		e := engine(ctx)
-		r := c.Kluster.InterruptedAt("readiness").Run(ctx, "node", "restart", controlPlane(3), "-o", "json")
+		r := c.InterruptedAt("readiness").Run(ctx, "node", "restart", controlPlane(3), "-o", "json")
 		Expect(r.Code).To(Equal(130), r.String())
 		Expect(json.Valid([]byte(r.Stdout))).To(BeTrue(), r.String())
 		c.Must(ctx, "node", "start", controlPlane(3))

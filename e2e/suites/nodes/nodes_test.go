@@ -121,7 +121,7 @@ var _ = Describe("A cluster that grows from one node", Ordered, harness.Long, fu
 		e, via := harness.SpecEngine(ctx), name("control-plane-2")
 		before := m.things(ctx, e, via)
 		for _, step := range []string{"control plane", "readiness", "record"} {
-			r := m.Kluster.InterruptedAt(step).Run(ctx, "node", "add", "--cluster", m.Name, "--role", "control-plane")
+			r := m.InterruptedAt(step).Run(ctx, "node", "add", "--cluster", m.Name, "--role", "control-plane")
 			Expect(r.Code).To(Equal(130), r.String())
 			Expect(m.things(ctx, e, via)).To(Equal(before), "interrupted at %s", step)
 		}
@@ -133,7 +133,7 @@ var _ = Describe("A cluster that grows from one node", Ordered, harness.Long, fu
 	It("has nothing of an add that was killed, once there is another one", func(ctx SpecContext) {
 		e, via := harness.SpecEngine(ctx), name("control-plane-2")
 		before := m.things(ctx, e, via)
-		k := m.Kluster.KilledAt("readiness") // its member of etcd votes by then
+		k := m.KilledAt("readiness") // its member of etcd votes by then
 		Expect(k.Run(ctx, "node", "add", "--cluster", m.Name, "--role", "control-plane").Code).To(Equal(-1))
 		Expect(m.things(ctx, e, via)).NotTo(Equal(before))
 		m.node(ctx, "add")

@@ -33,7 +33,7 @@ var _ = Describe("Three control planes that are upgraded", Ordered, harness.Long
 
 	It("get back what they had when that is interrupted at the first", func(ctx SpecContext) {
 		w.Mark()
-		r := upgrade(ctx, m.Kluster.InterruptedAt("readiness"))
+		r := upgrade(ctx, m.InterruptedAt("readiness"))
 		Expect(r.Code).To(Equal(130), r.String())
 		Expect(r.Stderr).To(ContainSubstring("the node has " + old + " as before"))
 		Expect(m.versions(ctx)).To(HaveEach(old))
@@ -43,7 +43,7 @@ var _ = Describe("Three control planes that are upgraded", Ordered, harness.Long
 
 	It("go on when it was killed; they serve, and lose nothing", func(ctx SpecContext) {
 		w.Mark()
-		Expect(upgrade(ctx, m.Kluster.KilledAt("kubelet")).Code).To(Equal(-1))
+		Expect(upgrade(ctx, m.KilledAt("kubelet")).Code).To(Equal(-1))
 		r := upgrade(ctx, m.Kluster)
 		Expect(r.Code).To(BeZero(), r.String())
 		AddReportEntry("upgrade of three nodes", r.Took.Round(time.Second).String())

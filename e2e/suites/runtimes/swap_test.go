@@ -97,7 +97,7 @@ var _ = Describe("Three control planes whose runtimes are swapped", Ordered, har
 	for _, step := range []string{"drain", "configuration", "readiness"} {
 		It("get back what they had when a swap is interrupted: "+step, func(ctx SpecContext) {
 			n := m.Nodes(ctx)[0]
-			r := m.Kluster.InterruptedAt(step).Run(ctx, way{to: "cri-dockerd"}.swap(m.Name, "--node", n.Name)...)
+			r := m.InterruptedAt(step).Run(ctx, way{to: "cri-dockerd"}.swap(m.Name, "--node", n.Name)...)
 			Expect(r.Code).To(Equal(130), r.String())
 			Expect(r.Stderr).To(ContainSubstring("as before"))
 			now := m.Nodes(ctx)[0]
