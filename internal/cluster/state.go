@@ -134,6 +134,9 @@ func countControlPlanes(nodes []provider.Node) (count int) {
 func (m *Manager) IsShuttingDown(ctx context.Context, n provider.Node) bool {
 	ctx, cancel := context.WithTimeout(ctx, LookTime)
 	defer cancel()
+	if m.Provider.Stat(ctx, n.ID, nodespec.BootedFile) != nil {
+		return false // a command in a booting node would break its cgroup hierarchy
+	}
 	var out strings.Builder
 	// It exits with status 1 in every state but "running".
 	_ = m.Provider.Exec(ctx, n.ID, provider.Command{Args: []string{"systemctl", "is-system-running"}, Stdout: &out})

@@ -109,12 +109,12 @@ var _ = Describe("Two creates of one name at once", harness.Short, func() {
 		name := named(k, "race")
 		create := []string{"create", "--name", name, "--nodes", "1"}
 		results := together(ctx, k, create, create)
-		Expect([]int{results[0].Code, results[1].Code}).To(ConsistOf(0, 1), "%s\n%s", results[0], results[1])
+		Expect([]int{results[0].Code, results[1].Code}).To(ConsistOf(0, 4), "%s\n%s", results[0], results[1])
 		loser := results[0]
 		if loser.Code == 0 {
 			loser = results[1]
 		}
-		Expect(loser.Stderr).To(ContainSubstring(name))
+		Expect(loser.Stderr).To(ContainSubstring(`"` + name + `" is being created by process`))
 		c, err := harness.Connect(k, name)
 		Expect(err).NotTo(HaveOccurred())
 		Expect(c.NotReady(ctx)).To(BeEmpty())

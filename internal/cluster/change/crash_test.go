@@ -118,6 +118,18 @@ func TestCrashesOfSwap(t *testing.T) {
 	})
 }
 
+func TestNodeThatTheUserRepairedAfterAKilledSwapKeepsItsPods(t *testing.T) {
+	l := newLiving(t, three)
+	if err := l.WriteFile("c-2", changingFile, []byte("swap")); err != nil {
+		t.Fatal(err)
+	}
+	err := l.m.life(Start)(t.Context())
+	mark, _ := l.ReadFile("c-2", changingFile)
+	if err != nil || len(mark) > 0 || slices.Contains(l.seen(), "c-2: kluster-node runtime restore") {
+		t.Errorf("mark %q, commands %q: %v", mark, l.seen(), err)
+	}
+}
+
 // runsKubelet reports whether a node's kubelet was started after it was last stopped.
 func (s *swapping) runsKubelet(node string) bool {
 	for _, line := range slices.Backward(s.seen()) {
@@ -197,6 +209,15 @@ func TestStartOfANodeThatFinishesStoppingLater(t *testing.T) {
 			t.Errorf("%s: %v", l.states(t), err)
 		}
 	})
+}
+
+func TestStartRunsNothingInANodeThatIsBooting(t *testing.T) {
+	p := clustertest.EngineWith(t, "not-booted")
+	clustertest.Running(t, p, "c")
+	n, err := manager(t, p).Machine(t.Context(), "c", "c-worker-1")
+	if err != nil || manager(t, p).IsShuttingDown(t.Context(), n) || slices.Contains(p.Calls(), "Exec c-worker-1") {
+		t.Errorf("calls %q: %v", p.Calls(), err)
+	}
 }
 
 func TestStartOfANodeThatExits(t *testing.T) {

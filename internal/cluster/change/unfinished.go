@@ -67,6 +67,9 @@ func (m *Manager) finishSwap(ctx context.Context, name string, n provider.Node, 
 		return err
 	}
 	s := swaps[0]
+	if s.isRepaired(ctx) {
+		return s.release(ctx)
+	}
 	s.to, s.started = s.from, time.Now()
 	if err := s.Do(ctx, restoreCommand...); err != nil {
 		return err
@@ -74,4 +77,12 @@ func (m *Manager) finishSwap(ctx context.Context, name string, n provider.Node, 
 	plan := swapPlan()
 	rest := plan[slices.IndexFunc(plan, func(p steps.Step[*swap]) bool { return p.Name == "readiness" }):]
 	return steps.Run(ctx, s, step, steps.Back{}, rest)
+}
+
+// isRepaired reports whether the user has put the node back into service. Its pods must not be restarted then.
+func (s *swap) isRepaired(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTime) // the API may be down with this node
+	defer cancel()
+	n, err := s.Object(ctx)
+	return err == nil && !n.Spec.Unschedulable
 }

@@ -61,7 +61,10 @@ func Crashes(t *testing.T, build func(*testing.T) World) {
 		nexts = append(slices.Sorted(maps.Keys(w.Others)), "same", "delete")
 	})
 	for i, step := range all {
-		nth := count(all[:i+1], step) // a plan may run once per node
+		nth := count(all[:i+1], step)
+		if nth > 1 && nth < count(all, step) {
+			continue // a plan that runs once per node crashes at the first and the last
+		}
 		for _, how := range []string{"interrupted", "killed"} {
 			for _, next := range nexts {
 				t.Run(fmt.Sprintf("%s at %s %d then %s", how, step, nth, next), func(t *testing.T) {

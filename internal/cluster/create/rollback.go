@@ -29,10 +29,10 @@ func (c *creation) fail(ctx context.Context, err error) error {
 	case c.restored.usable && ctx.Err() == nil:
 		return fmt.Errorf("cluster %q is restored and stays, but not all of its pods are back: %w", c.Cfg.Name, err)
 	case ctx.Err() == nil:
-		err = c.withEvidence(ctx, c.withSpace(ctx, err))
 		if _, late := errors.AsType[*steps.TimeoutError](err); late && !c.opt.Retain {
 			err = failure.With(err, failure.Hint("--retain keeps the nodes for debugging"))
 		}
+		err = c.withEvidence(ctx, c.withSpace(ctx, err))
 	}
 	if c.opt.Retain && !deleted {
 		return fmt.Errorf("%w\n(kept as asked; remove it with: kluster delete %s)", err, c.Cfg.Name)
