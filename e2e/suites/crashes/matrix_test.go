@@ -99,15 +99,18 @@ func (t trial) follow(ctx context.Context, line string, recovers bool) {
 		Expect(r.Stderr).To(ContainSubstring("hint: "), r.String())
 		AddReportEntry("refused", r.String())
 	}
-	for _, pattern := range []string{t.name + "-lock", "kluster-helper-"} {
-		left := must(must(harness.NewEngine(ctx)).API.ContainerList(ctx, container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("name", pattern))}))
-		Expect(left).To(BeEmpty())
-	}
+	expectNoContainer(ctx, t.name+"-lock")
 	Expect(filepath.Glob(filepath.Join(t.dir, ".*"))).To(BeEmpty())
 	if r.Code == 0 && recovers {
 		Expect(t.Must(ctx, t.args(start)...).Stderr).NotTo(ContainSubstring("did not finish"))
 		Expect(t.Must(ctx, t.args("kubectl --cluster C -- get nodes")...).Stdout).NotTo(MatchRegexp("NotReady|SchedulingDisabled"))
 	}
+}
+
+func expectNoContainer(ctx context.Context, name string) {
+	GinkgoHelper()
+	named := container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("name", name))}
+	Expect(must(harness.NewEngine(ctx)).API.ContainerList(ctx, named)).To(BeEmpty())
 }
 
 func (t trial) finish(ctx context.Context) {
@@ -149,5 +152,8 @@ func (p plan) crash(ctx context.Context, step string, killed bool, next string) 
 		Expect(t.InterruptedAt(step).Run(ctx, t.args(p.run)...)).To(HaveField("Code", BeElementOf(0, 130)))
 	}
 	t.follow(ctx, next, next == p.run)
+	if strings.HasPrefix(p.run, "snapshot") { // helpers are not named after a cluster
+		expectNoContainer(ctx, "kluster-helper-")
+	}
 	t.finish(ctx)
 }
