@@ -66,7 +66,7 @@ var _ = Describe("Two hosts that share an engine", Ordered, harness.Long, func()
 		other := onAnotherHost(k)
 		other.Must(ctx, "fault", "pause", name+"-worker-1", "--for", "10m", "--detach")
 		Consistently(ctx, func() string { return k.Must(ctx, "get", "nodes", "--cluster", name).Stdout }, renewed, 10*time.Second).Should(ContainSubstring("paused"))
-		other.Must(ctx, "fault", "clear", "--cluster", name)
+		other.Must(ctx, "fault", "clear", "--all", "--cluster", name)
 		k.Must(ctx, "start", name)
 	})
 
