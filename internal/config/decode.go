@@ -55,6 +55,13 @@ func decodeValue(n *yaml.Node, v reflect.Value, path string, p *problems) {
 func decodeDocument(n *yaml.Node, v reflect.Value, path string, p *problems) {
 	switch n.Kind {
 	case yaml.MappingNode:
+		// Encoding costs much more than parsing, so first see whether the text could be parsed again.
+		trial := p.spent
+		if _, err := trial.expand(n, 0); err != nil {
+			p.spent = trial
+			p.add(path, "", "%v", err)
+			return
+		}
 		v.SetString(encodeYAML(n))
 	case yaml.ScalarNode:
 		v.SetString(n.Value)

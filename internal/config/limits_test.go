@@ -19,6 +19,7 @@ func bombs() map[string]struct{ file, says string } {
 		"exponent of memory":     {clusterHead + "nodes: [{memory: '1e999999999'}]", "not an amount of memory"},
 		"aliases of a long text": {clusterHead + "patches: {kubelet: {a: &a " + r("x", 100000) + ", b: [" + r("*a,", 10000) + "]}}", "more than 8 MiB"},
 		"aliases in each patch":  {clusterHead + "patches: {kubeadm: [&p '" + laughs + "', " + r("*p,", 2000) + "]}", "YAML nodes"},
+		"a large patch":          {clusterHead + "patches: {kubelet: {a: [" + r("1,", 90000) + "]}}", "YAML nodes"},
 		"depth":                  {clusterHead + "patches: {kubelet: {a: " + r("[", 200) + r("]", 200) + "}}", "100 levels"},
 		"dots of a TOML key":     {clusterHead + "patches: {containerd: ['" + r("a.", 100000) + "a = 1']}", "keys, tables and dots"},
 		"depth of a TOML key":    {clusterHead + "patches: {containerd: ['" + r("a.", 9000) + "a = 1']}", "full names"},
