@@ -31,14 +31,7 @@ func (s *swap) stopKubelet(ctx context.Context) error {
 
 // release uncordons the node, also if a killed swap cordoned it.
 func (s *swap) release(ctx context.Context) error {
-	left, err := s.Left(ctx)
-	if left {
-		err = s.Cordon(ctx)
-	}
-	if err == nil {
-		err = s.Uncordon(ctx)
-	}
-	if err != nil {
+	if err := s.Release(ctx); err != nil {
 		return err
 	}
 	return markChanging(ctx, s.Manager, s.Machine, "")

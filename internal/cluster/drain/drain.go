@@ -59,6 +59,16 @@ func (d *Node) Uncordon(ctx context.Context) error {
 	return d.setCordon(ctx, nil, nil)
 }
 
+// Release is Uncordon that also ends the cordon of a killed change of the same kind.
+func (d *Node) Release(ctx context.Context) error {
+	left, err := d.Left(ctx)
+	if err != nil {
+		return err
+	}
+	d.cordoned = d.cordoned || left
+	return d.Uncordon(ctx)
+}
+
 func (d *Node) setCordon(ctx context.Context, cordon, mark any) error {
 	return d.Patch(ctx, map[string]any{
 		"spec":     map[string]any{"unschedulable": cordon},

@@ -86,17 +86,6 @@ func (n *node) run(ctx context.Context) (err error) {
 	return fmt.Errorf("node %s: %w", n.Machine.Name, err)
 }
 
-// finish lets pods come to a node whose upgrade was killed just before that.
-func (n *node) finish(ctx context.Context) error {
-	if !n.left {
-		return nil
-	}
-	if err := n.Cordon(ctx); err != nil { // which it is, for an upgrade
-		return err
-	}
-	return n.Uncordon(ctx)
-}
-
 func (n *node) check(ctx context.Context, step status.Step) error {
 	if n.left {
 		return nil

@@ -65,7 +65,7 @@ func (m *Manager) Upgrade(ctx context.Context, opt Options) ([]Upgraded, error) 
 		result := Upgraded{Node: n.Machine.Name, From: n.from, To: opt.To, Upgraded: n.due()}
 		if !result.Upgraded {
 			m.Reporter.Note("%s has %s already", n.Machine.Name, opt.To)
-			if err := n.finish(ctx); err != nil {
+			if err := n.Release(ctx); err != nil {
 				return done, fmt.Errorf("node %s: %w", n.Machine.Name, err)
 			}
 		} else if err := n.run(ctx); err != nil {
