@@ -1,19 +1,19 @@
-// Package kluster makes real Kubernetes clusters of several nodes on one Docker engine,
-// for tests: it creates them, gives clients what they need to talk to them, stops,
-// starts and breaks their nodes, and waits until they are what a test needs.
+// Package kluster runs real multi-node Kubernetes clusters on a single Docker engine for use in
+// tests. It creates clusters, provides client configuration, stops and starts nodes, injects
+// faults, and waits for readiness.
 //
 //	engine, err := kluster.Connect(ctx, kluster.Options{Log: GinkgoWriter})
 //	cluster, err := engine.Create(ctx, kluster.CreateOptions{Name: "mine", Nodes: 3})
 //	defer cluster.Delete(ctx)
 //
-// It is what the kluster command does: clusters of one are those of the other, and both
-// say the same of what fails. A cluster's state lies in its machines, so that a Cluster is
-// no more than a name; any number of processes may work on one at once.
+// The package shares its implementation with the kluster command: each can manage the other's
+// clusters, and both report the same errors. All cluster state is stored in the cluster's
+// containers, so a [Cluster] is only a handle, and multiple processes can use the same cluster at
+// the same time.
 //
-// All methods honour the context that they are given, and wait no longer than that
-// lasts, beyond what they must clean up. They may be called from any number of
-// goroutines.
+// All methods are safe for concurrent use. When their context is canceled, they finish any
+// necessary cleanup and return.
 //
-// The parts of a cluster are built by the kluster programs, which must be installed: see
-// Options.Program. docs/go-api.md has a whole suite as an example.
+// The kluster binaries must be installed, because they are used to build cluster components; see
+// Options.Program. For a complete example test suite, see docs/go-api.md.
 package kluster

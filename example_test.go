@@ -10,7 +10,7 @@ import (
 	"github.com/kluster-project/kluster/configs/v1alpha1"
 )
 
-// A cluster for one test program, with a node that is switched off and on.
+// This example creates a cluster for a test, then stops and restarts one of its nodes.
 func Example() {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
 	defer cancel()
@@ -34,7 +34,7 @@ func Example() {
 	}
 }
 
-// A configuration is that of a file, as a struct.
+// Config has the same fields as a configuration file.
 func ExampleEngine_Create() {
 	ctx := context.Background()
 	engine, err := kluster.Connect(ctx, kluster.Options{})
@@ -55,7 +55,7 @@ func ExampleEngine_Create() {
 	fmt.Println(cluster.Name())
 }
 
-// Clusters that the kluster command made are opened by their names.
+// Open also works for clusters created with the kluster command.
 func ExampleEngine_Open() {
 	ctx := context.Background()
 	engine, err := kluster.Connect(ctx, kluster.Options{})
@@ -75,7 +75,7 @@ func ExampleEngine_Open() {
 	}
 }
 
-// Control planes stop one after the other; the third would take etcd its majority.
+// With three control planes, stopping the second one fails because etcd would lose quorum.
 func ExampleCluster_StopNodes() {
 	ctx := context.Background()
 	engine, err := kluster.Connect(ctx, kluster.Options{})
@@ -88,7 +88,7 @@ func ExampleCluster_StopNodes() {
 	}
 	for _, name := range []string{"mine-control-plane-1", "mine-control-plane-2"} {
 		if err := cluster.StopNodes(ctx, kluster.StopOptions{}, name); err != nil {
-			fmt.Println(err) // the second time: "... leaves 1 of 3 control planes, and etcd needs 2 ..."
+			fmt.Println(err) // second call: "... leaves 1 of 3 control planes, and etcd needs 2 ..."
 		}
 	}
 	if err := cluster.Start(ctx); err != nil {
@@ -96,7 +96,7 @@ func ExampleCluster_StopNodes() {
 	}
 }
 
-// A fault is undone when its time is up, or earlier.
+// A fault is undone when it expires, or earlier with Undo.
 func ExampleCluster_Fault() {
 	ctx := context.Background()
 	engine, err := kluster.Connect(ctx, kluster.Options{})
@@ -114,7 +114,7 @@ func ExampleCluster_Fault() {
 	if err != nil {
 		panic(err)
 	}
-	// ... what is tested ...
+	// ... run the test ...
 	if err := fault.Undo(ctx); err != nil {
 		panic(err)
 	}

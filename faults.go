@@ -6,13 +6,15 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/fault"
+	"github.com/kluster-project/kluster/internal/fault/faultspec"
 )
 
-// FaultKind names a kind of fault. docs/faults.md says what each does, with its parameters
-// and its limits.
+// FaultKind identifies a type of fault. See docs/faults.md for the effect, parameters and limits of
+// each kind.
 type FaultKind string
 
-// The kinds. One that the engine's machine cannot do is refused with the reason.
+// Fault kinds. If the host cannot support a kind, [Cluster.Fault] returns an error that explains
+// why.
 const (
 	FaultKill        FaultKind = "kill"
 	FaultPause       FaultKind = "pause"
@@ -26,40 +28,39 @@ const (
 	FaultMemory      FaultKind = "memory"
 )
 
-// FaultSpec is a fault that is asked for.
+// FaultSpec describes a fault to inject.
 type FaultSpec struct {
 	Kind FaultKind
-	// Nodes are the machines that are hit, by name.
+	// Nodes are the names of the target nodes.
 	Nodes []string
-	// For is how long it lasts; 0 is the kind's own default.
+	// For is the duration of the fault. Zero selects the default for the kind.
 	For time.Duration
-	// Params are the kind's parameters, by the names of the command's flags; those left
-	// out have their defaults.
+	// Params holds kind-specific parameters, keyed by the flag names of "kluster fault KIND".
+	// Omitted parameters use their defaults.
 	Params map[string]string
 }
 
-// Fault is a fault that holds, or has held.
+// Fault is a handle to an injected fault, which may have been undone since.
 type Fault struct {
 	cluster *Cluster
-	active  fault.Active
+	active  faultspec.Active
 }
 
-// Fault begins a fault and returns when it holds. It is undone when its time is up,
-// whatever becomes of this process. One that cannot be done is refused, and nothing is
-// changed.
+// Fault injects a fault and returns once it is in effect. The fault is undone when it expires, even
+// if this process has exited. An unsupported fault is rejected without changing the cluster.
 func (c *Cluster) Fault(ctx context.Context, spec FaultSpec) (*Fault, error) {
-	active, err := c.engine.manager.Fault(ctx, c.name, fault.Spec{
-		Kind: fault.Kind(spec.Kind), Nodes: spec.Nodes, For: spec.For, Params: spec.Params,
+	active, err := fault.Inject(ctx, c.engine.env, c.name, faultspec.Spec{
+		Kind: faultspec.Kind(spec.Kind), Nodes: spec.Nodes, For: spec.For, Params: spec.Params,
 	})
 	if err != nil {
-		return nil, told(err)
+		return nil, markNotFound(err)
 	}
 	return &Fault{cluster: c, active: *active}, nil
 }
 
-// Faults lists the faults that the cluster has, the oldest first.
+// Faults returns the cluster's active faults, oldest first.
 func (c *Cluster) Faults(ctx context.Context) ([]*Fault, error) {
-	all, err := c.engine.manager.Faults(ctx, c.name)
+	all, err := fault.List(ctx, c.engine.env, c.name)
 	faults := make([]*Fault, 0, len(all))
 	for _, a := range all {
 		faults = append(faults, &Fault{cluster: c, active: a})
@@ -67,37 +68,37 @@ func (c *Cluster) Faults(ctx context.Context) ([]*Fault, error) {
 	return faults, err
 }
 
-// ClearFaults undoes all faults of the cluster at once.
+// ClearFaults immediately undoes all of the cluster's faults.
 func (c *Cluster) ClearFaults(ctx context.Context) error {
-	_, err := c.engine.manager.ClearFaults(ctx, c.name)
+	_, err := fault.Clear(ctx, c.engine.env, c.name)
 	return err
 }
 
-// ID is the fault's, for kluster fault clear.
+// ID returns the fault's ID, as accepted by "kluster fault clear".
 func (f *Fault) ID() string { return f.active.ID }
 
-// Kind is the fault's.
+// Kind returns the kind of the fault.
 func (f *Fault) Kind() FaultKind { return FaultKind(f.active.Kind) }
 
-// Nodes are the machines that it hits.
+// Nodes returns the names of the target nodes.
 func (f *Fault) Nodes() []string { return f.active.Nodes }
 
-// Until is when it is undone.
+// Until returns the time at which the fault expires.
 func (f *Fault) Until() time.Time { return f.active.Until }
 
-// String is for people: "pause of mine-worker-1".
+// String returns a human-readable description, such as "pause of mine-worker-1".
 func (f *Fault) String() string { return f.active.String() }
 
-// Undo undoes the fault at once. That it is undone already is no error.
+// Undo undoes the fault immediately. It returns nil if the fault is already undone.
 func (f *Fault) Undo(ctx context.Context) error {
-	_, err := f.cluster.engine.manager.ClearFaults(ctx, f.cluster.name, f.active.ID)
-	if err = told(err); errors.Is(err, ErrNotFound) {
+	_, err := fault.Clear(ctx, f.cluster.engine.env, f.cluster.name, f.active.ID)
+	if err = markNotFound(err); errors.Is(err, ErrNotFound) {
 		return nil
 	}
 	return err
 }
 
-// Wait returns when the fault is undone, by whomever.
+// Wait blocks until the fault is undone, whether it expires or is cleared.
 func (f *Fault) Wait(ctx context.Context) error {
-	return f.cluster.engine.manager.AwaitFault(ctx, f.active)
+	return fault.Await(ctx, f.cluster.engine.env, f.active)
 }

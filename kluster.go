@@ -15,78 +15,77 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/create"
-	"github.com/kluster-project/kluster/internal/cluster/load"
-	"github.com/kluster-project/kluster/internal/cluster/snapshots"
-	"github.com/kluster-project/kluster/internal/clusters"
-	"github.com/kluster-project/kluster/internal/config"
-	"github.com/kluster-project/kluster/internal/doctor"
-	"github.com/kluster-project/kluster/internal/fault"
-	"github.com/kluster-project/kluster/internal/kubeversion"
-	"github.com/kluster-project/kluster/internal/local"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/create"
+	"github.com/kluster-project/kluster/internal/fault/faultspec"
+	"github.com/kluster-project/kluster/internal/kube/kubeversion"
+	"github.com/kluster-project/kluster/internal/load"
+	"github.com/kluster-project/kluster/internal/setup"
+	"github.com/kluster-project/kluster/internal/setup/doctor"
 	"github.com/kluster-project/kluster/internal/snapshot"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 )
 
-// ErrNotFound is what errors of clusters, nodes and snapshots that do not exist are.
+// ErrNotFound indicates that a cluster, node or snapshot does not exist. Test for it with
+// [errors.Is].
 var ErrNotFound = errors.New("not found")
 
-// Options say what an Engine works with. The zero value is what the kluster command
-// works with.
+// Options configures [Connect]. The zero value uses the same defaults as the kluster command.
 type Options struct {
-	// Program is the path of the kluster program. The default is the one that is found
-	// as commands are.
+	// Program is the path to the kluster binary. By default it is looked up in PATH.
 	Program string
-	// CacheDir is where built parts of node images are kept. The default is
-	// $KLUSTER_CACHE, else "kluster" in the user's cache folder.
+	// CacheDir is the directory that caches node image build outputs. It defaults to $KLUSTER_CACHE
+	// or, if that is unset, "kluster" in the user's cache directory.
 	CacheDir string
-	// Log, if not nil, is told of the steps of long work, a line each.
+	// Log, if not nil, receives progress messages for long operations, one line per step.
 	Log io.Writer
-	// Provider is "docker", or "kubernetes" for nodes that are pods of the cluster of the
-	// kubeconfig context HostContext. The defaults are those of the command's flags.
+	// Provider is "docker" or "kubernetes". The kubernetes provider runs nodes as pods in the
+	// cluster selected by the kubeconfig context HostContext. Both fields have the same defaults as
+	// the corresponding command-line flags.
 	Provider, HostContext string
 }
 
-// Engine is a container engine of this machine, with its clusters.
+// Engine is a connection to a container engine. It creates and manages clusters.
 type Engine struct {
-	manager *clusters.Clusters
-	log     io.Writer
+	env *cluster.Env
+	log io.Writer
 }
 
-// Connect reaches the engine, as DOCKER_HOST or the current context of the docker
-// command say.
+// Connect connects to the container engine selected by DOCKER_HOST or the current Docker context.
 func Connect(ctx context.Context, opt Options) (*Engine, error) {
 	if opt.Log == nil {
 		opt.Log = io.Discard
 	}
 	reporter := status.New(status.Options{Out: opt.Log})
-	p, err := local.Target{Provider: opt.Provider, HostContext: opt.HostContext}.Connect(ctx, reporter, local.Connect)
+	p, err := setup.Target{Provider: opt.Provider, HostContext: opt.HostContext}.Connect(ctx, reporter, setup.Connect)
 	if err != nil {
 		return nil, err
 	}
 	if opt.Program == "" {
-		if opt.Program, err = local.Program(); err != nil {
+		if opt.Program, err = setup.Program(); err != nil {
 			return nil, err
 		}
 	}
 	if opt.CacheDir == "" {
-		if opt.CacheDir, err = local.CacheDir(); err != nil {
+		if opt.CacheDir, err = setup.CacheDir(); err != nil {
 			return nil, err
 		}
 	}
-	e := &Engine{log: opt.Log, manager: clusters.New(p, cluster.Options{
+	e := &Engine{log: opt.Log, env: cluster.New(p, cluster.Options{
 		LookupEnv: os.LookupEnv,
-		Reporter:  reporter, CacheDir: opt.CacheDir, Images: local.Images(), Program: opt.Program,
+		Reporter:  reporter, CacheDir: opt.CacheDir, Images: setup.Images(), Binary: opt.Program,
 	})}
-	undoOverdue(ctx, e.manager.Sweep, e.log)
+	undoOverdue(ctx, func(ctx context.Context) error { return cleanup.Sweep(ctx, e.env) }, e.log)
 	return e, nil
 }
 
-// undoOverdue undoes faults that nobody else will undo, as every verb of the command does.
-// That it fails, or takes too long, need not be about what is next.
+// undoOverdue undoes expired faults whose guard process has died, as every CLI command does. Errors
+// and timeouts are only logged, because they may be unrelated to the caller's work.
 func undoOverdue(ctx context.Context, undo func(context.Context) error, log io.Writer) {
-	ctx, cancel := context.WithTimeoutCause(ctx, fault.OverdueTime, fmt.Errorf("not within %v", fault.OverdueTime))
+	ctx, cancel := context.WithTimeoutCause(ctx, faultspec.OverdueTime, fmt.Errorf("timed out after %v", faultspec.OverdueTime))
 	defer cancel()
 	err := undo(ctx)
 	if err != nil && ctx.Err() != nil {
@@ -97,56 +96,58 @@ func undoOverdue(ctx context.Context, undo func(context.Context) error, log io.W
 	}
 }
 
-// CreateOptions say what cluster to make. All that is zero has a default: the zero value
-// is a cluster "kluster" of one node.
+// CreateOptions describes the cluster to create. All fields are optional; the zero value creates a
+// single-node cluster named "kluster".
 type CreateOptions struct {
-	// Config is a configuration as in a file, and ConfigFile the path of one; at most
-	// one of them is given. What the fields below say wins over it.
+	// Config is a cluster configuration, and ConfigFile is the path to a configuration file. At
+	// most one may be set. The fields below override the configuration.
 	Config     *v1alpha1.Cluster
 	ConfigFile string
 
 	Name string
-	// Nodes is how many there are: three or more have three control planes.
-	// ControlPlanes and Workers say how many of each instead.
+	// Nodes is the total number of nodes; a cluster of three or more gets three control planes.
+	// Alternatively, set ControlPlanes and Workers to give the count per role.
 	Nodes, ControlPlanes, Workers int
-	// Image is a node image that the engine holds, else the one of KubernetesVersion,
-	// which is built if need be.
+	// Image is a node image in the container engine. If it is empty, the image for
+	// KubernetesVersion is used, and built if necessary.
 	Image, KubernetesVersion string
-	// Runtime and OCIRuntime are those of all nodes.
+	// Runtime and OCIRuntime select the container runtime and OCI runtime for all nodes.
 	Runtime, OCIRuntime string
-	// Ephemeral spares the disk: the cluster does not survive a power cut.
+	// Ephemeral reduces disk writes at the cost of durability: the cluster does not survive a power
+	// failure.
 	Ephemeral bool
-	// KubeadmDefaults turns off kluster's tuning; see docs/differences.md.
+	// KubeadmDefaults disables kluster's tuning; see docs/differences.md.
 	KubeadmDefaults bool
 	Addons          []string
 
-	// From is a snapshot to begin with: a name, a file or REGISTRY/REPOSITORY:TAG. Its configuration
-	// counts unless another is given, and Create also waits for its pods. An encrypted file needs the
-	// file of an age Identity, or a Passphrase. NewCA replaces its certificate authorities.
+	// From is a snapshot to restore: a name, a file or REGISTRY/REPOSITORY:TAG. The snapshot's
+	// configuration is used unless Config or ConfigFile is set, and Create also waits for the
+	// restored pods. An encrypted file requires Identity (the path to an age identity file) or
+	// Passphrase. NewCA replaces the snapshot's CAs.
 	From, Identity, Passphrase string
 	NewCA                      bool
 
-	// Kubeconfig is a file to merge a context into; "" for none. See
-	// Cluster.Kubeconfig.
+	// Kubeconfig is a kubeconfig file to merge the cluster's context into. If it is empty, no file
+	// is written; use [Cluster.Kubeconfig] instead.
 	Kubeconfig string
-	// Retain keeps what a create that fails has made, for a look.
+	// Retain keeps the cluster for debugging if Create fails.
 	Retain bool
-	// Timeout bounds the time from the start of the nodes until the cluster is ready;
-	// five minutes if it is 0. The build of an image does not count.
+	// Timeout limits the time from starting the nodes until the cluster is ready. It excludes image
+	// builds and defaults to five minutes.
 	Timeout time.Duration
 }
 
-// usualTime bounds a create, and each change of nodes, unless another time is given.
-const usualTime = 5 * time.Minute
+// defaultTimeout applies to creating a cluster and to adding or removing nodes.
+const defaultTimeout = 5 * time.Minute
 
-// Create makes a cluster and returns when it is ready: all nodes are, and a pod has
-// resolved a name. A create that fails, or whose context ends, removes what it made.
+// Create creates a cluster and waits until all nodes are Ready and DNS resolves from a pod. If it
+// fails or ctx is canceled, it removes the partial cluster unless opt.Retain is set.
 func (e *Engine) Create(ctx context.Context, opt CreateOptions) (*Cluster, error) {
-	var from *snapshot.Snapshot
+	var from *snapshotfmt.Snapshot
 	if opt.From != "" {
 		var err error
-		if from, err = e.manager.OpenSnapshot(ctx, opt.From, keysOf(opt.Identity, opt.Passphrase)); err != nil {
-			return nil, told(err)
+		if from, err = snapshot.Open(ctx, e.env, opt.From, keysOf(opt.Identity, opt.Passphrase)); err != nil {
+			return nil, markNotFound(err)
 		}
 		defer from.Close()
 		opt.KubernetesVersion = cmp.Or(opt.KubernetesVersion, from.Content.Kubernetes)
@@ -155,7 +156,7 @@ func (e *Engine) Create(ctx context.Context, opt CreateOptions) (*Cluster, error
 	if err != nil {
 		return nil, err
 	}
-	host, err := e.manager.Provider.Host(ctx)
+	host, err := e.env.Provider.Host(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -164,8 +165,8 @@ func (e *Engine) Create(ctx context.Context, opt CreateOptions) (*Cluster, error
 			return nil, err
 		}
 	}
-	_, err = e.manager.Create(ctx, create.Options{
-		Config: cfg, Wait: cmp.Or(opt.Timeout, usualTime), Retain: opt.Retain, Kubeconfig: opt.Kubeconfig, NoKubeconfig: opt.Kubeconfig == "",
+	_, err = create.Run(ctx, e.env, create.Options{
+		Config: cfg, Wait: cmp.Or(opt.Timeout, defaultTimeout), Retain: opt.Retain, Kubeconfig: opt.Kubeconfig, NoKubeconfig: opt.Kubeconfig == "",
 		From: from, NewCA: opt.NewCA,
 	})
 	if err != nil {
@@ -174,39 +175,39 @@ func (e *Engine) Create(ctx context.Context, opt CreateOptions) (*Cluster, error
 	return &Cluster{engine: e, name: cfg.Name}, nil
 }
 
-// resolve gives the cluster that is wished for, or every problem at once.
-func (o CreateOptions) resolve(ctx context.Context, from *snapshot.Snapshot) (*config.Cluster, error) {
-	options, err := local.Config()
+// resolve returns the validated cluster configuration, or all validation errors together.
+func (o CreateOptions) resolve(ctx context.Context, from *snapshotfmt.Snapshot) (*clusterconfig.Cluster, error) {
+	options, err := setup.Config()
 	if err != nil {
 		return nil, err
 	}
 	options.LookupVersion = kubeversion.Upstream(ctx)
-	flags := config.Flags{
+	flags := clusterconfig.Flags{
 		Name: o.Name, Image: o.Image, KubernetesVersion: o.KubernetesVersion, Runtime: o.Runtime, OCIRuntime: o.OCIRuntime,
-		Nodes: unlessZero(o.Nodes), ControlPlanes: unlessZero(o.ControlPlanes), Workers: unlessZero(o.Workers),
-		Fields: v1alpha1.Cluster{Ephemeral: unlessZero(o.Ephemeral), KubeadmDefaults: unlessZero(o.KubeadmDefaults)}, Addons: o.Addons,
+		Nodes: ptrIfSet(o.Nodes), ControlPlanes: ptrIfSet(o.ControlPlanes), Workers: ptrIfSet(o.Workers),
+		Fields: v1alpha1.Cluster{Ephemeral: ptrIfSet(o.Ephemeral), KubeadmDefaults: ptrIfSet(o.KubeadmDefaults)}, Addons: o.Addons,
 	}
 	switch {
 	case o.Config != nil && o.ConfigFile != "":
-		return nil, errors.New("both Config and ConfigFile are given")
+		return nil, errors.New("only one of Config and ConfigFile may be set")
 	case o.ConfigFile != "":
-		return config.Load(o.ConfigFile, strings.NewReader(""), flags, options)
+		return clusterconfig.Load(o.ConfigFile, strings.NewReader(""), flags, options)
 	case o.Config == nil && from != nil:
 		return from.Setup.Config.Resolve(flags, options)
 	case o.Config == nil:
-		return config.FromFlags(flags, options)
+		return clusterconfig.FromFlags(flags, options)
 	}
-	wish := *o.Config
-	wish.APIVersion, wish.Kind = v1alpha1.APIVersion, v1alpha1.Kind
-	text, err := yaml.Marshal(wish)
+	config := *o.Config
+	config.APIVersion, config.Kind = v1alpha1.APIVersion, v1alpha1.Kind
+	text, err := yaml.Marshal(config)
 	if err != nil {
 		return nil, fmt.Errorf("encoding the configuration: %w", err)
 	}
-	return config.Parse("Config", text, flags, options)
+	return clusterconfig.Parse("Config", text, flags, options)
 }
 
-// unlessZero is a flag that was given.
-func unlessZero[T comparable](v T) *T {
+// ptrIfSet returns a pointer to v, or nil if v is the zero value.
+func ptrIfSet[T comparable](v T) *T {
 	var zero T
 	if v == zero {
 		return nil
@@ -214,21 +215,21 @@ func unlessZero[T comparable](v T) *T {
 	return &v
 }
 
-// Open gives a cluster that exists. The error is ErrNotFound if it does not.
+// Open returns a handle to an existing cluster, or [ErrNotFound] if the cluster does not exist.
 func (e *Engine) Open(ctx context.Context, name string) (*Cluster, error) {
-	infos, err := e.manager.Nodes(ctx, name)
+	infos, err := e.env.Nodes(ctx, name)
 	if err != nil {
-		return nil, told(err)
+		return nil, markNotFound(err)
 	}
-	if len(infos) == 0 { // with the name "" it is asked for all
+	if len(infos) == 0 { // an empty name selects all clusters, and none exist
 		return nil, ErrNotFound
 	}
 	return &Cluster{engine: e, name: name}, nil
 }
 
-// Clusters names all clusters of the engine.
+// Clusters returns the names of all clusters.
 func (e *Engine) Clusters(ctx context.Context) ([]string, error) {
-	infos, err := e.manager.List(ctx)
+	infos, err := e.env.List(ctx)
 	names := make([]string, 0, len(infos))
 	for _, i := range infos {
 		names = append(names, i.Name)
@@ -236,16 +237,16 @@ func (e *Engine) Clusters(ctx context.Context) ([]string, error) {
 	return names, err
 }
 
-// Delete removes a cluster, whole or in parts, with its entry in kubeconfigs. One that
-// does not exist is no error; no name is ErrNotFound.
+// Delete removes a cluster, even a partially created one, along with its kubeconfig entries. It
+// returns nil if the cluster does not exist, and [ErrNotFound] if name is empty.
 func (e *Engine) Delete(ctx context.Context, name string) error {
-	_, err := e.manager.Delete(ctx, name, "")
-	return told(err)
+	_, err := cleanup.Delete(ctx, e.env, name, "")
+	return markNotFound(err)
 }
 
-// told makes an error of something that does not exist one that is ErrNotFound.
-func told(err error) error {
-	if _, ok := errors.AsType[*cluster.NotFoundError](err); ok || errors.Is(err, snapshots.ErrNotStored) {
+// markNotFound makes internal not-found errors match ErrNotFound.
+func markNotFound(err error) error {
+	if _, ok := errors.AsType[*cluster.NotFoundError](err); ok || errors.Is(err, snapshot.ErrNotStored) {
 		return &notFoundError{err}
 	}
 	return err
@@ -256,26 +257,26 @@ type notFoundError struct{ error }
 func (e *notFoundError) Unwrap() error        { return e.error }
 func (e *notFoundError) Is(target error) bool { return target == ErrNotFound }
 
-// Cluster is a cluster by its name.
+// Cluster is a handle to a named cluster.
 type Cluster struct {
 	engine *Engine
 	name   string
 }
 
-// Name is the cluster's.
+// Name returns the cluster's name.
 func (c *Cluster) Name() string { return c.name }
 
-// Delete removes the cluster. That it is gone already is no error.
+// Delete removes the cluster. It returns nil if the cluster is already gone.
 func (c *Cluster) Delete(ctx context.Context) error { return c.engine.Delete(ctx, c.name) }
 
-// Kubeconfig is a kubeconfig of the cluster's administrator, for use on this machine.
+// Kubeconfig returns an admin kubeconfig for reaching the cluster from the host.
 func (c *Cluster) Kubeconfig(ctx context.Context) ([]byte, error) {
-	conf, err := c.engine.manager.Kubeconfig(ctx, c.name, false)
-	return conf, told(err)
+	conf, err := c.engine.env.Kubeconfig(ctx, c.name, false)
+	return conf, markNotFound(err)
 }
 
-// RESTConfig is the configuration of a client of the cluster, the administrator's,
-// without limits of its own.
+// RESTConfig returns an admin client configuration for the cluster, with client-side rate limiting
+// disabled.
 func (c *Cluster) RESTConfig(ctx context.Context) (*rest.Config, error) {
 	conf, err := c.Kubeconfig(ctx)
 	if err != nil {
@@ -289,13 +290,13 @@ func (c *Cluster) RESTConfig(ctx context.Context) (*rest.Config, error) {
 	return rc, nil
 }
 
-// LoadImages brings images that the engine holds into the nodes, or into those that are
-// named; each gets only the layers that it lacks.
+// LoadImages loads images from the container engine into the named nodes, or into all nodes if none
+// are named. Each node receives only the layers it is missing.
 func (c *Cluster) LoadImages(ctx context.Context, images []string, nodes ...string) error {
-	return told(c.engine.manager.Load(ctx, load.Options{Cluster: c.name, Nodes: nodes, Images: images}))
+	return markNotFound(load.Run(ctx, c.engine.env, load.Options{Cluster: c.name, Nodes: nodes, Images: images}))
 }
 
-// LoadArchive is LoadImages of an archive, as the engine or an OCI tool writes it.
+// LoadArchive is like [Cluster.LoadImages] but reads the images from a Docker or OCI archive.
 func (c *Cluster) LoadArchive(ctx context.Context, file string, nodes ...string) error {
-	return told(c.engine.manager.Load(ctx, load.Options{Cluster: c.name, Nodes: nodes, Archive: file}))
+	return markNotFound(load.Run(ctx, c.engine.env, load.Options{Cluster: c.name, Nodes: nodes, Archive: file}))
 }

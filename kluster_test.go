@@ -12,25 +12,24 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/clusters"
-	"github.com/kluster-project/kluster/internal/fault"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/fault/faultspec"
 	"github.com/kluster-project/kluster/provider/providertest"
 )
 
-// fakeEngine holds no clusters.
+// fakeEngine returns an Engine with no clusters.
 func fakeEngine(t *testing.T) *Engine {
 	t.Helper()
-	return &Engine{manager: clusters.New(providertest.New(), cluster.Options{Reporter: status.Discard, CacheDir: t.TempDir()})}
+	return &Engine{env: cluster.New(providertest.New(), cluster.Options{Reporter: status.Discard, CacheDir: t.TempDir()})}
 }
 
-// TestOverdueFaultsAreBounded: whoever connects does not wait for nodes that do not answer.
+// TestOverdueFaultsAreBounded checks that Connect does not hang on unresponsive nodes.
 func TestOverdueFaultsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began, log := time.Now(), &strings.Builder{}
 		undoOverdue(t.Context(), func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }, log)
-		if d := time.Since(began); d != fault.OverdueTime || !strings.Contains(log.String(), "not within 30s") {
+		if d := time.Since(began); d != faultspec.OverdueTime || !strings.Contains(log.String(), "timed out after 30s") {
 			t.Errorf("after %v: %s", d, log)
 		}
 	})
@@ -112,10 +111,10 @@ func TestConfigurations(t *testing.T) {
 
 func TestConfigurationsThatAreBad(t *testing.T) {
 	for want, opt := range map[string]CreateOptions{
-		"both Config and ConfigFile are given": {Config: &v1alpha1.Cluster{}, ConfigFile: "x"},
-		"no such file":                         {ConfigFile: "/none/such.yaml"},
-		"name":                                 {Name: "Not A Name"},
-		"runtime":                              {Config: &v1alpha1.Cluster{Runtime: "rkt"}},
+		"only one of Config and ConfigFile may be set": {Config: &v1alpha1.Cluster{}, ConfigFile: "x"},
+		"no such file": {ConfigFile: "/none/such.yaml"},
+		"name":         {Name: "Not A Name"},
+		"runtime":      {Config: &v1alpha1.Cluster{Runtime: "rkt"}},
 	} {
 		_, err := opt.resolve(t.Context(), nil)
 		if err == nil || !strings.Contains(err.Error(), want) {
@@ -128,7 +127,7 @@ func TestEveryKindOfFaultHasAName(t *testing.T) {
 	named := []FaultKind{
 		FaultKill, FaultPause, FaultPartition, FaultLatency, FaultLoss, FaultBandwidth, FaultDiskFull, FaultKillProcess, FaultCPU, FaultMemory,
 	}
-	for _, info := range fault.Kinds() {
+	for _, info := range faultspec.Kinds() {
 		if !slices.Contains(named, FaultKind(info.Kind)) {
 			t.Errorf("there is no constant for %q", info.Kind)
 		}

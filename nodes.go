@@ -6,27 +6,28 @@ import (
 	"context"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/cluster/change"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/lifecycle"
+	"github.com/kluster-project/kluster/internal/node"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Role of a machine in a cluster.
+// Role is the role of a node in its cluster.
 type Role string
 
-// The roles.
+// Node roles.
 const (
 	ControlPlane Role = Role(nodespec.RoleControlPlane)
 	Worker       Role = Role(nodespec.RoleWorker)
-	// LoadBalancer is no node of Kubernetes: it leads from this machine to the control
-	// planes.
+	// LoadBalancer forwards traffic from the host to the control planes. It is not a Kubernetes
+	// node.
 	LoadBalancer Role = Role(nodespec.RoleLoadBalancer)
 )
 
-// State of a machine.
+// State is the state of a node's container.
 type State string
 
-// The states.
+// Node states.
 const (
 	Created State = State(provider.StateCreated)
 	Running State = State(provider.StateRunning)
@@ -34,22 +35,22 @@ const (
 	Stopped State = State(provider.StateStopped)
 )
 
-// Node is a machine of a cluster as the engine sees it.
+// Node describes a node or load balancer as reported by the container engine.
 type Node struct {
 	Name      string
 	Role      Role
 	State     State
 	Addresses []string
-	// Runtime is its container runtime, "" for the load balancer.
+	// Runtime is the node's container runtime. It is empty for the load balancer.
 	Runtime string
 	Image   string
 }
 
-// Nodes lists the machines of the cluster by name, the load balancer among them.
+// Nodes returns the cluster's nodes, including the load balancer, sorted by name.
 func (c *Cluster) Nodes(ctx context.Context) ([]Node, error) {
-	infos, err := c.engine.manager.NodesNow(ctx, c.name)
+	infos, err := c.engine.env.NodesNow(ctx, c.name)
 	if err != nil {
-		return nil, told(err)
+		return nil, markNotFound(err)
 	}
 	nodes := make([]Node, 0, len(infos))
 	for _, i := range infos {
@@ -60,96 +61,97 @@ func (c *Cluster) Nodes(ctx context.Context) ([]Node, error) {
 	return nodes, nil
 }
 
-// Stop stops all machines of the cluster, which keep what they have.
-func (c *Cluster) Stop(ctx context.Context) error { return c.life(ctx, change.Stop, false) }
+// Stop stops all nodes and the load balancer. Their data is preserved.
+func (c *Cluster) Stop(ctx context.Context) error { return c.run(ctx, lifecycle.Stop, false) }
 
-// Start starts all machines of the cluster that do not run, and waits until it is ready.
-func (c *Cluster) Start(ctx context.Context) error { return c.life(ctx, change.Start, false) }
+// Start starts any node or load balancer that is not running and waits until the cluster is ready.
+func (c *Cluster) Start(ctx context.Context) error { return c.run(ctx, lifecycle.Start, false) }
 
-// Restart is Stop and Start.
-func (c *Cluster) Restart(ctx context.Context) error { return c.life(ctx, change.Restart, false) }
+// Restart stops and then starts the cluster.
+func (c *Cluster) Restart(ctx context.Context) error { return c.run(ctx, lifecycle.Restart, false) }
 
-// Pause freezes all machines of the cluster.
-func (c *Cluster) Pause(ctx context.Context) error { return c.life(ctx, change.Pause, false) }
+// Pause freezes all nodes and the load balancer.
+func (c *Cluster) Pause(ctx context.Context) error { return c.run(ctx, lifecycle.Pause, false) }
 
-// Resume lets those that are paused go on, and waits until the cluster is ready.
-func (c *Cluster) Resume(ctx context.Context) error { return c.life(ctx, change.Resume, false) }
+// Resume undoes [Cluster.Pause] and waits until the cluster is ready.
+func (c *Cluster) Resume(ctx context.Context) error { return c.run(ctx, lifecycle.Resume, false) }
 
-// StopOptions say how nodes are stopped.
+// StopOptions configures [Cluster.StopNodes].
 type StopOptions struct {
-	// Force also stops control planes without which etcd has no majority.
+	// Force stops control planes even if etcd would lose quorum.
 	Force bool
 }
 
-// StopNodes stops nodes all at once, as a machine is switched off.
+// StopNodes shuts down the named nodes in parallel.
 func (c *Cluster) StopNodes(ctx context.Context, opt StopOptions, nodes ...string) error {
-	return c.lifeOf(ctx, change.Stop, opt.Force, nodes)
+	return c.runOnNodes(ctx, lifecycle.Stop, opt.Force, nodes)
 }
 
-// StartNodes starts nodes all at once and waits until they are Ready. Paused ones go on.
+// StartNodes starts the named nodes in parallel and waits until they are Ready. Paused nodes are
+// resumed.
 func (c *Cluster) StartNodes(ctx context.Context, nodes ...string) error {
-	return c.lifeOf(ctx, change.Start, false, nodes)
+	return c.runOnNodes(ctx, lifecycle.Start, false, nodes)
 }
 
-// RestartNodes stops and starts nodes, one after the other; each is Ready before the next
-// is stopped.
+// RestartNodes restarts the named nodes one at a time, waiting for each to become Ready before
+// stopping the next.
 func (c *Cluster) RestartNodes(ctx context.Context, nodes ...string) error {
-	return c.lifeOf(ctx, change.Restart, false, nodes)
+	return c.runOnNodes(ctx, lifecycle.Restart, false, nodes)
 }
 
-// RebootNodes lets nodes reboot themselves, one after the other, as RestartNodes does
-// from outside.
+// RebootNodes is like [Cluster.RestartNodes], but each node reboots from the inside through
+// systemd.
 func (c *Cluster) RebootNodes(ctx context.Context, nodes ...string) error {
-	return c.lifeOf(ctx, change.Reboot, false, nodes)
+	return c.runOnNodes(ctx, lifecycle.Reboot, false, nodes)
 }
 
-// lifeOf is life for nodes, of which there is at least one.
-func (c *Cluster) lifeOf(ctx context.Context, verb change.LifeVerb, force bool, nodes []string) error {
+// runOnNodes is like run but does nothing if nodes is empty, which would select all nodes.
+func (c *Cluster) runOnNodes(ctx context.Context, verb lifecycle.Verb, force bool, nodes []string) error {
 	if len(nodes) == 0 {
 		return nil
 	}
-	return c.life(ctx, verb, force, nodes...)
+	return c.run(ctx, verb, force, nodes...)
 }
 
-func (c *Cluster) life(ctx context.Context, verb change.LifeVerb, force bool, nodes ...string) error {
-	_, err := c.engine.manager.Life(ctx, change.LifeOptions{Verb: verb, Cluster: c.name, Nodes: nodes, Force: force})
-	return told(err)
+func (c *Cluster) run(ctx context.Context, verb lifecycle.Verb, force bool, nodes ...string) error {
+	_, err := lifecycle.Run(ctx, c.engine.env, lifecycle.Options{Verb: verb, Cluster: c.name, Nodes: nodes, Force: force})
+	return markNotFound(err)
 }
 
-// Exec runs a command in a node, as root, and gives what it printed to standard output.
-// One that ends with another code than 0 is an error that says what it printed to
-// standard error.
+// Exec runs a command as root in a node and returns its standard output. If the command exits with
+// a non-zero status, the error includes its standard error.
 func (c *Cluster) Exec(ctx context.Context, node string, command ...string) (string, error) {
 	var out bytes.Buffer
-	err := c.engine.manager.Exec(ctx, c.name, node, provider.Command{Args: command, Stdout: &out})
-	return out.String(), told(err)
+	err := c.engine.env.Exec(ctx, c.name, node, provider.Command{Args: command, Stdout: &out})
+	return out.String(), markNotFound(err)
 }
 
-// AddOptions say which nodes a cluster gets. All that is zero has a default: the zero
-// value is one worker like the nodes that there are.
+// AddOptions describes the nodes to add. All fields are optional; the zero value adds one worker
+// configured like the existing nodes.
 type AddOptions struct {
 	Role  Role
 	Count int
-	// Runtime and OCIRuntime run their containers; the default are those of the first
-	// control plane. Image is what they are made of, else one that the cluster has.
+	// Runtime and OCIRuntime default to the runtimes of the first control plane. Image is the node
+	// image, and defaults to one the cluster already uses.
 	Runtime, OCIRuntime, Image string
-	// Timeout bounds the time from the start of the nodes until they are ready.
+	// Timeout limits the time from starting the nodes until they are Ready. It defaults to five
+	// minutes.
 	Timeout time.Duration
 }
 
-// AddNodes gives the cluster, which must run, more nodes, and returns their names when
-// they are Ready. An add that fails, or whose context ends, removes what it made.
+// AddNodes adds nodes to a running cluster, waits until they are Ready and returns their names. If
+// it fails or ctx is canceled, it removes the new nodes.
 func (c *Cluster) AddNodes(ctx context.Context, opt AddOptions) ([]string, error) {
-	add := change.AddOptions{
+	add := node.AddOptions{
 		Cluster: c.name, Role: nodespec.Role(opt.Role), Count: max(1, opt.Count),
-		Runtime: opt.Runtime, OCIRuntime: opt.OCIRuntime, Image: opt.Image, Wait: cmp.Or(opt.Timeout, usualTime),
+		Runtime: opt.Runtime, OCIRuntime: opt.OCIRuntime, Image: opt.Image, Wait: cmp.Or(opt.Timeout, defaultTimeout),
 	}
 	if add.Role == "" {
 		add.Role = nodespec.RoleWorker
 	}
-	added, err := c.engine.manager.AddNodes(ctx, add)
+	added, err := node.Add(ctx, c.engine.env, add)
 	if err != nil {
-		return nil, told(err)
+		return nil, markNotFound(err)
 	}
 	var names []string
 	for _, n := range added.Nodes {
@@ -158,23 +160,23 @@ func (c *Cluster) AddNodes(ctx context.Context, opt AddOptions) ([]string, error
 	return names, nil
 }
 
-// RemoveOptions say how nodes leave their cluster.
+// RemoveOptions configures [Cluster.RemoveNodes].
 type RemoveOptions struct {
-	// Force also leaves etcd without a majority, and loses pods and volumes that nothing
-	// brings back.
+	// Force removes nodes even if etcd would lose quorum, or if pods without a controller or local
+	// volumes would be lost.
 	Force bool
-	// Timeout bounds the removal of each node, its drain included.
+	// Timeout limits the removal of each node, including its drain. It defaults to five minutes.
 	Timeout time.Duration
 }
 
-// RemoveNodes drains nodes and takes them out of the cluster, one after the other, with
-// their members of etcd. One that does not run is not drained.
+// RemoveNodes drains and removes the named nodes one at a time, along with their etcd members.
+// Nodes that are not running are removed without a drain.
 func (c *Cluster) RemoveNodes(ctx context.Context, opt RemoveOptions, nodes ...string) error {
 	if len(nodes) == 0 {
 		return nil
 	}
-	_, err := c.engine.manager.RemoveNodes(ctx, change.RemoveOptions{
-		Cluster: c.name, Nodes: nodes, Force: opt.Force, Timeout: cmp.Or(opt.Timeout, usualTime),
+	_, err := node.Remove(ctx, c.engine.env, node.RemoveOptions{
+		Cluster: c.name, Nodes: nodes, Force: opt.Force, Timeout: cmp.Or(opt.Timeout, defaultTimeout),
 	})
-	return told(err)
+	return markNotFound(err)
 }

@@ -7,19 +7,23 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/cluster/snapshots"
 	"github.com/kluster-project/kluster/internal/snapshot"
+	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 )
 
-// SnapshotOptions say what to save of a cluster, and where. A snapshot holds all its Secrets and keys.
+// SnapshotOptions configures what a snapshot includes and where it is saved. A snapshot contains
+// all of the cluster's Secrets and private keys.
 type SnapshotOptions struct {
-	// Name is the snapshot's; the default is the cluster's.
+	// Name is the snapshot name. It defaults to the cluster name, with dots replaced by dashes.
 	Name string
-	// To is a file or REGISTRY/REPOSITORY:TAG; "" for the engine. What is there is never replaced.
+	// To is the destination: a file or REGISTRY/REPOSITORY:TAG. If it is empty, the snapshot is
+	// stored in the container engine. An existing snapshot is never overwritten.
 	To string
-	// Volumes saves the data of local PersistentVolumes, whose pods are frozen meanwhile.
+	// Volumes includes the data of local PersistentVolumes. Pods that use them are frozen during
+	// the copy.
 	Volumes bool
-	// Recipients (public keys of age) or a Passphrase encrypt a file.
+	// Recipients are age public keys to encrypt the snapshot for. Alternatively, set Passphrase.
+	// Only files can be encrypted.
 	Recipients []string
 	Passphrase string
 }
@@ -28,47 +32,49 @@ type SnapshotOptions struct {
 type Snapshot struct {
 	Name, Cluster string
 	Created       time.Time
-	// Revision is etcd's: the snapshot has every write up to that resourceVersion, and no later one.
+	// Revision is the etcd revision. The snapshot contains exactly the writes up to that
+	// resourceVersion.
 	Revision int64
 	Bytes    int64
 }
 
-func snapshotOf(i snapshots.Info) Snapshot {
+func snapshotOf(i snapshot.Info) Snapshot {
 	return Snapshot{Name: i.Name, Cluster: i.Cluster, Created: i.Created, Revision: i.Revision, Bytes: i.Bytes}
 }
 
-// Snapshot saves a running cluster, which goes on. CreateOptions.From makes clusters of it.
+// Snapshot saves a running cluster without stopping it. To restore the snapshot, set
+// CreateOptions.From.
 func (e *Engine) Snapshot(ctx context.Context, cluster string, opt SnapshotOptions) (Snapshot, error) {
 	return e.save(ctx, cluster, opt, false)
 }
 
 func (e *Engine) save(ctx context.Context, name string, opt SnapshotOptions, broken bool) (Snapshot, error) {
-	if name == "" { // would select every cluster
+	if name == "" { // an empty name would select every cluster
 		return Snapshot{}, ErrNotFound
 	}
 	if opt.Passphrase != "" {
-		opt.Recipients = append(slices.Clip(opt.Recipients), snapshot.PassphraseWord)
+		opt.Recipients = append(slices.Clip(opt.Recipients), snapshotfmt.PassphraseWord)
 	}
 	recipients, err := keysOf("", opt.Passphrase).Recipients(opt.Recipients)
 	if err != nil {
 		return Snapshot{}, err
 	}
-	info, err := e.manager.SaveSnapshot(ctx, snapshots.SaveOptions{
+	info, err := snapshot.Save(ctx, e.env, snapshot.SaveOptions{
 		Cluster: name, Name: cmp.Or(opt.Name, strings.ReplaceAll(name, ".", "-")), To: opt.To, Volumes: opt.Volumes, Recipients: recipients, Broken: broken,
 	})
 	if err != nil {
-		return Snapshot{}, told(err)
+		return Snapshot{}, markNotFound(err)
 	}
 	return snapshotOf(*info), nil
 }
 
-func keysOf(identity, passphrase string) snapshot.Keys {
-	return snapshot.Keys{Identity: identity, Passphrase: func() (string, error) { return passphrase, nil }}
+func keysOf(identity, passphrase string) snapshotfmt.Keys {
+	return snapshotfmt.Keys{Identity: identity, Passphrase: func() (string, error) { return passphrase, nil }}
 }
 
-// Snapshots lists those in the engine.
+// Snapshots returns the snapshots stored in the container engine.
 func (e *Engine) Snapshots(ctx context.Context) ([]Snapshot, error) {
-	infos, err := e.manager.Snapshots(ctx)
+	infos, err := snapshot.List(ctx, e.env)
 	all := make([]Snapshot, len(infos))
 	for i, info := range infos {
 		all[i] = snapshotOf(info)
@@ -76,27 +82,28 @@ func (e *Engine) Snapshots(ctx context.Context) ([]Snapshot, error) {
 	return all, err
 }
 
-// DeleteSnapshot removes one from the engine; its clusters go on. The error is ErrNotFound if there is none.
+// DeleteSnapshot deletes a snapshot from the container engine. Clusters restored from it keep
+// running. It returns [ErrNotFound] if the snapshot does not exist.
 func (e *Engine) DeleteSnapshot(ctx context.Context, name string) error {
-	return told(e.manager.DeleteSnapshots(ctx, []string{name}))
+	return markNotFound(snapshot.Delete(ctx, e.env, []string{name}))
 }
 
-// Test is what KeepFailed needs of a *testing.T.
+// Test is the subset of *testing.T that [Cluster.KeepFailed] uses.
 type Test interface {
 	Failed() bool
 	Logf(format string, args ...any)
 }
 
-// KeepFailed saves the cluster if the test has failed, also with nodes down, and logs where. Defer it,
-// so that it runs before the test cleans up.
+// KeepFailed saves a snapshot of the cluster if the test has failed, even if some nodes are down,
+// and logs how to restore it. Defer the call so that it runs before the test's cleanup.
 func (c *Cluster) KeepFailed(ctx context.Context, t Test, opt SnapshotOptions) {
 	if !t.Failed() {
 		return
 	}
 	saved, err := c.engine.save(ctx, c.name, opt, true)
 	if err != nil {
-		t.Logf("cluster %s was not saved: %v", c.name, err)
+		t.Logf("failed to save cluster %s: %v", c.name, err)
 		return
 	}
-	t.Logf("cluster %s as it was, with its Secrets and keys: kluster create --from %s", c.name, cmp.Or(opt.To, saved.Name))
+	t.Logf("saved cluster %s, including its Secrets and keys; restore it with: kluster create --from %s", c.name, cmp.Or(opt.To, saved.Name))
 }

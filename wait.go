@@ -1,25 +1,29 @@
 package kluster
 
-import "context"
+import (
+	"context"
 
-// WaitReady returns when all nodes of the cluster run, Kubernetes calls them Ready, and
-// the API server of each control plane answers. Kubernetes takes up to 50 seconds to see
-// that a node is gone which the engine still calls running.
+	"github.com/kluster-project/kluster/internal/lifecycle"
+)
+
+// WaitReady blocks until all nodes are running and Ready and every control plane's API server
+// responds. Kubernetes can take up to 50 seconds to notice a failed node whose container is still
+// running.
 func (c *Cluster) WaitReady(ctx context.Context) error {
-	return told(c.engine.manager.WaitReady(ctx, c.name))
+	return markNotFound(lifecycle.WaitReady(ctx, c.engine.env, c.name))
 }
 
-// WaitNodeReady is WaitReady of one node.
+// WaitNodeReady is like [Cluster.WaitReady] for a single node.
 func (c *Cluster) WaitNodeReady(ctx context.Context, node string) error {
-	return told(c.engine.manager.WaitReady(ctx, c.name, node))
+	return markNotFound(lifecycle.WaitReady(ctx, c.engine.env, c.name, node))
 }
 
-// WaitNodeNotReady returns when Kubernetes does not call a node Ready any more.
+// WaitNodeNotReady blocks until Kubernetes no longer reports the node as Ready.
 func (c *Cluster) WaitNodeNotReady(ctx context.Context, node string) error {
-	return told(c.engine.manager.WaitNotReady(ctx, c.name, node))
+	return markNotFound(lifecycle.WaitNotReady(ctx, c.engine.env, c.name, node))
 }
 
-// WaitGone returns when nothing is left of the cluster in the engine.
+// WaitGone blocks until all of the cluster's resources are gone from the container engine.
 func (c *Cluster) WaitGone(ctx context.Context) error {
-	return c.engine.manager.WaitGone(ctx, c.name)
+	return lifecycle.WaitGone(ctx, c.engine.env, c.name)
 }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# action.sh installs kluster and creates a cluster. action.yml gives it the inputs
-# as variables, and GitHub's runner RUNNER_TEMP, RUNNER_TOOL_CACHE, GITHUB_PATH,
-# GITHUB_ENV and GITHUB_OUTPUT.
+# action.sh installs kluster and creates a cluster. action.yml passes the inputs as environment
+# variables. The GitHub runner sets RUNNER_TEMP, RUNNER_TOOL_CACHE, GITHUB_PATH, GITHUB_ENV and
+# GITHUB_OUTPUT.
 set -euo pipefail
 
 releases=${KLUSTER_RELEASES:-https://github.com/kluster-project/kluster/releases/download}
@@ -24,7 +24,7 @@ fetch() {
 install_kluster() {
 	local file=kluster_${VERSION}_linux_$arch.tar.gz
 	fetch "$releases/$VERSION/$file" "$releases/$VERSION/checksums.txt"
-	(cd "$home" && sha256sum --quiet --check --ignore-missing checksums.txt) || fail "$file is not what checksums.txt says"
+	(cd "$home" && sha256sum --quiet --check --ignore-missing checksums.txt) || fail "$file does not match checksums.txt"
 	tar -xzf "$home/$file" -C "$home"
 	rm "$home/$file"
 }
@@ -32,12 +32,12 @@ install_kluster() {
 install_kubectl() {
 	local url=$kubernetes/$KUBECTL_VERSION/bin/linux/$arch/kubectl
 	fetch "$url" "$url.sha256"
-	sha256sum --quiet --check <<<"$(<"$home/kubectl.sha256")  $home/kubectl" || fail "kubectl is not what $url.sha256 says"
+	sha256sum --quiet --check <<<"$(<"$home/kubectl.sha256")  $home/kubectl" || fail "kubectl does not match $url.sha256"
 	install -m 755 "$home/kubectl" "$home/bin/"
 }
 
-# install_kind has later steps find kluster where they look for kind: on the PATH, and in the
-# runner's cache, where helm/kind-action keeps the version that it wants.
+# install_kind installs kluster as kind for later steps: on the PATH, and in the runner's tool
+# cache, where helm/kind-action looks for it.
 install_kind() {
 	local dir cache=$RUNNER_TOOL_CACHE/kind/$KIND_VERSION
 	for dir in "$home/bin" "$cache/$arch/kind/bin" "$cache/$(uname -m)/kind/bin"; do
@@ -50,7 +50,7 @@ install_kind() {
 
 create_cluster() {
 	local flags
-	read -rd '' -a flags <<<"${ARGS:-}" || true # it ends with no NUL
+	read -rd '' -a flags <<<"${ARGS:-}" || true # read fails at EOF without a NUL
 	[[ -z ${CONFIG:-} ]] || flags+=(--config "$CONFIG")
 	[[ -z ${CLUSTER_NAME:-} ]] || flags+=(--name "$CLUSTER_NAME")
 	if [[ -n ${NODE_IMAGE:-} ]]; then
@@ -68,16 +68,16 @@ create_cluster() {
 	echo "cluster_name=$CLUSTER_NAME" >>"$GITHUB_OUTPUT"
 }
 
-# Without a version it is that of the action, which the runner keeps in
+# Default to the action's own version. The runner checks the action out to
 # OWNER/REPOSITORY/REF/action.
 VERSION=${VERSION:-$(basename "$(dirname "$ACTION_PATH")")}
 if ! [[ $VERSION =~ ^v[0-9]+\.[0-9]+\.[0-9]+ ]]; then
-	fail "\"$VERSION\" is no release of kluster: set the input version, such as v1.2.3"
+	fail "\"$VERSION\" is not a kluster release: set the version input to a tag such as v1.2.3"
 fi
 case $(uname -sm) in
 "Linux x86_64") arch=amd64 ;;
 "Linux aarch64") arch=arm64 ;;
-*) fail "there is no kluster for $(uname -sm): use a runner with Linux on x64 or arm64" ;;
+*) fail "unsupported platform $(uname -sm): use a Linux x64 or arm64 runner" ;;
 esac
 
 mkdir -p "$home/bin"

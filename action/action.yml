@@ -4,27 +4,27 @@ author: The kluster project
 branding: {icon: box, color: blue}
 inputs:
   version:
-    description: "release of kluster, such as v1.2.3 (default: the one that the action is used by)"
+    description: "kluster version to install, such as v1.2.3 (default: the version of this action)"
   config:
-    description: configuration file, kluster's or kind's
+    description: path to a kluster or kind config file
   cluster_name:
-    description: "name of the cluster (default: the file's, else kluster)"
+    description: "name of the cluster (default: the name in the config file, or kluster)"
   node_image:
-    description: "node image (default: assembled from upstream's releases)"
+    description: "node image (default: built from upstream release binaries)"
   wait:
     description: how long to wait for the nodes, such as 10m
   kubeconfig:
-    description: "file for the cluster's context (default: KUBECONFIG, else ~/.kube/config)"
+    description: "kubeconfig file to add the cluster's context to (default: KUBECONFIG or ~/.kube/config)"
   kubectl_version:
-    description: "kubectl to install, such as v1.36.3 (default: the cluster's own)"
+    description: "kubectl version to install, such as v1.36.3 (default: the cluster's version)"
   registry:
-    description: "true: share a local registry, to which the job pushes as localhost:5001"
+    description: "set to true to run a local registry at localhost:5001"
   args:
-    description: more flags of kluster create, such as --nodes 3 --ephemeral
+    description: additional flags for kluster create, such as --nodes 3 --ephemeral
   verbosity:
-    description: 1 or more for details
+    description: set to 1 or higher for verbose output
   install_only:
-    description: "true: install kluster and create no cluster"
+    description: set to true to install kluster without creating a cluster
   kind_version:
     description: "kind version that kluster stands in for, such as v0.32.0; must equal the version input of helm/kind-action"
 outputs:
@@ -32,7 +32,7 @@ outputs:
     description: name of the cluster
     value: ${{ steps.kluster.outputs.cluster_name }}
   LOCAL_REGISTRY:
-    description: the local registry, if there is one
+    description: address of the local registry, if enabled
     value: ${{ steps.kluster.outputs.LOCAL_REGISTRY }}
 runs:
   using: composite

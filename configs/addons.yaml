@@ -1,39 +1,36 @@
-# What kluster puts into clusters beside what kubeadm does.
+# The add-ons that kluster installs on top of kubeadm.
 #
-# An add-on's objects are those of its own manifests, the templates addons/NAME/*.yaml,
-# and those of "files": files of Go modules, each of a module graph of components.yaml,
-# which pins and verifies it ("module" is another one than the graph's first; the last
-# part of "path" may be a pattern). "patches" change objects by kind and name, with
-# RFC 6902 operations; one that finds nothing to change is an error. Patches are
-# templates as well; docs/addons.md says what templates know.
+# An add-on's objects come from its templates in addons/NAME/*.yaml and from "files". Each file is
+# taken from a Go module in a module graph of components.yaml, which pins and verifies it. "module"
+# defaults to the graph's first module, and the last element of "path" may be a glob. "patches"
+# apply RFC 6902 operations to objects by kind and name; a patch that matches no object is an error.
+# Patches are templates too. docs/addons.md lists the template values.
 #
-# "images" are the add-on's container images, by the last part of their names. An image
-# that components.yaml has as "onDemand" is brought to the nodes when they lack it.
-# "requires" are add-ons that come with it, before it. "podNetwork" marks a pod network,
-# which clusters get by networking.cni and keep. "ociRuntime" is one that nodes must have
-# for it.
+# "images" lists the add-on's container images by the last element of their repository. An image
+# marked "onDemand" in components.yaml is loaded onto the nodes when needed. "requires" lists
+# add-ons to install first. "podNetwork" marks a pod network, which is selected with networking.cni
+# and cannot be changed later. "ociRuntime" names an OCI runtime that the nodes must have.
 #
-# "csiDriver" marks a storage driver, and says what Kubernetes' own specs of storage may
-# expect of it, in their words (test/e2e/storage/external in Kubernetes' source): "kluster
-# e2e run --suite csi --csi-driver NAME" runs them.
+# "csiDriver" marks a storage driver and lists its capabilities in the format of Kubernetes'
+# test/e2e/storage/external. Run those tests with "kluster e2e run --suite csi --csi-driver NAME".
 #
-# "builtIn" is what every cluster gets as far as the manifests' conditions hold: "early"
-# for what nodes need to get ready, "late" for what can wait until pods of cluster DNS
-# run. All others are for those who ask for them.
+# "builtIn" add-ons are installed in every cluster, subject to the conditions in their templates:
+# "early" if nodes need them to become Ready, "late" if they can wait until the cluster DNS pods are
+# running. All other add-ons are optional.
 
 addons:
 - name: pod-network
-  description: what kluster's own pod network may read
+  description: RBAC rules for the built-in pod network
   builtIn: early
 - name: runtime-classes
-  description: a RuntimeClass for each OCI runtime that pods can pick
+  description: a RuntimeClass for each OCI runtime available on the nodes
   builtIn: late
 - name: storage
-  description: the default storage class, folders on the node that a pod lands on
+  description: the default StorageClass, backed by directories on each pod's node
   builtIn: late
   images: [local-path-provisioner, busybox]
 - name: flannel
-  description: Flannel, a pod network of VXLAN tunnels
+  description: Flannel, a VXLAN overlay pod network
   podNetwork: true
   images: [flannel]
   files:
@@ -65,8 +62,8 @@ addons:
   - kind: DaemonSet
     name: kube-flannel-ds
     patch: |
-      # Upstream installs a CNI plugin that starts others by what flanneld writes, and lets
-      # pods fail until then. The nodes have the others.
+      # Upstream's CNI plugin only delegates to other plugins, and fails pods until flanneld has
+      # written its config. The nodes already have those plugins, so use them directly.
       - {op: test, path: /spec/template/spec/initContainers/0/name, value: install-cni-plugin}
       - {op: test, path: /spec/template/spec/initContainers/1/name, value: install-cni}
       - {op: remove, path: /spec/template/spec/initContainers}
@@ -82,8 +79,8 @@ addons:
               - sh
               - -euc
               - |
-                # What is still addressed to a Service after kube-proxy had its chance has no such
-                # port, and outside the node somebody may answer for any address.
+                # Reject packets that still have a Service address after kube-proxy. They match no
+                # Service port, and something outside the node might answer them.
                 {
                   echo "add table inet kluster-services"
                   for hook in forward output; do
@@ -118,15 +115,15 @@ addons:
                 mv /etc/cni/net.d/flannel.new /etc/cni/net.d/10-flannel.conflist
       - {op: test, path: /spec/template/spec/containers/0/name, value: kube-flannel}
       - {op: replace, path: /spec/template/spec/containers/0/image, value: '{{image "flannel"}}'}
-      # For addresses that no pod has, which a bridge would answer for.
+      # Drop packets for unused pod addresses, which a bridge would otherwise handle.
       - {op: add, path: /spec/template/spec/containers/0/args/-, value: --ip-blackhole-route}
-      # The node's own way to the API, which needs no kube-proxy.
+      # Reach the API server the way the node does, without kube-proxy.
       - {op: add, path: /spec/template/spec/containers/0/env/-, value: {name: KUBERNETES_SERVICE_HOST, value: '{{.Cluster}}-api'}}
       - {op: add, path: /spec/template/spec/containers/0/env/-, value: {name: KUBERNETES_SERVICE_PORT, value: "16443"}}
       - {op: replace, path: /spec/template/spec/containers/0/readinessProbe/initialDelaySeconds, value: 0}
       - {op: replace, path: /spec/template/spec/containers/0/readinessProbe/periodSeconds, value: 1}
 - name: metrics-server
-  description: figures of nodes and pods, for "kubectl top" and HorizontalPodAutoscalers
+  description: node and pod metrics for "kubectl top" and HorizontalPodAutoscalers
   images: [metrics-server]
   files:
   - {graph: metrics-server, path: manifests/base/apiservice.yaml}
@@ -144,7 +141,7 @@ addons:
       - {op: add, path: /metadata/labels, value: {k8s-app: metrics-server}}
       - {op: add, path: /spec/selector, value: {matchLabels: {k8s-app: metrics-server}}}
       - {op: add, path: /spec/template/metadata, value: {labels: {k8s-app: metrics-server}}}
-      # It may run on a control plane, so that it is there when workers go.
+      # Tolerate control-plane nodes, so that metrics-server survives the loss of workers.
       - {op: add, path: /spec/template/spec/tolerations, value: [{key: node-role.kubernetes.io/control-plane, operator: Exists, effect: NoSchedule}]}
       - {op: test, path: /spec/template/spec/containers/0/name, value: metrics-server}
       - {op: replace, path: /spec/template/spec/containers/0/image, value: '{{image "metrics-server"}}'}
@@ -153,22 +150,22 @@ addons:
       {{- else}}
       - {op: add, path: /spec/template/spec/containers/0/args/-, value: --kubelet-certificate-authority=/var/run/secrets/kubernetes.io/serviceaccount/ca.crt}
       {{- end}}
-      # Simulated nodes have no kubelet to ask.
+      # Simulated nodes have no kubelet to scrape.
       - {op: add, path: /spec/template/spec/containers/0/args/-, value: '--node-selector=type!=kwok'}
-      # The least that it takes, for which a look must take less, and a probe that sees at
-      # once when the second look at the nodes is through: there is no figure before.
+      # Metrics are only available after the second scrape, so use the minimum resolution (which
+      # needs a shorter request timeout) and a fast readiness probe.
       - {op: add, path: /spec/template/spec/containers/0/args/-, value: --kubelet-request-timeout=5s}
       - {op: test, path: /spec/template/spec/containers/0/args/4, value: --metric-resolution=15s}
       - {op: replace, path: /spec/template/spec/containers/0/args/4, value: --metric-resolution=10s}
       - {op: replace, path: /spec/template/spec/containers/0/readinessProbe/initialDelaySeconds, value: 2}
       - {op: replace, path: /spec/template/spec/containers/0/readinessProbe/periodSeconds, value: 2}
 - name: traefik
-  description: Traefik, a controller of Ingresses and of the Gateway API, behind a Service of type LoadBalancer
+  description: Traefik, an Ingress and Gateway API controller behind a LoadBalancer Service
   images: [traefik]
-  files: # of the version of the Gateway API that this Traefik is made for
+  files: # the Gateway API version that this Traefik release supports
   - {graph: traefik, module: sigs.k8s.io/gateway-api, path: config/crd/standard/gateway.networking.k8s.io_*.yaml}
 - name: snapshot-controller
-  description: VolumeSnapshots, for storage drivers that can make them
+  description: VolumeSnapshot support for CSI drivers
   images: [snapshot-controller]
   files:
   - {graph: csi-snapshotter, module: github.com/kubernetes-csi/external-snapshotter/client/v8, path: config/crd/*snapshot.storage.k8s.io_*.yaml}
@@ -182,7 +179,7 @@ addons:
   - kind: Deployment
     name: snapshot-controller
     patch: |
-      # One is enough here, and is there at once.
+      # One replica is enough for a test cluster, and it should be available immediately.
       - {op: replace, path: /spec/replicas, value: 1}
       - {op: remove, path: /spec/minReadySeconds}
       - {op: add, path: /spec/template/spec/tolerations, value: [{key: node-role.kubernetes.io/control-plane, operator: Exists, effect: NoSchedule}]}
@@ -190,7 +187,7 @@ addons:
       - {op: replace, path: /spec/template/spec/containers/0/image, value: '{{image "snapshot-controller"}}'}
       - {op: replace, path: /spec/template/spec/containers/0/args, value: [--v=2]}
 - name: csi-local
-  description: a storage driver for volumes on the nodes' own disks, with snapshots, clones and expansion
+  description: a CSI driver for node-local volumes, with snapshots, clones and expansion
   requires: [snapshot-controller]
   images: [kluster-csi, csi-provisioner, csi-resizer, csi-snapshotter]
   csiDriver:
@@ -213,12 +210,12 @@ addons:
         controllerExpansion: true
         snapshotDataSource: true
         pvcDataSource: true
-        FSResizeFromSourceNotSupported: true # folders have the size of their disk
+        FSResizeFromSourceNotSupported: true # a directory always has the size of its disk
 - name: gvisor
-  description: every pod that can runs in gVisor, unless it picks another RuntimeClass
+  description: runs eligible pods in gVisor, unless they set another RuntimeClass
   ociRuntime: runsc
 - name: kwok
-  description: kwok, which plays the kubelets of simulated nodes; comes with --simulated-nodes
+  description: kwok, which acts as the kubelet for simulated nodes; installed by --simulated-nodes
   images: [kwok]
   files:
   - {graph: kwok, path: kustomize/crd/bases/kwok.x-k8s.io_stages.yaml}

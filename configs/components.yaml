@@ -1,20 +1,23 @@
-# What a node image is made of.
+# The contents of a node image.
 #
-# {version} is the version of the component's graph, {kubernetes} that of
-# Kubernetes; {number}, {major} and {minor} are {version} without its "v", and
-# its first two parts; {arch} is Go's name of the architecture, {uname} the kernel's.
+# Placeholders:
+#   {version}         the version of the component's graph
+#   {number}          {version} without the "v"
+#   {major}, {minor}  the first two parts of {version}
+#   {kubernetes}      the Kubernetes version
+#   {arch}, {uname}   the architecture, as Go and the kernel name it
 
-# Module graphs: what one run of "go build" builds, in a go.mod of its own
-# (modules/NAME-VERSION). Without a version here, Kubernetes' table gives it.
+# Module graphs. Each is built by one "go build" run and has its own go.mod
+# (modules/NAME-VERSION). A graph without a version takes it from versions.yaml.
 # Every graph has the dependency versions in upstream's go.mod.
 #   staging       has Kubernetes' version, and replaces its in-tree k8s.io modules with the published ones
 #   cgo           builds in a container of the node's Debian
 #   replace       substitutes modules that the module proxy does not serve
 #   incompatible  has no go.mod; vendor.mod lists its dependencies
 #   own           lists kluster's main packages (node-image/_own) that use the graph's modules
-#   differs       says how the build differs from upstream's. Its version gets "+kluster", its image tag "-kluster"
+#   differs       describes how the build differs from upstream's. Its version gets "+kluster", its image tag "-kluster"
 #   oldLinknames  lists versions whose dependencies use Go internals that the linker refuses since Go 1.23
-#   earlierSums   are digests of its go.sum in earlier releases, whose bundles name add-on manifests by them
+#   earlierSums   are digests of its go.sum in earlier releases, needed to find add-on manifests in their bundles
 graphs:
 - name: kubernetes
   modules: [k8s.io/kubernetes]
@@ -30,16 +33,16 @@ graphs:
     k8s.io/client-go/pkg/version.gitMinor: "{minor}"
     k8s.io/client-go/pkg/version.gitTreeState: clean
     k8s.io/client-go/pkg/version.buildDate: "2000-01-01T00:00:00Z"
-  stampCheckout: &stampCheckout # {version} is what "git describe" says; {commit} and {state} are the work tree's
+  stampCheckout: &stampCheckout # {version} comes from "git describe", {commit} and {state} from the work tree
     k8s.io/component-base/version.gitCommit: "{commit}"
     k8s.io/component-base/version.gitTreeState: "{state}"
     k8s.io/client-go/pkg/version.gitCommit: "{commit}"
     k8s.io/client-go/pkg/version.gitTreeState: "{state}"
   estimate: 330s
-- name: e2e # apart from the node's programs, whose graph need not know of ginkgo
+- name: e2e # separate, so that the node's binaries do not depend on ginkgo
   modules: [k8s.io/kubernetes]
   staging: true
-  stamp: *stamp # without it, specs that ask for a version are skipped
+  stamp: *stamp # without it, specs that require a version are skipped
   stampCheckout: *stampCheckout
   estimate: 30s
 - name: etcd
@@ -56,7 +59,7 @@ graphs:
   own: [kluster-containerd] # loads images
   stamp: {github.com/containerd/containerd/v2/version.Version: "{version}"}
   estimate: 60s
-- name: kluster-node # the program inside nodes; from kluster's own go.mod
+- name: kluster-node # the in-node agent; built with kluster's go.mod
   version: v1.0.0
   kluster: true
   own: [kluster-node, kluster-oci]
@@ -69,7 +72,7 @@ graphs:
   static: true
   estimate: 60s
 - name: gvisor
-  version: v0.0.0-20260224225140-573d5e7127a8 # later ones need programs in C and, at last, a newer Go
+  version: v0.0.0-20260224225140-573d5e7127a8 # later versions need C binaries, and the latest also a newer Go
   modules: [gvisor.dev/gvisor]
   own: [containerd-shim-runsc-v1]
   differs: the shim starts without OOM protection on nodes that lack CAP_SYS_RESOURCE
@@ -106,7 +109,7 @@ graphs:
   cgo: true
   tags: [seccomp, containers_image_openpgp, exclude_graphdriver_btrfs, exclude_graphdriver_devicemapper]
   estimate: 200s
-- name: kluster-images # of CRI-O's modules, so that both know the same store
+- name: kluster-images # built with CRI-O's modules, so that both use the same store format
   version: *cri-o
   modules: *cri-o-modules
   replace: *cri-o-replace
@@ -123,12 +126,12 @@ graphs:
   modules: [sigs.k8s.io/cri-tools]
   stamp: {sigs.k8s.io/cri-tools/pkg/version.Version: "{version}"}
   estimate: 30s
-- name: critest # apart from crictl, whose graph need not know of ginkgo
+- name: critest # separate, so that crictl does not depend on ginkgo
   version: v1.36.0
   modules: [sigs.k8s.io/cri-tools]
   stamp: {sigs.k8s.io/cri-tools/pkg/version.Version: "{version}"}
   estimate: 40s
-- name: distribution # a registry: the local one and pull-through caches
+- name: distribution # serves the local registry and pull-through caches
   version: v3.1.2
   modules: [github.com/distribution/distribution/v3]
   own: [registry]
@@ -173,13 +176,13 @@ graphs:
   differs: supports only VXLAN, nftables and four flags, because the module proxy does not serve Tencent Cloud's SDK
   stamp: {github.com/flannel-io/flannel/pkg/version.Version: "{version}"}
   estimate: 90s
-- name: kluster-csi # a storage driver; from kluster's own go.mod
+- name: kluster-csi # a CSI driver; built with kluster's go.mod
   version: v1.0.0
   kluster: true
   own: [kluster-csi]
   replace:
     github.com/container-storage-interface/spec: v1.13.0 # for its tests
-    k8s.io/kubelet: v0.37.3 # the latest one is for a newer Go
+    k8s.io/kubelet: v0.37.3 # the latest version needs a newer Go
   estimate: 30s
 - name: csi-provisioner
   version: v6.4.1
@@ -198,27 +201,26 @@ graphs:
   - sha256:0b41e19e72a95e14a0796e3df9b3e1fa4d862491f132ec970632d327c47edae7
   stamp: {main.version: "{version}"}
   estimate: 40s
-- name: traefik # the newest of which the module proxy and the checksum database have all that it needs
+- name: traefik # the newest version whose dependencies are all in the module proxy and checksum database
   version: v3.5.4
   modules: [github.com/traefik/traefik/v3]
   stamp: {github.com/traefik/traefik/v3/pkg/version.Version: "{number}"}
   estimate: 480s
-- name: sample-apiserver # of Kubernetes 1.29, whatever version is tested: the spec is about an old one
+- name: sample-apiserver # always from Kubernetes 1.29, because the spec tests an old API server
   version: v0.29.2
   modules: [k8s.io/sample-apiserver]
   estimate: 60s
 
-# Programs. With a target they lie in the node's file system, in the layer of
-# that name; the others are in container images only, and are left out of a node
-# image without these. "shared" are the big ones
-# that every node runs: they lie in a folder that their layer alone makes up, and
-# the target is a link. Not the CNI plugins: pod networks overwrite them.
-# "runtimes" says which container runtimes need a program; without it, all do. Those
-# are shared, too: nodes that change their runtime get the folders.
-# "extract" takes a file of a root; {triplet} is Debian's name of the architecture.
-# "file" takes a file of the graph's first module as it is. "onDemand" is for what only
-# some node images need.
-# "member" takes a file of the release's archive, whatever the source of the other programs.
+# Components: binaries and other files. One with a "target" is installed at that path in the
+# node, as part of "layer". The others are built only if a container image needs them.
+#   shared    stores the file in a per-layer directory that nodes can share; the target is a symlink.
+#             Used for large binaries, but not for CNI plugins, which pod networks overwrite
+#   runtimes  lists the container runtimes that need the component (default: all). Such components
+#             must be shared, because a node that switches runtimes receives their directories
+#   extract   copies a file from a root; {triplet} is Debian's multiarch triplet
+#   file      copies a file unchanged from the graph's first module
+#   member    copies a file from the release archive, even in a source build
+#   onDemand  includes the component only in node images that request it
 components:
 - {name: kube-apiserver, graph: kubernetes, package: k8s.io/kubernetes/cmd/kube-apiserver, release: kubernetes}
 - {name: kube-controller-manager, graph: kubernetes, package: k8s.io/kubernetes/cmd/kube-controller-manager, release: kubernetes}
@@ -251,7 +253,7 @@ components:
 - {name: runsc, graph: gvisor, package: gvisor.dev/gvisor/runsc, release: gvisor, target: /usr/local/sbin/runsc, layer: runsc, shared: true, onDemand: true}
 - {name: containerd-shim-runsc-v1, graph: gvisor, own: containerd-shim-runsc-v1, release: gvisor, target: /usr/local/bin/containerd-shim-runsc-v1, layer: runsc, shared: true, onDemand: true}
 - &kata {name: kata, release: kata, member: opt/kata/bin/containerd-shim-kata-v2, target: /usr/local/bin/containerd-shim-kata-v2, layer: kata, shared: true, onDemand: true}
-# Upstream's configuration for Cloud Hypervisor, and the files that it names.
+# Upstream's configuration for Cloud Hypervisor, and the files that it references.
 - {<<: *kata, name: kata-configuration, member: opt/kata/share/defaults/kata-containers/configuration-clh.toml, target: /etc/kata-containers/configuration.toml, shared: false}
 - {<<: *kata, name: cloud-hypervisor, member: opt/kata/bin/cloud-hypervisor, target: /opt/kata/bin/cloud-hypervisor}
 - {<<: *kata, name: virtiofsd, member: opt/kata/libexec/virtiofsd, target: /opt/kata/libexec/virtiofsd}
@@ -262,7 +264,7 @@ components:
 - {name: nginx, root: balancer-nginx, extract: usr/sbin/nginx, target: /usr/sbin/nginx, layer: nginx, onDemand: true}
 - {name: nginx-stream, root: balancer-nginx, extract: usr/lib/nginx/modules/ngx_stream_module.so, target: /usr/lib/nginx/modules/ngx_stream_module.so, layer: nginx, onDemand: true}
 - &keepalived {name: keepalived, root: keepalived, extract: usr/sbin/keepalived, target: /usr/sbin/keepalived, layer: keepalived, onDemand: true}
-# The libraries that it has of its own: Debian's keepalived also speaks SNMP and D-Bus.
+# Additional libraries that keepalived needs. Debian builds it with SNMP and D-Bus support.
 - {<<: *keepalived, name: keepalived-libnl, extract: "lib/{triplet}/libnl-3.so.200", target: "/usr/lib/{triplet}/libnl-3.so.200"}
 - {<<: *keepalived, name: keepalived-libnl-genl, extract: "lib/{triplet}/libnl-genl-3.so.200", target: "/usr/lib/{triplet}/libnl-genl-3.so.200"}
 - {<<: *keepalived, name: keepalived-libglib, extract: "usr/lib/{triplet}/libglib-2.0.so.0", target: "/usr/lib/{triplet}/libglib-2.0.so.0"}
@@ -300,7 +302,7 @@ components:
 - {name: nonewprivs, graph: e2e, package: k8s.io/kubernetes/test/images/nonewprivs}
 - {name: sample-apiserver, graph: sample-apiserver, package: k8s.io/sample-apiserver}
 
-# What an e2e run needs on the host: the binary built from the tests of "test", the list of
+# Files that an e2e run needs on the host: the test binary of package "test", the list of
 # conformance specs, and other binaries of the same graph. "downloads" replace the first two
 # when the suite comes from upstream's release.
 suite:
@@ -338,7 +340,7 @@ roots:
   variant: extract
   packages: [conmon, libglib2.0-0]
   estimate: 5s
-- name: balancer-nginx # whose libraries haproxy has brought already
+- name: balancer-nginx # its libraries are already installed for haproxy
   suite: bookworm
   variant: extract
   packages: [nginx, libnginx-mod-stream]
@@ -358,7 +360,7 @@ roots:
   variant: minbase
   packages: [iptables, nftables, conntrack, ipset, kmod, bash, bind9-dnsutils, curl, netcat-openbsd, iproute2, util-linux, procps,
     ca-certificates, iputils-ping, iperf]
-  # Nobody installs packages in containers of these images.
+  # Omit the package manager, which containers of these images never use.
   without: (etc/apt|usr/lib/(apt|dpkg)|usr/lib/[^/]+/perl-base|usr/share/(perl5|zoneinfo|keyrings)|var/lib/dpkg)/.+|usr/bin/(apt|dpkg|gpgv|perl).*|usr/lib/[^/]+/libapt-.+
   estimate: 50s
 - name: busybox
@@ -371,7 +373,7 @@ roots:
   variant: extract
   packages: [nginx]
   estimate: 5s
-- name: shell # not busybox-static, whose shell runs what it has itself wherever PATH leads
+- name: shell # not busybox-static, whose shell ignores PATH for built-in applets
   suite: bookworm
   variant: extract
   packages: [busybox]
@@ -383,13 +385,13 @@ roots:
   estimate: 5s
 
 # Container images preloaded into the node image. Each is pulled from upstream by its "ref",
-# unless it is kluster's "own". The other fields describe the stand-in that source builds make.
-# "conformance" marks those that Kubernetes' conformance tests use: "only" is left
-# out of a node image that is not made for them, "also" is in all. Each of these
-# says how it differs from upstream's image ("standIn"). A version that has none of
-# its tags does not use it. "pulled" is one that a test pulls although the node
-# has it, so that a registry must serve it, and "mounted" one that it mounts.
-# "onDemand" is in no node image: an add-on (addons.yaml) brings it.
+# unless it is kluster's "own". Most other fields describe the stand-in that a source build creates.
+#   conformance  marks images that the Kubernetes conformance tests use: "also" is in every node image,
+#                "only" just in conformance node images. It is skipped for versions that define no tag for it
+#   standIn      describes how the stand-in differs from upstream's image; required with "conformance"
+#   pulled       a test pulls the image even if the node has it, so a registry must serve it
+#   mounted      a test mounts the image as a volume
+#   onDemand     not preloaded; loaded with an add-on (addons.yaml)
 images:
 - ref: registry.k8s.io/kube-apiserver:{kubernetes}
   files: [{component: kube-apiserver, path: /usr/local/bin/kube-apiserver}]
@@ -558,7 +560,7 @@ images:
 - ref: registry.k8s.io/e2e-test-images/agnhost:{agnhost}
   root: tools
   conformance: also
-  pulledSince: v1.37 # by the specs of certificates for pods
+  pulledSince: v1.37 # by the pod certificate specs
   standIn: agnhost on Debian 12 instead of Alpine, so names are resolved by glibc and not by musl
   files:
   - {component: agnhost, path: /agnhost}
@@ -575,7 +577,7 @@ images:
   conformance: only
   standIn: the newer agnhost under the name of the older one, told apart by a label
   from: registry.k8s.io/e2e-test-images/agnhost:{agnhost}
-  labels: {io.kluster.image: previous} # an ID of its own: specs ask which of the two a container has
+  labels: {io.kluster.image: previous} # changes the image ID, because specs check which of the two a container runs
 - ref: registry.k8s.io/e2e-test-images/nautilus:{nautilus}
   conformance: only
   standIn: upstream's files on the stand-in of agnhost
@@ -587,7 +589,7 @@ images:
 - ref: registry.k8s.io/e2e-test-images/kitten:{kitten}
   conformance: only
   pulled: true
-  mounted: true # by the spec of image volumes
+  mounted: true # by the image volume spec
   standIn: upstream's files alone, since a spec mounts it and runs nothing in it; its os-release, which the spec reads, is written to say Alpine Linux
   files:
   - {graph: kubernetes, file: test/images/kitten/html/data.json, path: /data.json}
@@ -636,12 +638,11 @@ images:
   files: [{component: sample-apiserver, path: /sample-apiserver}]
   entrypoint: [/sample-apiserver]
 
-# The validation of container runtimes by their interface, cri-tools' critest: a
-# program of tests, and stand-ins for the container images whose names are written
-# in it, of any version of Kubernetes. A registry in the node serves them in the
-# place of the "registries"; it knows images by their paths alone, so that pause is
-# k8s.gcr.io's as well. "hard" links are as upstream's busybox has them: a spec hides
-# one of its programs and goes on with the others.
+# critest, the CRI validation suite from cri-tools: its test binary, and stand-ins for the
+# images that it hard-codes. They are the same for every Kubernetes version. A registry in the
+# node serves them in place of "registries". It matches images by path only, so the pause image
+# also serves k8s.gcr.io. busybox uses "hard" links as upstream does, because a spec masks one
+# applet and then runs the others.
 cri:
   graph: critest
   test: sigs.k8s.io/cri-tools/cmd/critest
@@ -735,7 +736,7 @@ cri:
     cmd: [nnp]
   - ref: registry.k8s.io/pause:3.9
     standIn: the pause of kluster's nodes, compiled with Debian's compiler, beside a file that tells it apart
-    files: # a layer of its own, since specs remove it, and CRI-O cannot where the last layer is a preloaded image's
+    files: # needs a unique layer: specs remove this image, which fails on CRI-O if its top layer is preloaded
     - {component: pause, path: /pause}
     - {path: /cri-tools, text: "pause for the specs of cri-tools\n"}
     user: "65535:65535"

@@ -1,6 +1,6 @@
-// Package configs holds kluster's data: which components a node image is made
-// of, in which versions, the module graph each is built in, and what else is known
-// beforehand of add-ons, suites, scenarios and the configuration file.
+// Package configs embeds kluster's data files: the components of a node image with their versions
+// and Go module graphs, the definitions of add-ons, test suites and fault scenarios, and the schema
+// and examples of the configuration file.
 package configs
 
 import (
@@ -22,14 +22,14 @@ var (
 	releases []byte
 )
 
-// Modules holds modules/NAME-VERSION/mod and .../sum, the go.mod and go.sum of
-// each module graph. They lack their usual names because go:embed leaves out
-// any folder that holds a go.mod.
+// Modules holds the go.mod and go.sum of each module graph, as modules/NAME-VERSION/mod and
+// modules/NAME-VERSION/sum. They are renamed because go:embed skips any directory that contains a
+// go.mod.
 //
 //go:embed modules
 var Modules embed.FS
 
-// Addons is addons.yaml, decoded by package addons.
+// Addons is addons.yaml, decoded by package addonspec.
 //
 //go:embed addons.yaml
 var Addons []byte
@@ -44,13 +44,13 @@ var Licenses []byte
 //go:embed suites.yaml
 var Suites []byte
 
-// Schema is the JSON schema of the configuration file, made from the types in
-// package v1alpha1.
+// Schema is the JSON schema of the configuration file, generated from the types in package
+// v1alpha1.
 //
 //go:embed schema.json
 var Schema []byte
 
-// Examples holds configuration files to start from, examples/NAME.yaml.
+// Examples holds the example configuration files, examples/NAME.yaml.
 //
 //go:embed examples
 var Examples embed.FS
@@ -58,26 +58,22 @@ var Examples embed.FS
 //go:embed addons expectations/*.yaml keys scenarios/*.yaml timings/*.json
 var folders embed.FS
 
-// AddonManifests holds the manifests that are kluster's own of each add-on,
-// NAME/*.yaml, as templates.
+// AddonManifests returns kluster's own manifest templates for each add-on, NAME/*.yaml.
 func AddonManifests() fs.FS { return folder("addons") }
 
-// Expectations holds which e2e specs are known to fail on which container runtime,
-// RUNTIME-vMAJOR.MINOR.yaml and cri-RUNTIME-vMAJOR.MINOR.yaml, in the form that package
-// expect reads.
+// Expectations returns the lists of e2e specs that are known to fail on each container runtime,
+// RUNTIME-vMAJOR.MINOR.yaml and cri-RUNTIME-vMAJOR.MINOR.yaml. Package expect reads them.
 func Expectations() fs.FS { return folder("expectations") }
 
-// Keys holds armored OpenPGP public keys, by which upstreams sign the checksum
-// files of their releases. Which of them count is said by their fingerprints
-// in components.yaml.
+// Keys returns the armored OpenPGP public keys that verify the checksum files of upstream releases.
+// Only keys whose fingerprints are listed in components.yaml are trusted.
 func Keys() fs.FS { return folder("keys") }
 
-// Scenarios holds the scenarios of faults that kluster brings along, NAME.yaml, in the
-// form that package scenario reads.
+// Scenarios returns the built-in fault scenarios, NAME.yaml. Package scenario reads them.
 func Scenarios() fs.FS { return folder("scenarios") }
 
-// Timings holds how long Kubernetes' e2e specs took, VERSION.json, in the form
-// that package timings reads.
+// Timings returns the recorded durations of the Kubernetes e2e specs, VERSION.json. Package timings
+// reads them.
 func Timings() fs.FS { return folder("timings") }
 
 func folder(name string) fs.FS {

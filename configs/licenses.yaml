@@ -1,8 +1,8 @@
-# Licenses (SPDX) and source code of what node images contain, for their third-party notices.
+# SPDX licenses and source URLs of the software in node images, for their third-party notices.
 #
 # "names" are components, graphs or releases of the catalog; a component's own name is tried
-# first. "images" are repositories, as patterns of path.Match; the first match is used.
-# Debian's packages need no row.
+# first. "images" are repositories, as path.Match patterns; the first match is used.
+# Debian packages need no entry.
 - {license: Apache-2.0, source: "https://github.com/kluster-project/kluster", names: [kluster-node, kluster-containerd, kluster-images, kluster-csi],
   images: [ghcr.io/kluster-project/*]}
 - {license: GPL-2.0-only, source: "https://www.busybox.net", images: [registry.k8s.io/e2e-test-images/busybox]}

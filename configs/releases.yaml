@@ -1,26 +1,26 @@
 # Where upstream publishes binaries. Every download is verified: by its sha256, pinned here as
 # "VERSION/ARCH" or "VERSION/ARCH/NAME", or else by upstream's "checksums" file. That file may
 # have an OpenPGP "signature", either "clearsigned" or at a URL; "keys" is a file in configs/keys,
-# and "fingerprints" are the accepted primary keys. A binary with neither is compiled.
+# and "fingerprints" are the accepted primary keys. A binary with no checksum is compiled.
 # "version" overrides the graph's version. {url} is the file's URL, {channel} is "release" or
 # "ci", and {os} and {exe} are the target's operating system and executable suffix.
 #
-# To add a version, take its sha256 from projects that pin the same files and
-# review each change, not from the server the file comes from:
-# - kubernetes: kops, pkg/assets/assetdata/k8s-MINOR.yaml; kubespray has those of
-#   kubelet, kubeadm and kubectl too, which must agree.
+# To add a version, do not take its sha256 from the download server. Take it from
+# projects that pin the same files and review each change:
+# - kubernetes: kops, pkg/assets/assetdata/k8s-MINOR.yaml; kubespray also pins
+#   kubelet, kubeadm and kubectl, and the checksums must agree.
 # - etcd, crictl, Kata Containers: kubespray, roles/kubespray_defaults/vars/main/checksums.yml;
-#   what has left it is in its history.
+#   older versions are in its git history.
 # - CoreDNS: tianon/dockerfiles, coredns/Dockerfile and its history.
-# - CNI plugins: both, and minikube's cni-plugins-latest.hash; all must agree.
+# - CNI plugins: kops, kubespray and minikube's cni-plugins-latest.hash; all must agree.
 # - Docker, cri-dockerd: minikube, the hash files in deploy/iso/minikube-iso/arch/*/package.
 # - CRI-O: kubespray, as above.
 # - distribution: the Dockerfile of the official registry image.
-# - container images, containerd, and etcd v3.7, which kubespray lacks: any two repositories of
-#   unrelated owners that pin the same tag or file by the same sum.
+# - container images, containerd, and etcd v3.7, which kubespray lacks: any two unrelated
+#   projects that pin the same tag or file to the same checksum.
 releases:
 - name: kubernetes
-  required: true # compiling it takes longer than all the rest
+  required: true # compiling it takes longer than everything else
   url: https://dl.k8s.io/{channel}/{version}/bin/{os}/{arch}/{name}{exe}
   checksums: "{url}.sha256"
   sha256:
@@ -391,7 +391,7 @@ imageDigests:
   registry.k8s.io/pause:3.6: 3d380ca8864549e74af4b29c10f9cb0956236dfb01c40ca076fb6c37253234db
   registry.k8s.io/pause:3.8: 9001185023633d17a2f98ff69b6ff2615b8ea02a825adffa40422f51dfdcde9d
   registry.k8s.io/pause:3.9: 7031c1b283388d2c2e09b57badb803c05ebed362dc88d84b480cc47f72a21097
-  # Newer than that, or not on registry.k8s.io: each is pinned by at least two unrelated projects.
+  # Images that are newer than that list or not on registry.k8s.io. Each is pinned by at least two unrelated projects.
   docker.io/rancher/local-path-provisioner:v0.0.37: e757967a5ec338f6a9b371c5a9688bedaa8c3578ea3dd4db329ea0084be0a86f
   quay.io/metallb/controller:v0.16.2: 34a6f107f29c4fc6e9d084a7f3bdb781aae7b5ee2b534195a2775ab68c09c503
   quay.io/metallb/speaker:v0.16.2: 01666518b091a6651d68891c802db84b2219495d7e0e41c2e61c46f9976be231

@@ -1,31 +1,31 @@
-# The suites that "kluster e2e run" knows.
+# The suites available to "kluster e2e run".
 #
-# program is what holds the specs: "own" is kluster's main around Kubernetes'
-# unmodified e2e packages, "stock" upstream's e2e.test, "cri" cri-tools' critest,
-# "package" Go packages with ginkgo specs, compiled for the run.
-# labels is ginkgo's label filter, in which {drivers} are storage drivers that the user
-# names; specs are exact names, nodes is how many nodes a pod without tolerations can go
-# to. A suite with a cluster is run on one that is made for it, by these flags unless others
-# are given. images are the names of those the specs start, beside pause; without it, all
-# that conformance needs.
-# estimate is for 2 cores and 8 processes; recorded timings replace it.
+# program   the test binary: "own" is kluster's TestMain with the unmodified Kubernetes e2e
+#           packages, "stock" is upstream's e2e.test, "cri" is critest from cri-tools, and
+#           "package" is Go packages with Ginkgo specs, compiled for the run
+# labels    a Ginkgo label filter; {drivers} expands to the storage drivers that the user names
+# specs     exact spec names
+# nodes     the number of nodes that must accept a pod without tolerations
+# cluster   default flags for a cluster that is created for the run
+# images    the images that the specs use in addition to pause (default: all conformance images)
+# estimate  the run time with 2 CPUs and 8 processes; recorded timings override it
 
 suites:
 - name: conformance
-  description: every spec that a certified Kubernetes passes, the Serial ones too
+  description: all specs required for Kubernetes certification, including Serial specs
   program: own
   labels: Conformance
   nodes: 2
-  complete: true # all of Kubernetes' list of conformance specs
+  complete: true # must cover the whole Kubernetes conformance list
   estimate: 32m
 - name: node-conformance
-  description: what kubelet and container runtime owe to pods
+  description: node conformance specs for the kubelet and the container runtime
   program: own
   labels: "NodeConformance && !Flaky && Feature: isEmpty"
   nodes: 1
   estimate: 12m
 - name: smoke
-  description: a dozen conformance specs of pods, network, DNS, storage and workloads
+  description: a dozen conformance specs covering pods, networking, DNS, storage and workloads
   program: own
   labels: Conformance && !Serial
   specs:
@@ -47,23 +47,23 @@ suites:
   nodes: 1
   estimate: 1m
 - name: networkpolicy
-  description: what holds a pod network to NetworkPolicies; those for SCTP, which many kernels lack, left out
+  description: NetworkPolicy enforcement specs, except those for SCTP, which many kernels lack
   program: own
   labels: "Feature: containsAny NetworkPolicy && !(Feature: containsAny SCTPConnectivity) && !Flaky"
   images: [agnhost]
   nodes: 1
   estimate: 5m
 - name: csi
-  description: what Kubernetes tests of storage drivers, by what each can do
+  description: Kubernetes storage specs, selected by each driver's capabilities
   program: own
   labels: "Driver: containsAny {drivers} && !Disruptive && !Flaky"
   images: [agnhost, busybox]
   nodes: 2
   leftOut:
   - match: should provision storage with any volume data source
-    reason: it starts images of sig-storage that cannot be made here
+    reason: it uses sig-storage images that kluster cannot build
 - name: kluster
-  description: kluster's own specs, which make their clusters themselves
+  description: kluster's own specs, which create their own clusters
   program: package
   labels: "!long"
   packages: [e2e/suites/cluster, e2e/suites/ha, e2e/suites/lifecycle, e2e/suites/configs, e2e/suites/parity, e2e/suites/runs]
@@ -72,7 +72,7 @@ suites:
   estimate: 8m
 
 - name: upgrade
-  description: workloads and clients while all nodes of a cluster get the next minor version of Kubernetes
+  description: workload and client availability during an upgrade to the next Kubernetes minor version
   program: package
   packages: [e2e/suites/upgrade]
   environment: {KLUSTER_INTEGRATION: "1"}
@@ -81,7 +81,7 @@ suites:
   estimate: 15m
 
 - name: cri
-  description: cri-tools' validation of a container runtime, in a node without Kubernetes
+  description: cri-tools validation of a container runtime, in a node without Kubernetes
   program: cri
   oneNode: true
   cluster: {workers: "0"}
@@ -89,16 +89,15 @@ suites:
   estimate: 3m
   leftOut:
   - match: 'Image Manager public image with digest'
-    reason: it pulls an image of gcr.io/k8s-staging-cri-tools by a digest that nobody else can make
+    reason: it pulls an image from gcr.io/k8s-staging-cri-tools by a digest that cannot be reproduced
   - match: '\[k8s\.io\] AppArmor'
-    reason: nodes run containers without AppArmor, whose profiles would be loaded into the host's kernel
+    reason: nodes run containers without AppArmor, because its profiles would be loaded into the host kernel
 
-# A suite for each of Kubernetes' special interest groups that have specs for any
-# cluster: {sig} is the label. What disturbs nodes is left out, unless conformance
-# asks for it.
+# Template for one suite per Kubernetes SIG that has specs for any cluster. {sig} is
+# the SIG's label. Disruptive specs are excluded unless they are conformance specs.
 sig:
   name: "{sig}"
-  description: what {sig} tests on any cluster
+  description: the {sig} specs that run on any cluster
   program: own
   labels: "{sig} && !Flaky && Feature: isEmpty && (Conformance || !Disruptive)"
   nodes: 2

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# cluster.sh NODES creates the cluster "kluster" unless it exists. KLUSTER is the kluster
-# binary. What an interrupted create left behind does not count: the next create removes it.
+# cluster.sh NODES creates the cluster "kluster" unless it exists. KLUSTER is the kluster binary. A
+# partially created cluster is replaced.
 set -euo pipefail
 
 kluster=${KLUSTER:-bin/kluster}

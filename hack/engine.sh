@@ -1,23 +1,23 @@
 #!/usr/bin/env bash
-# engine.sh ensures that a Docker engine answers. Where none does, and this is root
-# on Debian or Ubuntu, it installs docker.io and starts it. Running it again
-# changes nothing. KLUSTER is the kluster program, which asks the engine.
+# engine.sh ensures that Docker is running. If it is not, and the script runs as root on Debian or
+# Ubuntu, it installs and starts docker.io. It is idempotent. KLUSTER is the kluster binary, which
+# is used to probe Docker.
 set -euo pipefail
 
 kluster=${KLUSTER:-bin/kluster}
 log=/var/log/kluster-dockerd.log
 pidfile=/var/run/docker.pid
-engine= # process id of an engine started here
+engine= # PID of the dockerd that this script started
 
-# reachable: only a host that is not fit (4) has no engine. Whatever else kluster
-# fails with, no other engine would help.
+# reachable fails only on exit status 4 (unsupported host). Installing Docker would not fix any
+# other kluster error.
 reachable() {
 	local code=0
 	"$kluster" -q get clusters -o name >/dev/null 2>&1 || code=$?
 	((code != 4))
 }
 
-# wait_reachable SECONDS; not longer than an engine started here lives.
+# wait_reachable SECONDS waits for Docker. It gives up early if the dockerd started here exits.
 wait_reachable() {
 	local deadline=$((SECONDS + $1))
 	until reachable; do
@@ -27,24 +27,24 @@ wait_reachable() {
 	done
 }
 
-# give_up HINT says what kluster says, and what to do.
+# give_up HINT prints kluster's error and a hint, and exits.
 give_up() {
 	"$kluster" -q get clusters -o name >/dev/null || true
 	echo "hint: $1" >&2
 	exit 4
 }
 
-# install_engine also installs fuse-overlayfs, which dockerd chooses by itself
-# where overlayfs does not work; else it would copy every layer (vfs).
+# install_engine also installs fuse-overlayfs, which dockerd falls back to if overlayfs does not
+# work. Without it, dockerd would use vfs and copy every layer.
 install_engine() {
 	command -v dockerd >/dev/null && return
-	echo "no Docker engine answers: installing docker.io" >&2
+	echo "Docker is not installed: installing docker.io" >&2
 	export DEBIAN_FRONTEND=noninteractive
 	apt-get update -qq
 	apt-get install -y -qq --no-install-recommends docker.io iptables fuse-overlayfs ca-certificates >/dev/null
 }
 
-# start_by_hand is for machines whose first process is not systemd.
+# start_by_hand starts dockerd on hosts without systemd.
 start_by_hand() {
 	if ! grep -q ' /sys/fs/cgroup' /proc/mounts; then
 		mount -t cgroup2 cgroup2 /sys/fs/cgroup
@@ -66,7 +66,7 @@ if ! command -v dockerd >/dev/null && ! command -v apt-get >/dev/null; then
 	give_up "install and start Docker: https://docs.docker.com/get-started/get-docker/"
 fi
 if ((EUID != 0)); then
-	give_up "start Docker and join the group docker, or run this as root"
+	give_up "start Docker and join the docker group, or run this as root"
 fi
 install_engine
 if [[ -d /run/systemd/system ]]; then

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# need.sh [--optional CONSEQUENCE] WHAT=PACKAGE[|PACKAGE]... checks that commands (or files,
-# with a slash) exist, and as root installs the Debian packages of the missing ones: of
-# several packages, the first that apt knows. Without root or apt, a missing one is an
-# error, or with --optional a note.
+# need.sh [--optional CONSEQUENCE] WHAT=PACKAGE[|PACKAGE]... checks that commands (or files, if WHAT
+# has a slash) exist. As root, it installs the Debian package for each missing one, using the first
+# alternative that apt knows. Without root or apt, a missing one is an error, or only a note with
+# --optional.
 set -euo pipefail
 
 consequence=
@@ -27,12 +27,12 @@ if ((EUID != 0)) || ! command -v apt-get >/dev/null; then
 		echo "note: $consequence: not installed: ${names[*]}" >&2
 		exit 0
 	fi
-	echo "error: missing: ${names[*]}" >&2
-	echo "hint: install them, on Debian or Ubuntu: sudo apt-get install ${names[*]}" >&2
+	echo "error: missing packages: ${names[*]}" >&2
+	echo "hint: on Debian or Ubuntu, run: sudo apt-get install ${names[*]}" >&2
 	exit 4
 fi
 
-# available PACKAGE|PACKAGE... prints the first that apt knows, else the last.
+# available PACKAGE|PACKAGE... prints the first package that apt knows, or else the last one.
 available() {
 	local names name
 	IFS='|' read -ra names <<<"$1"

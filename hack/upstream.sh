@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# upstream.sh creates a cluster as a user of a release does, from upstream's downloads with an empty
-# cache, and runs the smoke suite on it. KLUSTER is a kluster that carries its in-node binaries.
+# upstream.sh creates a cluster the way a release user does, from upstream downloads with an empty
+# cache, and runs the smoke suite on it. KLUSTER must have the in-node binaries embedded.
 set -euo pipefail
 
 kluster=${KLUSTER:-bin/kluster}

@@ -1,5 +1,5 @@
-// Package internal holds the source of the program inside nodes. It is compiled where a
-// node image is built, so that kluster is one file wherever it is copied.
+// Package internal embeds the source of the node agent, kluster-node. The agent is compiled when a
+// node image is built, so kluster can be distributed as a single binary.
 package internal
 
 import (
@@ -9,13 +9,14 @@ import (
 	"strings"
 )
 
-//go:embed cri encode failure fault host imageload limit loadbalancer nodeagent nodespec pieces pki suggest wait
+//go:embed base/encode base/failure base/host base/limit base/suggest base/wait cluster/nodespec fault/faultspec
+//go:embed kube/cri kube/loadbalancer kube/pki load/imagestream load/splice nodeagent
 var source embed.FS
 
-// NodeSource are the files that kluster-node is compiled from, by path in the module.
+// NodeSource returns the source files of kluster-node, keyed by their path in the module.
 func NodeSource() map[string][]byte {
 	files := map[string][]byte{}
-	// What is embedded can always be read.
+	// Reading embedded files cannot fail.
 	_ = fs.WalkDir(source, ".", func(name string, d fs.DirEntry, _ error) error {
 		switch {
 		case d.IsDir() && d.Name() == "testdata":

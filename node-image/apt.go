@@ -10,12 +10,12 @@ import (
 	"strings"
 )
 
-// AptSource is a configured source of packages.
+// AptSource is a package source configured in apt.
 type AptSource struct{ URI, Suite, Component, Origin string }
 
-// Mirrors are the lines for mmdebstrap that name a suite's sources: the
-// machine's own mirrors of Debian, whatever release the machine has, and no
-// other source. The result is empty on a host without any.
+// Mirrors returns mmdebstrap source lines for suite that use the host's Debian mirrors, whichever
+// release the host runs. Other sources are ignored. The result is empty if the host has no Debian
+// mirror.
 func (e Env) Mirrors(ctx context.Context, suite string) ([]string, error) {
 	list := e.Sources
 	if list == nil {
@@ -63,14 +63,14 @@ func (e Env) isDebian() bool {
 
 var debianID = regexp.MustCompile(`(?m)^ID=["']?debian["']?$`)
 
-// debian is the origin of Debian's own sources.
+// debian is the Origin field of official Debian sources.
 const debian = "Debian"
 
-// debianReleases are the names a Debian machine's own sources go by.
+// debianReleases are the suite names that a Debian host's sources may use.
 var debianReleases = []string{"bookworm", "trixie", "forky", "sid", "stable", "oldstable", "testing", "unstable"}
 
-// configuredSources asks apt, which knows both forms of its files. Without
-// apt there are none.
+// configuredSources queries apt, which parses both source file formats. It returns nil if apt is
+// not installed.
 func configuredSources(ctx context.Context) ([]AptSource, error) {
 	if _, err := exec.LookPath("apt-get"); err != nil {
 		return nil, nil
@@ -83,7 +83,7 @@ func configuredSources(ctx context.Context) ([]AptSource, error) {
 	return ParseSources(string(out)), nil
 }
 
-// ParseSources reads what "apt-get indextargets" prints.
+// ParseSources parses the output of "apt-get indextargets".
 func ParseSources(text string) []AptSource {
 	var out []AptSource
 	for _, line := range strings.Split(strings.TrimSpace(text), "\n") {
@@ -99,8 +99,8 @@ func ParseSources(text string) []AptSource {
 	return out
 }
 
-// AptOptions are the machine's own settings of how apt reaches its sources.
-// They are not left in the image.
+// AptOptions returns the host's apt transport settings, such as proxies. They are not stored in the
+// image.
 func AptOptions(ctx context.Context) []string {
 	out, err := exec.CommandContext(ctx, "apt-config", "dump").Output()
 	if err != nil {
@@ -109,7 +109,8 @@ func AptOptions(ctx context.Context) []string {
 	return TransportOptions(string(out))
 }
 
-// TransportOptions are those of apt's options that say how archives are reached.
+// TransportOptions returns the HTTP and HTTPS options in the output of "apt-config dump", plus an
+// option that disables recommended packages.
 func TransportOptions(dump string) []string {
 	opts := []string{`APT::Install-Recommends "false"`}
 	for _, line := range strings.Split(dump, "\n") {

@@ -7,14 +7,14 @@ import (
 	"strings"
 )
 
-// What stands around an armored key.
+// Delimiters of an armored OpenPGP public key.
 const (
 	ArmorBegin = "-----BEGIN PGP PUBLIC KEY BLOCK-----"
 	ArmorEnd   = "-----END PGP PUBLIC KEY BLOCK-----"
 )
 
-// Dearmor turns armored OpenPGP public keys, with any text around and between
-// them, into a binary keyring.
+// Dearmor converts armored OpenPGP public keys to a binary keyring, ignoring any text outside the
+// key blocks.
 func Dearmor(text string) ([]byte, error) {
 	var out []byte
 	for {
@@ -24,23 +24,22 @@ func Dearmor(text string) ([]byte, error) {
 		}
 		block, after, found := strings.Cut(rest, ArmorEnd)
 		if !found {
-			return nil, errors.New("a public key block does not end")
+			return nil, errors.New("unterminated public key block")
 		}
 		data, err := dearmorBlock(block)
 		if err != nil {
-			return nil, fmt.Errorf("a public key block: %w", err)
+			return nil, fmt.Errorf("decoding public key block: %w", err)
 		}
 		out, text = append(out, data...), after
 	}
 	if len(out) == 0 {
-		return nil, errors.New("no public key block in it")
+		return nil, errors.New("no public key block found")
 	}
 	return out, nil
 }
 
-// dearmorBlock decodes what lies between the first and the last line: headers,
-// an empty line, base64, and a checksum ("=Ab7w") that guards against nothing
-// that the pinned fingerprint does not.
+// dearmorBlock decodes the body of an armored block: headers, an empty line, base64 data and a
+// checksum ("=Ab7w"). The checksum is ignored because the key's fingerprint is pinned.
 func dearmorBlock(block string) ([]byte, error) {
 	var body strings.Builder
 	headers := true

@@ -1,5 +1,5 @@
-// Package nodeimage says what node images are made of: the node image that is wanted (Spec)
-// is resolved into a Recipe with every input pinned. Package build makes the image.
+// Package nodeimage defines the contents of node images. It resolves a Spec into a Recipe with
+// every input pinned, from which package build builds the image.
 package nodeimage
 
 import (
@@ -12,7 +12,8 @@ import (
 	"github.com/kluster-project/kluster/configs"
 )
 
-// LoadCatalog decodes the embedded components.yaml, which a test checks.
+// LoadCatalog decodes the embedded components.yaml. The catalog is validated by a test, not at run
+// time.
 func LoadCatalog() (*Catalog, error) { return parseCatalog(configs.Components) }
 
 func parseCatalog(data []byte) (*Catalog, error) {
@@ -20,12 +21,12 @@ func parseCatalog(data []byte) (*Catalog, error) {
 	dec := yaml.NewDecoder(bytes.NewReader(data))
 	dec.KnownFields(true)
 	if err := dec.Decode(c); err != nil {
-		return nil, fmt.Errorf("reading the table of components: %w", err)
+		return nil, fmt.Errorf("parsing the component catalog: %w", err)
 	}
 	return c, nil
 }
 
-// VersionOf is the version of a graph, or of a name in the table, for k.
+// VersionOf returns the version of a graph or version table entry for Kubernetes version k.
 func (c *Catalog) VersionOf(name string, k KubernetesVersion) string {
 	switch g := c.Graph(name); {
 	case g == nil:
@@ -38,7 +39,7 @@ func (c *Catalog) VersionOf(name string, k KubernetesVersion) string {
 	return k.Versions[name]
 }
 
-// ModuleVersion is a version of the graph as the go command names it.
+// ModuleVersion returns version in the go command's form, with "+incompatible" if needed.
 func (g *Graph) ModuleVersion(version string) string {
 	if g.Incompatible {
 		return version + "+incompatible"
@@ -46,22 +47,22 @@ func (g *Graph) ModuleVersion(version string) string {
 	return version
 }
 
-// Graph finds a module graph by name, nil if there is none.
+// Graph returns the named module graph, or nil.
 func (c *Catalog) Graph(name string) *Graph {
 	return named(c.Graphs, name, func(g Graph) string { return g.Name })
 }
 
-// Component finds a component by name, nil if there is none.
+// Component returns the named component, or nil.
 func (c *Catalog) Component(name string) *Component {
 	return named(c.Components, name, func(x Component) string { return x.Name })
 }
 
-// Release finds a release by name, nil if there is none.
+// Release returns the named release, or nil.
 func (c *Catalog) Release(name string) *Release {
 	return named(c.Releases, name, func(r Release) string { return r.Name })
 }
 
-// named finds the element of that name; nil if there is none.
+// named returns the element with the given name, or nil.
 func named[T any](list []T, name string, of func(T) string) *T {
 	if i := slices.IndexFunc(list, func(x T) bool { return of(x) == name }); i >= 0 {
 		return &list[i]
@@ -69,16 +70,17 @@ func named[T any](list []T, name string, of func(T) string) *T {
 	return nil
 }
 
-// RuntimeLayers lie below the store, which is made with what they hold.
+// RuntimeLayers hold the container runtimes. They are below the image store layer, because their
+// binaries are used to build it.
 var RuntimeLayers = []string{"runc", "containerd", "docker", "cri-o"}
 
-// HelperLayers are further programs of runtimes, which no store is made with.
+// HelperLayers hold runtime binaries that are not needed to build an image store.
 var HelperLayers = []string{"conmon", "crun", "runsc", "kata"}
 
-// ProgramLayers lie above the store, the most often changed ones last.
+// ProgramLayers are stacked above the image store, with the most frequently changed last.
 var ProgramLayers = []string{"manifests", "cni", "crictl", "registry", "nginx", "keepalived", "kubeadm", "kubelet"}
 
-// BuilderRoot is the root with a C compiler.
+// BuilderRoot names the root file system that has a C compiler.
 const BuilderRoot = "builder"
 
 // NodeLayer holds kluster-node, which changes most often.

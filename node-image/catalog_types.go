@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Catalog is configs.Components: everything that can go into a node image.
+// Catalog is the parsed configs.Components, which lists everything that can go into a node image.
 type Catalog struct {
 	Kubernetes []KubernetesVersion `yaml:"kubernetes"`
 	Graphs     []Graph             `yaml:"graphs"`
@@ -24,25 +24,25 @@ type Catalog struct {
 	ImageDigests map[string]string `yaml:"imageDigests"`
 }
 
-// Graph is a module graph: what one run of "go build" builds.
+// Graph is a module graph: a go.mod and the packages that one "go build" run compiles with it.
 type Graph struct {
 	Name    string   `yaml:"name"`
-	Version string   `yaml:"version"` // "" when Kubernetes' table gives it
-	Modules []string `yaml:"modules"` // all of one version
-	// Incompatible modules are older than go.mod ("+incompatible"): they name
-	// what they need in vendor.mod.
+	Version string   `yaml:"version"` // "" to use the Kubernetes version table
+	Modules []string `yaml:"modules"` // all at the same version
+	// Incompatible marks "+incompatible" modules, which have no go.mod and list their dependencies
+	// in vendor.mod.
 	Incompatible bool `yaml:"incompatible"`
-	// Replace gives modules another version than what asks for them does.
+	// Replace overrides the versions of dependencies, by module path.
 	Replace map[string]string `yaml:"replace"`
-	// Own are programs of kluster's own, folders of node-image/_own, that are
-	// built with the graph's modules.
+	// Own lists kluster's main packages (directories of node-image/_own) that are built with the
+	// graph's modules.
 	Own []string `yaml:"own"`
-	// Kluster: the module is kluster's own, and its go.mod the one to start from.
+	// Kluster marks a graph that is based on kluster's own go.mod.
 	Kluster bool `yaml:"kluster"`
-	// Staging: of Kubernetes' own version, and the k8s.io modules at v0.0.0 are
+	// Staging marks a graph that has the Kubernetes version. Its k8s.io modules at v0.0.0 are
 	// replaced by v0.MINOR.PATCH.
 	Staging bool `yaml:"staging"`
-	// Differs says how the build differs from upstream's, if it does.
+	// Differs describes how the build differs from upstream's, if it does.
 	Differs string `yaml:"differs"`
 	// OldLinknames are the versions that must be linked with -checklinkname=0.
 	OldLinknames []string `yaml:"oldLinknames"`
@@ -52,80 +52,80 @@ type Graph struct {
 	//
 	// Deprecated: every graph has the dependency versions of its own go.mod.
 	Apart bool `yaml:"-"`
-	// CGO: built in a container made from the node's own base.
+	// CGO marks a graph that needs cgo. It is built in a container of the node's distribution.
 	CGO    bool              `yaml:"cgo"`
-	Static bool              `yaml:"static"` // cgo, but without shared libraries
+	Static bool              `yaml:"static"` // link cgo binaries statically
 	Tags   []string          `yaml:"tags"`
-	Stamp  map[string]string `yaml:"stamp"` // variable -> value, for the linker
-	// StampCheckout is stamped in addition when built from a git work tree.
+	Stamp  map[string]string `yaml:"stamp"` // linker -X values, by variable
+	// StampCheckout is added to Stamp when building from a git checkout.
 	StampCheckout map[string]string `yaml:"stampCheckout"`
 	Estimate      time.Duration     `yaml:"estimate"`
 }
 
-// CRITable is the validation of container runtimes.
+// CRITable describes critest, the CRI validation suite.
 type CRITable struct {
 	Graph    string        `yaml:"graph"`
-	Test     string        `yaml:"test"`     // the package whose tests it is
-	Estimate time.Duration `yaml:"estimate"` // of compiling Test
-	// Release publishes Test as a binary.
+	Test     string        `yaml:"test"`     // package that contains the tests
+	Estimate time.Duration `yaml:"estimate"` // expected time to compile Test
+	// Release names the upstream release that provides Test as a binary.
 	Release string `yaml:"release"`
-	// Registries are the hosts that Images are asked of.
+	// Registries are the hosts from which the specs pull Images.
 	Registries []string `yaml:"registries"`
-	// Images are those that its specs pull: see ContainerImage, with StandIn, and
-	// without Conformance and Pulled.
+	// Images are the images that the specs pull. Each must set StandIn and must not set Conformance
+	// or Pulled.
 	Images []ContainerImage `yaml:"images"`
 }
 
-// SuiteTable is what an e2e run needs on the host, all of one graph.
+// SuiteTable lists the files that an e2e run needs on the host. They all come from one graph.
 type SuiteTable struct {
 	Graph string `yaml:"graph"`
-	Test  string `yaml:"test"` // the package whose tests are the suite
-	// Specs is the file of the graph's first module that lists the conformance
-	// specs.
+	Test  string `yaml:"test"` // package that contains the tests
+	// Specs is the path of the conformance spec list in the graph's first module.
 	Specs    string      `yaml:"specs"`
 	Programs []Component `yaml:"programs"`
 	// Downloads replace Test and Specs when the suite comes from upstream's release.
 	Downloads []Component   `yaml:"downloads"`
-	Estimate  time.Duration `yaml:"estimate"` // of compiling Test
+	Estimate  time.Duration `yaml:"estimate"` // expected time to compile Test
 }
 
-// Component is a program.
+// Component is a binary or other file that goes into a node image or a container image.
 type Component struct {
 	Name    string `yaml:"name"`
 	Graph   string `yaml:"graph"`
-	Package string `yaml:"package"` // of a Go program
-	Own     string `yaml:"own"`     // of a program of kluster's own: one of the graph's Own
-	// C is a C program's file in the graph's first module, or with a slash at
-	// its end the folder of its files.
+	Package string `yaml:"package"` // Go main package
+	Own     string `yaml:"own"`     // kluster main package; one of Graph.Own
+	// C is the path of a C source file in the graph's first module, or of a source directory if it
+	// ends in a slash.
 	C string `yaml:"c"`
-	// File is a file of the graph's first module, which is no program.
+	// File is the path of a file to copy unchanged from the graph's first module.
 	File string `yaml:"file"`
-	// Extract is the path, without a leading slash, of a file in Root, a Root of
-	// Debian packages.
+	// Extract is the path, without a leading slash, of a file to copy from the Debian root file
+	// system named by Root.
 	Extract string `yaml:"extract"`
 	Root    string `yaml:"root"`
-	// Member is its path in the archive of Release, for one that cannot be built.
+	// Member is the component's path in the Release archive. It is set for components that cannot
+	// be built from source.
 	Member string `yaml:"member"`
-	// Runtimes are the container runtimes that need it; none for all nodes.
+	// Runtimes lists the container runtimes that need the component. Empty means all nodes need it.
 	Runtimes []string `yaml:"runtimes"`
-	Release  string   `yaml:"release"` // where upstream publishes it, by Release.Name
-	// Version names an entry of Kubernetes' table, where it is not the graph's.
+	Release  string   `yaml:"release"` // Release.Name of the upstream download
+	// Version names an entry of the Kubernetes version table to use instead of the graph's version.
 	Version string `yaml:"version"`
-	Target  string `yaml:"target"` // path in the node, "" if only in container images
-	Layer   string `yaml:"layer"`  // of the node image that holds Target
-	// OnDemand: only in node images that ask for it (Spec.Extra).
+	Target  string `yaml:"target"` // path in the node; "" if only in container images
+	Layer   string `yaml:"layer"`  // node image layer that holds Target
+	// OnDemand components are included only if Spec.Extra lists their layer.
 	OnDemand bool `yaml:"onDemand"`
-	// Shared: the program lies in a folder of its layer's own, which nodes can
-	// have in common, and Target is a link to it. Not for what others overwrite.
+	// Shared stores the binary in a per-layer directory that nodes can share, and makes Target a
+	// symlink to it. Do not set it for files that other software overwrites.
 	Shared bool `yaml:"shared"`
 }
 
-// Release is where upstream publishes programs.
+// Release describes where upstream publishes binaries.
 type Release struct {
 	Name string `yaml:"name"`
-	// Version is taken in place of the components' own, where that is not pinned yet.
+	// Version overrides the components' version, for when that version has no pinned checksum yet.
 	Version string `yaml:"version"`
-	// URL of the file; {name} is the component's name.
+	// URL is the download URL; {name} expands to the component's name.
 	URL string `yaml:"url"`
 	// Image is unused.
 	//
@@ -138,18 +138,18 @@ type Release struct {
 	Checksums string `yaml:"checksums"`
 	// Signature of Checksums: "clearsigned", the URL of a detached OpenPGP signature, or "".
 	Signature string `yaml:"signature"`
-	// Keys is the file below configs/keys with the signers' public keys, and
-	// Fingerprints which primary keys of these count.
+	// Keys is the file in configs/keys that holds the signers' public keys. Fingerprints lists the
+	// trusted primary keys in that file.
 	Keys         string   `yaml:"keys"`
 	Fingerprints []string `yaml:"fingerprints"`
-	// Member is the binary's path in the archive that URL names (.tar.gz, .tar.zst).
+	// Member is the binary's path inside the archive at URL (.tar.gz or .tar.zst).
 	Member string `yaml:"member"`
-	// Required: a build from releases is refused where nothing vouches for the file.
-	// Without, the program is compiled then.
+	// Required makes a build from releases fail if the file cannot be verified. By default the
+	// component is compiled instead.
 	Required bool `yaml:"required"`
 }
 
-// pin is the pinned sha256 of a program's file, "" without one.
+// pin returns the pinned sha256 of a component's download, or "".
 func (r *Release) pin(version, arch, name string) string {
 	key := version + "/" + arch
 	return cmp.Or(r.SHA256[key+"/"+name], r.SHA256[key])
@@ -159,46 +159,44 @@ func (r *Release) pin(version, arch, name string) string {
 type Root struct {
 	Name     string        `yaml:"name"`
 	Suite    string        `yaml:"suite"`
-	Variant  string        `yaml:"variant"` // of mmdebstrap
-	From     string        `yaml:"from"`    // another root whose packages it has too
+	Variant  string        `yaml:"variant"` // mmdebstrap --variant
+	From     string        `yaml:"from"`    // another root whose packages are included
 	Packages []string      `yaml:"packages"`
-	Without  string        `yaml:"without"` // paths that are left out, a regular expression
+	Without  string        `yaml:"without"` // regular expression of paths to omit
 	Estimate time.Duration `yaml:"estimate"`
 }
 
-// ContainerImage is a container image, preloaded into the node image unless it says
-// otherwise.
+// ContainerImage describes a container image. By default it is preloaded into the node image.
 //
-// What is not in the recipe of an ordinary node image must not change its digest:
-// fields that were added later are left out of the JSON form when empty.
+// Optional fields are omitted from the JSON form when empty, so that adding one does not change the
+// digest of recipes that do not use it.
 type ContainerImage struct {
 	Ref string `yaml:"ref"`
-	// Own images are kluster's: upstream does not publish them.
+	// Own marks kluster's own images, which have no upstream.
 	Own bool `yaml:"own" json:"-"`
 	// Upstream is set in a recipe when the image is pulled instead of assembled. It is the
 	// reference to pull, and Digest its pin, if there is one.
 	Upstream string `yaml:"-" json:",omitempty"`
 	Digest   string `yaml:"-" json:",omitempty"`
-	// OnDemand images are in no node image: add-ons bring them to the clusters that
-	// have them. They are the same for every version of Kubernetes.
+	// OnDemand images are never preloaded; they are loaded into a cluster with the add-on that
+	// needs them. They are the same for every Kubernetes version.
 	OnDemand bool `yaml:"onDemand" json:"-"`
-	// Conformance reports whether Kubernetes' conformance tests use it: "" for no,
-	// UsedAlso or UsedOnly.
+	// Conformance is UsedAlso or UsedOnly if the Kubernetes conformance tests use the image, and ""
+	// otherwise.
 	Conformance string `yaml:"conformance" json:"-"`
-	// StandIn says how an image that tests use differs from upstream's.
+	// StandIn describes how the source build of a test image differs from upstream's image.
 	StandIn string `yaml:"standIn" json:"-"`
-	// Pulled: a conformance test pulls it, whether the node has it or not.
+	// Pulled is set if a conformance test pulls the image even when the node already has it.
 	Pulled bool `yaml:"pulled" json:"-"`
-	// PulledSince is the first version of Kubernetes ("v1.37") of which that is so, if it
-	// is not of all.
+	// PulledSince is like Pulled, but applies only from this Kubernetes version ("v1.37") on.
 	PulledSince string `yaml:"pulledSince" json:"-"`
-	// Mounted: a conformance test mounts it as a volume.
+	// Mounted is set if a conformance test mounts the image as a volume.
 	Mounted bool `yaml:"mounted" json:"-"`
-	// From is another image, named before, whose layers and configuration it
-	// starts from.
+	// From names the base image, which supplies layers and configuration. It must be listed earlier
+	// in the catalog.
 	From string `yaml:"from" json:",omitempty"`
-	// Root is the Root it lies on or, with Extract, takes files from; "" for
-	// an almost empty one.
+	// Root names the root file system that the image is based on or, with Extract, copies files
+	// from. If it is empty, the image starts with a minimal skeleton.
 	Root       string            `yaml:"root"`
 	Extract    []ImageCopy       `yaml:"extract"`
 	Dirs       []string          `yaml:"dirs"`
@@ -215,45 +213,45 @@ type ContainerImage struct {
 
 // Values of ContainerImage.Conformance.
 const (
-	// UsedAlso: every node image has it.
+	// UsedAlso marks an image that every node image includes.
 	UsedAlso = "also"
-	// UsedOnly: only node images for conformance tests have it.
+	// UsedOnly marks an image that only conformance node images include.
 	UsedOnly = "only"
 )
 
-// ImageFile is a file of a container image: a component, a file of the first
-// module of a graph, or a text.
+// ImageFile is a file in a container image. Its content is a component, a file from a graph's first
+// module, or literal text.
 type ImageFile struct {
 	Component string `yaml:"component"`
 	Graph     string `yaml:"graph"`
 	File      string `yaml:"file"`
 	Text      string `yaml:"text" json:",omitempty"`
 	Path      string `yaml:"path"`
-	// Mode, where it is not that of its kind: 0755 for a component, else 0644.
+	// Mode defaults to 0755 for a component and 0644 otherwise.
 	Mode int64 `yaml:"mode" json:",omitempty"`
-	// NetBindService gives a component that file capability, as setcap does.
+	// NetBindService sets the CAP_NET_BIND_SERVICE file capability, as setcap does.
 	NetBindService bool `yaml:"netBindService" json:",omitempty"`
 }
 
-// ImageCopy takes a file of a root.
+// ImageCopy copies a file from a root file system into an image.
 type ImageCopy struct {
-	// Root is another one than the image's own, which then is the image's root.
+	// Root, if set, is the root to copy from. The image's own Root is then used as its base.
 	Root string `yaml:"root" json:",omitempty"`
 	From string `yaml:"from"` // without a leading slash
 	Path string `yaml:"path"`
 }
 
-// ImageAppend adds lines to a file of the root.
+// ImageAppend appends text to a file from the image's root file system.
 type ImageAppend struct {
 	Path string `yaml:"path"` // without a leading slash
 	Text string `yaml:"text"`
 }
 
-// ImageLinks are symbolic links to one target.
+// ImageLinks is a set of links to one target.
 type ImageLinks struct {
 	Target string `yaml:"target"`
-	// Hard links are other names of the same file, which the image's own layer
-	// has: Target is then its path without a leading slash.
+	// Hard creates hard links instead of symlinks. Target must then be a file in the image's own
+	// layer, without a leading slash.
 	Hard  bool     `yaml:"hard" json:",omitempty"`
 	Paths []string `yaml:"paths"`
 }
@@ -261,23 +259,24 @@ type ImageLinks struct {
 // Extracted reports whether packages are unpacked but not installed.
 func (r *Root) Extracted() bool { return r.Variant == "extract" }
 
-// OnRoot reports whether the image lies on its root, of which it does not take only
-// files.
+// OnRoot reports whether the image uses Root as its base layer, rather than only copying files from
+// it.
 func (c *ContainerImage) OnRoot() bool {
 	return c.Root != "" && !slices.ContainsFunc(c.Extract, func(e ImageCopy) bool { return e.Root == "" })
 }
 
-// Bare says that the image has no files of its own.
+// Bare reports whether the image adds no files to its base.
 func (c *ContainerImage) Bare() bool {
 	return len(c.Dirs)+len(c.Files)+len(c.Extract)+len(c.Append)+len(c.Links) == 0
 }
 
-// Content is what the image's own layer depends on: images that agree on it share one.
+// Content returns the fields that determine the image's own layer. Images with equal content share
+// that layer.
 func (c *ContainerImage) Content() ContainerImage {
 	return ContainerImage{Root: c.Root, From: c.From, Dirs: c.Dirs, Files: c.Files, Extract: c.Extract, Append: c.Append, Links: c.Links}
 }
 
-// LayerName is what the image's own layer is called.
+// LayerName returns the name of the image's own layer.
 func (c *ContainerImage) LayerName() string {
 	if len(c.Files) > 0 && c.Files[0].Component != "" {
 		return c.Files[0].Component
@@ -285,7 +284,7 @@ func (c *ContainerImage) LayerName() string {
 	return ShortName(c.Ref)
 }
 
-// ShortName is the last part of a reference, without the tag.
+// ShortName returns the last path element of an image reference, without the tag.
 func ShortName(ref string) string {
 	name, _, _ := strings.Cut(path.Base(ref), ":")
 	return name

@@ -16,23 +16,23 @@ import (
 	"golang.org/x/mod/modfile"
 )
 
-// checkout is a git work tree of Kubernetes as it is now.
+// checkout is the state of a Kubernetes git work tree at the time it was opened.
 type checkout struct {
 	Dir     string
 	mod     []byte
 	commit  string
-	changed bool   // there are changes since, or new files
+	changed bool   // has uncommitted changes or untracked files
 	version string // "v1.36.3-5+0123456789abcd-dirty"; "" without a tag
-	digest  string // of the commit and all changes
+	digest  string // covers the commit and all changes
 }
 
 func openCheckout(ctx context.Context, dir string) (*checkout, error) {
 	mod, err := os.ReadFile(filepath.Join(dir, "go.mod"))
 	if err == nil && modfile.ModulePath(mod) != "k8s.io/kubernetes" {
-		err = fmt.Errorf("its go.mod is of the module %q", modfile.ModulePath(mod))
+		err = fmt.Errorf("go.mod declares module %q", modfile.ModulePath(mod))
 	}
 	if err != nil {
-		return nil, &SpecError{"source", fmt.Sprintf("%s is no checkout of Kubernetes: %v", dir, err)}
+		return nil, &SpecError{"source", fmt.Sprintf("%s is not a Kubernetes checkout: %v", dir, err)}
 	}
 	c := &checkout{Dir: dir, mod: mod}
 	if err := c.isTop(ctx); err != nil {
@@ -44,8 +44,8 @@ func openCheckout(ctx context.Context, dir string) (*checkout, error) {
 	return c, c.describe(ctx)
 }
 
-// isTop checks that the folder is a git work tree of its own: of one that lies in
-// another, and is ignored there, git would say that nothing ever changes.
+// isTop checks that the directory is the top level of a git work tree. If it were an ignored
+// subdirectory of another work tree, git would never report changes in it.
 func (c *checkout) isTop(ctx context.Context) error {
 	var out strings.Builder
 	err := git(ctx, c.Dir, &out, "rev-parse", "--show-toplevel")
@@ -58,12 +58,12 @@ func (c *checkout) isTop(ctx context.Context) error {
 	}
 	top := strings.TrimSpace(out.String())
 	if real, err := filepath.EvalSymlinks(c.Dir); err != nil || real != top {
-		return &SpecError{"source", fmt.Sprintf("%s is no git work tree of its own, but lies in %s", c.Dir, top)}
+		return &SpecError{"source", fmt.Sprintf("%s is not the top level of a git work tree: it is inside %s", c.Dir, top)}
 	}
 	return nil
 }
 
-// read finds the commit and the digest.
+// read records the current commit and computes the digest.
 func (c *checkout) read(ctx context.Context) error {
 	var commit, list strings.Builder
 	if err := git(ctx, c.Dir, &commit, "rev-parse", "HEAD"); err != nil {
@@ -91,7 +91,7 @@ func (c *checkout) read(ctx context.Context) error {
 	return nil
 }
 
-// hashNew adds a file that git does not know.
+// hashNew adds an untracked file to h.
 func hashNew(h hash.Hash, dir, name string) error {
 	path := filepath.Join(dir, name)
 	info, err := os.Lstat(path)
@@ -108,19 +108,19 @@ func hashNew(h hash.Hash, dir, name string) error {
 	return err
 }
 
-// unchanged checks that the tree still is what it was when it was opened.
+// Unchanged returns an error if the work tree has changed since it was opened.
 func (c *checkout) Unchanged(ctx context.Context) error {
 	now := &checkout{Dir: c.Dir}
 	if err := now.read(ctx); err != nil {
 		return err
 	}
 	if now.digest != c.digest {
-		return fmt.Errorf("the checkout %s changed while it was built: build again", c.Dir)
+		return fmt.Errorf("checkout %s changed during the build: run the build again", c.Dir)
 	}
 	return nil
 }
 
-// source is what the manifest says of programs of the checkout.
+// Source returns the manifest's source field for binaries built from the checkout.
 func (c *checkout) Source() string {
 	if c.changed {
 		return SourceCheckout + c.commit + " with changes"
@@ -128,7 +128,7 @@ func (c *checkout) Source() string {
 	return SourceCheckout + c.commit
 }
 
-// commitID is "" without a checkout.
+// commitID returns the commit hash, or "" if c is nil.
 func (c *checkout) commitID() string {
 	if c == nil {
 		return ""
@@ -136,7 +136,7 @@ func (c *checkout) commitID() string {
 	return c.commit
 }
 
-// treeState is in Kubernetes' own words.
+// treeState returns the value for Kubernetes' gitTreeState build variable.
 func (c *checkout) treeState() string {
 	if c != nil && c.changed {
 		return "dirty"
@@ -153,7 +153,7 @@ func git(ctx context.Context, dir string, w io.Writer, args ...string) error {
 	case err == nil || ctx.Err() != nil:
 		return ctx.Err()
 	case errors.Is(err, exec.ErrNotFound):
-		return &HostError{Reason: "git, which reads a checkout, is not installed", Remedy: "install the package git"}
+		return &HostError{Reason: "building from a checkout requires git", Remedy: "install the git package"}
 	}
 	return fmt.Errorf("reading the checkout %s: git %s: %w: %s", dir, args[0], err, out.String())
 }

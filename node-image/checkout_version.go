@@ -10,8 +10,8 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// describe names the version the way Kubernetes' own build does. A tree
-// without a tag of a version in reach has none.
+// describe sets the version the way the Kubernetes build does. The version stays empty if no
+// version tag is reachable from HEAD.
 func (c *checkout) describe(ctx context.Context) error {
 	var out strings.Builder
 	err := git(ctx, c.Dir, &out, "describe", "--tags", "--match=v*", "--abbrev=14", "HEAD")
@@ -25,13 +25,12 @@ func (c *checkout) describe(ctx context.Context) error {
 	return nil
 }
 
-// distance ends what "git describe" says of a commit behind its tag.
+// distance matches the suffix that "git describe" adds for commits after the tag.
 var distance = regexp.MustCompile(`-([0-9]+)-g([0-9a-f]{14})$`)
 
-// DescribedVersion makes a semantic version of what "git describe" says:
-// "v1.36.3-5-g0123456789abcd" is "v1.36.3-5+0123456789abcd", and behind a
-// pre-release "v1.37.0-alpha.1-5-g..." is "v1.37.0-alpha.1.5+...". What is
-// none is "".
+// DescribedVersion converts "git describe" output to a semantic version:
+// "v1.36.3-5-g0123456789abcd" becomes "v1.36.3-5+0123456789abcd", and "v1.37.0-alpha.1-5-g..."
+// becomes "v1.37.0-alpha.1.5+...". It returns "" if the result is not a valid version.
 func DescribedVersion(text string, changed bool) string {
 	tag, rest := text, ""
 	if m := distance.FindStringSubmatch(text); m != nil {
@@ -52,8 +51,8 @@ func DescribedVersion(text string, changed bool) string {
 	return version
 }
 
-// entryFor is the entry of the table that a checkout is built with: that of
-// its own minor version, or the newest one for what is newer than all.
+// entryFor returns the version table row for a checkout's minor version. A checkout that is newer
+// than every row uses the newest row.
 func (c *Catalog) entryFor(tree *checkout) (KubernetesVersion, error) {
 	if tree.version == "" {
 		return c.Kubernetes[0], nil
@@ -67,6 +66,6 @@ func (c *Catalog) entryFor(tree *checkout) (KubernetesVersion, error) {
 	if newest := c.Kubernetes[0]; semver.Compare(want, newest.Version) > 0 {
 		return newest, nil
 	}
-	return KubernetesVersion{}, &SpecError{"source", fmt.Sprintf("the checkout is of Kubernetes %s, whose etcd and CoreDNS are not known; known are: %s",
+	return KubernetesVersion{}, &SpecError{"source", fmt.Sprintf("the checkout is Kubernetes %s, whose etcd and CoreDNS versions are unknown; known Kubernetes versions: %s",
 		want, strings.Join(c.Versions(), ", "))}
 }

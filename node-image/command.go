@@ -8,11 +8,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/download"
-	"github.com/kluster-project/kluster/internal/host"
+	"github.com/kluster-project/kluster/internal/base/download"
+	"github.com/kluster-project/kluster/internal/base/host"
 )
 
-// CommandError is a program that ended badly, with the end of what it wrote.
+// CommandError is a failed command, with the tail of its output.
 type CommandError struct {
 	Command string
 	Err     error
@@ -26,16 +26,16 @@ func (e *CommandError) Error() string {
 func (e *CommandError) Unwrap() error { return e.Err }
 
 type (
-	// NetworkError is a server that could not be reached or did not deliver.
+	// NetworkError reports an unreachable server or a failed download.
 	NetworkError = download.NetworkError
-	// StatusError is an HTTP status other than success, such as "404 Not Found".
+	// StatusError is an unsuccessful HTTP status, such as "404 Not Found".
 	StatusError = download.StatusError
-	// ChecksumError is an input that does not match its checksum.
+	// ChecksumError reports an input that does not match its checksum.
 	ChecksumError = download.ChecksumError
 )
 
-// RunCommand runs cmd and all it starts, killed together when ctx ends.
-// network names what the program talks to, for the error.
+// RunCommand runs cmd, and kills it and its child processes when ctx is done. network names the
+// server that the command contacts, for use in errors.
 func RunCommand(ctx context.Context, cmd *exec.Cmd, network string) error {
 	out, ok := cmd.Stderr.(said)
 	if !ok {
@@ -52,14 +52,13 @@ func RunCommand(ctx context.Context, cmd *exec.Cmd, network string) error {
 	return classify(&CommandError{Command: cmd.Args[0], Err: err, Output: distinct(out.String())}, network)
 }
 
-// said keeps what a program writes, for an error.
+// said captures a command's output for error messages.
 type said interface {
 	io.Writer
 	String() string
 }
 
-// distinct leaves out lines that were there before: programs that try again
-// say the same again.
+// distinct removes duplicate lines, which commands print when they retry.
 func distinct(text string) string {
 	seen := map[string]bool{}
 	var lines []string
@@ -72,17 +71,17 @@ func distinct(text string) string {
 	return strings.Join(lines, "\n")
 }
 
-// classify finds the well-known causes in what a program wrote.
+// classify returns a more specific error if the command's output shows a known cause.
 func classify(err *CommandError, network string) error {
 	for _, c := range []struct {
 		words []string
 		wrap  func(error) error
 	}{
 		{diskWords, func(err error) error { return &DiskFullError{Err: err} }},
-		{checksumWords, func(err error) error { return &ChecksumError{What: "what " + network + " sent", Err: err} }},
+		{checksumWords, func(err error) error { return &ChecksumError{What: "a download from " + network, Err: err} }},
 		{networkWords, func(err error) error { return &NetworkError{What: network, Err: err} }},
 		{[]string{"unable to pick chroot mode"}, func(error) error {
-			return &HostError{Reason: "mmdebstrap cannot work without root", Remedy: "install the package uidmap"}
+			return &HostError{Reason: "mmdebstrap cannot run without root privileges", Remedy: "install the uidmap package"}
 		}},
 	} {
 		if hasOne(err.Output, c.words) {
@@ -98,7 +97,7 @@ var (
 	networkWords  = []string{"dial tcp", "no such host", "connection refused", "i/o timeout", "TLS handshake timeout", "proxyconnect tcp", "Could not resolve", "Could not connect", "Connection failed", "Temporary failure resolving", "Unable to connect", "module lookup disabled by GOPROXY=off", "server response:"}
 )
 
-// SaysDiskFull reports whether a program complains of a full disk.
+// SaysDiskFull reports whether command output mentions a full disk or an exceeded quota.
 func SaysDiskFull(s string) bool { return hasOne(s, diskWords) }
 
 func hasOne(text string, words []string) bool {
@@ -126,33 +125,33 @@ func (t *Tail) String() string {
 	return strings.TrimSpace(string(b))
 }
 
-// HostError is something the machine lacks.
+// HostError reports a requirement that the host does not meet.
 type HostError struct{ Reason, Remedy string }
 
 func (e *HostError) Error() string { return e.Reason + ": " + e.Remedy }
 
-// ExitCode is that of an unfit host.
+// ExitCode returns the exit status for an unsupported host.
 func (e *HostError) ExitCode() int { return ExitUnfit }
 
-// The exit codes that errors here ask for.
+// Exit statuses of this package's errors.
 const (
 	exitBadInput = 2
 	ExitUnfit    = 4
 )
 
-// DiskFullError is a full disk under the cache.
+// DiskFullError reports that the disk ran out of space during a build.
 type DiskFullError struct{ Err error }
 
 func (e *DiskFullError) Error() string {
-	return "disk is full (a node image needs about 6 GB below the cache and temporary folders): " + e.Err.Error()
+	return "disk is full (building a node image needs about 6 GB in the cache and temporary directories): " + e.Err.Error()
 }
 
 func (e *DiskFullError) Unwrap() error { return e.Err }
 
-// ExitCode is that of an unfit host.
+// ExitCode returns the exit status for an unsupported host.
 func (e *DiskFullError) ExitCode() int { return ExitUnfit }
 
-// Counter counts what is written to it.
+// Counter is an io.Writer that counts and discards bytes.
 type Counter struct{ N int64 }
 
 func (c *Counter) Write(p []byte) (int, error) {

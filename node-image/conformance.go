@@ -10,9 +10,9 @@ import (
 // ConformanceImage is a container image that Kubernetes' conformance tests use.
 type ConformanceImage struct {
 	Ref string
-	// StandIn says how the one that is built here differs from upstream's.
+	// StandIn describes how the source-built image differs from upstream's.
 	StandIn string
-	// Pulled: a test pulls it, whether the node has it or not.
+	// Pulled is set if a test pulls the image even when the node already has it.
 	Pulled bool
 }
 
@@ -30,7 +30,7 @@ func ConformanceImages(kubernetes string) ([]ConformanceImage, error) {
 	return c.ConformanceImages(k)
 }
 
-// ConformanceImages are those that the conformance tests of a version pull.
+// ConformanceImages returns the images that the conformance tests of version k use.
 func (c *Catalog) ConformanceImages(k KubernetesVersion) ([]ConformanceImage, error) {
 	if err := c.HasConformance(k); err != nil {
 		return nil, err
@@ -50,8 +50,8 @@ func (img *ContainerImage) pulledBy(version string) bool {
 	return img.Pulled || img.PulledSince != "" && semver.Compare(version, img.PulledSince) >= 0
 }
 
-// Uses reports whether a version has the image: every version has the tag of an image
-// that is in all node images.
+// Uses reports whether Kubernetes version k uses img, that is, whether k defines every version
+// placeholder in its reference. This is always true of images that all node images include.
 func (c *Catalog) Uses(k KubernetesVersion, img ContainerImage) bool {
 	for _, m := range versionOf.FindAllString(img.Ref, -1) {
 		if name := m[1 : len(m)-1]; c.VersionOf(name, k) == "" {
@@ -61,7 +61,7 @@ func (c *Catalog) Uses(k KubernetesVersion, img ContainerImage) bool {
 	return true
 }
 
-// HasConformance refuses a version whose conformance images are not in the table.
+// HasConformance returns an error if the catalog lacks the conformance images of version k.
 func (c *Catalog) HasConformance(k KubernetesVersion) error {
 	if k.Conformance {
 		return nil
@@ -72,5 +72,5 @@ func (c *Catalog) HasConformance(k KubernetesVersion) error {
 			known = append(known, other.Version)
 		}
 	}
-	return &SpecError{"conformance", fmt.Sprintf("no conformance images for Kubernetes %s yet; there are for: %s", k.Version, strings.Join(known, ", "))}
+	return &SpecError{"conformance", fmt.Sprintf("no conformance images for Kubernetes %s yet; supported versions: %s", k.Version, strings.Join(known, ", "))}
 }

@@ -9,27 +9,27 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"github.com/kluster-project/kluster/configs"
-	"github.com/kluster-project/kluster/internal/quickgo"
+	"github.com/kluster-project/kluster/internal/base/quickgo"
 )
 
-// Env is what Resolve and Build use of the machine. Its zero value is the
-// machine as it is.
+// Env holds the host dependencies of Resolve and Build. The zero value uses the real host.
 type Env struct {
 	Go         string // the go command
 	Mmdebstrap string // the mmdebstrap command
-	Keyring    string // file with the keys of Debian's archive; empty for the embedded keys
+	Keyring    string // Debian archive keyring file; empty for the embedded keys
 	OSRelease  string // the os-release file
 	// Deprecated: signatures are verified without gpgv, and this field is ignored.
 	Gpgv string
 	HTTP *http.Client
-	Keys fs.FS // keys of upstreams' signatures
-	// HugePages reports whether programs get huge pages when they ask for them, and else not.
+	Keys fs.FS // public keys that verify upstream signatures
+	// HugePages reports whether transparent huge pages are enabled only for processes that request
+	// them.
 	HugePages func() bool
-	// Sources lists the machine's configured package sources.
+	// Sources lists the host's configured package sources.
 	Sources func() ([]AptSource, error)
 }
 
-// WithDefaults fills in the machine as it is.
+// WithDefaults returns e with unset fields filled in for the real host.
 func (e Env) WithDefaults() Env {
 	e.Go, e.Mmdebstrap = cmp.Or(e.Go, "go"), cmp.Or(e.Mmdebstrap, "mmdebstrap")
 	e.OSRelease = cmp.Or(e.OSRelease, "/etc/os-release")
@@ -43,14 +43,14 @@ func (e Env) WithDefaults() Env {
 	return e
 }
 
-// GoEnv is the environment of every go command: the machine's own, less what
-// would change the result.
+// GoEnv returns the environment for go commands: the host's, with the settings that would affect
+// the build output overridden.
 func GoEnv(more ...string) []string {
 	env := append(os.Environ(), "GOTOOLCHAIN=local", "GOWORK=off", "GOFLAGS=", "GOEXPERIMENT=", "GO111MODULE=on", "LC_ALL=C")
 	return append(env, more...)
 }
 
-// DigestFile is the digest of a file, "sha256:...".
+// DigestFile returns the digest of a file as "sha256:...".
 func DigestFile(path string) (string, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -61,5 +61,5 @@ func DigestFile(path string) (string, error) {
 	return sum.String(), err
 }
 
-// DigestOf is the digest of data, "sha256:...".
+// DigestOf returns the digest of data as "sha256:...".
 func DigestOf(data []byte) string { return digest.FromBytes(data).String() }

@@ -4,36 +4,35 @@ import (
 	"path"
 	"slices"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// programsDir holds a folder per layer with shared programs.
+// programsDir has one subdirectory for each layer with shared binaries.
 //
-// A storage driver may give every node a file system of its own, and so a copy
-// in memory of every program that runs. A folder that one layer alone makes up
-// can be mounted from where the engine keeps that layer, and is then in memory
-// once, however many nodes there are.
+// Some storage drivers give each node its own file system, so each node keeps its own copy of every
+// running binary in memory. A directory that comes from a single layer can instead be mounted from
+// the container engine's layer storage, so that all nodes share one copy.
 const programsDir = "/opt/kluster/programs"
 
-// ProgramFolder is where the shared programs of a layer lie.
+// ProgramFolder returns the directory that holds a layer's shared binaries.
 func ProgramFolder(layer string) string { return path.Join(programsDir, layer) }
 
-// StoreFolder is where the preloaded images of a container runtime lie.
+// StoreFolder returns the directory that holds a container runtime's preloaded images.
 func StoreFolder(runtime string) string { return path.Join(nodespec.StoreDir, runtime) }
 
-// FoldersOf are the folders that a node has for a container runtime, besides those that
-// every node has. One layer alone makes up each.
+// FoldersOf returns the node directories that are specific to a container runtime. Each comes from
+// a single layer.
 func (c *Catalog) FoldersOf(runtime string) []string {
 	folders := c.foldersWith(func(comp Component) bool { return slices.Contains(comp.Runtimes, runtime) })
 	return append(folders, StoreFolder(runtime))
 }
 
-// KubernetesFolders are those that a node has for Kubernetes' own programs.
+// KubernetesFolders returns the node directories that hold the Kubernetes binaries.
 func (c *Catalog) KubernetesFolders() []string {
 	return c.foldersWith(func(comp Component) bool { return comp.Target != "" && c.ofKubernetes(comp) })
 }
 
-// ofKubernetes reports whether a component has Kubernetes' own version.
+// ofKubernetes reports whether a component is versioned with Kubernetes.
 func (c *Catalog) ofKubernetes(comp Component) bool {
 	g := c.Graph(comp.Graph)
 	return g != nil && g.Staging

@@ -11,20 +11,20 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal"
-	"github.com/kluster-project/kluster/internal/encode"
+	"github.com/kluster-project/kluster/internal/base/encode"
 )
 
-// ownFiles is the source of programs of kluster's own that need modules which
-// kluster itself does not have. The go tool is kept from the folder by its name.
+// ownFiles holds the source of kluster's in-node binaries, which need modules that kluster itself
+// does not depend on. The leading underscore hides the directory from the go tool.
 //
 //go:embed all:_own
 var ownFiles embed.FS
 
-// nodeProgram is the program inside nodes. Its packages are kluster's own.
+// nodeProgram is the in-node agent. It is built from kluster's internal packages.
 const nodeProgram = "kluster-node"
 
-// OwnSource is the source of such a program, without its tests, by path in the module
-// that it is built in.
+// OwnSource returns the non-test source files of one of kluster's in-node binaries, keyed by their
+// path in the module that builds it.
 func OwnSource(name string) (map[string][]byte, error) {
 	source, err := ownFolder(name, func(file string) bool { return !strings.HasSuffix(file, testSuffix) })
 	if err == nil && name == nodeProgram {
@@ -33,7 +33,7 @@ func OwnSource(name string) (map[string][]byte, error) {
 	return source, err
 }
 
-// OwnTests are its tests.
+// OwnTests is like OwnSource, but returns the test files.
 func OwnTests(name string) (map[string][]byte, error) {
 	return ownFolder(name, func(file string) bool { return strings.HasSuffix(file, testSuffix) })
 }
@@ -42,7 +42,7 @@ func ownFolder(name string, wanted func(file string) bool) (map[string][]byte, e
 	dir := path.Join("_own", name)
 	entries, err := ownFiles.ReadDir(dir)
 	if err != nil {
-		return nil, fmt.Errorf("no program %q of kluster's own: %w", name, err)
+		return nil, fmt.Errorf("reading the source of kluster binary %q: %w", name, err)
 	}
 	files := map[string][]byte{}
 	for _, e := range entries {
@@ -58,7 +58,7 @@ func ownFolder(name string, wanted func(file string) bool) (map[string][]byte, e
 
 const testSuffix = "_test.go"
 
-// addOwn makes programs of kluster's own packages of the graph's main module.
+// addOwn adds the named kluster binaries as packages of the graph's main module.
 func (g *GraphInput) addOwn(names []string) error {
 	for _, name := range names {
 		source, err := OwnSource(name)
@@ -75,13 +75,13 @@ func (g *GraphInput) addOwn(names []string) error {
 	return nil
 }
 
-// WriteModule makes a folder the graph's main module: its go.mod and go.sum, and programs
-// of kluster's own.
+// WriteModule writes the graph's main module to dir: go.mod, go.sum and the source of kluster's own
+// binaries.
 func (g *GraphInput) WriteModule(dir string) error {
 	return errors.Join(WriteFiles(dir, map[string][]byte{"go.mod": g.ModFile, "go.sum": g.SumFile}), WriteFiles(dir, g.ownFile))
 }
 
-// WriteFiles writes files below a folder, by path.
+// WriteFiles writes files, keyed by relative path, under dir.
 func WriteFiles(dir string, files map[string][]byte) error {
 	for name, data := range files {
 		file := filepath.Join(dir, name)

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kluster-project/kluster/internal/quickgo"
+	"github.com/kluster-project/kluster/internal/base/quickgo"
 )
 
-// TestOwnPrograms runs the tests of programs of kluster's own: each in the module graph
-// that the program is built with, since kluster has no such modules. Go fetches these
-// when they are not there, as a build does.
+// TestOwnPrograms runs the tests of kluster's in-node binaries, each in the module graph
+// that builds it, because kluster itself does not depend on those modules. Go downloads
+// missing modules, as in a build.
 func TestOwnPrograms(t *testing.T) {
 	c, err := LoadCatalog()
 	if err != nil {

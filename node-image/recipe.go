@@ -9,19 +9,18 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/encode"
-	"github.com/kluster-project/kluster/internal/nodespec"
-	"github.com/kluster-project/kluster/internal/quickgo"
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/quickgo"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// Spec is the node image that is wanted.
+// Spec describes the requested node image.
 type Spec struct {
 	Kubernetes string   // "v1.36.3"; "" for the default
 	Runtimes   []string // "containerd"
-	// Conformance: the container images of Kubernetes' conformance tests are
-	// preloaded too.
+	// Conformance also preloads the images that the Kubernetes conformance tests use.
 	Conformance bool
-	// Extra are layers of programs that node images have only when they are asked for.
+	// Extra lists optional layers to include; see Component.OnDemand.
 	Extra []string
 	// Source of the binaries and images: SourceModules (also for ""), SourceRelease or SourceAuto.
 	Source string
@@ -29,16 +28,16 @@ type Spec struct {
 	Unavailable []string
 	// Pins add to or replace the catalog's pins: sha256 in hex, by URL or image reference.
 	Pins map[string]string
-	// Overrides are locally built programs: component name to file.
+	// Overrides maps component names to locally built binaries that replace them.
 	Overrides map[string]string
-	// Checkout is a folder with Kubernetes' own source to build its programs
-	// from instead of the published modules; "" for none.
+	// Checkout is a Kubernetes source directory to build from instead of the published modules. It
+	// may be empty.
 	Checkout string
-	Arch     string // as Go names it; "" for this machine's
-	OS       string // as Go names it; "" for linux
+	Arch     string // GOARCH; "" for the host's
+	OS       string // GOOS; "" for linux
 }
 
-// Sources of programs.
+// Sources of binaries and images.
 const (
 	SourceModules = "modules"
 	SourceRelease = "release"
@@ -49,18 +48,17 @@ const (
 // Sources are the values of Spec.Source.
 var Sources = []string{SourceAuto, SourceRelease, SourceModules}
 
-// What the manifest calls the source of programs that are no release: the first is the
-// whole of it, the second its beginning.
+// Manifest source values for locally supplied binaries. SourceCheckout is a prefix, followed by the
+// commit.
 const (
 	SourceFile     = "file"
 	SourceCheckout = "checkout "
 )
 
-// format changes when the same inputs give another image.
+// format must be incremented whenever the same inputs produce a different image.
 const format = 4
 
-// Recipe is a node image with every input pinned. The exported fields are what
-// its digest is made of.
+// Recipe describes a node image with every input pinned. Its digest is computed from its JSON form.
 type Recipe struct {
 	Format     int
 	Kubernetes string
@@ -72,8 +70,8 @@ type Recipe struct {
 	Roots      []Root
 	Images     []ContainerImage
 	RootFS     string // digest of the embedded files
-	// AskKubeadm is set for a version that is not in the table: its kubeadm names the etcd,
-	// CoreDNS and pause images. See WithImages.
+	// AskKubeadm is set for a version that is not in the version table. The etcd, CoreDNS and pause
+	// images then come from that version's kubeadm. See WithImages.
 	AskKubeadm bool `json:",omitempty"`
 
 	// Base is the Debian image in which roots are installed. Like the versions of Debian's
@@ -83,16 +81,16 @@ type Recipe struct {
 	Unavailable []string `json:"-"`
 	pins        map[string]string
 
-	// Toolchain compiles it ("go1.26.8"). It is not among the fields above: a newer Go is
-	// no reason for another image.
+	// Toolchain is the Go version that compiles the recipe ("go1.26.8"). It is not part of the
+	// digest, so that upgrading Go does not force a new image.
 	Toolchain string `json:"-"`
 
 	Env    Env `json:"-"`
 	digest string
-	Steps  map[string]time.Duration `json:"-"` // that the fields do not tell of, with estimates
+	Steps  map[string]time.Duration `json:"-"` // estimates for steps other than graphs and roots
 }
 
-// GraphInput is what one run of "go build" depends on.
+// GraphInput holds the inputs of one "go build" run.
 type GraphInput struct {
 	Name, Version string
 	Modules       []string
@@ -101,30 +99,31 @@ type GraphInput struct {
 	Tags          []string
 	LDFlags       string
 	Packages      []string
-	Own           map[string]string `json:",omitempty"` // digests of programs of our own
-	// Schema makes a file that the module lacks; see KubernetesVersion.
+	Own           map[string]string `json:",omitempty"` // source digests of kluster's binaries
+	// Schema is the generator of the OpenAPI schema, if the module lacks one; see
+	// KubernetesVersion.
 	Schema string `json:",omitempty"`
 	// Checkout is the digest of a source tree built instead of the modules.
 	Checkout string
 
 	ModFile, SumFile []byte            `json:"-"`
-	ownFile          map[string][]byte // their files, by path
+	ownFile          map[string][]byte // source files of Own, by path
 	Tree             *checkout         `json:"-"`
 	Estimate         time.Duration     `json:"-"`
 	EarlierSums      []string          `json:"-"` // see Graph
 }
 
-// Kind says where a program comes from.
+// Kind identifies where a Program comes from.
 type Kind string
 
-// The kinds.
+// Values of Kind.
 const (
 	KindModule  Kind = "module"
 	KindC       Kind = "c"
 	KindRelease Kind = "release"
 	KindFile    Kind = "file"
 	KindDebian  Kind = "debian"
-	// KindText is a file of a module as it is, no program.
+	// KindText is a non-executable file copied unchanged from a module.
 	KindText Kind = "text"
 )
 
@@ -132,7 +131,7 @@ const (
 type Program struct {
 	Name, Version string
 	Kind          Kind
-	Source        string   // as the manifest says it
+	Source        string   // as recorded in the manifest
 	Differs       string   `json:",omitempty"` // how a KindModule differs from upstream's binary
 	Graph         string   // KindModule, KindC, KindText
 	Output        string   // KindModule: the file's name in go build's output
@@ -140,35 +139,35 @@ type Program struct {
 	Root          string   `json:",omitempty"` // KindDebian
 	URL, Member   string   // KindRelease
 	Image         bool     `json:",omitempty"` // Deprecated: always false
-	Digest        string   // KindFile, and KindRelease where it is pinned
-	Sums          *SumFile `json:",omitempty"` // KindRelease where Digest is not
+	Digest        string   // KindFile, and KindRelease if pinned
+	Sums          *SumFile `json:",omitempty"` // KindRelease without Digest
 	Target, Layer string
 	Shared        bool `json:",omitempty"` // see Component
 
 	Path string `json:"-"` // KindFile
-	Pkg  string `json:"-"` // KindModule: what it is compiled from
+	Pkg  string `json:"-"` // KindModule: the main package
 
 	runtimes []string // see Component
 }
 
-// Digest is the recipe's own, "sha256:...": equal recipes, equal images.
+// Digest returns the recipe's digest as "sha256:...". Equal digests mean equal images.
 func (r *Recipe) Digest() string { return r.digest }
 
-// Ref is the image's name, "kluster/node:v1.36.3-0123456789ab".
+// Ref returns the image reference, such as "kluster/node:v1.36.3-0123456789ab".
 func (r *Recipe) Ref() string {
 	hex := r.digest[len("sha256:"):]
 	return fmt.Sprintf("%s:%s-%s", nodespec.ImageRepository, imageTag(r.Kubernetes), hex[:12])
 }
 
-// Seal settles the digest.
+// Seal computes the digest from the recipe's current fields.
 func (r *Recipe) Seal() { r.digest = DigestOf(encode.JSON(r)) }
 
-// Program finds a program by name, nil if there is none.
+// Program returns the named Program, or nil.
 func (r *Recipe) Program(name string) *Program {
 	return named(r.Programs, name, func(p Program) string { return p.Name })
 }
 
-// LayersOf are those of RuntimeLayers that hold a program of a runtime.
+// LayersOf returns the RuntimeLayers that hold binaries needed by runtime.
 func (r *Recipe) LayersOf(runtime string) []string {
 	return slices.DeleteFunc(slices.Clone(RuntimeLayers), func(layer string) bool {
 		return !slices.ContainsFunc(r.Programs, func(p Program) bool {
@@ -177,13 +176,13 @@ func (r *Recipe) LayersOf(runtime string) []string {
 	})
 }
 
-// Graph finds a module graph by name, nil if there is none.
+// Graph returns the named module graph, or nil.
 func (r *Recipe) Graph(name string) *GraphInput {
 	return named(r.Graphs, name, func(g GraphInput) string { return g.Name })
 }
 
-// Resolve pins every input of the image that spec asks for, without network.
-// It returns *UnknownVersionError or *SpecError.
+// Resolve pins every input of the image that spec requests, without network access. It returns
+// *UnknownVersionError or *SpecError for an invalid spec.
 func Resolve(ctx context.Context, spec Spec, env Env) (*Recipe, error) {
 	c, err := LoadCatalog()
 	if err != nil {
@@ -197,18 +196,18 @@ type SumFile struct {
 	URL          string
 	Signature    string   // SignatureInside, the URL of a detached OpenPGP signature, or ""
 	Keys         string   // digest of the file with the signers' public keys
-	Fingerprints []string // of the signers' primary keys
+	Fingerprints []string // trusted primary keys
 
 	Armored []byte `json:"-"`
 }
 
-// SignatureInside is the Signature of a SumFile that holds its own.
+// SignatureInside is the Signature of a clearsigned SumFile.
 const SignatureInside = "clearsigned"
 
-// SumForm is a sha256 in hexadecimal digits.
+// SumForm matches a hex-encoded sha256.
 var SumForm = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
-// trust is what the manifest says of a file that was compared with s.
+// trust describes, for the manifest, how s verifies a file.
 func (s *SumFile) trust() string {
 	if s.Signature == "" {
 		return "upstream's checksum"
@@ -216,7 +215,7 @@ func (s *SumFile) trust() string {
 	return "sha256 signed by " + strings.Join(s.Fingerprints, " or ")
 }
 
-// BuildFlags are the flags of go that decide what is built.
+// BuildFlags returns the go build flags that affect the output.
 func (g *GraphInput) BuildFlags() []string {
 	flags := []string{"-trimpath", "-buildvcs=false", quickgo.NoDebugInfo, "-ldflags=" + g.LDFlags}
 	if g.Tree == nil {
@@ -228,7 +227,7 @@ func (g *GraphInput) BuildFlags() []string {
 	return flags
 }
 
-// FileKey pins a file of the graph's first module.
+// FileKey returns a cache key for a file in the graph's first module.
 func (g *GraphInput) FileKey(file string) (string, error) {
 	if g.Tree == nil {
 		return g.Version + " " + g.Sum, nil

@@ -15,22 +15,22 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/configs"
-	"github.com/kluster-project/kluster/internal/cri"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
-// SpecError is a field of a Spec that asks for what cannot be built.
+// SpecError reports an invalid or unsupported field of a Spec.
 type SpecError struct{ Field, Reason string }
 
-// FieldKubernetes is the Field of a Kubernetes version that cannot be compiled.
+// FieldKubernetes is the SpecError.Field for a Kubernetes version that cannot be compiled.
 const FieldKubernetes = "kubernetes version"
 
 func (e *SpecError) Error() string { return e.Field + ": " + e.Reason }
 
-// ExitCode is that of bad input.
+// ExitCode returns the exit status for invalid input.
 func (e *SpecError) ExitCode() int { return exitBadInput }
 
-// ResolveFrom is Resolve with another catalog.
+// ResolveFrom is like Resolve, but uses the given catalog.
 func ResolveFrom(ctx context.Context, c *Catalog, spec Spec, env Env) (*Recipe, error) {
 	x, err := c.Begin(ctx, spec, env)
 	if err != nil {
@@ -52,13 +52,13 @@ func ResolveFrom(ctx context.Context, c *Catalog, spec Spec, env Env) (*Recipe, 
 	return x.R, nil
 }
 
-// check fills in the defaults of a Spec, and returns *SpecError for what cannot be built.
+// check fills in the defaults of spec and returns *SpecError if it is invalid.
 func (c *Catalog) check(spec *Spec) error {
 	if spec.Arch == "" {
 		spec.Arch = runtime.GOARCH
 	}
 	if triplets[spec.Arch] == "" {
-		return &SpecError{"arch", fmt.Sprintf("%q is neither amd64 nor arm64", spec.Arch)}
+		return &SpecError{"arch", fmt.Sprintf("%q is not supported: must be amd64 or arm64", spec.Arch)}
 	}
 	if spec.Source == "" {
 		spec.Source = SourceModules
@@ -71,14 +71,14 @@ func (c *Catalog) check(spec *Spec) error {
 	}
 	for name := range spec.Overrides {
 		if c.Component(name) == nil {
-			return &SpecError{"component", fmt.Sprintf("%q is not known; known are: %s", name, strings.Join(c.names(), ", "))}
+			return &SpecError{"component", fmt.Sprintf("unknown name %q; valid names: %s", name, strings.Join(c.names(), ", "))}
 		}
 	}
 	return nil
 }
 
-// orderRuntimes checks that the version of Kubernetes knows the runtimes, and brings them into
-// the order of their table: the same ones make the same image.
+// orderRuntimes checks that the Kubernetes version supports the runtimes, and sorts them so that
+// the requested order does not affect the image.
 func (x *Resolver) orderRuntimes() error {
 	for _, name := range x.Spec.Runtimes {
 		runtime, err := cri.Get(name)
@@ -105,22 +105,22 @@ func (c *Catalog) names() []string {
 	return out
 }
 
-// Resolver fills a recipe.
+// Resolver builds a Recipe from a Catalog and a Spec.
 type Resolver struct {
 	C    *Catalog
 	K    KubernetesVersion
 	Spec Spec
 	R    *Recipe
-	tree *checkout // nil without
+	tree *checkout // nil unless Spec.Checkout is set
 
-	// components and containers are those of the catalog that are wanted, and
-	// compiled those that are built with them when their graph is.
+	// Components and Containers are the selected catalog entries. Compiled lists the components
+	// that are compiled when their graph is built.
 	Components, Compiled []Component
 	Containers           []ContainerImage
 }
 
-// Begin makes a recipe with nothing in it, in the embedded catalog's terms. It returns
-// *UnknownVersionError or *SpecError.
+// Begin returns a Resolver with an empty recipe for the embedded catalog. It returns
+// *UnknownVersionError or *SpecError for an invalid spec.
 func Begin(ctx context.Context, spec Spec, env Env) (*Resolver, error) {
 	c, err := LoadCatalog()
 	if err != nil {
@@ -129,7 +129,7 @@ func Begin(ctx context.Context, spec Spec, env Env) (*Resolver, error) {
 	return c.Begin(ctx, spec, env)
 }
 
-// Begin is the function Begin with another catalog.
+// Begin is like the Begin function, but uses catalog c.
 func (c *Catalog) Begin(ctx context.Context, spec Spec, env Env) (*Resolver, error) {
 	if err := c.check(&spec); err != nil {
 		return nil, err
@@ -149,7 +149,7 @@ func (c *Catalog) Begin(ctx context.Context, spec Spec, env Env) (*Resolver, err
 	return x, nil
 }
 
-// Pin pins the inputs of what was picked, and of the named roots.
+// Pin pins the inputs of the selected components and images, and of the named roots.
 func (x *Resolver) Pin(roots ...string) error {
 	if err := x.programs(); err != nil {
 		return err
@@ -162,8 +162,7 @@ func (x *Resolver) Pin(roots ...string) error {
 	return nil
 }
 
-// wanted picks the container images, and the components that the node or one of
-// these images has.
+// wanted selects the preloaded images, and the components that the node or those images need.
 func (x *Resolver) wanted() error {
 	x.PickPreloaded()
 	x.use(x.onNode)
@@ -173,7 +172,7 @@ func (x *Resolver) wanted() error {
 	return nil
 }
 
-// onNode reports whether a component lies in the node's own file system.
+// onNode reports whether a component is installed in the node's root file system.
 func (x *Resolver) onNode(comp Component) bool {
 	wanted := func(name string) bool { return slices.Contains(x.Spec.Runtimes, name) }
 	if comp.OnDemand && !slices.Contains(x.Spec.Extra, comp.Layer) {
@@ -182,8 +181,7 @@ func (x *Resolver) onNode(comp Component) bool {
 	return comp.Target != "" && (len(comp.Runtimes) == 0 || slices.ContainsFunc(comp.Runtimes, wanted))
 }
 
-// use picks the components that a wanted container image has, and those that also
-// says are wanted.
+// use selects the components of the selected images, plus those for which also returns true.
 func (x *Resolver) use(also func(Component) bool) {
 	used := map[string]bool{}
 	for _, img := range x.Containers {
@@ -199,8 +197,8 @@ func (x *Resolver) use(also func(Component) bool) {
 	x.Compiled = x.Components
 }
 
-// version finds the entry of the table: the one asked for or, for a checkout,
-// the one of its minor version.
+// version selects the version table row for the requested version, or else for the checkout's minor
+// version.
 func (x *Resolver) version(ctx context.Context) (err error) {
 	if x.Spec.Checkout != "" {
 		if x.tree, err = openCheckout(ctx, x.Spec.Checkout); err != nil {
@@ -226,7 +224,7 @@ func (x *Resolver) Expand(s, name, version string) string {
 	number := strings.TrimPrefix(version, "v")
 	parts := append(strings.SplitN(number, ".", 3), "", "")
 	if strings.Contains(number, "-") {
-		parts[1] += "+" // between two versions, in Kubernetes' own form
+		parts[1] += "+" // how Kubernetes marks a build between releases
 	}
 	out := strings.NewReplacer("{os}", cmp.Or(x.Spec.OS, "linux"), "{exe}", Exe(x.Spec.OS), "{channel}", channel(x.K.Version),
 		"{uname}", strings.TrimSuffix(triplets[x.Spec.Arch], "-linux-gnu"), "{version}", version, "{number}", number, "{major}", parts[0], "{minor}", parts[1],
@@ -237,14 +235,14 @@ func (x *Resolver) Expand(s, name, version string) string {
 	})
 }
 
-// triplets are Debian's names of architectures in paths, by Go's.
+// triplets maps GOARCH to Debian's multiarch triplet.
 var triplets = map[string]string{"amd64": "x86_64-linux-gnu", "arm64": "aarch64-linux-gnu"}
 
-// versionOf is a placeholder that names a graph or an entry of the table; it
-// stands for its version without the "v".
+// versionOf matches a placeholder that names a graph or version table entry. It expands to that
+// version without the "v".
 var versionOf = regexp.MustCompile(`\{[a-z-]+\}`)
 
-// programs finds out where each program comes from.
+// programs resolves the source of each selected component.
 func (x *Resolver) programs() error {
 	for _, comp := range x.Components {
 		p, err := x.program(comp)
@@ -297,7 +295,7 @@ func (x *Resolver) program(comp Component) (Program, error) {
 	return p, nil
 }
 
-// differs says how the source build of a graph differs from upstream's, or "" if it does not.
+// differs describes how the source build of a graph differs from upstream's, or returns "".
 func (x *Resolver) differs(g *Graph) string {
 	if !g.Staging || len(x.K.Staging) == 0 || x.fromTree(g) {
 		return g.Differs
@@ -309,12 +307,11 @@ func (x *Resolver) differs(g *Graph) string {
 	return "built with " + strings.Join(modules, ", ") + ", because the module proxy does not serve the matching versions"
 }
 
-// versionOf is the version of a component in the table.
 func (x *Resolver) versionOf(comp Component) string {
 	return x.C.VersionOf(cmp.Or(comp.Version, comp.Graph), x.K)
 }
 
-// sourceOf is what the manifest says of a program of a module.
+// sourceOf returns the manifest's source field for a component built from module.
 func (x *Resolver) sourceOf(g *Graph, module string) string {
 	if x.fromTree(g) {
 		return x.tree.Source()
@@ -322,7 +319,7 @@ func (x *Resolver) sourceOf(g *Graph, module string) string {
 	return fmt.Sprintf("module %s@%s", module, g.ModuleVersion(x.C.VersionOf(g.Name, x.K)))
 }
 
-// execName is the name that "go build" gives a package's program.
+// execName returns the name that "go build" gives a package's executable.
 func execName(pkg string) string {
 	name := path.Base(pkg)
 	if len(name) > 1 && name[0] == 'v' && strings.Trim(name[1:], "0123456789") == "" {
@@ -341,9 +338,8 @@ func moduleOf(g *Graph, pkg string) string {
 	return best
 }
 
-// graphs pins the module graphs that some program needs. A graph is built as a
-// whole even when one of its programs is replaced, so that its cached output
-// stays good.
+// graphs pins the module graphs that the recipe needs. A graph is built in full even if one of its
+// binaries is overridden, so that its cached output can be reused.
 func (x *Resolver) graphs() error {
 	needed := map[string]bool{}
 	for _, p := range x.R.Programs {
@@ -370,7 +366,7 @@ func (x *Resolver) graphs() error {
 // Graph pins the inputs of a module graph.
 func (x *Resolver) Graph(g Graph) (GraphInput, error) {
 	if x.K.Like != "" && g.Staging && x.tree == nil {
-		return GraphInput{}, &SpecError{FieldKubernetes, fmt.Sprintf("%s can be downloaded but not compiled; the nearest version in the table is %s", x.K.Version, x.K.Like)}
+		return GraphInput{}, &SpecError{FieldKubernetes, fmt.Sprintf("%s can be downloaded but not compiled; the nearest version that can be compiled is %s", x.K.Version, x.K.Like)}
 	}
 	if slices.Contains(x.K.Without, g.Name) && !x.fromTree(&g) {
 		return GraphInput{}, &SpecError{FieldKubernetes, fmt.Sprintf("%s cannot be built for %s", g.Name, x.K.Version)}
@@ -401,7 +397,7 @@ func (x *Resolver) Graph(g Graph) (GraphInput, error) {
 		in.SumFile, err = fs.ReadFile(configs.Modules, dir+"sum")
 	}
 	if err != nil {
-		return in, fmt.Errorf("module graph %s %s: %w; make it with: go run ./node-image/modgen", g.Name, version, err)
+		return in, fmt.Errorf("module graph %s %s: %w; generate it with 'go run ./node-image/modgen'", g.Name, version, err)
 	}
 	in.Mod, in.Sum = DigestOf(in.ModFile), DigestOf(in.SumFile)
 	return in, nil
@@ -409,8 +405,8 @@ func (x *Resolver) Graph(g Graph) (GraphInput, error) {
 
 func modulesDir(graph, version string) string { return path.Join("modules", graph+"-"+version) }
 
-// ownOf are the programs of kluster's own that are compiled with a graph: those that
-// some component is, unless upstream's release stands for it.
+// ownOf returns the kluster main packages to compile with a graph: those used by a component that
+// is not downloaded from upstream.
 func (x *Resolver) ownOf(g Graph) []string {
 	return slices.DeleteFunc(slices.Clone(g.Own), func(own string) bool {
 		return !slices.ContainsFunc(x.Compiled, func(c Component) bool {
@@ -442,8 +438,8 @@ func (x *Resolver) ldflags(g Graph, version string) string {
 	return strings.Join(flags, " ")
 }
 
-// roots picks the named ones, and those of programs that are Debian's or need a C
-// compiler, and of the wanted container images.
+// roots selects the named roots, the roots that components or images take files from, and the
+// builder root if a C compiler is needed.
 func (x *Resolver) roots(names []string) {
 	used := map[string]bool{BuilderRoot: slices.ContainsFunc(x.R.Graphs, func(g GraphInput) bool { return g.CGO && len(g.Packages) > 0 })}
 	for _, name := range names {
@@ -466,7 +462,7 @@ func (x *Resolver) roots(names []string) {
 	}
 }
 
-// StoreStep names the step that makes a runtime's store.
+// StoreStep returns the name of the step that builds a runtime's image store.
 func StoreStep(runtime string) string { return "store-" + runtime }
 
 const storeEstimate = 30 * time.Second

@@ -13,7 +13,7 @@ const ciRegistry = "gcr.io/k8s-staging-ci-images"
 // imageTag returns a version as an image tag, as kubeadm does.
 func imageTag(version string) string { return strings.ReplaceAll(version, "+", "_") }
 
-// PickPreloaded picks the container images that the node image has.
+// PickPreloaded selects the container images to preload into the node image.
 func (x *Resolver) PickPreloaded() {
 	for _, img := range x.C.Images {
 		if img.OnDemand {
@@ -26,15 +26,15 @@ func (x *Resolver) PickPreloaded() {
 	}
 }
 
-// Pick adds images of the catalog to the recipe.
+// Pick adds catalog images to the recipe.
 func (x *Resolver) Pick(images ...ContainerImage) {
 	for _, img := range images {
 		x.Containers = append(x.Containers, x.sourced(img))
 	}
 }
 
-// PickImages picks the images that refs name, among those that the filter accepts, and the
-// images that they are built on. kind names such images in errors.
+// PickImages selects the images named by refs, and their base images. Each ref must match an image
+// for which among returns true. kind describes those images in errors.
 func (x *Resolver) PickImages(refs []string, kind string, among func(ContainerImage) bool) error {
 	wanted := map[string]bool{}
 	var known []string
@@ -52,7 +52,7 @@ func (x *Resolver) PickImages(refs []string, kind string, among func(ContainerIm
 	slices.Reverse(x.Containers)
 	for _, ref := range refs {
 		if !slices.Contains(known, ref) {
-			return &SpecError{"image", fmt.Sprintf("%q is none of the %s: %s", ref, kind, strings.Join(known, ", "))}
+			return &SpecError{"image", fmt.Sprintf("%q is not one of the %s: %s", ref, kind, strings.Join(known, ", "))}
 		}
 	}
 	return nil
@@ -77,7 +77,7 @@ func (x *Resolver) isLocal(f ImageFile) bool {
 	return comp != nil && (x.Spec.Overrides[comp.Name] != "" || x.fromTree(x.C.Graph(comp.Graph)))
 }
 
-// pulled returns img as pulled from upstream.
+// pulled returns an entry that pulls img from upstream instead of building it.
 func (r *Recipe) pulled(img ContainerImage, upstream string) ContainerImage {
 	out := ContainerImage{Ref: img.Ref, Upstream: upstream, Pinned: img.Pinned, Mounted: img.Mounted}
 	if sum := r.pins[upstream]; sum != "" {
@@ -131,7 +131,7 @@ func (x *Resolver) images() {
 	}
 }
 
-// ContainersOnly pins the inputs of the picked images, without those of a node.
+// ContainersOnly returns a recipe for just the selected container images, without a node image.
 func (x *Resolver) ContainersOnly() (*Recipe, error) {
 	x.use(func(Component) bool { return false })
 	if !x.downloads() {

@@ -50,7 +50,7 @@ func (x *Resolver) pin(comp Component) string {
 	return sum
 }
 
-// release makes p a download, verified by its pin or else by upstream's checksum file.
+// release configures p as a download, verified by its pin or else by upstream's checksum file.
 func (x *Resolver) release(p *Program, comp Component) error {
 	rel := x.C.Release(comp.Release)
 	p.Kind, p.Version = KindRelease, x.releaseVersion(comp)
@@ -75,13 +75,13 @@ func (x *Resolver) release(p *Program, comp Component) error {
 	return nil
 }
 
-// Unpinned refuses a release that cannot be verified.
+// Unpinned returns the error for a release that cannot be verified.
 func Unpinned(prog *Program) error {
 	return &SpecError{"source", fmt.Sprintf("cannot verify the release of %s %s: it has neither a pinned sha256 nor a checksum file; compile it (--source modules) or supply your own (--component %s=PATH)",
 		prog.Name, prog.Version, prog.Name)}
 }
 
-// channel is the directory of dl.k8s.io that holds a version. Only CI builds have build metadata.
+// channel returns the dl.k8s.io directory for a version. Only CI builds have build metadata.
 func channel(version string) string {
 	if strings.Contains(version, "+") {
 		return ciChannel

@@ -7,19 +7,18 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/cri"
-	"github.com/kluster-project/kluster/internal/encode"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
-// rootFiles are the files kluster adds to a node. Those below bin folders are
-// programs.
+// rootFiles holds the files that kluster adds to a node. Files in bin directories are made
+// executable.
 //
 //go:embed all:rootfs
 var rootFiles embed.FS
 
-// masked are units of the base system that do nothing useful in a container,
-// or harm the host.
+// masked lists the systemd units that are useless in a container or harmful to the host.
 var masked = []string{
 	"apt-daily.service", "apt-daily.timer", "apt-daily-upgrade.service", "apt-daily-upgrade.timer", "console-getty.service",
 	"conntrackd.service", "dev-hugepages.mount", "dev-mqueue.mount", "dpkg-db-backup.timer", "dpkg-db-backup.service",
@@ -37,17 +36,17 @@ var masked = []string{
 	"systemd-oomd.service", "systemd-vconsole-setup.service", "systemd-boot-system-token.service", "wpa_supplicant.service",
 }
 
-// maskedGenerators make units of the host's disks, consoles and kernel command line, at each start
-// and reload of systemd.
+// maskedGenerators lists the systemd generators that would create units from the host's disks,
+// consoles and kernel command line on every start and reload.
 var maskedGenerators = []string{
 	"cryptsetup", "debug", "getty", "gpt-auto", "hibernate-resume", "integritysetup", "run", "system-update", "veritysetup",
 }
 
-// enabled are kluster's units that start with a node. Those of its container runtime
-// are enabled when it boots.
+// enabled lists the units that start with every node. The container runtime's units are enabled at
+// boot.
 var enabled = []string{"keepalived.service", "kubelet.service", "kluster-api-proxy.service", "kluster-booted.service", "kluster-bootstrap.service", "kluster-network.service"}
 
-// rootLinks are further links of a node.
+// rootLinks maps additional symlinks in a node to their targets.
 var rootLinks = map[string]string{
 	"opt/cni/bin/kluster-ipam":               nodespec.NodeBinary,
 	"usr/local/sbin/kluster-oci-crun":        "kluster-oci",
@@ -57,22 +56,22 @@ var rootLinks = map[string]string{
 	"etc/systemd/system/rescue.target":       "/dev/null",
 	"etc/systemd/system/emergency.target":    "/dev/null",
 
-	// Where kind's nodes have them, and scripts edit them.
+	// kind's nodes have these paths, and existing scripts edit them.
 	"etc/systemd/system/containerd.service":                "/usr/lib/systemd/system/containerd.service",
 	"etc/systemd/system/kubelet.service":                   "/usr/lib/systemd/system/kubelet.service",
 	"etc/systemd/system/kubelet.service.d/10-kubeadm.conf": "/usr/lib/systemd/system/kubelet.service.d/10-kubeadm.conf",
 }
 
-// RootEntry is a file or link of the rootfs layer.
+// RootEntry is a file or symlink in the rootfs layer.
 type RootEntry struct {
 	Name, Text, Link string
 	Mode             int64
 }
 
-// RootEntries lists what the rootfs layer holds, sorted.
+// RootEntries returns the entries of the rootfs layer, sorted by name.
 func RootEntries() []RootEntry {
 	var out []RootEntry
-	// What is embedded can always be read.
+	// Reading embedded files cannot fail.
 	_ = fs.WalkDir(rootFiles, "rootfs", func(name string, d fs.DirEntry, _ error) error {
 		if d.IsDir() {
 			return nil
@@ -101,13 +100,13 @@ func RootEntries() []RootEntry {
 	return out
 }
 
-// rootDirs are empty folders of a node, besides those of container runtimes.
+// rootDirs lists the empty directories of a node, other than those of container runtimes.
 var rootDirs = []string{
 	"etc/cni/net.d", "etc/kluster", "etc/kubernetes/manifests", "var/lib/kubelet", "var/lib/etcd",
 	"var/log/apt", "var/log/containers", "var/log/pods", "var/local-path-provisioner", "usr/libexec/kubernetes/kubelet-plugins/volume/exec",
 }
 
-// AllDirs are all empty folders of a node, whatever container runtimes it has.
+// AllDirs returns the empty directories of a node, including those of every container runtime.
 func AllDirs() []string { return slices.Concat(rootDirs, cri.Volumes(cri.Names()...)) }
 
 func rootfsDigest() string {

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/mod/semver"
 
 	"github.com/kluster-project/kluster/configs"
-	"github.com/kluster-project/kluster/internal/cri"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
 var versionForm = regexp.MustCompile(`^v\d+\.\d+\.\d+$`)
@@ -245,8 +245,8 @@ func (c *Catalog) checkComponent(p *problems, x Component) {
 	}
 }
 
-// checkCRI checks that the validation of container runtimes can be made, and its
-// images be had of its registries. A table without it is fine.
+// checkCRI checks that critest can be built and that its images belong to its
+// registries. A table without it is fine.
 func (c *Catalog) checkCRI(p *problems) {
 	if c.CRI.Graph == "" {
 		return
@@ -266,8 +266,7 @@ func (c *Catalog) checkCRI(p *problems) {
 	}
 }
 
-// checkImage checks that what an image is made of is there; all are those that it may
-// be made from.
+// checkImage checks that an image's inputs exist. all lists its possible base images.
 func (c *Catalog) checkImage(p *problems, img ContainerImage, all []ContainerImage) {
 	if img.Root != "" && c.root(img.Root) == nil {
 		p.add("image %s: no root %q", img.Ref, img.Root)

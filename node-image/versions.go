@@ -6,47 +6,45 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/kubeversion"
+	"github.com/kluster-project/kluster/internal/kube/kubeversion"
 )
 
-// KubernetesVersion is a version an image can be built for, with the versions
-// of what belongs to it (etcd, CoreDNS, pause ...) by name.
+// KubernetesVersion is a row of the version table: a Kubernetes version and the matching versions
+// of etcd, CoreDNS, pause and other components, by name.
 type KubernetesVersion struct {
 	Version  string            `yaml:"version"`
 	Versions map[string]string `yaml:"versions"`
-	// Without names graphs that cannot be built for it.
+	// Without lists the graphs that cannot be built for this version.
 	Without []string `yaml:"without"`
-	// Staging are modules of Kubernetes' own tree that the module proxy has in another patch
-	// release only.
+	// Staging maps staging modules that the module proxy does not serve at this version to the
+	// patch release to use instead.
 	Staging map[string]string `yaml:"staging"`
-	// Schema is the generator in its own graph that creates the schema of its API, where its module
-	// lacks that.
+	// Schema is the package that generates the OpenAPI schema, for versions whose module lacks it.
 	Schema string `yaml:"schema"`
-	// Conformance: the images that its conformance tests ask for are in the
-	// table.
+	// Conformance is set if the catalog has all images that this version's conformance tests use.
 	Conformance bool `yaml:"conformance"`
-	// Tested lists what has been run on clusters of this version.
+	// Tested lists the test suites that have been run against this version.
 	Tested []string `yaml:"tested"`
 	// Like is set for a version that is not in the table. It names the row that the other
 	// fields were copied from. Such a version can be downloaded but not compiled.
 	Like string `yaml:"-"`
 }
 
-// UnknownVersionError is a Kubernetes version that is malformed or too old.
+// UnknownVersionError reports a Kubernetes version that is malformed or too old.
 type UnknownVersionError struct {
 	Version string
 	Known   []string
 }
 
 func (e *UnknownVersionError) Error() string {
-	return fmt.Sprintf("Kubernetes version %q is not known: use a full version from %s.0 on, such as %s",
+	return fmt.Sprintf("unsupported Kubernetes version %q: use a full version, %s.0 or later, such as %s",
 		e.Version, kubeversion.Oldest, strings.Join(e.Known[:min(2, len(e.Known))], ", "))
 }
 
-// ExitCode is that of bad input.
+// ExitCode returns the exit status for invalid input.
 func (e *UnknownVersionError) ExitCode() int { return exitBadInput }
 
-// Versions lists the Kubernetes versions with an entry, the default first.
+// Versions returns the Kubernetes versions in the version table, the default first.
 func (c *Catalog) Versions() []string {
 	var out []string
 	for _, k := range c.Kubernetes {
@@ -74,7 +72,8 @@ func (c *Catalog) Find(version string) (KubernetesVersion, error) {
 	return k, nil
 }
 
-// nearest returns the row with the closest minor version, then the closest patch, then the newer.
+// nearest returns the row with the closest minor version, then the closest patch version. Ties go
+// to the newer row.
 func (c *Catalog) nearest(version string) KubernetesVersion {
 	minor, patch, _ := kubeversion.Parse(version)
 	gap := func(a, b int) int { return max(a-b, b-a) }

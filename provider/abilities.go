@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// Abilities are what not every provider can do. One that is missing is Unable, so a call
-// fails with the reason; Lacks tells beforehand.
+// Abilities holds a provider's optional features. Unless noted otherwise, an unsupported feature is
+// set to an Unable, whose methods fail with the reason. Use Lacks to check for support before
+// calling.
 type Abilities struct {
 	Images    ImageStore
 	Stopper   Stopper
@@ -14,72 +15,75 @@ type Abilities struct {
 	Meter     Meter
 	Connector Connector
 	Volumes   Volumes
-	// Builder runs the throw-away machines of image builds; nil where Images is missing.
+	// Builder runs the temporary nodes that image builds use. It is nil if Images is unsupported.
 	Builder Provider
-	// HostCluster is nil for an engine.
+	// HostCluster is nil unless the nodes are pods in a Kubernetes cluster.
 	HostCluster HostCluster
-	// Credentials are what the user of this machine has for a registry ("docker.io",
-	// "registry.example:5000"); empty when there are none.
+	// Credentials returns the local user's credentials for a registry such as "docker.io" or
+	// "registry.example:5000". It returns the zero value if there are none.
 	Credentials func(ctx context.Context, registry string) (Credentials, error)
 }
 
-// Stopper takes nodes down, and keeps their files.
+// Stopper stops nodes without deleting their files.
 type Stopper interface {
-	// StopNode asks a node to stop and kills it after grace. It stays down until
-	// StartNode, whatever becomes of the engine. Stopping one that does not run is not
-	// an error: that it stays down holds from then on.
+	// StopNode asks a node to shut down and kills it after grace. The node stays stopped until
+	// StartNode, even if the engine restarts. Stopping a node that is not running succeeds and
+	// gives the same guarantee.
 	StopNode(ctx context.Context, id string, grace time.Duration) error
-	// KillNode sends a signal ("KILL", "TERM", ...) to a node's first process. KILL
-	// also ends one that is paused; ErrNotRunning if it does not run. A node that is
-	// killed is down until StartNode, or until the engine comes back (NodeSpec.Restart).
+	// KillNode sends a signal ("KILL", "TERM", ...) to a node's init process. KILL also works on a
+	// paused node. A killed node stays stopped until StartNode or, with NodeSpec.Restart, until the
+	// engine restarts. KillNode returns ErrNotRunning if the node is not running.
 	KillNode(ctx context.Context, id, signal string) error
 }
 
-// Pauser freezes nodes.
+// Pauser pauses and unpauses nodes.
 type Pauser interface {
-	// PauseNode freezes all processes of a node: they keep what they have, and their
-	// connections, and do nothing. Pausing a paused node is not an error;
-	// ErrNotRunning if it does not run.
+	// PauseNode freezes all processes in a node. They keep their memory and connections. Pausing a
+	// paused node is not an error. It returns ErrNotRunning if the node is stopped or was never
+	// started.
 	PauseNode(ctx context.Context, id string) error
-	// UnpauseNode lets a paused node go on. One that is not paused is left as it is.
+	// UnpauseNode resumes a paused node. It does nothing if the node is not paused.
 	UnpauseNode(ctx context.Context, id string) error
 }
 
-// Meter measures nodes.
+// Meter reports the resource usage of nodes.
 type Meter interface {
-	// Use tells what a node uses now; one that does not run uses nothing, the zero
-	// Use. ErrNotFound if there is no such node.
+	// Use returns a node's current resource usage, or the zero Use if the node is not running. It
+	// returns ErrNotFound if the node does not exist.
 	Use(ctx context.Context, id string) (Use, error)
 }
 
-// Connector lets clusters share machines, such as registries.
+// Connector attaches nodes to additional networks, so that clusters can share containers such as
+// registries.
 type Connector interface {
-	// Connect puts a node, running or not, on a further network, where it is also
-	// found by names; ErrNotFound if there is no such node or network. It stays on
-	// it over restarts. Being on it already is not an error; being on one that had its
-	// name and has gone is not being on it.
+	// Connect attaches a running or stopped node to a network, with names as its DNS aliases. The
+	// attachment survives restarts. Connecting twice is not an error, and a stale attachment to a
+	// deleted network of the same name is replaced. It returns ErrNotFound if the node or the
+	// network does not exist.
 	Connect(ctx context.Context, id, network string, names []string) error
-	// Disconnect takes a node off a network, which need not exist any more: a node
-	// does not start while it is on one that has gone. Not being on it is not an
-	// error.
+	// Disconnect detaches a node from a network. It also works if the network was deleted, because
+	// a node cannot start while it is attached to a deleted network. It is not an error if the node
+	// is not attached.
 	Disconnect(ctx context.Context, id, network string) error
 }
 
-// Volumes looks after those that nodes share and that outlive them; see NodeSpec.Shared.
+// Volumes manages the named volumes that nodes share and that outlive those nodes. See
+// NodeSpec.Shared.
 type Volumes interface {
-	// Volumes lists those whose labels match sel.
+	// Volumes lists the volumes whose labels match sel.
 	Volumes(ctx context.Context, sel Selector) ([]Volume, error)
-	// RemoveUnused removes a volume unless a node has it. Neither that nor a missing one is an error.
+	// RemoveUnused removes a volume unless a node uses it. It returns nil if the volume is in use
+	// or does not exist.
 	RemoveUnused(ctx context.Context, name string) error
 }
 
-// Volume is one with a name.
+// Volume is a named volume.
 type Volume struct {
 	Name   string            `json:"name"`
 	Labels map[string]string `json:"labels"`
 }
 
-// SharedVolume is a Volume inside a node.
+// SharedVolume is a Volume mounted in a node.
 type SharedVolume struct {
 	Volume
 	Path     string

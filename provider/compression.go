@@ -7,20 +7,20 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/kluster-project/kluster/internal/limit"
+	"github.com/kluster-project/kluster/internal/base/limit"
 )
 
-// Compression is how a layer is packed.
+// Compression is the compression format of an image layer.
 type Compression string
 
-// The ways that engines pack layers.
+// The layer compression formats that container engines use.
 const (
 	Plain Compression = ""
 	Gzip  Compression = "gzip"
 	Zstd  Compression = "zstd"
 )
 
-// Unpack gives what was packed.
+// Unpack returns a reader that decompresses r.
 func (c Compression) Unpack(r io.Reader) (io.ReadCloser, error) {
 	switch c {
 	case Plain:
@@ -34,5 +34,5 @@ func (c Compression) Unpack(r io.Reader) (io.ReadCloser, error) {
 		}
 		return z.IOReadCloser(), nil
 	}
-	return nil, fmt.Errorf("it is packed with %s, which is not known", c)
+	return nil, fmt.Errorf("unsupported compression %s", c)
 }

@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// Error gives the command, its exit code and the tail of its output.
+// Error returns the command, its exit status and the tail of its output.
 func (e *ExecError) Error() string {
-	msg := fmt.Sprintf("%s: command %q ended with code %d", e.Node, strings.Join(e.Args, " "), e.Code)
+	msg := fmt.Sprintf("%s: command %q exited with status %d", e.Node, strings.Join(e.Args, " "), e.Code)
 	if e.Output != "" {
 		msg += ":\n" + strings.TrimRight(e.Output, "\n")
 	}

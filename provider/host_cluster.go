@@ -6,32 +6,36 @@ import (
 	"net/netip"
 )
 
-// Variable names the provider in the environment.
+// Variable is the environment variable that selects the provider.
 const Variable = "KLUSTER_PROVIDER"
 
-// HostCluster is what a provider has whose nodes are scheduled onto machines that many people
-// share. It balances the API itself (Node.Service), and has no ports or folders of this machine
-// to give.
+// HostCluster is a shared Kubernetes cluster in which a provider runs nodes as pods. It
+// load-balances the API servers itself (see Node.Service). Its nodes cannot publish ports on the
+// local machine or mount local directories.
 type HostCluster interface {
-	// Name tells it from others: its context in the user's kubeconfig.
+	// Name returns the host cluster's context name in the user's kubeconfig.
 	Name() string
-	// Env makes another process of kluster reach it, from any folder.
+	// Env returns the environment variables that another kluster process needs to reach this host
+	// cluster from any working directory.
 	Env() []string
-	// Ranges are the addresses of its machines, pods and Services. Nodes must reach them, so no
-	// subnet of a cluster may overlap them.
+	// Ranges returns the address ranges of the host cluster's nodes, pods and Services. kluster's
+	// nodes must reach those addresses, so a cluster's subnets must not overlap them.
 	Ranges(ctx context.Context) ([]netip.Prefix, error)
-	// Registry is where its machines pull images from; the zero value if none is known.
+	// Registry returns the registry that the host cluster's nodes pull images from, or the zero
+	// value if none is known.
 	Registry(ctx context.Context) (Registry, error)
-	// Forward leads connections to the API behind a load balancer, until that is removed or ctx
-	// ends. It closes the listener.
+	// Forward forwards the listener's connections to the API servers behind a load balancer. It
+	// runs until the load balancer is removed or ctx is done, and then closes the listener.
 	Forward(ctx context.Context, balancerID string, from net.Listener) error
-	// ShareKubeconfig leaves a kubeconfig beside a load balancer, for jobs in the host cluster.
+	// ShareKubeconfig stores a kubeconfig in a load balancer's namespace, for use by jobs in the
+	// host cluster.
 	ShareKubeconfig(ctx context.Context, balancerID string, conf []byte) error
-	// Examine checks whether it is fit for clusters, and changes nothing.
+	// Examine checks whether the host cluster meets kluster's requirements. It changes nothing.
 	Examine(ctx context.Context) []Finding
 }
 
-// Finding is the result of a check. One with Advice is a warning, unless it is Fatal.
+// Finding is the result of a check. The check failed if Fatal is set. Otherwise a non-empty Advice
+// marks a warning.
 type Finding struct {
 	Name, Found, Advice string
 	Fatal               bool

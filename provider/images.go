@@ -7,71 +7,74 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
-	"github.com/kluster-project/kluster/internal/pieces"
+	"github.com/kluster-project/kluster/internal/load/splice"
 )
 
-// ImageStore holds images on this machine, or on the one of its engine.
+// ImageStore stores images on the machine that runs the container engine.
 type ImageStore interface {
 	// Images lists the images whose labels match sel.
 	Images(ctx context.Context, sel Selector) ([]Image, error)
-	// Image describes one image by reference; ErrNotFound if it is not held.
+	// Image looks up an image by reference. It returns ErrNotFound if the image is not in the
+	// store.
 	Image(ctx context.Context, ref string) (Image, error)
-	// LoadImage brings img into the engine under ref, sending only what the
-	// engine lacks where it can. The tag appears only when all is there; ErrNoSpace
-	// says what was needed.
-	// progress may be nil; it is told bytes sent and bytes in all.
+	// LoadImage loads img into the store and tags it as ref. Where possible it sends only the
+	// missing layers. The tag appears only after the whole image is loaded. If the disk is full,
+	// the error wraps ErrNoSpace and reports the space required.
+	//
+	// If progress is not nil, it is called with the bytes sent so far and the total.
 	LoadImage(ctx context.Context, ref string, img v1.Image, progress func(done, total int64)) error
-	// ReadImage gives put those layers of an image that are wanted, by diff ID
-	// ("sha256:..."), each once and in any order; then all is returned that makes
-	// it an image. ErrNotFound if it is not held.
+	// ReadImage calls put once for each layer whose diff ID ("sha256:...") is in wanted, in no
+	// particular order, and then returns the image's metadata. It returns ErrNotFound if the image
+	// is not in the store.
 	ReadImage(ctx context.Context, ref string, wanted map[string]bool, put func(ImageLayer, io.Reader) error) (ImageContent, error)
-	// OpenImage opens an image whose layers lie in files of this machine, to be read by
-	// several at once. It checks that the files of those that are wanted are there, but not
-	// that they are what their digests say. errors.ErrUnsupported says that only ReadImage
-	// can read them.
+	// OpenImage opens an image whose layers are stored in local files, for concurrent reading. It
+	// checks that the files of the wanted layers exist, but does not verify their digests. It
+	// returns errors.ErrUnsupported if the files are not accessible; use ReadImage in that case.
 	OpenImage(ctx context.Context, ref string, wanted map[string]bool) (ImageFiles, error)
-	// TagImage gives an image one more name; ErrNotFound if it is not held.
+	// TagImage adds the tag name to the image ref. It returns ErrNotFound if the image is not in
+	// the store.
 	TagImage(ctx context.Context, ref, name string) error
-	// RemoveImage removes ref; no error if it is not held.
+	// RemoveImage removes ref. It is not an error if the image is not in the store.
 	RemoveImage(ctx context.Context, ref string) error
 }
 
-// Image is an image the engine holds.
+// Image describes a container image.
 type Image struct {
 	ID string
-	// Config is the digest of its configuration, by which everybody else knows it; "" where
-	// the engine has another ID for it, and only who reads it learns that one.
+	// Config is the digest of the image config, which identifies the image across engines. It is
+	// empty if the engine uses a different ID; ReadImage then provides the config.
 	Config  string
 	Refs    []string
 	Labels  map[string]string
 	Size    int64 // bytes
 	Created time.Time
-	// DiffIDs ("sha256:...") are its layers from the lowest up, and OS and Arch, as
-	// Go names them, its platform. Images does not tell them.
+	// DiffIDs ("sha256:...") lists the layers, base layer first. OS and Arch are the platform, as
+	// GOOS and GOARCH values. ImageStore.Images may leave these three fields unset.
 	DiffIDs  []string
 	OS, Arch string
-	// Command is what its first process runs.
+	// Command is the image's entrypoint followed by its default arguments.
 	Command []string
 }
 
-// ImageLayer is a layer of an image as the engine gives it out.
+// ImageLayer describes an image layer as the engine exports it.
 type ImageLayer struct {
-	// DiffID is the digest of the plain layer; Digest and Size (bytes) are of what is
-	// read, which is compressed as Compression says.
+	// DiffID is the digest of the uncompressed layer. Digest and Size (in bytes) describe the
+	// exported data, which is in the format given by Compression.
 	DiffID, Digest string
 	Size           int64
 	Compression    Compression
 }
 
-// ImageContent is an image without the content of its layers.
+// ImageContent is an image's metadata: its config and layer descriptors, without layer data.
 type ImageContent struct {
-	Config []byte // whose digest is Image.Config
+	Config []byte // raw JSON; its digest is Image.Config
 	Layers []ImageLayer
 }
 
-// ImageFiles is an image whose layers lie in files.
+// ImageFiles is an image whose layers are stored in local files.
 type ImageFiles interface {
 	Content() ImageContent
-	// Layer reads one of the layers that were wanted, by diff ID, as long as ctx lasts.
-	Layer(ctx context.Context, diffID string) pieces.Seq
+	// Layer streams the layer with the given diff ID, which must be among those passed to
+	// OpenImage. The stream fails once ctx is done.
+	Layer(ctx context.Context, diffID string) splice.Seq
 }

@@ -5,7 +5,8 @@ import (
 	"sync"
 )
 
-// Once remembers the first answer without an error.
+// Once returns a function that calls ask and caches its first successful result. Errors are not
+// cached.
 func Once[T any](ask func(context.Context) (T, error)) func(context.Context) (T, error) {
 	var mu sync.Mutex
 	var answer T

@@ -1,11 +1,13 @@
-// Package provider says what a maker of machines must do for kluster: make networks
-// with fixed addresses, and make, start, reach and remove the machines ("nodes") of a
-// cluster. What not every provider can do is in Abilities.
+// Package provider defines the interface between kluster and the backends that run its nodes. A
+// Provider creates networks with fixed addresses, and creates, starts, runs commands in and removes
+// nodes. Optional features are listed in Abilities.
 //
-// Nothing above it knows what a node is made of: a container of a Docker engine
-// (provider/docker) or a pod of a Kubernetes cluster (provider/kubernetes).
-// provider/providertest holds an in-memory provider for tests and the contract
-// that every provider must pass.
+// Callers need not know whether a node is a Docker container (provider/docker) or a pod in a
+// Kubernetes cluster (provider/kubernetes). In this package, "engine" means the backend that runs
+// the nodes.
+//
+// The providertest package contains an in-memory fake and the contract tests that every provider
+// must pass.
 package provider
 
 import (
@@ -16,106 +18,110 @@ import (
 	"time"
 )
 
-// Errors that callers tell apart with errors.Is. A provider wraps them with
-// what it was doing and the engine's own words.
+// Sentinel errors, for use with errors.Is. Providers wrap them with the failed operation and the
+// engine's own message.
 var (
-	// ErrNotFound: the node, image or network does not exist.
+	// ErrNotFound means that the node, image or network does not exist.
 	ErrNotFound = errors.New("not found")
-	// ErrNameTaken: a node of that name exists. Node names are the one thing
-	// an engine hands out atomically, so creation uses them as its lock.
+	// ErrNameTaken means that a node or network with that name already exists. Engines allocate
+	// node names atomically, so cluster creation uses them as a lock.
 	ErrNameTaken = errors.New("name is taken")
-	// ErrSubnetTaken: the wanted subnet overlaps another network.
+	// ErrSubnetTaken means that the requested subnet overlaps another network.
 	ErrSubnetTaken = errors.New("subnet overlaps another network")
-	// ErrPortTaken: the wanted host port is in use.
+	// ErrPortTaken means that the requested host port is in use.
 	ErrPortTaken = errors.New("host port is taken")
-	// ErrNotRunning: the node does not run, or is paused.
-	ErrNotRunning = errors.New("node does not run")
-	// ErrNoSpace: the engine's disk is full.
-	ErrNoSpace = errors.New("the engine's disk is full")
-	// ErrUnavailable: the engine cannot be reached or used at all.
-	ErrUnavailable = errors.New("engine is not available")
+	// ErrNotRunning means that the node is not running or is paused.
+	ErrNotRunning = errors.New("node is not running")
+	// ErrNoSpace means that the engine's disk is full.
+	ErrNoSpace = errors.New("the container engine's disk is full")
+	// ErrUnavailable means that the engine is unreachable or unusable.
+	ErrUnavailable = errors.New("provider is not available")
 )
 
-// Provider makes machines. All methods honour ctx, are safe for concurrent use,
-// and return errors that name the object and what was being done.
+// Provider creates and manages nodes and their networks. All methods honour ctx, are safe for
+// concurrent use, and return errors that name the object and the operation.
 type Provider interface {
 	// Host describes the engine and the machine it runs on.
 	// It returns ErrUnavailable when the engine cannot be reached.
 	Host(ctx context.Context) (Host, error)
 
-	// Abilities are what it can do besides. The call costs nothing.
+	// Abilities returns the provider's optional features. It does no I/O.
 	Abilities() Abilities
-	// Image describes an image that nodes can be made of; ErrNotFound if there is none.
+	// Image looks up an image that nodes can be created from. It returns ErrNotFound if the image
+	// does not exist.
 	Image(ctx context.Context, ref string) (Image, error)
 
-	// Access says how to get to what nodes publish.
+	// Access describes how this process can reach the ports that nodes publish.
 	Access(ctx context.Context) (Access, error)
 
-	// Networks lists the networks whose labels match sel; the empty selector
-	// lists every network of the engine, kluster's or not.
+	// Networks lists the networks whose labels match sel. An empty selector lists all of the
+	// engine's networks, including those that kluster did not create.
 	Networks(ctx context.Context, sel Selector) ([]Network, error)
-	// CreateNetwork makes a network; ErrSubnetTaken when its subnet overlaps.
+	// CreateNetwork creates a network. It returns ErrSubnetTaken if a subnet overlaps another
+	// network.
 	CreateNetwork(ctx context.Context, spec NetworkSpec) (Network, error)
 
-	// Nodes lists the nodes, running or not, whose labels match sel, by name.
+	// Nodes lists the nodes in any state whose labels match sel, sorted by name.
 	Nodes(ctx context.Context, sel Selector) ([]Node, error)
-	// CreateNode makes a node and does not start it; its network need not
-	// exist before StartNode. ErrNameTaken if the name is in use (nothing of
-	// the other node is touched), ErrNotFound if the image is not held.
+	// CreateNode creates a node without starting it. The node's network need not exist until
+	// StartNode. CreateNode returns ErrNotFound if the image does not exist. It returns
+	// ErrNameTaken if the name is in use, and leaves the existing node untouched.
 	CreateNode(ctx context.Context, spec NodeSpec) (Node, error)
-	// StartNode starts a node; ErrPortTaken if a published port is in use.
-	// Starting a running node is not an error; a paused one cannot be started.
+	// StartNode starts a node. It returns ErrPortTaken if a published port is in use. Starting a
+	// running node is not an error, but starting a paused node is.
 	StartNode(ctx context.Context, id string) error
 
-	// Exec runs a command in a running node and waits for it.
-	// A command that ends with another code than 0 gives *ExecError.
+	// Exec runs a command in a running node and waits for it to exit. It returns an *ExecError if
+	// the exit status is not 0.
 	Exec(ctx context.Context, id string, cmd Command) error
-	// CopyTo unpacks a tar stream below dir (which must exist) in a node,
-	// started or not, keeping modes and numeric owners.
+	// CopyTo extracts a tar stream into dir in a running or stopped node, preserving file modes and
+	// numeric owners. The directory must exist.
 	CopyTo(ctx context.Context, id, dir string, tar io.Reader) error
-	// CopyFrom gives a tar stream of a file or folder of a node, started or
-	// not; ErrNotFound if there is no such path. The caller closes it.
+	// CopyFrom returns a tar stream of a file or directory in a running or stopped node. The caller
+	// must close the stream. It returns ErrNotFound if the path does not exist.
 	CopyFrom(ctx context.Context, id, path string) (io.ReadCloser, error)
-	// Stat is CopyFrom for who only asks whether the path is there, which costs less.
+	// Stat returns nil if path exists in a node and ErrNotFound if it does not. It can be cheaper
+	// than CopyFrom.
 	Stat(ctx context.Context, id, path string) error
-	// Logs writes what the node's first process printed to w, started or not.
+	// Logs writes the output of a node's init process to w. The node need not be running.
 	Logs(ctx context.Context, id string, opt LogOptions, w io.Writer) error
 
-	// Remove kills and removes every node (with its volumes), volume and
-	// network whose labels match sel, which must not be empty. Nothing to
-	// remove is not an error.
+	// Remove kills and removes all nodes (with their volumes), volumes and networks whose labels
+	// match sel. The selector must not be empty. It is not an error if nothing matches.
 	Remove(ctx context.Context, sel Selector) error
-	// Leftovers names, one per line of text ("volume x"), what of sel is
-	// still there, nodes, volumes and networks alike.
+	// Leftovers lists the remaining nodes, volumes and networks that match sel. Each entry is a
+	// kind and a name, such as "volume x".
 	Leftovers(ctx context.Context, sel Selector) ([]string, error)
 }
 
-// Access is how this process gets to what nodes publish. The zero value is the usual way:
-// what they publish on the loopback address answers there.
+// Access describes how this process reaches the ports that nodes publish. The zero value is the
+// common case: ports published on the loopback address are reachable there.
 type Access struct {
-	// Machine is the one that this process runs in, where the engine has made it and it has
-	// a network of its own. It can be put on the nodes' network (Connect).
+	// Machine is the ID of the container that this process runs in, if that container belongs to
+	// the same engine and does not use the host network. Connector.Connect can attach it to the
+	// nodes' network.
 	Machine string
-	// Host is the name or address of the engine's machine, where that is another one.
+	// Host is the hostname or IP address of a remote engine. It is empty for a local engine.
 	Host string
-	// Apart: nothing that nodes publish on the loopback address can be reached, and no way
-	// round is known.
+	// Apart is true if this process cannot reach ports published on the engine's loopback address
+	// and no workaround is known.
 	Apart bool
-	// Inside: this process runs in the host cluster, and reaches a Node.Service.
+	// Inside is true if this process runs in the host cluster and can therefore reach Node.Service.
 	Inside bool
-	// Unrouted: the host has no route to the nodes' network, so only published ports reach a
-	// cluster. That is so with most engines in a VM, and with rootless and remote ones.
+	// Unrouted is true if the host has no route to the nodes' network, so a cluster is reachable
+	// only through published ports. This applies to rootless engines, remote engines and most
+	// engines in a VM.
 	Unrouted bool
 }
 
-// SeesFiles reports whether a path means the same to the engine as to this process.
+// SeesFiles reports whether the engine and this process resolve a path to the same file.
 func (a Access) SeesFiles() bool { return a.Machine == "" && a.Host == "" }
 
 // Selector matches objects that carry all of these labels. An empty value
 // matches any value of that label.
 type Selector map[string]string
 
-// Matches reports whether labels fit sel.
+// Matches reports whether labels satisfy sel.
 func (sel Selector) Matches(labels map[string]string) bool {
 	for name, want := range sel {
 		if value, ok := labels[name]; !ok || want != "" && value != want {
@@ -125,64 +131,65 @@ func (sel Selector) Matches(labels map[string]string) bool {
 	return true
 }
 
-// Host is the engine and the machine it runs on.
+// Host describes the engine and the machine it runs on.
 type Host struct {
-	// Engine is the engine's name and version, "Docker Engine 20.10.24".
+	// Engine is the engine's name and version, such as "Docker Engine 20.10.24".
 	Engine string
-	// APIVersion is as the engine writes it.
+	// APIVersion is the API version in the engine's own format.
 	APIVersion string
-	// SharesKernel reports whether nodes are known to run on this process's kernel, so that its
-	// /proc and /sys describe theirs. SharesFiles adds the file system: /dev, /lib/modules, DataRoot.
+	// SharesKernel is true if nodes are known to run on the same kernel as this process, so the
+	// local /proc and /sys apply to them. SharesFiles is true if the engine also shares this
+	// process's file system, including /dev, /lib/modules and DataRoot.
 	SharesKernel, SharesFiles bool
-	// Local reports whether the engine answers on this machine; it may still run in a VM.
-	// Endpoint is where it answers, without credentials.
+	// Local is true if the engine's endpoint is on this host; the engine itself may still run in a
+	// VM. Endpoint is its address, without credentials.
 	Local    bool
 	Endpoint string
 	Kernel   string
-	Arch     string // as Go names it: amd64, arm64
+	Arch     string // a GOARCH value: amd64, arm64
 	CPUs     int
 	Memory   int64 // bytes
-	// CgroupVersion is 1 or 2, or 0 where nodes find it out themselves; StorageDriver is the engine's.
+	// CgroupVersion is 1 or 2, or 0 if each node detects the version at boot.
 	CgroupVersion int
 	StorageDriver string
-	// MissingCgroups are the cgroup controllers among cpu, memory and pids that the engine
-	// cannot give to a node.
+	// MissingCgroups lists which of the cpu, memory and pids cgroup controllers the engine cannot
+	// delegate to a node.
 	MissingCgroups []string
-	// DataRoot is the folder the engine keeps its data in, and DataFree how
-	// many bytes are free there (0 when it cannot be told).
+	// DataRoot is the engine's data directory. DataFree is the free space there in bytes, or 0 if
+	// unknown.
 	DataRoot string
 	DataFree int64
-	// Rootless reports whether the engine runs without root.
+	// Rootless is true if the engine runs as a non-root user.
 	Rootless bool
-	// MissingCaps are the capabilities ("CAP_SYS_RESOURCE") the engine itself
-	// lacks, and so cannot give to a node.
+	// MissingCaps lists the capabilities, such as "CAP_SYS_RESOURCE", that the engine itself lacks
+	// and so cannot grant to a node.
 	MissingCaps []string
-	// ProxyEnv is the proxy configuration that containers should see, by
-	// variable name in upper case (HTTP_PROXY, HTTPS_PROXY, NO_PROXY).
+	// ProxyEnv holds the proxy environment variables for containers, keyed by upper-case name
+	// (HTTP_PROXY, HTTPS_PROXY, NO_PROXY).
 	ProxyEnv map[string]string
 	// HubMirrors are the URLs of the Docker Hub mirrors that the engine is configured with.
 	HubMirrors []string
-	// AddressPools are where the engine takes subnets from, if somebody has set that.
+	// AddressPools are the ranges that the engine allocates subnets from, if any are configured.
 	AddressPools []netip.Prefix
-	// Prune and PruneNetworks are the engine's own commands that make room, for images
-	// and for networks. They are words for people, and spare what stopped nodes need.
+	// Prune and PruneNetworks are the commands to suggest to the user for freeing disk space and
+	// subnets. They are for display only, and must not delete anything that stopped nodes need.
 	Prune, PruneNetworks string
 }
 
-// NetworkSpec is a network to make.
+// NetworkSpec describes a network to create.
 type NetworkSpec struct {
 	Name   string
 	Labels map[string]string
 	// Subnets are one IPv4 prefix, one IPv6 prefix, or one of each.
 	Subnets []netip.Prefix
-	// Dynamic is, per subnet, the range the engine hands addresses out of;
-	// addresses outside it are for nodes with fixed ones.
+	// Dynamic holds, for each subnet, the range that the engine assigns addresses from. The rest of
+	// the subnet is reserved for fixed addresses.
 	Dynamic []netip.Prefix
-	// MTU in bytes; 0 for the engine's default.
+	// MTU is in bytes; 0 selects the engine's default.
 	MTU int
 }
 
-// Network is a network of the engine.
+// Network describes an existing network.
 type Network struct {
 	ID, Name string
 	Labels   map[string]string
@@ -190,63 +197,62 @@ type Network struct {
 	Gateways []netip.Addr
 }
 
-// NodeSpec is a node to make.
+// NodeSpec describes a node to create.
 type NodeSpec struct {
-	Name    string // also its hostname
+	Name    string // also the hostname
 	Image   string
 	Labels  map[string]string
-	Network string // name of the network it is on; "" for the engine's default
-	// NoNetwork puts it on none at all; Network must then be "".
+	Network string // network name; empty for the engine's default network
+	// NoNetwork creates the node without a network. Network must then be empty.
 	NoNetwork bool
-	// Addrs are fixed addresses, one per family. On a network that takes none, the node must
-	// give them to itself when it boots.
+	// Addrs are the node's fixed addresses, one per IP family. If the network does not support
+	// fixed addresses, the node must configure them itself at boot.
 	Addrs []netip.Addr
-	// Hosts are further entries of /etc/hosts: name to address.
+	// Hosts holds extra /etc/hosts entries, keyed by hostname.
 	Hosts map[string]netip.Addr
 	Env   map[string]string
-	// Command replaces the image's own entry point and command when not empty.
+	// Command, if not empty, replaces the image's entrypoint and command.
 	Command []string
-	// StopSignal is what its first process is stopped with; "" for the image's own.
+	// StopSignal is the signal that stops the init process. Empty selects the image's default.
 	StopSignal string
-	// System asks for everything systemd and a container runtime need: the
-	// capabilities that a node can have use of, as far as the engine has them, no
-	// confinement, devices, a cgroup namespace of its own. Without it the node is an
-	// ordinary one.
+	// System grants everything that systemd and a container runtime need: capabilities (as far as
+	// the engine has them), devices, a private cgroup namespace, and no seccomp, AppArmor or
+	// SELinux confinement. Without it the node is an ordinary container.
 	System bool
-	// Privileged, of a System node, is everything that root has on the engine's machine.
+	// Privileged gives a System node full root privileges on the engine's machine.
 	Privileged bool
-	// Confined is for a node whose one program needs nothing but to read files and to
-	// talk: it gets no capability, and no program in it can get one.
+	// Confined drops all capabilities and sets no-new-privileges. It suits a node whose only
+	// process just reads files and uses the network.
 	Confined bool
-	// User is the "UID:GID" that its programs run as; "" for the image's own.
+	// User is the "UID:GID" that the node's processes run as. Empty selects the image's default.
 	User string
-	// Volumes are paths that get a volume of their own, empty at first, which
-	// carries Labels and goes when the node goes.
+	// Volumes lists paths at which to mount new, empty volumes. The volumes carry Labels and are
+	// removed with the node.
 	Volumes []string
-	// Shared are volumes that the first node with them makes, empty. They need Abilities.Volumes.
+	// Shared lists named volumes to mount. A volume is created, empty, with the first node that
+	// uses it. Shared requires Abilities.Volumes.
 	Shared []SharedVolume
-	// LayerMounts are folders that exactly one layer of the image makes up,
-	// each with that layer's diff ID ("sha256:..."). The node stacks file
-	// systems of its own on them, or runs big programs from them. An engine
-	// whose images pass through user space mounts them, read-only, from where
-	// it keeps that layer: all nodes then have one copy of them in memory.
-	// Others have nothing to do.
+	// LayerMounts maps directories that come entirely from one image layer to that layer's diff ID
+	// ("sha256:..."). The node stacks its own file systems on these directories or runs large
+	// binaries from them. An engine with a user-space storage driver bind-mounts them read-only
+	// from its layer store, so all nodes share one copy in memory. Other engines may ignore this
+	// field.
 	LayerMounts map[string]string
-	// Tmpfs are paths that live in memory.
+	// Tmpfs lists paths at which to mount a tmpfs.
 	Tmpfs  []string
 	Mounts []Mount
 	Ports  []Port
-	// CPUs and Memory (bytes) are hard limits; 0 is none.
+	// CPUs and Memory (in bytes) are hard limits; 0 means unlimited.
 	CPUs   float64
 	Memory int64
-	// Restart asks the engine to start the node again whenever it ends by itself, and
-	// whenever the engine comes back, however that ended, unless StopNode has stopped it.
+	// Restart makes the engine restart the node whenever the node exits on its own or the engine
+	// restarts, even after a crash. A node stopped with StopNode stays stopped.
 	Restart bool
-	// Ephemeral allows a disk that does not outlive a stop, where that is cheaper.
+	// Ephemeral allows the provider to use cheaper storage that is lost when the node stops.
 	Ephemeral bool
 }
 
-// Mount is a host path inside a node.
+// Mount is a host path mounted in a node.
 type Mount struct {
 	HostPath, Path string
 	ReadOnly       bool
@@ -258,13 +264,13 @@ type Mount struct {
 // Port publishes a port of a node on the host.
 type Port struct {
 	NodePort int
-	// HostPort must be given: an engine's own choice changes at restarts.
+	// HostPort is required, because a port chosen by the engine would change on restart.
 	HostPort int
 	HostAddr netip.Addr
 	Protocol string // "tcp", "udp" or "sctp"
 }
 
-// State of a node.
+// State is the lifecycle state of a node.
 type State string
 
 // The states of a node.
@@ -275,53 +281,55 @@ const (
 	StateStopped State = "stopped"
 )
 
-// Node is a machine as the engine sees it now.
+// Node describes a node as the engine currently reports it.
 type Node struct {
 	ID, Name, Image string
-	// Labels are the node's own and, below them, those of its image.
+	// Labels are the image's labels merged with the node's own, which take precedence.
 	Labels   map[string]string
 	State    State
 	ExitCode int
-	Removing bool         // it is going, whatever State says
-	Addrs    []netip.Addr // the fixed ones, also when it is stopped
-	Networks []string     // names of those it is on, sorted, the engine's default among them
-	// NetworkIDs are those of Networks, by name, as far as the engine has chosen them: one
-	// that has gone is not that which has its name now.
+	Removing bool         // removal is in progress, regardless of State
+	Addrs    []netip.Addr // fixed addresses; set even while the node is stopped
+	Networks []string     // sorted names of the attached networks, including the engine's default
+	// NetworkIDs maps the names in Networks to IDs, where the engine has resolved them. The ID
+	// distinguishes a deleted network from a new one with the same name.
 	NetworkIDs map[string]string
 	Ports      []Port
 	Created    time.Time
-	// Ephemeral: its disk would not outlive a stop.
+	// Ephemeral is true if the node would lose its disk when stopped.
 	Ephemeral bool `json:",omitempty"`
-	// Service is the name of a load balancer that is the host cluster's own. It finds the control
-	// planes itself, has no files and runs no commands.
+	// Service is set if the node is a load balancer implemented as a Service in the host cluster,
+	// and holds that Service's DNS name. Such a node discovers the control planes itself, has no
+	// files and cannot run commands.
 	Service string `json:",omitempty"`
-	// HeldUntil lies ahead for as long as the process runs that made a load balancer, a lock or the
-	// record of a fault. It is zero where the provider does not keep track.
+	// HeldUntil is the expiry of the lease on a load balancer, lock or fault record. The process
+	// that created the node renews the lease for as long as it runs. It is zero if the provider
+	// does not use leases.
 	HeldUntil time.Time `json:",omitzero"`
 }
 
-// Stoppable says why a node cannot be stopped or killed, nil if it can.
+// Stoppable returns nil if the node can be stopped or killed, and the reason otherwise.
 func (n Node) Stoppable() error {
 	if n.Ephemeral {
-		return Unable(n.Name + " has no claim and would lose its disk; nodes have one without --ephemeral, in a host cluster with a StorageClass")
+		return Unable(n.Name + " has no PVC and would lose its disk; create the cluster without --ephemeral, in a host cluster that has a StorageClass")
 	}
 	return nil
 }
 
-// Credentials are a user's for a registry: a name and a password, or an identity
-// token, which only a token server takes.
+// Credentials are a user's registry credentials: either a username and password, or an identity
+// token, which only a token server accepts.
 type Credentials struct {
 	Username, Password string
 	IdentityToken      string
 }
 
-// Use is what a node uses at a time.
+// Use is a node's resource usage at one point in time.
 type Use struct {
 	At time.Time
-	// CPU is the time that processors have worked for it since its start.
+	// CPU is the CPU time consumed since the node started.
 	CPU time.Duration
-	// Memory (bytes) is its working set: without files that the kernel has read and can
-	// forget. MemoryLimit is what it may use at most, that of the machine without a limit.
+	// Memory is the working set in bytes, which excludes inactive page cache. MemoryLimit is the
+	// node's memory limit, or the machine's total memory if the node has no limit.
 	Memory, MemoryLimit int64
 }
 
@@ -331,31 +339,31 @@ type Command struct {
 	Env   []string // "K=V"
 	Dir   string
 	Stdin io.Reader
-	// Bulk says that Stdin is much, for which a quicker way is worth a look. One that is an
-	// io.WriterTo is given the command's own pipe to write to, if that can be.
+	// Bulk hints that Stdin is large enough to justify setting up a faster transport. If Stdin
+	// implements io.WriterTo, it may then write directly to the command's stdin pipe.
 	Bulk bool
-	// Stdout and Stderr may be nil. Stderr goes to Stdout with TTY.
+	// Stdout and Stderr may be nil. With TTY, the command's stderr goes to Stdout.
 	Stdout, Stderr io.Writer
-	// TTY asks for a terminal of the given size.
+	// TTY allocates a terminal of size Cols by Rows.
 	TTY        bool
 	Cols, Rows uint
-	// Resize, if not nil, gives new terminal sizes as columns, rows.
+	// Resize, if not nil, delivers new terminal sizes as {columns, rows}.
 	Resize <-chan [2]uint
 }
 
-// LogOptions say which part of what a node printed is wanted.
+// LogOptions selects the part of a node's log to read.
 type LogOptions struct {
-	// Since leaves out what is older; zero is no bound.
+	// Since, if not zero, omits output older than this time.
 	Since time.Time
-	// Follow goes on with what is printed next, until the node stops or ctx ends,
-	// which then is the error.
+	// Follow keeps streaming new output until the node stops or ctx is done. In the latter case
+	// Logs returns the context's error.
 	Follow bool
 }
 
-// ExecError is a command that ended badly.
+// ExecError is returned when a command exits with a non-zero status.
 type ExecError struct {
 	Node   string
 	Args   []string
 	Code   int
-	Output string // the tail of what it wrote to stderr, where Command.Stderr was nil
+	Output string // tail of the output, usually stderr; set only if Command.Stderr was nil
 }

@@ -9,20 +9,22 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 )
 
-// Registry is a host with an optional path, "registry.example/team", by the names that it has
-// for this process, for the machines of a host cluster and for their pods.
+// Registry is a registry host with an optional path, such as "registry.example/team". Its address
+// can differ for this process (Here), for a host cluster's nodes (OnMachines) and for its pods
+// (InPods).
 type Registry struct {
 	Here, OnMachines, InPods string
-	// Plain: it may speak HTTP without TLS.
+	// Plain allows HTTP without TLS.
 	Plain bool
 }
 
-// Below is a repository or an image of the registry.
+// Below returns r with ref, a repository or image name, appended to each address.
 func (r Registry) Below(ref string) Registry {
 	return Registry{r.Here + "/" + ref, r.OnMachines + "/" + ref, r.InPods + "/" + ref, r.Plain}
 }
 
-// Open gives what package remote needs to reach an image, as the user.
+// Open parses r.Here as an image reference. It also returns the go-containerregistry options for
+// accessing that image with the user's credentials.
 func (r Registry) Open(ctx context.Context, credentials func(context.Context, string) (Credentials, error)) (name.Reference, []remote.Option, error) {
 	var how []name.Option
 	if r.Plain {
@@ -42,7 +44,7 @@ func (c Credentials) AuthConfig() authn.AuthConfig {
 	return authn.AuthConfig{Username: c.Username, Password: c.Password, IdentityToken: c.IdentityToken}
 }
 
-// Authenticator logs in with the credentials. It is authn.Anonymous if they are empty.
+// Authenticator returns an authenticator for the credentials, or authn.Anonymous if they are empty.
 func (c Credentials) Authenticator() authn.Authenticator {
 	if c == (Credentials{}) {
 		return authn.Anonymous
@@ -50,7 +52,7 @@ func (c Credentials) Authenticator() authn.Authenticator {
 	return authn.FromConfig(c.AuthConfig())
 }
 
-// NamesRegistry reports whether the name of an image begins with a host.
+// NamesRegistry reports whether an image reference starts with a registry host.
 func NamesRegistry(ref string) bool {
 	first, _, more := strings.Cut(ref, "/")
 	return more && (strings.ContainsAny(first, ".:") || first == "localhost")

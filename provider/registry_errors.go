@@ -16,14 +16,14 @@ import (
 
 // Many registries answer 401 or 403 instead of 404 for a repository that does not exist.
 
-// NotPublished reports whether err, from reading a manifest, means that the repository does not
-// offer it. A rejected login stays an error.
+// NotPublished reports whether err, from reading a manifest, means that the image is not published.
+// A 401 or 403 counts only for anonymous requests, so that rejected credentials remain an error.
 func NotPublished(err error, anonymous bool) bool {
 	return registryStatus(err) == http.StatusNotFound || anonymous && denied(err)
 }
 
-// NotPushedYet reports whether err, from reading a manifest, means that the user has yet to
-// push it. After 401 or 403 it asks whether the user may push to repo.
+// NotPushedYet reports whether err, from reading a manifest, means that the user has not pushed the
+// image yet. After a 401 or 403 it checks whether the user can push to repo.
 func NotPushedYet(err error, repo name.Repository, options []remote.Option) bool {
 	if !denied(err) {
 		return registryStatus(err) == http.StatusNotFound
@@ -33,7 +33,7 @@ func NotPushedYet(err error, repo name.Repository, options []remote.Option) bool
 	return errors.Is(remote.WriteLayer(repo, probe, options...), errUploadAccepted)
 }
 
-// registryStatus is the HTTP status of a registry's error, 0 for other errors.
+// registryStatus returns the HTTP status of a registry error, or 0 for other errors.
 func registryStatus(err error) int {
 	if answer, ok := errors.AsType[*transport.Error](err); ok {
 		return answer.StatusCode

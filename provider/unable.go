@@ -6,14 +6,14 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// Unable stands for an ability that a provider lacks. It is the reason, and the error of
-// every call.
+// Unable is the placeholder for a feature that a provider does not support. Its value is the
+// reason, and every call to the feature returns it as the error.
 type Unable string
 
-// Lacks gives the reason why an ability is missing, nil if it is there.
+// Lacks returns the reason why a field of Abilities is unsupported, or nil if it is supported.
 func Lacks(ability any) error {
 	if why, ok := ability.(Unable); ok {
 		return why
@@ -23,48 +23,48 @@ func Lacks(ability any) error {
 
 func (u Unable) Error() string { return string(u) }
 
-// ExitCode is that of a host that cannot do what was asked.
+// ExitCode returns the exit status for a host that does not support the requested operation.
 func (Unable) ExitCode() int { return failure.CodeHost }
 
-// Images fails.
+// Images returns u as the error.
 func (u Unable) Images(context.Context, Selector) ([]Image, error) { return nil, u }
 
-// Image fails.
+// Image returns u as the error.
 func (u Unable) Image(context.Context, string) (Image, error) { return Image{}, u }
 
-// LoadImage fails.
+// LoadImage returns u as the error.
 func (u Unable) LoadImage(context.Context, string, v1.Image, func(int64, int64)) error { return u }
 
-// ReadImage fails.
+// ReadImage returns u as the error.
 func (u Unable) ReadImage(context.Context, string, map[string]bool, func(ImageLayer, io.Reader) error) (ImageContent, error) {
 	return ImageContent{}, u
 }
 
-// OpenImage fails.
+// OpenImage returns u as the error.
 func (u Unable) OpenImage(context.Context, string, map[string]bool) (ImageFiles, error) {
 	return nil, u
 }
 
-// TagImage fails.
+// TagImage returns u as the error.
 func (u Unable) TagImage(context.Context, string, string) error { return u }
 
-// RemoveImage fails.
+// RemoveImage returns u as the error.
 func (u Unable) RemoveImage(context.Context, string) error { return u }
 
-// PauseNode fails.
+// PauseNode returns u as the error.
 func (u Unable) PauseNode(context.Context, string) error { return u }
 
-// UnpauseNode fails.
+// UnpauseNode returns u as the error.
 func (u Unable) UnpauseNode(context.Context, string) error { return u }
 
-// Connect fails.
+// Connect returns u as the error.
 func (u Unable) Connect(context.Context, string, string, []string) error { return u }
 
-// Disconnect fails.
+// Disconnect returns u as the error.
 func (u Unable) Disconnect(context.Context, string, string) error { return u }
 
-// Volumes fails.
+// Volumes returns u as the error.
 func (u Unable) Volumes(context.Context, Selector) ([]Volume, error) { return nil, u }
 
-// RemoveUnused fails.
+// RemoveUnused returns u as the error.
 func (u Unable) RemoveUnused(context.Context, string) error { return u }

@@ -1,5 +1,4 @@
-// Command kluster makes real multi-node Kubernetes clusters on one Docker
-// engine. See "kluster --help".
+// Command kluster runs multi-node Kubernetes clusters in Docker containers. See "kluster --help".
 package main
 
 import (
@@ -12,7 +11,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cli"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/local"
+	"github.com/kluster-project/kluster/internal/setup"
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
@@ -25,11 +24,11 @@ func main() {
 	os.Exit(code)
 }
 
-// setHome sets HOME if it is unset, as under cloud-init. On Windows that would change where
-// kubectl looks for its configuration.
+// setHome sets HOME if it is unset, as under cloud-init. It skips Windows, where HOME would change
+// which kubeconfig kubectl reads.
 func setHome() {
 	if me, err := user.Current(); err == nil && os.Getenv("HOME") == "" && runtime.GOOS != "windows" {
-		_ = os.Setenv("HOME", me.HomeDir) // which fails only for names
+		_ = os.Setenv("HOME", me.HomeDir) // cannot fail for a valid name
 	}
 }
 
@@ -39,7 +38,7 @@ func setTempDir() {
 	if _, err := os.Stat(os.TempDir()); !errors.Is(err, fs.ErrNotExist) || os.Getenv("TMPDIR") != "" {
 		return
 	}
-	dir, err := local.CacheDir()
+	dir, err := setup.CacheDir()
 	if err != nil {
 		return
 	}

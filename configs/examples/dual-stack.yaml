@@ -1,5 +1,5 @@
-# IPv4 and IPv6 at once, with kube-proxy on nftables. The first family of each
-# subnet is the primary one.
+# A dual-stack cluster with kube-proxy in nftables mode. The family listed first
+# in the subnets is the primary one.
 apiVersion: kluster.dev/v1alpha1
 kind: Cluster
 name: dual-stack

@@ -1,5 +1,5 @@
-# Three control planes, each with a member of etcd, and two workers. Any one
-# node can fail. The control planes take no pods, because there are workers.
+# Three control plane nodes, each running etcd, and two workers. Any one node
+# can fail. The control plane nodes are tainted, because the cluster has workers.
 apiVersion: kluster.dev/v1alpha1
 kind: Cluster
 name: ha

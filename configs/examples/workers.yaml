@@ -1,6 +1,6 @@
-# One control plane and workers of different kinds: one that publishes web
-# ports on the host and sees a folder of it, and two small ones that only take
-# pods which tolerate their taint.
+# One control plane node and three workers. The first worker publishes HTTP and
+# HTTPS ports on the host and mounts a host directory. The other two have CPU and
+# memory limits, and a taint.
 apiVersion: kluster.dev/v1alpha1
 kind: Cluster
 name: workers

@@ -1,5 +1,5 @@
-# Specs that are known to fail on cri-o with Kubernetes v1.36: only such that a
-# report of a run shows. docs/e2e.md says what the fields are.
+# Specs that are known to fail on cri-o with Kubernetes v1.36.
+# List only failures seen in a run's report. See docs/e2e.md for the fields.
 runtime: cri-o
 kubernetes: v1.36
 failures: []

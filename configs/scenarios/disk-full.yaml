@@ -1,18 +1,18 @@
-# The disk under one etcd is full. It ends with a clear message ("no space left on
-# device"), the others serve, and it comes back when there is space again.
+# One etcd member runs out of disk space and exits with "no space left on device". The other members
+# keep serving, and it recovers once space is freed.
 name: disk-full
 description: >
-  The disk of one etcd is full for a minute. Its node's API goes silent, the
-  others serve, and it is back when there is space again.
+  Fills the disk of one etcd member for a minute. Writes through its node fail
+  while the others keep serving, and it recovers once space is freed.
 needs: {controlPlanes: 3}
 steps:
 - check: {that: {writes: [control-plane/all]}, within: 2m}
 - fault: {kind: disk-full, nodes: [control-plane/any], for: 1m, as: victim}
-- name: writes are refused where the disk is full
+- name: writes fail on the node with the full disk
   check: {that: {refuses: [$victim]}, within: 30s}
-- name: the others serve
+- name: the other nodes keep serving
   check: {that: {writes: [load-balancer]}, within: 10s, during: 10s}
 - wait: {until: {undone: true}, timeout: 2m}
-- name: it is back
+- name: the node recovers
   check: {that: {writes: [control-plane/all]}, within: 30s}
 - check: {that: {ready: [all]}, within: 1m}

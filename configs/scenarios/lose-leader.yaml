@@ -1,18 +1,18 @@
-# The node whose etcd leads is killed, and comes back. The API is there again after
-# seconds; the node is Ready again soon after its start.
+# The etcd leader's node is killed and restarted. The API recovers within seconds, and the node is
+# Ready soon after it starts.
 name: lose-leader
 description: >
-  The node of etcd's leader is killed and started again half a minute later.
-  Writes go on by way of the load balancer; the node comes back by itself.
+  Kills the etcd leader's node and restarts it 30 seconds later. Writes continue
+  through the load balancer, and the node rejoins by itself.
 needs: {controlPlanes: 3}
 steps:
 - check: {that: {ready: [all]}, within: 2m}
 - fault: {kind: kill, nodes: [leader], for: 30s, as: victim}
-- name: writes are acknowledged again
+- name: writes succeed again
   check: {that: {writes: [load-balancer]}, within: 10s, during: 10s}
-- name: another etcd leads
+- name: etcd elects a new leader
   check: {that: {writes: [leader]}, within: 10s}
 - wait: {until: {undone: true}, timeout: 2m}
-- name: the node is back
+- name: the node recovers
   check: {that: {answers: [$victim]}, within: 1m}
 - check: {that: {ready: [all]}, within: 1m}

@@ -1,9 +1,9 @@
-# One control plane after the other is killed, each as soon as the one before is back: as
-# a careless update of machines does it. There is always a majority.
+# Each control-plane node is killed as soon as the previous one has recovered, as in a careless
+# rolling update. etcd never loses quorum.
 name: rolling-kills
 description: >
-  One control plane after the other is killed and started again. A write by way
-  of the load balancer must be acknowledged within seconds each time.
+  Kills and restarts each control-plane node in turn. Writes through the load
+  balancer must succeed within seconds each time.
 needs: {controlPlanes: 3}
 steps:
 - check: {that: {ready: [all]}, within: 2m}

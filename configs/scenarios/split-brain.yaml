@@ -1,22 +1,22 @@
-# One control plane sees the load balancer and nobody else; then the same, but only what
-# it sends is lost. On its own it must not acknowledge a write; with the others back it
-# must, without help.
+# One control-plane node is partitioned from the other two but can still reach the load balancer.
+# Then only its outgoing packets are dropped. It must not acknowledge writes while isolated, and
+# must recover by itself afterwards.
 name: split-brain
 description: >
-  A control plane is cut off from the others, both ways and then one way. Alone
-  it must refuse writes while the majority serves, and heal when it is back.
+  Isolates a control-plane node, first in both directions and then in one. It
+  must refuse writes while the majority keeps serving, and recover afterwards.
 needs: {controlPlanes: 3}
 steps:
 - check: {that: {writes: [control-plane/all]}, within: 2m}
 - fault: {kind: partition, nodes: [leader], from: [followers], for: 2m, as: minority}
 - name: the minority refuses writes
   check: {that: {refuses: [$minority]}, within: 30s, during: 10s}
-- name: the majority serves
+- name: the majority keeps serving
   check: {that: {writes: [load-balancer]}, within: 10s, during: 5s}
 - clear: true
-- name: the minority heals
+- name: the minority recovers
   check: {that: {writes: [control-plane/all]}, within: 30s}
-- name: one way
+- name: one-way partition
   fault: {kind: partition, nodes: [$minority], from: [control-plane/all], for: 2m, params: {direction: out}}
 - check: {that: {writes: [load-balancer]}, within: 10s, during: 10s}
 - clear: true

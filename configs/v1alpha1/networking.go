@@ -1,55 +1,55 @@
 package v1alpha1
 
-// Networking of a cluster. A subnet is a prefix such as "10.244.0.0/16"; for
-// ipFamily dual it is two, one of each family, with a comma between them, the
-// primary family first.
+// Networking configures the cluster's network. Subnets use CIDR notation, such as "10.244.0.0/16".
+// With ipFamily dual, list one subnet per family, separated by a comma, with the primary family
+// first.
 type Networking struct {
-	// Addresses of pods. Default: 10.244.0.0/16, fd00:10:244::/56 or both.
+	// Subnet for pod IPs. Default: 10.244.0.0/16, fd00:10:244::/56 or both, depending on ipFamily.
 	PodSubnet string `json:"podSubnet,omitempty"`
-	// Addresses of Services. Default: 10.96.0.0/16, fd00:10:96::/112 or both.
+	// Subnet for Service IPs. Default: 10.96.0.0/16, fd00:10:96::/112 or both, depending on
+	// ipFamily.
 	ServiceSubnet string `json:"serviceSubnet,omitempty"`
-	// Addresses of the nodes. Default: free ones of the host's engine.
+	// Subnet for node IPs. Default: a subnet that is not in use on the host.
 	NodeSubnet string `json:"nodeSubnet,omitempty"`
-	// Address families of nodes, pods and Services. Default: ipv4.
+	// IP family of nodes, pods and Services. Default: ipv4.
 	IPFamily string `json:"ipFamily,omitempty" jsonschema:"enum=ipv4,enum=ipv6,enum=dual"`
-	// How kube-proxy works; none leaves it out. Default: iptables.
+	// Mode of kube-proxy; none disables kube-proxy. Default: iptables.
 	KubeProxyMode string `json:"kubeProxyMode,omitempty" jsonschema:"enum=iptables,enum=nftables,enum=none"`
-	// Pod network: kluster's own, none for one that you install, or an add-on.
-	// Default: default.
-	CNI string `json:"cni,omitempty" jsonschema:"enum=default,enum=none,enum=flannel" flag:"pod network: default, none, flannel (default: the file's, else kluster's own)"`
-	// What leads from this machine to the API servers of the control planes.
-	// Default: haproxy.
-	APIBalancer string `json:"apiBalancer,omitempty" jsonschema:"enum=haproxy,enum=nginx,enum=keepalived" flag:"load balancer of the API: haproxy, nginx, keepalived (default: the file's, else haproxy)"`
-	// What serves Services of type LoadBalancer: MetalLB, which starts when the first
-	// one appears, or none for something that you install. Default: default.
+	// Pod network: default for kluster's built-in network, none to install your own CNI plugin, or
+	// the name of a network add-on. Default: default.
+	CNI string `json:"cni,omitempty" jsonschema:"enum=default,enum=none,enum=flannel" flag:"pod network: default, none, flannel (default: from --config, or the built-in network)"`
+	// Load balancer that forwards API requests from the host to the control plane nodes. Default:
+	// haproxy.
+	APIBalancer string `json:"apiBalancer,omitempty" jsonschema:"enum=haproxy,enum=nginx,enum=keepalived" flag:"API load balancer: haproxy, nginx, keepalived (default: from --config, or haproxy)"`
+	// Implementation of LoadBalancer Services: default for MetalLB, which starts when the first
+	// such Service is created, or none to install your own. Default: default.
 	LoadBalancer string `json:"loadBalancer,omitempty" jsonschema:"enum=default,enum=none"`
-	// Ports of the host that lead to Services of type LoadBalancer, for hosts that
-	// have no route to these; containerPort is the Service's port. TCP only.
-	// Default: none.
+	// Host ports to forward to LoadBalancer Services, for hosts that have no route to their IPs.
+	// containerPort is the Service port. TCP only. Default: none.
 	LoadBalancerPorts []PortMapping `json:"loadBalancerPorts,omitempty"`
-	// Address on the host where the Kubernetes API listens. Default:
-	// 127.0.0.1, or ::1 in an IPv6 cluster.
+	// Host address on which the Kubernetes API listens. Default: 127.0.0.1, or ::1 in an IPv6
+	// cluster.
 	APIServerAddress string `json:"apiServerAddress,omitempty"`
-	// Port on the host where the Kubernetes API listens; 0 lets kluster pick a
-	// free one, which then stays the same. Default: 0.
+	// Host port on which the Kubernetes API listens. With 0, kluster picks a free port and keeps it
+	// for the life of the cluster. Default: 0.
 	APIServerPort int `json:"apiServerPort,omitempty" jsonschema:"minimum=0,maximum=65535"`
-	// DNS search list of the nodes; an empty list clears it. Default: the
-	// host's.
+	// DNS search domains of the nodes; an empty list clears them. Default: the host's search
+	// domains.
 	DNSSearch *[]string `json:"dnsSearch,omitempty"`
 }
 
-// Patches are merged over what kluster would write (RFC 7386: maps are merged,
-// other values replaced, null removes). kubeadm's lists extraArgs,
-// kubeletExtraArgs and certSANs are added to instead.
+// Patches are merged into the configuration that kluster generates (RFC 7386: maps are merged,
+// other values are replaced, null removes a field). As an exception, kubeadm's extraArgs,
+// kubeletExtraArgs and certSANs lists are extended, not replaced.
 type Patches struct {
-	// Changes of kubeadm's configuration. Each has the kind of what it changes:
-	// InitConfiguration, ClusterConfiguration, JoinConfiguration,
-	// KubeletConfiguration or KubeProxyConfiguration.
+	// Patches for kubeadm's configuration. Each must set the kind to patch: InitConfiguration,
+	// ClusterConfiguration, JoinConfiguration, KubeletConfiguration or KubeProxyConfiguration.
+	// Default: none.
 	Kubeadm []Document `json:"kubeadm,omitempty"`
-	// Change of the KubeletConfiguration.
+	// Patch for the KubeletConfiguration. Default: none.
 	Kubelet Document `json:"kubelet,omitempty"`
-	// Change of the KubeProxyConfiguration.
+	// Patch for the KubeProxyConfiguration. Default: none.
 	KubeProxy Document `json:"kubeProxy,omitempty"`
-	// TOML documents, changes of containerd's configuration.
+	// TOML patches for containerd's configuration. Default: none.
 	Containerd []string `json:"containerd,omitempty"`
 }

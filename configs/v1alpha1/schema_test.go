@@ -12,11 +12,11 @@ import (
 	"github.com/invopop/jsonschema"
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
-	"github.com/kluster-project/kluster/internal/golden"
+	"github.com/kluster-project/kluster/internal/testing/golden"
 )
 
-// TestFilesAreCurrent holds the JSON schema of the configuration file, and the page of docs/ that
-// lists its fields, against the types. "go generate ./configs/v1alpha1" writes them.
+// TestFilesAreCurrent checks that the JSON schema and docs/configuration.md match the types.
+// "go generate ./configs/v1alpha1" updates them.
 func TestFilesAreCurrent(t *testing.T) {
 	schema, err := schemaOf(reflect.TypeFor[v1alpha1.Cluster]().PkgPath(), ".")
 	if err != nil {
@@ -30,7 +30,7 @@ func TestFilesAreCurrent(t *testing.T) {
 	golden.Check(t, "../../docs/configuration.md", page(schema))
 }
 
-// schemaOf gives the schema. Descriptions are the comments found in the folder source, whose import
+// schemaOf returns the schema. Descriptions are the comments in the directory source, whose import
 // path is base followed by source.
 func schemaOf(base, source string) (*jsonschema.Schema, error) {
 	r := &jsonschema.Reflector{ExpandedStruct: true, BaseSchemaID: "https://kluster.dev/schemas", Mapper: mixed}
@@ -64,12 +64,12 @@ func mixed(t reflect.Type) *jsonschema.Schema {
 
 const intro = `# Configuration file
 
-` + "`kluster create --config FILE`" + ` reads this file, or kind's. For editors there is a [JSON schema](../configs/schema.json), for a start [examples](../configs/examples). Flags win over the file; ` + "`--set FIELD=VALUE`" + ` sets any single field. ` + "`kluster create --dry-run -o yaml`" + ` prints what both give together.
+` + "`kluster create --config FILE`" + ` reads a file in this format or in kind's. See the [examples](../configs/examples), and the [JSON schema](../configs/schema.json) for editors. Flags override the file; ` + "`--set FIELD=VALUE`" + ` sets any single field. ` + "`kluster create --dry-run -o yaml`" + ` prints the merged configuration.
 
-Environment variables: ` + "`KLUSTER_IMAGES`" + ` is the repository of [published images](images.md#publish-node-images), ` + "`KLUSTER_CACHE`" + ` the directory of [the cache](downloads.md#the-cache); [downloads.md](downloads.md) describes the download settings. ` + "`DOCKER_HOST`, `DOCKER_CONTEXT` and `KUBECONFIG`" + ` mean what they mean to docker and kubectl.
+Environment variables: ` + "`KLUSTER_IMAGES`" + ` is the repository of [published images](images.md#publish-node-images), ` + "`KLUSTER_CACHE`" + ` the directory of [the cache](downloads.md#the-cache); [downloads.md](downloads.md) describes the download settings. ` + "`DOCKER_HOST`, `DOCKER_CONTEXT` and `KUBECONFIG`" + ` work as they do for docker and kubectl.
 `
 
-// page lists all fields, those of the file itself first, for people.
+// page renders the field reference, top-level fields first.
 func page(schema *jsonschema.Schema) string {
 	var b strings.Builder
 	b.WriteString(intro)
@@ -94,7 +94,7 @@ func page(schema *jsonschema.Schema) string {
 	return b.String()
 }
 
-// kindOf says what values a field takes, and names the part that they are, if any.
+// kindOf describes a field's values, and names the struct type that they refer to, if any.
 func kindOf(s *jsonschema.Schema) (kind, part string) {
 	switch {
 	case s.Ref != "":

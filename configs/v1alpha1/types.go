@@ -1,147 +1,142 @@
 package v1alpha1
 
-// A field with a tag "flag" is a flag of "kluster create", too, which that tag describes.
+// A field with a "flag" tag is also a flag of "kluster create". The tag is its usage text.
 
-// Cluster is the configuration of a cluster. Everything but apiVersion and kind has a
-// default.
+// Cluster is the configuration of a cluster. Only apiVersion and kind are required.
 type Cluster struct {
 	// Must be kluster.dev/v1alpha1.
 	APIVersion string `json:"apiVersion" jsonschema:"enum=kluster.dev/v1alpha1"`
 	// Must be Cluster.
 	Kind string `json:"kind" jsonschema:"enum=Cluster"`
-	// Name of the cluster, a DNS label; its nodes are NAME-control-plane-1,
-	// NAME-worker-1 and so on. Default: kluster.
+	// Name of the cluster, a DNS label. Nodes are named NAME-control-plane-1, NAME-worker-1 and so
+	// on. Default: kluster.
 	Name string `json:"name,omitempty" jsonschema:"pattern=^[a-z0-9]([-a-z0-9]*[a-z0-9])?$,maxLength=47"`
-	// Kubernetes version: "v1.36.1", a minor version such as "v1.36", or a label
-	// such as "stable". Default: see "kluster get versions".
+	// Kubernetes version: a full version such as "v1.36.1", a minor version such as "v1.36", or a
+	// label such as "stable". Default: the default version that "kluster get versions" shows.
 	KubernetesVersion string `json:"kubernetesVersion,omitempty" jsonschema:"example=v1.36.3"`
-	// Node image of every node that names none. Default: the image that
-	// "kluster build node-image" makes for the Kubernetes version.
+	// Node image, unless a node sets its own. Default: the image that "kluster build node-image"
+	// builds for the Kubernetes version.
 	Image string `json:"image,omitempty"`
-	// Where the node image comes from: what the engine holds, a registry with
-	// published images, upstream's published programs, or source. Default: the
-	// quickest that works.
-	ImageFrom string `json:"imageFrom,omitempty" jsonschema:"enum=engine,enum=registry,enum=release,enum=source" flag:"source of the node image: engine, registry, release, source (default: the quickest that works)"`
-	// Container runtime of every node that names none. Default: containerd.
+	// How to get the node image: use one that the container engine already has (engine), pull a
+	// published one (registry), or build it from upstream's release binaries (release) or from
+	// source code (source). Default: the fastest one available.
+	ImageFrom string `json:"imageFrom,omitempty" jsonschema:"enum=engine,enum=registry,enum=release,enum=source" flag:"source of the node image: engine, registry, release, source (default: the fastest available)"`
+	// Container runtime, unless a node sets its own. Default: containerd.
 	Runtime string `json:"runtime,omitempty" jsonschema:"enum=containerd,enum=cri-dockerd,enum=cri-o,enum=dockershim"`
-	// OCI runtime, which starts the containers, of every node that names none. With
-	// runsc, pods that ask for the RuntimeClass gvisor run in gVisor, and all others
-	// with runc; likewise with kata, which needs /dev/kvm. Default: runc.
+	// OCI runtime, unless a node sets its own. With runsc, pods that use the RuntimeClass gvisor
+	// run in gVisor, and all other pods use runc. kata works the same way and requires /dev/kvm.
+	// Default: runc.
 	OCIRuntime string `json:"ociRuntime,omitempty" jsonschema:"enum=runc,enum=crun,enum=runsc,enum=kata"`
-	// Whether the cluster may be lost in a power cut or a crash of its host: etcd
-	// does not wait for the disk, and container logs are kept short. A node that is
-	// killed still loses nothing. Default: false.
-	Ephemeral *bool `json:"ephemeral,omitempty" flag:"faster and lighter for CI: no etcd fsync, small container logs"`
-	// Whether the cluster refuses and hides more than Kubernetes does by itself: Pod
-	// Security "baseline" in namespaces that say nothing else, Secrets encrypted in
-	// etcd, kubelets' certificates verified, anonymous requests for nothing but health.
+	// Trades durability for speed: etcd skips fsync, and container logs are kept small. The cluster
+	// may not survive a power failure or a host crash, but killing a node still loses no data.
 	// Default: false.
+	Ephemeral *bool `json:"ephemeral,omitempty" flag:"faster and lighter for CI: no etcd fsync, small container logs"`
+	// Enables stricter security settings: the Pod Security "baseline" level in namespaces that set
+	// no other level, encryption of Secrets in etcd, verification of kubelet certificates, and
+	// anonymous access to health endpoints only. Default: false.
 	Hardened *bool `json:"hardened,omitempty" flag:"enable Pod Security baseline, Secret encryption and kubelet certificate checks"`
-	// Whether to turn off kluster's tuning, so that the cluster differs from one
+	// Turns off kluster's tuning, so that the cluster differs from one
 	// created by kubeadm only where running in containers requires it. See
 	// docs/differences.md. Default: false.
 	KubeadmDefaults *bool `json:"kubeadmDefaults,omitempty" flag:"turn off kluster's tuning and use kubeadm's defaults; slower to create"`
-	// Whether nodes run as privileged containers with all devices of the host, as
-	// kind's do. Default: false.
-	Privileged *bool `json:"privileged,omitempty" flag:"run nodes as privileged containers with all devices of the host, as kind does"`
-	// Nodes of the cluster, at most 32, at least one of them a control plane,
-	// but not two of them. Default: one control plane.
+	// Runs nodes as privileged containers with access to all host devices, as kind does. Default:
+	// false.
+	Privileged *bool `json:"privileged,omitempty" flag:"run nodes as privileged containers with access to all host devices, as kind does"`
+	// Nodes of the cluster, at most 32. At least one must be a control plane node; exactly two
+	// control plane nodes are not supported. Default: one control plane node.
 	Nodes []Node `json:"nodes,omitempty" jsonschema:"maxItems=32"`
-	// Nodes without a machine beside the real ones, simulated by kwok: pods that
-	// tolerate their taint are scheduled and reported as running, and run nothing.
-	// Default: 0.
-	SimulatedNodes *int `json:"simulatedNodes,omitempty" jsonschema:"minimum=0,maximum=10000" flag:"add this number of nodes simulated by kwok, for work on schedulers and controllers"`
-	// Networking of the cluster.
+	// Number of additional nodes simulated by kwok. Pods that tolerate their taint are scheduled
+	// there and reported as running, but run no containers. Default: 0.
+	SimulatedNodes *int `json:"simulatedNodes,omitempty" jsonschema:"minimum=0,maximum=10000" flag:"number of additional nodes simulated by kwok, for testing schedulers and controllers"`
+	// Network settings. Default: see each field.
 	Networking Networking `json:"networking,omitzero"`
-	// Where images come from besides their own registries. Default: nowhere.
+	// Local registry, caches, mirrors and registry credentials. Default: none.
 	Registries Registries `json:"registries,omitzero"`
-	// Files of this machine with certificates (PEM) of authorities that the nodes
-	// trust besides the usual ones: their kubelets, container runtimes and other
-	// programs, not pods. Default: none.
+	// Absolute host paths of PEM files with additional CA certificates. The kubelet, the container
+	// runtime and other processes on the nodes trust them; pods do not. Default: none.
 	CertificateAuthorities []string `json:"certificateAuthorities,omitempty"`
-	// Proxy of the nodes; {} for none. Default: this machine's, from the engine's
-	// client configuration or the usual variables.
+	// HTTP proxy for the nodes; {} disables it. Default: the host's proxy, from the container
+	// engine's client configuration or the standard environment variables.
 	Proxy *Proxy `json:"proxy,omitempty"`
-	// Kubernetes feature gates of every component, by name. Default: none.
+	// Kubernetes feature gates to set on all components. Default: none.
 	FeatureGates map[string]bool `json:"featureGates,omitempty"`
-	// API versions and resources that kube-apiserver serves (its flag
-	// --runtime-config), such as "api/all": "true". Default: none.
+	// API versions and resources to enable or disable with kube-apiserver's --runtime-config flag,
+	// such as "api/all": "true". Default: none.
 	RuntimeConfig map[string]string `json:"runtimeConfig,omitempty"`
-	// Changes of what kluster would write, for every node. Default: none.
+	// Configuration patches for all nodes. Default: none.
 	Patches Patches `json:"patches,omitzero"`
-	// Add-ons to install, by the names that "kluster addon list" prints, with those
-	// that they require. Default: none.
+	// Add-ons to install, along with their dependencies. "kluster addon list" shows the names.
+	// Default: none.
 	Addons []string `json:"addons,omitempty" jsonschema:"example=metrics-server"`
 }
 
-// Node is one node, or count equal ones.
+// Node describes one node, or several identical nodes if count is set.
 type Node struct {
-	// What the node does. Default: control-plane.
+	// Role of the node. Default: control-plane.
 	Role string `json:"role,omitempty" jsonschema:"enum=control-plane,enum=worker"`
-	// How many nodes of this form. Default: 1.
+	// Number of nodes to create with these settings. Default: 1.
 	Count *int `json:"count,omitempty" jsonschema:"minimum=1,maximum=32"`
-	// Kubernetes version of a worker's kubelet, at most three minor versions older
-	// than the cluster's. Default: the cluster's.
+	// Kubelet version of a worker, at most three minor versions older than the cluster. Default:
+	// the cluster's version.
 	KubernetesVersion string `json:"kubernetesVersion,omitempty" jsonschema:"example=v1.34.4"`
-	// Node image. Default: the cluster's.
+	// Node image. Default: the cluster's image.
 	Image string `json:"image,omitempty"`
-	// Container runtime. Default: the cluster's.
+	// Container runtime. Default: the cluster's runtime.
 	Runtime string `json:"runtime,omitempty" jsonschema:"enum=containerd,enum=cri-dockerd,enum=cri-o,enum=dockershim"`
-	// OCI runtime. Default: the cluster's.
+	// OCI runtime. Default: the cluster's ociRuntime.
 	OCIRuntime string `json:"ociRuntime,omitempty" jsonschema:"enum=runc,enum=crun,enum=runsc,enum=kata"`
-	// Labels of the Kubernetes node. Default: none but Kubernetes' own.
+	// Additional labels for the Node object. Default: none.
 	Labels map[string]string `json:"labels,omitempty"`
-	// Taints of the Kubernetes node; an empty list means no taint. Default: none
-	// on a worker, and on a control plane of a cluster without workers; else
-	// node-role.kubernetes.io/control-plane:NoSchedule on a control plane.
+	// Taints for the Node object; an empty list means no taints. Default:
+	// node-role.kubernetes.io/control-plane:NoSchedule on control plane nodes if the cluster has
+	// workers, otherwise none.
 	Taints []Taint `json:"taints,omitzero"`
-	// Limit of CPUs, such as 2, "1.5" or "500m". Default: none.
+	// CPU limit, such as 2, "1.5" or "500m". Default: no limit.
 	CPUs Number `json:"cpus,omitempty"`
-	// Limit of memory in bytes, such as "2Gi" or "512Mi". Default: none.
+	// Memory limit, such as "2Gi" or "512Mi". Default: no limit.
 	Memory string `json:"memory,omitempty" jsonschema:"example=2Gi"`
-	// Paths of the host that appear in the node. Default: none.
+	// Host paths to mount into the node. Default: none.
 	ExtraMounts []Mount `json:"extraMounts,omitempty"`
-	// Ports of the node that are published on the host; not possible with a
-	// hostPort and a count above 1. Default: none.
+	// Ports of the node container to publish on the host. A fixed hostPort cannot be combined with
+	// a count above 1. Default: none.
 	ExtraPortMappings []PortMapping `json:"extraPortMappings,omitempty"`
-	// Environment of the node's services. Default: the host's proxy variables.
+	// Environment variables for the node's systemd services. Default: the host's proxy variables.
 	Env map[string]string `json:"env,omitempty"`
-	// Changes for this node alone, made after the cluster's. Default: none.
+	// Configuration patches for this node only, applied after the cluster's patches. Default: none.
 	Patches Patches `json:"patches,omitzero"`
 }
 
-// Taint keeps pods off a node that do not tolerate it.
+// Taint keeps pods off a node unless they tolerate it.
 type Taint struct {
-	// Key, such as example.com/dedicated.
+	// Taint key, such as example.com/dedicated. Required.
 	Key string `json:"key"`
-	// Value. Default: empty.
+	// Taint value. Default: empty.
 	Value string `json:"value,omitempty"`
-	// What happens to pods that do not tolerate the taint.
+	// Effect on pods that do not tolerate the taint. Required.
 	Effect string `json:"effect" jsonschema:"enum=NoSchedule,enum=PreferNoSchedule,enum=NoExecute"`
 }
 
-// Mount is a path of the host in a node.
+// Mount mounts a host path into a node.
 type Mount struct {
-	// Absolute path on the host; it must exist.
+	// Absolute path on the host, which must exist. Required.
 	HostPath string `json:"hostPath"`
-	// Absolute path in the node.
+	// Absolute path in the node. Required.
 	ContainerPath string `json:"containerPath"`
-	// Whether the node may only read. Default: false.
+	// Whether the mount is read-only. Default: false.
 	ReadOnly bool `json:"readOnly,omitempty"`
-	// Whether the host's files get an SELinux label of the node. Default: false.
+	// Whether to relabel the host files so that SELinux lets the node access them. Default: false.
 	SELinuxRelabel bool `json:"selinuxRelabel,omitempty"`
-	// Whether mounts made later below the path appear on the other side.
-	// Default: None.
+	// Mount propagation between the host and the node, as for a pod's volumeMounts. Default: None.
 	Propagation string `json:"propagation,omitempty" jsonschema:"enum=None,enum=HostToContainer,enum=Bidirectional"`
 }
 
-// PortMapping publishes a port of a node on the host.
+// PortMapping publishes a port of a node container on the host.
 type PortMapping struct {
-	// Port in the node.
+	// Port in the node. Required.
 	ContainerPort int `json:"containerPort" jsonschema:"minimum=1,maximum=65535"`
-	// Port on the host; 0 lets kluster pick a free one. Default: 0.
+	// Port on the host. With 0, kluster picks a free port. Default: 0.
 	HostPort int `json:"hostPort,omitempty" jsonschema:"minimum=0,maximum=65535"`
-	// Address on the host. Default: 127.0.0.1, or ::1 in an IPv6 cluster.
+	// Host address to listen on. Default: 127.0.0.1, or ::1 in an IPv6 cluster.
 	ListenAddress string `json:"listenAddress,omitempty"`
 	// TCP, UDP or SCTP. Default: TCP.
 	Protocol string `json:"protocol,omitempty" jsonschema:"enum=TCP,enum=UDP,enum=SCTP"`
@@ -150,6 +145,5 @@ type PortMapping struct {
 // Number is a number that may also be written as a string ("1.5").
 type Number string
 
-// Document is a YAML mapping, written as it is or as a block of text. It holds
-// the YAML text.
+// Document holds the text of a YAML mapping, which may be written inline or as a string.
 type Document string

@@ -14,26 +14,26 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// Bundle is what a certification bundle is made of.
+// Bundle holds the inputs of a certification bundle.
 type Bundle struct {
 	Report  *report.Report
 	Product Product
-	// Required are the names of all conformance specs of the cluster's release.
+	// Required lists all conformance specs of the cluster's Kubernetes release.
 	Required []string
-	// Log and JUnit are the suite's own files, as it wrote them.
+	// Log and JUnit are the paths of the unmodified files that the suite wrote.
 	Log, JUnit string
-	// Commands lead to the same results, for the README.
+	// Commands reproduce the run. They are listed in the README.
 	Commands []string
 }
 
-// Submission is where a bundle goes.
+// Submission describes where to submit a bundle.
 type Submission struct {
 	Release string // v1.36
-	Folder  string // in the repository cncf/k8s-conformance
-	Title   string // of the pull request
+	Folder  string // directory in the cncf/k8s-conformance repository
+	Title   string // pull request title
 }
 
 //go:embed README.md.tmpl
@@ -41,21 +41,20 @@ var readmeText string
 
 var readme = template.Must(template.New("").Funcs(template.FuncMap{"cell": cell}).Parse(readmeText))
 
-// cell is text in a cell of a Markdown table.
+// cell escapes text for use in a Markdown table cell.
 func cell(text string) string {
 	return strings.NewReplacer("|", `\|`, "\n", " ", "<", "&lt;").Replace(text)
 }
 
-// Write makes the bundle in a folder, which is empty, new, or an older bundle.
-// If anything would keep it from being accepted the error is a *Refusal, and
-// nothing is written.
+// Write writes the bundle to dir, which must be new, empty or an earlier bundle. If the bundle
+// would be rejected, Write returns a *Refusal and writes nothing.
 func (b Bundle) Write(dir string) (Submission, error) {
 	s := b.submission()
 	var r reasons
 	checkRun(&r, b.Report, b.Required)
 	b.Product.check(&r)
 	if err := r.err(); err != nil {
-		return s, failure.With(err, failure.Hint("the report itself is complete: only a certification asks for more"))
+		return s, failure.With(err, failure.Hint("the report is still valid; only certification has these extra requirements"))
 	}
 	content, err := b.content(s)
 	if err != nil {
@@ -67,8 +66,8 @@ func (b Bundle) Write(dir string) (Submission, error) {
 		return s, err
 	}
 	if names := strangers(dir); len(names) > 0 {
-		return s, failure.New(fmt.Sprintf("no certification bundle: %s holds other files (%s)", dir, strings.Join(names, ", ")),
-			failure.Exit(failure.CodeUsage), failure.Hint("name a folder that is empty or new"))
+		return s, failure.New(fmt.Sprintf("cannot write certification bundle: %s contains other files (%s)", dir, strings.Join(names, ", ")),
+			failure.Exit(failure.CodeUsage), failure.Hint("use a new or empty directory"))
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return s, fmt.Errorf("writing certification bundle: %w", err)
@@ -81,7 +80,7 @@ func (b Bundle) Write(dir string) (Submission, error) {
 	return s, nil
 }
 
-// strangers are what lies in a folder beside the four files.
+// strangers returns the entries in dir that are not bundle files.
 func strangers(dir string) []string {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -106,7 +105,7 @@ func (b Bundle) submission() Submission {
 	return s
 }
 
-// content is what the four files hold.
+// content returns the contents of the bundle files, keyed by file name.
 func (b Bundle) content(s Submission) (map[string][]byte, error) {
 	log, err := os.ReadFile(b.Log)
 	if err != nil {
@@ -127,7 +126,7 @@ func (b Bundle) content(s Submission) (map[string][]byte, error) {
 	return map[string][]byte{ReadmeFile: text.Bytes(), ProductFile: product, LogFile: log, JUnitFile: junit}, nil
 }
 
-// readmeData is what the README's template shows.
+// readmeData is the input of the README template.
 type readmeData struct {
 	Bundle
 	Submission

@@ -14,13 +14,13 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/golden"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/testing/golden"
 )
 
 var required = []string{"[sig-apps] Job should run [Conformance]", "[sig-node] Pods should \"exec\" [Conformance]"}
 
-// product is the fictional one of the program's own instructions.
+// product returns the fictional product from the CNCF instructions.
 func product() Product {
 	return Product{
 		Vendor: "Yoyodyne", Name: "Turbo Encabulator", Version: "1.7", Type: "installer",
@@ -30,7 +30,7 @@ func product() Product {
 	}
 }
 
-// run is one that is accepted.
+// run returns a report that qualifies for certification.
 func run() *report.Report {
 	at := time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
 	r := &report.Report{
@@ -79,7 +79,7 @@ func write(t *testing.T, dir, name, text string) string {
 	return file
 }
 
-// bundle is one that is accepted, and the folder of its sources.
+// bundle returns a valid bundle and the directory of its input files.
 func bundle(t *testing.T) (Bundle, string) {
 	t.Helper()
 	dir := t.TempDir()
@@ -155,34 +155,34 @@ func TestRefusals(t *testing.T) {
 		{"another suite", func(b *Bundle) { b.Report.Suite = "smoke" }, []string{`the suite was "smoke", not "conformance"`}},
 		{"asked for less", func(b *Bundle) {
 			b.Report.Filter = report.Filter{Labels: "Conformance && !Serial", Focus: []string{"Pods"}, Skip: []string{"Job"}}
-		}, []string{`specs were picked by the label filter "Conformance && !Serial"`, `specs were focused: ["Pods"]`, `specs were skipped by request: ["Job"]`}},
+		}, []string{`specs were selected with label filter "Conformance && !Serial"`, `specs were selected with --focus ["Pods"]`, `specs were excluded with --skip ["Job"]`}},
 		{"stand-ins", func(b *Bundle) {
 			b.Report.Parts = append(b.Report.Parts, report.Part{Name: "agnhost:2.63.0", StandIn: "Debian"})
-		}, []string{"agnhost:2.63.0 is a stand-in: Debian"}},
-		{"no parts", func(b *Bundle) { b.Report.Parts = nil }, []string{"the report does not say what the run was made with"}},
-		{"another e2e.test", func(b *Bundle) { b.Report.Parts[0].Version = "v1.35.4" }, []string{"e2e.test is of v1.35.4, the cluster of v1.36.3"}},
-		{"not planned", func(b *Bundle) { b.Report.Specs = b.Report.Specs[:1] }, []string{"required, but were not planned: 1 spec (" + required[1] + ")"}},
-		{"no list", func(b *Bundle) { b.Required = nil }, []string{"nobody said which specs are required"}},
+		}, []string{"agnhost:2.63.0 is a stand-in for the upstream artifact: Debian"}},
+		{"no parts", func(b *Bundle) { b.Report.Parts = nil }, []string{"the report does not list the binaries and images that the run used"}},
+		{"another e2e.test", func(b *Bundle) { b.Report.Parts[0].Version = "v1.35.4" }, []string{"e2e.test version v1.35.4 does not match cluster version v1.36.3"}},
+		{"not planned", func(b *Bundle) { b.Report.Specs = b.Report.Specs[:1] }, []string{"required but not planned: 1 spec (" + required[1] + ")"}},
+		{"no list", func(b *Bundle) { b.Required = nil }, []string{"the list of required specs is empty"}},
 		{"skipped", func(b *Bundle) { b.Report.Specs[0].State = report.Skipped }, []string{"skipped: 1 spec (" + required[0] + ")"}},
-		{"missing", func(b *Bundle) { b.Report.Specs[0].State = report.Missing }, []string{"missing: they never ran to an end: 1 spec (" + required[0] + ")"}},
+		{"missing", func(b *Bundle) { b.Report.Specs[0].State = report.Missing }, []string{"did not finish: 1 spec (" + required[0] + ")"}},
 		{"failed", func(b *Bundle) { b.Report.Specs[0].State = report.Failed }, []string{"failed: 1 spec (" + required[0] + ")"}},
 		{"run again", func(b *Bundle) {
 			b.Report.Specs[0].State = report.Flaky
 			b.Report.Specs[0].Attempts = make([]report.Attempt, 2)
-		}, []string{"passed only when run again: 1 spec (" + required[0] + ")", "run more than once: 1 spec (" + required[0] + ")"}},
-		{"cut off", func(b *Bundle) { b.Report.Interrupted, b.Report.Resumed = "signal", 1 }, []string{"the run was interrupted: signal", "the run was cut off and taken up again"}},
-		{"two clusters", func(b *Bundle) { b.Report.Clusters = append(b.Report.Clusters, b.Report.Clusters[0]) }, []string{"the run was on 2 clusters: one cluster is certified, by one run"}},
-		{"a strange version", func(b *Bundle) { b.Report.Clusters[0].Kubernetes = "master" }, []string{`the cluster's version "master" is none of a release`, "e2e.test is of v1.36.3, the cluster of master"}},
-		{"no version", func(b *Bundle) { b.Report.Clusters[0].Kubernetes = "" }, []string{"the report does not say which Kubernetes the cluster is"}},
+		}, []string{"passed only on a rerun: 1 spec (" + required[0] + ")", "ran more than once: 1 spec (" + required[0] + ")"}},
+		{"cut off", func(b *Bundle) { b.Report.Interrupted, b.Report.Resumed = "signal", 1 }, []string{"the run was interrupted: signal", "the run was interrupted and resumed"}},
+		{"two clusters", func(b *Bundle) { b.Report.Clusters = append(b.Report.Clusters, b.Report.Clusters[0]) }, []string{"the run used 2 clusters; certification requires exactly one"}},
+		{"a strange version", func(b *Bundle) { b.Report.Clusters[0].Kubernetes = "master" }, []string{`cluster version "master" is not a Kubernetes release`, "e2e.test version v1.36.3 does not match cluster version master"}},
+		{"no version", func(b *Bundle) { b.Report.Clusters[0].Kubernetes = "" }, []string{"the report does not include the cluster's Kubernetes version"}},
 		{"a bad product", func(b *Bundle) {
 			b.Product.Vendor, b.Product.Type, b.Product.RepoURL, b.Product.ContactEmail = " ", "platform", "yoyo.dyne", "nobody"
 		}, []string{
 			"PRODUCT.yaml has no vendor",
-			`PRODUCT.yaml: type "platform": none of ["distribution" "hosted platform" "installer"]`,
+			`PRODUCT.yaml: type "platform": must be one of ["distribution" "hosted platform" "installer"]`,
 			`PRODUCT.yaml: repo_url "yoyo.dyne": parse "yoyo.dyne": invalid URI for request`,
 			`PRODUCT.yaml: contact_email_address "nobody": mail: missing '@' or angle-addr`,
 		}},
-		{"another log", func(b *Bundle) { b.Log = write(t, t.TempDir(), "log", "starting\n") }, []string{"e2e.log tells of the end of 0 runs, not of one"}},
+		{"another log", func(b *Bundle) { b.Log = write(t, t.TempDir(), "log", "starting\n") }, []string{"e2e.log contains the results of 0 runs, expected 1"}},
 		{"another JUnit", func(b *Bundle) {
 			b.JUnit = write(t, t.TempDir(), "junit", junit(properties, map[int]string{0: "<skipped/>"}))
 		}, []string{"junit_01.xml: missing, skipped or failed: 1 spec (" + required[0] + ")"}},
@@ -215,7 +215,7 @@ func refused(t *testing.T, err error, want []string) {
 func TestWriteErrors(t *testing.T) {
 	b, dir := bundle(t)
 	write(t, dir, "report.json", "{}")
-	if _, err := b.Write(dir); failure.Code(err) != failure.CodeUsage || !strings.Contains(err.Error(), "holds other files (report.json)") {
+	if _, err := b.Write(dir); failure.Code(err) != failure.CodeUsage || !strings.Contains(err.Error(), "contains other files (report.json)") {
 		t.Errorf("into a full folder: %v", err)
 	}
 	b.Log = filepath.Join(dir, "gone")
@@ -223,7 +223,7 @@ func TestWriteErrors(t *testing.T) {
 		t.Errorf("without a log: %v", err)
 	}
 	two := (&Refusal{[]string{"a", "b"}}).Error()
-	if two != "no certification bundle, for 2 reasons:\n- a\n- b" {
+	if two != "cannot write certification bundle (2 problems):\n- a\n- b" {
 		t.Error(two)
 	}
 }
@@ -238,9 +238,9 @@ func TestCheck(t *testing.T) {
 			"junit_01.xml: missing, skipped or failed: 1 spec (" + required[1] + ")", "junit_01.xml: failed: 1 spec (" + required[1] + ")",
 		}},
 		{"skipped by request", JUnitFile, junit(`<property name="SkipStrings" value="Serial"></property>`, nil), []string{`junit_01.xml: the suite ran with SkipStrings "Serial"`}},
-		{"flakes", LogFile, strings.Replace(log, "0 Pending", "1 Flaked | 0 Pending", 1), []string{"e2e.log: not all is well: SUCCESS! -- 2 Passed | 0 Failed | 1 Flaked | 0 Pending"}},
-		{"an empty log", LogFile, "", []string{"e2e.log tells of the end of 0 runs, not of one"}},
-		{"two runs", LogFile, log + log, []string{"e2e.log tells of the end of 2 runs, not of one"}},
+		{"flakes", LogFile, strings.Replace(log, "0 Pending", "1 Flaked | 0 Pending", 1), []string{"e2e.log: the run did not pass cleanly: SUCCESS! -- 2 Passed | 0 Failed | 1 Flaked | 0 Pending"}},
+		{"an empty log", LogFile, "", []string{"e2e.log contains the results of 0 runs, expected 1"}},
+		{"two runs", LogFile, log + log, []string{"e2e.log contains the results of 2 runs, expected 1"}},
 		{"fewer", LogFile, strings.Replace(log, "2 Passed", "1 Passed", 1), []string{"e2e.log: 1 of 2 required specs passed"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -264,7 +264,7 @@ func TestLoadProductErrors(t *testing.T) {
 		}
 	}
 	_, err := LoadProduct(filepath.Join(dir, "gone"))
-	if hints := failure.Hints(err); len(hints) != 1 || !strings.HasPrefix(hints[0], "it is a PRODUCT.yaml, with vendor, name, version, type,") {
+	if hints := failure.Hints(err); len(hints) != 1 || !strings.HasPrefix(hints[0], "provide a PRODUCT.yaml with the fields vendor, name, version, type,") {
 		t.Errorf("%v %q", err, hints)
 	}
 }

@@ -11,8 +11,7 @@ import (
 	"github.com/onsi/ginkgo/v2/reporters"
 )
 
-// mayBe are the values that ginkgo's settings may have, as it tells them in
-// JUnit.
+// mayBe lists the allowed values of the Ginkgo settings recorded as JUnit properties.
 var mayBe = map[string][]string{
 	"FocusStrings":  {"", conformanceFocus},
 	"LabelFilter":   {"", conformanceLabel},
@@ -23,7 +22,7 @@ var mayBe = map[string][]string{
 	"DryRun":        {"false"},
 }
 
-// checkJUnit asks for a pass of each required spec, and for no failure.
+// checkJUnit checks that every required spec passed and that no test case failed.
 func checkJUnit(r *reasons, data []byte, required []string) {
 	var suites reporters.JUnitTestSuites
 	if err := xml.Unmarshal(data, &suites); err != nil {
@@ -59,33 +58,34 @@ func checkJUnit(r *reasons, data []byte, required []string) {
 
 var (
 	colours = regexp.MustCompile("\x1b\\[[0-9;]*m")
-	// outcome is ginkgo's last word on a suite.
+	// outcome matches Ginkgo's final summary line.
 	outcome = regexp.MustCompile(`(?m)^(SUCCESS|FAIL)! -- (\d+) Passed \| (\d+) Failed(?: \| (\d+) Flaked)?(?: \| (\d+) Repeated)? \| (\d+) Pending`)
 )
 
-// checkLog asks for the end of one good run of as many specs as are required.
+// checkLog checks that the log contains exactly one run, which succeeded with at least the required
+// number of specs.
 func checkLog(r *reasons, log string, required int) {
 	ends := outcome.FindAllStringSubmatch(colours.ReplaceAllString(log, ""), -1)
 	if len(ends) != 1 {
-		r.add("%s tells of the end of %d runs, not of one", LogFile, len(ends))
+		r.add("%s contains the results of %d runs, expected 1", LogFile, len(ends))
 		return
 	}
 	end := ends[0]
 	passed, _ := strconv.Atoi(end[2])
 	if end[1] != "SUCCESS" || end[3] != "0" || end[6] != "0" || end[4] != "" || end[5] != "" {
-		r.add("%s: not all is well: %s", LogFile, end[0])
+		r.add("%s: the run did not pass cleanly: %s", LogFile, end[0])
 	}
 	if passed < required {
 		r.add("%s: %d of %d required specs passed", LogFile, passed, required)
 	}
 }
 
-// Unchecked are the rules that cannot be looked at here.
+// Unchecked returns the certification rules that kluster cannot verify.
 func (s Submission) Unchecked() []string {
 	return []string{
-		fmt.Sprintf("%s is one of the three releases that may be certified", s.Release),
-		"the URLs of " + ProductFile + " answer with text/html, the logo's with SVG, AI or EPS",
-		"the vendor has a participation form on file, which names the product",
-		"the pull request has one commit, and no other files",
+		fmt.Sprintf("%s is one of the three releases eligible for certification", s.Release),
+		"the URLs in " + ProductFile + " serve text/html (the logo URL: SVG, AI or EPS)",
+		"the vendor has filed a participation form that names the product",
+		"the pull request has a single commit and no other files",
 	}
 }

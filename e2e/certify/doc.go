@@ -1,18 +1,16 @@
-// Package certify makes of a conformance run what the Certified Kubernetes
-// program asks for: a folder of exactly four files. It refuses a run that would
-// not be accepted, or should not be: it looks at what the files say as the program's
-// own bot does (kubernetes-sigs/verify-conformance), and at what reviewers look for in
-// the log.
+// Package certify turns a conformance run into a Certified Kubernetes submission: a directory of
+// exactly four files. It rejects runs that do not qualify, applying the checks of the CNCF bot
+// (kubernetes-sigs/verify-conformance) and the checks that reviewers make on the log.
 package certify
 
 import (
 	"fmt"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/base/status"
 )
 
-// The files of a bundle.
+// File names in a bundle.
 const (
 	ReadmeFile  = "README.md"
 	ProductFile = "PRODUCT.yaml"
@@ -20,20 +18,20 @@ const (
 	JUnitFile   = "junit_01.xml"
 )
 
-// files are all that a bundle may hold.
+// files lists the only files that a bundle may contain.
 var files = []string{ReadmeFile, ProductFile, LogFile, JUnitFile}
 
-// Refusal is why there is no bundle, every reason at once.
+// Refusal is an error that lists every reason why a run cannot be certified.
 type Refusal struct{ Reasons []string }
 
 func (r *Refusal) Error() string {
 	if len(r.Reasons) == 1 {
-		return "no certification bundle: " + r.Reasons[0]
+		return "cannot write certification bundle: " + r.Reasons[0]
 	}
-	return fmt.Sprintf("no certification bundle, for %d reasons:\n- %s", len(r.Reasons), strings.Join(r.Reasons, "\n- "))
+	return fmt.Sprintf("cannot write certification bundle (%d problems):\n- %s", len(r.Reasons), strings.Join(r.Reasons, "\n- "))
 }
 
-// reasons collects why something is refused.
+// reasons accumulates the reasons for a Refusal.
 type reasons []string
 
 func (r *reasons) add(format string, args ...any) { *r = append(*r, fmt.Sprintf(format, args...)) }
@@ -45,10 +43,10 @@ func (r reasons) err() error {
 	return &Refusal{r}
 }
 
-// namesMost is how many specs a reason names.
+// namesMost is the maximum number of specs named in one reason.
 const namesMost = 5
 
-// specs are how many there are, and the names of the first.
+// specs formats the number of specs, followed by the first few names.
 func specs(names []string) string {
 	count, more := status.Count(len(names), "spec"), ""
 	if len(names) > namesMost {

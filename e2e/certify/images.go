@@ -1,9 +1,8 @@
 package certify
 
-// published are the digests under which upstream published the images of conformance
-// specs, for all architectures together: those of e2e-test-images as kubernetes/k8s.io
-// lists them (registry.k8s.io/images/*/images.yaml), pause's and etcd's as clusters
-// that pulled them tell.
+// published maps conformance images to their upstream multi-arch digests. The e2e-test-images
+// digests come from kubernetes/k8s.io (registry.k8s.io/images/*/images.yaml). The pause and etcd
+// digests come from clusters that pulled those images.
 var published = map[string]string{
 	"registry.k8s.io/e2e-test-images/agnhost:2.55":            "sha256:541cafada1867e8684b25d24f0cb1132e76aff093401b5987490b654fbd79c0a",
 	"registry.k8s.io/e2e-test-images/agnhost:2.59":            "sha256:10ed98804c877e505e17bced991682b6fd50ab1da9cddcd19935b48d645da40a",
@@ -24,6 +23,5 @@ var published = map[string]string{
 	"registry.k8s.io/pause:3.10.2":                            "sha256:f548e0e8e3dc1896ca956272154dde3314e8cc4fde0a57577ee9fa1c63f5baf4",
 }
 
-// Published is the digest under which upstream published an image, "" if that is
-// not known here.
+// Published returns the upstream digest of an image, or "" if it is unknown.
 func Published(ref string) string { return published[ref] }

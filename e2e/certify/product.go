@@ -12,14 +12,14 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// Product is what is certified, as PRODUCT.yaml has it.
+// Product describes the product being certified, in the format of PRODUCT.yaml.
 type Product struct {
-	Vendor           string `yaml:"vendor"` // the legal entity with a participation form
+	Vendor           string `yaml:"vendor"` // the legal entity that filed the participation form
 	Name             string `yaml:"name"`
-	Version          string `yaml:"version"` // the product's, not Kubernetes'
+	Version          string `yaml:"version"` // product version, not Kubernetes version
 	WebsiteURL       string `yaml:"website_url"`
 	RepoURL          string `yaml:"repo_url,omitempty"`
 	DocumentationURL string `yaml:"documentation_url"`
@@ -29,20 +29,20 @@ type Product struct {
 	ContactEmail     string `yaml:"contact_email_address"`
 }
 
-// productTypes are those that the bot knows.
+// productTypes lists the types that the verify-conformance bot accepts.
 var productTypes = []string{"distribution", "hosted platform", "installer"}
 
-// LoadProduct reads a file in PRODUCT.yaml's own form.
+// LoadProduct reads a PRODUCT.yaml file.
 func LoadProduct(file string) (Product, error) {
 	var p Product
 	data, err := os.ReadFile(file)
 	if err != nil {
-		return p, failure.With(fmt.Errorf("reading product: %w", err), productHint())
+		return p, failure.With(fmt.Errorf("reading product file: %w", err), productHint())
 	}
 	d := yaml.NewDecoder(bytes.NewReader(data))
 	d.KnownFields(true)
 	if err := d.Decode(&p); err != nil {
-		return p, failure.With(fmt.Errorf("reading product %s: %w", file, err), productHint())
+		return p, failure.With(fmt.Errorf("reading product file %s: %w", file, err), productHint())
 	}
 	return p, nil
 }
@@ -54,10 +54,10 @@ func productHint() failure.Option {
 			names = append(names, f.name)
 		}
 	}
-	return failure.Hint("it is a PRODUCT.yaml, with %s", strings.Join(names, ", "))
+	return failure.Hint("provide a PRODUCT.yaml with the fields %s", strings.Join(names, ", "))
 }
 
-// field is one of a product's, as the bot looks at it.
+// field is a product field with the validation that the verify-conformance bot applies.
 type field struct {
 	name, value string
 	required    bool
@@ -79,7 +79,7 @@ func (p Product) fields() []field {
 	}
 }
 
-// check adds what the bot would not accept.
+// check adds a reason for each missing or invalid field.
 func (p Product) check(r *reasons) {
 	for _, f := range p.fields() {
 		switch {
@@ -97,7 +97,7 @@ func (p Product) check(r *reasons) {
 
 func checkType(value string) error {
 	if !slices.Contains(productTypes, value) {
-		return fmt.Errorf("none of %q", productTypes)
+		return fmt.Errorf("must be one of %q", productTypes)
 	}
 	return nil
 }
@@ -108,7 +108,7 @@ func checkURL(value string) error {
 		return err
 	}
 	if u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-		return fmt.Errorf("not the address of a web page")
+		return fmt.Errorf("must be an http or https URL")
 	}
 	return nil
 }
@@ -120,7 +120,7 @@ func checkEmail(value string) error {
 
 var notFolder = regexp.MustCompile(`[^a-z0-9]+`)
 
-// folder is the product's name as that of its folder in a submission.
+// folder returns the product's directory name in a submission.
 func (p Product) folder() string {
 	return strings.Trim(notFolder.ReplaceAllString(strings.ToLower(p.Name), "-"), "-")
 }

@@ -8,14 +8,16 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 )
 
-// What a certified run may have been asked: all of conformance, and nothing else.
+// The only suite and filters allowed in a certified run. Each selects exactly the conformance
+// specs.
 const (
 	conformanceSuite = "conformance"
 	conformanceLabel = "Conformance"
 	conformanceFocus = `\[Conformance\]`
 )
 
-// checkRun adds why a run is no certification, whatever its files say.
+// checkRun adds the reasons why the report disqualifies the run, regardless of the log and JUnit
+// files.
 func checkRun(r *reasons, run *report.Report, required []string) {
 	checkAsked(r, run)
 	checkResults(r, run, required)
@@ -29,18 +31,18 @@ func checkAsked(r *reasons, run *report.Report) {
 		r.add("the suite was %q, not %q", run.Suite, conformanceSuite)
 	}
 	if f.Labels != "" && f.Labels != conformanceLabel {
-		r.add("specs were picked by the label filter %q", f.Labels)
+		r.add("specs were selected with label filter %q", f.Labels)
 	}
 	if len(f.Focus) > 0 && !slices.Equal(f.Focus, []string{conformanceFocus}) {
-		r.add("specs were focused: %q", f.Focus)
+		r.add("specs were selected with --focus %q", f.Focus)
 	}
 	if len(f.Skip) > 0 {
-		r.add("specs were skipped by request: %q", f.Skip)
+		r.add("specs were excluded with --skip %q", f.Skip)
 	}
 }
 
-// checkResults asks for one pass of each required spec, and of all others that
-// were run.
+// checkResults checks that every required spec was planned and that every planned spec passed on
+// its first attempt.
 func checkResults(r *reasons, run *report.Report, required []string) {
 	planned := map[string]bool{}
 	states := map[report.State][]string{}
@@ -62,62 +64,64 @@ func checkResults(r *reasons, run *report.Report, required []string) {
 		names []string
 		what  string
 	}{
-		{absent, "required, but were not planned"},
+		{absent, "required but not planned"},
 		{states[report.Failed], "failed"},
 		{states[report.ExpectedFailure], "failed"},
-		{states[report.Flaky], "passed only when run again"},
+		{states[report.Flaky], "passed only on a rerun"},
 		{states[report.Skipped], "skipped"},
-		{states[report.Missing], "missing: they never ran to an end"},
-		{again, "run more than once"},
+		{states[report.Missing], "did not finish"},
+		{again, "ran more than once"},
 	} {
 		if len(list.names) > 0 {
 			r.add("%s: %s", list.what, specs(list.names))
 		}
 	}
 	if len(required) == 0 {
-		r.add("nobody said which specs are required")
+		r.add("the list of required specs is empty")
 	}
 }
 
-// checkCourse asks for one run on one cluster.
+// checkCourse checks that the report covers one uninterrupted run on one cluster.
 func checkCourse(r *reasons, run *report.Report) {
 	if run.Interrupted != "" {
 		r.add("the run was interrupted: %s", run.Interrupted)
 	}
 	if run.Expectations != "" {
-		r.add("the run was held against a list of known failures")
+		r.add("the run used a list of known failures")
 	}
 	if run.Resumed > 0 {
-		r.add("the run was cut off and taken up again")
+		r.add("the run was interrupted and resumed")
 	}
 	if n := len(run.Clusters); n != 1 {
-		r.add("the run was on %d clusters: one cluster is certified, by one run", n)
+		r.add("the run used %d clusters; certification requires exactly one", n)
 	}
 	if v := run.Versions(); len(v) == 1 && release(v[0]) == "" {
-		r.add("the cluster's version %q is none of a release", v[0])
+		r.add("cluster version %q is not a Kubernetes release", v[0])
 	} else if len(v) == 0 {
-		r.add("the report does not say which Kubernetes the cluster is")
+		r.add("the report does not include the cluster's Kubernetes version")
 	}
 }
 
-// checkParts asks for upstream's own parts, of the cluster's release.
+// checkParts checks that the run used upstream binaries and images, and that e2e.test matches the
+// cluster's release.
 func checkParts(r *reasons, run *report.Report) {
 	if len(run.Parts) == 0 {
-		r.add("the report does not say what the run was made with")
+		r.add("the report does not list the binaries and images that the run used")
 	}
 	for _, p := range run.StandIns() {
-		r.add("%s is a stand-in: %s", p.Name, p.StandIn)
+		r.add("%s is a stand-in for the upstream artifact: %s", p.Name, p.StandIn)
 	}
 	for _, p := range run.Parts {
 		if v := run.Versions(); p.Name == "e2e.test" && len(v) == 1 && release(p.Version) != release(v[0]) {
-			r.add("e2e.test is of %s, the cluster of %s", p.Version, v[0])
+			r.add("e2e.test version %s does not match cluster version %s", p.Version, v[0])
 		}
 	}
 }
 
 var releases = regexp.MustCompile(`^v1\.[0-9]{2}(\.|$)`)
 
-// release is v1.36 of v1.36.3, "" of what is no version that the bot knows.
+// release returns the minor release of a version (v1.36 for v1.36.3), or "" if the
+// verify-conformance bot would not recognize the version.
 func release(version string) string {
 	return strings.TrimSuffix(releases.FindString(version), ".")
 }

@@ -1,56 +1,54 @@
-// Package event is what a running suite tells the runner: one JSON object per
-// line on a unix socket, one connection per parallel process of the suite. The
-// runner keeps every line in the run's events.jsonl, so that a run that was cut
-// off can be reported and resumed.
+// Package event defines the messages that a running suite sends to the runner: one JSON object per
+// line over a Unix socket, with one connection per parallel suite process. The runner appends every
+// line to events.jsonl, so that an interrupted run can be reported and resumed.
 //
-// The suite's side is e2e/suite, which is compiled beside Kubernetes' own test
-// packages and therefore cannot import this package: a test holds the two
-// together.
+// The sender is in e2e/suite. It is compiled with the Kubernetes test packages and cannot import
+// this package, so a test keeps the two definitions in sync.
 package event
 
 import "time"
 
-// SocketEnv is the environment variable by which a suite learns the path of the
-// runner's socket. A suite without it tells nothing.
+// SocketEnv is the environment variable that holds the path of the runner's socket. If it is unset,
+// the suite sends no events.
 const SocketEnv = "KLUSTER_E2E_SOCKET"
 
-// Kind says what an event is about.
+// Kind is the type of an event.
 type Kind string
 
-// The kinds.
+// Event kinds.
 const (
-	// Start: a spec begins.
+	// Start is sent when a spec starts.
 	Start Kind = "start"
-	// Failing: a spec has failed and is about to clean up. The suite waits for
-	// the runner's Ack, up to a minute, so that evidence can be had.
+	// Failing is sent after a spec fails and before it cleans up. The suite waits up to a minute
+	// for Ack so that the runner can collect evidence.
 	Failing Kind = "failing"
-	// End: a spec has ended; State, Seconds and, unless it passed, Message,
-	// Location and Output are set.
+	// End is sent when a spec finishes. It sets State and Seconds and, if the spec did not pass,
+	// Message, Location and Output.
 	End Kind = "end"
 )
 
-// Event is one line.
+// Event is one message from the suite.
 type Event struct {
 	Time time.Time `json:"time"`
 	Kind Kind      `json:"kind"`
-	// Proc is ginkgo's number of the parallel process, from 1.
+	// Proc is the Ginkgo parallel process number, starting at 1.
 	Proc int `json:"proc"`
-	// Spec is the full name, without the suite's own description.
+	// Spec is the full spec name, without the suite description.
 	Spec   string   `json:"spec"`
 	Labels []string `json:"labels,omitempty"`
-	// State is ginkgo's: passed, failed, skipped, pending, panicked, timedout,
-	// interrupted, aborted.
+	// State is the Ginkgo state: passed, failed, skipped, pending, panicked, timedout, interrupted
+	// or aborted.
 	State   string  `json:"state,omitempty"`
 	Seconds float64 `json:"seconds,omitempty"`
-	// Message is the failure, or why the spec was skipped.
+	// Message is the failure message or the skip reason.
 	Message  string `json:"message,omitempty"`
 	Location string `json:"location,omitempty"` // FILE:LINE of the failure
-	// Output is what the spec wrote, at most its last 256 KiB.
+	// Output is the last 256 KiB of the spec's output.
 	Output string `json:"output,omitempty"`
-	// RunID is the value of the label e2e-run of the namespaces that this
-	// process made ("" where the suite is not Kubernetes' own).
+	// RunID is the e2e-run label value on the namespaces that this process created. It is empty for
+	// suites other than the Kubernetes e2e suite.
 	RunID string `json:"runID,omitempty"`
 }
 
-// Ack is the runner's answer to Failing: this line.
+// Ack is the line that the runner sends in reply to Failing.
 const Ack = "ok\n"

@@ -1,7 +1,10 @@
-// Package evidence collects, while a spec that has failed waits, what explains the
-// failure and will soon be gone: the objects of its namespaces, events and logs of
-// pods; for as long as the spec ran the logs of kube-system and the journals of all
-// nodes; the nodes' conditions; and the command that runs it again. Secrets and tokens stay out of it.
+// Package evidence collects diagnostics for a failed spec before the spec cleans up:
+//   - the objects, events and pod logs in the spec's namespaces
+//   - kube-system logs and node journals for the time the spec ran
+//   - node conditions
+//   - a script that reruns the spec
+//
+// Secrets and tokens are redacted.
 package evidence
 
 import (
@@ -18,44 +21,43 @@ import (
 
 	"github.com/kluster-project/kluster/e2e/event"
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/collect"
-	"github.com/kluster-project/kluster/internal/inventory"
+	"github.com/kluster-project/kluster/internal/logs/collect"
+	"github.com/kluster-project/kluster/internal/logs/inventory"
 )
 
-// How long it takes at most: a suite waits for a minute, and others may be waiting.
+// Collection limits. The suite waits only a minute, and other failed specs may be queued.
 const (
 	allTime     = 25 * time.Second
 	requestTime = 10 * time.Second
-	// atOnce is how many requests a collection makes at once, and how many commands
-	// all collections run in nodes.
+	// atOnce limits concurrent API requests per collection, and concurrent node commands across all
+	// collections.
 	atOnce = 8
 )
 
-// Options say where evidence is and where it goes.
+// Options configures a Collector.
 type Options struct {
 	Config *rest.Config
-	// Dir is the report's folder.
+	// Dir is the report directory.
 	Dir string
-	// Nodes are the cluster's, and Units the systemd units whose journals are wanted of
-	// each.
+	// Nodes lists the cluster's nodes. Units lists the systemd units whose journals are collected
+	// from each node.
 	Nodes []report.Node
 	Units []string
-	// Exec runs a command in a node and waits for it; nil where nobody can.
+	// Exec runs a command in a node and waits for it. It is nil if the nodes are not accessible.
 	Exec func(ctx context.Context, node string, argv []string, stdout io.Writer) error
-	// Again is the command that runs just this spec again.
+	// Again returns the command that reruns a single spec.
 	Again func(spec string) []string
 }
 
-// Collector collects for one cluster. Its methods may be called at any time, by
-// several processes of a suite at once.
+// Collector collects evidence from one cluster. It is safe for concurrent use.
 type Collector struct {
 	Options
 	api *inventory.API
-	// execs has room for the commands that may run in nodes.
+	// execs is a semaphore that limits concurrent node commands.
 	execs chan struct{}
 }
 
-// New makes a collector. It asks nothing of the cluster yet.
+// New returns a Collector. It does not contact the cluster.
 func New(o Options) (*Collector, error) {
 	cfg := rest.CopyConfig(o.Config)
 	cfg.QPS = -1
@@ -68,21 +70,21 @@ func New(o Options) (*Collector, error) {
 	return &Collector{Options: o, api: api, execs: make(chan struct{}, atOnce)}, nil
 }
 
-// Collect writes the evidence of a spec that fails into a new folder below the
-// report's, and gives its path from there. start is when the spec began, zero if
-// nobody knows. What could not be had is told in its summary.txt; an error means that
-// there is no folder.
+// Collect writes the evidence for a failed spec to a new directory and returns its path relative to
+// the report directory. start is the spec's start time, or zero if unknown. Items that could not be
+// collected are listed in summary.txt. Collect returns an error only if it cannot create the
+// directory.
 func (c *Collector) Collect(ctx context.Context, e event.Event, start time.Time) (string, error) {
 	dir, err := makeFolder(c.Dir, e.Spec)
 	if err != nil {
-		return "", fmt.Errorf("making a folder for evidence: %w", err)
+		return "", fmt.Errorf("creating evidence directory: %w", err)
 	}
 	folder, err := collect.Open(filepath.Join(c.Dir, dir), 0o644)
 	if err != nil {
 		return "", err
 	}
 	defer folder.Close()
-	ctx, cancel := context.WithTimeoutCause(ctx, allTime, fmt.Errorf("not within %s", allTime))
+	ctx, cancel := context.WithTimeoutCause(ctx, allTime, fmt.Errorf("timed out after %s", allTime))
 	defer cancel()
 	s := &scene{
 		Collector: c, event: e, start: start, now: time.Now(),
@@ -95,13 +97,13 @@ func (c *Collector) Collect(ctx context.Context, e event.Event, start time.Time)
 	return dir, nil
 }
 
-// scene is a spec that has failed, and its evidence.
+// scene holds the state of one collection.
 type scene struct {
 	*Collector
 	event      event.Event
 	start, now time.Time
 	files      *collect.Share
-	requests   chan struct{} // has room for those made at once
+	requests   chan struct{} // semaphore for API requests
 
 	group   sync.WaitGroup
 	mu      sync.Mutex
@@ -110,10 +112,10 @@ type scene struct {
 	spaces []string // the spec's namespaces
 }
 
-// unknownStart is how far back is looked where nobody knows when the spec started.
+// unknownStart is how far back logs are collected when the spec's start time is unknown.
 const unknownStart = 5 * time.Minute
 
-// since is from when journals and logs are taken.
+// since returns the start of the time range for journals and logs.
 func (s *scene) since() time.Time {
 	if s.start.IsZero() {
 		return s.now.Add(-unknownStart)
@@ -121,30 +123,29 @@ func (s *scene) since() time.Time {
 	return s.start
 }
 
-// gather starts with what needs no answer of the API.
+// gather collects all evidence. It starts with the journals, which do not depend on the API server.
 func (s *scene) gather(ctx context.Context) {
 	if s.Exec != nil {
 		for _, node := range s.Nodes {
 			s.try(ctx, s.execs, "journal of "+node.Name, func(ctx context.Context) error { return s.journal(ctx, node.Name) })
 		}
 	}
-	s.ask(ctx, "conditions of nodes", s.conditions)
-	s.ask(ctx, "events of nodes", s.nodeEvents)
-	s.ask(ctx, "namespaces of the spec", s.namespaces)
-	s.ask(ctx, "pods of "+metav1.NamespaceSystem, func(ctx context.Context) error {
+	s.ask(ctx, "node conditions", s.conditions)
+	s.ask(ctx, "node events", s.nodeEvents)
+	s.ask(ctx, "spec namespaces", s.namespaces)
+	s.ask(ctx, "pods in "+metav1.NamespaceSystem, func(ctx context.Context) error {
 		since := metav1.NewTime(s.since())
 		return s.pods(ctx, metav1.NamespaceSystem, &since)
 	})
 	s.group.Wait()
 }
 
-// ask tries a part that asks the API.
+// ask is like try for a step that calls the API server.
 func (s *scene) ask(ctx context.Context, what string, part func(context.Context) error) {
 	s.try(ctx, s.requests, what, part)
 }
 
-// try runs a part beside the others, once it has one of the slots, and notes what
-// could not be had.
+// try runs part in a goroutine once a slot is free. If part fails, try records the item as missing.
 func (s *scene) try(ctx context.Context, slots chan struct{}, what string, part func(context.Context) error) {
 	s.group.Go(func() {
 		select {
@@ -166,8 +167,8 @@ func (s *scene) miss(what string, err error) {
 	s.missing = append(s.missing, fmt.Sprintf("%s: %v", what, err))
 }
 
-// makeFolder makes a folder for a spec, another for each attempt, and gives its
-// path below the report's.
+// makeFolder creates a directory for one attempt of a spec and returns its path relative to the
+// report directory.
 func makeFolder(report, spec string) (string, error) {
 	if err := os.MkdirAll(filepath.Join(report, "evidence"), 0o755); err != nil {
 		return "", err

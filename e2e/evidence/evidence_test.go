@@ -101,7 +101,7 @@ var (
 	}
 )
 
-// collector is one of a fake API, with a report's folder of its own.
+// collector returns a Collector for a fake API, with its own report directory.
 func collector(t *testing.T, api http.Handler, change ...func(*Options)) *Collector {
 	t.Helper()
 	server := httptest.NewServer(api)
@@ -124,7 +124,7 @@ func collector(t *testing.T, api http.Handler, change ...func(*Options)) *Collec
 	return c
 }
 
-// collected gives the files of a collection, and its folder.
+// collected returns the files and the directory of one collection.
 func collected(t *testing.T, c *Collector, e event.Event, start time.Time) (map[string]string, string) {
 	t.Helper()
 	dir, err := c.Collect(t.Context(), e, start)
@@ -155,7 +155,7 @@ func TestCollect(t *testing.T) {
 	until := regexp.MustCompile(`--until=@\d+`)
 	got["nodes/n.log"] = until.ReplaceAllString(got["nodes/n.log"], "--until=NOW")
 	want := map[string]string{
-		"again.sh": "#!/bin/sh\n# Runs this spec again, alone:\n# [sig-node] Pods should 'run' [Conformance]\n" +
+		"again.sh": "#!/bin/sh\n# Reruns only this spec:\n# [sig-node] Pods should 'run' [Conformance]\n" +
 			`exec echo --focus '[sig-node] Pods should '\''run'\'' [Conformance]$'` + "\n",
 		"summary.txt": `spec:       [sig-node] Pods should 'run' [Conformance]
 started:    2026-01-02 03:04:05.600
@@ -166,8 +166,8 @@ namespaces: pods-1
 
 timed out
 
-could not be had:
-  deployments.apps of pods-1: 7 more than 200
+not collected:
+  deployments.apps in pods-1: 7 objects omitted (the limit is 200)
 `,
 		"nodes/n.log": "n: journalctl --no-pager --quiet --utc --output=short-precise --since=@1767323045 --until=NOW --unit=kubelet --unit=containerd\n",
 		"nodes/conditions.txt": `n (v1.36.3, containerd://2)
@@ -195,7 +195,7 @@ could not be had:
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("files (-want +got):\n%s", diff)
 	}
-	// Each attempt has a folder.
+	// Each attempt gets its own directory.
 	if _, again := collected(t, c, failed, began); again != dir+"-2" {
 		t.Errorf("the second folder is %s, the first %s", again, dir)
 	}
@@ -212,7 +212,7 @@ func TestAgain(t *testing.T) {
 	}
 }
 
-// Without a known start the process's namespaces that are not going are meant.
+// If the start time is unknown, the process's non-terminating namespaces are used.
 func TestUnknownStart(t *testing.T) {
 	c := collector(t, broken())
 	got, _ := collected(t, c, failed, time.Time{})
@@ -225,7 +225,7 @@ func TestUnknownStart(t *testing.T) {
 	}
 }
 
-// A suite that labels no namespaces has made those that came since.
+// If the suite does not label namespaces, those created since the start are used.
 func TestNoRunID(t *testing.T) {
 	c := collector(t, broken())
 	other := failed
@@ -238,7 +238,7 @@ func TestNoRunID(t *testing.T) {
 	}
 }
 
-// What can be had is there, whatever else cannot.
+// Available evidence is saved even if other items fail.
 func TestPartial(t *testing.T) {
 	for name, test := range map[string]struct {
 		api    fakeAPI
@@ -249,13 +249,13 @@ func TestPartial(t *testing.T) {
 		"no API": {
 			api: fakeAPI{}, change: func(*Options) {},
 			files: []string{"again.sh", "nodes/n.log", "summary.txt"},
-			lacks: []string{"conditions of nodes: ", "events of nodes: ", "namespaces of the spec: ", "pods of kube-system: "},
+			lacks: []string{"node conditions: ", "node events: ", "spec namespaces: ", "pods in kube-system: "},
 		},
 		"no discovery": {
 			api:    fakeAPI{"/api/v1/namespaces": broken()["/api/v1/namespaces"], "/api/v1/namespaces/pods-1/events": broken()["/api/v1/namespaces/pods-1/events"]},
 			change: func(*Options) {},
 			files:  []string{"again.sh", "nodes/n.log", "pods-1/events.txt", "summary.txt"},
-			lacks:  []string{"namespaces of the spec: asking /api for kinds of objects: ", "pods of pods-1: "},
+			lacks:  []string{"spec namespaces: discovering API resources at /api: ", "pods in pods-1: "},
 		},
 		"a journal that breaks off": {
 			api: fakeAPI{}, change: func(o *Options) {
@@ -276,7 +276,7 @@ func TestPartial(t *testing.T) {
 		"no way into nodes": {
 			api: fakeAPI{}, change: func(o *Options) { o.Exec = nil },
 			files: []string{"again.sh", "summary.txt"},
-			lacks: []string{"journals of nodes: nobody can reach into them"},
+			lacks: []string{"node journals: cannot run commands in the nodes"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -324,7 +324,7 @@ func TestNoFolder(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(c.Dir, "evidence"), nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if dir, err := c.Collect(t.Context(), failed, began); err == nil || dir != "" || !strings.Contains(err.Error(), "making a folder for evidence") {
+	if dir, err := c.Collect(t.Context(), failed, began); err == nil || dir != "" || !strings.Contains(err.Error(), "creating evidence directory") {
 		t.Errorf("%q, %v", dir, err)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// The most bytes of evidence.
+// Evidence size limits, in bytes.
 const (
 	maxFolderSize = 24 << 20
 	maxFileSize   = 2 << 20
@@ -16,8 +16,8 @@ const (
 
 var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
 
-// folderName is a name for a spec that any file system takes: a readable part, and
-// one by which no two specs share it.
+// folderName returns a portable directory name for a spec: a readable prefix plus a hash that makes
+// it unique.
 func folderName(spec string) string {
 	const most = 60
 	words := strings.Trim(notInNames.ReplaceAllString(strings.ToLower(spec), "-"), "-")

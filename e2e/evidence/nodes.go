@@ -5,18 +5,18 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kluster-project/kluster/internal/collect"
-	"github.com/kluster-project/kluster/internal/inventory"
-	"github.com/kluster-project/kluster/internal/journal"
+	"github.com/kluster-project/kluster/internal/logs/collect"
+	"github.com/kluster-project/kluster/internal/logs/inventory"
+	"github.com/kluster-project/kluster/internal/logs/journal"
 )
 
-// journal takes what a node's units said since the spec started.
+// journal saves a node's journal entries since the spec started.
 func (s *scene) journal(ctx context.Context, node string) error {
 	text := &collect.End{Most: maxFileSize}
 	err := s.Exec(ctx, node, journal.Query{Units: s.Units, Since: s.since(), Until: s.now}.Args(), text)
 	said := text.Bytes()
 	if err == nil && len(said) == 0 {
-		said = []byte("(nothing was said)\n")
+		said = []byte("(no entries)\n")
 	}
 	s.files.Put("nodes/"+node+".log", said, maxFileSize, collect.Tail)
 	return err

@@ -8,15 +8,15 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kluster-project/kluster/internal/collect"
-	"github.com/kluster-project/kluster/internal/inventory"
+	"github.com/kluster-project/kluster/internal/logs/collect"
+	"github.com/kluster-project/kluster/internal/logs/inventory"
 )
 
-// runLabel is on every namespace that Kubernetes' e2e framework makes; its value is
-// that of the process.
+// runLabel is set on every namespace that the Kubernetes e2e framework creates. Its value
+// identifies the suite process.
 const runLabel = "e2e-run"
 
-// namespaces finds those of the spec, and collects what is in them.
+// namespaces finds the spec's namespaces and collects their contents.
 func (s *scene) namespaces(ctx context.Context) error {
 	list, err := s.api.Client.CoreV1().Namespaces().List(ctx, metav1.ListOptions{LabelSelector: s.selector()})
 	if err != nil {
@@ -24,8 +24,8 @@ func (s *scene) namespaces(ctx context.Context) error {
 	}
 	s.spaces = s.ours(list.Items)
 	for _, ns := range s.spaces {
-		s.ask(ctx, "events of "+ns, func(ctx context.Context) error { return s.events(ctx, ns) })
-		s.ask(ctx, "pods of "+ns, func(ctx context.Context) error { return s.pods(ctx, ns, nil) })
+		s.ask(ctx, "events in "+ns, func(ctx context.Context) error { return s.events(ctx, ns) })
+		s.ask(ctx, "pods in "+ns, func(ctx context.Context) error { return s.pods(ctx, ns, nil) })
 	}
 	if len(s.spaces) == 0 {
 		return nil
@@ -36,7 +36,7 @@ func (s *scene) namespaces(ctx context.Context) error {
 			continue
 		}
 		for _, ns := range s.spaces {
-			s.ask(ctx, k.Name+" of "+ns, func(ctx context.Context) error { return s.objects(ctx, k, ns) })
+			s.ask(ctx, k.Name+" in "+ns, func(ctx context.Context) error { return s.objects(ctx, k, ns) })
 		}
 	}
 	return err
@@ -49,13 +49,13 @@ func (s *scene) selector() string {
 	return runLabel + "=" + s.event.RunID
 }
 
-// ours are the namespaces of this spec: those made since it started, since those of
-// the process's earlier specs may still be going. Where there are none, for nobody
-// knows the start or clocks differ, those that are not going.
+// ours returns the namespaces created since the spec started, which excludes namespaces of earlier
+// specs that are still terminating. If there are none (unknown start time or clock skew), it
+// returns the process's namespaces that are not terminating.
 func (s *scene) ours(list []corev1.Namespace) []string {
 	var since, staying []string
 	for _, ns := range list {
-		// The API tells whole seconds.
+		// API timestamps have one-second resolution.
 		if !s.start.IsZero() && !ns.CreationTimestamp.Time.Before(s.start.Truncate(time.Second)) {
 			since = append(since, ns.Name)
 		}
@@ -84,7 +84,7 @@ func (s *scene) events(ctx context.Context, ns string) error {
 	return nil
 }
 
-// nodeEvents are those of nodes since the spec started.
+// nodeEvents saves the node events recorded since the spec started.
 func (s *scene) nodeEvents(ctx context.Context) error {
 	list, err := s.api.Client.CoreV1().Events(metav1.NamespaceDefault).List(ctx, metav1.ListOptions{FieldSelector: "involvedObject.kind=Node"})
 	if err != nil {

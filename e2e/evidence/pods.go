@@ -9,13 +9,13 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kluster-project/kluster/internal/collect"
+	"github.com/kluster-project/kluster/internal/logs/collect"
 )
 
-// mostLogs of a namespace are taken, those of pods that are not ready first.
+// mostLogs is the maximum number of container logs saved per namespace. Unready pods come first.
 const mostLogs = 60
 
-// pods takes the logs of a namespace's pods, since a time or all.
+// pods saves the pod logs in a namespace. If since is nil, logs are not limited by time.
 func (s *scene) pods(ctx context.Context, ns string, since *metav1.Time) error {
 	list, err := s.api.Client.CoreV1().Pods(ns).List(ctx, metav1.ListOptions{})
 	if err != nil {
@@ -26,12 +26,12 @@ func (s *scene) pods(ctx context.Context, ns string, since *metav1.Time) error {
 		s.ask(ctx, "log "+l.file(ns), func(ctx context.Context) error { return s.log(ctx, ns, l, since) })
 	}
 	if len(logs) > mostLogs {
-		return fmt.Errorf("logs of %d containers are left out", len(logs)-mostLogs)
+		return fmt.Errorf("%d container logs omitted", len(logs)-mostLogs)
 	}
 	return nil
 }
 
-// podLog is a log of a container: that of now, or of its previous life.
+// podLog identifies the log of a container's current or previous instance.
 type podLog struct {
 	pod, container string
 	previous       bool
@@ -45,7 +45,7 @@ func (l podLog) file(ns string) string {
 	return name + ".log"
 }
 
-// logsOf are the logs that pods have.
+// logsOf returns the available container logs, with unready pods first.
 func logsOf(pods []corev1.Pod) []podLog {
 	slices.SortStableFunc(pods, func(a, b corev1.Pod) int {
 		if ready(&a) == ready(&b) {
@@ -76,7 +76,7 @@ func ready(pod *corev1.Pod) bool {
 	})
 }
 
-// mostLines of a log are asked for.
+// mostLines is the maximum number of lines requested per log.
 const mostLines int64 = 2000
 
 func (s *scene) log(ctx context.Context, ns string, l podLog, since *metav1.Time) error {

@@ -5,13 +5,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/shell"
+	"github.com/kluster-project/kluster/internal/base/shellquote"
 )
 
-// clock is how times are written, in UTC as the nodes' journals.
+// clock is the timestamp layout. Times are written in UTC to match the node journals.
 const clock = "2006-01-02 15:04:05.000"
 
-// summary says what the folder is about, and what it lacks.
+// summary describes the failure and lists the evidence that could not be collected.
 func (s *scene) summary() string {
 	var b strings.Builder
 	line := func(name, value string) {
@@ -32,21 +32,21 @@ func (s *scene) summary() string {
 		fmt.Fprintf(&b, "\n%s\n", strings.TrimSpace(s.event.Message))
 	}
 	if s.Exec == nil {
-		s.missing = append(s.missing, "journals of nodes: nobody can reach into them")
+		s.missing = append(s.missing, "node journals: cannot run commands in the nodes")
 	}
 	if err := s.files.Err(); err != nil {
 		s.missing = append(s.missing, err.Error())
 	}
 	if len(s.missing) > 0 {
 		slices.Sort(s.missing)
-		fmt.Fprintf(&b, "\ncould not be had:\n  %s\n", strings.Join(s.missing, "\n  "))
+		fmt.Fprintf(&b, "\nnot collected:\n  %s\n", strings.Join(s.missing, "\n  "))
 	}
 	return b.String()
 }
 
-// again is a shell script that runs a spec again.
+// again returns a shell script that reruns the spec.
 func (c *Collector) again(spec string) string {
-	return fmt.Sprintf("#!/bin/sh\n# Runs this spec again, alone:\n# %s\nexec %s\n", oneLine(spec), shell.Join(c.Again(spec)))
+	return fmt.Sprintf("#!/bin/sh\n# Reruns only this spec:\n# %s\nexec %s\n", oneLine(spec), shellquote.Join(c.Again(spec)))
 }
 
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }

@@ -1,7 +1,6 @@
-// Package expect knows which specs fail on a container runtime and why, so that a
-// run can tell a failure that is known from one that is new, and a spec that was
-// repaired from one that still fails. It changes what a report says of a run, never
-// what runs, and has no place in a certification.
+// Package expect tracks the specs that are known to fail on each container runtime, so that a
+// report can distinguish known failures from new ones and flag specs that now pass. It affects only
+// the report, never which specs run, and is not used for certification.
 package expect
 
 import (
@@ -15,39 +14,36 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/kluster-project/kluster/internal/cri"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
-// List is a file of known failures: those of one container runtime with one minor
-// version of Kubernetes.
+// List holds the known failures of one container runtime on one Kubernetes minor version.
 type List struct {
-	// Suite is the suite whose specs they are, if it is SuiteCRI; "" for all suites of
-	// Kubernetes' own specs.
+	// Suite is SuiteCRI for cri-tools specs, or empty for all Kubernetes e2e suites.
 	Suite      string    `yaml:"suite"`
 	Runtime    string    `yaml:"runtime"`    // "cri-dockerd"
 	Kubernetes string    `yaml:"kubernetes"` // "v1.36"
 	Failures   []Failure `yaml:"failures"`
-	// Source says where the list is from, for people.
+	// Source names the list's file, for display.
 	Source string `yaml:"-"`
-	// chosen: a user gave it, so it must be of use.
+	// chosen is true for user-supplied lists, which must apply to the run.
 	chosen bool
 }
 
 // Failure is a spec that is known to fail.
 type Failure struct {
-	Spec   string `yaml:"spec"`   // its full name
-	Reason string `yaml:"reason"` // why, in a sentence
-	Issue  string `yaml:"issue"`  // the URL of upstream's issue
+	Spec   string `yaml:"spec"`   // full spec name
+	Reason string `yaml:"reason"` // one-sentence explanation
+	Issue  string `yaml:"issue"`  // URL of the upstream issue
 }
 
-// SuiteCRI is the suite of cri-tools' specs, which are in another program than
-// Kubernetes' own.
+// SuiteCRI is the cri-tools suite, which uses a different test binary from the Kubernetes suites.
 const SuiteCRI = "cri"
 
 var minorVersion = regexp.MustCompile(`^v[0-9]+\.[0-9]+$`)
 
-// Parse decodes and checks a file; source names it in errors. All problems of what
-// was decoded come at once.
+// Parse decodes and validates a list, and reports all validation errors together. source names the
+// file in errors.
 func Parse(source string, data []byte) (*List, error) {
 	l := &List{Source: source}
 	dec := yaml.NewDecoder(bytes.NewReader(data))
@@ -55,23 +51,23 @@ func Parse(source string, data []byte) (*List, error) {
 	err := dec.Decode(l)
 	switch {
 	case errors.Is(err, io.EOF):
-		return nil, fmt.Errorf("expectations %s: the file is empty", source)
+		return nil, fmt.Errorf("expectations file %s is empty", source)
 	case err != nil:
-		return nil, fmt.Errorf("expectations %s: %w", source, plain(err))
+		return nil, fmt.Errorf("expectations file %s: %w", source, plain(err))
 	}
 	if err := dec.Decode(&yaml.Node{}); !errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("expectations %s: a file holds one document, and here is more", source)
+		return nil, fmt.Errorf("expectations file %s must contain only one YAML document", source)
 	}
 	if err := l.validate(); err != nil {
-		return nil, fmt.Errorf("expectations %s: %w", source, err)
+		return nil, fmt.Errorf("expectations file %s: %w", source, err)
 	}
 	return l, nil
 }
 
-// goType is how the decoder ends what it says of a field.
+// goType matches the Go type name at the end of a YAML decoder error.
 var goType = regexp.MustCompile(` in type expect\.\w+`)
 
-// plain is what the decoder says without the names of Go types.
+// plain removes Go type names from a YAML decoder error.
 func plain(err error) error {
 	wrong, ok := errors.AsType[*yaml.TypeError](err)
 	if !ok {
@@ -84,15 +80,15 @@ func (l *List) validate() error {
 	var errs []error
 	wrong := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	if l.Runtime == "" {
-		wrong("runtime is missing: the container runtime that the specs fail on")
+		wrong("runtime is required: set it to the container runtime that the specs fail on")
 	} else if _, err := cri.Get(l.Runtime); err != nil {
 		errs = append(errs, err)
 	}
 	if l.Suite != "" && l.Suite != SuiteCRI {
-		wrong("suite: %q is not %s; leave it out for Kubernetes' own specs", l.Suite, SuiteCRI)
+		wrong("invalid suite %q: must be %s, or omitted for the Kubernetes e2e specs", l.Suite, SuiteCRI)
 	}
 	if !minorVersion.MatchString(l.Kubernetes) {
-		wrong("kubernetes: %q is no minor version like v1.36", l.Kubernetes)
+		wrong("invalid kubernetes version %q: must be a minor version such as v1.36", l.Kubernetes)
 	}
 	seen := map[string]bool{}
 	for i, f := range l.Failures {
@@ -101,20 +97,20 @@ func (l *List) validate() error {
 			name = fmt.Sprintf("failures[%d]", i)
 			wrong("%s has no spec", name)
 		} else if seen[f.Spec] {
-			wrong("%s is there twice", name)
+			wrong("%s is listed twice", name)
 		}
 		seen[f.Spec] = true
 		if strings.TrimSpace(f.Reason) == "" {
 			wrong("%s has no reason", name)
 		}
 		if u, err := url.Parse(f.Issue); err != nil || u.Scheme != "https" || u.Host == "" {
-			wrong("%s: issue %q is not the https:// address of an issue", name, f.Issue)
+			wrong("%s: invalid issue %q: must be an https:// URL", name, f.Issue)
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// of says in words what the list is of.
+// of describes the suite, runtime and version that the list applies to.
 func (l *List) of() string {
 	if l.Suite != "" {
 		return "suite " + l.Suite + " on " + l.Runtime + " with Kubernetes " + l.Kubernetes
@@ -122,7 +118,7 @@ func (l *List) of() string {
 	return l.Runtime + " with Kubernetes " + l.Kubernetes
 }
 
-// fileName is the name of the list as one of kluster's own.
+// fileName returns the file name required for a built-in list.
 func (l *List) fileName() string {
 	name := l.Runtime + "-" + l.Kubernetes + ".yaml"
 	if l.Suite != "" {

@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
 const good = `runtime: cri-dockerd
@@ -35,18 +35,18 @@ func TestParse(t *testing.T) {
 func TestParseRefuses(t *testing.T) {
 	entry := good[strings.Index(good, "- spec"):]
 	for want, text := range map[string]string{
-		"the file is empty":                 "# nothing\n",
-		"line 5: field why not found":       strings.Replace(good, "reason", "why", 1),
-		"is there twice":                    good + entry,
-		"has no reason":                     strings.Replace(good, "cri-dockerd has no image mounts", "", 1),
-		"failures[0] has no spec":           strings.Replace(good, `"[sig-node] images are volumes"`, `""`, 1),
-		`issue "526" is not the https://`:   strings.Replace(good, "https://github.com/Mirantis/cri-dockerd/issues/526", `"526"`, 1),
-		"unknown container runtime":         strings.Replace(good, "runtime: cri-dockerd", "runtime: rkt", 1),
-		"runtime is missing":                strings.Replace(good, "runtime: cri-dockerd\n", "", 1),
-		`suite: "smoke" is not cri`:         "suite: smoke\n" + good,
-		`"v1.36.3" is no minor version`:     strings.Replace(good, "v1.36", "v1.36.3", 1),
-		"one document, and here is more":    good + "---\n" + good,
-		`mapping key "runtime" already def`: good + "runtime: cri-o\n",
+		"x.yaml is empty":                          "# nothing\n",
+		"line 5: field why not found":              strings.Replace(good, "reason", "why", 1),
+		"is listed twice":                          good + entry,
+		"has no reason":                            strings.Replace(good, "cri-dockerd has no image mounts", "", 1),
+		"failures[0] has no spec":                  strings.Replace(good, `"[sig-node] images are volumes"`, `""`, 1),
+		`invalid issue "526": must be an https://`: strings.Replace(good, "https://github.com/Mirantis/cri-dockerd/issues/526", `"526"`, 1),
+		"unknown container runtime":                strings.Replace(good, "runtime: cri-dockerd", "runtime: rkt", 1),
+		"runtime is required":                      strings.Replace(good, "runtime: cri-dockerd\n", "", 1),
+		`invalid suite "smoke": must be cri`:       "suite: smoke\n" + good,
+		`"v1.36.3": must be a minor version`:       strings.Replace(good, "v1.36", "v1.36.3", 1),
+		"only one YAML document":                   good + "---\n" + good,
+		`mapping key "runtime" already def`:        good + "runtime: cri-o\n",
 	} {
 		if _, err := Parse("x.yaml", []byte(text)); err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "x.yaml") {
 			t.Errorf("%v, want %s", err, want)
@@ -171,8 +171,8 @@ func TestFor(t *testing.T) {
 	}
 }
 
-// TestListsOfASuite: the specs of cri-tools are in another program than Kubernetes'
-// own, so that each has lists of its own.
+// TestListsOfASuite: the specs of cri-tools are in a different binary from the Kubernetes
+// specs, so each has its own lists.
 func TestListsOfASuite(t *testing.T) {
 	text := "suite: cri\n" + strings.Replace(good, "images are volumes", "logs", 1)
 	lists := map[string]*List{}

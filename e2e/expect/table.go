@@ -12,29 +12,29 @@ import (
 
 	"github.com/kluster-project/kluster/configs"
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/cri"
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/suggest"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/suggest"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
-// Words that a user may give in place of files.
+// Keywords that are accepted in place of a file name.
 const (
-	BuiltIn = "builtin" // kluster's own lists
+	BuiltIn = "builtin" // kluster's built-in lists
 	None    = "none"
 )
 
-// Table is lists of several runtimes. The nil one expects nothing.
+// Table is a set of lists for several runtimes. A nil Table expects no failures.
 type Table []*List
 
-// Load reads what a user chose: None, or files, each of which takes the place of
-// kluster's own list of its runtime and version. BuiltIn alone is kluster's own;
-// nothing at all is None.
+// Load returns the built-in lists together with the chosen files. Each file replaces the built-in
+// list for its runtime and version. BuiltIn alone selects only the built-in lists. None, or no
+// arguments, yields a nil Table.
 func Load(chosen ...string) (Table, error) {
 	if len(chosen) == 0 || slices.Equal(chosen, []string{None}) {
 		return nil, nil
 	}
 	if slices.Contains(chosen, None) {
-		return nil, usage(errors.New(`"none" and others exclude each other`))
+		return nil, usage(errors.New(`"none" cannot be combined with other expectations`))
 	}
 	t := Table{}
 	for _, file := range chosen {
@@ -51,7 +51,7 @@ func Load(chosen ...string) (Table, error) {
 		}
 		l.chosen = true
 		if other := t.same(l); other != nil {
-			return nil, usage(fmt.Errorf("expectations %s and %s are both of %s", other.Source, file, l.of()))
+			return nil, usage(fmt.Errorf("expectations files %s and %s both apply to %s", other.Source, file, l.of()))
 		}
 		t = append(t, l)
 	}
@@ -69,31 +69,31 @@ func Load(chosen ...string) (Table, error) {
 
 func usage(err error) error {
 	return failure.With(err, failure.Exit(failure.CodeUsage),
-		failure.Hint("give the FILE of a runtime and version, %s for kluster's own, or %s", BuiltIn, None))
+		failure.Hint("pass one file per runtime and version, %s for the built-in lists, or %s", BuiltIn, None))
 }
 
-// parseAll reads kluster's own lists, whose names say what they are of.
+// parseAll reads the built-in lists and checks that each file name matches its contents.
 func parseAll(files fs.FS) ([]*List, error) {
-	names, _ := fs.Glob(files, "*.yaml") // the pattern is good
+	names, _ := fs.Glob(files, "*.yaml") // the pattern is valid
 	var all []*List
 	for _, name := range names {
 		data, err := fs.ReadFile(files, name)
 		if err != nil {
-			return nil, fmt.Errorf("reading kluster's own expectations: %w", err)
+			return nil, fmt.Errorf("reading built-in expectations: %w", err)
 		}
 		l, err := Parse(name, data)
 		if err != nil {
 			return nil, err
 		}
 		if name != l.fileName() {
-			return nil, fmt.Errorf("expectations %s: the file is of %s, so its name must be %s", name, l.of(), l.fileName())
+			return nil, fmt.Errorf("expectations file %s applies to %s, so its name must be %s", name, l.of(), l.fileName())
 		}
 		all = append(all, l)
 	}
 	return all, nil
 }
 
-// same finds the list that is of the same as another one.
+// same returns the list with the same suite, runtime and version as other, or nil.
 func (t Table) same(other *List) *List {
 	for _, l := range t {
 		if l.of() == other.of() {
@@ -103,22 +103,21 @@ func (t Table) same(other *List) *List {
 	return nil
 }
 
-// ForSuite gives the table for the specs of one suite: SuiteCRI, or "" for those of
-// Kubernetes. A file that a user chose must be of that suite.
+// ForSuite returns the lists for one suite: SuiteCRI, or "" for the Kubernetes suites. It returns
+// an error if a user-supplied list is for a different suite.
 func (t Table) ForSuite(suite string) (Table, error) {
 	for _, l := range t {
 		if l.chosen && l.Suite != suite {
-			return nil, usage(fmt.Errorf("expectations %s are of %s, whose specs this suite does not have", l.Source, l.of()))
+			return nil, usage(fmt.Errorf("expectations file %s applies to %s, not to the selected suite", l.Source, l.of()))
 		}
 	}
 	return t.without(func(l *List) bool { return l.Suite != suite }), nil
 }
 
-// Chosen gives the table without kluster's own lists.
+// Chosen returns only the user-supplied lists.
 func (t Table) Chosen() Table { return t.without(func(l *List) bool { return !l.chosen }) }
 
-// For gives the table, which is for one suite, for clusters of one runtime and version
-// alone: one list, or none.
+// For narrows a single-suite table to one runtime and version. The result has at most one list.
 func (t Table) For(runtime, version string) Table {
 	return t.without(func(l *List) bool { return l.Runtime != runtime || l.Kubernetes != semver.MajorMinor(version) })
 }
@@ -127,8 +126,8 @@ func (t Table) without(others func(*List) bool) Table {
 	return slices.DeleteFunc(slices.Clone(t), others)
 }
 
-// Check checks that specs of the lists of a version exist. specs are all that the
-// suite's program holds, not just those that a run picks: a list is of all suites.
+// Check verifies that every spec in the lists for version exists. specs must hold all specs in the
+// test binary, not only the selected ones, because suites share a list.
 func (t Table) Check(version string, specs []string) error {
 	known := map[string]bool{}
 	for _, name := range specs {
@@ -143,7 +142,7 @@ func (t Table) Check(version string, specs []string) error {
 			if known[f.Spec] {
 				continue
 			}
-			what := fmt.Sprintf("expectations %s: the suite's program has no spec %q", l.Source, f.Spec)
+			what := fmt.Sprintf("expectations file %s: the test binary has no spec %q", l.Source, f.Spec)
 			if near := suggest.Nearest(f.Spec, specs); near != "" {
 				what += fmt.Sprintf(" (did you mean %q?)", near)
 			}
@@ -151,11 +150,11 @@ func (t Table) Check(version string, specs []string) error {
 		}
 	}
 	return failure.With(errors.Join(errs...), failure.Exit(failure.CodeUsage),
-		failure.Hint("specs have the names that --dry-run lists"))
+		failure.Hint("use --dry-run to list the spec names"))
 }
 
-// CheckUse checks that each file that a user chose is of one of the runtimes with one of the
-// versions.
+// CheckUse verifies that each user-supplied list matches one of the versions and one of the
+// runtimes.
 func (t Table) CheckUse(versions, runtimes []string) error {
 	var minors []string
 	for _, version := range versions {
@@ -163,16 +162,15 @@ func (t Table) CheckUse(versions, runtimes []string) error {
 	}
 	for _, l := range t {
 		if l.chosen && (!slices.Contains(minors, l.Kubernetes) || !slices.Contains(runtimes, l.Runtime)) {
-			return usage(fmt.Errorf("expectations %s are of %s, and the run is of %s with Kubernetes %s",
+			return usage(fmt.Errorf("expectations file %s applies to %s, but the run uses %s with Kubernetes %s",
 				l.Source, l.of(), strings.Join(runtimes, " and "), strings.Join(minors, " and ")))
 		}
 	}
 	return nil
 }
 
-// Apply holds a report against the list of its clusters' runtime and version: known
-// failures become such, and specs that passed all the same are told. It leaves a
-// report alone of which there is no list.
+// Apply marks expected failures and unexpected passes in r, using the list for the runtime and
+// version of its clusters. If no list matches, r is unchanged.
 func (t Table) Apply(r *report.Report) {
 	runtimes, versions := Runtimes(r.Clusters), r.Versions()
 	if len(runtimes) != 1 || len(versions) != 1 {
@@ -187,8 +185,8 @@ func (t Table) Apply(r *report.Report) {
 	}
 }
 
-// Runtimes names the container runtimes of clusters' nodes, each once. One that is
-// none of kluster's has the name that the nodes give it.
+// Runtimes returns the distinct container runtimes of the clusters' nodes. A runtime that kluster
+// does not support keeps the name that the node reports.
 func Runtimes(clusters []report.Cluster) []string {
 	var names []string
 	for _, c := range clusters {

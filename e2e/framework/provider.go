@@ -1,9 +1,9 @@
-// Package kluster makes clusters for tests that use sigs.k8s.io/e2e-framework:
+// Package kluster creates clusters for tests that use sigs.k8s.io/e2e-framework:
 //
 //	env.Setup(envfuncs.CreateCluster(kluster.NewProvider(), "my-test"))
 //
-// It runs the program kluster from the PATH, or from WithPath, and is a module of its own so
-// that nothing else comes with it.
+// It runs the kluster binary found on PATH or set with WithPath. It is a separate module so that
+// importing it does not pull in kluster's dependencies.
 package kluster
 
 import (
@@ -23,11 +23,11 @@ import (
 	"sigs.k8s.io/e2e-framework/support"
 )
 
-// Cluster is a cluster of kluster.
+// Cluster is a kluster cluster.
 type Cluster struct {
 	name, path, version string
-	kubeconfig          string // a file of its own
-	context             string // the one in it
+	kubeconfig          string // path of a dedicated kubeconfig file
+	context             string // current context in that file
 	config              *rest.Config
 }
 
@@ -36,7 +36,7 @@ var (
 	_ support.E2EClusterProviderWithLifeCycle   = (*Cluster)(nil)
 )
 
-// NewProvider gives a provider for a cluster that has yet to be created.
+// NewProvider returns a provider for a cluster that has not been created yet.
 func NewProvider() support.E2EClusterProvider { return &Cluster{} }
 
 // SetDefaults implements support.E2EClusterProvider.
@@ -53,13 +53,13 @@ func (c *Cluster) WithName(name string) support.E2EClusterProvider {
 	return c
 }
 
-// WithPath names the program to run.
+// WithPath sets the path of the kluster binary.
 func (c *Cluster) WithPath(path string) support.E2EClusterProvider {
 	c.path = path
 	return c
 }
 
-// WithVersion chooses the version of Kubernetes.
+// WithVersion sets the Kubernetes version.
 func (c *Cluster) WithVersion(version string) support.E2EClusterProvider {
 	c.version = version
 	return c
@@ -73,8 +73,8 @@ func (c *Cluster) WithOpts(opts ...support.ClusterOpts) support.E2EClusterProvid
 	return c
 }
 
-// Create makes the cluster, unless there is one of that name, and gives the path of its
-// kubeconfig. args are further flags of "kluster create".
+// Create creates the cluster, or reuses an existing one with the same name, and returns the path of
+// its kubeconfig. args are extra flags for "kluster create".
 func (c *Cluster) Create(ctx context.Context, args ...string) (string, error) {
 	names, err := c.run(ctx, "get", "clusters", "-o", "name")
 	if err != nil {
@@ -92,7 +92,7 @@ func (c *Cluster) Create(ctx context.Context, args ...string) (string, error) {
 			return "", err
 		}
 	} else {
-		// Into a file of its own: the user's current context stays.
+		// Use a dedicated kubeconfig so that the user's current context does not change.
 		words := append([]string{"create", "--name", c.name, "--kubeconfig", c.kubeconfig}, args...)
 		if c.version != "" {
 			words = append(words, "--kubernetes-version", c.version)
@@ -110,17 +110,17 @@ func (c *Cluster) Create(ctx context.Context, args ...string) (string, error) {
 	return c.kubeconfig, err
 }
 
-// newFile makes a file for a kubeconfig, which only this user can read.
+// newFile writes a temporary kubeconfig file that only the current user can read.
 func newFile(name, text string) (string, error) {
 	f, err := os.CreateTemp("", "kluster-"+name+"-")
 	if err != nil {
-		return "", fmt.Errorf("keeping the kubeconfig of %s: %w", name, err)
+		return "", fmt.Errorf("saving the kubeconfig of %s: %w", name, err)
 	}
 	_, err = f.WriteString(text)
 	return f.Name(), errors.Join(err, f.Close())
 }
 
-// CreateWithConfig is Create with a configuration file, of kluster's or of kind's.
+// CreateWithConfig is like Create but uses a kluster or kind configuration file.
 func (c *Cluster) CreateWithConfig(ctx context.Context, file string) (string, error) {
 	if file == "" {
 		return c.Create(ctx)
@@ -131,7 +131,7 @@ func (c *Cluster) CreateWithConfig(ctx context.Context, file string) (string, er
 // GetKubeconfig implements support.E2EClusterProvider.
 func (c *Cluster) GetKubeconfig() string { return c.kubeconfig }
 
-// GenerateKubeconfig writes a new kubeconfig and gives its path. args are further flags of
+// GenerateKubeconfig writes a new kubeconfig and returns its path. args are extra flags for
 // "kluster get kubeconfig", such as --internal.
 func (c *Cluster) GenerateKubeconfig(args ...string) (string, error) {
 	text, err := c.run(context.Background(), append([]string{"get", "kubeconfig", "--cluster", c.name}, args...)...)
@@ -144,7 +144,7 @@ func (c *Cluster) GenerateKubeconfig(args ...string) (string, error) {
 // GetKubectlContext implements support.E2EClusterProvider.
 func (c *Cluster) GetKubectlContext() string { return c.context }
 
-// ExportLogs implements support.E2EClusterProvider. dest must not exist, or be empty.
+// ExportLogs implements support.E2EClusterProvider. dest must be a new or empty directory.
 func (c *Cluster) ExportLogs(ctx context.Context, dest string) error {
 	_, err := c.run(ctx, "export", "logs", dest, "--cluster", c.name)
 	return err
@@ -156,27 +156,27 @@ func (c *Cluster) Destroy(ctx context.Context) error {
 	return errors.Join(err, os.RemoveAll(c.kubeconfig))
 }
 
-// WaitForControlPlane returns at once: Create ends when the cluster is ready.
+// WaitForControlPlane returns immediately, because Create already waits until the cluster is ready.
 func (c *Cluster) WaitForControlPlane(context.Context, klient.Client) error { return nil }
 
 // KubernetesRestConfig implements support.E2EClusterProvider.
 func (c *Cluster) KubernetesRestConfig() *rest.Config { return c.config }
 
-// LoadImage brings an image of the engine into the nodes. args are further flags of "kluster
-// load".
+// LoadImage loads an image from the container engine into the nodes. args are extra flags for
+// "kluster load".
 func (c *Cluster) LoadImage(ctx context.Context, image string, args ...string) error {
 	_, err := c.run(ctx, append([]string{"load", image, "--cluster", c.name}, args...)...)
 	return err
 }
 
-// LoadImageArchive is LoadImage for images in a file.
+// LoadImageArchive is like LoadImage but reads the images from an archive.
 func (c *Cluster) LoadImageArchive(ctx context.Context, file string, args ...string) error {
 	_, err := c.run(ctx, append([]string{"load", "--archive", file, "--cluster", c.name}, args...)...)
 	return err
 }
 
-// AddNode adds a node of node's role, a worker if it has none, and fills in its name: kluster
-// chooses that.
+// AddNode adds a node with node.Role (worker by default) and sets node.Name to the name that
+// kluster chose.
 func (c *Cluster) AddNode(ctx context.Context, node *support.Node, args ...string) error {
 	words := append([]string{"node", "add", "--cluster", c.name}, args...)
 	if node.Role != "" {
@@ -209,7 +209,7 @@ func (c *Cluster) change(ctx context.Context, verb string, node *support.Node, a
 	return err
 }
 
-// ListNode lists the nodes, without the load balancer.
+// ListNode returns the nodes, excluding the load balancer.
 func (c *Cluster) ListNode(ctx context.Context, args ...string) ([]support.Node, error) {
 	text, err := c.run(ctx, append([]string{"get", "nodes", "--cluster", c.name, "-o", "json"}, args...)...)
 	if err != nil {
@@ -236,10 +236,10 @@ func (c *Cluster) ListNode(ctx context.Context, args ...string) ([]support.Node,
 	return nodes, nil
 }
 
-// run runs kluster and gives what it prints.
+// run runs kluster and returns its standard output.
 func (c *Cluster) run(ctx context.Context, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, c.path, args...)
-	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // it cleans up
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // let kluster clean up
 	var talk bytes.Buffer
 	cmd.Stderr = &talk
 	out, err := cmd.Output()

@@ -19,8 +19,8 @@ var (
 	testenv  = env.New()
 )
 
-// TestMain makes a cluster as users of the framework do, with the program $KLUSTER_BIN, else
-// the one on the PATH.
+// TestMain creates a cluster the way framework users do. It runs $KLUSTER_BIN, or else the
+// kluster binary on PATH.
 func TestMain(m *testing.M) {
 	if bin := os.Getenv("KLUSTER_BIN"); bin != "" {
 		provider.WithPath(bin)

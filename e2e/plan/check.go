@@ -7,34 +7,34 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/suggest"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/suggest"
 )
 
-// Check reports whether the specs that a program would run by a filter (made by
-// Filter) are those that the suite promises. list is Kubernetes' conformance list
-// of the suite's version, nil for a suite of packages.
+// Check verifies that planned, the specs selected by f, matches the suite's definition. f must come
+// from Suite.Filter. list is the Kubernetes conformance list for the suite's version, or nil for a
+// package suite.
 func (s Suite) Check(f report.Filter, planned, list []string) error {
 	if len(planned) == 0 && len(s.Specs) > 0 {
-		f = report.Filter{Labels: f.Labels} // the focus is the suite's own
+		f = report.Filter{Labels: f.Labels} // the focus comes from the suite, not the user
 	}
 	if len(planned) == 0 {
 		return s.noSpec(f, list)
 	}
 	if extra := without(planned, list); s.Complete && len(extra) > 0 {
-		return s.broken("%s not in Kubernetes' conformance list: %s", are(extra), some(extra))
+		return s.broken("%s not in the Kubernetes conformance list: %s", are(extra), some(extra))
 	}
-	// Labels are not in the list, so nobody can tell what a user's leave.
+	// The list has no labels, so the result of a user's label filter cannot be verified.
 	if f.Labels != s.Labels {
 		return nil
 	}
 	if missing := without(renamed(s.promised(f, list)), renamed(planned)); len(missing) > 0 {
-		return s.broken("%s not in its program: %s", are(missing), some(missing))
+		return s.broken("%s missing from the test binary: %s", are(missing), some(missing))
 	}
 	return nil
 }
 
-// promised are the specs that a run by this filter must have.
+// promised returns the specs that a run with filter f must include.
 func (s Suite) promised(f report.Filter, list []string) []string {
 	switch {
 	case len(s.Specs) > 0:
@@ -46,8 +46,8 @@ func (s Suite) promised(f report.Filter, list []string) []string {
 }
 
 func (s Suite) broken(format string, args ...any) error {
-	return failure.New(fmt.Sprintf("suite %s is not what its run would be: "+format, append([]any{s.Name}, args...)...),
-		failure.Hint("the programs and the list are of different versions, or were changed: build the suite's parts again"))
+	return failure.New(fmt.Sprintf("suite %s does not match its definition: "+format, append([]any{s.Name}, args...)...),
+		failure.Hint("rebuild the suite: its test binaries and conformance list were modified or have different versions"))
 }
 
 func are(specs []string) string {
@@ -57,7 +57,7 @@ func are(specs []string) string {
 	return fmt.Sprintf("%d specs are", len(specs))
 }
 
-// some names the first few.
+// some joins the first few names and counts the rest.
 func some(specs []string) string {
 	const most = 5
 	if len(specs) <= most {
@@ -66,7 +66,8 @@ func some(specs []string) string {
 	return fmt.Sprintf("%s; and %d more", strings.Join(specs[:most], "; "), len(specs)-most)
 }
 
-// noSpec is a filter that leaves nothing of a suite, of which some names are known.
+// noSpec returns the error for a filter that matches no specs. known supplies the names for
+// suggestions.
 func (s Suite) noSpec(f report.Filter, known []string) error {
 	var filters []string
 	if f.Labels != "" {
@@ -78,15 +79,15 @@ func (s Suite) noSpec(f report.Filter, known []string) error {
 	if len(f.Skip) > 0 {
 		filters = append(filters, "--skip "+strings.Join(quote(f.Skip), ", "))
 	}
-	what := "suite " + s.Name + " has no spec"
+	what := "suite " + s.Name + " has no specs"
 	if len(filters) > 0 {
-		what = "no spec of suite " + s.Name + " fits " + strings.Join(filters, " with ")
+		what = "no spec in suite " + s.Name + " matches " + strings.Join(filters, " with ")
 	}
 	if meant := meantWords(f.Focus, known); len(meant) > 0 {
 		what += fmt.Sprintf(" (did you mean %s?)", strings.Join(quote(meant), ", "))
 	}
 	return failure.New(what, failure.Exit(failure.CodeUsage),
-		failure.Hint("--dry-run without --focus, --skip and --label-filter lists the suite's specs"))
+		failure.Hint("list the suite's specs with --dry-run, without --focus, --skip or --label-filter"))
 }
 
 func quote(texts []string) []string {
@@ -99,7 +100,7 @@ func quote(texts []string) []string {
 
 var word = regexp.MustCompile(`[A-Za-z][A-Za-z0-9-]{2,}`)
 
-// meantWords are words of names near to those of a focus that no name holds.
+// meantWords suggests corrections for focus words that appear in no known spec name.
 func meantWords(focus, known []string) []string {
 	all := strings.Join(known, "\n")
 	words := word.FindAllString(all, -1)

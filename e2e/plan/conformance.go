@@ -7,26 +7,26 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// ParseConformance gives the names of the specs in conformance.yaml, the list that each
-// version of Kubernetes has in test/conformance/testdata.
+// ParseConformance returns the spec names in conformance.yaml, which each Kubernetes version ships
+// in test/conformance/testdata.
 func ParseConformance(data []byte) ([]string, error) {
 	var list []struct {
 		Name string `yaml:"codename"`
 	}
 	if err := yaml.Unmarshal(data, &list); err != nil {
-		return nil, fmt.Errorf("reading Kubernetes' conformance list: %w", err)
+		return nil, fmt.Errorf("reading the Kubernetes conformance list: %w", err)
 	}
 	if len(list) == 0 {
-		return nil, fmt.Errorf("reading Kubernetes' conformance list: it is empty")
+		return nil, fmt.Errorf("reading the Kubernetes conformance list: the list is empty")
 	}
 	var names []string
 	seen := map[string]bool{}
 	for i, c := range list {
 		if c.Name == "" {
-			return nil, fmt.Errorf("reading Kubernetes' conformance list: entry %d has no codename", i+1)
+			return nil, fmt.Errorf("reading the Kubernetes conformance list: entry %d has no codename", i+1)
 		}
 		if seen[c.Name] {
-			return nil, fmt.Errorf("reading Kubernetes' conformance list: %q is there twice", c.Name)
+			return nil, fmt.Errorf("reading the Kubernetes conformance list: %q is listed twice", c.Name)
 		}
 		seen[c.Name] = true
 		names = append(names, c.Name)
@@ -34,7 +34,7 @@ func ParseConformance(data []byte) ([]string, error) {
 	return names, nil
 }
 
-// without is a less b, sorted.
+// without returns the sorted, distinct elements of a that are not in b.
 func without(a, b []string) []string {
 	in := map[string]bool{}
 	for _, name := range b {

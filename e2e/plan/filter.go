@@ -9,10 +9,11 @@ import (
 	"github.com/onsi/ginkgo/v2/types"
 
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// Filter narrows a suite by a user's flags: what a run is asked to run.
+// Filter combines the suite's own selection with the user's flags and returns the filter for the
+// run.
 func (s Suite) Filter(flags report.Filter) (report.Filter, error) {
 	if err := checkFlags(flags); err != nil {
 		return report.Filter{}, err
@@ -21,7 +22,7 @@ func (s Suite) Filter(flags report.Filter) (report.Filter, error) {
 	if len(s.Specs) == 0 {
 		return out, nil
 	}
-	// Several focuses are alternatives, so the user's are applied here.
+	// Ginkgo ORs focus expressions, so apply the user's filter to the suite's spec names here.
 	names := matching(s.Specs, flags)
 	if len(names) == 0 {
 		return report.Filter{}, s.noSpec(flags, s.Specs)
@@ -35,7 +36,7 @@ func (s Suite) Filter(flags report.Filter) (report.Filter, error) {
 	return out, nil
 }
 
-// WhyLeftOut is why a spec of the suite is not run, "" if it is.
+// WhyLeftOut returns the reason why the suite excludes a spec, or "" if the spec is not excluded.
 func (s Suite) WhyLeftOut(spec string) string {
 	for _, l := range s.LeftOut {
 		if anyMatch([]string{l.Match}, spec) {
@@ -45,7 +46,7 @@ func (s Suite) WhyLeftOut(spec string) string {
 	return ""
 }
 
-// Runnable is a filter that leaves out what the suite does.
+// Runnable returns f extended to skip the specs in s.LeftOut.
 func (s Suite) Runnable(f report.Filter) report.Filter {
 	f.Skip = slices.Clone(f.Skip)
 	for _, l := range s.LeftOut {
@@ -56,7 +57,7 @@ func (s Suite) Runnable(f report.Filter) report.Filter {
 
 func checkFlags(flags report.Filter) error {
 	if _, err := types.ParseLabelFilter(flags.Labels); err != nil {
-		return badFlag("--label-filter", flags.Labels, firstLine(err), "a filter looks like 'Conformance && !Serial', or 'Feature: isEmpty'")
+		return badFlag("--label-filter", flags.Labels, firstLine(err), "use a filter such as 'Conformance && !Serial' or 'Feature: isEmpty'")
 	}
 	return errors.Join(checkExpressions("--focus", flags.Focus), checkExpressions("--skip", flags.Skip))
 }
@@ -64,10 +65,10 @@ func checkFlags(flags report.Filter) error {
 func checkExpressions(flag string, expressions []string) error {
 	for _, e := range expressions {
 		if e == "" {
-			return badFlag(flag, e, "it is empty", "leave it out, or give a part of a spec's name")
+			return badFlag(flag, e, "must not be empty", "omit the flag, or pass part of a spec name")
 		}
 		if _, err := regexp.Compile(e); err != nil {
-			return badFlag(flag, e, err.Error(), `brackets of a spec's name are written \[Serial\]`)
+			return badFlag(flag, e, err.Error(), `escape brackets in spec names, as in \[Serial\]`)
 		}
 	}
 	return nil
@@ -77,7 +78,7 @@ func badFlag(flag, value, why, hint string) error {
 	return failure.New(fmt.Sprintf("%s %q: %s", flag, value, why), failure.Exit(failure.CodeUsage), failure.Hint("%s", hint))
 }
 
-// both is a label filter that holds where two do.
+// both returns the logical AND of two label filters.
 func both(a, b string) string {
 	switch {
 	case a == "":
@@ -88,8 +89,8 @@ func both(a, b string) string {
 	return "(" + a + ") && (" + b + ")"
 }
 
-// matching are the names that a filter's focus and skip leave, as ginkgo applies
-// them. The expressions are known to be good.
+// matching returns the names that pass the filter's focus and skip expressions, following Ginkgo's
+// rules. The expressions must already be validated.
 func matching(names []string, f report.Filter) []string {
 	var out []string
 	for _, name := range names {

@@ -4,20 +4,20 @@ import (
 	"slices"
 
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/encode"
+	"github.com/kluster-project/kluster/internal/base/encode"
 )
 
-// What the program of a suite finds in its environment, beside KUBECONFIG.
+// Environment variables passed to a suite's test binary, in addition to KUBECONFIG.
 const (
-	// ClusterEnv is the cluster's name.
+	// ClusterEnv holds the cluster name.
 	ClusterEnv = "KLUSTER_E2E_CLUSTER"
-	// NodesEnv is a JSON list of the cluster's nodes, each with name, role, runtime,
-	// kubelet, kernel and os.
+	// NodesEnv holds a JSON list of the cluster's nodes, each with name, role, runtime, kubelet,
+	// kernel and os.
 	NodesEnv = "KLUSTER_E2E_NODES"
 )
 
-// Handover is the environment, NAME=VALUE, that tells a suite's program of its
-// cluster. kubeconfig is an absolute path: programs run in folders of their own.
+// Handover returns the NAME=VALUE environment entries that describe the cluster to the test binary.
+// kubeconfig must be absolute because the binary runs in a different directory.
 func (s Suite) Handover(kubeconfig string, cluster report.Cluster) []string {
 	var env []string
 	if !s.MakesClusters {

@@ -2,12 +2,11 @@ package plan
 
 import "strings"
 
-// lastLabels are what Kubernetes has at the end of specs' names since v1.37, in this
-// order. Before, they stood where they were given.
+// lastLabels lists the labels that Kubernetes v1.37 and later append to spec names, in order.
+// Earlier versions leave each label where it was declared.
 var lastLabels = []string{"Alpha", "Beta", "Conformance", "Disruptive", "Feature:OffByDefault", "Flaky", "NodeConformance", "Serial", "Slow"}
 
-// Renamed is the name of a spec as Kubernetes has it since v1.37, from that of any
-// version.
+// Renamed converts a spec name from any Kubernetes version to the form used since v1.37.
 func Renamed(name string) string {
 	last := ""
 	for _, label := range lastLabels {

@@ -5,26 +5,26 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// packageSuite is the suite of ginkgo specs in a folder.
+// packageSuite returns a suite for the Ginkgo specs in dir.
 func packageSuite(dir string) (Suite, error) {
 	usage := func(format string, args ...any) (Suite, error) {
 		return Suite{}, failure.New(fmt.Sprintf("suite %s: ", dir)+fmt.Sprintf(format, args...), failure.Exit(failure.CodeUsage),
-			failure.Hint("give the folder of one Go package with ginkgo specs in _test.go files"))
+			failure.Hint("pass the directory of a Go package that has Ginkgo specs in _test.go files"))
 	}
 	info, err := os.Stat(dir)
 	switch {
 	case os.IsNotExist(err):
-		return usage("there is no such folder")
+		return usage("no such directory")
 	case err != nil:
 		return usage("%v", err)
 	case !info.IsDir():
-		return usage("it is not a folder")
+		return usage("not a directory")
 	}
 	if tests, _ := fs.Glob(os.DirFS(dir), "*_test.go"); len(tests) == 0 {
-		return usage("the folder holds no _test.go file")
+		return usage("the directory has no _test.go files")
 	}
 	return Suite{
 		Name: dir, Description: "the specs in " + dir, Program: Package,

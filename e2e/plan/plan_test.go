@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
 func find(t *testing.T, name string) Suite {
@@ -36,10 +36,10 @@ func TestFind(t *testing.T) {
 
 func TestFindUnknown(t *testing.T) {
 	for name, want := range map[string]string{
-		"conformence": `there is no suite "conformence" (did you mean "conformance"?)`,
-		"sig-newtork": `there is no suite "sig-newtork" (did you mean "sig-network"?)`,
-		"everything":  `there is no suite "everything"`,
-		"":            `there is no suite ""`,
+		"conformence": `unknown suite "conformence" (did you mean "conformance"?)`,
+		"sig-newtork": `unknown suite "sig-newtork" (did you mean "sig-network"?)`,
+		"everything":  `unknown suite "everything"`,
+		"":            `unknown suite ""`,
 	} {
 		_, err := Load().Find(name)
 		if err == nil || err.Error() != want || failure.Code(err) != failure.CodeUsage || len(failure.Hints(err)) != 1 {
@@ -64,9 +64,9 @@ func TestFindFolder(t *testing.T) {
 		t.Errorf("got %+v, %v", s, err)
 	}
 	for path, want := range map[string]string{
-		filepath.Join(dir, "gone"):  "there is no such folder",
-		filepath.Join(dir, "empty"): "the folder holds no _test.go file",
-		file:                        "it is not a folder",
+		filepath.Join(dir, "gone"):  "no such directory",
+		filepath.Join(dir, "empty"): "the directory has no _test.go files",
+		file:                        "x_test.go: not a directory",
 		"./a\x00b":                  "invalid argument",
 	} {
 		if _, err := Load().Find(path); err == nil || !strings.Contains(err.Error(), want) || failure.Code(err) != failure.CodeUsage {
@@ -99,10 +99,10 @@ func TestFilter(t *testing.T) {
 
 func TestFilterRefuses(t *testing.T) {
 	for want, flags := range map[string]report.Filter{
-		`--label-filter "a &&": `:                    {Labels: "a &&"},
-		`--focus "[Serial": error parsing regexp`:    {Focus: []string{"x", "[Serial"}},
-		`--skip "": it is empty`:                     {Skip: []string{""}},
-		`no spec of suite smoke fits --focus "Pdos"`: {Focus: []string{"Pdos"}},
+		`--label-filter "a &&": `:                       {Labels: "a &&"},
+		`--focus "[Serial": error parsing regexp`:       {Focus: []string{"x", "[Serial"}},
+		`--skip "": must not be empty`:                  {Skip: []string{""}},
+		`no spec in suite smoke matches --focus "Pdos"`: {Focus: []string{"Pdos"}},
 	} {
 		_, err := find(t, "smoke").Filter(flags)
 		if err == nil || !strings.HasPrefix(err.Error(), want) || failure.Code(err) != failure.CodeUsage || len(failure.Hints(err)) == 0 {
@@ -123,18 +123,18 @@ func TestCheck(t *testing.T) {
 		want    string
 	}{
 		"all":                     {suite: complete, planned: all},
-		"one lacks":               {suite: complete, planned: all[:2], want: "suite conformance is not what its run would be: 1 spec is not in its program: [sig-node] Pods c"},
-		"two more":                {suite: complete, planned: append([]string{"y", "x"}, all...), want: "suite conformance is not what its run would be: 2 specs are not in Kubernetes' conformance list: x; y"},
+		"one lacks":               {suite: complete, planned: all[:2], want: "suite conformance does not match its definition: 1 spec is missing from the test binary: [sig-node] Pods c"},
+		"two more":                {suite: complete, planned: append([]string{"y", "x"}, all...), want: "suite conformance does not match its definition: 2 specs are not in the Kubernetes conformance list: x; y"},
 		"focused":                 {suite: complete, flags: report.Filter{Focus: []string{"StatefulSet"}}, planned: all[:2]},
-		"focused, one lacks":      {suite: complete, flags: report.Filter{Focus: []string{"StatefulSet"}}, planned: all[:1], want: "1 spec is not in its program: [sig-apps] StatefulSet b"},
+		"focused, one lacks":      {suite: complete, flags: report.Filter{Focus: []string{"StatefulSet"}}, planned: all[:1], want: "1 spec is missing from the test binary: [sig-apps] StatefulSet b"},
 		"by labels":               {suite: complete, flags: report.Filter{Labels: "!Slow"}, planned: all[:1]},
-		"nothing":                 {suite: complete, flags: report.Filter{Focus: []string{"Statefulset x", "Podz"}}, want: `no spec of suite conformance fits label filter "Conformance" with --focus "Statefulset x", "Podz" (did you mean "StatefulSet", "Pods"?)`},
-		"nothing by labels":       {suite: only, flags: report.Filter{Labels: "x"}, want: `no spec of suite sig-apps fits label filter "(sig-apps) && (x)"`},
-		"nothing but skip":        {suite: Suite{Name: "./x"}, flags: report.Filter{Skip: []string{"."}}, want: `no spec of suite ./x fits --skip "."`},
-		"a package without specs": {suite: Suite{Name: "./x"}, want: "suite ./x has no spec"},
+		"nothing":                 {suite: complete, flags: report.Filter{Focus: []string{"Statefulset x", "Podz"}}, want: `no spec in suite conformance matches label filter "Conformance" with --focus "Statefulset x", "Podz" (did you mean "StatefulSet", "Pods"?)`},
+		"nothing by labels":       {suite: only, flags: report.Filter{Labels: "x"}, want: `no spec in suite sig-apps matches label filter "(sig-apps) && (x)"`},
+		"nothing but skip":        {suite: Suite{Name: "./x"}, flags: report.Filter{Skip: []string{"."}}, want: `no spec in suite ./x matches --skip "."`},
+		"a package without specs": {suite: Suite{Name: "./x"}, want: "suite ./x has no specs"},
 		"of names":                {suite: some, planned: all[1:]},
-		"of names, one lacks":     {suite: some, planned: all[2:], want: "suite smoke is not what its run would be: 1 spec is not in its program: [sig-apps] StatefulSet b"},
-		"of names, none is there": {suite: some, want: `no spec of suite smoke fits label filter "Conformance"`},
+		"of names, one lacks":     {suite: some, planned: all[2:], want: "suite smoke does not match its definition: 1 spec is missing from the test binary: [sig-apps] StatefulSet b"},
+		"of names, none is there": {suite: some, want: `no spec in suite smoke matches label filter "Conformance"`},
 		"of a group":              {suite: only, planned: []string{"anything"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -173,10 +173,10 @@ func TestParseConformance(t *testing.T) {
 		t.Errorf("%v (-want +got):\n%s", err, diff)
 	}
 	for data, want := range map[string]string{
-		"":                              "it is empty",
+		"":                              "the list is empty",
 		"a: b":                          "cannot unmarshal",
 		"- testname: A":                 "entry 1 has no codename",
-		"- codename: A\n- codename: A":  `"A" is there twice`,
+		"- codename: A\n- codename: A":  `"A" is listed twice`,
 		"- codename: [a]":               "cannot unmarshal",
 		"<html>not a list of specs</a>": "cannot unmarshal",
 	} {
@@ -264,7 +264,7 @@ func TestHandover(t *testing.T) {
 	}
 }
 
-// The packages of kluster's own suite are there.
+// The packages of kluster's own suite exist.
 func TestOwnPackages(t *testing.T) {
 	for _, dir := range find(t, "kluster").Packages {
 		if tests, err := filepath.Glob(filepath.Join("..", "..", dir, "*_test.go")); err != nil || len(tests) == 0 {

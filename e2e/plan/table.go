@@ -1,6 +1,6 @@
-// Package plan says what a run is to run: the table of suites, the filter that a
-// suite and a user's flags make together, and whether the specs that a program
-// would run by it are those that the suite promises.
+// Package plan decides which specs a run includes. It loads the suite table, combines a suite with
+// the user's flags into a filter, and verifies that the filter selects the specs that the suite
+// defines.
 package plan
 
 import (
@@ -13,78 +13,76 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/kluster-project/kluster/configs"
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/suggest"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/suggest"
 )
 
-// Program is what holds a suite's specs.
+// Program identifies the test binary that contains a suite's specs.
 type Program string
 
-// The programs.
+// Test binaries.
 const (
-	// Own is kluster's main around Kubernetes' unmodified e2e packages.
+	// Own is kluster's TestMain linked with the unmodified Kubernetes e2e packages.
 	Own Program = "own"
 	// Stock is upstream's e2e.test.
 	Stock Program = "stock"
-	// CRI is cri-tools' critest, which runs in a node and speaks with its container
-	// runtime alone.
+	// CRI is critest from cri-tools. It runs inside a node and talks only to the container runtime.
 	CRI Program = "cri"
-	// Package is Go packages with ginkgo specs, compiled for the run.
+	// Package is a set of Go packages with Ginkgo specs, compiled for the run.
 	Package Program = "package"
 )
 
-// Suite is one row of the table.
+// Suite is one entry in the suite table.
 type Suite struct {
 	Name        string  `yaml:"name"`
 	Description string  `yaml:"description"`
 	Program     Program `yaml:"program"`
-	// Labels is ginkgo's label filter.
+	// Labels is a Ginkgo label filter.
 	Labels string `yaml:"labels"`
-	// Specs are the exact names of its specs in some version (see Renamed); none for all
-	// that Labels allows.
+	// Specs lists exact spec names from any Kubernetes version (see Renamed). If it is empty, the
+	// suite includes every spec that matches Labels.
 	Specs []string `yaml:"specs"`
-	// Packages are folders: from the module's root for kluster's own, as the user
-	// wrote it for another's.
+	// Packages lists package directories: relative to the module root for kluster's suites, or as
+	// given on the command line for a user's suite.
 	Packages []string `yaml:"packages"`
-	// Environment is set for the program.
+	// Environment holds extra environment variables for the test binary.
 	Environment map[string]string `yaml:"environment"`
-	// MakesClusters says that the specs need no cluster.
+	// MakesClusters is true if the specs create their own clusters.
 	MakesClusters bool `yaml:"makesClusters"`
-	// OneNode says that the specs have a node for themselves alone, in a cluster that is made
-	// for the run.
+	// OneNode is true if the specs need a dedicated node in a cluster created for the run.
 	OneNode bool `yaml:"oneNode"`
-	// Cluster are flags of "kluster e2e run" for a cluster that is made for the run, unless one is
-	// given. Without any the suite runs on what there is.
+	// Cluster holds default "kluster e2e run" flags for a cluster that is created for the run when
+	// the user names none. If it is empty, the suite runs on an existing cluster.
 	Cluster map[string]string `yaml:"cluster"`
-	// LeftOut are specs that are not run, each with the reason.
+	// LeftOut lists the excluded specs and the reasons.
 	LeftOut []LeftOut `yaml:"leftOut"`
-	// Images are the names, without registry and tag, of the images that the specs
-	// start, beside pause; none for all of the conformance set.
+	// Images lists the images that the specs use in addition to pause, without registry or tag.
+	// Empty means all conformance images.
 	Images []string `yaml:"images"`
-	// Nodes is how many nodes must be free for a pod without tolerations.
+	// Nodes is the minimum number of nodes that must accept a pod without tolerations.
 	Nodes int `yaml:"nodes"`
-	// Complete says that a run has every spec of Kubernetes' conformance list.
+	// Complete is true if a run must include every spec in the Kubernetes conformance list.
 	Complete bool `yaml:"complete"`
-	// Estimate is how long a run takes; 0 where nobody has measured it.
+	// Estimate is the expected run time, or 0 if it has not been measured.
 	Estimate time.Duration `yaml:"estimate"`
 }
 
-// LeftOut are specs that cannot run where kluster runs a suite.
+// LeftOut describes specs that cannot run under kluster.
 type LeftOut struct {
-	Match  string `yaml:"match"` // a regular expression of their names
+	Match  string `yaml:"match"` // regular expression for spec names
 	Reason string `yaml:"reason"`
 }
 
-// Table is all suites.
+// Table holds all suite definitions.
 type Table struct {
 	Suites []Suite `yaml:"suites"`
-	// SIG is the suite of a special interest group; "{sig}" stands for its label.
+	// SIG is the template for per-SIG suites. "{sig}" is replaced with the SIG's label.
 	SIG Suite `yaml:"sig"`
-	// SIGs are the groups' names without "sig-".
+	// SIGs lists the SIG names without the "sig-" prefix.
 	SIGs []string `yaml:"sigs"`
 }
 
-// Load decodes the embedded suites.yaml, which a test checks.
+// Load decodes the embedded suites.yaml. It panics if the file is invalid, which a test rules out.
 func Load() *Table {
 	t, err := parse(configs.Suites)
 	if err != nil {
@@ -100,7 +98,7 @@ func parse(data []byte) (*Table, error) {
 	return t, dec.Decode(t)
 }
 
-// ofSIG puts a group's label in place.
+// ofSIG replaces the "{sig}" placeholder with label.
 func (s Suite) ofSIG(label string) Suite {
 	for _, text := range []*string{&s.Name, &s.Description, &s.Labels} {
 		*text = strings.ReplaceAll(*text, "{sig}", label)
@@ -108,23 +106,23 @@ func (s Suite) ofSIG(label string) Suite {
 	return s
 }
 
-// ofDrivers stands in a suite's labels for the names of storage drivers.
+// ofDrivers is the placeholder for storage driver names in a suite's label filter.
 const ofDrivers = "{drivers}"
 
-// OfDrivers reports whether the suite is of storage drivers, which must be named.
+// OfDrivers reports whether the suite tests storage drivers, which the user must name.
 func (s Suite) OfDrivers() bool { return strings.Contains(s.Labels, ofDrivers) }
 
-// ForDrivers is the suite for the named drivers.
+// ForDrivers returns the suite with the driver names filled in.
 func (s Suite) ForDrivers(names []string) Suite {
 	s.Labels = strings.ReplaceAll(s.Labels, ofDrivers, "{"+strings.Join(names, ", ")+"}")
 	return s
 }
 
-// OfKluster reports whether the specs are kluster's own: they are in its source, and test the
-// program that runs them.
+// OfKluster reports whether the suite consists of kluster's own specs, which live in its source
+// tree and test the running kluster binary.
 func (s Suite) OfKluster() bool { return s.Program == Package && s.Packages[0] != s.Name }
 
-// Names are those of all suites, the groups' last.
+// Names returns all suite names, with the SIG suites last.
 func (t *Table) Names() []string {
 	var names []string
 	for _, s := range t.Suites {
@@ -136,8 +134,8 @@ func (t *Table) Names() []string {
 	return names
 }
 
-// Find gives a suite by its name, or that of the package in a folder: any word
-// with a slash, and ".".
+// Find returns the named suite. A name that is "." or contains a slash is treated as a package
+// directory.
 func (t *Table) Find(name string) (Suite, error) {
 	if name == "." || strings.Contains(name, "/") {
 		return packageSuite(name)
@@ -152,15 +150,15 @@ func (t *Table) Find(name string) (Suite, error) {
 }
 
 func (t *Table) unknown(name string) error {
-	what := fmt.Sprintf("there is no suite %q", name)
+	what := fmt.Sprintf("unknown suite %q", name)
 	if near := suggest.Nearest(name, t.Names()); near != "" {
 		what += fmt.Sprintf(" (did you mean %q?)", near)
 	}
 	return failure.New(what, failure.Exit(failure.CodeUsage),
-		failure.Hint("suites are %s; a folder of your own ginkgo specs is written ./path", strings.Join(t.Names(), ", ")))
+		failure.Hint("choose one of %s, or pass a directory of your own Ginkgo specs as ./path", strings.Join(t.Names(), ", ")))
 }
 
-// firstLine is the beginning of an error that is made for a terminal.
+// firstLine returns the first non-blank line of a multi-line error.
 func firstLine(err error) string {
 	for line := range strings.Lines(err.Error()) {
 		if line = strings.TrimSpace(line); line != "" {

@@ -38,7 +38,7 @@ suites:
 sig: {name: "{sig}", description: x, program: own, labels: "{sig}"}
 `)
 	for _, want := range []string{
-		`"a" is there twice`, `"a": label filter "a &&"`, `"a": program "package" without packages`,
+		`"a" is listed twice`, `"a": label filter "a &&"`, `"a": program "package" without packages`,
 		`"b": it lacks a name or description`, `"b": unknown program "other"`, `"b": nodes and estimate cannot be negative`,
 		`"c": packages are for program "package"`,
 	} {
@@ -56,7 +56,7 @@ func (t *Table) validate() error {
 	seen := map[string]bool{}
 	for _, name := range t.Names() {
 		if seen[name] {
-			errs = append(errs, fmt.Errorf("%q is there twice", name))
+			errs = append(errs, fmt.Errorf("%q is listed twice", name))
 		}
 		seen[name] = true
 	}

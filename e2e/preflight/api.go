@@ -13,26 +13,27 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-// unreachable says why the API did not answer.
+// unreachable returns the problem for a failed initial API request.
 func unreachable(ctx context.Context, err error) Problem {
-	p := Problem{Level: Error, What: "the API server does not answer", Cause: oneLine(err)}
+	p := Problem{Level: Error, What: "the API server is not responding", Cause: oneLine(err)}
 	switch {
 	case apierrors.IsUnauthorized(err), apierrors.IsForbidden(err):
-		p.What = "the API server refuses this user"
-		p.Next = "use a kubeconfig with a cluster administrator's credentials that are still valid"
+		p.What = "the API server denied access"
+		p.Next = "use a kubeconfig with valid cluster administrator credentials"
 	default:
 		if cause := context.Cause(ctx); cause != nil && !errors.Is(err, cause) {
 			p.Cause = fmt.Sprintf("%v (%s)", cause, p.Cause)
 		}
-		p.Next = "see that the cluster runs (kluster get clusters) and that the kubeconfig names its address: kubectl get --raw /readyz"
+		p.Next = "check that the cluster is running (kluster get clusters) and that the kubeconfig has the right address (kubectl get --raw /readyz)"
 	}
 	return p
 }
 
-// rights checks that the user may do all: specs make cluster roles, nodes, webhooks.
+// rights checks for cluster-admin permissions, because specs create cluster roles, nodes and
+// webhooks.
 func (e *examination) rights(ctx context.Context) []Problem {
 	review := &authorizationv1.SelfSubjectAccessReview{Spec: authorizationv1.SelfSubjectAccessReviewSpec{
 		ResourceAttributes: &authorizationv1.ResourceAttributes{Verb: "*", Group: "*", Resource: "*"},
@@ -40,31 +41,30 @@ func (e *examination) rights(ctx context.Context) []Problem {
 	answer, err := e.client.AuthorizationV1().SelfSubjectAccessReviews().Create(ctx, review, metav1.CreateOptions{})
 	switch {
 	case err != nil:
-		return notKnown("what this user may do", err)
+		return notKnown("user permissions", err)
 	case answer.Status.Allowed || !e.upstream():
 		return nil
 	}
 	return []Problem{{
-		Error, "this user may not do everything", "specs act as a cluster administrator",
-		"use a kubeconfig whose user is bound to the cluster role cluster-admin",
+		Error, "the user lacks cluster-admin permissions", "the specs act as a cluster administrator",
+		"use a kubeconfig whose user is bound to the cluster-admin role",
 	}}
 }
 
-// youth is how long a pod may take to get ready: that of a cluster that was just
-// made is found ready by its kubelet's next probe.
+// youth is how long a pod may take to become ready. In a new cluster, pods are not ready until the
+// kubelet's next probe.
 const (
 	youth     = 90 * time.Second
 	lookAgain = 500 * time.Millisecond
 )
 
-// systemPods applies the rule by which Kubernetes' suite decides to start: all pods
-// of kube-system run and are ready, or have ended well. Young ones are waited for, where
-// the cluster is fit otherwise.
+// systemPods applies the Kubernetes suite's start condition: every kube-system pod is ready or has
+// succeeded. It waits for recently started pods unless another check has already failed.
 func (e *examination) systemPods(ctx context.Context) []Problem {
 	for {
 		pods, err := e.client.CoreV1().Pods(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{})
 		if err != nil {
-			return notKnown("the pods of "+metav1.NamespaceSystem, err)
+			return notKnown("pods in "+metav1.NamespaceSystem, err)
 		}
 		troubled := slices.DeleteFunc(slices.Clone(pods.Items), func(pod corev1.Pod) bool { return podTrouble(&pod) == "" })
 		if len(troubled) == 0 {
@@ -94,12 +94,12 @@ func (e *examination) notReadyPods(troubled []corev1.Pod, all int) []Problem {
 		why = append(why, pod.Name+" ("+podTrouble(&pod)+")")
 	}
 	return []Problem{{
-		e.severe(), fmt.Sprintf("%d of %d pods of %s are not ready", len(troubled), all, metav1.NamespaceSystem), strings.Join(why, ", "),
-		fmt.Sprintf("wait until they are, or see why: kubectl -n %s describe pod %s", metav1.NamespaceSystem, troubled[0].Name),
+		e.severe(), fmt.Sprintf("%d of %d pods in %s are not ready", len(troubled), all, metav1.NamespaceSystem), strings.Join(why, ", "),
+		fmt.Sprintf("wait for the pods to become ready, or inspect them: kubectl -n %s describe pod %s", metav1.NamespaceSystem, troubled[0].Name),
 	}}
 }
 
-// severe is the level of what keeps Kubernetes' suite from starting.
+// severe returns the level for a problem that stops only the Kubernetes suite from starting.
 func (e *examination) severe() Level {
 	if e.upstream() {
 		return Error
@@ -107,14 +107,14 @@ func (e *examination) severe() Level {
 	return Warning
 }
 
-// podTrouble is why a pod is neither ready nor done; "" if it is.
+// podTrouble returns the reason why a pod is neither ready nor finished, or "" if it is either.
 func podTrouble(pod *corev1.Pod) string {
 	switch pod.Status.Phase {
 	case corev1.PodSucceeded:
 		return ""
 	case corev1.PodFailed:
 		if metav1.GetControllerOf(pod) != nil {
-			return "" // its controller makes another
+			return "" // its controller replaces it
 		}
 		return "failed: " + pod.Status.Reason
 	}
@@ -136,12 +136,12 @@ func podTrouble(pod *corev1.Pod) string {
 	return strings.ToLower(string(pod.Status.Phase))
 }
 
-// leftovers are namespaces of a run that could not tidy up: their pods take the
-// room that specs of scheduling count on.
+// leftovers checks for namespaces from a run that did not clean up. Their pods use resources that
+// the scheduling specs need.
 func (e *examination) leftovers(ctx context.Context) []Problem {
 	list, err := e.client.CoreV1().Namespaces().List(ctx, metav1.ListOptions{LabelSelector: runLabel})
 	if err != nil {
-		return notKnown("the namespaces", err)
+		return notKnown("namespaces", err)
 	}
 	if len(list.Items) == 0 {
 		return nil
@@ -151,16 +151,16 @@ func (e *examination) leftovers(ctx context.Context) []Problem {
 		names = append(names, ns.Name)
 	}
 	return []Problem{{
-		Warning, "namespaces of an earlier run are left: " + some(names),
-		"what runs in them takes room, and fails specs that count pods or nodes' resources",
+		Warning, "found namespaces from an earlier run: " + some(names),
+		"their workloads can break specs that count pods or node resources",
 		"kubectl delete namespaces -l " + runLabel,
 	}}
 }
 
-// runLabel is on every namespace that Kubernetes' e2e framework makes.
+// runLabel is set on every namespace that the Kubernetes e2e framework creates.
 const runLabel = "e2e-run"
 
-// some names the first few.
+// some joins the first few names and counts the rest.
 func some(names []string) string {
 	const most = 3
 	if len(names) <= most {

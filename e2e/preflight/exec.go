@@ -13,14 +13,14 @@ import (
 	"github.com/distribution/reference"
 )
 
-// What a node must have: below least specs fail, below wanted some may.
+// Free disk space thresholds per node. Specs fail below leastDisk and may fail below wantedDisk.
 const (
 	gib        = 1 << 30
 	leastDisk  = 1 * gib
 	wantedDisk = 5 * gib
 )
 
-// inotify are limits of the kernel which all containers of a machine share.
+// inotify lists the required inotify limits, which all containers on a host share.
 var inotify = []struct {
 	sysctl string
 	wanted int64
@@ -29,8 +29,8 @@ var inotify = []struct {
 	{"fs.inotify.max_user_watches", 65536},
 }
 
-// inspections are what is looked at in each node, in the order it is told. What they
-// find is said after the nodes' names.
+// inspections lists the per-node checks in reporting order. Their messages are prefixed with the
+// node names.
 var inspections = []struct {
 	what string
 	look func(e *examination, ctx context.Context, node string) ([]Problem, error)
@@ -40,8 +40,7 @@ var inspections = []struct {
 	{"disk", (*examination).disk},
 }
 
-// inNodes looks into all nodes at once. What is wrong with several in the same way
-// is one problem.
+// inNodes inspects all ready nodes concurrently and merges identical problems into one.
 func (e *examination) inNodes(ctx context.Context) []Problem {
 	if e.Exec == nil {
 		return nil
@@ -72,13 +71,13 @@ func (e *examination) inNodes(ctx context.Context) []Problem {
 }
 
 func (e *examination) inspect(ctx context.Context, node string) []Problem {
-	asking, cancel := context.WithTimeoutCause(ctx, patience, fmt.Errorf("no answer within %s", patience))
+	asking, cancel := context.WithTimeoutCause(ctx, patience, fmt.Errorf("no response within %s", patience))
 	defer cancel()
 	var all []Problem
 	for _, i := range inspections {
 		found, err := i.look(e, asking, node)
 		if err != nil && ctx.Err() == nil {
-			found = []Problem{{Warning, i.what + " could not be looked at", oneLine(err), "see that the node answers: kluster exec NODE -- true"}}
+			found = []Problem{{Warning, i.what + " could not be checked", oneLine(err), "check that the node responds: kluster exec NODE -- true"}}
 		}
 		all = append(all, found...)
 	}
@@ -93,7 +92,8 @@ func (e *examination) output(ctx context.Context, node string, argv ...string) (
 	return out.Bytes(), nil
 }
 
-// images asks the runtime itself: the API's list of a node's images is cut.
+// images queries the container runtime directly, because the image list in the node status is
+// truncated.
 func (e *examination) images(ctx context.Context, node string) ([]Problem, error) {
 	if len(e.Images) == 0 {
 		return nil, nil
@@ -111,12 +111,12 @@ func (e *examination) images(ctx context.Context, node string) ([]Problem, error
 		return nil, nil
 	}
 	return []Problem{{
-		Error, fmt.Sprintf("%d of %d images of the suite are not there", len(missing), len(e.Images)), strings.Join(missing, ", "),
-		"load them (kluster load --archive FILE), or use a node image that holds them: kluster build node-image --conformance",
+		Error, fmt.Sprintf("%d of %d suite images are missing", len(missing), len(e.Images)), strings.Join(missing, ", "),
+		"load the images (kluster load --archive FILE), or use a node image that includes them (kluster build node-image --conformance)",
 	}}, nil
 }
 
-// parseImages gives the references in the answer of "crictl images".
+// parseImages returns the image references in the JSON output of "crictl images".
 func parseImages(data []byte) ([]string, error) {
 	var answer struct {
 		Images []struct {
@@ -124,7 +124,7 @@ func parseImages(data []byte) ([]string, error) {
 		} `json:"images"`
 	}
 	if err := json.Unmarshal(data, &answer); err != nil {
-		return nil, fmt.Errorf("reading the runtime's list of images: %w", err)
+		return nil, fmt.Errorf("parsing crictl output: %w", err)
 	}
 	var held []string
 	for _, i := range answer.Images {
@@ -133,7 +133,7 @@ func parseImages(data []byte) ([]string, error) {
 	return held, nil
 }
 
-// lacking are the wanted references that are not held, by whatever short form.
+// lacking returns the wanted references that are not in held, comparing normalized names.
 func lacking(wanted, held []string) []string {
 	in := map[string]bool{}
 	for _, ref := range held {
@@ -149,7 +149,7 @@ func lacking(wanted, held []string) []string {
 	return slices.Compact(missing)
 }
 
-// full is a reference with registry and tag.
+// full normalizes a reference to include the registry and tag.
 func full(ref string) string {
 	named, err := reference.ParseNormalizedNamed(ref)
 	if err != nil {
@@ -169,7 +169,7 @@ func (e *examination) inotify(ctx context.Context, node string) ([]Problem, erro
 	}
 	values := strings.Fields(string(out))
 	if len(values) != len(inotify) {
-		return nil, fmt.Errorf("sysctl said %q", out)
+		return nil, fmt.Errorf("unexpected sysctl output %q", out)
 	}
 	var found []Problem
 	for i, limit := range inotify {
@@ -179,8 +179,8 @@ func (e *examination) inotify(ctx context.Context, node string) ([]Problem, erro
 		}
 		if value < limit.wanted {
 			found = append(found, Problem{
-				Warning, fmt.Sprintf("%s is %d", limit.sysctl, value), "kubelets and pods of many specs at once run out of it",
-				fmt.Sprintf("sysctl -w %s=%d on the machine that runs the nodes", limit.sysctl, 8*limit.wanted),
+				Warning, fmt.Sprintf("%s is %d", limit.sysctl, value), "kubelets and pods can reach this limit when many specs run in parallel",
+				fmt.Sprintf("run sysctl -w %s=%d on the host that runs the nodes", limit.sysctl, 8*limit.wanted),
 			})
 		}
 	}
@@ -195,23 +195,23 @@ func (e *examination) disk(ctx context.Context, node string) ([]Problem, error) 
 	if err != nil {
 		return nil, err
 	}
-	// A title, then a line per folder.
+	// df prints a header, then one line per directory.
 	lines := strings.Fields(string(out))
 	if len(lines) != len(e.Folders)+1 {
-		return nil, fmt.Errorf("df said %q", out)
+		return nil, fmt.Errorf("unexpected df output %q", out)
 	}
 	var found []Problem
 	for i, folder := range e.Folders {
 		free, err := strconv.ParseInt(lines[i+1], 10, 64)
 		if err != nil {
-			return nil, fmt.Errorf("reading what is free below %s: %w", folder, err)
+			return nil, fmt.Errorf("reading free space in %s: %w", folder, err)
 		}
 		if free >= wantedDisk {
 			continue
 		}
 		f := Problem{
-			Warning, fmt.Sprintf("%.1f GiB are free below %s", float64(free)/gib, folder),
-			fmt.Sprintf("specs write images, logs and volumes there: %d GiB do for a whole run", wantedDisk/gib), "make room on the machine that runs the nodes",
+			Warning, fmt.Sprintf("only %.1f GiB free in %s", float64(free)/gib, folder),
+			fmt.Sprintf("a full run needs up to %d GiB for images, logs and volumes", wantedDisk/gib), "free up disk space on the host that runs the nodes",
 		}
 		if free < leastDisk {
 			f.Level = Error

@@ -9,12 +9,11 @@ import (
 	"k8s.io/client-go/kubernetes"
 )
 
-// mostListed is how many images of a node the API lists, at most and by default.
+// mostListed is the default limit on the number of images in a node's status.
 const mostListed = 50
 
-// listedImages looks at the images that the API lists of each node, where there is
-// nobody to ask the runtime. What is not listed may be there (the list is cut), or
-// may come when it is pulled: so all that can be said is a warning.
+// listedImages checks the images in each node's status when the container runtime cannot be
+// queried. It only warns, because the list may be truncated and a missing image can be pulled.
 func (e *examination) listedImages(context.Context) []Problem {
 	if e.Exec != nil || len(e.Images) == 0 {
 		return nil
@@ -29,20 +28,20 @@ func (e *examination) listedImages(context.Context) []Problem {
 		if len(missing) == 0 {
 			continue
 		}
-		cause := "they will be pulled, which fails without a way to their registry: "
+		cause := "the nodes need registry access to pull them: "
 		if len(n.Status.Images) >= mostListed {
-			cause = fmt.Sprintf("the API lists only %d images of a node; those that are not there will be pulled: ", mostListed)
+			cause = fmt.Sprintf("the node status lists at most %d images; any that are missing will be pulled: ", mostListed)
 		}
 		problems = append(problems, Problem{
-			Warning, fmt.Sprintf("%s: %d of %d images of the suite are not listed", n.Name, len(missing), len(e.Images)), cause + strings.Join(missing, ", "),
-			"see that nodes reach the registry, or load the images beforehand",
+			Warning, fmt.Sprintf("%s: %d of %d suite images are not in the node status", n.Name, len(missing), len(e.Images)), cause + strings.Join(missing, ", "),
+			"check that the nodes can reach the registry, or load the images first",
 		})
 	}
 	return problems
 }
 
-// Listed gives the names of each image that the API lists of some node: tags
-// ("name:tag") and digests ("name@sha256:...").
+// Listed returns the names of each image in each node's status, both tags ("name:tag") and digests
+// ("name@sha256:...").
 func Listed(ctx context.Context, client kubernetes.Interface) ([][]string, error) {
 	nodes, err := client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 	if err != nil {

@@ -7,14 +7,14 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/kluster-project/kluster/internal/inventory"
+	"github.com/kluster-project/kluster/internal/logs/inventory"
 )
 
-// controlPlaneTaint is the taint that Kubernetes' suite expects: it neither counts
-// such nodes nor waits for them to lose it.
+// controlPlaneTaint is the taint that the Kubernetes suite allows. The suite does not count nodes
+// that have it and does not wait for its removal.
 const controlPlaneTaint = "node-role.kubernetes.io/control-plane"
 
-// ready checks that all nodes are, but for those that nobody counts on.
+// ready checks that all uncordoned nodes are Ready.
 func (e *examination) ready(context.Context) []Problem {
 	var names, why []string
 	for _, n := range e.nodes {
@@ -28,11 +28,11 @@ func (e *examination) ready(context.Context) []Problem {
 	}
 	return []Problem{{
 		e.severe(), fmt.Sprintf("%d of %d nodes are not Ready", len(names), len(e.nodes)), strings.Join(why, "; "),
-		"see why: kubectl describe node " + names[0],
+		"inspect the node: kubectl describe node " + names[0],
 	}}
 }
 
-// notReady says why a node is not Ready; "" if it is.
+// notReady returns the reason why a node is not Ready, or "" if it is Ready.
 func notReady(n corev1.Node) string {
 	status, why := inventory.Ready(&n)
 	if status == corev1.ConditionTrue {
@@ -41,7 +41,7 @@ func notReady(n corev1.Node) string {
 	return why
 }
 
-// room checks that enough nodes take a pod without tolerations.
+// room checks that enough nodes accept a pod without tolerations.
 func (e *examination) room(context.Context) []Problem {
 	free := 0
 	var others []string
@@ -56,12 +56,13 @@ func (e *examination) room(context.Context) []Problem {
 		return nil
 	}
 	return []Problem{{
-		Error, fmt.Sprintf("suite %s needs %d nodes that any pod may run on, and the cluster has %d", e.Suite.Name, e.Suite.Nodes, free), strings.Join(others, ", "),
-		fmt.Sprintf("use a cluster with %d workers (kluster create --workers %d), or take the other nodes' taints away", e.Suite.Nodes, e.Suite.Nodes),
+		Error, fmt.Sprintf("suite %s needs %d schedulable nodes, but the cluster has %d", e.Suite.Name, e.Suite.Nodes, free), strings.Join(others, ", "),
+		fmt.Sprintf("use a cluster with %d workers (kluster create --workers %d), or remove the taints from the other nodes", e.Suite.Nodes, e.Suite.Nodes),
 	}}
 }
 
-// closed says why a pod without tolerations cannot go to a node; "" if it can.
+// closed returns the reason why a pod without tolerations cannot be scheduled on a node, or "" if
+// it can.
 func closed(n corev1.Node) string {
 	switch {
 	case n.Spec.Unschedulable:
@@ -81,8 +82,8 @@ func forbids(t corev1.Taint) bool {
 	return t.Effect == corev1.TaintEffectNoSchedule || t.Effect == corev1.TaintEffectNoExecute
 }
 
-// blocked finds the taints for whose end Kubernetes' suite waits before it starts.
-// Those of a node that is not Ready are its trouble's signs.
+// blocked checks for taints that stop the Kubernetes suite from starting. It skips nodes that are
+// not Ready, whose taints are only a symptom.
 func (e *examination) blocked(context.Context) []Problem {
 	if !e.upstream() {
 		return nil
@@ -96,7 +97,7 @@ func (e *examination) blocked(context.Context) []Problem {
 			if forbids(taint) && taint.Key != controlPlaneTaint {
 				problems = append(problems, Problem{
 					Error, fmt.Sprintf("node %s has the taint %s", n.Name, taint.ToString()),
-					"Kubernetes' suite does not start while a node has one that it does not know",
+					"the Kubernetes suite does not start while a node has an unexpected taint",
 					fmt.Sprintf("kubectl taint node %s %s:%s-", n.Name, taint.Key, taint.Effect),
 				})
 			}
@@ -105,8 +106,8 @@ func (e *examination) blocked(context.Context) []Problem {
 	return problems
 }
 
-// kubelets checks that they are of the server's version: specs that need a newer one
-// are skipped, and a skipped spec has not passed.
+// kubelets checks that the kubelets match the API server version. Specs that need a newer kubelet
+// are skipped, and a skipped spec does not count as passed.
 func (e *examination) kubelets(context.Context) []Problem {
 	if !e.upstream() {
 		return nil
@@ -121,7 +122,7 @@ func (e *examination) kubelets(context.Context) []Problem {
 		return nil
 	}
 	return []Problem{{
-		Warning, fmt.Sprintf("kubelets are not of the API server's version %s: %s", e.server, strings.Join(others, ", ")),
-		"specs that need a newer kubelet are skipped", "use a cluster whose nodes are all of one version",
+		Warning, fmt.Sprintf("some kubelets do not match API server version %s: %s", e.server, strings.Join(others, ", ")),
+		"specs that need a newer kubelet are skipped", "use a cluster whose nodes all run the same version",
 	}}
 }

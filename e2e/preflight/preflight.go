@@ -1,6 +1,5 @@
-// Package preflight looks at a cluster before a run, in seconds: most runs that
-// are lost are lost to what could have been known at the start. It changes
-// nothing in the cluster.
+// Package preflight checks a cluster before a run. It takes seconds and catches problems that would
+// otherwise waste the whole run. It does not modify the cluster.
 package preflight
 
 import (
@@ -22,42 +21,42 @@ import (
 
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// patience bounds each question, to the API or to a node.
+// patience is the timeout for each API request and each node inspection.
 const patience = 10 * time.Second
 
-// Target is what a run needs.
+// Target describes a cluster and the run's requirements for it.
 type Target struct {
-	// Name is the cluster's, for the report.
+	// Name is the cluster name shown in the report.
 	Name   string
 	Config *rest.Config
 	Suite  plan.Suite
-	// Images are the references that must be on every node.
+	// Images lists the image references that every node must have.
 	Images []string
-	// Folders are those of a node whose disk must have room.
+	// Folders lists the node directories that need free disk space.
 	Folders []string
-	// Exec runs a command in a node and waits for it; nil where nobody can, such as for
-	// clusters that kluster did not make.
+	// Exec runs a command in a node and waits for it. It is nil if the nodes are not accessible, as
+	// in clusters that kluster did not create.
 	Exec func(ctx context.Context, node string, argv []string, stdout io.Writer) error
 }
 
-// Level is how bad a problem is.
+// Level is the severity of a problem.
 type Level string
 
-// The levels: with an Error the run would fail or not start, with a Warning some
-// specs may.
+// Severity levels. Error means that the run would fail or not start. Warning means that some specs
+// may fail.
 const (
 	Error   Level = "error"
 	Warning Level = "warning"
 )
 
-// Problem is what is wrong, why, and what to do about it.
+// Problem is a preflight finding, with its cause and a suggested next step.
 type Problem struct {
 	Level Level
 	What  string
-	// Cause may be "" where What says all.
+	// Cause is optional.
 	Cause string
 	Next  string
 }
@@ -69,8 +68,8 @@ func (p Problem) String() string {
 	return p.What + ": " + p.Cause
 }
 
-// Err is nil unless a problem is an Error: those as one, with the next steps as
-// its hints.
+// Err combines the Error-level problems into one error, with their next steps as hints. It returns
+// nil if there are none.
 func Err(problems []Problem) error {
 	var texts []string
 	var hints []failure.Option
@@ -86,28 +85,28 @@ func Err(problems []Problem) error {
 	return failure.New(strings.Join(texts, "; "), append(hints, failure.Exit(failure.CodeHost))...)
 }
 
-// Check looks at a cluster and gives what the report says of it, and all problems,
-// errors first. The error is that of ctx, or of a Config no client can be made of.
+// Check inspects a cluster and returns its description for the report and all problems, errors
+// first. It returns an error only if ctx is done or t.Config is invalid.
 func Check(ctx context.Context, t Target) (report.Cluster, []Problem, error) {
 	cfg := rest.CopyConfig(t.Config)
 	cfg.QPS = -1
 	cfg.Timeout = patience
 	client, err := kubernetes.NewForConfig(cfg)
 	if err != nil {
-		return report.Cluster{}, nil, fmt.Errorf("making a client of the API: %w", err)
+		return report.Cluster{}, nil, fmt.Errorf("creating Kubernetes client: %w", err)
 	}
 	return (&examination{Target: t, client: client}).run(ctx)
 }
 
-// examination is a Check that runs.
+// examination holds the state of one Check call.
 type examination struct {
 	Target
 	client kubernetes.Interface
 
 	server    string        // the API server's version
-	nodes     []corev1.Node // the real ones
+	nodes     []corev1.Node // excludes simulated nodes
 	simulated int
-	unfit     bool // there is an error already: nothing is waited for
+	unfit     bool // a check has already failed, so do not wait for pods
 }
 
 func (e *examination) run(ctx context.Context) (report.Cluster, []Problem, error) {
@@ -122,9 +121,9 @@ func (e *examination) run(ctx context.Context) (report.Cluster, []Problem, error
 	return e.cluster(), problems, nil
 }
 
-// reach asks for what every other check needs.
+// reach fetches the server version and the nodes, which the other checks need.
 func (e *examination) reach(ctx context.Context) []Problem {
-	ctx, cancel := context.WithTimeoutCause(ctx, patience, fmt.Errorf("no answer within %s", patience))
+	ctx, cancel := context.WithTimeoutCause(ctx, patience, fmt.Errorf("no response within %s", patience))
 	defer cancel()
 	var err error
 	if e.server, err = Version(ctx, e.client); err != nil {
@@ -139,8 +138,7 @@ func (e *examination) reach(ctx context.Context) []Problem {
 	return nil
 }
 
-// Version asks an API server for its own. It is ServerVersion of package discovery,
-// which takes no context.
+// Version returns the API server's version. Unlike discovery's ServerVersion, it takes a context.
 func Version(ctx context.Context, client kubernetes.Interface) (string, error) {
 	question := client.Discovery().RESTClient().Get().AbsPath("/version")
 	data, err := question.Do(ctx).Raw()
@@ -150,14 +148,14 @@ func Version(ctx context.Context, client kubernetes.Interface) (string, error) {
 	var info version.Info
 	if err := json.Unmarshal(data, &info); err != nil || info.GitVersion == "" {
 		at := question.URL()
-		at.RawQuery = "" // the timeout
-		return "", fmt.Errorf("%s is not that of an API server: %.80q", at, data)
+		at.RawQuery = "" // drop the timeout parameter
+		return "", fmt.Errorf("%s did not return a Kubernetes version: %.80q", at, data)
 	}
 	return info.GitVersion, nil
 }
 
-// checks are those of a cluster whose API answers, in the order they are told; that of
-// the system's pods, which may have to wait, comes after them.
+// checks lists, in reporting order, the checks that run once the API server responds. systemPods
+// runs after them because it may have to wait.
 var checks = []func(e *examination, ctx context.Context) []Problem{
 	(*examination).rights,
 	(*examination).allReal,
@@ -170,7 +168,7 @@ var checks = []func(e *examination, ctx context.Context) []Problem{
 	(*examination).leftovers,
 }
 
-// all makes the checks, but for the last at once.
+// all runs the checks concurrently, then checks the system pods.
 func (e *examination) all(ctx context.Context) []Problem {
 	found := make([][]Problem, len(checks))
 	var group sync.WaitGroup
@@ -183,11 +181,11 @@ func (e *examination) all(ctx context.Context) []Problem {
 	return append(problems, e.systemPods(ctx)...)
 }
 
-// upstream reports whether the specs are Kubernetes' own, whose start waits for half
-// an hour for nodes and pods that will not come.
+// upstream reports whether the suite runs upstream specs. At startup, the Kubernetes suite waits up
+// to 30 minutes for unready nodes and pods.
 func (e *examination) upstream() bool { return e.Suite.Program != plan.Package }
 
-// cluster is what the report says of it.
+// cluster returns the cluster's description for the report.
 func (e *examination) cluster() report.Cluster {
 	c := report.Cluster{Name: e.Name, Kubernetes: e.server}
 	for _, n := range e.nodes {
@@ -207,12 +205,12 @@ func role(n corev1.Node) string {
 	return "worker"
 }
 
-// notKnown is a check that could not be made.
+// notKnown returns a warning for a check that could not be completed.
 func notKnown(what string, err error) []Problem {
 	if errors.Is(err, context.Canceled) {
-		return nil // the whole examination ended
+		return nil // the whole preflight was canceled
 	}
-	return []Problem{{Warning, what + " could not be looked at", oneLine(err), "run again; if it stays so, the API server or the nodes are too busy for a run"}}
+	return []Problem{{Warning, what + " could not be checked", oneLine(err), "try again; if the problem persists, the API server or the nodes are overloaded"}}
 }
 
 func oneLine(err error) string { return strings.Join(strings.Fields(err.Error()), " ") }

@@ -26,7 +26,7 @@ import (
 
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
 // world is a cluster with nothing to complain about, until a test changes it.
@@ -104,7 +104,7 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(out).Encode(answer)
 }
 
-// TestYoungPodsAreWaitedFor: those of a cluster that was just made are not ready yet.
+// TestYoungPodsAreWaitedFor: pods in a new cluster are not ready yet.
 func TestYoungPodsAreWaitedFor(t *testing.T) {
 	asked := 0
 	client := fake.NewClientset()
@@ -135,7 +135,7 @@ func TestRestartedPodsAreWaitedFor(t *testing.T) {
 	}
 }
 
-// TestNothingIsWaitedForInVain: an unfit cluster is refused at once, however young.
+// TestNothingIsWaitedForInVain: a cluster that fails a check is rejected without waiting for pods.
 func TestNothingIsWaitedForInVain(t *testing.T) {
 	w := good(t)
 	w.target.Exec = w.exec
@@ -197,7 +197,7 @@ func TestCheck(t *testing.T) {
 		}},
 		"not a cluster administrator": {
 			func(w *world) { w.admin = false },
-			[]string{"error this user may not do everything: specs act as a cluster administrator"},
+			[]string{"error the user lacks cluster-admin permissions: the specs act as a cluster administrator"},
 		},
 		"a node is not Ready": {
 			func(w *world) {
@@ -206,14 +206,14 @@ func TestCheck(t *testing.T) {
 			},
 			[]string{
 				"error 1 of 3 nodes are not Ready: w2: NodeStatusUnknown Kubelet stopped posting node status.",
-				"error suite conformance needs 2 nodes that any pod may run on, and the cluster has 1: cp has the taint node-role.kubernetes.io/control-plane:NoSchedule, w2 is not Ready",
+				"error suite conformance needs 2 schedulable nodes, but the cluster has 1: cp has the taint node-role.kubernetes.io/control-plane:NoSchedule, w2 is not Ready",
 			},
 		},
 		"a node without status": {
 			func(w *world) { w.nodes[2].Status.Conditions = nil },
 			[]string{
 				"error 1 of 3 nodes are not Ready: w2: no status yet",
-				"error suite conformance needs 2 nodes that any pod may run on, and the cluster has 1: cp has the taint node-role.kubernetes.io/control-plane:NoSchedule, w2 is not Ready",
+				"error suite conformance needs 2 schedulable nodes, but the cluster has 1: cp has the taint node-role.kubernetes.io/control-plane:NoSchedule, w2 is not Ready",
 			},
 		},
 		"a node that does not say why": {
@@ -221,11 +221,11 @@ func TestCheck(t *testing.T) {
 				w.target.Suite.Nodes = 1
 				w.nodes[2].Status.Conditions[0].Status = corev1.ConditionFalse
 			},
-			[]string{"error 1 of 3 nodes are not Ready: w2: it does not say why"},
+			[]string{"error 1 of 3 nodes are not Ready: w2: no reason reported"},
 		},
 		"one node": {
 			func(w *world) { w.nodes = w.nodes[1:2] },
-			[]string{"error suite conformance needs 2 nodes that any pod may run on, and the cluster has 1"},
+			[]string{"error suite conformance needs 2 schedulable nodes, but the cluster has 1"},
 		},
 		"a cordoned node that is not Ready": {change: func(w *world) {
 			fake := node("e2e-fake-node")
@@ -234,7 +234,7 @@ func TestCheck(t *testing.T) {
 		}},
 		"a cordoned node": {
 			func(w *world) { w.nodes[1].Spec.Unschedulable = true },
-			[]string{"error suite conformance needs 2 nodes that any pod may run on, and the cluster has 1: cp has the taint node-role.kubernetes.io/control-plane:NoSchedule, w1 is cordoned"},
+			[]string{"error suite conformance needs 2 schedulable nodes, but the cluster has 1: cp has the taint node-role.kubernetes.io/control-plane:NoSchedule, w1 is cordoned"},
 		},
 		"a simulated node": {
 			func(w *world) {
@@ -242,14 +242,14 @@ func TestCheck(t *testing.T) {
 				n.Labels = map[string]string{"type": "kwok"}
 				w.nodes = append(w.nodes, n)
 			},
-			[]string{"error 1 of 4 nodes are simulated: Kubernetes' suite expects every node to run containers"},
+			[]string{"error 1 of 4 nodes are simulated: the Kubernetes suite expects every node to run containers"},
 		},
 		"an unknown taint": {
 			func(w *world) {
 				w.target.Suite.Nodes = 1
 				w.nodes[2].Spec.Taints = []corev1.Taint{{Key: "a", Value: "b", Effect: corev1.TaintEffectNoExecute}, {Key: "c", Effect: corev1.TaintEffectPreferNoSchedule}}
 			},
-			[]string{"error node w2 has the taint a=b:NoExecute: Kubernetes' suite does not start while a node has one that it does not know"},
+			[]string{"error node w2 has the taint a=b:NoExecute: the Kubernetes suite does not start while a node has an unexpected taint"},
 		},
 		"the same for other specs": {change: func(w *world) {
 			w.target.Suite = plan.Suite{Program: plan.Package, Nodes: 1}
@@ -259,7 +259,7 @@ func TestCheck(t *testing.T) {
 		}},
 		"an older kubelet": {
 			func(w *world) { w.nodes[2].Status.NodeInfo.KubeletVersion = "v1.35.0" },
-			[]string{"warning kubelets are not of the API server's version v1.36.3: w2 (v1.35.0): specs that need a newer kubelet are skipped"},
+			[]string{"warning some kubelets do not match API server version v1.36.3: w2 (v1.35.0): specs that need a newer kubelet are skipped"},
 		},
 		"system pods": {
 			func(w *world) {
@@ -274,13 +274,13 @@ func TestCheck(t *testing.T) {
 				replaced.OwnerReferences = []metav1.OwnerReference{{Controller: &yes}}
 				w.pods = append(w.pods, crashing, pending, failed, replaced, pod("slow", corev1.PodRunning, corev1.ConditionFalse))
 			},
-			[]string{"error 4 of 7 pods of kube-system are not ready: crashing (CrashLoopBackOff), pending (no node), failed (failed: Evicted), slow (running)"},
+			[]string{"error 4 of 7 pods in kube-system are not ready: crashing (CrashLoopBackOff), pending (no node), failed (failed: Evicted), slow (running)"},
 		},
 		"an image lacks": {
 			func(w *world) {
 				w.target.Images = append(w.target.Images, "agnhost:2", "agnhost:2", "registry.k8s.io/pause:3.9")
 			},
-			[]string{"error cp, w1, w2: 2 of 5 images of the suite are not there: agnhost:2, registry.k8s.io/pause:3.9"},
+			[]string{"error cp, w1, w2: 2 of 5 suite images are missing: agnhost:2, registry.k8s.io/pause:3.9"},
 		},
 		"an image is not listed": {
 			func(w *world) {
@@ -289,39 +289,39 @@ func TestCheck(t *testing.T) {
 				w.nodes[1].Status.Images = slices.Repeat([]corev1.ContainerImage{{Names: []string{"x"}}}, mostListed)
 			},
 			[]string{
-				"warning w1: 1 of 1 images of the suite are not listed: they will be pulled, which fails without a way to their registry: registry.k8s.io/pause:3.10.2",
-				"warning w2: 1 of 1 images of the suite are not listed: the API lists only 50 images of a node; those that are not there will be pulled: registry.k8s.io/pause:3.10.2",
+				"warning w1: 1 of 1 suite images are not in the node status: the nodes need registry access to pull them: registry.k8s.io/pause:3.10.2",
+				"warning w2: 1 of 1 suite images are not in the node status: the node status lists at most 50 images; any that are missing will be pulled: registry.k8s.io/pause:3.10.2",
 			},
 		},
 		"low limits": {
 			func(w *world) { w.say["sysctl"] = "128\n8192\n" },
 			[]string{
-				"warning cp, w1, w2: fs.inotify.max_user_instances is 128: kubelets and pods of many specs at once run out of it",
-				"warning cp, w1, w2: fs.inotify.max_user_watches is 8192: kubelets and pods of many specs at once run out of it",
+				"warning cp, w1, w2: fs.inotify.max_user_instances is 128: kubelets and pods can reach this limit when many specs run in parallel",
+				"warning cp, w1, w2: fs.inotify.max_user_watches is 8192: kubelets and pods can reach this limit when many specs run in parallel",
 			},
 		},
 		"little disk": {
 			func(w *world) { w.say["df"] = "Avail\n2147483648\n536870912\n" },
 			[]string{
-				"error cp, w1, w2: 0.5 GiB are free below /var/lib/kubelet: specs write images, logs and volumes there: 5 GiB do for a whole run",
-				"warning cp, w1, w2: 2.0 GiB are free below /var/lib/containerd: specs write images, logs and volumes there: 5 GiB do for a whole run",
+				"error cp, w1, w2: only 0.5 GiB free in /var/lib/kubelet: a full run needs up to 5 GiB for images, logs and volumes",
+				"warning cp, w1, w2: only 2.0 GiB free in /var/lib/containerd: a full run needs up to 5 GiB for images, logs and volumes",
 			},
 		},
 		"nothing to look for in nodes": {change: func(w *world) { w.target.Images, w.target.Folders = nil, nil }},
 		"a node that says nothing": {
 			func(w *world) { w.mute = "w1" },
 			[]string{
-				"warning w1: images could not be looked at: running crictl: exit status 1",
-				"warning w1: inotify limits could not be looked at: running sysctl: exit status 1",
-				"warning w1: disk could not be looked at: running df: exit status 1",
+				"warning w1: images could not be checked: running crictl: exit status 1",
+				"warning w1: inotify limits could not be checked: running sysctl: exit status 1",
+				"warning w1: disk could not be checked: running df: exit status 1",
 			},
 		},
 		"a node that talks nonsense": {
 			func(w *world) { w.say = map[string]string{"crictl": "no", "sysctl": "a b", "df": "Avail 1 x"} },
 			[]string{
-				"warning cp, w1, w2: images could not be looked at: reading the runtime's list of images: invalid character 'o' in literal null (expecting 'u')",
-				`warning cp, w1, w2: inotify limits could not be looked at: reading fs.inotify.max_user_instances: strconv.ParseInt: parsing "a": invalid syntax`,
-				`warning cp, w1, w2: disk could not be looked at: reading what is free below /var/lib/kubelet: strconv.ParseInt: parsing "x": invalid syntax`,
+				"warning cp, w1, w2: images could not be checked: parsing crictl output: invalid character 'o' in literal null (expecting 'u')",
+				`warning cp, w1, w2: inotify limits could not be checked: reading fs.inotify.max_user_instances: strconv.ParseInt: parsing "a": invalid syntax`,
+				`warning cp, w1, w2: disk could not be checked: reading free space in /var/lib/kubelet: strconv.ParseInt: parsing "x": invalid syntax`,
 			},
 		},
 		"leftovers": {
@@ -330,25 +330,25 @@ func TestCheck(t *testing.T) {
 					w.namespaces = append(w.namespaces, corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprintf("pods-%d", i)}})
 				}
 			},
-			[]string{"warning namespaces of an earlier run are left: pods-0, pods-1, pods-2 and 2 more: what runs in them takes room, and fails specs that count pods or nodes' resources"},
+			[]string{"warning found namespaces from an earlier run: pods-0, pods-1, pods-2 and 2 more: their workloads can break specs that count pods or node resources"},
 		},
 		"what the API refuses": {
 			func(w *world) {
 				w.refuse = map[string]int{"/api/v1/namespaces/kube-system/pods": 403, "/api/v1/namespaces": 403, "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews": 403}
 			},
 			[]string{
-				"warning what this user may do could not be looked at: no (post selfsubjectaccessreviews.authorization.k8s.io)",
-				"warning the namespaces could not be looked at: no (get namespaces)",
-				"warning the pods of kube-system could not be looked at: no (get pods)",
+				"warning user permissions could not be checked: no (post selfsubjectaccessreviews.authorization.k8s.io)",
+				"warning namespaces could not be checked: no (get namespaces)",
+				"warning pods in kube-system could not be checked: no (get pods)",
 			},
 		},
 		"a user that may nothing": {
 			func(w *world) { w.refuse = map[string]int{"/version": 401} },
-			[]string{"error the API server refuses this user: the server has asked for the client to provide credentials"},
+			[]string{"error the API server denied access: the server has asked for the client to provide credentials"},
 		},
 		"something else than an API": {
 			func(w *world) { w.version = "" },
-			[]string{`error the API server does not answer: URL/version is not that of an API server: "{\"gitVersion\":\"\"}\n"`},
+			[]string{`error the API server is not responding: URL/version did not return a Kubernetes version: "{\"gitVersion\":\"\"}\n"`},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -379,7 +379,7 @@ func TestNoAPIServer(t *testing.T) {
 	w := good(t)
 	w.target.Config = &rest.Config{Host: server.URL}
 	_, problems, err := Check(t.Context(), w.target)
-	if err != nil || len(problems) != 1 || problems[0].What != "the API server does not answer" || !strings.Contains(problems[0].Cause, "connection refused") {
+	if err != nil || len(problems) != 1 || problems[0].What != "the API server is not responding" || !strings.Contains(problems[0].Cause, "connection refused") {
 		t.Errorf("%v, %v", problems, err)
 	}
 }
@@ -410,7 +410,7 @@ func TestPatience(t *testing.T) {
 		}
 		began := time.Now()
 		problems := e.inNodes(t.Context())
-		if took := time.Since(began); took != patience || len(problems) != 3 || !strings.Contains(problems[0].Cause, "no answer within 10s") {
+		if took := time.Since(began); took != patience || len(problems) != 3 || !strings.Contains(problems[0].Cause, "no response within 10s") {
 			t.Errorf("%v after %s", problems, took)
 		}
 	})

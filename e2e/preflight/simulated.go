@@ -6,21 +6,21 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
 func isSimulated(n corev1.Node) bool {
 	return n.Labels[nodespec.SimulatedLabel] == nodespec.SimulatedValue
 }
 
-// allReal tells of simulated nodes once; no other check sees them.
+// allReal reports simulated nodes as a single problem. The other checks ignore them.
 func (e *examination) allReal(context.Context) []Problem {
 	if e.simulated == 0 || !e.upstream() {
 		return nil
 	}
 	return []Problem{{
 		Error, fmt.Sprintf("%d of %d nodes are simulated", e.simulated, e.simulated+len(e.nodes)),
-		"Kubernetes' suite expects every node to run containers",
+		"the Kubernetes suite expects every node to run containers",
 		"remove them: kubectl delete nodes -l " + nodespec.SimulatedNodes,
 	}}
 }

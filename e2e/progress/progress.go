@@ -1,6 +1,6 @@
-// Package progress shows a run of a suite while it runs: on a terminal the specs
-// that run with their age, how many are done and how long the rest will take;
-// elsewhere a line every half minute. A failure is told at once in both.
+// Package progress displays the progress of a suite run. On a terminal it shows the running specs
+// with their elapsed time, the number of finished specs and the estimated time remaining. Otherwise
+// it prints a line every 30 seconds. Failures are printed immediately in both modes.
 package progress
 
 import (
@@ -11,33 +11,31 @@ import (
 
 	"github.com/kluster-project/kluster/e2e/event"
 	"github.com/kluster-project/kluster/e2e/runner"
-	"github.com/kluster-project/kluster/internal/encode"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/status"
 )
 
-// Display shows a run. Close it before anything else is written to its screen.
+// Display shows the progress of a run. Close it before writing other output to the same screen.
 type Display struct {
 	mu     sync.Mutex
 	screen status.Screen
 	state  *state
 
-	stop func() // ends the refreshing
+	stop func() // stops the refresh loop
 }
 
 var _ runner.Watch = (*Display)(nil)
 
-// Refresh intervals: on a terminal ages and spinners move, a log is only to be
-// alive.
+// Refresh intervals. A terminal animates timers and spinners, while a log needs only a heartbeat.
 const (
 	terminalTick = 200 * time.Millisecond
 	plainTick    = 30 * time.Second
 )
 
-// maxRunning is the most specs shown at once on a terminal.
+// maxRunning is the maximum number of running specs shown on a terminal.
 const maxRunning = 12
 
-// New starts a display on a screen of its own. seconds is how long specs
-// take, by name, as far as is known.
+// New starts a display. seconds maps spec names to their expected durations, where known.
 func New(opt status.Options, seconds map[string]float64) *Display {
 	d := &Display{screen: status.Screen{Options: opt}, state: newState(seconds)}
 	every := plainTick
@@ -48,7 +46,7 @@ func New(opt status.Options, seconds map[string]float64) *Display {
 	return d
 }
 
-// Close ends the display and wipes its live part. Later calls tell nobody.
+// Close stops the display and clears the live area. Later calls to other methods print nothing.
 func (d *Display) Close() {
 	d.mu.Lock()
 	d.screen.Close()
@@ -56,7 +54,7 @@ func (d *Display) Close() {
 	d.stop()
 }
 
-// Begin tells what is about to run.
+// Begin announces the specs that are about to run.
 func (d *Display) Begin(b runner.Begin) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -66,13 +64,13 @@ func (d *Display) Begin(b runner.Begin) {
 		on = " on " + b.Cluster
 	}
 	if b.Round > 0 {
-		d.line("running %s again%s, alone", status.Count(len(b.Specs), "failed spec"), on)
+		d.line("rerunning %s%s, one at a time", status.Count(len(b.Specs), "failed spec"), on)
 	} else {
-		d.line("running %s%s, %d at once", status.Count(len(b.Specs), "spec"), on, b.Procs)
+		d.line("running %s%s, %d at a time", status.Count(len(b.Specs), "spec"), on, b.Procs)
 	}
 }
 
-// Event takes in what a spec did.
+// Event records a spec event and prints failed, flaky and skipped specs.
 func (d *Display) Event(cluster string, e event.Event) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -85,13 +83,13 @@ func (d *Display) Event(cluster string, e event.Event) {
 	case runner.Failed(e.State):
 		d.line("%s %s (%s, %s): %s", d.screen.Paint("✗", "31"), sp.name, e.State, took, firstLine(e.Message))
 	case sp.failed && e.State == "passed":
-		d.line("%s %s (%s): passed when it was run again: flaky", d.screen.Paint("~", "33"), sp.name, took)
+		d.line("%s %s (%s): flaky, passed on rerun", d.screen.Paint("~", "33"), sp.name, took)
 	case e.State == "skipped":
 		d.line("%s %s: skipped: %s", d.screen.Paint("-", "2"), sp.name, firstLine(e.Message))
 	}
 }
 
-// Incident takes in what went wrong beside specs.
+// Incident prints a problem that occurred outside the specs.
 func (d *Display) Incident(cluster, text string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -101,7 +99,7 @@ func (d *Display) Incident(cluster, text string) {
 	d.line("%s %s", d.screen.Paint("!", "33"), encode.TerminalLine(text))
 }
 
-// Note prints a line that stays, above the live part.
+// Note prints a permanent line above the live area.
 func (d *Display) Note(text string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -113,7 +111,7 @@ func firstLine(text string) string {
 	return encode.TerminalLine(line)
 }
 
-// refresh is one tick.
+// refresh redraws the live area, or prints a status line if the output is not a terminal.
 func (d *Display) refresh() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -133,12 +131,12 @@ func (d *Display) refresh() {
 	d.screen.Print(text)
 }
 
-// summary is how far the run is, in a line.
+// summary returns a one-line progress summary.
 func (d *Display) summary(now time.Time) string {
 	c := d.state.counts()
 	age := status.Short(now.Sub(d.state.started))
 	if !d.state.heard {
-		return fmt.Sprintf("e2e %s: %s, none has begun as far as the suite tells", age, status.Count(c.total, "spec"))
+		return fmt.Sprintf("e2e %s: %s, no progress reported yet", age, status.Count(c.total, "spec"))
 	}
 	parts := []string{fmt.Sprintf("%d of %d done", c.done, c.total)}
 	for _, p := range []struct {
@@ -155,13 +153,13 @@ func (d *Display) summary(now time.Time) string {
 	return "e2e " + age + ": " + strings.Join(parts, ", ")
 }
 
-// line prints a line above the live part. d.mu is held.
+// line prints a line above the live area. The caller must hold d.mu.
 func (d *Display) line(format string, args ...any) {
 	d.screen.Print(fmt.Sprintf(format, args...))
 	d.draw()
 }
 
-// draw writes the live part. d.mu is held.
+// draw redraws the live area. The caller must hold d.mu.
 func (d *Display) draw() {
 	now := time.Now()
 	lines := []string{d.screen.Spinner(0) + " " + d.summary(now)}

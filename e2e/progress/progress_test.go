@@ -15,7 +15,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/event"
 	"github.com/kluster-project/kluster/e2e/progress"
 	"github.com/kluster-project/kluster/e2e/runner"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/base/status"
 )
 
 // play shows a run in a bubble of fake time and gives what was printed.
@@ -76,16 +76,16 @@ func aRun(d *progress.Display) {
 
 func TestPlain(t *testing.T) {
 	got := play(t, map[string]float64{"a": 40, "b": 50, "c": 70, "serial e": 5}, aRun)
-	want := `running 5 specs on one, 2 at once
+	want := `running 5 specs on one, 2 at a time
 · e2e 30s: 0 of 5 done, 2 running, ~1m25s left; longest: a (30s)
 ✗ b (failed, 41s): expected 1\x1b[2J
 · e2e 1m00s: 2 of 5 done, 1 failed, 2 running, ~55s left; longest: c (20s)
 - c: skipped: no such device
 ! one: process 2 died
-running 1 failed spec again on one, alone
+rerunning 1 failed spec on one, one at a time
 · e2e 1m30s: 4 of 5 done, 1 skipped, 1 lost, 1 running, ~25s left; longest: b (25s)
-~ b (30s): passed when it was run again: flaky
-running 1 spec on one, 2 at once
+~ b (30s): flaky, passed on rerun
+running 1 spec on one, 2 at a time
 · e2e 2m00s: 5 of 6 done, 1 flaky, 1 skipped, 1 lost
 `
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -119,8 +119,8 @@ func TestSilentSuite(t *testing.T) {
 		time.Sleep(31 * time.Second)
 		end(d, "a", "failed", 3, "no")
 	})
-	want := `running 1 spec, 1 at once
-· e2e 30s: 1 spec, none has begun as far as the suite tells
+	want := `running 1 spec, 1 at a time
+· e2e 30s: 1 spec, no progress reported yet
 ✗ a (failed, 3.0s): no
 `
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -180,7 +180,7 @@ func TestTerminal(t *testing.T) {
 		d.Close()
 	})
 	want := []string{
-		"running 16 specs on one, 15 at once",
+		"running 16 specs on one, 15 at a time",
 		"\x1b[31m✗\x1b[0m [sig-node] a spec with quite a long name 14 (failed, 1m05s): no",
 		"e2e 1m05s: 1 of 16 done, \x1b[31m1 failed\x1b[0m, 1…",
 		"   1m05s  \x1b[31mfailed, collecting evidence:…\x1b[0m",

@@ -9,29 +9,29 @@ import (
 	"github.com/kluster-project/kluster/e2e/event"
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/e2e/timings"
-	"github.com/kluster-project/kluster/internal/encode"
+	"github.com/kluster-project/kluster/internal/base/encode"
 )
 
-// state is how far a run is.
+// state tracks the progress of a run.
 type state struct {
 	started time.Time
-	known   map[string]float64 // seconds by spec
+	known   map[string]float64 // expected seconds, by spec name
 	specs   map[string]*spec
 	procs   map[string]int // by cluster
-	heard   bool           // the suite tells what its specs do
+	heard   bool           // at least one event has arrived
 
-	// What ended specs took, and what they were expected to.
+	// Total actual and expected seconds of the passed specs that have a known duration.
 	took, expected float64
 }
 
-// spec is a spec that was begun or waits.
+// spec tracks the progress of one spec.
 type spec struct {
 	name, cluster string
 	serial        bool
 	phase         phase
-	since         time.Time // with running and failing
-	failed        bool      // it did in some attempt
-	result        string    // ginkgo's word for the last attempt, "" if its process died
+	since         time.Time // start time, valid while running or failing
+	failed        bool      // some attempt failed
+	result        string    // Ginkgo state of the last attempt; empty if its process died
 }
 
 type phase int
@@ -39,7 +39,7 @@ type phase int
 const (
 	waiting phase = iota
 	running
-	failing // its evidence is being collected
+	failing // evidence is being collected
 	ended
 )
 
@@ -47,7 +47,7 @@ func newState(known map[string]float64) *state {
 	return &state{started: time.Now(), known: known, specs: map[string]*spec{}, procs: map[string]int{}}
 }
 
-// begin takes in what will run.
+// begin registers the specs that are about to run.
 func (s *state) begin(b runner.Begin) {
 	s.procs[b.Cluster] = b.Procs
 	for _, planned := range b.Specs {
@@ -60,7 +60,7 @@ func (s *state) begin(b runner.Begin) {
 	}
 }
 
-// event takes in what a spec did, and gives the spec.
+// event applies e and returns the affected spec.
 func (s *state) event(cluster string, e event.Event) *spec {
 	s.heard = true
 	sp := s.specs[e.Spec]
@@ -84,7 +84,7 @@ func (s *state) event(cluster string, e event.Event) *spec {
 	return sp
 }
 
-// counts of specs.
+// counts holds the number of specs in each state.
 type counts struct{ total, done, failed, flaky, skipped, lost, running int }
 
 func (s *state) counts() counts {
@@ -113,7 +113,7 @@ func (s *state) counts() counts {
 	return c
 }
 
-// running are the specs that run, the longest first.
+// running returns the running specs, longest-running first.
 func (s *state) running() []*spec {
 	var out []*spec
 	for _, sp := range s.specs {
@@ -127,10 +127,10 @@ func (s *state) running() []*spec {
 	return out
 }
 
-// left is how long the run still takes; 0 if too little is known.
+// left estimates the remaining time. It returns 0 if most remaining specs have no known duration.
 func (s *state) left(now time.Time) time.Duration {
 	scale := 1.0
-	if s.expected > 60 { // enough to tell a slow machine from a fast one
+	if s.expected > 60 { // enough data to adjust for the host's speed
 		scale = min(max(s.took/s.expected, 0.5), 3)
 	}
 	work := map[string]*timings.Work{}

@@ -19,7 +19,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// browsers are programs that open a page without a screen.
+// browsers lists the headless browser binaries to try.
 var browsers = []string{"chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"}
 
 func browser(t *testing.T) string {
@@ -147,7 +147,7 @@ func TestBrowserReport(t *testing.T) {
 		return found;`, &got)
 	dns, tokens := "DNS should resolve <names> & more", "Tokens should be bound"
 	want := result{
-		Problems: []string{}, Resources: []string{}, Empty: []string{"No spec is like that."},
+		Problems: []string{}, Resources: []string{}, Empty: []string{"No matching specs."},
 		Scripts: 3, First: []string{dns, tokens}, Order: []string{"true", "7"},
 		Sections: []string{"failures", "timeline", "specs", "made-with"},
 		Found:    []string{dns}, Hit: []string{"Service should balance"}, Nothing: []string{}, Cleared: []string{"7", ""},

@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// escapes are what terminals take as colours and movements.
+// escapes matches terminal escape sequences.
 var escapes = regexp.MustCompile("\x1b(\\[[0-9;?]*[ -/]*[@-~]|\\][^\x07\x1b]*(\x07|\x1b\\\\)|[@-Z\\\\-_])")
 
-// plain is text without terminal escapes, carriage returns and bytes that are no
-// UTF-8 or no text.
+// plain removes terminal escapes and control characters other than newline and tab, and replaces
+// invalid UTF-8.
 func plain(text string) string {
 	text = strings.ToValidUTF8(text, "\uFFFD")
 	if strings.Contains(text, "\x1b") {
@@ -24,17 +24,17 @@ func plain(text string) string {
 	}, text)
 }
 
-// clip keeps the first quarter and the end of a text that is longer than most
-// bytes, with a line between that says what was left out.
+// clip shortens text to most bytes, a quarter from the start and the rest from the end, and inserts
+// a line with the omitted size.
 func clip(text string, most int) string {
 	if len(text) <= most {
 		return text
 	}
 	head, tail := strings.ToValidUTF8(text[:most/4], ""), strings.ToValidUTF8(text[len(text)-(most-most/4):], "")
-	return fmt.Sprintf("%s\n... %s left out ...\n%s", head, size(int64(len(text)-len(head)-len(tail))), tail)
+	return fmt.Sprintf("%s\n... %s omitted ...\n%s", head, size(int64(len(text)-len(head)-len(tail))), tail)
 }
 
-// firstLines are at most n lines of a text, and whether that is not all of it.
+// firstLines returns the first n lines of text and reports whether more follow.
 func firstLines(text string, n int) (lines string, more bool) {
 	all := strings.SplitN(text, "\n", n+1)
 	if len(all) <= n {
@@ -43,7 +43,7 @@ func firstLines(text string, n int) (lines string, more bool) {
 	return strings.TrimRight(strings.Join(all[:n], "\n"), "\n"), strings.TrimSpace(all[n]) != ""
 }
 
-// oneLine is the beginning of a text, on one line of at most n bytes.
+// oneLine collapses text to one line and truncates it after n bytes.
 func oneLine(text string, n int) string {
 	text = strings.Join(strings.Fields(text), " ")
 	if len(text) <= n {
@@ -52,7 +52,7 @@ func oneLine(text string, n int) string {
 	return strings.ToValidUTF8(text[:n], "") + " ..."
 }
 
-// size renders bytes for people.
+// size formats a byte count for display.
 func size(n int64) string {
 	switch {
 	case n < 1<<10:

@@ -10,63 +10,63 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// ComparisonKind is the kind of a comparison's JSON form.
+// ComparisonKind is the kind field of a JSON comparison.
 const ComparisonKind = "E2EComparison"
 
-// A duration is worth a look when it is that many times another's, and that many
-// seconds away from it.
+// Two durations count as different only if both their ratio and their difference in seconds reach
+// these thresholds.
 const (
 	slowerRatio   = 2
 	slowerSeconds = 5
 )
 
-// Named is a report and the name that it is compared under.
+// Named is a report with its display name in a comparison.
 type Named struct {
 	Name   string
 	Report *Report
-	// Fields are what its clusters were made with, where they were made to differ.
+	// Fields holds the matrix values that the report's clusters were created with.
 	Fields map[string]string
 }
 
-// NotRun is a run that did not come to a report.
+// NotRun describes a run that produced no report.
 type NotRun struct {
 	Name   string `json:"name"`
 	Reason string `json:"reason"`
 }
 
-// Difference is how a spec's results differ between reports.
+// Difference classifies how a spec's results differ between reports.
 type Difference string
 
-// The differences. Of several, the first holds.
+// Kinds of difference. If several apply, the first one listed wins.
 const (
-	StateDiffers Difference = "state" // it passes on one and not on another
-	// DiffersAsExpected: the same, and each that does not pass is a known failure.
+	StateDiffers Difference = "state" // passed in some reports but not in others
+	// DiffersAsExpected is like StateDiffers, but every failure is a known failure.
 	DiffersAsExpected Difference = "expected"
-	Absent            Difference = "absent" // some reports did not plan it
-	TimeDiffers       Difference = "time"   // it took much longer on one
+	Absent            Difference = "absent" // not planned in some reports
+	TimeDiffers       Difference = "time"   // much slower in some report
 	Same              Difference = "same"
 )
 
-// differences in the order of what is worth a look first.
+// differences lists the kinds of difference in display order.
 var differences = []Difference{StateDiffers, DiffersAsExpected, Absent, TimeDiffers, Same}
 
-// Comparison holds several reports against the first of them.
+// Comparison compares several reports, using the first as the baseline.
 type Comparison struct {
 	APIVersion string     `json:"apiVersion"`
 	Kind       string     `json:"kind"`
 	Reports    []Compared `json:"reports"`
-	// NotRun are runs of which there is no report to compare.
+	// NotRun lists the runs that produced no report.
 	NotRun []NotRun `json:"notRun,omitempty"`
-	// Remarks are what makes the reports hard to compare, such as other versions.
+	// Remarks lists caveats for the comparison, such as different Kubernetes versions.
 	Remarks []string `json:"remarks,omitempty"`
-	// Specs have the order of what is worth a look first.
+	// Specs is sorted with the most significant differences first.
 	Specs []ComparedSpec `json:"specs"`
 }
 
-// Compared is one of the reports.
+// Compared summarizes one report in a comparison.
 type Compared struct {
 	Name       string   `json:"name"`
 	Suite      string   `json:"suite"`
@@ -74,34 +74,34 @@ type Compared struct {
 	Runtimes   []string `json:"runtimes,omitempty"`
 	Procs      int      `json:"procs"`
 	Summary    Summary  `json:"summary"`
-	// SpecSeconds is the sum of the durations of those specs that passed on all.
+	// SpecSeconds is the total duration of the specs that passed in every report.
 	SpecSeconds float64 `json:"specSeconds"`
-	// Ratio is that to the first report's, 0 where there is none.
+	// Ratio is SpecSeconds relative to the first report, or 0 if undefined.
 	Ratio float64 `json:"ratio,omitempty"`
 }
 
-// ComparedSpec is one spec on all of the reports.
+// ComparedSpec holds one spec's results across all reports.
 type ComparedSpec struct {
 	Name       string     `json:"name"`
 	Difference Difference `json:"difference"`
-	// DependsOn are the fewest fields of the clusters that explain a difference of results.
+	// DependsOn is the smallest set of matrix fields that explains the different results.
 	DependsOn []string `json:"dependsOn,omitempty"`
-	// Results are in the reports' order.
+	// Results has one entry per report, in order.
 	Results []Result `json:"results"`
 }
 
-// Result is what became of a spec on one report.
+// Result is the outcome of a spec in one report.
 type Result struct {
-	State   State   `json:"state,omitempty"` // "" if it was not planned
+	State   State   `json:"state,omitempty"` // empty if the spec was not planned
 	Seconds float64 `json:"seconds"`
-	// Ratio is that of the duration to the first report's, where both passed.
+	// Ratio is the duration relative to the first report, if the spec passed in both.
 	Ratio float64 `json:"ratio,omitempty"`
-	// Message is why it did not pass, in one line.
+	// Message is a one-line reason why the spec did not pass.
 	Message string `json:"message,omitempty"`
 }
 
-// LoadAll reads reports to compare. Their names are those of their folders, or
-// the paths where that says too little.
+// LoadAll reads reports for comparison. Each report is named after its directory, or after its path
+// if the directory names collide.
 func LoadAll(paths ...string) ([]Named, error) {
 	var all []Named
 	taken := map[string]int{}
@@ -125,21 +125,21 @@ func LoadAll(paths ...string) ([]Named, error) {
 	return all, nil
 }
 
-// Compare holds reports against the first.
+// Compare compares two or more reports, using the first as the baseline.
 func Compare(reports ...Named) (*Comparison, error) {
 	if len(reports) < 2 {
-		return nil, failure.New("comparing takes two reports or more", failure.Exit(failure.CodeUsage))
+		return nil, failure.New("a comparison requires at least two reports", failure.Exit(failure.CodeUsage))
 	}
 	return CompareRuns(nil, reports...)
 }
 
-// CompareRuns is Compare of runs that were to be compared, of which some have no
-// report, and at least one has.
+// CompareRuns is like Compare but also records runs that produced no report. It requires at least
+// one report.
 func CompareRuns(notRun []NotRun, reports ...Named) (*Comparison, error) {
 	c := &Comparison{APIVersion: APIVersion, Kind: ComparisonKind, NotRun: notRun}
 	for i, n := range reports {
 		if slices.ContainsFunc(reports[:i], func(other Named) bool { return other.Name == n.Name }) {
-			return nil, failure.New(fmt.Sprintf("the report %s is given twice", n.Name), failure.Exit(failure.CodeUsage))
+			return nil, failure.New(fmt.Sprintf("report %s is specified twice", n.Name), failure.Exit(failure.CodeUsage))
 		}
 		c.Reports = append(c.Reports, n.summary())
 	}
@@ -162,7 +162,7 @@ func (n Named) summary() Compared {
 	return Compared{Name: n.Name, Suite: r.Suite, Kubernetes: r.Versions(), Runtimes: runtimes, Procs: r.Procs, Summary: r.Summarize()}
 }
 
-// occurrence tells specs of one name apart: ginkgo allows several.
+// occurrence distinguishes specs with the same name, which Ginkgo allows.
 type occurrence struct {
 	name string
 	n    int
@@ -233,7 +233,7 @@ func slower(all []Result) bool {
 	return most-least >= slowerSeconds && most >= least*slowerRatio
 }
 
-// extremes are the least and the greatest duration.
+// extremes returns the shortest and longest duration.
 func extremes(all []Result) (least, most float64) {
 	least = math.Inf(1)
 	for _, r := range all {
@@ -242,8 +242,8 @@ func extremes(all []Result) (least, most float64) {
 	return least, most
 }
 
-// spread is by how many seconds a spec that merely took longer did so, for the
-// order: the others are in that of their names.
+// spread is a sort key: the gap in seconds between the slowest and fastest result of a TimeDiffers
+// spec. It is 0 for other specs, which stay sorted by name.
 func (s ComparedSpec) spread() float64 {
 	if s.Difference != TimeDiffers {
 		return 0
@@ -252,7 +252,7 @@ func (s ComparedSpec) spread() float64 {
 	return most - least
 }
 
-// sums adds up what can be compared: the specs that passed everywhere.
+// sums totals the durations of the specs that passed in every report.
 func (c *Comparison) sums() {
 	for _, s := range c.Specs {
 		if slices.ContainsFunc(s.Results, func(r Result) bool { return r.State != Passed }) {
@@ -270,20 +270,20 @@ func (c *Comparison) sums() {
 	}
 }
 
-// round keeps three digits, so that equal sums read equal.
+// round rounds to three decimals so that equal sums print identically.
 func round(f float64) float64 { return math.Round(f*1000) / 1000 }
 
-// remarks name what else than the cluster may be the cause of a difference.
+// remarks records differences in the run settings that could also explain different results.
 func (c *Comparison) remarks(reports []Named) {
 	wanted := varied(reports)
 	for _, a := range []struct {
 		what  string
-		field string // of a matrix that makes them differ
+		field string // matrix field that varies this setting on purpose
 		of    func(*Report) string
 	}{
 		{"suites", "", func(r *Report) string { return r.Suite }},
-		{"versions of Kubernetes", "kubernetes", func(r *Report) string { return strings.Join(r.Versions(), ", ") }},
-		{"numbers of processes", "", func(r *Report) string { return fmt.Sprint(r.Procs) }},
+		{"Kubernetes versions", "kubernetes", func(r *Report) string { return strings.Join(r.Versions(), ", ") }},
+		{"process counts", "", func(r *Report) string { return fmt.Sprint(r.Procs) }},
 		{"filters", "", func(r *Report) string { return r.Filter.text() }},
 	} {
 		var values []string
@@ -299,7 +299,7 @@ func (c *Comparison) remarks(reports []Named) {
 	}
 }
 
-// Count is the number of specs with a difference.
+// Count returns the number of specs with difference d.
 func (c *Comparison) Count(d Difference) int {
 	n := 0
 	for _, s := range c.Specs {
@@ -310,28 +310,28 @@ func (c *Comparison) Count(d Difference) int {
 	return n
 }
 
-// Headline is the outcome in a few words.
+// Headline returns a one-line summary of the comparison.
 func (c *Comparison) Headline() string {
 	if n := c.Count(StateDiffers); n > 0 {
-		return fmt.Sprintf("%s not have the same result everywhere", plural(n, "spec does", "specs do"))
+		return fmt.Sprintf("%s different results", plural(n, "spec has", "specs have"))
 	}
 	if n := c.Count(DiffersAsExpected); n > 0 {
-		return fmt.Sprintf("%s elsewhere, all of them as expected", plural(n, "spec that passes on one fails", "specs that pass on one fail"))
+		return fmt.Sprintf("%s only by known failures", plural(n, "spec differs", "specs differ"))
 	}
 	if c.Count(Absent) == len(c.Specs) {
-		return "the reports have no spec in common"
+		return "the reports have no specs in common"
 	}
 	if len(c.Reports) == 1 {
-		return "there is one report only: nothing to compare"
+		return "only one report, nothing to compare"
 	}
-	return "no spec passes on one and fails on another"
+	return "no spec passes in one report and fails in another"
 }
 
-// JSON is the form for machines.
+// JSON returns the comparison as JSON.
 func (c *Comparison) JSON() ([]byte, error) { return marshal(c) }
 
-// Err is an error if a spec passes on one report and not on another, and that is no
-// known failure, so that a script can ask for equal results.
+// Err returns an error if a spec passed in one report but not in another, unless the failure is
+// known. Scripts can use it to require equal results.
 func (c *Comparison) Err() error {
 	if c.Count(StateDiffers) == 0 {
 		return nil

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// varied are the fields in which the clusters of reports were made to differ.
+// varied returns the sorted matrix fields whose values differ between the reports.
 func varied(reports []Named) []string {
 	seen := map[string]bool{}
 	for _, n := range reports {
@@ -24,8 +24,9 @@ func varied(reports []Named) []string {
 	return fields
 }
 
-// dependsOn are the fewest fields that explain a spec's results: it passes on all reports
-// with the same values of them, or on none. None explain what differs by chance.
+// dependsOn returns the smallest set of fields that explains a spec's results, meaning that reports
+// with the same values for those fields agree on whether the spec passed. It returns nil if no set
+// does, as for a flake.
 func dependsOn(fields []string, reports []Named, results []Result) []string {
 	for size := 1; size <= len(fields); size++ {
 		for set := range 1 << len(fields) {

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// comparePage is what the template of a comparison shows.
+// comparePage is the input of the comparison template.
 type comparePage struct {
 	Title      string
 	Comparison *Comparison
@@ -30,12 +30,12 @@ type compareRow struct {
 	Results    []Result
 }
 
-// differenceText says a difference in the page's words.
+// differenceText maps each difference to its label on the page.
 var differenceText = map[Difference]string{
-	StateDiffers: "results differ", DiffersAsExpected: "differ as expected", Absent: "not in all", TimeDiffers: "durations differ", Same: "same",
+	StateDiffers: "results differ", DiffersAsExpected: "differ as expected", Absent: "not in all reports", TimeDiffers: "durations differ", Same: "same",
 }
 
-// WriteHTML writes one self-contained page, as that of a report.
+// WriteHTML writes the comparison as a self-contained HTML page.
 func (c *Comparison) WriteHTML(w io.Writer) error {
 	p := &comparePage{Title: c.Headline(), Comparison: c}
 	for _, d := range differences {
@@ -54,5 +54,5 @@ func (c *Comparison) WriteHTML(w io.Writer) error {
 	return writePage(w, "compare.html.tmpl", p)
 }
 
-// Text is the difference in the page's words.
+// Text returns the label for the row's difference.
 func (r compareRow) Text() string { return differenceText[r.Difference] }

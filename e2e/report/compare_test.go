@@ -9,8 +9,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/golden"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/testing/golden"
 )
 
 // compared are two reports with each kind of difference.
@@ -55,7 +55,7 @@ func TestCompare(t *testing.T) {
 	if err := c.WriteHTML(&b); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"1 spec does not have the same result everywhere", "cri-dockerd: because", "the numbers of processes differ", "x10.00"} {
+	for _, want := range []string{"1 spec has different results", "cri-dockerd: because", "the process counts differ", "x10.00"} {
 		if !strings.Contains(b.String(), want) {
 			t.Errorf("no %s", want)
 		}
@@ -65,20 +65,20 @@ func TestCompare(t *testing.T) {
 func TestCompareSame(t *testing.T) {
 	c, err := Compare(Named{Name: "a", Report: sample()}, Named{Name: "b", Report: sample()}, Named{Name: "c", Report: sample()})
 	must(t, c, err)
-	if c.Err() != nil || len(c.Remarks) != 0 || c.Count(Same) != len(c.Specs) || c.Headline() != "no spec passes on one and fails on another" {
+	if c.Err() != nil || len(c.Remarks) != 0 || c.Count(Same) != len(c.Specs) || c.Headline() != "no spec passes in one report and fails in another" {
 		t.Errorf("%v, %s, %q", c.Err(), c.Headline(), c.Remarks)
 	}
 	other := &Report{Specs: []Spec{spec("x", Passed, 1)}}
 	c, err = Compare(Named{Name: "a", Report: sample()}, Named{Name: "b", Report: other})
-	if must(t, c, err).Headline() != "the reports have no spec in common" {
+	if must(t, c, err).Headline() != "the reports have no specs in common" {
 		t.Error(c.Headline())
 	}
 }
 
 func TestCompareErrors(t *testing.T) {
 	for want, reports := range map[string][]Named{
-		"comparing takes two reports or more": {{Name: "a", Report: sample()}},
-		"the report a is given twice":         {{Name: "a", Report: sample()}, {Name: "b", Report: sample()}, {Name: "a", Report: sample()}},
+		"a comparison requires at least two reports": {{Name: "a", Report: sample()}},
+		"report a is specified twice":                {{Name: "a", Report: sample()}, {Name: "b", Report: sample()}, {Name: "a", Report: sample()}},
 	} {
 		if _, err := Compare(reports...); err == nil || err.Error() != want || failure.Code(err) != failure.CodeUsage {
 			t.Errorf("%v, not %s", err, want)

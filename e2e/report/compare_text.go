@@ -9,11 +9,11 @@ import (
 	"text/tabwriter"
 )
 
-// timeMost is how many specs that took longer the table shows.
+// timeMost is the maximum number of specs listed under "Durations differ".
 const timeMost = 15
 
-// Text is a table for a terminal: the reports, the specs whose state
-// differs, and those whose duration differs most.
+// Text formats the comparison for a terminal. It lists the reports, the specs whose results differ
+// and the specs whose durations differ most.
 func (c *Comparison) Text() string {
 	var out strings.Builder
 	t := tabwriter.NewWriter(&out, 0, 0, 2, ' ', 0) // a line without tabs ends a table
@@ -43,19 +43,19 @@ func (c *Comparison) Text() string {
 		fmt.Fprintf(t, "\n%s not in every report\n", plural(n, "spec is", "specs are"))
 	}
 	fmt.Fprintf(t, "\n%s\n", c.Headline())
-	t.Flush() // a strings.Builder takes everything
+	t.Flush() // writing to a strings.Builder cannot fail
 	return out.String()
 }
 
 func tableRow(t io.Writer, cells ...string) { fmt.Fprintln(t, strings.Join(cells, "\t")) }
 
-// column is one of the table of reports.
+// column is a column in the table of reports.
 type column struct {
 	head string
 	of   func(Compared) string
 }
 
-// columns are those of the table; known failures have theirs where there are some.
+// columns returns the table columns. The known-failure columns appear only if a report needs them.
 func (c *Comparison) columns() []column {
 	count := func(of func(Summary) int) func(Compared) string {
 		return func(r Compared) string { return strconv.Itoa(of(r.Summary)) }
@@ -112,7 +112,7 @@ func (c *Comparison) textSpecs(t io.Writer, d Difference, title string, most int
 	}
 }
 
-// text is a result in a cell: "passed 12s x1.5".
+// text formats a result for a table cell, such as "passed 12s x1.50".
 func (r Result) text(ratio bool) string {
 	if r.State == "" {
 		return "absent"

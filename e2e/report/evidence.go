@@ -10,42 +10,41 @@ import (
 	"strings"
 )
 
-// evidenceFiles is the most files of one folder that a page lists.
+// evidenceFiles is the maximum number of files listed per evidence directory.
 const evidenceFiles = 100
 
-// evidence is what was gathered about a failure, as the page shows it.
+// evidence describes an evidence directory for the HTML page.
 type evidence struct {
 	Folder string
-	Link   string // "" if the page may not link to it
+	Link   string // empty if the page must not link to the directory
 	Files  []evidenceFile
-	More   int // files that are not listed
-	// Problem is why nothing is listed, "" if something is.
+	More   int // number of files not listed
+	// Problem explains why the directory could not be listed, or is empty.
 	Problem string
 }
 
 type evidenceFile struct {
-	Name   string // below the folder
+	Name   string // relative to the evidence directory
 	Link   string
 	Size   string
-	Text   string // of a small one
+	Text   string // contents, for small files only
 	Inline bool
-	Open   bool // worth a look at once
+	Open   bool // expanded by default
 }
 
-// first are the files that a reader wants before all others.
+// first ranks the files that are listed before all others.
 var first = map[string]int{"again.sh": -2, "summary.txt": -1}
 
-// readEvidence lists a folder and takes small files in. nil if the attempt has
-// no evidence.
+// readEvidence lists an evidence directory and inlines its small files. It returns nil if the
+// attempt has no evidence.
 func readEvidence(root fs.FS, folder string, budget *int64) *evidence {
 	if folder == "" {
 		return nil
 	}
 	e := &evidence{Folder: folder}
-	// The report may come from anywhere: nothing outside its folder is read or
-	// linked to.
+	// The report is untrusted input, so never read or link to files outside its directory.
 	if !fs.ValidPath(path.Clean(folder)) {
-		e.Problem = "not below the report's own folder"
+		e.Problem = "outside the report directory"
 		return e
 	}
 	folder = path.Clean(folder)
@@ -63,7 +62,7 @@ func readEvidence(root fs.FS, folder string, budget *int64) *evidence {
 	if err != nil {
 		e.Problem = "could not be read: " + err.Error()
 	} else if len(files) == 0 {
-		e.Problem = "the folder is empty"
+		e.Problem = "the directory is empty"
 	}
 	slices.SortStableFunc(files, func(a, b string) int { return cmp.Compare(first[path.Base(a)], first[path.Base(b)]) })
 	for i, name := range files {
@@ -95,5 +94,5 @@ func readFile(root fs.FS, folder, name string, budget *int64) evidenceFile {
 	return f
 }
 
-// link is a relative reference to a path below the page's folder.
+// link returns the relative URL of a path under the page's directory.
 func link(name string) string { return (&url.URL{Path: name}).String() }

@@ -2,9 +2,8 @@ package report
 
 import "fmt"
 
-// Expect holds the report against a list of known failures, by the specs' names.
-// Specs that were flaky, skipped or missing stay so: neither shows that the list is
-// right or wrong.
+// Expect applies a list of known failures, keyed by spec name. Flaky, skipped and missing specs
+// keep their state, because they neither confirm nor contradict the list.
 func (r *Report) Expect(list string, known map[string]Expectation) {
 	r.Expectations = list
 	for i := range r.Specs {
@@ -23,10 +22,11 @@ func (r *Report) Expect(list string, known map[string]Expectation) {
 	}
 }
 
-// passedAtOnce reports whether every attempt of a spec passed, whatever was expected.
+// passedAtOnce reports whether the spec passed without failing first, whether or not that was
+// expected.
 func (s State) passedAtOnce() bool { return s == Passed || s == UnexpectedPass }
 
-// Words say what became of specs in a state, after their number.
+// Words returns the state as a phrase that can follow a count, as in "2 failed as expected".
 func (s State) Words() string {
 	switch s {
 	case ExpectedFailure:
@@ -40,5 +40,5 @@ func (s State) Words() string {
 
 func (e Expectation) text() string { return fmt.Sprintf("%s (%s)", e.Reason, e.Issue) }
 
-// known is the first line of a failure that was expected.
+// known returns the first line of the message for an expected failure.
 func (e Expectation) known() string { return "known failure: " + e.text() }

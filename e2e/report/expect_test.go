@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
 var why = Expectation{"there are no image mounts", "https://example.invalid/526"}
@@ -88,7 +88,7 @@ func TestKnownFailuresCompared(t *testing.T) {
 		t.Errorf("%v, %+v", c.Err(), c.Specs)
 	}
 	text := c.Text()
-	for _, want := range []string{"AS EXPECTED", "Results differ as expected:", "failed as expected 1.0s", "all of them as expected"} {
+	for _, want := range []string{"AS EXPECTED", "Results differ as expected:", "failed as expected 1.0s", "1 spec differs only by known failures"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %q in\n%s", want, text)
 		}
@@ -102,7 +102,7 @@ func TestKnownFailuresCompared(t *testing.T) {
 
 func TestStateWithoutExpectation(t *testing.T) {
 	_, err := Parse([]byte(`{"apiVersion":"kluster.dev/v1alpha1","kind":"E2EReport","specs":[{"name":"a","state":"unexpected-pass"}]}`))
-	if err == nil || !strings.Contains(err.Error(), "without what was expected") {
+	if err == nil || !strings.Contains(err.Error(), "requires an expectation") {
 		t.Error(err)
 	}
 }

@@ -10,16 +10,16 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/base/status"
 )
 
-// A page must open quickly wherever it is: what a run wrote beyond these bytes
-// is in the JSON form and in the evidence files.
+// Size limits in bytes that keep the page fast to open. The full text is in the JSON report and the
+// evidence files.
 const (
-	pageBudget   = 12 << 20 // outputs and inlined evidence of the whole page
+	pageBudget   = 12 << 20 // all output and inlined evidence on the page
 	pageMessage  = 16 << 10 // one message
 	pageOutput   = 32 << 10 // the output of one attempt
-	pageEvidence = 16 << 10 // an evidence file that is inlined
+	pageEvidence = 16 << 10 // one inlined evidence file
 )
 
 //go:embed assets
@@ -42,9 +42,9 @@ func asset(name string) (string, error) {
 
 func shortSeconds(s float64) string { return status.Short(time.Duration(s * float64(time.Second))) }
 
-// WriteHTML writes one self-contained page: no network, no other file needed.
-// evidence is the folder that the page will lie in, from where it links to the
-// evidence files and takes the small ones in; nil if there is none.
+// WriteHTML writes the report as a self-contained HTML page that needs no network access. evidence
+// is the directory where the page will be stored, or nil. The page links to the evidence files in
+// it and inlines the small ones.
 func (r *Report) WriteHTML(w io.Writer, evidence fs.FS) error {
 	return writePage(w, "report.html.tmpl", newPage(r, evidence))
 }

@@ -25,15 +25,15 @@ func TestHTML(t *testing.T) {
 		"<title>conformance: 2 of 7 specs passed, 1 failed, 1 flaky, 2 missing, 1 skipped</title>",
 		"The run ended early: interrupted by a signal.",
 		"3 conformance specs were skipped or missing",
-		`<a href="#made-with">1 part is</a> not upstream's own`,
+		`<a href="#made-with">1 part is</a> not from upstream`,
 		"node demo-worker was NotReady for 20s",
 		`<a href="evidence/dns%201/kubelet%20worker.log">kubelet worker.log</a> <span class="dim">300 KiB</span>`,
 		`<a href="evidence/dns%201/core.bin">core.bin</a>`,
 		`<a href="evidence/dns%201/pods/a:b.log">open</a>`,
 		"Warning  FailedScheduling",
 		"attempt 2 of 2",
-		"it began, but never ended",
-		"planned, but it never ran",
+		"started but never finished",
+		"planned but never ran",
 	} {
 		if !strings.Contains(page, want) {
 			t.Errorf("no %s", want)
@@ -60,7 +60,7 @@ func TestHTMLNamesPartsOnce(t *testing.T) {
 	other.Digest = "sha256:33"
 	r.Parts = append(r.Parts, other)
 	page := html(t, r, nil)
-	if !strings.Contains(page, `>1 part is</a> not upstream's own`) {
+	if !strings.Contains(page, `>1 part is</a> not from upstream`) {
 		t.Error("the page counts an image twice")
 	}
 	row := regexp.MustCompile(`<tr>.*` + regexp.QuoteMeta(other.Name) + `.*</tr>`).FindString(page)
@@ -93,7 +93,7 @@ func TestHTMLIsSmall(t *testing.T) {
 	if len(page) > pageBudget+4<<20 {
 		t.Errorf("%s for a run of 64 MiB", size(int64(len(page))))
 	}
-	if !strings.Contains(page, "left out, the page would be too large: see report.json") {
+	if !strings.Contains(page, "omitted to limit the page size; see report.json") {
 		t.Error("the page does not say what it leaves out")
 	}
 }
@@ -110,8 +110,8 @@ func TestEvidence(t *testing.T) {
 		link         string
 		files, more  int
 	}{
-		{"outside", "../other", crowd, "not below the report's own folder", "", 0, 0},
-		{"absolute", "/etc", crowd, "not below the report's own folder", "", 0, 0},
+		{"outside", "../other", crowd, "outside the report directory", "", 0, 0},
+		{"absolute", "/etc", crowd, "outside the report directory", "", 0, 0},
 		{"gone", "gone", crowd, "could not be read", "gone/", 0, 0},
 		{"a script's address", "javascript:alert(1)", nil, "", "./javascript:alert%281%29/", 0, 0},
 		{"many", "e/", crowd, "", "e/", evidenceFiles, 5},

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// junitOutput is the most of an attempt's output that goes into JUnit, in bytes.
+// junitOutput is the maximum number of output bytes per attempt in the JUnit file.
 const junitOutput = 64 << 10
 
 type junitSuites struct {
@@ -38,9 +38,8 @@ type junitProperty struct {
 	Value string `xml:"value,attr"`
 }
 
-// junitCase is one planned spec. Attempts are in the form of Maven's Surefire,
-// which CI systems read: rerunFailure after a failure where none passed,
-// flakyFailure where the last did.
+// junitCase is one planned spec. Reruns use the Maven Surefire format that CI systems understand:
+// rerunFailure if no attempt passed, flakyFailure if the last one did.
 type junitCase struct {
 	Name      string        `xml:"name,attr"`
 	Class     string        `xml:"classname,attr"`
@@ -65,7 +64,7 @@ type junitFailure struct {
 	Text    string `xml:",chardata"`
 }
 
-// junitRerun is a later attempt that failed.
+// junitRerun is a failed attempt of a spec that ran more than once.
 type junitRerun struct {
 	Message string `xml:"message,attr"`
 	Type    string `xml:"type,attr"`
@@ -74,9 +73,9 @@ type junitRerun struct {
 	Output  string `xml:"system-out,omitempty"`
 }
 
-// JUnit has one testcase for each planned spec. A spec that never ran is
-// an error; one that failed as expected counts as skipped, with its failure in the
-// output, and one that passed unexpectedly as failed.
+// JUnit returns the report as JUnit XML with one test case per planned spec. A missing spec is an
+// error. An expected failure counts as skipped, with the failure in its output. An unexpected pass
+// counts as failed.
 func (r *Report) JUnit() string {
 	s := r.Summarize()
 	counts := junitCounts{r.Suite, s.Planned, s.Failed + s.UnexpectedPasses, s.Missing, s.Skipped + s.ExpectedFailures, seconds(s.Seconds)}
@@ -90,7 +89,7 @@ func (r *Report) JUnit() string {
 	}
 	text, err := xml.MarshalIndent(junitSuites{junitCounts: counts, Suites: []junitSuite{suite}}, "", "  ")
 	if err != nil {
-		panic(err) // the types are ours
+		panic(err) // marshaling these types cannot fail
 	}
 	return xml.Header + string(text) + "\n"
 }
@@ -149,7 +148,7 @@ func (r *Report) junitCase(s Spec) junitCase {
 	return c
 }
 
-// place is the file and the line of an attempt's failure.
+// place returns the file and line of the attempt's failure.
 func (a Attempt) place() (file, line string) {
 	at := strings.LastIndexByte(a.Location, ':')
 	if at < 0 {
@@ -158,7 +157,7 @@ func (a Attempt) place() (file, line string) {
 	return a.Location[:at], a.Location[at+1:]
 }
 
-// junitReruns are the attempts that did not pass.
+// junitReruns converts the attempts that did not pass.
 func junitReruns(attempts []Attempt) []junitRerun {
 	var all []junitRerun
 	for _, a := range attempts {
@@ -177,7 +176,7 @@ func junitReruns(attempts []Attempt) []junitRerun {
 	return all
 }
 
-// word is ginkgo's state; "unfinished" where it never told one.
+// word returns the Ginkgo state, or "unfinished" if none was reported.
 func (a Attempt) word() string {
 	if a.State == "" {
 		return "unfinished"
@@ -187,7 +186,7 @@ func (a Attempt) word() string {
 
 var sigTag = regexp.MustCompile(`^\[(sig-[^\]]+)\]`)
 
-// sig is the special interest group that a spec's name begins with, or "".
+// sig returns the SIG tag at the start of a spec name, or "".
 func sig(name string) string {
 	if m := sigTag.FindStringSubmatch(name); m != nil {
 		return m[1]
@@ -195,7 +194,7 @@ func sig(name string) string {
 	return ""
 }
 
-// className groups specs in CI's own views: by special interest group.
+// className returns a class name that groups specs by SIG in CI test views.
 func className(suite, name string) string {
 	if g := sig(name); g != "" {
 		return suite + "." + g

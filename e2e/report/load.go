@@ -13,14 +13,14 @@ import (
 
 	"github.com/moby/sys/atomicwriter"
 
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// FileName is the JSON form's name in a report's folder.
+// FileName is the name of the JSON file in a report directory.
 const FileName = "report.json"
 
-// Load reads a report from its JSON file, or from the folder that holds it. The
-// folder is where evidence paths start.
+// Load reads a report from a JSON file or from the directory that contains it. It also returns that
+// directory, which evidence paths are relative to.
 func Load(path string) (r *Report, folder string, err error) {
 	file := path
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
@@ -30,7 +30,7 @@ func Load(path string) (r *Report, folder string, err error) {
 	if err != nil {
 		err = fmt.Errorf("reading report: %w", err)
 		if file != path && errors.Is(err, fs.ErrNotExist) {
-			err = failure.With(err, failure.Hint("%s is not the report folder of an e2e run: that holds a %s", path, FileName))
+			err = failure.With(err, failure.Hint("%s is not an e2e report directory; pass a directory that contains %s", path, FileName))
 		}
 		return nil, "", err
 	}
@@ -41,59 +41,58 @@ func Load(path string) (r *Report, folder string, err error) {
 	return r, filepath.Dir(file), nil
 }
 
-// Parse reads the JSON form. Fields that it does not know are those of a newer
-// kluster and are left out.
+// Parse decodes a JSON report. It ignores unknown fields, which a newer kluster may have written.
 func Parse(data []byte) (*Report, error) {
 	var head struct {
 		APIVersion string `json:"apiVersion"`
 		Kind       string `json:"kind"`
 	}
 	if err := json.Unmarshal(data, &head); err != nil {
-		return nil, notAReport(fmt.Sprintf("not JSON: %v", err))
+		return nil, notAReport(fmt.Sprintf("invalid JSON: %v", err))
 	}
 	switch {
 	case head.Kind != Kind:
 		return nil, notAReport(fmt.Sprintf("not an e2e report: kind is %q, not %q", head.Kind, Kind))
 	case head.APIVersion != APIVersion:
-		return nil, failure.New(fmt.Sprintf("an e2e report of apiVersion %q: this kluster reads %q", head.APIVersion, APIVersion),
-			failure.Hint("read it with the kluster that wrote it"))
+		return nil, failure.New(fmt.Sprintf("unsupported e2e report apiVersion %q: this kluster version reads %q", head.APIVersion, APIVersion),
+			failure.Hint("read the report with the kluster version that wrote it"))
 	}
 	var r Report
 	if err := json.Unmarshal(data, &r); err != nil {
-		return nil, fmt.Errorf("not a good e2e report: %w", err)
+		return nil, fmt.Errorf("invalid e2e report: %w", err)
 	}
 	if err := r.check(); err != nil {
-		return nil, fmt.Errorf("not a good e2e report: %w", err)
+		return nil, fmt.Errorf("invalid e2e report: %w", err)
 	}
 	return &r, nil
 }
 
 func notAReport(message string) error {
-	return failure.New(message, failure.Hint("give the report folder of a \"kluster e2e run\", or its %s", FileName))
+	return failure.New(message, failure.Hint("pass a report directory from \"kluster e2e run\", or its %s", FileName))
 }
 
-// check finds what no run can have led to.
+// check rejects values that no run could have produced.
 func (r *Report) check() error {
 	for i, s := range r.Specs {
 		switch {
 		case s.Name == "":
 			return fmt.Errorf("specs[%d] has no name", i)
 		case !slices.Contains(states, s.State):
-			return fmt.Errorf("specs[%d] (%s): state %q is none of %q", i, s.Name, s.State, states)
+			return fmt.Errorf("specs[%d] (%s): invalid state %q: must be one of %q", i, s.Name, s.State, states)
 		case s.Expectation == nil && (s.State == ExpectedFailure || s.State == UnexpectedPass):
-			return fmt.Errorf("specs[%d] (%s): state %s without what was expected", i, s.Name, s.State)
+			return fmt.Errorf("specs[%d] (%s): state %s requires an expectation", i, s.Name, s.State)
 		}
 		for j, a := range s.Attempts {
 			if a.Seconds < 0 {
-				return fmt.Errorf("specs[%d] (%s): attempts[%d] took %g seconds", i, s.Name, j, a.Seconds)
+				return fmt.Errorf("specs[%d] (%s): attempts[%d] has a negative duration (%g seconds)", i, s.Name, j, a.Seconds)
 			}
 		}
 	}
 	return nil
 }
 
-// Sort gives a report its order: of equal runs, the files are equal. Attempts
-// keep theirs, which is that of time.
+// Sort puts the report in canonical order so that identical runs produce identical files. Attempts
+// stay in chronological order.
 func (r *Report) Sort() {
 	slices.SortStableFunc(r.Specs, func(a, b Spec) int { return cmp.Compare(a.Name, b.Name) })
 	slices.SortStableFunc(r.Clusters, func(a, b Cluster) int { return cmp.Compare(a.Name, b.Name) })
@@ -103,14 +102,14 @@ func (r *Report) Sort() {
 	})
 }
 
-// JSON is the form for machines. It sorts the report and says what it is.
+// JSON returns the report as JSON. It first sorts r and sets its APIVersion and Kind.
 func (r *Report) JSON() ([]byte, error) {
 	r.APIVersion, r.Kind = APIVersion, Kind
 	r.Sort()
 	return marshal(r)
 }
 
-// marshal writes JSON that a person can read too: "<" stays "<".
+// marshal returns indented JSON without HTML escaping, for readability.
 func marshal(v any) ([]byte, error) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
@@ -122,8 +121,7 @@ func marshal(v any) ([]byte, error) {
 	return bytes.TrimSpace(b.Bytes()), nil
 }
 
-// Write writes the JSON form into a folder. The file is there whole or not at
-// all.
+// Write atomically writes the JSON report to a directory.
 func (r *Report) Write(folder string) error {
 	data, err := r.JSON()
 	if err != nil {

@@ -5,17 +5,17 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/base/status"
 )
 
-// A GitHub step summary may have 1 MiB, and people read its first screen.
+// Limits that keep the summary short. GitHub allows at most 1 MiB per step summary.
 const (
 	markdownSpecs   = 20
 	markdownMessage = 2 << 10
 )
 
-// Markdown is a short summary, as GitHub shows it beside a step: the
-// verdict, then what did not pass with its message.
+// Markdown returns a short summary for a GitHub Actions step: the verdict, then the specs that did
+// not pass, with their messages.
 func (r *Report) Markdown() string {
 	s := r.Summarize()
 	var b strings.Builder
@@ -33,7 +33,7 @@ func (r *Report) Markdown() string {
 
 var verdictMark = map[Verdict]string{VerdictOK: "✅", VerdictFailed: "❌", VerdictFlaky: "⚠️", VerdictIncomplete: "⚠️"}
 
-// facts are what a run was, a few words each.
+// facts returns short phrases that describe the run.
 func (r *Report) facts() []string {
 	var facts []string
 	if v := r.Versions(); len(v) > 0 {
@@ -53,8 +53,7 @@ func (r *Report) facts() []string {
 		status.Short(r.Wall()))
 }
 
-// markdownSpecs writes the specs of a state, at most a number of them, and says
-// how many those were.
+// markdownSpecs writes up to most specs in the given state and returns the number written.
 func (r *Report) markdownSpecs(b *strings.Builder, state State, most int) int {
 	specs := r.InState(state)
 	if len(specs) == 0 {
@@ -78,7 +77,7 @@ func (r *Report) markdownSpecs(b *strings.Builder, state State, most int) int {
 	return len(specs)
 }
 
-// fenceFor is a fence that the text itself does not hold.
+// fenceFor returns a code fence that does not occur in text.
 func fenceFor(text string) string {
 	fence := "```"
 	for strings.Contains(text, fence) {
@@ -90,5 +89,5 @@ func fenceFor(text string) string {
 var inlineEscapes = strings.NewReplacer(
 	`\`, `\\`, "`", "\\`", "*", `\*`, "_", `\_`, "[", `\[`, "]", `\]`, "<", "&lt;", ">", "&gt;", "#", `\#`, "|", `\|`, "~", `\~`, "@", "&#64;", "\n", " ")
 
-// inline is text in which Markdown finds nothing to do.
+// inline escapes text so that Markdown renders it literally.
 func inline(text string) string { return inlineEscapes.Replace(plain(text)) }

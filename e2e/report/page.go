@@ -8,29 +8,29 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/base/status"
 )
 
-// page is what the template of a report shows.
+// page is the input of the report template.
 type page struct {
 	Title     string
 	Report    *Report
 	Summary   Summary
-	Headline  string // without the counts, which the tallies show
+	Headline  string // omits the counts shown in Tallies
 	Facts     []string
 	Tallies   []tally
 	Notices   []string
-	StandIns  string // "3 parts are"; "" for none
+	StandIns  string // such as "3 parts are"; empty if there are none
 	Parts     []partOnce
 	Incidents []pageIncident
 	Cards     []card
 	Timelines []timeline
 	Rows      []row
-	// Filter is what was asked to run, in words; "" if that was the whole suite.
+	// Filter describes the spec filter. It is empty if the run had none.
 	Filter string
 }
 
-// tally is a state with the number of specs in it.
+// tally is the number of specs in one state.
 type tally struct {
 	State   State
 	Count   int
@@ -41,33 +41,32 @@ type pageIncident struct {
 	Clock, Offset, Text string
 }
 
-// row is a spec in the table.
+// row is a row in the spec table.
 type row struct {
 	ID      int
 	State   State
-	Rank    int // of the state: failures first
+	Rank    int // sort order of the state, failures first
 	SIG     string
-	Full    string // the name as others write it, which is searched too
+	Full    string // unabridged name, also used for search
 	Name    []word
 	Seconds float64
-	Share   float64 // percent of the longest spec
+	Share   float64 // duration as a percentage of the longest spec
 	Where   string  // cluster and process
-	Start   float64 // seconds since the run began; -1 if it never ran
+	Start   float64 // seconds since the run started; -1 if the spec never ran
 	Note    string
-	Card    bool // there is a card with more
+	Card    bool // the spec has a details card
 }
 
-// word is a part of a spec's name: plain text, or a tag in brackets. Tags that
-// all specs have say nothing and are left out.
+// word is a segment of a spec name: plain text or a bracketed tag.
 type word struct {
 	Text string
 	Tag  bool
 }
 
-// card is a spec that did not simply pass, with all there is to know about it.
+// card holds the details of a spec that did not pass cleanly.
 type card struct {
 	row
-	Message  string // where no attempt has one
+	Message  string // set for known failures, or if no attempt has a message
 	Attempts []pageAttempt
 }
 
@@ -116,34 +115,34 @@ func newPage(r *Report, folder fs.FS) *page {
 	return p
 }
 
-// notices are what must be known before the counts are believed.
+// notices adds the caveats that a reader needs to interpret the counts.
 func (p *page) notices() {
 	add := func(format string, args ...any) { p.Notices = append(p.Notices, fmt.Sprintf(format, args...)) }
 	if p.Report.Interrupted != "" {
 		add("The run ended early: %s.", strings.TrimSuffix(plain(p.Report.Interrupted), "."))
 	}
 	if p.Summary.Missing > 0 {
-		add("%s planned, but never ran to an end: nothing is known of the outcome.", plural(p.Summary.Missing, "spec was", "specs were"))
+		add("%s planned but did not finish, so the outcome is unknown.", plural(p.Summary.Missing, "spec was", "specs were"))
 	}
 	if p.Summary.Unproven > 0 {
-		add("%s skipped or missing: that is no pass, and the cluster is not shown to conform.",
+		add("%s skipped or missing, so this run does not demonstrate conformance.",
 			plural(p.Summary.Unproven, "conformance spec was", "conformance specs were"))
 	}
 	if p.Summary.Flaky > 0 {
-		add("%s failed, and passed when run again: not counted as passed.", plural(p.Summary.Flaky, "spec", "specs"))
+		add("%s failed and then passed on rerun. Flaky specs do not count as passed.", plural(p.Summary.Flaky, "spec", "specs"))
 	}
 	if p.Summary.ExpectedFailures > 0 {
-		add("%s as the list of known failures %s says: not counted as passed.", plural(p.Summary.ExpectedFailures, "spec failed", "specs failed"), plain(p.Report.Expectations))
+		add("%s as expected according to %s. Known failures do not count as passed.", plural(p.Summary.ExpectedFailures, "spec failed", "specs failed"), plain(p.Report.Expectations))
 	}
 	if p.Summary.UnexpectedPasses > 0 {
-		add("%s though the list of known failures %s says otherwise: take them off it.", plural(p.Summary.UnexpectedPasses, "spec passed", "specs passed"), plain(p.Report.Expectations))
+		add("%s despite being on the list of known failures. Update %s.", plural(p.Summary.UnexpectedPasses, "spec passed", "specs passed"), plain(p.Report.Expectations))
 	}
 	if p.Report.Resumed > 0 {
-		add("The run was taken up again %s after it was cut off.", times(p.Report.Resumed))
+		add("The run was resumed %s after an interruption.", times(p.Report.Resumed))
 	}
 }
 
-// specs fills the table and the cards: the worst states first, then by name.
+// specs builds the table rows and cards, ordered by severity and then by name.
 func (p *page) specs(folder fs.FS) {
 	longest := 0.0
 	for _, s := range p.Report.Specs {
@@ -210,30 +209,31 @@ func (p *page) card(r row, s Spec, folder fs.FS, budget *int64) card {
 	return c
 }
 
-// message is that of an attempt, in short if it is the last one's again.
+// message returns the message of attempt i, or a short note if it repeats the previous attempt's
+// message.
 func message(attempts []Attempt, i int) string {
 	text := attempts[i].Message
 	if i > 0 && text != "" && text == attempts[i-1].Message {
-		return "the same message again"
+		return "same message as the previous attempt"
 	}
 	return strings.TrimSpace(plain(text))
 }
 
-// spend clips a text to most bytes and takes them from the page's budget.
+// spend clips text to most bytes and subtracts its length from the page budget.
 func spend(text string, most int, budget *int64) string {
 	if len(text) == 0 {
 		return ""
 	}
 	if *budget <= 0 {
-		return "left out, the page would be too large: see " + FileName
+		return "omitted to limit the page size; see " + FileName
 	}
 	text = clip(text, most)
 	*budget -= int64(len(text))
 	return text
 }
 
-// where is the process that an attempt ran in, and its cluster if there are
-// several.
+// where returns the attempt's process number, prefixed with the cluster name if the run used
+// several clusters.
 func (r *Report) where(a Attempt) string {
 	if len(r.Clusters) > 1 {
 		return fmt.Sprintf("%s #%d", a.Cluster, a.Proc)
@@ -241,7 +241,7 @@ func (r *Report) where(a Attempt) string {
 	return fmt.Sprintf("#%d", a.Proc)
 }
 
-// when is a time of day, and how long after the run's begin that was.
+// when formats t as a UTC time of day and as an offset from the start of the run.
 func (r *Report) when(t time.Time) (clock, offset string) {
 	if t.IsZero() {
 		return "", ""
@@ -251,7 +251,7 @@ func (r *Report) when(t time.Time) (clock, offset string) {
 
 var nameTags = regexp.MustCompile(`\[[^\[\]\s][^\[\]]*\]`)
 
-// commonTags are those that the names of all specs have, if there are several.
+// commonTags returns the tags that appear in every spec name, or nil for fewer than two specs.
 func commonTags(specs []Spec) []string {
 	if len(specs) < 2 {
 		return nil
@@ -264,8 +264,8 @@ func commonTags(specs []Spec) []string {
 	return common
 }
 
-// words splits a spec's name at its tags. It leaves out the special interest
-// group, which has a column of its own, and tags that all specs have.
+// words splits a spec name into text and tags. It drops the SIG tag, which has its own column, and
+// the common tags.
 func words(name string, common []string) []word {
 	name = plain(name)
 	if g := sig(name); g != "" {
@@ -289,7 +289,7 @@ func words(name string, common []string) []word {
 	return all
 }
 
-// text is the filter in words.
+// text describes the filter for display.
 func (f Filter) text() string {
 	var parts []string
 	if f.Labels != "" {

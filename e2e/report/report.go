@@ -1,35 +1,34 @@
-// Package report is the result of a run of an e2e suite, and its forms: JSON for
-// machines, JUnit for CI, one HTML file for people, a summary in Markdown, and
-// the comparison of several.
+// Package report defines the result of an e2e run and renders it as JSON, JUnit XML, HTML, Markdown
+// or plain text. It also compares reports.
 package report
 
 import "time"
 
-// Format of the JSON form.
+// API version and kind of a JSON report.
 const (
 	APIVersion = "kluster.dev/v1alpha1"
 	Kind       = "E2EReport"
 )
 
-// State is what became of a spec.
+// State is the overall outcome of a spec.
 type State string
 
-// The states.
+// Spec states.
 const (
 	Passed State = "passed"
 	Failed State = "failed"
-	// Flaky: failed, and passed when it was run again. Never counted as passed.
+	// Flaky means that the spec failed and then passed on rerun. It never counts as passed.
 	Flaky   State = "flaky"
-	Skipped State = "skipped" // the suite itself decided to skip it
-	// Missing: planned, but never ran, or ran and never ended.
+	Skipped State = "skipped" // skipped by the suite itself
+	// Missing means that the spec was planned but never started or never finished.
 	Missing State = "missing"
-	// ExpectedFailure: failed, as a list of known failures says. UnexpectedPass: passed
-	// though such a list says that it fails.
+	// ExpectedFailure and UnexpectedPass mean that a spec on a list of known failures failed or
+	// passed, respectively.
 	ExpectedFailure State = "expected-failure"
 	UnexpectedPass  State = "unexpected-pass"
 )
 
-// Report is one run.
+// Report is the result of one run.
 type Report struct {
 	APIVersion string    `json:"apiVersion"`
 	Kind       string    `json:"kind"`
@@ -39,25 +38,24 @@ type Report struct {
 	Procs      int       `json:"procs"`
 	Seed       int64     `json:"seed"`
 	Filter     Filter    `json:"filter"`
-	// Resumed counts how often the run was taken up again after it was cut off.
+	// Resumed is the number of times the run was resumed after an interruption.
 	Resumed int `json:"resumed,omitempty"`
-	// Interrupted says why the run ended before its specs had; "" if it did not.
+	// Interrupted is the reason why the run ended early, or empty if it completed.
 	Interrupted string    `json:"interrupted,omitempty"`
 	Clusters    []Cluster `json:"clusters"`
-	// Parts are the programs and container images the run was made with.
+	// Parts lists the binaries and container images that the run used.
 	Parts []Part `json:"parts,omitempty"`
 	Specs []Spec `json:"specs"`
-	// Incidents are what went wrong beside specs: a node that was gone, an API
-	// server that did not answer, a process of the suite that died.
+	// Incidents lists problems outside the specs, such as a lost node, an unresponsive API server
+	// or a suite process that died.
 	Incidents []Incident `json:"incidents,omitempty"`
-	// Expectations names the list of known failures that the run was held against; ""
-	// for none.
+	// Expectations names the list of known failures applied to the run, if any.
 	Expectations string `json:"expectations,omitempty"`
 }
 
-// Filter is what was asked to run.
+// Filter selects the specs to run.
 type Filter struct {
-	Labels string   `json:"labels,omitempty"` // ginkgo's label filter
+	Labels string   `json:"labels,omitempty"` // Ginkgo label filter
 	Focus  []string `json:"focus,omitempty"`  // regular expressions
 	Skip   []string `json:"skip,omitempty"`
 }
@@ -69,7 +67,7 @@ type Cluster struct {
 	Nodes      []Node `json:"nodes"`
 }
 
-// Node is a node as the API showed it before the run.
+// Node describes a node as the API server reported it before the run.
 type Node struct {
 	Name    string `json:"name"`
 	Role    string `json:"role"`
@@ -79,12 +77,13 @@ type Node struct {
 	OS      string `json:"os"`
 }
 
-// Part is a program or container image that the run was made with.
+// Part is a binary or container image that the run used.
 type Part struct {
-	Name    string `json:"name"` // "e2e.test", or an image's reference
+	Name    string `json:"name"` // "e2e.test" or an image reference
 	Version string `json:"version,omitempty"`
 	Digest  string `json:"digest"`
-	// StandIn says how it differs from upstream's; "" if it does not.
+	// StandIn describes how the part differs from the upstream artifact. It is empty if the part is
+	// upstream's.
 	StandIn string `json:"standIn,omitempty"`
 }
 
@@ -94,13 +93,13 @@ type Spec struct {
 	Labels   []string  `json:"labels,omitempty"`
 	State    State     `json:"state"`
 	Attempts []Attempt `json:"attempts,omitempty"` // in order; none if Missing
-	// LeftOut is why it is not run here, though it is of the suite; "" if it is.
+	// LeftOut is the reason why the suite excludes the spec, or empty if the spec is not excluded.
 	LeftOut string `json:"leftOut,omitempty"`
-	// Expectation is why it is known to fail, nil if it is not.
+	// Expectation is set if the spec is a known failure.
 	Expectation *Expectation `json:"expectation,omitempty"`
 }
 
-// Expectation is why a spec is known to fail.
+// Expectation explains why a spec is known to fail.
 type Expectation struct {
 	Reason string `json:"reason"`
 	Issue  string `json:"issue"` // a URL
@@ -109,21 +108,20 @@ type Expectation struct {
 // Attempt is one run of a spec.
 type Attempt struct {
 	Cluster string    `json:"cluster,omitempty"`
-	Proc    int       `json:"proc"` // ginkgo's number, from 1
+	Proc    int       `json:"proc"` // Ginkgo process number, starting at 1
 	Started time.Time `json:"started"`
 	Seconds float64   `json:"seconds"`
-	// State is ginkgo's word: passed, failed, skipped, panicked, timedout,
-	// interrupted, aborted; "" while it never ended.
+	// State is the Ginkgo state: passed, failed, skipped, panicked, timedout, interrupted or
+	// aborted. It is empty if the attempt never finished.
 	State    string `json:"state"`
 	Message  string `json:"message,omitempty"`
 	Location string `json:"location,omitempty"`
 	Output   string `json:"output,omitempty"`
-	// Evidence is the folder with what was collected when it failed, relative to
-	// the report's own.
+	// Evidence is the directory of failure diagnostics, relative to the report directory.
 	Evidence string `json:"evidence,omitempty"`
 }
 
-// Incident is something that happened beside the specs.
+// Incident is a problem that occurred outside the specs.
 type Incident struct {
 	Time time.Time `json:"time"`
 	Text string    `json:"text"`

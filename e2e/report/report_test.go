@@ -10,8 +10,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/golden"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/testing/golden"
 )
 
 func TestForms(t *testing.T) {
@@ -69,15 +69,15 @@ func TestLoad(t *testing.T) {
 func TestLoadErrors(t *testing.T) {
 	head := `{"apiVersion":"kluster.dev/v1alpha1","kind":"E2EReport","specs":[`
 	for _, test := range []struct{ name, text, want string }{
-		{"empty", "", "not JSON: unexpected end"},
-		{"another file", "<testsuites/>", "not JSON: invalid character"},
+		{"empty", "", "invalid JSON: unexpected end"},
+		{"another file", "<testsuites/>", "invalid JSON: invalid character"},
 		{"another object", `{"kind":"Cluster","apiVersion":"kluster.dev/v1alpha1"}`, `not an e2e report: kind is "Cluster"`},
-		{"a list", `[]`, "not JSON: json: cannot unmarshal array"},
-		{"another version", `{"kind":"E2EReport","apiVersion":"kluster.dev/v9"}`, `apiVersion "kluster.dev/v9": this kluster reads "kluster.dev/v1alpha1"`},
-		{"another type", head + `5]}`, "not a good e2e report: json: cannot unmarshal number"},
+		{"a list", `[]`, "invalid JSON: json: cannot unmarshal array"},
+		{"another version", `{"kind":"E2EReport","apiVersion":"kluster.dev/v9"}`, `apiVersion "kluster.dev/v9": this kluster version reads "kluster.dev/v1alpha1"`},
+		{"another type", head + `5]}`, "invalid e2e report: json: cannot unmarshal number"},
 		{"no name", head + `{"state":"passed"}]}`, "specs[0] has no name"},
-		{"no state", head + `{"name":"a","state":"passed"},{"name":"b"}]}`, `specs[1] (b): state "" is none of`},
-		{"back in time", head + `{"name":"a","state":"passed","attempts":[{"seconds":-1}]}]}`, "attempts[0] took -1 seconds"},
+		{"no state", head + `{"name":"a","state":"passed"},{"name":"b"}]}`, `specs[1] (b): invalid state "": must be one of`},
+		{"back in time", head + `{"name":"a","state":"passed","attempts":[{"seconds":-1}]}]}`, "attempts[0] has a negative duration (-1 seconds)"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -106,7 +106,7 @@ func TestSummarize(t *testing.T) {
 		want        Verdict
 		headline    string
 	}{
-		{"nothing", nil, "", VerdictIncomplete, "no spec was planned"},
+		{"nothing", nil, "", VerdictIncomplete, "no specs were planned"},
 		{"one", []Spec{spec("a", Passed, 1)}, "", VerdictOK, "1 of 1 spec passed"},
 		{"all", []Spec{spec("a", Passed, 1), spec("b", Passed, 1)}, "", VerdictOK, "all 2 specs passed"},
 		{"a spec may skip itself", []Spec{spec("a", Passed, 1), spec("b", Skipped, 1)}, "", VerdictOK, "1 of 2 specs passed, 1 skipped"},
@@ -138,8 +138,8 @@ func TestMessage(t *testing.T) {
 	}{
 		{spec("a", Passed, 1), ""},
 		{spec("a", Failed, 1), "because"},
-		{Spec{State: Missing}, "planned, but it never ran"},
-		{Spec{State: Missing, Attempts: []Attempt{{}}}, "it began, but never ended"},
+		{Spec{State: Missing}, "planned but never ran"},
+		{Spec{State: Missing, Attempts: []Attempt{{}}}, "started but never finished"},
 		{Spec{State: Failed, Attempts: []Attempt{{State: "panicked"}}}, "panicked, without a message"},
 		{Spec{State: Failed, Attempts: []Attempt{{State: "passed"}}}, "failed, though no attempt failed"},
 	} {
@@ -168,7 +168,7 @@ func TestPlainAndClip(t *testing.T) {
 	if got := clip("short", 5); got != "short" {
 		t.Error(got)
 	}
-	if got, want := clip(strings.Repeat("é", 20), 9), "é\n... 32 B left out ...\néé"; !strings.HasPrefix(got, "é\n... ") || strings.Contains(got, "\uFFFD") {
+	if got, want := clip(strings.Repeat("é", 20), 9), "é\n... 32 B omitted ...\néé"; !strings.HasPrefix(got, "é\n... ") || strings.Contains(got, "\uFFFD") {
 		t.Errorf("%q, like %q", got, want)
 	}
 	for text, want := range map[string]bool{"": false, "a": false, "a\nb": false, "a\nb\n": false, "a\nb\nc": true} {

@@ -58,7 +58,7 @@ func sample() *Report {
 	}
 }
 
-// sampleEvidence is the folder of the sample.
+// sampleEvidence is the sample's report directory.
 func sampleEvidence() fstest.MapFS {
 	return fstest.MapFS{
 		"evidence/dns 1/again.sh":           {Data: []byte("kluster e2e run --focus 'DNS should resolve'\n")},

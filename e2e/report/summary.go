@@ -8,45 +8,45 @@ import (
 	"time"
 )
 
-// states in the order in which people want to see them.
+// states lists the spec states in display order.
 var states = []State{Failed, UnexpectedPass, Flaky, Missing, Skipped, ExpectedFailure, Passed}
 
-// Verdict is what a whole run comes to.
+// Verdict is the overall outcome of a run.
 type Verdict string
 
-// The verdicts. Of several, the first holds.
+// Verdicts. If several apply, the first one listed wins.
 const (
-	VerdictFailed Verdict = "failed" // a spec failed, or passed that was expected to fail
-	// VerdictIncomplete: nothing failed, but planned specs never ran to their end,
-	// a conformance spec was skipped, or nothing was planned.
+	VerdictFailed Verdict = "failed" // a spec failed or passed unexpectedly
+	// VerdictIncomplete means that nothing failed, but the run was interrupted, a planned spec did
+	// not finish, a conformance spec was skipped, or no spec ran.
 	VerdictIncomplete Verdict = "incomplete"
-	VerdictFlaky      Verdict = "flaky" // all passed in the end, some not at once
-	VerdictOK         Verdict = "ok"    // all passed, or failed as expected
+	VerdictFlaky      Verdict = "flaky" // all specs passed, some only on rerun
+	VerdictOK         Verdict = "ok"    // all specs passed or failed as expected
 )
 
-// Summary counts a report.
+// Summary holds a report's verdict and spec counts.
 type Summary struct {
 	Verdict Verdict `json:"verdict"`
 	Planned int     `json:"planned"`
-	// Executed are the planned specs that ran to an end: passed, failed or flaky,
-	// expected or not.
+	// Executed counts the specs that ran to completion: passed, failed or flaky, whether expected
+	// or not.
 	Executed int `json:"executed"`
 	Passed   int `json:"passed"`
 	Failed   int `json:"failed"`
 	Flaky    int `json:"flaky"`
 	Skipped  int `json:"skipped"`
 	Missing  int `json:"missing"`
-	// Of specs on a list of known failures; Failed and Passed are the others.
+	// These count the specs on a list of known failures, which Failed and Passed exclude.
 	ExpectedFailures int `json:"expectedFailures,omitempty"`
 	UnexpectedPasses int `json:"unexpectedPasses,omitempty"`
-	// Unproven are the conformance specs that were skipped or are missing, but not
-	// those that are left out.
+	// Unproven counts the conformance specs that are skipped or missing, except those that the
+	// suite excludes.
 	Unproven int `json:"unproven"`
 	// Seconds is the wall time of the run.
 	Seconds float64 `json:"seconds"`
 }
 
-// Summarize counts the specs and judges the run.
+// Summarize counts the specs and determines the verdict.
 func (r *Report) Summarize() Summary {
 	s := Summary{Planned: len(r.Specs), Seconds: r.Wall().Seconds()}
 	for _, spec := range r.Specs {
@@ -69,7 +69,7 @@ func (r *Report) Summarize() Summary {
 	return s
 }
 
-// count is where specs of a state are counted.
+// count returns a pointer to the counter for state.
 func (s *Summary) count(state State) *int {
 	counts := map[State]*int{
 		Passed: &s.Passed, Failed: &s.Failed, Flaky: &s.Flaky, Skipped: &s.Skipped,
@@ -78,10 +78,10 @@ func (s *Summary) count(state State) *int {
 	return cmp.Or(counts[state], &s.Missing)
 }
 
-// Of is the number of specs in a state.
+// Of returns the number of specs in the given state.
 func (s Summary) Of(state State) int { return *s.count(state) }
 
-// Headline is the outcome in a few words: all counts that are not zero.
+// Headline returns a one-line summary with all non-zero counts.
 func (s Summary) Headline() string {
 	words := s.passed()
 	for _, state := range states {
@@ -92,11 +92,11 @@ func (s Summary) Headline() string {
 	return words
 }
 
-// passed says how many specs passed.
+// passed describes how many specs passed.
 func (s Summary) passed() string {
 	switch {
 	case s.Planned == 0:
-		return "no spec was planned"
+		return "no specs were planned"
 	case s.Passed == s.Planned && s.Planned > 1:
 		return fmt.Sprintf("all %d specs passed", s.Planned)
 	default:
@@ -104,7 +104,7 @@ func (s Summary) passed() string {
 	}
 }
 
-// Wall is how long the run took.
+// Wall returns the wall-clock duration of the run.
 func (r *Report) Wall() time.Duration {
 	if r.Ended.Before(r.Started) {
 		return 0
@@ -112,12 +112,12 @@ func (r *Report) Wall() time.Duration {
 	return r.Ended.Sub(r.Started)
 }
 
-// Conformance reports whether the spec is one that conformance asks for.
+// Conformance reports whether s is a conformance spec.
 func (s Spec) Conformance() bool {
 	return slices.Contains(s.Labels, "Conformance") || strings.Contains(s.Name, "[Conformance]")
 }
 
-// Seconds is how long the last attempt took, 0 if there was none.
+// Seconds returns the duration of the last attempt, or 0 if the spec never ran.
 func (s Spec) Seconds() float64 {
 	if len(s.Attempts) == 0 {
 		return 0
@@ -125,7 +125,7 @@ func (s Spec) Seconds() float64 {
 	return s.Attempts[len(s.Attempts)-1].Seconds
 }
 
-// Failure is the first attempt that did not pass, nil if there is none.
+// Failure returns the first attempt that did not pass, or nil.
 func (s Spec) Failure() *Attempt {
 	for i, a := range s.Attempts {
 		if a.State != "passed" {
@@ -135,32 +135,32 @@ func (s Spec) Failure() *Attempt {
 	return nil
 }
 
-// Message says in its own words why the spec is not simply passed, "" if it is.
+// Message explains why the spec's state is not Passed. It returns "" for a passed spec.
 func (s Spec) Message() string {
 	a := s.Failure()
 	switch {
 	case s.State == Passed:
 		return ""
 	case s.LeftOut != "":
-		return "left out: " + s.LeftOut
+		return "excluded: " + s.LeftOut
 	case s.State == UnexpectedPass:
-		return "passed, but it is on the list of known failures: " + s.Expectation.text()
+		return "passed, but is on the list of known failures: " + s.Expectation.text()
 	case s.State == ExpectedFailure:
 		return s.Expectation.known() + "\n" + Spec{State: Failed, Attempts: s.Attempts}.Message()
 	case len(s.Attempts) == 0:
-		return "planned, but it never ran"
+		return "planned but never ran"
 	case a == nil:
 		return fmt.Sprintf("%s, though no attempt failed", s.State)
 	case a.Message != "":
 		return plain(a.Message)
 	case a.State == "":
-		return "it began, but never ended"
+		return "started but never finished"
 	default:
 		return a.State + ", without a message"
 	}
 }
 
-// InState are the specs of a state, in the report's order.
+// InState returns the specs in the given state, in report order.
 func (r *Report) InState(state State) []Spec {
 	var found []Spec
 	for _, s := range r.Specs {
@@ -171,7 +171,7 @@ func (r *Report) InState(state State) []Spec {
 	return found
 }
 
-// StandIns are the parts that differ from upstream's.
+// StandIns returns the parts that differ from the upstream artifacts.
 func (r *Report) StandIns() []Part {
 	var found []Part
 	for _, p := range r.Parts {
@@ -182,7 +182,8 @@ func (r *Report) StandIns() []Part {
 	return found
 }
 
-// standIns says how many parts differ from upstream's: "3 parts are", "" for none.
+// standIns returns a phrase such as "3 parts are" for the number of stand-ins, or "" if there are
+// none.
 func (r *Report) standIns() string {
 	n := len(once(r.StandIns()))
 	if n == 0 {
@@ -191,14 +192,14 @@ func (r *Report) standIns() string {
 	return plural(n, "part is", "parts are")
 }
 
-// partOnce is a part with all of its digests: each container runtime has one of its
-// own for the same image.
+// partOnce is a part with all of its digests. Container runtimes report different digests for the
+// same image.
 type partOnce struct {
 	Part
 	Digests []string
 }
 
-// once are the parts, each named once.
+// once merges parts that differ only in their digest.
 func once(parts []Part) []partOnce {
 	var all []partOnce
 	for _, p := range parts {
@@ -211,7 +212,7 @@ func once(parts []Part) []partOnce {
 	return all
 }
 
-// Versions are the clusters' versions of Kubernetes, each once.
+// Versions returns the distinct Kubernetes versions of the clusters.
 func (r *Report) Versions() []string {
 	var found []string
 	for _, c := range r.Clusters {

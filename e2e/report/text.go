@@ -6,14 +6,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/base/status"
 )
 
-// textLines is how much of a failure's message the terminal shows.
+// textLines is the maximum number of lines shown per failure message.
 const textLines = 6
 
-// Text is a summary for a terminal: what did not pass, with its
-// message, then the verdict.
+// Text returns a summary for a terminal: the specs that did not pass, with their messages, then the
+// verdict.
 func (r *Report) Text() string {
 	var b strings.Builder
 	for _, state := range []State{Failed, UnexpectedPass, Flaky, Skipped} {
@@ -44,41 +44,41 @@ func (r *Report) Text() string {
 	return b.String()
 }
 
-// missingMost is how many specs that never ran are named one by one.
+// missingMost is the maximum number of missing specs listed by name.
 const missingMost = 10
 
-// missingText names the specs that never ran, unless they are many.
+// missingText lists the first missing specs and counts the rest.
 func (r *Report) missingText(b *strings.Builder) {
 	missing := r.InState(Missing)
 	for i, s := range missing {
 		if i == missingMost {
-			fmt.Fprintf(b, "%s and %d more that never ran to their end\n", mark[Missing], len(missing)-i)
+			fmt.Fprintf(b, "%s and %d more that did not finish\n", mark[Missing], len(missing)-i)
 			return
 		}
 		fmt.Fprintf(b, "%s %s\n    %s\n", mark[Missing], s.Name, s.Message())
 	}
 }
 
-// mark shows a state where there may be no colour.
+// mark maps each state to a symbol that is readable without color.
 var mark = map[State]string{Passed: "✓", Failed: "✗", Flaky: "~", Skipped: "-", Missing: "?", ExpectedFailure: "=", UnexpectedPass: "!"}
 
-// remarks are what a reader must know beside the counts, a line each.
+// remarks returns the caveats to show with the counts, one per line.
 func (r *Report) remarks() []string {
 	var lines []string
 	if r.Interrupted != "" {
 		lines = append(lines, "interrupted: "+plain(r.Interrupted))
 	}
 	if r.Resumed > 0 {
-		lines = append(lines, fmt.Sprintf("taken up again %s after it was cut off", times(r.Resumed)))
+		lines = append(lines, fmt.Sprintf("resumed %s after an interruption", times(r.Resumed)))
 	}
 	for _, i := range r.Incidents {
 		lines = append(lines, fmt.Sprintf("incident at %s: %s", i.Time.UTC().Format(time.TimeOnly), plain(i.Text)))
 	}
 	if r.Expectations != "" {
-		lines = append(lines, "held against the known failures of "+plain(r.Expectations))
+		lines = append(lines, "applied known failures from "+plain(r.Expectations))
 	}
 	if parts := r.standIns(); parts != "" {
-		lines = append(lines, parts+" not upstream's own: the report names them")
+		lines = append(lines, parts+" not from upstream; see the report for details")
 	}
 	return lines
 }
@@ -97,7 +97,7 @@ func plural(n int, one, many string) string {
 	return fmt.Sprintf("%d %s", n, many)
 }
 
-// indent puts a prefix before each line that is not empty, and ends the last.
+// indent prefixes each non-empty line and appends a newline.
 func indent(text, prefix string) string { return filledLine.ReplaceAllString(text, prefix+"$0") + "\n" }
 
 var filledLine = regexp.MustCompile(`(?m)^.+`)

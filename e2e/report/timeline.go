@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/base/status"
 )
 
 // Heights in pixels.
@@ -16,9 +16,9 @@ const (
 	axisHeight = 22
 )
 
-// timeline shows one cluster: a lane for each parallel process, a bar for each
-// attempt. An attempt that never ended lasts until the run did. All timelines of
-// a report have the same scale. X and widths are in percent.
+// timeline charts one cluster, with a lane per parallel process and a bar per attempt. An
+// unfinished attempt extends to the end of the run. All timelines in a report share one scale. X
+// positions and widths are percentages.
 type timeline struct {
 	Cluster string
 	Height  int
@@ -26,7 +26,7 @@ type timeline struct {
 	Lanes   []lane
 	Bars    []bar
 	Marks   []tick // incidents
-	// Busy is the part of the processes' time in which specs ran, in percent.
+	// Busy is the percentage of process time spent running specs.
 	Busy int
 }
 
@@ -41,14 +41,14 @@ type lane struct {
 }
 
 type bar struct {
-	ID       int // of the spec
+	ID       int // index of the spec
 	State    State
 	X, Width float64
 	Y        int
 	Text     string
 }
 
-// timelines draws the attempts of a report whose specs are in the page's order.
+// timelines builds one timeline per cluster. r.Specs must already be in page order.
 func timelines(r *Report) []timeline {
 	from, to := r.span()
 	if !to.After(from) {
@@ -91,7 +91,7 @@ func timelines(r *Report) []timeline {
 	return all
 }
 
-// begun are the attempts that began, each with the place of its spec.
+// begun yields each started attempt with the index of its spec.
 func (r *Report) begun() iter.Seq2[int, Attempt] {
 	return func(yield func(int, Attempt) bool) {
 		for id, s := range r.Specs {
@@ -104,7 +104,7 @@ func (r *Report) begun() iter.Seq2[int, Attempt] {
 	}
 }
 
-// state is ginkgo's state of an attempt as that of a spec.
+// state maps the attempt's Ginkgo state to a State.
 func (a Attempt) state() State {
 	switch a.State {
 	case "passed":
@@ -118,7 +118,7 @@ func (a Attempt) state() State {
 	}
 }
 
-// span is the time from the first to the last thing of a run.
+// span returns the time range that covers the run and all of its attempts.
 func (r *Report) span() (from, to time.Time) {
 	from, to = r.Started, r.Ended
 	for _, a := range r.begun() {
@@ -132,7 +132,7 @@ func (r *Report) span() (from, to time.Time) {
 	return from, to
 }
 
-// clusterNames are those that attempts ran on, in the report's order.
+// clusterNames returns the clusters that ran at least one attempt, in report order.
 func (r *Report) clusterNames() []string {
 	var names []string
 	for _, c := range r.Clusters {
@@ -148,7 +148,7 @@ func (r *Report) clusterNames() []string {
 	return slices.DeleteFunc(names, func(n string) bool { return !ran[n] })
 }
 
-// lanes makes one for each process of a cluster that ran something.
+// lanes adds a lane for each process that ran a spec on the cluster.
 func (t *timeline) lanes(r *Report, cluster string) {
 	var procs []int
 	for _, a := range r.begun() {
@@ -167,15 +167,15 @@ func (t *timeline) y(proc int) int {
 	return t.Lanes[slices.IndexFunc(t.Lanes, func(l lane) bool { return l.Proc == proc })].Y
 }
 
-// tickSteps are the distances between ticks that people can count in.
+// tickSteps lists the round intervals allowed between ticks.
 var tickSteps = []time.Duration{
 	time.Second, 2 * time.Second, 5 * time.Second, 10 * time.Second, 15 * time.Second, 30 * time.Second,
 	time.Minute, 2 * time.Minute, 5 * time.Minute, 10 * time.Minute, 15 * time.Minute, 30 * time.Minute,
 	time.Hour, 2 * time.Hour, 6 * time.Hour, 12 * time.Hour, 24 * time.Hour,
 }
 
-// ticks marks a length of time in at most ten steps where the table goes that
-// far.
+// ticks returns the axis ticks for length. It uses at most ten steps if tickSteps has a large
+// enough interval.
 func ticks(length time.Duration) []tick {
 	step := tickSteps[len(tickSteps)-1]
 	for _, s := range tickSteps {
@@ -192,7 +192,7 @@ func ticks(length time.Duration) []tick {
 	return all
 }
 
-// tickText is 0, 30s, 4m, 1m30s or 2h15m.
+// tickText formats d compactly, such as 0, 30s, 4m, 1m30s or 2h15m.
 func tickText(d time.Duration) string {
 	if d == 0 {
 		return "0"

@@ -9,10 +9,10 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 )
 
-// beside is Options.Beside, from the first round's beginning to the run's end. It
-// goes on while an interrupted suite cleans up.
+// beside runs Options.Beside from the start of the first round to the end of the run. It keeps
+// running while an interrupted suite cleans up.
 type beside struct {
-	begin  func() // the first call counts
+	begin  func() // only the first call has an effect
 	cancel context.CancelFunc
 	group  sync.WaitGroup
 	errs   []error
@@ -29,15 +29,15 @@ func (r *run) newBeside(ctx context.Context, lose func(error)) *beside {
 	return b
 }
 
-// end waits for the end, and gives what could not be written down.
+// end stops Options.Beside, waits for it, and returns any errors from recording its incidents.
 func (b *beside) end() error {
 	b.cancel()
 	b.group.Wait()
 	return errors.Join(b.errs...)
 }
 
-// incident is told to everybody. proc is the process of the suite that died, 0
-// for other incidents.
+// incident reports i to the Watch and records it in the journal. proc is the number of the suite
+// process that died, or 0 for other incidents.
 func (r *run) incident(proc int, i report.Incident) error {
 	r.Watch.Incident(r.Cluster, i.Text)
 	return r.write(entry{Event: event.Event{Time: i.Time, Kind: kindIncident, Proc: proc, Message: i.Text}})

@@ -12,7 +12,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/runner"
 )
 
-var built string // a folder for programs
+var built string // directory for the built binaries
 
 func TestMain(m *testing.M) {
 	if os.Getenv(helperEnv) != "" {

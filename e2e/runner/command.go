@@ -15,10 +15,10 @@ import (
 	"github.com/kluster-project/kluster/e2e/event"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/suite"
-	"github.com/kluster-project/kluster/internal/shell"
+	"github.com/kluster-project/kluster/internal/base/shellquote"
 )
 
-// command is the suite's program with ginkgo's flags and the runner's.
+// command returns the command that runs the test binary for one round.
 func (r *run) command(dir string, what round) (*exec.Cmd, error) {
 	filter := r.Filter
 	if what.exact {
@@ -35,9 +35,9 @@ func (r *run) command(dir string, what round) (*exec.Cmd, error) {
 		if err != nil {
 			return nil, err
 		}
-		// The CLI takes the report's name for one relative to the output folder.
+		// The Ginkgo CLI resolves the report name relative to the output directory.
 		flags = append(flags, "--procs="+strconv.Itoa(what.procs), "--output-dir="+dir, "--json-report=report.json", path, "--")
-		cmd = exec.Command(r.Ginkgo, append(append([]string{"run"}, flags...), r.Args...)...) //nolint:noctx // it is interrupted, not killed, when ctx ends
+		cmd = exec.Command(r.Ginkgo, append(append([]string{"run"}, flags...), r.Args...)...) //nolint:noctx // cancellation must interrupt the suite, not kill it
 	} else {
 		flags = append(flags, "--json-report="+filepath.Join(dir, "report.json"))
 		cmd = exec.Command(r.Path, append(append([]string{"--test.timeout=0"}, prefixed(flags)...), r.Args...)...) //nolint:noctx // as above
@@ -56,21 +56,21 @@ func (r *run) command(dir string, what round) (*exec.Cmd, error) {
 	return cmd, nil
 }
 
-// wrapped is the program for ginkgo's CLI, which runs a program in the folder
-// that it lies in: where another is wanted, a script that changes to it.
+// wrapped returns the path to pass to the Ginkgo CLI. The CLI runs a binary in the binary's own
+// directory, so if WorkDir is set, wrapped writes a script that changes to it first.
 func (p Program) wrapped(dir string) (string, error) {
 	if p.WorkDir == "" {
 		return p.Path, nil
 	}
-	script := fmt.Sprintf("#!/bin/sh\ncd %s && exec %s \"$@\"\n", shell.Quote(p.WorkDir), shell.Quote(p.Path))
+	script := fmt.Sprintf("#!/bin/sh\ncd %s && exec %s \"$@\"\n", shellquote.Quote(p.WorkDir), shellquote.Quote(p.Path))
 	path := filepath.Join(dir, filepath.Base(p.Path))
 	if err := os.WriteFile(path, []byte(script), 0o755); err != nil {
-		return "", fmt.Errorf("writing a script that starts the suite: %w", err)
+		return "", fmt.Errorf("writing the suite's wrapper script: %w", err)
 	}
 	return path, nil
 }
 
-// filterFlags are ginkgo's flags for a filter.
+// filterFlags converts a filter to Ginkgo flags.
 func filterFlags(f report.Filter) []string {
 	var flags []string
 	if f.Labels != "" {
@@ -85,7 +85,7 @@ func filterFlags(f report.Filter) []string {
 	return flags
 }
 
-// prefixed makes flags of ginkgo's CLI those of a test program.
+// prefixed converts Ginkgo CLI flags to test binary flags.
 func prefixed(flags []string) []string {
 	out := slices.Clone(flags)
 	for i, f := range out {

@@ -16,11 +16,11 @@ import (
 
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-// helperEnv makes this test program a runner of a tiny suite: its value is what to
-// run, in the folder that the suite itself is told.
+// helperEnv makes this test binary act as a runner of the tiny suite. Its value describes
+// the run, which uses $SUITE_DIR.
 const helperEnv = "RUNNER_TEST_HELPER"
 
 // helped is what such a runner runs.
@@ -57,8 +57,8 @@ func helper() {
 	os.Exit(1)
 }
 
-// killRunner runs specs of a program in a runner of its own, and kills that when one
-// hangs and the journal tells so much.
+// killRunner runs specs in a separate runner process, and kills the runner once a spec
+// hangs and the journal contains told.
 func killRunner(t *testing.T, p runner.Program, h helped, told string) {
 	t.Helper()
 	h.Path, h.Ginkgo = p.Path, p.Ginkgo
@@ -67,7 +67,7 @@ func killRunner(t *testing.T, p runner.Program, h helped, told string) {
 		t.Fatal(err)
 	}
 	cmd := exec.CommandContext(t.Context(), os.Args[0])
-	// What a killed runner leaves goes with the programs of the tests.
+	// The killed runner's temporary files are removed with the built binaries.
 	cmd.Env = append(os.Environ(), helperEnv+"="+string(what), p.Env[0], "TMPDIR="+built)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -87,7 +87,7 @@ func killRunner(t *testing.T, p runner.Program, h helped, told string) {
 	}
 }
 
-// processes are those that run the tiny suite in the folder of a program, with their
+// processes returns the processes that run the tiny suite in p's directory, with their
 // names.
 func processes(t *testing.T, p runner.Program) []string {
 	t.Helper()
@@ -201,7 +201,7 @@ func TestResumeBeginsWhatHadNotBegun(t *testing.T) {
 	}
 }
 
-// TestWatchedWhileItCleansUp: what is beside the specs goes on until they have ended.
+// TestWatchedWhileItCleansUp: Options.Beside keeps running until the specs have finished.
 func TestWatchedWhileItCleansUp(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	o := options(t, program(t, streaming), "hang")

@@ -1,11 +1,8 @@
-// Package runner runs a ginkgo suite, a compiled test program, on this machine
-// and gives a report of it.
+// Package runner runs a compiled Ginkgo suite on the host and produces a report.
 //
-// What happens is kept in a journal, one line each, as it happens; the report is
-// made from the journal alone. So a run that was cut off, also by the end of
-// this process, can be reported and taken up again.
+// Events are appended to a journal as they occur, and the report is built from the journal alone.
+// An interrupted run can therefore be reported and resumed, even if the runner was killed.
 //
-// A suite with kluster's own main (package suite) tells what its specs do while
-// they do it. Of any other the runner knows the outcome when it has ended, from
-// ginkgo's own JSON report.
+// A suite built with kluster's TestMain (package suite) streams spec events while it runs. For any
+// other suite, the runner reads the results from Ginkgo's JSON report after the suite exits.
 package runner

@@ -11,15 +11,15 @@ import (
 )
 
 const (
-	// maxOutput is how much of a spec's output is kept, its last part.
+	// maxOutput is the number of bytes kept from the end of a spec's output.
 	maxOutput = 256 << 10
-	// maxMessage is how much of a failure's message is kept, its first part.
+	// maxMessage is the number of bytes kept from the start of a failure message.
 	maxMessage = 64 << 10
 )
 
-// fill adds to the journal what ginkgo's own report knows and the suite has not
-// told since a place in the journal: all of it, for a suite with a main of its
-// own. The error is what failed beside specs.
+// fill journals the results in Ginkgo's report that the suite has not streamed since journal index
+// from. For a suite without kluster's TestMain, that is every result. The returned error includes
+// failures outside the specs.
 func (r *run) fill(file string, from int) error {
 	g, err := readGinkgo(file)
 	if err != nil {
@@ -58,7 +58,7 @@ func (r *run) fill(file string, from int) error {
 	return errors.Join(errs...)
 }
 
-// ended reports whether a spec began and ended, or said why it did not.
+// ended reports whether a spec started and ended, or was skipped with a reason.
 func ended(s types.SpecReport) bool {
 	switch s.State {
 	case types.SpecStateInvalid, types.SpecStatePending:
@@ -66,14 +66,14 @@ func ended(s types.SpecReport) bool {
 	case types.SpecStateSkipped:
 		return s.Failure.Message != ""
 	case types.SpecStateInterrupted:
-		return s.NumAttempts > 0 // else it was interrupted before it began
+		return s.NumAttempts > 0 // otherwise it was interrupted before it started
 	default:
 		return true
 	}
 }
 
-// endsOf are the ends that the suite would have told: one for each attempt of a
-// spec that the suite itself tried again until it passed.
+// endsOf returns the End events that the suite would have streamed for s. A spec that Ginkgo
+// retried until it passed has one event per attempt.
 func endsOf(s types.SpecReport) []event.Event {
 	last := endOf(s)
 	if s.State != types.SpecStatePassed || s.MaxFlakeAttempts == 0 {
@@ -107,11 +107,11 @@ func endOf(s types.SpecReport) event.Event {
 	return e
 }
 
-// message is all that went wrong.
+// message joins all of the spec's failure messages.
 func message(s types.SpecReport) string {
 	texts := []string{failureText(s.Failure)}
 	for _, f := range s.AdditionalFailures {
-		texts = append(texts, "and then: "+failureText(f.Failure))
+		texts = append(texts, "additional failure: "+failureText(f.Failure))
 	}
 	return clipped(strings.Join(texts, "\n"))
 }

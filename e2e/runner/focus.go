@@ -8,14 +8,14 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 )
 
-// Linux allows 128 KiB for one argument of a program and 2 MiB (a quarter of
-// the usual stack) for all of them with the environment.
+// Linux allows 128 KiB per argument, and 2 MiB (a quarter of the default stack size) for all
+// arguments plus the environment.
 const (
 	maxFocus = 100 << 10
 	maxArgs  = 1536 << 10
 )
 
-// exactly is the filter that picks these specs and no other.
+// exactly returns a filter that selects only the named specs.
 func (p Plan) exactly(names []string) (report.Filter, error) {
 	var f report.Filter
 	total := 0
@@ -39,13 +39,12 @@ func (p Plan) exactly(names []string) (report.Filter, error) {
 		rest = rest[n:]
 	}
 	if total > maxArgs {
-		return f, fmt.Errorf("%d specs are too many to name: %d KiB of arguments, and Linux allows %d", len(names), total>>10, maxArgs>>10)
+		return f, fmt.Errorf("cannot select %d specs by name: the arguments need %d KiB, but the limit is %d KiB", len(names), total>>10, maxArgs>>10)
 	}
 	return f, nil
 }
 
-// only is the part of the plan with these specs and those that must run with
-// them.
+// only returns a plan with the wanted specs and the other specs in their groups.
 func (p Plan) only(wanted map[string]bool) Plan {
 	groups := map[string]bool{}
 	for _, s := range p.Specs {

@@ -13,27 +13,26 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/e2e/event"
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-// follower reads what ginkgo prints of a suite that tells nothing itself, and
-// tells the Watch of it. It is for the eye alone: what counts is in ginkgo's
-// report at the end.
+// follower parses the Ginkgo output of a suite that does not stream events, and reports progress to
+// the Watch. It is for display only; the results come from Ginkgo's final report.
 type follower struct {
 	planned map[string]bool
-	serial  bool // one process: names are printed when specs begin
+	serial  bool // with one process, Ginkgo prints each name when the spec starts
 	tell    func(event.Event)
 
-	rest  []byte       // of a line that has not ended
-	ended *event.Event // the spec that ended, whose name is still to come
+	rest  []byte       // incomplete last line
+	ended *event.Event // End event that is waiting for its spec name
 	begun string
 }
 
-// followTick is how often the log is looked at.
+// followTick is the log polling interval.
 const followTick = time.Second
 
-// followLog follows the suite's log from a place on, as long as the suite tells
-// nothing itself, until it is stopped.
+// followLog tails the suite's log from the given offset until stop is called. It reports nothing
+// once the suite streams its own events.
 func (r *run) followLog(what round, from int64) (stop func()) {
 	r.followed = map[string]bool{}
 	f := follower{planned: map[string]bool{}, serial: what.procs == 1, tell: func(e event.Event) {
@@ -57,22 +56,22 @@ func (r *run) followLog(what round, from int64) (stop func()) {
 	}
 }
 
-// follow reads the log from a place on until ctx ends.
+// follow tails the log from the given offset until ctx is done.
 func (f *follower) follow(ctx context.Context, path string, from int64) {
 	file, err := os.Open(path)
 	if err != nil {
-		return // there is nothing to see
+		return // no log to follow
 	}
 	defer file.Close()
 	if _, err := file.Seek(from, io.SeekStart); err != nil {
 		return
 	}
 	for wait.For(ctx, followTick) {
-		_, _ = io.Copy(f, file) // what is new
+		_, _ = io.Copy(f, file) // read the new output
 	}
 }
 
-// Write takes in a part of the log.
+// Write parses the complete lines in part and buffers the rest.
 func (f *follower) Write(part []byte) (int, error) {
 	f.rest = append(f.rest, part...)
 	for {
@@ -85,7 +84,7 @@ func (f *follower) Write(part []byte) (int, error) {
 	}
 }
 
-// endLine is what ginkgo prints when a spec has ended: "• [FAILED] [1.234 seconds]".
+// endLine matches the line that Ginkgo prints when a spec finishes: "• [FAILED] [1.234 seconds]".
 var endLine = regexp.MustCompile(`^(?:•|S) (?:\[([A-Z]+)\] )?\[([0-9.]+) seconds\]$`)
 
 func (f *follower) line(line string) {
@@ -104,7 +103,7 @@ func (f *follower) line(line string) {
 	name := f.name(line)
 	switch {
 	case f.ended != nil:
-		// Of a spec that passed alone, the name was printed before.
+		// In a serial run, Ginkgo prints the name of a passing spec only at its start.
 		if f.ended.Spec = name; name == "" {
 			f.ended.Spec = f.begun
 		}
@@ -118,7 +117,8 @@ func (f *follower) line(line string) {
 	}
 }
 
-// name is the planned spec that a line names, or "": "container [It] leaf [label, ...]".
+// name returns the planned spec named by a line of the form "container [It] leaf [label, ...]", or
+// "".
 func (f *follower) name(line string) string {
 	line = strings.Replace(line, " [It] ", " ", 1)
 	for line != "" && !f.planned[line] {

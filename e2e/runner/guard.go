@@ -16,11 +16,10 @@ import (
 	"time"
 )
 
-// guardScript waits until its standard input ends, which it does when the runner
-// is gone, however it went. Then it interrupts the program that it guards, so that
-// specs clean up, and ends whatever is left after so many seconds ($1). A program
-// that watches the runner itself has been interrupted already: once more would keep
-// its specs from cleaning up.
+// guardScript waits for EOF on stdin, which arrives however the runner exits. It then interrupts
+// the suite so that specs clean up, and kills the process group after at most $1 seconds. It skips
+// the interrupt if the suite watches the runner itself, because a second interrupt would abort the
+// cleanup.
 const guardScript = `
 trap '' INT TERM HUP
 watches= pid=
@@ -40,46 +39,46 @@ done
 kill -KILL 0
 `
 
-// guard is a shell that leads the process group of a suite's program, which ends
-// with the runner also when that is killed and can do nothing more.
+// guard is a watchdog shell that leads the suite's process group. It stops the suite when the
+// runner exits, even if the runner is killed.
 type guard struct {
-	cmd   *exec.Cmd // nil on a host without a shell, where the suite leads the group
+	cmd   *exec.Cmd // nil if the host has no shell; the suite then leads the group
 	in    io.Writer
 	group int // 0 until the group exists
 }
 
-// newGuard starts a guard that is on its guard. grace is how long the program may
-// clean up, lock a file that the guard keeps open, or nil.
+// newGuard starts a guard and waits until it is ready. grace is the time the suite gets to clean
+// up. lock, if not nil, is a file that the guard keeps open.
 func newGuard(grace time.Duration, lock *os.File) (*guard, error) {
 	seconds := int(grace.Round(time.Second) / time.Second)
-	cmd := exec.Command("/bin/sh", "-c", guardScript, "guard", strconv.Itoa(seconds)) //nolint:noctx // it is ended with its group
+	cmd := exec.Command("/bin/sh", "-c", guardScript, "guard", strconv.Itoa(seconds)) //nolint:noctx // killed with its process group
 	cmd.Dir, cmd.SysProcAttr = "/", &syscall.SysProcAttr{Setpgid: true}
 	if lock != nil {
 		cmd.ExtraFiles = []*os.File{lock}
 	}
 	in, err := cmd.StdinPipe()
 	if err != nil {
-		return nil, fmt.Errorf("starting the suite's guard: %w", err)
+		return nil, fmt.Errorf("starting the suite's watchdog: %w", err)
 	}
 	out, err := cmd.StdoutPipe()
 	if err != nil {
-		return nil, fmt.Errorf("starting the suite's guard: %w", err)
+		return nil, fmt.Errorf("starting the suite's watchdog: %w", err)
 	}
 	if err := cmd.Start(); errors.Is(err, fs.ErrNotExist) {
-		// Such a host is a container, whose processes end with kluster.
+		// A host without a shell is a container, whose processes exit with kluster.
 		return &guard{in: io.Discard}, nil
 	} else if err != nil {
-		return nil, fmt.Errorf("starting the suite's guard: %w", err)
+		return nil, fmt.Errorf("starting the suite's watchdog: %w", err)
 	}
 	g := &guard{cmd, in, cmd.Process.Pid}
 	if _, err := bufio.NewReader(out).ReadString('\n'); err != nil {
 		g.end()
-		return nil, fmt.Errorf("starting the suite's guard: %w", err)
+		return nil, fmt.Errorf("starting the suite's watchdog: %w", err)
 	}
 	return g, nil
 }
 
-// start starts a program in the guard's group.
+// start starts cmd in the guard's process group.
 func (g *guard) start(cmd *exec.Cmd) error {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: g.group}
 	if err := cmd.Start(); err != nil {
@@ -90,24 +89,24 @@ func (g *guard) start(cmd *exec.Cmd) error {
 	return nil
 }
 
-// watches says that the program notices the runner's end by itself.
+// watches notifies the guard that the suite detects the runner's exit by itself.
 func (g *guard) watches() { g.tell("watches") }
 
-// tell says a word to the guard. One that is gone guards nothing, and the runner
-// ends its program itself.
+// tell sends a line to the guard. Errors are ignored, because the runner still stops the suite if
+// the guard has died.
 func (g *guard) tell(word string) { _, _ = io.WriteString(g.in, word+"\n") }
 
-// signal signals the whole group.
+// signal sends s to the whole process group.
 func (g *guard) signal(s syscall.Signal) {
 	if g.group != 0 {
 		_ = syscall.Kill(-g.group, s)
 	}
 }
 
-// end ends what is left of the group.
+// end kills the remaining processes in the group.
 func (g *guard) end() {
 	g.signal(syscall.SIGKILL)
 	if g.cmd != nil {
-		_ = g.cmd.Wait() // killed
+		_ = g.cmd.Wait() // always fails, because it was killed
 	}
 }

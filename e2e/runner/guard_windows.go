@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// errNoGuard is why no suite runs here.
-var errNoGuard = errors.New("suites do not run on Windows itself, since nothing would end them with their runner: use WSL 2")
+// errNoGuard is returned because Windows has no guard implementation.
+var errNoGuard = errors.New("e2e suites are not supported on native Windows, where they could outlive kluster; use WSL 2")
 
-// guard is none.
+// guard is a stub on Windows.
 type guard struct{}
 
 func newGuard(time.Duration, *os.File) (*guard, error) { return nil, errNoGuard }

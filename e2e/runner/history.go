@@ -10,13 +10,13 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 )
 
-// history is a journal that was read.
+// history holds the entries of a journal.
 type history []entry
 
-// plan is the whole plan of the run.
+// plan returns the run's full plan.
 func (h history) plan() Plan { return *h[0].Begin.Plan }
 
-// report is what the history tells.
+// report builds a report from the history.
 func (h history) report() *report.Report {
 	first := h[0]
 	r := &report.Report{
@@ -36,7 +36,7 @@ func (h history) report() *report.Report {
 			}
 			r.Clusters, r.Parts = addNew(r.Clusters, e.Begin.Clusters), addNew(r.Parts, e.Begin.Parts)
 			r.Interrupted, over = "", false
-			clear(specs.open) // attempts that can no longer end: their program is gone
+			clear(specs.open) // unfinished attempts belong to a process that has exited
 		case kindOver:
 			r.Interrupted, over = e.Message, true
 		case kindIncident:
@@ -52,15 +52,14 @@ func (h history) report() *report.Report {
 	return r
 }
 
-// errLost is why a run ended of which the journal does not tell the end.
+// errLost is the interruption reason for a journal that has no final entry.
 var errLost = errors.New("the runner was killed")
 
-// Recorded is the report of what the journal of a folder tells, nil if no spec of
-// it has begun.
+// Recorded builds a report from the journal in dir. It returns nil if the run never started.
 func Recorded(dir string) (*report.Report, error) {
 	h, err := readJournal(dir)
 	if errors.Is(err, os.ErrNotExist) || errors.Is(err, errNotBegun) {
-		return nil, nil //nolint:nilnil // there is nothing to tell, which is no error
+		return nil, nil //nolint:nilnil // a run that never started is not an error
 	}
 	if err != nil {
 		return nil, err
@@ -68,11 +67,11 @@ func Recorded(dir string) (*report.Report, error) {
 	return h.report(), nil
 }
 
-// specs collects attempts by the name of the spec.
+// specs collects attempts by spec name.
 type specs struct {
-	list []*report.Spec // as planned, then what ran besides
+	list []*report.Spec // in plan order, followed by unplanned specs
 	by   map[string]*report.Spec
-	open map[string]int // name -> the attempt that has not ended
+	open map[string]int // spec name -> index of the unfinished attempt
 }
 
 func newSpecs(p Plan) *specs {
@@ -83,7 +82,7 @@ func newSpecs(p Plan) *specs {
 	return s
 }
 
-// spec finds or makes one.
+// spec returns the named spec, adding it if necessary.
 func (s *specs) spec(name string, labels []string) *report.Spec {
 	if spec := s.by[name]; spec != nil {
 		return spec
@@ -93,12 +92,12 @@ func (s *specs) spec(name string, labels []string) *report.Spec {
 	return spec
 }
 
-// add takes in an event.
+// add applies an event to its spec.
 func (s *specs) add(e entry) {
 	spec := s.spec(e.Spec, e.Labels)
 	at, ok := s.open[e.Spec]
 	if !ok && e.Kind == event.End && e.State == "passed" {
-		return // nothing passes that did not begin
+		return // ignore a pass that has no matching start
 	}
 	if !ok || e.Kind == event.Start {
 		at = len(spec.Attempts)
@@ -118,12 +117,12 @@ func (s *specs) add(e entry) {
 	}
 }
 
-// began is when the spec of an event began, as far as the event knows.
+// began derives the spec's start time from the event's time and duration.
 func (e entry) began() time.Time {
 	return e.Time.Add(-time.Duration(e.Seconds * float64(time.Second)))
 }
 
-// all are the specs with what became of them.
+// all returns the specs with their final states.
 func (s *specs) all() []report.Spec {
 	out := make([]report.Spec, len(s.list))
 	for i, spec := range s.list {
@@ -133,14 +132,14 @@ func (s *specs) all() []report.Spec {
 	return out
 }
 
-// Ginkgo's words for a spec that failed. "interrupted" is none of them: the spec
-// was not let to end.
+// failedStates lists the Ginkgo states that count as failures. It excludes "interrupted", because
+// such a spec had no chance to finish.
 var failedStates = []string{"failed", "panicked", "timedout", "aborted"}
 
-// Failed reports whether ginkgo's word for a state means that the spec failed.
+// Failed reports whether a Ginkgo state counts as a failure.
 func Failed(state string) bool { return slices.Contains(failedStates, state) }
 
-// stateOf is what became of a spec with these attempts.
+// stateOf derives a spec's state from its attempts.
 func stateOf(attempts []report.Attempt) report.State {
 	has := map[string]bool{}
 	for _, a := range attempts {

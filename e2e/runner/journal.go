@@ -13,41 +13,41 @@ import (
 
 	"github.com/kluster-project/kluster/e2e/event"
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/encode"
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// JournalFile is the journal's name in the folder of a report.
+// JournalFile is the name of the journal in a report directory.
 const JournalFile = "events.jsonl"
 
-// Kinds of lines beside those of package event.
+// Journal entry kinds, in addition to those in package event.
 const (
-	kindBegin    event.Kind = "begin"    // a program of the suite begins
+	kindBegin    event.Kind = "begin"    // a round starts
 	kindIncident event.Kind = "incident" // Message is set
-	kindOver     event.Kind = "over"     // it has ended; Message says why before its time, or is ""
+	kindOver     event.Kind = "over"     // a round ended; Message is the reason if it ended early
 )
 
-// entry is a line of the journal: an event, and what the runner adds.
+// entry is one journal line: an event plus the fields that the runner adds.
 type entry struct {
 	event.Event
 	Cluster string `json:"cluster,omitempty"`
-	// Evidence is the folder with what was collected for a failing spec.
+	// Evidence is the directory of diagnostics for a failed spec.
 	Evidence string `json:"evidence,omitempty"`
-	// Begin is set with kindBegin.
+	// Begin is set for kindBegin entries.
 	Begin *begin `json:"begin,omitempty"`
 }
 
-// begin says what a program of the suite is about to run.
+// begin describes a round that is about to start.
 type begin struct {
 	Suite  string        `json:"suite"`
-	Round  int           `json:"round"` // 0, then 1 and on for specs that had failed
+	Round  int           `json:"round"` // 0 for the main round, 1 and up for reruns of failed specs
 	Procs  int           `json:"procs"`
 	Seed   int64         `json:"seed"`
 	Filter report.Filter `json:"filter"`
-	// Clusters and Parts are what it runs on and with.
+	// Clusters and Parts list the clusters, binaries and images in use.
 	Clusters []report.Cluster `json:"clusters,omitempty"`
 	Parts    []report.Part    `json:"parts,omitempty"`
-	// Plan is the whole plan, in the first line alone.
+	// Plan is the full plan. Only the first entry has it.
 	Plan *Plan `json:"plan,omitempty"`
 }
 
@@ -58,18 +58,17 @@ type journal struct {
 	log  history
 }
 
-// maxLine bounds what a line may hold.
+// maxLine is the maximum line length in bytes.
 const maxLine = 8 << 20
 
-// errNotBegun is a journal whose first line was not written, or not whole.
-var errNotBegun = errors.New("no spec of it ran")
+// errNotBegun means that the journal's first line is missing or truncated.
+var errNotBegun = errors.New("no specs ran")
 
-// openJournal opens the journal of a folder to append to it. The folder is made if
-// need be. Where a run is not taken up there must be no journal; where one is, it is
-// begun if there is none, or nothing in it.
+// openJournal opens the journal in dir for appending, and creates dir if necessary. Without resume,
+// the journal must not exist. With resume, a missing or empty journal starts from scratch.
 func openJournal(dir string, resume bool) (*journal, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return nil, fmt.Errorf("making the report's folder: %w", err)
+		return nil, fmt.Errorf("creating report directory: %w", err)
 	}
 	flags := os.O_RDWR | os.O_APPEND | os.O_CREATE
 	if !resume {
@@ -77,8 +76,8 @@ func openJournal(dir string, resume bool) (*journal, error) {
 	}
 	file, err := os.OpenFile(filepath.Join(dir, JournalFile), flags, 0o644)
 	if errors.Is(err, os.ErrExist) {
-		return nil, failure.New(fmt.Sprintf("the folder %s already holds a run", dir), failure.Exit(failure.CodeUsage),
-			failure.Hint("resume it, or name another folder"))
+		return nil, failure.New(fmt.Sprintf("directory %s already contains a run", dir), failure.Exit(failure.CodeUsage),
+			failure.Hint("resume that run, or use a different directory"))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("opening the journal: %w", err)
@@ -101,7 +100,7 @@ func openJournal(dir string, resume bool) (*journal, error) {
 	return j, nil
 }
 
-// endLine ends a line that was cut off, so that the next is one of its own.
+// endLine terminates a truncated last line so that the next entry starts on a new line.
 func (j *journal) endLine() error {
 	size, err := j.file.Seek(0, io.SeekEnd)
 	last := []byte{'\n'}
@@ -112,12 +111,12 @@ func (j *journal) endLine() error {
 		_, err = j.file.Write([]byte{'\n'})
 	}
 	if err != nil {
-		return fmt.Errorf("taking up the journal: %w", err)
+		return fmt.Errorf("resuming the journal: %w", err)
 	}
 	return nil
 }
 
-// add appends a line, whole or not at all.
+// add appends an entry with a single write.
 func (j *journal) add(e entry) error {
 	if e.Time.IsZero() {
 		e.Time = time.Now()
@@ -132,14 +131,14 @@ func (j *journal) add(e entry) error {
 	return nil
 }
 
-// history is what has been added, in order.
+// history returns the entries so far, in order.
 func (j *journal) history() history {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.log[:len(j.log):len(j.log)]
 }
 
-// close ends the journal. One in which nothing was written is removed.
+// close closes the journal and removes the file if it has no entries.
 func (j *journal) close() error {
 	if len(j.history()) == 0 {
 		os.Remove(j.file.Name())
@@ -147,7 +146,7 @@ func (j *journal) close() error {
 	return j.file.Close()
 }
 
-// readJournal reads the journal of a folder.
+// readJournal reads the journal in dir.
 func readJournal(dir string) (history, error) {
 	path := filepath.Join(dir, JournalFile)
 	file, err := os.Open(path)
@@ -162,8 +161,8 @@ func readJournal(dir string) (history, error) {
 	return log, nil
 }
 
-// parseJournal reads lines. A line that was cut off is left out: the process
-// that wrote it was killed, and what it said had not happened for the reader.
+// parseJournal parses journal lines. It skips truncated lines, which occur when the writer is
+// killed.
 func parseJournal(r io.Reader) (history, error) {
 	var log history
 	lines := bufio.NewScanner(r)
@@ -180,7 +179,7 @@ func parseJournal(r io.Reader) (history, error) {
 			continue
 		}
 		if e.Kind == kindBegin && e.Begin == nil {
-			return nil, fmt.Errorf("line %d: it does not say what begins", n)
+			return nil, fmt.Errorf("line %d: begin entry has no begin field", n)
 		}
 		log = append(log, e)
 	}
@@ -188,15 +187,15 @@ func parseJournal(r io.Reader) (history, error) {
 		return nil, err
 	}
 	if len(log) == 0 {
-		return nil, fmt.Errorf("it does not begin with a plan: %w", errNotBegun)
+		return nil, fmt.Errorf("missing initial plan: %w", errNotBegun)
 	}
 	if log[0].Begin == nil || log[0].Begin.Plan == nil {
-		return nil, errors.New("it does not begin with a plan")
+		return nil, errors.New("missing initial plan")
 	}
 	return log, nil
 }
 
-// cutOff reports whether the error is that of a JSON text that ends too early.
+// cutOff reports whether err indicates truncated JSON.
 func cutOff(err error) bool {
 	var syntax *json.SyntaxError
 	return errors.As(err, &syntax) && syntax.Error() == "unexpected end of JSON input"

@@ -154,8 +154,8 @@ func TestHollowPass(t *testing.T) {
 
 func TestJournalErrors(t *testing.T) {
 	for name, test := range map[string]struct{ text, want string }{
-		"empty":        {"", "it does not begin with a plan"},
-		"no plan":      {`{"kind":"start"}` + "\n", "it does not begin with a plan"},
+		"empty":        {"", "missing initial plan"},
+		"no plan":      {`{"kind":"start"}` + "\n", "missing initial plan"},
 		"no JSON":      {"hello\n", "line 1: invalid character"},
 		"cut at once":  {`{"kind":"beg`, "line 1: unexpected end"},
 		"a wrong type": {`{"kind":"begin","begin":{"plan":{}}}` + "\n" + `{"proc":"x"}`, "line 2: json: cannot unmarshal"},

@@ -16,25 +16,24 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 )
 
-// evidenceTimeout is how long collecting evidence may hold a spec that failed.
-// The spec itself waits for a minute.
+// evidenceTimeout limits evidence collection. It is just below the minute that a failed spec waits.
 const evidenceTimeout = 55 * time.Second
 
-// listener hears the suite's processes.
+// listener receives events from the suite's processes.
 type listener struct {
 	*run
 	socket net.Listener
 	cancel context.CancelFunc
 	group  sync.WaitGroup
-	// accepted is closed when no more connections are.
+	// accepted is closed when the accept loop exits.
 	accepted chan struct{}
 
 	mu   sync.Mutex
 	errs []error
 }
 
-// listen opens the socket. The end of ctx is for the suite alone: as long as its
-// specs clean up they are heard.
+// listen opens the socket. The listener ignores the cancellation of ctx so that it still receives
+// events while interrupted specs clean up.
 func (r *run) listen(ctx context.Context, path string) (*listener, error) {
 	socket, err := net.Listen("unix", path) //nolint:noctx // it does not block
 	if err != nil {
@@ -46,7 +45,7 @@ func (r *run) listen(ctx context.Context, path string) (*listener, error) {
 	return l, nil
 }
 
-// accept hears all who connect, until the listener is closed.
+// accept serves connections until the listener is closed or the sentinel connection arrives.
 func (l *listener) accept(ctx context.Context) {
 	defer close(l.accepted)
 	for {
@@ -64,13 +63,12 @@ func (l *listener) accept(ctx context.Context) {
 	}
 }
 
-// last is the address of the connection after which there are no more.
+// last returns the address of the sentinel connection that stops the accept loop.
 func (l *listener) last() string { return l.socket.Addr().String() + ".last" }
 
-// close ends the listener when the suite's processes have ended, and gives what
-// went wrong. What they said is heard also where their connections, made just
-// before they died, wait to be accepted: these come in order, the last one after
-// all of theirs.
+// close shuts down the listener after the suite's processes have exited, and returns any errors. A
+// process may have connected just before it died, so close dials a sentinel connection and waits
+// for it. Connections are accepted in order, so no events are lost.
 func (l *listener) close() error {
 	last, err := net.DialUnix("unix", &net.UnixAddr{Name: l.last(), Net: "unix"}, &net.UnixAddr{Name: l.socket.Addr().String(), Net: "unix"})
 	if err == nil {
@@ -89,17 +87,17 @@ func (l *listener) fail(err error) {
 	l.errs = append(l.errs, err)
 }
 
-// hear follows one process of the suite until it has ended.
+// hear reads events from one suite process until it disconnects.
 func (l *listener) hear(ctx context.Context, conn net.Conn) {
 	defer conn.Close()
-	var running event.Event // Spec is "" between specs
-	var began time.Time     // of the spec that runs
+	var running event.Event // Spec is empty between specs
+	var began time.Time     // start time of the running spec
 	lines := bufio.NewScanner(conn)
 	lines.Buffer(nil, maxLine)
 	for lines.Scan() {
 		var e event.Event
 		if err := json.Unmarshal(lines.Bytes(), &e); err != nil {
-			l.fail(fmt.Errorf("hearing the suite: %w", err))
+			l.fail(fmt.Errorf("reading suite events: %w", err))
 			return
 		}
 		running = e
@@ -115,22 +113,22 @@ func (l *listener) hear(ctx context.Context, conn net.Conn) {
 		}
 	}
 	if err := lines.Err(); err != nil && !errors.Is(err, net.ErrClosed) {
-		l.fail(fmt.Errorf("hearing the suite: %w", err))
+		l.fail(fmt.Errorf("reading suite events: %w", err))
 	}
 	if running.Spec != "" && !l.killed.Load() {
 		l.Watch.Event(l.Cluster, event.Event{Time: time.Now(), Kind: event.End, Proc: running.Proc, Spec: running.Spec})
-		if err := l.went(running.Proc, "process %d of the suite died while it ran %q", running.Proc, running.Spec); err != nil {
+		if err := l.went(running.Proc, "suite process %d died while running %q", running.Proc, running.Spec); err != nil {
 			l.fail(err)
 		}
 	}
 }
 
-// went tells of an incident that has just been.
+// went records an incident at the current time.
 func (l *listener) went(proc int, format string, args ...any) error {
 	return l.incident(proc, report.Incident{Time: time.Now(), Text: fmt.Sprintf(format, args...)})
 }
 
-// take takes in an event, and answers it.
+// take records an event. For a Failing event, it also collects evidence and sends the Ack.
 func (l *listener) take(ctx context.Context, e event.Event, began time.Time, w io.Writer) error {
 	l.Watch.Event(l.Cluster, e)
 	if e.Kind != event.Failing {
@@ -140,12 +138,12 @@ func (l *listener) take(ctx context.Context, e event.Event, began time.Time, w i
 	if err := l.write(entry{Event: e, Evidence: dir}); err != nil {
 		return err
 	}
-	// A process that is gone needs no answer.
+	// The write fails only if the process has exited.
 	_, _ = io.WriteString(w, event.Ack)
 	return nil
 }
 
-// evidence collects evidence, and gives its folder or "".
+// evidence collects evidence and returns its directory, or "" if there is none.
 func (l *listener) evidence(ctx context.Context, e event.Event, began time.Time) string {
 	if l.Evidence == nil {
 		return ""
@@ -154,7 +152,7 @@ func (l *listener) evidence(ctx context.Context, e event.Event, began time.Time)
 	defer cancel()
 	dir, err := l.Evidence(ctx, e, began)
 	if err != nil {
-		if err := l.went(0, "no evidence of %q could be had: %v", e.Spec, err); err != nil {
+		if err := l.went(0, "collecting evidence for %q: %v", e.Spec, err); err != nil {
 			l.fail(err)
 		}
 	}

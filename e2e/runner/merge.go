@@ -15,8 +15,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 )
 
-// RunAll runs parts of one suite at once, each on a cluster of its own, and gives
-// one report of them below the folder.
+// RunAll runs the shards of a suite concurrently, each on its own cluster, and returns a merged
+// report with paths relative to dir.
 func RunAll(ctx context.Context, dir string, parts []Options) (*report.Report, error) {
 	if len(parts) == 1 && parts[0].Dir == dir {
 		return Run(ctx, parts[0])
@@ -47,8 +47,8 @@ func RunAll(ctx context.Context, dir string, parts []Options) (*report.Report, e
 	return r, incomplete(r, errors.Join(errs...))
 }
 
-// NotRun is the report of a run that did not start, or was not let to: each spec of
-// its plan is missing, not forgotten.
+// NotRun returns the report for a run that did not start, with every planned spec marked as
+// missing.
 func NotRun(o Options, cause error) *report.Report {
 	now := time.Now()
 	return &report.Report{
@@ -60,13 +60,13 @@ func NotRun(o Options, cause error) *report.Report {
 // Part is a report to be merged.
 type Part struct {
 	Report *report.Report
-	Dir    string // its folder, relative to that of the merged report
-	// Cluster is named with its incidents, "" where there is but one.
+	Dir    string // report directory, relative to the merged report's directory
+	// Cluster prefixes the part's incidents. It is empty for a single-cluster run.
 	Cluster string
 }
 
-// Merge makes one report of several of the same suite, at least one. A spec that
-// is in several has all of its attempts, and the state that follows from them.
+// Merge combines one or more reports of the same suite. A spec that appears in several reports
+// keeps all of its attempts, and its state is derived from them.
 func Merge(parts []Part) *report.Report {
 	merged := *parts[0].Report
 	merged.Procs, merged.Resumed = 0, 0
@@ -108,7 +108,7 @@ func Merge(parts []Part) *report.Report {
 	return &merged
 }
 
-// moved are attempts whose evidence is found from the merged report.
+// moved returns a copy of attempts with dir prepended to the evidence paths.
 func moved(attempts []report.Attempt, dir string) []report.Attempt {
 	out := slices.Clone(attempts)
 	for i, a := range out {
@@ -119,8 +119,8 @@ func moved(attempts []report.Attempt, dir string) []report.Attempt {
 	return out
 }
 
-// addNew appends what is not there yet. A cluster that was made anew may be another
-// in all but its name.
+// addNew appends the elements of more that are not already in to. It compares whole values, because
+// a recreated cluster can differ in everything but its name.
 func addNew[T any](to, more []T) []T {
 	for _, m := range more {
 		if !slices.ContainsFunc(to, func(t T) bool { return reflect.DeepEqual(t, m) }) {

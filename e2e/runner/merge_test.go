@@ -147,7 +147,7 @@ func TestAPartThatCannotStartIsMissing(t *testing.T) {
 		t.Fatal(err)
 	}
 	r, err := runner.RunAll(t.Context(), dir, parts)
-	if err == nil || !strings.Contains(err.Error(), "already holds a run") {
+	if err == nil || !strings.Contains(err.Error(), "already contains a run") {
 		t.Errorf("err = %v", err)
 	}
 	s := r.Summarize()

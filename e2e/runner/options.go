@@ -10,73 +10,70 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 )
 
-// LogFile is the name of the suite's whole output in the folder of a report.
+// LogFile is the name of the suite's full output log in a report directory.
 const LogFile = "e2e.log"
 
-// Options of a run.
+// Options configures a run.
 type Options struct {
 	Program
-	Suite   string // the suite's name in the report
-	Cluster string // the name of the cluster that specs run on
-	// Dir is the folder of the report, made if need be. It must not hold a
-	// journal, unless Resume is set.
+	Suite   string // suite name in the report
+	Cluster string // name of the cluster under test
+	// Dir is the report directory, created if necessary. It must not contain a journal unless
+	// Resume is set.
 	Dir string
-	// Resume takes up the run that Dir's journal tells of. There need be none: no
-	// spec of it has begun.
+	// Resume continues the run recorded in Dir. If Dir has no journal, the run starts from scratch.
 	Resume bool
-	// Filter is what ginkgo shall pick.
+	// Filter is the spec filter passed to Ginkgo.
 	Filter report.Filter
-	// Plan is what Filter picks. With Exact its specs are picked by name instead:
-	// they are a part of what Filter picks.
+	// Plan lists the specs that Filter selects. If Exact is set, Plan is a subset of those specs,
+	// and they are selected by name instead.
 	Plan  Plan
 	Exact bool
-	Procs int // parallel processes, at most: no more than specs that can use them
+	Procs int // maximum number of parallel processes, capped at the number of parallel specs
 	Seed  int64
-	// Deadline is when the specs must have ended, those that are run again too;
-	// zero for a day from now.
+	// Deadline is the time by which all specs, including reruns, must finish. Zero means 24 hours
+	// from now.
 	Deadline time.Time
-	// Grace is how long an interrupted suite may clean up, 0 for three minutes.
+	// Grace is how long an interrupted suite may take to clean up. Zero means three minutes.
 	Grace time.Duration
-	// RerunFailed is how often specs that failed are run again, alone.
+	// RerunFailed is the maximum number of times that failed specs are rerun, one at a time.
 	RerunFailed int
-	// Timings are seconds by spec, by which the longest start first.
+	// Timings maps spec names to expected seconds, so that the longest specs start first.
 	Timings map[string]float64
-	// Evidence collects what explains a failure before the spec cleans up, and
-	// gives a folder relative to Dir. It is told when the spec began, and may be
-	// called from several goroutines.
+	// Evidence collects diagnostics before a failed spec cleans up, and returns their directory
+	// relative to Dir. It may be called concurrently.
 	Evidence func(ctx context.Context, failing event.Event, began time.Time) (string, error)
-	// Clusters and Parts are what the run is made with, for its report.
+	// Clusters and Parts are recorded in the report.
 	Clusters []report.Cluster
 	Parts    []report.Part
-	// Beside runs beside the specs until ctx ends, which it does with them, and
-	// tells what went wrong meanwhile. It may end the run, with the reason, when what
-	// this part alone depends on is lost, such as its cluster. nil for nothing.
+	// Beside is an optional monitor that runs alongside the specs. Its ctx is canceled when they
+	// finish. It reports incidents with tell, and calls lose to abort this run (but not other
+	// shards) if a dependency such as the cluster is lost.
 	Beside func(ctx context.Context, tell func(report.Incident), lose func(error))
-	// Watch hears what happens, nil for nobody.
+	// Watch receives progress updates. It may be nil.
 	Watch Watch
-	// Lock, if not nil, is a file whose lock is held until the suite has ended, also
-	// when this process has ended before it.
+	// Lock, if not nil, is a locked file that stays open until the suite exits, even if this
+	// process exits first.
 	Lock *os.File
-	// Kill ends the suite at once when it is closed, without cleaning up.
+	// Closing Kill kills the suite immediately, without cleanup.
 	Kill <-chan struct{}
 }
 
-// Watch hears what happens while it happens. Its methods may be called from
-// several goroutines, and must not block.
+// Watch receives live progress updates. Its methods may be called concurrently and must not block.
 type Watch interface {
-	// Begin tells what is about to run.
+	// Begin is called before each round.
 	Begin(Begin)
-	// Event is something that a spec did. An End without State is that of a spec
-	// whose process died.
+	// Event is called for each spec event. An End event without a State means that the spec's
+	// process died.
 	Event(cluster string, e event.Event)
-	// Incident is something that went wrong beside specs.
+	// Incident is called for each problem outside the specs.
 	Incident(cluster, text string)
 }
 
-// Begin is what is about to run.
+// Begin describes a round that is about to start.
 type Begin struct {
 	Cluster string
-	Round   int // 0, then 1 and on for specs that had failed
+	Round   int // 0 for the main round, 1 and up for reruns of failed specs
 	Procs   int
 	Specs   []Spec
 }
@@ -92,7 +89,7 @@ const (
 	defaultGrace = 3 * time.Minute
 )
 
-// filled is o with what was left out.
+// filled returns o with defaults applied.
 func (o Options) filled() Options {
 	if o.Deadline.IsZero() {
 		o.Deadline = time.Now().Add(defaultTime)

@@ -15,44 +15,44 @@ import (
 	"github.com/onsi/ginkgo/v2/types"
 
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/host"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/host"
 )
 
-// Program is a compiled ginkgo suite.
+// Program is a compiled Ginkgo suite.
 type Program struct {
-	Path   string   // the test program: absolute, as Ginkgo and WorkDir are, and ends in ".test"
-	Ginkgo string   // ginkgo's CLI; needed for more than one process
-	Args   []string // further arguments of the program: "--provider=skeleton"
-	Env    []string // further variables, "K=V"
-	// WorkDir is where the program runs, as "go test" runs one in its package's
-	// folder; "" for a temporary folder.
+	Path   string   // test binary, ending in ".test"; Path, Ginkgo and WorkDir must be absolute
+	Ginkgo string   // Ginkgo CLI, required for parallel runs
+	Args   []string // extra arguments, such as "--provider=skeleton"
+	Env    []string // extra environment variables, as "K=V"
+	// WorkDir is the binary's working directory, like the package directory under "go test". Empty
+	// means a temporary directory.
 	WorkDir string
 }
 
-// Plan is what a suite would run.
+// Plan lists the specs that a suite would run.
 type Plan struct {
-	// Description is the suite's own, which ginkgo puts before the name of each
-	// spec when it compares it with a regular expression.
+	// Description is the suite description. Ginkgo prepends it to each spec name when it matches
+	// regular expressions.
 	Description string `json:"description"`
 	Specs       []Spec `json:"specs"`
-	// All are the names of all specs of the program, also of those that the filter
-	// leaves out. It is known right after planning only.
+	// All lists every spec in the binary, including those that the filter excludes. It is set by
+	// MakePlan and is not persisted.
 	All []string `json:"-"`
 }
 
-// Spec is a spec that is to run.
+// Spec is a planned spec.
 type Spec struct {
 	Name   string   `json:"name"`
 	Labels []string `json:"labels,omitempty"`
-	// Serial specs run alone, after all others.
+	// Serial specs run one at a time, after all others.
 	Serial bool `json:"serial,omitempty"`
-	// Group is what specs have in common that must run together, in order; ""
-	// for most, and for all where ginkgo's report does not tell, as older ones do not.
+	// Group identifies specs that must run together and in order. It is empty for most specs, and
+	// always with older Ginkgo versions, which do not report it.
 	Group string `json:"group,omitempty"`
 }
 
-// Names are the names of the specs.
+// Names returns the spec names in order.
 func (p Plan) Names() []string {
 	names := make([]string, len(p.Specs))
 	for i, s := range p.Specs {
@@ -61,7 +61,7 @@ func (p Plan) Names() []string {
 	return names
 }
 
-// useful is how many of so many processes would have something to do.
+// useful caps procs at the number of parallel specs. It returns at least 1.
 func (p Plan) useful(procs int) int {
 	parallel := 0
 	for _, s := range p.Specs {
@@ -72,7 +72,7 @@ func (p Plan) useful(procs int) int {
 	return max(1, min(procs, parallel))
 }
 
-// MakePlan asks the suite what it would run, without a cluster.
+// MakePlan dry-runs the suite to list the specs that f selects. It needs no cluster.
 func MakePlan(ctx context.Context, p Program, f report.Filter) (Plan, error) {
 	dir, err := os.MkdirTemp("", "kluster-e2e-")
 	if err != nil {
@@ -100,7 +100,7 @@ func MakePlan(ctx context.Context, p Program, f report.Filter) (Plan, error) {
 	return planOf(r)
 }
 
-// planOf is the plan that a dry run reports.
+// planOf builds a plan from the report of a dry run.
 func planOf(r types.Report) (Plan, error) {
 	plan := Plan{Description: r.SuiteDescription}
 	seen := map[string]string{}
@@ -112,17 +112,17 @@ func planOf(r types.Report) (Plan, error) {
 		if !s.State.Is(types.SpecStatePassed) {
 			continue
 		}
-		// Reports of older ginkgos lack IsSerial; Kubernetes has a label besides.
+		// Older Ginkgo versions do not report IsSerial, but Kubernetes also sets a label.
 		serial := s.IsSerial || slices.Contains(s.Labels(), "Serial")
 		spec := Spec{Name: s.FullText(), Labels: s.Labels(), Serial: serial}
 		if s.IsInOrderedContainer {
-			// Which of its containers is the ordered one is not told.
+			// Ginkgo does not report which container is ordered, so use the outermost one.
 			spec.Group = s.ContainerHierarchyLocations[0].String()
 		}
 		at := s.LeafNodeLocation.String()
 		if other, ok := seen[spec.Name]; ok {
-			return Plan{}, failure.New(fmt.Sprintf("two specs have the name %q: %s and %s", spec.Name, other, at),
-				failure.Hint("their results could not be told apart: rename one"))
+			return Plan{}, failure.New(fmt.Sprintf("duplicate spec name %q at %s and %s", spec.Name, other, at),
+				failure.Hint("rename one of the specs so that their results can be distinguished"))
 		}
 		seen[spec.Name] = at
 		plan.Specs = append(plan.Specs, spec)
@@ -130,10 +130,10 @@ func planOf(r types.Report) (Plan, error) {
 	return plan, nil
 }
 
-// errNoReport is the lack of a report by ginkgo: its program died.
-var errNoReport = errors.New("ginkgo wrote no report")
+// errNoReport means that Ginkgo wrote no usable report, typically because the test binary died.
+var errNoReport = errors.New("no valid Ginkgo report")
 
-// readGinkgo reads ginkgo's JSON report of one suite.
+// readGinkgo reads a Ginkgo JSON report that contains exactly one suite.
 func readGinkgo(file string) (types.Report, error) {
 	data, err := os.ReadFile(file)
 	if err != nil {
@@ -141,10 +141,10 @@ func readGinkgo(file string) (types.Report, error) {
 	}
 	var reports []types.Report
 	if err := json.Unmarshal(data, &reports); err != nil {
-		return types.Report{}, fmt.Errorf("%w that can be read: %w", errNoReport, err)
+		return types.Report{}, fmt.Errorf("%w: %w", errNoReport, err)
 	}
 	if len(reports) != 1 {
-		return types.Report{}, fmt.Errorf("%w of one suite, but of %d", errNoReport, len(reports))
+		return types.Report{}, fmt.Errorf("%w: expected 1 suite, found %d", errNoReport, len(reports))
 	}
 	return reports[0], nil
 }

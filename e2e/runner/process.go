@@ -10,15 +10,14 @@ import (
 )
 
 var (
-	// errKilled is why a run ended that was told to end at once.
+	// errKilled means that the run was stopped through Options.Kill.
 	errKilled = errors.New("killed")
-	// errOutOfTime is why a run ended at its deadline.
-	errOutOfTime = errors.New("the time for the run is over")
+	// errOutOfTime means that the run reached its deadline.
+	errOutOfTime = errors.New("the run timed out")
 )
 
-// wait waits for the program, and ends it when it is told to: exit is how the
-// program ended, ended why it was made to. Whatever is left of its process group
-// is killed.
+// wait waits for the suite to exit, and stops it on cancellation, Options.Kill or timeout. exit is
+// the result of cmd.Wait. ended is the reason why wait stopped the suite, or nil.
 func (r *run) wait(ctx context.Context, cmd *exec.Cmd) (exit, ended error) {
 	done := make(chan error, 1)
 	go func() { done <- cmd.Wait() }()
@@ -27,7 +26,7 @@ func (r *run) wait(ctx context.Context, cmd *exec.Cmd) (exit, ended error) {
 		r.guard.signal(syscall.SIGKILL)
 		return <-done, cause
 	}
-	// Ginkgo ends a suite at its deadline by itself, as a rule.
+	// Ginkgo normally enforces the deadline itself.
 	overdue := time.NewTimer(time.Until(r.Deadline) + r.Grace)
 	defer overdue.Stop()
 	select {
@@ -36,7 +35,7 @@ func (r *run) wait(ctx context.Context, cmd *exec.Cmd) (exit, ended error) {
 	case <-r.Kill:
 		return kill(errKilled)
 	case <-overdue.C:
-		return kill(fmt.Errorf("%w, then killed: it had not ended after %s", errOutOfTime, r.Grace))
+		return kill(fmt.Errorf("%w; killed the suite because it did not exit within %s", errOutOfTime, r.Grace))
 	case <-ctx.Done():
 	}
 	cause := context.Cause(ctx)
@@ -47,8 +46,8 @@ func (r *run) wait(ctx context.Context, cmd *exec.Cmd) (exit, ended error) {
 	case exit := <-done:
 		return exit, cause
 	case <-r.Kill:
-		return kill(fmt.Errorf("%w, then killed", cause))
+		return kill(fmt.Errorf("%w; killed the suite", cause))
 	case <-grace.C:
-		return kill(fmt.Errorf("%w, then killed: it had not ended after %s", cause, r.Grace))
+		return kill(fmt.Errorf("%w; killed the suite because it did not exit within %s", cause, r.Grace))
 	}
 }

@@ -13,18 +13,18 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/e2e/event"
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// round is one start of the suite's program.
+// round is one invocation of the test binary.
 type round struct {
 	Plan
-	exact  bool // pick the plan's specs by name
+	exact  bool // select the plan's specs by name
 	procs  int
 	number int
 }
 
-// round runs the program once. An error is why it ended before its time.
+// round runs the test binary once. It returns an error if the round ended abnormally.
 func (r *run) round(ctx context.Context, what round) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -62,7 +62,7 @@ func (r *run) round(ctx context.Context, what round) error {
 	return errors.Join(err, r.write(over))
 }
 
-// begin tells what is about to run.
+// begin announces the round to the Watch and records it in the journal.
 func (r *run) begin(what round) error {
 	b := &begin{
 		Suite: r.Suite, Round: what.number, Procs: what.procs, Seed: r.Seed, Filter: r.Filter,
@@ -79,8 +79,7 @@ func (r *run) begin(what round) error {
 	return nil
 }
 
-// execute runs the program and listens to it. unfollow ends the following of its
-// log.
+// execute runs the test binary and records its events. unfollow stops tailing the log.
 func (r *run) execute(ctx context.Context, cmd *exec.Cmd, dir string, what round, unfollow func()) error {
 	defer unfollow()
 	var err error
@@ -105,13 +104,12 @@ func (r *run) execute(ctx context.Context, cmd *exec.Cmd, dir string, what round
 	case ended == nil:
 		ended = r.explain(exit, reportErr, from)
 	case r.allEnded(what.Plan, from):
-		ended = nil // it was told to end when it was about to
+		ended = nil // all specs finished before the interrupt took effect
 	}
 	return errors.Join(ended, streamErr)
 }
 
-// allEnded reports whether all specs of the plan have ended since a place in the
-// journal.
+// allEnded reports whether every spec in p has finished since journal index from.
 func (r *run) allEnded(p Plan, from int) bool {
 	ended := map[string]bool{}
 	for _, e := range r.journal.history()[from:] {
@@ -127,8 +125,8 @@ func (r *run) allEnded(p Plan, from int) bool {
 	return true
 }
 
-// explain gives the reason of a program's end, nil if nothing was wrong but
-// specs that failed. from is where the program's part of the journal begins.
+// explain returns the reason why the test binary exited abnormally, or nil if the only problems
+// were failed specs. from is the journal index at which the round started.
 func (r *run) explain(exit, reportErr error, from int) error {
 	deaths, failed := 0, false
 	for _, e := range r.journal.history()[from:] {
@@ -141,12 +139,12 @@ func (r *run) explain(exit, reportErr error, from int) error {
 	case deaths > 0:
 		return fmt.Errorf("%d of the suite's processes died; see %s", deaths, LogFile)
 	case errors.Is(reportErr, errNoReport):
-		return failure.With(fmt.Errorf("the suite's program ended without a report (%s); see %s", exitText(exit), LogFile),
+		return failure.With(fmt.Errorf("the test binary exited without writing a report (%s); see %s", exitText(exit), LogFile),
 			failure.Output(r.lastOutput()))
 	case reportErr != nil:
 		return reportErr
 	case exit != nil && !failed:
-		return fmt.Errorf("the suite's program ended with %s though no spec failed; see %s", exitText(exit), LogFile)
+		return fmt.Errorf("the test binary failed (%s) although no spec failed; see %s", exitText(exit), LogFile)
 	default:
 		return nil
 	}
@@ -159,7 +157,7 @@ func exitText(exit error) string {
 	return exit.Error()
 }
 
-// lastOutput is the end of the suite's log.
+// lastOutput returns the last 2 KiB of the suite's log.
 func (r *run) lastOutput() string {
 	const most = 2 << 10
 	file, err := os.Open(filepath.Join(r.Dir, LogFile))

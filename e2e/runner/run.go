@@ -11,25 +11,25 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 )
 
-// IncompleteError is a run in which not every planned spec ended, or that failed
-// beside its specs.
+// IncompleteError means that some planned specs did not finish, or that the run failed outside its
+// specs.
 type IncompleteError struct {
 	Ran, Planned int
-	Cause        error // what ended it
+	Cause        error // the reason why the run ended
 }
 
-// Error says how many specs ran.
+// Error reports how many specs ran and why the run ended.
 func (e *IncompleteError) Error() string {
 	return fmt.Sprintf("%d of %d specs ran: %v", e.Ran, e.Planned, e.Cause)
 }
 
-// Unwrap gives what ended the run.
+// Unwrap returns the cause.
 func (e *IncompleteError) Unwrap() error { return e.Cause }
 
-// Run runs a suite. The end of ctx interrupts it, so that its specs clean up.
+// Run runs a suite. Canceling ctx interrupts the suite and lets its specs clean up.
 //
-// There is a report whenever the suite was started, also beside an error. Specs
-// that failed are no error: the report tells of them.
+// If the suite was started, Run returns a report even when it also returns an error. Failed specs
+// are recorded in the report and do not cause an error.
 func Run(ctx context.Context, o Options) (*report.Report, error) {
 	j, err := openJournal(o.Dir, o.Resume)
 	if err != nil {
@@ -49,12 +49,12 @@ func Run(ctx context.Context, o Options) (*report.Report, error) {
 	return rep, incomplete(rep, err)
 }
 
-// incomplete is nil for a run that was brought to its end.
+// incomplete returns an *IncompleteError, or nil if the run completed and cause is nil.
 func incomplete(r *report.Report, cause error) error {
 	planned := len(r.Specs)
 	e := &IncompleteError{Ran: planned - len(r.InState(report.Missing)), Planned: planned, Cause: cause}
 	if e.Ran < e.Planned && cause == nil {
-		e.Cause = fmt.Errorf("the suite ended before they had all run; see %s", LogFile)
+		e.Cause = fmt.Errorf("the suite exited early; see %s", LogFile)
 	}
 	if e.Cause == nil {
 		return nil
@@ -62,23 +62,23 @@ func incomplete(r *report.Report, cause error) error {
 	return e
 }
 
-// run is a run under way.
+// run holds the state of a run in progress.
 type run struct {
 	Options
 	journal *journal
 	beside  *beside
-	guard   *guard      // of the round
-	killed  atomic.Bool // the suite's processes are made to end
-	heard   atomic.Bool // the suite tells what happens
-	// followed are specs whose end the Watch heard of from the suite's log.
+	guard   *guard      // guard of the current round
+	killed  atomic.Bool // the runner has killed the suite's processes
+	heard   atomic.Bool // the suite streams events
+	// followed holds the specs whose End event the follower already sent to the Watch.
 	followed map[string]bool
 }
 
-// all runs what is to run, then what failed of it.
+// all runs the pending specs, then reruns the failed ones.
 func (r *run) all(ctx context.Context) error {
 	todo, exact := r.Plan, r.Exact
 	if len(r.journal.history()) > 0 {
-		todo, exact = r.inState(report.Missing), true // what is left of its plan
+		todo, exact = r.inState(report.Missing), true // resume with the unfinished specs
 	}
 	if len(todo.Specs) > 0 {
 		if err := r.round(ctx, round{Plan: todo, exact: exact, procs: todo.useful(r.Procs)}); err != nil {
@@ -91,13 +91,13 @@ func (r *run) all(ctx context.Context) error {
 			break
 		}
 		if err := r.round(ctx, round{Plan: failed, exact: true, procs: 1, number: n}); err != nil {
-			return fmt.Errorf("running failed specs again: %w", err)
+			return fmt.Errorf("rerunning failed specs: %w", err)
 		}
 	}
 	return nil
 }
 
-// inState is the part of the plan with specs in this state, so far.
+// inState returns the part of the plan whose specs are currently in the given state.
 func (r *run) inState(state report.State) Plan {
 	h := r.journal.history()
 	names := map[string]bool{}
@@ -107,13 +107,13 @@ func (r *run) inState(state report.State) Plan {
 	return h.plan().only(names)
 }
 
-// write adds to the journal.
+// write appends e to the journal, tagged with the cluster name.
 func (r *run) write(e entry) error {
 	e.Cluster = r.Cluster
 	return r.journal.add(e)
 }
 
-// tempDir makes a folder for a socket, whose path may have 107 bytes.
+// tempDir creates a temporary directory whose socket path fits the 107-byte limit for Unix sockets.
 func tempDir() (string, error) {
 	const most = 107 - len("/socket")
 	dir, err := os.MkdirTemp("", "kluster-e2e-")
@@ -122,7 +122,7 @@ func tempDir() (string, error) {
 		dir, err = os.MkdirTemp("/tmp", "kluster-e2e-")
 	}
 	if err != nil {
-		return "", fmt.Errorf("making a temporary folder: %w", err)
+		return "", fmt.Errorf("creating temporary directory: %w", err)
 	}
 	return filepath.Clean(dir), nil
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/event"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
 // options of a run of specs with these labels.
@@ -285,7 +285,7 @@ func TestKill(t *testing.T) {
 		"a second signal": {time.Minute, func(cancel func(), kill chan struct{}) { cancel(); close(kill) }, ""},
 		"out of patience": {
 			50 * time.Millisecond, func(cancel func(), _ chan struct{}) { cancel() },
-			"context canceled, then killed: it had not ended after 50ms",
+			"context canceled; killed the suite because it did not exit within 50ms",
 		},
 	} {
 		for _, procs := range []int{1, 2} {
@@ -330,7 +330,7 @@ func TestDeadProcess(t *testing.T) {
 			if got := outcome(r)["is killed at first"]; got != "missing: none" {
 				t.Errorf("the spec that was killed: %s", got)
 			}
-			if len(r.Incidents) != 1 || !strings.Contains(r.Incidents[0].Text, `died while it ran "tiny is killed at first"`) {
+			if len(r.Incidents) != 1 || !strings.Contains(r.Incidents[0].Text, `died while running "tiny is killed at first"`) {
 				t.Errorf("incidents: %+v", r.Incidents)
 			}
 			o.Resume = true
@@ -469,7 +469,7 @@ func TestDeadlineIsThatOfTheWholeRun(t *testing.T) {
 	}
 	rec := &recorder{}
 	o.Resume, o.Watch = true, rec
-	if _, err := runner.Run(t.Context(), o); err == nil || !strings.Contains(err.Error(), "the time for the run is over") {
+	if _, err := runner.Run(t.Context(), o); err == nil || !strings.Contains(err.Error(), "the run timed out") {
 		t.Errorf("error: %v", err)
 	}
 	if told := rec.all(); len(told) > 0 {
@@ -482,7 +482,7 @@ func TestDeafAtTheDeadline(t *testing.T) {
 	o := options(t, program(t, stock), "deaf")
 	o.Deadline, o.Grace, o.Procs = time.Now().Add(time.Second), time.Second, 1
 	_, err := runner.Run(t.Context(), o)
-	if err == nil || !strings.Contains(err.Error(), "the time for the run is over, then killed: it had not ended after 1s") {
+	if err == nil || !strings.Contains(err.Error(), "the run timed out; killed the suite because it did not exit within 1s") {
 		t.Errorf("error: %v", err)
 	}
 }
@@ -550,11 +550,11 @@ func TestBadInput(t *testing.T) {
 	if _, err := runner.Run(t.Context(), o); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := runner.Run(t.Context(), o); err == nil || !strings.Contains(err.Error(), "already holds a run") {
+	if _, err := runner.Run(t.Context(), o); err == nil || !strings.Contains(err.Error(), "already contains a run") {
 		t.Errorf("a second time: %v", err)
 	}
 	o.Dir = "/proc/report"
-	if _, err := runner.Run(t.Context(), o); err == nil || !strings.Contains(err.Error(), "making the report's folder: ") {
+	if _, err := runner.Run(t.Context(), o); err == nil || !strings.Contains(err.Error(), "creating report directory: ") {
 		t.Errorf("no folder: %v", err)
 	}
 }

@@ -7,17 +7,16 @@ import (
 	"github.com/kluster-project/kluster/e2e/timings"
 )
 
-// unit is a spec, or several that must run together.
+// unit is a single spec or a group of specs that must run together.
 type unit struct {
 	specs   []Spec
 	serial  bool
 	seconds float64
 }
 
-// Shards spreads a plan over clusters, each of which runs so many specs at once
-// (procs has one number for each cluster). The last gets all Serial specs, which
-// mostly wait; the others go where they end first, the longest ones before
-// shorter ones. A part without specs is possible: there are fewer than clusters.
+// Shards splits a plan across clusters. procs holds the number of parallel processes for each
+// cluster. The last cluster gets all Serial specs, which mostly wait. The other specs are assigned
+// longest first to the least loaded cluster. A shard may be empty.
 func (p Plan) Shards(procs []int, seconds map[string]float64) []Plan {
 	shards := make([]Plan, len(procs))
 	load := make([]float64, len(procs))
@@ -47,7 +46,7 @@ func (p Plan) Shards(procs []int, seconds map[string]float64) []Plan {
 	return shards
 }
 
-// units are the plan's specs, the longest first.
+// units groups the plan's specs into units, longest first.
 func (p Plan) units(seconds map[string]float64) []unit {
 	var units []unit
 	groups := map[string]int{}
@@ -66,7 +65,7 @@ func (p Plan) units(seconds map[string]float64) []unit {
 	return units
 }
 
-// seconds is how long each of the plan's specs takes, also where that is not known.
+// seconds returns the expected duration of each planned spec, defaulting to timings.Unknown.
 func (p Plan) seconds(known map[string]float64) map[string]float64 {
 	all := make(map[string]float64, len(p.Specs))
 	for _, s := range p.Specs {

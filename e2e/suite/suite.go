@@ -1,10 +1,9 @@
-// Package suite holds the source of kluster's own main for Kubernetes' e2e test
-// packages. It runs the same specs as upstream's e2e.test, unchanged, and
-// besides tells the runner about each spec as it begins, fails and ends
-// (package event), and starts the longest specs first.
+// Package suite embeds the source of kluster's TestMain for the Kubernetes e2e test packages. The
+// resulting binary runs the same unmodified specs as upstream's e2e.test. It also notifies the
+// runner when each spec starts, fails and ends (package event), and starts the longest specs first.
 //
-// It is compiled with "go test -c" in a module graph that holds k8s.io/kubernetes.
-// kluster's own does not, so the go tool is kept from the folder by its name.
+// The source is compiled with "go test -c" in a module that requires k8s.io/kubernetes. kluster's
+// module does not, so the directory name starts with an underscore to hide it from the go tool.
 package suite
 
 import (
@@ -14,30 +13,31 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// TimingsEnv is the environment variable by which a suite learns the path of a
-// JSON object, spec -> seconds, with all specs that are to run. The longest start
-// first; most of the others are not even made.
+// TimingsEnv is the environment variable that holds the path of a JSON file mapping each selected
+// spec to its expected seconds. The suite starts the longest specs first and skips constructing
+// most unselected specs.
 const TimingsEnv = "KLUSTER_E2E_TIMINGS"
 
-// folder is where the source lies.
+// folder is the embedded source directory.
 const folder = "_kubernetes"
 
 //go:embed _kubernetes/*.go
 var files embed.FS
 
-// Files that only some versions can have: from one on, and before one.
+// Version-specific files. since gives the first Kubernetes version that includes a file, and before
+// gives the first version that omits it.
 var (
 	since = map[string]string{
 		"invariants_test.go": "v1.35.0",
-		"order_test.go":      "v1.35.0", // its ginkgo knows of priorities
+		"order_test.go":      "v1.35.0", // needs Ginkgo spec priorities
 		"logcheck_test.go":   "v1.36.0",
 		"specs137_test.go":   "v1.37.0",
 	}
 	before = map[string]string{"specs136_test.go": "v1.37.0"}
 )
 
-// SourceFor is the source of the main for a version of Kubernetes ("v1.36.3"), by
-// file name: one package of test files.
+// SourceFor returns the TestMain package for a Kubernetes version such as "v1.36.3", as test files
+// keyed by name.
 func SourceFor(kubernetes string) map[string][]byte {
 	source := map[string][]byte{}
 	entries, err := files.ReadDir(folder)
@@ -53,7 +53,7 @@ func SourceFor(kubernetes string) map[string][]byte {
 		}
 	}
 	if err != nil {
-		panic(err) // the files are part of the program
+		panic(err) // the files are embedded
 	}
 	return source
 }

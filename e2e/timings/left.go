@@ -5,21 +5,21 @@ import (
 	"time"
 )
 
-// Unknown is what is taken for a spec without a time, in seconds.
+// Unknown is the duration in seconds assumed for a spec without timings.
 const Unknown = 30
 
-// Work is what is left of a run. All times are in seconds.
+// Work describes the remaining specs of a run. All durations are in seconds.
 type Work struct {
-	Running  []float64 // what specs that run still take
-	Parallel []float64 // specs that wait for a process
-	Serial   []float64 // specs that run alone when all others have ended
+	Running  []float64 // remaining time of the running specs
+	Parallel []float64 // specs waiting for a process
+	Serial   []float64 // specs that run one at a time after all others
 	Procs    int
 }
 
-// Left is how long the work takes: each process that is free takes the longest
-// spec that waits.
+// Left estimates the remaining time, assuming that each free process takes the longest waiting
+// spec.
 func (w Work) Left() time.Duration {
-	free := make([]float64, max(1, w.Procs, len(w.Running))) // when each process is
+	free := make([]float64, max(1, w.Procs, len(w.Running))) // when each process becomes free
 	copy(free, w.Running)
 	for _, seconds := range slices.Backward(slices.Sorted(slices.Values(w.Parallel))) {
 		free[slices.Index(free, slices.Min(free))] += seconds

@@ -1,5 +1,5 @@
-// Package timings knows how long specs take: it orders them, longest first,
-// spreads them over clusters, and says when a run will end.
+// Package timings records spec durations. They are used to start the longest specs first, shard
+// specs across clusters and estimate when a run will finish.
 package timings
 
 import (
@@ -20,19 +20,17 @@ import (
 	"github.com/kluster-project/kluster/configs"
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// Table is how many seconds specs took in the latest runs, by name.
+// Table maps spec names to their durations in seconds in recent runs.
 type Table map[string][]float64
 
-// keep is the number of runs that a table remembers of each spec: enough for a
-// median that one bad day does not move.
+// keep is the number of durations stored per spec, enough for a median that resists outliers.
 const keep = 9
 
-// For is what is known for a version of Kubernetes ("v1.36.3"): what was measured
-// here, kept below the folder, and for specs that never ran here what kluster
-// was built with.
+// For returns the timings for a Kubernetes version such as "v1.36.3". Local measurements stored in
+// dir override the built-in timings.
 func For(dir, kubernetes string) (Table, error) {
 	base, err := builtin(configs.Timings(), kubernetes)
 	if err != nil {
@@ -40,22 +38,22 @@ func For(dir, kubernetes string) (Table, error) {
 	}
 	own, err := load(os.DirFS(dir), kubernetes+".json")
 	if err != nil {
-		return base, failure.With(fmt.Errorf("reading timings below %s: %w", dir, err),
-			failure.Hint("remove the file: it is made anew by the next run"))
+		return base, failure.With(fmt.Errorf("reading timings from %s: %w", dir, err),
+			failure.Hint("delete the file; the next run recreates it"))
 	}
 	for name, times := range maps.Clone(base) {
-		base[plan.Renamed(name)] = times // Kubernetes may be newer than the table
+		base[plan.Renamed(name)] = times // the cluster may be newer than the built-in table
 	}
 	maps.Copy(base, own)
 	return base, nil
 }
 
-// Update adds a run to what is kept below the folder.
+// Update adds a run's durations to the timings stored in dir.
 func Update(dir, kubernetes string, r *report.Report) error {
 	name := kubernetes + ".json"
 	own, err := load(os.DirFS(dir), name)
 	if err != nil {
-		own = Table{} // it cannot be read; it is made anew
+		own = Table{} // replace an unreadable file
 	}
 	own.Add(r)
 	if len(own) == 0 {
@@ -67,8 +65,8 @@ func Update(dir, kubernetes string, r *report.Report) error {
 	return nil
 }
 
-// Add takes in the specs of a run that passed. How long a failure took says
-// nothing about the next time.
+// Add records the durations of the passed attempts in r. Failed attempts do not predict future
+// durations.
 func (t Table) Add(r *report.Report) {
 	for _, s := range r.Specs {
 		for _, a := range s.Attempts {
@@ -81,7 +79,7 @@ func (t Table) Add(r *report.Report) {
 	}
 }
 
-// Seconds is the median of each spec.
+// Seconds returns the median duration of each spec.
 func (t Table) Seconds() map[string]float64 {
 	out := make(map[string]float64, len(t))
 	for name, times := range t {
@@ -101,7 +99,7 @@ func median(times []float64) float64 {
 	return (sorted[half-1] + sorted[half]) / 2
 }
 
-// write replaces the file at once.
+// write replaces the file atomically.
 func (t Table) write(file string) error {
 	data, err := json.MarshalIndent(t, "", " ")
 	if err != nil {
@@ -113,7 +111,7 @@ func (t Table) write(file string) error {
 	return atomicwriter.WriteFile(file, append(data, '\n'), 0o600)
 }
 
-// load reads a table; one that does not exist is empty.
+// load reads a table. A missing file yields an empty table.
 func load(files fs.FS, name string) (Table, error) {
 	data, err := fs.ReadFile(files, name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -130,23 +128,23 @@ func parse(name string, data []byte) (Table, error) {
 	if err := json.Unmarshal(data, &t); err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	if t == nil { // "null"
+	if t == nil { // the file contained "null"
 		t = Table{}
 	}
 	for spec, times := range t {
 		for _, s := range times {
 			if s < 0 {
-				return nil, fmt.Errorf("%s: %q took %g seconds", name, spec, s)
+				return nil, fmt.Errorf("%s: %q has a negative duration (%g seconds)", name, spec, s)
 			}
 		}
 	}
 	return t, nil
 }
 
-// builtin is the table of the version, or else of the nearest one before it, or
-// else of the first after it: most specs are the same.
+// builtin returns the built-in table for a version, falling back to the nearest older version and
+// then to the oldest one. Most specs are the same across versions.
 func builtin(files fs.FS, kubernetes string) (Table, error) {
-	names, _ := fs.Glob(files, "v*.json") // the pattern is good
+	names, _ := fs.Glob(files, "v*.json") // the pattern is valid
 	versions := make([]string, len(names))
 	for i, name := range names {
 		versions[i] = strings.TrimSuffix(name, ".json")

@@ -11,26 +11,24 @@ import (
 
 	"k8s.io/client-go/kubernetes"
 
-	"github.com/kluster-project/kluster/internal/status"
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-// api follows whether the API is ready: it tells of the times it was not, and of
-// one that does not end.
+// api polls the API server's readiness. It reports outages and calls Lost if one lasts too long.
 type api struct {
 	Options
 	*teller
 
-	since time.Time // zero while it is ready
+	since time.Time // start of the current outage; zero while ready
 	why   error
 
 	mu    sync.Mutex
-	broke time.Time // when a connection broke off, zero if none did
+	broke time.Time // when a connection dropped; zero if none did
 }
 
-// brokeOff says that a connection to the API broke off. One that is made while it
-// restarts may have to wait, but is then answered: behind a load balancer a question
-// alone does not show that it was away.
+// brokeOff records that a connection to the API server dropped. A load balancer can hold a request
+// until the server has restarted, so polling alone may miss the outage.
 func (a *api) brokeOff(at time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -39,12 +37,12 @@ func (a *api) brokeOff(at time.Time) {
 	}
 }
 
-// suspect has what broke off be the beginning of a time that it was not ready.
+// suspect treats a dropped connection as the start of an outage.
 func (a *api) suspect() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if !a.broke.IsZero() && a.since.IsZero() {
-		a.since, a.why = a.broke, errors.New("its connections broke off")
+		a.since, a.why = a.broke, errors.New("connections were dropped")
 	}
 	a.broke = time.Time{}
 }
@@ -64,45 +62,45 @@ func (a *api) follow(ctx context.Context, client kubernetes.Interface) {
 		default:
 			a.away(asked, err)
 		}
-		// An end of ctx is seen above, with what is still to be told.
+		// The next iteration handles cancellation and reports any ongoing outage.
 		wait.For(ctx, every)
 	}
 }
 
-// away takes in that it was not ready when it was asked.
+// away records a failed readiness check.
 func (a *api) away(asked time.Time, err error) {
 	if a.suspect(); a.since.IsZero() {
 		a.since = asked
 	}
-	a.why = err // the last says most: the first may be a connection that broke
+	a.why = err // keep the latest error; the first may be only a dropped connection
 	if gone := time.Since(a.since); gone >= a.LostAfter {
 		a.Lost(a.loss(gone))
 	}
 }
 
-// loss is why a run on the cluster is of no use any more.
+// loss returns the error that aborts the run after a long outage.
 func (a *api) loss(gone time.Duration) error {
-	how := "has not answered"
+	how := "has not responded"
 	if _, ok := errors.AsType[notReadyError](a.why); ok {
 		how = "has not been ready"
 	}
-	return fmt.Errorf("the API of cluster %s %s since %s (%s): %w", a.Cluster, how, clock(a.since), status.Short(gone), a.why)
+	return fmt.Errorf("the API server of cluster %s %s since %s (%s): %w", a.Cluster, how, clock(a.since), status.Short(gone), a.why)
 }
 
-// told tells of the time that it was not ready, if there was one.
+// told reports the current outage, if there is one and it lasted long enough.
 func (a *api) told(until time.Time, over bool) {
 	if !a.since.IsZero() && until.Sub(a.since) >= shortest {
 		a.lasted("the API server was not ready", a.why.Error(), a.since, until, over)
 	}
 }
 
-// notReadyError is what an API server says that answers and is not ready.
+// notReadyError means that the API server responded but is not ready.
 type notReadyError string
 
 func (e notReadyError) Error() string { return string(e) }
 
-// readyz is nil when the API server says that it is ready, or refuses to say. What
-// it says of the checks that failed is the error.
+// readyz returns nil if the API server is ready or rejects the request with a 4xx status. Otherwise
+// the error lists the failed checks, if the server named any.
 func readyz(ctx context.Context, client kubernetes.Interface) error {
 	code := 0
 	answer := client.Discovery().RESTClient().Get().AbsPath("/readyz").Do(ctx).StatusCode(&code)

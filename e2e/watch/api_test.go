@@ -78,18 +78,18 @@ func TestLost(t *testing.T) {
 		"it comes back": {down: func(s int) bool { return s >= 10 && s < 309 }, how: refused},
 		"it stays away": {
 			down: func(s int) bool { return s >= 10 }, how: refused,
-			want: []string{`310s the API of cluster c has not answered since 00:00:10 (5m00s): Get "http://api/readyz": connection refused`},
+			want: []string{`310s the API server of cluster c has not responded since 00:00:10 (5m00s): Get "http://api/readyz": connection refused`},
 		},
 		"away, back, away": {down: func(s int) bool { return s >= 10 && s != 200 }, how: refused, want: []string{
-			`501s the API of cluster c has not answered since 00:03:21 (5m00s): Get "http://api/readyz": connection refused`,
+			`501s the API server of cluster c has not responded since 00:03:21 (5m00s): Get "http://api/readyz": connection refused`,
 		}},
 		"it answers, and is not ready": {
 			down: func(s int) bool { return s >= 10 }, how: notReady,
-			want: []string{"310s the API of cluster c has not been ready since 00:00:10 (5m00s): etcd failed: reason withheld"},
+			want: []string{"310s the API server of cluster c has not been ready since 00:00:10 (5m00s): etcd failed: reason withheld"},
 		},
 		"another bound": {
 			after: 20 * time.Second, down: func(s int) bool { return s >= 10 }, how: refused,
-			want: []string{`30s the API of cluster c has not answered since 00:00:10 (20s): Get "http://api/readyz": connection refused`},
+			want: []string{`30s the API server of cluster c has not responded since 00:00:10 (20s): Get "http://api/readyz": connection refused`},
 		},
 		"refused all the time": {down: func(int) bool { return true }, how: func() (int, string, error) { return 403, "no", nil }},
 	} {
@@ -121,7 +121,7 @@ func TestLost(t *testing.T) {
 // TestAnswersThatWait: where a load balancer holds a question until the API server is
 // back, broken connections tell that it was away.
 func TestAnswersThatWait(t *testing.T) {
-	const away = "10s the API server was not ready for 4s, from 00:00:10 to 00:00:14: its connections broke off"
+	const away = "10s the API server was not ready for 4s, from 00:00:10 to 00:00:14: connections were dropped"
 	for name, test := range map[string]struct {
 		broken int // the second in which a connection breaks off
 		back   int // when questions are answered

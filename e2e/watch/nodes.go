@@ -12,30 +12,31 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/kubernetes"
 
-	"github.com/kluster-project/kluster/internal/inventory"
-	"github.com/kluster-project/kluster/internal/status"
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/logs/inventory"
 )
 
-// watched are the nodes that were Ready once and have a kubelet: specs make nodes of
-// their own, say that they are Ready, and delete them.
+// watched tracks the nodes that have been Ready and have a kubelet. The kubelet condition excludes
+// fake nodes that specs create, mark Ready and delete.
 type watched struct {
 	Options
 	*teller
 	nodes map[string]*nodeState
-	// heard says when a node's kubelet last said that it lives, "" if nobody knows.
+	// heard returns a message suffix with the time of the node's last heartbeat, or "" if it is
+	// unknown.
 	heard func(node string) string
-	// brokeOff hears when a watch broke off.
+	// brokeOff is called when a watch is closed.
 	brokeOff func(at time.Time)
 }
 
 type nodeState struct {
-	since time.Time // when it stopped being Ready; zero while it is
+	since time.Time // when the node stopped being Ready; zero while Ready
 	why   string
 	gone  bool
 }
 
-// followNodes tells of the times that nodes were not Ready.
+// followNodes reports the periods in which nodes were not Ready.
 func followNodes(ctx context.Context, client kubernetes.Interface, a *api) {
 	w := &watched{
 		Options: a.Options, teller: a.teller, nodes: map[string]*nodeState{}, brokeOff: a.brokeOff,
@@ -48,13 +49,13 @@ func followNodes(ctx context.Context, client kubernetes.Interface, a *api) {
 	w.end(time.Now())
 }
 
-// follow lists the nodes and watches them until the watch breaks off.
+// follow lists the nodes and then watches them until the watch ends.
 func (w *watched) follow(ctx context.Context, client kubernetes.Interface) {
 	listing, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	list, err := client.CoreV1().Nodes().List(listing, metav1.ListOptions{})
 	if err != nil {
-		return // the API's gap is told by another
+		return // api.follow reports API server outages
 	}
 	w.see(list.Items, time.Now())
 	changes, err := client.CoreV1().Nodes().Watch(ctx, metav1.ListOptions{ResourceVersion: list.ResourceVersion})
@@ -81,7 +82,7 @@ func (w *watched) follow(ctx context.Context, client kubernetes.Interface) {
 	}
 }
 
-// see takes in a list of all nodes.
+// see syncs the tracked state with a full node list.
 func (w *watched) see(nodes []corev1.Node, now time.Time) {
 	for i := range nodes {
 		w.update(&nodes[i], now)
@@ -93,7 +94,7 @@ func (w *watched) see(nodes []corev1.Node, now time.Time) {
 	}
 }
 
-// change is false where the watch cannot go on.
+// change applies a watch event and reports whether the watch can continue.
 func (w *watched) change(e watch.Event, now time.Time) bool {
 	n, ok := e.Object.(*corev1.Node)
 	if !ok {
@@ -120,7 +121,7 @@ func (w *watched) update(n *corev1.Node, now time.Time) {
 		*s = nodeState{}
 	case !ready && s.since.IsZero():
 		*s = nodeState{since: now, why: why}
-		if status == corev1.ConditionUnknown { // found out most of a minute after it died
+		if status == corev1.ConditionUnknown { // detected up to a minute after the node died
 			s.why += w.heard(n.Name)
 		}
 	}
@@ -132,7 +133,7 @@ func (w *watched) remove(name string, now time.Time) {
 	}
 }
 
-// overdue gives the cluster up for a node that stays away.
+// overdue calls Lost if AllNodes is set and a node has not been Ready for LostAfter.
 func (w *watched) overdue(now time.Time) {
 	for _, name := range slices.Sorted(maps.Keys(w.nodes)) {
 		s := w.nodes[name]
@@ -142,7 +143,7 @@ func (w *watched) overdue(now time.Time) {
 	}
 }
 
-// end tells of what is not over.
+// end reports the outages that are still ongoing.
 func (w *watched) end(now time.Time) {
 	for _, name := range slices.Sorted(maps.Keys(w.nodes)) {
 		if s := w.nodes[name]; !s.since.IsZero() {
@@ -154,12 +155,12 @@ func (w *watched) end(now time.Time) {
 func (w *watched) over(name string, s *nodeState, now time.Time, over bool) {
 	what := "node " + name + " was not Ready"
 	if s.gone {
-		what = "node " + name + " was not in the API"
+		what = "node " + name + " was missing from the API"
 	}
 	w.lasted(what, s.why, s.since, now, over)
 }
 
-// lastHeard reads a node's lease, which its kubelet renews every ten seconds.
+// lastHeard formats the renewal time of a node's lease, which the kubelet renews every ten seconds.
 func lastHeard(ctx context.Context, client kubernetes.Interface, node string) string {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -167,5 +168,5 @@ func lastHeard(ctx context.Context, client kubernetes.Interface, node string) st
 	if err != nil || lease.Spec.RenewTime == nil {
 		return ""
 	}
-	return " It was last heard of at " + clock(lease.Spec.RenewTime.Time) + "."
+	return " Last heartbeat at " + clock(lease.Spec.RenewTime.Time) + "."
 }

@@ -1,7 +1,5 @@
-// Package watch follows a cluster during a run, beside the specs: when a node was
-// not Ready, and when the API did not answer. A spec that fails in such a time has
-// failed for another reason than its own, and a cluster whose API stays away is
-// lost to the run.
+// Package watch monitors a cluster during a run and reports node and API server outages, which can
+// explain spec failures. If an outage lasts too long, it declares the cluster lost.
 package watch
 
 import (
@@ -19,36 +17,34 @@ import (
 )
 
 const (
-	// every is how often the API is asked whether it is ready, and how long after a
-	// watch has broken off another is begun.
+	// every is the readiness polling interval and the delay before a closed watch is restarted.
 	every = time.Second
-	// patience is how long it may take to answer: a machine full of specs is slow.
+	// patience is the request timeout. It allows for a host that is busy running specs.
 	patience = 5 * time.Second
-	// shortest is the shortest gap that is told.
+	// shortest is the minimum duration of a reported API server outage.
 	shortest = 2 * time.Second
-	// lostAfter is how long the API, or a node, may stay away. What was killed and comes
-	// back by itself is back within a minute or two, also on a slow machine; and most of
-	// what Kubernetes' specs wait for they give up after five minutes, so that nothing
-	// that still runs then can pass.
+	// lostAfter is the default limit for an API server or node outage. A killed component recovers
+	// within two minutes, even on a slow host. Most waits in the Kubernetes specs time out after
+	// five minutes, so no running spec can pass after that.
 	lostAfter = 5 * time.Minute
 )
 
-// Options of a watch.
+// Options configures Cluster.
 type Options struct {
-	Cluster string // its name
+	Cluster string // cluster name
 	Config  *rest.Config
-	// Tell is called with each incident when it is over, or with ctx if it is not;
-	// not twice at once.
+	// Tell is called for each incident when it ends, or when ctx is done if it is still ongoing.
+	// Calls are serialized.
 	Tell func(report.Incident)
-	// Lost is called with the reason when the API has stayed away for longer than
-	// LostAfter (0 for five minutes), at most once. With AllNodes it is so too when a
-	// node has: Kubernetes' specs wait seven minutes for all of them, each, and fail.
+	// Lost is called at most once, when the API server has been down for LostAfter (five minutes if
+	// zero). If AllNodes is set, a node outage also triggers it, because each Kubernetes spec would
+	// wait seven minutes for that node and then fail.
 	Lost      func(error)
 	LostAfter time.Duration
 	AllNodes  bool
 }
 
-// filled is o with what was left out.
+// filled returns o with defaults applied.
 func (o Options) filled() Options {
 	lost := o.Lost
 	var once sync.Once
@@ -61,19 +57,19 @@ func (o Options) filled() Options {
 	return o
 }
 
-// Cluster follows one until ctx ends.
+// Cluster monitors a cluster until ctx is done.
 func Cluster(ctx context.Context, o Options) error {
 	asking, watching := rest.CopyConfig(o.Config), rest.CopyConfig(o.Config)
 	asking.Timeout = patience
-	// A gap is one of the API, not of our own limits.
+	// Disable client-side rate limiting so that throttling is not mistaken for an outage.
 	asking.QPS, watching.QPS = -1, -1
 	ask, err := kubernetes.NewForConfig(asking)
 	if err != nil {
-		return fmt.Errorf("making a client of the API: %w", err)
+		return fmt.Errorf("creating Kubernetes client: %w", err)
 	}
 	watch, err := kubernetes.NewForConfig(watching)
 	if err != nil {
-		return fmt.Errorf("making a client of the API: %w", err)
+		return fmt.Errorf("creating Kubernetes client: %w", err)
 	}
 	o = o.filled()
 	a := &api{Options: o, teller: &teller{tell: o.Tell}}
@@ -84,13 +80,14 @@ func Cluster(ctx context.Context, o Options) error {
 	return nil
 }
 
-// teller makes incidents, one at a time.
+// teller serializes incident reports.
 type teller struct {
 	mu   sync.Mutex
 	tell func(report.Incident)
 }
 
-// lasted tells what began at from and, unless it still goes on, ended at to.
+// lasted reports an outage between from and to. over is false if the outage was still ongoing when
+// the run ended.
 func (t *teller) lasted(what, why string, from, to time.Time, over bool) {
 	text := fmt.Sprintf("%s for %s, from %s to %s", what, to.Sub(from).Round(100*time.Millisecond), clock(from), clock(to))
 	if !over {
@@ -108,5 +105,5 @@ func (t *teller) say(at time.Time, text string) {
 	t.tell(report.Incident{Time: at, Text: text})
 }
 
-// clock is a time of day in UTC, as nodes' journals have it.
+// clock formats t as a UTC time of day, to match the node journals.
 func clock(t time.Time) string { return t.UTC().Format("15:04:05") }

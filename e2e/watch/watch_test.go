@@ -117,10 +117,10 @@ func TestFollowNodes(t *testing.T) {
 		cancel()
 		group.Wait()
 		want := []string{
-			"10s node a was not Ready for 5s, from 00:00:10 to 00:00:15: R says why It was last heard of at 00:00:03.",
-			"15s node b was not in the API for 5s, from 00:00:15 to 00:00:20",
+			"10s node a was not Ready for 5s, from 00:00:10 to 00:00:15: R says why Last heartbeat at 00:00:03.",
+			"15s node b was missing from the API for 5s, from 00:00:15 to 00:00:20",
 			"12s node c was not Ready for 18s, from 00:00:12 to 00:00:30, when the run ended: R says why",
-			"20s node d was not in the API for 10s, from 00:00:20 to 00:00:30, when the run ended",
+			"20s node d was missing from the API for 10s, from 00:00:20 to 00:00:30, when the run ended",
 		}
 		if diff := cmp.Diff(want, *texts); diff != "" {
 			t.Errorf("incidents (-want +got):\n%s", diff)
@@ -129,7 +129,7 @@ func TestFollowNodes(t *testing.T) {
 }
 
 // TestALostNode: a cluster is given up, once, for a node that stays away, where specs
-// need all nodes; not for one that is no node any more.
+// need all nodes; not for a deleted node.
 func TestALostNode(t *testing.T) {
 	for name, test := range map[string]struct {
 		all  bool
@@ -208,7 +208,7 @@ func TestFollowNodesThroughGaps(t *testing.T) {
 		followNodes(ctx, c, &api{Options: Options{}.filled(), teller: teller})
 		want := []string{
 			"40s node a was not Ready for 20s, from 00:00:40 to 00:01:00, when the run ended: R says why",
-			"31s node b was not in the API for 29s, from 00:00:31 to 00:01:00, when the run ended",
+			"31s node b was missing from the API for 29s, from 00:00:31 to 00:01:00, when the run ended",
 		}
 		if diff := cmp.Diff(want, *texts); diff != "" {
 			t.Errorf("incidents (-want +got):\n%s", diff)
@@ -267,7 +267,7 @@ func TestCluster(t *testing.T) {
 		Cluster: "c", Config: &rest.Config{Host: server.URL},
 		Tell: func(i report.Incident) { got = append(got, i) },
 	})
-	if err != nil || len(got) > 1 || len(got) == 1 && !strings.HasPrefix(got[0].Text, "node a was not in the API for 0s, from ") {
+	if err != nil || len(got) > 1 || len(got) == 1 && !strings.HasPrefix(got[0].Text, "node a was missing from the API for 0s, from ") {
 		t.Errorf("%v, %v", got, err)
 	}
 	if err := Cluster(ctx, Options{Config: &rest.Config{Host: ":no URL"}}); err == nil {

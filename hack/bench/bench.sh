@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# bench.sh measures creates and deletes beside a floor: etcd and kube-apiserver alone. It measures kluster,
-# an earlier one that BEFORE names, and a kind that KIND and KIND_IMAGE name. It goes over all SHAPES ("3+2":
-# three control planes and two workers; "10x1": ten clusters of one node at once) ROUNDS times, so that a slow
-# minute is slow for all. Each measurement is a line of bin/bench.json.
+# bench.sh benchmarks cluster creation and deletion against a floor: the startup time of etcd and
+# kube-apiserver alone. It measures kluster, an older kluster if BEFORE is set, and kind if KIND and
+# KIND_IMAGE are set. It loops over all SHAPES ("3+2": three control-plane nodes and two workers;
+# "10x1": ten single-node clusters in parallel) ROUNDS times, so that a slow period affects all
+# tools alike. Each measurement is a line in bin/bench.json.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 # shellcheck source=hack/bench/meters.sh
@@ -12,17 +13,18 @@ work=$(mktemp -d) run=bench-$$ clusters=0
 declare -A program=([kluster]=${KLUSTER:-bin/kluster} [before]=${BEFORE:-} [kind]=${KIND:-})
 declare -A label=([kluster]=io.kluster.cluster [before]=io.kluster.cluster [kind]=io.x-k8s.kind.cluster)
 
-# finish removes what an interrupted bench has made.
+# finish cleans up, also after an interrupted run.
 finish() {
 	wait
-	docker rm --force --volumes "$run-floor" >/dev/null 2>&1 || true # it is there only if the floor was interrupted
+	docker rm --force --volumes "$run-floor" >/dev/null 2>&1 || true # exists only if floor.sh was interrupted
 	each delete >"$work/log" 2>&1 || cat "$work/log" >&2
 	count_end >/dev/null || true
 	rm -rf "$work"
 }
 trap finish EXIT
 
-# each COMMAND... runs a command for all clusters at once, with the cluster in "name". It returns how many failed.
+# each COMMAND... runs a command for all clusters in parallel, with $name set to the cluster name.
+# It returns the number of failures.
 each() {
 	local i job jobs=() failed=0
 	for ((i = 1; i <= clusters; i++)); do
@@ -40,7 +42,7 @@ kind_config() {
 	echo "]}"
 }
 
-# create CONTROL_PLANES WORKERS makes a cluster with the tool whose turn it is.
+# create CONTROL_PLANES WORKERS creates a cluster with $tool.
 create() {
 	local flags=(--name "$name" --kubeconfig "$work/$name" --wait 10m)
 	case $tool in
@@ -58,14 +60,14 @@ delete() {
 
 containers() { docker ps --quiet --filter "label=${label[$tool]}=$name" "$@"; }
 
-# usable waits until all nodes are Ready and cluster DNS runs, for every tool alike.
+# usable waits until all nodes are Ready and cluster DNS is running, the same way for every tool.
 usable() {
 	docker exec --env KUBECONFIG=/etc/kubernetes/admin.conf "$(containers --filter name=control-plane | head -n 1)" sh -ec '
 		kubectl wait --for=condition=Ready nodes --all --timeout=10m
 		kubectl -n kube-system rollout status deployment/coredns --timeout=10m'
 }
 
-# measured COMMAND... runs a command for all clusters, and prints what that cost.
+# measured COMMAND... runs a command for all clusters and prints its time and resource usage.
 measured() {
 	local began failed=0
 	count_begin
@@ -75,7 +77,8 @@ measured() {
 		'{took: ($ended.at - $began.at), cpu: ($ended.cpu - $began.cpu), $starts, $failed}'
 }
 
-# idling lets the clusters settle for half of IDLE, and prints what they cost in the other half.
+# idling lets the clusters settle for half of IDLE, and prints their resource usage in the second
+# half.
 idling() {
 	local began
 	sleep $((idle / 2))
@@ -84,9 +87,9 @@ idling() {
 	each containers | containers_now | jq --argjson began "$began" '{memory, idle: (100 * (.cpu - $began.cpu) / (.at - $began.at))}'
 }
 
-# measure SHAPE makes clusters, lets them idle, and deletes them.
+# measure SHAPE creates clusters, lets them idle, and deletes them.
 measure() {
-	[[ $1 =~ ^(([0-9]+)x)?([0-9]+)(\+([0-9]+))?$ ]] || { echo "error: $1 is no shape, such as 3, 1+2 or 10x1" >&2 && exit 2; }
+	[[ $1 =~ ^(([0-9]+)x)?([0-9]+)(\+([0-9]+))?$ ]] || { echo "error: invalid shape $1: use a form such as 3, 1+2 or 10x1" >&2 && exit 2; }
 	clusters=${BASH_REMATCH[2]:-1}
 	{ measured create "${BASH_REMATCH[3]}" "${BASH_REMATCH[5]:-0}" && idling && measured delete; } >"$work/figures"
 	jq -sc --arg tool "$tool" --arg shape "$1" \
@@ -106,4 +109,4 @@ for ((round = 0; round < rounds; round++)); do
 	done
 done
 jq -rs -f hack/bench/report.jq "$out"
-jq -se 'all(.failed // 0 | . == 0)' "$out" >/dev/null || { echo "error: not every create and delete ended well" >&2 && exit 1; }
+jq -se 'all(.failed // 0 | . == 0)' "$out" >/dev/null || { echo "error: some clusters failed to be created or deleted" >&2 && exit 1; }

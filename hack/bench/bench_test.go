@@ -24,7 +24,7 @@ func TestCheck(t *testing.T) {
 			t.Fatal(now, err)
 		}
 		out, err := jq(t, now, "-rsf", "check.jq", "--slurpfile", "recorded", "recorded.json")
-		if (err != nil) != fails || strings.Contains(out, "over a tenth more") != fails {
+		if (err != nil) != fails || strings.Contains(out, "up more than 10%") != fails {
 			t.Errorf("%s: %v\n%s", change, err, out)
 		}
 	}

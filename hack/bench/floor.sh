@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# floor.sh ROUNDS runs in a container of a node image. It times etcd and kube-apiserver alone, with the
-# flags and certificates that kubeadm gives them, from etcd's start until /readyz answers.
+# floor.sh ROUNDS runs in a node image container. It times etcd and kube-apiserver alone, with
+# kubeadm's flags and certificates, from the start of etcd until /readyz succeeds.
 set -euo pipefail
 
-# program NAME prints where the image holds a program of the control plane.
+# program NAME prints the path of a control-plane binary in the image.
 program() { find /opt/kluster/store -type f -path "*/usr/local/bin/$1" -print -quit; }
 
 # flags NAME prints the flags in a static pod's manifest.
@@ -28,13 +28,13 @@ for phase in "certs all" "etcd local" "control-plane apiserver"; do
 done
 mapfile -t etcd < <(program etcd; flags etcd)
 mapfile -t apiserver < <(program kube-apiserver; flags kube-apiserver)
-cat "${etcd[0]}" "${apiserver[0]}" >/dev/null # so that no start reads the disk
+cat "${etcd[0]}" "${apiserver[0]}" >/dev/null # warm the page cache
 
 for ((round = 0; round < $1; round++)); do
 	rm -rf /var/lib/etcd/*
 	began=$(date +%s%N)
 	"${etcd[@]}" 2>/tmp/etcd.log &
-	# An API server that finds no etcd tries again after a second.
+	# Wait for etcd, or the API server backs off for a second.
 	until (exec 3<>/dev/tcp/127.0.0.1/2379) 2>/dev/null; do sleep 0.02; done
 	"${apiserver[@]}" 2>/tmp/kube-apiserver.log &
 	until ready; do
@@ -42,6 +42,6 @@ for ((round = 0; round < $1; round++)); do
 		sleep 0.02
 	done
 	echo $((($(date +%s%N) - began) / 1000000))
-	kill -KILL $(jobs -p) # without etcd an API server takes minutes to end
+	kill -KILL $(jobs -p) # without etcd an API server takes minutes to shut down
 	wait || true
 done

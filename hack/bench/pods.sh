@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# pods.sh times the same creates and deletes with nodes in Docker and as pods, taking turns. The host
-# cluster has three workers on this machine, and runs beside both. SHAPES and ROUNDS are as in bench.sh.
+# pods.sh times cluster creation and deletion, alternating between nodes in Docker and nodes as
+# pods. The host cluster has three workers, runs locally, and stays up for both. SHAPES and ROUNDS
+# are as in bench.sh.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 kluster=${KLUSTER:-bin/kluster} name=bench-$$

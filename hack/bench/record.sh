@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# record.sh makes the last bench the one that "make bench-check" compares with, and that the docs show.
+# record.sh saves the last benchmark as the baseline for "make bench-check", and updates the docs.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 jq -rs -f hack/bench/report.jq bin/bench.json >bin/bench.md

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# registry.sh measures the first cluster of one node where a registry on this machine has the node
-# image: without Go, with an empty cache, and with an engine of its own that holds no image. As root;
-# ROUNDS says how often.
+# registry.sh times the first single-node cluster when the node image is in a local registry. It
+# runs without Go, with an empty cache and a separate Docker daemon that has no images. Run it as
+# root. ROUNDS is the number of runs.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
-# The end of the first process in the namespaces is that of all others.
+# Run in new namespaces, so that all processes are killed when this script exits.
 if [[ $# == 0 ]]; then
 	work=$(mktemp -d)
 	trap 'rm -rf "$work"' EXIT

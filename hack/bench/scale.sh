@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# scale.sh NODES:PODS... measures one control plane with simulated nodes, a new cluster for each argument.
-# Each measurement is a line of JSON. LIMIT bounds each wait, and IDLE is the time at rest, in seconds.
+# scale.sh NODES:PODS... measures one control-plane node with simulated nodes, using a new cluster
+# for each argument. It prints each measurement as a line of JSON. LIMIT is the timeout of each wait
+# and IDLE the idle period, both in seconds.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 kluster=${KLUSTER:-bin/kluster} name=${NAME:-scale}-$$ limit=${LIMIT:-300} idle=${IDLE:-20}
@@ -35,7 +36,7 @@ run_pods() {
 	kubectl wait deployment/load --for "jsonpath={.status.readyReplicas}=$1" --timeout "${limit}s"
 }
 
-# use prints the processor time (in ticks of 10 ms) and resident memory of the control plane's programs.
+# use prints the CPU time (in 10 ms ticks) and resident memory of the control-plane components.
 use() {
 	# shellcheck disable=SC2016 # for the node's shell
 	"$kluster" exec --cluster "$name" control-plane-1 -- sh -c '

@@ -3,8 +3,8 @@
 //	go run ./hack/carry -o DIR [-arch amd64,arm64] [NAME...]
 //	make build OVERLAY=DIR/overlay.json
 //
-// Run it from the repository's root. Without names it compiles all of them. The plain binaries
-// are left in DIR/ARCH/NAME.
+// Run it from the repository root. Without names it compiles all binaries. The uncompressed
+// binaries are written to DIR/ARCH/NAME.
 package main
 
 import (
@@ -19,7 +19,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/kluster-project/kluster/internal/encode"
+	"github.com/kluster-project/kluster/internal/base/encode"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/build"
 	"github.com/kluster-project/kluster/node-image/cache"
@@ -27,7 +27,7 @@ import (
 
 func main() {
 	out := flag.String("o", "", "output `directory`")
-	archs := flag.String("arch", "amd64,arm64", "architectures of nodes")
+	archs := flag.String("arch", "amd64,arm64", "comma-separated node architectures")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	err := run(ctx, *out, strings.Split(*archs, ","), flag.Args())
@@ -68,7 +68,7 @@ func run(ctx context.Context, out string, archs, names []string) error {
 	return nodeimage.WriteFiles(out, map[string][]byte{"overlay.json": encode.JSON(overlay)})
 }
 
-// store copies a binary to dir, plain and compressed.
+// store writes an uncompressed and a compressed copy of a binary to dir.
 func store(file, dir, name string) error {
 	plain, err := os.ReadFile(file)
 	if err != nil {

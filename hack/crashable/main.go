@@ -1,9 +1,10 @@
-// Command crashable is kluster with test hooks. It signals itself before a step of a plan.
+// Command crashable is kluster with test hooks that interrupt, kill or pause it before a named
+// step. Environment variables configure the hooks:
 //
-//	CRASH_INTERRUPT_AT  the step before which it gets Ctrl-C
-//	CRASH_KILL_AT       the step before which it is killed
-//	CRASH_HOLD_AT       the step before which it creates CRASH_HOLD_FILE, and waits until that is gone
-//	CRASH_STEPS_FILE    a file to which it appends the name of each step
+//	CRASH_INTERRUPT_AT  send SIGINT to the process before this step
+//	CRASH_KILL_AT       send SIGKILL to the process before this step
+//	CRASH_HOLD_AT       before this step, create CRASH_HOLD_FILE and wait until it is removed
+//	CRASH_STEPS_FILE    append the name of each step to this file
 package main
 
 import (
@@ -12,10 +13,10 @@ import (
 	"os"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cli"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/steps"
-	"github.com/kluster-project/kluster/internal/wait"
 )
 
 func main() {

@@ -1,5 +1,6 @@
-// Command quickgo runs a command that compiles tests or linters with the compiler of
-// internal/quickgo, which it builds first if needed. kluster itself is built without it.
+// Command quickgo runs a command with GOFLAGS set to use the faster compiler from
+// internal/base/quickgo, which it builds first if needed. It is for compiling tests and linters;
+// kluster itself is built with the standard compiler.
 package main
 
 import (
@@ -11,7 +12,7 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"github.com/kluster-project/kluster/internal/quickgo"
+	"github.com/kluster-project/kluster/internal/base/quickgo"
 )
 
 func main() {
@@ -20,7 +21,7 @@ func main() {
 		os.Exit(2)
 	}
 	if flag, err := compiler(context.Background()); err != nil {
-		fmt.Fprintln(os.Stderr, "note: compiling without a quicker compiler:", err)
+		fmt.Fprintln(os.Stderr, "note: falling back to the standard Go compiler:", err)
 	} else if flag != "" {
 		os.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" "+flag)
 	}
@@ -32,7 +33,8 @@ func main() {
 	os.Exit(1)
 }
 
-// compiler is the argument by which go uses the compiler; "" if it is not worth while.
+// compiler returns the go flag that selects the faster compiler, or "" if that is disabled or would
+// not help.
 func compiler(ctx context.Context) (string, error) {
 	if quickgo.Disabled() || !quickgo.HugePages() {
 		return "", nil
@@ -56,7 +58,7 @@ func compiler(ctx context.Context) (string, error) {
 	return quickgo.Flag(dir), build(ctx, env.GOROOT, dir)
 }
 
-// outputs is the folder in which kluster keeps what builds have made.
+// outputs returns the directory where kluster caches build outputs.
 func outputs() (string, error) {
 	cache := os.Getenv("KLUSTER_CACHE")
 	if cache == "" {
@@ -70,9 +72,9 @@ func outputs() (string, error) {
 	return steps, os.MkdirAll(steps, 0o755)
 }
 
-// build makes the compiler. Its folder appears whole or not at all.
+// build builds the compiler and moves it to dir atomically.
 func build(ctx context.Context, root, dir string) error {
-	fmt.Fprintln(os.Stderr, "making Go's compiler quicker for this machine")
+	fmt.Fprintln(os.Stderr, "building a faster Go compiler for this host")
 	made, err := os.MkdirTemp(filepath.Dir(dir), ".compiler-")
 	if err != nil {
 		return err
@@ -89,7 +91,7 @@ func build(ctx context.Context, root, dir string) error {
 
 func goRun(ctx context.Context, args ...string) error {
 	cmd := exec.CommandContext(ctx, "go", args...)
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=", "GOOS=", "GOARCH=") // for this machine, whatever is compiled then
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=", "GOOS=", "GOARCH=") // the compiler runs on the host, whatever its target
 	cmd.Stderr = os.Stderr
 	return cmd.Run()
 }

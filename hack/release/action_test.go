@@ -23,28 +23,27 @@ type actionFile struct {
 
 var expression = regexp.MustCompile(`\$\{\{ (.+?) \}\}`)
 
-// linkAction has the action lie where GitHub's runner keeps it: in a folder that is
-// named after the tag it is used by.
+// linkAction links the action into a directory named after its tag, as GitHub's runner does.
 func linkAction(env *testscript.Env) error {
-	folder, err := filepath.Abs("../../action")
+	dir, err := filepath.Abs("../../action")
 	if err != nil {
 		return err
 	}
 	if err := os.MkdirAll(filepath.Join(env.WorkDir, version), 0o755); err != nil {
 		return err
 	}
-	return os.Symlink(folder, filepath.Join(env.WorkDir, version, "action"))
+	return os.Symlink(dir, filepath.Join(env.WorkDir, version, "action"))
 }
 
 // action [INPUT=VALUE...] runs the steps of action.yml as GitHub's runner does.
 func action(ts *testscript.TestScript, neg bool, args []string) {
-	folder := ts.MkAbs(filepath.Join(version, "action"))
-	data, err := os.ReadFile(filepath.Join(folder, "action.yml"))
+	dir := ts.MkAbs(filepath.Join(version, "action"))
+	data, err := os.ReadFile(filepath.Join(dir, "action.yml"))
 	ts.Check(err)
 	var file actionFile
 	ts.Check(yaml.Unmarshal(data, &file))
 
-	values := map[string]string{"github.action_path": folder}
+	values := map[string]string{"github.action_path": dir}
 	for name, input := range file.Inputs {
 		values["inputs."+name] = input.Default
 	}

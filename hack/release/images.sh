@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# images.sh saves this architecture's node images to dist/, for each of VERSIONS of Kubernetes
-# (default: all that kluster lists). If IMAGES is set, it pushes them to that repository, under the
-# tags that kluster pulls and under KUBERNETES-ARCH for index.sh. VERSION is kluster's version.
+# images.sh saves this architecture's node images to dist/, one for each Kubernetes version in
+# VERSIONS (default: all that kluster lists). If IMAGES is set, it pushes them to that repository,
+# under the tags that kluster pulls and under KUBERNETES-ARCH for index.sh. VERSION is the kluster
+# version.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -22,7 +23,8 @@ for version in $versions; do
 	saved=$("$kluster" bundle save "$layout" --no-e2e --kubernetes-version "$version" -o json)
 	if [[ -n ${IMAGES:-} ]]; then
 		"$kluster" bundle push "$layout" "$IMAGES"
-		# A bundle also has an image with the local registry, which a create without flags does not use.
+		# Skip the variant that includes the local registry, which kluster create does not use by
+		# default.
 		image=$("$kluster" get images -o json | jq -er --argjson saved "$saved" \
 			'first(.[] | select(IN(.ref; $saved.images[]) and all(.manifest.components[]; .name != "registry"))).ref')
 		CGO_ENABLED=0 go -C hack/release tool crane tag "$IMAGES:${image##*:}" "$version-$arch"

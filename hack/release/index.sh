@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# index.sh publishes the multi-architecture image IMAGES:KUBERNETES for each of VERSIONS of
-# Kubernetes, after images.sh has run on amd64 and on arm64.
+# index.sh publishes the multi-architecture image IMAGES:KUBERNETES for each Kubernetes version in
+# VERSIONS. Run images.sh on amd64 and arm64 first.
 set -euo pipefail
 cd "$(dirname "$0")"
 

@@ -1,4 +1,4 @@
-# man.awk turns a page of docs/cli into what go-md2man makes a man page of.
+# man.awk converts a page in docs/cli to input for go-md2man.
 NR == 1 {
 	printf "%% \"%s\" \"1\" \"%s\" \"kluster %s\"\n\n# NAME\n\n", toupper(name), date, version
 	next

@@ -1,4 +1,4 @@
-# The packages for Debian and Red Hat; release.sh sets the variables.
+# Config for the deb and rpm packages. release.sh sets the variables.
 name: kluster
 arch: ${ARCH}
 version: ${VERSION}

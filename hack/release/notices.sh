@@ -4,7 +4,8 @@
 set -euo pipefail
 export LC_ALL=C
 
-# section NAME DIR [FIND-OPTION...] includes subdirectories, which hold code that the module copied from others.
+# section NAME DIR [FIND-OPTION...] prints a module's license files, including those of code that it
+# copied into subdirectories.
 section() {
 	local files file
 	files=$(find -H "$2" "${@:3}" \( -name vendor -o -name testdata \) -prune -o -type f -regextype posix-extended \
@@ -20,10 +21,10 @@ section() {
 }
 
 modules=$(go version -m -json "$@" | jq -L "$(dirname "$0")" -rs 'include "modules"; modules[] | "\(.Path)@\(.Version)"')
-echo "kluster and the binaries that it carries for nodes contain the following third-party software."
+echo "kluster and its embedded node binaries contain the following third-party software."
 echo "The source code of MODULE@VERSION is available with \"go mod download MODULE@VERSION\"."
 section Go "$(go env GOROOT)" -maxdepth 1
-# Outside kluster's module, so that its go.sum stays as it is.
+# Run outside kluster's module, to leave its go.sum unchanged.
 xargs -r go mod download -C / -json <<<"$modules" | jq -r '"\(.Path)@\(.Version) \(.Dir // error(.Error))"' |
 	while read -r module dir; do
 		section "$module" "$dir"

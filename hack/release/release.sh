@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# release.sh builds the archives and packages of each of TARGETS in dist/. HEAD must
-# have a tag and no changes. The same tag and Go version give the same bytes: all
-# timestamps are those of the tag's commit.
+# release.sh builds the archives and packages for each of TARGETS in dist/. HEAD must be tagged and
+# the work tree clean. The output is reproducible for a given tag and Go version: all timestamps are
+# set to the commit time.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 export LC_ALL=C TZ=UTC
@@ -25,14 +25,14 @@ tools=$PWD/bin/release
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-# binary SYSTEM/ARCH compiles kluster as "make build" does, stripped and with the in-node binaries
-# embedded. It looks for node images in the repository IMAGES, where release-images puts them.
+# binary SYSTEM/ARCH compiles kluster like "make build", but stripped and with the in-node binaries
+# embedded. The binary pulls node images from the repository IMAGES, which release-images fills.
 binary() {
 	GOOS=${1%/*} GOARCH=${1#*/} make --no-print-directory build VERSION="$version" BIN="$work/$1/bin" OVERLAY="$work/carry/overlay.json" \
-		LDFLAGS="-s -w -X github.com/kluster-project/kluster/internal/local.images=${IMAGES:-}"
+		LDFLAGS="-s -w -X github.com/kluster-project/kluster/internal/setup.images=${IMAGES:-}"
 }
 
-# man_pages DIR makes them from docs/cli, which is what the commands' help says.
+# man_pages DIR generates man pages from docs/cli, which mirrors the command help.
 man_pages() {
 	local page name
 	mkdir -p "$1"
@@ -44,7 +44,7 @@ man_pages() {
 	done
 }
 
-# completions BINARY DIR puts them where each shell looks.
+# completions BINARY DIR writes the completion scripts to each shell's standard directory.
 completions() {
 	mkdir -p "$2"/{bash-completion/completions,zsh/site-functions,fish/vendor_completions.d}
 	"$1" completion bash >"$2/bash-completion/completions/kluster"
@@ -64,8 +64,8 @@ archive() {
 			--owner=0 --group=0 --numeric-owner --create | gzip -n9 >"$2"
 }
 
-# The targets by "uname -s" and "uname -m". Archives are also published under these names, without a
-# version, so that one command installs the latest release on each.
+# Maps targets to "uname -s" and "uname -m". Archives are also published under these unversioned
+# names, so that the same command installs the latest release on every platform.
 declare -A uname=(
 	[linux/amd64]=Linux_x86_64 [linux/arm64]=Linux_aarch64
 	[darwin/amd64]=Darwin_x86_64 [darwin/arm64]=Darwin_arm64
@@ -74,7 +74,7 @@ declare -A uname=(
 install -D -m 644 -t "$work/share/doc/kluster" README.md CHANGELOG.md LICENSE
 rm -rf dist
 mkdir dist
-# Flags of "make build", for what both are made of.
+# Use the flags of "make build", so that shared packages come from the build cache.
 CGO_ENABLED=0 go build -C hack/release -trimpath -gcflags=all=-dwarf=false -o "$tools/" tool
 go run ./hack/carry -o "$work/carry" -arch amd64,arm64
 here=linux/$(go env GOHOSTARCH)

@@ -1,5 +1,4 @@
-// Package release has the tests of a release: made of a scratch clone, and used as
-// people use it.
+// Package release tests a release that is built from a scratch clone, by using it as users do.
 package release
 
 import (
@@ -23,8 +22,7 @@ import (
 // version is the tag that scratch clones get.
 const version = "v0.0.1-test"
 
-// TestRelease makes a release of what is committed, makes it again, and runs every
-// script of testdata with it.
+// TestRelease builds a release from HEAD twice, and runs every script in testdata against it.
 func TestRelease(t *testing.T) {
 	clone := release(t)
 	images := nodeImages(t, clone)
@@ -48,7 +46,7 @@ func TestRelease(t *testing.T) {
 	})
 }
 
-// reproducible checks that another folder, time zone and umask change no byte.
+// reproducible checks that the output does not depend on the directory, time zone or umask.
 func reproducible(t *testing.T, clone string) {
 	t.Setenv("TZ", "Pacific/Auckland")
 	defer syscall.Umask(syscall.Umask(0o077))
@@ -57,7 +55,7 @@ func reproducible(t *testing.T, clone string) {
 	}
 }
 
-// release makes one of a clone with a tag of its own, and gives the clone's folder.
+// release builds a release in a tagged scratch clone and returns the clone's directory.
 func release(t *testing.T) string {
 	t.Helper()
 	clone := filepath.Join(t.TempDir(), "kluster")
@@ -114,7 +112,7 @@ func run(t *testing.T, name string, args ...string) string {
 	return string(out)
 }
 
-// releasePage gives files away as GitHub does: by a redirect to another place.
+// releasePage serves files through a redirect, as GitHub does.
 func releasePage(dir string) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/files/", http.StripPrefix("/files/", http.FileServer(http.Dir(dir))))

@@ -1,4 +1,5 @@
-# sbom.jq turns "go version -m -json" of the CLI and the binaries that it carries into a CycloneDX document.
+# sbom.jq converts "go version -m -json" for the CLI and its embedded binaries to a CycloneDX
+# document.
 include "modules";
 def purl: "pkg:golang/\(.Path)@\(.Version)";
 def component(type): {type: type, "bom-ref": purl, name: .Path, version: .Version, purl: purl};

@@ -18,7 +18,7 @@ import (
 	"syscall"
 
 	"github.com/kluster-project/kluster/hack/testbed/upstream"
-	"github.com/kluster-project/kluster/internal/testbed"
+	"github.com/kluster-project/kluster/internal/testing/testbed"
 )
 
 func main() {

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# disk.sh DIR makes in DIR what run.sh boots: a Debian 13 machine with cgroup v2, systemd,
-# AppArmor and Docker Engine on overlay2, whose root and whose user "dev" let DIR/key in.
+# disk.sh DIR builds the VM image that run.sh boots: Debian 13 with cgroup v2, systemd, AppArmor and
+# Docker Engine on overlay2. The SSH key DIR/key logs in as root or "dev".
 set -euo pipefail
 mkdir -p "$1"
 cd "$1"
@@ -13,7 +13,7 @@ trap 'rm -rf root root.tar disk.new' EXIT
 packages=systemd-sysv,linux-image-cloud-amd64,docker.io,docker-cli,openssh-server,iproute2,iptables,nftables,ca-certificates
 packages+=,kmod,udev,dbus,dbus-user-session,curl,procps,netbase,apparmor,systemd-resolved,busybox-static,uidmap,rootlesskit,slirp4netns
 
-# set_up ROOT makes a machine of unpacked packages.
+# set_up ROOT configures an unpacked root file system for booting.
 set_up() {
 	local root=$1
 	echo vm >"$root/etc/hostname"

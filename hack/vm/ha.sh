@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# ha.sh runs in the VM: three control planes on cgroup v2 pass the smoke suite, and keep
-# serving when one of them is killed.
+# ha.sh runs in the VM. It checks that three control-plane nodes on cgroup v2 pass the smoke suite,
+# and keep serving when one of them is killed.
 set -euo pipefail
 
 victim=kluster-control-plane-1
@@ -21,7 +21,7 @@ kluster load vm/app:1
 kluster fault kill "$victim" --for 1h --detach
 timed "node NotReady" ready Unknown
 timed "a Deployment on two control planes" serve
-timed "its Service, by name" reach
+timed "reach the Service by name" reach
 kluster fault clear --all
 timed "node Ready again" ready True
 retry kluster exec "$victim" -- curl -fsSk https://127.0.0.1:6443/readyz

@@ -8,7 +8,7 @@ timed() {
 	echo "vm: $what: $((SECONDS - began)) s"
 }
 
-# retry COMMAND... gives a slow cluster ten minutes.
+# retry COMMAND... retries a command for up to ten minutes.
 retry() {
 	local late=$((SECONDS + 600))
 	until "$@"; do
@@ -19,7 +19,7 @@ retry() {
 
 kubectl() { kluster kubectl -- "$@"; }
 
-# app makes an image that only the engine holds: a page, and what serves it.
+# app builds a local image that serves a static web page.
 app() {
 	local root
 	root=$(mktemp -d)
@@ -35,7 +35,8 @@ serve() {
 	kubectl rollout status deployment app --timeout=20m
 }
 
-# reach asks the Service by its name, from another pod, until it answers: after a restart pods are not waited for.
+# reach requests the Service by name from another pod. It retries because kluster restart does not
+# wait for pods.
 reach() {
 	kubectl run client --image=vm/app:1 --restart=Never --command -- \
 		/bin/busybox sh -c 'until /bin/busybox wget -qO- http://app; do /bin/busybox sleep 1; done'

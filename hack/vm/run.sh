@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# run.sh DIR SECOND_DISK boots the machine of disk.sh, with KVM where there is one, else emulated.
-# It answers ssh on port 2222 of the loopback address, writes to DIR/console.log, and ends
-# with the machine. ICOUNT=1 ties an emulated machine's clock to its instructions.
+# run.sh DIR SECOND_DISK boots the VM built by disk.sh, with KVM if available and emulated
+# otherwise. The VM accepts SSH on 127.0.0.1:2222 and logs to DIR/console.log. The script exits when
+# the VM does. ICOUNT=1 ties an emulated VM's clock to its instruction count.
 set -euo pipefail
 cd "$1"
-# What newer processors do quickly is slow in the emulator, and so is any clock but the processor's own.
+# Newer CPU features are slow to emulate, and so is every clock source except the TSC.
 accel=(-accel tcg,thread=multi,tb-size=1024 -cpu Westmere -smp 2) kernel='tsc=reliable mitigations=off init_on_alloc=0'
 # One instruction then takes one nanosecond, so etcd's heartbeats are on time however slow the host is. It uses one thread.
 [[ -z ${ICOUNT:-} ]] || accel=(-accel tcg,tb-size=1024 -cpu Westmere -smp 1 -icount shift=0 -rtc clock=vm)

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # vm.sh KIND... boots a Debian 13 VM and creates, uses and deletes a cluster there, once for each
-# kind: "root", "user" (in the group docker), "rootless" (rootless Docker), "userns" (userns-remap),
+# kind: "root", "user" (in the docker group), "rootless" (rootless Docker), "userns" (userns-remap),
 # "pods" (a node that is a pod of another cluster) and "ha" (three control planes). The VM's disk
 # stays in bin/vm, so that node images are loaded once.
 # NODES is the number of nodes for the first four kinds. KLUSTER is the kluster binary.
@@ -72,7 +72,7 @@ for kind in "$@"; do
 	pack "$kind"
 	boot "$kind"
 	engine "$kind"
-	# The script is read whole first, so that no command in it can consume the rest.
+	# Read the whole script first, so that none of its commands can consume the rest from stdin.
 	there "$user" "DOCKER_HOST=$host IMAGE=$image NODES=${NODES:-1}" 'bash -c "$(cat)"' < <(cat hack/vm/lib.sh "hack/vm/$script.sh")
 	there root systemctl poweroff || true
 	wait "$machine"

@@ -7,9 +7,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kluster-project/kluster/internal/addon"
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/cluster/addon"
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/cluster"
 )
 
 func newAddonCmd(a *app) *cobra.Command {
@@ -25,21 +26,21 @@ func newAddonListCmd(a *app) *cobra.Command {
 		Example: "  kluster addon list\n  kluster addon list --cluster ci -o json",
 	}
 	a.AddCluster(cmd, &wanted)
-	return command.NewListCmd(a.App, cmd, func(clusters command.Clusters, ctx context.Context) ([]addon.Info, error) {
+	return command.NewListCmd(a.App, cmd, func(ctx context.Context, env *cluster.Env) ([]addon.Info, error) {
 		name := wanted
 		var infos []addon.Info
 		_, err := a.Existing(ctx, &name)
 		if err == nil {
-			infos, err = clusters.Addons(ctx, name)
+			infos, err = addon.List(ctx, env, name)
 		}
 		if err == nil || wanted != "" || ctx.Err() != nil {
 			return infos, err
 		}
 		// No cluster was requested, so list what can be installed.
 		if failure.Code(err) != failure.CodeUsage {
-			a.Reporter().Note("installed add-ons are unknown: %v", err)
+			a.Reporter().Note("cannot determine which add-ons are installed: %v", err)
 		}
-		return clusters.Addons(ctx, "")
+		return addon.List(ctx, env, "")
 	}, addonTable)
 }
 
@@ -51,17 +52,17 @@ func addonTable(infos []addon.Info) command.Table {
 	return t
 }
 
-// addonWait is how long installing may take, once all that it needs is there: images
-// are unpacked and pods start, on a machine that may be busy.
+// addonWait is the default for --wait. It excludes image builds, but allows for unpacking images
+// and starting pods on a busy host.
 const addonWait = 5 * time.Minute
 
-const addonInstallLong = `Installs add-ons in a cluster, with those that they require, and returns when
-they work. Images that nodes lack are built first, once for all clusters, and
-loaded. Installing one again brings it up to what this kluster knows of it.
+const addonInstallLong = `Install add-ons and their dependencies in a cluster, and wait until they are ready.
 
-An add-on that fails, or whose install is interrupted, is removed again. A pod
-network stays, and the next install goes on; it needs a cluster made with
---cni none.`
+Missing images are built, cached for all clusters, and loaded into the nodes. Installing an add-on
+again updates it to the version that ships with this kluster.
+
+A first install that fails or is interrupted is rolled back. Pod network add-ons are the exception:
+run the command again to resume. They require a cluster created with --cni none.`
 
 func newAddonInstallCmd(a *app) *cobra.Command {
 	opts, output := &addon.Options{}, command.Choice{}
@@ -79,38 +80,39 @@ func newAddonInstallCmd(a *app) *cobra.Command {
 		},
 	}
 	a.AddCluster(cmd, &opts.Cluster)
-	cmd.Flags().DurationVar(&opts.Wait, "wait", addonWait, "how long to wait for what is installed")
+	cmd.Flags().DurationVar(&opts.Wait, "wait", addonWait, "time to wait for the add-ons to be ready")
 	command.AddChoice(cmd, &output, "output", "o", "output format", command.FormatName, command.FormatJSON)
 	return cmd
 }
 
-// checkAddons checks that there are names.
+// checkAddons stores the add-on names in opts and validates the options.
 func checkAddons(cmd *cobra.Command, opts *addon.Options, args []string) error {
 	opts.Names = args
 	switch {
 	case len(args) == 0:
-		return command.UsageError(cmd, "which add-on? kluster addon list prints them")
+		return command.UsageError(cmd, "no add-on specified; list them with: kluster addon list")
 	case opts.Wait <= 0:
-		return command.UsageError(cmd, "--wait %v: must be more than 0", opts.Wait)
+		return command.UsageError(cmd, "invalid --wait %v: must be greater than 0", opts.Wait)
 	}
 	return nil
 }
 
 func runAddonInstall(ctx context.Context, a *app, opts *addon.Options, format string) error {
-	clusters, err := a.Existing(ctx, &opts.Cluster)
+	env, err := a.Existing(ctx, &opts.Cluster)
 	if err != nil {
 		return err
 	}
-	done, err := clusters.InstallAddons(ctx, *opts)
+	done, err := addon.Install(ctx, env, *opts)
 	if err != nil {
 		return err
 	}
 	return a.Print(format, command.ListOf(done), done...)
 }
 
-const addonUninstallLong = `Removes add-ons from a cluster, and returns when nothing of them is left.
-Custom resources of an add-on's kinds go with it, whoever made them. Images
-stay in the nodes. A cluster keeps its pod network.`
+const addonUninstallLong = `Uninstall add-ons from a cluster, and wait until their resources are deleted.
+
+All custom resources of an add-on's CRDs are deleted too, including those that you created. Images
+stay on the nodes. The pod network cannot be uninstalled.`
 
 func newAddonUninstallCmd(a *app) *cobra.Command {
 	opts := &addon.Options{}
@@ -129,14 +131,14 @@ func newAddonUninstallCmd(a *app) *cobra.Command {
 		},
 	}
 	a.AddCluster(cmd, &opts.Cluster)
-	cmd.Flags().DurationVar(&opts.Wait, "wait", addonWait, "how long to wait until all is gone")
+	cmd.Flags().DurationVar(&opts.Wait, "wait", addonWait, "time to wait for the add-ons to be deleted")
 	return cmd
 }
 
 func runAddonUninstall(ctx context.Context, a *app, opts *addon.Options) error {
-	clusters, err := a.Existing(ctx, &opts.Cluster)
+	env, err := a.Existing(ctx, &opts.Cluster)
 	if err != nil {
 		return err
 	}
-	return clusters.UninstallAddons(ctx, *opts)
+	return addon.Uninstall(ctx, env, *opts)
 }

@@ -2,7 +2,7 @@ package cli
 
 import "github.com/kluster-project/kluster/internal/cli/command"
 
-// app is what the commands of this package have in common with all others.
+// app wraps command.App so that this package can add methods to it.
 type app struct{ *command.App }
 
 func newApp(streams command.Streams, deps command.Deps) *app {

@@ -11,8 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/cri"
-	"github.com/kluster-project/kluster/internal/loadbalancer"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
@@ -33,20 +34,29 @@ type buildNodeImageOptions struct {
 	output      command.Choice
 }
 
-const buildNodeImageLong = `Builds a node image and prints its name. "kluster create" does this for you.
+const buildNodeImageLong = `Build a node image and print its name. "kluster create" does this automatically when needed.
 
-By default the image is assembled in the container engine from upstream's
-releases, and only what cannot be downloaded is compiled. --source release never
-falls back to compiling, --source modules compiles everything, and --source DIR
-compiles Kubernetes from a checkout. All inputs are verified and cached.`
+By default, the image is assembled from upstream releases, and only components that cannot be
+downloaded are compiled. All inputs are verified and cached. Use --source to change this:
 
-const buildNodeImageExample = `  kluster build node-image
+  release   download only; fail instead of compiling
+  modules   compile everything from the Go module proxy
+  DIR       compile Kubernetes from a local checkout`
+
+const buildNodeImageExample = `  # Build the default node image
+  kluster build node-image
+
+  # Build for another Kubernetes version or architecture
   kluster build node-image --kubernetes-version v1.35.4
+  kluster build node-image --arch arm64
+
+  # Include more runtimes, another API load balancer or the conformance test images
   kluster build node-image --runtime containerd,cri-dockerd,cri-o
   kluster build node-image --oci-runtime runsc
   kluster build node-image --api-balancer nginx
   kluster build node-image --conformance
-  kluster build node-image --arch arm64
+
+  # Use your own Kubernetes checkout or kubelet binary
   kluster build node-image --source ~/go/src/k8s.io/kubernetes
   kluster build node-image --component kubelet=_output/bin/kubelet`
 
@@ -62,14 +72,14 @@ func newBuildNodeImageCmd(a *app) *cobra.Command {
 		RunE:    func(cmd *cobra.Command, _ []string) error { return runBuildNodeImage(cmd.Context(), a, opts) },
 	}
 	f := cmd.Flags()
-	f.StringVar(&opts.version, "kubernetes-version", "", "Kubernetes version (default: the newest that kluster knows)")
-	f.StringSliceVar(&opts.runtimes, "runtime", nil, "container runtimes to put in, of "+strings.Join(cri.Known(), ", ")+" (default: "+cri.Default+")")
-	f.StringSliceVar(&opts.ociRuntimes, "oci-runtime", nil, "OCI runtimes to put in, of "+strings.Join(cri.OCINames(), ", ")+" (runc and crun are always there)")
-	command.AddChoice(cmd, &opts.balancer, "api-balancer", "", "load balancer of the API to put in (haproxy is always there)", loadbalancer.Names()...)
-	f.BoolVar(&opts.conformance, "conformance", false, "put in the container images of Kubernetes' conformance tests too")
-	f.StringVar(&opts.arch, "arch", "", "target architecture: amd64 or arm64 (default: the container engine's)")
-	f.StringVar(&opts.source, "source", nodeimage.SourceAuto, "where binaries come from: auto, release, modules, or a Kubernetes checkout")
-	f.StringArrayVar(&opts.components, "component", nil, "put in a locally built program, as `NAME=PATH` (repeatable)")
+	f.StringVar(&opts.version, "kubernetes-version", "", "Kubernetes version (default: see kluster get versions)")
+	f.StringSliceVar(&opts.runtimes, "runtime", nil, "container runtimes to include: "+strings.Join(cri.Known(), ", ")+" (default: "+cri.Default+")")
+	f.StringSliceVar(&opts.ociRuntimes, "oci-runtime", nil, "OCI runtimes: "+strings.Join(cri.OCINames(), ", ")+" (always included: runc, crun)")
+	command.AddChoice(cmd, &opts.balancer, "api-balancer", "", "API load balancer to include besides haproxy", loadbalancer.Names()...)
+	f.BoolVar(&opts.conformance, "conformance", false, "include the conformance test images")
+	f.StringVar(&opts.arch, "arch", "", "architecture: amd64 or arm64 (default: the container engine's)")
+	f.StringVar(&opts.source, "source", nodeimage.SourceAuto, "source of binaries: auto, release, modules or a checkout")
+	f.StringArrayVar(&opts.components, "component", nil, "use a local binary, as `NAME=PATH` (repeatable)")
 	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatName, command.FormatJSON)
 	command.Complete(cmd, "kubernetes-version", a.KubernetesVersions)
 	command.Complete(cmd, "runtime", a.RuntimeNames)
@@ -89,11 +99,11 @@ func runBuildNodeImage(ctx context.Context, a *app, opts *buildNodeImageOptions)
 			return err
 		}
 	}
-	clusters, err := a.Manager(ctx)
+	env, err := a.Env(ctx)
 	if err != nil {
 		return err
 	}
-	image, err := clusters.BuildImage(ctx, spec)
+	image, err := nodeimages.Build(ctx, env, spec)
 	if err != nil {
 		return err
 	}
@@ -104,7 +114,7 @@ func (o *buildNodeImageOptions) spec() (nodeimage.Spec, error) {
 	spec := nodeimage.Spec{Kubernetes: o.version, Runtimes: o.runtimes, Extra: append(o.ociRuntimes, o.balancer.Value), Source: o.source, Conformance: o.conformance, Arch: o.arch}
 	for _, name := range o.ociRuntimes {
 		if err := usedBy(o.runtimes, name); err != nil {
-			return spec, command.BadInput("--oci-runtime: %w", err)
+			return spec, command.BadInput("invalid --oci-runtime: %w", err)
 		}
 	}
 	if !slices.Contains(nodeimage.Sources, o.source) {
@@ -119,7 +129,7 @@ func (o *buildNodeImageOptions) spec() (nodeimage.Spec, error) {
 	return spec, err
 }
 
-// usedBy checks that one of the container runtimes can use an OCI runtime.
+// usedBy checks that at least one of the container runtimes supports the OCI runtime.
 func usedBy(runtimes []string, oci string) error {
 	_, err := cri.GetOCI(oci)
 	if err != nil || len(runtimes) == 0 {
@@ -133,37 +143,37 @@ func usedBy(runtimes []string, oci string) error {
 	return err
 }
 
-// overrides reads NAME=PATH pairs, whose paths must be files.
+// overrides parses NAME=PATH pairs and checks that each path is a regular file.
 func overrides(components []string) (map[string]string, error) {
 	paths := map[string]string{}
 	for _, c := range components {
 		name, path, ok := strings.Cut(c, "=")
 		if !ok || name == "" || path == "" {
-			return nil, command.BadInput("--component %q: must be NAME=PATH", c)
+			return nil, command.BadInput("invalid --component %q: must be NAME=PATH", c)
 		}
 		if _, ok := paths[name]; ok {
-			return nil, command.BadInput("--component %s: given twice", name)
+			return nil, command.BadInput("--component %s is specified twice", name)
 		}
 		info, err := os.Stat(path)
 		if err != nil {
 			return nil, command.BadInput("--component %s: %w", name, err)
 		}
 		if !info.Mode().IsRegular() {
-			return nil, command.BadInput("--component %s: %s is not a file", name, path)
+			return nil, command.BadInput("--component %s: %s is not a regular file", name, path)
 		}
 		paths[name] = path
 	}
 	return paths, nil
 }
 
-// checkout is the absolute path of a folder with Kubernetes' source.
+// checkout checks that dir is a Kubernetes checkout and returns its absolute path.
 func checkout(dir string) (string, error) {
 	if _, err := os.Stat(filepath.Join(dir, "cmd", "kubeadm")); err != nil {
-		return "", command.BadInput("--source %q: must be auto, release, modules, or a directory with a Kubernetes checkout", dir)
+		return "", command.BadInput("invalid --source %q: must be auto, release, modules, or the directory of a Kubernetes checkout", dir)
 	}
 	abs, err := filepath.Abs(dir)
 	if err != nil {
-		return "", fmt.Errorf("finding the checkout: %w", err)
+		return "", fmt.Errorf("resolving the checkout path: %w", err)
 	}
 	return abs, nil
 }

@@ -10,15 +10,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/e2e/suite"
+	"github.com/kluster-project/kluster/internal/base/host"
 	"github.com/kluster-project/kluster/internal/bundle"
+	"github.com/kluster-project/kluster/internal/bundle/bundlefmt"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/cluster/bundles"
-	"github.com/kluster-project/kluster/internal/cri"
-	"github.com/kluster-project/kluster/internal/host"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
 func newBundleCmd(a *app) *cobra.Command {
-	return command.NewGroupCmd("bundle", "Save and load everything that clusters need offline", newBundleSaveCmd(a), newBundleLoadCmd(a), newBundlePushCmd(a))
+	return command.NewGroupCmd("bundle", "Save, load and push bundles for offline use", newBundleSaveCmd(a), newBundleLoadCmd(a), newBundlePushCmd(a))
 }
 
 // bundleOptions are the flags and argument of "bundle save".
@@ -33,21 +34,28 @@ type bundleOptions struct {
 	output   command.Choice
 }
 
-const bundleSaveLong = `Writes FILE with all that another machine needs to make clusters and to run
-Kubernetes' smoke and conformance specs: node images, the programs and container
-images of the specs, and kluster itself. That machine needs a Docker
-engine, and no network. What is not built yet is built first.
+const bundleSaveLong = `Save everything that an offline host needs to create clusters and run the Kubernetes smoke and
+conformance tests: node images, test binaries, test images and kluster itself. Anything missing is
+built first. The offline host needs only Docker.
 
-FILE appears when it is whole. It is a tar archive and an OCI image layout, with
-the sha256 of every member in SHA256SUMS. "-" is standard output.
+FILE is a tar archive in OCI image layout, with checksums in SHA256SUMS. It is created only once it
+is complete. Use "-" to write to standard output.
 
-On the other machine:
+On the offline host, run:
+
   tar -xf FILE kluster
   ./kluster bundle load FILE`
 
-const bundleSaveExample = `  kluster bundle save kluster.tar
+const bundleSaveExample = `  # Save the default Kubernetes version and runtime
+  kluster bundle save kluster.tar
+
+  # Include three container runtimes
   kluster bundle save all.tar --runtime containerd,cri-dockerd,cri-o
+
+  # Save only the node images of two older versions
   kluster bundle save old.tar --kubernetes-version v1.36.3,v1.34.4 --no-e2e
+
+  # Stream the bundle to another host
   kluster bundle save - | ssh lab 'cat > kluster.tar'`
 
 func newBundleSaveCmd(a *app) *cobra.Command {
@@ -57,22 +65,22 @@ func newBundleSaveCmd(a *app) *cobra.Command {
 		Short:   "Save node images and test suites to a file",
 		Long:    bundleSaveLong,
 		Example: bundleSaveExample,
-		Args:    oneFile("the file to write"),
+		Args:    oneFile("the output file"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opts.file = args[0]
 			if opts.file == command.StandardStream && opts.output.Value == command.FormatJSON {
-				return command.UsageError(cmd, "-o json prints to standard output, where the bundle goes: give a file")
+				return command.UsageError(cmd, "cannot use -o json when the bundle is written to standard output")
 			}
 			return runBundleSave(cmd.Context(), a, opts)
 		},
 	}
 	f := cmd.Flags()
-	f.StringSliceVar(&opts.versions, "kubernetes-version", nil, "Kubernetes versions (default: the newest that kluster knows)")
-	f.StringSliceVar(&opts.runtimes, "runtime", nil, "container runtimes, of "+strings.Join(cri.Names(), ", ")+" (default: "+cri.Default+"): images for clusters of each, and of all together")
-	f.StringSliceVar(&opts.addons, "addon", nil, "what this add-on needs too (repeatable)")
-	command.AddChoice(cmd, &opts.arch, "arch", "", "architecture of the container engine that loads the bundle (default: this one's)", "amd64", "arm64")
+	f.StringSliceVar(&opts.versions, "kubernetes-version", nil, "Kubernetes versions (default: see kluster get versions)")
+	f.StringSliceVar(&opts.runtimes, "runtime", nil, "container runtimes: "+strings.Join(cri.Names(), ", ")+" (default: "+cri.Default+"); saves an image for each and a combined one")
+	f.StringSliceVar(&opts.addons, "addon", nil, "add-on to include (repeatable)")
+	command.AddChoice(cmd, &opts.arch, "arch", "", "architecture of the target host", "amd64", "arm64")
 	command.AddForce(cmd, &opts.force, "FILE")
-	f.BoolVar(&opts.noE2E, "no-e2e", false, "leave out what runs of Kubernetes' specs need")
+	f.BoolVar(&opts.noE2E, "no-e2e", false, "omit the e2e test binaries and images")
 	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatText, command.FormatJSON)
 	command.Complete(cmd, "kubernetes-version", a.KubernetesVersions)
 	command.Complete(cmd, "runtime", a.RuntimeNames)
@@ -80,11 +88,11 @@ func newBundleSaveCmd(a *app) *cobra.Command {
 	return cmd
 }
 
-// oneFile wants the name of a file.
+// oneFile requires exactly one file name. what describes the file in the error message.
 func oneFile(what string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) != 1 || args[0] == "" {
-			return command.UsageError(cmd, "%s needs one argument: %s, or - for a pipe", cmd.CommandPath(), what)
+			return command.UsageError(cmd, "%s requires one argument: %s, or - for a pipe", cmd.CommandPath(), what)
 		}
 		return nil
 	}
@@ -92,38 +100,38 @@ func oneFile(what string) cobra.PositionalArgs {
 
 func runBundleSave(ctx context.Context, a *app, opts *bundleOptions) error {
 	if opts.file == command.StandardStream && a.PrintsToTerminal() {
-		return command.BadInput("a bundle is not for a terminal: give a file, or send the output to one")
+		return command.BadInput("refusing to write a bundle to a terminal: specify a file or redirect the output")
 	}
 	if opts.file != command.StandardStream {
 		out := command.OutFile{Path: opts.file, Force: opts.force}
-		if err := out.Check("a kluster bundle", func(f *os.File) bool { return bundle.Is(f) }); err != nil {
+		if err := out.Check("a kluster bundle", func(f *os.File) bool { return bundlefmt.Is(f) }); err != nil {
 			return err
 		}
 	}
 	self, err := os.Executable()
 	if err != nil {
-		return fmt.Errorf("finding kluster's own program: %w", err)
+		return fmt.Errorf("locating the kluster binary: %w", err)
 	}
 	for i, version := range opts.versions {
 		if opts.versions[i], err = a.ResolveVersion(version); err != nil {
 			return err
 		}
 	}
-	save := bundles.SaveOptions{
+	save := bundle.SaveOptions{
 		Kubernetes: opts.versions, Runtimes: opts.runtimes, Arch: opts.arch.Value, E2E: !opts.noE2E, Source: suite.SourceFor, Addons: opts.addons,
 		Program: self, Version: thisVersion(),
 	}
-	clusters, err := a.Manager(ctx)
+	env, err := a.Env(ctx)
 	if err != nil {
 		return err
 	}
 	if opts.file == command.StandardStream {
-		_, err := clusters.SaveBundle(ctx, a.Streams.Out, save)
+		_, err := bundle.Save(ctx, env, a.Streams.Out, save)
 		return err
 	}
-	var info *bundles.Info
+	var info *bundle.Info
 	err = host.WriteWhole(opts.file, 0o644, func(w io.Writer) (err error) {
-		info, err = clusters.SaveBundle(ctx, w, save)
+		info, err = bundle.Save(ctx, env, w, save)
 		return err
 	})
 	if err != nil {
@@ -133,7 +141,7 @@ func runBundleSave(ctx context.Context, a *app, opts *bundleOptions) error {
 	return a.printBundle(opts.output.Value, opts.file, info)
 }
 
-// thisVersion names this kluster.
+// thisVersion returns kluster's version, followed by the commit unless the version contains it.
 func thisVersion() string {
 	b := thisBuild()
 	if len(b.Commit) > 12 && !strings.Contains(b.Version, b.Commit[:7]) {
@@ -142,19 +150,19 @@ func thisVersion() string {
 	return b.Version
 }
 
-const bundleLoadLong = `Brings what "kluster bundle save" wrote into the engine and kluster's cache. The
-file is checked first, all of it: nothing is changed by one that is damaged, cut
-off, for another architecture, or of a newer format. From then on "kluster
-create" and "kluster e2e run" need no network, no Go and no Debian packages.
+const bundleLoadLong = `Load a bundle from "kluster bundle save" into the container engine and kluster's cache. Afterwards,
+"kluster create" and "kluster e2e run" need no network, Go toolchain or Debian packages.
 
-A load that was interrupted can be done again; what is there already is kept.
-"-" is standard input, of which a copy is made in the cache meanwhile.`
+The whole file is verified first. Nothing is changed if it is corrupt, truncated, for another
+architecture or in a newer format. If a load is interrupted, run it again to resume.
+
+Use "-" to read from standard input, which is copied to a temporary file in the cache.`
 
 func newBundleLoadCmd(a *app) *cobra.Command {
 	opts := &bundleOptions{}
 	cmd := &cobra.Command{
 		Use:     "load FILE",
-		Short:   "Load a bundle into the engine and the cache",
+		Short:   "Load a bundle into the container engine and the cache",
 		Long:    bundleLoadLong,
 		Example: "  kluster bundle load kluster.tar\n  ssh build cat kluster.tar | kluster bundle load -",
 		Args:    oneFile("the bundle"),
@@ -168,14 +176,15 @@ func newBundleLoadCmd(a *app) *cobra.Command {
 }
 
 func runBundleLoad(ctx context.Context, a *app, opts *bundleOptions) error {
-	return a.withBundle(ctx, opts, func(clusters command.Clusters, f *os.File, size int64) (*bundles.Info, error) {
-		return clusters.LoadBundle(ctx, f, size)
+	return a.withBundle(ctx, opts, func(env *cluster.Env, f *os.File, size int64) (*bundle.Info, error) {
+		return bundle.Load(ctx, env, f, size)
 	})
 }
 
-const bundlePushLong = `Copies the node images, programs and container images of a bundle to a
-repository of a registry. Where KLUSTER_IMAGES names that repository, "kluster
-create", "kluster addon install" and "kluster e2e run" pull what they need.`
+const bundlePushLong = `Push the node images, binaries and container images of a bundle to a registry.
+
+Set KLUSTER_IMAGES to REPOSITORY to make "kluster create", "kluster addon install" and
+"kluster e2e run" pull from it.`
 
 func newBundlePushCmd(a *app) *cobra.Command {
 	opts := &bundleOptions{}
@@ -186,14 +195,14 @@ func newBundlePushCmd(a *app) *cobra.Command {
 		Example: "  kluster bundle push kluster.tar registry.example/team/kluster\n  KLUSTER_IMAGES=registry.example/team/kluster kluster create",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 2 {
-				return command.UsageError(cmd, "%s needs two arguments: the bundle, and a repository like registry.example/team/kluster", cmd.CommandPath())
+				return command.UsageError(cmd, "%s requires two arguments: the bundle, and a repository such as registry.example/team/kluster", cmd.CommandPath())
 			}
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opts.file = args[0]
-			return a.withBundle(cmd.Context(), opts, func(clusters command.Clusters, f *os.File, size int64) (*bundles.Info, error) {
-				return clusters.PushBundle(cmd.Context(), f, size, args[1])
+			return a.withBundle(cmd.Context(), opts, func(env *cluster.Env, f *os.File, size int64) (*bundle.Info, error) {
+				return bundle.Push(cmd.Context(), env, f, size, args[1])
 			})
 		},
 	}
@@ -201,8 +210,8 @@ func newBundlePushCmd(a *app) *cobra.Command {
 	return cmd
 }
 
-// withBundle opens the bundle that opts name, and prints what use tells of it.
-func (a *app) withBundle(ctx context.Context, opts *bundleOptions, use func(command.Clusters, *os.File, int64) (*bundles.Info, error)) error {
+// withBundle opens the bundle in opts, passes it to use, and prints the result.
+func (a *app) withBundle(ctx context.Context, opts *bundleOptions, use func(*cluster.Env, *os.File, int64) (*bundle.Info, error)) error {
 	f, err := a.bundleFile(ctx, opts.file)
 	if err != nil {
 		return err
@@ -213,13 +222,13 @@ func (a *app) withBundle(ctx context.Context, opts *bundleOptions, use func(comm
 		return fmt.Errorf("reading the bundle: %w", err)
 	}
 	if info.IsDir() {
-		return command.BadInput("%s is a folder", opts.file)
+		return command.BadInput("%s is a directory", opts.file)
 	}
-	clusters, err := a.Manager(ctx)
+	env, err := a.Env(ctx)
 	if err != nil {
 		return err
 	}
-	used, err := use(clusters, f, info.Size())
+	used, err := use(env, f, info.Size())
 	if err != nil {
 		return fmt.Errorf("bundle %s: %w", opts.file, err)
 	}
@@ -227,8 +236,8 @@ func (a *app) withBundle(ctx context.Context, opts *bundleOptions, use func(comm
 	return a.printBundle(opts.output.Value, opts.file, used)
 }
 
-// bundleFile opens a bundle. All of it is checked before any of it is used, so one that comes
-// through a pipe is kept, in a file that has no name.
+// bundleFile opens a bundle. A bundle is fully verified before use, so piped input is first copied
+// to an unlinked temporary file.
 func (a *app) bundleFile(ctx context.Context, name string) (*os.File, error) {
 	f, kept, err := a.KeepStream(ctx, name, "the bundle")
 	if err == nil && kept {
@@ -237,19 +246,19 @@ func (a *app) bundleFile(ctx context.Context, name string) (*os.File, error) {
 	return f, err
 }
 
-// bundleResult is what -o json prints of a bundle.
+// bundleResult is the JSON output of the bundle commands.
 type bundleResult struct {
 	File string `json:"file"`
-	*bundles.Info
+	*bundle.Info
 }
 
-func (a *app) printBundle(format, file string, info *bundles.Info) error {
+func (a *app) printBundle(format, file string, info *bundle.Info) error {
 	if format == command.FormatJSON {
 		return command.PrintJSON(a.Streams.Out, bundleResult{file, info})
 	}
 	what := "node images"
 	if info.E2E {
-		what += " and specs"
+		what += " and e2e tests"
 	}
 	if len(info.Addons) > 0 {
 		what += ", " + strings.Join(info.Addons, ", ")

@@ -6,15 +6,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/cluster/certs"
+	"github.com/kluster-project/kluster/internal/lifecycle/certs"
 )
 
-const certsRenewLong = `Renews the certificates of the control planes, the kubelets and your kubeconfig,
-also after they have expired. They are valid for one year. The CAs stay the
-same, so existing credentials keep working until they expire.
+const certsRenewLong = `Renew the certificates of the control plane nodes, the kubelets and your kubeconfig, even if they
+have expired. The new certificates are valid for one year. The CAs do not change, so existing
+credentials keep working until they expire.
 
-All nodes must be running. Kubelets restart, and then one control plane at a
-time; pods keep running. If the command is interrupted, run it again.`
+All nodes must be running. The kubelets restart first, then one control plane at a time. Pods keep
+running. If the command is interrupted, run it again.`
 
 func newCertsCmd(a *app) *cobra.Command {
 	var opts certs.Options
@@ -27,13 +27,13 @@ func newCertsCmd(a *app) *cobra.Command {
 		Args:    command.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if opts.Timeout <= 0 {
-				return command.UsageError(cmd, "--timeout %v: must be more than 0", opts.Timeout)
+				return command.UsageError(cmd, "invalid --timeout %v: must be greater than 0", opts.Timeout)
 			}
-			clusters, err := a.Existing(cmd.Context(), &opts.Cluster)
+			env, err := a.Existing(cmd.Context(), &opts.Cluster)
 			if err != nil {
 				return err
 			}
-			renewed, err := clusters.RenewCerts(cmd.Context(), opts)
+			renewed, err := certs.Renew(cmd.Context(), env, opts)
 			if err != nil {
 				return err
 			}
@@ -45,8 +45,8 @@ func newCertsCmd(a *app) *cobra.Command {
 		},
 	}
 	a.AddCluster(renew, &opts.Cluster)
-	renew.Flags().StringVar(&opts.Kubeconfig, "kubeconfig", "", "`FILE` to update (default: $KUBECONFIG or ~/.kube/config)")
-	renew.Flags().DurationVar(&opts.Timeout, "timeout", defaultTimeout, "time limit, including the restarts")
+	renew.Flags().StringVar(&opts.Kubeconfig, "kubeconfig", "", "kubeconfig `FILE` to update (default: $KUBECONFIG or ~/.kube/config)")
+	renew.Flags().DurationVar(&opts.Timeout, "timeout", defaultTimeout, "time limit, including restarts")
 	command.AddChoice(renew, &output, "output", "o", "output format", command.FormatName, command.FormatJSON)
 	return command.NewGroupCmd("certs", "Manage the certificates of a cluster", renew)
 }

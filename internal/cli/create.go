@@ -7,17 +7,17 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/create"
-	"github.com/kluster-project/kluster/internal/config"
-	"github.com/kluster-project/kluster/internal/cri"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/create"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
 // createOptions are the flags of "create".
 type createOptions struct {
-	flags      config.Flags
+	flags      clusterconfig.Flags
 	file       string
 	from       command.From
 	newCA      bool
@@ -29,49 +29,62 @@ type createOptions struct {
 	output     command.Choice
 }
 
-const createLong = `Creates a cluster, waits until all nodes are Ready and pods can resolve names,
-and merges the context kluster-NAME into your kubeconfig. A missing node image
-is pulled or built first.
+const createLong = `Create a cluster, wait until its nodes are Ready and DNS works, and add the context kluster-NAME to
+your kubeconfig. The node image is pulled or built first if needed.
 
---nodes 1 gives one control plane, 2 a control plane and a worker, and 3 or more
-three control planes that also run pods. --control-planes and --workers set each
-number instead. A file (--config) sets everything else; kind's files work, too.
+--nodes sets the size of the cluster:
 
---from restores a snapshot (see "kluster snapshot") and waits for its pods. It
-has the saved name, nodes and configuration, unless flags or a file give others.
+  1           one control plane node
+  2           one control plane node and one worker
+  3 or more   three control plane nodes that also run pods; the rest are workers
 
---ephemeral is faster and lighter, for CI: etcd does not wait for the disk, and
-container logs are short. A power cut may lose such a cluster.
+For other layouts, use --control-planes and --workers. For all other settings, use a configuration
+file (--config). kind configuration files work too.
 
---port 8080:80 leads port 8080 of this machine to port 80 of the cluster's first
-Service of type LoadBalancer; "kluster port add" adds ports later.
+--from restores a snapshot (see "kluster snapshot") and waits for its pods. The cluster gets the
+saved name, nodes and configuration, unless flags or --config override them.
 
---registry and --cache connect the cluster to a local registry and to
-pull-through caches, which all clusters share (see "kluster registry").
+--port 8080:80 forwards host port 8080 to the first LoadBalancer Service with port 80. Use
+"kluster port add" to add ports later.
 
---addon installs add-ons (see "kluster addon list"). If one fails, the cluster
-stays. --cni picks the pod network (docs/networking.md).
+--registry and --cache connect the cluster to a local registry and to pull-through caches, which all
+clusters share (see "kluster registry").
 
---kubeadm-defaults turns off kluster's tuning (docs/differences.md).
+--addon installs add-ons (see "kluster addon list"). If one fails, the cluster is kept. --cni
+selects the pod network (see docs/networking.md).
 
---hardened enforces Pod Security "baseline", encrypts Secrets and verifies
-kubelet certificates (docs/security.md). --privileged gives nodes every device
-and capability of this machine, as kind does; most workloads do not need it.
+--ephemeral makes a cluster faster and lighter for CI: etcd skips fsync and container logs are kept
+small. The cluster may not survive a power failure. --kubeadm-defaults turns off kluster's tuning
+(see docs/differences.md).
 
---trace FILE writes when each step began and ended, as a Chrome trace.
+--hardened enforces the "baseline" Pod Security Standard, encrypts Secrets and verifies kubelet
+certificates (see docs/security.md). --privileged gives nodes all host devices and capabilities, as
+kind does. Most workloads do not need it.
 
-A create that fails or is interrupted removes what it made, unless --retain is
-given.`
+If the command fails or is interrupted, it deletes the partial cluster unless --retain is set.`
 
-const createExample = `  kluster create --nodes 3
+const createExample = `  # Create a highly available cluster
+  kluster create --nodes 3
+
+  # Create a cluster named "two" with one control plane node and two workers
   kluster create --name two --control-planes 1 --workers 2
+
+  # Choose the runtimes, the pod network or add-ons
   kluster create --runtime cri-o --oci-runtime crun
-  kluster create --from base --name fork --nodes 1
-  kluster create --addon metrics-server
   kluster create --nodes 3 --cni flannel
+  kluster create --addon metrics-server
+
+  # Forward host ports to LoadBalancer Services
   kluster create --nodes 3 --port 8080:80 --port 8443:443
+
+  # Restore the snapshot "base" as a single-node cluster
+  kluster create --from base --name fork --nodes 1
+
+  # Generate a configuration file, then create a cluster from it
   kluster create --nodes 3 --dry-run -o yaml > cluster.yaml
   kluster create --config cluster.yaml
+
+  # Read a kind configuration from standard input
   kluster create --config - < kind.yaml`
 
 func newCreateCmd(a *app, run func(context.Context, *app, *createOptions) error) *cobra.Command {
@@ -98,32 +111,32 @@ func newCreateCmd(a *app, run func(context.Context, *app, *createOptions) error)
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&opts.flags.Name, "name", "", "name of the cluster (default: the file's, else kluster)")
-	f.IntVar(&nodes, "nodes", 0, "number of nodes (default 1); 3 or more: three control planes, and the rest workers")
-	f.IntVar(&controlPlanes, "control-planes", 0, "number of control planes: 1, 3, 5 or 7")
+	f.StringVar(&opts.flags.Name, "name", "", "cluster name (default: kluster)")
+	f.IntVar(&nodes, "nodes", 0, "total number of nodes (default 1)")
+	f.IntVar(&controlPlanes, "control-planes", 0, "number of control plane nodes: 1, 3, 5 or 7")
 	f.IntVar(&workers, "workers", 0, "number of workers")
-	f.StringVarP(&opts.file, "config", "f", "", "configuration `FILE`, - for standard input")
-	f.StringVar(&opts.flags.Image, "image", "", "node image (default: the one of the Kubernetes version)")
+	f.StringVarP(&opts.file, "config", "f", "", "configuration `FILE`, or - for standard input")
+	f.StringVar(&opts.flags.Image, "image", "", "node image (default: based on the Kubernetes version)")
 	a.AddFrom(cmd, &opts.from)
-	f.BoolVar(&opts.newCA, "new-ca", false, "with --from: make new certificate authorities, so that no credentials of the saved cluster work")
+	f.BoolVar(&opts.newCA, "new-ca", false, "with --from, generate new CAs so old credentials stop working")
 	addFields(cmd, &opts.flags.Fields)
-	f.BoolVar(&build, "build", false, "build the node image from source, the same as --image-from source")
-	f.StringVar(&opts.flags.KubernetesVersion, "kubernetes-version", "", "Kubernetes version, such as v1.36.1, v1.36, stable or ci/latest (default: see kluster get versions)")
-	f.StringVar(&opts.flags.Runtime, "runtime", "", "container runtime of all nodes: "+strings.Join(cri.Known(), ", ")+" (default: the file's, else "+cri.Default+")")
-	f.StringVar(&opts.flags.OCIRuntime, "oci-runtime", "", "OCI runtime of all nodes: "+strings.Join(cri.OCINames(), ", ")+" (default: the file's, else runc)")
-	f.StringArrayVar(&opts.flags.Mirrors, "registry-mirror", nil, "`REGISTRY=URL`: pull images of REGISTRY from URL first (repeatable)")
-	f.StringSliceVar(&opts.flags.Addons, "addon", nil, "install this add-on (repeatable)")
-	f.StringArrayVarP(&opts.flags.Ports, "port", "p", nil, "port of the host for Services of type LoadBalancer: `[ADDRESS:]HOSTPORT:PORT` (repeatable)")
-	f.BoolVar(&opts.flags.Registry, "registry", false, "share the local registry: what is pushed to localhost:5001 can be used by that name")
+	f.BoolVar(&build, "build", false, "same as --image-from source")
+	f.StringVar(&opts.flags.KubernetesVersion, "kubernetes-version", "", "version, such as v1.36.1, v1.36, stable or ci/latest")
+	f.StringVar(&opts.flags.Runtime, "runtime", "", "container runtime: "+strings.Join(cri.Known(), ", ")+" (default: "+cri.Default+")")
+	f.StringVar(&opts.flags.OCIRuntime, "oci-runtime", "", "OCI runtime: "+strings.Join(cri.OCINames(), ", ")+" (default: runc)")
+	f.StringArrayVar(&opts.flags.Mirrors, "registry-mirror", nil, "registry mirror, as `REGISTRY=URL` (repeatable)")
+	f.StringSliceVar(&opts.flags.Addons, "addon", nil, "add-on to install (repeatable)")
+	f.StringArrayVarP(&opts.flags.Ports, "port", "p", nil, "forward `[ADDRESS:]HOSTPORT:PORT` to a Service (repeatable)")
+	f.BoolVar(&opts.flags.Registry, "registry", false, "connect to the local registry at localhost:5001")
 	f.StringArrayVar(&opts.flags.Caches, "cache", nil, cacheUsage)
-	f.StringArrayVar(&opts.flags.Set, "set", nil, "set a field of the configuration: `FIELD=VALUE`, such as networking.kubeProxyMode=nftables (repeatable)")
-	f.StringVar(&opts.kubeconfig, "kubeconfig", "", "`FILE` to merge the context into (default: $KUBECONFIG or ~/.kube/config)")
-	f.DurationVar(&opts.wait, "wait", defaultTimeout, "how long to wait for the cluster to be ready, once there is a node image")
-	f.BoolVar(&opts.dryRun, "dry-run", false, "check everything and make nothing; with -o yaml print the whole configuration")
-	f.BoolVar(&opts.retain, "retain", false, "keep the nodes of a failed create for debugging")
-	f.StringVar(&opts.trace.Path, "trace", "", "write a trace of the create to `FILE`, for ui.perfetto.dev or chrome://tracing")
-	command.AddForce(cmd, &opts.trace.Force, "the file of --trace")
-	command.AddChoice(cmd, &opts.output, "output", "o", "output format; yaml is for --dry-run", command.FormatName, command.FormatJSON, command.FormatYAML)
+	f.StringArrayVar(&opts.flags.Set, "set", nil, "set `FIELD=VALUE`, such as networking.kubeProxyMode=nftables (repeatable)")
+	f.StringVar(&opts.kubeconfig, "kubeconfig", "", "kubeconfig `FILE` to update (default: $KUBECONFIG or ~/.kube/config)")
+	f.DurationVar(&opts.wait, "wait", defaultTimeout, "time to wait for the cluster, excluding the image build")
+	f.BoolVar(&opts.dryRun, "dry-run", false, "only validate; with -o yaml, print the full configuration")
+	f.BoolVar(&opts.retain, "retain", false, "keep the nodes for debugging if creation fails")
+	f.StringVar(&opts.trace.Path, "trace", "", "write step timings to `FILE` as a Chrome trace")
+	command.AddForce(cmd, &opts.trace.Force, "the --trace file")
+	command.AddChoice(cmd, &opts.output, "output", "o", "output format; yaml requires --dry-run", command.FormatName, command.FormatJSON, command.FormatYAML)
 	command.Complete(cmd, "kubernetes-version", a.KubernetesVersions)
 	command.Complete(cmd, "runtime", a.RuntimeNames)
 	command.Complete(cmd, "oci-runtime", a.OciRuntimeNames)
@@ -131,8 +144,8 @@ func newCreateCmd(a *app, run func(context.Context, *app, *createOptions) error)
 	return cmd
 }
 
-// clusterWord lets "cluster" stand before the arguments: people's fingers know
-// "kind create cluster".
+// clusterWord accepts an optional leading "cluster" argument, for users who are used to "kind
+// create cluster".
 func clusterWord(args cobra.PositionalArgs) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, words []string) error { return args(cmd, dropClusterWord(words)) }
 }
@@ -146,10 +159,10 @@ func dropClusterWord(words []string) []string {
 
 func runCreate(ctx context.Context, a *app, opts *createOptions) error {
 	if opts.wait <= 0 {
-		return command.BadInput("--wait %v: must be more than 0", opts.wait)
+		return command.BadInput("invalid --wait %v: must be greater than 0", opts.wait)
 	}
 	if opts.output.Value == command.FormatYAML && !opts.dryRun {
-		return command.BadInput("-o yaml prints the configuration of --dry-run, which is missing")
+		return command.BadInput("-o yaml requires --dry-run")
 	}
 	from, err := a.OpenSnapshot(ctx, opts.from)
 	if err != nil {
@@ -163,14 +176,14 @@ func runCreate(ctx context.Context, a *app, opts *createOptions) error {
 		return err
 	}
 	step = stepOf(ctx, "engine")
-	clusters, err := a.Manager(ctx)
+	env, err := a.Env(ctx)
 	step.EndWith(err)
 	if err != nil {
 		return err
 	}
 	options := create.Options{Config: cfg, Wait: opts.wait, Retain: opts.retain, KeepReady: true, Kubeconfig: opts.kubeconfig, From: from, NewCA: opts.newCA}
 	if opts.dryRun {
-		return a.dryRun(ctx, clusters, options, opts.output.Value)
+		return a.dryRun(ctx, env, options, opts.output.Value)
 	}
 	step = stepOf(ctx, "inotify")
 	err = a.RaiseInotify(ctx)
@@ -178,7 +191,7 @@ func runCreate(ctx context.Context, a *app, opts *createOptions) error {
 	if err != nil {
 		return err
 	}
-	summary, err := clusters.Create(ctx, options)
+	summary, err := create.Run(ctx, env, options)
 	if err != nil {
 		return err
 	}

@@ -7,12 +7,14 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/cluster/create"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/create"
 )
 
-// dryRun checks what a create would check first, and prints the configuration.
-func (a *app) dryRun(ctx context.Context, clusters command.Clusters, opt create.Options, format string) error {
-	if err := clusters.CheckCreate(ctx, opt); err != nil {
+// dryRun runs the preflight checks of create, and prints the cluster name or, for JSON and YAML,
+// the configuration.
+func (a *app) dryRun(ctx context.Context, env *cluster.Env, opt create.Options, format string) error {
+	if err := create.Check(ctx, env, opt); err != nil {
 		return err
 	}
 	if format == command.FormatName {

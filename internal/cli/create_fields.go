@@ -14,13 +14,13 @@ import (
 	"github.com/kluster-project/kluster/internal/cli/command"
 )
 
-// addFields adds a flag for each field of the configuration that has a tag "flag", which
-// says what the flag does. The flag has the field's name, and sets it as it is.
+// addFields adds a flag for each configuration field that has a "flag" struct tag. The tag holds
+// the usage text, and the flag is named after the field.
 func addFields(cmd *cobra.Command, to *v1alpha1.Cluster) {
 	addFieldsOf(cmd, reflect.ValueOf(to).Elem())
 }
 
-// addFieldsOf does so for a part of the configuration, with the parts in it.
+// addFieldsOf adds the flags of one struct and its nested structs.
 func addFieldsOf(cmd *cobra.Command, value reflect.Value) {
 	for i := range value.NumField() {
 		field := value.Type().Field(i)
@@ -44,19 +44,19 @@ func addFieldsOf(cmd *cobra.Command, value reflect.Value) {
 				return err
 			})
 		case **int:
-			// pflag calls the value by the word in back quotes.
+			// pflag uses the backquoted word as the value's placeholder.
 			cmd.Flags().Func(name, strings.Replace(usage, "number", "`number`", 1), func(text string) error {
 				set, err := strconv.Atoi(text)
 				*at = &set
-				return errors.Unwrap(err) // without the name of Go's function
+				return errors.Unwrap(err) // drop the "strconv.Atoi" prefix
 			})
 		default:
-			panic(fmt.Sprintf("no flag can set %s", field.Name)) // which every test of create would meet
+			panic(fmt.Sprintf("field %s has an unsupported flag type", field.Name)) // any test of create catches this
 		}
 	}
 }
 
-// flagName is a field's name as flags are written: "imageFrom" is --image-from.
+// flagName converts a field name to a flag name: "imageFrom" becomes "image-from".
 func flagName(field string) string {
 	var b strings.Builder
 	for _, r := range field {
@@ -68,7 +68,7 @@ func flagName(field string) string {
 	return b.String()
 }
 
-// enumOf are the values that the schema allows a field to have.
+// enumOf returns the enum values in a field's jsonschema tag.
 func enumOf(field reflect.StructField) []string {
 	var values []string
 	for _, rule := range strings.Split(field.Tag.Get("jsonschema"), ",") {

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/kluster-project/kluster/internal/base/trace"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/trace"
 )
 
-// traced runs create with a recorder in its context. When it ends, well or not,
-// the trace goes to file. Without a file it only runs create.
+// traced runs create with a trace recorder in its context, and writes the trace to out even if
+// create fails. If out has no path, it only runs create.
 func (a *app) traced(ctx context.Context, out command.OutFile, create func(context.Context) error) error {
 	file := out.Path
 	if file == "" {
@@ -38,13 +38,13 @@ func (a *app) traced(ctx context.Context, out command.OutFile, create func(conte
 	}
 	a.Close()
 	if !a.Quiet {
-		fmt.Fprintf(a.Streams.Err, "open %s at https://ui.perfetto.dev\n", file)
+		fmt.Fprintf(a.Streams.Err, "to view the trace, open %s at https://ui.perfetto.dev\n", file)
 	}
 	return cerr
 }
 
-// openTrace opens the file before anything is made, and leaves what it holds
-// until there is something to put in its place.
+// openTrace opens the trace file early, so that a bad path fails before the cluster is created. The
+// old contents are kept until the new trace is written.
 func openTrace(file string) (*os.File, error) {
 	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE, 0o644)
 	if err != nil {
@@ -54,10 +54,10 @@ func openTrace(file string) (*os.File, error) {
 }
 
 func writeTrace(f *os.File, r *trace.Recorder) error {
-	// A pipe or a terminal has nothing to be emptied of.
+	// Pipes and terminals cannot be truncated.
 	if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
 		if err := f.Truncate(0); err != nil {
-			return fmt.Errorf("emptying the trace: %w", err)
+			return fmt.Errorf("truncating the trace file: %w", err)
 		}
 	}
 	if err := r.Write(f); err != nil {
@@ -69,7 +69,7 @@ func writeTrace(f *os.File, r *trace.Recorder) error {
 	return nil
 }
 
-// stepOf is a step of the command itself, in a trace.
+// stepOf starts a trace span for a step of the command itself.
 func stepOf(ctx context.Context, name string) trace.Open {
 	return trace.Start(ctx, trace.Step, "command", name)
 }

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kluster-project/kluster/internal/base/trace"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/trace"
 )
 
 // Whatever becomes of a create, its trace is a file that others may read.

@@ -8,12 +8,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/suggest"
+	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/kubeconfig"
-	"github.com/kluster-project/kluster/internal/naming"
-	"github.com/kluster-project/kluster/internal/suggest"
+	"github.com/kluster-project/kluster/internal/cluster/naming"
+	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
 )
 
 // deleteOptions are the flags and argument of "delete".
@@ -23,9 +24,11 @@ type deleteOptions struct {
 	kubeconfig string
 }
 
-const deleteLong = `Deletes a cluster with its volumes, network and kubeconfig context. With several
-clusters, NAME is required. Deleting a cluster that does not exist is no error.
-A cluster whose nodes are being changed by another command is not deleted.`
+const deleteLong = `Delete a cluster, including its volumes, network and kubeconfig context.
+
+NAME is required if more than one cluster exists. Deleting a cluster that does not exist is not an
+error. A cluster cannot be deleted while another command changes it, except during a stop, start,
+restart or pause.`
 
 func newDeleteCmd(a *app, run func(context.Context, *app, *deleteOptions) error) *cobra.Command {
 	opts := &deleteOptions{}
@@ -44,42 +47,42 @@ func newDeleteCmd(a *app, run func(context.Context, *app, *deleteOptions) error)
 		},
 		ValidArgsFunction: a.ClusterNames,
 	}
-	cmd.Flags().BoolVar(&opts.all, "all", false, "delete every cluster of the engine")
-	cmd.Flags().StringVar(&opts.kubeconfig, "kubeconfig", "", "`FILE` to remove the context from (default: $KUBECONFIG or ~/.kube/config)")
+	cmd.Flags().BoolVar(&opts.all, "all", false, "delete all clusters")
+	cmd.Flags().StringVar(&opts.kubeconfig, "kubeconfig", "", "kubeconfig `FILE` to update (default: $KUBECONFIG or ~/.kube/config)")
 	for _, name := range []string{"cluster", "name"} {
-		cmd.Flags().StringVar(&opts.name, name, "", "the same as NAME")
+		cmd.Flags().StringVar(&opts.name, name, "", "cluster name (same as NAME)")
 		command.Complete(cmd, name, a.ClusterNames)
 	}
 	command.Hide(cmd, "name")
 	return cmd
 }
 
-// take puts the argument into the options.
+// take stores the NAME argument and checks that it does not conflict with the flags.
 func (o *deleteOptions) take(cmd *cobra.Command, args []string) error {
 	if len(args) == 1 {
 		if o.name != "" && o.name != args[0] {
-			return command.UsageError(cmd, "two names were given: %q and %q", o.name, args[0])
+			return command.UsageError(cmd, "conflicting cluster names %q and %q", o.name, args[0])
 		}
 		o.name = args[0]
 	}
 	if o.all && o.name != "" {
-		return command.UsageError(cmd, "--all deletes every cluster: leave out %q", o.name)
+		return command.UsageError(cmd, "cannot combine --all with cluster name %q", o.name)
 	}
 	return nil
 }
 
 func runDelete(ctx context.Context, a *app, opts *deleteOptions) error {
-	clusters, err := a.Manager(ctx)
+	env, err := a.Env(ctx)
 	if err != nil {
 		return err
 	}
 	if opts.all {
-		done := a.Reporter().Start("deleting every cluster", 0)
-		names, err := clusters.DeleteAll(ctx, opts.kubeconfig)
+		done := a.Reporter().Start("deleting all clusters", 0)
+		names, err := cleanup.DeleteAll(ctx, env, opts.kubeconfig)
 		done(err)
 		return a.PrintNames(names, err)
 	}
-	names, err := clusters.Names(ctx)
+	names, err := env.Names(ctx)
 	if err != nil {
 		return err
 	}
@@ -88,32 +91,32 @@ func runDelete(ctx context.Context, a *app, opts *deleteOptions) error {
 		return err
 	}
 	if name == "" {
-		a.Reporter().Note("there is no cluster")
+		a.Reporter().Note("no clusters found")
 		return nil
 	}
 	if opts.name == "" && !isMeant(name, kubeconfig.Current(cluster.UsualKubeconfigs(opts.kubeconfig)), a.InHostCluster()) {
-		return failure.New(fmt.Sprintf("the only cluster of this provider is %q, which is not that of the current context", name),
-			failure.Hint("name the one to delete; a cluster of pods needs --provider kubernetes"), failure.Exit(failure.CodeUsage))
+		return failure.New(fmt.Sprintf("refusing to delete cluster %q by default: it is not the cluster of the current context", name),
+			failure.Hint("specify the cluster name, and add --provider kubernetes if its nodes are pods"), failure.Exit(failure.CodeUsage))
 	}
-	// Of one that is not listed there may still be volumes, or a context.
+	// A cluster that is not listed may still have leftover volumes or a kubeconfig context.
 	done := func(error) {}
 	if slices.Contains(names, name) {
 		done = a.Reporter().Start("deleting "+name, 0)
 	}
-	existed, err := clusters.Delete(ctx, name, opts.kubeconfig)
+	existed, err := cleanup.Delete(ctx, env, name, opts.kubeconfig)
 	done(err)
 	if err != nil {
 		return err
 	}
 	if !existed {
-		a.Reporter().Note("there is no cluster %q%s", name, command.DidYouMean(suggest.Nearest(name, names)))
+		a.Reporter().Note("cluster %q not found%s", name, command.DidYouMean(suggest.Nearest(name, names)))
 		return nil
 	}
 	return a.PrintNames([]string{name}, nil)
 }
 
-// nameToDelete is name, else that of the only cluster, or "" when there is none. The
-// current context does not count: what is deleted is gone.
+// nameToDelete returns name, or the only cluster's name if name is empty, or "" if there are no
+// clusters. It ignores the current context because deletion cannot be undone.
 func nameToDelete(name string, names []string) (string, error) {
 	switch {
 	case name != "":
@@ -123,12 +126,13 @@ func nameToDelete(name string, names []string) (string, error) {
 	case len(names) == 1:
 		return names[0], nil
 	}
-	return "", failure.New("which cluster? there are "+strings.Join(names, ", "),
-		failure.Hint("kluster delete NAME deletes one, kluster delete --all every one"), failure.Exit(failure.CodeUsage))
+	return "", failure.New("a cluster name is required because multiple clusters exist: "+strings.Join(names, ", "),
+		failure.Hint("run kluster delete NAME, or kluster delete --all"), failure.Exit(failure.CodeUsage))
 }
 
-// isMeant reports whether the only cluster can go without being named. That of a host cluster may be a
-// colleague's, and that of the engine the host of the one that the user works with.
+// isMeant reports whether the only cluster is safe to delete without being named. In a shared host
+// cluster, it may belong to someone else. In the container engine, it may be hosting the cluster of
+// the current context.
 func isMeant(only, current string, pods bool) bool {
 	host := naming.HostOf(current)
 	if pods {

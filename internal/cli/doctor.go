@@ -7,22 +7,24 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/doctor"
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/setup/doctor"
 )
 
-const doctorLong = `Checks whether the host can run clusters, and explains how to fix any problem.
-It also reports the download settings, and certificates that expire within 30
-days. It changes nothing and downloads nothing. With --provider kubernetes it
-checks the host cluster.
+const doctorLong = `Check whether the host can run clusters, and explain how to fix any problems. With --provider
+kubernetes, check the host cluster instead.
+
+The report also shows the download settings and any certificates that expire within 30 days. Nothing
+is changed or downloaded.
+
 Exits with status 4 if clusters cannot be created.`
 
 func newDoctorCmd(a *app) *cobra.Command {
 	var output command.Choice
 	cmd := &cobra.Command{
 		Use:   "doctor",
-		Short: "Check whether this machine can run clusters",
+		Short: "Check whether the host can run clusters",
 		Long:  doctorLong,
 		Args:  command.NoArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return runDoctor(cmd.Context(), a, output.Value) },
@@ -55,16 +57,17 @@ func runDoctor(ctx context.Context, a *app, format string) error {
 	if len(failed) == 0 {
 		return nil
 	}
-	return failure.With(fmt.Errorf("this host is not fit for clusters: %s", strings.Join(failed, ", ")), failure.Exit(failure.CodeHost))
+	return failure.With(fmt.Errorf("the host cannot run clusters; failed checks: %s", strings.Join(failed, ", ")), failure.Exit(failure.CodeHost))
 }
 
-// certChecks warns about each cluster whose certificates expire soon. Other checks report an engine that does not answer.
+// certChecks returns a warning for each cluster whose certificates expire soon. It ignores
+// connection errors, which other checks report.
 func certChecks(ctx context.Context, a *app) (checks []doctor.Check) {
-	clusters, err := a.Reach(ctx)
+	env, err := a.Reach(ctx)
 	if err != nil {
 		return nil
 	}
-	expiries, _ := clusters.CertExpiries(ctx)
+	expiries, _ := env.CertExpiries(ctx)
 	for _, e := range expiries {
 		if e.Soon() {
 			checks = append(checks, doctor.Check{Name: "certificates", Level: doctor.Warn, Value: e.String(), Advice: e.Advice()})
@@ -73,7 +76,7 @@ func certChecks(ctx context.Context, a *app) (checks []doctor.Check) {
 	return checks
 }
 
-// checkTable puts advice on a line of its own: it is long.
+// checkTable prints advice on a separate row because it is long.
 func checkTable(checks []doctor.Check) command.Table {
 	t := command.Table{Head: []string{"CHECK", "RESULT", "FOUND"}}
 	for _, c := range checks {

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -19,8 +20,9 @@ type execOptions struct {
 	tty         bool
 }
 
-const execLong = `Runs a command in a node as root, and returns its exit code. NODE is the node's
-name, with or without the cluster's name.`
+const execLong = `Run a command in a node as root, and exit with its status.
+
+NODE is a node name, with or without the cluster name prefix.`
 
 func newExecCmd(a *app) *cobra.Command {
 	opts := &execOptions{}
@@ -29,10 +31,14 @@ func newExecCmd(a *app) *cobra.Command {
 		DisableFlagsInUseLine: true,
 		Short:                 "Run a command in a node",
 		Long:                  execLong,
-		Example:               "  kluster exec kluster-control-plane-1 -- crictl ps\n  kluster exec -it control-plane-1 -- bash",
+		Example: `  # List the containers on a node
+  kluster exec kluster-control-plane-1 -- crictl ps
+
+  # Open a shell
+  kluster exec -it control-plane-1 -- bash`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) < 2 || cmd.ArgsLenAtDash() > 1 {
-				return command.UsageError(cmd, "exec needs one node and a command: kluster exec NODE -- COMMAND")
+				return command.UsageError(cmd, "exec requires one node and a command: kluster exec NODE -- COMMAND")
 			}
 			opts.node, opts.command = args[0], args[1:]
 			return runExec(cmd.Context(), a, opts)
@@ -40,13 +46,13 @@ func newExecCmd(a *app) *cobra.Command {
 		ValidArgsFunction: a.NodeNames,
 	}
 	a.AddCluster(cmd, &opts.cluster)
-	cmd.Flags().BoolVarP(&opts.interactive, "stdin", "i", false, "pass standard input on")
-	cmd.Flags().BoolVarP(&opts.tty, "tty", "t", false, "give the command a terminal")
+	cmd.Flags().BoolVarP(&opts.interactive, "stdin", "i", false, "pass standard input to the command")
+	cmd.Flags().BoolVarP(&opts.tty, "tty", "t", false, "allocate a terminal")
 	return cmd
 }
 
 func runExec(ctx context.Context, a *app, opts *execOptions) error {
-	clusters, node, err := a.Node(ctx, opts.cluster, opts.node)
+	env, node, err := a.Node(ctx, opts.cluster, opts.node)
 	if err != nil {
 		return err
 	}
@@ -54,12 +60,12 @@ func runExec(ctx context.Context, a *app, opts *execOptions) error {
 	if opts.interactive {
 		what.Stdin = a.Streams.In
 	}
-	return a.execIn(ctx, clusters, node.Cluster, node.Name, what, opts.tty)
+	return a.execIn(ctx, env, node.Cluster, node.Name, what, opts.tty)
 }
 
-// execIn runs a command in a node, on the user's terminal if tty is set. A
-// command that ended badly gives an exitStatus.
-func (a *app) execIn(ctx context.Context, clusters command.Clusters, cluster, node string, what provider.Command, tty bool) error {
+// execIn runs a command in a node, attached to the user's terminal if tty is set. A non-zero exit
+// status is returned as a command.ExitStatus.
+func (a *app) execIn(ctx context.Context, env *cluster.Env, cluster, node string, what provider.Command, tty bool) error {
 	if tty {
 		restore, err := a.AttachTerminal(ctx, &what)
 		if err != nil {
@@ -67,7 +73,7 @@ func (a *app) execIn(ctx context.Context, clusters command.Clusters, cluster, no
 		}
 		defer restore()
 	}
-	err := clusters.Exec(ctx, cluster, node, what)
+	err := env.Exec(ctx, cluster, node, what)
 	if ended, ok := errors.AsType[*provider.ExecError](err); ok && ended.Code != 0 && ctx.Err() == nil {
 		return command.ExitStatus(ended.Code)
 	}

@@ -12,14 +12,15 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/host"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/cluster/inspect"
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/host"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/logs"
+	"github.com/kluster-project/kluster/internal/logs/logdump"
 )
 
-// formatTar packs what is printed.
+// formatTar is the output format that writes a tar archive.
 const formatTar = "tar"
 
 func newExportCmd(a *app) *cobra.Command {
@@ -33,33 +34,39 @@ type exportOptions struct {
 	output       command.Choice
 }
 
-const exportLogsLong = `Exports logs, configuration and state of all nodes and pods, with the API's
-objects and events, into the folder DIR, and lists likely causes of problems.
-Start with index.html or summary.txt. It also works when the API or nodes are
-down.
+const exportLogsLong = `Export the logs, configuration and state of all nodes and pods, along with API objects and events,
+to the directory DIR, and list likely causes of problems. Start with index.html or summary.txt. The
+export works even if the API server or some nodes are down.
 
-Private keys, tokens, credentials and the data of Secrets are removed. Other
-passwords may remain: look through the folder before you share it.
+Private keys, tokens, credentials and Secret data are redacted. Other passwords may remain, so
+review the files before you share them.
 
--o tar writes one file, DIR.tar, or to standard output without DIR.`
+With -o tar, the export is written to DIR.tar, or to standard output if DIR is omitted.`
 
 func newExportLogsCmd(a *app) *cobra.Command {
 	opts := &exportOptions{}
 	cmd := &cobra.Command{
-		Use:     "logs [DIR]",
-		Short:   "Export logs and list likely causes of problems",
-		Long:    exportLogsLong,
-		Example: "  kluster export logs\n  kluster export logs broken --since 1h\n  kluster export logs -o tar | gzip > logs.tar.gz",
-		Args:    command.AtMost(1),
+		Use:   "logs [DIR]",
+		Short: "Export logs and list likely causes of problems",
+		Long:  exportLogsLong,
+		Example: `  # Export to a new directory, kluster-logs-CLUSTER-TIME
+  kluster export logs
+
+  # Export the last hour to the directory "broken"
+  kluster export logs broken --since 1h
+
+  # Write a compressed archive
+  kluster export logs -o tar | gzip > logs.tar.gz`,
+		Args: command.AtMost(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if opts.since < 0 {
-				return command.UsageError(cmd, "--since %v: must not be less than 0", opts.since)
+				return command.UsageError(cmd, "invalid --since %v: must not be negative", opts.since)
 			}
 			if len(args) == 1 {
 				opts.dir = args[0]
 			}
 			if len(args) == 1 && args[0] == "" {
-				return command.UsageError(cmd, "DIR is empty")
+				return command.UsageError(cmd, "DIR must not be an empty string")
 			}
 			return runExportLogs(cmd.Context(), a, opts)
 		},
@@ -72,28 +79,28 @@ func newExportLogsCmd(a *app) *cobra.Command {
 	}
 	a.AddCluster(cmd, &opts.cluster)
 	addSince(cmd, &opts.since)
-	command.AddChoice(cmd, &opts.output, "output", "o", "what to print; json is the summary, name the folder's", command.FormatText, command.FormatJSON, command.FormatName, formatTar)
+	command.AddChoice(cmd, &opts.output, "output", "o", "output format; json prints the summary", command.FormatText, command.FormatJSON, command.FormatName, formatTar)
 	return cmd
 }
 
 func runExportLogs(ctx context.Context, a *app, opts *exportOptions) error {
 	if opts.output.Value == formatTar && opts.dir == "" && a.PrintsToTerminal() {
-		return command.BadInput("a tar is not for a terminal: give DIR, or send the output to a file")
+		return command.BadInput("refusing to write a tar archive to a terminal: specify DIR or redirect the output")
 	}
-	clusters, err := a.Existing(ctx, &opts.cluster)
+	env, err := a.Existing(ctx, &opts.cluster)
 	if err != nil {
 		return err
 	}
-	export := inspect.ExportOptions{Cluster: opts.cluster, Dir: opts.dir, Since: ago(opts.since)}
+	export := logs.ExportOptions{Cluster: opts.cluster, Dir: opts.dir, Since: ago(opts.since)}
 	if opts.output.Value == formatTar {
-		return a.exportTar(ctx, clusters, export)
+		return a.exportTar(ctx, env, export)
 	}
 	if export.Dir == "" {
 		export.Dir = bundleName(opts.cluster)
 	}
-	s, err := clusters.ExportLogs(ctx, export)
+	s, err := logs.Export(ctx, env, export)
 	if err != nil && s != nil {
-		return failure.With(err, failure.Log(s.Dir), failure.Hint("what was had until then is there: summary.txt says what is missing"))
+		return failure.With(err, failure.Log(s.Dir), failure.Hint("partial logs were saved; see summary.txt for the missing items"))
 	}
 	if err != nil {
 		return err
@@ -102,40 +109,40 @@ func runExportLogs(ctx context.Context, a *app, opts *exportOptions) error {
 	if opts.output.Value == command.FormatText {
 		a.tellCauses(s)
 		if n := len(s.Missing); n > 0 && !a.Quiet {
-			fmt.Fprintf(a.Streams.Err, "could not be had: %d, see %s\n", n, filepath.Join(s.Dir, "summary.txt"))
+			fmt.Fprintf(a.Streams.Err, "could not collect %d item(s); see %s\n", n, filepath.Join(s.Dir, "summary.txt"))
 		}
 	}
 	return a.Print(opts.output.Value, s, s.Dir)
 }
 
-// bundleName is the folder's where none is given.
+// bundleName returns the default name of the export directory.
 func bundleName(cluster string) string {
 	return fmt.Sprintf("kluster-logs-%s-%s", cluster, time.Now().UTC().Format("20060102T150405"))
 }
 
-// tellCauses says what is likely wrong.
-func (a *app) tellCauses(s *logs.Summary) {
+// tellCauses prints the likely causes of problems, unless --quiet is set.
+func (a *app) tellCauses(s *logdump.Summary) {
 	if !a.Quiet {
 		fmt.Fprint(a.Streams.Err, s.CausesText())
 	}
 }
 
-// exportTar exports into a folder that goes again, and packs it: into the file DIR.tar,
-// which appears when it is whole, or to standard output.
-func (a *app) exportTar(ctx context.Context, clusters command.Clusters, opt inspect.ExportOptions) (err error) {
+// exportTar exports to a temporary directory and archives it to DIR.tar or to standard output.
+// DIR.tar is created only once it is complete.
+func (a *app) exportTar(ctx context.Context, env *cluster.Env, opt logs.ExportOptions) (err error) {
 	target := tarName(opt.Dir)
 	if target != "" {
 		if _, err := os.Lstat(target); !errors.Is(err, os.ErrNotExist) {
-			return command.BadInput("%s exists, or cannot be looked for: give another DIR", target)
+			return command.BadInput("%s already exists or is not accessible: choose another DIR", target)
 		}
 	}
-	beside := "" // where temporary folders are
+	beside := "" // the default temporary directory
 	if target != "" {
 		beside = filepath.Dir(target)
 	}
 	dir, err := os.MkdirTemp(beside, ".kluster-logs-")
 	if err != nil {
-		return failure.With(fmt.Errorf("making a folder for logs: %w", err), failure.Exit(failure.CodeUsage))
+		return failure.With(fmt.Errorf("creating a temporary directory for logs: %w", err), failure.Exit(failure.CodeUsage))
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	name := bundleName(opt.Cluster)
@@ -143,12 +150,12 @@ func (a *app) exportTar(ctx context.Context, clusters command.Clusters, opt insp
 		name = strings.TrimSuffix(filepath.Base(target), ".tar")
 	}
 	opt.Dir = filepath.Join(dir, name)
-	s, err := clusters.ExportLogs(ctx, opt)
+	s, err := logs.Export(ctx, env, opt)
 	if err != nil {
 		return err
 	}
 	a.Close()
-	pack := func(w io.Writer) error { return logs.Pack(w, opt.Dir, name) }
+	pack := func(w io.Writer) error { return logdump.Pack(w, opt.Dir, name) }
 	if target == "" {
 		err = pack(a.Streams.Out)
 	} else {
@@ -164,7 +171,7 @@ func (a *app) exportTar(ctx context.Context, clusters command.Clusters, opt insp
 	return err
 }
 
-// tarName is the file of a bundle, "" for standard output.
+// tarName returns the archive's file name, or "" for standard output.
 func tarName(dir string) string {
 	if dir == "" || strings.HasSuffix(dir, ".tar") {
 		return dir

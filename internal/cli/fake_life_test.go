@@ -6,20 +6,20 @@ import (
 	"os"
 	"slices"
 
-	"github.com/kluster-project/kluster/internal/cluster/change"
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/lifecycle"
 )
 
 // lifeStates are what machines are after a verb.
-var lifeStates = map[change.LifeVerb]string{
-	change.Stop: "stopped", change.Start: "running", change.Restart: "running", change.Reboot: "running",
-	change.Pause: "paused", change.Resume: "running",
+var lifeStates = map[lifecycle.Verb]string{
+	lifecycle.Stop: "stopped", lifecycle.Start: "running", lifecycle.Restart: "running", lifecycle.Reboot: "running",
+	lifecycle.Pause: "paused", lifecycle.Resume: "running",
 }
 
 // Life changes states at once. It is refused with $FAKE_ERROR "quorum", fails half way with
 // "late", and lasts until it is interrupted with "wait".
-func (f *fakeClusters) Life(ctx context.Context, opt change.LifeOptions) (*change.LifeResult, error) {
-	result := &change.LifeResult{Cluster: opt.Cluster, Verb: opt.Verb, Nodes: []change.NodeLife{}, Seconds: 1}
+func (f *fakeClusters) Life(ctx context.Context, opt lifecycle.Options) (*lifecycle.Result, error) {
+	result := &lifecycle.Result{Cluster: opt.Cluster, Verb: opt.Verb, Nodes: []lifecycle.NodeResult{}, Seconds: 1}
 	switch os.Getenv("FAKE_ERROR") {
 	case "quorum":
 		if !opt.Force {
@@ -42,7 +42,7 @@ func (f *fakeClusters) Life(ctx context.Context, opt change.LifeOptions) (*chang
 			}
 			before := n.State
 			n.State = lifeStates[opt.Verb]
-			result.Nodes = append(result.Nodes, change.NodeLife{
+			result.Nodes = append(result.Nodes, lifecycle.NodeResult{
 				Node: n.Name, Role: n.Role, Before: before, State: n.State, Changed: before != n.State, Ready: n.State == "running",
 			})
 			if os.Getenv("FAKE_ERROR") == "late" {

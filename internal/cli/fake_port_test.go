@@ -6,9 +6,9 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/kluster-project/kluster/internal/cluster/hostport"
-	"github.com/kluster-project/kluster/internal/config"
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/hostport"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -21,7 +21,7 @@ func (f *fakeClusters) Ports(context.Context, string) ([]hostport.Info, error) {
 }
 
 // AddPorts adds none that stays; port 7777 is taken.
-func (f *fakeClusters) AddPorts(_ context.Context, _ string, ports []config.PortMapping) ([]hostport.Info, error) {
+func (f *fakeClusters) AddPorts(_ context.Context, _ string, ports []clusterconfig.PortMapping) ([]hostport.Info, error) {
 	var added []hostport.Info
 	for _, p := range ports {
 		if p.HostPort == 7777 {

@@ -15,27 +15,29 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/addon"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/bundle"
+	"github.com/kluster-project/kluster/internal/bundle/bundlefmt"
+	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/addon"
-	"github.com/kluster-project/kluster/internal/cluster/bundles"
-	"github.com/kluster-project/kluster/internal/cluster/change"
-	"github.com/kluster-project/kluster/internal/cluster/clean"
-	"github.com/kluster-project/kluster/internal/cluster/create"
-	"github.com/kluster-project/kluster/internal/cluster/images"
-	"github.com/kluster-project/kluster/internal/cluster/inspect"
-	"github.com/kluster-project/kluster/internal/cluster/load"
-	"github.com/kluster-project/kluster/internal/cluster/registry"
-	"github.com/kluster-project/kluster/internal/config"
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/fault"
-	"github.com/kluster-project/kluster/internal/kubeconfig"
+	"github.com/kluster-project/kluster/internal/cluster/naming"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/top"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/create"
+	"github.com/kluster-project/kluster/internal/fault/faultspec"
+	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
+	"github.com/kluster-project/kluster/internal/lifecycle/certs"
+	"github.com/kluster-project/kluster/internal/load"
 	"github.com/kluster-project/kluster/internal/logs"
-	"github.com/kluster-project/kluster/internal/naming"
-	"github.com/kluster-project/kluster/internal/nodespec"
-	"github.com/kluster-project/kluster/internal/registries"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/logs/logdump"
+	"github.com/kluster-project/kluster/internal/node/runtimeswap"
+	"github.com/kluster-project/kluster/internal/registry"
+	"github.com/kluster-project/kluster/internal/registry/registryserver"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -50,14 +52,14 @@ func fakeDeps() command.Deps {
 			}
 			return fakeEngine{}, nil
 		},
-		Clusters: func(_ provider.Provider, r status.Reporter) (command.Clusters, error) {
+		Clusters: func(_ provider.Provider, r status.Reporter) (*cluster.Env, error) {
 			return &fakeClusters{reporter: r}, nil
 		},
 		FreeSubnets: func(_, _ []netip.Prefix) ([]netip.Prefix, error) {
 			return []netip.Prefix{netip.MustParsePrefix("172.28.0.0/24")}, nil
 		},
-		Config: func() (config.Options, error) {
-			return config.Options{KubernetesVersions: []string{"v1.36.3", "v1.35.4"}, Runtimes: []string{"containerd"}, Addons: []string{"figures", "ingress"}}, nil
+		Config: func() (clusterconfig.Options, error) {
+			return clusterconfig.Options{KubernetesVersions: []string{"v1.36.3", "v1.35.4"}, Runtimes: []string{"containerd"}, Addons: []string{"figures", "ingress"}}, nil
 		},
 		CacheDir: func() (string, error) { return os.Getenv("FAKE_CACHE"), nil },
 		RaiseInotify: func(w io.Writer) error {
@@ -89,7 +91,7 @@ func (fakeEngine) Networks(context.Context, provider.Selector) ([]provider.Netwo
 
 // fakeClusters is a Clusters whose state is $FAKE_STATE, as far as tests need one.
 type fakeClusters struct {
-	command.Clusters
+	*cluster.Env
 	reporter status.Reporter
 }
 
@@ -219,12 +221,12 @@ func (f *fakeClusters) NodesNow(ctx context.Context, name string) ([]cluster.Nod
 	return f.Nodes(ctx, name)
 }
 
-func (f *fakeClusters) Runtimes(ctx context.Context, name string) ([]change.NodeRuntime, error) {
+func (f *fakeClusters) Runtimes(ctx context.Context, name string) ([]runtimeswap.NodeRuntime, error) {
 	known, err := f.Nodes(ctx, name)
-	var all []change.NodeRuntime
+	var all []runtimeswap.NodeRuntime
 	for _, n := range known {
 		if n.Role != string(nodespec.RoleLoadBalancer) {
-			all = append(all, change.NodeRuntime{
+			all = append(all, runtimeswap.NodeRuntime{
 				Cluster: name, Node: n.Name, Runtime: orDefault(n.Runtime, "containerd"), OCIRuntime: "runc",
 				Runtimes: []string{"containerd", "cri-o"}, OCIRuntimes: []string{"runc", "crun"}, Image: n.Image,
 			})
@@ -242,7 +244,7 @@ func orDefault(s, fallback string) string {
 
 // SwapRuntime swaps at once. The second node fails with $FAKE_ERROR "swap", and a
 // budget forbids all with "budget".
-func (f *fakeClusters) SwapRuntime(_ context.Context, opt change.SwapOptions) ([]change.Swapped, error) {
+func (f *fakeClusters) SwapRuntime(_ context.Context, opt runtimeswap.Options) ([]runtimeswap.Swapped, error) {
 	if os.Getenv("FAKE_ERROR") == "budget" {
 		return nil, failure.New("node a: pods cannot be evicted: x/web; nothing was changed", failure.Exit(failure.CodeHost))
 	}
@@ -250,7 +252,7 @@ func (f *fakeClusters) SwapRuntime(_ context.Context, opt change.SwapOptions) ([
 	if err != nil {
 		return nil, err
 	}
-	var done []change.Swapped
+	var done []runtimeswap.Swapped
 	for _, info := range infos {
 		for i := range info.Nodes {
 			n := &info.Nodes[i]
@@ -263,7 +265,7 @@ func (f *fakeClusters) SwapRuntime(_ context.Context, opt change.SwapOptions) ([
 			f.reporter.Start(n.Name, 0)(nil)
 			from := orDefault(n.Runtime, "containerd")
 			n.Runtime = opt.Runtime
-			done = append(done, change.Swapped{Node: n.Name, From: from + " with runc", To: opt.Runtime + " with runc", Swapped: from != opt.Runtime})
+			done = append(done, runtimeswap.Swapped{Node: n.Name, From: from + " with runc", To: opt.Runtime + " with runc", Swapped: from != opt.Runtime})
 		}
 	}
 	return done, f.save(infos)
@@ -277,18 +279,18 @@ func (f *fakeClusters) ControlPlane(_ context.Context, name string) (string, err
 	return name + "-control-plane-1", nil
 }
 
-func (f *fakeClusters) image(version string) images.Info {
-	return images.Info{
+func (f *fakeClusters) image(version string) nodeimages.Info {
+	return nodeimages.Info{
 		Ref: nodespec.ImageRepository + ":" + version, ID: "sha256:0", Size: 1_234_000_000,
 		Manifest: nodespec.Manifest{Kubernetes: version, Runtimes: []string{"containerd"}},
 	}
 }
 
-func (f *fakeClusters) Images(context.Context) ([]images.Info, error) {
-	return []images.Info{f.image("v1.36.3")}, nil
+func (f *fakeClusters) Images(context.Context) ([]nodeimages.Info, error) {
+	return []nodeimages.Info{f.image("v1.36.3")}, nil
 }
 
-func (f *fakeClusters) BuildImage(_ context.Context, spec nodeimage.Spec) (images.Info, error) {
+func (f *fakeClusters) BuildImage(_ context.Context, spec nodeimage.Spec) (nodeimages.Info, error) {
 	f.reporter.Start("node image", 0)(nil)
 	return f.image(spec.Kubernetes), nil
 }
@@ -304,31 +306,31 @@ func (f *fakeClusters) Kubeconfig(_ context.Context, name string, internal bool)
 	return fmt.Appendf(nil, "current-context: %s\ninternal: %v\n", naming.Kluster.Context(name), internal), nil
 }
 
-func (f *fakeClusters) UserKubeconfig(_ context.Context, opt create.UserOptions) ([]byte, error) {
+func (f *fakeClusters) UserKubeconfig(_ context.Context, opt certs.UserOptions) ([]byte, error) {
 	return fmt.Appendf(nil, "current-context: %s@%s\nuser: %s\ngroups: %s\nexpires: %v\n", opt.User, naming.Kluster.Context(opt.Cluster), opt.User, strings.Join(opt.Groups, " "), opt.Expires), nil
 }
 
 // CreateRegistries makes none that stay.
-func (f *fakeClusters) CreateRegistries(_ context.Context, opt registry.Options) ([]registries.Info, error) {
+func (f *fakeClusters) CreateRegistries(_ context.Context, opt registry.Options) ([]registryserver.Info, error) {
 	if os.Getenv("FAKE_ERROR") == "port" {
 		return nil, failure.With(provider.ErrPortTaken, failure.Hint("choose another port"), failure.Exit(failure.CodeHost))
 	}
-	var made []registries.Info
+	var made []registryserver.Info
 	if opt.Local != nil {
-		s := registries.Local(*opt.Local)
-		made = append(made, registries.Info{Name: s.Name(), Kind: "registry", Address: s.Address(), State: "running", Clusters: []string{}})
+		s := registryserver.Local(*opt.Local)
+		made = append(made, registryserver.Info{Name: s.Name(), Kind: "registry", Address: s.Address(), State: "running", Clusters: []string{}})
 	}
 	for _, c := range opt.Caches {
-		s := registries.Cache(c.Registry, c.URL)
-		made = append(made, registries.Info{Name: s.Name(), Kind: "cache", Upstream: s.Upstream, URL: s.URL, State: "running", Clusters: []string{}})
+		s := registryserver.Cache(c.Registry, c.URL)
+		made = append(made, registryserver.Info{Name: s.Name(), Kind: "cache", Upstream: s.Upstream, URL: s.URL, State: "running", Clusters: []string{}})
 	}
 	return made, nil
 }
 
 // Registries are always the same two.
-func (f *fakeClusters) Registries(ctx context.Context) ([]registries.Info, error) {
-	local, hub := 5001, config.Cache{Registry: "docker.io"}
-	all, err := f.CreateRegistries(ctx, registry.Options{Local: &local, Caches: []config.Cache{hub}})
+func (f *fakeClusters) Registries(ctx context.Context) ([]registryserver.Info, error) {
+	local, hub := 5001, clusterconfig.Cache{Registry: "docker.io"}
+	all, err := f.CreateRegistries(ctx, registry.Options{Local: &local, Caches: []clusterconfig.Cache{hub}})
 	if err == nil {
 		all[1].Clusters, all[1].Bytes = []string{"one", "two"}, 123_400_000
 	}
@@ -421,7 +423,7 @@ func (f *fakeClusters) Exec(_ context.Context, name, node string, cmd provider.C
 
 // ExportLogs writes a file. It finds one cause, and lasts until it is interrupted with
 // $FAKE_ERROR "wait".
-func (f *fakeClusters) ExportLogs(ctx context.Context, opt inspect.ExportOptions) (*logs.Summary, error) {
+func (f *fakeClusters) ExportLogs(ctx context.Context, opt logs.ExportOptions) (*logdump.Summary, error) {
 	if entries, _ := os.ReadDir(opt.Dir); len(entries) > 0 {
 		return nil, failure.New("folder "+opt.Dir+" is not empty", failure.Exit(failure.CodeUsage))
 	}
@@ -431,9 +433,9 @@ func (f *fakeClusters) ExportLogs(ctx context.Context, opt inspect.ExportOptions
 	if err := os.WriteFile(filepath.Join(opt.Dir, "summary.txt"), []byte("found\n"), 0o600); err != nil {
 		return nil, err
 	}
-	s := &logs.Summary{
+	s := &logdump.Summary{
 		Cluster: opt.Cluster, Dir: opt.Dir, Complete: true, Missing: []string{"journal of x: gone"},
-		Causes: []logs.Cause{{Kind: logs.KindUnit, Node: "n", Text: "unit kubelet.service is inactive (dead)"}},
+		Causes: []logdump.Cause{{Kind: logdump.KindUnit, Node: "n", Text: "unit kubelet.service is inactive (dead)"}},
 	}
 	if os.Getenv("FAKE_ERROR") == "wait" {
 		f.reporter.Note("exporting since zero: %t", opt.Since.IsZero())
@@ -444,7 +446,7 @@ func (f *fakeClusters) ExportLogs(ctx context.Context, opt inspect.ExportOptions
 }
 
 // NodeLogs says what it was asked, and follows until it is interrupted.
-func (f *fakeClusters) NodeLogs(ctx context.Context, name, node string, opt inspect.LogOptions, stdout, _ io.Writer) error {
+func (f *fakeClusters) NodeLogs(ctx context.Context, name, node string, opt logs.LogOptions, stdout, _ io.Writer) error {
 	if _, err := fmt.Fprintf(stdout, "%s %s %q since zero %t\n", name, node, opt.Units, opt.Since.IsZero()); err != nil || !opt.Follow {
 		return err
 	}
@@ -452,7 +454,7 @@ func (f *fakeClusters) NodeLogs(ctx context.Context, name, node string, opt insp
 	return context.Cause(ctx)
 }
 
-func (f *fakeClusters) SaveBundle(ctx context.Context, w io.Writer, opt bundles.SaveOptions) (*bundles.Info, error) {
+func (f *fakeClusters) SaveBundle(ctx context.Context, w io.Writer, opt bundle.SaveOptions) (*bundle.Info, error) {
 	f.reporter.Note("saving %q %q e2e=%v %q", opt.Kubernetes, opt.Runtimes, opt.E2E, opt.Addons)
 	_, err := io.WriteString(w, "a bundle\n")
 	if os.Getenv("FAKE_ERROR") == "wait" { // until interrupted
@@ -465,50 +467,50 @@ func (f *fakeClusters) SaveBundle(ctx context.Context, w io.Writer, opt bundles.
 	return fakeBundle(9), nil
 }
 
-func (f *fakeClusters) LoadBundle(_ context.Context, r io.ReaderAt, size int64) (*bundles.Info, error) {
+func (f *fakeClusters) LoadBundle(_ context.Context, r io.ReaderAt, size int64) (*bundle.Info, error) {
 	text, err := io.ReadAll(io.NewSectionReader(r, 0, size))
 	if err == nil && string(text) != "a bundle\n" {
-		err = &bundle.ForeignError{Why: "it is empty"}
+		err = &bundlefmt.ForeignError{Why: "it is empty"}
 	}
 	return fakeBundle(size), err
 }
 
-func (f *fakeClusters) PushBundle(ctx context.Context, r io.ReaderAt, size int64, repository string) (*bundles.Info, error) {
+func (f *fakeClusters) PushBundle(ctx context.Context, r io.ReaderAt, size int64, repository string) (*bundle.Info, error) {
 	f.reporter.Note("pushing to %s", repository)
 	return f.LoadBundle(ctx, r, size)
 }
 
-func fakeBundle(size int64) *bundles.Info {
-	return &bundles.Info{Size: size, Contents: bundle.Contents{
+func fakeBundle(size int64) *bundle.Info {
+	return &bundle.Info{Size: size, Contents: bundlefmt.Contents{
 		Format: 1, Kubernetes: []string{"v1.36.3"}, Runtimes: []string{"containerd"}, E2E: true,
 	}}
 }
 
-func (f *fakeClusters) Prune(_ context.Context, opt clean.PruneOptions) (*clean.Pruned, error) {
+func (f *fakeClusters) Prune(_ context.Context, opt cleanup.PruneOptions) (*cleanup.Pruned, error) {
 	if os.Getenv("FAKE_ERROR") == "busy" {
-		return &clean.Pruned{}, errors.New("a build is using the cache")
+		return &cleanup.Pruned{}, errors.New("a build is using the cache")
 	}
 	f.reporter.Note("pruning unused=%v dry-run=%v", opt.Unused, opt.DryRun)
-	return &clean.Pruned{DryRun: opt.DryRun, CacheBytes: 7e6, Items: []clean.PrunedItem{
-		{Kind: clean.PrunedImage, Name: "kluster/node:old", Bytes: 1220e6},
-		{Kind: clean.PrunedCache, Name: "build-a-k", Bytes: 5e6},
-		{Kind: clean.PrunedCache, Name: "build-b-k", Bytes: 2e6},
+	return &cleanup.Pruned{DryRun: opt.DryRun, CacheBytes: 7e6, Items: []cleanup.PrunedItem{
+		{Kind: cleanup.PrunedImage, Name: "kluster/node:old", Bytes: 1220e6},
+		{Kind: cleanup.PrunedCache, Name: "build-a-k", Bytes: 5e6},
+		{Kind: cleanup.PrunedCache, Name: "build-b-k", Bytes: 2e6},
 	}}, nil
 }
 
-func (f *fakeClusters) Top(context.Context, string) (inspect.Looker, error) {
+func (f *fakeClusters) Top(context.Context, string) (top.Looker, error) {
 	return &fakeLooker{}, nil
 }
 
 // fakeLooker is a cluster of which a node and then the API go away.
 type fakeLooker struct{ looks int }
 
-func (l *fakeLooker) Look(context.Context) (*inspect.Use, error) {
+func (l *fakeLooker) Look(context.Context) (*top.Use, error) {
 	l.looks++
 	pods := 7
-	u := &inspect.Use{
+	u := &top.Use{
 		Cluster: "kluster", Time: time.Unix(0, 0).UTC(), CPU: 0.5, CPUs: 2, Memory: 600 << 20, HostMemory: 24 << 30,
-		Nodes: []inspect.NodeUse{
+		Nodes: []top.NodeUse{
 			{Name: "kluster-control-plane-1", Role: "control-plane", State: "running", Runtime: "containerd", CPU: 0.5, Memory: 600 << 20, MemoryLimit: 24 << 30, Pods: &pods, Ready: "True"},
 			{Name: "kluster-worker-1", Role: "worker", State: "stopped", Pods: &pods, Ready: "Unknown", Conditions: []string{"NodeStatusUnknown"}},
 			{Name: "kluster-lb", Role: "load-balancer", State: "running", Memory: 20 << 20, MemoryLimit: 24 << 30},
@@ -525,12 +527,12 @@ func (l *fakeLooker) Look(context.Context) (*inspect.Use, error) {
 
 // Faults of the fake are a file beside $FAKE_STATE, which nothing undoes but clear. The
 // time of those that wait is up at once, but with $FAKE_ERROR "wait".
-func (f *fakeClusters) Faults(context.Context, string) ([]fault.Active, error) {
+func (f *fakeClusters) Faults(context.Context, string) ([]faultspec.Active, error) {
 	data, err := os.ReadFile(os.Getenv("FAKE_STATE") + ".faults")
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, nil
 	}
-	var all []fault.Active
+	var all []faultspec.Active
 	err = errors.Join(err, json.Unmarshal(data, &all))
 	if os.Getenv("FAKE_ERROR") == "silent" {
 		err = errors.Join(err, errors.New("the faults of c-worker-2 are not known: it did not answer"))
@@ -538,12 +540,12 @@ func (f *fakeClusters) Faults(context.Context, string) ([]fault.Active, error) {
 	return all, err
 }
 
-func (f *fakeClusters) saveFaults(all []fault.Active) error {
+func (f *fakeClusters) saveFaults(all []faultspec.Active) error {
 	data, err := json.Marshal(all)
 	return errors.Join(err, os.WriteFile(os.Getenv("FAKE_STATE")+".faults", data, 0o600))
 }
 
-func (f *fakeClusters) Fault(ctx context.Context, name string, spec fault.Spec) (*fault.Active, error) {
+func (f *fakeClusters) Fault(ctx context.Context, name string, spec faultspec.Spec) (*faultspec.Active, error) {
 	if os.Getenv("FAKE_ERROR") == "kernel" {
 		return nil, failure.New("its kernel cannot; nothing was changed", failure.Exit(failure.CodeHost))
 	}
@@ -553,9 +555,9 @@ func (f *fakeClusters) Fault(ctx context.Context, name string, spec fault.Spec) 
 	}
 	all, err := f.Faults(ctx, name)
 	now := time.Now()
-	a := fault.Active{
+	a := faultspec.Active{
 		ID: fmt.Sprintf("fault%d", len(all)+1), Cluster: name, Kind: spec.Kind, Nodes: spec.Nodes, Params: spec.Params,
-		Since: now, Until: now.Add(spec.For), Undo: fault.ByNode,
+		Since: now, Until: now.Add(spec.For), Undo: faultspec.ByNode,
 	}
 	if a.Lasts() {
 		err = errors.Join(err, f.saveFaults(append(all, a)))
@@ -563,7 +565,7 @@ func (f *fakeClusters) Fault(ctx context.Context, name string, spec fault.Spec) 
 	return &a, err
 }
 
-func (f *fakeClusters) AwaitFault(ctx context.Context, a fault.Active) error {
+func (f *fakeClusters) AwaitFault(ctx context.Context, a faultspec.Active) error {
 	if os.Getenv("FAKE_ERROR") == "wait" { // until interrupted
 		<-ctx.Done()
 		return context.Cause(ctx)
@@ -572,12 +574,12 @@ func (f *fakeClusters) AwaitFault(ctx context.Context, a fault.Active) error {
 	return err
 }
 
-func (f *fakeClusters) ClearFaults(ctx context.Context, name string, ids ...string) ([]fault.Active, error) {
+func (f *fakeClusters) ClearFaults(ctx context.Context, name string, ids ...string) ([]faultspec.Active, error) {
 	all, err := f.Faults(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	var left, cleared []fault.Active
+	var left, cleared []faultspec.Active
 	for _, a := range all {
 		if len(ids) == 0 || slices.Contains(ids, a.ID) {
 			cleared = append(cleared, a)

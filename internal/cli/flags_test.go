@@ -11,7 +11,7 @@ import (
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/config"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
 // quietApp has nobody to talk to.
@@ -33,7 +33,7 @@ func TestCreateFlags(t *testing.T) {
 				"--cni=none", "--registry", "--cache=docker.io", "--cache=a.example=http://b.example",
 			},
 			createOptions{
-				flags: config.Flags{
+				flags: clusterconfig.Flags{
 					Name: "x", Image: "i", KubernetesVersion: "v1.35.4", Nodes: &three, ControlPlanes: &three, Workers: &none,
 					Fields:   v1alpha1.Cluster{Ephemeral: &yes, Hardened: &yes, Networking: v1alpha1.Networking{CNI: "none"}},
 					Registry: true, Caches: []string{"docker.io", "a.example=http://b.example"},
@@ -41,7 +41,7 @@ func TestCreateFlags(t *testing.T) {
 				file: "f", kubeconfig: "k", wait: time.Minute, retain: true,
 			},
 		},
-		"the word cluster": {[]string{"cluster", "--name=x"}, createOptions{flags: config.Flags{Name: "x"}, wait: 5 * time.Minute}},
+		"the word cluster": {[]string{"cluster", "--name=x"}, createOptions{flags: clusterconfig.Flags{Name: "x"}, wait: 5 * time.Minute}},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

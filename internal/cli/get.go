@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"strconv"
 	"strings"
@@ -8,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/images"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 )
 
 func newGetCmd(a *app) *cobra.Command {
@@ -20,17 +21,17 @@ func newGetCmd(a *app) *cobra.Command {
 			Use:     "clusters",
 			Aliases: []string{"cluster"},
 			Short:   "List clusters",
-		}, command.Clusters.List, clusterTable),
+		}, listClusters, clusterTable),
 		command.NewClusterListCmd(a.App, &cobra.Command{
 			Use:     "nodes",
 			Aliases: []string{"node"},
 			Short:   "List the nodes of a cluster and its load balancer",
-		}, command.Clusters.NodesNow, nodeTable),
+		}, listNodes, nodeTable),
 		command.NewListCmd(a.App, &cobra.Command{
 			Use:     "images",
 			Aliases: []string{"image"},
-			Short:   "List node images (with -o json also their components)",
-		}, command.Clusters.Images, imageTable),
+			Short:   "List node images (-o json includes their components)",
+		}, nodeimages.List, imageTable),
 		newGetVersionsCmd(a),
 		newGetKubeconfigCmd(a))
 }
@@ -38,7 +39,7 @@ func newGetCmd(a *app) *cobra.Command {
 func clusterTable(infos []cluster.Info) command.Table {
 	t := command.Table{Head: []string{"NAME", "STATUS", "VERSION", "RUNTIME", "NODES", "AGE", "SERVER", "EPHEMERAL"}}
 	for _, c := range infos {
-		age := "" // not known if none of its machines is left to tell
+		age := "" // unknown if the cluster has no containers left
 		if !c.Created.IsZero() {
 			age = status.Short(time.Since(c.Created))
 		}
@@ -67,7 +68,7 @@ func nodeTable(nodes []cluster.NodeInfo) command.Table {
 	return t
 }
 
-func imageTable(images []images.Info) command.Table {
+func imageTable(images []nodeimages.Info) command.Table {
 	t := command.Table{Head: []string{"IMAGE", "KUBERNETES", "RUNTIMES", "SIZE"}}
 	for _, i := range images {
 		t.Rows = append(t.Rows, []string{
@@ -75,4 +76,12 @@ func imageTable(images []images.Info) command.Table {
 		})
 	}
 	return t
+}
+
+func listClusters(ctx context.Context, env *cluster.Env) ([]cluster.Info, error) {
+	return env.List(ctx)
+}
+
+func listNodes(ctx context.Context, env *cluster.Env, name string) ([]cluster.NodeInfo, error) {
+	return env.NodesNow(ctx, name)
 }

@@ -15,26 +15,30 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/cluster/create"
-	"github.com/kluster-project/kluster/internal/kubeconfig"
+	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
+	"github.com/kluster-project/kluster/internal/lifecycle/certs"
 )
 
-const getKubeconfigLong = `Prints a kubeconfig that gives full power over the cluster: keep it safe.
-With --internal its server is the one that containers on the cluster's own
-network reach.
+const getKubeconfigLong = `Print a cluster's admin kubeconfig. It grants full access, so keep it safe.
 
-With --user it is that of a user of this name and the groups of --group, who may
-do what roles grant to them, and nothing else. The cluster signs a certificate,
-which is good until it expires: nothing takes it back before. Its key is made
-here and is nowhere but in what is printed, or in the file of --out, which only
-its owner can read.`
+With --internal, the kubeconfig uses the server address for containers on the cluster's network.
 
-const getKubeconfigExample = `  kluster get kubeconfig --out admin.conf
+With --user, it authenticates as that user and the groups in --group, and has only the permissions
+that RBAC grants them. Its certificate is signed by the cluster and cannot be revoked before it
+expires. The private key is generated locally and is stored only in the output.
+
+--out writes a file that only you can read. If the file is a kubeconfig with other entries, the new
+entries are merged into it.`
+
+const getKubeconfigExample = `  # Save the admin kubeconfig to a file
+  kluster get kubeconfig --out admin.conf
+
+  # Create a kubeconfig for the user "dev" that expires in 8 hours
   kluster get kubeconfig --user dev --group readers --expires 8h --out dev.conf`
 
 // kubeconfigOptions are the flags of "get kubeconfig".
 type kubeconfigOptions struct {
-	user   create.UserOptions
+	user   certs.UserOptions
 	out    command.OutFile
 	output command.Choice
 }
@@ -50,7 +54,7 @@ func newGetKubeconfigCmd(a *app) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			for _, flag := range []string{"group", "expires"} {
 				if cmd.Flags().Changed(flag) && !cmd.Flags().Changed("user") {
-					return command.UsageError(cmd, "--%s is for a --user", flag)
+					return command.UsageError(cmd, "--%s requires --user", flag)
 				}
 			}
 			return runGetKubeconfig(cmd.Context(), a, opts, cmd.Flags().Changed("user"))
@@ -58,13 +62,13 @@ func newGetKubeconfigCmd(a *app) *cobra.Command {
 	}
 	a.AddCluster(cmd, &opts.user.Cluster)
 	f := cmd.Flags()
-	f.BoolVar(&opts.user.Internal, "internal", false, "for use inside the cluster's network")
-	f.StringVar(&opts.user.User, "user", "", "`NAME` of a user who may do what roles grant")
-	f.StringSliceVar(&opts.user.Groups, "group", nil, "`GROUP` that the user is in (repeatable)")
-	f.DurationVar(&opts.user.Expires, "expires", 24*time.Hour, "how long the user's kubeconfig is good for")
-	f.StringVar(&opts.out.Path, "out", "", "write it to `FILE` with mode 0600; a kubeconfig with other entries keeps them")
-	command.AddForce(cmd, &opts.out.Force, "the file of --out")
-	command.AddChoice(cmd, &opts.output, "output", "o", "output format; name is the context's", command.FormatYAML, command.FormatJSON, command.FormatName)
+	f.BoolVar(&opts.user.Internal, "internal", false, "use the server address on the cluster's network")
+	f.StringVar(&opts.user.User, "user", "", "authenticate as user `NAME` instead of admin")
+	f.StringSliceVar(&opts.user.Groups, "group", nil, "add the user to `GROUP` (repeatable)")
+	f.DurationVar(&opts.user.Expires, "expires", 24*time.Hour, "lifetime of the user's certificate")
+	f.StringVar(&opts.out.Path, "out", "", "write or merge to `FILE` instead of printing")
+	command.AddForce(cmd, &opts.out.Force, "the --out file")
+	command.AddChoice(cmd, &opts.output, "output", "o", "output format; name prints the context", command.FormatYAML, command.FormatJSON, command.FormatName)
 	return cmd
 }
 
@@ -72,15 +76,15 @@ func runGetKubeconfig(ctx context.Context, a *app, opts *kubeconfigOptions, limi
 	if err := opts.checkOut(); err != nil {
 		return err
 	}
-	clusters, err := a.Existing(ctx, &opts.user.Cluster)
+	env, err := a.Existing(ctx, &opts.user.Cluster)
 	if err != nil {
 		return err
 	}
 	var conf []byte
 	if limited {
-		conf, err = clusters.UserKubeconfig(ctx, opts.user)
+		conf, err = certs.UserKubeconfig(ctx, env, opts.user)
 	} else {
-		conf, err = clusters.Kubeconfig(ctx, opts.user.Cluster, opts.user.Internal)
+		conf, err = env.Kubeconfig(ctx, opts.user.Cluster, opts.user.Internal)
 	}
 	if err != nil {
 		return err
@@ -110,14 +114,15 @@ var contextName = regexp.MustCompile(`^\S*(kluster|kind)-\S+\n$`)
 
 func isContextName(f *os.File) bool { return contextName.MatchReader(bufio.NewReader(f)) }
 
-// mergeKubeconfig always reports the merge, because the file may be meant for somebody else.
+// mergeKubeconfig merges conf into the file at path. It reports the merge even with --quiet,
+// because the user may be about to share a file that holds other credentials.
 func (a *app) mergeKubeconfig(ctx context.Context, path string, conf []byte) error {
 	warning, err := kubeconfig.Merge(ctx, path, conf)
 	if warning != "" {
 		fmt.Fprintln(a.Streams.Err, "warning:", warning)
 	}
 	if err == nil {
-		fmt.Fprintf(a.Streams.Err, "merged into %s, which keeps its other credentials; --force replaces the file\n", path)
+		fmt.Fprintf(a.Streams.Err, "merged into %s, which still contains other credentials; use --force to replace the file\n", path)
 	}
 	return err
 }
@@ -127,7 +132,7 @@ func printKubeconfig(w io.Writer, format string, conf []byte) error {
 	case command.FormatJSON:
 		compact, err := yaml.YAMLToJSON(conf)
 		if err != nil {
-			return fmt.Errorf("turning the kubeconfig into JSON: %w", err)
+			return fmt.Errorf("converting the kubeconfig to JSON: %w", err)
 		}
 		return command.PrintJSON(w, json.RawMessage(compact))
 	case command.FormatName:

@@ -8,17 +8,17 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/kubeversion"
+	"github.com/kluster-project/kluster/internal/kube/kubeversion"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-const getVersionsLong = `Lists the Kubernetes versions in kluster's table. Any other release from ` + kubeversion.Oldest + `
-on works too, by download. The command needs no container engine and no network.
+const getVersionsLong = `List the Kubernetes versions that kluster knows. Any other release from ` + kubeversion.Oldest + ` on can be downloaded
+too. This command needs no container engine or network.
 
-DOWNLOAD is "pinned" if kluster contains the checksums of the binaries, and
-"checksum" if they are verified by the checksum that upstream publishes.
-SOURCE says whether the version can be compiled from the Go module proxy.
-TESTED lists what has been run on clusters of that version.`
+  DOWNLOAD   "pinned" if kluster has built-in checksums for the binaries, or "checksum" if they
+             are verified against the checksums that upstream publishes
+  SOURCE     whether the version can be compiled from the Go module proxy
+  TESTED     the tests that were run on that version`
 
 // versionInfo is one item of "get versions -o json".
 type versionInfo struct {
@@ -44,7 +44,7 @@ func newGetVersionsCmd(a *app) *cobra.Command {
 			if err := command.Show(a.Streams.Out, output.Value, versionInfos(catalog), versionTable); err != nil {
 				return err
 			}
-			a.Reporter().Note("any other release from %s on works by download: kluster create --kubernetes-version VERSION", kubeversion.Oldest)
+			a.Reporter().Note("any other release from %s on can be downloaded too: kluster create --kubernetes-version VERSION", kubeversion.Oldest)
 			return nil
 		},
 	}

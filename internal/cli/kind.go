@@ -7,25 +7,25 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cli/kindcmd"
-	"github.com/kluster-project/kluster/internal/failure"
 )
 
-const kindLong = `Runs kind's command with clusters made by kluster: the same verbs, flags,
-variables, output and exit codes, so that scripts written for kind run
-unchanged. "kluster kind install" makes a link named kind to this program,
-which then is that command. See docs/kind.md.`
+const kindLong = `Run a kind command with kluster. It supports kind's subcommands, flags, environment variables and
+exit codes, so scripts written for kind run unchanged. Progress output differs from kind's.
+
+"kluster kind install" creates a symlink named kind, which runs this command. See docs/kind.md.`
 
 const kindExample = `  kluster kind create cluster --name dev --image kindest/node:v1.36.1
   kluster kind load docker-image app:dev --name dev
   kluster kind install ~/bin`
 
-// newKindCmd passes all its words on: kind's flags are not kluster's.
+// newKindCmd disables flag parsing because kind's flags differ from kluster's.
 func newKindCmd(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:                "kind ...",
-		Short:              "Run kind's command with clusters made by kluster",
+		Short:              "Run kind commands with kluster",
 		Long:               kindLong,
 		Example:            kindExample,
 		DisableFlagParsing: true,
@@ -39,7 +39,7 @@ func newKindCmd(a *app) *cobra.Command {
 	}
 }
 
-// MainOf is Main for a program that may be called kind.
+// MainOf is like Main, but runs the kind command if the binary was invoked as kind.
 func MainOf(ctx context.Context, program string, args []string, streams command.Streams, deps command.Deps) int {
 	if name := filepath.Base(program); strings.TrimSuffix(name, filepath.Ext(name)) == kindcmd.Name {
 		return kindcmd.Main(ctx, args, streams, deps)

@@ -12,9 +12,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kluster-project/kluster/internal/base/host"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/host"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -25,12 +26,13 @@ type kubectlOptions struct {
 	args    []string
 }
 
-const kubectlLong = `Runs kubectl against a cluster. It uses the kubectl beside kluster or on your
-PATH if that fits the cluster's version, else the cluster's own. That one runs
-in a control plane, where your files are not visible: use -f - and standard
-input, or write it into a folder of your PATH once with --save.
+const kubectlLong = `Run kubectl against a cluster.
 
-Flags before kubectl's first word are kluster's, all others kubectl's.`
+If a kubectl next to the kluster binary or on your PATH matches the cluster's minor version, it is
+used. Otherwise, kubectl runs in a control plane node, where it cannot read your files. In that
+case, pass files on standard input with "-f -", or install a matching kubectl with --save.
+
+Flags before the first kubectl argument belong to kluster. All others are passed to kubectl.`
 
 func newKubectlCmd(a *app) *cobra.Command {
 	opts := &kubectlOptions{}
@@ -39,20 +41,30 @@ func newKubectlCmd(a *app) *cobra.Command {
 		DisableFlagsInUseLine: true,
 		Short:                 "Run kubectl against a cluster",
 		Long:                  kubectlLong,
-		Example:               "  kluster kubectl get pods -A\n  kluster kubectl --cluster ci -- get nodes\n  kluster kubectl -- apply -f - < app.yaml\n  kluster kubectl --save bin/kubectl",
+		Example: `  # List all pods
+  kluster kubectl get pods -A
+
+  # Select a cluster
+  kluster kubectl --cluster ci -- get nodes
+
+  # Apply a local file
+  kluster kubectl -- apply -f - < app.yaml
+
+  # Save a kubectl that matches the cluster's version
+  kluster kubectl --save bin/kubectl`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if opts.save.Path != "" && len(args) > 0 {
-				return command.UsageError(cmd, "--save runs nothing: leave out %q", args[0])
+				return command.UsageError(cmd, "--save takes no kubectl arguments, but got %q", args[0])
 			}
 			opts.args = args
 			return runKubectl(cmd.Context(), a, opts)
 		},
 	}
-	// Flags behind the first word are kubectl's, with or without "--".
+	// Flags after the first argument belong to kubectl, with or without "--".
 	cmd.Flags().SetInterspersed(false)
 	a.AddCluster(cmd, &opts.cluster)
-	cmd.Flags().StringVar(&opts.save.Path, "save", "", "write kubectl for the cluster's version and the host's platform to `FILE`")
-	command.AddForce(cmd, &opts.save.Force, "the file of --save")
+	cmd.Flags().StringVar(&opts.save.Path, "save", "", "save a kubectl that matches the cluster to `FILE`")
+	command.AddForce(cmd, &opts.save.Force, "the --save file")
 	return cmd
 }
 
@@ -64,23 +76,23 @@ func runKubectl(ctx context.Context, a *app, opts *kubectlOptions) error {
 	defer cancel()
 	hosts := make(chan []hostKubectl, 1)
 	go func() { hosts <- hostKubectls(asking) }()
-	clusters, name, err := a.kubectlCluster(ctx, opts)
+	env, name, err := a.kubectlCluster(ctx, opts)
 	if err != nil {
 		return err
 	}
 	if err := a.CheckState(ctx, name); err != nil {
 		return err
 	}
-	version, err := clusters.KubernetesVersion(ctx, name)
+	version, err := env.KubernetesVersion(ctx, name)
 	if err != nil {
 		return err
 	}
 	for _, host := range <-hosts {
 		if sameMinor(host.version, version) {
-			return a.runHostKubectl(ctx, clusters, name, host.path, opts.args)
+			return a.runHostKubectl(ctx, env, name, host.path, opts.args)
 		}
 	}
-	node, err := clusters.ControlPlane(ctx, name)
+	node, err := env.ControlPlane(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -92,19 +104,19 @@ func runKubectl(ctx context.Context, a *app, opts *kubectlOptions) error {
 	if tty || wantsInput(opts.args) {
 		what.Stdin = a.Streams.In
 	}
-	return a.execIn(ctx, clusters, name, node, what, tty)
+	return a.execIn(ctx, env, name, node, what, tty)
 }
 
-// kubectlCluster is existing for kubectl, whose own --cluster may say which it is. All of
-// its arguments stay as they are: kubectl finds that cluster in the kubeconfig that it gets.
-func (a *app) kubectlCluster(ctx context.Context, opts *kubectlOptions) (command.Clusters, string, error) {
-	clusters, err := a.Manager(ctx)
+// kubectlCluster selects the cluster like Existing, but also honors kubectl's own --cluster flag.
+// That flag is passed on unchanged, so the kubeconfig for kubectl must define the name.
+func (a *app) kubectlCluster(ctx context.Context, opts *kubectlOptions) (*cluster.Env, string, error) {
+	env, err := a.Env(ctx)
 	if err != nil {
 		return nil, "", err
 	}
 	name := opts.cluster
 	if wanted := clusterFlag(opts.args); name == "" && wanted != "" {
-		names, err := clusters.Names(ctx)
+		names, err := env.Names(ctx)
 		if err != nil {
 			return nil, "", err
 		}
@@ -112,21 +124,22 @@ func (a *app) kubectlCluster(ctx context.Context, opts *kubectlOptions) (command
 			name = wanted
 		}
 	}
-	name, err = clusters.Only(ctx, name)
-	return clusters, name, err
+	name, err = env.Only(ctx, name)
+	return env, name, err
 }
 
-// saveKubectl writes the kubectl of the cluster's version. The file appears only when complete.
+// saveKubectl writes a kubectl that matches the cluster's version. The file is created only once it
+// is complete.
 func saveKubectl(ctx context.Context, a *app, opts *kubectlOptions) error {
 	// A symlink usually points to a kubectl that Docker Desktop or Homebrew owns.
 	if target, err := os.Readlink(opts.save.Path); err == nil && !opts.save.Force {
-		return command.BadInput("%s is a symlink to %s; choose another file, or overwrite that one with --force", opts.save.Path, target)
+		return command.BadInput("%s is a symlink to %s; choose another file, or overwrite the target with --force", opts.save.Path, target)
 	}
 	if err := opts.save.Check("a kubectl binary", isKubectl); err != nil {
 		return err
 	}
 	a.Accepts = filesOnly // a download needs only the cluster's version
-	clusters, err := a.Existing(ctx, &opts.cluster)
+	env, err := a.Existing(ctx, &opts.cluster)
 	if err != nil {
 		return err
 	}
@@ -142,7 +155,7 @@ func saveKubectl(ctx context.Context, a *app, opts *kubectlOptions) error {
 	if runtime.GOOS == "linux" && runtime.GOARCH == engine.Arch {
 		write = copyKubectl
 	}
-	if err := host.WriteWhole(opts.save.Path, 0o755, func(w io.Writer) error { return write(ctx, clusters, opts.cluster, w) }); err != nil {
+	if err := host.WriteWhole(opts.save.Path, 0o755, func(w io.Writer) error { return write(ctx, env, opts.cluster, w) }); err != nil {
 		return fmt.Errorf("saving kubectl: %w", err)
 	}
 	return a.Print(command.FormatName, nil, opts.save.Path)
@@ -155,21 +168,21 @@ func isKubectl(f *os.File) bool {
 }
 
 // copyKubectl copies kubectl out of a node.
-func copyKubectl(ctx context.Context, clusters command.Clusters, name string, w io.Writer) error {
-	node, err := clusters.ControlPlane(ctx, name)
+func copyKubectl(ctx context.Context, env *cluster.Env, name string, w io.Writer) error {
+	node, err := env.ControlPlane(ctx, name)
 	if err != nil {
 		return err
 	}
-	return clusters.Exec(ctx, name, node, provider.Command{Args: []string{"sh", "-c", `exec cat "$(command -v kubectl)"`}, Stdout: w})
+	return env.Exec(ctx, name, node, provider.Command{Args: []string{"sh", "-c", `exec cat "$(command -v kubectl)"`}, Stdout: w})
 }
 
-// downloadKubectl is for a host that cannot run the nodes' binaries.
-func downloadKubectl(ctx context.Context, clusters command.Clusters, name string, w io.Writer) error {
-	version, err := clusters.KubernetesVersion(ctx, name)
+// downloadKubectl downloads kubectl, for hosts that cannot run the nodes' binaries.
+func downloadKubectl(ctx context.Context, env *cluster.Env, name string, w io.Writer) error {
+	version, err := env.KubernetesVersion(ctx, name)
 	if err != nil {
 		return err
 	}
-	file, err := clusters.Kubectl(ctx, version)
+	file, err := nodeimages.Kubectl(ctx, env, version)
 	if err != nil {
 		return err
 	}

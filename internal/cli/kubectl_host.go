@@ -14,16 +14,17 @@ import (
 
 	"github.com/Masterminds/semver/v3"
 
+	"github.com/kluster-project/kluster/internal/base/host"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/host"
-	"github.com/kluster-project/kluster/internal/kubeconfig"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
 )
 
-// hostKubectl is a kubectl beside this program or on the PATH.
+// hostKubectl is a kubectl next to the kluster binary or on the PATH.
 type hostKubectl struct{ path, version string }
 
-// hostKubectls finds them and asks each for its version, which takes long enough to do
-// it while the engine is asked for the cluster's.
+// hostKubectls returns the host's kubectl binaries and their versions. It is slow, so the caller
+// runs it while it looks up the cluster's version.
 func hostKubectls(ctx context.Context) []hostKubectl {
 	var found []hostKubectl
 	if self, err := os.Executable(); err == nil {
@@ -40,7 +41,7 @@ func hostKubectls(ctx context.Context) []hostKubectl {
 	return found
 }
 
-// clientVersion is the version of a kubectl; "" if it cannot be had.
+// clientVersion returns the version of a kubectl binary, or "" on error.
 func clientVersion(ctx context.Context, kubectl string) string {
 	out, err := exec.CommandContext(ctx, kubectl, "version", "--client", "-o", "json").Output()
 	if err != nil {
@@ -66,10 +67,10 @@ func sameMinor(a, b string) bool {
 	return err == nil && va.Major() == vb.Major() && va.Minor() == vb.Minor()
 }
 
-// runHostKubectl runs a kubectl of the host with a kubeconfig of its own, so
-// that it reaches this cluster whatever the user's current context is.
-func (a *app) runHostKubectl(ctx context.Context, clusters command.Clusters, name, path string, args []string) error {
-	conf, err := clusters.Kubeconfig(ctx, name, false)
+// runHostKubectl runs the host's kubectl with a temporary kubeconfig, so that it uses this cluster
+// regardless of the current context.
+func (a *app) runHostKubectl(ctx context.Context, env *cluster.Env, name, path string, args []string) error {
+	conf, err := env.Kubeconfig(ctx, name, false)
 	if err != nil {
 		return err
 	}
@@ -81,12 +82,12 @@ func (a *app) runHostKubectl(ctx context.Context, clusters command.Clusters, nam
 	cmd := exec.CommandContext(ctx, path, args...)
 	file, free, err := host.GiveFile(cmd, "kubeconfig", conf)
 	if err != nil {
-		return fmt.Errorf("making a kubeconfig for kubectl: %w", err)
+		return fmt.Errorf("creating a kubeconfig for kubectl: %w", err)
 	}
 	defer free()
 	cmd.Env = append(os.Environ(), "KUBECONFIG="+file)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = a.Streams.In, a.Streams.Out, a.Streams.Err
-	// An interruption gives kubectl a chance to end by itself.
+	// On interrupt, let kubectl exit gracefully before it is killed.
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.WaitDelay = 5 * time.Second
 	err = cmd.Run()
@@ -96,7 +97,7 @@ func (a *app) runHostKubectl(ctx context.Context, clusters command.Clusters, nam
 	return err
 }
 
-// statusOf is the code that a shell would give: 128 and its number for a signal.
+// statusOf returns the exit status as a shell reports it: 128+N if signal N killed the process.
 func statusOf(ended *exec.ExitError) command.ExitStatus {
 	if how, ok := ended.Sys().(syscall.WaitStatus); ok && how.Signaled() {
 		return command.ExitStatus(128 + int(how.Signal()))

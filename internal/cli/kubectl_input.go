@@ -5,8 +5,7 @@ import (
 	"strings"
 )
 
-// ownArgs are kubectl's arguments without the command behind "--", which is for
-// a container.
+// ownArgs returns the kubectl arguments before "--". The rest is a command for a container.
 func ownArgs(args []string) []string {
 	if i := slices.Index(args, "--"); i >= 0 {
 		return args[:i]
@@ -14,7 +13,7 @@ func ownArgs(args []string) []string {
 	return args
 }
 
-// clusterFlag is the value of kubectl's own --cluster, "" without one.
+// clusterFlag returns the value of kubectl's own --cluster flag, or "" if it is not set.
 func clusterFlag(args []string) (value string) {
 	args = ownArgs(args)
 	for i, arg := range args {
@@ -27,9 +26,8 @@ func clusterFlag(args []string) (value string) {
 	return value
 }
 
-// wantsInput reports whether kubectl's own arguments ask for standard input. If
-// they do not, it is left to what comes after kubectl, as in a shell's
-// "while read" loop.
+// wantsInput reports whether the arguments make kubectl read standard input. Otherwise, the input
+// must be left unread for later commands, as in a shell's "while read" loop.
 func wantsInput(args []string) bool { return slices.ContainsFunc(ownArgs(args), asksForInput) }
 
 func asksForInput(arg string) bool {
@@ -40,13 +38,13 @@ func asksForInput(arg string) bool {
 	if strings.HasSuffix(arg, "=-") || strings.HasSuffix(arg, "/dev/stdin") || strings.HasSuffix(arg, "/dev/fd/0") {
 		return true
 	}
-	// -i, alone or together with the other short switches of exec and run.
+	// Match -i, alone or combined with the other short flags of exec and run.
 	short, ok := strings.CutPrefix(arg, "-")
 	return ok && strings.HasPrefix(strings.TrimLeft(short, "qt"), "i") && !strings.HasSuffix(arg, "=false")
 }
 
-// wantsTerminal reports whether kubectl's own arguments ask for a terminal (exec,
-// run and attach with -it) and there is one to give.
+// wantsTerminal reports whether standard input is a terminal and kubectl needs one: for edit, or
+// for exec, run and attach with -t.
 func (a *app) wantsTerminal(args []string) bool {
 	if a.Terminal() == nil {
 		return false

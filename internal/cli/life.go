@@ -8,52 +8,50 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/cluster/change"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/lifecycle"
 )
 
-// lifeOptions are the flags and the arguments of these verbs.
+// lifeOptions are the flags and arguments of the lifecycle commands, such as stop and start.
 type lifeOptions struct {
-	change.LifeOptions
+	lifecycle.Options
 	output command.Choice
 }
 
-// lifeVerb is one of them, with its words.
+// lifeVerb is a lifecycle command and its help text.
 type lifeVerb struct {
-	verb        change.LifeVerb
-	done        string // "stopped"
+	verb        lifecycle.Verb
+	done        string // the resulting state, such as "stopped"
 	short, long string
 }
 
-// The verbs on whole clusters.
+// Lifecycle commands for whole clusters.
 var (
 	stopLife = lifeVerb{
-		change.Stop, "stopped", "Stop all nodes of a cluster",
-		`Stops all nodes of a cluster. Addresses, ports, volumes and images stay, and
-only "kluster start" starts it again, whatever happens to the engine or this
-machine. Shared registries keep running.`,
+		lifecycle.Stop, "stopped", "Stop all nodes of a cluster",
+		`Stop all nodes of a cluster. Addresses, ports, volumes and images are kept, and shared registries
+keep running. The cluster stays stopped until you run "kluster start", even if the container engine
+or the host restarts.`,
 	}
 	startLife = lifeVerb{
-		change.Start, "ready", "Start all nodes of a cluster, and wait until it is ready",
-		`Starts the stopped nodes of a cluster and its registries, resumes paused nodes,
-and waits until all nodes are Ready. Addresses, ports, certificates and data are
-the same as before.`,
+		lifecycle.Start, "ready", "Start a cluster and wait until it is ready",
+		`Start a cluster's stopped nodes and registries, resume its paused nodes, and wait until all nodes
+are Ready. Addresses, ports, certificates and data are unchanged.`,
 	}
 	restartLife = lifeVerb{
-		change.Restart, "ready", "Stop and start all nodes of a cluster, and wait until it is ready",
-		`Stops and starts all nodes of a cluster, and waits until they are Ready.
-Addresses, ports and data stay.`,
+		lifecycle.Restart, "ready", "Restart a cluster and wait until it is ready",
+		`Stop and start all nodes of a cluster, and wait until they are Ready. Addresses, ports and data are
+kept.`,
 	}
 	pauseLife = lifeVerb{
-		change.Pause, "paused", "Pause all nodes of a cluster",
-		`Freezes all processes of a cluster. They keep their memory and use no CPU;
-connections stay open without an answer. "kluster resume" continues them.`,
+		lifecycle.Pause, "paused", "Pause all nodes of a cluster",
+		`Freeze all processes of a cluster. They keep their memory but use no CPU. Connections stay open but
+get no response. Run "kluster resume" to continue.`,
 	}
 	resumeLife = lifeVerb{
-		change.Resume, "ready", "Resume a paused cluster, and wait until it is ready",
-		`Continues the paused nodes of a cluster, and waits until they are Ready. Stopped
-nodes stay stopped.`,
+		lifecycle.Resume, "ready", "Resume a paused cluster and wait until it is ready",
+		`Resume the paused nodes of a cluster, and wait until they are Ready. Stopped nodes stay stopped.`,
 	}
 )
 
@@ -62,13 +60,13 @@ func newLifeCmd(a *app, v lifeVerb) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     string(v.verb) + " [NAME]",
 		Short:   v.short,
-		Long:    v.long + "\n\nNAME defaults to the only cluster, or the one of kubectl's current context.",
+		Long:    v.long + "\n\nNAME defaults to the only cluster, or to the cluster of the current kubeconfig context.",
 		Example: fmt.Sprintf("  kluster %[1]s\n  kluster %[1]s mine --timeout 10m -o json", v.verb),
 		Args:    command.AtMost(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
 				if opts.Cluster != "" && opts.Cluster != args[0] {
-					return command.UsageError(cmd, "two names were given: %q and %q", opts.Cluster, args[0])
+					return command.UsageError(cmd, "conflicting cluster names %q and %q", opts.Cluster, args[0])
 				}
 				opts.Cluster = args[0]
 			}
@@ -76,37 +74,38 @@ func newLifeCmd(a *app, v lifeVerb) *cobra.Command {
 		},
 		ValidArgsFunction: a.ClusterNames,
 	}
-	cmd.Flags().StringVar(&opts.Cluster, "cluster", "", "the same as NAME")
+	cmd.Flags().StringVar(&opts.Cluster, "cluster", "", "cluster name (same as NAME)")
 	command.Complete(cmd, "cluster", a.ClusterNames)
 	addLifeFlags(cmd, opts)
 	return cmd
 }
 
-// addLifeFlags adds those that verbs on clusters and on nodes share.
+// addLifeFlags adds the flags that the cluster and node lifecycle commands share.
 func addLifeFlags(cmd *cobra.Command, opts *lifeOptions) {
-	cmd.Flags().DurationVar(&opts.Timeout, "timeout", defaultTimeout, "how long it may take, waits included")
+	cmd.Flags().DurationVar(&opts.Timeout, "timeout", defaultTimeout, "time limit for the whole command")
 	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatName, command.FormatJSON)
 }
 
-// runLife does it, and prints the cluster's name, or those of the nodes that were named.
+// runLife runs a lifecycle command and prints the cluster name, or the node names if nodes were
+// specified.
 func runLife(cmd *cobra.Command, a *app, v lifeVerb, opts *lifeOptions) error {
 	if opts.Timeout <= 0 {
-		return command.UsageError(cmd, "--timeout %v: must be more than 0", opts.Timeout)
+		return command.UsageError(cmd, "invalid --timeout %v: must be greater than 0", opts.Timeout)
 	}
-	clusters, err := a.ExistingNodes(cmd.Context(), &opts.Cluster, opts.Nodes)
+	env, err := a.ExistingNodes(cmd.Context(), &opts.Cluster, opts.Nodes)
 	if err != nil {
 		return err
 	}
 	opts.Verb = v.verb
 	began := time.Now()
-	result, err := clusters.Life(cmd.Context(), opts.LifeOptions)
+	result, err := lifecycle.Run(cmd.Context(), env, opts.Options)
 	if result == nil {
 		return err
 	}
 	if err != nil {
 		return errors.Join(err, a.Print(opts.output.Value, result))
 	}
-	a.tellLife(v, opts.LifeOptions, result, time.Since(began))
+	a.tellLife(v, opts.Options, result, time.Since(began))
 	if len(opts.Nodes) == 0 {
 		return a.Print(opts.output.Value, result, result.Cluster)
 	}
@@ -117,19 +116,19 @@ func runLife(cmd *cobra.Command, a *app, v lifeVerb, opts *lifeOptions) error {
 	return a.Print(opts.output.Value, result, names...)
 }
 
-// tellLife says it in a sentence.
-func (a *app) tellLife(v lifeVerb, opt change.LifeOptions, result *change.LifeResult, took time.Duration) {
+// tellLife reports the outcome of a lifecycle command.
+func (a *app) tellLife(v lifeVerb, opt lifecycle.Options, result *lifecycle.Result, took time.Duration) {
 	switch {
-	case !result.Changed() && v.verb == change.Pause && !slices.ContainsFunc(result.Nodes, func(n change.NodeLife) bool { return n.State == v.done }):
+	case !result.Changed() && v.verb == lifecycle.Pause && !slices.ContainsFunc(result.Nodes, func(n lifecycle.NodeResult) bool { return n.State == v.done }):
 		a.Reporter().Note("cluster %s is stopped, so there is nothing to pause", result.Cluster)
 	case !result.Changed() && len(opt.Nodes) == 0:
-		a.Reporter().Note("cluster %s is %s already", result.Cluster, v.done)
+		a.Reporter().Note("cluster %s is already %s", result.Cluster, v.done)
 	case len(opt.Nodes) == 0:
-		a.Reporter().Note("cluster %s is %s after %s", result.Cluster, v.done, status.Short(took))
+		a.Reporter().Note("cluster %s is %s (took %s)", result.Cluster, v.done, status.Short(took))
 	}
 	for _, n := range result.Nodes {
 		if len(opt.Nodes) > 0 && !n.Changed {
-			a.Reporter().Note("%s is %s already", n.Node, v.done)
+			a.Reporter().Note("%s is already %s", n.Node, v.done)
 		}
 	}
 }

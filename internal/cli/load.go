@@ -7,20 +7,29 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/cluster/load"
+	"github.com/kluster-project/kluster/internal/load"
 )
 
-const loadLong = `Loads images into the nodes of a cluster, so that pods can use them without a
-registry: images of the engine by name, an archive (as the engine's "save"
-command writes it, or an OCI image layout as a tar file, gzip or not), or the
-folder of an OCI layout.
+const loadLong = `Load container images into the nodes of a cluster, so that pods can use them without a registry.
 
-All nodes are loaded at once, and each gets only the layers that it lacks.`
+Images can come from the container engine, from an archive, or from an OCI image layout directory.
+An archive is the output of "docker save" or a tar file of an OCI image layout, optionally gzipped.
+Nodes are loaded in parallel, and each receives only its missing layers.
 
-const loadExample = `  kluster load app:dev
+Avoid the tag "latest": Kubernetes pulls such images from a registry unless the pod sets
+imagePullPolicy to IfNotPresent or Never.`
+
+const loadExample = `  # Load an image from the container engine
+  kluster load app:dev
+
+  # Load two images into the cluster "ci" and verify their digests
   kluster load app:dev db:dev --cluster ci --verify
+
+  # Load an archive into one node, or from standard input
   kluster load --archive app.tar --node kluster-worker-1
   kluster load --archive - < app.tar
+
+  # Load an OCI image layout and name its image
   kluster load --oci-layout build/app --name app:dev`
 
 func newLoadCmd(a *app) *cobra.Command {
@@ -41,16 +50,16 @@ func newLoadCmd(a *app) *cobra.Command {
 	}
 	a.AddCluster(cmd, &opts.Cluster)
 	f := cmd.Flags()
-	f.StringVar(&opts.Archive, "archive", "", "`FILE` that holds the images; - is standard input")
-	f.StringVar(&opts.Layout, "oci-layout", "", "`DIR` that holds the images, as an OCI image layout")
-	f.StringVar(&opts.Name, "name", "", "what the image of a file or folder is called if it has no `NAME` there")
-	f.StringSliceVar(&opts.Nodes, "node", nil, "only into this node (repeatable; default: all)")
-	f.BoolVar(&opts.Verify, "verify", false, "ask the nodes afterwards whether they have the images, by digest")
+	f.StringVar(&opts.Archive, "archive", "", "image archive `FILE`, or - for standard input")
+	f.StringVar(&opts.Layout, "oci-layout", "", "OCI image layout `DIR`")
+	f.StringVar(&opts.Name, "name", "", "`NAME` for an unnamed image in the archive or layout")
+	f.StringSliceVar(&opts.Nodes, "node", nil, "node to load into (repeatable; default: all)")
+	f.BoolVar(&opts.Verify, "verify", false, "verify the image digests on the nodes afterwards")
 	command.Complete(cmd, "node", a.AllNodeNames)
 	return cmd
 }
 
-// checkLoad checks that images come from one place.
+// checkLoad checks that exactly one image source is specified.
 func checkLoad(cmd *cobra.Command, opts *load.Options) error {
 	given := 0
 	for _, is := range []bool{len(opts.Images) > 0, opts.Archive != "", opts.Layout != ""} {
@@ -60,17 +69,17 @@ func checkLoad(cmd *cobra.Command, opts *load.Options) error {
 	}
 	switch {
 	case given == 0:
-		return command.UsageError(cmd, "nothing to load: give names of images, --archive FILE or --oci-layout DIR")
+		return command.UsageError(cmd, "nothing to load: specify image names, --archive FILE or --oci-layout DIR")
 	case given > 1:
-		return command.UsageError(cmd, "give only one of: names of images, --archive, --oci-layout")
+		return command.UsageError(cmd, "specify only one of image names, --archive and --oci-layout")
 	case opts.Name != "" && len(opts.Images) > 0:
-		return command.UsageError(cmd, "--name is for --archive and --oci-layout")
+		return command.UsageError(cmd, "--name requires --archive or --oci-layout; to select a cluster, use --cluster")
 	}
 	return nil
 }
 
 func runLoad(ctx context.Context, a *app, opts *load.Options) error {
-	clusters, err := a.ExistingNodes(ctx, &opts.Cluster, opts.Nodes)
+	env, err := a.ExistingNodes(ctx, &opts.Cluster, opts.Nodes)
 	if err != nil {
 		return err
 	}
@@ -85,5 +94,5 @@ func runLoad(ctx context.Context, a *app, opts *load.Options) error {
 			defer os.Remove(f.Name())
 		}
 	}
-	return clusters.Load(ctx, *opts)
+	return load.Run(ctx, env, *opts)
 }

@@ -7,10 +7,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/cluster/inspect"
-	"github.com/kluster-project/kluster/internal/cri"
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/logs"
 )
 
 // logsOptions are the flags and argument of "logs".
@@ -21,10 +22,11 @@ type logsOptions struct {
 	since         time.Duration
 }
 
-const logsLong = `Prints the logs of a node's kubelet and container runtime, or of the systemd
-units in --unit; for the load balancer, its own. NODE is the node's name, with
-or without the cluster's name. "kluster export logs" exports the logs of all
-nodes and pods.`
+const logsLong = `Print the logs of a node's kubelet and container runtime, or of the systemd units in --unit. For the
+load balancer, print its container logs.
+
+NODE is a node name, with or without the cluster name prefix. To collect the logs of all nodes and
+pods, use "kluster export logs".`
 
 func newLogsCmd(a *app) *cobra.Command {
 	opts := &logsOptions{}
@@ -35,10 +37,10 @@ func newLogsCmd(a *app) *cobra.Command {
 		Example: "  kluster logs control-plane-1\n  kluster logs worker-1 -f --unit kubelet\n  kluster logs lb --since 10m",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 {
-				return command.UsageError(cmd, "logs needs one node: kluster logs NODE")
+				return command.UsageError(cmd, "logs requires exactly one node: kluster logs NODE")
 			}
 			if opts.since < 0 {
-				return command.UsageError(cmd, "--since %v: must not be less than 0", opts.since)
+				return command.UsageError(cmd, "invalid --since %v: must not be negative", opts.since)
 			}
 			opts.node = args[0]
 			return runLogs(cmd.Context(), a, opts)
@@ -51,19 +53,18 @@ func newLogsCmd(a *app) *cobra.Command {
 		},
 	}
 	a.AddCluster(cmd, &opts.cluster)
-	cmd.Flags().BoolVarP(&opts.follow, "follow", "f", false, "go on with what is said next, until Ctrl-C")
-	cmd.Flags().StringArrayVar(&opts.units, "unit", nil, "systemd `UNIT`, several times for several (default: kubelet and container runtime)")
+	cmd.Flags().BoolVarP(&opts.follow, "follow", "f", false, "stream new log lines")
+	cmd.Flags().StringArrayVar(&opts.units, "unit", nil, "systemd `UNIT` (repeatable; default: kubelet and container runtime)")
 	command.Complete(cmd, "unit", a.unitNames)
 	addSince(cmd, &opts.since)
 	return cmd
 }
 
-// addSince adds --since.
 func addSince(cmd *cobra.Command, since *time.Duration) {
-	cmd.Flags().DurationVar(since, "since", 0, "only what was said in the last `DURATION` (10m, 2h)")
+	cmd.Flags().DurationVar(since, "since", 0, "only logs newer than `DURATION`, such as 10m or 2h")
 }
 
-// ago is the time that long ago; zero for no time.
+// ago returns the current time minus d, or the zero time if d is 0.
 func ago(d time.Duration) time.Time {
 	if d == 0 {
 		return time.Time{}
@@ -72,15 +73,15 @@ func ago(d time.Duration) time.Time {
 }
 
 func runLogs(ctx context.Context, a *app, opts *logsOptions) error {
-	clusters, node, err := a.Node(ctx, opts.cluster, opts.node)
+	env, node, err := a.Node(ctx, opts.cluster, opts.node)
 	if err != nil {
 		return err
 	}
 	if opts.follow {
-		// Ctrl-C is how it ends: there is nothing to say of it.
+		// Ctrl-C is the normal way to stop following, so suppress the interrupt message.
 		defer a.SayThrough(func(string) {})()
 	}
-	err = clusters.NodeLogs(ctx, node.Cluster, node.Name, inspect.LogOptions{
+	err = logs.Show(ctx, env, node.Cluster, node.Name, logs.LogOptions{
 		Units: opts.units, Since: ago(opts.since), Follow: opts.follow,
 	}, a.Streams.Out, a.Streams.Err)
 	if opts.follow && errors.Is(context.Cause(ctx), failure.ErrInterrupted) {
@@ -89,12 +90,12 @@ func runLogs(ctx context.Context, a *app, opts *logsOptions) error {
 	return err
 }
 
-// unitNames completes the units of the node that is given, or of any node.
+// unitNames completes the systemd units of the node in args, or of all runtimes if there is none.
 func (a *app) unitNames(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 	if len(args) == 0 {
 		return cri.LogUnits(cri.All()...), cobra.ShellCompDirectiveNoFileComp
 	}
-	return a.Ask(cmd, func(ctx context.Context, _ command.Clusters) ([]string, error) {
+	return a.Ask(cmd, func(ctx context.Context, _ *cluster.Env) ([]string, error) {
 		_, node, err := a.Node(ctx, cmd.Flag("cluster").Value.String(), args[0])
 		if err != nil || node.Runtime == "" {
 			return nil, err

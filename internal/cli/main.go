@@ -1,23 +1,27 @@
-// Package cli is the kluster command: its tree of verbs, one file each, what
-// they print, and the exit codes.
+// Package cli implements the kluster command tree.
 //
-// Results go to standard output and all talk to standard error. Main returns
-// 0 when all went well, 1 when kluster failed, 2 for bad flags or
-// configuration, 3 when specs ran and failed, 4 when the host is not fit and 130
-// after an interruption; exec and kubectl pass on the code of the command they ran.
+// Results go to standard output. Progress and errors go to standard error. The exit codes are:
+//
+//	0    success
+//	1    the operation failed
+//	2    invalid flags or configuration
+//	3    tests ran and failed
+//	4    the host or the cluster does not meet a requirement
+//	130  interrupted
+//
+// exec and kubectl exit with the status of the command that they ran.
 package cli
 
 import (
 	"context"
 	"errors"
 
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/failure"
 )
 
-// Main runs the command with args, which do not hold the program's name, and
-// gives its exit code. When ctx ends with failure.ErrInterrupted as its cause,
-// the code is that of an interruption.
+// Main runs kluster with args, which exclude the binary name, and returns the exit code. If the
+// command fails after ctx is canceled with cause failure.ErrInterrupted, the code is 130.
 func Main(ctx context.Context, args []string, streams command.Streams, deps command.Deps) int {
 	a := newApp(streams, deps)
 	root := newRootCmd(a)
@@ -30,7 +34,7 @@ func Main(ctx context.Context, args []string, streams command.Streams, deps comm
 	return a.conclude(ctx, err)
 }
 
-// conclude prints err, once, and gives its exit code.
+// conclude prints err and returns its exit code.
 func (a *app) conclude(ctx context.Context, err error) int {
 	if err == nil {
 		return failure.CodeOK

@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/cluster/change"
+	"github.com/kluster-project/kluster/internal/lifecycle"
 )
 
 func newNodeCmd(a *app) *cobra.Command {
@@ -15,50 +15,48 @@ func newNodeCmd(a *app) *cobra.Command {
 	)
 }
 
-// The verbs on nodes.
+// Lifecycle commands for individual nodes.
 var (
 	stopNode = lifeVerb{
-		change.Stop, "stopped", "Stop nodes, which keep what they have",
-		`Stops nodes all at once, without draining them: to Kubernetes it is a machine
-that is switched off. After some minutes it starts their pods elsewhere, where
-it may. A node that was stopped starts again only with kluster node start or
-kluster start; not with the engine or the host.
+		lifecycle.Stop, "stopped", "Stop nodes and keep their data",
+		`Stop nodes in parallel without draining them. To Kubernetes, they look like machines that were
+powered off, and after a few minutes it reschedules their pods where it can.
 
-Control planes whose end would leave etcd without a majority of its members are
-not stopped, unless --force is given: the API would be away.`,
+A node stays stopped until you run "kluster node start" or "kluster start", even if the container
+engine or the host restarts.
+
+Stopping control plane nodes requires --force if etcd would lose quorum, because the API would
+become unavailable.`,
 	}
 	startNode = lifeVerb{
-		change.Start, "ready", "Start nodes, and wait until they are Ready",
-		`Starts nodes all at once, resumes paused ones, and waits until each is Ready and
-the API servers of control planes serve.`,
+		lifecycle.Start, "ready", "Start nodes and wait until they are Ready",
+		`Start stopped nodes and resume paused ones, in parallel. Wait until each node is Ready and, on
+control plane nodes, until the API server responds.`,
 	}
 	restartNode = lifeVerb{
-		change.Restart, "ready", "Stop nodes and start them, one after the other",
-		`The engine stops each node and starts it again: it is a machine that is switched
-off and on, and does not know of it. The next node follows when the node is
-Ready. kluster node reboot is the same from inside, by the node's own systemd.
+		lifecycle.Restart, "ready", "Restart nodes one at a time",
+		`Restart nodes from the outside, like a power cycle: the container engine stops and starts each node.
+Each node must be Ready before the next one restarts. To reboot from the inside with systemd, use
+"kluster node reboot".
 
-Control planes are not restarted when etcd would be without a majority of its
-members meanwhile because another one is down, unless --force is given.`,
+Restarting a control plane node requires --force if another one is down and etcd would lose quorum.`,
 	}
 	rebootNode = lifeVerb{
-		change.Reboot, "ready", "Let nodes reboot themselves, one after the other",
-		`Each node's own systemd ends all its services and then itself, as systemctl
-reboot does on a machine, and the engine starts what has ended by itself. The
-next node follows when the node is Ready. kluster node restart is the same from
-outside: the engine stops the node and starts it. What differs is who begins it,
-and so what a test of reboots sees: inhibitors, shutdown units and the restart
-policy of the engine take part in a reboot, and only units in a restart.
+		lifecycle.Reboot, "ready", "Reboot nodes with systemd, one at a time",
+		`Reboot nodes from the inside, like "systemctl reboot": systemd stops all services and exits, and the
+container engine starts the node again. Each node must be Ready before the next one reboots.
 
-Control planes are not rebooted when etcd would be without a majority of its
-members meanwhile because another one is down, unless --force is given.`,
+A reboot exercises inhibitor locks, shutdown units and the container's restart policy.
+"kluster node restart", which stops the node from the outside, exercises only the units.
+
+Rebooting a control plane node requires --force if another one is down and etcd would lose quorum.`,
 	}
 )
 
 const nodesLong = `
 
-NODE is a node's name, or what follows the cluster's name in it. It is no error
-where there is nothing to do.`
+NODE is a node name, with or without the cluster name prefix. It is not an error if there is nothing
+to do.`
 
 func newNodeLifeCmd(a *app, v lifeVerb) *cobra.Command {
 	opts := &lifeOptions{}
@@ -69,7 +67,7 @@ func newNodeLifeCmd(a *app, v lifeVerb) *cobra.Command {
 		Example: fmt.Sprintf("  kluster node %[1]s worker-1\n  kluster node %[1]s mine-control-plane-2 mine-worker-1 -o json", v.verb),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return command.UsageError(cmd, "which nodes? kluster get nodes lists them")
+				return command.UsageError(cmd, "no nodes specified; list them with: kluster get nodes")
 			}
 			opts.Nodes = args
 			return runLife(cmd, a, v, opts)
@@ -78,8 +76,8 @@ func newNodeLifeCmd(a *app, v lifeVerb) *cobra.Command {
 	}
 	a.AddCluster(cmd, &opts.Cluster)
 	addLifeFlags(cmd, opts)
-	if v.verb != change.Start {
-		cmd.Flags().BoolVar(&opts.Force, "force", false, "also leave etcd without a majority of its members")
+	if v.verb != lifecycle.Start {
+		cmd.Flags().BoolVar(&opts.Force, "force", false, "proceed even if etcd would lose quorum")
 	}
 	return cmd
 }

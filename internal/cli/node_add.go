@@ -7,28 +7,36 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/cluster/change"
-	"github.com/kluster-project/kluster/internal/cri"
-	"github.com/kluster-project/kluster/internal/nodespec"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/node"
 )
 
 // nodeAddOptions are the flags of "node add".
 type nodeAddOptions struct {
-	change.AddOptions
+	node.AddOptions
 	role, output command.Choice
 }
 
-const nodeAddLong = `Adds nodes to a running cluster. They get the runtime, mirrors, credentials and
-cluster-wide patches of the existing nodes, but no images that "kluster load"
-brought there. Control planes join one after the other.
+const nodeAddLong = `Add nodes to a running cluster.
 
-An add that fails or is interrupted removes what it made. Only one process at a
-time changes the nodes of a cluster.`
+New nodes inherit the runtime, registry mirrors, credentials and cluster-wide patches of the
+existing nodes, but not the images from "kluster load". Control plane nodes join one at a time.
 
-const nodeAddExample = `  kluster node add
+If the command fails or is interrupted, it removes the new nodes. Only one command at a time can
+change a cluster's nodes.`
+
+const nodeAddExample = `  # Add a worker
+  kluster node add
+
+  # Add two workers that run CRI-O
   kluster node add --count 2 --runtime cri-o
+
+  # Add two control plane nodes and print the result as JSON
   kluster node add --role control-plane --count 2 -o json`
 
 func newNodeAddCmd(a *app) *cobra.Command {
@@ -41,20 +49,20 @@ func newNodeAddCmd(a *app) *cobra.Command {
 		Args:    command.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if opts.Wait <= 0 {
-				return command.UsageError(cmd, "--wait %v: must be more than 0", opts.Wait)
+				return command.UsageError(cmd, "invalid --wait %v: must be greater than 0", opts.Wait)
 			}
 			opts.Role = nodespec.Role(opts.role.Value)
 			return runNodeAdd(cmd.Context(), a, opts)
 		},
 	}
 	a.AddCluster(cmd, &opts.Cluster)
-	command.AddChoice(cmd, &opts.role, "role", "", "what they are", string(nodespec.RoleWorker), string(nodespec.RoleControlPlane))
+	command.AddChoice(cmd, &opts.role, "role", "", "role of the new nodes", string(nodespec.RoleWorker), string(nodespec.RoleControlPlane))
 	f := cmd.Flags()
-	f.IntVar(&opts.Count, "count", 1, "how many")
-	f.StringVar(&opts.Runtime, "runtime", "", "container runtime: "+strings.Join(cri.Names(), ", ")+" (default: that of the first control plane)")
-	f.StringVar(&opts.OCIRuntime, "oci-runtime", "", "OCI runtime: "+strings.Join(cri.OCINames(), ", ")+" (default: that of the first control plane, if it has the same container runtime)")
-	f.StringVar(&opts.Image, "image", "", "node image (default: one of the cluster's that holds the runtime)")
-	f.DurationVar(&opts.Wait, "wait", defaultTimeout, "how long to wait until they are ready")
+	f.IntVar(&opts.Count, "count", 1, "number of nodes to add")
+	f.StringVar(&opts.Runtime, "runtime", "", "container runtime: "+strings.Join(cri.Names(), ", ")+" (default: the first control plane's)")
+	f.StringVar(&opts.OCIRuntime, "oci-runtime", "", "OCI runtime: "+strings.Join(cri.OCINames(), ", ")+" (default: the first control plane's, if --runtime matches)")
+	f.StringVar(&opts.Image, "image", "", "node image (default: from an existing node with that runtime)")
+	f.DurationVar(&opts.Wait, "wait", defaultTimeout, "time to wait for the nodes to be Ready")
 	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatName, command.FormatJSON)
 	command.Complete(cmd, "runtime", a.RuntimeNames)
 	command.Complete(cmd, "oci-runtime", a.OciRuntimeNames)
@@ -64,26 +72,26 @@ func newNodeAddCmd(a *app) *cobra.Command {
 
 // imageNames completes node images.
 func (a *app) imageNames(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
-	return a.Ask(cmd, func(ctx context.Context, clusters command.Clusters) ([]string, error) {
-		images, err := clusters.Images(ctx)
+	return a.Ask(cmd, func(ctx context.Context, env *cluster.Env) ([]string, error) {
+		images, err := nodeimages.List(ctx, env)
 		return imageTable(images).Names(), err
 	})
 }
 
 func runNodeAdd(ctx context.Context, a *app, opts *nodeAddOptions) error {
-	clusters, err := a.Existing(ctx, &opts.Cluster)
+	env, err := a.Existing(ctx, &opts.Cluster)
 	if err != nil {
 		return err
 	}
 	began := time.Now()
-	added, err := clusters.AddNodes(ctx, opts.AddOptions)
+	added, err := node.Add(ctx, env, opts.AddOptions)
 	if err != nil {
 		return err
 	}
 	for _, note := range added.Notes {
 		a.Reporter().Note("%s", note)
 	}
-	a.Reporter().Note("cluster %s has %s more after %s", opts.Cluster, nodesInWords(len(added.Nodes)), status.Short(time.Since(began)))
+	a.Reporter().Note("added %s to cluster %s in %s", nodesInWords(len(added.Nodes)), opts.Cluster, status.Short(time.Since(began)))
 	names := make([]string, 0, len(added.Nodes))
 	for _, n := range added.Nodes {
 		names = append(names, n.Name)

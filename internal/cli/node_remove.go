@@ -7,35 +7,31 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/cluster/change"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/node"
 )
 
 // nodeRemoveOptions are the flags of "node remove".
 type nodeRemoveOptions struct {
-	change.RemoveOptions
+	node.RemoveOptions
 	output command.Choice
 }
 
-const nodeRemoveLong = `Removes nodes from a cluster that runs, one after the other: a node is cordoned
-and drained, as PodDisruptionBudgets allow. A control plane then gets no new
-connections, its API server ends and sends its clients elsewhere, and its member
-of etcd goes. The node of the API follows, and its machine with all volumes.
+const nodeRemoveLong = `Remove nodes from a running cluster, one at a time.
 
-A node that is stopped or dead is not drained; its pods start elsewhere at once.
+Each node is cordoned and drained, respecting PodDisruptionBudgets. A control plane node is then
+taken out of the load balancer, its API server is shut down gracefully, and its etcd member is
+removed. Finally, the Node object, the container and its volumes are deleted. A node that is down is
+not drained, and its pods are rescheduled immediately.
 
-Where two, four or six control planes are left, a line says how to get back to
-an odd number, which is safer.
+--force is required if etcd would lose quorum, or if PersistentVolumes or pods without a controller
+would be lost. It does not override PodDisruptionBudgets: stop the node first to skip the drain. The
+last control plane node cannot be removed; use "kluster delete" instead. If an even number of
+control plane nodes remains, a warning explains how to return to an odd number.
 
-What is refused: to remove the last control plane (kluster delete removes the
-cluster), to leave etcd without a majority of members that answer, to lose
-persistent volumes or pods that nothing brings back. --force does these last
-three. Budgets count all the same; only a stopped node goes without a drain.
-
-Until the member of etcd has gone, an interruption leaves the node as it was,
-but for pods that were evicted; from then on the removal goes on to the end.
-If kluster itself is killed meanwhile, remove the same node again.`
+An interrupt before the etcd member is removed rolls back everything except evictions. After that
+point, the removal runs to completion. If kluster is killed, run the same command again.`
 
 const nodeRemoveExample = `  kluster node remove worker-2
   kluster node remove mine-control-plane-3 --timeout 10m -o json`
@@ -45,15 +41,15 @@ func newNodeRemoveCmd(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "remove NODE...",
 		Aliases: []string{"rm"},
-		Short:   "Drain nodes and remove them from the cluster",
+		Short:   "Drain nodes and remove them from a cluster",
 		Long:    nodeRemoveLong + nodesWords,
 		Example: nodeRemoveExample,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case len(args) == 0:
-				return command.UsageError(cmd, "which nodes? kluster get nodes lists them")
+				return command.UsageError(cmd, "no nodes specified; list them with: kluster get nodes")
 			case opts.Timeout <= 0:
-				return command.UsageError(cmd, "--timeout %v: must be more than 0", opts.Timeout)
+				return command.UsageError(cmd, "invalid --timeout %v: must be greater than 0", opts.Timeout)
 			}
 			opts.Nodes = args
 			return runNodeRemove(cmd.Context(), a, opts)
@@ -62,35 +58,35 @@ func newNodeRemoveCmd(a *app) *cobra.Command {
 	}
 	a.AddCluster(cmd, &opts.Cluster)
 	f := cmd.Flags()
-	f.BoolVar(&opts.Force, "force", false, "also leave etcd without a majority, and lose pods and volumes that nothing brings back")
-	f.DurationVar(&opts.Timeout, "timeout", defaultTimeout, "how long each node may take, its drain included")
+	f.BoolVar(&opts.Force, "force", false, "proceed even if etcd quorum, volumes or unmanaged pods are lost")
+	f.DurationVar(&opts.Timeout, "timeout", defaultTimeout, "time limit per node, including the drain")
 	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatName, command.FormatJSON)
 	return cmd
 }
 
-// nodesWords says what names of nodes may be.
+// nodesWords is the help text for the NODE argument.
 const nodesWords = `
 
-NODE is a node's name, or what follows the cluster's name in it.`
+NODE is a node name, with or without the cluster name prefix.`
 
 func runNodeRemove(ctx context.Context, a *app, opts *nodeRemoveOptions) error {
-	clusters, err := a.Existing(ctx, &opts.Cluster, opts.Nodes...)
+	env, err := a.Existing(ctx, &opts.Cluster, opts.Nodes...)
 	if err != nil {
 		return err
 	}
-	machines, err := clusters.Nodes(ctx, opts.Cluster)
+	machines, err := env.Nodes(ctx, opts.Cluster)
 	if err != nil {
 		return err
 	}
 	for i, wanted := range opts.Nodes {
 		if n, err := command.FindNode(machines, wanted); err == nil {
 			opts.Nodes[i] = n.Name
-		} // else its machine may have gone, and more of it be left
+		} // not an error: the container may be gone while its Node object or etcd member remains
 	}
 	began := time.Now()
-	removed, err := clusters.RemoveNodes(ctx, opts.RemoveOptions)
+	removed, err := node.Remove(ctx, env, opts.RemoveOptions)
 	if err == nil {
-		a.Reporter().Note("cluster %s has %s less after %s", opts.Cluster, nodesInWords(len(removed)), status.Short(time.Since(began)))
+		a.Reporter().Note("removed %s from cluster %s in %s", nodesInWords(len(removed)), opts.Cluster, status.Short(time.Since(began)))
 	}
 	names := make([]string, 0, len(removed))
 	for _, n := range removed {

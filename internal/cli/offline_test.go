@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kluster-project/kluster/internal/base/download"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/download"
 )
 
 func TestOfflineReachesEveryDownload(t *testing.T) {

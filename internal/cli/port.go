@@ -8,13 +8,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/cluster/hostport"
-	"github.com/kluster-project/kluster/internal/config"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/hostport"
 )
 
-const portLong = `Ports of the host that lead to a cluster's Services of type LoadBalancer: port
-8080 of the host, say, to port 80 of the first Service that answers there. Some
-are published by "kluster create --port"; "add" gives a running cluster more.`
+const portLong = `Manage the host ports that forward to a cluster's LoadBalancer Services.
+
+For example, 8080:80 forwards host port 8080 to the first LoadBalancer Service with port 80. Publish
+ports with "kluster create --port", or add them to a running cluster with "kluster port add".`
 
 const portExample = `  kluster port add 8080:80
   kluster port remove 8080`
@@ -33,26 +35,33 @@ func newPortAddCmd(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "add [ADDRESS:]HOSTPORT:PORT...",
 		Short: "Forward host ports to Services of a running cluster",
-		Long: `Publishes ports of a running cluster's Services of type LoadBalancer, in the
-form of "kluster create --port", and prints where they are: on 127.0.0.1 unless
-an ADDRESS of the host is given. HOSTPORT 0 is a free one.
+		Long: `Forward host ports to the LoadBalancer Services of a running cluster, and print the host addresses.
+The syntax is the same as for "kluster create --port". ADDRESS defaults to 127.0.0.1, and HOSTPORT 0
+picks a free port.
 
-They stop, start and go with the cluster. When one cannot be had, for example
-because it is taken on the host, none is added.`,
-		Example: "  kluster port add 8080:80 8443:443\n  kluster port add 0:80 --cluster ci\n  kluster port add 0.0.0.0:8080:80",
+The ports are stopped, started and deleted with the cluster. If any port is unavailable, for example
+because it is in use on the host, none are added.`,
+		Example: `  # Forward host ports 8080 and 8443 to Service ports 80 and 443
+  kluster port add 8080:80 8443:443
+
+  # Pick a free host port
+  kluster port add 0:80 --cluster ci
+
+  # Listen on all host addresses
+  kluster port add 0.0.0.0:8080:80`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return command.UsageError(cmd, "which port? 8080:80 is port 80 of a Service at port 8080 of the host")
+				return command.UsageError(cmd, "no port specified; for example, 8080:80 forwards host port 8080 to Service port 80")
 			}
-			ports, err := config.CheckPorts(args)
+			ports, err := clusterconfig.CheckPorts(args)
 			if err != nil {
 				return err
 			}
-			clusters, err := a.Existing(cmd.Context(), &name)
+			env, err := a.Existing(cmd.Context(), &name)
 			if err != nil {
 				return err
 			}
-			added, err := clusters.AddPorts(cmd.Context(), name, ports)
+			added, err := hostport.Add(cmd.Context(), env, name, ports)
 			if err != nil {
 				return err
 			}
@@ -72,7 +81,7 @@ func newPortListCmd(a *app) *cobra.Command {
 		Aliases: []string{"ls"},
 		Short:   "List the host ports that forward to Services",
 		Example: "  kluster port list\n  kluster port list --cluster ci -o name",
-	}, command.Clusters.Ports, portTable)
+	}, hostport.List, portTable)
 }
 
 func portTable(ports []hostport.Info) command.Table {
@@ -89,9 +98,8 @@ func newPortRemoveCmd(a *app) *cobra.Command {
 		Use:     "remove [ADDRESS:]HOSTPORT...",
 		Aliases: []string{"rm", "delete"},
 		Short:   "Remove host ports from a cluster",
-		Long: `Removes ports of the host that were added to a cluster; without an ADDRESS, on
-all that it was added on. Ports of "kluster create --port" stay as long as the
-cluster.`,
+		Long: `Remove host ports that were added with "kluster port add". Without ADDRESS, the port is removed from
+all addresses. Ports published with "kluster create --port" cannot be removed.`,
 		Example:           "  kluster port remove 8080\n  kluster port remove 0.0.0.0:8080 --cluster ci",
 		ValidArgsFunction: a.removablePorts,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -99,11 +107,11 @@ cluster.`,
 			if err != nil {
 				return err
 			}
-			clusters, err := a.Existing(cmd.Context(), &name)
+			env, err := a.Existing(cmd.Context(), &name)
 			if err != nil {
 				return err
 			}
-			gone, err := clusters.RemovePorts(cmd.Context(), name, ports)
+			gone, err := hostport.Remove(cmd.Context(), env, name, ports)
 			return a.PrintNames(gone, err)
 		},
 	}
@@ -111,10 +119,10 @@ cluster.`,
 	return cmd
 }
 
-// hostPorts reads ports of the host, each with an address of it or without.
+// hostPorts parses [ADDRESS:]HOSTPORT arguments.
 func hostPorts(cmd *cobra.Command, args []string) ([]netip.AddrPort, error) {
 	if len(args) == 0 {
-		return nil, command.UsageError(cmd, "which port? kluster port list prints them")
+		return nil, command.UsageError(cmd, "no port specified; list them with: kluster port list")
 	}
 	var ports []netip.AddrPort
 	for _, text := range args {
@@ -123,7 +131,7 @@ func hostPorts(cmd *cobra.Command, args []string) ([]netip.AddrPort, error) {
 			port, err = netip.AddrPortFrom(netip.Addr{}, uint16(number)), nil
 		}
 		if err != nil || port.Port() == 0 {
-			return nil, command.UsageError(cmd, "%q is no port of the host: write it as 8080 or 127.0.0.1:8080", text)
+			return nil, command.UsageError(cmd, "invalid host port %q: must be a port from 1 to 65535 with an optional address, such as 8080 or 127.0.0.1:8080", text)
 		}
 		ports = append(ports, port)
 	}
@@ -132,12 +140,12 @@ func hostPorts(cmd *cobra.Command, args []string) ([]netip.AddrPort, error) {
 
 // removablePorts completes ports that can be removed.
 func (a *app) removablePorts(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
-	return a.Ask(cmd, func(ctx context.Context, clusters command.Clusters) ([]string, error) {
-		name, err := clusters.Only(ctx, cmd.Flag("cluster").Value.String())
+	return a.Ask(cmd, func(ctx context.Context, env *cluster.Env) ([]string, error) {
+		name, err := env.Only(ctx, cmd.Flag("cluster").Value.String())
 		if err != nil {
 			return nil, err
 		}
-		ports, err := clusters.Ports(ctx, name)
+		ports, err := hostport.List(ctx, env, name)
 		var names []string
 		for _, p := range ports {
 			if p.Removable {

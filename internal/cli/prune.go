@@ -11,12 +11,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/cluster/clean"
-	"github.com/kluster-project/kluster/internal/failure"
 )
 
-// pruneAfter is how long what is unused is kept.
+// pruneAfter is how long unused cache entries are kept.
 const pruneAfter = 14 * 24 * time.Hour
 
 // pruneOptions are the flags of "prune".
@@ -25,16 +25,19 @@ type pruneOptions struct {
 	output           command.Choice
 }
 
-const pruneLong = `Removes what no cluster uses: node images in the engine that this kluster would
-not use again, what killed builds have left there, the images that restores have
-unpacked, and from the cache what nothing has used for 14 days. Snapshots stay.
-It shows what goes, and asks.
+const pruneLong = `Remove data that no cluster uses:
 
-With --all everything goes that no cluster uses: also node images that the next
-create would use, the whole cache, and what "kluster bundle load" has brought.
-What is gone is built again, or loaded again, when it is needed.
+  - node images that this version of kluster would not reuse
+  - leftovers of killed builds
+  - images unpacked by snapshot restores
+  - cache entries and logs of failed creates that have not been used for 14 days
 
-It fails while a build, a create or a run of specs is using the cache.`
+The command lists the items and asks for confirmation. Snapshots are never removed.
+
+--all also removes unused current node images, the whole cache and everything from
+"kluster bundle load". These must be built or loaded again when they are needed.
+
+The command fails while a build, create or test run is using the cache.`
 
 func newPruneCmd(a *app) *cobra.Command {
 	opts := &pruneOptions{}
@@ -49,27 +52,27 @@ func newPruneCmd(a *app) *cobra.Command {
 	f := cmd.Flags()
 	f.BoolVar(&opts.all, "all", false, "remove everything that no cluster uses")
 	f.BoolVar(&opts.dryRun, "dry-run", false, "only show what would be removed")
-	f.BoolVarP(&opts.yes, "yes", "y", false, "do not ask")
+	f.BoolVarP(&opts.yes, "yes", "y", false, "do not ask for confirmation")
 	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatText, command.FormatJSON)
 	return cmd
 }
 
 func runPrune(ctx context.Context, a *app, opts *pruneOptions) error {
 	if !opts.dryRun && !opts.yes && a.Terminal() == nil {
-		return failure.New("nobody can be asked here whether to remove things", failure.Exit(failure.CodeUsage),
+		return failure.New("cannot ask for confirmation: standard input is not a terminal", failure.Exit(failure.CodeUsage),
 			failure.Hint("add --yes, or --dry-run to see what would be removed"))
 	}
-	clusters, err := a.Manager(ctx)
+	env, err := a.Env(ctx)
 	if err != nil {
 		return err
 	}
-	prune := clean.PruneOptions{Unused: pruneAfter, DryRun: true}
+	prune := cleanup.PruneOptions{Unused: pruneAfter, DryRun: true}
 	if opts.all {
 		prune.Unused = 0
 	}
 	if !opts.yes || opts.dryRun {
-		done := a.Reporter().Start("looking for what no cluster uses", 0)
-		found, err := clusters.Prune(ctx, prune)
+		done := a.Reporter().Start("finding unused data", 0)
+		found, err := cleanup.Prune(ctx, env, prune)
 		done(err)
 		if err != nil || opts.dryRun || len(found.Items) == 0 {
 			return a.printPruned(opts.output.Value, found, err)
@@ -82,17 +85,17 @@ func runPrune(ctx context.Context, a *app, opts *pruneOptions) error {
 	}
 	prune.DryRun = false
 	done := a.Reporter().Start("pruning", 0)
-	pruned, err := clusters.Prune(ctx, prune)
+	pruned, err := cleanup.Prune(ctx, env, prune)
 	done(err)
 	return a.printPruned(opts.output.Value, pruned, err)
 }
 
-// confirm shows what goes and waits for a yes.
-func (a *app) confirm(ctx context.Context, found *clean.Pruned) error {
+// confirm lists the items to remove, and returns an error unless the user answers yes.
+func (a *app) confirm(ctx context.Context, found *cleanup.Pruned) error {
 	fmt.Fprint(a.Streams.Err, prunedText(found), "remove these? [y/N] ")
 	answers := make(chan string, 1)
-	go func() { // ends with the process if nothing is typed
-		line, _ := bufio.NewReader(a.Streams.In).ReadString('\n') // no answer is a no
+	go func() { // blocks until the process exits if there is no input
+		line, _ := bufio.NewReader(a.Streams.In).ReadString('\n') // a read error counts as "no"
 		answers <- strings.ToLower(strings.TrimSpace(line))
 	}()
 	select {
@@ -106,8 +109,8 @@ func (a *app) confirm(ctx context.Context, found *clean.Pruned) error {
 	}
 }
 
-// printPruned prints what went, also beside an error.
-func (a *app) printPruned(format string, p *clean.Pruned, err error) error {
+// printPruned prints the removed items, even if pruning then failed with err.
+func (a *app) printPruned(format string, p *cleanup.Pruned, err error) error {
 	a.Close()
 	if p == nil || err != nil && len(p.Items) == 0 {
 		return err
@@ -119,8 +122,8 @@ func (a *app) printPruned(format string, p *clean.Pruned, err error) error {
 	return errors.Join(err, printErr)
 }
 
-// prunedText is a line for each node image and the rest by kind, and a sum.
-func prunedText(p *clean.Pruned) string {
+// prunedText formats one line per node image, one line per other kind of item, and a total.
+func prunedText(p *cleanup.Pruned) string {
 	type sum struct {
 		items int
 		bytes int64
@@ -129,8 +132,8 @@ func prunedText(p *clean.Pruned) string {
 	var kinds []string
 	sums := map[string]*sum{}
 	for _, item := range p.Items {
-		if item.Kind == clean.PrunedImage {
-			fmt.Fprintf(&text, "%s %s (%d MB with the layers that it shares)\n", item.Kind, item.Name, item.Bytes/1e6)
+		if item.Kind == cleanup.PrunedImage {
+			fmt.Fprintf(&text, "%s %s (%d MB, including shared layers)\n", item.Kind, item.Name, item.Bytes/1e6)
 			continue
 		}
 		if sums[item.Kind] == nil {
@@ -141,12 +144,12 @@ func prunedText(p *clean.Pruned) string {
 		sums[item.Kind].bytes += item.Bytes
 	}
 	for _, kind := range kinds {
-		fmt.Fprintf(&text, "%s: %d, %d MB\n", kind, sums[kind].items, sums[kind].bytes/1e6)
+		fmt.Fprintf(&text, "%s: %d (%d MB)\n", kind, sums[kind].items, sums[kind].bytes/1e6)
 	}
 	verb := "freed"
 	if p.DryRun {
-		verb = "to be freed"
+		verb = "would free"
 	}
-	fmt.Fprintf(&text, "%s: %d MB of the cache, and what the engine no longer shares\n", verb, p.CacheBytes/1e6)
+	fmt.Fprintf(&text, "%s: %d MB of cache, plus any image layers that are not shared\n", verb, p.CacheBytes/1e6)
 	return text.String()
 }

@@ -4,35 +4,34 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/clusters"
-	"github.com/kluster-project/kluster/internal/doctor"
-	"github.com/kluster-project/kluster/internal/local"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/setup"
+	"github.com/kluster-project/kluster/internal/setup/doctor"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// RealDeps work on this machine and its Docker engine.
+// RealDeps returns the production dependencies, which use the host and its container engine.
 func RealDeps() command.Deps {
 	return command.Deps{
-		Connect:      local.Connect,
-		Clusters:     realClusters,
+		Connect:      setup.Connect,
+		Env:          realEnv,
 		FreeSubnets:  cluster.FreeSubnets,
-		Config:       local.Config,
+		Config:       setup.Config,
 		RaiseInotify: doctor.RaiseInotify,
-		CacheDir:     local.CacheDir,
+		CacheDir:     setup.CacheDir,
 	}
 }
 
-func realClusters(p provider.Provider, r status.Reporter) (command.Clusters, error) {
-	cache, err := local.CacheDir()
+func realEnv(p provider.Provider, r status.Reporter) (*cluster.Env, error) {
+	cache, err := setup.CacheDir()
 	if err != nil {
 		return nil, err
 	}
 	self, err := os.Executable()
 	if err != nil {
-		return nil, fmt.Errorf("finding kluster's own program: %w", err)
+		return nil, fmt.Errorf("locating the kluster binary: %w", err)
 	}
-	return clusters.New(p, cluster.Options{Reporter: r, CacheDir: cache, Images: local.Images(), Program: self, LookupEnv: os.LookupEnv}), nil
+	return cluster.New(p, cluster.Options{Reporter: r, CacheDir: cache, Images: setup.Images(), Binary: self, LookupEnv: os.LookupEnv}), nil
 }

@@ -8,23 +8,27 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/cluster/registry"
-	"github.com/kluster-project/kluster/internal/config"
-	"github.com/kluster-project/kluster/internal/registries"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/registry"
+	"github.com/kluster-project/kluster/internal/registry/registryserver"
 )
 
-const registryLong = `A local registry and pull-through caches of other registries, for all clusters
-of the engine. They run in machines of their own, made of a node image, and stay
-when clusters are deleted.
+const registryLong = `Manage the local registry and pull-through caches. They run in their own containers, are shared by
+all clusters, and are kept when clusters are deleted.
 
-Images that the host pushes to localhost:5001 are pulled by that name on every
-node of a cluster made with --registry. A cluster made with --cache REGISTRY
-pulls what that registry has by way of a cache, which gives what it holds also
-when the registry cannot be reached. "connect" gives both to a cluster that
-exists already, and "disconnect" takes them away again.`
+In a cluster created with --registry, nodes can pull the images that you push to localhost:5001
+under the same name. In a cluster created with --cache REGISTRY, nodes pull from REGISTRY through a
+cache, which serves cached images even when REGISTRY is unreachable.
 
-const registryExample = `  kluster create --registry --cache docker.io
-  kluster kubectl -- run app --image localhost:5001/app:dev # once it is pushed`
+Use "kluster registry connect" and "kluster registry disconnect" to change an existing cluster.`
+
+const registryExample = `  # Create a cluster with the local registry and a Docker Hub cache
+  kluster create --registry --cache docker.io
+
+  # Push an image and run it
+  docker push localhost:5001/app:dev
+  kluster kubectl -- run app --image localhost:5001/app:dev`
 
 func newRegistryCmd(a *app) *cobra.Command {
 	cmd := command.NewGroupCmd("registry", "Manage the local registry and pull-through caches",
@@ -41,14 +45,13 @@ func newRegistryCreateCmd(a *app) *cobra.Command {
 	var caches []string
 	cmd := &cobra.Command{
 		Use:   "create [--cache REGISTRY[=URL]]...",
-		Short: "Create the local registry, or pull-through caches",
-		Long: `Makes the local registry, or with --cache caches of other registries, and prints
-their names. What is there already, and the same, is started if it does not run,
-and a cache is given the credentials that the user has now.
+		Short: "Create the local registry or pull-through caches",
+		Long: `Create the local registry or, with --cache, pull-through caches, and print their names. If one
+already exists with the same settings, it is started if necessary, and a cache's credentials are
+refreshed.
 
-A cache asks its registry with the credentials that the user has logged in with
-on this machine, if any. They are in a file that only root of the cache's
-machine can read.`,
+A cache authenticates to its upstream registry with your "docker login" credentials, if any. They
+are stored in a file that only root in the cache's container can read.`,
 		Example: "  kluster registry create\n  kluster registry create --cache docker.io --cache registry.k8s.io\n  kluster registry create --cache registry.example:5000=http://10.0.0.7:5000",
 		Args:    command.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -59,41 +62,41 @@ machine can read.`,
 			return runRegistryCreate(cmd.Context(), a, opt, output.Value)
 		},
 	}
-	cmd.Flags().IntVar(&port, "port", registries.DefaultPort, "the local registry's `PORT` on the loopback address of the host and of nodes")
+	cmd.Flags().IntVar(&port, "port", registryserver.DefaultPort, "loopback `PORT` of the local registry on the host and nodes")
 	cmd.Flags().StringArrayVar(&caches, "cache", nil, cacheUsage)
 	command.AddChoice(cmd, &output, "output", "o", "output format", command.FormatName, command.FormatJSON, command.FormatTable)
 	return cmd
 }
 
-const cacheUsage = "`REGISTRY` to have a cache of (docker.io), or REGISTRY=URL where it answers elsewhere (repeatable)"
+const cacheUsage = "pull-through cache for `REGISTRY` or REGISTRY=URL (repeatable)"
 
 func registryOptions(cmd *cobra.Command, port int, caches []string) (registry.Options, error) {
 	var opt registry.Options
 	switch given := cmd.Flags().Changed("port"); {
 	case given && len(caches) > 0:
-		return opt, command.UsageError(cmd, "--port is the local registry's: caches have none on the host")
+		return opt, command.UsageError(cmd, "cannot combine --port with --cache: caches have no host port")
 	case port < 1 || port > 65535:
-		return opt, command.UsageError(cmd, "--port %d: must be from 1 to 65535", port)
+		return opt, command.UsageError(cmd, "invalid --port %d: must be from 1 to 65535", port)
 	case len(caches) == 0:
 		opt.Local = &port
 		return opt, nil
 	}
 	var err error
-	opt.Caches, err = config.CheckCaches(caches)
+	opt.Caches, err = clusterconfig.CheckCaches(caches)
 	return opt, err
 }
 
 func runRegistryCreate(ctx context.Context, a *app, opt registry.Options, format string) error {
-	clusters, err := a.Manager(ctx)
+	env, err := a.Env(ctx)
 	if err != nil {
 		return err
 	}
-	infos, err := clusters.CreateRegistries(ctx, opt)
+	infos, err := registry.Create(ctx, env, opt)
 	if err != nil {
 		return err
 	}
 	if opt.Local != nil && len(infos) == 1 {
-		a.Reporter().Note("push to %s/NAME; give it to clusters with: kluster create --registry, kluster registry connect", infos[0].Address)
+		a.Reporter().Note("push images to %s/NAME; connect clusters with kluster create --registry or kluster registry connect", infos[0].Address)
 	}
 	a.Close()
 	return command.Show(a.Streams.Out, format, command.ListOf(infos), registryTable)
@@ -104,10 +107,10 @@ func newRegistryListCmd(a *app) *cobra.Command {
 		Use:     "list",
 		Aliases: []string{"ls"},
 		Short:   "List registries and the clusters that use them",
-	}, command.Clusters.Registries, registryTable)
+	}, registry.List, registryTable)
 }
 
-func registryTable(infos []registries.Info) command.Table {
+func registryTable(infos []registryserver.Info) command.Table {
 	t := command.Table{Head: []string{"NAME", "OF", "STATE", "SIZE", "CLUSTERS"}}
 	for _, i := range infos {
 		of := i.Address
@@ -123,51 +126,54 @@ func newRegistryConnectCmd(a *app) *cobra.Command {
 	return newRegistryUseCmd(a, &cobra.Command{
 		Use:   "connect [NAME...]",
 		Short: "Connect an existing cluster to the local registry and caches",
-		Long: `Gives an existing cluster the registries of these names, or all there are.
-Pulls that begin afterwards use them; nothing is restarted. A cache can also be
-named by what it is a cache of.`,
+		Long: `Connect an existing cluster to the named registries, or to all of them if no name is given. You can
+also name a cache by its upstream registry, such as docker.io.
+
+The change applies to new image pulls. Nothing is restarted.`,
 		Example:           "  kluster registry connect\n  kluster registry connect docker.io --cluster ci",
 		ValidArgsFunction: a.registryNames,
-	}, command.Clusters.ConnectRegistries)
+	}, registry.Connect)
 }
 
 func newRegistryDisconnectCmd(a *app) *cobra.Command {
 	return newRegistryUseCmd(a, &cobra.Command{
 		Use:   "disconnect [NAME...]",
 		Short: "Disconnect a cluster from the local registry and caches",
-		Long: `Takes the registries of these names from a cluster, or all that it uses. They
-stay, with all images in them, for other clusters. Pulls that begin afterwards
-ask the registries that images are named by; nothing is restarted.`,
+		Long: `Disconnect a cluster from the named registries, or from all of them if no name is given. The
+registries and their images are kept for other clusters.
+
+New image pulls no longer go through them. Nothing is restarted.`,
 		Example:           "  kluster registry disconnect\n  kluster registry disconnect docker.io --cluster ci",
 		ValidArgsFunction: a.registryNames,
-	}, command.Clusters.DisconnectRegistries)
+	}, registry.Disconnect)
 }
 
 func newRegistryCredentialsCmd(a *app) *cobra.Command {
 	return newRegistryUseCmd(a, &cobra.Command{
 		Use:   "credentials [REGISTRY...]",
 		Short: "Update the registry credentials of an existing cluster",
-		Long: `Lets all nodes of a cluster pull with the credentials that the user of this
-machine has now for these registries, or for those that the nodes have some of:
-passwords of some registries run out after hours. Prints the registries.
+		Long: `Copy your current "docker login" credentials for the given registries to all nodes of a cluster, and
+print the registries. Without arguments, refresh the credentials that the nodes already have. This
+is useful for registries whose tokens expire after a few hours.
 
-The nodes' kubelets read them again within five minutes. They are in a file that
-only root of a node can read, which is in no image and no bundle of logs. New
-clusters get them with the field registries.credentials.`,
+Kubelets pick up the change within five minutes. The credentials are stored in a file that only root
+on the node can read, and are never included in images or exported logs. For new clusters, set
+registries.credentials in the configuration file.`,
 		Example: "  kluster registry credentials ghcr.io\n  kluster registry credentials --cluster ci",
-	}, command.Clusters.GiveCredentials)
+	}, registry.SetCredentials)
 }
 
-// newRegistryUseCmd makes of cmd a verb on what a cluster has of the registries that are named, or of all.
-func newRegistryUseCmd(a *app, cmd *cobra.Command, do func(command.Clusters, context.Context, string, []string) ([]string, error)) *cobra.Command {
+// newRegistryUseCmd makes cmd call do with the selected cluster and the registry names in its
+// arguments, and print the result.
+func newRegistryUseCmd(a *app, cmd *cobra.Command, do func(context.Context, *cluster.Env, string, []string) ([]string, error)) *cobra.Command {
 	var name string
 	cmd.Args = cobra.ArbitraryArgs
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		clusters, err := a.Existing(cmd.Context(), &name)
+		env, err := a.Existing(cmd.Context(), &name)
 		if err != nil {
 			return err
 		}
-		done, err := do(clusters, cmd.Context(), name, args)
+		done, err := do(cmd.Context(), env, name, args)
 		return a.PrintNames(done, err)
 	}
 	a.AddCluster(cmd, &name)
@@ -177,35 +183,34 @@ func newRegistryUseCmd(a *app, cmd *cobra.Command, do func(command.Clusters, con
 func newRegistryDeleteCmd(a *app) *cobra.Command {
 	var all, force bool
 	cmd := &cobra.Command{
-		Use:     "delete NAME... | --all",
-		Aliases: []string{"rm"},
-		Short:   "Delete registries and all images in them",
-		Long: `Deletes registries with all that they hold. One that clusters use is only
-deleted with --force.`,
+		Use:               "delete NAME... | --all",
+		Aliases:           []string{"rm"},
+		Short:             "Delete registries and their images",
+		Long:              `Delete registries and all images in them. Deleting a registry that a cluster uses requires --force.`,
 		Example:           "  kluster registry delete docker.io\n  kluster registry delete --all",
 		Args:              cobra.ArbitraryArgs,
 		ValidArgsFunction: a.registryNames,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if all == (len(args) > 0) {
-				return command.UsageError(cmd, "either names of registries or --all")
+				return command.UsageError(cmd, "specify either registry names or --all")
 			}
-			clusters, err := a.Manager(cmd.Context())
+			env, err := a.Env(cmd.Context())
 			if err != nil {
 				return err
 			}
-			gone, err := clusters.DeleteRegistries(cmd.Context(), args, force)
+			gone, err := registry.Delete(cmd.Context(), env, args, force)
 			return a.PrintNames(gone, err)
 		},
 	}
-	cmd.Flags().BoolVar(&all, "all", false, "delete every registry of kluster's")
-	cmd.Flags().BoolVar(&force, "force", false, "also those that clusters use")
+	cmd.Flags().BoolVar(&all, "all", false, "delete all kluster registries")
+	cmd.Flags().BoolVar(&force, "force", false, "delete even if clusters use them")
 	return cmd
 }
 
-// registryNames completes names of registries.
+// registryNames completes registry names.
 func (a *app) registryNames(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
-	return a.Ask(cmd, func(ctx context.Context, clusters command.Clusters) ([]string, error) {
-		infos, err := clusters.Registries(ctx)
+	return a.Ask(cmd, func(ctx context.Context, env *cluster.Env) ([]string, error) {
+		infos, err := registry.List(ctx, env)
 		return registryTable(infos).Names(), err
 	})
 }

@@ -7,32 +7,34 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kluster-project/kluster/internal/base/download"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cli/e2ecmd"
 	"github.com/kluster-project/kluster/internal/cli/faultcmd"
 	"github.com/kluster-project/kluster/internal/cli/topcmd"
-	"github.com/kluster-project/kluster/internal/download"
-	"github.com/kluster-project/kluster/internal/local"
+	"github.com/kluster-project/kluster/internal/setup"
 	"github.com/kluster-project/kluster/provider"
 )
 
-const rootLong = `kluster makes real Kubernetes clusters of several nodes on one Docker engine:
-upstream binaries, kubeadm's own layout, highly available from the start.
-With --provider kubernetes their nodes are pods of an existing cluster.`
+const rootLong = `kluster runs multi-node Kubernetes clusters in Docker containers, for development and testing.
+Clusters use the standard kubeadm layout and can have a highly available control plane.
 
-const rootExample = `  kluster create --nodes 3
+With --provider kubernetes, nodes run as pods in an existing cluster instead.`
+
+const rootExample = `  # Create a three-node cluster, list its nodes and delete it
+  kluster create --nodes 3
   kluster kubectl -- get nodes
   kluster delete`
 
-// newRootCmd is the whole tree.
+// newRootCmd builds the command tree.
 func newRootCmd(a *app) *cobra.Command {
 	var tellVersion, offline bool
 	cmd := &cobra.Command{
 		Use:           "kluster",
-		Short:         "Real multi-node Kubernetes clusters on one Docker engine",
+		Short:         "Run multi-node Kubernetes clusters in Docker containers",
 		Long:          rootLong,
 		Example:       rootExample,
-		SilenceErrors: true, // Main prints them
+		SilenceErrors: true, // Main prints errors
 		SilenceUsage:  true,
 		Args:          command.SubcommandNeeded,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -43,12 +45,12 @@ func newRootCmd(a *app) *cobra.Command {
 		},
 		PersistentPreRunE: func(cmd *cobra.Command, args []string) error {
 			if a.Verbose && a.Quiet {
-				return command.UsageError(cmd, "--verbose and --quiet exclude each other")
+				return command.UsageError(cmd, "--verbose and --quiet are mutually exclusive")
 			}
 			if err := refuseEmptyCluster(cmd, args); err != nil {
 				return err
 			}
-			if offline { // in the environment, so that the processes that kluster starts see it too
+			if offline { // set the variable so that child processes inherit it
 				if err := os.Setenv(download.OfflineVariable, "1"); err != nil {
 					return err
 				}
@@ -60,13 +62,13 @@ func newRootCmd(a *app) *cobra.Command {
 			return a.chooseProvider(cmd)
 		},
 	}
-	cmd.PersistentFlags().BoolVarP(&a.Verbose, "verbose", "v", false, "print details of what is done")
-	cmd.PersistentFlags().BoolVarP(&a.Quiet, "quiet", "q", false, "print results and errors only")
-	cmd.PersistentFlags().BoolVar(&offline, "offline", false, "download nothing; use only the container engine and the cache (or set $"+download.OfflineVariable+")")
-	cmd.PersistentFlags().StringVar(&a.Target.Provider, "provider", "", "where nodes run: "+strings.Join(local.Providers, " or ")+" (default: $"+provider.Variable+", else the first)")
-	cmd.PersistentFlags().StringVar(&a.Target.HostContext, "host-context", "", "run nodes as pods in the cluster of this kubeconfig context")
-	command.Complete(cmd, "provider", cobra.FixedCompletions(local.Providers, cobra.ShellCompDirectiveNoFileComp))
-	cmd.Flags().BoolVar(&tellVersion, "version", false, "print the version of kluster")
+	cmd.PersistentFlags().BoolVarP(&a.Verbose, "verbose", "v", false, "print debug output")
+	cmd.PersistentFlags().BoolVarP(&a.Quiet, "quiet", "q", false, "print only results and errors")
+	cmd.PersistentFlags().BoolVar(&offline, "offline", false, "never download anything (or set $"+download.OfflineVariable+")")
+	cmd.PersistentFlags().StringVar(&a.Target.Provider, "provider", "", "node provider: "+strings.Join(setup.Providers, " or ")+" (default: $"+provider.Variable+" or docker)")
+	cmd.PersistentFlags().StringVar(&a.Target.HostContext, "host-context", "", "run nodes as pods in this kubeconfig context's cluster")
+	command.Complete(cmd, "provider", cobra.FixedCompletions(setup.Providers, cobra.ShellCompDirectiveNoFileComp))
+	cmd.Flags().BoolVar(&tellVersion, "version", false, "print the kluster version")
 	cmd.SetFlagErrorFunc(command.FlagError)
 	cmd.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
 	cmd.AddCommand(
@@ -81,7 +83,7 @@ func newRootCmd(a *app) *cobra.Command {
 	return cmd
 }
 
-// isCompletion reports whether cmd is one of those the shell calls on each Tab.
+// isCompletion reports whether cmd is one of cobra's hidden shell completion commands.
 func isCompletion(cmd *cobra.Command) bool {
 	return cmd.Name() == cobra.ShellCompRequestCmd || cmd.Name() == cobra.ShellCompNoDescRequestCmd
 }
@@ -94,15 +96,16 @@ func refuseEmptyCluster(cmd *cobra.Command, args []string) error {
 	}
 	takesName := cmd.Parent() == cmd.Root() && strings.HasSuffix(cmd.Use, " [NAME]")
 	if isEmpty("cluster") || takesName && (isEmpty("name") || slices.Contains(args, "")) {
-		return command.UsageError(cmd, "the cluster name is empty")
+		return command.UsageError(cmd, "the cluster name must not be empty")
 	}
 	return nil
 }
 
-// ofEngine are the commands that are about this machine's images and registries.
+// ofEngine lists the commands that manage the host's images and registries, and so always use the
+// container engine.
 var ofEngine = []string{"build", "bundle", "prune", "get images", "registry create", "registry list", "registry delete"}
 
-// chooseProvider checks the choice, and takes it back for commands that it is not about.
+// chooseProvider validates the provider flags, and overrides them for the commands in ofEngine.
 func (a *app) chooseProvider(cmd *cobra.Command) error {
 	_, err := a.Target.InHostCluster()
 	if slices.ContainsFunc(ofEngine, func(verb string) bool { return strings.HasPrefix(cmd.CommandPath(), "kluster "+verb) }) {

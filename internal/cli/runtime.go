@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/cluster/change"
+	"github.com/kluster-project/kluster/internal/node/runtimeswap"
 )
 
 func newRuntimeCmd(a *app) *cobra.Command {
@@ -14,13 +14,13 @@ func newRuntimeCmd(a *app) *cobra.Command {
 		command.NewClusterListCmd(a.App, &cobra.Command{
 			Use:     "list",
 			Aliases: []string{"ls"},
-			Short:   "List the container runtime of each node, and those that it has",
+			Short:   "List each node's current and installed container runtimes",
 			Example: "  kluster runtime list\n  kluster runtime list -o json",
-		}, command.Clusters.Runtimes, runtimeTable),
+		}, runtimeswap.List, runtimeTable),
 		newRuntimeSwapCmd(a))
 }
 
-func runtimeTable(nodes []change.NodeRuntime) command.Table {
+func runtimeTable(nodes []runtimeswap.NodeRuntime) command.Table {
 	t := command.Table{Head: []string{"NODE", "RUNTIME", "OCI-RUNTIME", "RUNTIMES", "OCI-RUNTIMES"}}
 	for _, n := range nodes {
 		t.Rows = append(t.Rows, []string{

@@ -8,39 +8,44 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/cluster/change"
-	"github.com/kluster-project/kluster/internal/cri"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/node/runtimeswap"
 )
 
 // runtimeSwapOptions are the flags of "runtime swap".
 type runtimeSwapOptions struct {
-	change.SwapOptions
+	runtimeswap.Options
 	all    bool
 	output command.Choice
 }
 
-const runtimeSwapLong = `Gives nodes of a live cluster another container runtime, one node after the
-other: it is cordoned and drained, its kubelet, pods and runtime are stopped,
-the new runtime and the kubelet are started, and when it is Ready again it takes
-pods as before. Name, address, certificates and etcd's data stay. With three
-control planes the API stays, too.
+const runtimeSwapLong = `Change the container runtime of nodes in a running cluster, one node at a time.
 
-A runtime that a node lacks (kluster runtime list shows which it has) is brought
-into it first, while it runs as before. It comes from a node image that holds
-the runtime: one that the engine or a registry has, else it is built.
+Each node is cordoned and drained, respecting PodDisruptionBudgets. Its kubelet, pods and runtime
+are stopped, the new runtime and the kubelet are started, and the node is uncordoned once it is
+Ready. Static pods and DaemonSet pods restart on the new runtime. The node keeps its name, address,
+certificates and etcd data. With three control plane nodes, the API stays available.
 
-Pods are evicted as their PodDisruptionBudgets allow; static pods and those of
-daemon sets start again on the new runtime. A swap that cannot go well is
-refused before anything is changed: a runtime that cannot be had, a node that is
-down, the only node, a budget that forbids the drain, pods that nothing brings
-back, another swap of the cluster that is under way.
+If the runtime is not installed on a node (see "kluster runtime list"), it is first copied from a
+node image, which is pulled or built if needed.
 
-A node whose swap fails, takes too long or is interrupted gets back what it had;
-nodes that are through keep what they got.`
+Nothing is changed if:
 
-const runtimeSwapExample = `  kluster runtime swap --to cri-o --all
+  - the runtime is not available
+  - a node is down
+  - a PodDisruptionBudget blocks the drain
+  - the cluster has only one node, or pods without a controller would be deleted (see --force)
+  - another swap is in progress
+
+If a swap fails, times out or is interrupted, the current node is rolled back. Nodes that were
+already swapped keep the new runtime.`
+
+const runtimeSwapExample = `  # Switch all nodes to CRI-O
+  kluster runtime swap --to cri-o --all
+
+  # Switch one node to containerd with crun
   kluster runtime swap --to containerd --oci-runtime crun --node control-plane-1`
 
 func newRuntimeSwapCmd(a *app) *cobra.Command {
@@ -54,11 +59,11 @@ func newRuntimeSwapCmd(a *app) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch {
 			case opts.Runtime == "":
-				return command.UsageError(cmd, "swap to what? give --to, one of: %s", strings.Join(cri.Names(), ", "))
+				return command.UsageError(cmd, "--to is required and must be one of: %s", strings.Join(cri.Names(), ", "))
 			case opts.all == (len(opts.Nodes) > 0):
-				return command.UsageError(cmd, "say which nodes: either --node NODE or --all")
+				return command.UsageError(cmd, "specify either --node NODE or --all")
 			case opts.Timeout <= 0:
-				return command.UsageError(cmd, "--timeout %v: must be more than 0", opts.Timeout)
+				return command.UsageError(cmd, "invalid --timeout %v: must be greater than 0", opts.Timeout)
 			}
 			return runRuntimeSwap(cmd.Context(), a, opts)
 		},
@@ -66,11 +71,11 @@ func newRuntimeSwapCmd(a *app) *cobra.Command {
 	a.AddCluster(cmd, &opts.Cluster)
 	f := cmd.Flags()
 	f.StringVar(&opts.Runtime, "to", "", "container runtime: "+strings.Join(cri.Names(), ", "))
-	f.StringVar(&opts.OCIRuntime, "oci-runtime", "", "OCI runtime: "+strings.Join(cri.OCINames(), ", ")+" (default: the node's own)")
-	f.StringSliceVar(&opts.Nodes, "node", nil, "only this node (repeatable)")
-	f.BoolVar(&opts.all, "all", false, "all nodes, one after the other")
-	f.BoolVar(&opts.Force, "force", false, "swap also the only node of a cluster, and delete pods that nothing brings back")
-	f.DurationVar(&opts.Timeout, "timeout", defaultTimeout, "how long each node may take, its drain included")
+	f.StringVar(&opts.OCIRuntime, "oci-runtime", "", "OCI runtime: "+strings.Join(cri.OCINames(), ", ")+" (default: unchanged)")
+	f.StringSliceVar(&opts.Nodes, "node", nil, "node to swap (repeatable)")
+	f.BoolVar(&opts.all, "all", false, "swap all nodes")
+	f.BoolVar(&opts.Force, "force", false, "allow single-node clusters and delete pods without a controller")
+	f.DurationVar(&opts.Timeout, "timeout", defaultTimeout, "time limit per node, including the drain")
 	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatName, command.FormatJSON)
 	command.Complete(cmd, "to", a.RuntimeNames)
 	command.Complete(cmd, "oci-runtime", a.OciRuntimeNames)
@@ -79,20 +84,20 @@ func newRuntimeSwapCmd(a *app) *cobra.Command {
 }
 
 func runRuntimeSwap(ctx context.Context, a *app, opts *runtimeSwapOptions) error {
-	clusters, err := a.ExistingNodes(ctx, &opts.Cluster, opts.Nodes)
+	env, err := a.ExistingNodes(ctx, &opts.Cluster, opts.Nodes)
 	if err != nil {
 		return err
 	}
 	began := time.Now()
-	done, err := clusters.SwapRuntime(ctx, opts.SwapOptions)
-	var names []string // of those that were swapped
+	done, err := runtimeswap.Run(ctx, env, opts.Options)
+	var names []string // the swapped nodes
 	for _, s := range done {
 		if s.Swapped {
 			names = append(names, s.Node)
 		}
 	}
 	if err == nil {
-		a.Reporter().Note("%s swapped after %s", nodesInWords(len(names)), status.Short(time.Since(began)))
+		a.Reporter().Note("swapped the runtime of %s in %s", nodesInWords(len(names)), status.Short(time.Since(began)))
 	}
 	return errors.Join(err, a.Print(opts.output.Value, command.ListOf(done), names...))
 }

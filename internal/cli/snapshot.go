@@ -14,42 +14,50 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/cluster/load"
-	"github.com/kluster-project/kluster/internal/cluster/snapshots"
+	"github.com/kluster-project/kluster/internal/load"
 	"github.com/kluster-project/kluster/internal/snapshot"
+	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 )
 
 func newSnapshotCmd(a *app) *cobra.Command {
-	cmd := command.NewGroupCmd("snapshot", "Save clusters, to have them again in seconds",
+	cmd := command.NewGroupCmd("snapshot", "Save and manage cluster snapshots",
 		newSnapshotSaveCmd(a), newSnapshotListCmd(a), newSnapshotInspectCmd(a), newSnapshotDeleteCmd(a))
-	cmd.Long = `A snapshot holds a cluster's objects, keys, configuration and container images,
-and the data of its volumes if asked. "kluster create --from" makes any number
-of clusters from it, also with other names, nodes and container runtimes.`
+	cmd.Long = `Save and manage cluster snapshots.
+
+A snapshot contains a cluster's API objects, keys, configuration and container images, and
+optionally its volume data. Restore it with "kluster create --from" as often as you like, even with
+a different name, node count or container runtime.`
 	cmd.Example = "  kluster snapshot save base --volumes\n  kluster create --from base --name test-1"
 	cmd.Aliases = []string{"snapshots"}
 	return cmd
 }
 
-const snapshotSaveLong = `Saves a running cluster, which goes on. The snapshot lies in a volume of the
-engine, or with --to in a file or a registry. In the engine and in a registry a
-further snapshot takes only the room of what has changed.
+const snapshotSaveLong = `Save a snapshot of a cluster while it keeps running.
 
---volumes saves the data of local PersistentVolumes. Pods that use them are
-frozen while it is copied, so that it fits the saved objects.
+The snapshot is stored in a volume of the container engine or, with --to, in a file or a registry.
+In the container engine and in registries, snapshots share unchanged data.
 
-A snapshot holds all Secrets and the keys of the cluster. A file can be read by
-its owner alone, and --encrypt encrypts it with age.`
+--volumes includes the data of local PersistentVolumes. Pods that use them are frozen during the
+copy, so that the data is consistent with the saved objects.
+
+A snapshot contains all of the cluster's Secrets and private keys. Snapshot files are readable only
+by their owner, and --encrypt encrypts them with age.`
 
 func newSnapshotSaveCmd(a *app) *cobra.Command {
-	var opt snapshots.SaveOptions
+	var opt snapshot.SaveOptions
 	var encrypt []string
 	var output command.Choice
 	cmd := &cobra.Command{
 		Use:   "save NAME",
-		Short: "Save a running cluster",
+		Short: "Save a snapshot of a running cluster",
 		Long:  snapshotSaveLong,
-		Example: `  kluster snapshot save base --volumes
+		Example: `  # Save a snapshot named "base", including volume data
+  kluster snapshot save base --volumes
+
+  # Save to a file that is encrypted with a passphrase
   kluster snapshot save base --to base.kluster --encrypt passphrase
+
+  # Push to a registry
   kluster snapshot save base --to registry.example/team/clusters:base`,
 		Args: oneSnapshot,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -61,8 +69,8 @@ func newSnapshotSaveCmd(a *app) *cobra.Command {
 		},
 	}
 	a.AddCluster(cmd, &opt.Cluster)
-	cmd.Flags().StringVar(&opt.To, "to", "", "`FILE` or REGISTRY/REPOSITORY:TAG to save it to (default: the engine)")
-	cmd.Flags().BoolVar(&opt.Volumes, "volumes", false, "save the data of local PersistentVolumes, too")
+	cmd.Flags().StringVar(&opt.To, "to", "", "save to `FILE` or REGISTRY/REPOSITORY:TAG")
+	cmd.Flags().BoolVar(&opt.Volumes, "volumes", false, "include the data of local PersistentVolumes")
 	command.AddEncrypt(cmd, &encrypt)
 	command.AddChoice(cmd, &output, "output", "o", "output format", command.FormatName, command.FormatJSON)
 	return cmd
@@ -70,37 +78,37 @@ func newSnapshotSaveCmd(a *app) *cobra.Command {
 
 func oneSnapshot(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 || args[0] == "" {
-		return command.UsageError(cmd, "the snapshot's name is missing")
+		return command.UsageError(cmd, "a snapshot name is required")
 	}
 	return command.AtMost(1)(cmd, args)
 }
 
-func runSnapshotSave(ctx context.Context, a *app, opt snapshots.SaveOptions, format string) error {
-	clusters, err := a.Existing(ctx, &opt.Cluster)
+func runSnapshotSave(ctx context.Context, a *app, opt snapshot.SaveOptions, format string) error {
+	env, err := a.Existing(ctx, &opt.Cluster)
 	if err != nil {
 		return err
 	}
-	if snapshot.PlaceOf(opt.To) == snapshot.InEngine {
-		opt.To = "./" + opt.To // as --from takes a file
+	if snapshotfmt.PlaceOf(opt.To) == snapshotfmt.InEngine {
+		opt.To = "./" + opt.To // --from would take a bare name for a stored snapshot
 	}
-	info, err := clusters.SaveSnapshot(ctx, opt)
+	info, err := snapshot.Save(ctx, env, opt)
 	if err != nil {
 		return err
 	}
 	if opt.To != "" && len(opt.Recipients) == 0 {
-		a.Reporter().Note("%s holds all Secrets and the keys of the cluster, unencrypted", opt.To)
+		a.Reporter().Note("%s is not encrypted and contains all of the cluster's Secrets and private keys", opt.To)
 	}
 	ref := cmp.Or(opt.To, opt.Name)
-	a.Reporter().Note("saved %s, of which %s are new; restore it with: kluster create --from %s", load.Size(info.Bytes), load.Size(info.AddedBytes), ref)
+	a.Reporter().Note("saved %s (%s new); restore it with: kluster create --from %s", load.Size(info.Bytes), load.Size(info.AddedBytes), ref)
 	return a.Print(format, info, ref)
 }
 
 func newSnapshotListCmd(a *app) *cobra.Command {
-	return command.NewListCmd(a.App, &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List the snapshots in the engine"},
-		command.Clusters.Snapshots, snapshotTable)
+	return command.NewListCmd(a.App, &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List stored snapshots"},
+		snapshot.List, snapshotTable)
 }
 
-func snapshotTable(infos []snapshots.Info) command.Table {
+func snapshotTable(infos []snapshot.Info) command.Table {
 	t := command.Table{Head: []string{"NAME", "CLUSTER", "KUBERNETES", "NODES", "REVISION", "SIZE", "SAVED"}}
 	for _, i := range infos {
 		t.Rows = append(t.Rows, []string{
@@ -115,7 +123,7 @@ func newSnapshotInspectCmd(a *app) *cobra.Command {
 	var output command.Choice
 	cmd := &cobra.Command{
 		Use:               "inspect NAME | FILE | REGISTRY/REPOSITORY:TAG",
-		Short:             "Show what a snapshot holds",
+		Short:             "Show the contents of a snapshot",
 		Example:           "  kluster snapshot inspect base\n  kluster snapshot inspect failed.kluster -o json",
 		Args:              oneSnapshot,
 		ValidArgsFunction: a.SnapshotsOrFiles,
@@ -126,7 +134,7 @@ func newSnapshotInspectCmd(a *app) *cobra.Command {
 				return err
 			}
 			a.Close()
-			return errors.Join(printSnapshot(a.Streams.Out, output.Value, snapshots.Describe(s.Content)), s.Close())
+			return errors.Join(printSnapshot(a.Streams.Out, output.Value, snapshot.Describe(s.Content)), s.Close())
 		},
 	}
 	from.AddIdentity(cmd)
@@ -134,7 +142,7 @@ func newSnapshotInspectCmd(a *app) *cobra.Command {
 	return cmd
 }
 
-func printSnapshot(w io.Writer, format string, info snapshots.Info) error {
+func printSnapshot(w io.Writer, format string, info snapshot.Info) error {
 	if format == command.FormatJSON {
 		return command.PrintJSON(w, info)
 	}
@@ -153,7 +161,7 @@ func printSnapshot(w io.Writer, format string, info snapshots.Info) error {
 		}
 		parts.Rows = append(parts.Rows, []string{"volume", size, v.Node + ":" + v.Path})
 	}
-	err := snapshotTable([]snapshots.Info{info}).Print(w)
+	err := snapshotTable([]snapshot.Info{info}).Print(w)
 	fmt.Fprintln(w)
 	return errors.Join(err, parts.Print(w))
 }
@@ -162,16 +170,16 @@ func newSnapshotDeleteCmd(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:               "delete NAME...",
 		Aliases:           []string{"rm"},
-		Short:             "Delete snapshots from the engine; their clusters go on",
+		Short:             "Delete stored snapshots; restored clusters keep running",
 		Example:           "  kluster snapshot delete base",
 		Args:              func(cmd *cobra.Command, args []string) error { return oneSnapshot(cmd, args[:min(1, len(args))]) },
 		ValidArgsFunction: a.SnapshotNames,
 		RunE: func(cmd *cobra.Command, names []string) error {
-			clusters, err := a.Manager(cmd.Context())
+			env, err := a.Env(cmd.Context())
 			if err != nil {
 				return err
 			}
-			if err := clusters.DeleteSnapshots(cmd.Context(), names); err != nil {
+			if err := snapshot.Delete(cmd.Context(), env, names); err != nil {
 				return err
 			}
 			return a.PrintNames(names, nil)

@@ -13,36 +13,37 @@ func allBut(refused ...cluster.State) []cluster.State {
 	return slices.DeleteFunc(slices.Clone(cluster.States), func(s cluster.State) bool { return slices.Contains(refused, s) })
 }
 
-// Sets of states that commands share.
+// Sets of cluster states that several commands accept.
 var (
-	// anyState is also for commands that take no existing cluster.
+	// anyState is also used for commands that do not act on an existing cluster.
 	anyState = cluster.States
-	// filesOnly commands read or write the nodes' files, which works while they are stopped.
+	// filesOnly is for commands that only read or write node files, which works on stopped nodes.
 	filesOnly = allBut(cluster.Creating)
-	// someNode commands run something in a node, also to debug a create.
+	// someNode is for commands that run a process in a node, including to debug a create in
+	// progress.
 	someNode = allBut(cluster.Stopped, cluster.Paused)
-	// liveNodes commands need nodes that keep running, but not the API.
+	// liveNodes is for commands that need running nodes, but not the API server.
 	liveNodes = allBut(cluster.Stopping, cluster.Stopped, cluster.Paused)
 	usesAPI   = []cluster.State{cluster.Running, cluster.Degraded, cluster.Incomplete, cluster.Locked}
 	changes   = []cluster.State{cluster.Running, cluster.Degraded}
-	// repairs also work without a quorum, or say how to get one back.
+	// repairs is for commands that work without etcd quorum, or explain how to restore it.
 	repairs    = []cluster.State{cluster.Running, cluster.Degraded, cluster.Unreachable}
 	power      = allBut(cluster.Creating, cluster.Locked)
 	powerWhile = allBut(cluster.Creating, cluster.Locked, cluster.Stopping, cluster.Stopped)
 )
 
-// accepted lists the cluster states that each command accepts. command.App refuses the others
-// before the command does anything. docs/clusters.md has the table for users.
+// accepted lists the cluster states that each command accepts. command.App rejects any other state
+// before the command changes anything. docs/states.md has the table for users.
 var accepted = map[string][]cluster.State{
 	"addon install": usesAPI, "addon uninstall": usesAPI, "addon list": usesAPI,
 	"build node-image": anyState,
 	"bundle load":      anyState, "bundle push": anyState, "bundle save": anyState,
 	"certs renew": repairs,
-	"create":      anyState, // it refuses a name that is in use
-	"delete":      anyState, // it checks the lock itself: some changes yield to it
+	"create":      anyState, // create itself rejects a name that is in use
+	"delete":      anyState, // delete checks the lock itself, because it may preempt some operations
 	"doctor":      anyState,
 	"e2e compare": anyState, "e2e matrix": anyState,
-	"e2e run":     allBut(cluster.Creating, cluster.Stopping, cluster.Stopped, cluster.Paused), // its preflight diagnoses the API
+	"e2e run":     allBut(cluster.Creating, cluster.Stopping, cluster.Stopped, cluster.Paused), // its preflight check diagnoses API server problems
 	"exec":        someNode,
 	"export logs": anyState,
 	"fault clear": anyState, "fault guard": anyState, "fault list": anyState,
@@ -50,7 +51,7 @@ var accepted = map[string][]cluster.State{
 	"forward":      anyState,
 	"get clusters": anyState, "get images": anyState, "get nodes": anyState, "get versions": anyState,
 	"get kubeconfig": filesOnly,
-	"kind":           anyState, // kind's exit statuses are 0 and 1
+	"kind":           anyState, // kind only exits with status 0 or 1
 	"kubectl":        liveNodes,
 	"load":           liveNodes,
 	"logs":           anyState,
@@ -71,7 +72,8 @@ var accepted = map[string][]cluster.State{
 	"version":       anyState,
 }
 
-// acceptedBy returns a command's row, or its group's row "GROUP *". It is nil if there is none.
+// acceptedBy returns cmd's entry in accepted, falling back to its group's "GROUP *" entry, or nil
+// if there is neither.
 func acceptedBy(cmd *cobra.Command) []cluster.State {
 	_, path, _ := strings.Cut(cmd.CommandPath(), " ")
 	if states, ok := accepted[path]; ok {

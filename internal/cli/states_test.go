@@ -15,13 +15,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/clustertest"
-	"github.com/kluster-project/kluster/internal/clusters"
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/nodespec"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/testing/clustertest"
 	"github.com/kluster-project/kluster/provider"
 	"github.com/kluster-project/kluster/provider/providertest"
 )
@@ -94,10 +93,10 @@ func inState(t *testing.T, state cluster.State) *providertest.Provider {
 }
 
 // gate stops a command after the real check has accepted the state.
-type gate struct{ *clusters.Clusters }
+type gate struct{ *cluster.Env }
 
 func (g gate) CheckState(ctx context.Context, name string, states []cluster.State) error {
-	if err := g.Clusters.CheckState(ctx, name, states); err != nil {
+	if err := g.Env.CheckState(ctx, name, states); err != nil {
 		return err
 	}
 	return errors.New("the state is accepted")
@@ -129,8 +128,8 @@ func TestEveryCommandInEveryState(t *testing.T) {
 				p := inState(t, state)
 				deps := fakeDeps()
 				deps.Connect = func(context.Context) (provider.Provider, error) { return p, nil }
-				deps.Clusters = func(p provider.Provider, r status.Reporter) (command.Clusters, error) {
-					return gate{clusters.New(p, cluster.Options{Reporter: r})}, nil
+				deps.Env = func(p provider.Provider, r status.Reporter) (*cluster.Env, error) {
+					return gate{cluster.New(p, cluster.Options{Reporter: r})}, nil
 				}
 				var stderr strings.Builder
 				args := strings.Fields(path + " --cluster c " + strings.Replace(arguments[path], "SCENARIO", scenario[0], 1))

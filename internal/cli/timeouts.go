@@ -2,6 +2,6 @@ package cli
 
 import "time"
 
-// defaultTimeout bounds create, node add, and stops and starts. For "node remove" and "runtime
-// swap", which drain nodes, it is the time of each node.
+// defaultTimeout is the default for --timeout and --wait. For commands that drain nodes, it applies
+// to each node.
 const defaultTimeout = 5 * time.Minute

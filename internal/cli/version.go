@@ -8,22 +8,22 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// version and commit are stamped by the Makefile with -ldflags -X; a build by
-// "go install" tells its module version instead.
+// version and commit are set by the Makefile with -ldflags -X. A "go install" build reports its
+// module version instead.
 var version, commit string
 
-// buildInfo is what "version -o json" prints.
+// buildInfo is the output of "version -o json".
 type buildInfo struct {
 	Version  string `json:"version"`
 	Commit   string `json:"commit,omitempty"`
 	Go       string `json:"go"`
 	Platform string `json:"platform"`
-	// Protocol that node images must speak.
+	// Protocol is the protocol version that node images must support.
 	Protocol int `json:"protocol"`
-	// Kubernetes versions in the table, the default first.
+	// Kubernetes lists the known Kubernetes versions, with the default first.
 	Kubernetes []string `json:"kubernetes"`
 }
 
@@ -31,7 +31,7 @@ func newVersionCmd(a *app) *cobra.Command {
 	var output command.Choice
 	cmd := &cobra.Command{
 		Use:   "version",
-		Short: "Print the version of kluster",
+		Short: "Print the kluster version",
 		Args:  command.NoArgs,
 		RunE:  func(*cobra.Command, []string) error { return runVersion(a, output.Value) },
 	}
@@ -53,7 +53,7 @@ func runVersion(a *app, format string) error {
 	return err
 }
 
-// thisBuild is what is stamped into this program, completed by what Go notes in it.
+// thisBuild returns the version information from the linker flags and Go's embedded build info.
 func thisBuild() buildInfo {
 	b := buildInfo{Version: version, Commit: commit, Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH, Protocol: nodespec.Protocol}
 	if info, ok := debug.ReadBuildInfo(); ok {
@@ -62,7 +62,7 @@ func thisBuild() buildInfo {
 	return b
 }
 
-// complete fills in what was not stamped.
+// complete fills in the fields that the linker flags did not set.
 func (b *buildInfo) complete(info *debug.BuildInfo) {
 	if b.Version == "" {
 		b.Version = info.Main.Version

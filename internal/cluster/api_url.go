@@ -8,14 +8,14 @@ import (
 	"net/netip"
 	"strconv"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
-var errNoAPIPort = errors.New("the machine that publishes the API is gone")
+var errNoAPIPort = errors.New("the container that publishes the API server port no longer exists")
 
-// apiOf finds the machine of a cluster that publishes the API, and at which port: the load
-// balancer, or the only control plane of a cluster with kind's names.
+// apiOf returns the machine that publishes the cluster's API, and its port. That machine is the
+// load balancer, or the only control plane of a cluster that uses kind's naming scheme.
 func apiOf(nodes []provider.Node) (provider.Node, provider.Port, error) {
 	for _, role := range []nodespec.Role{nodespec.RoleLoadBalancer, nodespec.RoleControlPlane} {
 		for _, n := range nodes {
@@ -29,14 +29,14 @@ func apiOf(nodes []provider.Node) (provider.Node, provider.Port, error) {
 	return provider.Node{}, provider.Port{}, errNoAPIPort
 }
 
-// PublishesAPI reports whether the host reaches the API of a cluster at this one of its machines.
+// PublishesAPI reports whether n is the machine that publishes the cluster's API port on the host.
 func PublishesAPI(n provider.Node, machines []provider.Node) bool {
 	at, _, err := apiOf(machines)
 	return err == nil && at.Name == n.Name
 }
 
-// ServerOf is the API's URL from here: what one of a cluster's nodes publishes, or that
-// machine itself for who is on its network.
+// ServerOf returns the API server URL for this process: the published host port, or the internal
+// address if the process runs on the cluster's network.
 func ServerOf(nodes []provider.Node, from provider.Access) (string, error) {
 	if from.Machine != "" || from.Inside {
 		return InternalServer(nodes)
@@ -52,11 +52,11 @@ func ServerOf(nodes []provider.Node, from provider.Access) (string, error) {
 	return urlOf(host, port.HostPort), nil
 }
 
-// InternalServer is where containers on a cluster's network find the API: the virtual address
-// if there is one.
+// InternalServer returns the API server URL for containers on the cluster's network. It prefers the
+// virtual IP, if the cluster has one.
 func InternalServer(nodes []provider.Node) (string, error) {
 	for _, n := range nodes {
-		f, _ := FactsOf([]provider.Node{n}) // the load balancer was made before the network
+		f, _ := FactsOf([]provider.Node{n}) // check every machine: the load balancer's facts predate the network
 		if addr := f.VirtualAddr(); addr.IsValid() {
 			return urlOf(addr.String(), nodespec.APIServerPort), nil
 		}
@@ -69,8 +69,8 @@ func urlOf(host string, port int) string {
 	return "https://" + net.JoinHostPort(host, strconv.Itoa(port))
 }
 
-// reachable is where to reach what listens at an address: what listens on every
-// one is reached by the loopback address, which is in the API's certificate.
+// reachable returns the address to dial for a listen address. A wildcard address maps to loopback,
+// which the API server's certificate covers.
 func reachable(addr netip.Addr) netip.Addr {
 	switch addr {
 	case netip.IPv4Unspecified():
@@ -81,11 +81,11 @@ func reachable(addr netip.Addr) netip.Addr {
 	return addr
 }
 
-// JoinNetwork puts the machine that this command runs in on a cluster's network, where
-// it finds the API.
-func (m *Manager) JoinNetwork(ctx context.Context, network string, from provider.Access) error {
+// JoinNetwork connects the container that this process runs in, if any, to the cluster's network so
+// that it can reach the API server.
+func (env *Env) JoinNetwork(ctx context.Context, network string, from provider.Access) error {
 	if from.Machine == "" {
 		return nil
 	}
-	return m.Provider.Abilities().Connector.Connect(ctx, from.Machine, network, nil)
+	return env.Provider.Abilities().Connector.Connect(ctx, from.Machine, network, nil)
 }

@@ -1,34 +1,34 @@
 package cluster
 
 import (
-	"github.com/kluster-project/kluster/internal/encode"
-	"github.com/kluster-project/kluster/internal/loadbalancer"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// BalancerKind is what a load balancer runs, or a machine that leads a port to Services.
+// BalancerKind returns the load balancer implementation that a load balancer or port machine runs.
 func BalancerKind(n provider.Node) loadbalancer.Kind { return loadbalancer.Get(balancerName(n)) }
 
 func balancerName(n provider.Node) string {
-	f, _ := FactsOf([]provider.Node{n}) // machines of ports have none, and run the default
+	f, _ := FactsOf([]provider.Node{n}) // port machines have no facts and run the default
 	return f.APIBalancer
 }
 
-// BalancerSpec is a machine that runs a load balancer; its labels name it.
+// BalancerSpec returns the spec of a load balancer machine. The name is taken from labels.
 func BalancerSpec(labels map[string]string, network, image string, ports []provider.Port) provider.NodeSpec {
 	return provider.NodeSpec{
 		Name: labels[nodespec.LabelNode], Image: image, Labels: labels,
 		Network: network, Restart: true, Ports: ports,
-		Confined: true, User: nobody, Tmpfs: []string{"/tmp"}, // what it writes is there
+		Confined: true, User: nobody, Tmpfs: []string{"/tmp"}, // the only directory it writes to
 	}
 }
 
-// nobody is who the load balancer runs as: it reads its configuration, and listens on
-// ports that anybody may.
+// nobody is the load balancer's user and group. It only reads its configuration and listens on
+// unprivileged ports.
 const nobody = "65534:65534"
 
-// BalancerFiles are what a machine needs to run a load balancer in place of systemd.
+// BalancerFiles returns the files that make a machine run a load balancer instead of systemd.
 func BalancerFiles(n provider.Node, cfg loadbalancer.Config) ([]nodespec.File, error) {
 	kind := BalancerKind(n)
 	text, err := kind.Render(cfg)

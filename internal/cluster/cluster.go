@@ -1,9 +1,10 @@
-// Package cluster knows what clusters there are. The packages below it have a verb each, or
-// a part that several verbs share (internal/archtest lists these), and internal/clusters
-// joins them. None knows what nodes are made of: that is a provider.Provider.
+// Package cluster finds, inspects and locks clusters. It also defines Env, the environment that
+// operations such as create, upgrade and delete run in. All access to nodes goes through a
+// provider.Provider.
 //
-// A cluster's state lives in the labels of its objects and in its nodes, never
-// in a file on the host.
+// A "machine" is a container or pod that belongs to a cluster, usually a Kubernetes node or the
+// load balancer. A cluster's state is stored in labels and in files inside its nodes, never in a
+// file on the host.
 package cluster
 
 import (
@@ -15,64 +16,65 @@ import (
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/kubernetes"
 
-	"github.com/kluster-project/kluster/internal/naming"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster/naming"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Manager works on the clusters of one provider.
-type Manager struct {
+// Env holds the provider and the settings that all cluster operations share.
+type Env struct {
 	Provider   provider.Provider
 	Reporter   status.Reporter
 	CacheDir   string
-	Program    string
+	Binary     string
 	Clients    func(conf []byte) (kubernetes.Interface, dynamic.Interface, error)
 	Repository string                           // see Options
 	LookupEnv  func(name string) (string, bool) // see Options
 	Readyz     func(ctx context.Context, client *http.Client, server string) error
 }
 
-// Options of a Manager.
+// Options configures an Env.
 type Options struct {
-	// Reporter hears the steps of long work.
+	// Reporter receives the progress of long operations.
 	Reporter status.Reporter
 	// CacheDir holds built components and the logs of failed creates.
 	CacheDir string
-	// Images is the repository where published node images lie ("ghcr.io/kluster-project/node");
-	// "" for none.
+	// Images is the repository of published node images, such as "ghcr.io/kluster-project/node".
+	// Empty means none.
 	Images string
-	// Program is the path of the kluster program, which guards faults that nodes do not
-	// undo themselves; without it there are none of these.
-	Program string
+	// Binary is the path of the kluster binary. It runs the guard process for faults that nodes
+	// cannot undo themselves; if it is empty, such faults are unavailable.
+	Binary string
 	// LookupEnv reads the download settings. If it is nil, nothing is downloaded from upstream.
 	LookupEnv func(name string) (string, bool)
 }
 
-// New returns a Manager.
-func New(p provider.Provider, o Options) *Manager {
-	return &Manager{Provider: p, Reporter: o.Reporter, CacheDir: o.CacheDir, Program: o.Program, Repository: o.Images, LookupEnv: o.LookupEnv, Clients: clientsOf, Readyz: readyz}
+// New returns an Env for the clusters of provider p.
+func New(p provider.Provider, o Options) *Env {
+	return &Env{Provider: p, Reporter: o.Reporter, CacheDir: o.CacheDir, Binary: o.Binary, Repository: o.Images, LookupEnv: o.LookupEnv, Clients: clientsOf, Readyz: readyz}
 }
 
-// ImageStore is where this machine's images are.
-func (m *Manager) ImageStore() provider.ImageStore { return m.Provider.Abilities().Images }
+// ImageStore returns the host's image store.
+func (env *Env) ImageStore() provider.ImageStore { return env.Provider.Abilities().Images }
 
-// HostCluster is the one whose pods the nodes are; nil on an engine.
-func (m *Manager) HostCluster() provider.HostCluster { return m.Provider.Abilities().HostCluster }
+// HostCluster returns the Kubernetes cluster that runs the nodes as pods, or nil if a container
+// engine runs them.
+func (env *Env) HostCluster() provider.HostCluster { return env.Provider.Abilities().HostCluster }
 
-// ContextOf is the kubeconfig context of a cluster.
-func (m *Manager) ContextOf(names naming.Scheme, cluster string) string {
-	if h := m.HostCluster(); h != nil {
+// ContextOf returns the name of a cluster's kubeconfig context.
+func (env *Env) ContextOf(names naming.Scheme, cluster string) string {
+	if h := env.HostCluster(); h != nil {
 		return naming.Hosted(cluster, h.Name())
 	}
 	return names.Context(cluster)
 }
 
-// contextsOf are all that a cluster of this name can have, that of kluster's names first.
-func (m *Manager) contextsOf(cluster string) []string {
-	return slices.Compact([]string{m.ContextOf(naming.Kluster, cluster), m.ContextOf(naming.Kind, cluster)})
+// contextsOf returns the cluster's context name under each naming scheme, kluster's first.
+func (env *Env) contextsOf(cluster string) []string {
+	return slices.Compact([]string{env.ContextOf(naming.Kluster, cluster), env.ContextOf(naming.Kind, cluster)})
 }
 
-// Summary is what a create leaves.
+// Summary describes a newly created cluster.
 type Summary struct {
 	Name       string        `json:"name"`
 	Kubernetes string        `json:"kubernetesVersion"`
@@ -80,7 +82,7 @@ type Summary struct {
 	CNI        string        `json:"cni"` // the pod network
 	Image      string        `json:"image"`
 	Server     string        `json:"server"`  // "https://127.0.0.1:40123"
-	Context    string        `json:"context"` // of the kubeconfig
+	Context    string        `json:"context"` // kubeconfig context name
 	Kubeconfig string        `json:"kubeconfig"`
 	Nodes      []NodeInfo    `json:"nodes"`
 	Addons     []string      `json:"addons,omitempty"`
@@ -89,20 +91,20 @@ type Summary struct {
 	Seconds    float64       `json:"seconds"`
 }
 
-// Info is a cluster as it is now.
+// Info describes the current state of a cluster.
 type Info struct {
 	Name       string     `json:"name"`
 	Kubernetes string     `json:"kubernetesVersion"`
-	Runtime    string     `json:"runtime"` // several with commas
+	Runtime    string     `json:"runtime"` // comma-separated if the nodes differ
 	Status     string     `json:"status"`  // "running", "stopped", "paused", "degraded", "creating", "incomplete", "unknown"
 	Server     string     `json:"server"`
 	Created    time.Time  `json:"created"`
-	Ephemeral  bool       `json:"ephemeral"`     // made to be lost in a power cut of the host
-	CNI        string     `json:"cni,omitempty"` // the pod network that it was made with; older clusters do not say
+	Ephemeral  bool       `json:"ephemeral"`     // may not survive a power failure of the host
+	CNI        string     `json:"cni,omitempty"` // pod network at creation; empty for clusters from older releases
 	Nodes      []NodeInfo `json:"nodes"`
 }
 
-// NodeInfo is one machine of a cluster, the load balancer included.
+// NodeInfo describes a node or the load balancer of a cluster.
 type NodeInfo struct {
 	Cluster   string   `json:"cluster"`
 	Name      string   `json:"name"`
@@ -110,18 +112,18 @@ type NodeInfo struct {
 	State     string   `json:"state"`
 	Addresses []string `json:"addresses"`
 	Image     string   `json:"image"`
-	Runtime   string   `json:"runtime,omitempty"` // its container runtime
-	// Kubernetes is the version of its programs, "v1.36.3".
+	Runtime   string   `json:"runtime,omitempty"` // container runtime
+	// Kubernetes is the version of the node's binaries, such as "v1.36.3".
 	Kubernetes string `json:"kubernetes,omitempty"`
 }
 
-// APIHost is the name of a cluster's API endpoint inside its nodes.
+// APIHost returns the host name that nodes use for their cluster's API endpoint.
 func APIHost(cluster string) string { return cluster + "-api" }
 
-// RollbackTime bounds the clean-up after a failed create; it has a context of
-// its own, since the create's may have ended.
+// RollbackTime is the timeout for cleaning up after a failed operation. Cleanup needs its own
+// context because the operation's may be canceled.
 const RollbackTime = 2 * time.Minute
 
-// LookTime bounds a look at a node: an engine that is stuck on one must not hold
-// up what is about others.
+// LookTime is the timeout for inspecting a node, so that one stuck node does not block commands
+// that cover other nodes too.
 const LookTime = 10 * time.Second

@@ -8,20 +8,20 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/host"
+	"github.com/kluster-project/kluster/internal/base/host"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Creator names the process that makes a cluster, as
-// "<boot id>/<pid namespace>/<pid>/<start time>": enough for a
-// later process on the same machine to tell whether it still runs.
+// Creator identifies the process that creates a cluster. Its string form, "<boot id>/<pid
+// namespace>/<pid>/<start time>", lets another process on the same host check whether it is still
+// running.
 type Creator struct {
 	Boot, PIDNamespace string
 	PID                int
 	Started            string
 }
 
-// ThisProcess is the creator that this process is.
+// ThisProcess returns the Creator for the current process.
 func ThisProcess() (Creator, error) {
 	boot, err := host.Boot()
 	if err != nil {
@@ -42,7 +42,7 @@ func (c Creator) String() string {
 	return fmt.Sprintf("%s/%s/%d/%s", c.Boot, c.PIDNamespace, c.PID, c.Started)
 }
 
-// ParseCreator reads what String wrote; ok is false for anything else.
+// ParseCreator parses the output of Creator.String. ok is false for any other input.
 func ParseCreator(s string) (c Creator, ok bool) {
 	parts := strings.Split(s, "/")
 	if len(parts) != 4 {
@@ -55,15 +55,15 @@ func ParseCreator(s string) (c Creator, ok bool) {
 	return Creator{Boot: parts[0], PIDNamespace: parts[1], PID: pid, Started: parts[3]}, true
 }
 
-// BuildLabel marks the throw-away machines of image builds, each with an ID of
-// its own.
+// BuildLabel marks the temporary containers of image builds. Its value is unique to each container.
 const BuildLabel = "io.kluster.build"
 
-// HoldBuild returns the labels of a throw-away machine, and renews its lease until release is called.
-func (m *Manager) HoldBuild(ctx context.Context) (labels map[string]string, release func(), err error) {
+// HoldBuild returns the labels for a temporary container and renews the container's lease until
+// release is called.
+func (env *Env) HoldBuild(ctx context.Context) (labels map[string]string, release func(), err error) {
 	if labels, err = HolderLabels(); err != nil {
 		return nil, nil, err
 	}
 	labels[BuildLabel] = rand.Text()
-	return labels, m.Hold(ctx, provider.Selector{BuildLabel: labels[BuildLabel]}, nil), nil
+	return labels, env.Hold(ctx, provider.Selector{BuildLabel: labels[BuildLabel]}, nil), nil
 }

@@ -4,47 +4,49 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/steps"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// InputError is a user's mistake: exit code 2.
+// InputError reports invalid user input. The command exits with status 2.
 type InputError struct{ Err error }
 
 func (e *InputError) Error() string { return e.Err.Error() }
 func (e *InputError) Unwrap() error { return e.Err }
 
-// ExitCode is that of a usage error.
+// ExitCode returns the exit status of a usage error.
 func (e *InputError) ExitCode() int { return 2 }
 
-// What can be wrong with a node image.
+// Errors for unusable node images.
 var (
-	ErrNoImage = failure.New("the engine does not hold it",
-		failure.Hint("kluster build node-image makes one; kluster get images lists what there is"))
-	ErrNotNodeImage = failure.New("it is not a node image of kluster",
-		failure.Hint("kluster build node-image makes one; kluster get images lists what there is"))
-	ErrRebuild = failure.New("the image and this command do not fit together",
-		failure.Hint("build it again with this kluster: kluster build node-image"))
+	ErrNoImage = failure.New("not found in the container engine",
+		failure.Hint("run kluster get images to list node images, or kluster build node-image to build one"))
+	ErrNotNodeImage = failure.New("not a kluster node image",
+		failure.Hint("run kluster get images to list node images, or kluster build node-image to build one"))
+	ErrRebuild = failure.New("the image is incompatible with this version of kluster",
+		failure.Hint("rebuild the image: kluster build node-image"))
 )
 
-// StoppedError is a node whose journal was asked for: it is kept in memory.
+// StoppedError returns the error for reading the journal of a node that is not running. The journal
+// is kept only in memory.
 func StoppedError(n provider.Node) error {
-	return failure.New(fmt.Sprintf("node %s is %s, and its journal gone", n.Name, n.State),
-		failure.Hint("kluster export logs takes what there still is of it"))
+	return failure.New(fmt.Sprintf("node %s is %s, so its journal is not available", n.Name, n.State),
+		failure.Hint("collect the remaining logs: kluster export logs"))
 }
 
-// LateReady is the error of what was not ready in time.
+// LateReady returns the error for a cluster that did not become ready in time.
 func LateReady(after time.Duration) error {
-	return &steps.TimeoutError{Goal: "ready", After: after, Advice: "--wait sets this limit"}
+	return &steps.TimeoutError{Goal: "ready", After: after, Advice: "use --wait to allow more time"}
 }
 
-// LateChange is the error of a change of nodes that took too long.
+// LateChange returns the error for a node change that timed out.
 func LateChange(after time.Duration) error {
-	return &steps.TimeoutError{Goal: "done", After: after, Advice: "--timeout sets this limit"}
+	return &steps.TimeoutError{Goal: "done", After: after, Advice: "use --timeout to allow more time"}
 }
 
-// UnfitError is a cluster that is not in a state for a swap: exit code 4.
+// UnfitError adds a hint and exit status 4 to err. Use it when the state of the cluster or the host
+// prevents an operation.
 func UnfitError(err error, hint string, args ...any) error {
 	return failure.With(err, failure.Exit(failure.CodeHost), failure.Hint(hint, args...))
 }

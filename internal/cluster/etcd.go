@@ -5,14 +5,15 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/encode"
-	"github.com/kluster-project/kluster/internal/pki"
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/kube/pki"
 )
 
 const etcdClientPort = 2379
 
-// EtcdRequest is the command by which a control plane asks the member of etcd at an address. curl
-// talks to etcd's own gateway, whatever runs the containers there. Without a body it is a GET.
+// EtcdRequest returns a command, to run on a control plane, that sends a request to the etcd member
+// at the given address. It calls etcd's HTTP gateway with curl, so it works with any container
+// runtime. A nil body means GET.
 func EtcdRequest(at netip.Addr, path string, body any, limit time.Duration) []string {
 	files := pki.Dir + "/etcd/"
 	args := []string{
@@ -24,3 +25,6 @@ func EtcdRequest(at netip.Addr, path string, body any, limit time.Duration) []st
 	}
 	return append(args, "https://"+netip.AddrPortFrom(at, etcdClientPort).String()+path)
 }
+
+// Quorum returns the number of etcd members that must agree.
+func Quorum(voters int) int { return voters/2 + 1 }

@@ -10,24 +10,26 @@ import (
 
 	certutil "k8s.io/client-go/util/cert"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
-	"github.com/kluster-project/kluster/internal/pki"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/pki"
 	"github.com/kluster-project/kluster/provider"
 )
 
 // ExpiryWarning is how long before a certificate expires kluster warns about it.
 const ExpiryWarning = 30 * 24 * time.Hour
 
-// Expiry is when a certificate of a node expires. The zero value means that none could be read.
+// Expiry is the expiration time of a node's certificate. The zero value means that no certificate
+// could be read.
 type Expiry struct {
 	Cluster, Node, File string
 	At                  time.Time
 }
 
-// Soon reports whether the certificate has expired or needs a warning.
+// Soon reports whether the certificate has expired or expires within ExpiryWarning.
 func (e Expiry) Soon() bool { return !e.At.IsZero() && time.Until(e.At) < ExpiryWarning }
 
-// Fatal reports whether the node cannot work. By default nothing verifies a kubelet's serving certificate.
+// Fatal reports whether the certificate has expired and the node cannot work without it. The
+// kubelet's serving certificate is exempt because nothing verifies it by default.
 func (e Expiry) Fatal() bool {
 	return !e.At.IsZero() && time.Now().After(e.At) && e.File != pki.KubeletServingCert
 }
@@ -37,21 +39,22 @@ func (e Expiry) String() string {
 	if time.Now().After(e.At) {
 		verb = "expired"
 	}
-	return fmt.Sprintf("certificate %s of %s %s on %s", path.Base(e.File), e.Node, verb, e.At.Local().Format(time.DateOnly))
+	return fmt.Sprintf("certificate %s of node %s %s on %s", path.Base(e.File), e.Node, verb, e.At.Local().Format(time.DateOnly))
 }
 
-// Advice says how to renew it.
+// Advice returns a hint on how to renew the certificate.
 func (e Expiry) Advice() string { return "renew it: kluster certs renew --cluster " + e.Cluster }
 
-// FirstExpiry returns the certificate of these nodes, running or not, that needs attention first.
-// kubeadm renews a control plane's certificates together, so the API server's stands for all.
-func (m *Manager) FirstExpiry(ctx context.Context, nodes []provider.Node) Expiry {
+// FirstExpiry returns the most urgent certificate expiry of the nodes, which need not be running.
+// kubeadm renews a control plane's certificates together, so the API server's certificate
+// represents them all.
+func (env *Env) FirstExpiry(ctx context.Context, nodes []provider.Node) Expiry {
 	ctx, cancel := context.WithTimeout(ctx, LookTime)
 	defer cancel()
 	found := make([][]Expiry, len(nodes))
 	var reading sync.WaitGroup
 	for i, n := range nodes {
-		reading.Go(func() { found[i] = m.expiriesOf(ctx, n) })
+		reading.Go(func() { found[i] = env.expiriesOf(ctx, n) })
 	}
 	reading.Wait()
 	var first Expiry
@@ -63,11 +66,12 @@ func (m *Manager) FirstExpiry(ctx context.Context, nodes []provider.Node) Expiry
 	return first
 }
 
-// expiriesOf skips what it cannot read: a warning must not fail the command.
-func (m *Manager) expiriesOf(ctx context.Context, n provider.Node) (all []Expiry) {
-	files, _ := m.readTree(ctx, n.ID, path.Dir(pki.KubeletClientPEM))
+// expiriesOf skips unreadable certificates, because checking for a warning must not fail the
+// command.
+func (env *Env) expiriesOf(ctx context.Context, n provider.Node) (all []Expiry) {
+	files, _ := env.readTree(ctx, n.ID, path.Dir(pki.KubeletClientPEM))
 	if IsControlPlane(n) {
-		server, _ := m.readTree(ctx, n.ID, pki.APIServerCert)
+		server, _ := env.readTree(ctx, n.ID, pki.APIServerCert)
 		files = append(files, server...)
 	}
 	byName := map[string]nodespec.File{}
@@ -86,16 +90,16 @@ func (m *Manager) expiriesOf(ctx context.Context, n provider.Node) (all []Expiry
 	return all
 }
 
-// CertExpiries returns FirstExpiry of each cluster that has certificates.
-func (m *Manager) CertExpiries(ctx context.Context) ([]Expiry, error) {
-	names, err := m.Names(ctx)
+// CertExpiries returns the FirstExpiry of each cluster that has certificates.
+func (env *Env) CertExpiries(ctx context.Context) ([]Expiry, error) {
+	names, err := env.Names(ctx)
 	var all []Expiry
 	for _, name := range names {
-		machines, err := m.Machines(ctx, name)
+		machines, err := env.Machines(ctx, name)
 		if err != nil {
 			return nil, err
 		}
-		if first := m.FirstExpiry(ctx, slices.DeleteFunc(machines, IsLoadBalancer)); !first.At.IsZero() {
+		if first := env.FirstExpiry(ctx, slices.DeleteFunc(machines, IsLoadBalancer)); !first.At.IsZero() {
 			all = append(all, first)
 		}
 	}

@@ -5,45 +5,46 @@ import (
 	"fmt"
 	"net/netip"
 
-	"github.com/kluster-project/kluster/internal/encode"
-	"github.com/kluster-project/kluster/internal/loadbalancer"
-	"github.com/kluster-project/kluster/internal/naming"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/cluster/naming"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Facts are what later verbs must know of a cluster. They are a label of every
-// node, and so hold no secrets.
+// Facts are the cluster settings that later commands need. They are stored in a label on every
+// node, so they must not contain secrets.
 type Facts struct {
 	Kubernetes string         `json:"kubernetes"`
-	Runtime    string         `json:"runtime"` // the node's own
+	Runtime    string         `json:"runtime"` // this node's container runtime
 	Subnets    []netip.Prefix `json:"subnets"`
 	Ephemeral  bool           `json:"ephemeral,omitempty"`
 	Hardened   bool           `json:"hardened,omitempty"`
 	Privileged bool           `json:"privileged,omitempty"`
-	// CNI is the pod network that the cluster was made with; see nodespec.Node.
+	// CNI is the pod network that the cluster was created with; see nodespec.Node.
 	CNI string `json:"cni,omitempty"`
-	// Naming is how the cluster's machines and its context are called, and Network what its
-	// nodes share with others; "" where they have one of their own, with the cluster's name.
+	// Naming is the naming scheme of the cluster's machines and kubeconfig context. Network is the
+	// shared network that the nodes use, or empty if the cluster has its own network, named after
+	// the cluster.
 	Naming  naming.Scheme `json:"naming,omitempty"`
 	Network string        `json:"network,omitempty"`
-	// APIBalancer is what a load balancer runs, a name of internal/loadbalancer; "" for the
-	// default.
+	// APIBalancer names the load balancer implementation (see internal/kube/loadbalancer). Empty
+	// means the default.
 	APIBalancer string `json:"apiBalancer,omitempty"`
-	// Kubeconfig is the absolute path of the file that the create merged its
-	// entry into.
+	// Kubeconfig is the absolute path of the kubeconfig file that the cluster's entry was merged
+	// into at creation.
 	Kubeconfig string `json:"kubeconfig,omitempty"`
-	// Unpacked are the images of the snapshot that the cluster was made from.
+	// Unpacked lists the image volumes of the snapshot that the cluster was restored from.
 	Unpacked []Unpacked `json:"unpacked,omitempty"`
 }
 
-// Label is the label that holds the facts.
+// Label returns the facts encoded as a label value.
 func (f Facts) Label() (string, error) {
 	return string(encode.JSON(f)), nil
 }
 
-// VirtualAddr is the address of the API that moves between the control planes, the zero value
-// where none does.
+// VirtualAddr returns the API's virtual IP, which floats between the control planes, or the zero
+// value if the cluster has none.
 func (f Facts) VirtualAddr() netip.Addr {
 	if !loadbalancer.Get(f.APIBalancer).Virtual || len(f.Subnets) == 0 {
 		return netip.Addr{}
@@ -51,7 +52,7 @@ func (f Facts) VirtualAddr() netip.Addr {
 	return virtualAddr(f.Subnets[0])
 }
 
-// NetworkOf is the name of the network that the nodes of a cluster are on.
+// NetworkOf returns the name of the cluster's node network.
 func (f Facts) NetworkOf(cluster string) string {
 	if f.Network != "" {
 		return f.Network
@@ -59,13 +60,13 @@ func (f Facts) NetworkOf(cluster string) string {
 	return cluster
 }
 
-// NetworkOf is the name of the network that a cluster's machines are on.
+// NetworkOf returns the name of the network that a cluster's machines are attached to.
 func NetworkOf(machines []provider.Node) string {
-	f, _ := FactsOf(machines) // without facts it is one of their own
+	f, _ := FactsOf(machines) // without facts, assume that the cluster has its own network
 	return f.NetworkOf(machines[0].Labels[nodespec.LabelCluster])
 }
 
-// FactsOf reads the facts off any of a cluster's nodes.
+// FactsOf decodes the facts from the first node that has the label.
 func FactsOf(nodes []provider.Node) (Facts, error) {
 	for _, n := range nodes {
 		if s, ok := n.Labels[nodespec.LabelSpec]; ok {
@@ -76,5 +77,5 @@ func FactsOf(nodes []provider.Node) (Facts, error) {
 			return f, nil
 		}
 	}
-	return Facts{}, fmt.Errorf("no node carries label %s", nodespec.LabelSpec)
+	return Facts{}, fmt.Errorf("no node has the label %s", nodespec.LabelSpec)
 }

@@ -10,44 +10,46 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/encode"
-	"github.com/kluster-project/kluster/internal/fault"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/fault/faultspec"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// A fault that no node can undo is recorded as a node that is never started, so that
-// any later kluster can undo it.
+// A fault that nodes cannot undo themselves is recorded as a container that is never started, so
+// that any later kluster process can undo it.
 
-// FaultLabel holds a fault's ID, and FaultSpecLabel a GuardedFault as JSON.
+// Labels of a fault record. FaultLabel holds the fault's ID, and FaultSpecLabel holds the
+// GuardedFault as JSON.
 const (
 	FaultLabel     = "io.kluster.fault"
 	FaultSpecLabel = "io.kluster.fault.spec"
 )
 
-// RecordName is the name of the node that is the record of a fault.
+// RecordName returns the name of the container that records a fault.
 func RecordName(cluster, id string) string { return cluster + "-fault-" + id }
 
-// GuardedFault is a fault with a guard, as its record has it.
+// GuardedFault is a fault that a guard process will undo, as stored in the fault's record.
 type GuardedFault struct {
-	fault.Active
-	// Targets are the IDs of the nodes that are hit: another cluster of the same name
-	// is none of its business.
+	faultspec.Active
+	// Targets are the IDs of the affected nodes. IDs, unlike names, cannot match a later cluster of
+	// the same name.
 	Targets []string `json:"targets"`
-	// Image is that of a node, of which the record is made, and Creation the cluster's.
+	// Image is the node image that the record container is created from. Creation is the cluster's
+	// creation ID.
 	Image    string `json:"image"`
 	Creation string `json:"creation"`
 
-	record provider.Node // known once it exists
+	record provider.Node // set when read from a record
 }
 
-// Later reports whether the record of another fault was made before: the IDs decide where both were at once.
+// Later reports whether g was recorded after other. Ties are broken by ID.
 func (g GuardedFault) Later(other GuardedFault) bool {
 	return cmp.Or(g.record.Created.Compare(other.record.Created), cmp.Compare(g.ID, other.ID)) > 0
 }
 
-// RecordFault writes down that this process guards a fault.
-func (m *Manager) RecordFault(ctx context.Context, g GuardedFault) error {
+// RecordFault creates the record of a fault, with this process as its guard.
+func (env *Env) RecordFault(ctx context.Context, g GuardedFault) error {
 	labels, err := HolderLabels()
 	if err != nil {
 		return err
@@ -58,7 +60,7 @@ func (m *Manager) RecordFault(ctx context.Context, g GuardedFault) error {
 		nodespec.LabelRole: string(nodespec.RoleFault), nodespec.LabelNode: name,
 		FaultLabel: g.ID, FaultSpecLabel: string(encode.JSON(g)),
 	})
-	_, err = m.Provider.CreateNode(ctx, provider.NodeSpec{Name: name, Image: g.Image, NoNetwork: true, Labels: labels})
+	_, err = env.Provider.CreateNode(ctx, provider.NodeSpec{Name: name, Image: g.Image, NoNetwork: true, Labels: labels})
 	if err != nil {
 		return fmt.Errorf("recording the fault: %w", err)
 	}
@@ -66,21 +68,21 @@ func (m *Manager) RecordFault(ctx context.Context, g GuardedFault) error {
 }
 
 // ForgetFault removes the record of a fault.
-func (m *Manager) ForgetFault(ctx context.Context, cluster, id string) error {
-	return m.Provider.Remove(ctx, provider.Selector{nodespec.LabelCluster: cluster, FaultLabel: id})
+func (env *Env) ForgetFault(ctx context.Context, cluster, id string) error {
+	return env.Provider.Remove(ctx, provider.Selector{nodespec.LabelCluster: cluster, FaultLabel: id})
 }
 
-// Guarded are the faults of a cluster that have a guard, or had. A record that cannot be
-// read is no reason to leave the others; UndoOverdue tells of it.
-func (m *Manager) Guarded(ctx context.Context, cluster string) ([]GuardedFault, error) {
-	all, _, err := m.recorded(ctx, cluster)
+// Guarded returns the recorded faults of a cluster, including those whose guard has died. It skips
+// unreadable records, which UndoOverdue reports.
+func (env *Env) Guarded(ctx context.Context, cluster string) ([]GuardedFault, error) {
+	all, _, err := env.recorded(ctx, cluster)
 	return all, err
 }
 
-// recorded are the faults of a cluster, of all when cluster is "", and what is wrong with
-// records that cannot be read. It is one look at the engine.
-func (m *Manager) recorded(ctx context.Context, cluster string) (all []GuardedFault, bad []error, err error) {
-	records, err := m.Provider.Nodes(ctx, provider.Selector{
+// recorded returns the recorded faults of a cluster, or of all clusters if cluster is empty, and an
+// error for each unreadable record. It makes a single provider call.
+func (env *Env) recorded(ctx context.Context, cluster string) (all []GuardedFault, bad []error, err error) {
+	records, err := env.Provider.Nodes(ctx, provider.Selector{
 		nodespec.LabelRole: string(nodespec.RoleFault), nodespec.LabelCluster: cluster,
 	})
 	for _, n := range records {
@@ -93,55 +95,56 @@ func (m *Manager) recorded(ctx context.Context, cluster string) (all []GuardedFa
 	return all, bad, err
 }
 
-// guardedOf reads a record.
+// guardedOf decodes a fault record.
 func guardedOf(n provider.Node) (g GuardedFault, err error) {
 	if err := json.Unmarshal([]byte(n.Labels[FaultSpecLabel]), &g); err != nil {
 		return g, fmt.Errorf("reading label %s of %s: %w", FaultSpecLabel, n.Name, err)
 	}
-	// The labels decide what is touched, whatever the text says.
+	// The labels take precedence over the JSON, because they select the objects to change.
 	g.ID, g.Cluster, g.record = n.Labels[FaultLabel], n.Labels[nodespec.LabelCluster], n
 	return g, nil
 }
 
-// overdueAfter is how much later than it should a guard may undo its fault before
-// others do.
+// overdueAfter is the grace period after a fault's end before other processes undo it in place of
+// its guard.
 const overdueAfter = 5 * time.Second
 
 // overdue reports whether a fault's guard is late or dead.
-func (m *Manager) overdue(ctx context.Context, g GuardedFault) bool {
+func (env *Env) overdue(ctx context.Context, g GuardedFault) bool {
 	if time.Now().After(g.Until.Add(overdueAfter)) {
 		return true
 	}
-	guard, err := m.HolderOf(ctx, g.record)
+	guard, err := env.HolderOf(ctx, g.record)
 	return err == nil && guard == nil
 }
 
-// UndoOverdue undoes the faults whose guard has died or is late, of all clusters: one
-// that cannot be undone keeps no other. When there is none it costs one look.
-func (m *Manager) UndoOverdue(ctx context.Context) error {
-	all, bad, err := m.recorded(ctx, "")
+// UndoOverdue undoes the faults of all clusters whose guard is dead or late, continuing after
+// errors. If no faults are recorded, it makes a single provider call.
+func (env *Env) UndoOverdue(ctx context.Context) error {
+	all, bad, err := env.recorded(ctx, "")
 	for _, err := range bad {
-		m.Reporter.Note("leaving a fault as it is: %v", err)
+		env.Reporter.Note("skipping an unreadable fault record: %v", err)
 	}
 	if err != nil || len(all) == 0 {
 		return err
 	}
 	var errs []error
 	for _, g := range all {
-		if !m.overdue(ctx, g) {
+		if !env.overdue(ctx, g) {
 			continue
 		}
-		m.Reporter.Note("undoing fault %s of cluster %s, which nobody guards any more", g, g.Cluster)
-		if err := m.UndoFault(ctx, g); err != nil {
+		env.Reporter.Note("undoing fault %s in cluster %s: its guard process is dead or late", g, g.Cluster)
+		if err := env.UndoFault(ctx, g); err != nil {
 			errs = append(errs, fmt.Errorf("undoing fault %s: %w", g, err))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// UndoGuarded undoes a fault by its ID; its guard notices that the record has gone.
-func (m *Manager) UndoGuarded(ctx context.Context, cluster, id string) error {
-	all, err := m.Guarded(ctx, cluster)
+// UndoGuarded undoes the fault with the given ID. The guard process notices that the record was
+// removed.
+func (env *Env) UndoGuarded(ctx context.Context, cluster, id string) error {
+	all, err := env.Guarded(ctx, cluster)
 	if err != nil {
 		return err
 	}
@@ -149,22 +152,23 @@ func (m *Manager) UndoGuarded(ctx context.Context, cluster, id string) error {
 	if i < 0 {
 		return nil
 	}
-	return m.UndoFault(ctx, all[i])
+	return env.UndoFault(ctx, all[i])
 }
 
-// remedy is how a fault hits a node from outside, the state that it leaves it in, and its undo.
+// remedy describes a fault that is injected from outside a node: how to inject it, the node's
+// resulting state, and how to undo it.
 type remedy struct {
-	// Forbids says why a node cannot be hit, nil if it can.
+	// Forbids returns an error if the fault cannot be injected into the node.
 	Forbids func(p provider.Provider, n provider.Node) error
 	Hit     func(ctx context.Context, p provider.Provider, id string) error
 	left    provider.State
 	undo    func(ctx context.Context, p provider.Provider, id string) error
 }
 
-// Remedies are those of the faults that have a guard.
-var Remedies = map[fault.Kind]remedy{
-	fault.Kill:  {Unstoppable, kill, provider.StateStopped, start},
-	fault.Pause: {Unpausable, pause, provider.StatePaused, unpause},
+// Remedies maps each kind of guarded fault to its implementation.
+var Remedies = map[faultspec.Kind]remedy{
+	faultspec.Kill:  {Unstoppable, kill, provider.StateStopped, start},
+	faultspec.Pause: {Unpausable, pause, provider.StatePaused, unpause},
 }
 
 func kill(ctx context.Context, p provider.Provider, id string) error {
@@ -181,14 +185,14 @@ func unpause(ctx context.Context, p provider.Provider, id string) error {
 	return p.Abilities().Pauser.UnpauseNode(ctx, id)
 }
 
-// UndoFault undoes a fault and then removes its record. Nodes that have gone, or that
-// somebody has started, stopped or unpaused since, are left as they are.
-func (m *Manager) UndoFault(ctx context.Context, g GuardedFault) error {
+// UndoFault undoes a fault and removes its record. It skips nodes that have since been removed,
+// started, stopped or unpaused.
+func (env *Env) UndoFault(ctx context.Context, g GuardedFault) error {
 	remedy, ok := Remedies[g.Kind]
 	if !ok {
-		return fmt.Errorf("this kluster does not know faults of kind %q", g.Kind)
+		return fmt.Errorf("this version of kluster does not support fault kind %q", g.Kind)
 	}
-	nodes, err := m.Machines(ctx, g.Cluster)
+	nodes, err := env.Machines(ctx, g.Cluster)
 	if err != nil {
 		return err
 	}
@@ -197,12 +201,12 @@ func (m *Manager) UndoFault(ctx context.Context, g GuardedFault) error {
 		if !slices.Contains(g.Targets, n.ID) || n.State != remedy.left {
 			continue
 		}
-		if err := remedy.undo(ctx, m.Provider, n.ID); !errors.Is(err, provider.ErrNotFound) {
+		if err := remedy.undo(ctx, env.Provider, n.ID); !errors.Is(err, provider.ErrNotFound) {
 			errs = append(errs, err)
 		}
 	}
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
-	return m.ForgetFault(ctx, g.Cluster, g.ID)
+	return env.ForgetFault(ctx, g.Cluster, g.ID)
 }

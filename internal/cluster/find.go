@@ -6,17 +6,17 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/kubeconfig"
-	"github.com/kluster-project/kluster/internal/naming"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/cluster/naming"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Only gives name, which must exist. When name is "" it is the only cluster there is, else
-// the one that kubectl would talk to.
-func (m *Manager) Only(ctx context.Context, name string) (string, error) {
-	names, err := m.Names(ctx)
+// Only returns name if that cluster exists. If name is empty, it returns the only cluster or, if
+// several exist, the cluster of the current kubeconfig context.
+func (env *Env) Only(ctx context.Context, name string) (string, error) {
+	names, err := env.Names(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -32,35 +32,35 @@ func (m *Manager) Only(ctx context.Context, name string) (string, error) {
 	}
 	current := kubeconfig.Current(UsualKubeconfigs(""))
 	for _, n := range names {
-		if !slices.Contains(m.contextsOf(n), current) {
+		if !slices.Contains(env.contextsOf(n), current) {
 			continue
 		}
-		if _, f, err := m.MachinesOf(ctx, n); err == nil && m.ContextOf(f.Naming, n) == current {
+		if _, f, err := env.MachinesOf(ctx, n); err == nil && env.ContextOf(f.Naming, n) == current {
 			return n, nil
 		}
 	}
-	return "", failure.New(fmt.Sprintf("there are %d clusters: %s", len(names), strings.Join(names, ", ")), failure.Exit(failure.CodeUsage),
-		failure.Hint("choose one with --cluster NAME, or for all commands with: kubectl config use-context %s", m.ContextOf(naming.Kluster, "NAME")))
+	return "", failure.New(fmt.Sprintf("no cluster specified, and %d clusters exist: %s", len(names), strings.Join(names, ", ")), failure.Exit(failure.CodeUsage),
+		failure.Hint("choose one with --cluster NAME, or set a default: kubectl config use-context %s", env.ContextOf(naming.Kluster, "NAME")))
 }
 
 // Exec runs a command in a node of a cluster.
-func (m *Manager) Exec(ctx context.Context, cluster, node string, cmd provider.Command) error {
-	n, err := m.Machine(ctx, cluster, node)
+func (env *Env) Exec(ctx context.Context, cluster, node string, cmd provider.Command) error {
+	n, err := env.Machine(ctx, cluster, node)
 	if err != nil {
 		return err
 	}
-	return m.Provider.Exec(ctx, n.ID, cmd)
+	return env.Provider.Exec(ctx, n.ID, cmd)
 }
 
-// KubernetesVersion is the one that a cluster has. Nothing is asked of its API.
-func (m *Manager) KubernetesVersion(ctx context.Context, cluster string) (string, error) {
-	_, f, err := m.MachinesOf(ctx, cluster)
+// KubernetesVersion returns a cluster's current Kubernetes version without calling its API server.
+func (env *Env) KubernetesVersion(ctx context.Context, cluster string) (string, error) {
+	_, f, err := env.MachinesOf(ctx, cluster)
 	return f.Kubernetes, err
 }
 
-// ControlPlane names a running control plane of a cluster.
-func (m *Manager) ControlPlane(ctx context.Context, cluster string) (string, error) {
-	nodes, err := m.Provider.Nodes(ctx, provider.Selector{
+// ControlPlane returns the name of a running control plane of the cluster.
+func (env *Env) ControlPlane(ctx context.Context, cluster string) (string, error) {
+	nodes, err := env.Provider.Nodes(ctx, provider.Selector{
 		nodespec.LabelCluster: cluster, nodespec.LabelRole: string(nodespec.RoleControlPlane),
 	})
 	if err != nil {
@@ -74,9 +74,9 @@ func (m *Manager) ControlPlane(ctx context.Context, cluster string) (string, err
 	return "", UnfitError(fmt.Errorf("no control plane of cluster %q is running", cluster), "start one: kluster start %s", cluster)
 }
 
-// Machine finds a machine of a cluster by its name.
-func (m *Manager) Machine(ctx context.Context, cluster, name string) (provider.Node, error) {
-	nodes, err := m.Machines(ctx, cluster)
+// Machine returns the cluster's machine with the given name.
+func (env *Env) Machine(ctx context.Context, cluster, name string) (provider.Node, error) {
+	nodes, err := env.Machines(ctx, cluster)
 	if err != nil {
 		return provider.Node{}, err
 	}

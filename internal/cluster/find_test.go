@@ -6,14 +6,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kluster-project/kluster/internal/cluster/clustertest"
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/testing/clustertest"
 )
 
 func TestOnly(t *testing.T) {
 	p := clustertest.Engine(t)
-	m := manager(t, p)
-	only := func(name string) (string, error) { return m.Only(t.Context(), name) }
+	env := clustertest.Env(t, p)
+	only := func(name string) (string, error) { return env.Only(t.Context(), name) }
 	if _, err := only(""); failure.Code(err) != failure.CodeUsage {
 		t.Errorf("without clusters: %v", err)
 	}
@@ -22,7 +22,7 @@ func TestOnly(t *testing.T) {
 		t.Errorf("with one: %q, %v", name, err)
 	}
 	clustertest.Running(t, p, "b")
-	// The current context is in another file than the context itself.
+	// The current context is set in one file and defined in another.
 	dir := t.TempDir()
 	files := []string{filepath.Join(dir, "none"), filepath.Join(dir, "current"), filepath.Join(dir, "contexts")}
 	t.Setenv("KUBECONFIG", strings.Join(files, string(os.PathListSeparator)))
@@ -52,14 +52,14 @@ func TestOnly(t *testing.T) {
 func TestControlPlaneThatRuns(t *testing.T) {
 	p := clustertest.Engine(t)
 	clustertest.Running(t, p, "a")
-	m := manager(t, p)
-	if name, err := m.ControlPlane(t.Context(), "a"); err != nil || name != "a-control-plane-1" {
+	env := clustertest.Env(t, p)
+	if name, err := env.ControlPlane(t.Context(), "a"); err != nil || name != "a-control-plane-1" {
 		t.Errorf("got %q, %v", name, err)
 	}
 	if err := p.StopNode(t.Context(), "a-control-plane-1", 0); err != nil {
 		t.Fatal(err)
 	}
-	if name, err := m.ControlPlane(t.Context(), "a"); err == nil {
+	if name, err := env.ControlPlane(t.Context(), "a"); err == nil {
 		t.Errorf("got %q, which is stopped", name)
 	}
 }

@@ -10,22 +10,22 @@ import (
 	"os"
 	"os/exec"
 
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/host"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/host"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// ForwardVerb is the command of kluster that runs Manager.Forward.
+// ForwardVerb is the kluster subcommand that runs Env.Forward.
 const ForwardVerb = "forward"
 
-// Forward leads the port that a cluster's kubeconfig names to its API in the host cluster, until
-// the cluster is deleted or ctx ends.
-func (m *Manager) Forward(ctx context.Context, name string) error {
-	if m.HostCluster() == nil {
-		return &InputError{Err: errors.New("the engine publishes the API itself; only clusters of --provider kubernetes need a forward")}
+// Forward forwards the local port in a cluster's kubeconfig to its API server in the host cluster,
+// until the cluster is deleted or ctx is done.
+func (env *Env) Forward(ctx context.Context, name string) error {
+	if env.HostCluster() == nil {
+		return &InputError{Err: errors.New("forward requires --provider kubernetes; the container engine already publishes the API server port")}
 	}
-	machines, err := m.Existing(ctx, name)
+	machines, err := env.Existing(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -38,13 +38,13 @@ func (m *Manager) Forward(ctx context.Context, name string) error {
 	if err != nil {
 		return cmp.Or(PortError("API server address "+at, err), err)
 	}
-	m.Reporter.Note("forwarding %s to the API of %q", at, name)
-	return m.HostCluster().Forward(ctx, balancer.ID, listener)
+	env.Reporter.Note("forwarding %s to the API server of cluster %q", at, name)
+	return env.HostCluster().Forward(ctx, balancer.ID, listener)
 }
 
-// KeepForward starts a cluster's forward if it needs one and has none, as after a reboot or on a
-// colleague's machine.
-func (m *Manager) KeepForward(ctx context.Context, machines []provider.Node, from provider.Access) error {
+// KeepForward starts the port forward to a cluster's API server if it is needed and not running,
+// for example after a reboot or on another user's host.
+func (env *Env) KeepForward(ctx context.Context, machines []provider.Node, from provider.Access) error {
 	balancer, port, err := apiOf(machines)
 	if err != nil || balancer.Service == "" || from.Inside {
 		return err
@@ -55,31 +55,32 @@ func (m *Manager) KeepForward(ctx context.Context, machines []provider.Node, fro
 	}
 	name := balancer.Labels[nodespec.LabelCluster]
 	ended := make(chan error, 1)
-	go func() { ended <- m.runForward(context.WithoutCancel(ctx), name) }()
+	go func() { ended <- env.runForward(context.WithoutCancel(ctx), name) }()
 	return AskUntil(ctx, PollEvery/2, func(ctx context.Context) (bool, error) {
-		// One that has ended may have lost the port to that of another command.
+		// If our forwarder exited, another command's forwarder may have bound the port first.
 		if over, up := len(ended) > 0, listens(ctx, at); up || !over {
 			return up, nil
 		}
-		return false, failure.With(fmt.Errorf("forwarding %s to the API: %w", at, cmp.Or(<-ended, net.ErrClosed)),
-			failure.Hint("kluster %s %s --provider kubernetes says why", ForwardVerb, name))
+		return false, failure.With(fmt.Errorf("forwarding %s to the API server: %w", at, cmp.Or(<-ended, net.ErrClosed)),
+			failure.Hint("to see the cause, run: kluster %s %s --provider kubernetes", ForwardVerb, name))
 	})
 }
 
-// runForward runs it in a process that outlives this one or, without the kluster program, here.
-func (m *Manager) runForward(ctx context.Context, name string) error {
-	if m.Program == "" {
-		return m.Forward(ctx, name)
+// runForward runs Forward in a detached process, or in this process if the kluster binary is not
+// available.
+func (env *Env) runForward(ctx context.Context, name string) error {
+	if env.Binary == "" {
+		return env.Forward(ctx, name)
 	}
-	return m.Background(ForwardVerb, name).Run()
+	return env.Background(ForwardVerb, name).Run()
 }
 
-// Background is kluster once more, on the same provider, in a session of its own: no signal of this
-// terminal reaches it.
-func (m *Manager) Background(args ...string) *exec.Cmd {
-	cmd := exec.Command(m.Program, args...) //nolint:noctx // it outlives this process
+// Background returns a command that runs kluster with the same provider in a new session, where the
+// terminal's signals do not reach it.
+func (env *Env) Background(args ...string) *exec.Cmd {
+	cmd := exec.Command(env.Binary, args...) //nolint:noctx // it outlives this process
 	cmd.Dir, cmd.Env = "/", append(os.Environ(), provider.Variable+"=")
-	if h := m.HostCluster(); h != nil {
+	if h := env.HostCluster(); h != nil {
 		cmd.Env = append(cmd.Env, h.Env()...)
 	}
 	host.Apart(cmd)

@@ -8,17 +8,17 @@ import (
 	"net/netip"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/config"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// CheckBalancerPorts finds out whether the ports that are to lead to Services are free.
-func CheckBalancerPorts(ctx context.Context, wanted []config.PortMapping) error {
+// CheckBalancerPorts checks that the host ports to be forwarded to Services are free.
+func CheckBalancerPorts(ctx context.Context, wanted []clusterconfig.PortMapping) error {
 	for _, m := range wanted {
 		addr, err := netip.ParseAddr(m.ListenAddress)
 		if err != nil {
-			return fmt.Errorf("listen address of load balancer port %d: %w", m.ContainerPort, err)
+			return fmt.Errorf("invalid listen address for load balancer port %d: %w", m.ContainerPort, err)
 		}
 		if err := CheckPort(ctx, "load balancer port", addr, m.HostPort); err != nil {
 			return err
@@ -27,7 +27,7 @@ func CheckBalancerPorts(ctx context.Context, wanted []config.PortMapping) error 
 	return nil
 }
 
-// CheckPort checks that a port, if any is wanted, is free.
+// CheckPort checks that a host port is free. Port 0 always passes.
 func CheckPort(ctx context.Context, what string, addr netip.Addr, port int) error {
 	if port == 0 {
 		return nil
@@ -40,12 +40,12 @@ func CheckPort(ctx context.Context, what string, addr netip.Addr, port int) erro
 	return l.Close()
 }
 
-// PortTries is how often host ports are chosen for a node: between the choice and
-// the node's start another program may take one.
+// PortTries is the number of attempts to choose host ports for a node. Another process may take a
+// chosen port before the node starts.
 const PortTries = 5
 
-// OnFreePorts calls start and, as long as a host port that kluster has chosen is
-// taken by then, undo and start again. A port that the user chose is not replaced.
+// OnFreePorts calls start. If kluster chose the host ports and one turns out to be taken, it calls
+// undo and retries, for at most PortTries attempts. Ports that the user chose are never replaced.
 func OnFreePorts(ctx context.Context, chosen bool, undo, start func(context.Context) error) error {
 	for try := 1; ; try++ {
 		err := start(ctx)
@@ -58,11 +58,11 @@ func OnFreePorts(ctx context.Context, chosen bool, undo, start func(context.Cont
 	}
 }
 
-// maxFirstAddrs is in how many addresses the load balancer looks for a Service: each
-// costs a connection every second.
+// maxFirstAddrs limits the number of Service addresses that the load balancer probes. Each costs
+// one connection per second.
 const maxFirstAddrs = 8
 
-// FirstAddrs are the addresses that Services get first.
+// FirstAddrs returns the addresses that are assigned to Services first.
 func FirstAddrs(ranges []nodespec.AddrRange) []netip.Addr {
 	var addrs []netip.Addr
 	for _, r := range ranges[:min(1, len(ranges))] {
@@ -73,17 +73,18 @@ func FirstAddrs(ranges []nodespec.AddrRange) []netip.Addr {
 	return addrs
 }
 
-// HostPorts are those that a node publishes on the host.
-func (m *Manager) HostPorts(ctx context.Context, mappings []config.PortMapping) ([]provider.Port, error) {
+// HostPorts returns the ports that a node publishes on the host, choosing a free host port for each
+// mapping that has none.
+func (env *Env) HostPorts(ctx context.Context, mappings []clusterconfig.PortMapping) ([]provider.Port, error) {
 	var out []provider.Port
 	for _, wanted := range mappings {
 		addr, err := netip.ParseAddr(wanted.ListenAddress)
 		if err != nil {
-			return nil, fmt.Errorf("listen address of port %d: %w", wanted.ContainerPort, err)
+			return nil, fmt.Errorf("invalid listen address for port %d: %w", wanted.ContainerPort, err)
 		}
 		port := wanted.HostPort
 		if port == 0 {
-			if port, err = m.FreePort(ctx, addr); err != nil {
+			if port, err = env.FreePort(ctx, addr); err != nil {
 				return nil, err
 			}
 		}
@@ -94,10 +95,10 @@ func (m *Manager) HostPorts(ctx context.Context, mappings []config.PortMapping) 
 	return out, nil
 }
 
-// FreePort finds a host port that is free now and that no cluster has: those of
-// stopped ones look free, and are needed again.
-func (m *Manager) FreePort(ctx context.Context, addr netip.Addr) (int, error) {
-	nodes, err := m.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: ""})
+// FreePort returns a host port that is free and not assigned to any cluster. The ports of stopped
+// clusters look free but are needed when they restart.
+func (env *Env) FreePort(ctx context.Context, addr netip.Addr) (int, error) {
+	nodes, err := env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: ""})
 	if err != nil {
 		return 0, err
 	}
@@ -115,29 +116,29 @@ func (m *Manager) FreePort(ctx context.Context, addr netip.Addr) (int, error) {
 	}
 }
 
-// ListenablePort finds a TCP port that is free now.
+// ListenablePort returns a TCP port that is currently free on addr.
 func ListenablePort(ctx context.Context, addr netip.Addr) (int, error) {
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", netip.AddrPortFrom(addr, 0).String())
 	if err != nil {
-		return 0, fmt.Errorf("finding a free port at %s: %w", addr, err)
+		return 0, fmt.Errorf("finding a free port on %s: %w", addr, err)
 	}
 	defer l.Close()
 	return l.Addr().(*net.TCPAddr).Port, nil
 }
 
-// Exposed warns of what others than this machine's users can reach: a cluster's nodes may
-// do what root may do on this machine, and so may whoever may do all in the cluster.
-func Exposed(net config.Networking) []string {
+// Exposed returns a warning for each port that listens on a non-loopback address. Nodes have
+// root-equivalent access to the host, and so does any cluster administrator.
+func Exposed(net clusterconfig.Networking) []string {
 	var notes []string
-	warn := func(addr netip.Addr, what, means string) {
+	warn := func(addr netip.Addr, what, risk string) {
 		if addr.IsValid() && !addr.Unmap().IsLoopback() {
-			notes = append(notes, fmt.Sprintf("WARNING: %s listens on %s, not on 127.0.0.1: %s", what, addr, means))
+			notes = append(notes, fmt.Sprintf("WARNING: %s listens on %s, not on 127.0.0.1: %s", what, addr, risk))
 		}
 	}
-	warn(net.APIServerAddress, "the API", "whoever reaches that address reaches it, and with this cluster's kubeconfig is as good as root on this machine")
+	warn(net.APIServerAddress, "the API", "anyone who can reach that address and has the cluster's kubeconfig effectively has root access to the host")
 	for _, m := range net.LoadBalancerPorts {
-		addr, _ := netip.ParseAddr(m.ListenAddress) // checked with the configuration
-		warn(addr, fmt.Sprintf("port %d of the load balancer", m.HostPort), "whoever reaches that address reaches the Services behind it")
+		addr, _ := netip.ParseAddr(m.ListenAddress) // validated with the configuration
+		warn(addr, fmt.Sprintf("port %d of the load balancer", m.HostPort), "anyone who can reach that address can reach the Services behind it")
 	}
 	return notes
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kluster-project/kluster/internal/config"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
 func TestExposed(t *testing.T) {
@@ -19,8 +19,8 @@ func TestExposed(t *testing.T) {
 		{"0.0.0.0", "127.0.0.1", []string{"WARNING: the API listens on 0.0.0.0,"}},
 		{"::", "192.0.2.1", []string{"WARNING: the API listens on ::,", "WARNING: port 8080 of the load balancer listens on 192.0.2.1,"}},
 	} {
-		notes := Exposed(config.Networking{
-			APIServerAddress: netip.MustParseAddr(test.api), LoadBalancerPorts: []config.PortMapping{{HostPort: 8080, ListenAddress: test.port}},
+		notes := Exposed(clusterconfig.Networking{
+			APIServerAddress: netip.MustParseAddr(test.api), LoadBalancerPorts: []clusterconfig.PortMapping{{HostPort: 8080, ListenAddress: test.port}},
 		})
 		if len(notes) != len(test.want) {
 			t.Fatalf("%s and %s: %q", test.api, test.port, notes)

@@ -7,24 +7,24 @@ import (
 	"os"
 	"path"
 
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// CheckIPVS fails if the nodes' kernel is known to lack IPVS.
-func (m *Manager) CheckIPVS(host provider.Host) error {
+// CheckIPVS returns an error if the nodes' kernel is known to lack IPVS.
+func (env *Env) CheckIPVS(host provider.Host) error {
 	switch has, known := hasModule(host, os.DirFS("/"), "ip_vs"); {
 	case !known:
-		m.Reporter.Note("kubeProxyMode ipvs needs the kernel module ip_vs where the nodes run, which cannot be checked from here")
+		env.Reporter.Note("kubeProxyMode ipvs requires the ip_vs kernel module; kluster cannot check whether the nodes' host has it")
 	case !has:
-		return &InputError{Err: failure.With(errors.New("networking.kubeProxyMode: the host's kernel has no IPVS"),
-			failure.Hint("use iptables or nftables, or load the kernel module ip_vs"))}
+		return &InputError{Err: failure.With(errors.New("networking.kubeProxyMode: the host's kernel does not support IPVS"),
+			failure.Hint("use iptables or nftables, or load the ip_vs kernel module"))}
 	}
 	return nil
 }
 
-// hasModule reports whether the nodes' kernel has a module: loaded, built in or loadable.
-// root is the client's file system.
+// hasModule reports whether a module is loaded, built in or loadable in the nodes' kernel. root is
+// the client's file system.
 func hasModule(host provider.Host, root fs.FS, module string) (has, known bool) {
 	if _, err := fs.Stat(root, "sys/module/"+module); err == nil && host.SharesKernel {
 		return true, true

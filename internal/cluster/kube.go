@@ -17,21 +17,21 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/dynamic"
 
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-// fieldManager owns the fields that kluster sets in the cluster's objects.
+// fieldManager is kluster's field manager name for server-side apply.
 const fieldManager = "kluster"
 
-// ApplyObject applies an object on the server's side, as the owner of its fields.
+// ApplyObject applies an object with server-side apply, forcing ownership of conflicting fields.
 func ApplyObject(ctx context.Context, client dynamic.Interface, o *unstructured.Unstructured) error {
 	_, err := client.Resource(ResourceOf(o.GroupVersionKind())).Namespace(o.GetNamespace()).
 		Apply(ctx, o.GetName(), o, metav1.ApplyOptions{FieldManager: fieldManager, Force: true})
 	return err
 }
 
-// ResourceOf is the resource of a kind, by the rules of English, which
-// UnsafeGuessKindToResource does not know all of: it makes "gatewaies" of Gateway.
+// ResourceOf returns the resource for a kind. It corrects the plurals of UnsafeGuessKindToResource,
+// which turns Gateway into "gatewaies".
 func ResourceOf(kind schema.GroupVersionKind) schema.GroupVersionResource {
 	guess, _ := meta.UnsafeGuessKindToResource(kind)
 	if stem, ok := strings.CutSuffix(guess.Resource, "ies"); ok && strings.ContainsAny(stem[len(stem)-1:], "aeiou") {
@@ -43,7 +43,7 @@ func ResourceOf(kind schema.GroupVersionKind) schema.GroupVersionResource {
 func readyz(ctx context.Context, client *http.Client, server string) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, server+"/readyz", nil)
 	if err != nil {
-		return fmt.Errorf("asking for /readyz: %w", err)
+		return fmt.Errorf("requesting /readyz: %w", err)
 	}
 	resp, err := client.Do(req)
 	if err != nil {
@@ -51,15 +51,15 @@ func readyz(ctx context.Context, client *http.Client, server string) error {
 	}
 	defer resp.Body.Close()
 	if _, err := io.Copy(io.Discard, resp.Body); err != nil {
-		return fmt.Errorf("reading the answer of /readyz: %w", err)
+		return fmt.Errorf("reading the /readyz response: %w", err)
 	}
 	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("/readyz answers %s", resp.Status)
+		return fmt.Errorf("/readyz returned %s", resp.Status)
 	}
 	return nil
 }
 
-// Ignore gives err, or nil where the error is of this kind.
+// Ignore returns nil if kind(err) is true, and err otherwise.
 func Ignore(err error, kind func(error) bool) error {
 	if kind(err) {
 		return nil
@@ -67,7 +67,8 @@ func Ignore(err error, kind func(error) bool) error {
 	return err
 }
 
-// PodState is a pod's phase and what it or its containers wait for.
+// PodState returns a pod's phase, followed by the reasons why it is unscheduled or its containers
+// are waiting.
 func PodState(pod *corev1.Pod) string {
 	state := strings.ToLower(string(pod.Status.Phase))
 	for _, c := range pod.Status.Conditions {
@@ -83,12 +84,12 @@ func PodState(pod *corev1.Pod) string {
 	return state
 }
 
-// PollEvery is how often the API is asked while waiting: often enough not to
-// show, seldom enough not to matter to an API server that has just started.
+// PollEvery is the interval for polling the API server: short enough to add no noticeable delay,
+// long enough not to load a server that has just started.
 const PollEvery = 100 * time.Millisecond
 
-// NotReady says why a node takes no pods yet; "" if it does. A node that has just got
-// Ready is tainted until the controller manager has seen it.
+// NotReady returns the reason why a node cannot accept pods yet, or "" if it can. A node that has
+// just become Ready stays tainted until the controller manager notices.
 func NotReady(n *corev1.Node) string {
 	for _, cond := range n.Status.Conditions {
 		if cond.Type != corev1.NodeReady {
@@ -99,7 +100,7 @@ func NotReady(n *corev1.Node) string {
 		}
 		for _, taint := range n.Spec.Taints {
 			if taint.Key == corev1.TaintNodeNotReady || taint.Key == corev1.TaintNodeUnreachable {
-				return "Ready, and still has the taint " + taint.Key
+				return "Ready, but still has the taint " + taint.Key
 			}
 		}
 		return ""
@@ -107,22 +108,25 @@ func NotReady(n *corev1.Node) string {
 	return "no status yet"
 }
 
-// DeletedLook is how often what polls the API looks whether the cluster is still there:
-// one that does not answer may have been deleted.
+// DeletedLook is how often code that polls the API server checks that the cluster still exists. An
+// unresponsive cluster may have been deleted.
 const DeletedLook = 2 * time.Second
 
-// RequestTime bounds a request to an API server that may go away meanwhile.
+// RequestTime is the timeout for a single API request, since the server may go down while handling
+// it.
 const RequestTime = 5 * time.Second
 
-// rbacSyncTime bounds how long a starting API server denies requests before it has loaded RBAC.
+// rbacSyncTime is how long a starting API server may deny requests before it has loaded the RBAC
+// rules.
 const rbacSyncTime = 30 * time.Second
 
-// deniedByRBAC tells an authorizer's 403 from an admission plugin's.
+// deniedByRBAC reports whether err is a 403 from the authorizer rather than from an admission
+// plugin.
 func deniedByRBAC(err error) bool {
 	return apierrors.IsForbidden(err) && strings.Contains(err.Error(), `" cannot `)
 }
 
-// Persist calls do until it succeeds or fails for a reason that will not pass.
+// Persist retries do until it succeeds, fails with a permanent error, or ctx is done.
 func Persist(ctx context.Context, what string, do func(context.Context) error) error {
 	var firstDenied time.Time
 	for {
@@ -144,19 +148,19 @@ func Persist(ctx context.Context, what string, do func(context.Context) error) e
 	}
 }
 
-// Until asks again and again, until it is so or ctx ends. look, if not nil, sees now and then
-// whether it makes sense to go on.
-func Until(ctx context.Context, so func(context.Context) bool, look func(context.Context) error) error {
-	for looked := time.Now(); ; {
+// Until polls cond until it returns true or ctx is done. If check is not nil, Until calls it every
+// DeletedLook and stops if it returns an error.
+func Until(ctx context.Context, cond func(context.Context) bool, check func(context.Context) error) error {
+	for checked := time.Now(); ; {
 		bounded, cancel := context.WithTimeout(ctx, RequestTime)
-		ok := so(bounded)
+		ok := cond(bounded)
 		cancel()
 		if ok {
 			return nil
 		}
-		if look != nil && time.Since(looked) >= DeletedLook {
-			looked = time.Now()
-			if err := look(ctx); err != nil {
+		if check != nil && time.Since(checked) >= DeletedLook {
+			checked = time.Now()
+			if err := check(ctx); err != nil {
 				return err
 			}
 		}
@@ -166,8 +170,8 @@ func Until(ctx context.Context, so func(context.Context) bool, look func(context
 	}
 }
 
-// Pods are the API's pods.
+// Pods identifies the pods resource.
 var Pods = schema.GroupVersionResource{Version: "v1", Resource: "pods"}
 
-// ConfigMaps are the API's ConfigMaps.
+// ConfigMaps identifies the configmaps resource.
 var ConfigMaps = schema.GroupVersionResource{Version: "v1", Resource: "configmaps"}

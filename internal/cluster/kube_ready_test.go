@@ -20,7 +20,7 @@ func TestNotReady(t *testing.T) {
 		"ready": {corev1.Node{Status: corev1.NodeStatus{Conditions: ready}}, ""},
 		"still tainted": {
 			corev1.Node{Spec: tainted(corev1.TaintNodeNotReady), Status: corev1.NodeStatus{Conditions: ready}},
-			"Ready, and still has the taint node.kubernetes.io/not-ready",
+			"Ready, but still has the taint node.kubernetes.io/not-ready",
 		},
 		"tainted by a user": {corev1.Node{Spec: tainted("team"), Status: corev1.NodeStatus{Conditions: ready}}, ""},
 	} {

@@ -7,26 +7,26 @@ import (
 	"os"
 	"slices"
 
-	"github.com/kluster-project/kluster/internal/cri"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// CheckKVM fails if one of some OCI runtimes needs KVM, and nodes would not have it.
-func (m *Manager) CheckKVM(ctx context.Context, ociRuntimes ...string) error {
+// CheckKVM returns an error if any of the OCI runtimes needs KVM and the nodes would not have it.
+func (env *Env) CheckKVM(ctx context.Context, ociRuntimes ...string) error {
 	i := slices.IndexFunc(ociRuntimes, needsKVM)
 	if i < 0 {
 		return nil
 	}
-	host, err := m.Provider.Host(ctx)
+	host, err := env.Provider.Host(ctx)
 	if err != nil {
 		return err
 	}
 	switch has, known := hasKVM(host, os.DirFS("/")); {
 	case !known:
-		m.Reporter.Note("%s needs /dev/kvm where the nodes run, which cannot be checked from here; without it, its pods do not start", ociRuntimes[i])
+		env.Reporter.Note("%s requires /dev/kvm to start pods; kluster cannot check whether the nodes' host has it", ociRuntimes[i])
 	case !has:
-		return UnfitError(fmt.Errorf("the OCI runtime %s runs pods in virtual machines, and this host has no /dev/kvm", ociRuntimes[i]),
-			"turn on virtualization (nested, in a virtual machine) and load kvm_intel or kvm_amd; --oci-runtime runsc is a sandbox that needs no KVM")
+		return UnfitError(fmt.Errorf("OCI runtime %s runs pods in virtual machines, but the host has no /dev/kvm", ociRuntimes[i]),
+			"enable virtualization (nested virtualization in a VM) and load kvm_intel or kvm_amd, or use --oci-runtime runsc, which does not need KVM")
 	}
 	return nil
 }
@@ -36,8 +36,9 @@ func needsKVM(name string) bool {
 	return err == nil && oci.Sandbox != nil && oci.Sandbox.KVM
 }
 
-// hasKVM looks at this machine's files, which tell only of a host with the same kernel. It
-// asks sysfs, as nodes do: a command in a container may have no /dev/kvm where they get one.
+// hasKVM reports whether KVM is available, which is known only if the client shares the nodes'
+// kernel. Like the nodes, it checks sysfs: kluster may run in a container without /dev/kvm while
+// nodes still get the device.
 func hasKVM(host provider.Host, root fs.FS) (has, known bool) {
 	if !host.SharesKernel {
 		return false, false

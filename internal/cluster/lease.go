@@ -9,33 +9,33 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/host"
-	"github.com/kluster-project/kluster/internal/nodespec"
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/host"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Some containers stand for a running process: a lock, a fault's record, a helper, and the load
-// balancer during a create. A process on another host or in another PID namespace cannot be
-// checked, so it holds a lease on its container. Labels are immutable: a label has the first
-// expiry, and renewals are written to a file in the container.
+// Some containers represent a running process: a lock, a fault record, a helper, and the load
+// balancer during a create. A process on another host or in another PID namespace cannot be checked
+// by PID, so it holds a lease on its container. Labels are immutable, so a label holds the initial
+// expiry and renewals are written to a file in the container.
 const (
 	// HolderLabel holds USER@HOST.
 	HolderLabel = "io.kluster.holder"
-	// LeaseLabel holds the first expiry, in RFC 3339.
+	// LeaseLabel holds the initial expiry, in RFC 3339 format.
 	LeaseLabel = "io.kluster.lease"
 	leaseFile  = "/.kluster-lease"
 
-	// LeaseTime allows for clock skew and for two failed renewals.
+	// LeaseTime is the lease duration. It allows for clock skew and two failed renewals.
 	LeaseTime  = time.Minute
 	renewEvery = 15 * time.Second
 )
 
-// Holder is the live process that a container stands for.
+// Holder is the live process that a container represents.
 type Holder struct {
-	Name string // USER@HOST; empty if an older kluster is the holder
+	Name string // USER@HOST; empty if the holder is an older kluster release
 	PID  int
-	// Until is when its lease expires. It is zero for a process that can be checked.
+	// Until is when the lease expires. It is zero for a process that can be checked by PID.
 	Until time.Time
 }
 
@@ -46,7 +46,7 @@ func (h Holder) String() string {
 	return fmt.Sprintf("process %d of %s", h.PID, h.Name)
 }
 
-// Wait is the hint for a user whom the holder keeps from working.
+// Wait returns the hint for a user who is blocked by the holder.
 func (h Holder) Wait() string {
 	if h.Until.IsZero() {
 		return "wait until it finishes"
@@ -54,7 +54,8 @@ func (h Holder) Wait() string {
 	return fmt.Sprintf("wait until it finishes; if it was killed, its lease expires at %s", h.Until.Local().Format(time.TimeOnly))
 }
 
-// HolderLabels returns the labels of a container that stands for this process. Hold renews its lease.
+// HolderLabels returns the labels for a container that represents this process. Use Hold to renew
+// its lease.
 func HolderLabels() (map[string]string, error) {
 	self, err := ThisProcess()
 	if err != nil {
@@ -69,8 +70,9 @@ func HolderLabels() (map[string]string, error) {
 
 func expiry() string { return time.Now().Add(LeaseTime).UTC().Format(time.RFC3339) }
 
-// HolderOf returns the process that a container stands for, or nil if it has exited or its lease has expired.
-func (m *Manager) HolderOf(ctx context.Context, n provider.Node) (*Holder, error) {
+// HolderOf returns the process that a container represents, or nil if the process has exited or its
+// lease has expired.
+func (env *Env) HolderOf(ctx context.Context, n provider.Node) (*Holder, error) {
 	self, err := ThisProcess()
 	if err != nil {
 		return nil, err
@@ -86,21 +88,21 @@ func (m *Manager) HolderOf(ctx context.Context, n provider.Node) (*Holder, error
 		}
 		return h, nil
 	}
-	if h.Until, err = m.leaseOf(ctx, n); err != nil || time.Now().After(h.Until) {
+	if h.Until, err = env.leaseOf(ctx, n); err != nil || time.Now().After(h.Until) {
 		return nil, err
 	}
 	return h, nil
 }
 
-func (m *Manager) leaseOf(ctx context.Context, n provider.Node) (time.Time, error) {
-	if !n.HeldUntil.IsZero() { // the provider renews it
+func (env *Env) leaseOf(ctx context.Context, n provider.Node) (time.Time, error) {
+	if !n.HeldUntil.IsZero() { // the provider renews this lease
 		return n.HeldUntil, nil
 	}
 	until, err := time.Parse(time.RFC3339, n.Labels[LeaseLabel])
 	if err != nil {
 		return olderLease(n), nil
 	}
-	renewal, err := m.ReadFile(ctx, n.ID, leaseFile)
+	renewal, err := env.ReadFile(ctx, n.ID, leaseFile)
 	if err != nil && !errors.Is(err, provider.ErrNotFound) {
 		return until, fmt.Errorf("reading the lease of %s: %w", n.Name, err)
 	}
@@ -110,7 +112,8 @@ func (m *Manager) leaseOf(ctx context.Context, n provider.Node) (time.Time, erro
 	return until, nil
 }
 
-// olderLeaseTime is longer than a create by a kluster that has no leases.
+// olderLeaseTime is the lease assumed for kluster releases that predate leases. It is longer than a
+// create takes.
 const olderLeaseTime = 10 * time.Minute
 
 func olderLease(n provider.Node) time.Time {
@@ -120,14 +123,15 @@ func olderLease(n provider.Node) time.Time {
 	return n.Created.Add(olderLeaseTime)
 }
 
-// Hold renews the leases of the containers that sel matches until release is called, even after ctx
-// is canceled: a rollback needs them too. It calls lost, if not nil, when there are none.
-func (m *Manager) Hold(ctx context.Context, sel provider.Selector, lost func()) (release func()) {
+// Hold renews the leases of the containers that match sel until release is called. It continues
+// after ctx is canceled, because a rollback needs the leases too. If no container matches, it calls
+// lost, unless that is nil.
+func (env *Env) Hold(ctx context.Context, sel provider.Selector, lost func()) (release func()) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var renewing sync.WaitGroup
 	renewing.Go(func() {
 		for wait.For(ctx, renewEvery) {
-			if m.renew(ctx, sel) && lost != nil {
+			if env.renew(ctx, sel) && lost != nil {
 				lost()
 			}
 		}
@@ -138,14 +142,15 @@ func (m *Manager) Hold(ctx context.Context, sel provider.Selector, lost func()) 
 	}
 }
 
-// renew ignores errors: the next renewal tries again.
-func (m *Manager) renew(ctx context.Context, sel provider.Selector) (gone bool) {
+// renew extends the leases and reports whether the containers are gone. It ignores errors because
+// the next renewal retries.
+func (env *Env) renew(ctx context.Context, sel provider.Selector) (gone bool) {
 	ctx, cancel := context.WithTimeout(ctx, LeaseTime)
 	defer cancel()
-	nodes, err := m.Provider.Nodes(ctx, sel)
+	nodes, err := env.Provider.Nodes(ctx, sel)
 	for _, n := range nodes {
 		if n.HeldUntil.IsZero() {
-			_ = m.PutFiles(ctx, n, nodespec.File{Path: leaseFile, Mode: 0o644, Data: []byte(expiry())})
+			_ = env.PutFiles(ctx, n, nodespec.File{Path: leaseFile, Mode: 0o644, Data: []byte(expiry())})
 		}
 	}
 	return err == nil && len(nodes) == 0

@@ -7,35 +7,35 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// List describes every cluster of the engine, by name. One whose nodes do not
-// answer is told of, and does not hide the others.
-func (m *Manager) List(ctx context.Context) ([]Info, error) {
-	names, err := m.Names(ctx)
+// List describes all clusters, sorted by name. If a cluster cannot be inspected, List prints a note
+// and continues.
+func (env *Env) List(ctx context.Context) ([]Info, error) {
+	names, err := env.Names(ctx)
 	if err != nil {
 		return nil, err
 	}
 	infos := make([]Info, 0, len(names))
 	for _, name := range names {
-		info, err := m.Inspect(ctx, name)
+		info, err := env.Inspect(ctx, name)
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
 		if err != nil {
-			m.Reporter.Note("cluster %s: %v", name, err)
+			env.Reporter.Note("cluster %s: %v", name, err)
 		}
 		infos = append(infos, info)
 	}
 	return infos, nil
 }
 
-// Inspect describes one cluster, as far as it can be told when there is an error.
-func (m *Manager) Inspect(ctx context.Context, name string) (Info, error) {
+// Inspect describes one cluster. On error, it also returns the information gathered so far.
+func (env *Env) Inspect(ctx context.Context, name string) (Info, error) {
 	info := Info{Name: name, Status: "unknown", Nodes: []NodeInfo{}}
-	nodes, err := m.Machines(ctx, name)
+	nodes, err := env.Machines(ctx, name)
 	if err != nil {
 		return info, err
 	}
@@ -46,13 +46,13 @@ func (m *Manager) Inspect(ctx context.Context, name string) (Info, error) {
 	if f, err := FactsOf(nodes); err == nil {
 		info.Kubernetes, info.Ephemeral, info.CNI = f.Kubernetes, f.Ephemeral, f.CNI
 	}
-	access, err := m.Provider.Access(ctx)
+	access, err := env.Provider.Access(ctx)
 	if err != nil {
 		return info, err
 	}
 	info.Server, _ = ServerOf(nodes, access) // "" without a load balancer
 	info.Created = nodes[0].Created
-	info.Nodes = m.DescribeNow(ctx, nodes)
+	info.Nodes = env.DescribeNow(ctx, nodes)
 	info.Runtime = RuntimesOf(info.Nodes)
 	if i := slices.IndexFunc(nodes, IsControlPlane); i >= 0 {
 		info.Kubernetes = cmp.Or(info.Nodes[i].Kubernetes, info.Kubernetes)
@@ -62,7 +62,7 @@ func (m *Manager) Inspect(ctx context.Context, name string) (Info, error) {
 			info.Created = n.Created
 		}
 	}
-	state, _, err := m.StateOf(ctx, nodes)
+	state, _, err := env.StateOf(ctx, nodes)
 	if err != nil {
 		return info, err
 	}
@@ -70,10 +70,10 @@ func (m *Manager) Inspect(ctx context.Context, name string) (Info, error) {
 	return info, nil
 }
 
-// Nodes lists the machines of a cluster, the load balancer included, with the
-// container runtimes that they were made with; of every cluster when name is "".
-func (m *Manager) Nodes(ctx context.Context, name string) ([]NodeInfo, error) {
-	nodes, err := m.Existing(ctx, name)
+// Nodes describes the nodes and load balancer of a cluster, or of all clusters if name is empty. It
+// reports the container runtimes that the nodes were created with.
+func (env *Env) Nodes(ctx context.Context, name string) ([]NodeInfo, error) {
+	nodes, err := env.Existing(ctx, name)
 	if err != nil {
 		return nil, err
 	}
@@ -84,19 +84,20 @@ func (m *Manager) Nodes(ctx context.Context, name string) ([]NodeInfo, error) {
 	return infos, nil
 }
 
-// Existing are the machines of a cluster, which must exist; of all when name is "".
-func (m *Manager) Existing(ctx context.Context, name string) ([]provider.Node, error) {
-	nodes, err := m.Machines(ctx, name)
+// Existing returns the machines of a cluster, or a *NotFoundError if it has none. If name is empty,
+// it returns the machines of all clusters.
+func (env *Env) Existing(ctx context.Context, name string) ([]provider.Node, error) {
+	nodes, err := env.Machines(ctx, name)
 	if err != nil {
 		return nil, err
 	}
 	if name != "" && len(nodes) == 0 {
-		return nil, m.NoSuchCluster(ctx, name)
+		return nil, env.NoSuchCluster(ctx, name)
 	}
 	return nodes, nil
 }
 
-// Describe is what a machine's labels say of it.
+// Describe describes a machine from its labels, without reading any of its files.
 func Describe(n provider.Node) NodeInfo {
 	info := NodeInfo{
 		Cluster: n.Labels[nodespec.LabelCluster], Name: n.Name, Role: n.Labels[nodespec.LabelRole],
@@ -114,33 +115,33 @@ func Describe(n provider.Node) NodeInfo {
 	return info
 }
 
-// NotFoundError is a cluster or node that does not exist.
+// NotFoundError reports that a cluster, node or other named object does not exist.
 type NotFoundError struct {
 	Kind, Name string
-	Known      []string // what there is of that kind
+	Known      []string // names of the existing objects of that kind
 }
 
 func (e *NotFoundError) Error() string {
 	if e.Name == "" {
-		return "there is no " + e.Kind
+		return "no " + e.Kind + "s found"
 	}
-	return fmt.Sprintf("no %s %q", e.Kind, e.Name)
+	return fmt.Sprintf("%s %q not found", e.Kind, e.Name)
 }
 
-// Hint lists what there is.
+// Hint lists the existing names, or suggests creating a cluster.
 func (e *NotFoundError) Hint() string {
 	if len(e.Known) == 0 {
-		return "make a cluster with: kluster create"
+		return "create a cluster: kluster create"
 	}
-	return fmt.Sprintf("there is: %s", strings.Join(e.Known, ", "))
+	return fmt.Sprintf("choose one of: %s", strings.Join(e.Known, ", "))
 }
 
-// ExitCode is that of bad input.
+// ExitCode returns the exit status of a usage error.
 func (e *NotFoundError) ExitCode() int { return 2 }
 
-// NoSuchCluster is the error of a cluster that is not there, which names those that are.
-func (m *Manager) NoSuchCluster(ctx context.Context, name string) error {
-	known, err := m.Names(ctx)
+// NoSuchCluster returns a *NotFoundError for the named cluster that lists the existing clusters.
+func (env *Env) NoSuchCluster(ctx context.Context, name string) error {
+	known, err := env.Names(ctx)
 	if err != nil {
 		return err
 	}

@@ -8,9 +8,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/clustertest"
-	"github.com/kluster-project/kluster/internal/naming"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/naming"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/testing/clustertest"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -31,7 +31,7 @@ func TestStatusOfAClustersLife(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if info, err := manager(t, p).Inspect(t.Context(), "c"); err != nil || info.Status != want || len(info.Nodes) != 3 {
+			if info, err := clustertest.Env(t, p).Inspect(t.Context(), "c"); err != nil || info.Status != want || len(info.Nodes) != 3 {
 				t.Errorf("got %+v, %v; want %s", info, err, want)
 			}
 		})
@@ -48,7 +48,7 @@ func TestStatusOfAPausedCluster(t *testing.T) {
 		if err := p.PauseNode(t.Context(), step.node); err != nil {
 			t.Fatal(err)
 		}
-		if info, err := manager(t, p).Inspect(t.Context(), "c"); err != nil || info.Status != step.want {
+		if info, err := clustertest.Env(t, p).Inspect(t.Context(), "c"); err != nil || info.Status != step.want {
 			t.Errorf("with %s paused: %s, %v; want %s", step.node, info.Status, err, step.want)
 		}
 	}
@@ -67,7 +67,7 @@ func TestStatusBeforeAClusterIsMade(t *testing.T) {
 	if _, err := p.CreateNetwork(t.Context(), provider.NetworkSpec{Name: "net", Labels: map[string]string{nodespec.LabelCluster: "net"}}); err != nil {
 		t.Fatal(err)
 	}
-	infos, err := manager(t, p).List(t.Context())
+	infos, err := clustertest.Env(t, p).List(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,7 +80,7 @@ func TestStatusBeforeAClusterIsMade(t *testing.T) {
 	}
 }
 
-func TestListGoesOnWhenANodeDoesNotAnswer(t *testing.T) {
+func TestListContinuesWhenANodeDoesNotAnswer(t *testing.T) {
 	p := clustertest.Engine(t)
 	for _, name := range []string{"sick", "well"} {
 		clustertest.Running(t, p, name)
@@ -94,13 +94,13 @@ func TestListGoesOnWhenANodeDoesNotAnswer(t *testing.T) {
 		}
 		return nil
 	}
-	infos, err := manager(t, p).List(t.Context())
+	infos, err := clustertest.Env(t, p).List(t.Context())
 	if err != nil || len(infos) != 2 || infos[0].Status != "unknown" || len(infos[0].Nodes) != 3 || infos[1].Status != "running" {
 		t.Errorf("got %+v, %v", infos, err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if infos, err := manager(t, p).List(ctx); err == nil {
+	if infos, err := clustertest.Env(t, p).List(ctx); err == nil {
 		t.Errorf("interrupted: %+v", infos)
 	}
 }
@@ -109,10 +109,10 @@ func TestNodesOfNoCluster(t *testing.T) {
 	p := clustertest.Engine(t)
 	clustertest.Running(t, p, "c")
 	var missing *cluster.NotFoundError
-	if _, err := manager(t, p).Nodes(t.Context(), "d"); !errors.As(err, &missing) || missing.Hint() != "there is: c" {
+	if _, err := clustertest.Env(t, p).Nodes(t.Context(), "d"); !errors.As(err, &missing) || missing.Hint() != "choose one of: c" {
 		t.Errorf("err = %v", err)
 	}
-	if all, err := manager(t, p).Nodes(t.Context(), ""); err != nil || len(all) != 3 {
+	if all, err := clustertest.Env(t, p).Nodes(t.Context(), ""); err != nil || len(all) != 3 {
 		t.Errorf("all: %v, %v", all, err)
 	}
 }

@@ -9,54 +9,56 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/nodespec"
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// LockName is the name of a container that never runs and exists while a process changes the
-// cluster. The engine assigns names atomically, so the name is the lock.
+// LockName returns the name of a cluster's lock: a container that never runs and exists only while
+// a process changes the cluster. The container engine assigns names atomically, so only one process
+// can create it.
 func LockName(cluster string) string { return cluster + "-lock" }
 
 const (
 	// LockLabel holds a random ID, so that each process removes only its own lock.
 	LockLabel = "io.kluster.lock"
-	// LockWorkLabel holds the name of the work.
+	// LockWorkLabel holds the Name of the Work in progress.
 	LockWorkLabel = "io.kluster.lock.work"
-	// LockUntilLabel holds the expiry that releases without leases use, in RFC 3339.
+	// LockUntilLabel holds an RFC 3339 expiry time for kluster releases that predate leases.
 	LockUntilLabel = "io.kluster.lock.until"
 	olderLockTime  = time.Hour
 )
 
-// The engine reserves a container's name before it lists the container. The loser of a race
-// waits this long to learn who won.
+// The container engine reserves a container's name before it lists the container. The loser of a
+// race polls for up to raceTime to find out who won.
 const raceTime, racePoll = 5 * time.Second, 50 * time.Millisecond
 
-// Work is a change that only one process at a time makes to a cluster.
+// Work is an operation that requires the cluster's lock.
 type Work struct {
 	Name string
-	// words is a format for the cluster's name.
-	words string
-	// End says what happens if the work is interrupted.
+	// format describes the operation in progress. Its argument is the cluster name.
+	format string
+	// End describes what happens if the operation is interrupted.
 	End string
-	// Yields is set if delete does not wait for the work.
+	// Yields is set if delete does not wait for the operation.
 	Yields bool
 }
 
-// All kinds of work.
+// The operations that take the lock.
 var (
-	SwapWork     = Work{"swap", "the container runtimes of cluster %q are being swapped", "the current node gets its old runtime back", false}
+	SwapWork     = Work{"swap", "the container runtimes of cluster %q are being swapped", "the node being swapped reverts to its old runtime", false}
 	AddWork      = Work{"add", "nodes are being added to cluster %q", "the new nodes are removed", false}
-	RemoveWork   = Work{"remove", "nodes are being removed from cluster %q", "the same command continues the removal", false}
-	UpgradeWork  = Work{"upgrade", "cluster %q is being upgraded", "the same command continues the upgrade", false}
+	RemoveWork   = Work{"remove", "nodes are being removed from cluster %q", "rerunning the command resumes the removal", false}
+	UpgradeWork  = Work{"upgrade", "cluster %q is being upgraded", "rerunning the command resumes the upgrade", false}
 	PortWork     = Work{"port", "host ports of cluster %q are being changed", "the new ports are removed", false}
 	SnapshotWork = Work{"snapshot", "cluster %q is being saved", "nothing is saved", false}
-	CertsWork    = Work{"certs", "the certificates of cluster %q are being renewed", "the same command renews the rest", false}
+	CertsWork    = Work{"certs", "the certificates of cluster %q are being renewed", "rerunning the command renews the remaining certificates", false}
 	Works        = slices.AppendSeq([]Work{SwapWork, AddWork, RemoveWork, UpgradeWork, PortWork, SnapshotWork, CertsWork}, maps.Values(LifeWorks))
 )
 
-// LifeWorks stop and start machines. Delete does not wait for them.
+// LifeWorks are the lifecycle operations, such as stop and start, by name. Delete does not wait for
+// them.
 var LifeWorks = map[string]Work{
 	"stop":    {"stop", "machines of cluster %q are being stopped", "stopped machines stay stopped", true},
 	"start":   {"start", "machines of cluster %q are being started", "started machines keep running", true},
@@ -66,12 +68,13 @@ var LifeWorks = map[string]Work{
 	"resume":  {"resume", "machines of cluster %q are being resumed", "resumed machines keep running", true},
 }
 
-// WorkNamed returns the work of that name. An unknown name comes from a newer kluster.
+// WorkNamed returns the Work with the given name. For an unknown name, which comes from a newer
+// kluster, it returns a generic Work.
 func WorkNamed(name string) Work {
 	if i := slices.IndexFunc(Works, func(w Work) bool { return w.Name == name }); i >= 0 {
 		return Works[i]
 	}
-	return Work{name, "cluster %q is being changed", "it reports what it leaves", false}
+	return Work{name, "cluster %q is being changed", "it reports any unfinished changes", false}
 }
 
 // UnderwayError reports that another process holds a cluster's lock.
@@ -83,13 +86,13 @@ type UnderwayError struct {
 }
 
 func (e *UnderwayError) Error() string {
-	return fmt.Sprintf(e.Work.words+" by %s since %s; nothing was changed", e.Cluster, e.By, e.since.Local().Format(time.TimeOnly))
+	return fmt.Sprintf(e.Work.format+" by %s since %s; nothing was changed", e.Cluster, e.By, e.since.Local().Format(time.TimeOnly))
 }
 
-// ExitCode implements the convention of package failure.
+// ExitCode returns failure.CodeHost.
 func (e *UnderwayError) ExitCode() int { return failure.CodeHost }
 
-// Hint implements the convention of package failure.
+// Hint suggests waiting for the lock holder, or interrupting it if it is a local process.
 func (e *UnderwayError) Hint() string {
 	if e.By.Until.IsZero() {
 		return e.By.Wait() + ", or interrupt it: " + e.Work.End
@@ -97,27 +100,27 @@ func (e *UnderwayError) Hint() string {
 	return e.By.Wait()
 }
 
-// ErrLockLost cancels a change whose lock was removed.
-var ErrLockLost = errors.New("the cluster's lock was lost: the cluster was deleted, or the lease expired while this process could not reach the container engine")
+// ErrLockLost is the cancellation cause of an operation whose lock was removed.
+var ErrLockLost = errors.New("lost the cluster lock: the cluster was deleted, or the lease expired while the container engine was unreachable")
 
-// Lock keeps other changes away from a cluster until unlock is called, and replaces a dead
-// process's lock. The returned context is canceled if the lock is lost. After an error it is ctx,
-// and unlock does nothing.
-func (m *Manager) Lock(ctx context.Context, w Work, cluster string, nodes []provider.Node) (locked context.Context, unlock func(), err error) {
+// Lock takes the cluster's lock until unlock is called, replacing the lock of a dead process. The
+// returned context is canceled if the lock is lost. On error, Lock returns ctx itself and an unlock
+// that does nothing.
+func (env *Env) Lock(ctx context.Context, w Work, cluster string, nodes []provider.Node) (locked context.Context, unlock func(), err error) {
 	id := rand.Text()
-	if err := m.takeLock(ctx, w, cluster, id, nodes[0]); err != nil {
+	if err := env.takeLock(ctx, w, cluster, id, nodes[0]); err != nil {
 		return ctx, func() {}, err
 	}
 	locked, cancel := context.WithCancelCause(ctx)
-	release := m.Hold(ctx, provider.Selector{nodespec.LabelCluster: cluster, LockLabel: id}, func() { cancel(ErrLockLost) })
+	release := env.Hold(ctx, provider.Selector{nodespec.LabelCluster: cluster, LockLabel: id}, func() { cancel(ErrLockLost) })
 	return locked, func() {
 		release()
-		m.RemoveLock(ctx, cluster, id)
+		env.RemoveLock(ctx, cluster, id)
 		cancel(nil)
 	}, nil
 }
 
-func (m *Manager) takeLock(ctx context.Context, w Work, cluster, id string, like provider.Node) error {
+func (env *Env) takeLock(ctx context.Context, w Work, cluster, id string, like provider.Node) error {
 	labels, err := HolderLabels()
 	if err != nil {
 		return err
@@ -128,11 +131,11 @@ func (m *Manager) takeLock(ctx context.Context, w Work, cluster, id string, like
 		LockLabel: id, LockWorkLabel: w.Name, LockUntilLabel: time.Now().Add(olderLockTime).Format(time.RFC3339),
 	})
 	for began := time.Now(); ; {
-		_, err = m.Provider.CreateNode(ctx, provider.NodeSpec{Name: LockName(cluster), Image: like.Image, Labels: labels, NoNetwork: true})
+		_, err = env.Provider.CreateNode(ctx, provider.NodeSpec{Name: LockName(cluster), Image: like.Image, Labels: labels, NoNetwork: true})
 		if !errors.Is(err, provider.ErrNameTaken) || time.Since(began) > raceTime {
 			break
 		}
-		if err := m.clearLock(ctx, cluster); err != nil {
+		if err := env.clearLock(ctx, cluster); err != nil {
 			return err
 		}
 		wait.For(ctx, racePoll)
@@ -140,52 +143,52 @@ func (m *Manager) takeLock(ctx context.Context, w Work, cluster, id string, like
 	if err == nil {
 		return nil
 	}
-	m.RemoveLock(ctx, cluster, id) // an interrupted call may have created it
+	env.RemoveLock(ctx, cluster, id) // an interrupted call may have created it
 	err = fmt.Errorf("locking cluster %q: %w; nothing was changed", cluster, err)
 	switch {
 	case errors.Is(err, provider.ErrNameTaken):
-		return UnfitError(err, "try again; if the container %s is not kluster's, rename it", LockName(cluster))
+		return UnfitError(err, "try again; if container %s does not belong to kluster, rename it", LockName(cluster))
 	case errors.Is(err, provider.ErrNotFound):
-		return failure.With(err, failure.Hint("the lock needs the nodes' image: kluster get images lists the existing ones"))
+		return failure.With(err, failure.Hint("the lock container needs the cluster's node image; check that it exists: kluster get images"))
 	}
 	return err
 }
 
 // RemoveLock removes the lock with this ID. If that fails, the next command removes it.
-func (m *Manager) RemoveLock(ctx context.Context, cluster, id string) {
+func (env *Env) RemoveLock(ctx context.Context, cluster, id string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), RollbackTime)
 	defer cancel()
-	if err := m.Provider.Remove(ctx, provider.Selector{nodespec.LabelCluster: cluster, LockLabel: id}); err != nil {
-		m.Reporter.Note("could not remove %s; the next command will: %v", LockName(cluster), err)
+	if err := env.Provider.Remove(ctx, provider.Selector{nodespec.LabelCluster: cluster, LockLabel: id}); err != nil {
+		env.Reporter.Note("could not remove %s; the next command will: %v", LockName(cluster), err)
 	}
 }
 
-// clearLock removes a dead process's lock, and fails if a live one holds it.
-func (m *Manager) clearLock(ctx context.Context, cluster string) error {
-	held, err := m.SweepLocks(ctx, cluster)
+// clearLock removes the lock of a dead process, or returns an error if a live process holds it.
+func (env *Env) clearLock(ctx context.Context, cluster string) error {
+	held, err := env.SweepLocks(ctx, cluster)
 	if held != nil {
 		return held
 	}
 	return err
 }
 
-// SweepLocks removes the locks of dead processes from a cluster, or from all if cluster is "". It
-// returns one that is still held, if any.
-func (m *Manager) SweepLocks(ctx context.Context, cluster string) (held *UnderwayError, err error) {
-	locks, err := m.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: cluster, nodespec.LabelRole: string(nodespec.RoleLock)})
+// SweepLocks removes the locks of dead processes from a cluster, or from all clusters if cluster is
+// empty. If a lock is still held, held describes it.
+func (env *Env) SweepLocks(ctx context.Context, cluster string) (held *UnderwayError, err error) {
+	locks, err := env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: cluster, nodespec.LabelRole: string(nodespec.RoleLock)})
 	if err != nil {
 		return nil, err
 	}
 	for i, lock := range locks {
-		switch now, err := m.Underway(ctx, locks[i:i+1]); {
+		switch now, err := env.Underway(ctx, locks[i:i+1]); {
 		case err != nil:
 			return nil, err
 		case now != nil:
 			held = now
 		default:
 			name := lock.Labels[nodespec.LabelCluster]
-			m.Reporter.Note("removing the lock that a killed command left on cluster %q", name)
-			if err := m.Provider.Remove(ctx, provider.Selector{nodespec.LabelCluster: name, LockLabel: lock.Labels[LockLabel]}); err != nil {
+			env.Reporter.Note("removing a stale lock from cluster %q", name)
+			if err := env.Provider.Remove(ctx, provider.Selector{nodespec.LabelCluster: name, LockLabel: lock.Labels[LockLabel]}); err != nil {
 				return nil, err
 			}
 		}
@@ -193,14 +196,15 @@ func (m *Manager) SweepLocks(ctx context.Context, cluster string) (held *Underwa
 	return held, nil
 }
 
-// Underway returns the change that holds the lock among a cluster's containers, or nil.
-func (m *Manager) Underway(ctx context.Context, nodes []provider.Node) (*UnderwayError, error) {
+// Underway finds the lock among a cluster's containers and returns the operation that holds it, or
+// nil if there is none.
+func (env *Env) Underway(ctx context.Context, nodes []provider.Node) (*UnderwayError, error) {
 	i := slices.IndexFunc(nodes, isLock)
 	if i < 0 {
 		return nil, nil
 	}
 	lock := nodes[i]
-	by, err := m.HolderOf(ctx, lock)
+	by, err := env.HolderOf(ctx, lock)
 	if by == nil {
 		return nil, err
 	}

@@ -9,17 +9,17 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/cri"
-	"github.com/kluster-project/kluster/internal/logs"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/logs/logdump"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// LogMachines are the machines whose logs are taken, with the container runtimes that
-// they have now; of a node that does not answer it is what it was made with.
-func (m *Manager) LogMachines(ctx context.Context, nodes []provider.Node) []logs.Machine {
-	machines := make([]logs.Machine, len(nodes))
-	for i, info := range m.DescribeNow(ctx, nodes) {
-		machines[i] = logs.Machine{Node: nodes[i], Role: info.Role}
+// LogMachines describes machines for log collection, with their current container runtimes. For an
+// unresponsive node, it uses the runtime that the node was created with.
+func (env *Env) LogMachines(ctx context.Context, nodes []provider.Node) []logdump.Machine {
+	machines := make([]logdump.Machine, len(nodes))
+	for i, info := range env.DescribeNow(ctx, nodes) {
+		machines[i] = logdump.Machine{Node: nodes[i], Role: info.Role}
 		switch {
 		case IsLoadBalancer(nodes[i]):
 			machines[i].Config = []string{BalancerKind(nodes[i]).File}
@@ -31,7 +31,7 @@ func (m *Manager) LogMachines(ctx context.Context, nodes []provider.Node) []logs
 	return machines
 }
 
-// LogRuntime is a node's container runtime as well as it is known.
+// LogRuntime returns the node's container runtime, or the default runtime if it is unknown.
 func (i NodeInfo) LogRuntime() cri.Runtime {
 	if runtime, err := cri.Get(i.Runtime); err == nil {
 		return runtime
@@ -39,20 +39,21 @@ func (i NodeInfo) LogRuntime() cri.Runtime {
 	return cri.All()[0]
 }
 
-// EvidenceForm ends the name of a folder with logs: when its create began.
+// EvidenceForm is the time layout of the suffix of a failed create's log directory. The suffix is
+// the time when the create started.
 const EvidenceForm = "20060102T150405"
 
-// FailedCreate is a folder with the logs of one.
+// FailedCreate is the log directory of a failed create.
 type FailedCreate struct {
 	Path  string
 	Began time.Time
 }
 
-// FailuresIn are those in a folder, the oldest first.
+// FailuresIn returns the log directories of failed creates in dir, oldest first.
 func FailuresIn(dir string) ([]FailedCreate, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
-		return nil, fmt.Errorf("looking for old logs: %w", err)
+		return nil, fmt.Errorf("listing the logs of failed creates: %w", err)
 	}
 	var found []FailedCreate
 	for _, e := range entries {

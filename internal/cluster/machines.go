@@ -6,22 +6,23 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Names lists the clusters of which there is anything, sorted.
-func (m *Manager) Names(ctx context.Context) ([]string, error) {
-	return m.ValuesOf(ctx, provider.Selector{nodespec.LabelCluster: ""}, nodespec.LabelCluster)
+// Names returns the sorted names of all clusters that have a container or a network.
+func (env *Env) Names(ctx context.Context) ([]string, error) {
+	return env.ValuesOf(ctx, provider.Selector{nodespec.LabelCluster: ""}, nodespec.LabelCluster)
 }
 
-// ValuesOf are those that a label has on machines and networks, sorted and each once.
-func (m *Manager) ValuesOf(ctx context.Context, sel provider.Selector, label string) ([]string, error) {
-	nodes, err := m.Provider.Nodes(ctx, sel)
+// ValuesOf returns the sorted, distinct values of a label on the containers and networks that match
+// sel.
+func (env *Env) ValuesOf(ctx context.Context, sel provider.Selector, label string) ([]string, error) {
+	nodes, err := env.Provider.Nodes(ctx, sel)
 	if err != nil {
 		return nil, err
 	}
-	nets, err := m.Provider.Networks(ctx, sel)
+	nets, err := env.Provider.Networks(ctx, sel)
 	if err != nil {
 		return nil, err
 	}
@@ -32,7 +33,7 @@ func (m *Manager) ValuesOf(ctx context.Context, sel provider.Selector, label str
 	for _, n := range nets {
 		values[n.Labels[label]] = true
 	}
-	delete(values, "") // a selector would take it for any
+	delete(values, "") // an empty selector value would match everything
 	return slices.Sorted(maps.Keys(values)), nil
 }
 
@@ -45,7 +46,7 @@ func IsLoadBalancer(n provider.Node) bool {
 	return n.Labels[nodespec.LabelRole] == string(nodespec.RoleLoadBalancer)
 }
 
-// NodeNames are the names of machines.
+// NodeNames returns the names of nodes.
 func NodeNames(nodes []provider.Node) []string {
 	var names []string
 	for _, n := range nodes {
@@ -54,22 +55,23 @@ func NodeNames(nodes []provider.Node) []string {
 	return names
 }
 
-// IsPort reports whether a machine only leads a port to a cluster.
+// IsPort reports whether n is a port machine: a container that only forwards a host port to a
+// cluster.
 func IsPort(n provider.Node) bool {
 	return n.Labels[nodespec.LabelRole] == string(nodespec.RolePort)
 }
 
-// PortLabel holds the ID of the change that has made a machine for a port.
+// PortLabel holds the ID of the operation that created a port machine.
 const PortLabel = "io.kluster.port"
 
-// PortMachines are those that lead further ports to a cluster. One that never ran is what
-// an add that was killed has left.
-func (m *Manager) PortMachines(ctx context.Context, cluster string) ([]provider.Node, error) {
-	nodes, err := m.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: cluster, PortLabel: ""})
+// PortMachines returns the containers that forward additional host ports to a cluster. It omits
+// containers that never ran, which are leftovers of a killed command.
+func (env *Env) PortMachines(ctx context.Context, cluster string) ([]provider.Node, error) {
+	nodes, err := env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: cluster, PortLabel: ""})
 	return slices.DeleteFunc(nodes, func(n provider.Node) bool { return n.State == provider.StateCreated }), err
 }
 
-// IsRegistry reports whether a machine is the registry of a cluster.
+// IsRegistry reports whether a machine is a cluster's registry.
 func IsRegistry(n provider.Node) bool {
 	return n.Labels[nodespec.LabelRole] == string(nodespec.RoleRegistry)
 }
@@ -79,10 +81,10 @@ func RunsContainers(n provider.Node) bool {
 	return !IsLoadBalancer(n) && !IsRegistry(n) && n.State == provider.StateRunning
 }
 
-// Machines are a cluster's nodes and its load balancer: not its registry, its lock, the
-// records of faults and what leads further ports to it.
-func (m *Manager) Machines(ctx context.Context, cluster string) ([]provider.Node, error) {
-	nodes, err := m.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: cluster})
+// Machines returns a cluster's nodes and load balancer. It omits the registry, the lock, fault
+// records and port machines.
+func (env *Env) Machines(ctx context.Context, cluster string) ([]provider.Node, error) {
+	nodes, err := env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: cluster})
 	return slices.DeleteFunc(nodes, func(n provider.Node) bool { return !isMachine(n) }), err
 }
 
@@ -90,39 +92,42 @@ func isMachine(n provider.Node) bool {
 	return !IsRegistry(n) && !isLock(n) && !isFault(n) && !IsPort(n)
 }
 
-// MachinesOf are the machines of a cluster that must exist, with its facts as they are now.
-func (m *Manager) MachinesOf(ctx context.Context, cluster string) ([]provider.Node, Facts, error) {
-	nodes, err := m.Machines(ctx, cluster)
+// MachinesOf returns the machines and current facts of a cluster, or a *NotFoundError if it does
+// not exist.
+func (env *Env) MachinesOf(ctx context.Context, cluster string) ([]provider.Node, Facts, error) {
+	nodes, err := env.Machines(ctx, cluster)
 	if err != nil {
 		return nil, Facts{}, err
 	}
 	if len(nodes) == 0 {
-		return nil, Facts{}, m.NoSuchCluster(ctx, cluster)
+		return nil, Facts{}, env.NoSuchCluster(ctx, cluster)
 	}
 	f, err := FactsOf(nodes)
-	// An upgrade changes no label, and begins with the first control plane.
+	// An upgrade cannot change labels, so read the version from the first control plane, which is
+	// upgraded first.
 	if i := slices.IndexFunc(nodes, IsControlPlane); i >= 0 {
-		f.Kubernetes = cmp.Or(m.versionOf(ctx, nodes[i]), f.Kubernetes)
+		f.Kubernetes = cmp.Or(env.versionOf(ctx, nodes[i]), f.Kubernetes)
 	}
 	return nodes, f, err
 }
 
-// IsControlPlane reports whether a machine is one.
+// IsControlPlane reports whether a machine is a control plane node.
 func IsControlPlane(n provider.Node) bool {
 	return n.Labels[nodespec.LabelRole] == string(nodespec.RoleControlPlane)
 }
 
-// Unstoppable says why a machine cannot be stopped or killed, nil if it can.
+// Unstoppable returns the reason why a machine cannot be stopped or killed, or nil if it can.
 func Unstoppable(p provider.Provider, n provider.Node) error {
 	return cmp.Or(provider.Lacks(p.Abilities().Stopper), n.Stoppable())
 }
 
-// Unpausable says why a machine cannot be paused, nil if it can.
+// Unpausable returns the reason why a machine cannot be paused, or nil if it can.
 func Unpausable(p provider.Provider, _ provider.Node) error {
 	return provider.Lacks(p.Abilities().Pauser)
 }
 
-// ServiceError refuses to take down a load balancer that is the host cluster's.
+// ServiceError returns the error for stopping a load balancer that is a Service in the host
+// cluster.
 func ServiceError(n provider.Node) error {
-	return provider.Unable(n.Name + " is a Service of the host cluster, which has no process to stop")
+	return provider.Unable(n.Name + " is a Service in the host cluster and has no process to stop")
 }

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/clustertest"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/testing/clustertest"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -21,11 +21,11 @@ func TestEachNodeHasItsRuntime(t *testing.T) {
 		machine("lb", "containerd", nodespec.RoleLoadBalancer),
 		machine("a", "cri-o", nodespec.RoleControlPlane), machine("b", "cri-dockerd", nodespec.RoleWorker), machine("c", "cri-o", nodespec.RoleWorker),
 	}
-	m := manager(t, clustertest.Engine(t))
-	if got := cluster.RuntimesOf(m.DescribeNow(t.Context(), machines)); got != "cri-dockerd,cri-o" {
+	env := clustertest.Env(t, clustertest.Engine(t))
+	if got := cluster.RuntimesOf(env.DescribeNow(t.Context(), machines)); got != "cri-dockerd,cri-o" {
 		t.Errorf("runtimes %q", got)
 	}
-	runtime, err := m.RuntimeOf(t.Context(), machines[2])
+	runtime, err := env.RuntimeOf(t.Context(), machines[2])
 	if err != nil || runtime.Name != "cri-dockerd" {
 		t.Errorf("%s, %v", runtime.Name, err)
 	}

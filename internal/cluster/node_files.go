@@ -11,17 +11,18 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
-	"github.com/kluster-project/kluster/internal/pki"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/pki"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// maxFileSize bounds a file that is taken from one node for another.
+// maxFileSize limits the size of a file read from a node.
 const maxFileSize = 8 << 20
 
-// readTree reads a file or all files of a folder in a node, with modes and links.
-func (m *Manager) readTree(ctx context.Context, id, at string) ([]nodespec.File, error) {
-	stream, err := m.Provider.CopyFrom(ctx, id, at)
+// readTree reads a file, or all files under a directory, from a node. It preserves modes and
+// symlinks.
+func (env *Env) readTree(ctx context.Context, id, at string) ([]nodespec.File, error) {
+	stream, err := env.Provider.CopyFrom(ctx, id, at)
 	if err != nil {
 		return nil, err
 	}
@@ -50,20 +51,19 @@ func (m *Manager) readTree(ctx context.Context, id, at string) ([]nodespec.File,
 	}
 }
 
-// Shared is what nodes have in common that were made together, taken from one of them.
+// Shared holds the files that a cluster's nodes have in common, read from one control plane.
 type Shared struct {
-	// every node has the first, and control planes the others too.
+	// Every is for all nodes. Authority (the CA files) and ControlPlanes are for control planes only.
 	Every, Authority, ControlPlanes []nodespec.File
-	// Admin is a kubeconfig of the cluster's administrator inside of it.
+	// Admin is the admin kubeconfig for use inside the cluster.
 	Admin []byte
 	CA    *pki.Authority
 }
 
-// everyNodes are the folders and files of what every node has, each with which of its
-// files.
-var everyNodes = []struct {
+// commonFiles lists the paths that all nodes have in common, each with a filter for file names.
+var commonFiles = []struct {
 	at    string
-	takes func(name string) bool
+	match func(name string) bool
 }{
 	{nodespec.MirrorsDir, func(name string) bool { return path.Ext(name) == ".json" }},
 	{nodespec.AuthoritiesDir, func(name string) bool { return path.Ext(name) == ".crt" }},
@@ -71,9 +71,9 @@ var everyNodes = []struct {
 	{"/etc/systemd/system/sockets.target.wants", func(name string) bool { return strings.HasPrefix(name, "kluster-registry@") }},
 }
 
-// ReadKeys reads the files of pki.Shared from a control plane, by name.
-func (m *Manager) ReadKeys(ctx context.Context, from provider.Node) (map[string]nodespec.File, error) {
-	all, err := m.readTree(ctx, from.ID, pki.Dir)
+// ReadKeys reads the files listed in pki.Shared from a control plane and returns them by name.
+func (env *Env) ReadKeys(ctx context.Context, from provider.Node) (map[string]nodespec.File, error) {
+	all, err := env.readTree(ctx, from.ID, pki.Dir)
 	byName := map[string]nodespec.File{}
 	for _, f := range all {
 		if name := strings.TrimPrefix(f.Path, pki.Dir+"/"); slices.Contains(pki.Shared, name) {
@@ -83,14 +83,15 @@ func (m *Manager) ReadKeys(ctx context.Context, from provider.Node) (map[string]
 	return byName, err
 }
 
-// ReadShared reads it from a control plane, with paths that its programs read besides.
-func (m *Manager) ReadShared(ctx context.Context, from provider.Node, mounted []string) (*Shared, error) {
+// ReadShared reads the shared files from a control plane. mounted lists additional paths that the
+// control plane components read.
+func (env *Env) ReadShared(ctx context.Context, from provider.Node, mounted []string) (*Shared, error) {
 	read := func(at string) ([]nodespec.File, error) {
-		files, err := m.readTree(ctx, from.ID, at)
+		files, err := env.readTree(ctx, from.ID, at)
 		return files, Ignore(err, func(err error) bool { return errors.Is(err, provider.ErrNotFound) })
 	}
 	s := &Shared{}
-	byName, err := m.ReadKeys(ctx, from)
+	byName, err := env.ReadKeys(ctx, from)
 	if err != nil {
 		return nil, err
 	}
@@ -102,14 +103,14 @@ func (m *Manager) ReadShared(ctx context.Context, from provider.Node, mounted []
 	if s.CA, err = pki.Read(byName["ca.crt"].Data, byName["ca.key"].Data, time.Now()); err != nil {
 		return nil, fmt.Errorf("%s: %w", from.Name, err)
 	}
-	for _, folder := range everyNodes {
-		files, err := read(folder.at)
+	for _, common := range commonFiles {
+		files, err := read(common.at)
 		if err != nil {
 			return nil, err
 		}
-		s.Every = append(s.Every, slices.DeleteFunc(files, func(f nodespec.File) bool { return !folder.takes(path.Base(f.Path)) })...)
+		s.Every = append(s.Every, slices.DeleteFunc(files, func(f nodespec.File) bool { return !common.match(path.Base(f.Path)) })...)
 	}
-	// Of the rest every node has its own.
+	// Skip the PKI directory and paths outside /etc: each node has its own.
 	mounted = slices.DeleteFunc(slices.Clone(mounted), func(at string) bool { return Within(at, pki.Dir) || !Within(at, "/etc") })
 	for _, at := range append(mounted, nodespec.RecordFile, nodespec.ReadyFile) {
 		files, err := read(at)
@@ -118,9 +119,9 @@ func (m *Manager) ReadShared(ctx context.Context, from provider.Node, mounted []
 		}
 		s.ControlPlanes = append(s.ControlPlanes, files...)
 	}
-	s.Admin, err = m.ReadFile(ctx, from.ID, AdminConf)
+	s.Admin, err = env.ReadFile(ctx, from.ID, AdminConf)
 	return s, err
 }
 
-// Within reports whether a path is a folder or lies below it.
-func Within(at, folder string) bool { return at == folder || strings.HasPrefix(at, folder+"/") }
+// Within reports whether the path at is dir or is under dir.
+func Within(at, dir string) bool { return at == dir || strings.HasPrefix(at, dir+"/") }

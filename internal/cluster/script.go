@@ -11,21 +11,21 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// RunScript runs a script of bash in a machine, with cmd.Args as its arguments. An error has what the
-// script said, and not its text.
-func (m *Manager) RunScript(ctx context.Context, id, script string, cmd provider.Command) error {
+// RunScript runs a bash script in a machine, with cmd.Args as its arguments. If the script fails,
+// the error contains its output but not its source.
+func (env *Env) RunScript(ctx context.Context, id, script string, cmd provider.Command) error {
 	cmd.Args, cmd.Env = append([]string{"bash", "-c", `eval "$SCRIPT"`, "kluster"}, cmd.Args...), append(cmd.Env, "SCRIPT="+script)
-	err := m.Provider.Exec(ctx, id, cmd)
+	err := env.Provider.Exec(ctx, id, cmd)
 	failed, ok := errors.AsType[*provider.ExecError](err)
 	if !ok {
 		return err
 	}
-	said := cmp.Or(strings.TrimSpace(failed.Output), fmt.Sprintf("exit code %d", failed.Code))
-	if noSpace.MatchString(said) {
-		return UnfitError(provider.ErrNoSpace, "kluster prune and kluster snapshot delete make room")
+	output := cmp.Or(strings.TrimSpace(failed.Output), fmt.Sprintf("exit status %d", failed.Code))
+	if noSpace.MatchString(output) {
+		return UnfitError(provider.ErrNoSpace, "free up disk space with kluster prune or kluster snapshot delete")
 	}
-	return errors.New(said)
+	return errors.New(output)
 }
 
-// noSpace is what programs say of a full disk; the second are tar's words.
+// noSpace matches messages about a full disk. The second alternative is tar's.
 var noSpace = regexp.MustCompile(`(?i)no space left on device|wrote only \d+ of`)

@@ -7,32 +7,35 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Labels of the volumes that snapshots have in an engine.
+// Labels of the volumes that snapshots use.
 const (
-	// SnapshotsLabel is on the one that stores them.
+	// SnapshotsLabel marks the volume that stores snapshots.
 	SnapshotsLabel = "io.kluster.snapshots"
-	// UnpackedLabel is on those with a snapshot's container images, which its clusters share. It holds
-	// the ID of these images if the engine stores the snapshot, else NotStored.
+	// UnpackedLabel marks a volume of container images that is shared by the clusters restored from
+	// a snapshot. Its value is the ID of the images if the snapshot is stored in the container
+	// engine, and NotStored otherwise.
 	UnpackedLabel = "io.kluster.snapshot.images"
 	NotStored     = "-"
 )
 
-// Unpacked is a volume with a snapshot's container images, for nodes of one image and runtime.
+// Unpacked is a volume that holds a snapshot's container images for one combination of node image
+// and container runtime.
 type Unpacked struct {
 	Image   string          `json:"image"`
 	Runtime string          `json:"runtime"`
 	Volume  provider.Volume `json:"volume"`
 }
 
-// StoresSnapshots reports whether the engine has the volume of snapshots.
-func (m *Manager) StoresSnapshots(ctx context.Context) (bool, error) {
-	found, err := m.Provider.Abilities().Volumes.Volumes(ctx, provider.Selector{SnapshotsLabel: ""})
+// StoresSnapshots reports whether the snapshot storage volume exists.
+func (env *Env) StoresSnapshots(ctx context.Context) (bool, error) {
+	found, err := env.Provider.Abilities().Volumes.Volumes(ctx, provider.Selector{SnapshotsLabel: ""})
 	return len(found) > 0, err
 }
 
-// RemoveUnpacked removes the unpacked images that no cluster uses, but for those whose ID is kept.
-func (m *Manager) RemoveUnpacked(ctx context.Context, kept func(id string) bool) error {
-	engine := m.Provider.Abilities().Volumes
+// RemoveUnpacked removes the image volumes that no cluster uses, unless kept returns true for their
+// ID.
+func (env *Env) RemoveUnpacked(ctx context.Context, kept func(id string) bool) error {
+	engine := env.Provider.Abilities().Volumes
 	all, err := engine.Volumes(ctx, provider.Selector{UnpackedLabel: ""})
 	for _, v := range all {
 		if !kept(v.Labels[UnpackedLabel]) {
@@ -42,14 +45,15 @@ func (m *Manager) RemoveUnpacked(ctx context.Context, kept func(id string) bool)
 	return err
 }
 
-// ReleaseUnpacked follows the end of a cluster. The images of stored snapshots stay for the next one.
-func (m *Manager) ReleaseUnpacked(ctx context.Context, of Facts) error {
+// ReleaseUnpacked removes unused image volumes after a cluster is deleted. The volumes of stored
+// snapshots are kept for the next restore.
+func (env *Env) ReleaseUnpacked(ctx context.Context, of Facts) error {
 	if len(of.Unpacked) == 0 {
 		return nil
 	}
-	stores, err := m.StoresSnapshots(ctx)
+	stores, err := env.StoresSnapshots(ctx)
 	if err != nil {
 		return err
 	}
-	return m.RemoveUnpacked(ctx, func(id string) bool { return stores && id != NotStored })
+	return env.RemoveUnpacked(ctx, func(id string) bool { return stores && id != NotStored })
 }

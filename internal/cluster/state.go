@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -19,7 +19,8 @@ const (
 	Incomplete State = "incomplete" // its create failed or was killed
 	Running    State = "running"
 	Degraded   State = "degraded" // some machines are not running
-	// Unreachable is Degraded without a working API: the machine that publishes it is down, or most control planes are.
+	// Unreachable is Degraded without a working API: the machine that publishes the API is down, or
+	// the control planes have lost quorum.
 	Unreachable State = "unreachable"
 	Stopping    State = "stopping"
 	Stopped     State = "stopped"
@@ -30,9 +31,10 @@ const (
 // States lists all states.
 var States = []State{Creating, Incomplete, Running, Degraded, Unreachable, Stopping, Stopped, Paused, Locked}
 
-// refusals say why a state is refused, and which command leaves it.
+// refusals holds, for each state, the reason that a command is refused and a hint on how to leave
+// the state.
 var refusals = map[State]struct{ is, next string }{
-	Incomplete:  {"incomplete: its create failed or was killed", "create it again, or remove it: kluster delete %s"},
+	Incomplete:  {"incomplete: its creation failed or was interrupted", "create it again, or remove it: kluster delete %s"},
 	Degraded:    {"degraded: some of its nodes are not running", "start them: kluster start %s"},
 	Unreachable: {"degraded: its API is down because nodes are not running", "start them: kluster start %s"},
 	Stopping:    {"stopping", "start it again: kluster start %s"},
@@ -40,21 +42,22 @@ var refusals = map[State]struct{ is, next string }{
 	Paused:      {"paused", "resume it: kluster resume %s"},
 }
 
-// CheckState returns an error with exit status 4 unless a cluster is in an accepted state. Running
-// is always accepted. It reads only what the answer depends on, and never calls the cluster's API.
-func (m *Manager) CheckState(ctx context.Context, name string, accepted []State) error {
+// CheckState returns an error with exit status 4 unless the cluster is in an accepted state.
+// Running is always accepted. It makes only the provider calls that the result depends on, and
+// never calls the cluster's API server.
+func (env *Env) CheckState(ctx context.Context, name string, accepted []State) error {
 	refuses := func(s State) bool { return s != Running && !slices.Contains(accepted, s) }
 	if !slices.ContainsFunc(States, refuses) {
 		return nil
 	}
-	all, err := m.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: name})
+	all, err := env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: name})
 	if err != nil {
 		return err
 	}
 	machines := slices.DeleteFunc(slices.Clone(all), func(n provider.Node) bool { return !isMachine(n) })
-	state := m.machineState(ctx, machines)
-	if refuses(state) || refuses(Locked) { // the holder may be about to change the state
-		switch now, err := m.Underway(ctx, all); {
+	state := env.machineState(ctx, machines)
+	if refuses(state) || refuses(Locked) { // the lock holder may be about to change the state
+		switch now, err := env.Underway(ctx, all); {
 		case err != nil:
 			return err
 		case now != nil:
@@ -62,11 +65,11 @@ func (m *Manager) CheckState(ctx context.Context, name string, accepted []State)
 		}
 	}
 	if refuses(state) || refuses(Creating) || refuses(Incomplete) {
-		switch create, by, err := m.StateOf(ctx, machines); {
+		switch create, by, err := env.StateOf(ctx, machines); {
 		case err != nil:
 			return err
 		case create == CreateRuns && refuses(Creating):
-			return UnfitError(fmt.Errorf("cluster %q is being created by %s", name, by), "%s; kluster get clusters shows its status", by.Wait())
+			return UnfitError(fmt.Errorf("cluster %q is being created by %s", name, by), "%s; to check its status, run: kluster get clusters", by.Wait())
 		case create == CreateRuns:
 			return nil
 		case create != CreateDone && refuses(Incomplete):
@@ -79,7 +82,7 @@ func (m *Manager) CheckState(ctx context.Context, name string, accepted []State)
 	return UnfitError(fmt.Errorf("cluster %q is %s", name, refusals[state].is), refusals[state].next, name)
 }
 
-// statusOf is the state that "get clusters" shows.
+// statusOf returns the state that "kluster get clusters" shows.
 func statusOf(create CreateState, machines []provider.Node) State {
 	switch create {
 	case CreateRuns:
@@ -104,14 +107,14 @@ func statusOf(create CreateState, machines []provider.Node) State {
 	return Degraded
 }
 
-// machineState is statusOf with Degraded split into its three cases.
-func (m *Manager) machineState(ctx context.Context, machines []provider.Node) State {
+// machineState is like statusOf but splits Degraded into Stopping, Unreachable and Degraded.
+func (env *Env) machineState(ctx context.Context, machines []provider.Node) State {
 	if state := statusOf(CreateDone, machines); state != Degraded {
 		return state
 	}
 	up := slices.DeleteFunc(slices.Clone(machines), func(n provider.Node) bool { return n.State != provider.StateRunning })
 	// The load balancer stops first, because it has nothing to shut down.
-	if len(up) > 0 && !slices.ContainsFunc(up, IsLoadBalancer) && m.IsShuttingDown(ctx, up[0]) {
+	if len(up) > 0 && !slices.ContainsFunc(up, IsLoadBalancer) && env.IsShuttingDown(ctx, up[0]) {
 		return Stopping
 	}
 	front, _, err := apiOf(machines)
@@ -123,7 +126,7 @@ func (m *Manager) machineState(ctx context.Context, machines []provider.Node) St
 
 func countControlPlanes(nodes []provider.Node) (count int) {
 	for _, n := range nodes {
-		if IsControlPlane(n) && n.State != provider.StateCreated { // one that never ran is not a member of etcd
+		if IsControlPlane(n) && n.State != provider.StateCreated { // a node that never ran is not an etcd member
 			count++
 		}
 	}
@@ -131,14 +134,14 @@ func countControlPlanes(nodes []provider.Node) (count int) {
 }
 
 // IsShuttingDown reports whether a running node's systemd is stopping, as after an interrupted stop.
-func (m *Manager) IsShuttingDown(ctx context.Context, n provider.Node) bool {
+func (env *Env) IsShuttingDown(ctx context.Context, n provider.Node) bool {
 	ctx, cancel := context.WithTimeout(ctx, LookTime)
 	defer cancel()
-	if m.Provider.Stat(ctx, n.ID, nodespec.BootedFile) != nil {
-		return false // a command in a booting node would break its cgroup hierarchy
+	if env.Provider.Stat(ctx, n.ID, nodespec.BootedFile) != nil {
+		return false // running a command in a booting node would break its cgroup hierarchy
 	}
 	var out strings.Builder
-	// It exits with status 1 in every state but "running".
-	_ = m.Provider.Exec(ctx, n.ID, provider.Command{Args: []string{"systemctl", "is-system-running"}, Stdout: &out})
+	// systemctl exits with status 1 in every state except "running".
+	_ = env.Provider.Exec(ctx, n.ID, provider.Command{Args: []string{"systemctl", "is-system-running"}, Stdout: &out})
 	return strings.TrimSpace(out.String()) == "stopping"
 }

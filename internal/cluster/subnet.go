@@ -13,26 +13,26 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// SubnetPool is where the nodes' own networks come from when the engine names no pools, or
-// theirs are used up: the upper quarter of 172.16.0.0/12, which Docker hands out last.
+// SubnetPool is the fallback pool for node networks, used when the container engine's pools are
+// unset or exhausted. It is the top quarter of 172.16.0.0/12, which Docker allocates last.
 var SubnetPool = netip.MustParsePrefix("172.28.0.0/14")
 
-// subnetBits is the size of a node network that nobody has chosen.
+// subnetBits is the default prefix length of a node network.
 const subnetBits = 24
 
-// Candidates yields the /24s of the engine's pools, and then of SubnetPool, that overlap
-// none of taken, in order.
+// Candidates yields, in order, the /24s of pools and then of SubnetPool that do not overlap taken.
 func Candidates(pools, taken []netip.Prefix) iter.Seq[netip.Prefix] {
 	return freeIn(append(slices.Clone(pools), SubnetPool), subnetBits, taken)
 }
 
-// sparePools are for pods and Services whose usual subnets are taken.
+// sparePools supply pod and Service subnets when the defaults are taken.
 var sparePools = []netip.Prefix{netip.MustParsePrefix("10.248.0.0/13"), netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("100.64.0.0/10")}
 
-// SpareSubnet is one of a size that overlaps none of taken; the zero value if there is none.
+// SpareSubnet returns a subnet with the given prefix length that does not overlap taken, or the
+// zero value if there is none.
 func SpareSubnet(bits int, taken []netip.Prefix) netip.Prefix {
 	for p := range freeIn(sparePools, bits, taken) {
 		return p
@@ -40,7 +40,8 @@ func SpareSubnet(bits int, taken []netip.Prefix) netip.Prefix {
 	return netip.Prefix{}
 }
 
-// freeIn yields the IPv4 subnets of a size in pools that overlap none of taken, in order.
+// freeIn yields, in order, the IPv4 subnets of pools that have the given prefix length and do not
+// overlap taken.
 func freeIn(pools []netip.Prefix, bits int, taken []netip.Prefix) iter.Seq[netip.Prefix] {
 	return func(yield func(netip.Prefix) bool) {
 		for _, pool := range pools {
@@ -56,13 +57,13 @@ func freeIn(pools []netip.Prefix, bits int, taken []netip.Prefix) iter.Seq[netip
 	}
 }
 
-// subnetAt is the i-th subnet of a size in an IPv4 pool.
+// subnetAt returns the i-th subnet with the given prefix length in an IPv4 pool.
 func subnetAt(pool netip.Prefix, bits int, i uint32) netip.Prefix {
 	first := binary.BigEndian.Uint32(pool.Masked().Addr().AsSlice())
 	return netip.PrefixFrom(netip.AddrFrom4([4]byte(binary.BigEndian.AppendUint32(nil, first+i<<(32-bits)))), bits)
 }
 
-// OverlapsAny reports whether p has an address in common with one of others.
+// OverlapsAny reports whether p overlaps any prefix in others.
 func OverlapsAny(p netip.Prefix, others []netip.Prefix) bool {
 	for _, o := range others {
 		if p.Overlaps(o) {
@@ -72,8 +73,8 @@ func OverlapsAny(p netip.Prefix, others []netip.Prefix) bool {
 	return false
 }
 
-// Subnet6 is the /64 of a cluster's network: a unique local prefix (RFC 4193)
-// whose 40 random bits come from the creation's random ID.
+// Subnet6 returns the IPv6 /64 of a cluster's network: a unique local prefix (RFC 4193) whose 40
+// random bits are derived from the creation ID.
 func Subnet6(creation string) netip.Prefix {
 	sum := sha256.Sum256([]byte(creation))
 	a := [16]byte{0xfd}
@@ -81,14 +82,14 @@ func Subnet6(creation string) netip.Prefix {
 	return netip.PrefixFrom(netip.AddrFrom16(a), 64)
 }
 
-// dynamicBits is the length of the range that an engine hands addresses out of
-// in a large network. Docker's address management counts in 64 bits with a sign
-// and refuses a range that is further in ("invalid bit range", Engine 20.10).
+// dynamicBits is the prefix length of the container engine's allocation range in a large IPv6
+// network. Docker's IPAM uses signed 64-bit offsets and rejects a range that starts too far into
+// the network ("invalid bit range" in Docker 20.10).
 const dynamicBits = 96
 
-// DynamicRange is the part of a subnet that the engine hands out: the last
-// quarter, or of a large one its second /96. Fixed addresses come from below it,
-// so that none is taken by a container that happens to start first.
+// DynamicRange returns the range of a subnet that the container engine allocates from: the last
+// quarter, or the second /96 of a large IPv6 subnet. Static addresses come from below this range,
+// so a container that starts earlier cannot take one.
 func DynamicRange(p netip.Prefix) netip.Prefix {
 	bits, set := p.Bits()+2, 2
 	if p.Addr().Is6() && bits < dynamicBits {
@@ -102,24 +103,25 @@ func DynamicRange(p netip.Prefix) netip.Prefix {
 	return netip.PrefixFrom(addr, bits)
 }
 
-// maxBalancerBits bounds how many addresses are for Services of type LoadBalancer.
+// maxBalancerBits limits the range for LoadBalancer Services to 256 addresses.
 const maxBalancerBits = 8
 
-// BalancerRange is the part of a subnet that Services of type LoadBalancer get
-// addresses from: as many as the engine hands out, but 256 at most, just below those.
-// In a small subnet the last nodes may have some of them; see BalancerAddrs.
+// BalancerRange returns the range of a subnet for LoadBalancer Services. It sits directly below
+// DynamicRange and has the same size, up to 256 addresses. In a small subnet it may overlap node
+// addresses; see BalancerAddrs.
 func BalancerRange(p netip.Prefix) netip.Prefix {
 	dynamic := DynamicRange(p)
 	bits := max(dynamic.Bits(), p.Addr().BitLen()-maxBalancerBits)
 	return netip.PrefixFrom(dynamic.Addr().Prev(), bits).Masked()
 }
 
-// virtualAddr is the address of a subnet that moves between control planes, where a cluster has
-// one: the last that Services would get.
+// virtualAddr returns the address reserved for the API's virtual IP: the last address of
+// BalancerRange.
 func virtualAddr(p netip.Prefix) netip.Addr { return DynamicRange(p).Addr().Prev() }
 
-// BalancerAddrs is what a network of so many nodes has for Services of type
-// LoadBalancer, without the virtual address if there is one; subnets without any are left out.
+// BalancerAddrs returns the address ranges available to LoadBalancer Services, excluding the
+// addresses of the given number of nodes and the virtual IP. Subnets with no addresses left are
+// omitted.
 func BalancerAddrs(subnets []netip.Prefix, nodes int, virtual netip.Addr) []nodespec.AddrRange {
 	var ranges []nodespec.AddrRange
 	for _, p := range subnets {
@@ -137,8 +139,8 @@ func BalancerAddrs(subnets []netip.Prefix, nodes int, virtual netip.Addr) []node
 	return ranges
 }
 
-// NodeAddr is the fixed address of the i-th node (from 0). The first host
-// address is the gateway's; nodes begin at .2.
+// NodeAddr returns the static address of the i-th node, counting from 0. The gateway has .1, so
+// nodes start at .2.
 func NodeAddr(p netip.Prefix, i int) netip.Addr {
 	a := p.Masked().Addr()
 	for range i + 2 {
@@ -147,9 +149,9 @@ func NodeAddr(p netip.Prefix, i int) netip.Addr {
 	return a
 }
 
-// HostPrefixes are what a new network must not hide: the networks that this machine is
-// itself on, and its name servers. Routes do not count: a VPN's cover whole private ranges,
-// or everything, and the smaller network goes first.
+// HostPrefixes returns the prefixes that a new network must not shadow: the host's own networks and
+// its name servers. Routes are ignored, because VPN routes often cover whole private ranges or
+// everything, and the more specific network takes precedence.
 func HostPrefixes() ([]netip.Prefix, error) {
 	addrs, err := net.InterfaceAddrs()
 	if err != nil {
@@ -168,7 +170,7 @@ func HostPrefixes() ([]netip.Prefix, error) {
 	return append(out, nameServers(string(resolver))...), nil
 }
 
-// nameServers are the addresses that a resolv.conf names.
+// nameServers returns the name server addresses in a resolv.conf file.
 func nameServers(text string) []netip.Prefix {
 	var out []netip.Prefix
 	for line := range strings.Lines(text) {
@@ -181,7 +183,7 @@ func nameServers(text string) []netip.Prefix {
 	return out
 }
 
-// Joined lists prefixes with commas.
+// Joined returns prefixes as a comma-separated list.
 func Joined(prefixes []netip.Prefix) string {
 	var all []string
 	for _, p := range prefixes {
@@ -190,8 +192,8 @@ func Joined(prefixes []netip.Prefix) string {
 	return strings.Join(all, ", ")
 }
 
-// FreeSubnets gives up to ten subnets that a new cluster could have beside those
-// taken. pools are the engine's.
+// FreeSubnets returns up to ten subnets for a new cluster that overlap neither taken nor the host's
+// networks. pools are the container engine's address pools.
 func FreeSubnets(pools, taken []netip.Prefix) ([]netip.Prefix, error) {
 	host, err := HostPrefixes()
 	if err != nil {

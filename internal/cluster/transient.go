@@ -8,18 +8,19 @@ import (
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 )
 
-// transient errors of an API that is coming up: the load balancer has just
-// moved on from a server that restarts, or a server has no quorum yet.
+// transient matches the errors of an API that is still starting, for example while the load
+// balancer fails over from a restarting server or etcd has no quorum.
 var transient = []func(error) bool{
 	utilnet.IsConnectionRefused, utilnet.IsConnectionReset, utilnet.IsProbableEOF, isCutShort, utilnet.IsTimeout,
 	apierrors.IsConflict, apierrors.IsInternalError, apierrors.IsServerTimeout, apierrors.IsServiceUnavailable,
 	apierrors.IsTimeout, apierrors.IsTooManyRequests,
 }
 
-// isCutShort reports whether a connection ended within an answer: nginx loses all when one server dies.
+// isCutShort reports whether the connection closed in the middle of a response. nginx drops all
+// connections when one server dies.
 func isCutShort(err error) bool { return errors.Is(err, io.ErrUnexpectedEOF) }
 
-// Permanent is err, or nil when trying again may help.
+// Permanent returns err, or nil if err is transient and a retry may succeed.
 func Permanent(err error) error {
 	for _, is := range transient {
 		if is(err) {

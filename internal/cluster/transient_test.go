@@ -11,7 +11,7 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// TestAnswersThatAreCutShort are asked for again.
+// TestAnswersThatAreCutShort checks that a truncated response is a transient error.
 func TestAnswersThatAreCutShort(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Length", "100")

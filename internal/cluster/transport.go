@@ -3,10 +3,10 @@ package cluster
 import (
 	"net/http"
 
-	"github.com/kluster-project/kluster/internal/trace"
+	"github.com/kluster-project/kluster/internal/base/trace"
 )
 
-// TracedTransport records requests to the API whose context carries a recorder.
+// TracedTransport wraps next to trace API requests whose context carries a trace recorder.
 func TracedTransport(next http.RoundTripper) http.RoundTripper { return transport{next} }
 
 type transport struct{ next http.RoundTripper }
@@ -25,7 +25,7 @@ func (t transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	return resp, err
 }
 
-// statusError is an answer that is no success.
+// statusError is an HTTP error status.
 type statusError string
 
 func (e statusError) Error() string { return string(e) }

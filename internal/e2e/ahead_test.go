@@ -8,9 +8,9 @@ import (
 
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/create"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/create"
 )
 
 // newAhead is a run of Kubernetes' specs on a cluster "c" that is made for it.
@@ -56,7 +56,7 @@ func TestAClusterIsMadeBesideThePlan(t *testing.T) {
 	}
 }
 
-// endless are clusters that never come to be.
+// endless is a Clusters whose Create blocks until it is canceled.
 type endless struct{ *fakeClusters }
 
 func (endless) Create(ctx context.Context, _ create.Options) (*cluster.Summary, error) {
@@ -64,7 +64,7 @@ func (endless) Create(ctx context.Context, _ create.Options) (*cluster.Summary, 
 	return nil, context.Cause(ctx)
 }
 
-// TestARunThatEndsBeforeItsClusterIsMade checks that nothing goes on being made.
+// TestARunThatEndsBeforeItsClusterIsMade checks that cluster creation is canceled.
 func TestARunThatEndsBeforeItsClusterIsMade(t *testing.T) {
 	r, clusters := newRunner(t)
 	r.Clusters = endless{clusters}
@@ -79,15 +79,15 @@ func TestARunThatEndsBeforeItsClusterIsMade(t *testing.T) {
 }
 
 func TestClustersAreCreatedNearTheEndOfABuild(t *testing.T) {
-	nearly := 0
-	b := &building{Step: status.Discard, nearly: func() { nearly++ }}
+	nearlyDone := 0
+	b := &building{Step: status.Discard, nearlyDone: func() { nearlyDone++ }}
 	b.Progress(30_000, 290_000)
-	if nearly > 0 {
+	if nearlyDone > 0 {
 		t.Error("nearly done with minutes to go")
 	}
 	b.Progress(270_000, 290_000)
 	b.Progress(290_000, 290_000)
-	if nearly != 1 {
-		t.Errorf("nearly done %d times", nearly)
+	if nearlyDone != 1 {
+		t.Errorf("nearly done %d times", nearlyDone)
 	}
 }

@@ -4,21 +4,21 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/base/status"
 )
 
-// building is the step of a suite's build. It calls nearly once, when the rest of the build takes
-// about as long as creating a cluster.
+// building wraps the progress step of a suite build. It calls nearlyDone once, when the remaining
+// build time drops to createTime.
 type building struct {
 	status.Step
-	nearly func()
-	once   sync.Once
+	nearlyDone func()
+	once       sync.Once
 }
 
-// Progress takes milliseconds of estimates.
+// Progress reports the build's progress. done and total are estimates in milliseconds.
 func (b *building) Progress(done, total int64) {
 	b.Step.Progress(done, total)
 	if time.Duration(total-done)*time.Millisecond <= createTime {
-		b.once.Do(b.nearly)
+		b.once.Do(b.nearlyDone)
 	}
 }

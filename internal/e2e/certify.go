@@ -11,21 +11,20 @@ import (
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/status"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/build"
 )
 
-// Certification is a bundle for the Certified Kubernetes program, which a run shall
-// end with.
+// Certification describes the Certified Kubernetes submission bundle to write after a run.
 type Certification struct {
-	Dir     string // of the bundle
+	Dir     string // output directory
 	Product certify.Product
 }
 
-// certifying makes the suite what a certification asks for, upstream's own program,
-// and refuses what could not be certified.
+// certifying rejects options that rule out certification and selects upstream's e2e.test, which
+// certification requires.
 func (r *run) certifying() error {
 	if r.opt.Certification == nil {
 		return nil
@@ -33,19 +32,20 @@ func (r *run) certifying() error {
 	f := r.opt.Filter
 	switch {
 	case r.opt.Expectations != nil:
-		return usageError(errors.New("a certified run has no failures that are expected"), "leave out --expectations")
+		return usageError(errors.New("a certification run cannot have expected failures"), "remove --expectations")
 	case !r.suite.Complete:
-		return usageError(errors.New("only the suite conformance is certified"), "--suite conformance")
+		return usageError(errors.New("certification requires the conformance suite"), "use --suite conformance")
 	case f.Labels != "" || len(f.Focus) > 0 || len(f.Skip) > 0 || r.opt.RerunFailed > 0 || r.opt.Resume || len(r.opt.Create) > 1:
-		return usageError(errors.New("a certified run is all of conformance, at once, on one cluster"),
-			"leave out --label-filter, --focus, --skip, --rerun-failed, --resume and --clusters")
+		return usageError(errors.New("a certification run must cover the whole conformance suite in one attempt on one cluster"),
+			"remove --label-filter, --focus, --skip, --rerun-failed, --resume and --clusters")
 	}
 	r.suite.Program = plan.Stock
 	return nil
 }
 
-// refuseUnproven ends a run early that cannot be certified. kluster's own clusters get upstream's
-// images by download; for other clusters, the API must list them by their known digests.
+// refuseUnproven fails a certification run early if its images cannot be verified as upstream's.
+// kluster clusters must be able to download the images; other clusters must list them with their
+// published digests.
 func (r *run) refuseUnproven(ctx context.Context) error {
 	if r.opt.Certification == nil {
 		return nil
@@ -66,17 +66,18 @@ func (r *run) refuseUnproven(ctx context.Context) error {
 	if err := errors.Join(r.noteListed(ctx), r.refuseStandIns()); err != nil || len(unknown) == 0 {
 		return err
 	}
-	return failure.New("no certification: upstream's digests are not known here of "+strings.Join(unknown, ", "), failure.Exit(failure.CodeUsage),
-		failure.Hint("certify a cluster of another version, or run without --certification-bundle"))
+	return failure.New("cannot certify: unknown upstream digests for "+strings.Join(unknown, ", "), failure.Exit(failure.CodeUsage),
+		failure.Hint("use a different Kubernetes version, or remove --certification-bundle"))
 }
 
-// refuseSourceBuild refuses a run whose images are certain to be stand-ins.
+// refuseSourceBuild rejects a run whose images would be built from source, which makes them
+// stand-ins.
 func (r *run) refuseSourceBuild(ctx context.Context, images []nodeimage.ConformanceImage) error {
 	opts, err := r.Clusters.BuildOptions(ctx, status.Discard)
 	if err != nil {
 		return err
 	}
-	// Offline, a bundle or the cache may hold upstream's images.
+	// In offline mode, upstream's images may still come from a bundle or the cache.
 	if r.opt.Source == nodeimage.SourceModules || !opts.Offline && opts.Downloads.Disabled() != "" {
 		for _, image := range images {
 			r.notePart(report.Part{Name: image.Ref, StandIn: image.StandIn})
@@ -85,7 +86,7 @@ func (r *run) refuseSourceBuild(ctx context.Context, images []nodeimage.Conforma
 	return r.refuseStandIns()
 }
 
-// unproven reports the specs' images that no node has in upstream's form.
+// unproven returns an error naming the test images whose upstream version is not on any node.
 func (r *run) unproven() error {
 	images, err := nodeimage.ConformanceImages(r.version)
 	if err != nil {
@@ -93,7 +94,7 @@ func (r *run) unproven() error {
 	}
 	var names []string
 	for _, image := range images {
-		proves := func(p report.Part) bool { // see placedPart for kluster's own clusters
+		proves := func(p report.Part) bool { // placedPart checks the digest for kluster clusters
 			return p.Name == image.Ref && p.StandIn == "" && (r.opt.Kubeconfig == "" || p.Digest == certify.Published(image.Ref))
 		}
 		if !slices.ContainsFunc(r.parts, proves) {
@@ -103,12 +104,11 @@ func (r *run) unproven() error {
 	if len(names) == 0 {
 		return nil
 	}
-	return failure.New("no certification bundle: no node lists upstream's image of "+strings.Join(names, ", "),
-		failure.Hint("kubelets list the 50 largest images of a node: with nodeStatusMaxImages: -1 in their configuration they list all"))
+	return failure.New("cannot write certification bundle: no node lists the upstream image "+strings.Join(names, ", "),
+		failure.Hint("set nodeStatusMaxImages: -1 in the kubelet configuration; by default nodes list only their 50 largest images"))
 }
 
-// refuseStandIns ends a run that shall be certified and has parts that differ from
-// upstream's.
+// refuseStandIns fails a certification run if any image or binary differs from upstream's.
 func (r *run) refuseStandIns() error {
 	if r.opt.Certification == nil {
 		return nil
@@ -122,11 +122,11 @@ func (r *run) refuseStandIns() error {
 	if len(names) == 0 {
 		return nil
 	}
-	return failure.New("no certification with stand-ins for upstream's parts: "+strings.Join(names, "; "), failure.Exit(failure.CodeUsage),
-		failure.Hint("certify on a cluster whose images were downloaded from upstream, or run without --certification-bundle"))
+	return failure.New("cannot certify with stand-ins for upstream components: "+strings.Join(names, "; "), failure.Exit(failure.CodeUsage),
+		failure.Hint("use a cluster with images downloaded from upstream, or remove --certification-bundle"))
 }
 
-// certify writes the bundle of a run that has ended.
+// certify writes the certification bundle for a finished run.
 func (r *run) certify() (certify.Submission, error) {
 	if err := r.unproven(); err != nil {
 		return certify.Submission{}, err
@@ -138,17 +138,17 @@ func (r *run) certify() (certify.Submission, error) {
 	}.Write(r.opt.Certification.Dir)
 }
 
-// used reports whether a part of the suite's programs takes part in this run.
+// used reports whether this run uses a component of the built suite.
 func (r *run) used(part build.SuitePart) bool {
-	for _, file := range kubernetesPrograms {
+	for _, file := range kubernetesBinaries {
 		if part.Name == file {
-			return file == kubernetesPrograms[r.suite.Program]
+			return file == kubernetesBinaries[r.suite.Program]
 		}
 	}
 	return true
 }
 
-// partOf is a program as the report names it.
+// partOf converts a suite component to its report entry.
 func partOf(p build.SuitePart) report.Part {
 	return report.Part{Name: p.Name, Version: p.Version, Digest: p.Digest, StandIn: p.StandIn}
 }

@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"github.com/kluster-project/kluster/e2e/certify"
-	"github.com/kluster-project/kluster/internal/cluster/suiteimages"
-	"github.com/kluster-project/kluster/internal/download"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/base/download"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/e2e/testimages"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/build"
 )
@@ -24,36 +24,36 @@ func (*fakeClusters) BuildOptions(context.Context, status.Step) (build.Options, 
 // holding are clusters with internet access whose nodes hold some images.
 type holding struct {
 	Clusters
-	placed []suiteimages.Placed
+	placed []testimages.Placed
 }
 
 func (holding) BuildOptions(context.Context, status.Step) (build.Options, error) {
 	return build.Options{Downloads: &download.Client{}}, nil
 }
 func (holding) PrepareConformance(context.Context, string) error { return nil }
-func (h holding) ConformanceImages(context.Context, string) ([]suiteimages.Placed, error) {
+func (h holding) ConformanceImages(context.Context, string) ([]testimages.Placed, error) {
 	return h.placed, nil
 }
 
 func TestCertifyingAnOwnCluster(t *testing.T) {
 	const pause = "registry.k8s.io/pause:3.10.2"
 	for name, c := range map[string]struct {
-		pause suiteimages.Placed
+		pause testimages.Placed
 		want  string
 	}{
-		"upstream's images": {suiteimages.Placed{Ref: pause, Upstream: certify.Published(pause)}, ""},
-		"a stand-in":        {suiteimages.Placed{Ref: pause, StandIn: "compiled"}, "no certification with stand-ins"},
-		"a mirror's image":  {suiteimages.Placed{Ref: pause, Upstream: "sha256:1"}, "upstream published it as"},
-		"a missing image":   {suiteimages.Placed{Ref: "other"}, "no node lists upstream's image of " + pause},
+		"upstream's images": {testimages.Placed{Ref: pause, Upstream: certify.Published(pause)}, ""},
+		"a stand-in":        {testimages.Placed{Ref: pause, StandIn: "compiled"}, "cannot certify with stand-ins"},
+		"a mirror's image":  {testimages.Placed{Ref: pause, Upstream: "sha256:1"}, "the downloaded image does not match upstream digest"},
+		"a missing image":   {testimages.Placed{Ref: "other"}, "no node lists the upstream image " + pause},
 	} {
 		wanted, err := nodeimage.ConformanceImages("v1.37.3")
 		if err != nil {
 			t.Fatal(err)
 		}
-		placed := []suiteimages.Placed{c.pause}
+		placed := []testimages.Placed{c.pause}
 		for _, img := range wanted {
 			if img.Ref != pause {
-				placed = append(placed, suiteimages.Placed{Ref: img.Ref, Upstream: cmp.Or(certify.Published(img.Ref), "sha256:2")})
+				placed = append(placed, testimages.Placed{Ref: img.Ref, Upstream: cmp.Or(certify.Published(img.Ref), "sha256:2")})
 			}
 		}
 		r := (&Runner{Clusters: holding{placed: placed}}).newRun(Options{Certification: &Certification{}})

@@ -14,26 +14,26 @@ import (
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
-	"github.com/kluster-project/kluster/internal/cri"
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/shell"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/shellquote"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/node-image/build"
 	"github.com/kluster-project/kluster/node-image/cache"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// criScript runs critest in a node, in the place of a program on the host: the
-// runner gives it ginkgo's flags and finds ginkgo's report where it asked for it.
+// criScript wraps critest so that the runner can treat it as a local binary. It passes the Ginkgo
+// flags to critest in the node and copies the report back to the host.
 //
 //go:embed cri.sh
 var criScript string
 
-// criFolder is where a node has critest: not below /run, whose files may not run.
-const criFolder = "/opt/critest"
+// criDir is where critest is installed in the node. It is not under /run, which is mounted noexec.
+const criDir = "/opt/critest"
 
-// makeCRI compiles critest, or finds it in the cache. Its specs are listed on the
-// host, and run in the node once there is one.
+// makeCRI builds critest, or reuses a cached build. The binary runs on the host to list its specs,
+// and later in the node to execute them.
 func (r *run) makeCRI(ctx context.Context, shown status.Step) error {
 	release, err := cache.UseCache(ctx, r.CacheDir)
 	if err != nil {
@@ -45,7 +45,7 @@ func (r *run) makeCRI(ctx context.Context, shown status.Step) error {
 		return err
 	}
 	if runtime.GOOS != "linux" || runtime.GOARCH != opts.Arch {
-		return failure.New(fmt.Sprintf("suite %s needs a linux/%s host, because critest also runs there to list its specs", r.suite.Name, opts.Arch), failure.Exit(failure.CodeHost))
+		return failure.New(fmt.Sprintf("suite %s requires a linux/%s host, because critest runs on the host to list its specs", r.suite.Name, opts.Arch), failure.Exit(failure.CodeHost))
 	}
 	opts.Source = cmp.Or(r.opt.Source, opts.Source)
 	built, err := build.MakeCRITests(ctx, opts)
@@ -55,13 +55,12 @@ func (r *run) makeCRI(ctx context.Context, shown status.Step) error {
 	for _, p := range built.Parts {
 		r.parts = append(r.parts, partOf(p))
 	}
-	r.programs = []program{{Program: runner.Program{Path: filepath.Join(built.Dir, build.PartCRI)}}}
+	r.binaries = []binary{{Program: runner.Program{Path: filepath.Join(built.Dir, build.PartCRI)}}}
 	return nil
 }
 
-// leaveOut takes what the suite leaves out off a program's plan, and keeps it for the
-// report.
-func (r *run) leaveOut(p *program) {
+// leaveOut removes the suite's excluded specs from a binary's plan and records them for the report.
+func (r *run) leaveOut(p *binary) {
 	if len(r.suite.LeftOut) == 0 {
 		return
 	}
@@ -77,33 +76,33 @@ func (r *run) leaveOut(p *program) {
 	p.plan.Specs = left
 }
 
-// vacate gives specs of the container runtime a node with nothing else on it: the
-// kubelet ends, and all pods go.
+// vacate prepares the node for the CRI suite: it stops the kubelet, removes all pods and installs
+// critest.
 func (r *run) vacate(ctx context.Context, _ status.Step) (err error) {
 	if r.suite.Program != plan.CRI {
 		return nil
 	}
-	shown := r.Reporter.Step("node for the container runtime alone", 0)
+	shown := r.Reporter.Step("preparing the node for critest", 0)
 	defer func() { shown.End(err) }()
 	t := r.clusters[0]
 	node := t.facts.Nodes[0]
 	runtime, ok := cri.Reported(node.Runtime)
 	if !ok {
-		return fmt.Errorf("node %s has the container runtime %s, which is none of kluster's", node.Name, node.Runtime)
+		return fmt.Errorf("node %s uses unsupported container runtime %s", node.Name, node.Runtime)
 	}
-	critest, err := os.Open(r.programs[0].Path)
+	critest, err := os.Open(r.binaries[0].Path)
 	if err != nil {
 		return fmt.Errorf("reading critest: %w", err)
 	}
 	defer critest.Close()
-	pods := shell.Join(runtime.Debug)
+	pods := shellquote.Join(runtime.Debug)
 	for _, command := range []struct {
 		what, script string
 		in           io.Reader
 	}{
-		{"stopping the kubelet of", "systemctl stop kubelet", nil},
-		{"removing the pods of", fmt.Sprintf("%[1]s rmp --all --force && test -z \"$(%[1]s pods --quiet)\"", pods), nil},
-		{"copying critest to", fmt.Sprintf("mkdir -p %[1]s && cat > %[1]s/critest.test && chmod 755 %[1]s/critest.test", criFolder), critest},
+		{"stopping the kubelet on", "systemctl stop kubelet", nil},
+		{"removing pods from", fmt.Sprintf("%[1]s rmp --all --force && test -z \"$(%[1]s pods --quiet)\"", pods), nil},
+		{"copying critest to", fmt.Sprintf("mkdir -p %[1]s && cat > %[1]s/critest.test && chmod 755 %[1]s/critest.test", criDir), critest},
 	} {
 		var out strings.Builder
 		cmd := provider.Command{Args: []string{"sh", "-c", command.script}, Stdin: command.in, Stdout: &out, Stderr: &out}
@@ -114,24 +113,24 @@ func (r *run) vacate(ctx context.Context, _ status.Step) (err error) {
 	return r.throughNode(t.name, node.Name, runtime)
 }
 
-// scriptOf is the script for a command that runs another in a node, and for the
-// folder there.
+// scriptOf fills in criScript. exec is the command prefix for running a command in the node, and
+// dir is critest's directory there.
 func scriptOf(exec []string, dir string) string {
-	return strings.NewReplacer("@EXEC@", shell.Join(exec), "@DIR@", dir).Replace(criScript)
+	return strings.NewReplacer("@EXEC@", shellquote.Join(exec), "@DIR@", dir).Replace(criScript)
 }
 
-// throughNode makes the program one that runs in a node.
+// throughNode replaces the test binary with a wrapper script that runs it in the node.
 func (r *run) throughNode(cluster, node string, runtime cri.Runtime) error {
 	dir, err := r.tempDir()
 	if err != nil {
 		return err
 	}
-	script := scriptOf([]string{r.Binary, "exec", "--quiet", "--cluster", cluster, node, "--"}, criFolder)
-	p := &r.programs[0]
+	script := scriptOf([]string{r.Binary, "exec", "--quiet", "--cluster", cluster, node, "--"}, criDir)
+	p := &r.binaries[0]
 	p.Path = filepath.Join(dir, build.PartCRI)
 	p.Args = []string{"--runtime-endpoint=" + runtime.Socket, "--image-endpoint=" + runtime.Socket}
 	if err := os.WriteFile(p.Path, []byte(script), 0o755); err != nil {
-		return fmt.Errorf("writing a script that runs critest: %w", err)
+		return fmt.Errorf("writing critest wrapper script: %w", err)
 	}
 	return nil
 }

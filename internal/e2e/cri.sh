@@ -1,6 +1,6 @@
 #!/bin/sh
-# Runs critest in a node with the arguments of this script, and brings ginkgo's
-# report back. An interruption interrupts critest there, which cleans up and reports.
+# Runs critest in a node with this script's arguments and copies the Ginkgo report to the host.
+# On INT or TERM, it interrupts critest and waits for it to clean up and write the report.
 report=/dev/null
 for arg do
   shift

@@ -15,8 +15,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
-	"github.com/kluster-project/kluster/internal/cluster/suiteimages"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/e2e/testimages"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -41,7 +41,7 @@ var criSpecs = map[string]string{
 
 func TestWhatCRILeavesOutIsInTheReport(t *testing.T) {
 	r := &run{suite: criSuite(t)}
-	p := &program{}
+	p := &binary{}
 	for name := range criSpecs {
 		p.plan.Specs = append(p.plan.Specs, runner.Spec{Name: name})
 	}
@@ -96,8 +96,8 @@ type criClusters struct {
 	err error
 }
 
-func (c criClusters) PrepareCRI(context.Context, string) ([]suiteimages.Placed, error) {
-	return []suiteimages.Placed{{Ref: "r.example/a:1", ID: "sha256:1", StandIn: "another one"}}, c.err
+func (c criClusters) PrepareCRI(context.Context, string) ([]testimages.Placed, error) {
+	return []testimages.Placed{{Ref: "r.example/a:1", ID: "sha256:1", StandIn: "another one"}}, c.err
 }
 
 func TestImagesOfCRIAreInTheReport(t *testing.T) {
@@ -126,11 +126,11 @@ func TestANodeForTheRuntimeAlone(t *testing.T) {
 		r := (&Runner{Clusters: nodes, Reporter: status.Discard, Binary: "/bin/kluster"}).newRun(Options{})
 		defer r.clean()
 		r.suite, r.version = criSuite(t), "v1.36.3"
-		r.programs = []program{{Program: runner.Program{Path: critest}}}
+		r.binaries = []binary{{Program: runner.Program{Path: critest}}}
 		r.clusters = []*target{{name: "c", facts: report.Cluster{Nodes: []report.Node{{Name: "n", Runtime: "cri-o://1.36.1"}}}}}
 		err := r.vacate(t.Context(), status.Discard)
 		if fail != "" {
-			if err == nil || !strings.Contains(err.Error(), "removing the pods of n") || !strings.Contains(err.Error(), "it will not") {
+			if err == nil || !strings.Contains(err.Error(), "removing pods from n") || !strings.Contains(err.Error(), "it will not") {
 				t.Errorf("%v", err)
 			}
 			continue
@@ -144,7 +144,7 @@ func TestANodeForTheRuntimeAlone(t *testing.T) {
 		if diff := cmp.Diff(map[string]int{strings.TrimPrefix(nodes.told[2], "c/n: "): 5}, nodes.in); diff != "" {
 			t.Error(diff)
 		}
-		p := r.programs[0]
+		p := r.binaries[0]
 		if p.Path == critest || filepath.Base(p.Path) != "critest.test" || len(p.Args) != 2 || p.Args[0] != "--runtime-endpoint=unix:///var/run/crio/crio.sock" {
 			t.Errorf("%+v", p)
 		}

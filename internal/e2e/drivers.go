@@ -12,27 +12,27 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
-	"github.com/kluster-project/kluster/internal/addons"
-	"github.com/kluster-project/kluster/internal/encode"
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/addon/addonspec"
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// defaultDriver is the add-on whose driver is tested when none is named.
+// defaultDriver is the add-on to test when no CSI driver is specified.
 const defaultDriver = "csi-local"
 
-// driver is a storage driver that Kubernetes' specs of such are run for.
+// driver is a CSI driver to run the Kubernetes storage specs against.
 type driver struct {
-	name  string // of its CSIDriver
-	addon string // that brings it, "" for none
-	file  string // what it can do, as Kubernetes' programs read it
+	name  string // name of the CSIDriver object
+	addon string // add-on that installs the driver, if any
+	file  string // driver definition file for --storage.testdriver
 }
 
-// findDrivers finds the drivers that a suite of storage drivers is run for. Clusters that
-// are made for the run get the add-ons that bring them.
+// findDrivers resolves the CSI drivers for a storage suite, and enables their add-ons on any
+// clusters that the run creates.
 func (r *run) findDrivers() error {
 	if !r.suite.OfDrivers() {
 		if len(r.opt.CSIDrivers) > 0 {
-			return usageError(fmt.Errorf("--csi-driver: suite %s is not about storage drivers", r.suite.Name), "give --suite csi, too")
+			return usageError(fmt.Errorf("--csi-driver: suite %s does not test storage drivers", r.suite.Name), "use --suite csi")
 		}
 		return nil
 	}
@@ -44,7 +44,7 @@ func (r *run) findDrivers() error {
 	for _, one := range named {
 		d, err := r.findDriver(one)
 		if err != nil {
-			return usageError(fmt.Errorf("--csi-driver %s: %w", one, err), "give an add-on that is a storage driver, or a file as docs/e2e.md shows")
+			return usageError(fmt.Errorf("--csi-driver %s: %w", one, err), "specify a CSI driver add-on or a driver definition file (see docs/e2e.md)")
 		}
 		r.drivers, names = append(r.drivers, d), append(names, d.name)
 		for _, cfg := range r.opt.Create {
@@ -57,13 +57,13 @@ func (r *run) findDrivers() error {
 	return nil
 }
 
-// findDriver takes the name of an add-on, or of a file.
+// findDriver resolves an add-on name or the path of a driver definition file.
 func (r *run) findDriver(named string) (d driver, err error) {
-	table, err := addons.Load()
+	table, err := addonspec.Load()
 	if err != nil {
 		return d, err
 	}
-	if i := slices.IndexFunc(table.All(), func(a addons.Addon) bool { return a.Name == named && a.CSIDriver != nil }); i >= 0 {
+	if i := slices.IndexFunc(table.All(), func(a addonspec.Addon) bool { return a.Name == named && a.CSIDriver != nil }); i >= 0 {
 		dir, err := r.tempDir()
 		if err != nil {
 			return d, err
@@ -84,23 +84,23 @@ func (r *run) findDriver(named string) (d driver, err error) {
 		return d, err
 	}
 	if d.name = about.DriverInfo.Name; d.name == "" {
-		return d, errors.New("the file has no DriverInfo.Name")
+		return d, errors.New("DriverInfo.Name is missing")
 	}
 	return d, nil
 }
 
-// refuseWithoutDrivers refuses clusters that lack a driver.
+// refuseWithoutDrivers returns an error if a CSI driver under test is missing from a cluster.
 func (r *run) refuseWithoutDrivers(ctx context.Context) error {
 	var errs []error
 	for _, t := range r.clusters {
 		for _, d := range r.drivers {
 			_, err := t.client.StorageV1().CSIDrivers().Get(ctx, d.name, metav1.GetOptions{})
 			if apierrors.IsNotFound(err) {
-				hint := "install it first"
+				hint := "install the driver first"
 				if d.addon != "" {
-					hint = "install it first: kluster addon install " + d.addon
+					hint = "install the driver first: kluster addon install " + d.addon
 				}
-				err = failure.New(fmt.Sprintf("cluster %s has no storage driver %s", t.name, d.name), failure.Exit(failure.CodeHost), failure.Hint("%s", hint))
+				err = failure.New(fmt.Sprintf("cluster %s does not have CSI driver %s", t.name, d.name), failure.Exit(failure.CodeHost), failure.Hint("%s", hint))
 			}
 			errs = append(errs, err)
 		}

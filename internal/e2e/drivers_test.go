@@ -8,8 +8,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/kluster-project/kluster/internal/config"
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
 func TestDriversOfASuite(t *testing.T) {
@@ -26,8 +26,8 @@ func TestDriversOfASuite(t *testing.T) {
 		{[]string{file}, "Driver: containsAny {csi.example.com} &&", 1, 0},
 		{[]string{"csi-local", file}, "Driver: containsAny {local.csi.kluster.dev, csi.example.com} &&", 2, 1},
 	} {
-		made := &config.Cluster{}
-		r := (&Runner{}).newRun(Options{Suite: "csi", CSIDrivers: test.named, Target: Target{Create: []*config.Cluster{made}}})
+		made := &clusterconfig.Cluster{}
+		r := (&Runner{}).newRun(Options{Suite: "csi", CSIDrivers: test.named, Target: Target{Create: []*clusterconfig.Cluster{made}}})
 		defer r.clean()
 		if err := r.findSuite(t.Context(), nil); err != nil {
 			t.Fatal(err)

@@ -1,110 +1,80 @@
-// Package e2e runs suites on clusters: it makes a suite's programs and clusters,
-// checks that they are fit for it, runs it, and writes the reports. The packages
-// below e2e/ each know one part of that and nothing of how clusters are made;
-// here they meet.
+// Package e2e runs test suites on clusters. It builds the test binaries, creates the clusters, runs
+// preflight checks and specs, and writes the reports. It connects cluster management to the
+// packages under the top-level e2e directory, which do not depend on how clusters are created.
 package e2e
 
 import (
-	"context"
 	"time"
 
 	"github.com/kluster-project/kluster/e2e/expect"
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
-	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/create"
-	"github.com/kluster-project/kluster/internal/cluster/snapshots"
-	"github.com/kluster-project/kluster/internal/cluster/suiteimages"
-	"github.com/kluster-project/kluster/internal/config"
-	"github.com/kluster-project/kluster/internal/snapshot"
-	"github.com/kluster-project/kluster/internal/status"
-	nodeimage "github.com/kluster-project/kluster/node-image"
-	"github.com/kluster-project/kluster/node-image/build"
-	"github.com/kluster-project/kluster/provider"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 )
 
-// Clusters is what runs need of clusters.Clusters.
-type Clusters interface {
-	Create(ctx context.Context, opt create.Options) (*cluster.Summary, error)
-	Delete(ctx context.Context, name, kubeconfig string) (existed bool, err error)
-	Kubeconfig(ctx context.Context, name string, internal bool) ([]byte, error)
-	Exec(ctx context.Context, name, node string, cmd provider.Command) error
-	SaveSnapshot(ctx context.Context, opt snapshots.SaveOptions) (*snapshots.Info, error)
-	FindImage(ctx context.Context, spec nodeimage.Spec, from string, step status.Step) (string, error)
-	// PrepareConformance puts the images of conformance specs, and a registry for
-	// those that are pulled, into a cluster.
-	PrepareConformance(ctx context.Context, name string) error
-	// ConformanceImages lists those that a cluster's nodes hold.
-	ConformanceImages(ctx context.Context, name string) ([]suiteimages.Placed, error)
-	// PrepareCRI makes the nodes of a cluster of no use but for cri-tools' specs, with
-	// the images that these pull, and lists the images.
-	PrepareCRI(ctx context.Context, name string) ([]suiteimages.Placed, error)
-	// BuildOptions say where the suite's binaries come from.
-	BuildOptions(ctx context.Context, step status.Step) (build.Options, error)
-}
-
-// Options of a run.
+// Options configures a run.
 type Options struct {
-	// Suite is a name of the table of suites, or the folder of a Go package.
+	// Suite is a built-in suite name or the directory of a Go package.
 	Suite  string
 	Filter report.Filter
-	// Dir is the folder of the report; made if need be.
+	// Dir is the report directory. It is created if needed.
 	Dir string
 	Target
-	Procs       int // parallel processes of each cluster; 0 for what the machine carries
+	Procs       int // parallel processes per cluster; 0 picks a default
 	Seed        int64
-	Timeout     time.Duration // of all specs, those that are run again too; 0 for a day
+	Timeout     time.Duration // for all specs, including reruns; 0 means 24 hours
 	RerunFailed int
-	// CSIDrivers are storage drivers for a suite of such: names of add-ons, or files that
-	// Kubernetes' programs read.
+	// CSIDrivers lists the drivers for a storage suite, as add-on names or driver definition files.
 	CSIDrivers []string
-	// KeepNamespaces leaves those of failed specs in the cluster.
+	// KeepNamespaces keeps the namespaces of failed specs.
 	KeepNamespaces bool
-	// KeepFailed saves the cluster of the first spec that fails, encrypted if there are Recipients.
+	// KeepFailed saves a snapshot of the cluster when the first spec fails. The snapshot is
+	// encrypted if Recipients is set.
 	KeepFailed bool
-	Recipients []snapshot.Recipient
-	// Resume takes up the run in Dir as it was recorded there: the options must say
-	// the same, but for Seed, which may be 0.
+	Recipients []snapshotfmt.Recipient
+	// Resume continues the run recorded in Dir. The other options must match the record, except
+	// that Seed may be 0.
 	Resume bool
-	// Flags are those of the user's command line, by name, for the record of the run.
+	// Flags holds the command-line flags by name, for the run record.
 	Flags map[string][]string
-	// Resumed is the user's command that takes the run up again.
+	// Resumed is the command line that resumes the run.
 	Resumed []string
-	// Source of the suite's binaries, as for node images: "" downloads them if it can.
+	// Source selects where the test binaries come from, as for node images. If it is empty, they
+	// are downloaded when possible.
 	Source string
-	// Command is the user's own, to be repeated in what tells how to run one spec
-	// again: "kluster e2e run --cluster c".
+	// Command is the base command line for rerunning a single spec, such as "kluster e2e run
+	// --cluster c".
 	Command []string
-	// Show shows specs while they run, given how long they are known to take; nil
-	// for nobody who looks.
+	// Show, if set, creates the progress display. It receives the known spec durations.
 	Show func(seconds map[string]float64) Shown
-	// ImageFor are other clusters of whose programs the node image made for the run has
-	// all, so that runs which are compared share one.
-	ImageFor []*config.Cluster
-	// Expectations are the failures that are known, which the report is held against;
-	// nil for none.
+	// ImageFor lists other clusters that the run's node image must also support, so that all runs
+	// of a matrix share one image.
+	ImageFor []*clusterconfig.Cluster
+	// Expectations, if set, lists the known failures to check the results against.
 	Expectations expect.Table
-	// Certification, if not nil, is to be the outcome.
+	// Certification, if set, requests a certification bundle.
 	Certification *Certification
-	// Kill ends the suite at once when it is closed.
+	// Kill stops the suite immediately when closed.
 	Kill <-chan struct{}
 }
 
-// Shown is what shows specs.
+// Shown displays the progress of running specs.
 type Shown interface {
 	runner.Watch
 	Close()
 }
 
-// Target is where a suite runs: exactly one of the three.
+// Target selects where a suite runs. Set exactly one of Cluster, Kubeconfig and Create.
 type Target struct {
-	Cluster    string // a cluster of kluster's
-	Kubeconfig string // a file, of any cluster
-	// Create are clusters to make for the run and to delete after it.
-	Create []*config.Cluster
-	// From, if not nil, is what they begin with.
-	From *snapshot.Snapshot
+	Cluster    string // name of an existing kluster cluster
+	Kubeconfig string // path to the kubeconfig of any cluster
+	// Create lists the clusters to create for the run and delete afterwards.
+	Create []*clusterconfig.Cluster
+	// From, if set, is the snapshot to create the clusters from.
+	From *snapshotfmt.Snapshot
 }
 
 // Runner runs suites.
@@ -112,22 +82,22 @@ type Runner struct {
 	Clusters Clusters
 	Reporter status.Reporter
 	CacheDir string
-	// Binary is kluster's own program, for its own specs.
+	// Binary is the path of the kluster binary, used by kluster's own specs and the CRI suite.
 	Binary string
-	// LostAfter is how long the API of a cluster may stay away before the run on it
-	// ends; 0 for five minutes.
+	// LostAfter is how long a cluster's API server may be unreachable before the run is aborted.
+	// The default is five minutes.
 	LostAfter time.Duration
 }
 
-// Planned is what a run would do.
+// Planned is the result of a dry run.
 type Planned struct {
 	Suite plan.Suite
 	Specs []runner.Spec
-	// All are the names of all specs of the programs, whatever the filter.
+	// All lists the name of every spec in the test binaries, ignoring the filter.
 	All []string
-	// LeftOut are specs of the suite that cannot run here.
+	// LeftOut lists the suite's specs that cannot run on kluster.
 	LeftOut  []report.Spec
-	Estimate time.Duration // 0 if nobody knows
+	Estimate time.Duration // 0 if unknown
 
-	expected expect.Table // what a matrix's Expectations are for its suite
+	expected expect.Table // the matrix's Expectations that apply to Suite
 }

@@ -9,23 +9,23 @@ import (
 	"github.com/kluster-project/kluster/e2e/expect"
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/base/status"
 )
 
-// expect refuses lists of known failures that name specs which do not exist, or are
-// of something else than this run, before anything takes its time.
+// expect validates the known-failure lists before any cluster is created. It rejects lists that
+// name unknown specs or apply to a different runtime or version.
 func (r *run) expect(context.Context, status.Step) error {
 	known := r.opt.Expectations
 	if known == nil {
 		return nil
 	}
 	if r.suite.MakesClusters {
-		return usageError(fmt.Errorf("--expectations: suite %s makes its clusters itself, of any runtime", r.suite.Name), "leave it out")
+		return usageError(fmt.Errorf("--expectations cannot be used with suite %s, which creates its own clusters", r.suite.Name), "remove --expectations")
 	}
 	runtimes := r.runtimes()
 	if len(runtimes) > 1 {
-		return usageError(fmt.Errorf("--expectations: the nodes have several container runtimes (%s), and a list is of one", strings.Join(runtimes, ", ")),
-			"leave it out, or give all nodes the same runtime")
+		return usageError(fmt.Errorf("--expectations cannot be used when the nodes have different container runtimes (%s)", strings.Join(runtimes, ", ")),
+			"remove --expectations, or use the same runtime on all nodes")
 	}
 	if len(runtimes) == 1 {
 		if err := known.CheckUse([]string{r.version}, runtimes); err != nil {
@@ -33,13 +33,13 @@ func (r *run) expect(context.Context, status.Step) error {
 		}
 	}
 	if r.record != nil {
-		return nil // the specs were looked at when the run began
+		return nil // resumed run: the spec names were already checked
 	}
 	return known.Check(r.version, r.allNames())
 }
 
-// listsFor are the lists of known failures that are of a suite's specs. kluster's own
-// are of Kubernetes' and cri-tools' specs, not of those of a package.
+// listsFor returns the known-failure lists that apply to a suite. The built-in lists cover only the
+// Kubernetes and cri-tools specs, not Go packages.
 func listsFor(s plan.Suite, all expect.Table) (expect.Table, error) {
 	switch s.Program {
 	case plan.CRI:
@@ -51,17 +51,17 @@ func listsFor(s plan.Suite, all expect.Table) (expect.Table, error) {
 	}
 }
 
-// allNames are those of all specs of the programs, also of those that do not run.
+// allNames returns the name of every spec in the test binaries, including filtered-out specs.
 func (r *run) allNames() []string {
 	var names []string
-	for _, p := range r.programs {
+	for _, p := range r.binaries {
 		names = append(names, p.plan.All...)
 	}
 	return names
 }
 
-// runtimes names the container runtimes of the nodes that the run is on, none if
-// nobody has looked at them yet.
+// runtimes returns the container runtimes of the run's nodes. An existing cluster contributes none
+// until preflight has inspected it.
 func (r *run) runtimes() []string {
 	var facts []report.Cluster
 	for _, t := range r.clusters {

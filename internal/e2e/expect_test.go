@@ -8,7 +8,7 @@ import (
 
 	"github.com/kluster-project/kluster/e2e/expect"
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
 // knownFailure is a list with one spec.
@@ -48,11 +48,11 @@ func TestListsThatAreOfSomethingElse(t *testing.T) {
 		opt  Options
 		want string
 	}{
-		"another runtime": {Options{Suite: specs, Expectations: knownFailure(t, "cri-o", "handover fails")}, "are of cri-o with Kubernetes v1.36"},
+		"another runtime": {Options{Suite: specs, Expectations: knownFailure(t, "cri-o", "handover fails")}, "applies to cri-o with Kubernetes v1.36"},
 		"another suite":   {Options{Suite: specs, Expectations: knownFailure(t, "containerd\nsuite: cri", "handover fails")}, "suite cri on containerd"},
 		"no such spec":    {Options{Suite: specs, Expectations: knownFailure(t, "containerd", "handover fail")}, `did you mean "handover fails"?`},
-		"a mixed cluster": {Options{Suite: specs, Target: mixed, Expectations: knownFailure(t, "containerd", "handover fails")}, "several container runtimes"},
-		"certification":   {Options{Suite: "conformance", Certification: &Certification{}, Expectations: knownFailure(t, "containerd", "x")}, "no failures that are expected"},
+		"a mixed cluster": {Options{Suite: specs, Target: mixed, Expectations: knownFailure(t, "containerd", "handover fails")}, "different container runtimes"},
+		"certification":   {Options{Suite: "conformance", Certification: &Certification{}, Expectations: knownFailure(t, "containerd", "x")}, "cannot have expected failures"},
 	} {
 		if test.opt.Create == nil {
 			test.opt.Target = toCreate("c")

@@ -14,18 +14,17 @@ import (
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/preflight"
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/cluster/suiteimages"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/e2e/testimages"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// placeImages ensures that every cluster of kluster's own has the images of the specs,
-// and names these in the report.
+// placeImages loads the test images into every kluster cluster and records them in the report.
 func (r *run) placeImages(ctx context.Context, _ status.Step) error {
 	if r.suite.Program == plan.Package {
 		return nil
 	}
-	placed := make([][]suiteimages.Placed, len(r.clusters))
+	placed := make([][]testimages.Placed, len(r.clusters))
 	group, each := errgroup.WithContext(ctx)
 	for i, t := range r.clusters {
 		if t.exec != nil {
@@ -44,18 +43,18 @@ func (r *run) placeImages(ctx context.Context, _ status.Step) error {
 	return r.refuseStandIns()
 }
 
-// placedPart names a kluster cluster's image in the report. A mirror or KLUSTER_PINS
-// can deliver another image than upstream's.
-func placedPart(image suiteimages.Placed) report.Part {
+// placedPart returns the report entry for an image in a kluster cluster. It checks the digest,
+// because a mirror or KLUSTER_PINS can supply an image that differs from upstream's.
+func placedPart(image testimages.Placed) report.Part {
 	part := report.Part{Name: image.Ref, Digest: cmp.Or(image.Upstream, image.ID), StandIn: image.StandIn}
 	if published := certify.Published(image.Ref); image.Upstream != "" && published != "" && published != image.Upstream {
-		part.StandIn = "it was downloaded, but upstream published it as " + published
+		part.StandIn = "the downloaded image does not match upstream digest " + published
 	}
 	return part
 }
 
-// placeIn gives a cluster the images of the specs, and lists them.
-func (r *run) placeIn(ctx context.Context, cluster string) ([]suiteimages.Placed, error) {
+// placeIn loads the test images into a cluster and returns them.
+func (r *run) placeIn(ctx context.Context, cluster string) ([]testimages.Placed, error) {
 	if r.suite.Program == plan.CRI {
 		return r.Clusters.PrepareCRI(ctx, cluster)
 	}
@@ -65,16 +64,16 @@ func (r *run) placeIn(ctx context.Context, cluster string) ([]suiteimages.Placed
 	return r.Clusters.ConformanceImages(ctx, cluster)
 }
 
-// listTime bounds the question for the images that nodes list.
-const listTime = 15 * time.Second
+// listTimeout is the timeout for listing the images on nodes.
+const listTimeout = 15 * time.Second
 
-// noteListed names the images of clusters that kluster did not make, as far as their
-// API lists them.
+// noteListed records the test images of external clusters in the report, based on the images listed
+// in node status.
 func (r *run) noteListed(ctx context.Context) error {
 	if r.suite.Program == plan.Package {
 		return nil
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, listTime, fmt.Errorf("no answer within %s", listTime))
+	ctx, cancel := context.WithTimeoutCause(ctx, listTimeout, fmt.Errorf("timed out after %s", listTimeout))
 	defer cancel()
 	for _, t := range r.clusters {
 		if t.exec != nil {
@@ -86,7 +85,7 @@ func (r *run) noteListed(ctx context.Context) error {
 		}
 		listed, err := preflight.Listed(ctx, t.client)
 		if err != nil {
-			return fmt.Errorf("asking which images the nodes of %s have: %w", t.name, err)
+			return fmt.Errorf("listing node images in cluster %s: %w", t.name, err)
 		}
 		for _, names := range listed {
 			for _, image := range wanted {
@@ -99,8 +98,8 @@ func (r *run) noteListed(ctx context.Context) error {
 	return nil
 }
 
-// listedPart is an image with these names on a node: tags, and "name@sha256:...",
-// the digest by which it was pulled.
+// listedPart returns the report entry for an image, given its names in node status. names holds
+// tags and the "name@sha256:..." digests that the image was pulled by.
 func listedPart(ref string, names []string) report.Part {
 	var digests []string
 	for _, name := range names {
@@ -117,12 +116,12 @@ func listedPart(ref string, names []string) report.Part {
 		part.Digest = digests[0]
 	}
 	if published != "" {
-		part.StandIn = "nodes have it without the digest " + published + ", under which upstream published it"
+		part.StandIn = "the image on the nodes does not match upstream digest " + published
 	}
 	return part
 }
 
-// notePart names a part in the report, once.
+// notePart adds a component to the report unless it is already listed.
 func (r *run) notePart(part report.Part) {
 	if !slices.Contains(r.parts, part) {
 		r.parts = append(r.parts, part)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/kluster-project/kluster/e2e/expect"
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/cluster/snapshots"
+	"github.com/kluster-project/kluster/internal/snapshot"
 )
 
 type savingClusters struct {
@@ -15,9 +15,9 @@ type savingClusters struct {
 	saved []string
 }
 
-func (c *savingClusters) SaveSnapshot(_ context.Context, opt snapshots.SaveOptions) (*snapshots.Info, error) {
+func (c *savingClusters) SaveSnapshot(_ context.Context, opt snapshot.SaveOptions) (*snapshot.Info, error) {
 	c.saved = append(c.saved, opt.Cluster)
-	return &snapshots.Info{}, nil
+	return &snapshot.Info{}, nil
 }
 
 func TestTheFirstUnknownFailureIsKept(t *testing.T) {

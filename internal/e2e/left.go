@@ -2,15 +2,15 @@ package e2e
 
 import "sync"
 
-// nameWhenKilled names a cluster that is made for the run when the run is told to end
-// at once: it may not be given the time to remove it. stop ends that.
+// nameWhenKilled prints how to delete a temporary cluster if the run is killed, because the process
+// may exit before it can clean up. Call stop to cancel the notice.
 func (r *run) nameWhenKilled(cluster string) (stop func()) {
 	done := make(chan struct{})
 	var group sync.WaitGroup
 	group.Go(func() {
 		select {
 		case <-r.opt.Kill:
-			r.Reporter.Note("cluster %q was made for this run; if it is left: kluster delete %s", cluster, cluster)
+			r.Reporter.Note("temporary cluster %q may be left behind; to delete it, run: kluster delete %s", cluster, cluster)
 		case <-done:
 		}
 	})

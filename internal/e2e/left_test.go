@@ -6,7 +6,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/base/status"
 )
 
 // notes keeps what a run notes.
@@ -24,7 +24,7 @@ func (n *notes) Note(format string, args ...any) {
 
 // TestAKilledRunNamesItsCluster: nobody else knows of it.
 func TestAKilledRunNamesItsCluster(t *testing.T) {
-	const named = `cluster "c" was made for this run; if it is left: kluster delete c`
+	const named = `temporary cluster "c" may be left behind; to delete it, run: kluster delete c`
 	for name, kill := range map[string]bool{"killed": true, "not killed": false} {
 		t.Run(name, func(t *testing.T) {
 			r, _ := newRunner(t)

@@ -14,60 +14,60 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/config"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
-// Files of a matrix, beside the folders of its runs' reports.
+// Comparison files, written next to the report directories of a matrix's runs.
 const (
 	ComparisonFile     = "comparison.json"
 	ComparisonHTMLFile = "comparison.html"
 	ComparisonTextFile = "comparison.txt"
 )
 
-// Combination is one cluster of a matrix.
+// Combination is one cluster configuration in a matrix.
 type Combination struct {
-	// Name is also that of its report's folder: "cri-o", "cri-o-crun".
+	// Name identifies the combination and names its report directory, such as "cri-o-crun".
 	Name string
-	// Fields are those in which the clusters differ, with this one's values.
+	// Fields maps each field that the matrix varies to this combination's value.
 	Fields map[string]string
 	// Runtime is the container runtime of the cluster's nodes.
 	Runtime string
-	// Cluster is to be made for it; nil if there can be no such cluster, and Refused
-	// says why.
-	Cluster *config.Cluster
+	// Cluster is the cluster to create. If the combination is invalid, Cluster is nil and Refused
+	// holds the reason.
+	Cluster *clusterconfig.Cluster
 	Refused error
-	// Command, Resumed and Flags are Options' own, of its run alone.
+	// Command, Resumed and Flags replace the Options fields of the same name for this run.
 	Command, Resumed []string
 	Flags            map[string][]string
 }
 
-// MatrixOptions are those of a matrix.
+// MatrixOptions configures a matrix.
 type MatrixOptions struct {
-	// Options of all runs; what is one run's own (Target, Command, Resumed, Flags) is
-	// the combinations'. Dir is the folder of all.
+	// Options applies to every run, except that Target, Command, Resumed and Flags come from each
+	// Combination. Dir is the parent of the runs' report directories.
 	Options
 	Combinations []Combination
-	// AtOnce is how many runs go on at once; 0 for one. Of several, Options.Show is
-	// not asked.
+	// AtOnce is the number of concurrent runs; 0 means 1. Options.Show is not used for concurrent
+	// runs.
 	AtOnce int
 }
 
-// Outcome is what became of a combination.
+// Outcome is the result of running one combination.
 type Outcome struct {
 	Combination Combination
-	// Report is nil if no spec was started, and Err says why, or why not all ran.
+	// Report is nil if no spec started. Err explains why some or all specs did not run.
 	Report *report.Report
 	Err    error
 }
 
-// Matrix is what became of all of them.
+// Matrix holds the results of all combinations.
 type Matrix struct {
 	Outcomes   []Outcome
 	Comparison *report.Comparison
 }
 
-// PlanMatrix says what each run of a matrix would do, and starts nothing: the specs are those
-// of the first version of Kubernetes. A mistake that all runs share is an error here.
+// PlanMatrix validates a matrix without starting anything, and returns the plan for its first
+// Kubernetes version. It returns an error for problems that affect every run.
 func (r *Runner) PlanMatrix(ctx context.Context, opt MatrixOptions) (first Planned, err error) {
 	var refused []error
 	var runtimes, versions []string
@@ -78,8 +78,8 @@ func (r *Runner) PlanMatrix(ctx context.Context, opt MatrixOptions) (first Plann
 			continue
 		}
 		one := opt.Options
-		one.Expectations = nil // of all runtimes, they are looked at below
-		one.Target = Target{Create: []*config.Cluster{c.Cluster}}
+		one.Expectations = nil // checked below, across all runtimes
+		one.Target = Target{Create: []*clusterconfig.Cluster{c.Cluster}}
 		p, err := r.Plan(ctx, one)
 		if err != nil {
 			return Planned{}, err
@@ -100,9 +100,9 @@ func (r *Runner) PlanMatrix(ctx context.Context, opt MatrixOptions) (first Plann
 	return first, err
 }
 
-// Matrix runs a suite on a cluster for each combination and compares the reports.
-// There is a Matrix as soon as one has a report; failed specs are no error. The runs'
-// reports are in folders of their own, and the comparison beside them.
+// Matrix runs a suite on one cluster per combination and compares the reports. The result is
+// non-nil if at least one run produced a report. Failed specs are not an error. Each report gets
+// its own subdirectory of Dir, and the comparison is written to Dir.
 func (r *Runner) Matrix(ctx context.Context, opt MatrixOptions) (*Matrix, error) {
 	if err := freshMatrix(opt); err != nil {
 		return nil, err
@@ -143,12 +143,12 @@ func (r *Runner) Matrix(ctx context.Context, opt MatrixOptions) (*Matrix, error)
 	var page bytes.Buffer
 	text, err := compared.JSON()
 	errs = append(errs, err, compared.WriteHTML(&page))
-	return m, errors.Join(append(errs, writeForms(opt.Dir, map[string]string{
+	return m, errors.Join(append(errs, writeFiles(opt.Dir, map[string]string{
 		ComparisonFile: string(text) + "\n", ComparisonHTMLFile: page.String(), ComparisonTextFile: compared.Text(),
 	}))...)
 }
 
-// freshMatrix refuses a folder that holds runs already.
+// freshMatrix returns an error if the report directory already contains runs.
 func freshMatrix(opt MatrixOptions) error {
 	taken := []string{ComparisonFile, report.FileName, RecordFile}
 	for _, c := range opt.Combinations {
@@ -156,14 +156,14 @@ func freshMatrix(opt MatrixOptions) error {
 	}
 	for _, name := range taken {
 		if _, err := os.Stat(filepath.Join(opt.Dir, name)); err == nil {
-			return usageError(fmt.Errorf("folder of the reports: %s holds other runs", opt.Dir), "give another folder, with --report-dir")
+			return usageError(fmt.Errorf("report directory %s already contains other runs", opt.Dir), "choose another directory with --report-dir")
 		}
 	}
 	return nil
 }
 
-// runAll runs the combinations, so many at once. What an interruption finds waiting
-// does not begin.
+// runAll runs the combinations, at most AtOnce at a time. After an interrupt, it starts no more
+// runs.
 func (r *Runner) runAll(ctx context.Context, opt MatrixOptions) []Outcome {
 	outcomes := make([]Outcome, len(opt.Combinations))
 	var group errgroup.Group
@@ -183,13 +183,13 @@ func (r *Runner) runAll(ctx context.Context, opt MatrixOptions) []Outcome {
 			return nil
 		})
 	}
-	_ = group.Wait() // each outcome has its own error
+	_ = group.Wait() // errors are stored in outcomes
 	return outcomes
 }
 
 func (r *Runner) runOne(ctx context.Context, c Combination, opt MatrixOptions) (*report.Report, error) {
 	one := opt.Options
-	one.Dir, one.Target = filepath.Join(opt.Dir, c.Name), Target{Create: []*config.Cluster{c.Cluster}}
+	one.Dir, one.Target = filepath.Join(opt.Dir, c.Name), Target{Create: []*clusterconfig.Cluster{c.Cluster}}
 	one.Command, one.Resumed, one.Flags = c.Command, c.Resumed, c.Flags
 	if version := c.Cluster.KubernetesVersion; version != "" {
 		one.Expectations = opt.Expectations.For(c.Runtime, version)

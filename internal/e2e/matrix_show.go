@@ -5,10 +5,10 @@ import (
 
 	"github.com/kluster-project/kluster/e2e/event"
 	"github.com/kluster-project/kluster/e2e/runner"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/base/status"
 )
 
-// shownInStep shows the specs of one of several runs as progress of its step.
+// shownInStep displays one of several concurrent runs as a single progress step.
 type shownInStep struct {
 	step status.Step
 	name string

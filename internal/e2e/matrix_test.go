@@ -13,9 +13,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kluster-project/kluster/e2e/report"
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/create"
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/create"
 )
 
 // matrixOf is a matrix of some runtimes, on clusters with their names.
@@ -66,7 +66,7 @@ func TestMatrix(t *testing.T) {
 			t.Errorf("%s does not tell what did not run", name)
 		}
 	}
-	if _, err := r.Matrix(t.Context(), opt); failure.Code(err) != failure.CodeUsage || !strings.Contains(err.Error(), "holds other runs") {
+	if _, err := r.Matrix(t.Context(), opt); failure.Code(err) != failure.CodeUsage || !strings.Contains(err.Error(), "already contains other runs") {
 		t.Errorf("again: %v", err)
 	}
 }
@@ -89,7 +89,7 @@ func TestNothingOfAMatrixStartsByMistake(t *testing.T) {
 			t.Errorf("%s: %v, %v", name, m, err)
 		}
 		if _, err := os.Stat(opt.Dir); !errors.Is(err, os.ErrNotExist) {
-			t.Errorf("%s: a folder is left: %v", name, err)
+			t.Errorf("%s: a directory is left: %v", name, err)
 		}
 	}
 	if len(clusters.created) > 0 {

@@ -10,18 +10,18 @@ import (
 	"k8s.io/client-go/kubernetes"
 )
 
-// proxyShare is a part of a processor for kube-proxy, which kubeadm gives it none of.
+// proxyShare is a patch that adds a CPU request to kube-proxy. kubeadm does not set one.
 const proxyShare = `{"spec": {"template": {"spec": {"containers": [{"name": "kube-proxy", "resources": {"requests": {"cpu": "100m"}}}]}}}}`
 
-// shareWithProxy has kube-proxy work also while specs take all processors. Without a request it
-// comes after every pod that has one, and a new Service may be out of reach for half a minute,
-// which is all that some specs wait for.
+// shareWithProxy keeps kube-proxy responsive while specs saturate the CPUs. Without a CPU request,
+// kube-proxy is starved by pods that have one, and a new Service can be unreachable for 30 seconds,
+// which is the timeout of some specs.
 func shareWithProxy(ctx context.Context, client kubernetes.Interface) error {
 	_, err := client.AppsV1().DaemonSets(metav1.NamespaceSystem).Patch(
 		ctx, "kube-proxy", types.StrategicMergePatchType, []byte(proxyShare), metav1.PatchOptions{},
 	)
-	if err != nil && !apierrors.IsNotFound(err) { // a configuration may leave it out
-		return fmt.Errorf("giving kube-proxy a part of the processors: %w", err)
+	if err != nil && !apierrors.IsNotFound(err) { // kube-proxy may be disabled
+		return fmt.Errorf("setting kube-proxy CPU request: %w", err)
 	}
 	return nil
 }

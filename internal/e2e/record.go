@@ -19,92 +19,92 @@ import (
 
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
-	"github.com/kluster-project/kluster/internal/config"
-	"github.com/kluster-project/kluster/internal/encode"
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/nodespec"
-	"github.com/kluster-project/kluster/internal/shell"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/shellquote"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
-// RecordFile is the name of a run's record in the folder of its report.
+// RecordFile is the name of the run record in the report directory.
 const RecordFile = "run.json"
 
-// Format of a record.
+// API version and kind of a run record.
 const (
 	recordVersion = "kluster.dev/v1alpha1"
 	recordKind    = "E2ERun"
 )
 
-// Record is what a run was begun as, written before its first spec starts: with the
-// journals of its parts, all that is needed to take it up again.
+// Record describes how a run was started. It is written before the first spec runs. The record and
+// the shards' journals are all that is needed to resume the run.
 type Record struct {
 	APIVersion string    `json:"apiVersion"`
 	Kind       string    `json:"kind"`
 	Begun      time.Time `json:"begun"`
-	// Flags are those of the user's command line, by name.
+	// Flags holds the command-line flags by name.
 	Flags map[string][]string `json:"flags,omitempty"`
-	// Suite is its name, or the absolute path of its folder.
+	// Suite is the suite name, or the absolute path of its directory.
 	Suite string `json:"suite"`
-	// Filter is the user's.
+	// Filter is the filter that the user specified.
 	Filter     report.Filter `json:"filter"`
 	Kubernetes string        `json:"kubernetes,omitempty"`
 	Seed       int64         `json:"seed"`
-	// Clusters are none for a suite that makes its own.
+	// Clusters is empty if the suite creates its own clusters.
 	Clusters []recordedCluster `json:"clusters,omitempty"`
-	// LeftOut are specs of the suite that cannot run here.
+	// LeftOut lists the suite's specs that cannot run on kluster.
 	LeftOut []report.Spec `json:"leftOut,omitempty"`
-	// Parts are the specs as they were dealt to programs and clusters.
+	// Parts lists the shards, which assign specs to test binaries and clusters.
 	Parts []recordedPart `json:"parts,omitempty"`
 }
 
-// recordedCluster is a cluster of a run.
+// recordedCluster identifies a cluster in a Record.
 type recordedCluster struct {
 	Name string `json:"name"`
-	// Kubeconfig is the absolute path of that of a cluster which kluster did not make.
+	// Kubeconfig is the absolute path of an external cluster's kubeconfig.
 	Kubeconfig string `json:"kubeconfig,omitempty"`
-	// Of a cluster that was made for the run: how many nodes of which role, and the
-	// digest of its whole configuration.
+	// Nodes (the node count per role) and Configuration (a digest of the configuration) are set
+	// only for clusters that the run creates.
 	Nodes         string `json:"nodes,omitempty"`
 	Configuration string `json:"configuration,omitempty"`
-	// CA is the digest of its certificate authority, by which one that is left of a
-	// run that was killed is known.
+	// CA is a digest of the cluster's CA certificate. It identifies a cluster that a killed run
+	// left behind.
 	CA string `json:"ca,omitempty"`
 }
 
-// recordedPart are specs of one program on one cluster, which have a journal of their
-// own once they have begun.
+// recordedPart is a shard: the specs of one test binary that run on one cluster. Each shard gets
+// its own journal when it starts.
 type recordedPart struct {
-	Program string      `json:"program,omitempty"` // its folder's name, "" for the only one
+	Program string      `json:"program,omitempty"` // the binary's report subdirectory, if any
 	Cluster string      `json:"cluster,omitempty"`
-	Dir     string      `json:"dir,omitempty"` // relative to the report's
+	Dir     string      `json:"dir,omitempty"` // relative to the report directory
 	Plan    runner.Plan `json:"plan"`
-	// Exact says that the specs are a part of what the filter picks.
+	// Exact is true if Plan is a subset of the specs that the filter selects.
 	Exact bool `json:"exact,omitempty"`
 }
 
-// LoadRecord reads the record of the run in a folder.
+// LoadRecord reads the run record in dir.
 func LoadRecord(dir string) (*Record, error) {
 	data, err := os.ReadFile(filepath.Join(dir, RecordFile))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, usageError(fmt.Errorf("the folder %s holds no run to take up", dir),
-			"name the folder of one with --report-dir, or leave out --resume to begin another")
+		return nil, usageError(fmt.Errorf("no run to resume in %s", dir),
+			"point --report-dir at an interrupted run, or remove --resume to start a new one")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("reading the record of the run: %w", err)
+		return nil, fmt.Errorf("reading run record: %w", err)
 	}
 	x := &Record{}
 	if err := json.Unmarshal(data, x); err != nil {
-		return nil, fmt.Errorf("reading the record of the run %s: %w", filepath.Join(dir, RecordFile), err)
+		return nil, fmt.Errorf("parsing run record %s: %w", filepath.Join(dir, RecordFile), err)
 	}
 	if x.APIVersion != recordVersion || x.Kind != recordKind {
-		return nil, usageError(fmt.Errorf("the run in %s is a %s of %s: this kluster takes up %s of %s", dir, x.Kind, x.APIVersion, recordKind, recordVersion),
-			"take it up with the kluster that began it")
+		return nil, usageError(fmt.Errorf("cannot resume the run in %s: unsupported record %s %s, expected %s %s", dir, x.Kind, x.APIVersion, recordKind, recordVersion),
+			"resume the run with the kluster version that started it")
 	}
 	return x, nil
 }
 
-// write writes the record into a folder, whole or not at all.
+// write atomically writes the record to dir.
 func (x *Record) write(dir string) error {
 	x.APIVersion, x.Kind = recordVersion, recordKind
 	data, err := json.MarshalIndent(x, "", " ")
@@ -112,45 +112,45 @@ func (x *Record) write(dir string) error {
 		err = atomicwriter.WriteFile(filepath.Join(dir, RecordFile), append(data, '\n'), 0o644)
 	}
 	if err != nil {
-		return fmt.Errorf("writing the record of the run: %w", err)
+		return fmt.Errorf("writing run record: %w", err)
 	}
 	return nil
 }
 
-// plan is what a program shall run, over all of its parts.
-func (x *Record) plan(program string) runner.Plan {
+// plan returns a test binary's plan, merged across its shards.
+func (x *Record) plan(name string) runner.Plan {
 	var whole runner.Plan
-	for _, p := range x.partsOf(program) {
+	for _, p := range x.partsOf(name) {
 		whole.Description = p.Plan.Description
 		whole.Specs = append(whole.Specs, p.Plan.Specs...)
 	}
 	return whole
 }
 
-func (x *Record) partsOf(program string) []recordedPart {
+func (x *Record) partsOf(name string) []recordedPart {
 	var parts []recordedPart
 	for _, p := range x.Parts {
-		if p.Program == program {
+		if p.Program == name {
 			parts = append(parts, p)
 		}
 	}
 	return parts
 }
 
-// fact is something of a run that stays as it is when it is taken up.
+// fact is a run setting that must not change on resume.
 type fact struct{ name, value string }
 
-// facts are those of a run, each in words for people; "" where it is not known.
+// facts returns the run's settings in human-readable form. Unknown values are empty.
 func (x *Record) facts() []fact {
 	var names, nodes, configurations []string
 	for _, c := range x.Clusters {
-		names, nodes, configurations = append(names, c.in()), append(nodes, c.Nodes), append(configurations, short(c.Configuration))
+		names, nodes, configurations = append(names, c.describe()), append(nodes, c.Nodes), append(configurations, short(c.Configuration))
 	}
 	return []fact{
 		{"suite", x.Suite},
-		{"--label-filter", words([]string{x.Filter.Labels})},
-		{"--focus", words(x.Filter.Focus)},
-		{"--skip", words(x.Filter.Skip)},
+		{"--label-filter", quoteAll([]string{x.Filter.Labels})},
+		{"--focus", quoteAll(x.Filter.Focus)},
+		{"--skip", quoteAll(x.Filter.Skip)},
 		{"--seed", strconv.FormatInt(x.Seed, 10)},
 		{"cluster", strings.Join(names, ", ")},
 		{"nodes", strings.Join(slices.Compact(nodes), "; ")},
@@ -159,11 +159,11 @@ func (x *Record) facts() []fact {
 	}
 }
 
-// short is the beginning of a digest, which is enough to tell two apart.
+// short abbreviates a digest for display.
 func short(digest string) string { return digest[:min(len(digest), len("sha256:")+12)] }
 
-// words are texts as a user gave them, or "none".
-func words(texts []string) string {
+// quoteAll quotes and joins the non-empty strings, or returns "none".
+func quoteAll(texts []string) string {
 	var quoted []string
 	for _, text := range texts {
 		if text != "" {
@@ -176,19 +176,19 @@ func words(texts []string) string {
 	return strings.Join(quoted, ", ")
 }
 
-// in says which cluster it is.
-func (c recordedCluster) in() string {
+// describe returns a description of the cluster for messages.
+func (c recordedCluster) describe() string {
 	switch {
 	case c.Kubeconfig != "":
-		return "of " + c.Kubeconfig
+		return "from kubeconfig " + c.Kubeconfig
 	case c.Configuration != "":
-		return c.Name + " (made for the run)"
+		return c.Name + " (temporary)"
 	default:
 		return c.Name
 	}
 }
 
-// recorded is what this run is, as far as it is known.
+// recorded returns a Record with the settings that are known so far.
 func (r *run) recorded() (*Record, error) {
 	x := &Record{
 		Begun: time.Now(), Flags: r.opt.Flags, Suite: r.opt.Suite, Filter: r.opt.Filter,
@@ -204,7 +204,7 @@ func (r *run) recorded() (*Record, error) {
 	switch {
 	case len(r.opt.Create) > 0:
 		x.Kubernetes = r.opt.Create[0].KubernetesVersion
-		x.Clusters = r.toMake()
+		x.Clusters = r.toCreate()
 	case r.opt.Kubeconfig != "":
 		c := recordedCluster{Name: filepath.Base(r.opt.Kubeconfig)}
 		c.Kubeconfig, err = filepath.Abs(r.opt.Kubeconfig)
@@ -215,19 +215,19 @@ func (r *run) recorded() (*Record, error) {
 	return x, err
 }
 
-// toMake are the clusters that are made for the run.
-func (r *run) toMake() []recordedCluster {
+// toCreate returns the record entries for the clusters that the run creates.
+func (r *run) toCreate() []recordedCluster {
 	var clusters []recordedCluster
 	for _, cfg := range r.opt.Create {
 		if r.configurations[cfg] == "" {
-			r.configurations[cfg] = digest(encode.JSON(cfg)) // of what was asked for, before an image is chosen
+			r.configurations[cfg] = digest(encode.JSON(cfg)) // computed once, before the node image is filled in
 		}
 		clusters = append(clusters, recordedCluster{Name: cfg.Name, Nodes: nodesOf(cfg), Configuration: r.configurations[cfg]})
 	}
 	return clusters
 }
 
-func nodesOf(cfg *config.Cluster) string {
+func nodesOf(cfg *clusterconfig.Cluster) string {
 	workers := 0
 	for _, n := range cfg.Nodes {
 		if n.Role == nodespec.RoleWorker {
@@ -245,28 +245,28 @@ func digest(data []byte) string {
 	return "sha256:" + hex.EncodeToString(sum[:])
 }
 
-// sameRun refuses to take a run up as another.
+// sameRun checks that a resumed run has the same settings as the recorded run.
 func (r *run) sameRun(context.Context, status.Step) error {
 	if r.record != nil && r.opt.Seed == 0 {
 		r.opt.Seed = r.record.Seed
 	}
-	now, err := r.recorded() // also where nothing is taken up: configurations change when clusters are made
+	now, err := r.recorded() // needed for new runs too: creating a cluster changes its configuration
 	if err != nil || r.record == nil {
 		return err
 	}
 	was := r.record.facts()
 	for i, is := range now.facts() {
 		if is.value != was[i].value && is.value != "" && was[i].value != "" {
-			return usageError(fmt.Errorf("the run in %s was begun with %s %s, not %s", r.opt.Dir, is.name, was[i].value, is.value),
-				"what a run is stays as it is when it is taken up: leave the flag out, or begin another run in another --report-dir")
+			return usageError(fmt.Errorf("the run in %s was started with %s %s, not %s", r.opt.Dir, is.name, was[i].value, is.value),
+				"remove the conflicting flag, or start a new run with a different --report-dir")
 		}
 	}
 	return nil
 }
 
-// whatIsLeft ends a run of which nothing is left with the report of its journals:
-// its runner was killed before it could write one.
-func (r *run) whatIsLeft(context.Context, status.Step) error {
+// finishIfComplete ends a resumed run early if all its specs have finished, and rebuilds the report
+// from the journals. This happens when kluster was killed before it wrote the report.
+func (r *run) finishIfComplete(context.Context, status.Step) error {
 	if r.record == nil {
 		return nil
 	}
@@ -287,20 +287,20 @@ func (r *run) whatIsLeft(context.Context, status.Step) error {
 		parts = append(parts, part)
 	}
 	if len(parts) > 0 {
-		r.Reporter.Note("nothing is left of the run in %s: all of its specs have ended", r.opt.Dir)
+		r.Reporter.Note("nothing to resume: all specs of the run in %s have finished", r.opt.Dir)
 		r.report, r.ended = runner.Merge(parts), true
 	}
 	return nil
 }
 
-// deal settles which specs run where, and writes down what the run is. One that is
-// taken up keeps its parts; of its clusters some may be new.
-func (r *run) deal(context.Context, status.Step) error {
+// assignSpecs assigns the specs to clusters and writes the run record. A resumed run keeps its
+// shards, even if its clusters were recreated.
+func (r *run) assignSpecs(context.Context, status.Step) error {
 	if r.opt.Seed == 0 {
 		r.opt.Seed = time.Now().Unix()
 	}
 	if err := r.findTimings(); err != nil {
-		r.Reporter.Note("how long specs take is not known from earlier runs: %v", err)
+		r.Reporter.Note("cannot read spec timings from earlier runs: %v", err)
 	}
 	x, err := r.recorded()
 	if err != nil {
@@ -312,16 +312,16 @@ func (r *run) deal(context.Context, status.Step) error {
 	if r.record != nil {
 		x.Begun, x.Flags, x.Parts, x.LeftOut = r.record.Begun, r.record.Flags, r.record.Parts, r.record.LeftOut
 	} else {
-		x.Parts, x.LeftOut = r.dealt(), r.leftOut
+		x.Parts, x.LeftOut = r.shards(), r.leftOut
 	}
 	r.record, r.kept = x, true
 	return x.write(r.opt.Dir)
 }
 
-// dealt spreads every program's specs over the clusters.
-func (r *run) dealt() []recordedPart {
+// shards splits each test binary's specs across the clusters.
+func (r *run) shards() []recordedPart {
 	var parts []recordedPart
-	for _, p := range r.programs {
+	for _, p := range r.binaries {
 		if len(r.clusters) < 2 {
 			part := recordedPart{Program: p.name, Dir: p.name, Plan: p.plan}
 			for _, t := range r.clusters {
@@ -338,14 +338,14 @@ func (r *run) dealt() []recordedPart {
 	return slices.DeleteFunc(parts, func(p recordedPart) bool { return len(p.Plan.Specs) == 0 })
 }
 
-// resumable adds to why a run ended before its time how to take it up again.
+// resumable adds the resume command as a hint to the error of an unfinished run.
 func (r *run) resumable(err error) error {
 	var incomplete *runner.IncompleteError
 	switch {
 	case err == nil, r.report != nil && !errors.As(err, &incomplete):
-		return err // it came to its end
+		return err // the run finished
 	case !r.kept, r.opt.Certification != nil, len(r.opt.Resumed) == 0, failure.Code(err) == failure.CodeUsage:
 		return err
 	}
-	return failure.With(err, failure.Hint("run what is left: %s", shell.Join(r.opt.Resumed)))
+	return failure.With(err, failure.Hint("resume the run: %s", shellquote.Join(r.opt.Resumed)))
 }

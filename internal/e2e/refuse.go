@@ -9,39 +9,38 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/kluster-project/kluster/e2e/plan"
-	"github.com/kluster-project/kluster/internal/config"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
-// refuseUnfit refuses what could be known to go wrong, or to have no effect, before
-// anything is built.
-func (r *run) refuseUnfit(context.Context, status.Step) error {
+// validate rejects options that cannot work or would have no effect, before anything is built.
+func (r *run) validate(context.Context, status.Step) error {
 	if r.suite.Program == plan.Package && r.opt.Source != "" {
-		return usageError(errors.New("--source: it says where Kubernetes' programs come from, and a suite of Go packages has none"), "leave it out")
+		return usageError(errors.New("--source: applies only to Kubernetes test binaries, not to Go packages"), "remove --source")
 	}
 	if r.suite.OneNode && (len(r.opt.Create) != 1 || len(r.opt.Create[0].Nodes) != 1) {
-		return usageError(fmt.Errorf("suite %s has a cluster of one node to itself, which is made for it", r.suite.Name), "give --create, and leave out --workers and --control-planes")
+		return usageError(fmt.Errorf("suite %s requires a dedicated single-node cluster", r.suite.Name), "use --create without --workers and --control-planes")
 	}
 	for _, cfg := range r.opt.Create {
-		if free := open(cfg); free < r.suite.Nodes {
-			return usageError(fmt.Errorf("suite %s needs %s that any pod may run on, and cluster %s would have %d", r.suite.Name, status.Count(r.suite.Nodes, "node"), cfg.Name, free),
-				fmt.Sprintf("give it more workers: --workers %d", r.suite.Nodes))
+		if free := schedulable(cfg); free < r.suite.Nodes {
+			return usageError(fmt.Errorf("suite %s needs %s, but cluster %s would have %d", r.suite.Name, status.Count(r.suite.Nodes, "schedulable node"), cfg.Name, free),
+				fmt.Sprintf("add workers: --workers %d", r.suite.Nodes))
 		}
 	}
 	return nil
 }
 
-// open is how many nodes of a cluster would take a pod without tolerations.
-func open(cfg *config.Cluster) int {
+// schedulable returns the number of nodes that would accept a pod without tolerations.
+func schedulable(cfg *clusterconfig.Cluster) int {
 	n := 0
 	for _, node := range cfg.Nodes {
-		if !slices.ContainsFunc(node.Taints, closes) {
+		if !slices.ContainsFunc(node.Taints, repelsPods) {
 			n++
 		}
 	}
 	return n
 }
 
-func closes(t config.Taint) bool {
+func repelsPods(t clusterconfig.Taint) bool {
 	return t.Effect == string(corev1.TaintEffectNoSchedule) || t.Effect == string(corev1.TaintEffectNoExecute)
 }

@@ -9,21 +9,21 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 )
 
-// TestReleasedRecords: a run that an earlier release has recorded is taken up, and its report read. A
-// folder has the name of the commit that wrote it.
+// TestReleasedRecords: runs recorded by earlier releases can be resumed and their reports read.
+// Each directory is named after the commit that wrote it.
 func TestReleasedRecords(t *testing.T) {
 	t.Setenv("WAITING", t.TempDir()) // nothing waits
-	folders, err := filepath.Glob("testdata/released/*")
-	if err != nil || len(folders) == 0 {
-		t.Fatal(folders, err)
+	releases, err := filepath.Glob("testdata/released/*")
+	if err != nil || len(releases) == 0 {
+		t.Fatal(releases, err)
 	}
-	for _, folder := range folders {
+	for _, release := range releases {
 		dir := t.TempDir()
-		if err := os.CopyFS(dir, os.DirFS(folder)); err != nil {
+		if err := os.CopyFS(dir, os.DirFS(release)); err != nil {
 			t.Fatal(err)
 		}
 		if was, _, err := report.Load(dir); err != nil || was.Summarize().Passed != 4 {
-			t.Errorf("%s: its report: %+v, %v", folder, was, err)
+			t.Errorf("%s: its report: %+v, %v", release, was, err)
 		}
 		namesThisSuite(t, filepath.Join(dir, RecordFile))
 		if err := os.Remove(filepath.Join(dir, report.FileName)); err != nil {
@@ -32,15 +32,15 @@ func TestReleasedRecords(t *testing.T) {
 		r, clusters := newRunner(t)
 		got, err := r.Run(t.Context(), Options{Suite: cutOff, Dir: dir, Target: toCreate("a", "b"), Resume: true})
 		if err != nil {
-			t.Fatalf("%s: %v", folder, err)
+			t.Fatalf("%s: %v", release, err)
 		}
 		if s := got.Summarize(); s.Passed != 4 || got.Seed != 7 || len(clusters.created) > 0 {
-			t.Errorf("%s: summary %+v, seed %d, created %v", folder, s, got.Seed, clusters.created)
+			t.Errorf("%s: summary %+v, seed %d, created %v", release, s, got.Seed, clusters.created)
 		}
 	}
 }
 
-// namesThisSuite fills in where the suite lies, which a record says.
+// namesThisSuite writes the suite's absolute path into a record.
 func namesThisSuite(t *testing.T, record string) {
 	t.Helper()
 	text, err := os.ReadFile(record)

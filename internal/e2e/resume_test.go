@@ -22,17 +22,17 @@ import (
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
-	"github.com/kluster-project/kluster/internal/config"
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/status"
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
 // cutOff is a package one of whose four specs waits when it runs for the first time.
 const cutOff = "./testdata/resumes"
 
-// helperEnv makes this test program run the package in a folder, on two clusters
-// whose API is at an address: its value is both, as JSON.
+// helperEnv makes the test binary run cutOff on two fake clusters. Its value is a helped struct
+// encoded as JSON.
 const helperEnv = "E2E_TEST_HELPER"
 
 type helped struct{ API, Cache, Dir string }
@@ -76,7 +76,7 @@ func TestAKilledRunIsTakenUp(t *testing.T) {
 	}
 	_ = cmd.Wait() // killed
 	again := Options{Suite: cutOff, Dir: dir, Target: toCreate("a", "b"), Resume: true}
-	if _, err := r.Run(t.Context(), again); failure.Code(err) != failure.CodeUsage || !strings.Contains(err.Error(), "is still under way") {
+	if _, err := r.Run(t.Context(), again); failure.Code(err) != failure.CodeUsage || !strings.Contains(err.Error(), "is still in progress") {
 		t.Errorf("taken up while a spec cleans up: %v", err)
 	}
 	if err := os.WriteFile(clean, nil, 0o644); err != nil {
@@ -112,7 +112,7 @@ func TestAKilledRunIsTakenUp(t *testing.T) {
 	}
 }
 
-// awaitUnlocked waits until nobody holds the lock of a folder.
+// awaitUnlocked waits until a directory is unlocked.
 func awaitUnlocked(t *testing.T, dir string) {
 	t.Helper()
 	file, err := os.Open(dir)
@@ -165,29 +165,29 @@ func TestARunIsTakenUpAsWhatItWas(t *testing.T) {
 		want   string
 	}{
 		"another suite":   {func(o *Options) { o.Suite = specs }, "resumes, not /"},
-		"a focus":         {func(o *Options) { o.Filter.Focus = []string{"a", "b"} }, `begun with --focus none, not "a", "b"`},
-		"a skip":          {func(o *Options) { o.Filter.Skip = []string{"a"} }, `begun with --skip none, not "a"`},
-		"labels":          {func(o *Options) { o.Filter.Labels = "x" }, `begun with --label-filter none, not "x"`},
-		"another seed":    {func(o *Options) { o.Seed = 8 }, "begun with --seed 7, not 8"},
-		"fewer clusters":  {func(o *Options) { o.Target = toCreate("a") }, "begun with cluster a (made for the run), b (made for the run), not a (made for the run)"},
-		"no cluster made": {func(o *Options) { o.Target = Target{Cluster: "a"} }, "(made for the run), not a"},
-		"a kubeconfig":    {func(o *Options) { o.Target = Target{Kubeconfig: "/etc/conf"} }, "not of /etc/conf"},
+		"a focus":         {func(o *Options) { o.Filter.Focus = []string{"a", "b"} }, `started with --focus none, not "a", "b"`},
+		"a skip":          {func(o *Options) { o.Filter.Skip = []string{"a"} }, `started with --skip none, not "a"`},
+		"labels":          {func(o *Options) { o.Filter.Labels = "x" }, `started with --label-filter none, not "x"`},
+		"another seed":    {func(o *Options) { o.Seed = 8 }, "started with --seed 7, not 8"},
+		"fewer clusters":  {func(o *Options) { o.Target = toCreate("a") }, "started with cluster a (temporary), b (temporary), not a (temporary)"},
+		"no cluster made": {func(o *Options) { o.Target = Target{Cluster: "a"} }, "(temporary), not a"},
+		"a kubeconfig":    {func(o *Options) { o.Target = Target{Kubeconfig: "/etc/conf"} }, "not from kubeconfig /etc/conf"},
 		"other nodes": {func(o *Options) {
 			o.Target = toCreate("a", "b")
 			for _, cfg := range o.Create {
 				cfg.Nodes = cfg.Nodes[:1]
 			}
-		}, "begun with nodes 0 control planes and 2 workers, not 0 control planes and 1 worker"},
+		}, "started with nodes 0 control planes and 2 workers, not 0 control planes and 1 worker"},
 		"another version": {func(o *Options) {
 			o.Target = toCreate("a", "b")
 			o.Create[0].KubernetesVersion = "v1.35.4"
-		}, "begun with Kubernetes v1.36.3, not v1.35.4"},
+		}, "started with Kubernetes v1.36.3, not v1.35.4"},
 		"another runtime": {func(o *Options) {
 			o.Target = toCreate("a", "b")
 			o.Create[0].Runtime = "cri-o"
-		}, "begun with configuration sha256:"},
-		"a folder without a run": {func(o *Options) { o.Dir = t.TempDir() }, "holds no run to take up"},
-		"no folder":              {func(o *Options) { o.Dir = filepath.Join(t.TempDir(), "none") }, "holds no run to take up"},
+		}, "started with configuration sha256:"},
+		"a directory without a run": {func(o *Options) { o.Dir = t.TempDir() }, "no run to resume in "},
+		"no directory":              {func(o *Options) { o.Dir = filepath.Join(t.TempDir(), "none") }, "no run to resume in "},
 	} {
 		t.Run(name, func(t *testing.T) {
 			other := opt
@@ -202,18 +202,18 @@ func TestARunIsTakenUpAsWhatItWas(t *testing.T) {
 		})
 	}
 	if exists(filepath.Join(opt.Dir, "none")) {
-		t.Error("a folder was made")
+		t.Error("a directory was made")
 	}
 }
 
-func TestAFolderIsForOneRun(t *testing.T) {
+func TestADirectoryIsForOneRun(t *testing.T) {
 	r, _, opt := ended(t)
 	again := opt
 	again.Resume = false
 	if err := os.Remove(filepath.Join(opt.Dir, report.FileName)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.Run(t.Context(), again); failure.Code(err) != failure.CodeUsage || !strings.Contains(err.Error(), "holds another run") {
+	if _, err := r.Run(t.Context(), again); failure.Code(err) != failure.CodeUsage || !strings.Contains(err.Error(), "already contains another run") {
 		t.Errorf("begun: %v", err)
 	}
 	held, err := os.Open(opt.Dir)
@@ -224,12 +224,12 @@ func TestAFolderIsForOneRun(t *testing.T) {
 	if err := syscall.Flock(int(held.Fd()), syscall.LOCK_EX); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.Run(t.Context(), opt); failure.Code(err) != failure.CodeUsage || !strings.Contains(err.Error(), "is still under way") {
+	if _, err := r.Run(t.Context(), opt); failure.Code(err) != failure.CodeUsage || !strings.Contains(err.Error(), "is still in progress") {
 		t.Errorf("taken up: %v", err)
 	}
 }
 
-// TestAnInterruptedRunSaysHowToTakeItUp, and its clusters are made anew.
+// TestAnInterruptedRunSaysHowToTakeItUp, and its clusters are recreated.
 func TestAnInterruptedRunSaysHowToTakeItUp(t *testing.T) {
 	r, clusters := newRunner(t)
 	server := httptest.NewTLSServer(http.HandlerFunc(api))
@@ -248,7 +248,7 @@ func TestAnInterruptedRunSaysHowToTakeItUp(t *testing.T) {
 		Resumed: []string{"kluster", "e2e", "run", "--focus", "a b"},
 	}
 	_, err := r.Run(ctx, opt)
-	if !errors.Is(err, failure.ErrInterrupted) || !slices.Equal(failure.Hints(err), []string{"run what is left: kluster e2e run --focus 'a b'"}) {
+	if !errors.Is(err, failure.ErrInterrupted) || !slices.Equal(failure.Hints(err), []string{"resume the run: kluster e2e run --focus 'a b'"}) {
 		t.Fatalf("err %v, hints %q", err, failure.Hints(err))
 	}
 	for name, test := range map[string]struct {
@@ -286,7 +286,7 @@ func TestWhatCannotWorkIsRefusedFirst(t *testing.T) {
 	tainted := func(effects ...string) Target {
 		target := toCreate("c")
 		for i, effect := range effects {
-			target.Create[0].Nodes[i].Taints = []config.Taint{{Key: "x", Effect: effect}}
+			target.Create[0].Nodes[i].Taints = []clusterconfig.Taint{{Key: "x", Effect: effect}}
 		}
 		return target
 	}
@@ -294,8 +294,8 @@ func TestWhatCannotWorkIsRefusedFirst(t *testing.T) {
 		opt  Options
 		want string
 	}{
-		"one open node": {Options{Suite: "conformance", Target: tainted("NoSchedule")}, "suite conformance needs 2 nodes that any pod may run on, and cluster c would have 1"},
-		"none":          {Options{Suite: "smoke", Target: tainted("NoExecute", "NoSchedule")}, "needs 1 node that any pod may run on, and cluster c would have 0"},
+		"one open node": {Options{Suite: "conformance", Target: tainted("NoSchedule")}, "suite conformance needs 2 schedulable nodes, but cluster c would have 1"},
+		"none":          {Options{Suite: "smoke", Target: tainted("NoExecute", "NoSchedule")}, "needs 1 schedulable node, but cluster c would have 0"},
 		"a source":      {Options{Suite: specs, Source: "release", Target: toCreate("c")}, "--source: "},
 	} {
 		r, clusters := newRunner(t)
@@ -308,12 +308,12 @@ func TestWhatCannotWorkIsRefusedFirst(t *testing.T) {
 			t.Errorf("%s: made %v, %v, %v", name, made, err, clusters.created)
 		}
 	}
-	if n := open(tainted("PreferNoSchedule").Create[0]); n != 2 {
-		t.Errorf("%d nodes are open", n)
+	if n := schedulable(tainted("PreferNoSchedule").Create[0]); n != 2 {
+		t.Errorf("%d nodes are schedulable", n)
 	}
 }
 
-// TestGoEndsWithItsChildren: compilers go on for minutes.
+// TestGoEndsWithItsChildren: compilers would keep running for minutes.
 func TestGoEndsWithItsChildren(t *testing.T) {
 	bin, dir := t.TempDir(), t.TempDir()
 	script := "#!/bin/sh\nsleep 60 & echo $! >pid.tmp; mv pid.tmp pid; wait\n"
@@ -349,7 +349,7 @@ func TestGoEndsWithItsChildren(t *testing.T) {
 // TestTheDryRunWritesNoReport: its junit_01.xml would be that of a certification.
 func TestTheDryRunWritesNoReport(t *testing.T) {
 	r := &run{Runner: &Runner{}, suite: plan.Suite{Program: plan.Stock}, opt: Options{Dir: "/report", Certification: &Certification{}}}
-	p := program{Program: runner.Program{Args: r.kubernetesArgs("/parts")}}
+	p := binary{Program: runner.Program{Args: r.kubernetesArgs("/parts")}}
 	if slices.Contains(p.Args, "--report-dir=/report") {
 		t.Errorf("planned with %q", p.Args)
 	}
@@ -384,7 +384,7 @@ func TestTheRecordIsReadAsItWasWritten(t *testing.T) {
 		t.Errorf("plan %+v", p)
 	}
 	if files, err := os.ReadDir(dir); err != nil || len(files) != 1 {
-		t.Errorf("in the folder: %v, %v", files, err)
+		t.Errorf("in the directory: %v, %v", files, err)
 	}
 }
 

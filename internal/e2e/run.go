@@ -16,88 +16,88 @@ import (
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
-	"github.com/kluster-project/kluster/internal/config"
-	"github.com/kluster-project/kluster/internal/host"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/base/host"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
-// run is one run on its way.
+// run holds the state of a single run.
 type run struct {
 	*Runner
 	opt Options
 
 	suite    plan.Suite
 	filter   report.Filter
-	version  string // of Kubernetes, that the programs are built for
-	programs []program
-	leftOut  []report.Spec // of the suite, which cannot run here
+	version  string // Kubernetes version of the test binaries
+	binaries []binary
+	leftOut  []report.Spec // specs that cannot run on kluster
 	parts    []report.Part
-	drivers  []driver // that the suite is run for, if it is of such
-	record   *Record  // of the run, once it is known or taken up
-	kept     bool     // the record is in the report's folder
-	ended    bool     // nothing is left to run
-	lock     *os.File // of the report's folder
+	drivers  []driver // CSI drivers under test
+	record   *Record  // nil until the record is created or loaded
+	kept     bool     // the record exists in the report directory
+	ended    bool     // no specs are left to run
+	lock     *os.File // lock on the report directory
 	deadline time.Time
-	// configurations are the digests of those of clusters to make.
-	configurations map[*config.Cluster]string
-	list           []string // the conformance specs of Kubernetes' own, nil for packages
+	// configurations caches the configuration digest of each cluster to create.
+	configurations map[*clusterconfig.Cluster]string
+	list           []string // upstream's conformance spec list; nil for Go packages
 	timings        map[string]float64
-	shown          Shown // nil for nobody who looks
+	shown          Shown // nil if there is no progress display
 	clusters       []*target
-	warned         []string // of clusters, already told
+	warned         []string // preflight warnings already reported
 	report         *report.Report
-	starts         bool   // the run is not only planned
-	ahead          *ahead // nil unless clusters are made before their turn
+	starts         bool   // false for a dry run
+	ahead          *ahead // nil unless makeAhead started creating clusters
 
-	// Of Options.KeepFailed.
+	// State for Options.KeepFailed.
 	failedOnce atomic.Bool
 	hooks      []net.Listener
-	hearing    sync.WaitGroup
+	listening  sync.WaitGroup
 
 	mu      sync.Mutex
 	cleanup []func()
 }
 
-// step is a named part of a run.
+// step is one stage of a run.
 type step struct {
-	name string // "" for one that the user need not see
+	name string // empty to hide the step from the user
 	run  func(*run, context.Context, status.Step) error
 }
 
-// finding and planning are the steps that touch no cluster but to ask for its
-// version. What need not be planned for is looked at between them, before anything
-// takes its time, and running are the steps after them.
+// The phases of a run, in order. Plan uses only finding and planning, which do not touch a cluster
+// except to read its version. checking comes between them so that an unsuitable cluster is rejected
+// before the slow build.
 var (
 	finding = []step{
 		{"", (*run).findSuite},
-		{"", (*run).refuseUnfit},
+		{"", (*run).validate},
 		{"", (*run).sameRun},
-		{"", (*run).whatIsLeft},
+		{"", (*run).finishIfComplete},
 		{"", (*run).findVersion},
 		{"", (*run).sameRun},
 	}
-	looking  = []step{{"", (*run).preflightFirst}}
+	checking = []step{{"", (*run).preflightFirst}}
 	planning = []step{
-		{"programs of the suite", (*run).makePrograms},
+		{"preparing test binaries", (*run).makeBinaries},
 		{"", (*run).makeAhead},
 		{"plan", (*run).makePlans},
 		{"", (*run).expect},
 	}
 	running = []step{
 		{"", (*run).makeClusters},
-		{"images of the specs", (*run).placeImages},
-		{"nodes and images", (*run).preflight},
+		{"loading test images", (*run).placeImages},
+		{"checking nodes and images", (*run).preflight},
 		{"", (*run).vacate},
-		{"", (*run).deal},
+		{"", (*run).assignSpecs},
 		{"", (*run).runSpecs},
 	}
 )
 
 func (r *Runner) newRun(opt Options) *run {
-	return &run{Runner: r, opt: opt, configurations: map[*config.Cluster]string{}}
+	return &run{Runner: r, opt: opt, configurations: map[*clusterconfig.Cluster]string{}}
 }
 
-// Plan says what a run would do, and starts nothing on a cluster.
+// Plan returns the specs that a run would execute, without starting anything on a cluster.
 func (r *Runner) Plan(ctx context.Context, opt Options) (Planned, error) {
 	x := r.newRun(opt)
 	defer x.clean()
@@ -107,19 +107,19 @@ func (r *Runner) Plan(ctx context.Context, opt Options) (Planned, error) {
 	return Planned{Suite: x.suite, Specs: x.specs(), All: x.allNames(), LeftOut: x.leftOut, Estimate: x.estimate()}, nil
 }
 
-// Run runs a suite. There is a report as soon as specs were started, also beside
-// an error; failed specs are no error. Reports are written to Options.Dir.
+// Run runs a suite and writes the reports to Options.Dir. Once specs have started, it returns a
+// report even if it also returns an error. Failed specs are not an error.
 func (r *Runner) Run(ctx context.Context, opt Options) (*report.Report, error) {
 	x := r.newRun(opt)
 	x.starts = true
 	defer x.clean()
-	err := x.do(ctx, slices.Concat([]step{{"", (*run).makeDir}}, finding, looking, planning, running))
+	err := x.do(ctx, slices.Concat([]step{{"", (*run).makeDir}}, finding, checking, planning, running))
 	err = x.resumable(err)
 	if x.report == nil {
 		return nil, err
 	}
 	if notListed := x.noteListed(context.WithoutCancel(ctx)); notListed != nil {
-		r.Reporter.Note("the report may lack images: %v", notListed)
+		r.Reporter.Note("the report's image list may be incomplete: %v", notListed)
 	}
 	for _, part := range x.parts {
 		if !slices.Contains(x.report.Parts, part) {
@@ -135,7 +135,7 @@ func (r *Runner) Run(ctx context.Context, opt Options) (*report.Report, error) {
 	}
 	submission, err := x.certify()
 	if err == nil {
-		r.Reporter.Note("certification bundle: %s, for %q in cncf/k8s-conformance; not looked at: %s",
+		r.Reporter.Note("wrote certification bundle to %s; submit it as %q in cncf/k8s-conformance after checking that: %s",
 			opt.Certification.Dir, submission.Folder, strings.Join(submission.Unchecked(), "; "))
 	}
 	return x.report, err
@@ -162,7 +162,7 @@ func (r *run) do(ctx context.Context, steps []step) error {
 	return nil
 }
 
-// later has f done at the end of the run, last first.
+// later schedules f to run when the run ends. Like defer, functions run in reverse order.
 func (r *run) later(f func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -172,7 +172,7 @@ func (r *run) later(f func()) {
 func (r *run) clean() {
 	if r.ahead != nil {
 		r.ahead.cancel()
-		_ = r.ahead.Wait() // whoever needed the clusters has had the error
+		_ = r.ahead.Wait() // makeClusters reports the error if the clusters were needed
 	}
 	for i := len(r.cleanup) - 1; i >= 0; i-- {
 		r.cleanup[i]()
@@ -184,7 +184,7 @@ func (r *run) findSuite(_ context.Context, _ status.Step) (err error) {
 		return err
 	}
 	if r.suite.MakesClusters && (r.opt.Cluster != "" || r.opt.Kubeconfig != "" || len(r.opt.Create) > 0) {
-		return usageError(fmt.Errorf("suite %s makes its clusters itself", r.suite.Name), "leave out --cluster, --kubeconfig and --create")
+		return usageError(fmt.Errorf("suite %s creates its own clusters", r.suite.Name), "remove --cluster, --kubeconfig and --create")
 	}
 	if r.opt.Expectations, err = listsFor(r.suite, r.opt.Expectations); err != nil {
 		return err
@@ -199,11 +199,11 @@ func (r *run) findSuite(_ context.Context, _ status.Step) (err error) {
 	return err
 }
 
-// makePlans asks the programs what they would run, and checks that it is what the
-// suite promises.
+// makePlans lists the specs that each test binary would run and checks them against the suite
+// definition.
 func (r *run) makePlans(ctx context.Context, _ status.Step) error {
-	for i := range r.programs {
-		p := &r.programs[i]
+	for i := range r.binaries {
+		p := &r.binaries[i]
 		if r.record != nil {
 			p.plan = r.record.plan(p.name)
 			continue
@@ -217,7 +217,7 @@ func (r *run) makePlans(ctx context.Context, _ status.Step) error {
 	asked := r.filter
 	r.filter = r.suite.Runnable(asked)
 	if r.record != nil {
-		return nil // it was looked at when the run began
+		return nil // resumed run: the plan was already checked
 	}
 	var names []string
 	for _, s := range r.specs() {
@@ -226,18 +226,19 @@ func (r *run) makePlans(ctx context.Context, _ status.Step) error {
 	return r.suite.Check(asked, names, r.list)
 }
 
-// specs are those of all programs.
+// specs returns the planned specs of all test binaries.
 func (r *run) specs() []runner.Spec {
 	var all []runner.Spec
-	for _, p := range r.programs {
+	for _, p := range r.binaries {
 		all = append(all, p.plan.Specs...)
 	}
 	return all
 }
 
-// makeDir checks that the report can be written, before anything has taken its time.
+// makeDir creates and locks the report directory. It checks that the directory is writable so that
+// the run fails early.
 func (r *run) makeDir(_ context.Context, _ status.Step) error {
-	const hint = "give another folder, with --report-dir"
+	const hint = "choose another directory with --report-dir"
 	if r.opt.Resume {
 		var err error
 		if r.record, err = LoadRecord(r.opt.Dir); err != nil {
@@ -245,46 +246,46 @@ func (r *run) makeDir(_ context.Context, _ status.Step) error {
 		}
 	}
 	if err := os.MkdirAll(r.opt.Dir, 0o755); err != nil {
-		return usageError(fmt.Errorf("folder of the report: %w", err), hint)
+		return usageError(fmt.Errorf("report directory: %w", err), hint)
 	}
-	// Gone again if nothing comes of the run.
+	// Remove the directory if it is still empty when the run ends.
 	r.later(func() { os.Remove(r.opt.Dir) })
 	probe, err := os.CreateTemp(r.opt.Dir, ".writable-*")
 	if err == nil {
 		defer os.Remove(probe.Name())
-		_, err = probe.WriteString("room for a report?\n")
+		_, err = probe.WriteString("write test\n")
 		err = errors.Join(err, probe.Close())
 	}
 	if err != nil {
-		return usageError(fmt.Errorf("folder of the report: %w", err), hint)
+		return usageError(fmt.Errorf("report directory: %w", err), hint)
 	}
 	if err := r.lockDir(); err != nil {
 		return err
 	}
 	for _, name := range []string{report.FileName, RecordFile} {
 		if _, err := os.Stat(filepath.Join(r.opt.Dir, name)); err == nil && !r.opt.Resume {
-			return usageError(fmt.Errorf("folder of the report: %s holds another run", r.opt.Dir), hint+", or take that run up again with --resume")
+			return usageError(fmt.Errorf("report directory %s already contains another run", r.opt.Dir), hint+", or continue that run with --resume")
 		}
 	}
 	return nil
 }
 
-// lockDir keeps the report's folder for this run, as long as its process lives, and
-// those of its suite.
+// lockDir locks the report directory. The lock is held until both kluster and the suite's processes
+// have exited.
 func (r *run) lockDir() error {
 	dir, err := host.OpenFolder(r.opt.Dir)
 	if err != nil {
-		return fmt.Errorf("folder of the report: %w", err)
+		return fmt.Errorf("report directory: %w", err)
 	}
 	r.later(func() { dir.Close() })
 	r.lock = dir
 	err = host.Lock{}.Take(dir)
 	if errors.Is(err, host.ErrLocked) {
-		return usageError(fmt.Errorf("the run in %s is still under way", r.opt.Dir),
-			"wait for its end, or interrupt it; if kluster was killed, specs clean up for three minutes at most")
+		return usageError(fmt.Errorf("the run in %s is still in progress", r.opt.Dir),
+			"wait for the run to finish or interrupt it; if kluster was killed, spec cleanup takes up to three minutes")
 	}
 	if err != nil {
-		return fmt.Errorf("locking the folder of the report: %w", err)
+		return fmt.Errorf("locking report directory: %w", err)
 	}
 	return nil
 }

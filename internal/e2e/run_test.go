@@ -18,12 +18,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kluster-project/kluster/e2e/report"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/create"
-	"github.com/kluster-project/kluster/internal/config"
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/nodespec"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/create"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -60,7 +60,7 @@ current-context: c
 }
 
 func (f *fakeClusters) Exec(context.Context, string, string, provider.Command) error {
-	return errors.New("no programs in this node")
+	return errors.New("no binaries in this node")
 }
 
 // api is as much of an API as a run of somebody's own specs needs.
@@ -93,9 +93,9 @@ func newRunner(t *testing.T) (*Runner, *fakeClusters) {
 func toCreate(names ...string) Target {
 	var target Target
 	for _, name := range names {
-		worker := config.Node{Role: nodespec.RoleWorker, Runtime: "containerd"}
-		target.Create = append(target.Create, &config.Cluster{
-			Name: name, KubernetesVersion: "v1.36.3", Runtime: "containerd", Nodes: []config.Node{worker, worker},
+		worker := clusterconfig.Node{Role: nodespec.RoleWorker, Runtime: "containerd"}
+		target.Create = append(target.Create, &clusterconfig.Cluster{
+			Name: name, KubernetesVersion: "v1.36.3", Runtime: "containerd", Nodes: []clusterconfig.Node{worker, worker},
 		})
 	}
 	return target
@@ -139,7 +139,7 @@ func TestOnlyWhatWasMadeIsRemoved(t *testing.T) {
 		t.Errorf("created %v, deleted %v", clusters.created, clusters.deleted)
 	}
 	if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("the folder of a report that never was: %v", err)
+		t.Errorf("the unused report directory: %v", err)
 	}
 }
 
@@ -158,7 +158,7 @@ func TestAReportIsNotWrittenOver(t *testing.T) {
 func TestKlustersOwnSuiteTakesNoCluster(t *testing.T) {
 	r, _ := newRunner(t)
 	_, err := r.Run(t.Context(), Options{Suite: "kluster", Dir: t.TempDir(), Target: Target{Cluster: "c"}})
-	if failure.Code(err) != failure.CodeUsage || !strings.Contains(err.Error(), "makes its clusters itself") {
+	if failure.Code(err) != failure.CodeUsage || !strings.Contains(err.Error(), "creates its own clusters") {
 		t.Errorf("err %v", err)
 	}
 	_, err = r.Plan(t.Context(), Options{Suite: "kluster"})
@@ -222,8 +222,8 @@ func TestLogUnitsAreThoseOfTheRuntimes(t *testing.T) {
 	}
 }
 
-// TestClustersShareTheProcessors: more clusters do not mean more specs at once on this machine.
-func TestClustersShareTheProcessors(t *testing.T) {
+// TestClustersShareTheCPUs: more clusters do not mean more specs at once on the host.
+func TestClustersShareTheCPUs(t *testing.T) {
 	one, two := &run{clusters: make([]*target, 1)}, &run{clusters: make([]*target, 2)}
 	if got, all := 2*two.procs(), one.procs(); got > max(all, 4) {
 		t.Errorf("%d specs at once on two clusters, %d on one", got, all)

@@ -14,28 +14,28 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/e2e/timings"
-	"github.com/kluster-project/kluster/internal/cri"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
-// procsPerCPU is how many specs run at once on each processor: most of a spec is
-// waiting. On two processors 8 at once took half the time of 4 and not more than 12.
+// procsPerCPU is the number of parallel specs per CPU. Specs mostly wait: on two CPUs, 8 processes
+// took half as long as 4, and 12 were no faster.
 const procsPerCPU = 4
 
-// procs is how many processes a run has on each of its clusters, which share the processors.
+// procs returns the number of test processes per cluster. All clusters share the host's CPUs.
 func (r *run) procs() int {
 	switch {
-	case r.suite.Program == plan.CRI: // specs of containers and images may not meet
+	case r.suite.Program == plan.CRI: // container and image specs interfere with each other
 		return 1
 	case r.opt.Procs > 0:
 		return r.opt.Procs
-	case r.suite.Program == plan.Package: // a package's specs may share what they please
+	case r.suite.Program == plan.Package: // a package's specs may share state
 		return 1
 	}
 	return max(2, procsPerCPU*runtime.NumCPU()/max(1, len(r.clusters)))
 }
 
-// timingsDir keeps how long specs took on this machine.
+// timingsDir returns the directory that stores the spec durations measured on this host.
 func (r *run) timingsDir() string { return filepath.Join(r.CacheDir, "timings") }
 
 func (r *run) findTimings() error {
@@ -44,7 +44,7 @@ func (r *run) findTimings() error {
 	return err
 }
 
-// estimate is how long the specs would take, 0 if nobody knows.
+// estimate returns the expected duration of the specs, or 0 if it is unknown.
 func (r *run) estimate() time.Duration {
 	if err := r.findTimings(); err != nil || len(r.timings) == 0 {
 		return r.suite.Estimate
@@ -64,7 +64,7 @@ func (r *run) estimate() time.Duration {
 	return work.Left()
 }
 
-// runSpecs runs what was planned, spread over the clusters.
+// runSpecs runs the planned specs across the clusters.
 func (r *run) runSpecs(ctx context.Context, _ status.Step) error {
 	if r.opt.Show != nil {
 		r.shown = r.opt.Show(r.timings)
@@ -73,29 +73,29 @@ func (r *run) runSpecs(ctx context.Context, _ status.Step) error {
 	if r.opt.Timeout > 0 {
 		r.deadline = time.Now().Add(r.opt.Timeout)
 	}
-	err := r.runPrograms(ctx)
+	err := r.runBinaries(ctx)
 	r.endKeeping(ctx)
 	if r.report == nil || r.suite.Program == plan.Package || r.suite.Program == plan.CRI {
 		return err
 	}
 	if err := timings.Update(r.timingsDir(), r.version, r.report); err != nil {
-		r.Reporter.Note("how long specs took is not kept for the next run: %v", err)
+		r.Reporter.Note("cannot save spec timings: %v", err)
 	}
 	return err
 }
 
-// runPrograms runs one program after the other, with one report of them all. The
-// specs of one that could not run, or was not let to, are in it too, as missing.
-func (r *run) runPrograms(ctx context.Context) error {
+// runBinaries runs the test binaries in sequence and merges their reports. If a binary did not run,
+// its specs are reported as missing.
+func (r *run) runBinaries(ctx context.Context) error {
 	var all []runner.Part
 	var errs []error
 	ran := false
-	for _, p := range r.programs {
+	for _, p := range r.binaries {
 		parts := r.record.partsOf(p.name)
 		if len(parts) == 0 {
 			continue
 		}
-		got, err := r.runProgram(ctx, p, parts)
+		got, err := r.runBinary(ctx, p, parts)
 		errs = append(errs, err)
 		if got != nil {
 			ran = true
@@ -110,15 +110,15 @@ func (r *run) runPrograms(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// optionsOf are those of a program's run that do not depend on a cluster.
-func (r *run) optionsOf(p program) runner.Options {
+// optionsOf returns the cluster-independent runner options for a test binary.
+func (r *run) optionsOf(p binary) runner.Options {
 	o := runner.Options{
 		Program: p.Program, Suite: r.suite.Name, Dir: filepath.Join(r.opt.Dir, p.name), Resume: r.opt.Resume,
 		Filter: r.filter, Plan: p.plan, Procs: r.procs(), Seed: r.opt.Seed, Deadline: r.deadline,
 		RerunFailed: r.opt.RerunFailed, Timings: r.timings, Parts: r.parts, Lock: r.lock, Kill: r.opt.Kill,
 	}
 	if r.opt.Certification != nil {
-		o.Args = append(slices.Clone(o.Args), "--report-dir="+r.opt.Dir) // for its own junit_01.xml
+		o.Args = append(slices.Clone(o.Args), "--report-dir="+r.opt.Dir) // makes e2e.test write junit_01.xml
 	}
 	if r.shown != nil {
 		o.Watch = r.shown
@@ -126,15 +126,15 @@ func (r *run) optionsOf(p program) runner.Options {
 	return o
 }
 
-// runProgram runs a program's parts at once, each on its cluster.
-func (r *run) runProgram(ctx context.Context, p program, parts []recordedPart) (*report.Report, error) {
+// runBinary runs a test binary's shards in parallel, each on its own cluster.
+func (r *run) runBinary(ctx context.Context, p binary, parts []recordedPart) (*report.Report, error) {
 	whole := r.optionsOf(p)
 	var all []runner.Options
 	for _, part := range parts {
 		o := whole
 		o.Dir, o.Plan, o.Exact = filepath.Join(r.opt.Dir, part.Dir), part.Plan, part.Exact
 		if i := slices.IndexFunc(r.clusters, func(t *target) bool { return t.name == part.Cluster }); i >= 0 {
-			if err := r.aim(ctx, &o, r.clusters[i]); err != nil {
+			if err := r.attach(ctx, &o, r.clusters[i]); err != nil {
 				return nil, err
 			}
 		}
@@ -143,11 +143,11 @@ func (r *run) runProgram(ctx context.Context, p program, parts []recordedPart) (
 	return runner.RunAll(ctx, whole.Dir, all)
 }
 
-// aim gives a part its cluster, and has evidence collected from it.
-func (r *run) aim(ctx context.Context, part *runner.Options, t *target) error {
+// attach points a shard at its cluster and sets up monitoring and evidence collection.
+func (r *run) attach(ctx context.Context, part *runner.Options, t *target) error {
 	part.Cluster, part.Clusters = t.name, []report.Cluster{t.facts}
 	if r.suite.Program == plan.CRI {
-		return nil // there is no API to ask or to watch
+		return nil // the API server is not running
 	}
 	r.watch(part, t)
 	part.Env = append(slices.Clone(part.Env), r.suite.Handover(t.kubeconfig, t.facts)...)
@@ -165,16 +165,16 @@ func (r *run) aim(ctx context.Context, part *runner.Options, t *target) error {
 	return r.keepOnFailure(ctx, part)
 }
 
-// again is the command that runs just one spec again.
+// again returns the command line that reruns a single spec.
 func (r *run) again(spec string) []string {
 	return append(slices.Clone(r.opt.Command), "--focus", regexp.QuoteMeta(spec)+"$")
 }
 
-// logUnits are the systemd units whose journals explain what a node did.
+// logUnits returns the systemd units whose logs are collected from a cluster's nodes.
 func logUnits(c report.Cluster) []string {
 	var runtimes []cri.Runtime
 	for _, n := range c.Nodes {
-		// Others are of a cluster that kluster did not make.
+		// External clusters may use runtimes that kluster does not know.
 		if known, ok := cri.Reported(n.Runtime); ok {
 			runtimes = append(runtimes, known)
 		}

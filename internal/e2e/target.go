@@ -17,11 +17,11 @@ import (
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/preflight"
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/cluster/create"
-	"github.com/kluster-project/kluster/internal/config"
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/nodespec"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/create"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -32,17 +32,16 @@ type target struct {
 	kubeconfig string // absolute path
 	config     *rest.Config
 	client     kubernetes.Interface
-	facts      report.Cluster // once it was looked at
-	// exec reaches into the nodes of kluster's own clusters, nil for others.
+	facts      report.Cluster // set by the preflight checks
+	// exec runs a command in a node. It is nil for external clusters.
 	exec func(ctx context.Context, node string, argv []string, stdout io.Writer) error
 }
 
-// createWait bounds the making of a cluster for a run: several may be made at
-// once, on a machine that has just compiled their programs.
+// createWait is the timeout for creating a cluster. It is generous because several clusters may be
+// created at once, right after a build.
 const createWait = 10 * time.Minute
 
-// findVersion finds the version of Kubernetes to build the suite's programs for:
-// the cluster's own.
+// findVersion determines the cluster's Kubernetes version, which the test binaries must match.
 func (r *run) findVersion(ctx context.Context, _ status.Step) error {
 	switch {
 	case r.suite.MakesClusters:
@@ -63,10 +62,10 @@ func (r *run) findVersion(ctx context.Context, _ status.Step) error {
 	return err
 }
 
-// releaseOf is a version without the suffix that a distribution or a vendor adds.
+// releaseOf matches a Kubernetes version without its distribution or vendor suffix.
 var releaseOf = regexp.MustCompile(`^v\d+\.\d+\.\d+(-(alpha|beta|rc)\.\d+(\.\d+\+[0-9a-f]+)?)?`)
 
-// suiteVersion is the version of Kubernetes' specs for an API server.
+// suiteVersion returns the e2e suite version to use for an API server version.
 func (r *run) suiteVersion(t *target, server string) (string, error) {
 	if r.suite.Program == plan.Package {
 		return server, nil
@@ -77,42 +76,42 @@ func (r *run) suiteVersion(t *target, server string) (string, error) {
 	}
 	k, err := catalog.Find(cmp.Or(releaseOf.FindString(server), server))
 	if err != nil {
-		return "", failure.With(fmt.Errorf("cluster %s has no e2e suite: %w", t.name, err), failure.Exit(failure.CodeHost),
-			failure.Hint("use a cluster of a newer version; see: kluster get versions"))
+		return "", failure.With(fmt.Errorf("no e2e suite is available for cluster %s: %w", t.name, err), failure.Exit(failure.CodeHost),
+			failure.Hint("use a newer Kubernetes version; to list them, run: kluster get versions"))
 	}
 	return k.Version, nil
 }
 
-// serverTime bounds the first question to a cluster.
-const serverTime = 15 * time.Second
+// serverTimeout is the timeout for the first request to a cluster.
+const serverTimeout = 15 * time.Second
 
 func serverVersion(ctx context.Context, t *target) (string, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, serverTime, fmt.Errorf("no answer within %s", serverTime))
+	ctx, cancel := context.WithTimeoutCause(ctx, serverTimeout, fmt.Errorf("timed out after %s", serverTimeout))
 	defer cancel()
 	version, err := preflight.Version(ctx, t.client)
 	if err != nil {
-		return "", failure.With(fmt.Errorf("asking cluster %s for its version: %w", t.name, err), failure.Exit(failure.CodeHost),
-			failure.Hint("see that it runs and answers: kubectl --kubeconfig %s get --raw /readyz", t.kubeconfig))
+		return "", failure.With(fmt.Errorf("getting the version of cluster %s: %w", t.name, err), failure.Exit(failure.CodeHost),
+			failure.Hint("check that the cluster is running: kubectl --kubeconfig %s get --raw /readyz", t.kubeconfig))
 	}
 	return nodespec.Release(version), nil
 }
 
-// existing is the cluster that is there already.
+// existing returns the target for Options.Cluster or Options.Kubeconfig.
 func (r *run) existing(ctx context.Context) (*target, error) {
 	if r.opt.Kubeconfig == "" {
 		return r.own(ctx, r.opt.Cluster)
 	}
 	path, err := filepath.Abs(r.opt.Kubeconfig)
 	if err != nil {
-		return nil, fmt.Errorf("finding %s: %w", r.opt.Kubeconfig, err)
+		return nil, fmt.Errorf("resolving path %s: %w", r.opt.Kubeconfig, err)
 	}
 	if _, err := os.Stat(path); err != nil {
-		return nil, usageError(fmt.Errorf("--kubeconfig: %w", err), "give the file of a cluster that runs, or leave it out for kluster's own")
+		return nil, usageError(fmt.Errorf("--kubeconfig: %w", err), "specify the kubeconfig of a running cluster, or remove --kubeconfig to use a kluster cluster")
 	}
 	return load(&target{name: filepath.Base(path), kubeconfig: path})
 }
 
-// own is one of kluster's clusters, with a kubeconfig of the run's own.
+// own returns the target for a kluster cluster, using a temporary kubeconfig.
 func (r *run) own(ctx context.Context, name string) (*target, error) {
 	text, err := r.Clusters.Kubeconfig(ctx, name, false)
 	if err != nil {
@@ -124,7 +123,7 @@ func (r *run) own(ctx context.Context, name string) (*target, error) {
 	}
 	path := filepath.Join(dir, "kubeconfig")
 	if err := os.WriteFile(path, text, 0o600); err != nil {
-		return nil, fmt.Errorf("writing the kubeconfig: %w", err)
+		return nil, fmt.Errorf("writing kubeconfig: %w", err)
 	}
 	t, err := load(&target{name: name, kubeconfig: path})
 	if err != nil {
@@ -142,13 +141,12 @@ func load(t *target) (*target, error) {
 		t.client, err = kubernetes.NewForConfig(t.config)
 	}
 	if err != nil {
-		return nil, usageError(fmt.Errorf("kubeconfig %s: %w", t.kubeconfig, err), "it must be a kubeconfig with a current context")
+		return nil, usageError(fmt.Errorf("kubeconfig %s: %w", t.kubeconfig, err), "specify a valid kubeconfig with a current context")
 	}
 	return t, nil
 }
 
-// createClusters makes the clusters that are for this run alone. Those that came to
-// be are deleted at its end.
+// createClusters creates the run's temporary clusters and schedules their deletion.
 func (r *run) createClusters(ctx context.Context) error {
 	if len(r.opt.Create) == 0 {
 		return nil
@@ -157,18 +155,19 @@ func (r *run) createClusters(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// The user's kubeconfig is left alone: nobody else will use these clusters.
+	// Leave the user's kubeconfig alone, since only this run uses these clusters.
 	kubeconfig := filepath.Join(dir, "config")
-	// One after the other: each takes all processors there are.
+	// Create the clusters one at a time, because each creation uses every CPU.
 	for i, cfg := range r.opt.Create {
-		if err := r.removeLeft(ctx, i, kubeconfig); err != nil {
+		if err := r.removeLeftover(ctx, i, kubeconfig); err != nil {
 			return err
 		}
 		if cfg.Image, err = r.imageOf(ctx, cfg); err != nil {
 			return err
 		}
 		r.later(r.nameWhenKilled(cfg.Name))
-		// A create that fails removes what it has made; the name may be another's.
+		// Do not delete on failure: Create rolls itself back, and the name may belong to another
+		// cluster.
 		if _, err := r.Clusters.Create(ctx, create.Options{Config: cfg, Wait: createWait, Kubeconfig: kubeconfig, From: r.opt.From}); err != nil {
 			return err
 		}
@@ -185,24 +184,25 @@ func (r *run) createClusters(ctx context.Context) error {
 	return nil
 }
 
-// removeLeft removes the cluster that is left of a run that was killed, if it is that
-// one: the name may be another's by now.
-func (r *run) removeLeft(ctx context.Context, i int, kubeconfig string) error {
+// removeLeftover deletes the cluster that a killed run left behind. It checks the cluster's
+// identity first, because the name may have been reused.
+func (r *run) removeLeftover(ctx context.Context, i int, kubeconfig string) error {
 	if r.record == nil || r.record.Clusters[i].CA == "" {
 		return nil
 	}
 	name := r.record.Clusters[i].Name
 	t, err := r.own(ctx, name)
 	if err != nil || r.identity(t) != r.record.Clusters[i].CA {
-		return nil //nolint:nilerr // there is none, or create says what is in its way
+		return nil //nolint:nilerr // no leftover cluster, or Create reports the conflict
 	}
-	step := r.Reporter.Step("removing what is left of cluster "+name, 0)
+	step := r.Reporter.Step("deleting leftover cluster "+name, 0)
 	_, err = r.Clusters.Delete(ctx, name, kubeconfig)
 	step.End(err)
 	return err
 }
 
-// identity tells a cluster from another of its name. Those of one snapshot share their authority.
+// identity returns a digest that distinguishes clusters with the same name. Clusters restored from
+// one snapshot share a CA, so they use the client certificate instead.
 func (r *run) identity(t *target) string {
 	if r.opt.From != nil {
 		return digest(t.config.CertData)
@@ -210,15 +210,15 @@ func (r *run) identity(t *target) string {
 	return digest(t.config.CAData)
 }
 
-// imageOf is the node image for a cluster: where specs of Kubernetes' own run, one
-// with their container images in the layers that all nodes share.
-func (r *run) imageOf(ctx context.Context, cfg *config.Cluster) (string, error) {
+// imageOf returns the node image for a cluster. For Kubernetes suites, the image includes the test
+// images in layers that all nodes share.
+func (r *run) imageOf(ctx context.Context, cfg *clusterconfig.Cluster) (string, error) {
 	if r.suite.Program == plan.Package || cfg.Image != "" {
 		return cfg.Image, nil
 	}
-	conformance := r.suite.Program != plan.CRI // which pulls all that it starts
+	conformance := r.suite.Program != plan.CRI // critest pulls every image it uses
 	spec := nodeimage.Spec{Kubernetes: r.version, Source: r.opt.Source, Conformance: conformance}
-	for _, c := range append([]*config.Cluster{cfg}, r.opt.ImageFor...) {
+	for _, c := range append([]*clusterconfig.Cluster{cfg}, r.opt.ImageFor...) {
 		spec.Runtimes = append(spec.Runtimes, c.Runtimes()...)
 		spec.Extra = append(append(spec.Extra, c.OCIRuntimes()...), c.Networking.APIBalancer)
 	}
@@ -228,31 +228,31 @@ func (r *run) imageOf(ctx context.Context, cfg *config.Cluster) (string, error) 
 	return ref, err
 }
 
-// tempDir is a folder that is gone after the run.
+// tempDir creates a directory that is removed when the run ends.
 func (r *run) tempDir() (string, error) {
 	dir, err := os.MkdirTemp("", "kluster-e2e-")
 	if err != nil {
-		return "", fmt.Errorf("making a folder for the run: %w", err)
+		return "", fmt.Errorf("creating temporary directory: %w", err)
 	}
 	r.later(func() { os.RemoveAll(dir) })
 	return dir, nil
 }
 
-// removeTime bounds the removal of a cluster at the end.
-const removeTime = time.Minute
+// removeTimeout is the timeout for deleting a cluster after the run.
+const removeTimeout = time.Minute
 
 func (r *run) remove(ctx context.Context, name, kubeconfig string) {
-	ctx, cancel := context.WithTimeout(ctx, removeTime)
+	ctx, cancel := context.WithTimeout(ctx, removeTimeout)
 	defer cancel()
-	step := r.Reporter.Step("removing cluster "+name, 0)
+	step := r.Reporter.Step("deleting cluster "+name, 0)
 	_, err := r.Clusters.Delete(ctx, name, kubeconfig)
 	step.End(err)
 	if err != nil {
-		r.Reporter.Note("cluster %q was made for this run and could not be removed (%v); try: kluster delete %s", name, err, name)
+		r.Reporter.Note("failed to delete temporary cluster %q (%v); to retry, run: kluster delete %s", name, err, name)
 	}
 }
 
-// usageError is a mistake of the command line.
+// usageError marks err as a usage error and adds a hint.
 func usageError(err error, hint string) error {
 	return failure.With(err, failure.Exit(failure.CodeUsage), failure.Hint("%s", hint))
 }

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/kluster-project/kluster/e2e/plan"
-	"github.com/kluster-project/kluster/internal/config"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
@@ -25,10 +25,10 @@ func (b *builtFor) FindImage(_ context.Context, spec nodeimage.Spec, _ string, _
 // TestTheImageHasWhatItsClustersNeed: also what ordinary node images do not hold.
 func TestTheImageHasWhatItsClustersNeed(t *testing.T) {
 	clusters := &builtFor{}
-	other := &config.Cluster{Runtime: "cri-o", Networking: config.Networking{APIBalancer: "nginx"}}
-	r := (&Runner{Clusters: clusters, Reporter: status.Discard}).newRun(Options{ImageFor: []*config.Cluster{other}})
+	other := &clusterconfig.Cluster{Runtime: "cri-o", Networking: clusterconfig.Networking{APIBalancer: "nginx"}}
+	r := (&Runner{Clusters: clusters, Reporter: status.Discard}).newRun(Options{ImageFor: []*clusterconfig.Cluster{other}})
 	r.suite.Program = plan.Own
-	if _, err := r.imageOf(t.Context(), &config.Cluster{Runtime: "containerd", OCIRuntime: "runsc"}); err != nil {
+	if _, err := r.imageOf(t.Context(), &clusterconfig.Cluster{Runtime: "containerd", OCIRuntime: "runsc"}); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"runsc", "nginx"} {

@@ -11,8 +11,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/watch"
 )
 
-// watch has a part of the run watch its cluster beside its specs, also while these
-// clean up, since that explains how they end; and end when the cluster is lost.
+// watch monitors a shard's cluster while its specs run and clean up, since cluster incidents often
+// explain failures. It aborts the run if the cluster is lost.
 func (r *run) watch(part *runner.Options, t *target) {
 	part.Beside = func(ctx context.Context, tell func(report.Incident), lose func(error)) {
 		lost := func(err error) {
@@ -26,7 +26,7 @@ func (r *run) watch(part *runner.Options, t *target) {
 			Lost: lost, LostAfter: r.LostAfter, AllNodes: r.suite.Program != plan.Package,
 		}
 		if err := watch.Cluster(ctx, o); err != nil && ctx.Err() == nil {
-			tell(report.Incident{Time: time.Now(), Text: fmt.Sprintf("cluster %s was not watched: %v", t.name, err)})
+			tell(report.Incident{Time: time.Now(), Text: fmt.Sprintf("cannot monitor cluster %s: %v", t.name, err)})
 		}
 	}
 }

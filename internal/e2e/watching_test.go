@@ -13,13 +13,13 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
 // waiting is a package whose first spec waits for its end, and whose second comes
 // after it.
-const waiting = "./testdata/waits"
+const waiting = "./testdata/waiting"
 
 // waitingRun is a run of it on a cluster whose API is asked by the test, too.
 func waitingRun(t *testing.T, readyz http.HandlerFunc) (*Runner, Options, *waitingFiles) {
@@ -69,7 +69,7 @@ func TestALostAPIEndsTheRun(t *testing.T) {
 	})
 	files, r.LostAfter = made, 2*time.Second
 	got, err := r.Run(t.Context(), opt)
-	if err == nil || !strings.Contains(err.Error(), "0 of 2 specs ran: the API of cluster c has not answered since ") || failure.Code(err) != failure.CodeFailed {
+	if err == nil || !strings.Contains(err.Error(), "0 of 2 specs ran: the API server of cluster c has not responded since ") || failure.Code(err) != failure.CodeFailed {
 		t.Fatalf("err %v, exit code %d", err, failure.Code(err))
 	}
 	if s := got.Summarize(); s.Missing != 2 || s.Verdict != report.VerdictIncomplete {
@@ -78,12 +78,12 @@ func TestALostAPIEndsTheRun(t *testing.T) {
 	if len(got.Incidents) != 1 || !strings.Contains(got.Incidents[0].Text, "the API server was not ready") {
 		t.Errorf("incidents %+v", got.Incidents)
 	}
-	if !strings.Contains(got.Interrupted, "the API of cluster c has not answered") || !exists(filepath.Join(opt.Dir, HTMLFile)) {
+	if !strings.Contains(got.Interrupted, "the API server of cluster c has not responded") || !exists(filepath.Join(opt.Dir, HTMLFile)) {
 		t.Errorf("interrupted by %q, written %t", got.Interrupted, exists(filepath.Join(opt.Dir, HTMLFile)))
 	}
 }
 
-// TestClustersAreWatchedToTheEnd: an interrupted spec goes on until the API was asked
+// TestClustersAreWatchedToTheEnd: an interrupted spec keeps running until the API was asked
 // again, which only a watch that outlives the interruption does.
 func TestClustersAreWatchedToTheEnd(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(t.Context())

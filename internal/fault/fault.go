@@ -1,165 +1,326 @@
-// Package fault is the table of faults that a cluster can be given on purpose: for
-// each kind, as data, what it is told, which machines it takes, how long it lasts and
-// where its undo waits. It holds what a fault is written down as, too: the wish for
-// one (Spec), one that is there (Active), and what a node is told (Order).
-//
-// It does nothing itself: internal/nodeagent/faults does what happens inside nodes,
-// and internal/cluster the rest.
+// Package fault injects faults into a cluster's nodes and load balancers, and undoes them.
 package fault
 
 import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/fault/faultspec"
+	"github.com/kluster-project/kluster/provider"
 )
 
-// Kind names a kind of fault.
-type Kind string
-
-// The kinds.
 const (
-	Kill        Kind = "kill"
-	Pause       Kind = "pause"
-	Partition   Kind = "partition"
-	Latency     Kind = "latency"
-	Loss        Kind = "loss"
-	Bandwidth   Kind = "bandwidth"
-	DiskFull    Kind = "disk-full"
-	KillProcess Kind = "kill-process"
-	CPU         Kind = "cpu"
-	Memory      Kind = "memory"
+	// execTimeout limits one "kluster-node fault" command.
+	execTimeout = time.Minute
+	// listTimeout limits listing the faults of one node.
+	listTimeout = 20 * time.Second
+	// undoTimeout limits an undo that is normally instant.
+	undoTimeout = 30 * time.Second
+	// gracePeriod is how long Await keeps waiting after a fault has expired.
+	gracePeriod = time.Minute
 )
 
-// Undo says where the undo of a fault waits.
-type Undo string
-
-// The places of undos.
-const (
-	// ByNode: a timer of the node's own systemd.
-	ByNode Undo = "node"
-	// ByGuard: a process of the host, for what a node cannot undo itself.
-	ByGuard Undo = "guard"
-)
-
-// How long faults last, unless their row says more. Longest bounds what a forgotten one
-// can do.
-const (
-	DefaultFor = 30 * time.Second
-	Shortest   = time.Second
-	Longest    = time.Hour
-)
-
-// Info is one row of the table.
-type Info struct {
-	Kind Kind
-	// Help says in a few words what happens to the machines that are named.
-	Help string
-	// Undo is where the undo waits, and Undone what it does.
-	Undo   Undo
-	Undone string
-	// Takes are the roles of the machines that can be named.
-	Takes []nodespec.Role
-	// Between: it is a fault of what goes between the machines that are named and
-	// others, and done on either side of these.
-	Between bool
-	// Once: it happens at once and needs no undo, unless a duration is asked for.
-	Once bool
-	// Shortest is how long it lasts at least, where that is more than for others: it
-	// counts from before the fault is begun, and one that takes long would be over when
-	// it holds.
-	Shortest time.Duration
-	// SlowUndo: to undo it takes long, and must not end half-way because whoever has asked
-	// for it is gone. The node's systemd does it then, as when its time is up.
-	SlowUndo bool
-	Params   []Param
-	// Limits are what it cannot do, for people.
-	Limits string
+// injection holds the state of an Inject call.
+type injection struct {
+	startGuard guardStarter
+	env        *cluster.Env
+	info       faultspec.Info
+	faultspec.Active
+	targets  []provider.Node
+	machines []provider.Node // all machines in the cluster
 }
 
-// Param is a parameter of a kind.
-type Param struct {
-	Name string
-	// Word stands for a value in help: "SIZE"; Words are all values there are, nil if
-	// they cannot be listed.
-	Word  string
-	Words []string
-	// Default counts when it is not given; "" then means what Help says.
-	Default string
-	// Needed: it has no default.
-	Needed bool
-	Help   string
-	// Check checks that a value can be meant; nil takes any of Words, or all.
-	Check func(value string) error
+// injectors maps each undo mechanism to its injection function. Each function returns once the
+// fault is in effect and rolls back on failure.
+var injectors = map[faultspec.Undo]func(*injection, context.Context) error{
+	faultspec.ByNode:  (*injection).inNodes,
+	faultspec.ByGuard: (*injection).underGuard,
 }
 
-// Names of the parameters that every kind with Between has.
-const (
-	ParamFrom      = "from"
-	ParamDirection = "direction"
-)
-
-// Directions of what is cut or slowed: from the machines named, to them, or both.
-const (
-	Both = "both"
-	In   = "in"
-	Out  = "out"
-)
-
-// fromParam is the other side.
-var fromParam = Param{Name: ParamFrom, Word: "NODE,...", Help: "the machines on the other side (default: all others of the cluster)", Check: checkNames}
-
-// between are the parameters of every kind with Between.
-var between = []Param{
-	fromParam,
-	{Name: ParamDirection, Words: []string{Both, In, Out}, Default: Both, Help: "what is hit: both ways, what comes in to the nodes named, or what goes out of them"},
+// Inject injects a fault and returns once it is in effect. The fault is undone when it expires,
+// even if this process has exited. An unsupported fault is rejected without changing the cluster.
+func Inject(ctx context.Context, env *cluster.Env, name string, spec faultspec.Spec) (*faultspec.Active, error) {
+	return inject(ctx, env, startGuardProcess, name, spec)
 }
 
-// Groups of roles.
-var (
-	nodes    = []nodespec.Role{nodespec.RoleControlPlane, nodespec.RoleWorker}
-	machines = append(slices.Clone(nodes), nodespec.RoleLoadBalancer)
-)
+// guardStarter starts a guard, the background process that applies a fault and later undoes it.
+type guardStarter func(env *cluster.Env, order []byte) (guardProcess, error)
 
-// Kinds lists all kinds in the order of the table.
-func Kinds() []Info { return slices.Clone(table) }
-
-// Get finds a kind by name.
-func Get(kind Kind) (Info, error) {
-	i := slices.IndexFunc(table, func(info Info) bool { return info.Kind == kind })
-	if i < 0 {
-		return Info{}, fmt.Errorf("unknown kind of fault %q (known: %s)", kind, strings.Join(names(), ", "))
+func inject(ctx context.Context, env *cluster.Env, start guardStarter, name string, spec faultspec.Spec) (*faultspec.Active, error) {
+	spec, err := spec.Complete()
+	if err != nil {
+		return nil, err
 	}
-	return table[i], nil
+	info, err := faultspec.Get(spec.Kind)
+	if err != nil {
+		return nil, err
+	}
+	nodes, err := env.Existing(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	targets, err := pick(name, nodes, spec.Nodes)
+	if err != nil {
+		return nil, err
+	}
+	if err := errors.Join(checkTargets(info, targets), checkProvider(env, spec.Kind, targets), checkProcess(spec, targets)); err != nil {
+		return nil, err
+	}
+	now := time.Now().Round(time.Millisecond)
+	h := &injection{env: env, startGuard: start, info: info, targets: targets, machines: nodes, Active: faultspec.Active{
+		ID: newFaultID(), Cluster: name, Kind: spec.Kind, Nodes: cluster.NodeNames(targets), Params: spec.Params,
+		Since: now, Until: now.Add(spec.For), Undo: info.Undo,
+	}}
+	if err := injectors[info.Undo](h, ctx); err != nil {
+		return nil, fmt.Errorf("fault %s: %w", h, err)
+	}
+	return &h.Active, nil
 }
 
-func names() []string {
-	var all []string
-	for _, info := range table {
-		all = append(all, string(info.Kind))
+// newFaultID returns a random ID that is short enough to type.
+func newFaultID() string { return strings.ToLower(rand.Text()[:8]) }
+
+// pick looks up machines by name. The cluster prefix is optional.
+func pick(clusterName string, machines []provider.Node, names []string) ([]provider.Node, error) {
+	var found []provider.Node
+	var errs []error
+	for _, name := range names {
+		i := slices.IndexFunc(machines, func(n provider.Node) bool { return isNamed(n, clusterName, name) })
+		switch {
+		case i < 0:
+			errs = append(errs, &cluster.NotFoundError{Kind: "node", Name: name, Known: cluster.NodeNames(machines)})
+		case slices.ContainsFunc(found, func(n provider.Node) bool { return n.Name == machines[i].Name }):
+			errs = append(errs, &cluster.InputError{Err: fmt.Errorf("node %q is specified more than once", machines[i].Name)})
+		default:
+			found = append(found, machines[i])
+		}
+	}
+	return found, errors.Join(errs...)
+}
+
+// isNamed reports whether name refers to n, with or without the cluster prefix.
+func isNamed(n provider.Node, cluster, name string) bool {
+	return n.Name == name || n.Name == cluster+"-"+name
+}
+
+// checkTargets checks that the targets are running and that the fault kind supports their roles.
+func checkTargets(info faultspec.Info, targets []provider.Node) error {
+	var errs []error
+	for _, n := range targets {
+		role := n.Labels[nodespec.LabelRole]
+		switch {
+		case !info.TakesRole(nodespec.Role(role)):
+			errs = append(errs, &cluster.InputError{Err: fmt.Errorf("fault %s cannot target %s (role %s)", info.Kind, n.Name, role)})
+		case n.Service != "":
+			errs = append(errs, cluster.ServiceError(n))
+		case n.State != provider.StateRunning:
+			errs = append(errs, failure.New(fmt.Sprintf("%s is %s; nothing was changed", n.Name, n.State), failure.Exit(failure.CodeHost)))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// checkProvider fails if the provider cannot apply the fault to one of the targets.
+func checkProvider(env *cluster.Env, kind faultspec.Kind, targets []provider.Node) (err error) {
+	if remedy, ok := cluster.Remedies[kind]; ok {
+		for _, n := range targets {
+			err = cmp.Or(err, remedy.Forbids(env.Provider, n))
+		}
+	}
+	return err
+}
+
+// checkProcess checks that the targets run the process to be killed.
+func checkProcess(spec faultspec.Spec, targets []provider.Node) error {
+	p, ok := faultspec.GetProcess(spec.Params[faultspec.ParamProcess])
+	if !ok {
+		return nil
+	}
+	var errs []error
+	for _, n := range targets {
+		balancer := cluster.IsLoadBalancer(n)
+		switch {
+		case p.Balancer != balancer, p.ControlPlane && n.Labels[nodespec.LabelRole] != string(nodespec.RoleControlPlane):
+			errs = append(errs, &cluster.InputError{Err: fmt.Errorf("%s (role %s) does not run %s", n.Name, n.Labels[nodespec.LabelRole], p.Name)})
+		case balancer && spec.For > 0:
+			errs = append(errs, &cluster.InputError{Err: fmt.Errorf("%s in %s can only be killed once, not for a duration", p.Name, n.Name)})
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// List returns a cluster's active faults, oldest first. If some running nodes do not respond, it
+// returns the known faults along with an error that names those nodes.
+func List(ctx context.Context, env *cluster.Env, cluster string) ([]faultspec.Active, error) {
+	guarded, err := listGuarded(ctx, env, cluster)
+	if err != nil {
+		return nil, err
+	}
+	inside, err := faultsInside(ctx, env, cluster)
+	all := append(guarded, uniqueFaults(inside)...)
+	slices.SortStableFunc(all, func(a, b faultspec.Active) int { return a.Since.Compare(b.Since) })
+	return all, err
+}
+
+// listGuarded returns the cluster's faults that have a guard.
+func listGuarded(ctx context.Context, env *cluster.Env, cluster string) ([]faultspec.Active, error) {
+	records, err := env.Guarded(ctx, cluster)
+	var all []faultspec.Active
+	for _, g := range records {
+		all = append(all, g.Active)
+	}
+	return all, err
+}
+
+// Clear immediately undoes the faults with the given IDs, or all faults if there are no IDs, and
+// returns the cleared faults. It continues past faults that cannot be listed or undone.
+func Clear(ctx context.Context, env *cluster.Env, cluster string, ids ...string) ([]faultspec.Active, error) {
+	guarded, err := listGuarded(ctx, env, cluster)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkIDs(ctx, env, cluster, guarded, ids); err != nil {
+		return nil, err
+	}
+	// Clear guarded faults first, because commands cannot run in a paused node.
+	cleared, errs := clearAll(ctx, env, guarded, ids)
+	if onlyGuarded(guarded, ids) {
+		return cleared, errors.Join(errs...)
+	}
+	inside, err := faultsInside(ctx, env, cluster)
+	more, failed := clearAll(ctx, env, uniqueFaults(inside), ids)
+	return append(cleared, more...), errors.Join(slices.Concat(errs, failed, []error{err})...)
+}
+
+// checkIDs checks that all IDs exist before any fault is undone. It queries the nodes only if some
+// ID is not a guarded fault.
+func checkIDs(ctx context.Context, env *cluster.Env, name string, guarded []faultspec.Active, ids []string) error {
+	if len(ids) == 0 || onlyGuarded(guarded, ids) {
+		return nil
+	}
+	inside, unseen := faultsInside(ctx, env, name)
+	var known []string
+	for _, a := range slices.Concat(guarded, uniqueFaults(inside)) {
+		known = append(known, a.ID)
+	}
+	for _, id := range ids {
+		switch {
+		case slices.Contains(known, id):
+		case unseen != nil:
+			return fmt.Errorf("looking up fault %s: %w", id, unseen)
+		default:
+			return &cluster.NotFoundError{Kind: "fault", Name: id, Known: known}
+		}
+	}
+	return nil
+}
+
+// onlyGuarded reports whether ids is non-empty and contains only guarded faults.
+func onlyGuarded(guarded []faultspec.Active, ids []string) bool {
+	return len(ids) > 0 && !slices.ContainsFunc(ids, func(id string) bool {
+		return !slices.ContainsFunc(guarded, func(a faultspec.Active) bool { return a.ID == id })
+	})
+}
+
+// uniqueFaults returns each fault once, even if several nodes reported it.
+func uniqueFaults(orders []faultspec.Order) []faultspec.Active {
+	var all []faultspec.Active
+	for _, o := range orders {
+		if !slices.ContainsFunc(all, func(a faultspec.Active) bool { return a.ID == o.ID }) {
+			all = append(all, o.Active)
+		}
 	}
 	return all
 }
 
-// UndoesSlowly reports whether to undo faults of a kind takes long (Info.SlowUndo).
-func UndoesSlowly(kind Kind) bool {
-	info, err := Get(kind)
-	return err == nil && info.SlowUndo
+// clearAll undoes the faults with the given IDs, or all faults if ids is empty.
+func clearAll(ctx context.Context, env *cluster.Env, all []faultspec.Active, ids []string) (cleared []faultspec.Active, errs []error) {
+	for _, a := range all {
+		if len(ids) > 0 && !slices.Contains(ids, a.ID) {
+			continue
+		}
+		if err := clearOne(ctx, env, a); err != nil {
+			errs = append(errs, fmt.Errorf("undoing fault %s: %w", a, err))
+			continue
+		}
+		cleared = append(cleared, a)
+	}
+	return cleared, errs
 }
 
-// AtLeast is how long a fault of this kind lasts at least.
-func (i Info) AtLeast() time.Duration { return max(i.Shortest, Shortest) }
-
-// TakesRole reports whether a machine of that role can be named.
-func (i Info) TakesRole(role nodespec.Role) bool { return slices.Contains(i.Takes, role) }
-
-// param finds a parameter by name.
-func (i Info) param(name string) (Param, bool) {
-	at := slices.IndexFunc(i.Params, func(p Param) bool { return p.Name == name })
-	if at < 0 {
-		return Param{}, false
+func clearOne(ctx context.Context, env *cluster.Env, a faultspec.Active) error {
+	if a.Undo == faultspec.ByGuard {
+		return env.UndoGuarded(ctx, a.Cluster, a.ID)
 	}
-	return i.Params[at], true
+	return undoInside(ctx, env, a)
+}
+
+// Await blocks until a fault is undone, whether it expires or is cleared.
+func Await(ctx context.Context, env *cluster.Env, a faultspec.Active) error {
+	for last := a.Until.Add(gracePeriod); ; {
+		active, err := exists(ctx, env, a)
+		_, unseen := errors.AsType[*listError](err)
+		switch {
+		case err != nil && (!unseen || ctx.Err() != nil || time.Now().After(last)):
+			return err
+		case err != nil: // keep waiting: a node under a fault may be slow to respond
+		case !active:
+			return nil
+		case time.Now().After(last):
+			return failure.New(fmt.Sprintf("fault %s should have been undone at %s", a, a.Until.Local().Format(time.TimeOnly)),
+				failure.Hint("undo it now: kluster fault clear %s", a.ID))
+		}
+		if !wait.For(ctx, pollInterval(a)) {
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// Poll slowly until the fault is due to expire, because each poll adds load to the node.
+const (
+	slowPoll = 5 * time.Second
+	fastPoll = 250 * time.Millisecond
+)
+
+func pollInterval(a faultspec.Active) time.Duration {
+	return max(fastPoll, min(slowPoll, time.Until(a.Until)))
+}
+
+// exists reports whether a fault is still active. It returns false if the cluster is gone.
+func exists(ctx context.Context, env *cluster.Env, a faultspec.Active) (bool, error) {
+	if a.Undo == faultspec.ByGuard {
+		guarded, err := env.Guarded(ctx, a.Cluster)
+		return slices.ContainsFunc(guarded, func(g cluster.GuardedFault) bool { return g.ID == a.ID }), err
+	}
+	nodes, err := env.Machines(ctx, a.Cluster)
+	if err != nil {
+		return false, err
+	}
+	// Skip unrelated nodes, which may hang for other reasons.
+	nodes = slices.DeleteFunc(nodes, func(n provider.Node) bool { return !mayHave(n, a) })
+	inside, err := faultsIn(ctx, env, nodes)
+	if slices.ContainsFunc(inside, func(o faultspec.Order) bool { return o.ID == a.ID }) {
+		return true, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	return isPaused(ctx, env, a)
+}
+
+// isPaused reports whether a node that may have the fault is paused. A paused node can neither be
+// queried nor undo the fault.
+func isPaused(ctx context.Context, env *cluster.Env, a faultspec.Active) (bool, error) {
+	nodes, err := env.Machines(ctx, a.Cluster)
+	return slices.ContainsFunc(nodes, func(n provider.Node) bool { return n.State == provider.StatePaused && mayHave(n, a) }), err
 }

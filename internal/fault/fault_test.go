@@ -1,180 +1,845 @@
 package fault
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
 	"net/netip"
-	"os"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/fault/faultspec"
+	"github.com/kluster-project/kluster/internal/testing/clustertest"
+	"github.com/kluster-project/kluster/provider"
+	"github.com/kluster-project/kluster/provider/providertest"
 )
 
-// TestTable holds every row to the same form: help is made of it.
-func TestTable(t *testing.T) {
-	var seen []Kind
-	for _, info := range Kinds() {
-		if info.Help == "" || info.Undone == "" || strings.HasSuffix(info.Help+info.Undone+info.Limits, ".") || len(info.Takes) == 0 {
-			t.Errorf("%s: %+v", info.Kind, info)
+// testCluster is a fake cluster "c" with three control planes, a worker and a load balancer.
+// Its guards are goroutines, and its nodes record the orders they receive.
+type testCluster struct {
+	*providertest.Provider
+	env *cluster.Env
+
+	mu       sync.Mutex
+	commands []string                              // "NODE: ACT ID-or-kind"
+	orders   map[string]map[string]faultspec.Order // by node and ID
+	refuse   map[string]string                     // by "NODE: ACT"
+	guards   sync.WaitGroup
+	slow     time.Duration // how long an undo by systemd takes
+}
+
+func newTestCluster(t *testing.T) *testCluster {
+	t.Helper()
+	h := &testCluster{Provider: clustertest.Engine(t), orders: map[string]map[string]faultspec.Order{}, refuse: map[string]string{}}
+	h.env = clustertest.Env(t, h.Provider)
+	h.Handle = h.agent
+	for i, name := range []string{"c-control-plane-1", "c-control-plane-2", "c-control-plane-3", "c-worker-1", "c-lb"} {
+		role := nodespec.Role(strings.TrimRight(strings.TrimPrefix(name, "c-"), "-123"))
+		addrs := []netip.Addr{netip.AddrFrom4([4]byte{172, 28, 0, byte(2 + i)})}
+		if name == "c-lb" {
+			role, addrs = nodespec.RoleLoadBalancer, nil
 		}
-		if info.Undo != ByNode && info.Undo != ByGuard || slices.Contains(seen, info.Kind) {
-			t.Errorf("%s: undo %q, or twice", info.Kind, info.Undo)
-		}
-		if info.Undo == ByGuard && info.Between {
-			t.Errorf("%s: nodes do what is between them", info.Kind)
-		}
-		if at := info.AtLeast(); at < Shortest || at > DefaultFor {
-			t.Errorf("%s: its default is too short for it: %v", info.Kind, at)
-		}
-		seen = append(seen, info.Kind)
-		for _, p := range info.Params {
-			if p.Help == "" || (p.Word == "") == (p.Words == nil) || p.Needed && p.Default != "" {
-				t.Errorf("%s %s: %+v", info.Kind, p.Name, p)
-			}
-			if p.Default != "" && p.check(p.Default) != nil {
-				t.Errorf("%s %s: its default is refused: %v", info.Kind, p.Name, p.check(p.Default))
-			}
-		}
-		if _, err := Get(info.Kind); err != nil {
-			t.Error(err)
-		}
+		h.add(t, name, role, addrs)
+	}
+	if err := h.WriteFile("c-control-plane-1", nodespec.ReadyFile, nil); err != nil {
+		t.Fatal(err)
+	}
+	return h
+}
+
+func (h *testCluster) add(t *testing.T, name string, role nodespec.Role, addrs []netip.Addr) {
+	t.Helper()
+	cluster, _, _ := strings.Cut(name, "-")
+	n, err := h.CreateNode(t.Context(), provider.NodeSpec{Name: name, Image: clustertest.Image, NoNetwork: true, Addrs: addrs, Labels: map[string]string{
+		nodespec.LabelCluster: cluster, nodespec.LabelCreation: "made", nodespec.LabelRole: string(role), nodespec.LabelNode: name,
+	}})
+	if err == nil {
+		err = h.StartNode(t.Context(), n.ID)
+	}
+	if err != nil {
+		t.Fatal(err)
 	}
 }
 
-func TestProcesses(t *testing.T) {
-	for _, name := range ProcessNames() {
-		p, ok := GetProcess(name)
-		if !ok || (p.Program == "") == (p.Unit == "" && !p.Runtime) {
-			t.Errorf("%s: it is found in one way: %+v", name, p)
-		}
+// agent is "kluster-node fault" of a node.
+func (h *testCluster) agent(_ context.Context, n provider.Node, cmd provider.Command) int {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	have := h.orders[n.Name]
+	if cmd.Args[0] == "systemctl" {
+		return h.systemctl(n, cmd.Args[1:])
 	}
+	act := cmd.Args[2]
+	if have == nil {
+		have = map[string]faultspec.Order{}
+		h.orders[n.Name] = have
+	}
+	if act != "list" {
+		h.commands = append(h.commands, n.Name+": "+strings.Join(cmd.Args[2:], " "))
+	}
+	if why := h.refuse[n.Name+": "+act]; why != "" {
+		fmt.Fprintf(cmd.Stderr, "level=ERROR msg=%q\n", why)
+		return faultspec.CodeRefused
+	}
+	switch act {
+	case "start":
+		var o faultspec.Order
+		if err := json.NewDecoder(cmd.Stdin).Decode(&o); err != nil {
+			return 1
+		}
+		have[o.ID] = o
+	case "undo":
+		delete(have, cmd.Args[3])
+	case "list":
+		all := []faultspec.Order{}
+		for _, o := range have {
+			all = append(all, o)
+		}
+		_ = json.NewEncoder(cmd.Stdout).Encode(all)
+	case "addresses":
+		_, _ = io.WriteString(cmd.Stdout, `["172.28.0.200"]`)
+	}
+	return 0
 }
 
-func TestComplete(t *testing.T) {
-	for name, test := range map[string]struct {
-		spec Spec
-		want Spec
-		errs []string
+// systemctl simulates starting a fault's undo unit, which finishes after h.slow.
+func (h *testCluster) systemctl(n provider.Node, args []string) int {
+	unit := args[len(args)-1]
+	h.commands = append(h.commands, n.Name+": systemctl "+strings.Join(args, " "))
+	id := strings.TrimSuffix(strings.TrimPrefix(unit, faultspec.UndoUnit("")), ".service")
+	if _, active := h.orders[n.Name][id]; !active {
+		return 5 // as systemctl has it where there is no such unit
+	}
+	time.AfterFunc(h.slow, func() {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		delete(h.orders[n.Name], id)
+	})
+	return 0
+}
+
+func (h *testCluster) startGuard(_ *cluster.Env, order []byte) (guardProcess, error) {
+	ctx, dismiss := context.WithCancel(context.Background())
+	answers, theirs := io.Pipe()
+	ended := make(chan struct{})
+	h.guards.Go(func() {
+		defer close(ended)
+		defer dismiss()
+		_ = Guard(ctx, h.env, strings.NewReader(string(order)), theirs)
+	})
+	return guardProcess{answers: answers, dismiss: dismiss, ended: ended}, nil
+}
+
+func (h *testCluster) state(t *testing.T, name string) provider.State {
+	t.Helper()
+	nodes, err := h.Nodes(t.Context(), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	i := slices.IndexFunc(nodes, func(n provider.Node) bool { return n.Name == name })
+	if i < 0 {
+		return "gone"
+	}
+	return nodes[i].State
+}
+
+// changes are the operations that change something, without the IDs of faults.
+func (h *testCluster) changes(since int) []string {
+	var all []string
+	for _, call := range h.Calls()[since:] {
+		op, object, _ := strings.Cut(call, " ")
+		if strings.HasPrefix(object, "c-fault-") {
+			object = "record"
+		}
+		if !slices.Contains([]string{"Nodes", "Exec", "Host"}, op) {
+			all = append(all, strings.TrimSpace(op+" "+object))
+		}
+	}
+	return slices.Compact(all) // a lease is renewed many times
+}
+
+func TestGuardedFaults(t *testing.T) {
+	for kind, test := range map[faultspec.Kind]struct {
+		while   provider.State
+		changes []string
 	}{
-		"defaults": {
-			Spec{Kind: Partition, Nodes: []string{"worker-1"}},
-			Spec{Kind: Partition, Nodes: []string{"worker-1"}, For: DefaultFor, Params: map[string]string{"direction": "both"}},
-			nil,
-		},
-		"once": {
-			Spec{Kind: KillProcess, Nodes: []string{"n"}, Params: map[string]string{"process": "etcd"}},
-			Spec{Kind: KillProcess, Nodes: []string{"n"}, Params: map[string]string{"process": "etcd"}},
-			nil,
-		},
-		"unknown kind": {Spec{Kind: "flood", Nodes: []string{"n"}}, Spec{}, []string{`unknown kind of fault "flood" (known: kill, pause, `}},
-		"all at once": {
-			Spec{Kind: Partition, Nodes: []string{"a$(x)", "n", "n"}, For: time.Millisecond, Params: map[string]string{"form": "n", "direction": "up", "from": "n,,m"}},
-			Spec{},
-			[]string{
-				`"a$(x)" is no name of a node`, `node "n" is named twice`, "fault partition lasts from 1s to 1h0m0s, not 1ms",
-				`no parameter "form"; did you mean "from"?`, `direction "up": must be one of: both, in, out`, `from "n,,m": "" is no name of a node`,
+		faultspec.Kill:  {provider.StateStopped, []string{"CreateNode record", "KillNode c-worker-1", "CopyTo record", "StartNode c-worker-1", "Remove"}},
+		faultspec.Pause: {provider.StatePaused, []string{"CreateNode record", "PauseNode c-worker-1", "CopyTo record", "UnpauseNode c-worker-1", "Remove"}},
+	} {
+		t.Run(string(kind), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				h := newTestCluster(t)
+				before := len(h.Calls())
+				began := time.Now()
+				a, err := inject(t.Context(), h.env, h.startGuard, "c", faultspec.Spec{Kind: kind, Nodes: []string{"worker-1"}})
+				if err != nil {
+					t.Fatal(err)
+				}
+				if got := h.state(t, "c-worker-1"); got != test.while {
+					t.Errorf("the node is %s, want %s", got, test.while)
+				}
+				if _, err := inject(t.Context(), h.env, h.startGuard, "c", faultspec.Spec{Kind: kind, Nodes: []string{"worker-1"}}); failure.Code(err) != failure.CodeHost {
+					t.Errorf("the same again: %v", err)
+				}
+				if err := Await(t.Context(), h.env, *a); err != nil {
+					t.Error(err)
+				}
+				if took := time.Since(began); took < faultspec.DefaultFor || took > faultspec.DefaultFor+2*time.Second {
+					t.Errorf("it was undone after %v", took)
+				}
+				h.guards.Wait()
+				if got := h.state(t, "c-worker-1"); got != provider.StateRunning {
+					t.Errorf("the node is %s", got)
+				}
+				if diff := cmp.Diff(test.changes, h.changes(before)); diff != "" {
+					t.Errorf("changes: %s", diff)
+				}
+			})
+		})
+	}
+}
+
+// killedGuard is a guard that was killed when its fault held: what it leaves.
+func (h *testCluster) killedGuard(t *testing.T, kind faultspec.Kind, until time.Time) string {
+	t.Helper()
+	const id = "orphan"
+	if err := h.record(id, kind, until); err != nil {
+		t.Fatal(err)
+	}
+	if err := cluster.Remedies[kind].Hit(t.Context(), h.Provider, h.id("c-worker-1")); err != nil {
+		t.Fatal(err)
+	}
+	return id
+}
+
+func TestOverdueFaultsAreUndone(t *testing.T) {
+	for kind := range cluster.Remedies {
+		t.Run(string(kind), func(t *testing.T) {
+			h := newTestCluster(t)
+			id := h.killedGuard(t, kind, time.Now().Add(time.Minute))
+			if err := h.env.UndoOverdue(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			if got := h.state(t, "c-worker-1"); got != provider.StateRunning {
+				t.Errorf("the node is %s", got)
+			}
+			if got := h.state(t, cluster.RecordName("c", id)); got != "gone" {
+				t.Errorf("the record is %s", got)
+			}
+			before := len(h.Calls())
+			if err := h.env.UndoOverdue(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			if diff := cmp.Diff([]string{"Nodes"}, h.Calls()[before:]); diff != "" {
+				t.Errorf("without faults it costs one look: %s", diff)
+			}
+		})
+	}
+}
+
+// TestOneFaultKeepsNoOther checks that a fault that cannot be undone, or whose record cannot
+// be read, leaves no other node frozen.
+func TestOneFaultKeepsNoOther(t *testing.T) {
+	for name, test := range map[string]struct {
+		first func(*testCluster) error
+		notes string
+		want  string // of the error; "" for none
+	}{
+		"of an unknown kind": {first: func(h *testCluster) error { return h.record("a-first", "melt", time.Now()) }, want: `does not support fault kind "melt"`},
+		"unreadable":         {first: func(h *testCluster) error { return h.recordText("a-first", "{") }, notes: "skipping an unreadable fault record: reading label"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newTestCluster(t)
+			var said strings.Builder
+			h.env.Reporter = status.New(status.Options{Out: &said})
+			if err := test.first(h); err != nil {
+				t.Fatal(err)
+			}
+			h.killedGuard(t, faultspec.Pause, time.Now().Add(time.Minute))
+			err := h.env.UndoOverdue(t.Context())
+			if (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want) {
+				t.Errorf("err = %v, want %q", err, test.want)
+			}
+			if got := h.state(t, "c-worker-1"); got != provider.StateRunning {
+				t.Errorf("the node is %s", got)
+			}
+			if !strings.Contains(said.String(), test.notes) {
+				t.Errorf("said %q", said.String())
+			}
+		})
+	}
+}
+
+func TestWhatSomebodyChangedIsLeft(t *testing.T) {
+	h := newTestCluster(t)
+	h.killedGuard(t, faultspec.Pause, time.Now().Add(time.Minute))
+	nodes, err := h.Nodes(t.Context(), provider.Selector{nodespec.LabelNode: "c-worker-1"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(h.UnpauseNode(t.Context(), nodes[0].ID), h.StopNode(t.Context(), nodes[0].ID, 0)); err != nil {
+		t.Fatal(err)
+	}
+	if err := h.env.UndoOverdue(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if got := h.state(t, "c-worker-1"); got != provider.StateStopped {
+		t.Errorf("the node is %s", got)
+	}
+}
+
+func TestGuardedFaultThatFails(t *testing.T) {
+	h := newTestCluster(t)
+	h.Fail = func(op, object string) error {
+		if op == "PauseNode" && object == "c-worker-1" {
+			return errors.New("no freezer")
+		}
+		return nil
+	}
+	_, err := inject(t.Context(), h.env, h.startGuard, "c", faultspec.Spec{Kind: faultspec.Pause, Nodes: []string{"control-plane-1", "worker-1"}})
+	if err == nil || !strings.Contains(err.Error(), "no freezer") {
+		t.Errorf("err = %v", err)
+	}
+	h.guards.Wait()
+	for _, name := range []string{"c-control-plane-1", "c-worker-1"} {
+		if got := h.state(t, name); got != provider.StateRunning {
+			t.Errorf("%s is %s", name, got)
+		}
+	}
+	if all, err := List(t.Context(), h.env, "c"); err != nil || len(all) > 0 {
+		t.Errorf("left: %v, %v", all, err)
+	}
+}
+
+// TestGuardsUndoOnlyTheirOwn checks that a guard that fails leaves alone what it has not
+// done, although it looks as if it had.
+func TestGuardsUndoOnlyTheirOwn(t *testing.T) {
+	for name, test := range map[string]struct {
+		kind   faultspec.Kind
+		before func(*testCluster) error // just before the guard records its fault
+		answer error                    // to the pause of worker-1, which it does all the same
+		says   string
+		want   provider.State // of worker-1
+	}{
+		"refused, since another paused it": {
+			kind: faultspec.Pause, want: provider.StatePaused, says: "fault pause of c-worker-1 (ID first) is already active",
+			before: func(h *testCluster) error {
+				return errors.Join(h.record("first", faultspec.Pause, time.Now().Add(time.Hour)), h.PauseNode(context.Background(), h.id("c-worker-1")))
 			},
 		},
-		"too short for its kind": {Spec{Kind: DiskFull, Nodes: []string{"n"}, For: 19 * time.Second}, Spec{}, []string{"fault disk-full lasts from 20s to 1h0m0s, not 19s"}},
-		"long enough for its kind": {
-			Spec{Kind: DiskFull, Nodes: []string{"n"}, For: 20 * time.Second},
-			Spec{Kind: DiskFull, Nodes: []string{"n"}, For: 20 * time.Second, Params: map[string]string{}},
-			nil,
+		"one was stopped meanwhile": {
+			kind: faultspec.Kill, want: provider.StateStopped, says: "node is not running",
+			before: func(h *testCluster) error { return h.StopNode(context.Background(), h.id("c-worker-1"), 0) },
 		},
-		"no nodes":        {Spec{Kind: Kill}, Spec{}, []string{"name at least one node"}},
-		"needs a process": {Spec{Kind: KillProcess, Nodes: []string{"n"}}, Spec{}, []string{"needs process: kubelet, runtime"}},
-		"sizes":           {Spec{Kind: Memory, Nodes: []string{"n"}, Params: map[string]string{"size": "-1Gi"}}, Spec{}, []string{"number of bytes more than 0"}},
-		"counts":          {Spec{Kind: CPU, Nodes: []string{"n"}, Params: map[string]string{"cpus": "1e9"}}, Spec{}, []string{"must be a whole number"}},
-		"path as a name":  {Spec{Kind: Kill, Nodes: []string{"../x"}}, Spec{}, []string{"no name of a node"}},
-		"flag as a name":  {Spec{Kind: Kill, Nodes: []string{"--all"}}, Spec{}, []string{"no name of a node"}},
+		"an answer that got lost": {
+			kind: faultspec.Pause, want: provider.StateRunning, says: "lost",
+			answer: errors.New("lost"),
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			given := len(test.spec.Params)
-			got, err := test.spec.Complete()
-			if len(test.spec.Params) != given {
-				t.Error("the caller's parameters were changed")
+			h := newTestCluster(t)
+			inner := h.env.Provider
+			h.env.Provider = &meddling{Provider: inner, h: h, before: test.before, answer: test.answer}
+			_, err := inject(t.Context(), h.env, h.startGuard, "c", faultspec.Spec{Kind: test.kind, Nodes: []string{"control-plane-1", "worker-1"}})
+			if err == nil || !strings.Contains(err.Error(), test.says) {
+				t.Errorf("err = %v", err)
 			}
-			if test.errs == nil {
-				if diff := cmp.Diff(test.want, got); diff != "" || err != nil {
-					t.Errorf("%v %s", err, diff)
-				}
-				return
+			h.guards.Wait()
+			if got := h.state(t, "c-worker-1"); got != test.want {
+				t.Errorf("worker-1 is %s, want %s", got, test.want)
 			}
-			if failure.Code(err) != failure.CodeUsage {
-				t.Errorf("code %d: %v", failure.Code(err), err)
-			}
-			for _, want := range test.errs {
-				if err == nil || !strings.Contains(err.Error(), want) {
-					t.Errorf("%v\nlacks %s", err, want)
-				}
+			if got := h.state(t, "c-control-plane-1"); got != provider.StateRunning {
+				t.Errorf("control-plane-1 is %s", got)
 			}
 		})
 	}
 }
 
-func TestOrders(t *testing.T) {
-	now := time.Unix(1000, 0).UTC()
-	good := Order{Node: "n", Active: Active{
-		ID: "abcd2345", Cluster: "c", Kind: Partition, Nodes: []string{"n"}, Since: now, Until: now.Add(time.Minute), Undo: ByNode,
-	}, Peers: []Peer{{Name: "m", Addrs: []netip.Addr{netip.MustParseAddr("10.0.0.1")}, In: true}}}
-	if err := good.Check(); err != nil {
-		t.Error(err)
+// meddling is an engine on which somebody else is at work: before is done just
+// before a fault is recorded, and the answer to a pause of worker-1 is another.
+type meddling struct {
+	provider.Provider
+	h      *testCluster
+	before func(*testCluster) error
+	answer error
+}
+
+func (p *meddling) CreateNode(ctx context.Context, spec provider.NodeSpec) (provider.Node, error) {
+	if p.before != nil {
+		if err := p.before(p.h); err != nil {
+			return provider.Node{}, err
+		}
 	}
-	text, err := json.Marshal(good)
+	return p.Provider.CreateNode(ctx, spec)
+}
+
+func (p *meddling) Abilities() provider.Abilities {
+	can := p.Provider.Abilities()
+	can.Pauser = p
+	return can
+}
+
+func (p *meddling) UnpauseNode(ctx context.Context, id string) error {
+	return p.Provider.Abilities().Pauser.UnpauseNode(ctx, id)
+}
+
+func (p *meddling) PauseNode(ctx context.Context, id string) error {
+	err := p.Provider.Abilities().Pauser.PauseNode(ctx, id)
+	if err == nil && id == p.h.id("c-worker-1") {
+		err = p.answer
+	}
+	return err
+}
+
+func (h *testCluster) id(name string) string {
+	nodes, _ := h.Nodes(context.Background(), provider.Selector{nodespec.LabelNode: name})
+	return nodes[0].ID
+}
+
+// record writes down a fault of worker-1 whose guard is dead.
+func (h *testCluster) record(id string, kind faultspec.Kind, until time.Time) error {
+	text, err := json.Marshal(cluster.GuardedFault{Image: clustertest.Image, Creation: "made", Targets: []string{h.id("c-worker-1")}, Active: faultspec.Active{
+		ID: id, Cluster: "c", Kind: kind, Nodes: []string{"c-worker-1"}, Since: time.Now(), Until: until, Undo: faultspec.ByGuard,
+	}})
+	if err != nil {
+		return err
+	}
+	return h.recordText(id, string(text))
+}
+
+func (h *testCluster) recordText(id, text string) error {
+	dead, err := cluster.ThisProcess()
+	if err != nil {
+		return err
+	}
+	dead.Started = "0"
+	_, err = h.CreateNode(context.Background(), provider.NodeSpec{Name: cluster.RecordName("c", id), Image: clustertest.Image, NoNetwork: true, Labels: map[string]string{
+		nodespec.LabelCluster: "c", nodespec.LabelRole: string(nodespec.RoleFault), nodespec.LabelCreator: dead.String(),
+		nodespec.LabelNode: cluster.RecordName("c", id), cluster.FaultLabel: id, cluster.FaultSpecLabel: text,
+	}})
+	return err
+}
+
+func TestGuardsEnd(t *testing.T) {
+	for name, end := range map[string]func(*testCluster, context.Context, *faultspec.Active) error{
+		"when it is cleared": func(h *testCluster, ctx context.Context, a *faultspec.Active) error {
+			_, err := Clear(ctx, h.env, "c", a.ID)
+			return err
+		},
+		"when the cluster is deleted": func(h *testCluster, ctx context.Context, _ *faultspec.Active) error {
+			return h.Remove(ctx, provider.Selector{nodespec.LabelCluster: "c"})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				h := newTestCluster(t)
+				a, err := inject(t.Context(), h.env, h.startGuard, "c", faultspec.Spec{Kind: faultspec.Pause, Nodes: []string{"worker-1", "lb"}, For: time.Hour})
+				if err != nil {
+					t.Fatal(err)
+				}
+				began := time.Now()
+				if err := end(h, t.Context(), a); err != nil {
+					t.Fatal(err)
+				}
+				h.guards.Wait()
+				if took := time.Since(began); took > 2*guardPoll {
+					t.Errorf("the guard ended after %v", took)
+				}
+				if left, err := h.Leftovers(t.Context(), provider.Selector{nodespec.LabelRole: string(nodespec.RoleFault)}); err != nil || len(left) > 0 {
+					t.Errorf("left: %v, %v", left, err)
+				}
+				if err := Await(t.Context(), h.env, *a); err != nil {
+					t.Error(err)
+				}
+			})
+		})
+	}
+}
+
+func TestFaultsInNodes(t *testing.T) {
+	h := newTestCluster(t)
+	a, err := inject(t.Context(), h.env, h.startGuard, "c", faultspec.Spec{Kind: faultspec.CPU, Nodes: []string{"worker-1", "c-control-plane-1"}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	var read Order
-	if err := json.Unmarshal(text, &read); err != nil {
-		t.Fatal(err)
-	}
-	if diff := cmp.Diff(good, read, cmp.Comparer(func(a, b netip.Addr) bool { return a == b })); diff != "" {
+	want := []string{"c-control-plane-1: check", "c-control-plane-1: start", "c-worker-1: check", "c-worker-1: start"}
+	if diff := cmp.Diff(want, slices.Sorted(slices.Values(h.commands))); diff != "" {
 		t.Error(diff)
 	}
-	for name, spoil := range map[string]func(*Order){
-		"id":       func(o *Order) { o.ID = "../../etc" },
-		"unit":     func(o *Order) { o.ID = "a b --user" },
-		"too long": func(o *Order) { o.Until = now.Add(48 * time.Hour) },
-		"backward": func(o *Order) { o.Until = now.Add(-time.Hour) },
-		"address":  func(o *Order) { o.Peers = []Peer{{Name: "m", Addrs: []netip.Addr{{}}}} },
-		"kind":     func(o *Order) { o.Kind = "x" },
+	if !strings.HasSuffix(h.commands[0], "check") || !strings.HasSuffix(h.commands[1], "check") {
+		t.Errorf("all look before the first begins: %q", h.commands)
+	}
+	all, err := List(t.Context(), h.env, "c")
+	if diff := cmp.Diff([]faultspec.Active{*a}, all, cmpopts.EquateEmpty()); diff != "" || err != nil {
+		t.Errorf("%v %s", err, diff)
+	}
+	if _, err := Clear(t.Context(), h.env, "c"); err != nil {
+		t.Fatal(err)
+	}
+	if all, err := List(t.Context(), h.env, "c"); err != nil || len(all) > 0 {
+		t.Errorf("left: %v, %v", all, err)
+	}
+}
+
+// TestPausedNodeKeepsItsFaults checks that a fault inside a node that nobody can ask is not
+// taken for one that is undone.
+func TestPausedNodeKeepsItsFaults(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newTestCluster(t)
+		a, err := inject(t.Context(), h.env, h.startGuard, "c", faultspec.Spec{Kind: faultspec.CPU, Nodes: []string{"worker-1"}, For: 10 * time.Second})
+		if err == nil {
+			_, err = inject(t.Context(), h.env, h.startGuard, "c", faultspec.Spec{Kind: faultspec.Pause, Nodes: []string{"worker-1"}, For: 20 * time.Second})
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		began := time.Now()
+		h.guards.Go(func() { // the node's timer, which is late
+			time.Sleep(21 * time.Second)
+			h.mu.Lock()
+			defer h.mu.Unlock()
+			clear(h.orders["c-worker-1"])
+		})
+		if err := Await(t.Context(), h.env, *a); err != nil || time.Since(began) < 20*time.Second {
+			t.Errorf("undone after %v: %v", time.Since(began), err)
+		}
+		h.guards.Wait()
+	})
+}
+
+func TestRefusedFaultsChangeNothing(t *testing.T) {
+	for name, test := range map[string]struct {
+		spec    faultspec.Spec
+		refuses string
+		code    int
+		says    string
+	}{
+		"kernel":       {faultspec.Spec{Kind: faultspec.Partition, Nodes: []string{"worker-1", "control-plane-1"}}, "c-worker-1: check", failure.CodeHost, "c-worker-1: no nftables; nothing was changed"},
+		"no such node": {faultspec.Spec{Kind: faultspec.Pause, Nodes: []string{"worker-9"}}, "", failure.CodeUsage, `node "worker-9" not found`},
+		"hostile name": {faultspec.Spec{Kind: faultspec.Pause, Nodes: []string{"a; reboot"}}, "", failure.CodeUsage, "invalid node name"},
+		"another's":    {faultspec.Spec{Kind: faultspec.Pause, Nodes: []string{"d-worker-1"}}, "", failure.CodeUsage, `node "d-worker-1" not found`},
+		"twice":        {faultspec.Spec{Kind: faultspec.Pause, Nodes: []string{"worker-1", "c-worker-1"}}, "", failure.CodeUsage, "specified more than once"},
+		"role":         {faultspec.Spec{Kind: faultspec.CPU, Nodes: []string{"lb"}}, "", failure.CodeUsage, "fault cpu cannot target c-lb"},
+		"process":      {faultspec.Spec{Kind: faultspec.KillProcess, Nodes: []string{"worker-1"}, Params: map[string]string{"process": "etcd"}}, "", failure.CodeUsage, "does not run etcd"},
+		"balancer":     {faultspec.Spec{Kind: faultspec.KillProcess, Nodes: []string{"lb"}, Params: map[string]string{"process": "kubelet"}}, "", failure.CodeUsage, "does not run kubelet"},
+		"both sides":   {faultspec.Spec{Kind: faultspec.Partition, Nodes: []string{"worker-1"}, Params: map[string]string{"from": "worker-1"}}, "", failure.CodeUsage, "both a target and listed in --from"},
+		"endless":      {faultspec.Spec{Kind: faultspec.Pause, Nodes: []string{"worker-1"}, For: 25 * time.Hour}, "", failure.CodeUsage, "must be from 1s to 1h"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			o := good
-			spoil(&o)
-			if o.Check() == nil {
-				t.Error("it is taken")
+			h := newTestCluster(t)
+			h.add(t, "d-worker-1", nodespec.RoleWorker, nil)
+			h.refuse[test.refuses] = "no nftables"
+			before := len(h.Calls())
+			_, err := inject(t.Context(), h.env, h.startGuard, "c", test.spec)
+			if err == nil || failure.Code(err) != test.code || !strings.Contains(err.Error(), test.says) {
+				t.Errorf("code %d: %v", failure.Code(err), err)
+			}
+			if changes := h.changes(before); len(changes) > 0 {
+				t.Errorf("changes: %q", changes)
+			}
+			if slices.ContainsFunc(h.commands, func(s string) bool { return strings.Contains(s, "start") }) {
+				t.Errorf("told: %q", h.commands)
 			}
 		})
 	}
 }
 
-// TestDocs checks that docs/faults.md has a row for every kind, with its parameters.
-func TestDocs(t *testing.T) {
-	text, err := os.ReadFile("../../docs/faults.md")
-	if err != nil {
-		t.Fatal(err)
+func TestFaultThatFailsInOneNodeIsUndoneInAll(t *testing.T) {
+	h := newTestCluster(t)
+	h.refuse["c-worker-1: start"] = "it has one already"
+	_, err := inject(t.Context(), h.env, h.startGuard, "c", faultspec.Spec{Kind: faultspec.CPU, Nodes: []string{"worker-1", "control-plane-1"}})
+	if err == nil || !strings.Contains(err.Error(), "c-worker-1: it has one already") {
+		t.Errorf("err = %v", err)
 	}
-	rows := map[Kind]string{}
-	for line := range strings.Lines(string(text)) {
-		if name, ok := strings.CutPrefix(line, "| `"); ok {
-			kind, row, _ := strings.Cut(name, "` |")
-			rows[Kind(kind)] = row
-		}
+	if all, err := List(t.Context(), h.env, "c"); err != nil || len(all) > 0 {
+		t.Errorf("left: %v, %v", all, err)
 	}
-	for _, info := range Kinds() {
-		row, ok := rows[info.Kind]
-		if !ok {
-			t.Errorf("no row for %s", info.Kind)
+}
+
+func TestWhoIsCutOffFromWhom(t *testing.T) {
+	for name, test := range map[string]struct {
+		nodes  []string
+		params map[string]string
+		want   []string
+	}{
+		"one from all": {[]string{"worker-1"}, nil, []string{
+			"c-worker-1 <-> c-control-plane-1 172.28.0.2", "c-worker-1 <-> c-control-plane-2 172.28.0.3",
+			"c-worker-1 <-> c-control-plane-3 172.28.0.4", "c-worker-1 <-> c-lb 172.28.0.200",
+		}},
+		"groups": {[]string{"control-plane-1", "worker-1"}, map[string]string{"from": "control-plane-2,c-control-plane-3"}, []string{
+			"c-control-plane-1 <-> c-control-plane-2 172.28.0.3", "c-control-plane-1 <-> c-control-plane-3 172.28.0.4",
+			"c-worker-1 <-> c-control-plane-2 172.28.0.3", "c-worker-1 <-> c-control-plane-3 172.28.0.4",
+		}},
+		"one way in":  {[]string{"worker-1"}, map[string]string{"from": "control-plane-1", "direction": "in"}, []string{"c-worker-1 <- c-control-plane-1 172.28.0.2"}},
+		"one way out": {[]string{"worker-1"}, map[string]string{"from": "control-plane-1", "direction": "out"}, []string{"c-worker-1 -> c-control-plane-1 172.28.0.2"}},
+		"the load balancer, which the others cut off": {[]string{"lb"}, map[string]string{"from": "worker-1", "direction": "in"}, []string{"c-worker-1 -> c-lb 172.28.0.200"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newTestCluster(t)
+			if _, err := inject(t.Context(), h.env, h.startGuard, "c", faultspec.Spec{Kind: faultspec.Partition, Nodes: test.nodes, Params: test.params}); err != nil {
+				t.Fatal(err)
+			}
+			var got []string
+			for _, orders := range h.orders {
+				for _, o := range orders {
+					for _, p := range o.Peers {
+						arrow := map[[2]bool]string{{true, true}: "<->", {true, false}: "<-", {false, true}: "->"}[[2]bool{p.In, p.Out}]
+						got = append(got, fmt.Sprintf("%s %s %s %s", o.Node, arrow, p.Name, p.Addrs[0]))
+					}
+				}
+			}
+			slices.Sort(got)
+			if diff := cmp.Diff(test.want, got); diff != "" {
+				t.Error(diff)
+			}
+		})
+	}
+}
+
+// TestClearDespiteANode checks that a node that does not answer, or is too old to know
+// faults, keeps no fault elsewhere.
+func TestClearDespiteANode(t *testing.T) {
+	for name, test := range map[string]struct {
+		code int
+		want string // of the error; "" for none
+	}{
+		"it does not answer": {1, "c-control-plane-2: broken"},
+		"it is too old":      {agentUnknown, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newTestCluster(t)
+			for _, spec := range []faultspec.Spec{{Kind: faultspec.CPU, Nodes: []string{"control-plane-1"}}, {Kind: faultspec.Pause, Nodes: []string{"worker-1"}}} {
+				if _, err := inject(t.Context(), h.env, h.startGuard, "c", spec); err != nil {
+					t.Fatal(err)
+				}
+			}
+			h.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
+				if n.Name == "c-control-plane-2" {
+					_, _ = io.WriteString(cmd.Stderr, "broken")
+					return test.code
+				}
+				return h.agent(ctx, n, cmd)
+			}
+			check := func(doing string, err error) {
+				t.Helper()
+				if (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want) {
+					t.Errorf("%s: err = %v, want %q", doing, err, test.want)
+				}
+			}
+			_, err := List(t.Context(), h.env, "c")
+			check("list", err)
+			_, err = Clear(t.Context(), h.env, "c")
+			check("clear", err)
+			h.guards.Wait()
+			if got := h.state(t, "c-worker-1"); got != provider.StateRunning {
+				t.Errorf("worker-1 is %s", got)
+			}
+			if left := h.orders["c-control-plane-1"]; len(left) > 0 {
+				t.Errorf("left: %v", left)
+			}
+		})
+	}
+}
+
+// TestListDespiteANode checks that what is known is listed and awaited when a node hangs.
+func TestListDespiteANode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newTestCluster(t)
+		inside, err := inject(t.Context(), h.env, h.startGuard, "c", faultspec.Spec{Kind: faultspec.CPU, Nodes: []string{"control-plane-1"}})
+		if err != nil {
+			t.Fatal(err)
 		}
-		for _, p := range info.Params {
-			if !strings.Contains(row, "`--"+p.Name+" ") {
-				t.Errorf("%s: no --%s", info.Kind, p.Name)
+		time.Sleep(time.Second)
+		guarded, err := inject(t.Context(), h.env, h.startGuard, "c", faultspec.Spec{Kind: faultspec.Pause, Nodes: []string{"worker-1"}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var hangs atomic.Bool
+		hangs.Store(true)
+		h.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
+			if hangs.Load() && n.Name == "c-control-plane-2" {
+				<-ctx.Done()
+				return 137
+			}
+			return h.agent(ctx, n, cmd)
+		}
+		all, err := List(t.Context(), h.env, "c")
+		if err == nil || !strings.Contains(err.Error(), "listing faults on c-control-plane-2: ") || !strings.Contains(err.Error(), "timed out after 20s") || len(failure.Hints(err)) == 0 {
+			t.Errorf("err = %v, hints %q", err, failure.Hints(err))
+		}
+		if len(all) != 2 || all[0].ID != inside.ID || all[1].ID != guarded.ID {
+			t.Errorf("listed: %+v", all)
+		}
+		time.AfterFunc(10*time.Second, func() {
+			h.mu.Lock()
+			defer h.mu.Unlock()
+			delete(h.orders["c-control-plane-1"], inside.ID)
+			hangs.Store(false)
+		})
+		if err := Await(t.Context(), h.env, *inside); err != nil {
+			t.Error(err)
+		}
+		if _, err := Clear(t.Context(), h.env, "c"); err != nil {
+			t.Error(err)
+		}
+		h.guards.Wait()
+	})
+}
+
+// TestAwaitFaultAsksWhoMayHaveIt: a node that hangs keeps a fault that it may have, and no other.
+func TestAwaitFaultAsksWhoMayHaveIt(t *testing.T) {
+	const undone, answers = 10 * time.Second, 50 * time.Second
+	cpu := faultspec.Spec{Kind: faultspec.CPU, Nodes: []string{"control-plane-1"}}
+	front := faultspec.Spec{Kind: faultspec.Partition, Nodes: []string{"lb"}, Params: map[string]string{"from": "worker-1"}}
+	for name, test := range map[string]struct {
+		spec  faultspec.Spec
+		hangs string
+		want  time.Duration
+	}{
+		"its own":                          {cpu, "c-control-plane-1", answers},
+		"another":                          {cpu, "c-control-plane-2", undone},
+		"in the place of a load balancer":  {front, "c-worker-1", answers},
+		"another beside the load balancer": {front, "c-control-plane-2", undone},
+		"any in its place":                 {faultspec.Spec{Kind: faultspec.Partition, Nodes: []string{"lb"}}, "c-control-plane-2", answers},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				h := newTestCluster(t)
+				a, err := inject(t.Context(), h.env, h.startGuard, "c", test.spec)
+				if err != nil {
+					t.Fatal(err)
+				}
+				began := time.Now()
+				h.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
+					if n.Name == test.hangs && time.Since(began) < answers {
+						<-ctx.Done()
+						return 137
+					}
+					return h.agent(ctx, n, cmd)
+				}
+				time.AfterFunc(undone, func() {
+					h.mu.Lock()
+					defer h.mu.Unlock()
+					clear(h.orders)
+				})
+				err = Await(t.Context(), h.env, *a)
+				if took := time.Since(began); err != nil || took < test.want || took > test.want+listTimeout+slowPoll {
+					t.Errorf("undone after %v, want %v: %v", took, test.want, err)
+				}
+			})
+		})
+	}
+}
+
+// TestUndoOfAFullDisk is done by the node, however long it takes.
+func TestUndoOfAFullDisk(t *testing.T) {
+	for name, test := range map[string]struct {
+		slow time.Duration
+		want string // of the error
+	}{
+		"quick":    {time.Second, ""},
+		"slow":     {undoTimeout + 30*time.Second, ""},
+		"too slow": {2 * slowUndoTimeout, "c-control-plane-1 is still undoing the fault and will continue in the background"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				h := newTestCluster(t)
+				h.slow = test.slow
+				inner := h.Handle
+				ctx, cancel := context.WithCancelCause(t.Context())
+				h.Handle = func(at context.Context, n provider.Node, cmd provider.Command) int {
+					code := inner(at, n, cmd)
+					if cmd.Args[0] != "systemctl" && cmd.Args[2] == "start" {
+						cancel(failure.ErrInterrupted) // the fault goes on in the node
+						return 130
+					}
+					return code
+				}
+				_, err := inject(ctx, h.env, h.startGuard, "c", faultspec.Spec{Kind: faultspec.DiskFull, Nodes: []string{"control-plane-1"}, For: 10 * time.Minute})
+				if err == nil || !strings.Contains(err.Error(), test.want) || (test.want == "") == strings.Contains(err.Error(), "still undoing") {
+					t.Errorf("err = %v", err)
+				}
+				h.mu.Lock()
+				defer h.mu.Unlock()
+				if left := len(h.orders["c-control-plane-1"]); (left > 0) != (test.want != "") {
+					t.Errorf("%d are left", left)
+				}
+				if slices.ContainsFunc(h.commands, func(s string) bool { return strings.HasPrefix(s, "c-control-plane-1: undo") }) {
+					t.Errorf("not by systemd: %q", h.commands)
+				}
+			})
+		})
+	}
+	t.Run("without a unit", func(t *testing.T) {
+		h := newTestCluster(t)
+		h.refuse["c-control-plane-1: start"] = "no space"
+		_, err := inject(t.Context(), h.env, h.startGuard, "c", faultspec.Spec{Kind: faultspec.DiskFull, Nodes: []string{"control-plane-1"}})
+		if err == nil || !slices.ContainsFunc(h.commands, func(s string) bool { return strings.HasPrefix(s, "c-control-plane-1: undo") }) {
+			t.Errorf("err = %v, told %q", err, h.commands)
+		}
+	})
+}
+
+func TestInterruptedBeforeItHolds(t *testing.T) {
+	h := newTestCluster(t)
+	ctx, interrupt := context.WithCancelCause(t.Context())
+	h.Fail = func(op, _ string) error {
+		if op == "PauseNode" {
+			interrupt(failure.ErrInterrupted)
+		}
+		return nil
+	}
+	_, err := inject(ctx, h.env, h.startGuard, "c", faultspec.Spec{Kind: faultspec.Pause, Nodes: []string{"worker-1"}})
+	if !errors.Is(err, failure.ErrInterrupted) {
+		t.Errorf("err = %v", err)
+	}
+	if got := h.state(t, "c-worker-1"); got != provider.StateRunning {
+		t.Errorf("the node is %s when the command has ended", got)
+	}
+	h.guards.Wait()
+}
+
+// TestVerbsEndFaults checks that no guard starts again what a user has stopped, and that
+// the other nodes of the same fault are given back.
+func TestVerbsEndFaults(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newTestCluster(t)
+		if _, err := inject(t.Context(), h.env, h.startGuard, "c", faultspec.Spec{Kind: faultspec.Kill, Nodes: []string{"worker-1", "lb"}}); err != nil {
+			t.Fatal(err)
+		}
+		guarded, err := h.env.Guarded(t.Context(), "c") // what a stop does
+		if err != nil || len(guarded) != 1 {
+			t.Fatal(guarded, err)
+		}
+		if err := h.env.UndoFault(t.Context(), guarded[0]); err != nil {
+			t.Fatal(err)
+		}
+		if err := h.StopNode(t.Context(), "c-worker-1", time.Second); err != nil {
+			t.Fatal(err)
+		}
+		h.guards.Wait()
+		time.Sleep(2 * faultspec.DefaultFor)
+		if err := h.env.UndoOverdue(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		for name, want := range map[string]provider.State{"c-worker-1": provider.StateStopped, "c-lb": provider.StateRunning} {
+			if got := h.state(t, name); got != want {
+				t.Errorf("%s is %s, want %s", name, got, want)
 			}
 		}
-	}
+	})
 }

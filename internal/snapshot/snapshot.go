@@ -1,140 +1,101 @@
+// Package snapshot saves, lists, opens and deletes cluster snapshots. Package create restores them.
 package snapshot
 
 import (
-	"bytes"
-	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 
-	v1 "github.com/google/go-containerregistry/pkg/v1"
-	"github.com/klauspost/compress/gzip"
-	"github.com/opencontainers/go-digest"
-
-	"github.com/kluster-project/kluster/internal/limit"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
+	"github.com/kluster-project/kluster/provider"
 )
 
-// Source is where the blobs of a snapshot lie. Several may be copied at once.
-type Source interface {
-	// Copy writes a blob as it is, unchecked.
-	Copy(ctx context.Context, b Blob, w io.Writer) error
-	io.Closer
+// Info describes a snapshot.
+type Info struct {
+	snapshotfmt.Content
+	// Bytes is the total size of the layers. AddedBytes is set by Save to the size of the layers
+	// that were new to the destination.
+	Bytes      int64 `json:"bytes"`
+	AddedBytes int64 `json:"addedBytes,omitempty"`
 }
 
-// Snapshot is one that can be read, until it is closed.
-type Snapshot struct {
-	Content Content
-	Setup   Setup
-	// Stored says that it lies in the engine.
-	Stored bool
-	source Source
+// Describe returns the Info for a snapshot's content.
+func Describe(c snapshotfmt.Content) Info {
+	return Info{Content: c, Bytes: snapshotfmt.Bytes(c.Blobs())}
 }
 
-// maxDocument bounds a manifest or a configuration, in bytes.
-const maxDocument = 16 << 20
-
-// Open reads a snapshot from a source, which it then owns.
-func Open(ctx context.Context, c Content, from Source) (*Snapshot, error) {
-	if err := c.check(); err != nil {
-		return nil, err
-	}
-	s := &Snapshot{Content: c, source: from}
-	text, err := s.Read(ctx, c.Setup)
+// List returns the snapshots stored in the container engine, sorted by name.
+func List(ctx context.Context, env *cluster.Env) ([]Info, error) {
+	s, err := findStore(ctx, env)
 	if err != nil {
 		return nil, err
 	}
-	if err := json.Unmarshal(text, &s.Setup); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrDamaged, err)
+	var all []Info
+	for _, c := range s.held {
+		all = append(all, Describe(c))
+	}
+	return all, s.Close()
+}
+
+// Delete deletes snapshots from the container engine. If any name is unknown, nothing is deleted.
+// Restored clusters keep running.
+func Delete(ctx context.Context, env *cluster.Env, names []string) error {
+	s, err := findStore(ctx, env)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	for _, name := range names {
+		if _, err := s.find(name); err != nil {
+			return fmt.Errorf("snapshot %s: %w", name, err)
+		}
+	}
+	if s.helper == nil {
+		return nil
+	}
+	return s.remove(ctx, names...)
+}
+
+// Open opens the snapshot ref, which is a NAME, FILE or REGISTRY/REPOSITORY:TAG. The caller must
+// close it.
+func Open(ctx context.Context, env *cluster.Env, ref string, keys snapshotfmt.Keys) (s *snapshotfmt.Snapshot, err error) {
+	switch snapshotfmt.PlaceOf(ref) {
+	case snapshotfmt.InEngine:
+		s, err = openStored(ctx, env, ref)
+	case snapshotfmt.InFile:
+		s, err = snapshotfmt.OpenFile(ctx, ref, keys)
+	case snapshotfmt.InRegistry:
+		var r snapshotfmt.Repository
+		if r, err = openRepository(ctx, env, ref); err == nil {
+			s, err = r.Open(ctx)
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("snapshot %s: %w", ref, err)
 	}
 	return s, nil
 }
 
-// openArtifact is Open of what an OCI manifest describes.
-func openArtifact(ctx context.Context, manifest []byte, from Source) (*Snapshot, error) {
-	m, err := v1.ParseManifest(bytes.NewReader(manifest))
-	if err != nil || m.Config.MediaType != contentType {
-		return nil, ErrForeign
-	}
-	text, err := readDocument(ctx, from, m.Config)
+func openStored(ctx context.Context, env *cluster.Env, name string) (*snapshotfmt.Snapshot, error) {
+	from, err := findStore(ctx, env)
 	if err != nil {
 		return nil, err
 	}
-	var c Content
-	if err := json.Unmarshal(text, &c); err != nil {
-		return nil, cmp.Or(c.check(), ErrForeign)
+	c, err := from.find(name)
+	if err != nil {
+		return nil, errors.Join(err, from.Close())
 	}
-	return Open(ctx, c, from)
-}
-
-func readDocument(ctx context.Context, from Source, d v1.Descriptor) ([]byte, error) {
-	if d.Size > maxDocument {
-		return nil, ErrForeign
+	s, err := snapshotfmt.Open(ctx, c, from)
+	if err != nil {
+		return nil, errors.Join(err, from.Close())
 	}
-	var text bytes.Buffer
-	err := copyChecked(ctx, from, Blob{d.Digest, d.Size}, &text)
-	return text.Bytes(), cmp.Or(err, limit.CheckJSON(text.Bytes()))
+	s.Stored = true
+	return s, nil
 }
 
-// Close lets go of the source. A nil snapshot has none.
-func (s *Snapshot) Close() error {
-	if s == nil {
-		return nil
-	}
-	return s.source.Close()
-}
-
-// Copy writes a blob as it is stored. It fails at the end if that is not what its digest says.
-func (s *Snapshot) Copy(ctx context.Context, b Blob, w io.Writer) error {
-	return copyChecked(ctx, s.source, b, w)
-}
-
-func copyChecked(ctx context.Context, from Source, b Blob, w io.Writer) error {
-	sum := digest.Canonical.Digester()
-	if err := from.Copy(ctx, b, io.MultiWriter(sum.Hash(), w)); err != nil {
-		return err
-	}
-	if sum.Digest().String() != b.Digest.String() {
-		return fmt.Errorf("%w: the content of %s has changed", ErrDamaged, b.Digest)
-	}
-	return nil
-}
-
-// Unpack gives read a layer without its compression.
-func (s *Snapshot) Unpack(ctx context.Context, b Blob, read func(io.Reader) error) error {
-	return Pipe(func(w io.Writer) error { return s.Copy(ctx, b, w) }, func(r io.Reader) error {
-		plain, err := gzip.NewReader(r)
-		if err == nil {
-			err = read(plain)
-		}
-		_, _ = io.Copy(io.Discard, r) // damage shows at the end, and is then the cause
-		return err
-	})
-}
-
-// Read unpacks a JSON document into memory.
-func (s *Snapshot) Read(ctx context.Context, b Blob) (data []byte, err error) {
-	err = s.Unpack(ctx, b, func(r io.Reader) (err error) {
-		data, err = limit.ReadAll(r, maxDocument)
-		return cmp.Or(err, limit.CheckJSON(data))
-	})
-	return data, err
-}
-
-// Pipe gives read what write writes, and returns the error of the side that failed first.
-func Pipe(write func(io.Writer) error, read func(io.Reader) error) error {
-	r, w := io.Pipe()
-	written := make(chan error)
-	go func() {
-		err := write(w)
-		w.CloseWithError(err)
-		written <- err
-	}()
-	err := read(r)
-	r.Close()
-	if cause := <-written; cause != nil && (err == nil || !errors.Is(cause, io.ErrClosedPipe)) {
-		return cause
-	}
-	return err
+func openRepository(ctx context.Context, env *cluster.Env, ref string) (r snapshotfmt.Repository, err error) {
+	r.Ref, r.Options, err = provider.Registry{Here: ref}.Open(ctx, env.Provider.Abilities().Credentials)
+	return r, failure.With(err, failure.Exit(failure.CodeUsage))
 }

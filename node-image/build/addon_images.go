@@ -8,13 +8,12 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/types"
 
-	"github.com/kluster-project/kluster/internal/encode"
+	"github.com/kluster-project/kluster/internal/base/encode"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// OnDemandImages are the names of the container images that add-ons bring to the
-// clusters that have them, in no node image: by the last part of the repository
-// ("metrics-server").
+// OnDemandImages returns the references of the add-on images that are not preloaded into node
+// images, keyed by short name ("metrics-server").
 func OnDemandImages() (map[string]string, error) {
 	c, err := nodeimage.LoadCatalog()
 	if err != nil {
@@ -31,12 +30,11 @@ func OnDemandImages() (map[string]string, error) {
 	return refs, nil
 }
 
-// ModifiedTag ends the tag of a source-built image whose binary differs from upstream's.
+// ModifiedTag is the tag suffix of a source-built image whose binary differs from upstream's.
 const ModifiedTag = "-kluster"
 
-// OnDemand makes images of OnDemandImages, by their whole names, from the cache
-// where it can. See ModifiedTag for the names that they get.
-// It returns the errors of Resolve and Build.
+// OnDemand builds the images from OnDemandImages that refs name in full, using the cache if
+// possible. Some get the ModifiedTag suffix. It returns the same errors as Resolve and Build.
 func OnDemand(ctx context.Context, refs []string, opts Options) (*Archive, error) {
 	c, err := nodeimage.LoadCatalog()
 	if err != nil {
@@ -70,17 +68,17 @@ func onDemand(ctx context.Context, refs []string, opts Options) (*Archive, error
 	})
 }
 
-// onDemandSet is some images of add-ons.
+// onDemandSet resolves the named add-on images.
 func onDemandSet(ctx context.Context, spec nodeimage.Spec, opts Options, refs ...string) (imageSet, error) {
 	x, err := nodeimage.Begin(ctx, spec, opts.env)
 	if err != nil {
 		return imageSet{}, err
 	}
-	return pick(x, refs, "images of add-ons", func(img nodeimage.ContainerImage) bool { return img.OnDemand })
+	return pick(x, refs, "add-on images", func(img nodeimage.ContainerImage) bool { return img.OnDemand })
 }
 
-// keptOnDemand takes images of add-ons out of folders that were kept, one each; nil
-// where one is missing.
+// keptOnDemand returns add-on images from their cache directories, one per image. It returns nil if
+// any is missing.
 func keptOnDemand(ctx context.Context, spec nodeimage.Spec, refs []string, opts Options) (*Archive, error) {
 	var all []*Archive
 	for _, ref := range refs {
@@ -97,14 +95,14 @@ func keptOnDemand(ctx context.Context, spec nodeimage.Spec, refs []string, opts 
 	return joined(all)
 }
 
-// joined is one archive with the images of several.
+// joined merges several archives into one.
 func joined(all []*Archive) (*Archive, error) {
 	out := &Archive{}
 	index := v1.IndexManifest{SchemaVersion: 2, MediaType: types.OCIImageIndex}
 	for _, a := range all {
 		one, err := v1.ParseIndexManifest(bytes.NewReader(a.layout.index))
 		if err != nil {
-			return nil, fmt.Errorf("reading the index of kept images: %w", err)
+			return nil, fmt.Errorf("reading the index of cached images: %w", err)
 		}
 		index.Manifests = append(index.Manifests, one.Manifests...)
 		out.arch, out.cache, out.records = a.arch, a.cache, append(out.records, a.records...)
@@ -114,8 +112,9 @@ func joined(all []*Archive) (*Archive, error) {
 	return out, nil
 }
 
-// KeepAddons makes all that add-ons need besides a node image: images of OnDemandImages
-// by their whole names, and files of modules. It returns the errors of Resolve and Build.
+// KeepAddons caches everything that add-ons need besides a node image: the images from
+// OnDemandImages that refs name in full, and module files. It returns the same errors as Resolve
+// and Build.
 func KeepAddons(ctx context.Context, refs []string, files []ModuleFile, opts Options) ([]Kept, error) {
 	var out []Kept
 	for _, ref := range refs {

@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
-	"github.com/kluster-project/kluster/internal/imageload"
+	"github.com/kluster-project/kluster/internal/load/imagestream"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/cache"
 )
@@ -63,7 +63,7 @@ func TestBuildOnDemand(t *testing.T) {
 		wanted[l.Digest] = true
 	}
 	var read []v1.Hash
-	err = src.Read(t.Context(), wanted, func(l imageload.Layer, r io.Reader) error {
+	err = src.Read(t.Context(), wanted, func(l imagestream.Layer, r io.Reader) error {
 		read = append(read, l.Digest)
 		text, err := io.ReadAll(r)
 		if int64(len(text)) != l.Size {
@@ -74,7 +74,7 @@ func TestBuildOnDemand(t *testing.T) {
 	if err != nil || len(read) != len(wanted) {
 		t.Errorf("layers read: %v, err = %v", read, err)
 	}
-	if err := src.Read(t.Context(), nil, func(imageload.Layer, io.Reader) error { return errors.New("read") }); err != nil {
+	if err := src.Read(t.Context(), nil, func(imagestream.Layer, io.Reader) error { return errors.New("read") }); err != nil {
 		t.Errorf("what nobody wants: %v", err)
 	}
 	// A layer that was damaged in the cache is noticed by whoever reads it.
@@ -90,7 +90,7 @@ func TestBuildOnDemand(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	err = src.Read(t.Context(), wanted, func(_ imageload.Layer, r io.Reader) error { _, err := io.Copy(io.Discard, r); return err })
+	err = src.Read(t.Context(), wanted, func(_ imagestream.Layer, r io.Reader) error { _, err := io.Copy(io.Discard, r); return err })
 	if err == nil {
 		t.Error("a damaged layer was read as if it were not")
 	}
@@ -135,7 +135,7 @@ func TestSourceOfManyImages(t *testing.T) {
 		t.Error(diff)
 	}
 	read := 0
-	err = src.Read(t.Context(), wanted, func(_ imageload.Layer, r io.Reader) error {
+	err = src.Read(t.Context(), wanted, func(_ imagestream.Layer, r io.Reader) error {
 		read++
 		_, err := io.Copy(io.Discard, r)
 		return err

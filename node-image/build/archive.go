@@ -9,15 +9,15 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
-	"github.com/kluster-project/kluster/internal/encode"
-	"github.com/kluster-project/kluster/internal/imageload"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/load/imagestream"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
-// Archive is some container images, built, that can be written as an OCI archive.
-// Its layers are files of the cache: see UseCache.
+// Archive is a set of built container images that can be written as an OCI archive. Its layers are
+// files in the cache; see cache.UseCache.
 type Archive struct {
 	records []nodespec.ImageRecord
 	layout  ociLayout
@@ -25,9 +25,8 @@ type Archive struct {
 	cache   *cache.Store
 }
 
-// MakeArchive makes conformance images of spec's version, from the cache where it
-// can: those named by refs, which are ConformanceImages' names. It returns the errors
-// of Resolve and Build.
+// MakeArchive builds the conformance images named by refs (see ConformanceImages) for spec's
+// version, using the cache if possible. It returns the same errors as Resolve and Build.
 func MakeArchive(ctx context.Context, spec nodeimage.Spec, refs []string, opts Options) (*Archive, error) {
 	return withFallback(spec, opts, func(spec nodeimage.Spec, opts Options) (*Archive, error) { return makeArchive(ctx, spec, refs, opts) })
 }
@@ -48,14 +47,14 @@ func makeArchive(ctx context.Context, spec nodeimage.Spec, refs []string, opts O
 	return s.build(ctx, opts)
 }
 
-// Preloaded returns the container images that a node image of spec has. It returns the errors
-// of Resolve and Build.
+// Preloaded returns the container images that are preloaded into spec's node image. It returns the
+// same errors as Resolve and Build.
 func Preloaded(ctx context.Context, spec nodeimage.Spec, opts Options) (*Archive, error) {
 	return PreloadedAs(ctx, spec, nil, opts)
 }
 
-// PreloadedAs is Preloaded for an existing node image, whose manifest lists refs. They differ
-// from the table's for a version that is not in it.
+// PreloadedAs is like Preloaded, but for an existing node image whose manifest lists refs. For a
+// version that is not in the version table, refs override the catalog's references.
 func PreloadedAs(ctx context.Context, spec nodeimage.Spec, refs []string, opts Options) (*Archive, error) {
 	return withFallback(spec, opts, func(spec nodeimage.Spec, opts Options) (*Archive, error) {
 		x, err := nodeimage.Begin(ctx, spec, opts.env)
@@ -74,7 +73,7 @@ func PreloadedAs(ctx context.Context, spec nodeimage.Spec, refs []string, opts O
 	})
 }
 
-// wholeSet is all images of a recipe.
+// wholeSet returns the set of all images in a recipe.
 func wholeSet(r *nodeimage.Recipe) imageSet {
 	s := imageSet{recipe: r}
 	for _, img := range r.Images {
@@ -83,7 +82,6 @@ func wholeSet(r *nodeimage.Recipe) imageSet {
 	return s
 }
 
-// build makes the images of a set.
 func (s imageSet) build(ctx context.Context, opts Options) (*Archive, error) {
 	b, err := newBuilder(ctx, s.recipe, opts)
 	if err != nil {
@@ -106,14 +104,14 @@ func (s imageSet) build(ctx context.Context, opts Options) (*Archive, error) {
 	return a, err
 }
 
-// Images lists what the archive holds.
+// Images returns the images in the archive.
 func (a *Archive) Images() []nodespec.ImageRecord { return a.records }
 
-// Rename gives the name ref to the image with the same short name, if the archive has one.
+// Rename renames the image that has the same short name as ref to ref, if the archive has one.
 func (a *Archive) Rename(ref string) error {
 	index, err := v1.ParseIndexManifest(bytes.NewReader(a.layout.index))
 	if err != nil {
-		return fmt.Errorf("reading the index of the images: %w", err)
+		return fmt.Errorf("reading the image index: %w", err)
 	}
 	name := nodeimage.ShortName(ref)
 	for _, m := range index.Manifests {
@@ -130,25 +128,25 @@ func (a *Archive) Rename(ref string) error {
 	return nil
 }
 
-// Digest is that of the archive's index: equal digests, equal images.
+// Digest returns the digest of the archive's index. Equal digests mean equal images.
 func (a *Archive) Digest() string { return nodeimage.DigestOf(a.layout.index) }
 
-// Source gives the archive's images to a load, which sends nodes only the layers that
-// they lack. It reads a folder of links to the cache's files.
-func (a *Archive) Source(ctx context.Context) (imageload.Source, error) {
+// Source returns the archive as a source for an image load, which sends each node only its missing
+// layers. The source reads a directory of hard links into the cache.
+func (a *Archive) Source(ctx context.Context) (imagestream.Source, error) {
 	dir, err := a.cache.Get(ctx, cache.OutputName("layout", a.Digest()), a.layout.save)
 	if err != nil {
 		return nil, err
 	}
-	return imageload.Layout(ctx, dir, "", v1.Platform{OS: "linux", Architecture: a.arch})
+	return imagestream.Layout(ctx, dir, "", v1.Platform{OS: "linux", Architecture: a.arch})
 }
 
-// WriteTo writes the archive: an OCI layout as a tar stream.
+// WriteTo writes the archive as an OCI layout in a tar stream.
 func (a *Archive) WriteTo(to io.Writer) (int64, error) {
 	counted := &nodeimage.Counter{}
 	plain := ociLayout{index: a.layout.index, blobs: a.layout.blobs}
 	if err := tarOf(plain.write)(io.MultiWriter(to, counted)); err != nil {
-		return counted.N, fmt.Errorf("writing an archive of images: %w", err)
+		return counted.N, fmt.Errorf("writing image archive: %w", err)
 	}
 	return counted.N, nil
 }

@@ -9,13 +9,13 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 
-	"github.com/kluster-project/kluster/internal/cri"
-	"github.com/kluster-project/kluster/internal/encode"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// assemble puts the layers together, those that change least first.
+// assemble stacks the layers into an image, the least frequently changed first.
 func (b *builder) assemble(ctx context.Context, p *parts) (v1.Image, nodespec.Manifest, error) {
 	none := nodespec.Manifest{}
 	images, err := b.clusterImages(ctx, p)
@@ -59,8 +59,8 @@ func (b *builder) assemble(ctx context.Context, p *parts) (v1.Image, nodespec.Ma
 	return img, manifest, err
 }
 
-// addStores adds a layer with the images for each runtime. It is made on the
-// runtime's own programs alone, so that it is the same whatever else is in the image.
+// addStores adds a layer of preloaded images for each runtime. Each is built with only that
+// runtime's binaries, so that it does not depend on the rest of the node image.
 func (b *builder) addStores(ctx context.Context, p *parts, s *stack, images []clusterImage) error {
 	for _, name := range b.r.Runtimes {
 		runtime, err := cri.Get(name)
@@ -104,7 +104,7 @@ func (b *builder) addPrograms(ctx context.Context, p *parts, s *stack, names []s
 			files = append(files, place(prog, from, digest))
 		}
 		if len(files) == 0 {
-			continue // a runtime's that is not in this image
+			continue // the layer is not part of this image
 		}
 		layer, err := b.programLayer(ctx, name, files)
 		if err != nil {
@@ -120,7 +120,7 @@ func (b *builder) manifest(ctx context.Context, p *parts, images []clusterImage)
 	m.KubeadmDefaults = true
 	for _, prog := range b.r.Programs {
 		if prog.Kind == nodeimage.KindDebian {
-			continue // addPackages tells of its package
+			continue // addPackages records its package
 		}
 		_, digest, err := b.program(ctx, p, prog.Name)
 		if err != nil {
@@ -134,7 +134,7 @@ func (b *builder) manifest(ctx context.Context, p *parts, images []clusterImage)
 	return m, err
 }
 
-// records tell of images, but for those that no runtime's store has.
+// records returns the manifest records of the images that are in at least one runtime's store.
 func records(runtimes []string, images []clusterImage) ([]nodespec.ImageRecord, error) {
 	var all []nodespec.ImageRecord
 	for _, img := range images {
@@ -155,15 +155,15 @@ func records(runtimes []string, images []clusterImage) ([]nodespec.ImageRecord, 
 	return all, nil
 }
 
-// addPackages records what comes from Debian: packages installed in the base or
-// in a container image, and programs that were taken out of one.
+// addPackages records Debian packages in the manifest: those installed in the node or a container
+// image, and those that files were extracted from.
 func (b *builder) addPackages(p *parts, m *nodespec.Manifest) {
 	for _, r := range b.r.Roots {
 		root := p.roots[r.Name]
 		for _, pkg := range root.packages {
 			switch {
-			case r.Name == nodeimage.BuilderRoot: // is in no image
-			case r.Extracted() && !slices.Contains(r.Packages, pkg.Name): // of which nothing is taken
+			case r.Name == nodeimage.BuilderRoot: // not part of any image
+			case r.Extracted() && !slices.Contains(r.Packages, pkg.Name): // an unused dependency
 			case r.Extracted():
 				m.Components = append(m.Components, nodespec.ComponentRecord{Name: pkg.Name, Version: pkg.Version, Source: "debian", Digest: root.layer.meta.DiffID.String()})
 			case !slices.Contains(m.Packages, pkg):

@@ -1,9 +1,9 @@
-// Package build makes node images of recipes, layer by layer, each cached by the content of
-// its inputs; a manifest in the image's labels says what is inside. It also builds what
-// Kubernetes' e2e suites and add-ons need.
+// Package build builds node images from recipes. Each layer is cached by the content of its inputs,
+// and a manifest in the image's labels lists the contents. The package also builds the files that
+// Kubernetes e2e suites and add-ons need.
 //
-// It never talks to a container engine: what must run in a container runs in a Sandbox that
-// the caller gives.
+// It never calls a container engine directly: commands that need a container run in a Sandbox that
+// the caller provides.
 package build
 
 import (
@@ -17,27 +17,27 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
-	"github.com/kluster-project/kluster/internal/download"
-	"github.com/kluster-project/kluster/internal/nodespec"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/base/download"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
-// Options of a build.
+// Options configures a build.
 type Options struct {
-	// CacheDir keeps what was built; "" for kluster's folder in the user's
-	// cache folder.
+	// CacheDir is the build cache directory. It defaults to "kluster" in the user's cache
+	// directory.
 	CacheDir string
-	// Sandbox runs what must run in a container.
+	// Sandbox runs the build commands that need a container.
 	Sandbox  Sandbox
 	Progress Progress // may be nil
-	// Published puts an output that somebody has published into a folder, by its name; found
-	// is false without one. It may be nil, and what it fails to bring is made.
+	// Published downloads the named prebuilt output into dir, and reports whether it was found. It
+	// may be nil. Outputs that it does not provide are built locally.
 	Published func(ctx context.Context, name, dir string) (found bool, err error)
 	// Offline forbids all network access: only cached inputs are used.
 	Offline bool
-	// Downloads fetches what upstream publishes. If it is nil, a source build downloads nothing
+	// Downloads fetches upstream files and images. If it is nil, a source build downloads nothing
 	// from upstream, and other builds use the default settings.
 	Downloads *download.Client
 	// Reporter shows download progress and announces compilation. It may be nil.
@@ -46,21 +46,22 @@ type Options struct {
 	Source, Arch string
 	Pins         map[string]string
 
-	missing error         // why this build compiles what it would otherwise download
+	missing error         // the failed download that caused the fallback to compiling
 	env     nodeimage.Env // replaced in tests
 	carried fs.FS         // replaced in tests
 }
 
-// builder is one run of Build.
+// builder holds the state of one Build call.
 type builder struct {
 	r         *nodeimage.Recipe
 	opts      Options
 	cache     *cache.Store
-	jobs      *semaphore.Weighted // limits the steps that run at once
+	jobs      *semaphore.Weighted // limits concurrent steps
 	clock     *clock
 	transfers *transfers
-	carried   map[string][]string // the files of carried binaries, by graph
-	// noToolchain is reported once upstream answers. If it does not, that is the first cause.
+	carried   map[string][]string // names of embedded binaries, by graph
+	// noToolchain is the error from looking for Go. It is reported only after a download succeeds,
+	// because an unreachable upstream would be the root cause.
 	noToolchain error
 }
 
@@ -77,8 +78,8 @@ func Make(ctx context.Context, spec nodeimage.Spec, opts Options) (*nodeimage.Re
 	return r, img, err
 }
 
-// Build makes the image of a recipe, from the cache where it can. The image's
-// layers are files of the cache, read when the image is: see UseCache.
+// Build builds a recipe's image, using the cache if possible. The layers are read lazily from the
+// cache; see cache.UseCache.
 func Build(ctx context.Context, r *nodeimage.Recipe, opts Options) (v1.Image, nodespec.Manifest, error) {
 	b, err := newBuilder(ctx, r, opts)
 	if err != nil {
@@ -112,17 +113,17 @@ func newBuilder(ctx context.Context, r *nodeimage.Recipe, opts Options) (*builde
 	return b, nil
 }
 
-// parts are what the layers are made of.
+// parts holds the build outputs that layers are assembled from.
 type parts struct {
-	outputs map[string]string // directories of graphs by name, and of single binaries by singly
+	outputs map[string]string // output directories, by graph name or singly key
 	roots   map[string]root
 	pulled  map[string]clusterImage // by reference
 
 	mu sync.Mutex
 }
 
-// singly is what the output of a program that is made by itself is called: its graph may
-// have its name.
+// singly returns the parts.outputs key of a separately built binary. The prefix avoids a collision
+// with a graph of the same name.
 func singly(prog *nodeimage.Program) string { return "program " + prog.Name }
 
 func (p *parts) setOutput(name, dir string) {
@@ -143,8 +144,8 @@ func (p *parts) setPulled(img clusterImage) {
 	p.pulled[img.spec.Ref] = img
 }
 
-// parts gathers everything that layers are made of. Compiling waits for the downloads, since
-// a missing one changes what is compiled. Roots only wait until upstream has answered once.
+// parts downloads and builds the contents of all layers. Compilation waits for all downloads,
+// because a missing one changes what is compiled. Roots start after the first successful download.
 func (b *builder) parts(ctx context.Context) (*parts, error) {
 	p := &parts{outputs: map[string]string{}, roots: map[string]root{}, pulled: map[string]clusterImage{}}
 	g, ctx := errgroup.WithContext(ctx)
@@ -173,9 +174,9 @@ func (b *builder) parts(ctx context.Context) (*parts, error) {
 	return p, g.Wait()
 }
 
-// makeGraphs builds one graph after the other: each uses all processors, and finds
-// compiled what it has in common with those before it. That takes longest, so it waits for no
-// other step: these often wait for the network.
+// makeGraphs builds the graphs sequentially, because each uses all CPUs and reuses packages
+// compiled by earlier ones. Compiling is the slowest part of a build, so it does not share the job
+// limit with other steps, which often wait for the network.
 func (b *builder) makeGraphs(ctx context.Context, p *parts) error {
 	compiler := *b
 	compiler.jobs = semaphore.NewWeighted(1)
@@ -191,7 +192,8 @@ func (b *builder) makeGraphs(ctx context.Context, p *parts) error {
 	return nil
 }
 
-// makeRoot makes a root. The builder's root then compiles, once fetched is closed.
+// makeRoot builds a root file system. For the builder root, it then waits until fetched is closed
+// and compiles the C and cgo components.
 func (b *builder) makeRoot(ctx context.Context, p *parts, r nodeimage.Root, fetched <-chan struct{}) error {
 	made, err := b.debianRoot(ctx, r)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
@@ -272,7 +272,7 @@ func TestBuildOnAnUnfitHost(t *testing.T) {
 			change(&m.env)
 			_, _, err := Build(context.Background(), m.resolve(m.spec()), Options{CacheDir: t.TempDir(), Sandbox: &fakeSandbox{}})
 			var host *nodeimage.HostError
-			if !errors.As(err, &host) || !strings.Contains(err.Error(), "install the package") {
+			if !errors.As(err, &host) || !strings.Contains(err.Error(), "install the "+strings.TrimPrefix(name, "no ")+" package") {
 				t.Errorf("got %v", err)
 			}
 		})
@@ -304,7 +304,7 @@ func TestBuildCancelled(t *testing.T) {
 	}
 }
 
-// layerFiles lists a layer's files by diff ID; folders end in a slash.
+// layerFiles lists a layer's files by diff ID; directories end in a slash.
 func layerFiles(t *testing.T, img v1.Image, diffID string) []string {
 	t.Helper()
 	hash, err := v1.NewHash(diffID)

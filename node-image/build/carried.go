@@ -18,11 +18,12 @@ import (
 //go:embed carried
 var embedded embed.FS
 
-// CarriedFile is the path, below this package's directory, at which a release build embeds a
-// zstd-compressed binary.
+// CarriedFile returns the path, relative to this package's directory, at which a release build
+// embeds a zstd-compressed binary.
 func CarriedFile(arch, name string) string { return path.Join("carried", name+"."+arch+".zst") }
 
-// Carries reports whether this kluster can assemble a default node image without Go.
+// Carries reports whether this kluster binary embeds the in-node binaries for arch, and so can
+// assemble a default node image without Go.
 func Carries(arch string) bool {
 	_, err := fs.Stat(embedded, CarriedFile(arch, nodeimage.NodeLayer))
 	return err == nil
@@ -35,7 +36,7 @@ func (o Options) carriedFiles() fs.FS {
 	return embedded
 }
 
-// withoutCarried returns a copy of r that compiles no graph whose binaries are all carried,
+// withoutCarried returns a copy of r that skips compiling graphs whose binaries are all embedded,
 // and the names of those binaries by graph.
 func withoutCarried(r *nodeimage.Recipe, files fs.FS) (*nodeimage.Recipe, map[string][]string) {
 	out, carried := *r, map[string][]string{}
@@ -55,7 +56,7 @@ func withoutCarried(r *nodeimage.Recipe, files fs.FS) (*nodeimage.Recipe, map[st
 	return &out, carried
 }
 
-// unpackCarried provides the output of each graph whose binaries are carried.
+// unpackCarried unpacks the embedded binaries as the outputs of their graphs.
 func (b *builder) unpackCarried(ctx context.Context, p *parts) error {
 	for graph, names := range b.carried {
 		dir, err := b.step(ctx, "carried-"+graph, goBuildInputs{Graph: *b.r.Graph(graph), Arch: b.r.Arch}, func(dir string) error {
@@ -88,8 +89,8 @@ func unpackFile(files fs.FS, name, to string) error {
 	return writeFile(to, plain)
 }
 
-// CompileOwn compiles the in-node binaries that a release carries, or those of them that
-// names lists. It returns their files by name.
+// CompileOwn compiles the named in-node binaries for embedding in a release, or all of them if
+// names is empty. It returns their paths by name.
 func CompileOwn(ctx context.Context, names []string, opts Options) (map[string]string, error) {
 	x, err := nodeimage.Begin(ctx, nodeimage.Spec{Source: nodeimage.SourceRelease, Arch: opts.Arch}, opts.env)
 	if err != nil {
@@ -101,7 +102,7 @@ func CompileOwn(ctx context.Context, names []string, opts Options) (map[string]s
 		}
 	}
 	if len(x.Components) < len(names) {
-		return nil, &nodeimage.SpecError{Field: "component", Reason: "not all are kluster's own binaries: " + strings.Join(names, ", ")}
+		return nil, &nodeimage.SpecError{Field: "component", Reason: "at least one of these is not a kluster binary: " + strings.Join(names, ", ")}
 	}
 	x.Compiled = x.Components
 	if err := x.Pin(); err != nil {

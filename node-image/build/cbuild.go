@@ -21,8 +21,7 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// inSandbox builds what is written in C, or links with C, in a container made
-// of the node's own distribution.
+// inSandbox builds the C and cgo components in a container of the node's distribution.
 func (b *builder) inSandbox(ctx context.Context, p *parts, builder root) error {
 	image, err := plainImage(builder.layer)
 	if err != nil {
@@ -57,15 +56,15 @@ func plainImage(layers ...*fileLayer) (v1.Image, error) {
 	return mutate.AppendLayers(ociImage(), add...)
 }
 
-// buildInSandbox runs a command in /src. What Go's cache of the host holds need not be
-// compiled again: it lies below the sandbox's own, which goes with the sandbox.
+// buildInSandbox is a script that runs a command in /src. It mounts a disposable overlay on the
+// host's Go build cache, so that compiled packages are reused.
 const buildInSandbox = `mkdir -p /out /own/new /own/work /tmp/go-build
 mount -t overlay -o lowerdir=/cache,upperdir=/own/new,workdir=/own/work overlay /tmp/go-build || true
 cd /src
 exec "$@"`
 
-// sandboxBuild runs go build in the builder. The toolchain, the modules and what is compiled
-// already are the host's own; nothing is downloaded in there.
+// sandboxBuild runs go build in the builder container, with the host's toolchain, module cache and
+// build cache. Nothing is downloaded in the container.
 func (b *builder) sandboxBuild(ctx context.Context, g *nodeimage.GraphInput, image v1.Image, dir string) error {
 	if err := requireLinux("compiling " + g.Name + " with cgo"); err != nil {
 		return err
@@ -137,7 +136,7 @@ func within(dir, name string) bool {
 	return err == nil && filepath.IsLocal(rel)
 }
 
-// cBuild compiles a C program of one file or of a folder's, without libraries.
+// cBuild statically compiles a C file or a directory of C files.
 func (b *builder) cBuild(ctx context.Context, prog *nodeimage.Program, image v1.Image) (string, error) {
 	g := b.r.Graph(prog.Graph)
 	key, err := g.FileKey(prog.File)
@@ -163,7 +162,7 @@ func (b *builder) cBuild(ctx context.Context, prog *nodeimage.Program, image v1.
 	})
 }
 
-// cFiles is the shell pattern of a C program's files in their folder.
+// cFiles returns a shell pattern for a C component's source files, relative to their directory.
 func cFiles(file string) string {
 	if strings.HasSuffix(file, "/") {
 		return "*.c"
@@ -171,15 +170,15 @@ func cFiles(file string) string {
 	return path.Base(file)
 }
 
-// compileInSandbox runs in the builder and unpacks the files of /out into dir.
+// compileInSandbox runs a command in the builder container and copies the files in /out to dir.
 func (b *builder) compileInSandbox(ctx context.Context, dir string, run SandboxRun) error {
 	return b.sandboxRun(ctx, run, "/out", func(r io.Reader) error { return unpackFiles(r, dir) })
 }
 
-// sandboxRun gives take what a run leaves at path, as a tar stream.
+// sandboxRun runs a command in the sandbox and passes the contents of path to take as a tar stream.
 func (b *builder) sandboxRun(ctx context.Context, run SandboxRun, path string, take func(io.Reader) error) error {
 	if b.opts.Sandbox == nil {
-		return errors.New("no sandbox to build in")
+		return errors.New("no build sandbox is configured")
 	}
 	r, w := io.Pipe()
 	run.Outputs = map[string]io.Writer{path: w}
@@ -197,8 +196,7 @@ func (b *builder) sandboxRun(ctx context.Context, run SandboxRun, path string, t
 	return err
 }
 
-// unpackFiles puts the regular files of a tar stream into dir, without their
-// dirs.
+// unpackFiles extracts the regular files of a tar stream directly into dir, flattening their paths.
 func unpackFiles(r io.Reader, dir string) error {
 	return eachMember(r, func(h *tar.Header, r io.Reader) error {
 		if h.Typeflag != tar.TypeReg {

@@ -115,9 +115,9 @@ func TestCheckoutPicksTheTableEntry(t *testing.T) {
 		"its own minor version":     {"v1.34.99", "", "v1.34.4", ""},
 		"a pre-release":             {"v1.35.0-rc.1", "", "v1.35.12", ""},
 		"newer than all":            {"v1.99.0-alpha.1", "", "v1.37.3", ""},
-		"older than all":            {"v1.2.3", "", "", "the checkout is of Kubernetes v1.2"},
+		"older than all":            {"v1.2.3", "", "", "the checkout is Kubernetes v1.2"},
 		"asked for another":         {"v1.34.99", "v1.33.13", "v1.33.13", ""},
-		"asked for what is unknown": {"v1.34.99", "v9.9.9", "", "not known"},
+		"asked for what is unknown": {"v1.34.99", "v9.9.9", "", "unsupported Kubernetes version"},
 		"no tag":                    {"", "", "v1.37.3", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -169,7 +169,7 @@ func TestCheckoutInAnotherTree(t *testing.T) {
 	spec.Checkout = m.path("tree/inner")
 	_, err := nodeimage.Resolve(context.Background(), spec, m.env)
 	var refused *nodeimage.SpecError
-	if !errors.As(err, &refused) || !strings.Contains(err.Error(), "no git work tree of its own") {
+	if !errors.As(err, &refused) || !strings.Contains(err.Error(), "not the top level of a git work tree") {
 		t.Errorf("got %v", err)
 	}
 }
@@ -201,7 +201,7 @@ func TestCheckoutChangedMeanwhile(t *testing.T) {
 	r := m.resolve(m.checkoutSpec("v1.36.4"))
 	m.write("tree/new.go", "package x")
 	_, _, err := Build(context.Background(), r, Options{CacheDir: cache, Sandbox: &fakeSandbox{}})
-	if err == nil || !strings.Contains(err.Error(), "changed while it was built") {
+	if err == nil || !strings.Contains(err.Error(), "changed during the build") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -6,28 +6,28 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/quickgo"
+	"github.com/kluster-project/kluster/internal/base/quickgo"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// manyPackages is from how many packages to compile on a compiler of our own pays: it
-// takes as long as 100 of Kubernetes' packages.
+// manyPackages is the number of uncompiled packages at which building the patched compiler pays
+// off. Building it takes as long as compiling 100 Kubernetes packages.
 const manyPackages = 500
 
-// quickerTools are the arguments by which go compiles with the compiler of our own; none
-// where that does not pay or cannot be made: go's own does the same, only slower.
+// quickerTools returns the go flags that select the patched compiler. It returns nil if that
+// compiler would not pay off or cannot be built; the stock compiler is slower but equivalent.
 func (b *builder) quickerTools(ctx context.Context, packages int) []string {
 	if packages < manyPackages || quickgo.Disabled() || !b.r.Env.HugePages() {
 		return nil
 	}
-	// No step of its own: it is made within that of the graph.
+	// This is not a separate step, because it runs within the graph's step.
 	dir, err := b.cache.Get(ctx, quickgo.Output(b.r.Toolchain), func(dir string) error {
 		dirs, err := b.goFolders(ctx)
 		if err != nil {
 			return err
 		}
 		if within(dirs.Modules, dirs.Root) {
-			return errors.New("go refuses overlays for a toolchain in the module cache")
+			return errors.New("go does not support overlays for a toolchain in the module cache")
 		}
 		return quickgo.Make(dirs.Root, dir, func(args ...string) error { return b.goRun(ctx, dir, nil, args...) })
 	})
@@ -37,8 +37,8 @@ func (b *builder) quickerTools(ctx context.Context, packages int) []string {
 	return []string{quickgo.Flag(dir)}
 }
 
-// toCompile asks go how many packages of a graph its cache lacks; 0 if it does not say. Go
-// downloads the graph's modules for that.
+// toCompile returns the number of a graph's packages that are missing from the Go build cache, or 0
+// on error. As a side effect, go downloads the graph's modules.
 func (b *builder) toCompile(ctx context.Context, g *nodeimage.GraphInput, work string, env []string) int {
 	var stale nodeimage.Counter
 	cmd := b.goCommand(ctx, g, work, env, append([]string{"list", "-deps", "-f", "{{if .Stale}}.{{end}}"}, g.BuildFlags()...))
@@ -47,15 +47,15 @@ func (b *builder) toCompile(ctx context.Context, g *nodeimage.GraphInput, work s
 	if nodeimage.RunCommand(ctx, cmd, moduleProxy) != nil {
 		return 0
 	}
-	return int(stale.N / 2) // a dot and a new line each
+	return int(stale.N / 2) // a dot and a newline per package
 }
 
-// packageLog counts the packages that "go build -v" names, and keeps what else it says.
+// packageLog counts the packages that "go build -v" prints, and keeps all other output.
 type packageLog struct {
 	nodeimage.Tail
 	missing, done int
 	tell          func(done float64)
-	rest          []byte // of a line that has not ended
+	rest          []byte // incomplete last line
 }
 
 func (l *packageLog) Write(p []byte) (int, error) {
@@ -63,7 +63,7 @@ func (l *packageLog) Write(p []byte) (int, error) {
 	l.rest = bytes.Clone(lines[len(lines)-1])
 	for _, line := range lines[:len(lines)-1] {
 		if bytes.ContainsAny(line, " :") {
-			_, _ = l.Tail.Write(line) // which never fails
+			_, _ = l.Tail.Write(line) // never fails
 			continue
 		}
 		if l.done++; l.missing > 0 {

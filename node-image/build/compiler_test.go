@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kluster-project/kluster/internal/quickgo"
+	"github.com/kluster-project/kluster/internal/base/quickgo"
 )
 
 func TestPackagesAreCounted(t *testing.T) {

@@ -9,22 +9,21 @@ import (
 // CRIImages are stand-ins for the container images that cri-tools' specs pull.
 type CRIImages struct {
 	*Archive
-	// Placed are what Archive holds.
+	// Placed lists the images in Archive.
 	Placed []CRIImage
-	// Registries are the hosts that specs ask for them ("gcr.io").
+	// Registries are the hosts from which the specs pull the images ("gcr.io").
 	Registries []string
 }
 
-// CRIImage is one of them.
+// CRIImage describes one image of CRIImages.
 type CRIImage struct {
-	Ref     string // the name that specs have for it
+	Ref     string // reference that the specs use
 	StandIn string // how it differs from upstream's
-	Digest  string // of its manifest, "sha256:..."
+	Digest  string // manifest digest, "sha256:..."
 }
 
-// MakeCRIImages makes the container images of cri-tools' specs, from the cache where
-// it can. They are the same for every version of Kubernetes. It returns the errors of
-// Resolve and Build.
+// MakeCRIImages builds the container images for cri-tools' specs, using the cache if possible. They
+// are the same for every Kubernetes version. It returns the same errors as Resolve and Build.
 func MakeCRIImages(ctx context.Context, opts Options) (*CRIImages, error) {
 	return withFallback(nodeimage.Spec{}, opts, func(spec nodeimage.Spec, opts Options) (*CRIImages, error) { return makeCRIImages(ctx, spec, opts) })
 }
@@ -44,7 +43,7 @@ func makeCRIImages(ctx context.Context, spec nodeimage.Spec, opts Options) (*CRI
 	if out.Archive, err = s.build(ctx, opts); err != nil {
 		return nil, err
 	}
-	for i, made := range out.Images() { // in the order of the recipe
+	for i, made := range out.Images() { // same order as the recipe
 		out.Placed = append(out.Placed, CRIImage{Ref: made.Ref, StandIn: s.recipe.Images[i].StandIn, Digest: made.Digest})
 	}
 	return out, nil

@@ -171,7 +171,7 @@ func TestCRIShell(t *testing.T) {
 
 func TestHardLinkOfNothing(t *testing.T) {
 	err := writeLayer(t.TempDir(), func(w *layerWriter) { w.hardLink("/bin/sh", "bin/busybox") })
-	if err == nil || !strings.Contains(err.Error(), "no bin/busybox in this layer") {
+	if err == nil || !strings.Contains(err.Error(), "bin/busybox is not in this layer") {
 		t.Errorf("err = %v", err)
 	}
 }

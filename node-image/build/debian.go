@@ -8,12 +8,12 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/kluster-project/kluster/internal/download"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/base/download"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-const debianArchive = "Debian's archive"
+const debianArchive = "the Debian archive"
 
 // root is a root file system made of Debian packages.
 type root struct {
@@ -25,7 +25,7 @@ type root struct {
 // nodeRoot is the root file system of a node.
 const nodeRoot = "node"
 
-// debianRoot makes a root file system. Debian's signatures verify its packages, and their
+// debianRoot builds a root file system. Its packages are verified by Debian's signatures, and their
 // exact versions are recorded.
 func (b *builder) debianRoot(ctx context.Context, r nodeimage.Root) (root, error) {
 	inputs := struct {
@@ -49,15 +49,15 @@ func (b *builder) debianRoot(ctx context.Context, r nodeimage.Root) (root, error
 	return openRoot(dir)
 }
 
-// install writes a root as a tar archive: with apt in the engine or, if Debian's image is not
-// available, with mmdebstrap on the host.
+// install writes a root file system as a tar archive. It runs apt in a container or, if the Debian
+// image is not available, mmdebstrap on the host.
 func (b *builder) install(ctx context.Context, r nodeimage.Root, packages []string, out string) error {
 	err := b.installInEngine(ctx, r, packages, out)
 	if !errors.Is(err, download.ErrUnavailable) {
 		return err
 	}
 	if b.opts.Downloads.Disabled() != "" {
-		err = nil // the user knows
+		err = nil // the user disabled downloads, so there is nothing to explain
 	}
 	return explainFallback(err, b.mmdebstrap(ctx, r, packages, out))
 }
@@ -85,8 +85,8 @@ func (b *builder) packagesOf(r nodeimage.Root) []string {
 	return out
 }
 
-// sourceDate is the time of every file, in seconds since 1970.
+// sourceDate is the Unix timestamp of every file in a layer.
 const sourceDate = 0
 
-// rootFormat changes when the same packages give another root.
+// rootFormat must be incremented whenever the same packages produce a different root.
 const rootFormat = 5

@@ -14,19 +14,19 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/encode"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// dropped are paths of a fresh root file system that no node needs, or that
-// say where it was made (the archive's address, proxies). dpkg could leave the documents
-// out itself, but mmdebstrap then starts Python for every package.
+// dropped matches paths that nodes do not need or that leak details of the build host, such as
+// mirror URLs and proxies. dpkg could exclude the documentation itself, but mmdebstrap would then
+// start Python for every package.
 var dropped = regexp.MustCompile(`^(dev/.+|etc/apt/sources\.list|etc/apt/apt\.conf\.d/99mmdebstrap|etc/dpkg/dpkg\.cfg\.d/99mmdebstrap|` +
 	`var/lib/apt/.+|var/cache/(apt|debconf|ldconfig)/.+|var/log/.+|etc/hostname|etc/resolv\.conf|etc/fstab|usr/share/(doc|man|info|locale|lintian|bash-completion)/.+|(etc|usr/lib)/udev/hwdb\..+|run/.+|tmp/.+|var/lib/dpkg/.*-old|` +
 	`usr/lib/[^/]+/gconv/.+|usr/share/zoneinfo/(right|posix)/.+)$`)
 
-// cleanRoot turns a root's archive into a layer in dir, without the paths that match
-// without, and records the packages in dir/packages.json.
+// cleanRoot converts the archive raw to a layer in dir, omitting paths that match the regular
+// expression without. It records the packages in dir/packages.json.
 func cleanRoot(ctx context.Context, raw, dir, without string) error {
 	unwanted, err := regexp.Compile("^(" + without + ")$")
 	if err != nil {
@@ -42,7 +42,7 @@ func cleanRoot(ctx context.Context, raw, dir, without string) error {
 		w.fail(eachMember(bufio.NewReaderSize(in, 1<<20), func(h *tar.Header, r io.Reader) error {
 			found, err := copyCleaned(w, h, r, unwanted)
 			if h.Name == "./"+dpkgStatus && len(found) > 0 {
-				packages = found // knows better than single files
+				packages = found // dpkg's status file takes precedence over changelogs
 			} else {
 				packages = append(packages, found...)
 			}
@@ -53,13 +53,13 @@ func cleanRoot(ctx context.Context, raw, dir, without string) error {
 		return err
 	}
 	if len(packages) == 0 {
-		return fmt.Errorf("%s does not say which packages are in it", filepath.Base(raw))
+		return fmt.Errorf("no package metadata found in %s", filepath.Base(raw))
 	}
 	return os.WriteFile(filepath.Join(dir, "packages.json"), encode.JSON(packages), 0o644)
 }
 
-// copyCleaned copies one entry, or leaves it out, and gives the packages that
-// its content tells of.
+// copyCleaned copies one entry unless it is excluded, and returns any package records in its
+// content.
 func copyCleaned(w *layerWriter, h *tar.Header, r io.Reader, unwanted *regexp.Regexp) ([]nodespec.PackageRecord, error) {
 	name := strings.Trim(strings.TrimPrefix(h.Name, "./"), "/")
 	if name == "" || name == "." {
@@ -82,15 +82,15 @@ func copyCleaned(w *layerWriter, h *tar.Header, r io.Reader, unwanted *regexp.Re
 	if dropped.MatchString(name) && !isLicense(name, h) || unwanted.MatchString(name) {
 		return found, nil
 	}
-	if name == "etc/machine-id" { // made anew in each node
+	if name == "etc/machine-id" { // generated separately in each node
 		h.Size, r = 0, bytes.NewReader(nil)
 	}
 	w.entry(h, name, r)
 	return found, w.err
 }
 
-// isLicense reports whether an entry is a package's copyright file, or its directory or a link
-// to that. Redistribution requires them.
+// isLicense reports whether an entry is a package's copyright file, or its doc directory or a link
+// to one. They are required for redistribution.
 func isLicense(name string, h *tar.Header) bool {
 	rest, ok := strings.CutPrefix(name, "usr/share/doc/")
 	_, file, below := strings.Cut(rest, "/")
@@ -99,8 +99,8 @@ func isLicense(name string, h *tar.Header) bool {
 
 const dpkgStatus = "var/lib/dpkg/status"
 
-// extractedLog is the change log that every Debian package carries; it names
-// the version where packages are only extracted, not installed.
+// extractedLog matches the changelog that every Debian package ships. It provides the version of
+// packages that are extracted but not installed.
 var extractedLog = regexp.MustCompile(`^usr/share/doc/([^/]+)/changelog\.Debian\.gz$`)
 
 func readPackages(name string, data []byte) ([]nodespec.PackageRecord, error) {
@@ -122,7 +122,7 @@ func readPackages(name string, data []byte) ([]nodespec.PackageRecord, error) {
 	return []nodespec.PackageRecord{{Name: extractedLog.FindStringSubmatch(name)[1], Version: strings.Trim(f[1], "()")}}, nil
 }
 
-// parseStatus lists the installed packages of dpkg's status file.
+// parseStatus returns the installed packages in dpkg's status file.
 func parseStatus(text string) []nodespec.PackageRecord {
 	var out []nodespec.PackageRecord
 	for _, stanza := range strings.Split(text, "\n\n") {

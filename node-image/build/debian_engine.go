@@ -17,7 +17,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/kluster-project/kluster/internal/download"
+	"github.com/kluster-project/kluster/internal/base/download"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
@@ -26,7 +26,7 @@ var aptScript string
 
 const debianHost = "https://deb.debian.org/"
 
-// pockets are the parts of a Debian release. All but the first disappear at its end of life.
+// pockets are the suites of a Debian release. All but the first disappear at its end of life.
 var pockets = []struct{ archive, suffix string }{{"debian", ""}, {"debian", "-updates"}, {"debian-security", "-security"}}
 
 // installInEngine writes a root as a tar archive, by running apt in a container of Debian's
@@ -43,13 +43,13 @@ func (b *builder) installInEngine(ctx context.Context, r nodeimage.Root, package
 	}
 	apt := func(mode, sources string, files map[string]string, stdout io.Writer) error {
 		return b.runOn(ctx, base.layers, SandboxRun{
-			// The script is not an argument, because errors quote those.
+			// Pass the script in the environment, because error messages include the arguments.
 			Name: "root-" + r.Name, Args: append([]string{"sh", "-euc", `eval "$KLUSTER_SCRIPT"`, "sh", mode}, packages...),
 			Env: []string{"KLUSTER_SCRIPT=" + aptScript, "INPUT=" + inputDir, "SOURCES=" + sources}, Inputs: inputFiles(files), Stdout: stdout,
 		})
 	}
 	mode := "install"
-	if r.Extracted() && r.Name != nodeimage.BuilderRoot { // whose compiler needs its dependencies
+	if r.Extracted() && r.Name != nodeimage.BuilderRoot { // the builder's compiler needs its dependencies
 		mode = "extract"
 	}
 	var plan bytes.Buffer
@@ -109,10 +109,10 @@ func indexOf(release, index string) (url string, sum digest.Digest, err error) {
 			return index, digest.NewDigestFromEncoded(digest.SHA256, f[0]), nil
 		}
 	}
-	return "", "", fmt.Errorf("it has no sha256 for %s", index)
+	return "", "", fmt.Errorf("no sha256 listed for %s", index)
 }
 
-// plannedPackage is a line of "apt-get --print-uris": URI, file name, size and sha256.
+// plannedPackage matches a line of "apt-get --print-uris": URI, file name, size and sha256.
 var plannedPackage = regexp.MustCompile(`^'copy:` + inputDir + `/(\S+)' ([^/\s]+\.deb) \d+ SHA256:([0-9a-f]{64})$`)
 
 // downloadPackages downloads the packages of apt's plan, and returns their files by name.

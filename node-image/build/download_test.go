@@ -14,10 +14,10 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"golang.org/x/mod/sumdb/dirhash"
 
-	"github.com/kluster-project/kluster/internal/download"
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/nodespec"
-	"github.com/kluster-project/kluster/internal/testbed"
+	"github.com/kluster-project/kluster/internal/base/download"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/testing/testbed"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 

@@ -9,7 +9,7 @@ import (
 	"path"
 )
 
-// readMember reads a file of an archive, following symbolic links.
+// readMember returns the content and mode of a file in a tar archive, following relative symlinks.
 func readMember(archive, name string) ([]byte, int64, error) {
 	f, err := os.Open(archive)
 	if err != nil {
@@ -20,7 +20,7 @@ func readMember(archive, name string) ([]byte, int64, error) {
 	for {
 		h, err := tr.Next()
 		if errors.Is(err, io.EOF) {
-			return nil, 0, fmt.Errorf("%s: no file %s in it", archive, name)
+			return nil, 0, fmt.Errorf("archive %s does not contain %s", archive, name)
 		}
 		if err != nil {
 			return nil, 0, fmt.Errorf("%s: %w", archive, err)

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/cri"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
@@ -65,7 +65,7 @@ func (m *machine) write(name, text string) string {
 	return m.path(name)
 }
 
-// calls counts what was run of a fake program, from a word on.
+// calls counts the invocations of a fake command that start with the given word.
 func (m *machine) calls(program, word string) int {
 	data, err := os.ReadFile(m.path(program + ".log"))
 	if err != nil && !os.IsNotExist(err) {
@@ -165,7 +165,7 @@ func writeTar(w io.Writer, files map[string]string) error {
 	return tw.Close()
 }
 
-// progressLog records the steps that a build told of.
+// progressLog records the steps that a build reported.
 type progressLog struct {
 	mu          sync.Mutex
 	steps       []string

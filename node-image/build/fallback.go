@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/kluster-project/kluster/internal/download"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/base/download"
+	"github.com/kluster-project/kluster/internal/base/status"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/cache"
 )
@@ -22,7 +22,7 @@ import (
 // missingError lists the downloads of a recipe that upstream does not provide.
 type missingError struct {
 	refs  []string // URLs and image references
-	cause error    // of the first
+	cause error    // error of the first ref
 	// cutOff is set when upstream could not be reached at all.
 	cutOff bool
 }
@@ -52,7 +52,8 @@ func withFallback[T any](spec nodeimage.Spec, opts Options, try func(nodeimage.S
 	}
 }
 
-// explainFallback adds the failed download to an error that says why nothing can be compiled.
+// explainFallback prefixes err, the reason that a source build is impossible, with the failed
+// download that made it necessary.
 func explainFallback(missing, err error) error {
 	var refused interface{ ExitCode() int }
 	if missing == nil || !errors.As(err, &refused) || errors.Is(err, download.ErrUnavailable) {
@@ -138,7 +139,7 @@ func missingOf(all []string, failed map[string]error) *missingError {
 	return e
 }
 
-// announceGraphs announces the graphs that are about to be compiled.
+// announceGraphs reports the graphs that are about to be compiled.
 func (b *builder) announceGraphs() {
 	var names []string
 	var estimate time.Duration
@@ -154,7 +155,7 @@ func (b *builder) isCompiled(step string, inputs any) bool {
 	return cache.IsMade(b.cache.Path(cache.OutputName(step, inputs)))
 }
 
-// announce says what is compiled, why, and for how long.
+// announce reports what will be compiled, why, and how long it should take.
 func (b *builder) announce(names []string, estimate time.Duration) {
 	if len(names) == 0 {
 		return
@@ -164,7 +165,7 @@ func (b *builder) announce(names []string, estimate time.Duration) {
 	case b.opts.missing != nil:
 		why = b.opts.missing.Error()
 	case len(b.r.Downloads()) > 0:
-		why = "there is no download, and only kluster's releases include its own binaries"
+		why = "no prebuilt binary is available (only release builds of kluster embed the in-node binaries)"
 	}
 	minutes := max(1, int(math.Ceil(estimate.Minutes())))
 	b.opts.Reporter.Note("compiling %s, which takes about %s the first time: %s", strings.Join(names, ", "), status.Count(minutes, "minute"), why)

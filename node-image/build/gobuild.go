@@ -14,14 +14,14 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
 const moduleProxy = "the Go module proxy"
 
-// goBuildInputs is what the output of a graph's build depends on.
+// goBuildInputs is the cache key of a graph's build.
 type goBuildInputs struct {
 	Graph    nodeimage.GraphInput
 	Go, Arch string
@@ -32,8 +32,8 @@ func (b *builder) inputsOf(g nodeimage.GraphInput) goBuildInputs {
 	return goBuildInputs{g, b.r.Toolchain, b.r.Arch, b.r.OS}
 }
 
-// goBuild builds a graph's programs; the folder holds them by name. builder is
-// where graphs with cgo are built.
+// goBuild compiles a graph and returns the directory that holds its binaries. Graphs that need cgo
+// are built in the builder image.
 func (b *builder) goBuild(ctx context.Context, g *nodeimage.GraphInput, builder v1.Image) (string, error) {
 	return b.step(ctx, "build-"+g.Name, b.inputsOf(*g), func(dir string) error {
 		if g.CGO {
@@ -52,8 +52,8 @@ func (b *builder) goBuild(ctx context.Context, g *nodeimage.GraphInput, builder 
 	})
 }
 
-// goCompile runs go in a graph's folder, with its flags and packages after args. step is
-// what it is part of.
+// goCompile runs go in work with args, followed by the graph's flags and packages. Progress is
+// reported under step.
 func (b *builder) goCompile(ctx context.Context, step string, g *nodeimage.GraphInput, work string, args ...string) error {
 	env, err := b.goEnv(ctx, b.r.Toolchain)
 	if err != nil {
@@ -75,21 +75,21 @@ func (b *builder) goCompile(ctx context.Context, step string, g *nodeimage.Graph
 	return g.Tree.Unchanged(ctx)
 }
 
-// goCommand is a go command for a graph's packages and the recipe's platform.
+// goCommand returns a go command for a graph's packages and the recipe's platform.
 func (b *builder) goCommand(ctx context.Context, g *nodeimage.GraphInput, work string, env, args []string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, b.r.Env.Go, append(args, g.Packages...)...)
 	cmd.Dir = work
 	cmd.Env = append(slices.Clone(env), "CGO_ENABLED=0", "GOOS="+cmp.Or(b.r.OS, "linux"), "GOARCH="+b.r.Arch)
 	if g.Tree != nil {
-		cmd.Env = append(cmd.Env, "GOWORK=") // a checkout's go.work and vendor folder belong together
+		cmd.Env = append(cmd.Env, "GOWORK=") // a checkout's vendor directory requires its go.work
 	} else {
-		cmd.Env = append(cmd.Env, "GOTMPDIR="+work) // a go command that is killed leaves gigabytes, which go with work
+		cmd.Env = append(cmd.Env, "GOTMPDIR="+work) // a killed go command leaves gigabytes; remove them with work
 	}
 	return cmd
 }
 
-// workDir is where go is run: the checkout, or a folder with the graph's
-// go.mod and go.sum and what is kluster's own.
+// workDir returns the directory to run go in, and a cleanup function. The directory is the
+// checkout, or a temporary one with the graph's main module.
 func workDir(g *nodeimage.GraphInput, c *cache.Store) (string, func(), error) {
 	if g.Tree != nil {
 		return g.Tree.Dir, func() {}, nil
@@ -106,7 +106,7 @@ func workDir(g *nodeimage.GraphInput, c *cache.Store) (string, func(), error) {
 	return dir, cleanup, nil
 }
 
-// moduleDir is the folder of a module of the graph, downloaded and verified.
+// moduleDir downloads and verifies one of the graph's modules, and returns its directory.
 func (b *builder) moduleDir(ctx context.Context, g *nodeimage.GraphInput, module string) (string, error) {
 	if g.Tree != nil {
 		return g.Tree.Dir, nil
@@ -116,7 +116,7 @@ func (b *builder) moduleDir(ctx context.Context, g *nodeimage.GraphInput, module
 		return "", err
 	}
 	defer cleanup()
-	// Not the recipe's toolchain: a recipe that compiles nothing has none.
+	// The recipe's toolchain is unset if the recipe compiles nothing, so use the graph's.
 	need, err := requiredGo(*g)
 	if err != nil {
 		return "", err
@@ -155,11 +155,10 @@ func (b *builder) runGo(ctx context.Context, cmd *exec.Cmd) error {
 	return err
 }
 
-// goOnline is the advice for a build that offline mode has stopped.
+// goOnline is the hint for a build that failed because of offline mode.
 const goOnline = "run again without --offline and KLUSTER_OFFLINE, or run 'kluster bundle load FILE'"
 
-// goFolders are the toolchain's own folder, its module cache, and where it keeps what it
-// has compiled.
+// goFolders holds the paths of the Go toolchain, module cache and build cache.
 type goFolders struct {
 	Root    string `json:"GOROOT"`
 	Modules string `json:"GOMODCACHE"`
@@ -172,7 +171,7 @@ func (b *builder) goFolders(ctx context.Context) (f goFolders, err error) {
 		return f, err
 	}
 	if err := json.Unmarshal([]byte(out.String()), &f); err != nil {
-		return f, fmt.Errorf("reading go's folders: %w", err)
+		return f, fmt.Errorf("parsing 'go env' output: %w", err)
 	}
-	return f, os.MkdirAll(f.Cache, 0o777) // which go makes when it first compiles
+	return f, os.MkdirAll(f.Cache, 0o777) // go creates it only when it first compiles
 }

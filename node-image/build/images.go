@@ -13,7 +13,7 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
@@ -25,7 +25,7 @@ type clusterImage struct {
 	record nodespec.ImageRecord
 }
 
-// clusterImages makes the container images a cluster needs from the programs.
+// clusterImages returns the recipe's container images, assembling those that were not pulled.
 func (b *builder) clusterImages(ctx context.Context, p *parts) ([]clusterImage, error) {
 	var out []clusterImage
 	for _, spec := range b.r.Images {
@@ -37,7 +37,7 @@ func (b *builder) clusterImages(ctx context.Context, p *parts) ([]clusterImage, 
 		if spec.From != "" {
 			i := slices.IndexFunc(out, func(o clusterImage) bool { return o.spec.Ref == spec.From })
 			if i < 0 {
-				return nil, fmt.Errorf("image %s: there is no image %s before it", spec.Ref, spec.From)
+				return nil, fmt.Errorf("image %s: base image %s must be listed before it", spec.Ref, spec.From)
 			}
 			img = out[i].derived(spec)
 		}
@@ -49,7 +49,7 @@ func (b *builder) clusterImages(ctx context.Context, p *parts) ([]clusterImage, 
 	return out, nil
 }
 
-// derived begins an image with the layers and the configuration of another one.
+// derived returns a new image for spec that inherits c's layers and configuration.
 func (c *clusterImage) derived(spec nodeimage.ContainerImage) clusterImage {
 	spec.User = cmp.Or(spec.User, c.spec.User)
 	if len(spec.Entrypoint) == 0 {
@@ -61,7 +61,7 @@ func (c *clusterImage) derived(spec nodeimage.ContainerImage) clusterImage {
 	return clusterImage{spec: spec, layers: slices.Clone(c.layers)}
 }
 
-// clusterImage makes an image whose spec is given, on the layers it begins with.
+// clusterImage builds the image that out.spec describes, on top of any layers already in out.
 func (b *builder) clusterImage(ctx context.Context, p *parts, out *clusterImage) error {
 	spec := out.spec
 	if spec.OnRoot() {
@@ -108,12 +108,12 @@ func rootFS(layers []*fileLayer) v1.RootFS {
 	return fs
 }
 
-// imageFile is a file of a container image with where it comes from.
+// imageFile is a file in a container image, with its source.
 type imageFile struct {
 	Path, Digest string
 	Mode         int64
 
-	from string // the file it is a copy of, or
+	from string // host file to copy, unless text is set
 	text string
 }
 
@@ -158,7 +158,7 @@ func (b *builder) imageFile(ctx context.Context, p *parts, f nodeimage.ImageFile
 	}
 	g := b.r.Graph(f.Graph)
 	if g == nil {
-		return imageFile{}, fmt.Errorf("no module graph %q", f.Graph)
+		return imageFile{}, fmt.Errorf("unknown module graph %q", f.Graph)
 	}
 	dir, err := b.moduleFiles(ctx, g, "", f.File)
 	if err != nil {
@@ -169,7 +169,7 @@ func (b *builder) imageFile(ctx context.Context, p *parts, f nodeimage.ImageFile
 	return imageFile{Path: f.Path, Digest: digest, Mode: cmp.Or(f.Mode, 0o644), from: from}, err
 }
 
-// skeleton is what an image without a distribution has besides its program.
+// skeleton holds the minimal system files of an image without a base distribution.
 var skeleton = map[string]string{
 	"etc/passwd":        "root:x:0:0:root:/root:/sbin/nologin\nnobody:x:65534:65534:nobody:/nonexistent:/sbin/nologin\nnonroot:x:65532:65532:nonroot:/home/nonroot:/sbin/nologin\n",
 	"etc/group":         "root:x:0:\nnobody:x:65534:\nnonroot:x:65532:\n",
@@ -199,7 +199,7 @@ func fillImage(w *layerWriter, p *parts, spec nodeimage.ContainerImage, files []
 			w.hostFile(f.Path, f.Mode, f.from)
 		}
 	}
-	for _, a := range spec.Append { // to a file of the root, which is written again
+	for _, a := range spec.Append { // rewrites the root's file in this layer
 		data, mode, err := readMember(p.roots[spec.Root].layer.path, a.Path)
 		w.fail(err)
 		w.text(a.Path, mode, string(data)+a.Text)

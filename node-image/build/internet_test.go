@@ -17,9 +17,9 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/random"
 	"github.com/opencontainers/go-digest"
 
-	"github.com/kluster-project/kluster/internal/download"
-	"github.com/kluster-project/kluster/internal/status"
-	"github.com/kluster-project/kluster/internal/testbed"
+	"github.com/kluster-project/kluster/internal/base/download"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/testing/testbed"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/kluster-project/kluster/internal/cri"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
@@ -103,7 +103,7 @@ func TestLinksThatLeadNowhere(t *testing.T) {
 	if err := writeFile(archive, strings.NewReader(zstdArchive(t, "circle -> circle", "outside -> "+archive))); err != nil {
 		t.Fatal(err)
 	}
-	for member, want := range map[string]string{"circle": "too many links", "outside": "not in it"} {
+	for member, want := range map[string]string{"circle": "too many links", "outside": "not in the archive"} {
 		if err := unpackMember(archive, member, archive+".out"); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", member, err)
 		}

@@ -15,23 +15,22 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
-	"github.com/kluster-project/kluster/internal/encode"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
-// Kept is an output of the cache that a machine without Go can be given.
+// Kept is a cached output that can be copied to a host without Go.
 type Kept struct {
 	Name string // "suite-0123456789abcdef0123"
-	Dir  string // see UseCache
+	Dir  string // see cache.UseCache
 }
 
 func keptIn(dir string) Kept { return Kept{filepath.Base(dir), dir} }
 
-// KeepE2E makes all that e2e runs of a version need besides a node image: the suite of
-// spec, and the conformance images of its version. It returns the errors of MakeSuite
-// and MakeArchive.
+// KeepE2E caches everything that e2e runs need besides a node image: the suite for spec and the
+// conformance images of its version. It returns the same errors as MakeSuite and MakeArchive.
 func KeepE2E(ctx context.Context, spec SuiteSpec, opts Options) ([]Kept, error) {
 	suite, err := MakeSuite(ctx, spec, opts)
 	if err != nil {
@@ -47,8 +46,8 @@ func KeepE2E(ctx context.Context, spec SuiteSpec, opts Options) ([]Kept, error) 
 	return []Kept{keptIn(suite.Dir), images}, err
 }
 
-// NoteImage notes in the cache in dir ("" for the usual one) that an image of the engine was
-// made elsewhere; see cache.Store.Brought.
+// NoteImage records in the cache in dir ("" for the default) that an image in the container engine
+// was imported rather than built; see cache.Store.Brought.
 func NoteImage(dir, ref string) error {
 	note, err := noteOf(dir, ref)
 	if err == nil {
@@ -57,8 +56,8 @@ func NoteImage(dir, ref string) error {
 	return cache.DiskError(err)
 }
 
-// Brought reports whether an image of the engine was made elsewhere, so that this machine
-// may not be able to make it again.
+// Brought reports whether an image in the container engine was imported, in which case the host may
+// be unable to rebuild it.
 func Brought(dir, ref string) (bool, error) {
 	note, err := noteOf(dir, ref)
 	if err == nil {
@@ -70,19 +69,19 @@ func Brought(dir, ref string) (bool, error) {
 	return err == nil, err
 }
 
-// ForgetImage removes the note of an image that has gone, if there is one.
+// ForgetImage removes the import marker of a deleted image, if it has one.
 func ForgetImage(dir, ref string) error {
 	note, err := noteOf(dir, ref)
 	if err == nil {
 		err = os.Remove(note)
 	}
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("forgetting image %s: %w", ref, err)
+		return fmt.Errorf("removing the cache record of image %s: %w", ref, err)
 	}
 	return nil
 }
 
-// noteOf is the file that notes an image. No output is called so.
+// noteOf returns the path of an image's import marker. The name cannot collide with an output's.
 func noteOf(dir, ref string) (string, error) {
 	c, err := cache.Open(dir)
 	if err != nil {
@@ -91,8 +90,8 @@ func noteOf(dir, ref string) (string, error) {
 	return c.Brought("image@" + strings.ReplaceAll(ref, "/", "_")), nil
 }
 
-// errUnpublished ends the making of an output that nobody has published.
-var errUnpublished = errors.New("it is not published")
+// errUnpublished aborts cache.Store.Get when no prebuilt output is published.
+var errUnpublished = errors.New("artifact is not published")
 
 // publishedOutput pulls an output into the cache. It returns "" if the output must be built
 // instead; only a checksum mismatch is an error.
@@ -116,13 +115,13 @@ func publishedOutput(ctx context.Context, c *cache.Store, step string, opts Opti
 	return "", nil
 }
 
-// imageSet is some container images, by name, with their inputs pinned.
+// imageSet is a set of container images with pinned inputs.
 type imageSet struct {
 	recipe *nodeimage.Recipe
 	refs   []string
 }
 
-// pick picks images as PickImages does.
+// pick selects images with PickImages and pins their inputs.
 func pick(x *nodeimage.Resolver, refs []string, kind string, among func(nodeimage.ContainerImage) bool) (imageSet, error) {
 	if err := x.PickImages(refs, kind, among); err != nil {
 		return imageSet{}, err
@@ -131,7 +130,7 @@ func pick(x *nodeimage.Resolver, refs []string, kind string, among func(nodeimag
 	return imageSet{r, refs}, err
 }
 
-// conformanceSet is those conformance images of a version that refs name; nil for all.
+// conformanceSet returns the conformance images named by refs, or all of them if refs is nil.
 func conformanceSet(ctx context.Context, spec nodeimage.Spec, refs []string, opts Options) (imageSet, error) {
 	x, err := nodeimage.Begin(ctx, spec, opts.env)
 	if err != nil {
@@ -149,7 +148,7 @@ func conformanceSet(ctx context.Context, spec nodeimage.Spec, refs []string, opt
 	return pick(x, refs, "conformance images", func(img nodeimage.ContainerImage) bool { return img.Conformance != "" && x.C.Uses(x.K, img) })
 }
 
-// output is the cache, and the name of the output there that has the images of a set.
+// output opens the cache and returns it with the name of the set's output.
 func (s imageSet) output(opts Options) (*cache.Store, string, error) {
 	outputs, err := cache.Open(opts.CacheDir)
 	if err != nil {
@@ -159,10 +158,10 @@ func (s imageSet) output(opts Options) (*cache.Store, string, error) {
 	return outputs, cache.OutputName("images", s.recipe.Digest()), nil
 }
 
-// recordsFile lies in the folder of kept images and says what they are.
+// recordsFile lists the images in a directory written by keep.
 const recordsFile = "images.json"
 
-// keep makes the folder with the images of a set.
+// keep builds the set's images and stores them in one cache directory.
 func (s imageSet) keep(ctx context.Context, opts Options) (Kept, error) {
 	outputs, name, err := s.output(opts)
 	if err != nil {
@@ -181,8 +180,8 @@ func (s imageSet) keep(ctx context.Context, opts Options) (Kept, error) {
 	return keptIn(dir), err
 }
 
-// kept takes those images that refs name out of a folder that keep made; nil where there
-// is none.
+// kept returns the images named by refs from a directory written by keep, or nil if none has them
+// all.
 func (s imageSet) kept(ctx context.Context, refs []string, opts Options) (*Archive, error) {
 	outputs, name, err := s.output(opts)
 	if err != nil {
@@ -197,16 +196,16 @@ func (s imageSet) kept(ctx context.Context, refs []string, opts Options) (*Archi
 	}
 	records := recordsOf(dir, refs)
 	if len(records) < len(refs) {
-		return nil, nil // conformanceSet says what is known
+		return nil, nil // conformanceSet reports unknown refs
 	}
 	a := &Archive{records: records, arch: s.recipe.Arch, cache: outputs}
 	if a.layout, err = openLayout(dir, refs); err != nil {
-		return nil, fmt.Errorf("reading kept images: %s: %w", dir, err)
+		return nil, fmt.Errorf("reading cached images in %s: %w", dir, err)
 	}
 	return a, nil
 }
 
-// recordsOf tells of those images that refs name and a folder of kept images has.
+// recordsOf returns the records in dir of the images named by refs.
 func recordsOf(dir string, refs []string) []nodespec.ImageRecord {
 	var all []nodespec.ImageRecord
 	data, err := os.ReadFile(filepath.Join(dir, recordsFile))
@@ -216,7 +215,7 @@ func recordsOf(dir string, refs []string) []nodespec.ImageRecord {
 	return slices.DeleteFunc(all, func(r nodespec.ImageRecord) bool { return !slices.Contains(refs, r.Ref) })
 }
 
-// openLayout reads a folder that save made, as far as images named by refs go.
+// openLayout reads the images named by refs from a directory written by save.
 func openLayout(dir string, refs []string) (l ociLayout, err error) {
 	text, err := os.ReadFile(filepath.Join(dir, indexFile))
 	if err != nil {

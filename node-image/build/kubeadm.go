@@ -11,8 +11,8 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// askKubeadm replaces the table's etcd, CoreDNS and pause with the ones that the recipe's own
-// kubeadm defaults to, if the version is not in the table.
+// askKubeadm replaces the etcd, CoreDNS and pause images with the defaults of the recipe's kubeadm,
+// if the version is not in the version table.
 func (b *builder) askKubeadm(ctx context.Context) error {
 	kubeadm := b.r.Program("kubeadm")
 	if !b.r.AskKubeadm || kubeadm.Kind != nodeimage.KindRelease {

@@ -6,8 +6,8 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// Kubectl returns a cached file with kubectl for the version, operating system and
-// architecture of spec. It returns the errors of Resolve and Build.
+// Kubectl returns the path of a cached kubectl for spec's version, operating system and
+// architecture. It returns the same errors as Resolve and Build.
 func Kubectl(ctx context.Context, spec nodeimage.Spec, opts Options) (string, error) {
 	return withFallback(spec, opts, func(spec nodeimage.Spec, opts Options) (string, error) {
 		x, err := nodeimage.Begin(ctx, spec, opts.env)
@@ -15,14 +15,14 @@ func Kubectl(ctx context.Context, spec nodeimage.Spec, opts Options) (string, er
 			return "", err
 		}
 		kubectl := *x.C.Component("kubectl")
-		kubectl.Own = "" // on its own: the kubelet, with which nodes share it, is for Linux only
+		kubectl.Own = "" // build it without the kubelet, which is Linux-only
 		x.Components = []nodeimage.Component{kubectl}
 		f, err := onlyPart(ctx, x, opts)
 		return f.from, err
 	})
 }
 
-// onlyPart returns the one component that x has picked.
+// onlyPart builds or downloads the single component that x has selected.
 func onlyPart(ctx context.Context, x *nodeimage.Resolver, opts Options) (suiteFile, error) {
 	x.Compiled = x.Components
 	if err := x.Pin(); err != nil {

@@ -19,12 +19,11 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/types"
 
-	"github.com/kluster-project/kluster/internal/encode"
+	"github.com/kluster-project/kluster/internal/base/encode"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// fileLayer is an uncompressed image layer that lies in a file; its digest is
-// therefore its diff ID.
+// fileLayer is an uncompressed image layer stored in a file, so its digest equals its diff ID.
 type fileLayer struct {
 	path string
 	meta layerMeta
@@ -49,7 +48,7 @@ const (
 	metaFile  = "layer.json"
 )
 
-// openLayer opens the layer that writeLayer made in dir.
+// openLayer opens the layer that writeLayer stored in dir.
 func openLayer(dir string) (*fileLayer, error) {
 	data, err := os.ReadFile(filepath.Join(dir, metaFile))
 	if err != nil {
@@ -61,18 +60,18 @@ func openLayer(dir string) (*fileLayer, error) {
 	}
 	info, err := os.Stat(l.path)
 	if err == nil && info.Size() != l.meta.Size {
-		err = fmt.Errorf("%s has %d bytes, not %d: remove its folder", l.path, info.Size(), l.meta.Size)
+		err = fmt.Errorf("%s has %d bytes, expected %d: remove its directory and try again", l.path, info.Size(), l.meta.Size)
 	}
 	return l, err
 }
 
-// writeLayer makes dir/layer.tar with what fill writes.
+// writeLayer writes the entries that fill adds to dir/layer.tar.
 func writeLayer(dir string, fill func(*layerWriter)) error {
 	_, err := storeLayerFile(dir, tarOf(fill))
 	return err
 }
 
-// tarOf returns a function that writes the tar stream that fill describes.
+// tarOf returns a function that writes the entries that fill adds as a tar stream.
 func tarOf(fill func(*layerWriter)) func(io.Writer) error {
 	return func(to io.Writer) error {
 		w := newLayerWriter(to)
@@ -97,26 +96,26 @@ func storeLayerFile(dir string, write func(io.Writer) error) (diffID v1.Hash, er
 	return meta.DiffID, os.WriteFile(filepath.Join(dir, metaFile), encode.JSON(meta), 0o644)
 }
 
-// layerWriter writes a tar archive that depends on nothing but its content:
-// root owns everything, all files are of one time, parents come first.
+// layerWriter writes a reproducible tar archive: new entries are owned by root, all entries have
+// the same timestamp, and parent directories come first.
 type layerWriter struct {
 	tar  *tar.Writer
 	seen map[string]bool
-	err  error // the first; nothing is written after it
+	err  error // first error; later writes are skipped
 }
 
 func newLayerWriter(w io.Writer) *layerWriter {
 	return &layerWriter{tar: tar.NewWriter(w), seen: map[string]bool{}}
 }
 
-// fail ends the writing with an error, if err is one.
+// fail records err if it is the first error.
 func (w *layerWriter) fail(err error) {
 	if w.err == nil {
 		w.err = err
 	}
 }
 
-// close ends the archive, and gives the first error.
+// close finishes the archive and returns the first error.
 func (w *layerWriter) close() error {
 	if w.err == nil {
 		w.err = w.tar.Close()
@@ -150,7 +149,7 @@ func (w *layerWriter) entry(h *tar.Header, name string, r io.Reader) {
 	}
 }
 
-// add adds an entry of root's, after the folders that it lies in.
+// add writes a root-owned entry, after any missing parent directories.
 func (w *layerWriter) add(name string, h *tar.Header, r io.Reader) {
 	name = strings.Trim(name, "/")
 	if parent := path.Dir(name); parent != "." && !w.seen[parent] {
@@ -171,20 +170,20 @@ func (w *layerWriter) link(name, target string) {
 	w.add(name, &tar.Header{Typeflag: tar.TypeSymlink, Mode: 0o777, Linkname: target}, nil)
 }
 
-// hardLink gives a file of this layer, named without a leading slash, another name.
+// hardLink adds a hard link to target, a file in this layer named without a leading slash.
 func (w *layerWriter) hardLink(name, target string) {
 	if !w.seen[target] {
-		w.fail(fmt.Errorf("%s: there is no %s in this layer for it to be a name of", name, target))
+		w.fail(fmt.Errorf("hard link %s: target %s is not in this layer", name, target))
 	}
 	w.add(name, &tar.Header{Typeflag: tar.TypeLink, Mode: 0o755, Linkname: target}, nil)
 }
 
-// hostFile puts in a file of the host.
+// hostFile adds a file from the host.
 func (w *layerWriter) hostFile(name string, mode int64, from string) {
 	w.hostFileAs(name, tar.Header{Mode: mode}, from)
 }
 
-// netBindService is the extended attribute that "setcap cap_net_bind_service=+ep" writes.
+// netBindService returns the extended attribute that "setcap cap_net_bind_service=+ep" writes.
 func netBindService() map[string]string {
 	const revision2Effective, bit = 0x02000001, 10
 	data := make([]byte, 20) // struct vfs_cap_data
@@ -193,7 +192,7 @@ func netBindService() map[string]string {
 	return map[string]string{"SCHILY.xattr.security.capability": string(data)}
 }
 
-// hostFileAs is hostFile with a header's mode and extended attributes.
+// hostFileAs is like hostFile, but takes the mode and extended attributes from h.
 func (w *layerWriter) hostFileAs(name string, h tar.Header, from string) {
 	f, err := os.Open(from)
 	if err != nil {
@@ -210,7 +209,7 @@ func (w *layerWriter) hostFileAs(name string, h tar.Header, from string) {
 	w.add(name, &h, f)
 }
 
-// member copies a file of another archive.
+// member adds a file from another archive.
 func (w *layerWriter) member(name, archive, from string) {
 	data, mode, err := readMember(archive, from)
 	w.fail(err)

@@ -10,21 +10,21 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/types"
 
-	"github.com/kluster-project/kluster/internal/encode"
+	"github.com/kluster-project/kluster/internal/base/encode"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// ociLayout is an OCI layout of images: its index, and blobs.
+// ociLayout is an OCI image layout: an index and blobs.
 type ociLayout struct {
 	index  []byte
-	docker []byte // what "docker load" asks for besides
+	docker []byte // manifest.json for "docker load"
 	blobs  []blob
 }
 
-// blob is a layer, which lies in a file, or a small text.
+// blob is a layer stored in a file, or a small document held in memory.
 type blob struct {
-	hex  string // of its sha256
-	path string // "" if it is data
+	hex  string // sha256 in hex
+	path string // "" if the content is in data
 	data []byte
 }
 
@@ -32,7 +32,7 @@ func textBlob(data []byte) blob {
 	return blob{hex: strings.TrimPrefix(nodeimage.DigestOf(data), "sha256:"), data: data}
 }
 
-// add adds blobs, each once.
+// add adds blobs, skipping duplicates.
 func (l *ociLayout) add(blobs ...blob) {
 	for _, b := range blobs {
 		if !slices.ContainsFunc(l.blobs, func(o blob) bool { return o.hex == b.hex }) {
@@ -41,7 +41,7 @@ func (l *ociLayout) add(blobs ...blob) {
 	}
 }
 
-// layoutOf describes images under the names by which containerd imports them.
+// layoutOf returns a layout of images, annotated with the names that containerd imports them under.
 func layoutOf(images []clusterImage) (l ociLayout, err error) {
 	index := v1.IndexManifest{SchemaVersion: 2, MediaType: types.OCIImageIndex}
 	var entries []dockerEntry
@@ -63,7 +63,7 @@ type dockerEntry struct {
 	Layers   []string
 }
 
-// image adds an image's blobs, and gives its entries of the index and of docker's list.
+// image adds an image's blobs and returns its entries for index.json and manifest.json.
 func (l *ociLayout) image(img clusterImage) (desc v1.Descriptor, entry dockerEntry, err error) {
 	config, err := img.image.RawConfigFile()
 	if err != nil {
@@ -86,11 +86,10 @@ func (l *ociLayout) image(img clusterImage) (desc v1.Descriptor, entry dockerEnt
 	return desc, entry, err
 }
 
-// blobName is where a blob lies in a layout.
+// blobName returns a blob's path in a layout.
 func blobName(digest string) string { return "blobs/" + strings.Replace(digest, ":", "/", 1) }
 
-// save makes a folder of the layout without copying its layers: these are links to
-// the cache's files.
+// save writes the layout to dir. Layers are hard-linked from the cache instead of copied.
 func (l ociLayout) save(dir string) error {
 	if err := os.MkdirAll(filepath.Join(dir, "blobs", "sha256"), 0o755); err != nil {
 		return err
@@ -128,8 +127,8 @@ func (l ociLayout) write(w *layerWriter) {
 
 const indexFile = "index.json"
 
-// layoutVersion is the text of the file oci-layout.
+// layoutVersion is the content of the oci-layout file.
 const layoutVersion = `{"imageLayoutVersion":"1.0.0"}`
 
-// imageName is the annotation by which containerd names what it imports.
+// imageName is the annotation from which containerd takes an imported image's name.
 const imageName = "io.containerd.image.name"

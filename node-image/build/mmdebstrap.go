@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/configs"
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/cache"
 )
@@ -43,7 +43,7 @@ func (b *builder) mmdebstrap(ctx context.Context, r nodeimage.Root, packages []s
 		"--include=" + strings.Join(packages, ","),
 		"--keyring=" + env.Keyring, "--skip=check/signed-by", // the check runs gpg
 	}
-	if !r.Extracted() || r.Name == nodeimage.BuilderRoot { // binaries run in these
+	if !r.Extracted() || r.Name == nodeimage.BuilderRoot { // these roots must be able to run binaries
 		args = append(args, "--hook-dir="+mergedUsr)
 	}
 	for _, o := range nodeimage.AptOptions(ctx) {
@@ -60,7 +60,7 @@ func (b *builder) mmdebstrap(ctx context.Context, r nodeimage.Root, packages []s
 	return err
 }
 
-// checkMmdebstrap returns why mmdebstrap cannot run, if it cannot.
+// checkMmdebstrap returns an error if mmdebstrap cannot run on the host.
 func (b *builder) checkMmdebstrap(ctx context.Context) error {
 	const action = "installing Debian packages without the Debian base image"
 	if b.opts.Offline {
@@ -70,13 +70,13 @@ func (b *builder) checkMmdebstrap(ctx context.Context) error {
 		return err
 	}
 	if _, err := exec.LookPath(b.r.Env.Mmdebstrap); err != nil {
-		return &nodeimage.HostError{Reason: action + " requires mmdebstrap", Remedy: "install the package mmdebstrap, or avoid it: " + getPrebuilt}
+		return &nodeimage.HostError{Reason: action + " requires mmdebstrap", Remedy: "install the mmdebstrap package, or use a prebuilt image: " + getPrebuilt}
 	}
 	// Packages run their own binaries while they are installed.
 	if b.r.Arch != runtime.GOARCH && exec.CommandContext(ctx, "arch-test", b.r.Arch).Run() != nil {
 		return &nodeimage.HostError{
 			Reason: "the host cannot run " + b.r.Arch + " binaries",
-			Remedy: "install the packages qemu-user-static, binfmt-support and arch-test, and start the binfmt-support service",
+			Remedy: "install the qemu-user-static, binfmt-support and arch-test packages, and start the binfmt-support service",
 		}
 	}
 	return nil
@@ -106,7 +106,7 @@ func writeDebianKeyring() (string, error) {
 	return f.Name(), err
 }
 
-// defaultMirrors are the sources on a host without Debian mirrors. mmdebstrap has the same
+// defaultMirrors returns the sources for a host without Debian mirrors. mmdebstrap has the same
 // defaults, but its older versions tie them to the host's keyring.
 func defaultMirrors(keyring, suite string) []string {
 	deb := "deb [signed-by=" + keyring + "] "
@@ -117,7 +117,7 @@ func defaultMirrors(keyring, suite string) []string {
 	}
 }
 
-// rootsDir is where mmdebstrap unpacks packages.
+// rootsDir returns the directory in which mmdebstrap unpacks packages.
 func rootsDir(out string) string {
 	if os.Geteuid() != 0 {
 		return sharedTemp
@@ -125,7 +125,6 @@ func rootsDir(out string) string {
 	return filepath.Dir(out)
 }
 
-// mergedUsr are mmdebstrap's own hooks that make /bin and the like links into
-// /usr from the start. Without them apt satisfies that with the package usrmerge,
-// which brings all of perl (47 MB).
+// mergedUsr holds mmdebstrap's hooks that create /bin and similar directories as symlinks into
+// /usr. Without them apt installs the usrmerge package, which pulls in all of perl (47 MB).
 const mergedUsr = "/usr/share/mmdebstrap/hooks/merged-usr"

@@ -11,27 +11,26 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/download"
+	"github.com/kluster-project/kluster/internal/base/download"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
-// ModuleFile is a file of a Go module, or several of one folder.
+// ModuleFile selects a file in a Go module, or several files in one directory.
 type ModuleFile struct {
-	// Graph pins the module, which its go.sum verifies.
+	// Graph names the module graph whose go.mod and go.sum pin the module.
 	Graph string
-	// Module is "" for the graph's first.
+	// Module defaults to the graph's first module.
 	Module string
-	// Path is the file's in the module, with slashes; its last part may be a pattern
-	// of path.Match.
+	// Path is the slash-separated path in the module. Its last element may be a path.Match pattern.
 	Path string
 }
 
 func (f ModuleFile) String() string { return f.Graph + " " + path.Join(f.Module, f.Path) }
 
-// ModuleFiles reads files of Go modules, from the cache where it can: for each of
-// wanted those that it names, sorted by name. It returns the errors of Resolve and
-// Build.
+// ModuleFiles reads files from Go modules, using the cache if possible. For each element of wanted
+// it returns the contents of the matching files, sorted by name. It returns the same errors as
+// Resolve and Build.
 func ModuleFiles(ctx context.Context, wanted []ModuleFile, opts Options) ([][][]byte, error) {
 	if len(wanted) == 0 {
 		return nil, nil
@@ -51,11 +50,11 @@ func ModuleFiles(ctx context.Context, wanted []ModuleFile, opts Options) ([][][]
 	return out, nil
 }
 
-// readFolder gives the texts of a folder's files, but for hidden ones.
+// readFolder returns the contents of the non-hidden files in dir.
 func readFolder(dir string) ([][]byte, error) {
 	entries, err := os.ReadDir(dir)
 	var texts [][]byte
-	for _, e := range entries { // by name
+	for _, e := range entries { // sorted by name
 		if strings.HasPrefix(e.Name(), ".") {
 			continue
 		}
@@ -68,7 +67,7 @@ func readFolder(dir string) ([][]byte, error) {
 	return texts, err
 }
 
-// moduleFolders gives the folders with the files, one for each of wanted.
+// moduleFolders returns one cache directory of matching files for each element of wanted.
 func moduleFolders(ctx context.Context, wanted []ModuleFile, opts Options) ([]string, error) {
 	x, err := nodeimage.Begin(ctx, nodeimage.Spec{}, opts.env)
 	if err != nil {
@@ -82,7 +81,7 @@ func moduleFolders(ctx context.Context, wanted []ModuleFile, opts Options) ([]st
 	for _, f := range wanted {
 		g := x.C.Graph(f.Graph)
 		if g == nil {
-			return nil, &nodeimage.SpecError{Field: "graph", Reason: fmt.Sprintf("there is no module graph %q", f.Graph)}
+			return nil, &nodeimage.SpecError{Field: "graph", Reason: fmt.Sprintf("unknown module graph %q", f.Graph)}
 		}
 		in, err := x.Graph(*g)
 		if err != nil {
@@ -97,8 +96,8 @@ func moduleFolders(ctx context.Context, wanted []ModuleFile, opts Options) ([]st
 	return dirs, nil
 }
 
-// moduleFiles gives a folder with those files of a module of a graph, "" for the first,
-// that a path, the last part of which may be a pattern, names.
+// moduleFiles returns a cache directory with the files that match pattern in one of g's modules.
+// The of argument names the module; "" means the first.
 func (b *builder) moduleFiles(ctx context.Context, g *nodeimage.GraphInput, of, pattern string) (string, error) {
 	name, inputs, err := filesStep(g, of, pattern)
 	if err != nil {
@@ -121,7 +120,8 @@ func (b *builder) moduleFiles(ctx context.Context, g *nodeimage.GraphInput, of, 
 	})
 }
 
-// earlierFiles returns the same files as an earlier release of kluster stored them, or "".
+// earlierFiles returns the directory in which an earlier kluster release cached the same files, or
+// "".
 func (b *builder) earlierFiles(g nodeimage.GraphInput, of, pattern string) string {
 	for _, g.Sum = range g.EarlierSums {
 		name, inputs, err := filesStep(&g, of, pattern)
@@ -151,7 +151,7 @@ func (b *builder) copyFromModule(ctx context.Context, g *nodeimage.GraphInput, m
 	return copyMatching(os.DirFS(from), pattern, to)
 }
 
-// filesStep is the step of moduleFiles, and what its output depends on.
+// filesStep returns the step name and cache inputs for moduleFiles.
 func filesStep(g *nodeimage.GraphInput, of, pattern string) (name string, inputs []string, err error) {
 	key, err := g.FileKey(pattern)
 	inputs = []string{pattern, key}
@@ -161,13 +161,13 @@ func filesStep(g *nodeimage.GraphInput, of, pattern string) (name string, inputs
 	return "file-" + stepName(pattern), inputs, err
 }
 
-// stepName is the last part of a path without what patterns have in them.
+// stepName returns the last element of pattern without glob characters.
 func stepName(pattern string) string {
 	name := []rune(path.Base(pattern))
 	return string(slices.DeleteFunc(name, func(r rune) bool { return r == '*' || r == '?' || r == '[' || r == ']' }))
 }
 
-// copyMatching copies the files that a pattern names, of which there must be one.
+// copyMatching copies the files that match pattern. It fails if none match.
 func copyMatching(from fs.FS, pattern, to string) error {
 	names, err := fs.Glob(from, pattern)
 	if err != nil {

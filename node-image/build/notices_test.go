@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 

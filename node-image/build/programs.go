@@ -12,7 +12,7 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// programFile is where a program lies on this machine, once it was built.
+// programFile returns the host path of a built or downloaded component.
 func (b *builder) programFile(p *parts, prog *nodeimage.Program) (string, error) {
 	switch prog.Kind {
 	case nodeimage.KindFile:
@@ -22,16 +22,16 @@ func (b *builder) programFile(p *parts, prog *nodeimage.Program) (string, error)
 	case nodeimage.KindC, nodeimage.KindRelease:
 		return filepath.Join(p.outputs[singly(prog)], prog.Name), nil
 	case nodeimage.KindDebian, nodeimage.KindText:
-		return "", nil // see program
+		return "", nil // handled by builder.program
 	}
-	return "", fmt.Errorf("component %s: no kind %q", prog.Name, prog.Kind)
+	return "", fmt.Errorf("component %s: unknown kind %q", prog.Name, prog.Kind)
 }
 
-// program is programFile by name, with the file's digest.
+// program returns the host path and digest of the named component.
 func (b *builder) program(ctx context.Context, p *parts, name string) (file, digest string, err error) {
 	prog := b.r.Program(name)
 	if prog == nil {
-		return "", "", fmt.Errorf("no component %q", name)
+		return "", "", fmt.Errorf("unknown component %q", name)
 	}
 	if file, err = b.programFile(p, prog); err != nil {
 		return "", "", err
@@ -52,7 +52,7 @@ func (b *builder) program(ctx context.Context, p *parts, name string) (file, dig
 	return file, digest, err
 }
 
-// extracted is where a file of a Debian package lies on this machine.
+// extracted extracts a component from its Debian root and returns its host path.
 func (b *builder) extracted(ctx context.Context, p *parts, prog *nodeimage.Program) (string, error) {
 	layer := p.roots[prog.Root].layer
 	inputs := []string{layer.meta.DiffID.String(), prog.File}
@@ -66,14 +66,14 @@ func (b *builder) extracted(ctx context.Context, p *parts, prog *nodeimage.Progr
 	return filepath.Join(dir, prog.Name), err
 }
 
-// moduleText is where a file of a module lies on this machine.
+// moduleText copies a component from its module and returns its host path.
 func (b *builder) moduleText(ctx context.Context, prog *nodeimage.Program) (string, error) {
 	g := b.r.Graph(prog.Graph)
 	dir, err := b.moduleFiles(ctx, g, g.Modules[0], prog.File)
 	return filepath.Join(dir, path.Base(prog.File)), err
 }
 
-// keptDigest is the digest of a file of the cache, which is kept beside the file.
+// keptDigest returns the digest of a cached file. The digest is stored next to the file for reuse.
 func keptDigest(file string) (string, error) {
 	kept := filepath.Join(filepath.Dir(file), "."+filepath.Base(file)+".digest")
 	if data, err := os.ReadFile(kept); err == nil {
@@ -86,18 +86,18 @@ func keptDigest(file string) (string, error) {
 	return digest, os.WriteFile(kept, []byte(digest), 0o644)
 }
 
-// placedFile is a program in a layer: its path, what it is, and the link to it,
-// "" for none.
+// placedFile is a component's file in a layer. Link is an optional symlink to Path.
 type placedFile struct {
 	Path, Digest string
 	Link         string `json:",omitempty"`
-	// Mode is 0755 where it is not given.
+	// Mode defaults to 0755.
 	Mode int64 `json:",omitempty"`
 
 	from string
 }
 
-// place says where a program goes. A shared one is found at its target by a link.
+// place returns a component's location in its layer. A shared component gets a symlink at its
+// target path.
 func place(p nodeimage.Program, from, digest string) placedFile {
 	if p.Kind == nodeimage.KindText {
 		return placedFile{Path: p.Target, Digest: digest, Mode: 0o644, from: from}
@@ -108,7 +108,7 @@ func place(p nodeimage.Program, from, digest string) placedFile {
 	return placedFile{Path: path.Join(nodeimage.ProgramFolder(p.Layer), p.Name), Digest: digest, Link: p.Target, from: from}
 }
 
-// programLayer makes a layer of programs.
+// programLayer builds a layer from files.
 func (b *builder) programLayer(ctx context.Context, name string, files []placedFile) (*fileLayer, error) {
 	dir, err := b.step(ctx, "layer-"+name, files, func(dir string) error {
 		return writeLayer(dir, func(w *layerWriter) { writePrograms(w, files) })

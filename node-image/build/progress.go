@@ -8,30 +8,28 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/encode"
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
-// Progress is told what a build is at. Calls may come from several goroutines
-// at once. A status.Step is one.
+// Progress receives build progress. Its methods may be called concurrently. status.Step implements
+// it.
 type Progress interface {
-	// Start says that a step begins that takes long, and returns what is
-	// called when it ends. estimate is what it took last time, on this machine
-	// or on another; 0 when that is not known.
+	// Start reports the start of a long-running step and returns a function to call when it ends.
+	// estimate is the expected duration, or 0 if unknown.
 	Start(step string, estimate time.Duration) (done func(error))
-	// Progress says how much of the work is done, in milliseconds of
-	// estimates.
+	// Progress reports the completed and total work, in estimated milliseconds.
 	Progress(done, total int64)
 }
 
-// silent is a Progress for nobody.
+// silent is a Progress that discards all reports.
 type silent struct{}
 
 func (silent) Start(string, time.Duration) func(error) { return func(error) {} }
 func (silent) Progress(int64, int64)                   {}
 
-// clock tells a Progress of the steps that take long, and remembers how long
-// they took for the next build's estimates.
+// clock reports long-running steps to a Progress, and saves their durations as estimates for the
+// next build.
 type clock struct {
 	tell Progress
 	file string
@@ -39,16 +37,16 @@ type clock struct {
 	mu        sync.Mutex
 	estimates map[string]time.Duration
 	ended     map[string]bool
-	parts     map[string]float64 // of steps that tell how far they are
+	parts     map[string]float64 // completed fraction, for steps that report one
 }
 
-// newClock expects the steps of estimates.
+// newClock returns a clock that tracks the steps in estimates.
 func newClock(c *cache.Store, tell Progress, estimates map[string]time.Duration) *clock {
 	if tell == nil {
 		tell = silent{}
 	}
 	k := &clock{tell: tell, file: filepath.Join(c.Dir, "durations.json"), estimates: estimates, ended: map[string]bool{}, parts: map[string]float64{}}
-	// Without the file, or with a broken one, the estimates stand.
+	// If the file is missing or corrupt, keep the default estimates.
 	known := map[string]time.Duration{}
 	if data, err := os.ReadFile(k.file); err == nil && json.Unmarshal(data, &known) == nil {
 		for step, took := range known {
@@ -67,7 +65,7 @@ func (k *clock) estimate(step string) time.Duration {
 	return k.estimates[step]
 }
 
-// start begins a step, and returns what ends it.
+// start begins a step and returns the function that ends it.
 func (k *clock) start(step string) func(error) {
 	k.mu.Lock()
 	estimate, long := k.estimates[step]
@@ -84,7 +82,7 @@ func (k *clock) start(step string) func(error) {
 	}
 }
 
-// end notes that a step's output is there; took is 0 if it was there before.
+// end marks a step as complete. took is 0 if the output was cached.
 func (k *clock) end(step string, took time.Duration) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -98,7 +96,7 @@ func (k *clock) end(step string, took time.Duration) {
 	k.share()
 }
 
-// part notes how much of a step is done, from 0 to 1.
+// part records the completed fraction of a step, from 0 to 1.
 func (k *clock) part(step string, done float64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -108,7 +106,7 @@ func (k *clock) part(step string, done float64) {
 	}
 }
 
-// share tells how much of all steps is done.
+// share reports the overall progress.
 func (k *clock) share() {
 	var done, total int64
 	for s, estimate := range k.estimates {
@@ -122,7 +120,7 @@ func (k *clock) share() {
 	k.tell.Progress(done, total)
 }
 
-// save keeps a duration; where it cannot, only an estimate is lost.
+// save stores a step's duration. Errors are ignored, because only an estimate is lost.
 func (k *clock) save(step string, took time.Duration) {
 	known := map[string]time.Duration{}
 	if data, err := os.ReadFile(k.file); err == nil {

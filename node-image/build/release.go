@@ -10,12 +10,12 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
-	"github.com/kluster-project/kluster/internal/download"
+	"github.com/kluster-project/kluster/internal/base/download"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
-// published returns a directory with a released binary.
+// published downloads a released binary and returns the cache directory that holds it.
 func (b *builder) published(ctx context.Context, prog *nodeimage.Program) (string, error) {
 	inputs := struct {
 		URL, Digest string
@@ -37,8 +37,8 @@ func (b *builder) published(ctx context.Context, prog *nodeimage.Program) (strin
 	})
 }
 
-// download returns the cached file at url, which inputs identify. expected is only called
-// if the file must be downloaded.
+// download returns the path of the cached copy of url, keyed by inputs. expected is called only if
+// the file must be downloaded.
 func (b *builder) download(ctx context.Context, url string, inputs any, expected func() (digest.Digest, error)) (string, error) {
 	return b.downloadOnce(ctx, cache.OutputName("download-"+path.Base(url), inputs), 0, func(to string, progress download.Progress) error {
 		want, err := expected()
@@ -49,7 +49,7 @@ func (b *builder) download(ctx context.Context, url string, inputs any, expected
 	})
 }
 
-// downloadOnce returns the file that transfer writes, as an output of the cache.
+// downloadOnce returns the path of a cached download, calling transfer to fetch it if necessary.
 func (b *builder) downloadOnce(ctx context.Context, output string, size int64, transfer func(to string, progress download.Progress) error) (string, error) {
 	const name = "file"
 	dir, err := b.cache.Get(ctx, output, func(dir string) error {
@@ -61,12 +61,12 @@ func (b *builder) downloadOnce(ctx context.Context, output string, size int64, t
 	return filepath.Join(dir, name), err
 }
 
-// downloadDigest is download for a file whose digest is known.
+// downloadDigest is like download, for a file whose digest is known.
 func (b *builder) downloadDigest(ctx context.Context, url string, want digest.Digest) (string, error) {
 	return b.download(ctx, url, want, func() (digest.Digest, error) { return want, nil })
 }
 
-// resumable is the path that an output is downloaded to. It is the same in every run, so that
+// resumable returns the temporary download path of an output. It is the same in every run, so that
 // an interrupted download resumes; the output's lock protects it.
 func (b *builder) resumable(output string) string { return filepath.Join(b.cache.Dir, "tmp", output) }
 
@@ -95,8 +95,9 @@ func (b *builder) expectedDigest(ctx context.Context, prog *nodeimage.Program) (
 	return sum, nil
 }
 
-// findSum finds a file's sha256 or sha512 in a checksum file, which may also hold the bare
-// sum. A signed one must name the file: its signature would be valid for any release.
+// findSum returns a file's sha256 or sha512 from a checksum file, which may be just a bare
+// checksum. A signed checksum file must name the file, or its signature would be valid for any
+// release.
 func findSum(text, name string, signed bool) (digest.Digest, error) {
 	if f := strings.Fields(text); len(f) == 1 && !signed {
 		text = f[0] + " " + name
@@ -112,5 +113,5 @@ func findSum(text, name string, signed bool) (digest.Digest, error) {
 			}
 		}
 	}
-	return "", fmt.Errorf("it has no checksum for %s", name)
+	return "", fmt.Errorf("no checksum for %s", name)
 }

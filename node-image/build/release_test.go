@@ -8,11 +8,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kluster-project/kluster/internal/download"
+	"github.com/kluster-project/kluster/internal/base/download"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// published is a server of the layout of upstream's.
+// published is a server with upstream's URL layout.
 func published(t *testing.T) map[string]string {
 	t.Helper()
 	archive := gzipped(t, map[string]string{"./bin/ctr": "ctr", "./bin/containerd": "containerd"})
@@ -47,7 +47,7 @@ func TestDownload(t *testing.T) {
 		"wrong archive":  {release("ctr", "/tampered/containerd.tar.gz", "bin/ctr", archive), new(*nodeimage.ChecksumError), "its sha256 is"},
 		"unverifiable":   {release("kubelet", "/kubelet", "", ""), new(*nodeimage.SpecError), "cannot verify the release of kubelet v1.36.3"},
 		"not there":      {release("x", "/x", "", "x"), new(*nodeimage.NetworkError), "404 Not Found"},
-		"no such member": {release("runc", "/c/containerd.tar.gz", "bin/runc", archive), new(error), "bin/runc is not in it"},
+		"no such member": {release("runc", "/c/containerd.tar.gz", "bin/runc", archive), new(error), "bin/runc is not in the archive"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFetching(t, files)
@@ -83,7 +83,7 @@ func newFetching(t *testing.T, files map[string]string) *fetching {
 	return &fetching{t: t, b: b, s: s}
 }
 
-// get downloads a program; addresses without a host are the server's.
+// get downloads a binary; URLs without a host refer to the test server.
 func (f *fetching) get(prog nodeimage.Program) (string, error) {
 	f.t.Helper()
 	prog.URL = f.s.URL + prog.URL
@@ -96,7 +96,7 @@ func (f *fetching) get(prog nodeimage.Program) (string, error) {
 	return f.read(prog)
 }
 
-// read downloads a program whose address is whole.
+// read downloads a binary with an absolute URL.
 func (f *fetching) read(prog nodeimage.Program) (string, error) {
 	dir, err := f.b.published(context.Background(), &prog)
 	if err != nil {
@@ -106,7 +106,7 @@ func (f *fetching) read(prog nodeimage.Program) (string, error) {
 	return string(data), err
 }
 
-// nothingKept checks that no program came into the cache.
+// nothingKept checks that no binary was cached.
 func (f *fetching) nothingKept() {
 	f.t.Helper()
 	for _, pattern := range []string{"steps/release-*", "tmp/*"} {

@@ -69,7 +69,7 @@ func TestResolveRefuses(t *testing.T) {
 		"unknown source":    {func(_ *machine, s *nodeimage.Spec) { s.Source = "pigeon" }, new(*nodeimage.SpecError), "pigeon"},
 		"unknown runtime":   {func(_ *machine, s *nodeimage.Spec) { s.Runtimes = []string{"rkt"} }, new(*nodeimage.SpecError), "containerd"},
 		"a past runtime":    {func(_ *machine, s *nodeimage.Spec) { s.Runtimes = []string{"dockershim"} }, new(*nodeimage.SpecError), "v1.23 was the last"},
-		"not a checkout":    {func(m *machine, s *nodeimage.Spec) { s.Checkout = m.dir }, new(*nodeimage.SpecError), "no checkout"},
+		"not a checkout":    {func(m *machine, s *nodeimage.Spec) { s.Checkout = m.dir }, new(*nodeimage.SpecError), "not a Kubernetes checkout"},
 		"no git": {func(m *machine, s *nodeimage.Spec) {
 			m.write("tree/go.mod", "module k8s.io/kubernetes\n")
 			s.Checkout = m.path("tree")
@@ -77,7 +77,7 @@ func TestResolveRefuses(t *testing.T) {
 		"another module": {func(m *machine, s *nodeimage.Spec) {
 			m.write("tree/go.mod", "module example.com/x\n")
 			s.Checkout = m.path("tree")
-		}, new(*nodeimage.SpecError), `the module "example.com/x"`},
+		}, new(*nodeimage.SpecError), `declares module "example.com/x"`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := newMachine(t)

@@ -9,8 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
-	"github.com/kluster-project/kluster/internal/cri"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
@@ -73,7 +73,7 @@ func checkFolders(t *testing.T, img v1.Image) {
 	}
 }
 
-// An image for one runtime has none of the others' programs, and its store is the one
+// An image for one runtime has none of the others' binaries, and its store is the one
 // that an image with more runtimes has.
 func TestImageWithOneRuntime(t *testing.T) {
 	m, cache := newMachine(t), t.TempDir()

@@ -10,42 +10,42 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 )
 
-// Sandbox runs programs in a throw-away machine.
+// Sandbox runs commands in a disposable container.
 type Sandbox interface {
-	// Run makes a machine with run.Image as its root file system, runs
-	// run.Args in it as root, hands out the outputs, and removes the machine,
-	// also on errors. A program that ends with another code than 0 is an error
-	// that holds the end of what it wrote.
+	// Run creates a container from run.Image, runs run.Args in it as root and writes the outputs.
+	// It always removes the container. A non-zero exit status is returned as an error that includes
+	// the tail of the command's output.
 	Run(ctx context.Context, run SandboxRun) error
 }
 
-// SandboxRun is a program to run in a Sandbox.
+// SandboxRun describes a command to run in a Sandbox.
 type SandboxRun struct {
-	Name  string // for people, "build-runc"
+	Name  string // display name, such as "build-runc"
 	Image v1.Image
-	Args  []string // the whole command; the image's own entry point is not used
+	Args  []string // full command line; the image's entrypoint is ignored
 	Env   []string // "K=V"
-	// Mounts are host folders to see read-only, host path -> path.
+	// Mounts maps host directories to the paths at which they are mounted read-only.
 	Mounts map[string]string
-	// Inputs write tar streams that are unpacked before the command runs, by directory. Unlike
-	// Mounts they also work with a remote engine.
+	// Inputs maps directories to functions that write a tar stream, which is unpacked there before
+	// the command runs. Unlike Mounts, they also work with a remote container engine.
 	Inputs map[string]func(io.Writer) error
 	// Stdout receives the command's standard output. It may be nil.
 	Stdout io.Writer
-	// Volumes are paths that need a real file system (overlay's upper layers
-	// cannot lie on another overlay); what they hold can be an output.
+	// Volumes are paths that need a real file system, because an overlayfs upper directory cannot
+	// be on another overlay. They can be used in Outputs.
 	Volumes []string
-	// System: the program mounts file systems and starts containers.
+	// System allows the command to mount file systems and start containers.
 	System bool
-	// Outputs receive, after success, a tar stream of a file or folder; names
-	// in it begin with the last element of the path ("/out" -> "out/x").
+	// Outputs maps paths to writers that receive the file or directory as a tar stream if the
+	// command succeeds. Entry names start with the path's last element ("/out" -> "out/x").
 	Outputs map[string]io.Writer
 }
 
 // inputDir is where inputFiles appear in the sandbox.
 const inputDir = "/kluster-input"
 
-// inputFiles returns Inputs with host files, by their path below inputDir.
+// inputFiles returns Inputs that copy host files into the sandbox. files is keyed by the path under
+// inputDir.
 func inputFiles(files map[string]string) map[string]func(io.Writer) error {
 	return map[string]func(io.Writer) error{inputDir: tarOf(func(w *layerWriter) {
 		for _, name := range slices.Sorted(maps.Keys(files)) {
@@ -54,10 +54,10 @@ func inputFiles(files map[string]string) map[string]func(io.Writer) error {
 	})}
 }
 
-// runOn runs a command on a root file system of layers.
+// runOn runs a command in a sandbox whose root file system consists of layers.
 func (b *builder) runOn(ctx context.Context, layers []*fileLayer, run SandboxRun) error {
 	if b.opts.Sandbox == nil {
-		return errors.New("no sandbox to build in")
+		return errors.New("no build sandbox is configured")
 	}
 	img, err := plainImage(layers...)
 	if err != nil {

@@ -13,14 +13,15 @@ import (
 )
 
 const (
-	// schemaPackage is where kube-apiserver finds the schema of what it serves.
+	// schemaPackage holds kube-apiserver's generated OpenAPI schema.
 	schemaPackage = "k8s.io/kubernetes/pkg/generated/openapi"
 	schemaUser    = "k8s.io/kubernetes/cmd/kube-apiserver/app"
 	schemaMark    = "+k8s:openapi-gen=true"
 )
 
-// addSchema makes the schema of a graph whose module lacks it, and gives the flags by which go
-// takes it. The module is then a link in work: go adds no files to those of its module cache.
+// addSchema generates the OpenAPI schema for a graph whose module lacks it, and returns the go
+// flags that overlay it. The module is replaced by a symlink in work, because go does not apply
+// overlays to the module cache.
 func (b *builder) addSchema(ctx context.Context, g *nodeimage.GraphInput, work string) ([]string, error) {
 	if g.Schema == "" {
 		return nil, nil
@@ -32,7 +33,7 @@ func (b *builder) addSchema(ctx context.Context, g *nodeimage.GraphInput, work s
 	}
 	text, err := b.makeSchema(ctx, g, work)
 	if err != nil {
-		return nil, fmt.Errorf("making the API's schema: %w", err)
+		return nil, fmt.Errorf("generating the OpenAPI schema: %w", err)
 	}
 	link := filepath.Join(work, filepath.Base(module))
 	if err := os.Symlink(from, link); err != nil {
@@ -49,7 +50,8 @@ func (b *builder) addSchema(ctx context.Context, g *nodeimage.GraphInput, work s
 	return []string{"-overlay=" + overlay}, nil
 }
 
-// makeSchema is what the graph's generator makes of all types that are marked for it.
+// makeSchema runs the graph's generator on all packages tagged with schemaMark and returns the
+// generated source.
 func (b *builder) makeSchema(ctx context.Context, g *nodeimage.GraphInput, work string) ([]byte, error) {
 	marked, err := b.markedPackages(ctx, work)
 	if err != nil {

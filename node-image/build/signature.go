@@ -18,7 +18,7 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// verified returns the part of data, the checksum file of s, that a pinned key has signed.
+// verified returns the part of the checksum file data that a pinned key has signed.
 func (b *builder) verified(ctx context.Context, s *nodeimage.SumFile, data []byte) ([]byte, error) {
 	keys, err := readKeys(s.Armored)
 	if err != nil {
@@ -27,9 +27,9 @@ func (b *builder) verified(ctx context.Context, s *nodeimage.SumFile, data []byt
 	if s.Signature == nodeimage.SignatureInside {
 		block, _ := clearsign.Decode(data)
 		if block == nil {
-			return nil, &nodeimage.ChecksumError{What: s.URL, Err: errors.New("its signature is missing or malformed")}
+			return nil, &nodeimage.ChecksumError{What: s.URL, Err: errors.New("signature is missing or malformed")}
 		}
-		// Not data: text around the block is not signed.
+		// Use only the block's text, because any text around it is not signed.
 		data, err = block.Plaintext, checkSignature(keys, s.Fingerprints, block.Bytes, block.ArmoredSignature.Body)
 	} else {
 		var signature []byte
@@ -39,7 +39,7 @@ func (b *builder) verified(ctx context.Context, s *nodeimage.SumFile, data []byt
 		err = checkSignature(keys, s.Fingerprints, data, signaturePackets(signature))
 	}
 	if err != nil {
-		return nil, &nodeimage.ChecksumError{What: s.URL, Err: fmt.Errorf("its signature %w", err)}
+		return nil, &nodeimage.ChecksumError{What: s.URL, Err: fmt.Errorf("signature %w", err)}
 	}
 	return data, nil
 }

@@ -47,21 +47,21 @@ func TestSignedSums(t *testing.T) {
 	evil := sumOf("evil") + "  evil\n"
 	for name, c := range map[string]struct {
 		sums, signature, key, pinned string
-		content                      string // of the program
+		content                      string // of the binary
 		says                         string // "" when it is good
 	}{
 		"clearsigned":            {inside, nodeimage.SignatureInside, "signer", signer, "runc", ""},
 		"detached":               {plain, detached, "signer", signer, "runc", ""},
 		"changed inside":         {strings.Replace(inside, "runc.amd64", "evil.amd64", 1), nodeimage.SignatureInside, "signer", signer, "runc", "is invalid"},
 		"changed, detached":      {evil + plain, detached, "signer", signer, "runc", "is invalid"},
-		"not signed":             {plain, nodeimage.SignatureInside, "signer", signer, "runc", "its signature"},
+		"not signed":             {plain, nodeimage.SignatureInside, "signer", signer, "runc", "signature is missing or malformed"},
 		"no signature there":     {plain, "/none.asc", "signer", signer, "runc", "404"},
 		"another's signature":    {signed(t, "stranger.asc"), nodeimage.SignatureInside, "signer", signer, "runc", "not made by a known key"},
 		"key that is not pinned": {signed(t, "stranger.asc"), nodeimage.SignatureInside, "stranger", signer, "runc", "not by a pinned key"},
 		"key expired since":      {signed(t, "expired.asc"), nodeimage.SignatureInside, "expired", expired, "runc", ""},
 		"text before":            {evil + inside, nodeimage.SignatureInside, "signer", signer, "evil", "no checksum for evil"},
 		"wrong content":          {inside, nodeimage.SignatureInside, "signer", signer, "evil", "its sha256 is"},
-		"signature of no key":    {plain, "/sums", "signer", signer, "runc", "its signature"},
+		"signature of no key":    {plain, "/sums", "signer", signer, "runc", ": signature "},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFetching(t, map[string]string{"/runc.amd64": c.content, "/sums": c.sums, detached: signed(t, "detached.asc")})
@@ -159,7 +159,7 @@ func TestKeyValidity(t *testing.T) {
 func TestDearmor(t *testing.T) {
 	for name, c := range map[string]struct{ text, says string }{
 		"no block":    {"hello", "no public key block"},
-		"no end":      {nodeimage.ArmorBegin + "\n\nAAAA\n", "does not end"},
+		"no end":      {nodeimage.ArmorBegin + "\n\nAAAA\n", "unterminated"},
 		"not base64":  {nodeimage.ArmorBegin + "\n\n!!\n" + nodeimage.ArmorEnd, "illegal base64"},
 		"two, joined": {"a\n" + nodeimage.ArmorBegin + "\nComment: x\n\nAAAA\n=abcd\n" + nodeimage.ArmorEnd + "\nb\n" + nodeimage.ArmorBegin + "\n\nAAAA\n" + nodeimage.ArmorEnd, ""},
 	} {

@@ -11,8 +11,8 @@ import (
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
-// step gives the output folder of a step from the cache, or makes it when it
-// is its turn.
+// step returns a step's output directory. If it is not cached, step waits for a job slot and calls
+// fill.
 func (b *builder) step(ctx context.Context, name string, inputs any, fill func(dir string) error) (string, error) {
 	dir, err := b.cache.Get(ctx, cache.OutputName(name, inputs), func(dir string) error {
 		if err := b.jobs.Acquire(ctx, 1); err != nil {
@@ -31,19 +31,18 @@ func (b *builder) step(ctx context.Context, name string, inputs any, fill func(d
 	return dir, nil
 }
 
-// titles turn the names of steps, which are names of folders, into what people
-// read.
+// titles maps step name prefixes to the text shown to users.
 var titles = []struct{ prefix, text string }{
 	{"build-", "compiling %s"},
 	{"test-", "compiling %s"},
 	{"carried-", "unpacking %s"},
-	{"kubeadm-", "asking kubeadm for its %s"},
+	{"kubeadm-", "listing kubeadm's default %s"},
 	{"release-", "unpacking %s"},
 	{"root-", "installing Debian packages (%s)"},
 	{"layer-", "packing %s"},
-	{"image-", "making image %s"},
+	{"image-", "building image %s"},
 	{"file-", "copying %s"},
-	{"store-", "unpacking the images for %s"},
+	{"store-", "preloading images for %s"},
 }
 
 func title(step string) string {
@@ -55,7 +54,7 @@ func title(step string) string {
 	return step
 }
 
-// estimatesOf are the steps of the recipe that take long, with the catalog's estimates.
+// estimatesOf returns the catalog's estimates for the recipe's long-running steps.
 func estimatesOf(r *nodeimage.Recipe) map[string]time.Duration {
 	out := map[string]time.Duration{}
 	maps.Copy(out, r.Steps)

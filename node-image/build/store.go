@@ -10,13 +10,13 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
-	"github.com/kluster-project/kluster/internal/cri"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// store makes the layer with the images, unpacked, as a runtime keeps them. under is
-// a machine with the runtime's programs.
+// store builds the layer that holds images unpacked in a runtime's storage format. under is a
+// sandbox image with the runtime's binaries.
 func (b *builder) store(ctx context.Context, runtime cri.Runtime, under v1.Image, images []clusterImage) (*fileLayer, error) {
 	config, err := under.ConfigName()
 	if err != nil {
@@ -38,10 +38,10 @@ func (b *builder) store(ctx context.Context, runtime cri.Runtime, under v1.Image
 	return openLayer(dir)
 }
 
-// stored are the images that a runtime's store is made of. A store that is read in place
-// has none of those that a test mounts: the library that CRI-O keeps images
-// with runs containers on an image of such a store, but mounts none of it, also when it
-// was pulled again ("layer not known", github.com/containers/storage/issues/1864).
+// stored returns the images to preload for a runtime. A store that is read in place omits images
+// that tests mount as volumes: CRI-O's storage library can run containers from such a store but
+// cannot mount its images, even after pulling them again ("layer not known",
+// github.com/containers/storage/issues/1864).
 func stored(runtime cri.Runtime, images []clusterImage) []clusterImage {
 	if !runtime.Store.InPlace {
 		return images
@@ -72,8 +72,8 @@ func (b *builder) fillStore(ctx context.Context, dir string, runtime cri.Runtime
 	})
 }
 
-// storeLayer copies a runtime's state from a tar stream to below StoreDir,
-// with owners, modes and extended attributes as they are.
+// storeLayer copies a runtime's state from a tar stream to its directory under StoreDir, preserving
+// owners, modes and extended attributes.
 func storeLayer(w *layerWriter, runtime cri.Runtime, r io.Reader) error {
 	inStore := func(name string) (string, bool) { return inStore(runtime.Store.Parts, name) }
 	prefix := strings.Trim(nodeimage.StoreFolder(runtime.Name), "/")
@@ -86,7 +86,7 @@ func storeLayer(w *layerWriter, runtime cri.Runtime, r io.Reader) error {
 		if h.Typeflag == tar.TypeLink {
 			target, ok := inStore(h.Linkname)
 			if !ok {
-				return fmt.Errorf("reading the store: %s is a link to %s", h.Name, h.Linkname)
+				return fmt.Errorf("reading the image store: %s is a hard link to %s, which is outside the store", h.Name, h.Linkname)
 			}
 			h.Linkname = prefix + "/" + target
 		}

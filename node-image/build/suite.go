@@ -12,37 +12,37 @@ import (
 
 	"golang.org/x/mod/modfile"
 
-	"github.com/kluster-project/kluster/internal/encode"
+	"github.com/kluster-project/kluster/internal/base/encode"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
-// SuiteSpec is the e2e suite that is wanted.
+// SuiteSpec describes the requested e2e suite.
 type SuiteSpec struct {
 	Kubernetes string // "v1.36.3"; "" for the default
-	// Source of the programs that upstream publishes; see Spec.Source.
+	// Source selects where the binaries come from; see Spec.Source.
 	Source string
-	// Checkout is a folder with Kubernetes' own source to build from; "" for none.
+	// Checkout is a Kubernetes source directory to build from. It may be empty.
 	Checkout string
-	Arch     string // as Go names it; "" for this machine's
-	OS       string // as Go names it; "" for linux
-	// Main is the source of kluster's own test program around Kubernetes' test
-	// packages, by file name; nil leaves it out, and so does a downloaded suite.
+	Arch     string // GOARCH; "" for the host's
+	OS       string // GOOS; "" for linux
+	// Main holds the source files, by name, of kluster's test binary that wraps the Kubernetes test
+	// packages. The binary is omitted if Main is nil or the suite is downloaded.
 	Main map[string][]byte
 }
 
-// Suite is what an e2e run needs on the host.
+// Suite is the set of files that an e2e run needs on the host.
 type Suite struct {
-	// Dir is a folder of the cache that holds the parts by name. See UseCache.
+	// Dir is the cache directory that holds the parts. See cache.UseCache.
 	Dir        string `json:"-"`
-	Kubernetes string // its version, "v1.36.3"
+	Kubernetes string // "v1.36.3"
 	Parts      []SuitePart
-	// OS and Arch are the platform of the binaries. OS is "" for linux; Arch is "" in the
-	// suites of older releases, whose bundles name it.
+	// OS and Arch are the platform of the binaries. OS is "" for linux. Arch is "" in suites from
+	// older releases, which record it in the bundle instead.
 	OS, Arch string `json:",omitempty"`
 }
 
-// Path returns the file of a part, or "" if the suite does not have it.
+// Path returns the path of a part, or "" if the suite does not have it.
 func (s Suite) Path(part string) string {
 	if !slices.ContainsFunc(s.Parts, func(p SuitePart) bool { return p.Name == part }) {
 		return ""
@@ -57,28 +57,28 @@ func (s Suite) Path(part string) string {
 type SuitePart struct {
 	Name    string // PartTests, "ginkgo" ...
 	Version string
-	Source  string // as ComponentRecord says it
+	Source  string // as in ComponentRecord.Source
 	Digest  string // "sha256:..."
-	// StandIn says how it differs from upstream's; "" if it does not.
+	// StandIn describes how the part differs from upstream's, if it does.
 	StandIn string
 }
 
-// The parts of a suite besides the catalog's programs.
+// Names of the suite parts that are not listed in SuiteTable.Programs.
 const (
-	// PartTests is upstream's own test program.
+	// PartTests is upstream's e2e test binary.
 	PartTests = "e2e.test"
-	// PartMain is made of SuiteSpec.Main.
+	// PartMain is the test binary built from SuiteSpec.Main.
 	PartMain = "kluster-e2e.test"
 	// PartSpecs lists the conformance specs.
 	PartSpecs = "conformance.yaml"
 )
 
-const mainStandIn = "kluster's own main around the unmodified test packages of Kubernetes: it tells which spec runs, and orders specs by duration"
+const mainStandIn = "kluster's main package around the unmodified Kubernetes test packages; it reports the running spec and orders specs by duration"
 
-// MakeSuite makes the parts of an e2e suite, from the cache where it can. It
-// returns the errors of Resolve and Build.
+// MakeSuite builds or downloads the parts of an e2e suite, using the cache if possible. It returns
+// the same errors as Resolve and Build.
 func MakeSuite(ctx context.Context, spec SuiteSpec, opts Options) (Suite, error) {
-	opts.Arch = "" // that of nodes; the suite runs on the host
+	opts.Arch = "" // opts.Arch is for nodes, but the suite runs on the host
 	wanted := nodeimage.Spec{Kubernetes: spec.Kubernetes, Source: spec.Source, Checkout: spec.Checkout, Arch: spec.Arch, OS: spec.OS}
 	return withFallback(wanted, opts, func(wanted nodeimage.Spec, opts Options) (Suite, error) {
 		return makeSuite(ctx, wanted, spec.Main, opts)
@@ -119,7 +119,7 @@ func makeSuite(ctx context.Context, spec nodeimage.Spec, main map[string][]byte,
 	return openSuite(dir)
 }
 
-// suiteOutput names the output that a suite is, by all that it is made of.
+// suiteOutput returns a suite's cache output name, derived from all of its inputs.
 func suiteOutput(x *nodeimage.Resolver, main map[string][]byte) string {
 	x.R.Seal()
 	return cache.OutputName("suite", struct {
@@ -129,10 +129,10 @@ func suiteOutput(x *nodeimage.Resolver, main map[string][]byte) string {
 	}{x.R.Digest(), x.C.Suite, main})
 }
 
-// suiteFileName lies beside the parts and says what they are.
+// suiteFileName is the file in a suite's directory that describes its parts.
 const suiteFileName = ".suite.json"
 
-// openSuite reads a suite of the cache.
+// openSuite reads a cached suite.
 func openSuite(dir string) (Suite, error) {
 	data, err := os.ReadFile(filepath.Join(dir, suiteFileName))
 	if err != nil {
@@ -140,12 +140,12 @@ func openSuite(dir string) (Suite, error) {
 	}
 	s := Suite{Dir: dir}
 	if err := json.Unmarshal(data, &s); err != nil {
-		return Suite{}, fmt.Errorf("reading the e2e suite: %s: %w", dir, err)
+		return Suite{}, fmt.Errorf("reading the e2e suite in %s: %w", dir, err)
 	}
 	return s, nil
 }
 
-// resolveSuite pins the programs of a suite.
+// resolveSuite pins the inputs of a suite.
 func resolveSuite(ctx context.Context, spec nodeimage.Spec, main map[string][]byte, env nodeimage.Env) (*nodeimage.Resolver, error) {
 	x, err := nodeimage.Begin(ctx, spec, env)
 	if err != nil {
@@ -153,7 +153,7 @@ func resolveSuite(ctx context.Context, spec nodeimage.Spec, main map[string][]by
 	}
 	for name := range main {
 		if !filepath.IsLocal(name) {
-			return nil, fmt.Errorf("source of %s: %q is no name of a file below a folder", PartMain, name)
+			return nil, fmt.Errorf("source of %s: %q is not a relative path inside the package directory", PartMain, name)
 		}
 	}
 	x.Components = x.C.Suite.Programs
@@ -173,8 +173,8 @@ func resolveSuite(ctx context.Context, spec nodeimage.Spec, main map[string][]by
 	return x, versionsOfRequired(x.R)
 }
 
-// versionsOfRequired corrects programs of modules that the suite's module only
-// requires: they have versions of their own.
+// versionsOfRequired sets the version and source of binaries that come from a dependency of the
+// suite's module, such as ginkgo.
 func versionsOfRequired(r *nodeimage.Recipe) error {
 	for i := range r.Programs {
 		p := &r.Programs[i]
@@ -187,7 +187,7 @@ func versionsOfRequired(r *nodeimage.Recipe) error {
 		}
 		at := slices.IndexFunc(f.Require, func(q *modfile.Require) bool { return strings.HasPrefix(p.Pkg, q.Mod.Path+"/") })
 		if at < 0 {
-			return fmt.Errorf("module graph %s: no module has the package %s", p.Graph, p.Pkg)
+			return fmt.Errorf("module graph %s: no module provides package %s", p.Graph, p.Pkg)
 		}
 		p.Version = f.Require[at].Mod.Version
 		if r.Graph(p.Graph).Tree == nil {
@@ -197,7 +197,7 @@ func versionsOfRequired(r *nodeimage.Recipe) error {
 	return nil
 }
 
-// suiteBuild is one run of MakeSuite.
+// suiteBuild holds the state of one MakeSuite call.
 type suiteBuild struct {
 	*builder
 	table nodeimage.SuiteTable
@@ -205,14 +205,14 @@ type suiteBuild struct {
 	main  map[string][]byte
 }
 
-// suiteFile is a part with the file it is a copy of.
+// suiteFile is a part and the path of its cached file.
 type suiteFile struct {
 	SuitePart
 	from string
 }
 
-// build makes the parts in dir. Not at once: each but the first finds most of what
-// it is compiled from in Go's own cache.
+// build builds the parts and links them into dir. They are built sequentially, so that later ones
+// reuse the Go build cache.
 func (s *suiteBuild) build(ctx context.Context, dir string) error {
 	files, err := s.programs(ctx)
 	if err != nil {
@@ -228,7 +228,7 @@ func (s *suiteBuild) build(ctx context.Context, dir string) error {
 	out := Suite{Dir: dir, Kubernetes: s.r.Kubernetes, OS: s.r.OS, Arch: s.r.Arch}
 	for _, f := range files {
 		if s.graph != nil && s.graph.Tree != nil && f.StandIn == "" {
-			f.StandIn = "not a release of Kubernetes: " + s.graph.Tree.Source()
+			f.StandIn = "not a Kubernetes release: " + s.graph.Tree.Source()
 		}
 		out.Parts = append(out.Parts, f.SuitePart)
 		if err := os.Link(f.from, out.Path(f.Name)); err != nil {
@@ -238,7 +238,7 @@ func (s *suiteBuild) build(ctx context.Context, dir string) error {
 	return os.WriteFile(filepath.Join(dir, suiteFileName), encode.JSON(out), 0o644)
 }
 
-// compile makes the parts that are not downloaded.
+// compile builds the parts that are not downloaded.
 func (s *suiteBuild) compile(ctx context.Context) ([]suiteFile, error) {
 	var files []suiteFile
 	for _, part := range []func(context.Context) (suiteFile, error){s.tests, s.ownMain, s.specs} {
@@ -253,7 +253,7 @@ func (s *suiteBuild) compile(ctx context.Context) ([]suiteFile, error) {
 	return files, nil
 }
 
-// programs are those that the catalog names.
+// programs builds or downloads the recipe's components.
 func (s *suiteBuild) programs(ctx context.Context) ([]suiteFile, error) {
 	p, err := s.parts(ctx)
 	if err != nil {
@@ -270,12 +270,12 @@ func (s *suiteBuild) programs(ctx context.Context) ([]suiteFile, error) {
 	return out, nil
 }
 
-// tests is upstream's test program.
+// tests compiles upstream's e2e test binary.
 func (s *suiteBuild) tests(ctx context.Context) (suiteFile, error) {
 	return s.testProgram(ctx, PartTests, s.table.Test, nil)
 }
 
-// ownMain is nothing where no source was given.
+// ownMain compiles PartMain. It returns a zero suiteFile if no source was given.
 func (s *suiteBuild) ownMain(ctx context.Context) (suiteFile, error) {
 	if len(s.main) == 0 {
 		return suiteFile{}, nil
@@ -287,8 +287,8 @@ func (s *suiteBuild) ownMain(ctx context.Context) (suiteFile, error) {
 
 func testStep(name string) string { return "test-" + name }
 
-// testProgram compiles the tests of a package, whose files are source if it is not
-// the graph's.
+// testProgram compiles a package's test binary. source holds the package's files if it is not part
+// of the graph.
 func (s *suiteBuild) testProgram(ctx context.Context, name, pkg string, source map[string][]byte) (suiteFile, error) {
 	graph := *s.graph
 	graph.Packages = []string{pkg}
@@ -315,7 +315,7 @@ func (s *suiteBuild) testSource() string {
 	return fmt.Sprintf("module %s@%s", s.graph.Modules[0], s.graph.Version)
 }
 
-// specs is the list of conformance specs.
+// specs returns the list of conformance specs.
 func (s *suiteBuild) specs(ctx context.Context) (suiteFile, error) {
 	f, err := s.imageFile(ctx, nil, nodeimage.ImageFile{Graph: s.graph.Name, File: s.table.Specs})
 	if err != nil {

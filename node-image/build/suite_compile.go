@@ -6,23 +6,23 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/kluster-project/kluster/internal/encode"
+	"github.com/kluster-project/kluster/internal/base/encode"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
-// mainDir is the folder of SuiteSpec.Main, below that of the graph's go.mod.
+// mainDir is the directory of SuiteSpec.Main, relative to the graph's go.mod.
 const mainDir = "test/kluster-e2e"
 
-// compileTests makes a test program of the graph's package. Files of source are
-// put where that package then is.
+// compileTests compiles the test binary of the graph's package. Any files in source are overlaid at
+// mainDir.
 func (b *builder) compileTests(ctx context.Context, g *nodeimage.GraphInput, program string, source map[string][]byte) error {
 	work, cleanup, err := workDir(g, b.cache)
 	if err != nil {
 		return err
 	}
 	defer cleanup()
-	// Without vet, which does not look for files where an overlay has them.
+	// Disable vet, which does not find files in an overlay.
 	args := []string{"test", "-c", "-o", program, "-vet=off"}
 	if len(source) > 0 {
 		overlay, remove, err := b.overlay(work, source)
@@ -35,15 +35,15 @@ func (b *builder) compileTests(ctx context.Context, g *nodeimage.GraphInput, pro
 	if err := b.goCompile(ctx, testStep(filepath.Base(program)), g, work, args...); err != nil {
 		return err
 	}
-	// go says nothing where a package has no tests.
+	// go succeeds without writing a binary if the package has no tests.
 	if _, err := os.Stat(program); err != nil {
-		return fmt.Errorf("go made no program of the tests of %s: %w", g.Packages[0], err)
+		return fmt.Errorf("go did not produce a test binary for %s: %w", g.Packages[0], err)
 	}
 	return nil
 }
 
-// overlay is a file that makes go see source below work, which may be somebody's
-// checkout and is left as it is.
+// overlay writes a go -overlay file that adds source to work without modifying work, which may be
+// the user's checkout.
 func (b *builder) overlay(work string, source map[string][]byte) (file string, remove func(), err error) {
 	dir, err := os.MkdirTemp(filepath.Join(b.cache.Dir, "tmp"), "main-")
 	if err != nil {

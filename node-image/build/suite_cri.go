@@ -7,12 +7,12 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// PartCRI is cri-tools' validation of container runtimes (critest), a program of
-// tests. It needs nothing of the machine that it runs on but the runtime.
+// PartCRI is critest, the CRI validation test binary from cri-tools. It needs only the container
+// runtime to run.
 const PartCRI = "critest.test"
 
-// MakeCRITests makes PartCRI, from the cache where it can. It returns the errors of
-// Resolve and Build.
+// MakeCRITests builds or downloads PartCRI, using the cache if possible. It returns the same errors
+// as Resolve and Build.
 func MakeCRITests(ctx context.Context, opts Options) (Suite, error) {
 	return withFallback(nodeimage.Spec{}, opts, func(spec nodeimage.Spec, opts Options) (Suite, error) {
 		x, err := nodeimage.Begin(ctx, spec, opts.env)

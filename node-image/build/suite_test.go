@@ -117,10 +117,10 @@ func TestBuildSuiteRefuses(t *testing.T) {
 		change func(*SuiteSpec)
 		says   string
 	}{
-		"unknown version":        {func(s *SuiteSpec) { s.Kubernetes = "v1.2.3" }, `version "v1.2.3" is not known`},
+		"unknown version":        {func(s *SuiteSpec) { s.Kubernetes = "v1.2.3" }, `unsupported Kubernetes version "v1.2.3"`},
 		"a graph not to be had":  {func(s *SuiteSpec) { s.Kubernetes = "v1.33.13" }, "e2e cannot be built for v1.33.13"},
 		"unknown source":         {func(s *SuiteSpec) { s.Source = "pigeon" }, "pigeon"},
-		"a source file far away": {func(s *SuiteSpec) { s.Main = map[string][]byte{"../x.go": nil} }, `"../x.go" is no name`},
+		"a source file far away": {func(s *SuiteSpec) { s.Main = map[string][]byte{"../x.go": nil} }, `"../x.go" is not a relative path`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := newMachine(t)

@@ -24,21 +24,21 @@ type ToolchainError struct{ Reason string }
 
 func (e *ToolchainError) Error() string { return "compiling requires Go: " + e.Reason }
 
-// ExitCode is the status for an unsupported host.
+// ExitCode returns the exit status for an unsupported host.
 func (e *ToolchainError) ExitCode() int { return nodeimage.ExitUnfit }
 
-// Hint lists the ways to continue.
+// Hint suggests installing Go or using prebuilt binaries.
 func (e *ToolchainError) Hint() string {
-	return "install the latest Go (https://go.dev/dl), or avoid compiling: " + getPrebuilt
+	return "install the latest Go (https://go.dev/dl), or use prebuilt binaries: " + getPrebuilt
 }
 
-// getPrebuilt is the advice for a host that cannot build something itself.
+// getPrebuilt is the hint for a host that cannot build something locally.
 const getPrebuilt = "kluster normally downloads this, so check the network and KLUSTER_UPSTREAM, or run 'kluster bundle load FILE'"
 
-// hostOS is a variable for tests.
+// hostOS is replaced in tests.
 var hostOS = runtime.GOOS
 
-// requireLinux refuses an action that needs the files or tools of a Linux host.
+// requireLinux returns an error for action unless the host runs Linux.
 func requireLinux(action string) error {
 	if hostOS == "linux" {
 		return nil

@@ -5,12 +5,12 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/kluster-project/kluster/internal/download"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/base/download"
+	"github.com/kluster-project/kluster/internal/base/status"
 )
 
-// transfers shows parallel downloads as one step with a bar in bytes. The step appears with
-// the first byte, so that a build from the cache shows none.
+// transfers shows parallel downloads as one step with a progress bar. The step appears with the
+// first byte, so a fully cached build does not show it.
 type transfers struct {
 	to status.Reporter
 
@@ -35,7 +35,7 @@ func (t *transfers) hold() (end func(error)) {
 	}
 }
 
-// run shows one transfer of size bytes, or 0 if the size is not known yet.
+// run calls transfer and adds its progress to the bar. size is in bytes, or 0 if unknown.
 func (t *transfers) run(size int64, transfer func(download.Progress) error) error {
 	end := t.hold()
 	var done, total int64
@@ -53,7 +53,8 @@ func (t *transfers) run(size int64, transfer func(download.Progress) error) erro
 	return err
 }
 
-// worthShowing keeps manifests and other small files from getting a line of their own.
+// worthShowing is the minimum size in bytes for showing the step, so that manifests and other small
+// files do not trigger it.
 const worthShowing = 16 << 10
 
 func (t *transfers) show() {

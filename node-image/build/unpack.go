@@ -13,7 +13,7 @@ import (
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/kluster-project/kluster/internal/limit"
+	"github.com/kluster-project/kluster/internal/base/limit"
 )
 
 // eachMember calls do with every entry of a tar stream, and reads the stream to its end.
@@ -33,14 +33,14 @@ func eachMember(r io.Reader, do func(h *tar.Header, r io.Reader) error) error {
 	}
 }
 
-// errNoMember is that of an archive that lacks a file.
-var errNoMember = errors.New("not in it")
+// errNoMember reports that an archive does not contain the requested file.
+var errNoMember = errors.New("not in the archive")
 
-// maxLinks ends links that go in circles.
+// maxLinks limits link resolution, to stop at cycles.
 const maxLinks = 8
 
-// unpackMember copies one file out of a .tar.gz or .tar.zst, following links within the
-// archive. It returns errNoMember.
+// unpackMember extracts one file from a .tar.gz or .tar.zst, following links within the archive. It
+// returns errNoMember if the file is missing.
 func unpackMember(archive, member, file string) error {
 	for range maxLinks {
 		target, err := copyMember(archive, member, file)
@@ -52,11 +52,11 @@ func unpackMember(archive, member, file string) error {
 		}
 		member = target
 	}
-	return fmt.Errorf("unpacking a release: too many links lead to %s", member)
+	return fmt.Errorf("unpacking a release: too many links while resolving %s", member)
 }
 
-// copyMember copies a regular file. Of a link it returns the target instead, which may have
-// gone by in the stream.
+// copyMember extracts a regular file. For a link it returns the target instead, because the target
+// may be earlier in the stream.
 func copyMember(archive, member, file string) (target string, err error) {
 	f, err := os.Open(archive)
 	if err != nil {
@@ -90,7 +90,7 @@ const (
 	zstdMagic = "\x28\xb5\x2f\xfd"
 )
 
-// decompress reads a stream that is compressed with gzip or zstd, or not at all.
+// decompress returns a reader for a gzip, zstd or uncompressed stream.
 func decompress(r *bufio.Reader) (io.ReadCloser, error) {
 	head, _ := r.Peek(len(zstdMagic)) // the next read reports the error
 	switch {

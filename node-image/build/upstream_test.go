@@ -67,7 +67,7 @@ func gzipped(t *testing.T, files map[string]string) string {
 	return buf.String()
 }
 
-// oneServer sends every request to one server, below a folder per host.
+// oneServer sends every request to one server, under one directory per host.
 type oneServer struct {
 	to   *url.URL
 	next http.RoundTripper

@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-containerregistry/pkg/v1/partial"
 
-	"github.com/kluster-project/kluster/internal/encode"
+	"github.com/kluster-project/kluster/internal/base/encode"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
@@ -22,9 +22,9 @@ const (
 	opaqueWhiteout = ".wh..wh..opq"
 )
 
-// applyDeletions returns an image with the same files whose layers delete nothing. Unpacked
-// deletions are overlayfs whiteouts. Inside a node image the engine's own overlayfs would
-// consume those, and the deleted files would reappear in pods.
+// applyDeletions returns an equivalent image whose layers delete no files. Unpacked deletions are
+// overlayfs whiteouts. Inside a node image the container engine's own overlayfs would consume them,
+// and the deleted files would reappear in pods.
 func (b *builder) applyDeletions(ctx context.Context, img clusterImage) (clusterImage, error) {
 	layers := slices.Clone(img.layers)
 	var above []string // the whiteouts of higher layers
@@ -71,7 +71,7 @@ func isDeleted(name string, whiteouts []string) bool {
 	})
 }
 
-// entryNames lists a layer without reading its files.
+// entryNames returns the paths in a layer without reading file contents.
 func entryNames(layer string) ([]string, error) {
 	f, err := os.Open(layer)
 	if err != nil {
@@ -91,7 +91,8 @@ func entryNames(layer string) ([]string, error) {
 	}
 }
 
-// withoutDeleted copies a layer without its own whiteouts and the files that above hides.
+// withoutDeleted copies a layer, omitting its own whiteouts and the files hidden by the whiteouts
+// in above.
 func (b *builder) withoutDeleted(ctx context.Context, layer *fileLayer, above []string) (*fileLayer, error) {
 	dir, err := b.step(ctx, "layer-deletions", append([]string{layer.meta.DiffID.String()}, above...), func(dir string) error {
 		f, err := os.Open(layer.path)

@@ -1,5 +1,5 @@
-// Package cache keeps what builds make in a folder of this machine, each output by the
-// digest of its inputs, and removes what nobody uses any more.
+// Package cache stores build outputs in a directory on the host, keyed by the digest of their
+// inputs, and prunes unused ones.
 package cache
 
 import (
@@ -11,36 +11,36 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/encode"
-	"github.com/kluster-project/kluster/internal/host"
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/host"
+	"github.com/kluster-project/kluster/internal/base/wait"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// Store keeps the output of each step in a folder named after the step and
-// the digest of its inputs. A folder appears whole or not at all.
+// Store keeps each step's output in a directory named after the step and the digest of its inputs.
+// Output directories are created atomically.
 type Store struct{ Dir string }
 
-// Open opens the cache in dir, "" for the usual one.
+// Open opens the cache in dir, or the default cache if dir is empty.
 func Open(dir string) (*Store, error) {
 	if dir == "" {
 		base, err := os.UserCacheDir()
 		if err != nil {
-			return nil, fmt.Errorf("finding the cache folder: %w", err)
+			return nil, fmt.Errorf("finding the cache directory: %w", err)
 		}
 		dir = filepath.Join(base, "kluster")
 	}
 	for _, sub := range []string{"steps", "locks", "tmp", "brought"} {
 		if err := os.MkdirAll(filepath.Join(dir, sub), 0o755); err != nil {
-			return nil, DiskError(fmt.Errorf("making the cache folder: %w", err))
+			return nil, DiskError(fmt.Errorf("creating the cache directory: %w", err))
 		}
 	}
 	c := &Store{Dir: dir}
 	return c, c.sweep(time.Now().Add(-unfinishedTime))
 }
 
-// TempDir is the folder for temporary files of the cache in dir ("" for the usual one).
-// What a killed process leaves there goes after a day.
+// TempDir returns the temporary directory of the cache in dir ("" for the default). Files left
+// there by a killed process are removed after a day.
 func TempDir(dir string) (string, error) {
 	c, err := Open(dir)
 	if err != nil {
@@ -49,42 +49,42 @@ func TempDir(dir string) (string, error) {
 	return filepath.Join(c.Dir, "tmp"), nil
 }
 
-// unfinishedTime is longer than any step takes.
+// unfinishedTime is the age at which temporary files count as abandoned. No step takes that long.
 const unfinishedTime = 24 * time.Hour
 
-// sweep removes what killed builds left half made before a time.
+// sweep removes temporary files of killed builds that are older than before.
 func (c *Store) sweep(before time.Time) error {
 	tmp := filepath.Join(c.Dir, "tmp")
 	entries, err := os.ReadDir(tmp)
 	if err != nil {
-		return fmt.Errorf("reading the cache folder: %w", err)
+		return fmt.Errorf("reading the cache directory: %w", err)
 	}
 	for _, e := range entries {
 		info, err := e.Info()
 		if err != nil || info.ModTime().After(before) {
-			continue // gone already, or perhaps still worked on
+			continue // already removed, or possibly still in use
 		}
 		left := filepath.Join(tmp, e.Name())
 		if err := unmountBelow(left); err != nil {
 			return err
 		}
 		if err := os.RemoveAll(left); err != nil {
-			return fmt.Errorf("removing what a killed build left: %w", err)
+			return fmt.Errorf("removing files left by a killed build: %w", err)
 		}
 	}
 	return nil
 }
 
-// OutputName is the name of a step's folder, by the digest of its inputs.
+// OutputName returns the name of a step's output directory: name plus a digest of inputs.
 func OutputName(name string, inputs any) string {
 	return name + "-" + nodeimage.DigestOf(encode.JSON(inputs))[len("sha256:"):][:20]
 }
 
-// Path is the folder of an output.
+// Path returns the directory of an output.
 func (c *Store) Path(step string) string { return filepath.Join(c.Dir, "steps", step) }
 
-// Get gives the folder of an output by its name, made by fill if it is not there. Two
-// processes that want the same do not both make it.
+// Get returns the directory of the named output, calling fill to create it if it is not cached. A
+// file lock keeps concurrent processes from building the same output twice.
 func (c *Store) Get(ctx context.Context, step string, fill func(dir string) error) (string, error) {
 	out := c.Path(step)
 	if IsMade(out) {
@@ -113,7 +113,7 @@ func (c *Store) Get(ctx context.Context, step string, fill func(dir string) erro
 	return out, DiskError(os.Rename(tmp, out))
 }
 
-// IsMade reports whether a step's output is there, to be used.
+// IsMade reports whether the output directory exists, and if so marks it as used.
 func IsMade(out string) bool {
 	if _, err := os.Stat(out); err != nil {
 		return false
@@ -122,14 +122,14 @@ func IsMade(out string) bool {
 	return true
 }
 
-// markUsed makes a folder's time that of its last use, for Prune. Who may not do
-// so cannot prune either.
+// markUsed sets dir's modification time, which Prune treats as the time of last use. Errors are
+// ignored: a user who cannot set the time cannot prune either.
 func markUsed(dir string) {
 	now := time.Now()
 	_ = os.Chtimes(dir, now, now)
 }
 
-// DiskError makes errors of a full disk recognisable.
+// DiskError wraps err in a *nodeimage.DiskFullError if it was caused by a full disk.
 func DiskError(err error) error {
 	var full *nodeimage.DiskFullError
 	if err == nil || errors.As(err, &full) {
@@ -141,7 +141,7 @@ func DiskError(err error) error {
 	return err
 }
 
-// lockFile takes a lock, waiting for other holders until ctx ends.
+// lockFile acquires a file lock, waiting until it is free or ctx is done.
 func lockFile(ctx context.Context, path string, how host.Lock) (unlock func(), err error) {
 	for {
 		unlock, err := tryLock(path, how)
@@ -154,7 +154,7 @@ func lockFile(ctx context.Context, path string, how host.Lock) (unlock func(), e
 	}
 }
 
-// tryLock takes a lock now, or fails with host.ErrLocked.
+// tryLock acquires a file lock without waiting. It returns host.ErrLocked if the lock is held.
 func tryLock(path string, how host.Lock) (unlock func(), err error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o644)
 	if err != nil {
@@ -167,8 +167,8 @@ func tryLock(path string, how host.Lock) (unlock func(), err error) {
 	return func() { f.Close() }, nil
 }
 
-// Put places an output in the cache in dir ("" for the usual one), whose folder fill
-// makes: whole or not at all. One that is there stays.
+// Put atomically imports an output into the cache in dir ("" for the default), calling fill to
+// write its directory. An existing output is kept.
 func Put(ctx context.Context, dir, name string, fill func(dir string) error) error {
 	c, err := Open(dir)
 	if err != nil {
@@ -181,20 +181,20 @@ func Put(ctx context.Context, dir, name string, fill func(dir string) error) err
 	return err
 }
 
-// Brought is the file that marks an output that was made elsewhere. It does not lie in
-// the output, of which all files may count.
+// Brought returns the path of the file that marks an output as imported. The marker is stored
+// outside the output, where any file could be taken for content.
 func (c *Store) Brought(step string) string { return filepath.Join(c.Dir, "brought", step) }
 
-// Find gives the folder of an output, "" if there is none. Without the output itself, one
-// of the same kind that was brought here and fits will do: another release of kluster made
-// it, and here it might take many minutes, or not be possible.
+// Find returns the directory of an output, or "" if it is not cached. It falls back to an imported
+// output of the same kind for which fits returns true. Such an output comes from another kluster
+// release, and rebuilding it on this host may be slow or impossible.
 func (c *Store) Find(step string, fits func(dir string) bool) (string, error) {
 	if IsMade(c.Path(step)) {
 		return c.Path(step), nil
 	}
 	brought, err := os.ReadDir(filepath.Dir(c.Brought(step)))
 	if err != nil {
-		return "", fmt.Errorf("reading which bundles were loaded: %w", err)
+		return "", fmt.Errorf("listing cache entries loaded from bundles: %w", err)
 	}
 	for _, e := range brought {
 		if KindOf(e.Name()) == KindOf(step) && IsMade(c.Path(e.Name())) && fits(c.Path(e.Name())) {
@@ -204,5 +204,5 @@ func (c *Store) Find(step string, fits func(dir string) bool) (string, error) {
 	return "", nil
 }
 
-// KindOf is the name of an output without the digest of its inputs.
+// KindOf returns an output's name without the digest of its inputs.
 func KindOf(step string) string { return step[:max(0, strings.LastIndexByte(step, '-'))] }

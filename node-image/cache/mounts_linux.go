@@ -10,8 +10,9 @@ import (
 	"syscall"
 )
 
-// OwnMounts is for programs that mount file systems: what they have mounted goes with them,
-// also when they are killed. nil where that may not be: there they cannot mount either.
+// OwnMounts returns attributes that run a command in its own mount namespace, so that its mounts
+// disappear even if it is killed. It returns nil if the process cannot create a namespace, in which
+// case the command cannot mount anything either.
 func OwnMounts(ctx context.Context) *syscall.SysProcAttr {
 	attr := &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS}
 	try := exec.CommandContext(ctx, "true")
@@ -22,7 +23,7 @@ func OwnMounts(ctx context.Context) *syscall.SysProcAttr {
 	return attr
 }
 
-// unmountBelow takes away what is mounted in a folder that is to be removed.
+// unmountBelow unmounts everything under dir, so that dir can be removed.
 func unmountBelow(dir string) error {
 	mounts, err := os.ReadFile("/proc/self/mounts")
 	if err != nil {
@@ -35,7 +36,7 @@ func unmountBelow(dir string) error {
 			below = append(below, path)
 		}
 	}
-	for _, path := range slices.Backward(below) { // what was mounted last covers the others
+	for _, path := range slices.Backward(below) { // later mounts cover earlier ones
 		if err := syscall.Unmount(path, syscall.MNT_DETACH); err != nil {
 			return fmt.Errorf("unmounting %s: %w", path, err)
 		}

@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// OwnMounts is nil: elsewhere nothing is mounted, since node images are built on Linux.
+// OwnMounts returns nil, because builds mount file systems only on Linux.
 func OwnMounts(context.Context) *syscall.SysProcAttr { return nil }
 
 func unmountBelow(string) error { return nil }

@@ -10,36 +10,36 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/host"
+	"github.com/kluster-project/kluster/internal/base/host"
 )
 
-// PruneOptions say what goes.
+// PruneOptions selects the outputs that Prune removes.
 type PruneOptions struct {
-	// Unused is how long nothing has used what goes; 0 for everything. What bundles
-	// brought stays until then, since it may not be had again.
+	// Unused is the minimum time since an output's last use; 0 removes everything. Outputs loaded
+	// from bundles are removed only with 0, because the host may be unable to rebuild them.
 	Unused time.Duration
-	DryRun bool // tells what would go
+	DryRun bool // report without removing
 }
 
-// Pruned is what Prune has removed, or would.
+// Pruned lists the entries that Prune removed, or would remove in a dry run.
 type Pruned struct {
 	Outputs []PrunedOutput
-	// Bytes are those on the disk that no output that stays shares.
+	// Bytes is the disk space freed. It excludes files that are hard-linked to a remaining output.
 	Bytes int64
 }
 
-// PrunedOutput is the output of a step, or what a killed process has left.
+// PrunedOutput is a step's output, or a temporary file left by a killed process.
 type PrunedOutput struct {
 	Name  string // "build-kubernetes-0123456789abcdef0123"
-	Left  bool   // by a killed process
-	Bytes int64  // of its files
+	Left  bool   // left by a killed process
+	Bytes int64  // total size of its files
 }
 
-// errCacheInUse is a Prune while the cache is needed.
-var errCacheInUse = errors.New("a build, a create or a run is using the cache; try again when it has ended")
+// errCacheInUse is returned by Alone while another process uses the cache.
+var errCacheInUse = errors.New("the cache is in use by another kluster command; try again when it has finished")
 
-// UseCache keeps Alone away from the cache in dir ("" for the usual one) until
-// release is called. Who calls Build needs the cache until the image was read.
+// UseCache takes a shared lock on the cache in dir ("" for the default), which makes Alone fail
+// until release is called. Callers of Build must hold it until they have read the image.
 func UseCache(ctx context.Context, dir string) (release func(), err error) {
 	c, err := Open(dir)
 	if err != nil {
@@ -48,11 +48,11 @@ func UseCache(ctx context.Context, dir string) (release func(), err error) {
 	return lockFile(ctx, c.inUse(), host.Lock{Shared: true})
 }
 
-// inUse is locked by UseCache, together, and by Alone.
+// inUse returns the lock file that UseCache locks shared and Alone locks exclusively.
 func (c *Store) inUse() string { return filepath.Join(c.Dir, "locks", "in-use") }
 
-// Alone keeps everybody from the cache in dir ("" for the usual one) until release is
-// called. It fails while somebody uses it.
+// Alone takes an exclusive lock on the cache in dir ("" for the default) until release is called.
+// It fails if the cache is in use.
 func Alone(dir string) (release func(), err error) {
 	c, err := Open(dir)
 	if err != nil {
@@ -65,9 +65,9 @@ func Alone(dir string) (release func(), err error) {
 	return release, err
 }
 
-// Prune removes outputs from the cache in dir ("" for the usual one), and what killed
-// processes have left there. Who calls it is Alone. What was removed before an error is
-// in the result.
+// Prune removes unused outputs and leftover temporary files from the cache in dir ("" for the
+// default). The caller must hold the lock from Alone. On error, the result lists the entries
+// removed so far.
 func Prune(ctx context.Context, dir string, opt PruneOptions) (Pruned, error) {
 	c, err := Open(dir)
 	if err != nil {
@@ -88,7 +88,7 @@ func Prune(ctx context.Context, dir string, opt PruneOptions) (Pruned, error) {
 			path = filepath.Join(c.Dir, "tmp", out.Name)
 		}
 		if out.Bytes, err = links.add(path); err != nil {
-			return pruned, fmt.Errorf("measuring %s of the cache: %w", out.Name, err)
+			return pruned, fmt.Errorf("measuring the size of cache entry %s: %w", out.Name, err)
 		}
 		if !opt.DryRun {
 			if err := c.remove(path, out); err != nil {
@@ -101,8 +101,8 @@ func Prune(ctx context.Context, dir string, opt PruneOptions) (Pruned, error) {
 	return pruned, nil
 }
 
-// stale are the outputs that were used last before a time, and what lies in the folder
-// for temporary files, which nobody uses now.
+// stale returns the outputs last used before the given time, and all temporary files. The exclusive
+// lock guarantees that those are not in use.
 func (c *Store) stale(before time.Time, all bool) ([]PrunedOutput, error) {
 	var out []PrunedOutput
 	for _, sub := range []string{"tmp", "steps"} {
@@ -128,8 +128,8 @@ func (c *Store) stale(before time.Time, all bool) ([]PrunedOutput, error) {
 	return out, nil
 }
 
-// remove removes an output. The folder leaves its place first: at no time is there a
-// part of an output that looks like the whole.
+// remove deletes an output. It renames the directory first, so that a partly deleted output is
+// never mistaken for a complete one.
 func (c *Store) remove(path string, out PrunedOutput) error {
 	if out.Left {
 		return os.RemoveAll(path)
@@ -144,15 +144,15 @@ func (c *Store) remove(path string, out PrunedOutput) error {
 	return os.RemoveAll(gone)
 }
 
-// diskUse adds up what goes from a disk: outputs share files, and one that has another
-// name elsewhere stays.
+// diskUse totals the disk space that removals free. Outputs share files through hard links, so a
+// file counts only when its last link is removed.
 type diskUse struct {
-	names map[uint64]uint64 // how many of each inode were seen
-	gone  map[uint64]uint64 // how many of these were removed
+	names map[uint64]uint64 // links seen, by inode
+	gone  map[uint64]uint64 // links already removed, by inode
 	freed int64
 }
 
-// add gives the bytes of a folder's files, or of a file.
+// add records the files at or under path and returns their total size.
 func (d *diskUse) add(path string) (bytes int64, err error) {
 	err = filepath.WalkDir(path, func(_ string, e fs.DirEntry, err error) error {
 		if err != nil || !e.Type().IsRegular() {
@@ -176,7 +176,7 @@ func (d *diskUse) add(path string) (bytes int64, err error) {
 	return bytes, err
 }
 
-// SizeOf adds up the sizes of the files in a folder.
+// SizeOf returns the total size of the files under dir.
 func SizeOf(dir string) (bytes int64, err error) {
 	return (&diskUse{names: map[uint64]uint64{}}).add(dir)
 }

@@ -7,24 +7,24 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/host"
+	"github.com/kluster-project/kluster/internal/base/host"
 )
 
-// Turns let only so many processes do one thing at once. A turn is a locked file, so that a
-// killed process loses its own.
+// Turns is a semaphore shared between processes. Each slot is a file lock, so a killed process
+// releases its slot.
 type Turns struct {
-	// Dir is the cache's folder, "" for the usual one.
+	// Dir is the cache directory, or "" for the default.
 	Dir string
-	// Of names what is shared, such as an engine.
+	// Of names the shared resource, such as a container engine.
 	Of     string
 	AtOnce int
-	// Patience limits waiting, since holders may hang: when no turn has begun for that long,
-	// everybody goes ahead.
+	// Patience guards against hung holders: if no slot has been acquired for this long, all waiters
+	// proceed.
 	Patience time.Duration
 }
 
-// Take gives a turn until end is called, or nil if the caller must wait for one. Without a
-// cache that can be locked nobody waits.
+// Take acquires a slot and returns the function that releases it, or nil if the caller must wait.
+// If the cache cannot be locked, Take always succeeds.
 func (t Turns) Take() (end func()) {
 	c, err := Open(t.Dir)
 	if err != nil {

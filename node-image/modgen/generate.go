@@ -16,12 +16,12 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// job is one module graph in one version.
+// job is one module graph at one version.
 type job struct {
 	graph    nodeimage.Graph
 	version  string
 	packages []string
-	tests    []string // packages whose tests are programs
+	tests    []string // packages that are compiled to test binaries
 }
 
 // jobs lists every graph in every version that some Kubernetes version needs.
@@ -111,13 +111,14 @@ func (j job) generate(ctx context.Context, out string) error {
 }
 
 func tidy(ctx context.Context, dir string) error {
-	// -e: tests of dependencies import packages that no module has.
+	// Pass -e because tests of dependencies import packages that no module provides.
 	_, err := goRun(ctx, dir, "mod", "tidy", "-e")
 	return err
 }
 
-// importTests makes the module in dir fit for tests of its own that import what those
-// of a package do: go.mod must list more for what the main module itself imports.
+// importTests adds the imports of pkg's tests to the go.mod in dir, so that tests in the main
+// module can use them. go.mod must list more dependencies for packages that the main module imports
+// directly.
 func importTests(ctx context.Context, dir, pkg string) error {
 	out, err := goRun(ctx, dir, "list", "-mod=readonly", "-f", `{{join .TestImports "\n"}}{{"\n"}}{{join .XTestImports "\n"}}`, pkg)
 	if err != nil {
@@ -138,8 +139,8 @@ func importTests(ctx context.Context, dir, pkg string) error {
 	return tidy(ctx, dir)
 }
 
-// module is the go.mod to start from: kluster's own, or the modules, and their own
-// replacements as far as these do not name folders.
+// module returns the initial go.mod. It is either kluster's own, or requires the graph's modules
+// and copies their replace directives, except those that point to directories.
 func (j job) module(ctx context.Context) ([]byte, error) {
 	f := &modfile.File{}
 	steps := []error{f.AddModuleStmt("kluster.dev/build/" + j.graph.Name)}
@@ -186,7 +187,7 @@ func (j job) module(ctx context.Context) ([]byte, error) {
 	return f.Format()
 }
 
-// newer is the later of the two go versions.
+// newer returns the later go directive of the two files.
 func newer(f, upstream *modfile.File) string {
 	if f.Go != nil && f.Go.Version > upstream.Go.Version {
 		return f.Go.Version
@@ -194,8 +195,8 @@ func newer(f, upstream *modfile.File) string {
 	return upstream.Go.Version
 }
 
-// addStaging replaces the modules that Kubernetes' own go.mod finds in its
-// tree by their published versions: v1.36.3 is v0.36.3 there.
+// addStaging replaces Kubernetes' in-tree staging modules with their published versions, such as
+// v0.36.3 for v1.36.3.
 func addStaging(f, upstream *modfile.File, version string) error {
 	published := "v0." + strings.TrimPrefix(version, "v1.")
 	for _, r := range upstream.Require {
@@ -208,7 +209,7 @@ func addStaging(f, upstream *modfile.File, version string) error {
 	return nil
 }
 
-// downloaded is where a module lies.
+// downloaded holds a module's paths in the module cache.
 type downloaded struct{ GoMod, Dir string }
 
 func download(ctx context.Context, module, version string) (got downloaded, err error) {
@@ -217,7 +218,7 @@ func download(ctx context.Context, module, version string) (got downloaded, err 
 		return got, err
 	}
 	if err := json.Unmarshal(data, &got); err != nil {
-		return got, fmt.Errorf("reading what go says of %s: %w", module, err)
+		return got, fmt.Errorf("parsing 'go mod download' output for %s: %w", module, err)
 	}
 	return got, nil
 }

@@ -1,11 +1,11 @@
-// Command modgen writes the go.mod and go.sum of every module graph of
-// configs/components.yaml, verified against the checksum database, into
-// configs/modules. Run it from the repository's root after a version changed:
+// Command modgen writes the go.mod and go.sum of every module graph in configs/components.yaml to
+// configs/modules, verified against the checksum database. Run it from the repository root after
+// changing a version:
 //
 //	go run ./node-image/modgen [GRAPH-VERSION ...]
 //
-// Without arguments it makes those that are missing. To add a version of Kubernetes, put
-// into the table what this prints, and run it without arguments:
+// Without arguments it generates the missing graphs. To add a Kubernetes version, add the output of
+// this command to configs/versions.yaml, then run modgen without arguments:
 //
 //	go run ./node-image/modgen -propose v1.37.3
 package main

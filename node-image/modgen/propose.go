@@ -10,11 +10,12 @@ import (
 	"strings"
 )
 
-// constant is a version that Kubernetes' own source names, and its name in the table.
+// constant locates a component version in the Kubernetes source. name is its key in the version
+// table.
 type constant struct {
 	name, file string
-	pattern    string // its group is the version
-	form       string // of the value in the table
+	pattern    string // the first group captures the version
+	form       string // format of the value in the table
 }
 
 const (
@@ -22,7 +23,8 @@ const (
 	testImages       = "test/utils/image/manifest.go"
 )
 
-// constants are in the order of the table's rows. A version of Kubernetes may lack some.
+// constants are in the order of the keys in a table row. Some Kubernetes versions do not define all
+// of them.
 var constants = []constant{
 	{"etcd", kubeadmConstants, `DefaultEtcdVersion = "([^"-]+)`, "v%s"},
 	{"etcd-tools", kubeadmConstants, `DefaultEtcdVersion = "([^"-]+)`, "v%s"},
@@ -43,7 +45,7 @@ func testImage(id, name string) string {
 	return `configs\[` + id + `\] += Config\{[^,]+, "` + name + `", "([^"]+)"\}`
 }
 
-// propose prints the row of the table for a version of Kubernetes.
+// propose prints the version table row for a Kubernetes version.
 func propose(ctx context.Context, w io.Writer, version string) error {
 	mod, err := download(ctx, "k8s.io/kubernetes", version)
 	if err != nil {

@@ -31,26 +31,27 @@ func (p *Provider) Access(ctx context.Context) (provider.Access, error) {
 	}
 	info, err := p.info(ctx)
 	if err != nil {
-		return provider.Access{}, fmt.Errorf("asking the engine about its host: %w", explain(err))
+		return provider.Access{}, fmt.Errorf("getting Docker system info: %w", explain(err))
 	}
-	// A rootless engine always has its own network namespace, and forwards what it publishes.
+	// Rootless Docker always has its own network namespace, but it forwards published ports.
 	apart := !isRootless(info) && inOtherNetwork(p.daemonPID(ctx))
 	return provider.Access{Apart: apart, Unrouted: apart || !routesToContainers(info, shared)}, nil
 }
 
-// ownContainer is the container that this process runs in, "" for none.
+// ownContainer returns the ID of the container that this process runs in, or "".
 func ownContainer() string {
 	mounts, err := os.ReadFile(filepath.Join(procDir, "self/mountinfo"))
-	if err != nil { // not Linux, so no container
+	if err != nil { // not Linux, so not in a container
 		return ""
 	}
 	return containerOf(string(mounts))
 }
 
-// ownFile is one of the files that engines mount into each container, from its own folder.
+// ownFile matches the mountinfo entry of a file that Docker mounts into every container. The source
+// path contains the container ID.
 var ownFile = regexp.MustCompile(`/containers/([0-9a-f]{64})/(?:hostname|hosts|resolv\.conf) /etc/`)
 
-// containerOf is the container whose mounts these are, "" if they are none's.
+// containerOf extracts the container ID from mountinfo. It returns "" if there is none.
 func containerOf(mountinfo string) string {
 	if found := ownFile.FindStringSubmatch(mountinfo); found != nil {
 		return found[1]
@@ -58,15 +59,15 @@ func containerOf(mountinfo string) string {
 	return ""
 }
 
-// networkOwner is the container whose network a container uses; "" where that is the
-// engine's machine itself, or the container is another engine's.
+// networkOwner returns the container that owns the network namespace of container id. It returns ""
+// if id uses the host network or belongs to another Docker daemon.
 func (p *Provider) networkOwner(ctx context.Context, id string) (string, error) {
 	found, err := p.api.ContainerInspect(ctx, id)
 	switch {
 	case errdefs.IsNotFound(err):
 		return "", nil
 	case err != nil:
-		return "", fmt.Errorf("looking up the container that this command runs in: %w", explain(err))
+		return "", fmt.Errorf("inspecting the container that kluster runs in: %w", explain(err))
 	case found.HostConfig.NetworkMode.IsHost():
 		return "", nil
 	case found.HostConfig.NetworkMode.IsContainer():
@@ -75,8 +76,8 @@ func (p *Provider) networkOwner(ctx context.Context, id string) (string, error) 
 	return found.ID, nil
 }
 
-// inOtherNetwork reports whether a process is known to be in another network namespace than
-// this one. Only root may look.
+// inOtherNetwork reports whether pid is known to be in a different network namespace from this
+// process. The check needs root.
 func inOtherNetwork(pid int) bool {
 	own, err := os.Readlink(filepath.Join(procDir, "self/ns/net"))
 	if err != nil || pid == 0 {
@@ -86,7 +87,6 @@ func inOtherNetwork(pid int) bool {
 	return err == nil && its != own
 }
 
-// hostname is the endpoint's machine.
 func (e endpoint) hostname() string {
 	u, err := url.Parse(e.host)
 	if err != nil {

@@ -12,10 +12,10 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/partial"
 	"github.com/google/go-containerregistry/pkg/v1/types"
 
-	"github.com/kluster-project/kluster/internal/encode"
+	"github.com/kluster-project/kluster/internal/base/encode"
 )
 
-// archive is an image in the form that "docker load" reads.
+// archive is an image in the format that "docker load" reads.
 type archive struct {
 	ref, configName string
 	config          []byte
@@ -23,17 +23,16 @@ type archive struct {
 	diffIDs         []string
 }
 
-// manifestEntry is one image of an archive's manifest.json.
+// manifestEntry describes one image in an archive's manifest.json.
 type manifestEntry struct {
 	Config   string
 	RepoTags []string
 	Layers   []string
 }
 
-// newArchive reads what is known of an image without reading its layers.
+// newArchive reads an image's metadata without reading its layers.
 //
-// The engine looks at the reference last, when it already holds the image, so a
-// bad one is refused here.
+// It validates ref up front, because Docker does so only after it has stored the image.
 func newArchive(ref string, img v1.Image) (*archive, error) {
 	named, err := reference.ParseNormalizedNamed(ref)
 	if err != nil {
@@ -64,23 +63,23 @@ func newArchive(ref string, img v1.Image) (*archive, error) {
 		a.diffIDs = append(a.diffIDs, id.String())
 	}
 	if len(a.diffIDs) != len(layers) {
-		return nil, fmt.Errorf("%d layers, but its configuration names %d", len(layers), len(a.diffIDs))
+		return nil, fmt.Errorf("image has %d layers, but its config lists %d", len(layers), len(a.diffIDs))
 	}
 	return a, nil
 }
 
-// entry is one file of an archive.
+// entry is one file in an archive.
 type entry struct {
 	name string
 	size int64
 	open func() (io.ReadCloser, error)
 }
 
-// archivePlan is what will be written.
+// archivePlan lists the files to write to an archive.
 type archivePlan []entry
 
-// plan lists the files to send when the lowest skip layers are left out.
-// The manifest names them all the same.
+// plan lists the files to send, omitting the first skip layers. The manifest still lists every
+// layer.
 func (a *archive) plan(skip int) (archivePlan, error) {
 	var plan archivePlan
 	manifest := manifestEntry{Config: a.configName, RepoTags: []string{a.ref}}
@@ -101,7 +100,6 @@ func (a *archive) plan(skip int) (archivePlan, error) {
 	return append(plan, bytesEntry(a.configName, a.config), bytesEntry("manifest.json", encode.JSON([]manifestEntry{manifest}))), nil
 }
 
-// size is how much is sent.
 func (plan archivePlan) size() (bytes int64) {
 	for _, e := range plan {
 		bytes += e.size
@@ -109,14 +107,12 @@ func (plan archivePlan) size() (bytes int64) {
 	return bytes
 }
 
-// layerFile names the file of a layer: its digest without "sha256:".
 func layerFile(diffID string) string {
 	return strings.TrimPrefix(diffID, "sha256:") + ".tar"
 }
 
-// layerEntry sends a layer as it is held, for then its size is known without
-// reading it and every engine unpacks gzip itself. Only zstd, which older
-// engines do not know, is unpacked here.
+// layerEntry returns the archive entry for a layer. The layer stays compressed, so its size is
+// known without reading it. The exception is zstd, which older Docker versions cannot decompress.
 func layerEntry(name string, layer v1.Layer) (entry, error) {
 	mediaType, err := layer.MediaType()
 	if err != nil {
@@ -136,7 +132,7 @@ func bytesEntry(name string, data []byte) entry {
 	}}
 }
 
-// write streams the files as a tar, telling progress of their bytes.
+// write streams the files as a tar archive and reports the bytes written to progress.
 func (plan archivePlan) write(w io.Writer, progress func(done, total int64)) error {
 	count := &counter{tell: progress, total: plan.size()}
 	tw := tar.NewWriter(w)
@@ -161,7 +157,7 @@ func (e entry) write(tw *tar.Writer, count *counter) error {
 	return err
 }
 
-// counter is a writer that tells how much went through it.
+// counter is a writer that counts bytes and reports progress.
 type counter struct {
 	done, total int64
 	tell        func(done, total int64)

@@ -15,12 +15,12 @@ import (
 	"github.com/docker/docker/api/types/network"
 )
 
-// procDir is where the kernel shows its processes.
 const procDir = "/proc"
 
-// lackedCaps are the capabilities that the engine lacks: its process tells, or, where that is
-// not to be seen, what it can start. Newer engines give all that they have, and those in a
-// virtual machine have all. It is an error while the engine holds no image to try.
+// lackedCaps returns the capabilities that the Docker daemon lacks. It reads them from /proc if the
+// daemon is visible there. Otherwise it probes by starting containers, which fails if Docker has no
+// image yet. From API 1.42 on no probe is needed, because Docker grants only the capabilities it
+// has.
 func (p *Provider) lackedCaps(ctx context.Context) ([]string, error) {
 	if pid := p.daemonPID(ctx); pid != 0 {
 		return missingCaps(pid), nil
@@ -33,7 +33,7 @@ func (p *Provider) lackedCaps(ctx context.Context) ([]string, error) {
 		return nil, explain(err)
 	}
 	if len(images) == 0 {
-		return nil, errors.New("no image to try capabilities with")
+		return nil, errors.New("no image available to probe Docker's capabilities")
 	}
 	wanted := []string{oftenLacked}
 	for _, c := range capabilities[:oldCaps] {
@@ -44,14 +44,15 @@ func (p *Provider) lackedCaps(ctx context.Context) ([]string, error) {
 	return refusedCaps(wanted, func(caps []string) bool { return p.givesCaps(ctx, images[0].ID, caps) }), nil
 }
 
-// oldCaps is how many capabilities engines before API 1.42 know by name.
+// oldCaps is the number of capabilities that Docker knows by name before API 1.42.
 const oldCaps = 38
 
-// oftenLacked is what engines in containers lack, mostly alone. Each question takes up to a
-// second.
+// oftenLacked is usually the only capability that Docker-in-Docker lacks. It is probed separately
+// because each probe takes up to a second.
 const oftenLacked = "CAP_SYS_RESOURCE"
 
-// refusedCaps finds those with which nothing starts, by halves: mostly there is none.
+// refusedCaps bisects caps to find the ones that prevent a container from starting. Usually there
+// are none.
 func refusedCaps(caps []string, gives func([]string) bool) []string {
 	switch {
 	case gives(caps):
@@ -66,8 +67,8 @@ func refusedCaps(caps []string, gives func([]string) bool) []string {
 	return append(refusedCaps(caps[:half], gives), refusedCaps(caps[half:], gives)...)
 }
 
-// givesCaps lets the engine start a container with these capabilities whose program does not
-// exist: runc gives them before it looks for that.
+// givesCaps reports whether Docker can grant caps. It starts a container with a nonexistent
+// entrypoint, because runc applies capabilities before it looks for the binary.
 func (p *Provider) givesCaps(ctx context.Context, id string, caps []string) bool {
 	made, err := p.api.ContainerCreate(ctx, &container.Config{Image: id, Entrypoint: []string{"/none"}},
 		&container.HostConfig{NetworkMode: network.NetworkNone, CapDrop: []string{"ALL"}, CapAdd: caps}, nil, nil, "")
@@ -77,12 +78,12 @@ func (p *Provider) givesCaps(ctx context.Context, id string, caps []string) bool
 	err = p.api.ContainerStart(ctx, made.ID, container.StartOptions{})
 	clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTime)
 	defer cancel()
-	// What stays has ended, and harms nobody.
+	// A leftover container is harmless, since it is not running.
 	_ = p.api.ContainerRemove(clean, made.ID, container.RemoveOptions{Force: true, RemoveVolumes: true})
 	return err == nil || !strings.Contains(err.Error(), "unable to apply caps")
 }
 
-// missingCaps are the capabilities that a process lacks.
+// missingCaps returns the capabilities that a process lacks.
 func missingCaps(pid int) []string {
 	status, err := os.ReadFile(filepath.Join(procDir, strconv.Itoa(pid), "status"))
 	if err != nil {
@@ -99,20 +100,20 @@ func missingCaps(pid int) []string {
 	return missing
 }
 
-// parseMissing names the capabilities up to the kernel's last one that are not
-// in the bounding set of a process's status file.
+// parseMissing returns the capabilities up to lastCap that are missing from the bounding set in a
+// /proc/PID/status file.
 func parseMissing(status, lastCap []byte) ([]string, error) {
 	last, err := strconv.Atoi(string(bytes.TrimSpace(lastCap)))
 	if err != nil {
-		return nil, fmt.Errorf("reading the kernel's last capability: %w", err)
+		return nil, fmt.Errorf("parsing cap_last_cap: %w", err)
 	}
 	text, ok := statusField(status, "CapBnd")
 	if !ok {
-		return nil, fmt.Errorf("no CapBnd in the status of the engine's process")
+		return nil, fmt.Errorf("no CapBnd field in the Docker daemon's process status")
 	}
 	bounding, err := strconv.ParseUint(text, 16, 64)
 	if err != nil {
-		return nil, fmt.Errorf("reading CapBnd: %w", err)
+		return nil, fmt.Errorf("parsing CapBnd: %w", err)
 	}
 	var missing []string
 	for number, c := range capabilities {
@@ -123,7 +124,7 @@ func parseMissing(status, lastCap []byte) ([]string, error) {
 	return missing, nil
 }
 
-// statusField gives a field of a process's status file.
+// statusField returns a field of a /proc/PID/status file.
 func statusField(status []byte, name string) (string, bool) {
 	for line := range strings.Lines(string(status)) {
 		if value, ok := strings.CutPrefix(line, name+":"); ok {
@@ -133,8 +134,8 @@ func statusField(status []byte, name string) (string, bool) {
 	return "", false
 }
 
-// daemonPID is the engine's process, 0 if it is not visible. A dockerd on the client's machine
-// says nothing about an engine in a VM.
+// daemonPID returns the Docker daemon's PID, or 0 if it is not visible. It requires a shared
+// kernel, because a local dockerd is unrelated to a daemon in a VM.
 func (p *Provider) daemonPID(ctx context.Context) int {
 	if shared, err := p.shared(ctx); err != nil || !shared.kernel {
 		return 0
@@ -142,9 +143,9 @@ func (p *Provider) daemonPID(ctx context.Context) int {
 	return enginePID(p.endpoint.host)
 }
 
-// enginePID is the process of the engine behind host, 0 if it is not found.
-// The one that listens on the socket is asked for first; with socket activation
-// that is systemd, so a process called dockerd of the same user is the second choice.
+// enginePID returns the PID of the daemon behind host, or 0 if it is not found. It first tries the
+// process that listens on the socket. With socket activation that is systemd, so it falls back to a
+// dockerd process of the same user.
 func enginePID(host string) int {
 	user := ""
 	if path, ok := socketPath(host); ok {
@@ -157,8 +158,8 @@ func enginePID(host string) int {
 	return findProcess("dockerd", user)
 }
 
-// findProcess gives the lowest ID of a process of that name and user, 0 if there is none;
-// "" is any user.
+// findProcess returns the lowest PID with the given process name and UID, or 0 if none matches. An
+// empty user matches any UID.
 func findProcess(name, user string) int {
 	entries, err := os.ReadDir(procDir)
 	if err != nil {
@@ -174,7 +175,7 @@ func findProcess(name, user string) int {
 	return lowest
 }
 
-// processUser is the ID of the user that a process runs as, "" if unknown.
+// processUser returns the UID of a process, or "" if unknown.
 func processUser(pid int) string {
 	status, err := os.ReadFile(filepath.Join(procDir, strconv.Itoa(pid), "status"))
 	if err != nil {

@@ -14,8 +14,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// configDir is the folder of the docker command's configuration. It is not
-// config.Dir, which remembers its first answer for the life of the process.
+// configDir returns the Docker CLI's config directory. It avoids config.Dir, which caches its first
+// result for the life of the process.
 func configDir() string {
 	if dir := os.Getenv("DOCKER_CONFIG"); dir != "" {
 		return dir
@@ -27,18 +27,17 @@ func configDir() string {
 	return filepath.Join(home, ".docker")
 }
 
-// loadConfig reads the docker command's configuration; a file that does not
-// exist is an empty one.
+// loadConfig reads the Docker CLI's config file. A missing file counts as empty.
 func loadConfig() (*configfile.ConfigFile, error) {
 	file, err := config.Load(configDir())
 	if err != nil {
-		return nil, fmt.Errorf("%w: reading the docker configuration in %s: %w", provider.ErrUnavailable, configDir(), err)
+		return nil, fmt.Errorf("%w: reading Docker config in %s: %w", provider.ErrUnavailable, configDir(), err)
 	}
 	return file, nil
 }
 
-// proxyEnv is the proxy configuration for containers: the docker
-// configuration's where it says something, else this process's environment.
+// proxyEnv returns the proxy variables for containers. Values in the Docker CLI's config take
+// precedence over this process's environment.
 func proxyEnv(file *configfile.ConfigFile, host string) map[string]string {
 	proxy, ok := file.Proxies[host]
 	if !ok {
@@ -58,15 +57,15 @@ func proxyEnv(file *configfile.ConfigFile, host string) map[string]string {
 	return env
 }
 
-// hubKey is what the docker command calls Docker Hub in its configuration.
+// hubKey is the key for Docker Hub in the Docker CLI's config.
 const hubKey = "https://index.docker.io/v1/"
 
-// Credentials is that of provider.Abilities, with those that "docker login" left,
-// in its file or in a credential helper.
+// Credentials returns the credentials that "docker login" stored for registry, in the config file
+// or in a credential helper. It implements provider.Abilities.Credentials.
 func Credentials(ctx context.Context, registry string) (provider.Credentials, error) {
 	none := provider.Credentials{}
 	if err := ctx.Err(); err != nil {
-		return none, fmt.Errorf("looking for credentials of %s: %w", registry, err)
+		return none, fmt.Errorf("looking up credentials for %s: %w", registry, err)
 	}
 	file, err := loadConfig()
 	if err != nil {
@@ -78,7 +77,7 @@ func Credentials(ctx context.Context, registry string) (provider.Credentials, er
 	}
 	auth, err := file.GetAuthConfig(key)
 	if err != nil {
-		return none, fmt.Errorf("looking for credentials of %s: %w", registry, err)
+		return none, fmt.Errorf("looking up credentials for %s: %w", registry, err)
 	}
 	return provider.Credentials{Username: auth.Username, Password: auth.Password, IdentityToken: auth.IdentityToken}, nil
 }

@@ -42,9 +42,8 @@ func (p *Provider) CreateNode(ctx context.Context, spec provider.NodeSpec) (prov
 	return p.node(ctx, id)
 }
 
-// create creates the container. If the engine rejects an optional part of the request, it
-// tries again without: a capability to drop that the engine does not know, or a host directory
-// that its machine lacks.
+// create creates the container. If Docker rejects an unknown capability in CapDrop or a missing
+// host directory, create retries without it.
 func (p *Provider) create(ctx context.Context, name string, req *request) (id string, err error) {
 	for h := req.host; ; {
 		made, err := p.api.ContainerCreate(ctx, req.config, h, req.network, nil, name)
@@ -56,7 +55,7 @@ func (p *Provider) create(ctx context.Context, name string, req *request) (id st
 	}
 }
 
-// validMounts omits the hostFolders that the engine's error names.
+// validMounts returns mounts without the bind mounts that err reports as invalid.
 func validMounts(mounts []mount.Mount, err error) []mount.Mount {
 	if err == nil || !strings.Contains(err.Error(), "invalid mount config") {
 		return mounts
@@ -66,7 +65,7 @@ func validMounts(mounts []mount.Mount, err error) []mount.Mount {
 	})
 }
 
-// knownCaps are those that the engine's error does not call unknown.
+// knownCaps returns caps without the capabilities that err reports as unknown.
 func knownCaps(caps []string, err error) []string {
 	if err == nil || !strings.Contains(err.Error(), "unknown capability") {
 		return caps
@@ -76,14 +75,15 @@ func knownCaps(caps []string, err error) []string {
 	})
 }
 
-// request is what the engine is asked to make.
+// request holds the arguments of ContainerCreate.
 type request struct {
 	config  *container.Config
 	host    *container.HostConfig
 	network *network.NetworkingConfig
 }
 
-// newRequest turns a spec into a request for an ordinary node.
+// newRequest converts spec to a request for an ordinary container. See request.system for system
+// nodes.
 func newRequest(spec provider.NodeSpec) (*request, error) {
 	exposed, bindings, err := portBindings(spec.Ports)
 	if err != nil {
@@ -112,7 +112,8 @@ func newRequest(spec provider.NodeSpec) (*request, error) {
 		req.restart()
 	}
 	if len(spec.Mounts) > 0 {
-		// SELinux lets containers read no files of a home, and relabelling those is not for us.
+		// SELinux blocks containers from reading home directories, and kluster must not relabel the
+		// user's files.
 		req.host.SecurityOpt = []string{"label=disable"}
 	}
 	if spec.Confined {
@@ -127,14 +128,14 @@ func newRequest(spec provider.NodeSpec) (*request, error) {
 	return req, nil
 }
 
-// restart asks the engine to start the container whenever it ends or the engine comes back.
+// restart makes Docker restart the container when it exits or when the daemon restarts.
 func (r *request) restart() {
 	labels := map[string]string{restartLabel: ""}
 	maps.Copy(labels, r.config.Labels)
 	r.config.Labels, r.host.RestartPolicy.Name = labels, policyUp
 }
 
-// endpointOf asks for fixed addresses.
+// endpointOf returns endpoint settings that request addrs as fixed addresses.
 func endpointOf(addrs []netip.Addr) *network.EndpointSettings {
 	if len(addrs) == 0 {
 		return &network.EndpointSettings{}
@@ -150,13 +151,13 @@ func endpointOf(addrs []netip.Addr) *network.EndpointSettings {
 	return &network.EndpointSettings{IPAMConfig: ipam}
 }
 
-// limits are hard: memory and swap together are what was asked for.
+// limits returns hard resource limits. Swap counts toward the memory limit.
 func limits(spec provider.NodeSpec) container.Resources {
 	return container.Resources{NanoCPUs: int64(spec.CPUs * 1e9), Memory: spec.Memory, MemorySwap: spec.Memory}
 }
 
-// volumes of a node's own are anonymous, so that they go with the node, and labelled, so that
-// they are found when it went without them.
+// volumes returns the volume mounts for spec. A node's own volumes are anonymous, so Docker removes
+// them with the container. They are labelled so that kluster can find them if they are orphaned.
 func volumes(spec provider.NodeSpec) []mount.Mount {
 	var mounts []mount.Mount
 	for _, path := range spec.Volumes {
@@ -182,13 +183,13 @@ func tmpfs(paths []string) map[string]string {
 	return options
 }
 
-// hostBinds writes mounts in the engine's short form, the one that can ask for
-// an SELinux label and makes a host path that does not exist.
+// hostBinds formats mounts in Docker's short (-v) syntax, which supports SELinux relabelling and
+// creates missing host paths.
 func hostBinds(mounts []provider.Mount) ([]string, error) {
 	var binds []string
 	for _, m := range mounts {
 		if strings.Contains(m.HostPath+m.Path, ":") {
-			return nil, fmt.Errorf("mount of %q at %q: the engine takes no colon in a path", m.HostPath, m.Path)
+			return nil, fmt.Errorf("cannot mount %q at %q: Docker does not allow colons in mount paths", m.HostPath, m.Path)
 		}
 		var options []string
 		if m.ReadOnly {
@@ -209,7 +210,7 @@ func hostBinds(mounts []provider.Mount) ([]string, error) {
 	return binds, nil
 }
 
-// portBindings publishes ports, on the loopback address unless told otherwise.
+// portBindings converts ports to Docker's types. The host address defaults to 127.0.0.1.
 func portBindings(ports []provider.Port) (nat.PortSet, nat.PortMap, error) {
 	exposed, bindings := nat.PortSet{}, nat.PortMap{}
 	for _, p := range ports {
@@ -230,7 +231,7 @@ func portBindings(ports []provider.Port) (nat.PortSet, nat.PortMap, error) {
 	return exposed, bindings, nil
 }
 
-// envList and hostList are sorted, so that the same spec is the same request.
+// envList and hostList sort their results, so that the same spec always yields the same request.
 func envList(env map[string]string) []string {
 	var list []string
 	for _, name := range slices.Sorted(maps.Keys(env)) {

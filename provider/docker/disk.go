@@ -15,40 +15,38 @@ import (
 	"github.com/opencontainers/go-digest"
 	"github.com/vbatts/tar-split/tar/storage"
 
-	"github.com/kluster-project/kluster/internal/pieces"
+	"github.com/kluster-project/kluster/internal/load/splice"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// diskImage is an image on the disk of an engine, in the engine's own store: the
-// folder of each layer, beside it what makes the same tar file of that folder
-// again, and the configuration. It is read where this process may, for the engine
-// itself can only "save" all of an image: it then reads even what is not wanted,
-// and before 25 writes it to a temporary folder before it sends the first byte.
+// diskImage is an image read directly from Docker's data root, which holds the image config and,
+// for each layer, a directory and the tar-split metadata that rebuilds its tar file. This is faster
+// than "docker save", which reads every layer and, before Docker 25, writes the whole image to a
+// temporary directory before it sends the first byte.
 //
-// The form is that of all engines with a storage driver of their own. Nothing of
-// it is written.
+// The layout is common to all of Docker's classic storage drivers. kluster never writes to it.
 type diskImage struct {
 	config []byte
 	layers []*diskLayer
 }
 
-// diskLayer is a layer in its folder.
+// diskLayer is an unpacked layer in Docker's data root.
 type diskLayer struct {
 	provider.ImageLayer
 	dir string
-	// recipe is the file that says in which order and under which headers the
-	// folder's files make the layer.
+	// recipe is the path of the tar-split file, which records the tar headers and file order of the
+	// layer.
 	recipe string
-	parts  []diskPart // if it is wanted
+	parts  []diskPart // set only for wanted layers
 }
 
-// openDisk finds an image in the store. It fails where the store cannot be read or
-// is of another form, which says nothing of the image.
+// openDisk opens an image in Docker's data root. An error means that the store is unreadable or has
+// a different layout; the image itself may be fine.
 func openDisk(info system.Info, held image.InspectResponse, wanted map[string]bool) (*diskImage, error) {
 	store := filepath.Join(info.DockerRootDir, "image", held.GraphDriver.Name)
 	hex, ok := strings.CutPrefix(held.ID, digestPrefix)
 	if !ok {
-		return nil, fmt.Errorf("the image's ID is %q", held.ID)
+		return nil, fmt.Errorf("unexpected image ID %q", held.ID)
 	}
 	d := &diskImage{}
 	var err error
@@ -56,7 +54,7 @@ func openDisk(info system.Info, held image.InspectResponse, wanted map[string]bo
 		return nil, err
 	}
 	if digest.FromBytes(d.config).String() != held.ID {
-		return nil, errors.New("the image's configuration has another digest")
+		return nil, errors.New("image config does not match the image ID")
 	}
 	chain := ""
 	for _, diffID := range held.RootFS.Layers {
@@ -78,8 +76,8 @@ func openDisk(info system.Info, held image.InspectResponse, wanted map[string]bo
 
 const digestPrefix = "sha256:"
 
-// look reads the recipe: the layer's size as a tar file and, of one that is wanted, what it
-// is made of. Then it also checks that every file of it is there, as long as it was.
+// look computes the layer's tar size from the recipe. For a wanted layer it also collects the parts
+// and checks that every file exists with the recorded size.
 func (l *diskLayer) look(wanted bool) error {
 	err := l.withRecipe(func(entry *storage.Entry) {
 		if l.Size += entry.Size; entry.Type == storage.SegmentType {
@@ -105,7 +103,7 @@ func (l *diskLayer) look(wanted bool) error {
 		if err == nil {
 			err = p.check(info)
 		}
-		if err == nil && os.Geteuid() != 0 { // what can be seen need not be readable
+		if err == nil && os.Geteuid() != 0 { // a non-root user may be able to stat a file but not read it
 			err = readable(folder, p.file)
 		}
 		if err != nil {
@@ -146,13 +144,13 @@ func (l *diskLayer) withRecipe(do func(entry *storage.Entry)) error {
 	}
 }
 
-// relative is the name of a file in a tar file, below the folder it goes to.
+// relative cleans a tar entry name into a path relative to the layer's root.
 func relative(name string) string {
 	return strings.TrimPrefix(filepath.Clean("/"+name), "/")
 }
 
-// read gives put the layers that are wanted, from the lowest up, so that each can be laid
-// on those that are there by then.
+// read passes the wanted layers to put, base layer first, so that the caller can apply each one as
+// it arrives.
 func (d *diskImage) read(ctx context.Context, wanted map[string]bool, put func(provider.ImageLayer, io.Reader) error) error {
 	had := map[string]bool{}
 	for _, l := range d.layers {
@@ -168,19 +166,19 @@ func (d *diskImage) read(ctx context.Context, wanted map[string]bool, put func(p
 }
 
 func (l *diskLayer) read(ctx context.Context, put func(provider.ImageLayer, io.Reader) error) error {
-	made := pieces.NewReader(ctx, l.pieces(ctx), nil)
+	made := splice.NewReader(ctx, l.pieces(ctx), nil)
 	defer made.Close()
 	return put(l.ImageLayer, checkLayer(made, l.ImageLayer))
 }
 
 // Layer implements provider.ImageFiles.
-func (d *diskImage) Layer(ctx context.Context, diffID string) pieces.Seq {
+func (d *diskImage) Layer(ctx context.Context, diffID string) splice.Seq {
 	for _, l := range d.layers {
 		if l.DiffID == diffID && l.parts != nil {
 			return l.pieces(ctx)
 		}
 	}
-	return pieces.Fail(fmt.Errorf("layer %s was not opened", diffID))
+	return splice.Fail(fmt.Errorf("layer %s was not opened", diffID))
 }
 
 // Content implements provider.ImageFiles.
@@ -192,10 +190,11 @@ func (d *diskImage) Content() provider.ImageContent {
 	return c
 }
 
-// disk opens an image in the engine's store, if the engine is of this machine.
+// disk opens an image in Docker's data root. It requires a local daemon that uses the classic image
+// store.
 func (p *Provider) disk(info system.Info, held image.InspectResponse, wanted map[string]bool) (*diskImage, error) {
 	if !p.endpoint.local() || containerdStore(info) {
-		return nil, errors.New("the engine's store is not here, or not its own")
+		return nil, errors.New("the Docker daemon is remote or uses the containerd image store")
 	}
 	return openDisk(info, held, wanted)
 }

@@ -7,18 +7,19 @@ import (
 
 	"github.com/vbatts/tar-split/tar/storage"
 
-	"github.com/kluster-project/kluster/internal/pieces"
+	"github.com/kluster-project/kluster/internal/load/splice"
 )
 
-// diskPart is a part of a layer's tar file: text, or a file of the layer's folder.
+// diskPart is a segment of a layer's tar file: either literal bytes or a file in the layer's
+// directory.
 type diskPart struct {
 	text []byte
 	file string
-	size int64 // of the file
+	size int64 // file size
 }
 
-// add adds what an entry of the recipe says. The recipe has a checksum of each file, which
-// is not looked at: whoever takes a layer compares its digest.
+// add appends a recipe entry to the layer's parts. It ignores the per-file checksum, because
+// consumers verify the digest of the whole layer.
 func (l *diskLayer) add(entry *storage.Entry) {
 	if entry.Type != storage.SegmentType {
 		if entry.Size > 0 {
@@ -33,32 +34,32 @@ func (l *diskLayer) add(entry *storage.Entry) {
 	l.parts = append(l.parts, diskPart{text: entry.Payload})
 }
 
-// pieces is the tar file of a layer, made of its folder while it is read.
-func (l *diskLayer) pieces(ctx context.Context) pieces.Seq {
-	return func(yield func(pieces.Piece, error) bool) {
-		folder, err := os.OpenRoot(l.dir) // nothing outside of it is read, whatever links say
+// pieces streams the layer's tar file, rebuilding it from the layer's directory.
+func (l *diskLayer) pieces(ctx context.Context) splice.Seq {
+	return func(yield func(splice.Piece, error) bool) {
+		folder, err := os.OpenRoot(l.dir) // symlinks cannot escape the directory
 		if err != nil {
-			yield(pieces.Piece{}, err)
+			yield(splice.Piece{}, err)
 			return
 		}
 		defer folder.Close()
 		for _, p := range l.parts {
 			switch {
 			case ctx.Err() != nil:
-				yield(pieces.Piece{}, context.Cause(ctx))
+				yield(splice.Piece{}, context.Cause(ctx))
 				return
-			case p.file != "" && !p.open(folder, yield), p.file == "" && !yield(pieces.Piece{Text: p.text}, nil):
+			case p.file != "" && !p.open(folder, yield), p.file == "" && !yield(splice.Piece{Text: p.text}, nil):
 				return
 			}
 		}
 	}
 }
 
-// open gives a file, which must be as long as it was.
-func (p diskPart) open(folder *os.Root, yield func(pieces.Piece, error) bool) bool {
+// open yields the part's file after checking its type and size.
+func (p diskPart) open(folder *os.Root, yield func(splice.Piece, error) bool) bool {
 	f, err := folder.Open(p.file)
 	if err != nil {
-		yield(pieces.Piece{}, err)
+		yield(splice.Piece{}, err)
 		return false
 	}
 	defer f.Close()
@@ -66,12 +67,12 @@ func (p diskPart) open(folder *os.Root, yield func(pieces.Piece, error) bool) bo
 	if err == nil {
 		err = p.check(info)
 	}
-	return yield(pieces.Piece{File: f, Size: p.size}, err) && err == nil
+	return yield(splice.Piece{File: f, Size: p.size}, err) && err == nil
 }
 
 func (p diskPart) check(info os.FileInfo) error {
 	if !info.Mode().IsRegular() || info.Size() != p.size {
-		return fmt.Errorf("%s is not the file that the layer was made of", p.file)
+		return fmt.Errorf("%s has changed since the layer was created", p.file)
 	}
 	return nil
 }

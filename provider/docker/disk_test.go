@@ -23,7 +23,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// diskStore is an engine's folder with one image of two layers.
+// diskStore is a Docker data root with one image of two layers.
 type diskStore struct {
 	info   system.Info
 	held   image.InspectResponse
@@ -63,7 +63,7 @@ func writeFile(t *testing.T, file string, data []byte) {
 }
 
 // newDiskStore lays a store out as engines do: the tar file of each layer taken
-// apart into its folder and the recipe.
+// apart into its directory and the recipe.
 func newDiskStore(t *testing.T) *diskStore {
 	t.Helper()
 	root := t.TempDir()
@@ -100,7 +100,7 @@ func newDiskStore(t *testing.T) *diskStore {
 	return s
 }
 
-// read gives what is read of the layers with these numbers.
+// read returns the contents of the layers with these indexes.
 func (s *diskStore) read(t *testing.T, numbers ...int) ([]string, provider.ImageContent, error) {
 	t.Helper()
 	wanted := map[string]bool{}

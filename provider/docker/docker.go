@@ -1,6 +1,5 @@
-// Package docker makes kluster's nodes as containers of a Docker engine. It is
-// the only package that knows Docker's words; it works with every engine from
-// 20.10 (API 1.41) on.
+// Package docker implements provider.Provider with Docker containers as nodes. It supports Docker
+// Engine 20.10 (API 1.41) and newer. The rest of kluster uses Docker only through this package.
 package docker
 
 import (
@@ -12,20 +11,19 @@ import (
 	"github.com/docker/docker/api/types/versions"
 	"github.com/docker/docker/client"
 
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// minAPI is the API version of Engine 20.10.
+// minAPI is the API version of Docker Engine 20.10.
 const minAPI = "1.41"
 
-// Provider is a provider.Provider on one Docker engine.
+// Provider is a provider.Provider backed by one Docker daemon.
 type Provider struct {
 	api      *client.Client
 	endpoint endpoint
 	proxies  map[string]string
-	// What the engine says about itself, and the capabilities that it lacks. They are looked up
-	// once: the engine starts programs for each answer.
+	// These lookups are cached, because the daemon spawns processes to answer them.
 	version func(context.Context) (types.Version, error)
 	info    func(context.Context) (system.Info, error)
 	missing func(context.Context) ([]string, error)
@@ -34,11 +32,10 @@ type Provider struct {
 
 var _ provider.Provider = (*Provider)(nil)
 
-// New connects to the engine that the docker command would talk to: that of
-// DOCKER_HOST, else of DOCKER_CONTEXT, else of the current context, else the
-// default one. DOCKER_TLS_VERIFY, DOCKER_CERT_PATH, DOCKER_API_VERSION and
-// DOCKER_CONFIG count as they do there. It returns provider.ErrUnavailable if
-// the engine is too old or does not answer.
+// New connects to the daemon that the Docker CLI would use. In order of precedence, that is
+// DOCKER_HOST, DOCKER_CONTEXT, the current context or the default socket. Like the CLI, it honours
+// DOCKER_TLS_VERIFY, DOCKER_CERT_PATH, DOCKER_API_VERSION and DOCKER_CONFIG. It returns
+// provider.ErrUnavailable if the daemon is unreachable or too old.
 func New(ctx context.Context) (*Provider, error) {
 	file, err := loadConfig()
 	if err != nil {
@@ -50,7 +47,7 @@ func New(ctx context.Context) (*Provider, error) {
 	}
 	api, err := end.connect()
 	if err != nil {
-		return nil, fmt.Errorf("setting up the client of %s: %w", end.address(), err)
+		return nil, fmt.Errorf("creating Docker client for %s: %w", end.address(), err)
 	}
 	p := &Provider{api: api, endpoint: end, proxies: proxyEnv(file, end.host)}
 	p.info, p.version, p.missing = provider.Once(api.Info), provider.Once(api.ServerVersion), provider.Once(p.lackedCaps)
@@ -67,30 +64,30 @@ func (p *Provider) Abilities() provider.Abilities {
 	return provider.Abilities{Images: p, Stopper: p, Pauser: p, Meter: p, Connector: p, Volumes: p, Builder: p, Credentials: Credentials}
 }
 
-// Close drops idle connections to the engine.
+// Close closes idle connections to the daemon.
 func (p *Provider) Close() error { return p.api.Close() }
 
-// negotiate agrees on an API version and checks that the engine can be used.
+// negotiate picks an API version and checks that the daemon is supported.
 func (p *Provider) negotiate(ctx context.Context) error {
 	ping, err := p.api.Ping(ctx)
 	if err != nil {
-		return fmt.Errorf("reaching the Docker engine at %s: %w", p.endpoint.address(), unreachable(err))
+		return fmt.Errorf("connecting to Docker at %s: %w", p.endpoint.address(), unreachable(err))
 	}
 	p.api.NegotiateAPIVersionPing(ping)
 	if v := p.api.ClientVersion(); versions.LessThan(v, minAPI) {
-		return failure.With(fmt.Errorf("%w: the engine at %s speaks API %s, and %s is needed",
+		return failure.With(fmt.Errorf("%w: Docker at %s uses API version %s, but %s or newer is required",
 			provider.ErrUnavailable, p.endpoint.address(), v, minAPI),
-			failure.Hint("update it to Docker Engine 20.10 or newer"))
+			failure.Hint("upgrade to Docker Engine 20.10 or newer"))
 	}
 	if ping.OSType != "" && ping.OSType != "linux" {
-		return failure.With(fmt.Errorf("%w: the engine at %s runs %s containers",
+		return failure.With(fmt.Errorf("%w: Docker at %s runs %s containers",
 			provider.ErrUnavailable, p.endpoint.address(), ping.OSType),
-			failure.Hint("switch it to Linux containers"))
+			failure.Hint("switch Docker to Linux containers"))
 	}
 	return nil
 }
 
-// apiBefore reports whether the engine speaks an older API than v.
+// apiBefore reports whether the negotiated API version is older than v.
 func (p *Provider) apiBefore(v string) bool {
 	return versions.LessThan(p.api.ClientVersion(), v)
 }

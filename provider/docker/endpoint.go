@@ -20,20 +20,20 @@ import (
 	"github.com/docker/cli/cli/context/store"
 	"github.com/docker/docker/client"
 
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// dockerEndpoint is the name of the engine's endpoint in a docker context.
+// dockerEndpoint is the name of the daemon's endpoint in a Docker context.
 const dockerEndpoint = "docker"
 
-// endpoint is where an engine answers.
+// endpoint is the address and TLS config of a Docker daemon.
 type endpoint struct {
 	host string // "unix:///var/run/docker.sock"
 	tls  *tls.Config
 }
 
-// resolveEndpoint picks the endpoint as the docker command does.
+// resolveEndpoint selects the endpoint the same way as the Docker CLI.
 func resolveEndpoint(file *configfile.ConfigFile) (endpoint, error) {
 	if host := os.Getenv(client.EnvOverrideHost); host != "" {
 		conf, err := tlsFromEnv()
@@ -46,7 +46,7 @@ func resolveEndpoint(file *configfile.ConfigFile) (endpoint, error) {
 	return endpointOfContext(name)
 }
 
-// endpointOfContext reads the endpoint of a docker context.
+// endpointOfContext reads the endpoint from a Docker context.
 func endpointOfContext(name string) (endpoint, error) {
 	s := store.New(filepath.Join(configDir(), "contexts"), store.NewConfig(
 		func() any { return &map[string]any{} },
@@ -54,25 +54,26 @@ func endpointOfContext(name string) (endpoint, error) {
 	))
 	meta, err := s.GetMetadata(name)
 	if err != nil {
-		return endpoint{}, failure.With(fmt.Errorf("%w: reading docker context %q: %w", provider.ErrUnavailable, name, err),
-			failure.Hint("docker context ls lists those there are"))
+		return endpoint{}, failure.With(fmt.Errorf("%w: reading Docker context %q: %w", provider.ErrUnavailable, name, err),
+			failure.Hint("list the available contexts with: docker context ls"))
 	}
 	base, ok := meta.Endpoints[dockerEndpoint].(dockercontext.EndpointMetaBase)
 	if !ok {
-		return endpoint{}, fmt.Errorf("%w: docker context %q names no Docker engine", provider.ErrUnavailable, name)
+		return endpoint{}, fmt.Errorf("%w: Docker context %q has no Docker endpoint", provider.ErrUnavailable, name)
 	}
 	data, err := dockercontext.LoadTLSData(s, name, dockerEndpoint)
 	if err != nil {
-		return endpoint{}, fmt.Errorf("reading the certificates of docker context %q: %w", name, err)
+		return endpoint{}, fmt.Errorf("reading TLS certificates of Docker context %q: %w", name, err)
 	}
 	conf, err := tlsConfig(data, base.SkipTLSVerify)
 	if err != nil {
-		return endpoint{}, fmt.Errorf("docker context %q: %w", name, err)
+		return endpoint{}, fmt.Errorf("configuring TLS for Docker context %q: %w", name, err)
 	}
 	return endpoint{host: cmp.Or(base.Host, client.DefaultDockerHost), tls: conf}, nil
 }
 
-// tlsFromEnv reads DOCKER_CERT_PATH and DOCKER_TLS_VERIFY; nil if neither is set.
+// tlsFromEnv builds a TLS config from DOCKER_CERT_PATH and DOCKER_TLS_VERIFY. It returns nil if
+// neither is set.
 func tlsFromEnv() (*tls.Config, error) {
 	dir, verify := os.Getenv(client.EnvOverrideCertPath), os.Getenv(client.EnvTLSVerify) != ""
 	if dir == "" && !verify {
@@ -84,12 +85,12 @@ func tlsFromEnv() (*tls.Config, error) {
 	data, err := dockercontext.TLSDataFromFiles(
 		filepath.Join(dir, "ca.pem"), filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem"))
 	if err != nil {
-		return nil, fmt.Errorf("reading the engine's certificates in %s: %w", dir, err)
+		return nil, fmt.Errorf("reading Docker TLS certificates in %s: %w", dir, err)
 	}
 	return tlsConfig(data, !verify)
 }
 
-// tlsConfig makes the configuration of a client; nil if there is nothing to set.
+// tlsConfig builds a client TLS config. It returns nil if there is nothing to configure.
 func tlsConfig(data *dockercontext.TLSData, skipVerify bool) (*tls.Config, error) {
 	if data == nil && !skipVerify {
 		return nil, nil
@@ -101,7 +102,7 @@ func tlsConfig(data *dockercontext.TLSData, skipVerify bool) (*tls.Config, error
 	if data.CA != nil {
 		conf.RootCAs = x509.NewCertPool()
 		if !conf.RootCAs.AppendCertsFromPEM(data.CA) {
-			return nil, errors.New("ca.pem holds no certificate")
+			return nil, errors.New("ca.pem contains no certificates")
 		}
 	}
 	if data.Cert != nil && data.Key != nil {
@@ -114,10 +115,10 @@ func tlsConfig(data *dockercontext.TLSData, skipVerify bool) (*tls.Config, error
 	return conf, nil
 }
 
-// connect makes a client; it does not talk to the engine yet.
+// connect creates a client without contacting the daemon.
 func (e endpoint) connect() (*client.Client, error) {
 	opts := []client.Opt{client.WithAPIVersionNegotiation(), client.WithVersionFromEnv()}
-	// "docker system dial-stdio" on the other machine, by way of ssh.
+	// For ssh:// hosts, the helper runs "docker system dial-stdio" on the remote machine.
 	far, err := connhelper.GetConnectionHelper(e.host)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", provider.ErrUnavailable, err)
@@ -140,7 +141,7 @@ func (e endpoint) isSocket() bool {
 	return scheme == "unix" || scheme == "npipe"
 }
 
-// local reports whether the endpoint is on this machine.
+// local reports whether the endpoint is a socket or a loopback address.
 func (e endpoint) local() bool {
 	if e.isSocket() {
 		return true
@@ -156,7 +157,7 @@ func (e endpoint) local() bool {
 	return err == nil && (ip.IsLoopback() || ip.IsUnspecified())
 }
 
-// address is the host without user name and password, fit for messages.
+// address returns the endpoint's URL without credentials, for use in messages.
 func (e endpoint) address() string {
 	u, err := url.Parse(e.host)
 	if err != nil {
@@ -170,12 +171,12 @@ func (e endpoint) address() string {
 	return u.String()
 }
 
-// socketPath is the path of the endpoint's unix socket, if it is one.
+// socketPath returns the path of a unix:// host and reports whether host has that scheme.
 func socketPath(host string) (string, bool) {
 	return strings.CutPrefix(host, "unix://")
 }
 
-// dialSocket connects to a unix socket, only to ask who listens.
+// dialSocket connects to a Unix socket so that the caller can identify the listening process.
 func dialSocket(path string) (*net.UnixConn, error) {
 	return net.DialUnix("unix", nil, &net.UnixAddr{Name: path, Net: "unix"})
 }

@@ -96,7 +96,7 @@ func writeContext(t *testing.T, dir, name, host string) {
 	}
 }
 
-// contextHash is the folder that the docker command keeps a context in.
+// contextHash returns the directory name under which the Docker CLI stores a context.
 func contextHash(name string) string { return digest.FromString(name).Encoded() }
 
 func TestProxyEnv(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/provider"
 	"github.com/kluster-project/kluster/provider/providertest"
 )
@@ -45,8 +45,8 @@ func fakeEngine(t *testing.T, api, system string, handle http.HandlerFunc) {
 
 func TestNewRefusesEngine(t *testing.T) {
 	for _, test := range []struct{ name, api, system, want string }{
-		{"too old", "1.40", "linux", "update it to Docker Engine 20.10 or newer"},
-		{"Windows containers", "1.47", "windows", "switch it to Linux containers"},
+		{"too old", "1.40", "linux", "upgrade to Docker Engine 20.10 or newer"},
+		{"Windows containers", "1.47", "windows", "switch Docker to Linux containers"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			fakeEngine(t, test.api, test.system, http.NotFound)
@@ -195,7 +195,7 @@ func tarNames(t *testing.T, r io.Reader) []string {
 	}
 }
 
-// TestPodman: its imitation of the API is told apart before anything is made.
+// TestPodman: Podman's Docker-compatible API is detected before anything is created.
 func TestPodman(t *testing.T) {
 	fakeEngine(t, "1.41", "linux", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
@@ -211,7 +211,7 @@ func TestPodman(t *testing.T) {
 	}
 }
 
-// TestHostAsksOnce: the engine starts programs for each of these answers.
+// TestHostAsksOnce: the daemon spawns processes for these requests, so they are cached.
 func TestHostAsksOnce(t *testing.T) {
 	asked := make(chan string, 16)
 	fakeEngine(t, "1.47", "linux", func(w http.ResponseWriter, r *http.Request) {

@@ -10,16 +10,16 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/client"
 
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// engineError is an engine's error in its own words, with the provider's error
-// it amounts to (nil if none).
+// engineError wraps a Docker error together with the matching provider sentinel error, if there is
+// one.
 type engineError struct {
 	kind  error
 	words string
-	hint  string // what to do about it; "" if that is not known
+	hint  string // suggested fix; may be empty
 	err   error
 }
 
@@ -30,7 +30,7 @@ func (e *engineError) Error() string {
 	return e.kind.Error() + ": " + e.words
 }
 
-// Hint says what to do about it.
+// Hint returns the suggested fix, if any.
 func (e *engineError) Hint() string { return e.hint }
 
 func (e *engineError) Unwrap() []error {
@@ -40,8 +40,8 @@ func (e *engineError) Unwrap() []error {
 	return []error{e.kind, e.err}
 }
 
-// phrases tell errors apart that engines report with the same status code.
-// Case counts: an address taken inside a network is "Address already in use".
+// phrases distinguishes errors that Docker reports with the same status code. Matching is
+// case-sensitive: "Address already in use" refers to an IP address, not a host port.
 var phrases = []struct {
 	words *regexp.Regexp
 	kind  error
@@ -52,7 +52,7 @@ var phrases = []struct {
 	{regexp.MustCompile("no space left on device|disk quota exceeded"), provider.ErrNoSpace},
 }
 
-// explain turns an engine's error into the provider's, keeping its words.
+// explain maps a Docker error to a provider error, keeping Docker's message.
 func explain(err error) error {
 	switch {
 	case err == nil:
@@ -66,12 +66,13 @@ func explain(err error) error {
 	return &engineError{kind: kindOf(err, words), words: words, err: err}
 }
 
-// isCanceled reports whether a request ended with its context. net/http returns the context's cause.
+// isCanceled reports whether a request failed because its context was done. net/http returns the
+// context's cause.
 func isCanceled(err error) bool {
 	return errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, failure.ErrInterrupted)
 }
 
-// about says of an error what was being done with which node; nil stays nil.
+// about wraps err with the operation and the node's name. It returns nil if err is nil.
 func (p *Provider) about(ctx context.Context, id, doing string, err error) error {
 	if err == nil {
 		return nil
@@ -79,7 +80,7 @@ func (p *Provider) about(ctx context.Context, id, doing string, err error) error
 	return fmt.Errorf("%s node %q: %w", doing, p.nodeName(ctx, id), err)
 }
 
-// kindOf finds the provider's error for an engine's, or nil.
+// kindOf returns the provider sentinel error for a Docker error, or nil.
 func kindOf(err error, words string) error {
 	for _, p := range phrases {
 		if p.words.MatchString(words) {
@@ -92,13 +93,13 @@ func kindOf(err error, words string) error {
 	return nil
 }
 
-// Hints for an engine that does not answer.
+// Hints for an unreachable daemon.
 const (
-	hintStart = "install a Docker engine (on Debian: apt-get install docker.io), start it (systemctl start docker), or choose another with DOCKER_HOST"
-	hintGroup = "you may not use the engine: add yourself to group docker (sudo usermod -aG docker $USER) and log in again"
+	hintStart = "install Docker (on Debian: apt-get install docker.io), start it (systemctl start docker), or point DOCKER_HOST at a running daemon"
+	hintGroup = "add your user to the docker group (sudo usermod -aG docker $USER) and log in again"
 )
 
-// unreachable explains why there was no answer.
+// unreachable wraps a connection error with ErrUnavailable and a hint.
 func unreachable(err error) error {
 	if isCanceled(err) {
 		return err

@@ -11,17 +11,16 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/pkg/stdcopy"
 
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// detachKeys are keys nobody types. The engine's own, ctrl-p ctrl-q, would make
-// a shell in a node swallow ctrl-p.
+// detachKeys is a key sequence that is unlikely to be typed. Docker's default, ctrl-p ctrl-q, would
+// swallow ctrl-p in a node's shell.
 const detachKeys = "ctrl-^,ctrl-_,ctrl-^,ctrl-@"
 
-// Exec implements provider.Provider. When ctx ends the command is killed with
-// all of its process group. Where cmd.Stdin blocks, the goroutine that reads it
-// ends with its next read.
+// Exec implements provider.Provider. When ctx is done, it kills the command's process group. If
+// cmd.Stdin blocks, the goroutine that reads it exits only after that read returns.
 func (p *Provider) Exec(ctx context.Context, id string, cmd provider.Command) error {
 	doing := fmt.Sprintf("running %q in", cmd.Args)
 	made, err := p.api.ContainerExecCreate(ctx, id, execOptions(cmd))
@@ -48,7 +47,7 @@ func execOptions(cmd provider.Command) container.ExecOptions {
 	}
 }
 
-// consoleSize is rows and columns, nil if there is no terminal or no size.
+// consoleSize returns {rows, columns}, or nil if cmd has no TTY or no size.
 func consoleSize(cmd provider.Command) *[2]uint {
 	if !cmd.TTY || cmd.Cols == 0 || cmd.Rows == 0 {
 		return nil
@@ -56,20 +55,20 @@ func consoleSize(cmd provider.Command) *[2]uint {
 	return &[2]uint{cmd.Rows, cmd.Cols}
 }
 
-// runExec starts an exec, carries its streams, and gives its exit code.
+// runExec starts an exec, copies its streams and returns its exit code.
 func (p *Provider) runExec(ctx context.Context, execID string, cmd provider.Command, out *outputs) (int, error) {
 	conn, err := p.api.ContainerExecAttach(ctx, execID, container.ExecAttachOptions{Tty: cmd.TTY, ConsoleSize: consoleSize(cmd)})
 	if err != nil {
 		return 0, err
 	}
 	defer conn.Close()
-	// Closing the connection is what ends the reads below.
+	// Closing the connection unblocks the reads below.
 	stop := context.AfterFunc(ctx, conn.Close)
 	defer stop()
 
 	if cmd.Stdin != nil {
 		pipe := p.pipeOf(ctx, execID, cmd)
-		defer pipe.Close() // ends a write to a command that reads no more
+		defer pipe.Close() // unblocks a write if the command has stopped reading
 		go sendStdin(conn, pipe, cmd.Stdin)
 	}
 	if cmd.TTY {
@@ -82,19 +81,18 @@ func (p *Provider) runExec(ctx context.Context, execID string, cmd provider.Comm
 		defer func() { endResizing(); <-resized }()
 	}
 	if err := out.receive(conn.Reader, cmd.TTY); err != nil {
-		return 0, fmt.Errorf("reading its output: %w", err)
+		return 0, fmt.Errorf("reading command output: %w", err)
 	}
 	return p.exitCode(ctx, execID)
 }
 
-// sendStdin copies stdin into the command's pipe, or without one into the
-// connection, and then closes only that half of it.
+// sendStdin copies stdin to pipe, or to conn if pipe is nil. It then closes the write side of conn.
 func sendStdin(conn types.HijackedResponse, pipe *os.File, stdin io.Reader) {
-	// A command that does not read its input to the end is no error.
+	// Write errors are ignored, because a command need not read all of its input.
 	if pipe != nil {
-		// The command has its end of input when the engine has closed its own end, too.
+		// The command sees EOF only after CloseWrite below makes Docker close its end too.
 		if files, ok := stdin.(io.WriterTo); ok {
-			_, _ = files.WriteTo(pipe) // it may know better ways into a pipe
+			_, _ = files.WriteTo(pipe) // may use a faster path, such as splice
 		} else {
 			_, _ = io.CopyBuffer(struct{ io.Writer }{pipe}, stdin, make([]byte, pipeSize))
 		}
@@ -105,7 +103,7 @@ func sendStdin(conn types.HijackedResponse, pipe *os.File, stdin io.Reader) {
 	_ = conn.CloseWrite()
 }
 
-// receive takes the output to its end.
+// receive copies the command's output until EOF.
 func (o *outputs) receive(r io.Reader, tty bool) error {
 	if tty {
 		_, err := io.Copy(o.stdout, r)
@@ -115,8 +113,8 @@ func (o *outputs) receive(r io.Reader, tty bool) error {
 	return err
 }
 
-// exitCode waits until the engine has noticed the end, which may be a moment
-// after the streams have ended.
+// exitCode polls until Docker reports that the exec has exited, which may be shortly after the
+// streams close.
 func (p *Provider) exitCode(ctx context.Context, execID string) (int, error) {
 	for pause := 2 * time.Millisecond; ; pause = min(2*pause, 200*time.Millisecond) {
 		state, err := p.api.ContainerExecInspect(ctx, execID)
@@ -132,7 +130,7 @@ func (p *Provider) exitCode(ctx context.Context, execID string) (int, error) {
 	}
 }
 
-// resize sets the terminal's size at first and whenever it changes.
+// resize sets the initial terminal size and applies later changes.
 func (p *Provider) resize(ctx context.Context, execID string, cmd provider.Command) {
 	if cmd.Cols > 0 && cmd.Rows > 0 && p.apiBefore("1.42") {
 		p.resizeOnce(ctx, execID, cmd.Cols, cmd.Rows)
@@ -150,8 +148,8 @@ func (p *Provider) resize(ctx context.Context, execID string, cmd provider.Comma
 	}
 }
 
-// resizeOnce tries a few times, for the command may not have started yet. A
-// terminal of the wrong size is no reason to end the command.
+// resizeOnce retries a few times, because the command may not have started yet. Failure is ignored:
+// a wrong terminal size should not abort the command.
 func (p *Provider) resizeOnce(ctx context.Context, execID string, cols, rows uint) {
 	for try := range 10 {
 		err := p.api.ContainerExecResize(ctx, execID, container.ResizeOptions{Width: cols, Height: rows})
@@ -161,7 +159,7 @@ func (p *Provider) resizeOnce(ctx context.Context, execID string, cols, rows uin
 	}
 }
 
-// nodeName gives the name of a node for messages.
+// nodeName returns a node's name for use in messages, or id if the lookup fails.
 func (p *Provider) nodeName(ctx context.Context, id string) string {
 	if node, err := p.node(ctx, id); err == nil {
 		return node.Name

@@ -11,15 +11,15 @@ import (
 
 	"github.com/docker/docker/api/types/container"
 
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-// cleanupTime bounds what is done after an interrupt.
+// cleanupTime is the timeout for cleanup after an interrupt.
 const cleanupTime = 5 * time.Second
 
-// killExec kills a command that nobody waits for any more, as the engine does
-// not when its client goes. It does its best: where the engine's processes are
-// not to be seen (a virtual machine), the command only loses its streams.
+// killExec kills an abandoned command, because Docker leaves it running when the client
+// disconnects. This is best effort: if the container's processes are not visible, as with Docker in
+// a VM, the command only loses its streams.
 func (p *Provider) killExec(ctx context.Context, execID string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTime)
 	defer cancel()
@@ -43,7 +43,7 @@ func (p *Provider) killExec(ctx context.Context, execID string) {
 	_, _ = p.exitCode(ctx, execID)
 }
 
-// startedExec waits until an exec has a process or has ended.
+// startedExec waits until an exec has a PID or has exited.
 func (p *Provider) startedExec(ctx context.Context, execID string) (container.ExecInspect, error) {
 	for {
 		state, err := p.api.ContainerExecInspect(ctx, execID)
@@ -56,9 +56,8 @@ func (p *Provider) startedExec(ctx context.Context, execID string) (container.Ex
 	}
 }
 
-// innerPID is the ID that a process has inside its container. It is an error if
-// the process is not one of that container: then the engine counts processes of
-// another machine, and the number means something else here.
+// innerPID translates pid to the container's PID namespace. It fails if the process is not in that
+// container, which happens when Docker reports PIDs from another machine.
 func innerPID(pid int, containerID string) (int, error) {
 	dir := filepath.Join(procDir, strconv.Itoa(pid))
 	groups, err := os.ReadFile(filepath.Join(dir, "cgroup"))
@@ -66,7 +65,7 @@ func innerPID(pid int, containerID string) (int, error) {
 		return 0, err
 	}
 	if containerID == "" || !strings.Contains(string(groups), containerID) {
-		return 0, fmt.Errorf("process %d is not of container %s", pid, containerID)
+		return 0, fmt.Errorf("process %d does not belong to container %s", pid, containerID)
 	}
 	status, err := os.ReadFile(filepath.Join(dir, "status"))
 	if err != nil {
@@ -75,12 +74,12 @@ func innerPID(pid int, containerID string) (int, error) {
 	return parseInnerPID(status)
 }
 
-// parseInnerPID reads the innermost ID in a process's status file.
+// parseInnerPID returns the innermost PID in a /proc/PID/status file.
 func parseInnerPID(status []byte) (int, error) {
 	text, _ := statusField(status, "NSpid")
 	ids := strings.Fields(text)
 	if len(ids) < 2 {
-		return 0, fmt.Errorf("process is in no process namespace of its own: NSpid %q", text)
+		return 0, fmt.Errorf("process is not in a nested PID namespace: NSpid is %q", text)
 	}
 	return strconv.Atoi(ids[len(ids)-1])
 }

@@ -15,19 +15,20 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// addrsLabel holds the fixed addresses of a container on a network that takes none. The node
-// gives them to itself when it boots.
+// addrsLabel records a container's fixed addresses if its network does not support them. The node
+// then configures them itself at boot.
 const addrsLabel = "io.kluster.docker.addresses"
 
-// fixAddrs ensures that a container can keep its fixed addresses. Engines before 29.1 refuse them
-// on a network that was made without a subnet, as kind makes its own.
+// fixAddrs moves the fixed addresses in req to addrsLabel if the network may reject them. Docker
+// before 29.1 rejects fixed addresses on a network created without an explicit subnet, such as
+// kind's.
 func (p *Provider) fixAddrs(ctx context.Context, spec provider.NodeSpec, req *request) error {
 	if len(spec.Addrs) == 0 || spec.Network == "" {
 		return nil
 	}
 	there, err := p.api.NetworkInspect(ctx, spec.Network, network.InspectOptions{})
 	if err = explain(err); errors.Is(err, provider.ErrNotFound) {
-		return nil // it may come before the start
+		return nil // the network may be created before the node starts
 	}
 	if err != nil {
 		return fmt.Errorf("looking up network %q: %w", spec.Network, err)
@@ -46,9 +47,9 @@ func (p *Provider) fixAddrs(ctx context.Context, spec provider.NodeSpec, req *re
 	return nil
 }
 
-// takesFixed reports whether somebody surely chose the subnets of a network. Where the engine did
-// there is always a gateway and never a range; a user's subnet can look like that, too, and the
-// nodes then keep their addresses themselves.
+// takesFixed reports whether a network is known to have a user-configured subnet. A subnet chosen
+// by Docker always has a gateway and no IP range. A user's subnet can look the same; nodes then
+// configure their addresses themselves.
 func takesFixed(n network.Inspect) bool {
 	return slices.ContainsFunc(n.IPAM.Config, func(pool network.IPAMConfig) bool {
 		subnet, err := netip.ParsePrefix(pool.Subnet)
@@ -56,7 +57,7 @@ func takesFixed(n network.Inspect) bool {
 	})
 }
 
-// fixedAddrs are the addresses that were asked for, IPv4 first.
+// fixedAddrs returns a container's fixed addresses, IPv4 first.
 func fixedAddrs(c container.InspectResponse) []netip.Addr {
 	var texts []string
 	if c.Config != nil {

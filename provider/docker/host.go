@@ -12,7 +12,7 @@ import (
 	"github.com/docker/docker/api/types"
 	"github.com/docker/docker/api/types/system"
 
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -20,21 +20,21 @@ import (
 func (p *Provider) Host(ctx context.Context) (provider.Host, error) {
 	version, err := p.version(ctx)
 	if err = cmp.Or(err, ctx.Err()); err != nil {
-		return provider.Host{}, fmt.Errorf("asking the engine for its version: %w", explain(err))
+		return provider.Host{}, fmt.Errorf("getting Docker version: %w", explain(err))
 	}
 	if name := engineName(version); strings.HasPrefix(name, podman) {
-		return provider.Host{}, failure.With(fmt.Errorf("%w: %s is not supported: it makes no container before its network", provider.ErrUnavailable, name),
-			failure.Hint("choose a Docker engine, with DOCKER_HOST or docker context use"))
+		return provider.Host{}, failure.With(fmt.Errorf("%w: %s is not supported: it cannot create a container before its network exists", provider.ErrUnavailable, name),
+			failure.Hint("select a Docker daemon with DOCKER_HOST or docker context use"))
 	}
 	info, err := p.info(ctx)
 	if err != nil {
-		return provider.Host{}, fmt.Errorf("asking the engine about its host: %w", explain(err))
+		return provider.Host{}, fmt.Errorf("getting Docker system info: %w", explain(err))
 	}
 	shared, err := p.shared(ctx)
 	if err != nil {
 		return provider.Host{}, err
 	}
-	missing, _ := p.missing(ctx) // nobody can tell yet
+	missing, _ := p.missing(ctx) // fails until Docker has an image to probe with
 	cgroups, _ := strconv.Atoi(info.CgroupVersion)
 	free := int64(0)
 	if shared.files {
@@ -96,10 +96,10 @@ func addressPools(pools []system.NetworkAddressPool) []netip.Prefix {
 	return out
 }
 
-// podman is how Podman's imitation of the API calls itself, with a word more.
+// podman is the prefix of the component name that Podman's Docker-compatible API reports.
 const podman = "Podman"
 
-// engineName tells Podman's imitation of the API from the original.
+// engineName returns the engine's product name, distinguishing Podman from Docker.
 func engineName(v types.Version) string {
 	for _, c := range v.Components {
 		if strings.HasPrefix(c.Name, podman) {
@@ -115,7 +115,7 @@ func isRootless(info system.Info) bool {
 	})
 }
 
-// goArch gives Go's name of a machine's architecture.
+// goArch converts a uname architecture to its GOARCH name.
 func goArch(arch string) string {
 	switch arch {
 	case "x86_64":

@@ -6,8 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// growPipe makes a pipe hold more, so that fewer turns are taken. It is as good
-// without.
+// growPipe enlarges a pipe's buffer to reduce context switches. Failure is harmless.
 func growPipe(pipe *os.File) {
 	raw, err := pipe.SyscallConn()
 	if err != nil {
@@ -16,7 +15,7 @@ func growPipe(pipe *os.File) {
 	_ = raw.Control(func(fd uintptr) { _, _ = unix.FcntlInt(fd, unix.F_SETPIPE_SZ, pipeSize) })
 }
 
-// listenerPID is the process that listens on a unix socket, 0 if unknown.
+// listenerPID returns the PID of the process that listens on a Unix socket, or 0 if unknown.
 func listenerPID(path string) int {
 	conn, err := dialSocket(path)
 	if err != nil {
@@ -36,8 +35,8 @@ func listenerPID(path string) int {
 	return pid
 }
 
-// freeBytes is what an ordinary user may still write at path, 0 if unknown: of a full disk
-// it is 1. Some file systems give no figures.
+// freeBytes returns the space available to non-root users at path. It returns 0 if the file system
+// does not report it, and 1 for a full disk.
 func freeBytes(path string) int64 {
 	var fs unix.Statfs_t
 	if err := unix.Statfs(path, &fs); err != nil || fs.Blocks == 0 {

@@ -4,11 +4,11 @@ package docker
 
 import "os"
 
-// growPipe does nothing: elsewhere pipes are what they are.
+// growPipe does nothing, because only Linux can resize pipes.
 func growPipe(*os.File) {}
 
-// listenerPID is 0: elsewhere the engine runs in a virtual machine.
+// listenerPID returns 0, because the daemon runs in a VM on this platform.
 func listenerPID(string) int { return 0 }
 
-// freeBytes is 0: the engine's folder is inside the virtual machine.
+// freeBytes returns 0, because Docker's data root is inside the VM.
 func freeBytes(string) int64 { return 0 }

@@ -47,13 +47,13 @@ func (p *Provider) Image(ctx context.Context, ref string) (provider.Image, error
 	if held.Config != nil {
 		img.Labels, img.Command = held.Config.Labels, slices.Concat(held.Config.Entrypoint, held.Config.Cmd)
 	}
-	// An image without a date has the zero time.
+	// Created stays zero if the image has no creation date.
 	img.Created, _ = time.Parse(time.RFC3339Nano, held.Created)
 	return img, nil
 }
 
-// byManifest reports whether the ID of an image is that of its manifest or index, as containerd's
-// store has it. Engines before API 1.48 tell that only by the name of its snapshotter.
+// byManifest reports whether an image's ID is its manifest or index digest, as in the containerd
+// image store. Before API 1.48, only the snapshotter name reveals this.
 func byManifest(held image.InspectResponse) bool {
 	return held.Descriptor != nil || held.GraphDriver.Name == "overlayfs"
 }
@@ -61,7 +61,7 @@ func byManifest(held image.InspectResponse) bool {
 // TagImage implements provider.ImageStore.
 func (p *Provider) TagImage(ctx context.Context, ref, name string) error {
 	if err := p.api.ImageTag(ctx, ref, name); err != nil {
-		return fmt.Errorf("naming image %q %q: %w", ref, name, explain(err))
+		return fmt.Errorf("tagging image %q as %q: %w", ref, name, explain(err))
 	}
 	return nil
 }
@@ -75,7 +75,7 @@ func (p *Provider) RemoveImage(ctx context.Context, ref string) error {
 	return nil
 }
 
-// realTags drops the engine's stand-in for "no tag".
+// realTags drops Docker's placeholder for untagged images.
 func realTags(tags []string) []string {
 	return slices.DeleteFunc(slices.Clone(tags), func(t string) bool { return t == "<none>:<none>" })
 }

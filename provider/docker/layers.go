@@ -13,21 +13,19 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// userSpaceDrivers are the storage drivers that serve a container's files from
-// a process in user space.
+// userSpaceDrivers are the storage drivers that serve a container's files from a user-space
+// process.
 //
-// A node that stacks overlayfs on such files can stop the whole machine: the
-// kernel holds the rename lock of the disk while it copies a folder up, and for
-// that opens it below, which asks the process; the process may itself be
-// renaming on the same disk, and waits for that lock. Seen with Engine 20.10
-// and fuse-overlayfs within a few creates, as runc in ovl_copy_up_one behind
-// fuse_dir_open and fuse-overlayfs in renameat2.
+// Stacking overlayfs on such a driver can deadlock the host. During a directory copy-up, the kernel
+// holds the disk's rename lock and opens the lower directory, which calls into the FUSE process.
+// That process may itself be waiting for the same lock. With Docker 20.10 and fuse-overlayfs, runc
+// then hangs in ovl_copy_up_one (via fuse_dir_open) and fuse-overlayfs in renameat2.
 //
-// It is also slow, and each container's files are its own to the kernel: what
-// many nodes run is in memory once per node.
+// These drivers are also slow, and containers do not share the page cache, so each node keeps its
+// own copy of a binary in memory.
 var userSpaceDrivers = []string{"fuse-overlayfs"}
 
-// layerBinds mounts the spec's LayerMounts past such a driver.
+// layerBinds returns bind mounts for spec.LayerMounts that bypass a user-space storage driver.
 func (p *Provider) layerBinds(ctx context.Context, spec provider.NodeSpec) ([]string, error) {
 	if len(spec.LayerMounts) == 0 {
 		return nil, nil
@@ -36,7 +34,7 @@ func (p *Provider) layerBinds(ctx context.Context, spec provider.NodeSpec) ([]st
 	if err != nil {
 		return nil, fmt.Errorf("looking up the layers of image %q: %w", spec.Image, explain(err))
 	}
-	// An engine with containerd's store names the driver too, but no folders.
+	// The containerd image store also reports a driver name, but no directories.
 	if !slices.Contains(userSpaceDrivers, held.GraphDriver.Name) || held.GraphDriver.Data["UpperDir"] == "" {
 		return nil, nil
 	}
@@ -51,8 +49,8 @@ func (p *Provider) layerBinds(ctx context.Context, spec provider.NodeSpec) ([]st
 	return binds, nil
 }
 
-// layerDir is where the engine keeps a layer. It lists layers from the lowest
-// up, and their folders from the highest down.
+// layerDir returns the directory in which Docker stores a layer. Docker lists layers bottom-up but
+// their directories top-down.
 func layerDir(held image.InspectResponse, diffID string) (string, error) {
 	dirs := []string{held.GraphDriver.Data["UpperDir"]}
 	if lower := held.GraphDriver.Data["LowerDir"]; lower != "" {
@@ -60,10 +58,10 @@ func layerDir(held image.InspectResponse, diffID string) (string, error) {
 	}
 	i := slices.Index(held.RootFS.Layers, diffID)
 	if i < 0 {
-		return "", fmt.Errorf("it has no layer %s", diffID)
+		return "", fmt.Errorf("image has no layer %s", diffID)
 	}
 	if len(dirs) != len(held.RootFS.Layers) {
-		return "", fmt.Errorf("the engine keeps %d layers of it in %d folders", len(held.RootFS.Layers), len(dirs))
+		return "", fmt.Errorf("image has %d layers, but Docker reports %d layer directories", len(held.RootFS.Layers), len(dirs))
 	}
 	return dirs[len(dirs)-1-i], nil
 }

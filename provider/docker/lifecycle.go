@@ -22,8 +22,7 @@ func (p *Provider) StartNode(ctx context.Context, id string) error {
 	return p.about(ctx, id, "starting", err)
 }
 
-// StopNode implements provider.Stopper. The engine counts grace in seconds, so
-// it is rounded up.
+// StopNode implements provider.Stopper. It rounds grace up to whole seconds, as Docker requires.
 func (p *Provider) StopNode(ctx context.Context, id string, grace time.Duration) error {
 	seconds := max(0, int(math.Ceil(grace.Seconds())))
 	err := explain(p.api.ContainerStop(ctx, id, container.StopOptions{Timeout: &seconds}))
@@ -41,7 +40,7 @@ func (p *Provider) KillNode(ctx context.Context, id, signal string) error {
 
 // Logs implements provider.Provider.
 func (p *Provider) Logs(ctx context.Context, id string, opt provider.LogOptions, w io.Writer) error {
-	return p.about(ctx, id, "reading the log of", p.logs(ctx, id, opt, w))
+	return p.about(ctx, id, "reading logs of", p.logs(ctx, id, opt, w))
 }
 
 func (p *Provider) logs(ctx context.Context, id string, opt provider.LogOptions, w io.Writer) error {

@@ -14,12 +14,12 @@ import (
 	"github.com/docker/docker/client"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// LoadImage implements provider.ImageStore. The engine tags an image after it has
-// unpacked and checked every layer, so a load that ends early leaves no tag.
+// LoadImage implements provider.ImageStore. Docker tags an image only after it has unpacked and
+// verified every layer, so an interrupted load leaves no tag.
 func (p *Provider) LoadImage(ctx context.Context, ref string, img v1.Image, progress func(done, total int64)) error {
 	a, err := newArchive(ref, img)
 	if err != nil {
@@ -31,7 +31,7 @@ func (p *Provider) LoadImage(ctx context.Context, ref string, img v1.Image, prog
 	}
 	err = p.send(ctx, a, held, progress)
 	if err != nil && held > 0 && ctx.Err() == nil && !errors.Is(err, provider.ErrNoSpace) {
-		// The layers that were left out may have gone meanwhile.
+		// The skipped layers may have been deleted in the meantime.
 		err = p.send(ctx, a, 0, progress)
 	}
 	if errors.Is(err, provider.ErrNoSpace) {
@@ -43,8 +43,8 @@ func (p *Provider) LoadImage(ctx context.Context, ref string, img v1.Image, prog
 	return nil
 }
 
-// needing adds to the error of a full disk how much a load needs of it: an engine keeps
-// what it is sent until it has unpacked it.
+// needing adds the required disk space to an ErrNoSpace error. The estimate is twice the archive
+// size, because Docker keeps the archive until it is unpacked.
 func (p *Provider) needing(ctx context.Context, err error, a *archive, held int) error {
 	host, herr := p.Host(ctx)
 	plan, perr := a.plan(held)
@@ -53,13 +53,13 @@ func (p *Provider) needing(ctx context.Context, err error, a *archive, held int)
 	}
 	const gb = 1e9
 	return failure.With(err, failure.Exit(failure.CodeHost), failure.Hint(
-		"%.1f GB must be free below %s, and %.1f GB are: make room there (%s removes what nothing uses), or use a larger disk",
+		"free up disk space or use a larger disk: the image needs %.1f GB in %s, and %.1f GB is available (%s removes unused images)",
 		2*float64(plan.size())/gb, host.DataRoot, float64(host.DataFree)/gb, host.Prune))
 }
 
-// heldLayers says how many of an image's lower layers the engine has already.
-// The classic store finds layers by what lies below them too (the chain ID) and
-// does not open the file of one it has. The containerd store needs every file.
+// heldLayers returns how many of an image's base layers can be skipped because Docker already has
+// them. The classic store looks layers up by chain ID and never opens the file of a known layer.
+// The containerd store needs every file.
 func (p *Provider) heldLayers(ctx context.Context, diffIDs []string) (int, error) {
 	info, err := p.info(ctx)
 	if err != nil {
@@ -74,7 +74,7 @@ func (p *Provider) heldLayers(ctx context.Context, diffIDs []string) (int, error
 	}
 	most := 0
 	for _, held := range list {
-		// An image that has gone since the list was made holds no layers.
+		// Skip images that were removed after the list call.
 		if detail, err := p.api.ImageInspect(ctx, held.ID); err == nil {
 			most = max(most, commonPrefix(diffIDs, detail.RootFS.Layers))
 		}
@@ -82,8 +82,8 @@ func (p *Provider) heldLayers(ctx context.Context, diffIDs []string) (int, error
 	return most, ctx.Err()
 }
 
-// containerdStore reports whether images are kept by containerd and not by the
-// engine's own classic store.
+// containerdStore reports whether Docker uses the containerd image store instead of its classic
+// store.
 func containerdStore(info system.Info) bool {
 	return slices.ContainsFunc(info.DriverStatus, func(pair [2]string) bool {
 		return pair[0] == "driver-type" && strings.HasPrefix(pair[1], "io.containerd.snapshotter")
@@ -98,7 +98,7 @@ func commonPrefix(a, b []string) int {
 	return n
 }
 
-// send streams the archive without its lowest skip layers.
+// send streams the archive to Docker, omitting the first skip layers.
 func (p *Provider) send(ctx context.Context, a *archive, skip int, progress func(done, total int64)) error {
 	plan, err := a.plan(skip)
 	if err != nil {
@@ -112,7 +112,7 @@ func (p *Provider) send(ctx context.Context, a *archive, skip int, progress func
 		written <- err
 	}()
 	err = p.load(ctx, until{ctx, pr})
-	// The engine may stop reading early; the writer must not wait for ever.
+	// Unblock the writer in case Docker stopped reading early.
 	pr.CloseWithError(io.ErrClosedPipe)
 	if writeErr := <-written; writeErr != nil && !errors.Is(writeErr, io.ErrClosedPipe) {
 		return writeErr
@@ -120,8 +120,8 @@ func (p *Provider) send(ctx context.Context, a *archive, skip int, progress func
 	return err
 }
 
-// until reads until its context ends: a request that is interrupted goes on sending for a
-// moment, and what is left of a small archive would be an image.
+// until is a reader that fails once its context is done. A cancelled request keeps sending briefly,
+// which could be enough to finish loading a small image.
 type until struct {
 	ctx context.Context
 	r   io.Reader
@@ -134,8 +134,8 @@ func (u until) Read(b []byte) (int, error) {
 	return u.r.Read(b)
 }
 
-// load posts an archive and reads the engine's answer to its end, for errors
-// come inside a stream that began with success.
+// load posts an archive and reads the whole response, because Docker reports errors in the body of
+// a successful response.
 func (p *Provider) load(ctx context.Context, tar io.Reader) error {
 	resp, err := p.api.ImageLoad(ctx, tar, client.ImageLoadWithQuiet(true))
 	if err != nil {
@@ -145,7 +145,7 @@ func (p *Provider) load(ctx context.Context, tar io.Reader) error {
 	return loadError(resp.Body)
 }
 
-// loadError gives the first error in the engine's answer to a load.
+// loadError returns the first error in Docker's response to an image load.
 func loadError(answer io.Reader) error {
 	for decoder := json.NewDecoder(answer); ; {
 		var message struct {
@@ -155,7 +155,7 @@ func loadError(answer io.Reader) error {
 		case errors.Is(err, io.EOF):
 			return nil
 		case err != nil:
-			return fmt.Errorf("reading the engine's answer: %w", err)
+			return fmt.Errorf("reading Docker's response: %w", err)
 		case message.Error != "":
 			return explain(errors.New(message.Error))
 		}

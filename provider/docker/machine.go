@@ -11,23 +11,23 @@ import (
 	"github.com/docker/docker/api/types/system"
 )
 
-// sharing is what this process is known to share with the engine. A local socket proves
+// sharing records what this process is known to share with the Docker daemon. A local socket proves
 // nothing: it may forward to a VM or another machine, or be mounted into a container.
 type sharing struct {
-	kernel bool // /proc and /sys describe the engine's kernel
-	files  bool // /dev, /lib/modules and the data root are the engine's, too
+	kernel bool // /proc and /sys describe the daemon's kernel
+	files  bool // /dev, /lib/modules and the data root are shared too
 }
 
-// clientFacts describe the machine that this process runs on.
+// clientFacts describes the machine that this process runs on.
 type clientFacts struct {
 	kernel, hostname string
-	inEngine         bool // it runs in one of the engine's containers
+	inEngine         bool // this process runs in one of the daemon's containers
 	seesDaemon       bool // dockerd itself listens on the socket
 	seesDataRoot     bool
 }
 
-// sharedWith compares the client with an engine at a local endpoint. Equal kernel releases
-// are not enough: Docker Desktop has that of WSL 2, and a VM may have that of its host.
+// sharedWith compares the client with a daemon at a local endpoint. Matching kernel releases are
+// not enough: Docker Desktop uses the WSL 2 kernel, and a VM may run the same release as its host.
 func (c clientFacts) sharedWith(info system.Info, socket bool) sharing {
 	if c.kernel == "" || c.kernel != info.KernelVersion {
 		return sharing{}
@@ -45,9 +45,9 @@ func (p *Provider) findSharing(ctx context.Context) (sharing, error) {
 	}
 	info, err := p.info(ctx)
 	if err != nil {
-		return sharing{}, fmt.Errorf("asking the engine about its host: %w", explain(err))
+		return sharing{}, fmt.Errorf("getting Docker system info: %w", explain(err))
 	}
-	// What cannot be read stays empty and matches no engine.
+	// On error these values stay empty and match no daemon.
 	release, _ := os.ReadFile(filepath.Join(procDir, "sys/kernel/osrelease"))
 	hostname, _ := os.Hostname()
 	c := clientFacts{kernel: strings.TrimSpace(string(release)), hostname: hostname, seesDataRoot: exists(info.DockerRootDir)}
@@ -57,7 +57,7 @@ func (p *Provider) findSharing(ctx context.Context) (sharing, error) {
 	if id := ownContainer(); id != "" {
 		_, err := p.api.ContainerInspect(ctx, id)
 		if err != nil && !errdefs.IsNotFound(err) {
-			return sharing{}, fmt.Errorf("looking up the container that this command runs in: %w", explain(err))
+			return sharing{}, fmt.Errorf("inspecting the container that kluster runs in: %w", explain(err))
 		}
 		c.inEngine = err == nil
 	}
@@ -69,9 +69,9 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// routesToContainers reports whether the host of an engine at a local endpoint reaches
-// container addresses. OrbStack sets up routes into its VM; Docker Desktop and Colima do not.
-// A rootless engine keeps its bridges in its own network namespace.
+// routesToContainers reports whether the host can reach the container addresses of a daemon at a
+// local endpoint. OrbStack sets up routes into its VM; Docker Desktop and Colima do not. Rootless
+// Docker keeps its bridges in its own network namespace.
 func routesToContainers(info system.Info, shared sharing) bool {
 	return info.OperatingSystem == "OrbStack" || shared.kernel && !isRootless(info)
 }

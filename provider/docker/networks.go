@@ -12,11 +12,11 @@ import (
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/network"
 
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Options of the bridge driver.
+// Bridge driver options.
 const (
 	optionMTU        = "com.docker.network.driver.mtu"
 	optionMasquerade = "com.docker.network.bridge.enable_ip_masquerade"
@@ -35,14 +35,14 @@ func (p *Provider) Networks(ctx context.Context, sel provider.Selector) ([]provi
 	return networks, nil
 }
 
-// networkOf gives the engine's network in the provider's words.
+// networkOf converts a Docker network to a provider.Network.
 func networkOf(n network.Inspect) provider.Network {
 	out := provider.Network{ID: n.ID, Name: n.Name, Labels: n.Labels}
 	for _, pool := range n.IPAM.Config {
 		if subnet, err := netip.ParsePrefix(pool.Subnet); err == nil {
 			out.Subnets = append(out.Subnets, subnet)
 		}
-		// Some engines write a gateway with the length of its prefix.
+		// Some Docker versions report the gateway in CIDR notation.
 		text, _, _ := strings.Cut(pool.Gateway, "/")
 		if gateway, err := netip.ParseAddr(text); err == nil {
 			out.Gateways = append(out.Gateways, gateway)
@@ -51,12 +51,12 @@ func networkOf(n network.Inspect) provider.Network {
 	return out
 }
 
-// CreateNetwork implements provider.Provider. The gateway of each subnet is the
-// first address of its dynamic range, so that it is never a node's fixed one.
+// CreateNetwork implements provider.Provider. Each subnet's gateway is the first address of its
+// dynamic range, so it never collides with a node's fixed address.
 func (p *Provider) CreateNetwork(ctx context.Context, spec provider.NetworkSpec) (provider.Network, error) {
 	none := provider.Network{}
 	if slices.Contains([]string{network.NetworkDefault, network.NetworkHost, network.NetworkNone, network.NetworkBridge}, spec.Name) {
-		return none, failure.New(fmt.Sprintf("Docker keeps the network name %q for itself", spec.Name), failure.Hint("choose another --name"))
+		return none, failure.New(fmt.Sprintf("network name %q is reserved by Docker", spec.Name), failure.Hint("choose a different --name"))
 	}
 	options, err := p.networkOptions(ctx, spec)
 	if err != nil {
@@ -82,7 +82,7 @@ func (p *Provider) Connect(ctx context.Context, id, name string, names []string)
 	if err != nil {
 		return err
 	}
-	// Of a node that does not run the engine only notes the name.
+	// Check that the network exists: for a stopped node, Docker only records the name.
 	there, err := p.api.NetworkInspect(ctx, name, network.InspectOptions{})
 	if err != nil {
 		return fmt.Errorf("connecting node %q to network %q: %w", node.Name, name, explain(err))
@@ -90,17 +90,18 @@ func (p *Provider) Connect(ctx context.Context, id, name string, names []string)
 	if isOn(node, there) {
 		return nil
 	}
-	if err := p.Disconnect(ctx, id, name); err != nil { // from one that had the name
+	if err := p.Disconnect(ctx, id, name); err != nil { // drop a stale attachment with the same name
 		return err
 	}
 	err = explain(p.api.NetworkConnect(ctx, name, id, &network.EndpointSettings{Aliases: names}))
-	if err == nil || errors.Is(err, provider.ErrNameTaken) { // another process has done it since
+	if err == nil || errors.Is(err, provider.ErrNameTaken) { // another process connected it first
 		return nil
 	}
 	return fmt.Errorf("connecting node %q to network %q: %w", node.Name, name, err)
 }
 
-// isOn reports whether a node is on a network, and not on one that had its name.
+// isOn reports whether a node is attached to this network, as opposed to a deleted network with the
+// same name.
 func isOn(node provider.Node, there network.Inspect) bool {
 	id := node.NetworkIDs[there.Name]
 	return slices.Contains(node.Networks, there.Name) && (id == "" || id == there.ID)
@@ -113,12 +114,11 @@ func (p *Provider) Disconnect(ctx context.Context, id, name string) error {
 		return err
 	}
 	if err := p.api.NetworkDisconnect(ctx, name, id, true); err != nil {
-		return fmt.Errorf("taking node %q off network %q: %w", node.Name, name, explain(err))
+		return fmt.Errorf("disconnecting node %q from network %q: %w", node.Name, name, explain(err))
 	}
 	return nil
 }
 
-// networkOptions is the request for a network.
 func (p *Provider) networkOptions(ctx context.Context, spec provider.NetworkSpec) (network.CreateOptions, error) {
 	pools, ipv6, err := ipamPools(spec)
 	if err != nil {
@@ -141,7 +141,7 @@ func (p *Provider) networkOptions(ctx context.Context, spec provider.NetworkSpec
 	return options, err
 }
 
-// ipamPools gives the engine's address pools, and whether one of them is IPv6.
+// ipamPools returns the IPAM config for spec and reports whether it includes IPv6.
 func ipamPools(spec provider.NetworkSpec) (pools []network.IPAMConfig, ipv6 bool, err error) {
 	for i, subnet := range spec.Subnets {
 		dynamic := subnet
@@ -149,7 +149,7 @@ func ipamPools(spec provider.NetworkSpec) (pools []network.IPAMConfig, ipv6 bool
 			dynamic = spec.Dynamic[i]
 		}
 		if !subnet.Contains(dynamic.Addr()) || dynamic.Bits() < subnet.Bits() {
-			return nil, false, fmt.Errorf("the dynamic range %s is not in subnet %s", dynamic, subnet)
+			return nil, false, fmt.Errorf("dynamic range %s is outside subnet %s", dynamic, subnet)
 		}
 		gateway := dynamic.Masked().Addr()
 		if gateway == subnet.Masked().Addr() {
@@ -163,8 +163,8 @@ func ipamPools(spec provider.NetworkSpec) (pools []network.IPAMConfig, ipv6 bool
 	return pools, ipv6, nil
 }
 
-// defaultMTU is the MTU that the engine was set up with, "" if it was not:
-// only its own default network has it, and others would get 1500.
+// defaultMTU returns the MTU that the daemon is configured with, or "" if none is set. Docker
+// applies it only to the default bridge, so other networks would get 1500.
 func (p *Provider) defaultMTU(ctx context.Context) (string, error) {
 	n, err := p.api.NetworkInspect(ctx, network.NetworkBridge, network.InspectOptions{})
 	switch err := explain(err); {
@@ -176,8 +176,8 @@ func (p *Provider) defaultMTU(ctx context.Context) (string, error) {
 	return n.Options[optionMTU], nil
 }
 
-// keepOneOfName undoes the making of a network when another of the same name is
-// older. Engines before API 1.44 look for the name and add it in two steps.
+// keepOneOfName removes the new network if an older one has the same name. Before API 1.44,
+// Docker's check for duplicate names is not atomic.
 func (p *Provider) keepOneOfName(ctx context.Context, name, id string) error {
 	if !p.apiBefore("1.44") {
 		return nil
@@ -192,9 +192,8 @@ func (p *Provider) keepOneOfName(ctx context.Context, name, id string) error {
 	return errors.Join(provider.ErrNameTaken, p.dropNetwork(ctx, id))
 }
 
-// oldestOfName is the ID of the network that keeps the name: the one made
-// first, and of two made at the same time the one with the smaller ID. The
-// engine's own filter also finds parts of names.
+// oldestOfName returns the ID of the oldest network with the given name, breaking ties by the
+// smaller ID. It compares names itself because Docker's filter also matches substrings.
 func oldestOfName(list []network.Inspect, name string) string {
 	var oldest network.Inspect
 	for _, n := range list {
@@ -209,7 +208,7 @@ func oldestOfName(list []network.Inspect, name string) string {
 	return oldest.ID
 }
 
-// dropNetwork removes a network that was just made, also after an interrupt.
+// dropNetwork removes a newly created network, even if ctx is cancelled.
 func (p *Provider) dropNetwork(ctx context.Context, id string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTime)
 	defer cancel()

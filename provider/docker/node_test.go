@@ -52,7 +52,7 @@ func TestSystemNode(t *testing.T) {
 	}
 }
 
-// TestConfinedNode: its program has no capability, whoever it is, and gets none.
+// TestConfinedNode: its process has no capabilities as any user, and cannot gain any.
 func TestConfinedNode(t *testing.T) {
 	p, spec := withImage(t, "confined")
 	spec.Confined, spec.User = true, "65534:65534"
@@ -132,7 +132,7 @@ func withImage(t *testing.T, name string) (*Provider, provider.NodeSpec) {
 	return p, provider.NodeSpec{Name: testPrefix + name, Image: ref, Labels: sel}
 }
 
-// startedNode makes and starts an ordinary node, which goes with the test.
+// startedNode creates and starts an ordinary node, which is removed when the test ends.
 func startedNode(t *testing.T, name string) (*Provider, provider.Node) {
 	t.Helper()
 	p, spec := withImage(t, name)
@@ -146,7 +146,7 @@ func startedNode(t *testing.T, name string) (*Provider, provider.Node) {
 	return p, node
 }
 
-// output runs the contract's program in a node.
+// output runs a testnode command in a node.
 func output(t *testing.T, p *Provider, id string, args ...string) string {
 	t.Helper()
 	var stdout bytes.Buffer

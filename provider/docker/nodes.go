@@ -17,11 +17,10 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// parallel is how many requests are under way at once.
+// parallel is the maximum number of concurrent Docker requests.
 const parallel = 16
 
-// Nodes implements provider.Provider. Nodes that go while the list is made are
-// not in it.
+// Nodes implements provider.Provider. It omits nodes that are removed during the call.
 func (p *Provider) Nodes(ctx context.Context, sel provider.Selector) ([]provider.Node, error) {
 	list, err := p.api.ContainerList(ctx, container.ListOptions{All: true, Filters: labelFilter(sel)})
 	if err != nil {
@@ -53,7 +52,6 @@ func (p *Provider) Nodes(ctx context.Context, sel provider.Selector) ([]provider
 	return nodes, nil
 }
 
-// node looks one node up.
 func (p *Provider) node(ctx context.Context, id string) (provider.Node, error) {
 	c, err := p.api.ContainerInspect(ctx, id)
 	if err != nil {
@@ -62,7 +60,7 @@ func (p *Provider) node(ctx context.Context, id string) (provider.Node, error) {
 	return nodeOf(c), nil
 }
 
-// nodeOf gives the engine's container in the provider's words.
+// nodeOf converts a Docker container to a provider.Node.
 func nodeOf(c container.InspectResponse) provider.Node {
 	node := provider.Node{ID: c.ID, Name: strings.TrimPrefix(c.Name, "/")}
 	if c.Config != nil {
@@ -83,7 +81,7 @@ func nodeOf(c container.InspectResponse) provider.Node {
 	return node
 }
 
-// networksOf are the networks that a container is on, and their IDs by name.
+// networksOf returns the sorted names of a container's networks, and their IDs by name.
 func networksOf(settings *container.NetworkSettings) (names []string, ids map[string]string) {
 	ids = map[string]string{}
 	for name, end := range settings.Networks {
@@ -94,7 +92,8 @@ func networksOf(settings *container.NetworkSettings) (names []string, ids map[st
 	return slices.Sorted(maps.Keys(settings.Networks)), ids
 }
 
-// stateOf maps the engine's states; one that is between two runs is stopped.
+// stateOf maps a Docker container state to a provider.State. A restarting container counts as
+// stopped.
 func stateOf(status container.ContainerState) provider.State {
 	switch status {
 	case container.StateCreated:
@@ -107,7 +106,7 @@ func stateOf(status container.ContainerState) provider.State {
 	return provider.StateStopped
 }
 
-// portsOf are the ports that were asked for, by their number in the node.
+// portsOf returns a container's requested port bindings, sorted by node port.
 func portsOf(host *container.HostConfig) []provider.Port {
 	var ports []provider.Port
 	for port, bindings := range host.PortBindings {

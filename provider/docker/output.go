@@ -6,10 +6,10 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// tailSize is how much of a command's output an error keeps, in bytes.
+// tailSize is the number of bytes of command output to keep in an error.
 const tailSize = 4 << 10
 
-// outputs carry a command's output to where it was asked for, and keep its end.
+// outputs forwards a command's output to the caller's writers and keeps the tail of each stream.
 type outputs struct {
 	stdout, stderr         io.Writer
 	stdoutTail, stderrTail tail
@@ -29,8 +29,8 @@ func alsoTo(t *tail, w io.Writer) io.Writer {
 	return io.MultiWriter(t, w)
 }
 
-// tail is the end of stderr, or of stdout where stderr is empty; it is nothing
-// where the caller has seen stderr itself.
+// tail returns the end of stderr, or of stdout if stderr is empty. It returns "" if the caller
+// captured stderr.
 func (o *outputs) tail(cmd provider.Command) string {
 	switch {
 	case cmd.Stderr != nil:

@@ -11,7 +11,7 @@ func TestLoadError(t *testing.T) {
 		{`{"stream":"Loaded image: a:1\n"}`, ""},
 		{`{"stream":"x"}` + "\n" + `{"errorDetail":{"message":"no space left"},"error":"no space left"}`, "no space left"},
 		{"", ""},
-		{"not JSON", "reading the engine's answer"},
+		{"not JSON", "reading Docker's response"},
 	} {
 		err := loadError(strings.NewReader(test.answer))
 		if (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want) {

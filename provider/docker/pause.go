@@ -6,17 +6,16 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/provider"
 )
 
 const (
-	// noFreeze is what runc says of a cgroup (v1) that it could not freeze: while processes
-	// begin in it that is a game of chances, which runc gives up after 1000 tries and leaves
-	// to its callers (opencontainers/runc#2791, #4388). All are thawed again then.
+	// noFreeze is runc's error when it cannot freeze a v1 cgroup. Freezing races with newly forked
+	// processes. After 1000 attempts runc thaws the cgroup and leaves it to the caller to retry.
 	noFreeze = "unable to freeze"
-	// freezeTime is how long the game is played, and freezePause what lies between rounds.
-	// A round took a second at a load of 60.
+	// freezeTime is how long to retry, and freezePause is the delay between attempts. One attempt
+	// can take a second on a heavily loaded host.
 	freezeTime  = 20 * time.Second
 	freezePause = 100 * time.Millisecond
 )
@@ -44,14 +43,14 @@ func (p *Provider) UnpauseNode(ctx context.Context, id string) error {
 	return p.about(ctx, id, "unpausing", explain(err))
 }
 
-// isIn reports whether a node is in one of these states. The engine refuses what is done
-// already, and says so in words that change with its versions.
+// isIn reports whether a node is in one of the given states. Callers use it to recognize "already
+// paused" and similar errors, whose text varies between Docker versions.
 func (p *Provider) isIn(ctx context.Context, id string, states ...provider.State) bool {
 	n, err := p.node(ctx, id)
 	return err == nil && slices.Contains(states, n.State)
 }
 
-// explainState is explain for what only a node that runs can do.
+// explainState is like explain, but returns ErrNotRunning if the node is not running.
 func (p *Provider) explainState(ctx context.Context, id string, err error) error {
 	if err != nil && p.isIn(ctx, id, provider.StateStopped, provider.StateCreated) {
 		return &engineError{kind: provider.ErrNotRunning, words: explain(err).Error(), err: err}

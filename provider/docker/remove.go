@@ -12,17 +12,17 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// removeTries bounds how often Remove goes over what is left. An engine may be
-// removing an object already, or be slow to let go of its file system.
+// removeTries is the maximum number of passes that Remove makes. Docker may already be removing an
+// object, or be slow to release its file system.
 const removeTries = 8
 
-var errEmptySelector = errors.New("refusing an empty selector: it would match everything on the engine")
+var errEmptySelector = errors.New("refusing an empty selector: it would match every Docker container, volume and network")
 
-// object is something of the engine that can be removed.
+// object is a removable Docker container, volume or network.
 type object struct {
 	kind, name string
 	remove     func(ctx context.Context) error
@@ -41,7 +41,7 @@ func (p *Provider) Remove(ctx context.Context, sel provider.Selector) error {
 		if removed, err = p.removeOnce(ctx, sel); err == nil && removed == 0 {
 			return nil
 		}
-		// After the first success look again at once: mostly all has gone.
+		// After a successful first pass, recheck immediately: usually nothing is left.
 		if err == nil && try == 0 {
 			continue
 		}
@@ -50,13 +50,13 @@ func (p *Provider) Remove(ctx context.Context, sel provider.Selector) error {
 		}
 	}
 	if err == nil {
-		err = errors.New("objects are made as fast as they are removed")
+		err = errors.New("new objects keep appearing during removal")
 	}
-	return fmt.Errorf("giving up after %d tries: %w", removeTries, err)
+	return fmt.Errorf("giving up after %d attempts: %w", removeTries, err)
 }
 
-// removeOnce removes all that is there, kind after kind, for networks and
-// volumes are in use until their nodes have gone.
+// removeOnce removes all matching objects, one kind at a time, because volumes and networks stay in
+// use until their nodes are gone.
 func (p *Provider) removeOnce(ctx context.Context, sel provider.Selector) (removed int, err error) {
 	for _, list := range p.kinds() {
 		objects, err := list(ctx, sel)
@@ -71,7 +71,7 @@ func (p *Provider) removeOnce(ctx context.Context, sel provider.Selector) (remov
 	return removed, nil
 }
 
-// removeAll removes objects of one kind at the same time and gives every error.
+// removeAll removes objects concurrently and returns all errors joined.
 func removeAll(ctx context.Context, objects []object) error {
 	errs := make([]error, len(objects))
 	var group errgroup.Group
@@ -91,7 +91,7 @@ func removeAll(ctx context.Context, objects []object) error {
 // Leftovers implements provider.Provider.
 func (p *Provider) Leftovers(ctx context.Context, sel provider.Selector) ([]string, error) {
 	if len(sel) == 0 {
-		return nil, fmt.Errorf("looking for leftovers: %w", errEmptySelector)
+		return nil, fmt.Errorf("listing leftover resources: %w", errEmptySelector)
 	}
 	var names []string
 	for _, list := range p.kinds() {
@@ -108,7 +108,7 @@ func (p *Provider) Leftovers(ctx context.Context, sel provider.Selector) ([]stri
 
 type lister func(ctx context.Context, sel provider.Selector) ([]object, error)
 
-// kinds lists the kinds of objects in the order of their removal.
+// kinds returns a lister for each kind of object, in removal order.
 func (p *Provider) kinds() []lister {
 	return []lister{p.nodeObjects, p.volumeObjects, p.networkObjects}
 }
@@ -127,7 +127,7 @@ func (p *Provider) nodeObjects(ctx context.Context, sel provider.Selector) ([]ob
 	return objects, nil
 }
 
-// containerName is the name of a container; one that is going has none.
+// containerName returns a container's name, or its ID if it has lost its name during removal.
 func containerName(c container.Summary) string {
 	if len(c.Names) == 0 {
 		return c.ID
@@ -163,8 +163,8 @@ func (p *Provider) networkObjects(ctx context.Context, sel provider.Selector) ([
 	return objects, nil
 }
 
-// removeNetwork first disconnects other people's containers. The engine refuses to remove a network
-// with running containers, and a stopped container could never start again.
+// removeNetwork disconnects any remaining containers and then removes the network. Docker refuses
+// to remove a network with running containers, and a stopped container could never start again.
 func (p *Provider) removeNetwork(ctx context.Context, id, name string) error {
 	guests, err := p.api.ContainerList(ctx, container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("network", id), filters.Arg("network", name))})
 	if err != nil {
@@ -178,8 +178,8 @@ func (p *Provider) removeNetwork(ctx context.Context, id, name string) error {
 		if end := on[name]; end != nil && end.NetworkID != "" && end.NetworkID != id {
 			continue // another network of the same name
 		}
-		// Errors show when the network is removed. Without any network, the engine
-		// would start the container on the one that it was created with.
+		// Any failure here surfaces in NetworkRemove. A container with no network left would try to
+		// start on its original one, so attach it to the default bridge.
 		if len(on) == 1 {
 			_ = p.api.NetworkConnect(ctx, network.NetworkBridge, c.ID, nil)
 		}

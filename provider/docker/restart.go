@@ -11,27 +11,28 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// restartLabel is on a container whose restart policy goes with what it shall be, up or
-// down. One that an earlier kluster has made lacks it, and keeps the policy that it has.
+// restartLabel marks a container whose restart policy kluster switches on start and stop.
+// Containers created by older kluster versions lack the label and keep their policy.
 const restartLabel = "io.kluster.docker.restart"
 
-// Restart policies of a container with that label.
+// Restart policies for containers with restartLabel.
 //
-// An engine that was killed while its containers ran on stops them at its next start and
-// takes that for a stop on purpose: only "always" has them back. But "always" has back
-// also what was stopped on purpose, so that this gets another policy. It is not "no": who
-// starts it by way of the engine has one that comes back after a crash nevertheless.
+// If the daemon is killed while its containers keep running, it stops them on its next start and
+// treats that as a manual stop. Only "always" restarts them then. But "always" also restarts
+// containers that really were stopped manually, so stopped nodes need another policy. That policy
+// is "unless-stopped" rather than "no", so that a node started with "docker start" still recovers
+// from a crash.
 const (
 	policyUp   = container.RestartPolicyAlways
 	policyDown = container.RestartPolicyUnlessStopped
 )
 
-// policyTime bounds the change of the policy of what has been stopped, which is made also
-// if nobody waits for it any more.
+// policyTime is the timeout for updating a stopped container's policy. The update runs even if the
+// caller's context is cancelled.
 const policyTime = 10 * time.Second
 
-// setPolicy gives a container that is down the policy of what it shall be. One that runs
-// is not touched: to change it would be to write the limits of its processes anew.
+// setPolicy sets the restart policy of a stopped container. It skips running containers, because an
+// update would also rewrite their cgroup limits.
 func (p *Provider) setPolicy(ctx context.Context, id string, policy container.RestartPolicyMode) error {
 	c, err := p.api.ContainerInspect(ctx, id)
 	if err != nil {
@@ -44,8 +45,8 @@ func (p *Provider) setPolicy(ctx context.Context, id string, policy container.Re
 	return explain(err)
 }
 
-// lacksPolicy reports whether a container is to be given a policy, and can be. A policy that
-// is neither of the two is what somebody has chosen for it.
+// lacksPolicy reports whether a container's restart policy should and can be changed to policy. A
+// policy other than policyUp or policyDown was set by the user and is kept.
 func lacksPolicy(c container.InspectResponse, policy container.RestartPolicyMode) bool {
 	if c.Config == nil || c.HostConfig == nil || c.State == nil {
 		return false
@@ -55,14 +56,14 @@ func lacksPolicy(c container.InspectResponse, policy container.RestartPolicyMode
 	return ours && has != policy && (has == policyUp || has == policyDown) && !c.State.Running && !going
 }
 
-// keepDown lets the engine leave a container down that was stopped. It is done after the
-// stop, and not before: whatever comes between, no container runs without its policy.
+// keepDown prevents Docker from restarting a stopped container. It runs after the stop, so that an
+// interruption never leaves a running container without policyUp.
 func (p *Provider) keepDown(ctx context.Context, id string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), policyTime)
 	defer cancel()
 	err := p.setPolicy(ctx, id, policyDown)
 	if err == nil || errors.Is(err, provider.ErrNotFound) {
-		return nil // what has gone does not come back
+		return nil // a removed container cannot restart
 	}
-	return fmt.Errorf("it is down, but comes back with the engine until it is stopped once more: %w", err)
+	return fmt.Errorf("the node is stopped, but will restart with Docker unless you stop it again: %w", err)
 }

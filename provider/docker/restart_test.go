@@ -96,7 +96,7 @@ func (e *policyEngine) handle(w http.ResponseWriter, r *http.Request) {
 	e.calls = append(e.calls, verb)
 }
 
-// TestPolicyOfOthers: what has no policy of kluster's, or runs, or goes, keeps what it has.
+// TestPolicyOfOthers: containers that are unmanaged, running or being removed keep their policy.
 func TestPolicyOfOthers(t *testing.T) {
 	const up, down = container.RestartPolicyAlways, container.RestartPolicyUnlessStopped
 	ours := map[string]string{restartLabel: ""}
@@ -138,7 +138,7 @@ func TestPolicyOfAStopThatFails(t *testing.T) {
 		calls   []string
 	}{
 		"the stop":   {false, "broken", []string{"stop"}},
-		"the policy": {true, "comes back with the engine until it is stopped once more", []string{"stop"}},
+		"the policy": {true, "will restart with Docker unless you stop it again", []string{"stop"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			e := &policyEngine{labels: map[string]string{restartLabel: ""}, policy: container.RestartPolicyAlways, failing: test.failing}
@@ -162,7 +162,7 @@ func TestPolicyOfAStopThatFails(t *testing.T) {
 	}
 }
 
-// TestPolicyOutlivesItsCaller: who gives up when the node has stopped leaves it stopped.
+// TestPolicyOutlivesItsCaller: the policy is updated even if the caller cancels after the stop.
 func TestPolicyOutlivesItsCaller(t *testing.T) {
 	e := &policyEngine{labels: map[string]string{restartLabel: ""}, policy: container.RestartPolicyAlways}
 	fakeEngine(t, "1.41", "linux", e.handle)

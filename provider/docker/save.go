@@ -16,16 +16,15 @@ import (
 	"github.com/docker/docker/api/types/system"
 	"github.com/opencontainers/go-digest"
 
-	"github.com/kluster-project/kluster/internal/encode"
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// maxText bounds a file of an archive that is read into memory.
+// maxText is the size of the largest archive file that is read into memory.
 const maxText = 4 << 20
 
-// ReadImage implements provider.ImageStore. Layers are read from the engine's own store
-// where this process may; else the engine saves all of the image, and what is not
-// wanted is dropped.
+// ReadImage implements provider.ImageStore. It reads layers directly from Docker's data root if it
+// has access. Otherwise it exports the whole image and discards the unwanted layers.
 func (p *Provider) ReadImage(
 	ctx context.Context, ref string, wanted map[string]bool, put func(provider.ImageLayer, io.Reader) error,
 ) (provider.ImageContent, error) {
@@ -44,7 +43,8 @@ func (p *Provider) ReadImage(
 		files: map[string]provider.ImageLayer{}, read: map[string]provider.ImageLayer{},
 	}
 	if containerdStore(info) {
-		// What an engine that keeps layers compressed calls them is known when all is read.
+		// The containerd store names blobs by compressed digest, so a first pass must find the
+		// manifest.
 		if err = p.save(ctx, ref, s.learn); err == nil {
 			err = s.learned()
 		}
@@ -62,7 +62,7 @@ func (p *Provider) ReadImage(
 	return content, nil
 }
 
-// inspect asks for an image to be read, and for what is to be known of the engine.
+// inspect returns the daemon's system info and the details of an image.
 func (p *Provider) inspect(ctx context.Context, ref string) (system.Info, image.InspectResponse, error) {
 	held, err := p.api.ImageInspect(ctx, ref)
 	if err != nil {
@@ -75,8 +75,7 @@ func (p *Provider) inspect(ctx context.Context, ref string) (system.Info, image.
 	return info, held, nil
 }
 
-// OpenImage implements provider.ImageStore, where this process may read the engine's own
-// store.
+// OpenImage implements provider.ImageStore. It requires read access to Docker's data root.
 func (p *Provider) OpenImage(ctx context.Context, ref string, wanted map[string]bool) (provider.ImageFiles, error) {
 	info, held, err := p.inspect(ctx, ref)
 	if err != nil {
@@ -89,7 +88,7 @@ func (p *Provider) OpenImage(ctx context.Context, ref string, wanted map[string]
 	return disk, nil
 }
 
-// save calls do with the files of what "docker save" gives.
+// save calls do for each regular file in the "docker save" archive of ref.
 func (p *Provider) save(ctx context.Context, ref string, do func(h *tar.Header, r io.Reader) error) error {
 	stream, err := p.api.ImageSave(ctx, []string{ref})
 	if err != nil {
@@ -102,7 +101,7 @@ func (p *Provider) save(ctx context.Context, ref string, do func(h *tar.Header, 
 			return nil
 		}
 		if err != nil {
-			return fmt.Errorf("what the engine saves: %w", err)
+			return fmt.Errorf("reading saved image: %w", err)
 		}
 		if h.Typeflag != tar.TypeReg {
 			continue
@@ -114,20 +113,20 @@ func (p *Provider) save(ctx context.Context, ref string, do func(h *tar.Header, 
 	}
 }
 
-// saved is an image that is being saved.
+// saved holds the state for parsing a "docker save" archive.
 type saved struct {
 	id      string
 	diffIDs []string
 	wanted  map[string]bool
 	put     func(provider.ImageLayer, io.Reader) error
 
-	files  map[string]provider.ImageLayer // by the name of the file, as far as known
+	files  map[string]provider.ImageLayer // layers identified so far, by file name
 	read   map[string]provider.ImageLayer // by diff ID
 	config []byte
-	texts  map[string][]byte // of learn
+	texts  map[string][]byte // small files collected by learn
 }
 
-// file takes one file of the archive.
+// file processes one file in the archive.
 func (s *saved) file(h *tar.Header, r io.Reader) error {
 	if l, ok := s.layerOf(h.Name); ok {
 		return s.layer(l, h.Size, r)
@@ -160,8 +159,8 @@ func (s *saved) layer(l provider.ImageLayer, size int64, r io.Reader) error {
 	return s.put(l, checkLayer(r, l))
 }
 
-// layerOf says which layer a file is. Engines from 25 on name files by the digest of
-// their content.
+// layerOf returns the layer that a file contains, if any. Docker 25 and newer name files by content
+// digest.
 func (s *saved) layerOf(name string) (provider.ImageLayer, bool) {
 	if l, ok := s.files[name]; ok {
 		return l, true
@@ -172,22 +171,21 @@ func (s *saved) layerOf(name string) (provider.ImageLayer, bool) {
 	return provider.ImageLayer{}, false
 }
 
-// Files in the folder of a layer, as engines before 25 write it.
+// File names in a layer's directory, in archives from Docker before 25.
 const (
 	legacyText  = "json"
 	legacyLayer = "layer.tar"
 )
 
-// legacy says which layer a folder is, by what is written beside the layer. The
-// folder's name is the digest of that, of the chain ID of the layer and of the name of
-// the folder below: of all layers but the uppermost, in which all of the image's
-// configuration counts, so that it is the one that is none of the others.
+// legacy identifies the layer in a directory from its "json" metadata file. The directory name is a
+// digest of that metadata, the layer's chain ID and the parent directory's name. The top layer's
+// name also covers the whole image config, so that layer is identified by elimination.
 func (s *saved) legacy(folder string, text []byte) (provider.ImageLayer, error) {
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal(text, &fields); err != nil {
-		return provider.ImageLayer{}, fmt.Errorf("what the engine saves of layer %s: %w", folder, err)
+		return provider.ImageLayer{}, fmt.Errorf("parsing metadata of saved layer %s: %w", folder, err)
 	}
-	for _, later := range []string{"id", "parent", "os"} { // than the name
+	for _, later := range []string{"id", "parent", "os"} { // added after the digest was computed
 		delete(fields, later)
 	}
 	chain, below := "", ""
@@ -203,10 +201,10 @@ func (s *saved) legacy(folder string, text []byte) (provider.ImageLayer, error) 
 			return plainLayer(id), nil
 		}
 	}
-	return provider.ImageLayer{}, errors.New("the engine says that it has no layers")
+	return provider.ImageLayer{}, errors.New("the Docker daemon reports no layers for the image")
 }
 
-// chainID names a layer together with those below it.
+// chainID returns the OCI chain ID of a layer, given the chain ID of its parent.
 func chainID(below, diffID string) string {
 	if below == "" {
 		return diffID
@@ -218,7 +216,7 @@ func plainLayer(diffID string) provider.ImageLayer {
 	return provider.ImageLayer{DiffID: diffID, Digest: diffID}
 }
 
-// learn keeps the small files of an archive.
+// learn collects the small files in an archive.
 func (s *saved) learn(h *tar.Header, r io.Reader) error {
 	if h.Size > maxText || len(s.texts) > 1000 {
 		return nil
@@ -231,7 +229,7 @@ func (s *saved) learn(h *tar.Header, r io.Reader) error {
 	return err
 }
 
-// learned finds the manifest of the image among the small files.
+// learned finds the image's manifest among the files that learn collected.
 func (s *saved) learned() error {
 	for _, text := range s.texts {
 		var m struct {
@@ -258,10 +256,10 @@ func (s *saved) learned() error {
 		}
 		return nil
 	}
-	return errors.New("what the engine saves has no manifest of it")
+	return errors.New("saved image has no manifest")
 }
 
-// compressionOf reads it from the end of a layer's media type, as OCI's and Docker's have it.
+// compressionOf derives the compression from the suffix of an OCI or Docker layer media type.
 func compressionOf(mediaType string) provider.Compression {
 	for _, c := range []provider.Compression{provider.Gzip, provider.Zstd} {
 		if strings.HasSuffix(mediaType, string(c)) {
@@ -271,23 +269,23 @@ func compressionOf(mediaType string) provider.Compression {
 	return provider.Plain
 }
 
-// content is what there is when all was read.
+// content returns the image's metadata after the whole archive has been read.
 func (s *saved) content() (provider.ImageContent, error) {
 	c := provider.ImageContent{Config: s.config}
 	if s.config == nil {
-		return c, errors.New("what the engine saves has no configuration of it")
+		return c, errors.New("saved image has no config")
 	}
 	for _, id := range s.diffIDs {
 		l, ok := s.read[id]
 		if !ok {
-			return c, fmt.Errorf("what the engine saves lacks its layer %s", id)
+			return c, fmt.Errorf("saved image is missing layer %s", id)
 		}
 		c.Layers = append(c.Layers, l)
 	}
 	return c, nil
 }
 
-// checked is a reader that ends with an error if what was read has another digest.
+// checked is a reader that returns an error instead of EOF if the digest does not match.
 type checked struct {
 	r    io.Reader
 	sum  digest.Verifier
@@ -302,7 +300,7 @@ func (c *checked) Read(p []byte) (int, error) {
 	n, err := c.r.Read(p)
 	_, _ = c.sum.Write(p[:n])
 	if errors.Is(err, io.EOF) && !c.sum.Verified() {
-		return n, fmt.Errorf("what the engine keeps as layer %s has another digest", c.name)
+		return n, fmt.Errorf("digest mismatch for layer %s in Docker's image store", c.name)
 	}
 	return n, err
 }

@@ -158,15 +158,15 @@ func TestReadImageThatIsNotAsSaid(t *testing.T) {
 	if err := s.take(t, [][2]string{{"x/json", "{}"}, {"x/layer.tar", "not three"}}); err != nil {
 		t.Fatal(err) // the uppermost one, which is not wanted
 	}
-	if _, err := s.content(); err == nil || !strings.Contains(err.Error(), "no configuration") {
+	if _, err := s.content(); err == nil || !strings.Contains(err.Error(), "has no config") {
 		t.Errorf("without a configuration: %v", err)
 	}
 	s.config = []byte("{}")
-	if _, err := s.content(); err == nil || !strings.Contains(err.Error(), "lacks its layer") {
+	if _, err := s.content(); err == nil || !strings.Contains(err.Error(), "is missing layer") {
 		t.Errorf("without layers: %v", err)
 	}
 	s, _ = reading("three")
-	if err := s.take(t, [][2]string{{"x/json", "{}"}, {"x/layer.tar", "not three"}}); err == nil || !strings.Contains(err.Error(), "another digest") {
+	if err := s.take(t, [][2]string{{"x/json", "{}"}, {"x/layer.tar", "not three"}}); err == nil || !strings.Contains(err.Error(), "digest mismatch") {
 		t.Errorf("another layer: %v", err)
 	}
 	if err := s.take(t, [][2]string{{"y/json", "["}}); err == nil {

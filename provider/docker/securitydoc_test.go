@@ -7,8 +7,7 @@ import (
 	"testing"
 )
 
-// TestSecurityPage: docs/security.md says of capabilities and of all else that a node
-// gets what is in the tables here.
+// TestSecurityPage: the capability and grant tables in docs/security.md match the code.
 func TestSecurityPage(t *testing.T) {
 	page, err := os.ReadFile("../../docs/security.md")
 	if err != nil {
@@ -16,14 +15,14 @@ func TestSecurityPage(t *testing.T) {
 	}
 	for name, table := range map[string]string{"capabilities": capabilityTable(), "grants": grantTable()} {
 		if !strings.Contains(string(page), "\n\n"+table+"\n") {
-			t.Errorf("docs/security.md has another table of %s than the code, which is:\n%s", name, table)
+			t.Errorf("the %s table in docs/security.md does not match the code; want:\n%s", name, table)
 		}
 	}
 }
 
 func capabilityTable() string {
 	var b strings.Builder
-	b.WriteString("| capability | a node has it | why, or what it would reach |\n|---|---|---|\n")
+	b.WriteString("| Capability | Granted | Why it is granted, or what it would expose |\n|---|---|---|\n")
 	for _, c := range capabilities {
 		has := "yes"
 		if c.withheld {
@@ -36,7 +35,7 @@ func capabilityTable() string {
 
 func grantTable() string {
 	var b strings.Builder
-	b.WriteString("| what | | why |\n|---|---|---|\n")
+	b.WriteString("| Setting | Type | Reason |\n|---|---|---|\n")
 	for _, group := range []struct {
 		kind   string
 		grants []grant
@@ -44,20 +43,20 @@ func grantTable() string {
 		{"security option", securityOptions},
 		{"device rule", deviceRules},
 		{"device", devices},
-		{"folder of the host, read-only", hostFolders},
-		{"folder in memory", memoryFolders},
+		{"read-only host mount", hostFolders},
+		{"tmpfs mount", memoryFolders},
 	} {
 		for _, g := range group.grants {
 			fmt.Fprintf(&b, "| `%s` | %s | %s |\n", g.what, group.kind, g.why)
 		}
 	}
 	for _, s := range sysctlsOfIPv6 {
-		fmt.Fprintf(&b, "| `%s=%s` | setting, with IPv6 | %s |\n", s.name, s.value, s.why)
+		fmt.Fprintf(&b, "| `%s=%s` | sysctl, with IPv6 | %s |\n", s.name, s.value, s.why)
 	}
 	return b.String()
 }
 
-// TestCapabilities: the table is the kernel's, and says why.
+// TestCapabilities: the table follows the kernel's numbering, and every entry has a reason.
 func TestCapabilities(t *testing.T) {
 	for number, name := range map[int]string{0: "CHOWN", 12: "NET_ADMIN", 21: "SYS_ADMIN", 24: "SYS_RESOURCE", 37: "AUDIT_READ", 40: "CHECKPOINT_RESTORE"} {
 		if capabilities[number].name != name {
@@ -66,7 +65,7 @@ func TestCapabilities(t *testing.T) {
 	}
 	for _, c := range capabilities {
 		if c.why == "" {
-			t.Errorf("nobody says why nodes have %s", c.name)
+			t.Errorf("capability %s has no reason", c.name)
 		}
 	}
 }

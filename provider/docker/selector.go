@@ -6,7 +6,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// labelFilter asks an engine for the objects that match sel.
+// labelFilter converts sel to Docker label filters.
 func labelFilter(sel provider.Selector) filters.Args {
 	args := filters.NewArgs()
 	for name, value := range sel {

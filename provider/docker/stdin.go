@@ -14,18 +14,16 @@ import (
 )
 
 const (
-	// pipeSize is what a pipe is made to hold, if it may be, and what is written at
-	// once. It is what Linux lets everybody have (/proc/sys/fs/pipe-max-size).
+	// pipeSize is the requested pipe capacity and the size of each write. It is Linux's default
+	// limit for unprivileged users (/proc/sys/fs/pipe-max-size).
 	pipeSize = 1 << 20
-	// pipeTime bounds the look for a command's pipe.
+	// pipeTime is the timeout for finding a command's stdin pipe.
 	pipeTime = 2 * time.Second
 )
 
-// pipeOf opens the standard input of a command that has been started, to write into
-// it. What goes through the engine is copied seven times, from socket to socket,
-// through a named pipe and its shim: 400 MB into each of three nodes at once took
-// 0.9 s on two processors, and 0.27 s into their pipes. It is nil where the engine's processes
-// are not this machine's or not this user's to touch, and when the command is small.
+// pipeOf opens a started command's stdin through /proc. Writing to it directly is about three times
+// as fast as going through Docker, which copies the data seven times. It returns nil if cmd.Bulk is
+// not set, or if the process is on another machine or inaccessible to this user.
 func (p *Provider) pipeOf(ctx context.Context, execID string, cmd provider.Command) *os.File {
 	if !cmd.Bulk || cmd.TTY || !p.endpoint.isSocket() {
 		return nil
@@ -36,7 +34,7 @@ func (p *Provider) pipeOf(ctx context.Context, execID string, cmd provider.Comma
 	if err != nil || !state.Running {
 		return nil
 	}
-	// The check that it is a process of this container, of this machine.
+	// Check that the PID refers to a local process in this container.
 	if _, err := innerPID(state.Pid, state.ContainerID); err != nil {
 		return nil
 	}
@@ -47,7 +45,8 @@ func (p *Provider) pipeOf(ctx context.Context, execID string, cmd provider.Comma
 	return pipe
 }
 
-// openPipe opens a pipe that somebody reads, for writes that end when it is closed.
+// openPipe opens the write end of a pipe that has a reader. It uses O_NONBLOCK so that Close
+// interrupts a pending write.
 func openPipe(path string) (*os.File, error) {
 	pipe, err := os.OpenFile(path, os.O_WRONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {

@@ -12,33 +12,33 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// facts are what a system node depends on outside its spec.
+// facts holds the host properties that affect how a system node is created.
 type facts struct {
-	// rootless engines mount /sys so that pods may mount theirs, too, in privileged
-	// containers alone. Those have no rights but the engine's user's.
+	// rootless is true for rootless Docker, where pods can mount /sys only if the node is
+	// privileged. The node still has only the privileges of the daemon's user.
 	rootless bool
-	// dropCaps must be named as dropped when all are asked for.
+	// dropCaps lists the capabilities to drop after adding ALL.
 	dropCaps []string
-	// devices are those that the engine's machine is known to have. Asking for a missing one
-	// fails the start; a node creates the others itself when it boots.
+	// devices lists the devices known to exist on the Docker host. Requesting a missing device
+	// fails the start, so the node creates the others itself at boot.
 	devices []string
-	// noCgroupNS: the engine's kernel is known to lack cgroup namespaces.
+	// noCgroupNS is true if the daemon's kernel is known to lack cgroup namespaces.
 	noCgroupNS bool
 }
 
-// systemFacts looks at the engine and its machine. Engines from API 1.42 on
-// take "all" for those they have themselves, and refuse to drop one they lack.
+// systemFacts inspects the daemon and its host. From API 1.42 on, ALL means the capabilities that
+// the daemon has, and dropping one that it lacks is an error.
 func (p *Provider) systemFacts(ctx context.Context) facts {
 	f := facts{dropCaps: withheldCaps()}
-	shared, _ := p.shared(ctx) // after an error nothing counts as shared
+	shared, _ := p.shared(ctx) // on error, assume nothing is shared
 	if shared.files {
 		f.devices = slices.DeleteFunc(whats(devices), func(device string) bool { return !exists(device) })
 	}
 	f.noCgroupNS = shared.kernel && !exists(path.Join(procDir, "self/ns/cgroup"))
-	if info, err := p.info(ctx); err == nil { // else the create fails, and says more
+	if info, err := p.info(ctx); err == nil { // on error, ContainerCreate fails with a better message
 		f.rootless = isRootless(info)
 	}
-	missing, _ := p.missing(ctx) // nobody can tell yet
+	missing, _ := p.missing(ctx) // fails until Docker has an image to probe with
 	if p.apiBefore("1.42") {
 		f.dropCaps = union(missing, f.dropCaps)
 	} else {
@@ -53,53 +53,52 @@ func union(a, b []string) []string {
 	return slices.Compact(all)
 }
 
-// grant is something that a system node gets beside capabilities. docs/security.md shows
-// these tables.
+// grant is a privilege or resource, other than a capability, that a system node gets.
+// docs/security.md contains a copy of the tables below.
 type grant struct {
-	what string // as the engine takes it
+	what string // in Docker's syntax
 	why  string
 }
 
-// securityOptions are what an engine confines ordinary containers with, and is told not
-// to confine a node with: it is the node's container runtime that confines pods.
+// securityOptions turns off Docker's default confinement. The node's own container runtime confines
+// the pods.
 var securityOptions = []grant{
-	{"seccomp=unconfined", "mounts, namespaces and keyrings: the runtime makes containers, and gives each a list of system calls of its own"},
-	{"apparmor=unconfined", "the engine's profile denies every mount"},
-	{"label=disable", "the same of SELinux's"},
-	{"no-new-privileges=false", "where the engine withholds new privileges from all containers, sudo and ping would fail in pods"},
+	{"seccomp=unconfined", "the runtime needs mounts, namespaces and keyrings to create containers, and applies its own seccomp profiles to them"},
+	{"apparmor=unconfined", "Docker's AppArmor profile denies all mounts"},
+	{"label=disable", "Docker's SELinux policy also denies mounts"},
+	{"no-new-privileges=false", "sudo and ping would fail in pods if Docker sets no-new-privileges by default"},
 }
 
-// deviceRules let the node's processes open devices of the host that have a node in
-// /dev, or make one: what a privileged pod may.
+// deviceRules lets the node's processes create and open any host device, as a privileged pod can.
 var deviceRules = []grant{
-	{"a *:* rwm", "the runtime gives containers devices by rules of its own, which may not go beyond the node's"},
+	{"a *:* rwm", "the runtime sets its own device rules for containers, and they cannot exceed the node's"},
 }
 
-// devices of the host, where it has them.
+// devices are passed to the node if the host has them.
 var devices = []grant{
-	{"/dev/kmsg", "the kubelet reads of kills for lack of memory there, and does not start without it"},
-	{"/dev/fuse", "file systems in user space: fuse-overlayfs where overlayfs cannot be stacked, and pods"},
+	{"/dev/kmsg", "the kubelet reads OOM kills from it and does not start without it"},
+	{"/dev/fuse", "FUSE in pods, and fuse-overlayfs where overlayfs cannot be nested"},
 	{"/dev/net/tun", "VPNs in pods"},
 	{"/dev/kvm", "virtual machines in pods"},
 }
 
-// hostFolders of the host, where it has them, that can only be read.
+// hostFolders are mounted read-only if the host has them.
 var hostFolders = []grant{
-	{"/lib/modules", "modprobe in nodes and pods finds what the host's kernel can load"},
+	{"/lib/modules", "lets modprobe in nodes and pods find the host's kernel modules"},
 }
 
-// memoryFolders live in memory, and begin empty at each start.
+// memoryFolders are tmpfs mounts, so they are empty on every start.
 var memoryFolders = []grant{
-	{"/run", "systemd, sockets and locks that must not outlive a start"},
-	{"/tmp", "as on any machine"},
+	{"/run", "systemd state, sockets and locks must not survive a restart"},
+	{"/tmp", "temporary files, as on a regular machine"},
 }
 
-// sysctlsOfIPv6 are the node's own, for it has a network namespace of its own.
+// sysctlsOfIPv6 affect only the node's network namespace.
 var sysctlsOfIPv6 = []struct {
 	name, value, why string
 }{
-	{"net.ipv6.conf.all.disable_ipv6", "0", "some engines turn IPv6 off in containers"},
-	{"net.ipv6.conf.all.forwarding", "1", "packets of pods are forwarded, and /proc/sys may be read-only before the node mends it"},
+	{"net.ipv6.conf.all.disable_ipv6", "0", "some Docker versions disable IPv6 in containers"},
+	{"net.ipv6.conf.all.forwarding", "1", "the node forwards pod traffic, and /proc/sys may be read-only until the node remounts it"},
 }
 
 func whats(grants []grant) []string {
@@ -110,17 +109,17 @@ func whats(grants []grant) []string {
 	return all
 }
 
-// system adds what systemd and a container runtime need, and nothing that reaches the
-// host alone. An engine that lacks a capability itself refuses --privileged altogether,
-// which gives more.
+// system adds the privileges that systemd and a container runtime need, without those that affect
+// only the host. It avoids --privileged by default, which grants more and fails if the daemon
+// itself lacks a capability.
 func (r *request) system(spec provider.NodeSpec, f facts) {
 	h := r.host
-	h.UsernsMode = "host" // an engine that maps users would leave the node without rights
+	h.UsernsMode = "host" // userns-remap would leave the node without root privileges
 	h.SecurityOpt = whats(securityOptions)
 	if h.Privileged = spec.Privileged || f.rootless; !h.Privileged {
 		h.CapAdd, h.CapDrop = []string{"ALL"}, slices.Clone(f.dropCaps)
 	}
-	// Empty, not nil: nil asks for the engine's own lists.
+	// These must be empty rather than nil, which selects Docker's defaults.
 	h.MaskedPaths, h.ReadonlyPaths = []string{}, []string{}
 	h.DeviceCgroupRules = whats(deviceRules)
 	for _, device := range f.devices {
@@ -131,7 +130,7 @@ func (r *request) system(spec provider.NodeSpec, f facts) {
 	}
 	for _, dir := range whats(hostFolders) {
 		if !slices.ContainsFunc(spec.Mounts, func(m provider.Mount) bool { return path.Clean(m.Path) == dir }) {
-			// Unlike Binds, this form has the engine reject a missing source; see Provider.create.
+			// Unlike Binds, Mounts makes Docker reject a missing source; see Provider.create.
 			h.Mounts = append(h.Mounts, mount.Mount{Type: mount.TypeBind, Source: dir, Target: dir, ReadOnly: true})
 		}
 	}

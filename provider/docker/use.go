@@ -11,29 +11,28 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Use implements provider.Meter. One-shot: the engine would otherwise wait for a
-// second look, to tell what was used between the two.
+// Use implements provider.Meter. It requests one-shot stats, because Docker would otherwise wait
+// for a second sample.
 func (p *Provider) Use(ctx context.Context, id string) (provider.Use, error) {
 	resp, err := p.api.ContainerStatsOneShot(ctx, id)
 	if err != nil {
-		return provider.Use{}, fmt.Errorf("asking what node %q uses: %w", p.nodeName(ctx, id), explain(err))
+		return provider.Use{}, fmt.Errorf("getting resource usage of node %q: %w", p.nodeName(ctx, id), explain(err))
 	}
 	defer resp.Body.Close()
 	var stats container.StatsResponse
 	if err := json.NewDecoder(resp.Body).Decode(&stats); err != nil {
-		return provider.Use{}, fmt.Errorf("asking what node %q uses: %w", p.nodeName(ctx, id), err)
+		return provider.Use{}, fmt.Errorf("getting resource usage of node %q: %w", p.nodeName(ctx, id), err)
 	}
 	return useOf(stats, time.Now()), nil
 }
 
-// useOf reads the engine's figures. Those of a container that does not run have no time
-// and are empty.
+// useOf converts Docker's stats. A container that is not running has empty stats with no timestamp.
 func useOf(stats container.StatsResponse, now time.Time) provider.Use {
 	if stats.Read.IsZero() {
 		return provider.Use{}
 	}
 	memory := stats.MemoryStats
-	// The kernel's name of it, on cgroup v2 and v1.
+	// The key for inactive page cache differs between cgroup v2 and v1.
 	cached, ok := memory.Stats["inactive_file"]
 	if v1, is := memory.Stats["total_inactive_file"]; is || !ok {
 		cached = v1

@@ -12,11 +12,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// tree is the files of a tar archive, by absolute path.
+// tree holds the files of a tar archive, keyed by absolute path.
 type tree map[string]entry
 
 type entry struct {
@@ -42,7 +42,7 @@ func readTree(archive []byte, dir string) (tree, error) {
 	}
 }
 
-// archive names the files as seen from a folder above all of them.
+// archive returns the tree as a tar archive, with names relative to the parent directory from.
 func (t tree) archive(from string) ([]byte, error) {
 	var out bytes.Buffer
 	w := tar.NewWriter(&out)
@@ -59,8 +59,9 @@ func (t tree) archive(from string) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// merge adds an archive below dir to the kept one. Pending files, which the node's disk lacks,
-// get the next serial; others keep theirs, so that serials never fall.
+// merge adds the files in archive, under dir, to the kept archive. Pending files, which are not yet
+// on the node's disk, get the next serial number. Other files keep their serial, so serials never
+// decrease.
 func merge(kept []byte, dir string, archive []byte, pending bool) ([]byte, error) {
 	all, err := readTree(kept, "/")
 	if err != nil {
@@ -72,7 +73,7 @@ func merge(kept []byte, dir string, archive []byte, pending bool) ([]byte, error
 	}
 	last := 0
 	for _, e := range all {
-		serial, _ := strconv.Atoi(e.PAXRecords[nodespec.PodSerial]) // none is 0
+		serial, _ := strconv.Atoi(e.PAXRecords[nodespec.PodSerial]) // 0 if unset
 		last = max(last, serial)
 	}
 	for file, e := range more {
@@ -86,7 +87,7 @@ func merge(kept []byte, dir string, archive []byte, pending bool) ([]byte, error
 	return all.archive("/")
 }
 
-// extract gives a file or folder of the kept archive, as CopyFrom does.
+// extract returns a file or directory from the kept archive, in CopyFrom's format.
 func extract(kept []byte, file string) ([]byte, error) {
 	all, err := readTree(kept, "/")
 	if err != nil {

@@ -8,14 +8,14 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// What jobs in the host cluster find in a cluster's namespace.
+// Names of the Service and Secret that jobs in the host cluster use to reach a cluster.
 const apiService, kubeconfigSecret = "api", "kubeconfig"
 
-// startBalancer makes the API's Service. A pod with haproxy would take the API along when its
-// host node dies.
+// startBalancer creates the Service for the cluster's API. An HAProxy pod would make its host node
+// a single point of failure.
 func (p *Provider) startBalancer(ctx context.Context, r *record) error {
 	service := &corev1.Service{ObjectMeta: r.owned(apiService), Spec: corev1.ServiceSpec{
 		Selector: controlPlanes, Ports: []corev1.ServicePort{{Name: "https", Port: nodespec.APIPort, TargetPort: intstr.FromInt32(nodespec.APIServerPort)}},
@@ -34,13 +34,14 @@ func (p *Provider) ShareKubeconfig(ctx context.Context, balancerID string, conf 
 	}
 	secret := &corev1.Secret{ObjectMeta: r.owned(kubeconfigSecret), Data: map[string][]byte{"config": conf}}
 	secrets := p.api.CoreV1().Secrets(r.at.Namespace)
-	if _, err = secrets.Create(ctx, secret, metav1.CreateOptions{}); apierrors.IsAlreadyExists(err) { // after a renewal
+	if _, err = secrets.Create(ctx, secret, metav1.CreateOptions{}); apierrors.IsAlreadyExists(err) { // the certificates were renewed
 		_, err = secrets.Update(ctx, secret, metav1.UpdateOptions{})
 	}
 	return explain(err, "writing Secret %s", kubeconfigSecret)
 }
 
-// owned is the metadata of an object that the host cluster removes with the record.
+// owned returns metadata with an owner reference to the record, so that the object is
+// garbage-collected with it.
 func (r *record) owned(name string) metav1.ObjectMeta {
 	meta := r.meta()
 	meta.Name, meta.OwnerReferences = name, []metav1.OwnerReference{{APIVersion: "v1", Kind: "ConfigMap", Name: r.at.Name, UID: r.at.UID}}

@@ -12,18 +12,20 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/util/retry"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// maxKept bounds the archives that a node's Secret gets, which holds 1 MiB.
+// maxKept is the size of the largest archive stored in a node's Secret. Secrets are limited to 1
+// MiB.
 const maxKept = 512 << 10
 
-// current are the files that a node changes itself, and that kluster reads while it is down.
+// current lists the files that a node modifies itself and that kluster reads while the node is
+// stopped.
 var current = []string{nodespec.NodeFile, nodespec.ManifestFile, nodespec.AdminConf}
 
-// CopyTo implements provider.Provider. Small archives also go into the node's Secret. From there a
-// node that is down gets them at its next start, and CopyFrom answers meanwhile.
+// CopyTo implements provider.Provider. It also stores small archives in the node's Secret. A
+// stopped node applies them on its next start, and CopyFrom reads them from the Secret until then.
 func (p *Provider) CopyTo(ctx context.Context, id, dir string, archive io.Reader) error {
 	r, pod, err := p.lookUp(ctx, id)
 	if err != nil {
@@ -36,15 +38,16 @@ func (p *Provider) CopyTo(ctx context.Context, id, dir string, archive io.Reader
 	case runs(pod):
 		err = pathError(p.stream(ctx, r, agent("unpack", dir), provider.Command{Stdin: io.MultiReader(bytes.NewReader(head), archive)}))
 	case !small:
-		err = fmt.Errorf("%w, and takes at most %d KiB until it does", provider.ErrNotRunning, maxKept>>10)
+		err = fmt.Errorf("%w: a stopped node accepts at most %d KiB", provider.ErrNotRunning, maxKept>>10)
 	}
 	if err == nil && small {
 		err = p.keepFiles(ctx, r, dir, head, !runs(pod))
 	}
-	return explain(err, "copying to %s of node %q", dir, r.Name)
+	return explain(err, "copying to %s in node %q", dir, r.Name)
 }
 
-// CopyFrom implements provider.Provider. Of a node that is down it knows what its Secret holds.
+// CopyFrom implements provider.Provider. For a stopped node, only the files in its Secret are
+// available.
 func (p *Provider) CopyFrom(ctx context.Context, id, file string) (io.ReadCloser, error) {
 	r, pod, err := p.lookUp(ctx, id)
 	if err != nil {
@@ -91,7 +94,7 @@ func (p *Provider) readKept(ctx context.Context, r *record, file string) (io.Rea
 	return io.NopCloser(bytes.NewReader(archive)), err
 }
 
-// pathError makes ErrNotFound of the agent's exit code.
+// pathError maps the agent's not-found exit code to ErrNotFound.
 func pathError(err error) error {
 	if failed, ok := errors.AsType[*provider.ExecError](err); ok && failed.Code == nodespec.PodNotFound {
 		return provider.ErrNotFound
@@ -99,7 +102,7 @@ func pathError(err error) error {
 	return err
 }
 
-// keepCurrent brings the Secret of a node that runs up to date.
+// keepCurrent copies the files listed in current from a running node to its Secret.
 func (p *Provider) keepCurrent(ctx context.Context, r *record) error {
 	var archive bytes.Buffer
 	if err := p.stream(ctx, r, append(agent("pack", "/"), current...), provider.Command{Stdout: &archive}); err != nil {

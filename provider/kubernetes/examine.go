@@ -18,28 +18,28 @@ import (
 	"k8s.io/apimachinery/pkg/util/version"
 	"sigs.k8s.io/yaml"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Role is a ClusterRole with all rights that this provider uses.
+// Role is the YAML manifest of a ClusterRole with all the permissions that this provider needs.
 //
 //go:embed role.yaml
 var Role []byte
 
-// checks are those of a host cluster. Each says what it found, and what to do about a warning;
-// an error is a failure, for which there is advice here.
+// checks lists the host cluster checks. Each returns its result and, for a warning, advice. An
+// error means that the check failed, and the advice in this table applies.
 var checks = []struct {
 	name   string
 	look   func(*Provider, context.Context) (found, warning string, err error)
 	advice string
 }{
-	{"rights", (*Provider).checkRights, "ask for the ClusterRole of docs/host-cluster.md"},
-	{"pod security", (*Provider).checkAdmission, "nodes are privileged pods: have namespaces " + namespacePrefix + "* exempted from that policy"},
+	{"rights", (*Provider).checkRights, "ask your cluster administrator for the ClusterRole in docs/host-cluster.md"},
+	{"pod security", (*Provider).checkAdmission, "exempt the " + namespacePrefix + "* namespaces from that policy, because nodes run as privileged pods"},
 	{"kernel", (*Provider).checkKernels, "use host nodes with Linux " + oldestKernel.String() + " or newer"},
-	{"registry", (*Provider).checkRegistry, "log in to it, or set " + registryVariable + " to another"},
-	{"storage", (*Provider).checkStorage, "set " + classVariable + " to one of: kubectl get storageclasses"},
-	{"free capacity", (*Provider).checkCapacity, "mend the checks above first"},
+	{"registry", (*Provider).checkRegistry, "log in to the registry, or set " + registryVariable + " to a different one"},
+	{"storage", (*Provider).checkStorage, "set " + classVariable + " to a class listed by kubectl get storageclasses"},
+	{"free capacity", (*Provider).checkCapacity, "fix the failed checks above first"},
 }
 
 // Examine implements provider.HostCluster.
@@ -73,12 +73,12 @@ func (p *Provider) checkRights(ctx context.Context) (found, warning string, err 
 		}
 	}
 	if len(missing) > 0 {
-		return "", "", errors.New("you may not " + strings.Join(missing, "; "))
+		return "", "", errors.New("missing permissions: " + strings.Join(missing, "; "))
 	}
-	return "all that kluster uses", "", nil
+	return "all required permissions granted", "", nil
 }
 
-// denied are the verbs of a rule that the user lacks for one of its resources.
+// denied returns the verbs in rule that the user is not allowed to use on the resource kind.
 func (p *Provider) denied(ctx context.Context, rule rbacv1.PolicyRule, kind string) (verbs []string, err error) {
 	kind, part, _ := strings.Cut(kind, "/")
 	for _, verb := range rule.Verbs {
@@ -94,8 +94,9 @@ func (p *Provider) denied(ctx context.Context, rule rbacv1.PolicyRule, kind stri
 	return verbs, nil
 }
 
-// checkAdmission makes dry runs. That of a pod needs a namespace that exists, where Pod Security
-// may refuse what the label of a cluster's own allows.
+// checkAdmission dry-runs the creation of a namespace and a pod. The pod needs an existing
+// namespace, so it uses "default". Pod Security may reject it there even though a cluster's own
+// namespace would allow it.
 func (p *Provider) checkAdmission(ctx context.Context) (found, warning string, err error) {
 	_, err = p.api.CoreV1().Namespaces().Create(ctx, newNamespace(namespacePrefix+"doctor"), metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
 	if ignore(err, apierrors.IsAlreadyExists) != nil {
@@ -104,12 +105,13 @@ func (p *Provider) checkAdmission(ctx context.Context) (found, warning string, e
 	sample := &record{at: metav1.ObjectMeta{Name: "doctor"}}
 	err = p.admits(ctx, metav1.NamespaceDefault, sample.podSpec(provider.NodeSpec{}, image{ref: nodespec.ImageRepository}))
 	if err != nil && strings.Contains(err.Error(), "violates PodSecurity") {
-		return "enforced, and a namespace may have the level privileged", "", nil
+		return "enforced, but privileged namespaces are allowed", "", nil
 	}
 	return "privileged pods are admitted", "", err
 }
 
-// oldestKernel knows the options of overlayfs that a node's root is mounted with.
+// oldestKernel is the first version that supports the overlayfs options used for a node's root file
+// system.
 var oldestKernel = version.MajorMinor(4, 19)
 
 func (p *Provider) checkKernels(ctx context.Context) (found, warning string, err error) {
@@ -118,33 +120,33 @@ func (p *Provider) checkKernels(ctx context.Context) (found, warning string, err
 	for _, n := range takingPods(all) {
 		info := n.Status.NodeInfo
 		if v, err := version.ParseGeneric(info.KernelVersion); err == nil && v.LessThan(oldestKernel) {
-			return "", "", fmt.Errorf("%s has %s", n.Name, info.KernelVersion)
+			return "", "", fmt.Errorf("host node %s runs kernel %s", n.Name, info.KernelVersion)
 		}
 		kernels[info.KernelVersion+" on "+info.Architecture] = true
 	}
-	return cmp.Or(strings.Join(slices.Sorted(maps.Keys(kernels)), ", "), "no host node takes pods"), "", err
+	return cmp.Or(strings.Join(slices.Sorted(maps.Keys(kernels)), ", "), "no schedulable host nodes"), "", err
 }
 
 func (p *Provider) checkRegistry(ctx context.Context) (found, warning string, err error) {
 	own, err := p.registry(ctx)
 	if own.Here == "" {
-		return "none is known", "set " + registryVariable + " to one that you may push to and the host nodes pull from, unless they get the node image otherwise", err
+		return "no registry configured", "set " + registryVariable + " to a registry that you can push to and the host nodes can pull from, unless they get the node image another way", err
 	}
 	if _, err = p.pulled(ctx, place{Registry: own.Below(nodespec.ImageRepository), own: true}); errors.Is(err, provider.ErrNotFound) {
 		err = nil
 	}
-	return own.Here + " answers", "", err
+	return own.Here + " is reachable", "", err
 }
 
 func (p *Provider) checkStorage(ctx context.Context) (found, warning string, err error) {
 	class, err := p.storageClass(ctx)
 	if class == "" {
-		return "no default StorageClass", "nodes lose their disks with their pods, and cannot be stopped; " + classVariable + " names a class", err
+		return "no default StorageClass", "set " + classVariable + " to a StorageClass; without one, nodes cannot be stopped and lose their disks when their pods are deleted", err
 	}
-	return fmt.Sprintf("a claim of %s in class %s for each node", &p.diskSize, class), "", nil
+	return fmt.Sprintf("one %s PVC per node, in StorageClass %s", &p.diskSize, class), "", nil
 }
 
-// checkCapacity only warns, since a host cluster may grow.
+// checkCapacity only warns about low capacity, because the host cluster may scale up.
 func (p *Provider) checkCapacity(ctx context.Context) (found, warning string, err error) {
 	all, err := p.machines(ctx)
 	if err != nil {
@@ -157,12 +159,12 @@ func (p *Provider) checkCapacity(ctx context.Context) (found, warning string, er
 	usable := takingPods(all)
 	fit := room(usable, pods.Items, controlPlaneRequests)
 	if fit < 3 {
-		warning = "pods of further nodes wait until the host cluster has room"
+		warning = "additional nodes will stay Pending until the host cluster has free capacity"
 	}
 	return fmt.Sprintf("%d control planes or %d workers on %d host nodes", fit, room(usable, pods.Items, otherRequests), len(usable)), warning, nil
 }
 
-// room is how many pods with these requests fit beside the others.
+// room returns how many more pods with the given requests fit on the host nodes.
 func room(machines []corev1.Node, pods []corev1.Pod, each corev1.ResourceList) (all int64) {
 	cpu, memory, count := map[string]int64{}, map[string]int64{}, map[string]int64{}
 	for _, pod := range pods {

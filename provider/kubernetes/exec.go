@@ -19,15 +19,15 @@ import (
 	"k8s.io/client-go/util/exec"
 	"k8s.io/klog/v2"
 
-	"github.com/kluster-project/kluster/internal/collect"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/logs/collect"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// keptOutput is how many bytes of a failed command's standard error its error has.
+// keptOutput is the number of bytes of stderr to keep in a failed command's error.
 const keptOutput = 4 << 10
 
-// agent is a command line of internal/nodeagent/podagent.
+// agent returns a command line that runs internal/nodeagent/podagent.
 func agent(args ...string) []string { return append([]string{nodespec.NodeBinary, "pod"}, args...) }
 
 // Exec implements provider.Provider.
@@ -37,7 +37,7 @@ func (p *Provider) Exec(ctx context.Context, id string, cmd provider.Command) er
 	case err != nil:
 		return err
 	case r.Pod == nil:
-		return provider.Unable(r.Name + " is a Service of the host cluster, in which no command can run")
+		return provider.Unable(r.Name + " is a Service in the host cluster and cannot run commands")
 	case !runs(pod):
 		return fmt.Errorf("running %s in %q: %w", cmd.Args[0], r.Name, provider.ErrNotRunning)
 	}
@@ -50,7 +50,7 @@ func (p *Provider) Exec(ctx context.Context, id string, cmd provider.Command) er
 	if err != nil && ctx.Err() != nil {
 		ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), answerTime/2)
 		defer cancel()
-		_ = p.stream(ending, r, agent("cancel", mark), provider.Command{}) // else it only loses its streams
+		_ = p.stream(ending, r, agent("cancel", mark), provider.Command{}) // best effort; on failure the command keeps running
 		err = context.Cause(ctx)
 	}
 	return explain(err, "running %s in %q", cmd.Args[0], r.Name)
@@ -78,19 +78,19 @@ func (p *Provider) stream(ctx context.Context, r *record, args []string, cmd pro
 	} else {
 		streams.Stderr = cmp.Or[io.Writer](cmd.Stderr, tail)
 	}
-	// What client-go logs of streams that break is in the error, too.
+	// Silence client-go's logging of broken streams, which duplicates the returned error.
 	err = executor.StreamWithContext(klog.NewContext(ctx, klog.Logger{}), streams)
 	if ended, ok := errors.AsType[exec.CodeExitError](err); ok {
 		return &provider.ExecError{Node: r.Name, Args: args, Code: ended.Code, Output: string(tail.Bytes())}
 	}
 	if err == nil && !s.ended.Load() {
-		return errors.New("the connection broke before the command had ended")
+		return errors.New("connection lost before the command exited")
 	}
 	return err
 }
 
-// session notices whether the kubelet has said how a command ended: client-go takes a
-// connection that breaks for success.
+// session records whether the kubelet sent the command's exit status, because client-go treats a
+// broken connection as success.
 type session struct {
 	spdy.Upgrader
 	httpstream.Connection
@@ -121,7 +121,7 @@ func (s statusStream) Read(to []byte) (int, error) {
 	return n, err
 }
 
-// sizes are those of a terminal, as columns and rows.
+// sizes is a queue of terminal sizes, each as {columns, rows}.
 type sizes struct {
 	first [2]uint
 	later <-chan [2]uint

@@ -20,28 +20,29 @@ import (
 	"k8s.io/client-go/transport/spdy"
 	"k8s.io/streaming/pkg/httpstream"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
 const (
-	// forwardLook is the pause between looks whether the cluster is still there.
+	// forwardLook is the interval between checks that the cluster still exists.
 	forwardLook = 2 * time.Second
-	// forwardPatience is how long the host cluster may be out of reach. It may be gone for good,
-	// and the next command forwards again.
+	// forwardPatience is how long the host cluster may be unreachable before forwarding stops. The
+	// next kluster command restarts forwarding.
 	forwardPatience = 10 * time.Minute
-	// headStart is how long one control plane is tried alone. The pod of a dead host node counts
-	// as ready for most of a minute.
+	// headStart is how long to wait for one control plane before also dialing the next. A pod on a
+	// dead host node stays Ready for almost a minute.
 	headStart = time.Second
 )
 
-// forwarder leads connections to a ready control plane. Unlike "kubectl port-forward" it has a
-// tunnel for each, so it outlives any pod, and one slow reader holds up no other.
+// forwarder forwards connections to a ready control plane. Unlike "kubectl port-forward", it opens
+// a tunnel per connection, so it survives the loss of a pod and a slow reader does not block other
+// connections.
 type forwarder struct {
 	p         *Provider
 	namespace string
-	last      atomic.Value // the name of the pod that answered last
+	last      atomic.Value // name of the pod that last accepted a connection
 }
 
 // Forward implements provider.HostCluster.
@@ -66,7 +67,7 @@ func (p *Provider) Forward(ctx context.Context, balancerID string, from net.List
 		}
 		all.Go(func() {
 			if err := f.serve(ctx, client); err != nil {
-				slog.DebugContext(ctx, "connection not forwarded", "error", err)
+				slog.DebugContext(ctx, "failed to forward connection", "error", err)
 			}
 		})
 	}
@@ -101,8 +102,9 @@ func (f *forwarder) serve(ctx context.Context, client net.Conn) error {
 	return errorOf(io.Copy(client, server))
 }
 
-// ready names the pods whose API servers are, first the one that answered last. If none is after
-// one has been, it names all that run: on busy machines all probes fail at once.
+// ready returns the names of the Ready control plane pods, with the last used one first. If none is
+// Ready but an earlier connection succeeded, it returns all running pods, because on a busy host
+// all probes can fail at once.
 func (f *forwarder) ready(ctx context.Context) ([]string, error) {
 	list, err := f.p.api.CoreV1().Pods(f.namespace).List(ctx, listing(controlPlanes))
 	if err != nil {
@@ -126,7 +128,8 @@ func (f *forwarder) ready(ctx context.Context) ([]string, error) {
 	return pods, nil
 }
 
-// firstOf tries one pod after the other, without waiting long for any, and gives the first that answers.
+// firstOf dials the pods in order, staggered by headStart, and returns the first connection that
+// succeeds.
 func firstOf(ctx context.Context, pods []string, dial func(pod string) (io.ReadWriter, error)) (io.ReadWriter, error) {
 	answers, failures := make(chan io.ReadWriter, len(pods)), make(chan error, len(pods))
 	err := errors.New("no control plane is ready")
@@ -153,7 +156,7 @@ func firstOf(ctx context.Context, pods []string, dial func(pod string) (io.ReadW
 	return nil, err
 }
 
-// dial connects to the API server in a pod, for as long as ctx lasts.
+// dial connects to the API server in a pod. The connection closes when ctx is done.
 func (f *forwarder) dial(ctx context.Context, pod string) (io.ReadWriter, error) {
 	tunnel, err := f.tunnel(ctx, pod)
 	if err != nil {

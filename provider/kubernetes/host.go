@@ -13,17 +13,17 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Host implements provider.Provider, with the sum of the host nodes that take pods. Cgroups and
-// capabilities differ from one to the next, so nodes find them out when they boot.
+// Host implements provider.Provider. CPUs and Memory are summed over the schedulable host nodes.
+// Cgroups and capabilities vary between host nodes, so each node detects them at boot.
 func (p *Provider) Host(ctx context.Context) (provider.Host, error) {
 	all, err := p.machines(ctx)
 	h := provider.Host{Engine: "Kubernetes " + p.version, APIVersion: "v1", Endpoint: p.config.Host, Arch: runtime.GOARCH}
 	for i, n := range takingPods(all) {
-		// Of several architectures this machine's is the one that images are built for.
+		// In a mixed cluster, prefer the local architecture, which images are built for.
 		if info := n.Status.NodeInfo; i == 0 || info.Architecture == runtime.GOARCH {
 			h.Kernel, h.Arch = info.KernelVersion, info.Architecture
 		}
@@ -41,8 +41,8 @@ func (p *Provider) listMachines(ctx context.Context) ([]corev1.Node, error) {
 	return list.Items, nil
 }
 
-// takingPods are the host nodes that a node can be scheduled to. Those that are not Ready or
-// are cordoned have taints.
+// takingPods returns the schedulable Linux host nodes. Checking taints also excludes nodes that are
+// NotReady or cordoned.
 func takingPods(all []corev1.Node) []corev1.Node {
 	return slices.DeleteFunc(slices.Clone(all), func(n corev1.Node) bool {
 		return n.Status.NodeInfo.OperatingSystem != "linux" ||
@@ -50,16 +50,16 @@ func takingPods(all []corev1.Node) []corev1.Node {
 	})
 }
 
-// usualBits is the size that a range is taken to have of which only parts are known.
+// usualBits is the prefix length assumed for a range of which only some addresses are known.
 const usualBits = 16
 
-// Ranges implements provider.HostCluster. No API names them all, so they are read off the nodes,
-// the pods and Services of kube-system, and ServiceCIDRs where there are any.
+// Ranges implements provider.HostCluster. No API lists all ranges, so it infers them from the
+// nodes, the pods and Services in kube-system, and any ServiceCIDRs.
 func (p *Provider) Ranges(ctx context.Context) ([]netip.Prefix, error) {
 	all, err := p.machines(ctx)
 	pods, podsErr := p.api.CoreV1().Pods(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{})
 	services, servicesErr := p.api.CoreV1().Services(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{})
-	if err := cmp.Or(err, explain(cmp.Or(podsErr, servicesErr), "looking for the host cluster's address ranges")); err != nil {
+	if err := cmp.Or(err, explain(cmp.Or(podsErr, servicesErr), "detecting the host cluster's address ranges")); err != nil {
 		return nil, err
 	}
 	var seen []string
@@ -75,7 +75,7 @@ func (p *Provider) Ranges(ctx context.Context) ([]netip.Prefix, error) {
 	for _, service := range services.Items {
 		seen = append(seen, service.Spec.ClusterIP)
 	}
-	if list, err := p.api.NetworkingV1().ServiceCIDRs().List(ctx, metav1.ListOptions{}); err == nil { // from v1.33 on
+	if list, err := p.api.NetworkingV1().ServiceCIDRs().List(ctx, metav1.ListOptions{}); err == nil { // available since v1.33
 		for _, c := range list.Items {
 			seen = append(seen, c.Spec.CIDRs...)
 		}
@@ -83,7 +83,8 @@ func (p *Provider) Ranges(ctx context.Context) ([]netip.Prefix, error) {
 	return rangesAround(seen), nil
 }
 
-// rangesAround are the IPv4 ranges of addresses and prefixes; other texts are left out.
+// rangesAround returns the IPv4 ranges that contain the given addresses and prefixes. It ignores
+// other strings.
 func rangesAround(seen []string) []netip.Prefix {
 	var ranges []netip.Prefix
 	for _, text := range seen {
@@ -98,7 +99,8 @@ func rangesAround(seen []string) []netip.Prefix {
 	return slices.Compact(ranges)
 }
 
-// storageClass is the user's, else the host cluster's default; "" if it has none.
+// storageClass returns the StorageClass that the user selected, or else the host cluster's default.
+// It returns "" if there is neither.
 func (p *Provider) storageClass(ctx context.Context) (string, error) {
 	list, err := p.api.StorageV1().StorageClasses().List(ctx, metav1.ListOptions{})
 	if err != nil {
@@ -113,6 +115,6 @@ func (p *Provider) storageClass(ctx context.Context) (string, error) {
 	if named == "" {
 		return "", nil
 	}
-	return "", failure.New(fmt.Sprintf("the host cluster has no StorageClass %q (%s)", named, classVariable),
-		failure.Exit(failure.CodeUsage), failure.Hint("kubectl get storageclasses lists them"))
+	return "", failure.New(fmt.Sprintf("StorageClass %q (from %s) not found in the host cluster", named, classVariable),
+		failure.Exit(failure.CodeUsage), failure.Hint("list the available classes with: kubectl get storageclasses"))
 }

@@ -16,12 +16,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// image is one as a pod names it.
+// image is an image with the reference and pull policy to use in a pod spec.
 type image struct {
 	provider.Image
 	ref  string
@@ -34,9 +34,9 @@ func (p *Provider) Image(ctx context.Context, ref string) (provider.Image, error
 	return img.Image, err
 }
 
-// resolve looks for an image in registries, and then in this machine's engine: somebody may have
-// loaded it into the host nodes. Such a name is never pulled, or a privileged pod would run
-// whatever a stranger has by that name on Docker Hub.
+// resolve looks an image up in the registries and then in the local container engine, since the
+// user may have preloaded it on the host nodes. An image found only locally gets PullNever.
+// Otherwise a privileged pod could run an unrelated Docker Hub image with the same name.
 func (p *Provider) resolve(ctx context.Context, ref string) (image, error) {
 	if known, ok := p.images.Load(ref); ok {
 		return known.(image), ctx.Err()
@@ -66,14 +66,15 @@ func (p *Provider) resolve(ctx context.Context, ref string) (image, error) {
 	return img, nil
 }
 
-// place is where an image may be. It is neither own nor published if the user named it in full.
+// place is a candidate location of an image. Neither own nor published is set if the user gave a
+// fully qualified reference.
 type place struct {
 	provider.Registry
 	own       bool // in the host cluster's registry, which the user pushes to
 	published bool // in Options.Published
 }
 
-// placesOf are the whole names that an image may have.
+// placesOf returns the fully qualified references to try for ref, in order.
 func (p *Provider) placesOf(ctx context.Context, ref string) ([]place, error) {
 	if provider.NamesRegistry(ref) {
 		return []place{{Registry: provider.Registry{Here: ref, OnMachines: ref}}}, nil
@@ -90,8 +91,8 @@ func (p *Provider) placesOf(ctx context.Context, ref string) ([]place, error) {
 	return places, err
 }
 
-// pulled describes an image of a registry. Pods name it by digest, since their disks hold changes
-// of that very image.
+// pulled looks an image up in a registry. The result is pinned by digest, because a node's disk
+// holds an overlay on that exact image.
 func (p *Provider) pulled(ctx context.Context, at place) (image, error) {
 	h, err := p.Host(ctx)
 	if err != nil {
@@ -135,12 +136,13 @@ func describe(img v1.Image) (provider.Image, error) {
 // Registry implements provider.HostCluster.
 func (p *Provider) Registry(ctx context.Context) (provider.Registry, error) { return p.registry(ctx) }
 
-// findRegistry takes the user's, else the one that the host cluster announces (KEP-1755).
+// findRegistry returns the registry that the user configured, or else the one that the host cluster
+// advertises (KEP-1755).
 func (p *Provider) findRegistry(ctx context.Context) (provider.Registry, error) {
 	if named := os.Getenv(registryVariable); named != "" {
 		at, plain := strings.CutPrefix(strings.TrimSuffix(strings.TrimPrefix(named, "https://"), "/"), "http://")
 		if !provider.NamesRegistry(at + "/") {
-			return provider.Registry{}, failure.New(fmt.Sprintf("%s=%s names no host, as registry.example/team does", registryVariable, named), failure.Exit(failure.CodeUsage))
+			return provider.Registry{}, failure.New(fmt.Sprintf("invalid %s=%s: must start with a registry host, as in registry.example/team", registryVariable, named), failure.Exit(failure.CodeUsage))
 		}
 		return provider.Registry{Here: at, OnMachines: at, InPods: at, Plain: plain}, nil
 	}
@@ -150,7 +152,7 @@ func (p *Provider) findRegistry(ctx context.Context) (provider.Registry, error) 
 		err = yaml.Unmarshal([]byte(announced.Data["localRegistryHosting.v1"]), &hosting)
 	}
 	if err != nil {
-		return provider.Registry{}, explain(ignore(err, apierrors.IsNotFound), "looking for the host cluster's registry")
+		return provider.Registry{}, explain(ignore(err, apierrors.IsNotFound), "looking up the host cluster's registry")
 	}
 	r := provider.Registry{Here: hosting.Host, OnMachines: cmp.Or(hosting.HostFromContainerRuntime, hosting.Host), InPods: hosting.HostFromClusterNetwork, Plain: true}
 	if p.Name() == inCluster {

@@ -1,7 +1,9 @@
-// Package kubernetes makes kluster's nodes as pods of an existing Kubernetes cluster, the host
-// cluster. Each cluster has a namespace there. A node is a StatefulSet of one pod with a claim,
-// a Secret with its files, and a ConfigMap as its record; the load balancer is a Service.
-// Inside a pod, internal/nodeagent/podagent stands in for a container engine.
+// Package kubernetes implements provider.Provider with pods as nodes. The pods run in an existing
+// Kubernetes cluster, called the host cluster, where each kluster cluster has its own namespace.
+//
+// A node consists of a single-replica StatefulSet, a PVC for its disk, a Secret for its files and a
+// ConfigMap (the "record") for its state. The load balancer is a Service. Inside the pod,
+// internal/nodeagent/podagent takes the place of a container engine.
 package kubernetes
 
 import (
@@ -25,16 +27,16 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/limit"
-	"github.com/kluster-project/kluster/internal/naming"
-	"github.com/kluster-project/kluster/internal/nodespec"
-	"github.com/kluster-project/kluster/internal/status"
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/limit"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster/naming"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// The environment of this provider; see docs/host-cluster.md.
+// Environment variables that configure this provider; see docs/host-cluster.md.
 const (
 	ContextVariable    = "KLUSTER_HOST_CONTEXT"
 	kubeconfigVariable = "KLUSTER_HOST_KUBECONFIG"
@@ -44,56 +46,58 @@ const (
 )
 
 const (
-	// Name selects this provider.
+	// Name is the value of --provider that selects this provider.
 	Name = "kubernetes"
-	// inCluster is the name of the host cluster that this process runs in.
+	// inCluster is the context name used when this process runs inside the host cluster.
 	inCluster = "in-cluster"
-	// look is the pause between looks at the host cluster.
+	// look is the interval for polling the host cluster.
 	look = 250 * time.Millisecond
 )
 
-// Options say which host cluster, and what this machine adds to it.
+// Options selects the host cluster and configures the provider.
 type Options struct {
-	// Context is one of the kubeconfig; "" for that of the environment, else the current one.
+	// Context is the kubeconfig context of the host cluster. It defaults to $KLUSTER_HOST_CONTEXT
+	// and then to the current context.
 	Context string
-	// Builder is this machine's engine, which builds and holds images; nil without one.
+	// Builder is the local container engine, which builds and stores images. It may be nil.
 	Builder provider.Provider
-	// Credentials are the user's for registries.
+	// Credentials returns the user's credentials for a registry.
 	Credentials func(ctx context.Context, registry string) (provider.Credentials, error)
-	// Reporter, if not nil, hears what pods wait for.
+	// Reporter, if not nil, is notified of the reason when a pod is slow to start.
 	Reporter status.Reporter
-	// Published is the repository of released node images; "" for none.
+	// Published is the repository of released node images. It may be empty.
 	Published string
-	// ClusterLabel is the label whose value decides on the namespace; "" for the cluster's name.
+	// ClusterLabel is the label whose value determines an object's namespace. It defaults to the
+	// cluster name label.
 	ClusterLabel string
 }
 
-// Provider is a provider.Provider on one host cluster.
+// Provider is a provider.Provider backed by one host cluster.
 type Provider struct {
 	opt      Options
 	api      kubernetes.Interface
 	config   *rest.Config
 	version  string
-	files    []string // of the kubeconfig
+	files    []string // kubeconfig paths
 	diskSize resource.Quantity
 
-	// These are looked up once.
+	// These lookups are cached.
 	machines func(context.Context) ([]corev1.Node, error)
 	registry func(context.Context) (provider.Registry, error)
-	images   sync.Map // reference to image
+	images   sync.Map // cache of resolved images, by reference
 }
 
 var _ provider.Provider = (*Provider)(nil)
 
-// New connects to a host cluster. It returns provider.ErrUnavailable if there is none.
+// New connects to a host cluster. It returns provider.ErrUnavailable if the connection fails.
 func New(ctx context.Context, opt Options) (*Provider, error) {
 	p, err := configure(opt)
 	if err != nil {
 		return nil, err
 	}
 	if err := p.connect(ctx); err != nil {
-		return nil, failure.With(fmt.Errorf("%w: reaching the host cluster: %w", provider.ErrUnavailable, err),
-			failure.Hint("name its context with --host-context; kubectl config get-contexts lists them"))
+		return nil, failure.With(fmt.Errorf("%w: connecting to the host cluster: %w", provider.ErrUnavailable, err),
+			failure.Hint("pass --host-context with a context listed by kubectl config get-contexts"))
 	}
 	return p, nil
 }
@@ -105,7 +109,7 @@ func configure(opt Options) (*Provider, error) {
 	}
 	size, err := limit.Quantity(cmp.Or(os.Getenv(sizeVariable), "20Gi"))
 	if err != nil || size.Sign() <= 0 {
-		return nil, failure.New(fmt.Sprintf("%s=%s is no size such as 20Gi", sizeVariable, os.Getenv(sizeVariable)), failure.Exit(failure.CodeUsage))
+		return nil, failure.New(fmt.Sprintf("invalid %s=%s: must be a positive size such as 20Gi", sizeVariable, os.Getenv(sizeVariable)), failure.Exit(failure.CodeUsage))
 	}
 	p := &Provider{opt: opt, diskSize: size}
 	p.machines, p.registry = provider.Once(p.listMachines), provider.Once(p.findRegistry)
@@ -130,8 +134,9 @@ func (p *Provider) connect(ctx context.Context) (err error) {
 	return err
 }
 
-// loadConfig settles the context. A create makes the new cluster's the current one, which
-// therefore stands for its host.
+// loadConfig selects the kubeconfig context and loads its client config. Creating a cluster
+// switches the current context to that cluster, so a current context that kluster wrote resolves to
+// its host cluster.
 func (p *Provider) loadConfig() (*rest.Config, error) {
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()
 	if list := os.Getenv(kubeconfigVariable); list != "" {
@@ -161,10 +166,10 @@ func (p *Provider) loadConfig() (*rest.Config, error) {
 func (p *Provider) Abilities() provider.Abilities {
 	can := provider.Abilities{
 		Stopper: p, Meter: p, HostCluster: p, Builder: p.opt.Builder, Credentials: p.opt.Credentials,
-		Images:    provider.Unable("no Docker engine answers on this machine, and only that builds and holds images"),
-		Pauser:    provider.Unable("nodes that are pods cannot be paused; stop or kill them instead"),
-		Volumes:   provider.Unable("a host cluster neither stores nor restores snapshots; --provider docker does"),
-		Connector: provider.Unable("nodes that are pods cannot use the registries and caches of this machine; --registry-mirror names one that they reach"),
+		Images:    provider.Unable("building and storing images requires Docker, which is not available on this host"),
+		Pauser:    provider.Unable("nodes that run as pods cannot be paused; stop or kill them instead"),
+		Volumes:   provider.Unable("snapshots are not supported in a host cluster; use --provider docker"),
+		Connector: provider.Unable("nodes that run as pods cannot use local registries or caches; pass --registry-mirror with a registry that they can reach"),
 	}
 	if can.Builder != nil {
 		can.Images = can.Builder.Abilities().Images
@@ -188,7 +193,7 @@ func (p *Provider) Env() []string {
 	}
 }
 
-// explain says what was being done, and makes the API's errors those of package provider.
+// explain wraps err with the operation and maps Kubernetes API errors to provider errors.
 func explain(err error, doing string, args ...any) error {
 	var dial *net.OpError
 	switch {
@@ -199,14 +204,14 @@ func explain(err error, doing string, args ...any) error {
 	case apierrors.IsAlreadyExists(err):
 		err = fmt.Errorf("%w: %w", provider.ErrNameTaken, err)
 	case apierrors.IsForbidden(err), apierrors.IsUnauthorized(err), apierrors.IsInvalid(err):
-		err = failure.With(err, failure.Exit(failure.CodeHost), failure.Hint("kluster doctor --provider %s says what the host cluster lacks", Name))
+		err = failure.With(err, failure.Exit(failure.CodeHost), failure.Hint("check the host cluster with: kluster doctor --provider %s", Name))
 	case errors.As(err, &dial) && dial.Op == "dial":
 		err = fmt.Errorf("%w: %w", provider.ErrUnavailable, err)
 	}
 	return fmt.Errorf("%s: %w", fmt.Sprintf(doing, args...), err)
 }
 
-// ignore is err, or nil if it is of a kind.
+// ignore returns nil if kind(err) is true, and err otherwise.
 func ignore(err error, kind func(error) bool) error {
 	if kind(err) {
 		return nil
@@ -214,7 +219,7 @@ func ignore(err error, kind func(error) bool) error {
 	return err
 }
 
-// until asks until the answer is yes or an error, or ctx ends.
+// until polls a condition until it returns true or an error, or ctx is done.
 func until(ctx context.Context, so func() (bool, error)) error {
 	for pace := wait.EveryAsked(look); ; {
 		if yes, err := so(); yes || err != nil {
@@ -226,5 +231,5 @@ func until(ctx context.Context, so func() (bool, error)) error {
 	}
 }
 
-// errorOf drops the object that the API answers with.
+// errorOf discards the first result of a call and returns its error.
 func errorOf[T any](_ T, err error) error { return err }

@@ -27,15 +27,15 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/client-go/tools/clientcmd/api"
 
-	"github.com/kluster-project/kluster/internal/encode"
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/nodespec"
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 	"github.com/kluster-project/kluster/provider/providertest"
 )
 
-// The contract, and all that needs a kubelet, is tested by e2e/suites/pods.
+// e2e/suites/pods runs the contract tests and everything else that needs a kubelet.
 
 func must(t *testing.T, err error) {
 	t.Helper()
@@ -44,7 +44,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// on is a provider whose host cluster has some objects, and no controllers.
+// on returns a provider whose fake host cluster has the given objects and no controllers.
 func on(t *testing.T, objects ...runtime.Object) *Provider {
 	t.Helper()
 	engine := providertest.New()
@@ -89,7 +89,7 @@ func TestPodPullsNoStrangersImageAndShowsNoPassword(t *testing.T) {
 }
 
 func TestLockIsRenewedUntilItIsRemoved(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { // which fails if the renewal goes on
+	synctest.Test(t, func(t *testing.T) { // fails if the renewal goroutine keeps running
 		p := on(t)
 		must(t, errorOf(p.CreateNode(t.Context(), specOf(nodespec.RoleLock))))
 		if _, err := p.CreateNode(t.Context(), specOf(nodespec.RoleLock)); !errors.Is(err, provider.ErrNameTaken) {
@@ -104,7 +104,7 @@ func TestLockIsRenewedUntilItIsRemoved(t *testing.T) {
 	})
 }
 
-// TestRecordOfVersion1 holds the format that host clusters have stored.
+// TestRecordOfVersion1 pins the record format that existing host clusters store.
 func TestRecordOfVersion1(t *testing.T) {
 	r, err := recordOf(&corev1.ConfigMap{Data: map[string]string{"record.v1.json": `{"name": "c-worker-1", "labels": {"a": "b"}, "image": "i", "addrs": ["172.29.0.3"],
 		"ports": [{"NodePort": 1, "HostPort": 2}], "pod": {"hostname": "c-worker-1"}, "claim": true, "wanted": "stopped", "exitCode": 137}`}})
@@ -216,8 +216,8 @@ func TestExamineAnUnfitHost(t *testing.T) {
 		}
 	}
 	want := []string{
-		"you may not create pods/exec true", "no privileged pods true", "old has 3.10.0-1160.el7.x86_64 true",
-		"none is known false", "no default StorageClass false", "1 control planes or 2 workers on 1 host nodes false",
+		"missing permissions: create pods/exec true", "no privileged pods true", "host node old runs kernel 3.10.0-1160.el7.x86_64 true",
+		"no registry configured false", "no default StorageClass false", "1 control planes or 2 workers on 1 host nodes false",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q", got)

@@ -11,18 +11,19 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
 
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
 const (
 	namespacePrefix = "kluster-"
-	// securityLabel lets a namespace have privileged pods.
+	// securityLabel sets a namespace's Pod Security level.
 	securityLabel = "pod-security.kubernetes.io/enforce"
 )
 
-// namespaceOf is that of the cluster which labels name; "", for all, if they name none.
+// namespaceOf returns the namespace of the cluster named in labels, or NamespaceAll if labels name
+// no cluster.
 func (p *Provider) namespaceOf(labels map[string]string) string {
 	cluster := labels[p.opt.ClusterLabel]
 	if cluster == "" {
@@ -33,7 +34,8 @@ func (p *Provider) namespaceOf(labels map[string]string) string {
 
 var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
 
-// objectName is text if that can name a namespace, else something like it that no other text gives.
+// objectName returns text if it is a valid DNS label. Otherwise it returns a sanitized form with a
+// checksum suffix to avoid collisions.
 func objectName(text string) string {
 	if len(validation.IsDNS1123Label(text)) == 0 {
 		return text
@@ -45,13 +47,15 @@ func newNamespace(name string) *corev1.Namespace {
 	return &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{managedLabel: managedBy, securityLabel: "privileged"}}}
 }
 
-// ensureNamespace makes that of a record. It goes with the cluster, so one of somebody else is refused.
+// ensureNamespace creates a record's namespace if needed. It refuses a namespace that kluster does
+// not manage, because deleting the cluster deletes the namespace.
 func (p *Provider) ensureNamespace(ctx context.Context, r *record) error {
 	if r.at.Namespace == "" {
-		return provider.Unable("in a host cluster every machine belongs to a cluster")
+		return provider.Unable("a host cluster can only run nodes that belong to a cluster")
 	}
 	want := newNamespace(r.at.Namespace)
-	// By these a namespace is found whose create was killed before the first record.
+	// These annotations identify the namespace if kluster is killed before it writes the first
+	// record.
 	want.Annotations = map[string]string{p.opt.ClusterLabel: r.Labels[p.opt.ClusterLabel], nodespec.LabelCreation: r.Labels[nodespec.LabelCreation]}
 	return until(ctx, func() (bool, error) {
 		have, err := p.api.CoreV1().Namespaces().Get(ctx, want.Name, metav1.GetOptions{})
@@ -62,8 +66,8 @@ func (p *Provider) ensureNamespace(ctx context.Context, r *record) error {
 		case err != nil:
 			return false, ignore(err, apierrors.IsAlreadyExists)
 		case have.Labels[managedLabel] != managedBy:
-			return false, failure.New("the host cluster has a namespace "+want.Name+" that kluster did not make",
-				failure.Exit(failure.CodeHost), failure.Hint("choose another --name"))
+			return false, failure.New("namespace "+want.Name+" already exists in the host cluster and is not managed by kluster",
+				failure.Exit(failure.CodeHost), failure.Hint("choose a different --name"))
 		}
 		return have.DeletionTimestamp == nil, nil
 	})

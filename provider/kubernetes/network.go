@@ -12,12 +12,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// peersService is the headless Service by which nodes find each other. It also names the record
-// of a namespace's one network.
+// peersService is the name of the headless Service that nodes use to discover each other. The
+// namespace's single network record has the same name.
 const peersService = "nodes"
 
 // Networks implements provider.Provider.
@@ -36,8 +36,8 @@ func (r *record) network() provider.Network {
 	return provider.Network{ID: r.id(), Name: r.Name, Labels: r.Labels, Subnets: r.Subnets}
 }
 
-// CreateNetwork implements provider.Provider. Each is an overlay of its own, so subnets never
-// clash. Its random ID keeps out packets for a pod whose address another cluster has by now.
+// CreateNetwork implements provider.Provider. Each network is a separate overlay, so subnets never
+// conflict. A random VNI keeps out packets from another cluster when a pod IP is reused.
 func (p *Provider) CreateNetwork(ctx context.Context, spec provider.NetworkSpec) (provider.Network, error) {
 	r := &record{Name: spec.Name, Labels: spec.Labels, Subnets: spec.Subnets, VNI: 1 + rand.IntN(1<<24-1)}
 	err := p.keep(ctx, r, peersService)
@@ -51,20 +51,22 @@ func (p *Provider) CreateNetwork(ctx context.Context, spec provider.NetworkSpec)
 	return r.network(), explain(err, "creating network %q", spec.Name)
 }
 
-// What selects pods.
+// Pod label selectors.
 var (
 	allNodes      = map[string]string{managedLabel: managedBy}
 	controlPlanes = map[string]string{managedLabel: managedBy, nodespec.LabelRole: string(nodespec.RoleControlPlane)}
 )
 
-// peers also lists pods that are not ready: etcd's members must find each other before any is.
+// peers returns the headless Service. It publishes unready pods, because etcd members must find
+// each other before any of them is ready.
 func (r *record) peers() *corev1.Service {
 	return &corev1.Service{ObjectMeta: r.meta(), Spec: corev1.ServiceSpec{
 		ClusterIP: corev1.ClusterIPNone, PublishNotReadyAddresses: true, Selector: allNodes, IPFamilies: []corev1.IPFamily{corev1.IPv4Protocol},
 	}}
 }
 
-// isolation leaves other namespaces the API alone: the overlay asks nobody who they are.
+// isolation returns a NetworkPolicy that limits other namespaces to the API server port, because
+// the overlay is unauthenticated.
 func (r *record) isolation() *networkingv1.NetworkPolicy {
 	return &networkingv1.NetworkPolicy{ObjectMeta: r.meta(), Spec: networkingv1.NetworkPolicySpec{
 		PodSelector: metav1.LabelSelector{MatchLabels: allNodes},
@@ -75,8 +77,8 @@ func (r *record) isolation() *networkingv1.NetworkPolicy {
 	}}
 }
 
-// budget lets drains of host nodes take one control plane at a time. A broken test cluster
-// holds up no drain.
+// budget returns a PodDisruptionBudget that lets host node drains evict one control plane at a
+// time. Unhealthy pods can always be evicted, so a broken test cluster never blocks a drain.
 func (r *record) budget() *policyv1.PodDisruptionBudget {
 	return &policyv1.PodDisruptionBudget{ObjectMeta: r.meta(), Spec: policyv1.PodDisruptionBudgetSpec{
 		Selector: &metav1.LabelSelector{MatchLabels: controlPlanes}, MaxUnavailable: new(intstr.FromInt32(1)),
@@ -84,7 +86,7 @@ func (r *record) budget() *policyv1.PodDisruptionBudget {
 	}}
 }
 
-// onNetwork is a node's pod with its place on the overlay.
+// onNetwork returns a node's agent config with its overlay addresses filled in.
 func (p *Provider) onNetwork(ctx context.Context, r *record) (nodespec.Pod, error) {
 	pod := *r.Pod
 	if r.Network == "" {

@@ -12,11 +12,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// withoutPod are the roles of machines that are a record alone, or a Service.
+// withoutPod lists the roles that need only a record or a Service, and no pod.
 var withoutPod = []nodespec.Role{nodespec.RoleLock, nodespec.RoleFault, nodespec.RoleLoadBalancer}
 
 // CreateNode implements provider.Provider.
@@ -24,7 +24,7 @@ func (p *Provider) CreateNode(ctx context.Context, spec provider.NodeSpec) (prov
 	r := &record{
 		Name: spec.Name, Labels: spec.Labels, Image: spec.Image, Network: spec.Network, Addrs: spec.Addrs, Ports: spec.Ports, Wanted: provider.StateCreated,
 	}
-	// The namespace has the cluster's name already, and a StatefulSet's must be short.
+	// Strip the cluster name: the namespace already has it, and StatefulSet names must be short.
 	part := objectName(strings.TrimLeft(strings.TrimPrefix(spec.Name, spec.Labels[p.opt.ClusterLabel]), "-"))
 	var err error
 	if slices.Contains(withoutPod, r.role()) {
@@ -35,7 +35,7 @@ func (p *Provider) CreateNode(ctx context.Context, spec provider.NodeSpec) (prov
 	return r.node(nil), explain(err, "creating node %q", spec.Name)
 }
 
-// createHeld makes a record that stands for work of this process.
+// createHeld creates a record with a lease that this process renews.
 func (p *Provider) createHeld(ctx context.Context, r *record, part string) error {
 	r.HeldUntil = time.Now().Add(holdTime)
 	if err := p.keep(ctx, r, part); err != nil {
@@ -47,7 +47,7 @@ func (p *Provider) createHeld(ctx context.Context, r *record, part string) error
 
 func (p *Provider) createWithPod(ctx context.Context, r *record, part string, spec provider.NodeSpec) error {
 	if len(spec.Ports) > 0 || len(spec.Mounts) > 0 || spec.User != "" {
-		return provider.Unable("a pod has no ports, folders or users of this machine")
+		return provider.Unable("nodes that run as pods do not support host ports, host mounts or a custom user")
 	}
 	img, err := p.resolve(ctx, spec.Image)
 	if err != nil {
@@ -64,7 +64,7 @@ func (p *Provider) createWithPod(ctx context.Context, r *record, part string, sp
 		return err
 	}
 	set, ns, create := r.statefulSet(spec, img), r.at.Namespace, metav1.CreateOptions{}
-	// Whatever refuses the pod would tell its controller alone.
+	// Dry-run the pod first, since only the StatefulSet controller would see an admission error.
 	if err = p.admits(ctx, ns, set.Spec.Template.Spec); err == nil && r.Claim {
 		err = errorOf(p.api.CoreV1().PersistentVolumeClaims(ns).Create(ctx, r.claim(class, p.diskSize), create))
 	}
@@ -77,7 +77,8 @@ func (p *Provider) createWithPod(ctx context.Context, r *record, part string, sp
 	)
 }
 
-// admits asks whether a pod could be made. A new namespace gets its service account a moment later.
+// admits dry-runs the creation of a pod. It retries until a new namespace has its default service
+// account.
 func (p *Provider) admits(ctx context.Context, ns string, spec corev1.PodSpec) error {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{GenerateName: "kluster-"}, Spec: spec}
 	return until(ctx, func() (bool, error) {
@@ -112,7 +113,7 @@ func (p *Provider) Nodes(ctx context.Context, sel provider.Selector) ([]provider
 	return nodes, nil
 }
 
-// node is a record with the state of its pod, which may be nil.
+// node builds a provider.Node from the record and its pod, which may be nil.
 func (r *record) node(pod *corev1.Pod) provider.Node {
 	n := provider.Node{
 		ID: r.id(), Name: r.Name, Image: r.Image, Labels: r.Labels, State: r.Wanted, ExitCode: r.ExitCode, Addrs: r.Addrs, Ports: r.Ports,
@@ -130,7 +131,7 @@ func (r *record) node(pod *corev1.Pod) provider.Node {
 	return n
 }
 
-// lookUp gives a node's record and its pod, nil if it has none now.
+// lookUp returns a node's record and its pod. The pod is nil if it does not currently exist.
 func (p *Provider) lookUp(ctx context.Context, id string) (*record, *corev1.Pod, error) {
 	r, err := p.find(ctx, id)
 	if err != nil || r.Pod == nil {
@@ -143,8 +144,8 @@ func (p *Provider) lookUp(ctx context.Context, id string) (*record, *corev1.Pod,
 	return r, pod, nil
 }
 
-// runs reports whether commands can run in a pod. When its host node dies, a controller takes
-// its readiness, and all else stays as the kubelet last said.
+// runs reports whether commands can run in a pod. When a host node dies, the node controller clears
+// only the pod's Ready condition, and the rest of the status goes stale.
 func runs(pod *corev1.Pod) bool {
 	if c := containerOf(pod); c.State.Running == nil || c.Started == nil || !*c.Started || pod.DeletionTimestamp != nil {
 		return false
@@ -156,7 +157,7 @@ func has(pod *corev1.Pod, kind corev1.PodConditionType) bool {
 	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == kind && c.Status == corev1.ConditionTrue })
 }
 
-// containerOf is the status of the node's container; webhooks may add others.
+// containerOf returns the status of the node's container. Webhooks may inject other containers.
 func containerOf(pod *corev1.Pod) corev1.ContainerStatus {
 	if pod != nil {
 		for _, c := range pod.Status.ContainerStatuses {
@@ -168,7 +169,7 @@ func containerOf(pod *corev1.Pod) corev1.ContainerStatus {
 	return corev1.ContainerStatus{}
 }
 
-// lastEnd is how the node's container ended last, nil if it never has.
+// lastEnd returns the most recent termination state of the node's container, or nil.
 func lastEnd(pod *corev1.Pod) *corev1.ContainerStateTerminated {
 	c := containerOf(pod)
 	return cmp.Or(c.State.Terminated, c.LastTerminationState.Terminated)

@@ -11,24 +11,24 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
 const (
-	// container is the node in its pod.
+	// container is the name of the node's container in its pod.
 	container = "node"
-	// evictionGrace is how many seconds a node has to shut down when the host cluster takes its pod.
+	// evictionGrace is the number of seconds that a node has to shut down when its pod is evicted.
 	evictionGrace = 20
 )
 
-// What an idle control plane and any other node ask for that have no limits.
+// Resource requests for nodes without limits, sized for an idle node.
 var (
 	controlPlaneRequests = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("250m"), corev1.ResourceMemory: resource.MustParse("512Mi")}
 	otherRequests        = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("100m"), corev1.ResourceMemory: resource.MustParse("192Mi")}
 )
 
-// podOf is what the pod's agent makes of it, but for the network.
+// podOf returns the pod agent's config, without the network settings that onNetwork adds.
 func podOf(spec provider.NodeSpec, command []string) *nodespec.Pod {
 	if len(spec.Command) > 0 {
 		command = spec.Command
@@ -39,8 +39,8 @@ func podOf(spec provider.NodeSpec, command []string) *nodespec.Pod {
 	}
 }
 
-// statefulSet has no pod until the node is started. Each node has its own, because nodes differ
-// in image and limits, and any of them may be removed.
+// statefulSet returns the node's StatefulSet, scaled to zero until the node starts. Each node has
+// its own, because nodes differ in image and limits and can be removed in any order.
 func (r *record) statefulSet(spec provider.NodeSpec, img image) *appsv1.StatefulSet {
 	return &appsv1.StatefulSet{ObjectMeta: r.meta(), Spec: appsv1.StatefulSetSpec{
 		Replicas: new(int32(0)), ServiceName: peersService, PodManagementPolicy: appsv1.ParallelPodManagement,
@@ -60,11 +60,11 @@ func (r *record) podSpec(spec provider.NodeSpec, img image) corev1.PodSpec {
 		apartFrom = controlPlanes
 	}
 	return corev1.PodSpec{
-		// A node has no business with the host cluster's API and Services.
+		// A node needs neither the host cluster's API nor its Service variables.
 		AutomountServiceAccountToken: new(false), EnableServiceLinks: new(false),
 		TerminationGracePeriodSeconds: new(int64(evictionGrace)),
 		NodeSelector:                  map[string]string{corev1.LabelOSStable: "linux", corev1.LabelArchStable: img.Arch},
-		// A wish and no must: the host cluster may be the smaller one.
+		// Preferred rather than required, because the host cluster may have fewer nodes.
 		Affinity: &corev1.Affinity{PodAntiAffinity: &corev1.PodAntiAffinity{PreferredDuringSchedulingIgnoredDuringExecution: []corev1.WeightedPodAffinityTerm{{
 			Weight: 100, PodAffinityTerm: corev1.PodAffinityTerm{TopologyKey: corev1.LabelHostname, LabelSelector: &metav1.LabelSelector{MatchLabels: apartFrom}},
 		}}}},
@@ -83,20 +83,20 @@ func (r *record) container(spec provider.NodeSpec, img image) corev1.Container {
 		TerminationMessagePolicy: corev1.TerminationMessageFallbackToLogsOnError,
 		VolumeMounts:             []corev1.VolumeMount{{Name: "disk", MountPath: nodespec.PodDisk}, {Name: "secret", MountPath: nodespec.PodSecret, ReadOnly: true}},
 		Env:                      []corev1.EnvVar{{Name: "HOSTNAME", Value: spec.Name}},
-		// The pod is a machine once this answers. One that refuses to boot never counts as running.
+		// The node counts as running only after this probe passes, so a failed boot never does.
 		StartupProbe: &corev1.Probe{PeriodSeconds: 1, TimeoutSeconds: 60, FailureThreshold: 60, ProbeHandler: corev1.ProbeHandler{
 			Exec: &corev1.ExecAction{Command: agent("ready")},
 		}},
 		Resources: resourcesOf(spec, otherRequests),
 	}
-	// From the Secret, since those of proxies may hold passwords.
+	// Read the values from the Secret, because proxy URLs may contain passwords.
 	for _, key := range slices.Sorted(maps.Keys(spec.Env)) {
 		from := &corev1.SecretKeySelector{LocalObjectReference: corev1.LocalObjectReference{Name: r.at.Name}, Key: envPrefix + key}
 		c.Env = append(c.Env, corev1.EnvVar{Name: key, ValueFrom: &corev1.EnvVarSource{SecretKeyRef: from}})
 	}
 	if r.role() == nodespec.RoleControlPlane {
 		c.Resources = resourcesOf(spec, controlPlaneRequests)
-		// For the API's Service and the disruption budget. A slow answer is not a dead server.
+		// The API Service and the PodDisruptionBudget use this probe. It tolerates slow responses.
 		c.ReadinessProbe = &corev1.Probe{PeriodSeconds: 2, TimeoutSeconds: 5, FailureThreshold: 3, ProbeHandler: corev1.ProbeHandler{
 			HTTPGet: &corev1.HTTPGetAction{Scheme: corev1.URISchemeHTTPS, Port: intstr.FromInt32(nodespec.APIServerPort), Path: "/readyz"},
 		}}
@@ -104,7 +104,8 @@ func (r *record) container(spec provider.NodeSpec, img image) corev1.Container {
 	return c
 }
 
-// resourcesOf requests all of a limit, because the node's own scheduler hands all of it out.
+// resourcesOf sets requests equal to limits, because the nested cluster's scheduler can allocate
+// the full limit.
 func resourcesOf(spec provider.NodeSpec, usual corev1.ResourceList) corev1.ResourceRequirements {
 	limits, requests := corev1.ResourceList{}, usual.DeepCopy()
 	if spec.CPUs > 0 {
@@ -117,7 +118,7 @@ func resourcesOf(spec provider.NodeSpec, usual corev1.ResourceList) corev1.Resou
 	return corev1.ResourceRequirements{Limits: limits, Requests: requests}
 }
 
-// envPrefix begins the keys of a Secret that hold variables.
+// envPrefix is the prefix of the Secret keys that hold environment variables.
 const envPrefix = "env."
 
 func (r *record) secret(env map[string]string) *corev1.Secret {

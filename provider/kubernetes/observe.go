@@ -11,12 +11,12 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Logs implements provider.Provider. What earlier pods printed has no times, and is left out
-// where a time is asked for.
+// Logs implements provider.Provider. The saved output of earlier pods has no timestamps, so it is
+// omitted if opt.Since is set.
 func (p *Provider) Logs(ctx context.Context, id string, opt provider.LogOptions, w io.Writer) error {
 	r, pod, err := p.lookUp(ctx, id)
 	if err != nil {
@@ -36,10 +36,11 @@ func (p *Provider) Logs(ctx context.Context, id string, opt provider.LogOptions,
 		defer log.Close()
 		_, err = io.Copy(w, log)
 	}
-	return explain(cmp.Or(context.Cause(ctx), err), "reading the log of %q", r.Name)
+	return explain(cmp.Or(context.Cause(ctx), err), "reading logs of node %q", r.Name)
 }
 
-// Use implements provider.Meter. The node measures itself: not every host cluster has metrics.
+// Use implements provider.Meter. The node measures its own usage, because not every host cluster
+// has a metrics API.
 func (p *Provider) Use(ctx context.Context, id string) (provider.Use, error) {
 	r, pod, err := p.lookUp(ctx, id)
 	if err != nil || !runs(pod) {
@@ -50,5 +51,5 @@ func (p *Provider) Use(ctx context.Context, id string) (provider.Use, error) {
 	if err = p.stream(ctx, r, agent("use"), provider.Command{Stdout: &out}); err == nil {
 		err = json.Unmarshal(out.Bytes(), &use)
 	}
-	return provider.Use{At: time.Now(), CPU: use.CPU, Memory: use.Memory, MemoryLimit: use.MemoryLimit}, explain(err, "asking what node %q uses", r.Name)
+	return provider.Use{At: time.Now(), CPU: use.CPU, Memory: use.Memory, MemoryLimit: use.MemoryLimit}, explain(err, "getting resource usage of node %q", r.Name)
 }

@@ -17,13 +17,13 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/client-go/util/retry"
 
-	"github.com/kluster-project/kluster/internal/encode"
-	"github.com/kluster-project/kluster/internal/nodespec"
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Labels of the host cluster's objects.
+// Labels on the objects that kluster creates in the host cluster.
 const (
 	managedLabel, managedBy = "app.kubernetes.io/managed-by", "kluster"
 	managed                 = managedLabel + "=" + managedBy
@@ -31,20 +31,20 @@ const (
 	partLabel = "io.kluster.part"
 )
 
-// indexed are the labels of nodes that objects carry too, so that the API server can select by
-// them. Others are too long for that.
+// indexed lists the node labels that are copied to Kubernetes objects for server-side selection.
+// Other node labels are too long for that.
 var indexed = []string{nodespec.LabelCluster, nodespec.LabelCreation, nodespec.LabelRole, nodespec.LabelNode}
 
-// recordKey is the key of a ConfigMap that holds a record, with the version of its format.
+// recordKey is the ConfigMap key that holds a record. It includes the format version.
 const recordKey = "record.v1.json"
 
-// record is what is known of a node or a network while no pod runs. It is a ConfigMap, whose
-// name the API hands out once: that makes it the lock, too.
+// record is the state of a node or network that persists while no pod runs. It is stored in a
+// ConfigMap, whose unique name also serves as a lock.
 type record struct {
 	Name   string            `json:"name"`
 	Labels map[string]string `json:"labels"`
 
-	// Subnets and VNI are those of a network.
+	// Subnets and VNI are set only for a network.
 	Subnets []netip.Prefix `json:"subnets,omitempty"`
 	VNI     int            `json:"vni,omitempty"`
 
@@ -52,11 +52,11 @@ type record struct {
 	Network string          `json:"network,omitempty"`
 	Addrs   []netip.Addr    `json:"addrs,omitempty"`
 	Ports   []provider.Port `json:"ports,omitempty"`
-	Pod     *nodespec.Pod   `json:"pod,omitempty"` // nil if it has none
+	Pod     *nodespec.Pod   `json:"pod,omitempty"` // nil if the node has no pod
 	Claim   bool            `json:"claim,omitempty"`
-	// Wanted is the state that was asked for last.
+	// Wanted is the most recently requested state.
 	Wanted provider.State `json:"wanted,omitempty"`
-	// Log and ExitCode are of pods that kluster has stopped.
+	// Log and ExitCode are saved when kluster stops the pod.
 	Log       string    `json:"log,omitempty"`
 	ExitCode  int       `json:"exitCode,omitempty"`
 	HeldUntil time.Time `json:"heldUntil,omitzero"`
@@ -69,7 +69,7 @@ func (r *record) isNetwork() bool     { return r.at.Name == peersService }
 func (r *record) role() nodespec.Role { return nodespec.Role(r.Labels[nodespec.LabelRole]) }
 func (r *record) podName() string     { return r.at.Name + "-0" }
 
-// meta is that of all objects of a record.
+// meta returns the metadata shared by all of a record's objects.
 func (r *record) meta() metav1.ObjectMeta {
 	labels := map[string]string{managedLabel: managedBy, partLabel: r.at.Name}
 	for _, key := range indexed {
@@ -92,7 +92,7 @@ func recordOf(c *corev1.ConfigMap) (*record, error) {
 	return r, nil
 }
 
-// keep stores a new record by a name in its cluster's namespace.
+// keep stores a new record under the name part in its cluster's namespace.
 func (p *Provider) keep(ctx context.Context, r *record, part string) error {
 	r.at = metav1.ObjectMeta{Namespace: p.namespaceOf(r.Labels), Name: part}
 	if err := p.ensureNamespace(ctx, r); err != nil {
@@ -105,7 +105,8 @@ func (p *Provider) keep(ctx context.Context, r *record, part string) error {
 	return err
 }
 
-// find gives the record of an ID. Another one of its name does not count.
+// find returns the record with the given ID. It returns ErrNotFound if the name now belongs to a
+// record with a different UID.
 func (p *Provider) find(ctx context.Context, id string) (*record, error) {
 	parts := strings.SplitN(id, "/", 3)
 	if len(parts) < 2 {
@@ -121,7 +122,7 @@ func (p *Provider) find(ctx context.Context, id string) (*record, error) {
 	return recordOf(c)
 }
 
-// change changes a record as it is now.
+// change applies edit to the latest version of a record, retrying on conflict.
 func (p *Provider) change(ctx context.Context, id string, edit func(*record)) error {
 	return retry.RetryOnConflict(retry.DefaultBackoff, func() error {
 		r, err := p.find(ctx, id)
@@ -133,7 +134,7 @@ func (p *Provider) change(ctx context.Context, id string, edit func(*record)) er
 	})
 }
 
-// records are those whose labels match sel, by name.
+// records returns the records whose labels match sel, sorted by name.
 func (p *Provider) records(ctx context.Context, sel provider.Selector) ([]*record, error) {
 	list, err := p.api.CoreV1().ConfigMaps(p.namespaceOf(sel)).List(ctx, listing(sel))
 	if err != nil {
@@ -141,7 +142,7 @@ func (p *Provider) records(ctx context.Context, sel provider.Selector) ([]*recor
 	}
 	var found []*record
 	for i := range list.Items {
-		// Anybody may have a ConfigMap with these labels in a namespace of their own.
+		// Any user can put these labels on a ConfigMap in their own namespace.
 		if !strings.HasPrefix(list.Items[i].Namespace, namespacePrefix) {
 			continue
 		}
@@ -157,7 +158,7 @@ func (p *Provider) records(ctx context.Context, sel provider.Selector) ([]*recor
 	return found, nil
 }
 
-// listing selects as much of sel as the API server can.
+// listing returns list options for the part of sel that the API server can evaluate.
 func listing(sel provider.Selector) metav1.ListOptions {
 	terms := managed
 	for _, key := range indexed {
@@ -168,11 +169,11 @@ func listing(sel provider.Selector) metav1.ListOptions {
 	return metav1.ListOptions{LabelSelector: terms}
 }
 
-// A hold is long enough for clocks that differ, and for a renewal or two that fail.
+// The lease duration allows for clock skew and a failed renewal or two.
 const holdTime, renewTime = time.Minute, 15 * time.Second
 
-// hold renews a record until it is removed or this process ends. Other machines cannot see the
-// process.
+// hold renews a record's lease until the record is removed or this process exits. The lease shows
+// other machines that this process is alive.
 func (p *Provider) hold(ctx context.Context, id string) {
 	for wait.For(ctx, renewTime) {
 		try, cancel := context.WithTimeout(ctx, renewTime)

@@ -13,19 +13,19 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// removeTime bounds a removal: a finalizer that nobody serves holds a namespace for ever.
+// removeTime is the timeout for Remove. A stuck finalizer can block a namespace's deletion forever.
 const removeTime = 5 * time.Minute
 
-// share is what a selector matches in one namespace.
+// share holds the records that a selector matches in one namespace.
 type share struct {
 	namespace string
 	records   []*record
-	// whole: nothing else of kluster's is there.
+	// whole is true if the namespace has no other records.
 	whole bool
 }
 
 func (p *Provider) shares(ctx context.Context, sel provider.Selector) ([]share, error) {
-	// Namespaces first: one that is made meanwhile must not look empty.
+	// List namespaces first, so that one created between the two calls does not look empty.
 	list, err := p.api.CoreV1().Namespaces().List(ctx, metav1.ListOptions{LabelSelector: managed})
 	if err != nil {
 		return nil, err
@@ -63,7 +63,7 @@ func (p *Provider) Leftovers(ctx context.Context, sel provider.Selector) ([]stri
 			left = append(left, r.holds()...)
 		}
 	}
-	return left, explain(err, "looking for what is left")
+	return left, explain(err, "listing leftover resources")
 }
 
 func (r *record) holds() []string {
@@ -76,16 +76,16 @@ func (r *record) holds() []string {
 	return []string{"node " + r.Name}
 }
 
-// Remove implements provider.Provider. A namespace goes with its last record.
+// Remove implements provider.Provider. It deletes a namespace together with its last record.
 func (p *Provider) Remove(ctx context.Context, sel provider.Selector) error {
 	if len(sel) == 0 {
-		return errors.New("removing: an empty selector would match everything")
+		return errors.New("refusing an empty selector: it would match everything")
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, removeTime, fmt.Errorf("not gone within %v; kubectl describe says what the host cluster waits for", removeTime))
+	ctx, cancel := context.WithTimeoutCause(ctx, removeTime, fmt.Errorf("timed out after %v waiting for deletion; check for stuck finalizers with kubectl describe", removeTime))
 	defer cancel()
 	shares, err := p.shares(ctx, sel)
 	if err != nil {
-		return explain(err, "looking for what to remove")
+		return explain(err, "listing resources to remove")
 	}
 	var group errgroup.Group
 	for _, s := range shares {
@@ -100,9 +100,9 @@ func (p *Provider) Remove(ctx context.Context, sel provider.Selector) error {
 	return group.Wait()
 }
 
-// removeNamespace ends the pods itself, which would else take their time to shut down. Once the
-// namespace is deleted no controller can make others, and the host cluster finishes the work
-// should this process end.
+// removeNamespace deletes the namespace and then kills its pods, to skip their graceful shutdown.
+// Deleting the namespace first stops controllers from recreating pods, and lets the host cluster
+// finish the job if this process exits.
 func (p *Provider) removeNamespace(ctx context.Context, s share) error {
 	namespaces := p.api.CoreV1().Namespaces()
 	if err := namespaces.Delete(ctx, s.namespace, metav1.DeleteOptions{}); err != nil {
@@ -122,7 +122,8 @@ func (p *Provider) removeNamespace(ctx context.Context, s share) error {
 	})
 }
 
-// removeRecord removes the record last, so that a removal that is cut short can be repeated.
+// removeRecord deletes a record's objects and then the record itself, so that an interrupted
+// removal can be retried.
 func (p *Provider) removeRecord(ctx context.Context, r *record) error {
 	ns := r.at.Namespace
 	claims := p.api.CoreV1().PersistentVolumeClaims(ns)
@@ -140,7 +141,7 @@ func (p *Provider) removeRecord(ctx context.Context, r *record) error {
 	if err := p.endPods(ctx, ns, partLabel+"="+r.at.Name, 0); err != nil {
 		return err
 	}
-	err := until(ctx, func() (bool, error) { // the next node of this name needs the claim's, too
+	err := until(ctx, func() (bool, error) { // a new node with this name would reuse the PVC name
 		_, err := claims.Get(ctx, r.at.Name, metav1.GetOptions{})
 		return err != nil, ignore(err, apierrors.IsNotFound)
 	})
@@ -150,7 +151,7 @@ func (p *Provider) removeRecord(ctx context.Context, r *record) error {
 	return p.forget(ctx, r)
 }
 
-// forget deletes a record, and not another that has its name by now.
+// forget deletes a record. A UID precondition protects a newer record with the same name.
 func (p *Provider) forget(ctx context.Context, r *record) error {
 	err := p.api.CoreV1().ConfigMaps(r.at.Namespace).Delete(ctx, r.at.Name, *metav1.NewPreconditionDeleteOptions(string(r.at.UID)))
 	return ignore(ignore(err, apierrors.IsNotFound), apierrors.IsConflict)

@@ -1,4 +1,4 @@
-# What kluster needs in a host cluster. Whoever may create privileged pods is root on its nodes.
+# The permissions that kluster needs in a host cluster. Creating privileged pods is equivalent to root on its nodes.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -11,13 +11,13 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/kluster-project/kluster/internal/encode"
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// StartNode implements provider.Provider. It returns when commands can run in the node.
+// StartNode implements provider.Provider. It waits until commands can run in the node.
 func (p *Provider) StartNode(ctx context.Context, id string) error {
 	r, err := p.find(ctx, id)
 	if err != nil {
@@ -62,10 +62,11 @@ func (p *Provider) scale(ctx context.Context, r *record, pods int) error {
 	return errorOf(p.api.AppsV1().StatefulSets(r.at.Namespace).Patch(ctx, r.at.Name, types.MergePatchType, patch, metav1.PatchOptions{}))
 }
 
-// patience is how long a pod may wait before the user hears what for.
+// patience is how long to wait for a pod before reporting the reason to the user.
 const patience = 20 * time.Second
 
-// awaitPod also waits for a pod that fits nowhere: the host cluster may grow.
+// awaitPod waits until a node's pod is running. It keeps waiting for an unschedulable pod, because
+// the host cluster may scale up.
 func (p *Provider) awaitPod(ctx context.Context, r *record) error {
 	began, why, told := time.Now(), "", ""
 	err := until(ctx, func() (bool, error) {
@@ -75,20 +76,20 @@ func (p *Provider) awaitPod(ctx context.Context, r *record) error {
 		}
 		if why = waitsFor(pod); why != told && time.Since(began) > patience {
 			told = why
-			p.opt.Reporter.Note("%s waits: %s", r.Name, why)
+			p.opt.Reporter.Note("waiting for %s: %s", r.Name, why)
 		}
 		return false, hopeless(pod)
 	})
 	if err != nil && ctx.Err() != nil {
-		return fmt.Errorf("waiting for its pod (%s): %w", why, err)
+		return fmt.Errorf("waiting for the pod (%s): %w", why, err)
 	}
 	return err
 }
 
-// waitsFor says why a pod does not run yet.
+// waitsFor returns the reason why a pod is not running yet.
 func waitsFor(pod *corev1.Pod) string {
 	if pod == nil {
-		return "its StatefulSet has made no pod"
+		return "the StatefulSet has not created a pod yet"
 	}
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
@@ -96,28 +97,28 @@ func waitsFor(pod *corev1.Pod) string {
 		}
 	}
 	if pod.Spec.NodeName == "" {
-		return "its claim is not bound"
+		return "the PVC is not bound yet"
 	}
-	return "host node " + pod.Spec.NodeName + " pulls the image and starts the pod"
+	return "host node " + pod.Spec.NodeName + " is pulling the image and starting the pod"
 }
 
-// noImage are the kubelet's words for an image that it will not get.
+// noImage lists the waiting reasons that mean the kubelet cannot get the image.
 var noImage = []string{"ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName"}
 
-// rebooted are the exit codes of a node that has rebooted or halted.
+// rebooted lists the exit codes of a node that has rebooted or halted.
 var rebooted = []int32{0, 129, 130, 133}
 
-// hopeless is the error of a pod that is not worth waiting for.
+// hopeless returns an error if a pod has failed in a way that waiting will not fix.
 func hopeless(pod *corev1.Pod) error {
 	c, end := containerOf(pod), lastEnd(pod)
 	switch {
 	case c.State.Waiting != nil && slices.Contains(noImage, c.State.Waiting.Reason):
-		return failure.New(fmt.Sprintf("host node %s does not get the image: %s", pod.Spec.NodeName, c.State.Waiting.Message), failure.Exit(failure.CodeHost),
-			failure.Hint("set %s to a registry that you may push to and the host nodes pull from", registryVariable))
-	case c.State.Running != nil || end == nil || slices.Contains(rebooted, end.ExitCode) || end.Reason == "Unknown": // as after a reboot of its host node
+		return failure.New(fmt.Sprintf("host node %s cannot pull the image: %s", pod.Spec.NodeName, c.State.Waiting.Message), failure.Exit(failure.CodeHost),
+			failure.Hint("set %s to a registry that you can push to and the host nodes can pull from", registryVariable))
+	case c.State.Running != nil || end == nil || slices.Contains(rebooted, end.ExitCode) || end.Reason == "Unknown": // "Unknown" follows a host node reboot
 		return nil
 	case strings.HasPrefix(end.Message, "usage: kluster-node"):
-		return failure.New("its image is too old to run as a pod", failure.Exit(failure.CodeHost), failure.Hint("build it again: kluster build node-image"))
+		return failure.New("the node image is too old to run as a pod", failure.Exit(failure.CodeHost), failure.Hint("rebuild the image with: kluster build node-image"))
 	}
-	return fmt.Errorf("its pod ended with code %d: %s", end.ExitCode, strings.TrimSpace(end.Message))
+	return fmt.Errorf("pod exited with status %d: %s", end.ExitCode, strings.TrimSpace(end.Message))
 }

@@ -16,11 +16,12 @@ import (
 )
 
 const (
-	// killed is the exit code of SIGKILL.
+	// killed is the exit code of a process killed by SIGKILL.
 	killed = 137
-	// keptLog is how many bytes of a node's log outlive its pod.
+	// keptLog is the number of bytes of a node's log to save when its pod is deleted.
 	keptLog = 16 << 10
-	// answerTime bounds what is asked of a pod that goes anyway; its host node may be dead.
+	// answerTime is the timeout for requests to a pod that is about to be deleted, since its host
+	// node may be dead.
 	answerTime = 10 * time.Second
 )
 
@@ -33,14 +34,14 @@ func (p *Provider) StopNode(ctx context.Context, id string, grace time.Duration)
 	return explain(p.stop(ctx, r, pod, grace, 0), "stopping node %q", r.Name)
 }
 
-// KillNode implements provider.Stopper, for KILL.
+// KillNode implements provider.Stopper. It supports only the KILL signal.
 func (p *Provider) KillNode(ctx context.Context, id, signal string) error {
 	r, pod, err := p.lookUp(ctx, id)
 	switch {
 	case err != nil:
 		return err
 	case signal != "KILL" || r.Pod == nil:
-		err = provider.Unable("in a host cluster only pods take a signal, and only KILL")
+		err = provider.Unable("a host cluster supports only the KILL signal, and only for nodes that run as pods")
 	case !runs(pod):
 		err = provider.ErrNotRunning
 	default:
@@ -67,8 +68,8 @@ func (p *Provider) stop(ctx context.Context, r *record, pod *corev1.Pod, grace t
 	return p.endPods(ctx, r.at.Namespace, partLabel+"="+r.at.Name, grace)
 }
 
-// lastLook keeps what must be known of a node that is down, and gives the end of its log. A node
-// that does not answer is stopped all the same.
+// lastLook saves the files that kluster reads while a node is stopped, and returns the tail of its
+// log. Errors are only logged, so that an unresponsive node can still be stopped.
 func (p *Provider) lastLook(ctx context.Context, r *record, crash bool) string {
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
@@ -78,13 +79,13 @@ func (p *Provider) lastLook(ctx context.Context, r *record, crash bool) string {
 		err = errors.Join(err, p.stream(ctx, r, agent("crash"), provider.Command{}))
 	}
 	if err != nil {
-		slog.DebugContext(ctx, "stopping a node that did not answer", "node", r.Name, "error", err)
+		slog.DebugContext(ctx, "stopping an unresponsive node", "node", r.Name, "error", err)
 	}
 	return log.String()[max(0, log.Len()-keptLog):]
 }
 
-// endPods deletes pods whose StatefulSets want none, and waits for their end. Those whose
-// kubelet is silent go by force.
+// endPods deletes the matching pods and waits until they are gone. Their StatefulSets must already
+// be scaled down or deleted. It force-deletes pods whose kubelet does not respond.
 func (p *Provider) endPods(ctx context.Context, ns, selector string, grace time.Duration) error {
 	pods, late := p.api.CoreV1().Pods(ns), time.Now().Add(grace+3*answerTime)
 	return until(ctx, func() (bool, error) {

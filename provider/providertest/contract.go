@@ -18,21 +18,22 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest/program"
 )
 
-// Label is on all that the contract makes.
+// Label is set on every node and network that Contract creates.
 const Label = "io.kluster.test"
 
-// Options of the contract.
+// Options configures Contract.
 type Options struct {
-	// Prefix starts the name of everything that is made.
+	// Prefix is prepended to the name of every object that Contract creates.
 	Prefix string
-	// Image is what nodes are made of; see Image.
+	// Image is the image for the test nodes; see the Image function.
 	Image v1.Image
-	// Offer, if not nil, brings an image of the provider's store to the machines that run nodes.
+	// Offer, if not nil, makes an image in the provider's store available to the machines that run
+	// nodes.
 	Offer func(ref string) error
 }
 
-// Contract tests what package provider promises of every provider. It makes
-// nodes and networks of its own, looks at no others, and removes them.
+// Contract tests that p behaves as package provider documents. It creates its own nodes and
+// networks, touches no others, and removes them afterwards.
 func Contract(t *testing.T, p provider.Provider, opts Options) {
 	t.Helper()
 	s := &suite{p: p, image: opts.Image, prefix: opts.Prefix + randomText() + "-"}
@@ -81,7 +82,7 @@ var ofAll = []test{
 	{"Cancelled", (*suite).TestCancelled},
 }
 
-// ofEngines are the tests of providers with all abilities.
+// ofEngines lists the tests for container engines, which support all abilities.
 var ofEngines = []test{
 	{"Images", (*suite).TestImages},
 	{"ReadImage", (*suite).TestReadImage},
@@ -96,9 +97,8 @@ var ofHostClusters = []test{
 	{"Refusals", (*suite).TestRefusals},
 }
 
-// suite is what one test of the contract works with. Its Test methods are the
-// tests; unlike its other methods they are no helpers, so a failure shows
-// their own line.
+// suite is the fixture of one contract test. Its Test methods do not call t.Helper, so a failure
+// points to the line in the test.
 type suite struct {
 	p           provider.Provider
 	image       v1.Image
@@ -106,7 +106,7 @@ type suite struct {
 	labels      map[string]string
 }
 
-// fresh gives a suite with labels of its own, whose objects go with the test.
+// fresh returns a suite with its own labels, whose objects are removed when the test ends.
 func (s *suite) fresh(t *testing.T, name string) *suite {
 	t.Helper()
 	own := *s
@@ -124,12 +124,11 @@ func (s *suite) fresh(t *testing.T, name string) *suite {
 
 func (s *suite) selector() provider.Selector { return provider.Selector(s.labels) }
 
-// spec is a node with no network of its own.
+// spec returns the spec of a node on the default network.
 func (s *suite) spec(name string) provider.NodeSpec {
 	return provider.NodeSpec{Name: s.prefix + name, Image: s.ref, Labels: s.labels}
 }
 
-// create makes a node.
 func (s *suite) create(t *testing.T, spec provider.NodeSpec) provider.Node {
 	t.Helper()
 	node, err := s.p.CreateNode(t.Context(), spec)
@@ -139,7 +138,7 @@ func (s *suite) create(t *testing.T, spec provider.NodeSpec) provider.Node {
 	return node
 }
 
-// start makes and starts a node.
+// start creates and starts a node.
 func (s *suite) start(t *testing.T, name string) provider.Node {
 	t.Helper()
 	node := s.create(t, s.spec(name))
@@ -147,7 +146,7 @@ func (s *suite) start(t *testing.T, name string) provider.Node {
 	return node
 }
 
-// node looks up the only node of that name.
+// node looks up a node by its name without the prefix.
 func (s *suite) node(t *testing.T, name string) provider.Node {
 	t.Helper()
 	nodes, err := s.p.Nodes(t.Context(), s.selector())
@@ -159,11 +158,11 @@ func (s *suite) node(t *testing.T, name string) provider.Node {
 			return node
 		}
 	}
-	t.Fatalf("there is no node %q", s.prefix+name)
+	t.Fatalf("node %q not found", s.prefix+name)
 	return provider.Node{}
 }
 
-// output runs the contract's program in a node.
+// output runs a testnode command in a node and returns its stdout.
 func (s *suite) output(t *testing.T, id string, args ...string) string {
 	t.Helper()
 	var stdout bytes.Buffer
@@ -172,7 +171,7 @@ func (s *suite) output(t *testing.T, id string, args ...string) string {
 	return stdout.String()
 }
 
-// network makes a network with a subnet that nobody has.
+// network creates a network on a free subnet.
 func (s *suite) network(t *testing.T, name string) (provider.Network, provider.NetworkSpec) {
 	t.Helper()
 	for third := range byte(200) {
@@ -186,7 +185,7 @@ func (s *suite) network(t *testing.T, name string) (provider.Network, provider.N
 		}
 		return n, spec
 	}
-	t.Fatal("no subnet is free")
+	t.Fatal("no free subnet")
 	return provider.Network{}, provider.NetworkSpec{}
 }
 
@@ -198,11 +197,11 @@ func (s *suite) networkSpec(name string, third byte) provider.NetworkSpec {
 	}
 }
 
-// wantIs fails the test unless err is of kind.
+// wantIs fails the test unless errors.Is(err, kind).
 func wantIs(t *testing.T, err, kind error) {
 	t.Helper()
 	if !errors.Is(err, kind) {
-		t.Errorf("got error %v, want one that is %q", err, kind)
+		t.Errorf("got error %v, want %q", err, kind)
 	}
 }
 

@@ -14,14 +14,14 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// copied is what the contract compares of a file.
+// copied holds the file attributes that the tests compare.
 type copied struct {
 	Mode     int64
 	UID, GID int
 	Data     string
 }
 
-// TestCopy streams files in and out, before a node's start and after it.
+// TestCopy copies files to and from a node, before and after starting it.
 func (s *suite) TestCopy(t *testing.T) {
 	node := s.create(t, s.spec("a"))
 	stream, err := Tar(
@@ -38,7 +38,7 @@ func (s *suite) TestCopy(t *testing.T) {
 	}
 	for _, state := range []string{"created", "running"} {
 		if diff := cmp.Diff(want, s.read(t, node.ID, "/data/in")); diff != "" {
-			t.Errorf("folder of the %s node (-want +got):\n%s", state, diff)
+			t.Errorf("directory in the %s node (-want +got):\n%s", state, diff)
 		}
 		s.do(t, s.p.StartNode(t.Context(), node.ID))
 	}
@@ -53,7 +53,7 @@ func (s *suite) TestCopy(t *testing.T) {
 	wantIs(t, s.p.Stat(t.Context(), node.ID, "/data"), nil)
 }
 
-// read copies a file or folder out of a node.
+// read copies a file or directory out of a node.
 func (s *suite) read(t *testing.T, id, path string) map[string]copied {
 	t.Helper()
 	stream, err := s.p.CopyFrom(t.Context(), id, path)
@@ -78,8 +78,8 @@ func (s *suite) read(t *testing.T, id, path string) map[string]copied {
 	}
 }
 
-// TestFilesOutliveStop writes to a node that runs and to one that is down. It has both afterwards,
-// and meanwhile they can be read.
+// TestFilesOutliveStop checks that files written to a running or stopped node survive a restart,
+// and that small files stay readable while the node is stopped.
 func (s *suite) TestFilesOutliveStop(t *testing.T) {
 	id := s.start(t, "a").ID
 	write := func(name, text string) {
@@ -92,11 +92,11 @@ func (s *suite) TestFilesOutliveStop(t *testing.T) {
 	write("small", "first")
 	s.do(t, s.p.Abilities().Stopper.StopNode(t.Context(), id, time.Second))
 	if got := s.read(t, id, "/data/small")["small"].Data; got != "first" {
-		t.Errorf("the stopped node has %q", got)
+		t.Errorf("file in the stopped node contains %q, want \"first\"", got)
 	}
 	write("small", "second")
 	s.do(t, s.p.StartNode(t.Context(), id))
 	if got := s.read(t, id, "/data"); got["data/small"].Data != "second" || got["data/big"].Data != big {
-		t.Errorf("after its start it has %q and %d bytes", got["data/small"].Data, len(got["data/big"].Data))
+		t.Errorf("after restart, the small file contains %q and the big file has %d bytes", got["data/small"].Data, len(got["data/big"].Data))
 	}
 }

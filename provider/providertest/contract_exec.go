@@ -16,7 +16,7 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest/program"
 )
 
-// TestExec runs commands that end well.
+// TestExec runs commands that succeed.
 func (s *suite) TestExec(t *testing.T) {
 	id := s.start(t, "a").ID
 	big := strings.Repeat("0123456789", 100_000)
@@ -44,7 +44,7 @@ func (s *suite) TestExec(t *testing.T) {
 	}
 }
 
-// TestExecErrors runs commands that end badly.
+// TestExecErrors runs commands that fail.
 func (s *suite) TestExecErrors(t *testing.T) {
 	node := s.start(t, "a")
 	for _, test := range []struct {
@@ -79,8 +79,7 @@ func (s *suite) TestExecErrors(t *testing.T) {
 	})
 }
 
-// TestExecCancel ends a command that would last for ever: Exec returns, and the
-// command is no longer there.
+// TestExecCancel checks that cancelling the context makes Exec return and kills the command.
 func (s *suite) TestExecCancel(t *testing.T) {
 	id := s.start(t, "a").ID
 	ctx, cancel := context.WithCancel(t.Context())
@@ -97,7 +96,7 @@ func (s *suite) TestExecCancel(t *testing.T) {
 	go func() { _, _ = io.Copy(io.Discard, started) }() // a provider may have more to write
 	defer started.Close()
 	if got := s.held(t, id, word); got != 1 {
-		t.Errorf("%d processes run before the end, want 1", got)
+		t.Errorf("got %d processes before cancel, want 1", got)
 	}
 	cancel()
 	select {
@@ -107,11 +106,11 @@ func (s *suite) TestExecCancel(t *testing.T) {
 		t.Fatal("Exec did not return")
 	}
 	if got := s.held(t, id, word); got != 0 {
-		t.Errorf("%d processes run after the end, want none", got)
+		t.Errorf("got %d processes after cancel, want 0", got)
 	}
 }
 
-// held counts the commands with word among their arguments.
+// held counts the processes whose arguments contain word.
 func (s *suite) held(t *testing.T, id, word string) int {
 	t.Helper()
 	count, err := strconv.Atoi(strings.TrimSpace(s.output(t, id, "ps", word)))

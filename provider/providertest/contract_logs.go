@@ -12,14 +12,14 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest/program"
 )
 
-// TestLogs reads what a node printed: from a time on, and as it comes, until the node
-// stops or the reader leaves.
+// TestLogs checks LogOptions.Since, and that Follow ends when the node stops or the context is
+// cancelled.
 func (s *suite) TestLogs(t *testing.T) {
 	id := s.start(t, "a").ID
 	s.waitForGreetings(t, id, 1)
 	var later bytes.Buffer
 	if err := s.p.Logs(t.Context(), id, provider.LogOptions{Since: time.Now().Add(time.Hour)}, &later); err != nil || later.Len() > 0 {
-		t.Errorf("since a time to come: %q, %v", later.String(), err)
+		t.Errorf("Logs with a future Since = %q, %v; want no output", later.String(), err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := s.follow(ctx, t, id)
@@ -29,11 +29,11 @@ func (s *suite) TestLogs(t *testing.T) {
 	ended = s.follow(t.Context(), t, id)
 	s.do(t, s.p.Abilities().Stopper.StopNode(t.Context(), id, 10*time.Second))
 	if err := await(t, ended); err != nil {
-		t.Errorf("the node has stopped: %v", err)
+		t.Errorf("Logs returned %v after the node stopped, want nil", err)
 	}
 }
 
-// follow follows the log of a node, and returns when it has read the greeting.
+// follow starts following a node's log and returns once it has read the greeting.
 func (s *suite) follow(ctx context.Context, t *testing.T, id string) <-chan error {
 	t.Helper()
 	log, w := io.Pipe()
@@ -43,18 +43,18 @@ func (s *suite) follow(ctx context.Context, t *testing.T, id string) <-chan erro
 	if _, err := io.ReadFull(log, buf); err != nil || !strings.Contains(string(buf), program.Greeting) {
 		t.Fatalf("%q, %v", buf, err)
 	}
-	go func() { _, _ = io.Copy(io.Discard, log) }() // ends with the test's program
+	go func() { _, _ = io.Copy(io.Discard, log) }() // runs until the test binary exits
 	return ended
 }
 
-// await is how something ended that must end soon.
+// await returns the error received from ended, or fails the test after a timeout.
 func await(t *testing.T, ended <-chan error) error {
 	t.Helper()
 	select {
 	case err := <-ended:
 		return err
 	case <-time.After(30 * time.Second):
-		t.Fatal("it did not end")
+		t.Fatal("timed out waiting for the call to return")
 		return nil
 	}
 }

@@ -27,13 +27,13 @@ func (s *suite) TestNodeLife(t *testing.T) {
 	id := s.create(t, spec).ID
 
 	s.wantNode(t, spec, provider.StateCreated)
-	for range 2 { // a second start is no error
+	for range 2 { // starting twice is not an error
 		s.do(t, s.p.StartNode(t.Context(), id))
 	}
 	s.wantNode(t, spec, provider.StateRunning)
 	s.waitForGreetings(t, id, 1)
 	if got := s.output(t, id, "echo", "hello"); got != "hello\n" {
-		t.Errorf("echo gave %q", got)
+		t.Errorf("echo printed %q", got)
 	}
 	s.do(t, s.p.Abilities().Stopper.StopNode(t.Context(), id, 10*time.Second))
 	s.wantNode(t, spec, provider.StateStopped)
@@ -47,7 +47,7 @@ func (s *suite) TestNodeLife(t *testing.T) {
 	}
 }
 
-// TestRestart stops and kills a node that its engine starts again when it ends by itself.
+// TestRestart stops and kills a node that has NodeSpec.Restart set.
 func (s *suite) TestRestart(t *testing.T) {
 	spec := s.spec("a")
 	spec.Restart = true
@@ -65,7 +65,7 @@ func (s *suite) TestRestart(t *testing.T) {
 		{start, provider.StateRunning},
 		{start, provider.StateRunning},
 		{kill, provider.StateStopped},
-		{stop, provider.StateStopped}, // what was killed is to stay down, too
+		{stop, provider.StateStopped}, // stopping a killed node keeps it stopped
 		{start, provider.StateRunning},
 	} {
 		s.do(t, step.do())
@@ -75,9 +75,8 @@ func (s *suite) TestRestart(t *testing.T) {
 	}
 }
 
-// waitForGreetings waits until the first process of a node has printed that it
-// is up this many times, so that it is ready for signals. The log stays when
-// the node stops.
+// waitForGreetings waits until a node's log contains want greetings, which means that its init
+// process is ready for signals. The log persists across restarts.
 func (s *suite) waitForGreetings(t *testing.T, id string, want int) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -92,13 +91,13 @@ func (s *suite) waitForGreetings(t *testing.T, id string, want int) {
 		}
 		select {
 		case <-ctx.Done():
-			t.Fatalf("the log has not %d greetings: %q", want, log.String())
+			t.Fatalf("timed out waiting for %d greetings in the log: %q", want, log.String())
 		case <-tick.C:
 		}
 	}
 }
 
-// wantNode checks what is reported of node "a".
+// wantNode checks that node "a" matches spec and state.
 func (s *suite) wantNode(t *testing.T, spec provider.NodeSpec, state provider.State) {
 	t.Helper()
 	got := s.node(t, "a")
@@ -114,7 +113,7 @@ func (s *suite) wantNode(t *testing.T, spec provider.NodeSpec, state provider.St
 	}
 }
 
-// TestNodeClashes makes two nodes of one name; the first must not be touched.
+// TestNodeClashes creates a second node with the same name and checks that the first is untouched.
 func (s *suite) TestNodeClashes(t *testing.T) {
 	first := s.start(t, "a")
 	_, err := s.p.CreateNode(t.Context(), s.spec("a"))
@@ -124,7 +123,7 @@ func (s *suite) TestNodeClashes(t *testing.T) {
 	}
 }
 
-// TestNodeMissing asks for an image, a network and a node that do not exist.
+// TestNodeMissing checks the errors for a missing image, network and node.
 func (s *suite) TestNodeMissing(t *testing.T) {
 	spec := s.spec("a")
 	spec.Image = s.prefix + "missing:1"
@@ -137,7 +136,7 @@ func (s *suite) TestNodeMissing(t *testing.T) {
 	wantIs(t, s.p.StartNode(t.Context(), id), provider.ErrNotFound)
 	s.network(t, "later")
 	if err := s.p.StartNode(t.Context(), id); err != nil {
-		t.Errorf("the network is there now: %v", err)
+		t.Errorf("StartNode failed after the network was created: %v", err)
 	}
 
 	missing := s.prefix + "missing"
@@ -158,8 +157,8 @@ func (s *suite) TestNodeMissing(t *testing.T) {
 	}
 }
 
-// TestPorts publishes one host port twice. The node that came second is made
-// anew at another port, under its name and address.
+// TestPorts publishes the same host port twice. It then recreates the second node with the same
+// name and address on a different port.
 func (s *suite) TestPorts(t *testing.T) {
 	first, second := s.spec("a"), s.spec("b")
 	port := provider.Port{
@@ -179,7 +178,7 @@ func (s *suite) TestPorts(t *testing.T) {
 	s.do(t, s.p.Remove(t.Context(), second.Labels))
 	second.Ports[0].HostPort = freePort(t)
 	if err := s.p.StartNode(t.Context(), s.create(t, second).ID); err != nil {
-		t.Errorf("at another port: %v", err)
+		t.Errorf("starting the node on a different port: %v", err)
 	}
 	if first := s.node(t, "a"); first.State != provider.StateRunning {
 		t.Errorf("the first node is %s", first.State)

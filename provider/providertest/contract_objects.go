@@ -32,7 +32,7 @@ func (s *suite) TestHost(t *testing.T) {
 		"DataRoot":      s.isEngine() && host.DataRoot == "",
 	} {
 		if missing {
-			t.Errorf("%s is not right in %+v", name, host)
+			t.Errorf("%s is missing or invalid in %+v", name, host)
 		}
 	}
 }
@@ -77,13 +77,13 @@ func (s *suite) TestImages(t *testing.T) {
 		t.Error(err)
 	}
 	if again, err := s.p.Image(t.Context(), other); err != nil || again.ID != held.ID {
-		t.Errorf("by its other name it is %+v, %v", again, err)
+		t.Errorf("Image with the new tag = %+v, %v; want the same image", again, err)
 	}
 	if err := s.p.Abilities().Images.RemoveImage(t.Context(), other); err != nil {
 		t.Error(err)
 	}
 	wantIs(t, s.p.Abilities().Images.TagImage(t.Context(), ref+"-none", other), provider.ErrNotFound)
-	for range 2 { // the second time there is nothing to remove
+	for range 2 { // removing twice is not an error
 		if err := s.p.Abilities().Images.RemoveImage(t.Context(), ref); err != nil {
 			t.Error(err)
 		}
@@ -146,11 +146,12 @@ func (s *suite) TestNetworkClashes(t *testing.T) {
 	other.Name = second.Name
 	_, err = s.p.CreateNetwork(t.Context(), other)
 	if err == nil {
-		t.Fatal("two networks have one name")
+		t.Fatal("created two networks with the same name")
 	}
 }
 
-// TestConnect puts a node on a further network, and takes it off again when that has gone.
+// TestConnect connects a node to a second network, and disconnects it after that network is
+// deleted.
 func (s *suite) TestConnect(t *testing.T) {
 	first, _ := s.network(t, "first")
 	other := s.fresh(t, "Connect-other")
@@ -160,7 +161,7 @@ func (s *suite) TestConnect(t *testing.T) {
 	id := s.create(t, spec).ID
 	wantIs(t, s.p.Abilities().Connector.Connect(t.Context(), id, s.prefix+"missing", nil), provider.ErrNotFound)
 	wantIs(t, s.p.Abilities().Connector.Connect(t.Context(), s.prefix+"missing", second.Name, nil), provider.ErrNotFound)
-	for range 2 { // the second time it is on it
+	for range 2 { // connecting twice is not an error
 		s.do(t, s.p.Abilities().Connector.Connect(t.Context(), id, second.Name, []string{"a.example"}))
 	}
 	want := []string{first.Name, second.Name}
@@ -174,11 +175,12 @@ func (s *suite) TestConnect(t *testing.T) {
 	}
 	s.do(t, s.p.StartNode(t.Context(), id))
 	if got := s.node(t, "a").Networks; !slices.Equal(got, []string{first.Name}) {
-		t.Errorf("networks are %q, want %q alone", got, first.Name)
+		t.Errorf("networks are %q, want only %q", got, first.Name)
 	}
 }
 
-// TestConnectRemade puts a stopped node on a network that has the name of one that has gone.
+// TestConnectRemade connects a stopped node to a network that was deleted and recreated with the
+// same name.
 func (s *suite) TestConnectRemade(t *testing.T) {
 	other := s.fresh(t, "ConnectRemade-other")
 	id := s.create(t, s.spec("a")).ID
@@ -186,20 +188,20 @@ func (s *suite) TestConnectRemade(t *testing.T) {
 	s.do(t, s.p.Abilities().Connector.Connect(t.Context(), id, before.Name, nil))
 	s.do(t, s.p.StartNode(t.Context(), id))
 	if got := s.node(t, "a").NetworkIDs[before.Name]; got != before.ID {
-		t.Errorf("it is on the network %q, want %q", got, before.ID)
+		t.Errorf("node is on network %q, want %q", got, before.ID)
 	}
 	s.do(t, s.p.Abilities().Stopper.StopNode(t.Context(), id, 0))
 	s.do(t, s.p.Remove(t.Context(), other.selector()))
 	now, _ := other.network(t, "net")
 	if got := s.node(t, "a").NetworkIDs[before.Name]; got == now.ID {
-		t.Errorf("it is on the new network %q before it was connected", got)
+		t.Errorf("node is on the new network %q before Connect", got)
 	}
 	s.do(t, s.p.Abilities().Connector.Connect(t.Context(), id, now.Name, nil))
 	s.do(t, s.p.StartNode(t.Context(), id))
 	if got := s.node(t, "a").NetworkIDs[now.Name]; got != now.ID {
-		t.Errorf("it is on the network %q, want %q", got, now.ID)
+		t.Errorf("node is on network %q, want %q", got, now.ID)
 	}
 }
 
-// compareAddrs compares addresses by their values.
+// compareAddrs lets cmp compare netip values.
 var compareAddrs = cmpopts.EquateComparable(netip.Addr{}, netip.Prefix{})

@@ -7,7 +7,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// TestPause freezes a node and lets it go on, each more than once, and ends paused ones.
+// TestPause checks that pausing and unpausing are idempotent and that a paused node can be killed.
 func (s *suite) TestPause(t *testing.T) {
 	spec := s.spec("a")
 	id := s.create(t, spec).ID
@@ -28,7 +28,7 @@ func (s *suite) TestPause(t *testing.T) {
 		s.wantNode(t, spec, provider.StateRunning)
 	}
 	if got := s.output(t, id, "echo", "hello"); got != "hello\n" {
-		t.Errorf("echo gave %q", got)
+		t.Errorf("echo printed %q", got)
 	}
 
 	s.do(t, s.p.Abilities().Pauser.PauseNode(t.Context(), id))
@@ -41,7 +41,7 @@ func (s *suite) TestPause(t *testing.T) {
 	s.wantNode(t, spec, provider.StateRunning)
 }
 
-// do fails the test unless what was done went well.
+// do fails the test if err is not nil.
 func (s *suite) do(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {

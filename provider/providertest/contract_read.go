@@ -12,11 +12,11 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/opencontainers/go-digest"
 
-	"github.com/kluster-project/kluster/internal/pieces"
+	"github.com/kluster-project/kluster/internal/load/splice"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// TestReadImage reads some layers of an image that has one of them twice.
+// TestReadImage reads selected layers of an image that contains the same layer twice.
 func (s *suite) TestReadImage(t *testing.T) {
 	img := s.image
 	for _, name := range []string{"data/one", "data/two", "data/one"} {
@@ -53,7 +53,7 @@ func (s *suite) TestReadImage(t *testing.T) {
 		sum := digest.Canonical.Digester()
 		n, err := io.Copy(sum.Hash(), r)
 		if n != l.Size || sum.Digest().String() != l.Digest {
-			t.Errorf("read %d bytes with the digest %s of %+v", n, sum.Digest(), l)
+			t.Errorf("read %d bytes with digest %s, want %+v", n, sum.Digest(), l)
 		}
 		return err
 	})
@@ -64,7 +64,7 @@ func (s *suite) TestReadImage(t *testing.T) {
 		t.Errorf("read layers %q of %q", got, held.DiffIDs)
 	}
 	if id := digest.FromBytes(content.Config).String(); held.Config != "" && id != held.Config {
-		t.Errorf("the configuration has the digest %s, the image's is %s", id, held.Config)
+		t.Errorf("config digest is %s, want %s", id, held.Config)
 	}
 	var all []string
 	for _, l := range content.Layers {
@@ -78,7 +78,7 @@ func (s *suite) TestReadImage(t *testing.T) {
 	wantIs(t, err, provider.ErrNotFound)
 }
 
-// openImage reads the same from files, two at once, if there are any.
+// openImage reads the same layers through OpenImage, if it is supported, from two goroutines.
 func (s *suite) openImage(t *testing.T, ref string, want provider.ImageContent, wanted map[string]bool) {
 	t.Helper()
 	opened, err := s.p.Abilities().Images.OpenImage(t.Context(), ref, wanted)
@@ -96,8 +96,8 @@ func (s *suite) openImage(t *testing.T, ref string, want provider.ImageContent, 
 		wg.Go(func() {
 			for id := range wanted {
 				sum := digest.Canonical.Digester()
-				if _, err := io.Copy(sum.Hash(), pieces.NewReader(t.Context(), opened.Layer(t.Context(), id), nil)); err != nil || sum.Digest().String() != id {
-					t.Errorf("layer %s has the digest %s, error %v", id, sum.Digest(), err)
+				if _, err := io.Copy(sum.Hash(), splice.NewReader(t.Context(), opened.Layer(t.Context(), id), nil)); err != nil || sum.Digest().String() != id {
+					t.Errorf("reading layer %s: got digest %s, error %v", id, sum.Digest(), err)
 				}
 			}
 		})

@@ -7,13 +7,14 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// TestRefusals asks a host cluster for what is this machine's. Nothing is made.
+// TestRefusals checks that a host cluster rejects host ports and host mounts without creating
+// anything.
 func (s *suite) TestRefusals(t *testing.T) {
 	ports, mounts := s.spec("a"), s.spec("b")
 	ports.Ports, mounts.Mounts = []provider.Port{{NodePort: 80, HostPort: freePort(t)}}, []provider.Mount{{HostPath: t.TempDir(), Path: "/data"}}
 	for _, spec := range []provider.NodeSpec{ports, mounts} {
 		if _, err := s.p.CreateNode(t.Context(), spec); !errors.As(err, new(provider.Unable)) {
-			t.Errorf("%s: got %v, want a refusal", spec.Name, err)
+			t.Errorf("%s: got %v, want a provider.Unable", spec.Name, err)
 		}
 	}
 	if left, err := s.p.Leftovers(t.Context(), s.selector()); err != nil || len(left) > 0 {
@@ -21,7 +22,7 @@ func (s *suite) TestRefusals(t *testing.T) {
 	}
 }
 
-// wantIsOrUnable is wantIs for calls that may be of an ability which the provider says it lacks.
+// wantIsOrUnable is like wantIs, but also accepts the error of an unsupported Pauser or Connector.
 func (s *suite) wantIsOrUnable(t *testing.T, err, kind error) {
 	t.Helper()
 	can := s.p.Abilities()

@@ -11,7 +11,7 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest/program"
 )
 
-// TestRemove removes by label, and nothing else.
+// TestRemove checks that Remove removes only the objects that match the selector.
 func (s *suite) TestRemove(t *testing.T) {
 	other := s.fresh(t, "Remove-other")
 	kept := other.start(t, "kept")
@@ -21,7 +21,7 @@ func (s *suite) TestRemove(t *testing.T) {
 	spec.Network, spec.Volumes = n.Name, []string{"/data", "/more"}
 	s.do(t, s.p.StartNode(t.Context(), s.create(t, spec).ID))
 	s.create(t, s.spec("b"))
-	// A node of others on the network does not keep the network.
+	// An unrelated node on the network must not prevent the network's removal.
 	guest := other.spec("guest")
 	if s.isEngine() {
 		guest.Network = n.Name
@@ -37,24 +37,24 @@ func (s *suite) TestRemove(t *testing.T) {
 			t.Errorf("leftovers are %q, want %q among them", left, want)
 		}
 	}
-	if got := countPrefix(left, "volume "); got != 2 { // one for each folder, or for each node
+	if got := countPrefix(left, "volume "); got != 2 { // one per path, or one per node in a host cluster
 		t.Errorf("%d volumes are left, want 2: %q", got, left)
 	}
-	for range 2 { // the second time there is nothing to remove
+	for range 2 { // removing twice is not an error
 		s.do(t, s.p.Remove(t.Context(), s.selector()))
 	}
 	if left, err := s.p.Leftovers(t.Context(), s.selector()); err != nil || len(left) != 0 {
 		t.Errorf("leftovers are %q and error %v, want none", left, err)
 	}
 	if got := other.node(t, "kept"); got.ID != kept.ID || got.State != provider.StateRunning {
-		t.Errorf("the node of other labels is now %+v", got)
+		t.Errorf("the node with different labels is now %+v", got)
 	}
 	if got := other.node(t, "guest"); got.State != provider.StateRunning {
 		t.Errorf("the guest on the network is now %+v", got)
 	}
 	for _, sel := range []provider.Selector{nil, {}} {
 		if err := s.p.Remove(t.Context(), sel); err == nil {
-			t.Error("an empty selector was taken")
+			t.Error("Remove accepted an empty selector")
 		}
 	}
 }
@@ -69,7 +69,7 @@ func countPrefix(list []string, prefix string) int {
 	return count
 }
 
-// TestCancelled calls every method with a context that has ended.
+// TestCancelled calls every method with a cancelled context.
 func (s *suite) TestCancelled(t *testing.T) {
 	id := s.start(t, "a").ID
 	ctx, cancel := context.WithCancel(t.Context())
@@ -107,7 +107,8 @@ func (s *suite) TestCancelled(t *testing.T) {
 	}
 }
 
-// TestSharedVolumes sees that one outlives its node, and is removed only then.
+// TestSharedVolumes checks that a shared volume outlives its node and can be removed only
+// afterwards.
 func (s *suite) TestSharedVolumes(t *testing.T) {
 	engine, own := s.p.Abilities().Volumes, s.fresh(t, "SharedVolumes-volume")
 	if why := provider.Lacks(engine); why != nil {

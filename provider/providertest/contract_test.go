@@ -23,7 +23,7 @@ func TestFakeContract(t *testing.T) {
 	providertest.Contract(t, p, providertest.Options{Prefix: "t-", Image: img})
 }
 
-// processes runs the contract's program in memory, and stands in for ps.
+// processes runs the testnode commands in memory and fakes ps.
 type processes struct {
 	mu      sync.Mutex
 	running []string

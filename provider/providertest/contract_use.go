@@ -7,8 +7,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// TestUse looks at what a node uses: something while it runs, and nothing before and
-// after.
+// TestUse checks that a node reports resource usage only while it is running.
 func (s *suite) TestUse(t *testing.T) {
 	node := s.create(t, s.spec("a"))
 	s.wantIdle(t, node.ID)
@@ -19,11 +18,11 @@ func (s *suite) TestUse(t *testing.T) {
 		t.Fatal(err)
 	}
 	if first.Memory <= 0 || first.MemoryLimit < first.Memory || first.CPU < 0 || time.Since(first.At).Abs() > time.Minute {
-		t.Errorf("a running node uses %+v", first)
+		t.Errorf("implausible usage for a running node: %+v", first)
 	}
 	second, err := s.p.Abilities().Meter.Use(t.Context(), node.ID)
 	if err != nil || second.CPU < first.CPU || second.At.Before(first.At) {
-		t.Errorf("first %+v, then %+v, %v", first, second, err)
+		t.Errorf("usage must not go backwards: got %+v, then %+v, error %v", first, second, err)
 	}
 	s.do(t, s.p.Abilities().Stopper.StopNode(t.Context(), node.ID, 10*time.Second))
 	s.wantIdle(t, node.ID)
@@ -34,6 +33,6 @@ func (s *suite) TestUse(t *testing.T) {
 func (s *suite) wantIdle(t *testing.T, id string) {
 	t.Helper()
 	if use, err := s.p.Abilities().Meter.Use(t.Context(), id); use != (provider.Use{}) || err != nil {
-		t.Errorf("a node that does not run uses %+v, %v", use, err)
+		t.Errorf("Use = %+v, %v for a node that is not running, want zero usage", use, err)
 	}
 }

@@ -1,5 +1,5 @@
-// Package providertest holds an in-memory provider.Provider for the tests of
-// what is built on providers, and the contract that every provider must pass.
+// Package providertest provides an in-memory provider.Provider for testing code that uses
+// providers, and the contract tests that every provider must pass.
 package providertest
 
 import (
@@ -14,29 +14,31 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Provider is an engine in memory. Set its fields before use. Its nodes keep
-// files (see ReadFile) and run nothing but what Handle does.
+// Provider is an in-memory fake of provider.Provider. Set its fields before use. Its nodes store
+// files (see ReadFile) and run commands by calling Handle.
 type Provider struct {
-	// HostInfo is what Host gives, and From what Access does.
+	// HostInfo is returned by Host, and From is returned by Access.
 	HostInfo provider.Host
 	From     provider.Access
-	// HostCluster is that of Abilities.
+	// HostCluster is returned in Abilities.
 	HostCluster provider.HostCluster
-	// Fail, if not nil, is asked before every operation ("CreateNode") on an
-	// object (its name, or "" for lists); an error makes the operation fail.
+	// Fail, if not nil, is called before every operation with the method name, such as
+	// "CreateNode", and the object's name ("" for lists). If it returns an error, the operation
+	// fails.
 	Fail func(op, object string) error
-	// Handle, if not nil, runs the commands of Exec and gives their exit codes.
+	// Handle, if not nil, runs each command passed to Exec and returns its exit code.
 	Handle func(ctx context.Context, node provider.Node, cmd provider.Command) int
-	// ManifestIDs: images have IDs that are not those of their configurations.
+	// ManifestIDs simulates the containerd image store, where an image's ID is not its config
+	// digest.
 	ManifestIDs bool
-	// Local: layers of images can be read by several at once.
+	// Local enables OpenImage.
 	Local bool
-	// Uses, if not nil, gives what a running node uses.
+	// Uses, if not nil, returns the resource usage of a running node.
 	Uses func(node provider.Node) provider.Use
-	// Boot, if not nil, gives what a node prints when it starts.
+	// Boot, if not nil, returns the text that a node logs when it starts.
 	Boot func(node provider.Node) string
 
-	// Auth is what Credentials gives, by registry.
+	// Auth holds the values that Credentials returns, keyed by registry.
 	Auth map[string]provider.Credentials
 
 	mu       sync.Mutex
@@ -59,10 +61,10 @@ type fakeNode struct {
 	log     []printed
 	volumes []string
 	running chan struct{} // closed when the node stops
-	stopped bool          // StopNode was the last that was asked for
+	stopped bool          // StopNode was called since the last start
 }
 
-// printed is what a node's first process printed at a time.
+// printed is a timestamped log entry.
 type printed struct {
 	at   time.Time
 	text string
@@ -70,7 +72,7 @@ type printed struct {
 
 var _ provider.Provider = (*Provider)(nil)
 
-// New gives an engine that holds nothing.
+// New returns a Provider with no images, networks or nodes.
 func New() *Provider {
 	return &Provider{
 		HostInfo: provider.Host{
@@ -83,14 +85,14 @@ func New() *Provider {
 	}
 }
 
-// Calls gives the operations so far in their order, as "CreateNode a".
+// Calls returns the operations so far, in order, in the form "CreateNode a".
 func (p *Provider) Calls() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.Clone(p.calls)
 }
 
-// begin records an operation and reports whether it may go on.
+// begin records an operation and returns an error if the operation should fail.
 func (p *Provider) begin(ctx context.Context, op, object string) error {
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("%s %q: %w", op, object, err)
@@ -111,7 +113,7 @@ func (p *Provider) begin(ctx context.Context, op, object string) error {
 	return nil
 }
 
-// on does something to a node, if the operation may go on; p.mu is held meanwhile.
+// on begins an operation and then calls do on the node with p.mu held.
 func (p *Provider) on(ctx context.Context, op, id string, do func(node *fakeNode) error) error {
 	if err := p.begin(ctx, op, p.name(id)); err != nil {
 		return err
@@ -128,7 +130,7 @@ func (p *Provider) on(ctx context.Context, op, id string, do func(node *fakeNode
 	return nil
 }
 
-// nextID makes an ID; p.mu is held.
+// nextID returns a new ID. The caller must hold p.mu.
 func (p *Provider) nextID(kind string) string {
 	p.serial++
 	return fmt.Sprintf("%s-%d", kind, p.serial)
@@ -143,7 +145,7 @@ func (p *Provider) Host(ctx context.Context) (provider.Host, error) {
 func (p *Provider) Abilities() provider.Abilities {
 	return provider.Abilities{
 		Images: p, Stopper: p, Pauser: p, Meter: p, Connector: p, Builder: p, HostCluster: p.HostCluster, Credentials: p.Credentials,
-		Volumes: provider.Unable("nodes in memory share no volumes"),
+		Volumes: provider.Unable("the in-memory provider does not support shared volumes"),
 	}
 }
 

@@ -10,14 +10,14 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Exec implements provider.Provider: it leaves the command to Handle, which is
-// told through its context when the node stops.
+// Exec implements provider.Provider by calling Handle. Handle's context is cancelled when the node
+// stops.
 func (p *Provider) Exec(ctx context.Context, id string, cmd provider.Command) error {
 	var node provider.Node
 	var stopped <-chan struct{}
 	err := p.on(ctx, "Exec", id, func(n *fakeNode) error {
 		if n.State != provider.StateRunning {
-			return errors.New("it is not running")
+			return errors.New("node is not running")
 		}
 		node, stopped = n.Node, n.running
 		return nil
@@ -45,7 +45,7 @@ func (p *Provider) Exec(ctx context.Context, id string, cmd provider.Command) er
 	return failed
 }
 
-// handle runs Handle with a context that also ends when the node stops.
+// handle calls Handle with a context that is also cancelled when the node stops.
 func (p *Provider) handle(ctx context.Context, stopped <-chan struct{}, node provider.Node, cmd provider.Command) int {
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})
@@ -68,7 +68,7 @@ func teeTo(buf *bytes.Buffer, w io.Writer) io.Writer {
 	return io.MultiWriter(buf, w)
 }
 
-// lastBytes is the end of the first output that is not empty.
+// lastBytes returns the tail of the first non-empty output.
 func lastBytes(outputs ...[]byte) string {
 	for _, out := range outputs {
 		if len(out) > 0 {

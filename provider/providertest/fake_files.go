@@ -18,7 +18,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// fileTree holds files and folders by absolute path.
+// fileTree holds files and directories, keyed by absolute path.
 type fileTree map[string]File
 
 // treeOf unpacks an image.
@@ -29,7 +29,7 @@ func treeOf(img v1.Image) (fileTree, error) {
 	return tree, tree.unpack("/", stream)
 }
 
-// unpack adds a tar stream below dir.
+// unpack extracts a tar stream into dir.
 func (t fileTree) unpack(dir string, stream io.Reader) error {
 	tr := tar.NewReader(stream)
 	for {
@@ -50,7 +50,7 @@ func (t fileTree) unpack(dir string, stream io.Reader) error {
 	}
 }
 
-// addFolders adds a folder and those above it where there are none.
+// addFolders creates dir and any missing parents.
 func (t fileTree) addFolders(dir string) {
 	for ; ; dir = path.Dir(dir) {
 		if _, ok := t[dir]; ok {
@@ -60,7 +60,7 @@ func (t fileTree) addFolders(dir string) {
 	}
 }
 
-// pack gives a file, or a folder with all below it, named from its last part on.
+// pack returns a tar archive of a file or directory tree, with names relative to root's parent.
 func (t fileTree) pack(root string) ([]byte, error) {
 	var files []File
 	for _, name := range slices.Sorted(maps.Keys(t)) {
@@ -81,7 +81,7 @@ func (t fileTree) pack(root string) ([]byte, error) {
 func (p *Provider) CopyTo(ctx context.Context, id, dir string, tar io.Reader) error {
 	return p.on(ctx, "CopyTo", id, func(node *fakeNode) error {
 		if _, ok := node.files[path.Clean(dir)]; !ok {
-			return fmt.Errorf("folder %q: %w", dir, provider.ErrNotFound)
+			return fmt.Errorf("directory %q: %w", dir, provider.ErrNotFound)
 		}
 		return node.files.unpack(dir, tar)
 	})
@@ -106,7 +106,8 @@ func (p *Provider) Stat(ctx context.Context, id, name string) error {
 	return err
 }
 
-// ReadFile gives what a file of a node holds; ErrNotFound if there is none.
+// ReadFile returns the contents of a file in a node. It returns provider.ErrNotFound if the node or
+// file does not exist.
 func (p *Provider) ReadFile(id, name string) ([]byte, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -121,7 +122,7 @@ func (p *Provider) ReadFile(id, name string) ([]byte, error) {
 	return slices.Clone(f.Data), nil
 }
 
-// WriteFile puts a file into a node, as a command run there would.
+// WriteFile writes a file in a node, as a command running there would.
 func (p *Provider) WriteFile(id, name string, data []byte) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()

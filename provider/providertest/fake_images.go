@@ -13,7 +13,7 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
-	"github.com/kluster-project/kluster/internal/pieces"
+	"github.com/kluster-project/kluster/internal/load/splice"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -156,7 +156,7 @@ func (p *Provider) ReadImage(
 	return content, err
 }
 
-// OpenImage implements provider.ImageStore, if Local.
+// OpenImage implements provider.ImageStore. It returns errors.ErrUnsupported unless p.Local is set.
 func (p *Provider) OpenImage(ctx context.Context, ref string, wanted map[string]bool) (provider.ImageFiles, error) {
 	if err := p.begin(ctx, "OpenImage", ref); err != nil {
 		return nil, err
@@ -181,15 +181,16 @@ type imageFiles struct {
 
 func (f *imageFiles) Content() provider.ImageContent { return f.content }
 
-func (f *imageFiles) Layer(_ context.Context, diffID string) pieces.Seq {
+func (f *imageFiles) Layer(_ context.Context, diffID string) splice.Seq {
 	text, ok := f.layers[diffID]
 	if !ok {
-		return pieces.Fail(fmt.Errorf("layer %s was not opened", diffID))
+		return splice.Fail(fmt.Errorf("layer %s was not opened", diffID))
 	}
-	return func(yield func(pieces.Piece, error) bool) { yield(pieces.Piece{Text: text}, nil) }
+	return func(yield func(splice.Piece, error) bool) { yield(splice.Piece{Text: text}, nil) }
 }
 
-// readLayer gives put a plain layer, if it is wanted and was not given already.
+// readLayer records a layer in content and passes it to put, uncompressed, if it is wanted and not
+// a duplicate.
 func readLayer(
 	id string, l v1.Layer, content *provider.ImageContent, wanted map[string]bool, put func(provider.ImageLayer, io.Reader) error,
 ) error {

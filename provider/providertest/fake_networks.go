@@ -53,7 +53,7 @@ func (p *Provider) Connect(ctx context.Context, id, network string, _ []string) 
 		if i < 0 {
 			return fmt.Errorf("network %q: %w", network, provider.ErrNotFound)
 		}
-		node.leave(network) // one that had the name
+		node.leave(network) // drop a stale attachment with the same name
 		node.join(p.networks[i])
 		return nil
 	})
@@ -64,7 +64,7 @@ func (p *Provider) Disconnect(ctx context.Context, id, network string) error {
 	return p.on(ctx, "Disconnect", id, func(node *fakeNode) error { node.leave(network); return nil })
 }
 
-// join and leave copy what others may have been given.
+// join and leave copy the slice and map before changing them, because callers may hold references.
 func (n *fakeNode) join(network provider.Network) {
 	n.Networks, n.NetworkIDs = append(slices.Clone(n.Networks), network.Name), maps.Clone(n.NetworkIDs)
 	slices.Sort(n.Networks)
@@ -80,12 +80,12 @@ func (n *fakeNode) leave(network string) {
 	delete(n.NetworkIDs, network)
 }
 
-// Credentials is that of provider.Abilities.
+// Credentials returns p.Auth[registry]. It implements provider.Abilities.Credentials.
 func (p *Provider) Credentials(ctx context.Context, registry string) (provider.Credentials, error) {
 	return p.Auth[registry], p.begin(ctx, "Credentials", registry)
 }
 
-// clash says what stands in the way of a network; p.mu is held.
+// clash returns an error if spec conflicts with an existing network. The caller must hold p.mu.
 func (p *Provider) clash(spec provider.NetworkSpec) error {
 	for _, n := range p.networks {
 		if n.Name == spec.Name {

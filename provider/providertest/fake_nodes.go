@@ -61,7 +61,7 @@ func (p *Provider) CreateNode(ctx context.Context, spec provider.NodeSpec) (prov
 	return node.Node, nil
 }
 
-// joinLabels gives a node its image's labels below its own, as engines do.
+// joinLabels merges an image's labels with a node's own, which take precedence.
 func joinLabels(image, own map[string]string) map[string]string {
 	labels := map[string]string{}
 	maps.Copy(labels, image)
@@ -69,7 +69,7 @@ func joinLabels(image, own map[string]string) map[string]string {
 	return labels
 }
 
-// find gives a node by ID or name; p.mu is held.
+// find returns a node by ID or name. The caller must hold p.mu.
 func (p *Provider) find(id string) (*fakeNode, error) {
 	for _, node := range p.nodes {
 		if node.ID == id || node.Name == id {
@@ -79,7 +79,7 @@ func (p *Provider) find(id string) (*fakeNode, error) {
 	return nil, fmt.Errorf("node %q: %w", id, provider.ErrNotFound)
 }
 
-// name gives a node's name by its ID or name, for hooks and records.
+// name resolves an ID or name to the node's name, for Fail and Calls.
 func (p *Provider) name(id string) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -94,13 +94,13 @@ func (p *Provider) StartNode(ctx context.Context, id string) error {
 	return p.on(ctx, "StartNode", id, p.start)
 }
 
-// start starts a node; p.mu is held.
+// start starts a node. The caller must hold p.mu.
 func (p *Provider) start(node *fakeNode) error {
 	switch node.State {
 	case provider.StateRunning:
 		return nil
 	case provider.StatePaused:
-		return errors.New("it is paused")
+		return errors.New("node is paused")
 	}
 	if err := p.canStart(node); err != nil {
 		return err
@@ -112,8 +112,8 @@ func (p *Provider) start(node *fakeNode) error {
 	return nil
 }
 
-// RestartEngine is an engine that ends and comes back, and its nodes with it: those that
-// it is to start again, but for what StopNode has stopped.
+// RestartEngine simulates an engine restart. It stops all nodes and then starts the ones with
+// NodeSpec.Restart set, unless StopNode stopped them.
 func (p *Provider) RestartEngine() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -128,7 +128,8 @@ func (p *Provider) RestartEngine() error {
 	return errors.Join(errs...)
 }
 
-// canStart looks for what stands in the way of a start; p.mu is held.
+// canStart returns an error if a node's network is missing or its host port is taken. The caller
+// must hold p.mu.
 func (p *Provider) canStart(node *fakeNode) error {
 	for _, name := range node.Networks {
 		id := node.NetworkIDs[name]
@@ -160,7 +161,7 @@ func (p *Provider) StopNode(ctx context.Context, id string, _ time.Duration) err
 	})
 }
 
-// exitCodes of a node by the signal that ends it; others do nothing.
+// exitCodes maps the signals that stop a node to its exit code. Other signals are ignored.
 var exitCodes = map[string]int{"KILL": 137, "SIGKILL": 137, "TERM": 0, "SIGTERM": 0}
 
 // KillNode implements provider.Stopper.
@@ -198,12 +199,12 @@ func (p *Provider) UnpauseNode(ctx context.Context, id string) error {
 	})
 }
 
-// lives reports whether a node has processes, frozen or not.
+// lives reports whether a node is running or paused.
 func (n *fakeNode) lives() bool {
 	return n.State == provider.StateRunning || n.State == provider.StatePaused
 }
 
-// halt makes a node that lives a stopped one.
+// halt stops a running or paused node and reports whether it did.
 func (n *fakeNode) halt(code int) bool {
 	if !n.lives() {
 		return false
@@ -216,7 +217,7 @@ func (n *fakeNode) halt(code int) bool {
 // Logs implements provider.Provider.
 func (p *Provider) Logs(ctx context.Context, id string, opt provider.LogOptions, w io.Writer) error {
 	var log []printed
-	var running <-chan struct{} // nil if it is not followed
+	var running <-chan struct{} // nil unless following
 	err := p.on(ctx, "Logs", id, func(node *fakeNode) error {
 		log = slices.Clone(node.log)
 		if opt.Follow && node.lives() {
@@ -242,7 +243,7 @@ func (p *Provider) Logs(ctx context.Context, id string, opt provider.LogOptions,
 	case <-running:
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("reading the log of node %q: %w", id, context.Cause(ctx))
+		return fmt.Errorf("reading logs of node %q: %w", id, context.Cause(ctx))
 	}
 }
 

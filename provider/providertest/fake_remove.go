@@ -28,7 +28,7 @@ func (p *Provider) Remove(ctx context.Context, sel provider.Selector) error {
 		node.halt(137)
 		return true
 	})
-	for _, node := range p.nodes { // those of others are taken off what goes
+	for _, node := range p.nodes { // disconnect the remaining nodes from the removed networks
 		if node.lives() {
 			node.Networks = slices.DeleteFunc(slices.Clone(node.Networks), func(name string) bool {
 				return slices.ContainsFunc(p.networks, func(n provider.Network) bool { return n.Name == name && sel.Matches(n.Labels) })

@@ -16,12 +16,12 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/static"
 	"github.com/google/go-containerregistry/pkg/v1/types"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider/providertest/program"
 )
 
-// Image makes the image of the contract's nodes: binary, which for a real
-// engine is the testnode program built without cgo, and a folder /data.
+// Image returns the node image for Contract, which contains binary and a /data directory. For a
+// real engine, binary must be the testnode command built without cgo.
 func Image(binary []byte, labels map[string]string) (v1.Image, error) {
 	layer, err := Layer(
 		File{tar.Header{Name: program.Path[1:], Mode: 0o755, Typeflag: tar.TypeReg}, binary},
@@ -46,13 +46,13 @@ func Image(binary []byte, labels map[string]string) (v1.Image, error) {
 	return mutate.AppendLayers(base, layer)
 }
 
-// File is one file of a tar stream. Its size is that of Data.
+// File is one entry in a tar archive. Header.Size is taken from Data.
 type File struct {
 	tar.Header
 	Data []byte
 }
 
-// Tar makes a tar stream of files.
+// Tar returns a tar archive of files.
 func Tar(files ...File) ([]byte, error) {
 	var buf bytes.Buffer
 	tw := tar.NewWriter(&buf)
@@ -71,7 +71,7 @@ func Tar(files ...File) ([]byte, error) {
 	return buf.Bytes(), nil
 }
 
-// Layer makes an uncompressed image layer of files.
+// Layer returns an uncompressed image layer that contains files.
 func Layer(files ...File) (v1.Layer, error) {
 	data, err := Tar(files...)
 	if err != nil {
@@ -80,7 +80,7 @@ func Layer(files ...File) (v1.Layer, error) {
 	return static.NewLayer(data, types.DockerUncompressedLayer), nil
 }
 
-// BuildImage builds the contract's program and its image.
+// BuildImage compiles the testnode command and returns a node image that contains it.
 func BuildImage(t *testing.T) v1.Image {
 	t.Helper()
 	out := filepath.Join(t.TempDir(), "testnode")
@@ -88,7 +88,7 @@ func BuildImage(t *testing.T) v1.Image {
 		"github.com/kluster-project/kluster/provider/providertest/testnode")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if text, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("building the contract's program: %v\n%s", err, text)
+		t.Fatalf("building testnode: %v\n%s", err, text)
 	}
 	binary, err := os.ReadFile(out)
 	if err != nil {

@@ -13,8 +13,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// PrivateRegistry serves a registry on loopback that admits only one login. Like Quay, it
-// answers requests for manifests with status until a blob has been pushed. It returns its address.
+// PrivateRegistry starts a registry on loopback that accepts only login, and returns its address.
+// Like Quay, the registry answers manifest requests with status until a blob has been pushed.
 func PrivateRegistry(t *testing.T, login provider.Credentials, status int) string {
 	t.Helper()
 	var exists atomic.Bool

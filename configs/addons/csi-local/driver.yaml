@@ -1,5 +1,5 @@
-# kluster-csi with upstream's sidecars on every node, each of which makes and removes what
-# lies there. Its source is node-image/_own/kluster-csi.
+# kluster-csi and the upstream sidecars run on every node and manage that node's volumes. The source
+# is in node-image/_own/kluster-csi.
 apiVersion: v1
 kind: Namespace
 metadata:
@@ -34,7 +34,7 @@ spec:
     spec:
       serviceAccountName: csi-local
       priorityClassName: system-node-critical
-      nodeSelector: {kubernetes.io/os: linux} # which simulated nodes lack
+      nodeSelector: {kubernetes.io/os: linux} # excludes simulated nodes
       tolerations:
       - operator: Exists
       containers:
@@ -51,7 +51,7 @@ spec:
             fieldRef:
               fieldPath: spec.nodeName
         securityContext:
-          privileged: true # for mounts that the node's other containers see
+          privileged: true # for bidirectional mount propagation
         volumeMounts:
         - name: kubelet
           mountPath: /var/lib/kubelet
@@ -64,10 +64,10 @@ spec:
         args:
         - --csi-address=/csi/csi.sock
         - --node-deployment
-        - --node-deployment-base-delay=2s # of claims that are bound at once, to keep nodes from quarrelling
+        - --node-deployment-base-delay=2s # reduces contention for PVCs with Immediate binding
         - --strict-topology
         - --immediate-topology=false
-        - --timeout=10m # for copies
+        - --timeout=10m # clones copy the data
         env: *node
         volumeMounts: &socket
         - name: socket
@@ -96,8 +96,8 @@ spec:
           path: /var/lib/csi-local
           type: DirectoryOrCreate
 ---
-# What is done once for the cluster. Upstream's resizer only asks the driver what it can do:
-# the node's kubelet has volumes expanded.
+# The cluster-wide controller. The upstream resizer only queries the driver's capabilities; the
+# kubelet triggers the actual expansion.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

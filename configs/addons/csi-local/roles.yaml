@@ -1,4 +1,4 @@
-# What upstream's sidecars and the driver read and change.
+# RBAC rules for the driver and the upstream sidecars.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

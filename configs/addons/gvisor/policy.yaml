@@ -1,5 +1,5 @@
-# Pods that pick a RuntimeClass keep it, and those that use namespaces of their node need
-# its kernel. So do Kubernetes' own pods and kluster's.
+# Defaults pods to gVisor. Pods that set a RuntimeClass keep it. System pods and pods that use host
+# namespaces are excluded, because they need the node's kernel.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingAdmissionPolicy
 metadata:

@@ -21,11 +21,11 @@ spec:
         args:
         - --manage-nodes-with-annotation-selector=kwok.x-k8s.io/node=fake
         - --enable-crds=Stage
-        - --node-lease-duration-seconds=40 # a kubelet's, so that the API gets as many renewals
+        - --node-lease-duration-seconds=40 # same as a kubelet, for realistic API load
         - --node-ip=$(POD_IP)
         env:
         - name: POD_IP
           valueFrom:
             fieldRef: {fieldPath: status.podIP}
-        resources: # on a busy node, a pod without a request gets too little time to renew leases
+        resources: # on a busy node, a pod without a request gets too little CPU to renew leases
           requests: {cpu: 100m}

@@ -1,5 +1,5 @@
-# The pod network service of each node reads the pod ranges of all nodes with
-# the kubelet's own credentials, and what network policies are about.
+# The pod network service on each node uses the kubelet's credentials to read the pod CIDRs of all
+# nodes and the objects needed to enforce NetworkPolicies.
 {{- if .PodNetwork}}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

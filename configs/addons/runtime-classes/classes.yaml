@@ -1,4 +1,4 @@
-# A class for each OCI runtime that pods can pick, on the nodes that have it.
+# One RuntimeClass per OCI runtime, restricted to the nodes that have the runtime.
 {{- range .OCIRuntimes}}
 ---
 apiVersion: node.k8s.io/v1

@@ -1,5 +1,4 @@
-# The default storage class: a folder on the node the pod lands on, made by
-# rancher/local-path-provisioner.
+# The default StorageClass. rancher/local-path-provisioner creates a directory on the pod's node.
 apiVersion: v1
 kind: Namespace
 metadata:
@@ -42,7 +41,7 @@ subjects:
   name: local-path-provisioner
   namespace: local-path-storage
 ---
-# Helper pods, and the lock that keeps one provisioner in charge.
+# Permissions for helper pods and leader election.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

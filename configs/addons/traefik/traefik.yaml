@@ -1,5 +1,5 @@
-# Traefik as a controller of Ingresses and of the Gateway API, behind a Service of type
-# LoadBalancer. No CustomResourceDefinitions of its own.
+# Traefik as an Ingress and Gateway API controller behind a LoadBalancer Service. Traefik's own CRDs
+# are not installed.
 apiVersion: v1
 kind: Namespace
 metadata:
@@ -123,7 +123,7 @@ metadata:
 spec:
   controllerName: traefik.io/gateway-controller
 ---
-# For the routes of all namespaces.
+# Accepts routes from all namespaces.
 apiVersion: gateway.networking.k8s.io/v1
 kind: Gateway
 metadata:

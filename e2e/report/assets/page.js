@@ -3,17 +3,17 @@
   const $ = (selector, from = document) => from.querySelector(selector);
   const $$ = (selector, from = document) => [...from.querySelectorAll(selector)];
 
-  // Colours: as the system has them, until somebody says otherwise.
+  // The theme follows the system setting until the user picks one.
   const theme = $(".theme");
   const stored = {
     get() { try { return localStorage.getItem("kluster-theme"); } catch { return null; } },
-    set(value) { try { localStorage.setItem("kluster-theme", value); } catch { /* a page from disk may have no storage */ } },
+    set(value) { try { localStorage.setItem("kluster-theme", value); } catch { /* storage may be unavailable for file: URLs */ } },
   };
   const paint = (name) => {
     if (name === "light" || name === "dark") document.documentElement.dataset.theme = name;
     else { name = "auto"; delete document.documentElement.dataset.theme; }
     theme.textContent = name;
-    theme.setAttribute("aria-label", "Colours: " + name);
+    theme.setAttribute("aria-label", "Theme: " + name);
     return name;
   };
   let painted = paint(stored.get());
@@ -22,7 +22,7 @@
     stored.set(painted);
   });
 
-  // The table: every word that is typed must occur in a row.
+  // A table row matches only if it contains every search word.
   const table = $("#table"), search = $("#search");
   if (table) {
     const body = table.tBodies[0];
@@ -74,7 +74,7 @@
     }
     for (const a of $$("[data-only]")) a.addEventListener("click", () => only(a.dataset.only));
 
-    // A link to a row shows it, whatever was searched for.
+    // Following a link to a hidden row clears the filters.
     const show = () => {
       const row = /^#spec-\d+$/.test(location.hash) && $(location.hash);
       if (row && row.classList.contains("hidden")) {
@@ -104,13 +104,13 @@
         await navigator.clipboard.writeText(button.dataset.copy);
         button.textContent = "copied";
       } catch {
-        button.textContent = "not allowed";
+        button.textContent = "copy failed";
       }
       setTimeout(() => { button.textContent = "copy name"; }, 1200);
     });
   }
 
-  // What a bar of the timeline stands for.
+  // Tooltips for the timeline bars.
   const tip = document.createElement("div");
   tip.className = "tip hidden";
   document.body.append(tip);

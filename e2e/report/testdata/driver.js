@@ -1,5 +1,5 @@
-// What a test needs to use a page as a person does. The finding is written into
-// the page, from where the test reads it.
+// Helpers that let a test drive a page like a user. The result is written into
+// the page, where the test reads it.
 const problems = [];
 addEventListener("error", (e) => problems.push(e.message));
 addEventListener("unhandledrejection", (e) => problems.push(String(e.reason)));

@@ -12,7 +12,7 @@
       <property name="standIn registry.k8s.io/e2e-test-images/agnhost:2.63.0" value="Debian instead of Alpine"></property>
     </properties>
     <testcase name="[sig-apps] Job should wait [Conformance]" classname="conformance.sig-apps" time="0.000">
-      <error message="planned, but it never ran" type="missing"></error>
+      <error message="planned but never ran" type="missing"></error>
     </testcase>
     <testcase name="[sig-auth] Tokens should be bound [Conformance]" classname="conformance.sig-auth" time="2.250">
       <flakyFailure message="index out of range" type="panicked" time="3.000">
@@ -32,7 +32,7 @@
       <skipped message="only for [gce aws], not skeleton"></skipped>
     </testcase>
     <testcase name="[sig-node] Pods should be gone [Conformance]" classname="conformance.sig-node" time="0.000">
-      <error message="it began, but never ended" type="missing"></error>
+      <error message="started but never finished" type="missing"></error>
     </testcase>
     <testcase name="[sig-storage] Volumes should be slow [Slow] [Conformance]" classname="conformance.sig-storage" time="95.000"></testcase>
   </testsuite>

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Beats are the moments at which something was seen to go on.
+// Beats records the times at which a probe succeeded.
 type Beats struct {
 	mu sync.Mutex
 	at []time.Duration

@@ -9,7 +9,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// c is the cluster of the row that runs, or of the one before; without a name if there is none.
+// c is the cluster of the current or previous row. Its name is empty if no cluster exists.
 var c = &harness.Cluster{}
 
 // kluster makes the suite's clusters.
@@ -22,8 +22,8 @@ var _ = BeforeSuite(func(ctx SpecContext) {
 	DeferCleanup(remove, NodeTimeout(deleteLimit))
 }, NodeTimeout(harness.CreateTimeout))
 
-// claim ensures that there is a cluster for a row: the one of the rows before, or a new one if
-// the row asks for that. What a row has broken, or had for itself, no other gets.
+// claim provides a cluster for a row: the previous row's, or a new one if the row requires that.
+// The cluster of a fresh or failed row is not reused.
 func (r row) claim(ctx SpecContext) {
 	GinkgoHelper()
 	if r.fresh {
@@ -39,7 +39,7 @@ func (r row) claim(ctx SpecContext) {
 	}, NodeTimeout(deleteLimit))
 }
 
-// remove deletes the cluster of the rows, if there is one.
+// remove deletes the rows' cluster, if it exists.
 func remove(ctx context.Context) {
 	GinkgoHelper()
 	if c.Name == "" {

@@ -29,8 +29,7 @@ type etcdStatus struct {
 // leads reports whether the member takes itself for the leader.
 func (s etcdStatus) leads() bool { return s.Leader != 0 && s.Leader == s.Header.MemberID }
 
-// etcdClient asks members of etcd from the host, past the API, so that it also works
-// while there is none.
+// etcdClient queries etcd members directly from the host, so it works while the API server is down.
 type etcdClient struct {
 	http *http.Client
 }
@@ -58,7 +57,7 @@ func newEtcdClient(ctx context.Context, e *harness.Engine, node string) (*etcdCl
 	}
 	return &etcdClient{&http.Client{Timeout: etcdTimeout, Transport: &http.Transport{
 		TLSClientConfig: &tls.Config{Certificates: []tls.Certificate{own}, RootCAs: roots, MinVersion: tls.VersionTLS12},
-		// A connection from before a fault may lead nowhere.
+		// A connection opened before a fault may be dead.
 		DisableKeepAlives: true,
 	}}}, nil
 }

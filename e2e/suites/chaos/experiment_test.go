@@ -19,7 +19,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
-	"github.com/kluster-project/kluster/internal/shell"
+	"github.com/kluster-project/kluster/internal/base/shellquote"
 )
 
 // experiment is a row that runs.
@@ -33,7 +33,7 @@ type experiment struct {
 	outside *outside
 	// cluster is asked by a client that gives up soon.
 	cluster *harness.Cluster
-	ns      string // of pods that shall go on
+	ns      string // of the pods that must keep running
 	// started is the "kluster node start" that ends the fault, if one does.
 	started *harness.Process
 	targets []string
@@ -143,8 +143,8 @@ func (x *experiment) addresses(ctx context.Context) map[string]string {
 	return found
 }
 
-// routes has as many clients at the load balancer as there are control planes, so that it
-// sends some to each, and one at each control plane itself.
+// routes returns one route directly to each control plane, and the same number through the load
+// balancer, so that it sends some clients to each.
 func (x *experiment) routes() []route {
 	var all []route
 	for range nodes {
@@ -173,7 +173,7 @@ func (x *experiment) start(ctx context.Context) (stop func()) {
 	return stop
 }
 
-// peace lets clients go on.
+// peace lets the clients run without a fault.
 func peace(ctx context.Context) {
 	GinkgoHelper()
 	pass(ctx, steady())
@@ -188,8 +188,8 @@ func pass(ctx context.Context, d time.Duration) {
 	}
 }
 
-// unfit says what the cluster lacks: nodes that have not said that they are Ready, those that
-// were touched since a time, and members of etcd.
+// unfit lists the cluster's problems: nodes that are not Ready, touched nodes that have not renewed
+// their lease after since, and unhealthy etcd members.
 func (x *experiment) unfit(ctx context.Context, since time.Time, touched []string) ([]string, error) {
 	missing, err := x.cluster.NotReady(ctx)
 	if err != nil {
@@ -252,7 +252,7 @@ func (x *experiment) complaint(ctx context.Context) string {
 	if x.row.complains == "" {
 		return ""
 	}
-	r, err := x.engine.Exec(ctx, x.targets[0], "sh", "-c", "grep -h "+shell.Quote(x.row.complains)+" /var/log/pods/kube-system_etcd-*/etcd/*.log | tail -n 1")
+	r, err := x.engine.Exec(ctx, x.targets[0], "sh", "-c", "grep -h "+shellquote.Quote(x.row.complains)+" /var/log/pods/kube-system_etcd-*/etcd/*.log | tail -n 1")
 	Expect(err).NotTo(HaveOccurred())
 	return strings.TrimSpace(r.Stdout)
 }
@@ -329,9 +329,8 @@ func (x *experiment) judge(ctx context.Context, verdict Verdict, result Row) {
 	Expect(broken(result, strict)).To(BeEmpty(), "what may not be")
 }
 
-// broken says which budgets are unmet, with the names of what broke them: those that are no
-// times, or if strict all of them. Pods go on while others are hit, or do not: that is no
-// matter of time.
+// broken describes the unmet budgets that fail a row. Time budgets count only if strict is set,
+// except for the pause of unaffected pods, which always counts.
 func broken(result Row, strict bool) []string {
 	var all []string
 	for _, b := range result.Budgets {

@@ -14,7 +14,7 @@ import (
 type fault struct {
 	// words come after "kluster fault".
 	words []string
-	// do is for what is no fault of kluster's, and say tells what it does.
+	// do injects a fault that kluster does not provide, and say describes it.
 	do  func(ctx context.Context, x *experiment) error
 	say string
 }
@@ -74,7 +74,7 @@ func (x *experiment) begin(ctx context.Context) {
 	}
 }
 
-// unfitHost is the exit code for what this machine, or its kernel, cannot do.
+// unfitHost is the exit status for a fault that the host or its kernel does not support.
 const unfitHost = 4
 
 // order has kluster begin the fault of some machines, and notes when it will be undone.

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/cri"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
 // Findings is a run of the suite, or several of parts of it.
@@ -19,7 +19,7 @@ type Findings struct {
 	Rows    []Row  `json:"rows"`
 }
 
-// Read reads a report's JSON; a file that is not there is an empty one.
+// Read reads a JSON report. A missing file counts as an empty report.
 func Read(path string) (Findings, error) {
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/kluster-project/kluster/internal/golden"
+	"github.com/kluster-project/kluster/internal/testing/golden"
 )
 
 func sample() Findings {
@@ -80,7 +80,7 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// TestJudgeSeesSomething: a pause of no pod is no short one.
+// TestJudgeSeesSomething checks that the pause budget is unmet if no pod was measured.
 func TestJudgeSeesSomething(t *testing.T) {
 	b := Row{}.Judge(Budget{Meter: Paused, Most: 5}).Budgets[0]
 	if b.Met || b.Measured() != "nothing to measure" {
@@ -88,7 +88,7 @@ func TestJudgeSeesSomething(t *testing.T) {
 	}
 }
 
-// TestUnmet: what a person is told at the end.
+// TestUnmet checks the summary that is printed at the end.
 func TestUnmet(t *testing.T) {
 	r := sample()
 	want := `7 of 15 budgets are unmet:

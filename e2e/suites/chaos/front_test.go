@@ -21,10 +21,9 @@ import (
 // of the row before may still be on their way out.
 func frontPort(row int) int { return 18080 + row }
 
-// workload is two pods on every node: a web server on the network of pods, and one on the
-// node's own that asks the first for its name when it is asked itself. So one question from
-// the host, past the API and every other node, tells that both go on, and the way from one to
-// the other.
+// workload runs two pods on every node: a web server on the pod network, and a host-network pod
+// that asks it for its name on each request. One request from the host then tests both pods and the
+// path between them, without involving the API server or another node.
 func workload(ctx context.Context, ns string, port int) map[string]string {
 	GinkgoHelper()
 	image := c.Image(ctx, "agnhost")

@@ -37,12 +37,11 @@ func (v Verdict) Visualize(out io.Writer) error {
 	return porcupine.Visualize(model, v.info, out)
 }
 
-// settle keeps the operations that tell something, each of which was done.
+// settle keeps only the operations that are known to have taken effect.
 //
-// A write that nobody answered was done if its value was seen; then it was before
-// whoever saw it first was answered. If not, it can be left out: a later write must
-// have named the value that it took the place of, so nothing came after it. So the
-// check has nothing to guess, and is quick.
+// An unanswered write took effect if its value was seen, and it did so before the first operation
+// that saw it returned. Otherwise it can be dropped: every write names the value it replaces, so no
+// later write depends on it. The check then has nothing to guess, and is fast.
 func settle(ops []Op) []Op {
 	seen := sightings(ops)
 	var kept []Op

@@ -90,7 +90,7 @@ func FirstWrite(ops []Op, since time.Duration) (time.Duration, bool) {
 	return first(ops, func(op Op) bool { return op.Write && op.Outcome == Answered && op.Call >= since })
 }
 
-// first is when the first operation of a kind returned, if there is one.
+// first returns the earliest return time of the matching operations, if any.
 func first(ops []Op, of func(Op) bool) (time.Duration, bool) {
 	found := filter(ops, of)
 	if len(found) == 0 {

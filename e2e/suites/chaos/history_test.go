@@ -9,14 +9,13 @@ import (
 	"time"
 )
 
-// A history is what clients of the cluster's API wrote and read while it was broken. It must be
-// what one register for each key could have done: no acknowledged write is lost, and nobody reads
-// an older value after a newer one.
+// A history records what API clients wrote and read during a fault. It must be linearizable, with
+// one register per key: no acknowledged write is lost, and no client reads an older value after a
+// newer one.
 //
-// A client writes a value in place of one that it knows, as an update of an object
-// with its resourceVersion does. Every value is written once, so a value tells which
-// write it is of. What became of a write that was not answered is open: it may have
-// been done at any time since it was asked for, or never.
+// A client replaces a value that it knows, like an update with a resourceVersion. Every value is
+// written once, so a value identifies its write. The outcome of an unanswered write is unknown: it
+// may take effect at any time after the request, or never.
 
 // Initial is the value of every key before the first write.
 const Initial = "0"
@@ -42,7 +41,7 @@ type Op struct {
 	// Via is the way it went: the load balancer's name, or a control plane's.
 	Via string `json:"via"`
 	Key string `json:"key"`
-	// Write stores Value in place of From; what is no write has read Value.
+	// Write is true if the operation replaces From with Value. Otherwise it has read Value.
 	Write bool   `json:"write,omitempty"`
 	From  string `json:"from,omitempty"`
 	Value string `json:"value,omitempty"`

@@ -35,9 +35,9 @@ var probes = []probe{
 // Runner runs a program of a host, and gives what it prints.
 type Runner func(ctx context.Context, cmd ...string) (string, error)
 
-// HostNetwork is what there is of a host's network that neither an engine nor clusters
-// change: a line each, with the name of the program that shows it. One that the host
-// does not have shows that. Where there is none at all nothing can be said.
+// HostNetwork returns the parts of the host's network configuration that neither the engine nor
+// clusters change, one line each, prefixed with the probe's name. A probe that fails is listed as
+// unreadable. It is an error if all of them fail.
 func HostNetwork(ctx context.Context, run Runner) ([]string, error) {
 	var all []string
 	var errs []error

@@ -15,7 +15,7 @@ func (s Seconds) String() string { return fmt.Sprintf("%.2f s", float64(s)) }
 
 // Row is what one fault did.
 type Row struct {
-	// Name tells rows apart; Fault is what was done, as a command line, to the nodes Targets.
+	// Name identifies the row. Fault is the command line that was run on the nodes in Targets.
 	Name    string   `json:"name"`
 	Fault   string   `json:"fault"`
 	Targets []string `json:"targets"`

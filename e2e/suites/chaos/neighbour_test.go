@@ -16,13 +16,13 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
 // neighbour is a cluster of one node that no fault is for.
 var neighbour *harness.Cluster
 
-// outside is what there is outside the cluster that faults are for, and may not change.
+// outside watches the host and the neighbour cluster, which a fault must not affect.
 type outside struct {
 	engine *harness.Engine
 	api    kubernetes.Interface // of the neighbour

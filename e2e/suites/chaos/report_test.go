@@ -14,8 +14,8 @@ import (
 // ran are the rows of this run.
 var ran Findings
 
-// publish puts a row into the report beside the program under test: bin/chaos.json and .md.
-// Rows of earlier runs stay until they run again.
+// publish adds a row to the report next to the binary under test, bin/chaos.json and bin/chaos.md.
+// Rows from earlier runs are kept until they run again.
 func publish(ctx context.Context, e *harness.Engine, row Row) {
 	GinkgoHelper()
 	bin, err := harness.Binary()

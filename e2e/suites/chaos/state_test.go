@@ -58,8 +58,8 @@ func restartedPods(before, after map[string]pod, spares func(pod) bool) []string
 	return out
 }
 
-// belongings are what there is of a cluster, and in its nodes, that faults could leave
-// behind: objects of the engine, faults, packet rules, timers, and processes of kluster.
+// belongings lists everything that a fault could leave behind: engine objects, fault records,
+// packet filter rules, timers and kluster processes.
 func belongings(ctx context.Context, e *harness.Engine) []string {
 	GinkgoHelper()
 	all, err := e.Leftovers(ctx, c.Name)
@@ -76,8 +76,8 @@ func belongings(ctx context.Context, e *harness.Engine) []string {
 	return all
 }
 
-// traces prints what a fault may leave in a node. The folder of its faults has a lock, which
-// stays, so do the empty folders of its mounts, and iptables makes an empty table "raw" when it first looks there.
+// traces prints what a fault may leave in a node. It ignores the lock file in the faults directory,
+// empty mount points, and the empty "raw" table that iptables creates on first use.
 const traces = `
 nft list tables 2>/dev/null | grep -v -e kluster-policy -e kube-proxy -e ' raw$'
 nft list ruleset 2>/dev/null | grep -e kluster_fault -e KLUSTER-LATENCY

@@ -1,14 +1,14 @@
-// Package chaos_test breaks a cluster of three control planes, one row of a table at a
-// time, while clients read and write by every way there is. What they record must be
-// what a register can do; how long things took is for the report (docs/testing.md).
-// A second cluster stands beside it all the time, and must not feel anything.
+// Package chaos_test injects faults into a cluster of three control planes, one table row at a
+// time, while clients read and write through the load balancer and each API server. The recorded
+// history must be linearizable; timings go into the report (docs/testing.md). A second cluster runs
+// alongside and must not be affected.
 //
-// Environment, besides that of package harness:
+// Environment variables, in addition to those of package harness:
 //
 //	KLUSTER_CHAOS_STEADY    how long clients run before and after each fault; 30s by default
 //	KLUSTER_CHAOS_RUNTIME   the container runtime of the nodes
-//	KLUSTER_CHAOS_BALANCER  the load balancer of the API
-//	KLUSTER_CHAOS_STRICT    1: what took too long fails its row, too
+//	KLUSTER_CHAOS_BALANCER  the API load balancer
+//	KLUSTER_CHAOS_STRICT    if 1, exceeding a time budget also fails the row
 package chaos_test
 
 import (
@@ -21,8 +21,8 @@ import (
 	. "github.com/onsi/ginkgo/v2"
 
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
-	"github.com/kluster-project/kluster/internal/cri"
-	"github.com/kluster-project/kluster/internal/loadbalancer"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
 )
 
 func TestChaos(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 
-	"github.com/kluster-project/kluster/internal/loadbalancer"
+	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
 )
 
 // target picks the machines of a fault, or the ways that it cuts off.
@@ -49,7 +49,7 @@ func balancer(ctx context.Context, x *experiment) []string {
 	return []string{cmp.Or(holder(ctx, x), loadBalancer())}
 }
 
-// holder is the control plane that has the virtual address, "" where there is none.
+// holder returns the control plane that has the virtual IP, or "" if the load balancer uses none.
 func holder(ctx context.Context, x *experiment) (name string) {
 	GinkgoHelper()
 	if !loadbalancer.Get(apiBalancer).Virtual {

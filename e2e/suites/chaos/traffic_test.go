@@ -36,9 +36,9 @@ const (
 type route struct {
 	name   string
 	config *rest.Config
-	// reconnects has a client that was not answered make a new connection, as each call
-	// of kubectl does. A client behind a load balancer shall not: it is the load
-	// balancer's to cut a connection that leads nowhere.
+	// reconnects makes a client open a new connection after a failed request, as each kubectl call
+	// does. A client behind the load balancer must not, because closing dead connections is the
+	// load balancer's job.
 	reconnects bool
 }
 
@@ -49,11 +49,10 @@ func direct(name, address string) route {
 	return route{name: name, config: cfg, reconnects: true}
 }
 
-// startTraffic starts one client for each way, in a namespace of their own, that read and
-// write the same objects of the API ten times a second each, and record what came of it.
-// Where a harness.Counter has one client whose number may not fall, these tell what each was
-// answered when, so that what one reads can be held against what another wrote. They end
-// with the spec, or with stop.
+// startTraffic starts one client per route in a new namespace. Each reads or writes the same
+// objects ten times a second and records the results. Unlike a harness.Counter, the clients record
+// when each response arrived, so that one client's reads can be checked against another's writes.
+// They stop with the spec, or when stop is called.
 func startTraffic(ctx context.Context, routes []route) (recorder *Recorder, stop func()) {
 	GinkgoHelper()
 	ns := c.Namespace(ctx)

@@ -57,7 +57,8 @@ func TestRestartedPods(t *testing.T) {
 	}
 }
 
-// TestBroken: what is no time fails a row, by name, if the row promises it; pods must go on in time.
+// TestBroken checks which unmet budgets fail a row. Time budgets do so only in strict mode, except
+// for the pod pause.
 func TestBroken(t *testing.T) {
 	result := Row{
 		Fault: "kluster fault disk-full", Targets: []string{"c-1"},
@@ -156,7 +157,7 @@ func TestEtcdWatch(t *testing.T) {
 	}
 }
 
-// TestRows checks that rows can be told apart, and have a fault.
+// TestRows checks that rows have unique names and a fault.
 func TestRows(t *testing.T) {
 	seen, last := map[string]bool{}, row{}
 	for _, r := range rows {

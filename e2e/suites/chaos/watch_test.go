@@ -77,8 +77,8 @@ func (w *etcdWatch) leader(ctx context.Context) string {
 	return ""
 }
 
-// unfit says why etcd is not whole; "" if all members vote, agree on the leader, and none
-// has an alarm.
+// unfit returns the reason why etcd is unhealthy, or "" if all members vote, agree on the leader
+// and have no alarms.
 func (w *etcdWatch) unfit(ctx context.Context) string {
 	leaders := map[uint64]bool{}
 	for name, address := range w.addresses {

@@ -19,7 +19,7 @@ var _ = Describe("kluster addon", harness.Short, Ordered, func() {
 		return c.Must(ctx, "kubectl", "--cluster", c.Name, "--", "get", kinds, "-A", "-l", "kluster.dev/addon="+name, "-o", "name").Lines()
 	}
 
-	It("refuses one that there is not, and changes nothing", func(ctx SpecContext) {
+	It("refuses an unknown add-on, and changes nothing", func(ctx SpecContext) {
 		r := c.Run(ctx, "addon", "install", "metrics-sever", "--cluster", c.Name)
 		Expect(r.Code).To(Equal(2), r.String())
 		Expect(r.Stderr).To(ContainSubstring(`did you mean "metrics-server"?`))

@@ -100,7 +100,7 @@ var _ = Describe("kluster exec", harness.Short, func() {
 		Expect(r.Stdout == text).To(BeTrue(), "%d bytes in, %d out", len(text), len(r.Stdout))
 	})
 
-	It("names the nodes there are when asked for another", func(ctx SpecContext) {
+	It("names an unknown node in its error", func(ctx SpecContext) {
 		r := c.Exec(ctx, "no-such-node", "true")
 		Expect(r.Code).To(BeElementOf(1, 2), r.String())
 		Expect(r.Stderr).To(ContainSubstring("no-such-node"))

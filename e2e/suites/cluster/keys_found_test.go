@@ -53,7 +53,7 @@ func TestLayerKeys(t *testing.T) {
 	if want := []string{"/etc/deep", "/etc/short", "/opt/planted", "/root/packed"}; err != nil || !slices.Equal(found, want) {
 		t.Errorf("found %q, %v, want %q", found, err, want)
 	}
-	for at := range 200 { // wherever it lies between two reads
+	for at := range 200 { // at every offset around a read boundary
 		if has, err := hasKey(strings.NewReader(strings.Repeat("x", 1<<20-100+at) + "\n" + key)); !has || err != nil {
 			t.Fatalf("at %d: %v", at, err)
 		}

@@ -15,9 +15,9 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// keysInImage finds private keys in an image, layer by layer: what a later layer deletes is
-// still there for whoever has the image. A key is found where it begins a line of its own,
-// for programs have these words, too.
+// keysInImage finds private keys in each layer of an image, because a file that a later layer
+// deletes can still be extracted. The PEM header must be a whole line, because binaries contain the
+// same words.
 func keysInImage(ctx context.Context, e *harness.Engine, image string) ([]string, error) {
 	saved, err := e.API.ImageSave(ctx, []string{image})
 	if err != nil {

@@ -29,7 +29,7 @@ var _ = Describe("kluster load", harness.Short, func() {
 			again := c.Must(ctx, "load", "--cluster", c.Name, "--archive", archive, "--verify")
 			ns := c.Namespace(ctx)
 			for i, n := range c.Nodes(ctx) {
-				Expect(again.Stderr).To(MatchRegexp("loading into " + n.Name + ".*has it already"))
+				Expect(again.Stderr).To(MatchRegexp("loading into " + n.Name + ".*already present"))
 				pod := harness.Pod("again-"+string(rune('a'+i)), n.Name, harness.Command(ref))
 				Expect(c.FinishPod(ctx, ns, pod)).To(Equal(says), n.Name)
 			}
@@ -39,7 +39,7 @@ var _ = Describe("kluster load", harness.Short, func() {
 	It("refuses images that the engine does not hold", func(ctx SpecContext) {
 		r := c.Run(ctx, "load", "--cluster", c.Name, "kluster.test/it-none:v1")
 		Expect(r.Code).To(Equal(2), r.String())
-		Expect(r.Stderr).To(ContainSubstring(`the engine holds no image "kluster.test/it-none:v1"`))
+		Expect(r.Stderr).To(ContainSubstring(`looking up image "kluster.test/it-none:v1" in the container engine: not found`))
 	})
 
 	It("says which file is not an image archive", func(ctx SpecContext) {

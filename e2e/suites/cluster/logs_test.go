@@ -75,7 +75,7 @@ type exported struct {
 	}
 }
 
-// seen are the files of a folder that hold one of these texts.
+// seen returns the files in a directory that contain any of the texts.
 func seen(dir string, texts ...string) ([]string, error) {
 	var found []string
 	err := filepath.WalkDir(dir, func(name string, d fs.DirEntry, err error) error {
@@ -131,12 +131,12 @@ var _ = Describe("kluster export logs", Serial, harness.Short, func() {
 		for _, name := range []string{"index.html", "summary.txt", "summary.json", "nodes/" + stopped + "/kubelet.log", "nodes/" + c.Name + "-lb/console.log"} {
 			Expect(filepath.Join(dir, name)).To(BeARegularFile())
 		}
-		Expect(c.Run(ctx, "export", "logs", dir, "--cluster", c.Name)).To(HaveField("Code", 2), "a folder that is not empty")
+		Expect(c.Run(ctx, "export", "logs", dir, "--cluster", c.Name)).To(HaveField("Code", 2), "a directory that is not empty")
 	})
 })
 
 var _ = Describe("kluster logs", harness.Short, func() {
-	It("prints what the kubelet and the runtime said, and goes on with it until it is interrupted", func(ctx SpecContext) {
+	It("prints the logs of the kubelet and the runtime, and follows them until it is interrupted", func(ctx SpecContext) {
 		said := c.Must(ctx, "logs", "--cluster", c.Name, "control-plane-1").Stdout
 		Expect(said).To(And(ContainSubstring(" kubelet["), ContainSubstring(" containerd[")))
 		follow := exec.CommandContext(ctx, c.Bin, "logs", "--cluster", c.Name, "control-plane-1", "-f", "--unit", "kubelet")

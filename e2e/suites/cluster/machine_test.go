@@ -45,7 +45,7 @@ var _ = Describe("A pod that asks much of its machine", harness.Short, func() {
 		c.RunPod(ctx, ns, pod)
 		for _, device := range []string{"/dev/fuse", "/dev/net/tun", "/dev/kvm", "/dev/loop-control", "/dev/loop0"} {
 			if _, err := os.Stat(device); err != nil {
-				AddReportEntry("this machine has no " + device)
+				AddReportEntry("the host has no " + device)
 				continue
 			}
 			Expect(c.PodExec(ctx, ns, "devices", "test", "-e", device)).To(HaveField("Code", 0), device)
@@ -54,7 +54,7 @@ var _ = Describe("A pod that asks much of its machine", harness.Short, func() {
 })
 
 var _ = Describe("Timers", harness.Short, func() {
-	It("may be late in Kubernetes' own programs, and not in pods", func(ctx SpecContext) {
+	It("may be late in Kubernetes components, and not in pods", func(ctx SpecContext) {
 		ns := c.Namespace(ctx)
 		c.RunPod(ctx, ns, harness.Pod("timers", controlPlane(1), harness.Idle(c.Image(ctx, "busybox"))))
 		Expect(c.PodExec(ctx, ns, "timers", "cat", "/proc/self/timerslack_ns").Stdout).To(Equal("50000\n"))
@@ -65,7 +65,7 @@ var _ = Describe("Timers", harness.Short, func() {
 })
 
 var _ = Describe("A kubelet", harness.Short, func() {
-	It("tells what the container runtime uses", func(ctx SpecContext) {
+	It("reports the container runtime's resource usage", func(ctx SpecContext) {
 		path := "/api/v1/nodes/" + controlPlane(1) + "/proxy/stats/summary"
 		Eventually(ctx, func(ctx context.Context) ([]string, error) {
 			text, err := c.Client.CoreV1().RESTClient().Get().AbsPath(path).DoRaw(ctx)

@@ -91,10 +91,10 @@ var _ = Describe("A NetworkPolicy", Ordered, harness.Short, func() {
 		// Three failed probes, one a second, would make a pod unready.
 		Consistently(ctx, func(ctx context.Context) bool {
 			return !slices.ContainsFunc(c.Pods(ctx, ns, "web"), func(p corev1.Pod) bool { return !harness.PodReady(&p) })
-		}).WithTimeout(5*time.Second).WithPolling(time.Second).Should(BeTrue(), "probes go on")
+		}).WithTimeout(5*time.Second).WithPolling(time.Second).Should(BeTrue(), "probes keep succeeding")
 	})
 
-	It("goes on while the pod network's service starts again", func(ctx SpecContext) {
+	It("stays in effect while the pod network's service restarts", func(ctx SpecContext) {
 		for _, n := range c.Nodes(ctx) {
 			c.MustExec(ctx, n.Name, "systemctl", "restart", "kluster-network")
 		}

@@ -10,7 +10,7 @@ import (
 	. "github.com/onsi/gomega/gstruct"
 
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
 var _ = Describe("The nodes", harness.Short, func() {

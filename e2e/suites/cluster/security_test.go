@@ -24,7 +24,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
 // planted is a secret that the search must find wherever it is put.
@@ -81,7 +81,7 @@ var _ = Describe("Keys and tokens of a cluster", Serial, harness.Short, func() {
 		AddReportEntry("places", fmt.Sprint(len(places)))
 
 		seen := slices.DeleteFunc(harness.Seen(secrets, places), func(s string) bool {
-			return strings.HasSuffix(s, "of "+c.Name+"-shapes") || strings.HasSuffix(s, "on "+c.Name+"-shapes")
+			return strings.HasSuffix(s, "of "+c.Name+"-shapes")
 		})
 		Expect(seen).To(BeEmpty())
 		for _, p := range harness.Planted {
@@ -89,7 +89,7 @@ var _ = Describe("Keys and tokens of a cluster", Serial, harness.Short, func() {
 		}
 		found := harness.Seen([]harness.Secret{{Name: "planted", Forms: []string{planted}}}, places)
 		for _, place := range []string{
-			"engine on " + c.Name + "-planted", "output of " + c.Name + "-planted", "arguments of " + controlPlane(1),
+			"metadata of " + c.Name + "-planted", "output of " + c.Name + "-planted", "arguments of " + controlPlane(1),
 			"environments of " + controlPlane(1), "journal of " + controlPlane(1),
 		} {
 			Expect(found).To(ContainElement("planted in " + place))
@@ -180,7 +180,7 @@ var _ = Describe("A cluster", harness.Short, func() {
 
 	It("shows no profiles", func(ctx SpecContext) {
 		for _, path := range []string{"/debug/pprof/", "/api/v1/nodes/" + controlPlane(1) + "/proxy/debug/pprof/"} {
-			// A busy API server may not reach a kubelet at once: that is no answer yet.
+			// A busy API server may fail to reach the kubelet at first, so retry.
 			Eventually(ctx, func(ctx context.Context) error {
 				_, err := c.Client.CoreV1().RESTClient().Get().AbsPath(path).DoRaw(ctx)
 				return err

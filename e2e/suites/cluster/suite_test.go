@@ -1,5 +1,5 @@
-// Package cluster_test looks at one three-node cluster as its user would: what
-// kluster says of it, what runs on it, and whether kubeadm still owns it.
+// Package cluster_test tests a three-node cluster as a user would: kluster's commands, workloads,
+// and kubeadm's commands in the nodes.
 package cluster_test
 
 import (

@@ -17,7 +17,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// dig is what lies at a path in decoded JSON, YAML or TOML; nil for nothing.
+// dig returns the value at a path in decoded JSON, YAML or TOML, or nil.
 func dig(v any, path ...string) any {
 	for _, key := range path {
 		m, _ := v.(map[string]any)
@@ -109,11 +109,10 @@ var noProxy = check{"no kube-proxy", func(ctx SpecContext, c *made) {
 	Expect(err).To(Satisfy(apierrors.IsNotFound))
 }}
 
-// said checks that create has told, both people and programs, what it did not
-// wait for.
+// said checks that create reports what it did not wait for, both on stderr and in its JSON output.
 var said = check{"a note of what create did not wait for", func(_ SpecContext, c *made) {
-	Expect(c.Notes).To(ContainElement(ContainSubstring("cni or kube-proxy is none")))
-	Expect(c.Talk).To(ContainSubstring("cni or kube-proxy is none"))
+	Expect(c.Notes).To(ContainElement(ContainSubstring("the CNI or kube-proxy is disabled")))
+	Expect(c.Talk).To(ContainSubstring("the CNI or kube-proxy is disabled"))
 }}
 
 // certifies checks names of the API's certificate.

@@ -38,7 +38,7 @@ func freePort(network, address string) need {
 		if err := bind(ctx, network, address); errors.Is(err, syscall.EADDRINUSE) {
 			return fmt.Sprintf("%s %s of the host is taken", network, address)
 		}
-		return "" // without the right to bind it cannot be told: create will
+		return "" // unknown without permission to bind; create will find out
 	}
 }
 
@@ -89,13 +89,13 @@ func kernelModule(name string) need {
 func engineSocket(path string) need {
 	return func(context.Context, *harness.Kluster) string {
 		if info, err := os.Stat(path); err != nil || info.Mode()&os.ModeSocket == 0 {
-			return path + " is no socket on the host"
+			return path + " is not a socket on the host"
 		}
 		return ""
 	}
 }
 
-// folder makes a folder; it goes when the spec ends, unless it was there.
+// folder creates a directory and removes it when the spec ends, unless it already existed.
 func folder(path string) need {
 	return func(context.Context, *harness.Kluster) string {
 		err := os.Mkdir(path, 0o755)
@@ -108,8 +108,8 @@ func folder(path string) need {
 	}
 }
 
-// makes tells of a folder that the engine makes for a mount, below one of the
-// spec's own: it goes when the spec ends, unless it was there.
+// makes declares a directory that the engine creates for a mount, inside one that the spec created.
+// It is removed when the spec ends, unless it already existed.
 func makes(path string) need {
 	return func(context.Context, *harness.Kluster) string {
 		if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) {

@@ -7,7 +7,7 @@ import (
 )
 
 // kindDir is the corpus of kind's files. Relative host paths in them start here.
-const kindDir = "../../../internal/config/testdata/kind"
+const kindDir = "../../../internal/clusterconfig/testdata/kind"
 
 var _ = DescribeTable("A cluster of a kind file is what the file asks for:", harness.Long,
 	func(ctx SpecContext, file string) { kindRows[file].expect(ctx, kindDir, file) }, entries(kindRows))

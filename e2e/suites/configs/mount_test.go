@@ -17,16 +17,15 @@ import (
 // mountTable is what the kernel says of the mounts that a process sees.
 const mountTable = "/proc/self/mountinfo"
 
-// sharedFolder makes a folder on a mount that passes on what is mounted below
-// it. Where the host's own mount is private, root makes the folder a shared one
-// for as long as the spec runs.
+// sharedFolder creates a directory on a shared mount. If the host's mount is private, it
+// bind-mounts the directory as shared until the spec ends, which requires root.
 func sharedFolder(path string) need {
 	return func(ctx context.Context, k *harness.Kluster) string {
 		if why := folder(path)(ctx, k); why != "" || peers(path) != "" {
 			return why
 		}
 		if os.Geteuid() != 0 {
-			return path + " lies on a private mount of the host, and only root can make it a shared one"
+			return path + " is on a private mount of the host, and only root can make it a shared one"
 		}
 		if err := syscall.Mount(path, path, "", syscall.MS_BIND|syscall.MS_REC, ""); err != nil {
 			return fmt.Sprintf("%s cannot be mounted on itself: %v", path, err)
@@ -53,8 +52,8 @@ func peers(path string) string {
 	return ""
 }
 
-// propagation is what a mountinfo file says of the mount that a path lies on:
-// "shared:1", "master:2", or nothing for a private one.
+// propagation returns the propagation tags in mountinfo of the mount that contains path:
+// "shared:1", "master:2", or none for a private mount.
 func propagation(mountinfo, path string) []string {
 	var tags []string
 	longest := -1
@@ -73,8 +72,8 @@ func below(path, dir string) bool {
 	return dir == "/" || path == dir || strings.HasPrefix(path, dir+"/")
 }
 
-// propagates checks how a mount in a node is tied to the host's of the folder
-// that it shows: "master" gets what is mounted there, "shared" gives too.
+// propagates checks the propagation between a mount in a node and its host directory: "master"
+// receives mounts from the host, and "shared" also sends them.
 func propagates(node, inNode, onHost, tie string) check {
 	return check{fmt.Sprintf("%s in %s has %s of the host as %s", inNode, node, onHost, tie), func(ctx SpecContext, c *made) {
 		text := c.MustExec(ctx, c.node(node), "cat", mountTable)

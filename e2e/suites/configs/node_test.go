@@ -136,8 +136,8 @@ func seesNew(node, inNode, onHost string) check {
 	}}
 }
 
-// writes checks that what a node writes to a folder is on the host. The node
-// takes it away again, since the host's user may not.
+// writes checks that a file that a node writes to a directory appears on the host. The node removes
+// it again, because the host's user may lack permission.
 func writes(node, inNode, onHost string) check {
 	return check{fmt.Sprintf("%s writes to %s of the host", node, onHost), func(ctx SpecContext, c *made) {
 		file := path.Join(inNode, c.Name)

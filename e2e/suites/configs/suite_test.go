@@ -1,5 +1,5 @@
-// Package configs_test makes clusters from configuration files, kluster's and
-// kind's, one at a time, and looks in each for what its file asks for.
+// Package configs_test creates clusters from kluster and kind configuration files, one at a time,
+// and checks that each cluster matches its file.
 package configs_test
 
 import (
@@ -25,7 +25,7 @@ var engine = harness.SpecEngine
 // limit bounds a spec: a create, its checks and the clean-up.
 var limit = NodeTimeout(harness.CreateTimeout + 5*time.Minute)
 
-// header starts a file of kluster's own.
+// header is the start of a kluster configuration file.
 const header = "apiVersion: kluster.dev/v1alpha1\nkind: Cluster\n"
 
 // made is a cluster made from a file.
@@ -40,8 +40,8 @@ type made struct {
 // node is the full name of "worker-1".
 func (c *made) node(short string) string { return c.Name + "-" + short }
 
-// create makes a cluster from a file, with dir as the working folder, where
-// relative host paths of a kind file start. It goes when the spec ends.
+// create creates a cluster from a file, and deletes it when the spec ends. It runs in dir, against
+// which the relative host paths of a kind file are resolved.
 func create(ctx SpecContext, k *harness.Kluster, dir, file string) *made {
 	GinkgoHelper()
 	name := harness.Name("config")
@@ -57,7 +57,7 @@ func create(ctx SpecContext, k *harness.Kluster, dir, file string) *made {
 	return m
 }
 
-// createText is create of a file of kluster's own with this text.
+// createText is like create, for a kluster configuration with this text.
 func createText(ctx SpecContext, text string) *made {
 	GinkgoHelper()
 	dir := GinkgoT().TempDir()
@@ -74,8 +74,8 @@ type row struct {
 	needs []need
 	// unready says that the nodes have no pod network, and wait for one.
 	unready bool
-	// unproxied says that there is no kube-proxy, so that create does not wait
-	// for the nodes to be Ready, which they get to be.
+	// unproxied means that kube-proxy is disabled, so create does not wait for the nodes to become
+	// Ready.
 	unproxied bool
 	checks    []check
 }

@@ -11,8 +11,7 @@ import (
 
 // What follows needs no cluster.
 
-// TestRows holds the tables against the folders: a file that nothing is said
-// about is an error, and so is a row of no file.
+// TestRows checks that every file in the directories has a row, and every row has a file.
 func TestRows(t *testing.T) {
 	for dir, rows := range map[string]map[string]row{kindDir: kindRows, examplesDir: exampleRows} {
 		found, err := filepath.Glob(dir + "/*.yaml")

@@ -1,5 +1,5 @@
-// Package crashes_test interrupts and kills commands on real clusters, runs them from two hosts, and
-// lets certificates expire.
+// Package crashes_test interrupts and kills commands on real clusters, runs them from two hosts,
+// and renews expired certificates.
 package crashes_test
 
 import (

@@ -14,10 +14,10 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// full is what a command says that found a disk full: exit code 4, and what is needed.
+// full matches the result of a command that found a disk full: exit status 4 and a hint.
 func full(says string) types.GomegaMatcher {
 	return And(HaveField("Code", 4), HaveField("Stderr", And(
-		MatchRegexp("no space left on device|the engine's disk is full"), MatchRegexp(says))))
+		MatchRegexp("no space left on device|the container engine's disk is full"), MatchRegexp(says))))
 }
 
 var _ = Describe("A disk that is full", Serial, harness.Long, func() {
@@ -25,7 +25,7 @@ var _ = Describe("A disk that is full", Serial, harness.Long, func() {
 		room := harness.NewSmallRoom(ctx, 600<<20)
 		k := kluster(room)
 		r := k.Run(ctx, "build", "node-image")
-		Expect(r).To(full(`hint: \d+\.\d GB must be free below \S+, and \d+\.\d GB are`), r.String())
+		Expect(r).To(full(`hint: free up disk space or use a larger disk: the image needs \d+\.\d GB in \S+, and \d+\.\d GB is available`), r.String())
 		Expect(room.API.ImageList(ctx, image.ListOptions{All: true})).To(BeEmpty())
 		Expect(files(filepath.Join(room.Path("data"), "tmp"))).To(BeEmpty())
 	}, NodeTimeout(loadTimeout))
@@ -56,7 +56,7 @@ var _ = Describe("A disk that is full", Serial, harness.Long, func() {
 	}, NodeTimeout(loadTimeout))
 })
 
-// files are the names in a folder, which need not exist.
+// files returns the names in a directory, which need not exist.
 func files(dir string) []string {
 	GinkgoHelper()
 	entries, err := os.ReadDir(dir)
@@ -68,7 +68,7 @@ func files(dir string) []string {
 	return names
 }
 
-// imagesOf are the names of what this machine's engine holds.
+// imagesOf returns the names of the images in the host's engine.
 func imagesOf(ctx SpecContext) []string {
 	GinkgoHelper()
 	list, err := harness.SpecEngine(ctx).API.ImageList(ctx, image.ListOptions{})

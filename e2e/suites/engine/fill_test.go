@@ -47,7 +47,7 @@ func emptyData(r *harness.Room) {
 	gomega.Expect(os.Remove(filler(r))).To(gomega.Succeed())
 }
 
-// smallDisk is a folder on a disk of so many bytes, in memory.
+// smallDisk returns a directory on a tmpfs of the given size.
 func smallDisk(bytes int64) string {
 	ginkgo.GinkgoHelper()
 	if os.Geteuid() != 0 {

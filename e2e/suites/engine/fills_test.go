@@ -54,7 +54,7 @@ var _ = Describe("A disk that fills in the middle of a create", Ordered, Serial,
 			r := p.Wait()
 			GinkgoWriter.Println(r)
 			AddReportEntry("from the full disk to the end of create", time.Since(filled).Round(100*time.Millisecond).String())
-			Expect(r).To(full(`hint: make room below \S+`), r.String())
+			Expect(r).To(full(`hint: free up disk space in \S+`), r.String())
 			Expect(time.Since(filled)).To(BeNumerically("<", time.Minute), r.String())
 			Expect(room.Engine().Leftovers(ctx, "races")).To(BeEmpty(), r.String())
 			Expect(k.Kubeconfig).NotTo(BeAnExistingFile())

@@ -61,7 +61,7 @@ func hang(ctx context.Context, r *harness.Room, before, meanwhile func()) {
 // inMemory is what the engine keeps below /run on a machine.
 var inMemory = []string{"exec", "pid", "sock"}
 
-// cgroupRoot is where this machine's cgroups are.
+// cgroupRoot is the host's cgroup mount point.
 const cgroupRoot = "/sys/fs/cgroup"
 
 // removeCgroups removes those of a container, whose processes have ended.

@@ -171,7 +171,7 @@ var _ = Describe("A cluster of three control planes", Ordered, ContinueOnFailure
 		})
 	}, NodeTimeout(20*time.Minute))
 
-	It("goes on while an engine that keeps containers is restarted", func(ctx SpecContext) {
+	It("keeps running while an engine with live-restore is restarted", func(ctx SpecContext) {
 		Expect(os.WriteFile(room.Path("daemon.json"), []byte(`{"live-restore": true}`), 0o600)).To(Succeed())
 		restartEngine(ctx, "TERM")(0) // which the engine reads it at
 		c.AwaitNodes(ctx, room.Engine(), recovery)
@@ -219,8 +219,8 @@ var _ = Describe("A create", Serial, harness.Long, func() {
 	}
 
 	for _, signal := range []string{"TERM", "KILL"} {
-		// Nodes are back when their engine is: a create that had asked the engine for
-		// nothing meanwhile rightly goes on. What it says must be true either way.
+		// Nodes restart with the engine, so a create that made no engine request in the meantime
+		// may continue. Its result must be accurate either way.
 		It("is whole or leaves nothing when its engine is restarted (SIG"+signal+")", func(ctx SpecContext) {
 			p, err := k.Start(ctx, nil, "create", "--name", "races", "--nodes", "3")
 			Expect(err).NotTo(HaveOccurred())

@@ -1,5 +1,5 @@
-// Package engine_test has engines of its own, which it ends, kills and starts under a
-// cluster and under kluster, and whose disks it fills.
+// Package engine_test runs private Docker daemons, and stops, kills and restarts them or fills
+// their disks while clusters and kluster commands are running.
 package engine_test
 
 import (
@@ -25,11 +25,11 @@ const (
 	loadTimeout = 10 * time.Minute
 	// soon is in what time a cluster must be back.
 	soon = time.Minute
-	// recovery is how long it is waited for, so that more than "not soon" is told.
+	// recovery is the timeout, which is longer so that a slow recovery is measured.
 	recovery = 3 * time.Minute
 )
 
-// kluster is the one under test as it works in a room, with this machine's cache.
+// kluster returns the binary under test, set up to run in a room with the host's cache.
 func kluster(r *harness.Room) *harness.Kluster {
 	GinkgoHelper()
 	bin, err := harness.Binary()
@@ -37,7 +37,7 @@ func kluster(r *harness.Room) *harness.Kluster {
 	return r.Kluster(bin, "HOME="+os.Getenv("HOME"), "PATH="+os.Getenv("PATH"), "KLUSTER_CACHE="+harness.CacheDir())
 }
 
-// explain has what explains a failed spec collected, while the cluster is there.
+// explain exports the cluster's logs if the spec failed. Call it before the cluster is deleted.
 func explain(k *harness.Kluster, r *harness.Room, name string) {
 	if !CurrentSpecReport().Failed() {
 		return

@@ -20,7 +20,7 @@ import (
 	"golang.org/x/mod/module"
 
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
 // mains are upstream's main packages, by binary. They are not read from the catalog, which is

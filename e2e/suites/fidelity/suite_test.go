@@ -1,5 +1,5 @@
-// Package fidelity_test checks that nodes hold upstream's binaries, and that they work the way
-// people treat kind's nodes.
+// Package fidelity_test checks that nodes contain upstream's binaries, and that they support what
+// people commonly do in kind's nodes.
 package fidelity_test
 
 import (

@@ -1,5 +1,4 @@
-// Package goapi_test is the suite that docs/go-api.md shows, which uses nothing but the
-// public package.
+// Package goapi_test runs the example suite in docs/go-api.md, which uses only the public package.
 package goapi_test
 
 import (

@@ -35,7 +35,7 @@ var _ = Describe("The load balancer", Serial, func() {
 		stopped := time.Now()
 		// A node is called NotReady 50 s after it was last heard of.
 		Consistently(ctx, notReadyInside).WithTimeout(75 * time.Second).WithPolling(3 * time.Second).Should(BeEmpty())
-		Expect(silentInside(ctx, stopped.Add(time.Minute))).To(BeEmpty(), "nodes go on to report")
+		Expect(silentInside(ctx, stopped.Add(time.Minute))).To(BeEmpty(), "nodes keep renewing their leases")
 		Expect(e.Start(ctx, loadBalancer())).To(Succeed())
 		c.AwaitNodes(ctx, e, recovery)
 		Expect(portOf(ctx, e)).To(Equal(port))

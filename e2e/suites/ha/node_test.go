@@ -44,7 +44,7 @@ var _ = Describe("kluster node", Serial, func() {
 	})
 
 	for _, verb := range []string{"restart", "reboot"} {
-		It(verb+"s all control planes one after the other, and writes go on", harness.Long, func(ctx SpecContext) {
+		It(verb+"s all control planes one after the other, and writes continue", harness.Long, func(ctx SpecContext) {
 			e := engine(ctx)
 			before, boots := started(ctx, e), bootsOf(ctx)
 			w := c.StartCounter(ctx)
@@ -76,7 +76,7 @@ var _ = Describe("kluster node", Serial, func() {
 	})
 })
 
-// bootsOf tells the boots of nodes apart: by when their first processes began.
+// bootsOf identifies each node's current boot by the start time of its init process.
 func bootsOf(ctx context.Context) map[string]string {
 	out := map[string]string{}
 	for i := range nodes {

@@ -67,7 +67,7 @@ var _ = Describe("A whole cluster that goes away", Serial, func() {
 })
 
 var _ = Describe("A cluster that is paused", Serial, harness.Long, func() {
-	It("goes on where it was", func(ctx SpecContext) {
+	It("continues where it left off", func(ctx SpecContext) {
 		e := engine(ctx)
 		ns := c.Namespace(ctx)
 		c.Deploy(ctx, ns, harness.Deployment("web", nodes, harness.Web(c.Image(ctx, "agnhost"))))
@@ -116,7 +116,7 @@ func statusOf(ctx context.Context) string {
 	return "not there"
 }
 
-// serves checks that every pod of the workload is there and answers.
+// serves checks that every pod of the workload exists and responds.
 func serves(ctx context.Context, ns string) {
 	GinkgoHelper()
 	c.AwaitDeployment(ctx, ns, "web")

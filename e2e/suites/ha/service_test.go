@@ -59,8 +59,7 @@ func answersOf(ctx context.Context, url string, requests int) (answers int) {
 	return answers
 }
 
-// servingNode is the node that the packets of the only Service of a namespace go to, as
-// MetalLB tells.
+// servingNode returns the node that MetalLB reports as announcing the namespace's only Service.
 func servingNode(ctx context.Context, ns string) (string, error) {
 	text, err := c.Client.CoreV1().RESTClient().Get().
 		AbsPath("/apis/metallb.io/v1beta1/namespaces/metallb-system/servicel2statuses").DoRaw(ctx)

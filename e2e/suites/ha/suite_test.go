@@ -1,5 +1,5 @@
-// Package ha_test breaks a cluster of three control planes, one thing at a
-// time, while a client writes through the load balancer.
+// Package ha_test injects one failure at a time into a cluster of three control planes, while a
+// client writes through the load balancer.
 package ha_test
 
 import (

@@ -1,5 +1,5 @@
-// Package hardened_test looks at a cluster made with --hardened: what it refuses, what
-// it hides, and that it is good for what clusters are for all the same.
+// Package hardened_test checks that a cluster created with --hardened rejects unsafe requests,
+// protects its secrets, and still passes the smoke suite.
 package hardened_test
 
 import (

@@ -1,4 +1,5 @@
-// Package kind_test runs what scripts do with kind, on clusters of kluster.
+// Package kind_test runs the kind commands that scripts commonly use, with kluster installed as
+// kind.
 package kind_test
 
 import (
@@ -77,7 +78,8 @@ func (k *kind) neighbours(ctx SpecContext, count int) {
 	}
 }
 
-// survivesRestarts starts all nodes anew, the last first, beside others that came meanwhile.
+// survivesRestarts stops all nodes, starts other containers on the network, and then starts the
+// nodes in reverse order.
 func (k *kind) survivesRestarts(ctx SpecContext) {
 	GinkgoHelper()
 	nodes := k.Must(ctx, "get", "nodes").Lines()

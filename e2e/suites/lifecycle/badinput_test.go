@@ -15,8 +15,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// input is something wrong to give to create. In args and says, DIR is the
-// spec's folder, PORT a port in use, and SUBNET a subnet of another network.
+// input is invalid input for create. In args and says, DIR is the spec's directory, PORT a port in
+// use, and SUBNET the subnet of another network.
 type input struct {
 	args []string
 	// file, if not "", is written to DIR/cluster.yaml.
@@ -28,7 +28,7 @@ type input struct {
 
 const header = "apiVersion: kluster.dev/v1alpha1\nkind: Cluster\n"
 
-// config is what create is told to read DIR/cluster.yaml with.
+// config holds the flags that make create read DIR/cluster.yaml.
 var config = []string{"--config", "DIR/cluster.yaml"}
 
 var _ = DescribeTable("Bad input is refused with its cause, and nothing is made:", harness.Short,
@@ -106,13 +106,13 @@ var _ = DescribeTable("Bad input is refused with its cause, and nothing is made:
 		args: config,
 		file: header + "nodes:\n- extraPortMappings: [{containerPort: 80, hostPort: PORT}]\n", code: 4, says: []string{"PORT"},
 	}),
-	Entry("a host path that is not there", input{
+	Entry("a host path that does not exist", input{
 		args: config,
 		file: header + "nodes:\n- extraMounts: [{hostPath: DIR/none, containerPath: /x}]\n", code: 2, says: []string{"DIR/none"},
 	}),
 )
 
-// fixtures is a folder with an empty file and a binary one.
+// fixtures returns a directory with an empty file and a binary file.
 func fixtures() string {
 	GinkgoHelper()
 	dir := GinkgoT().TempDir()

@@ -70,7 +70,7 @@ var _ = Describe("kluster create --ephemeral", func() {
 		k := harness.New()
 		name := named(k, "ephemeral")
 		c, node := k.Create(ctx, name, "--nodes", "1", "--ephemeral"), name+"-control-plane-1"
-		Expect(c.Summary.Notes).To(ContainElement(ContainSubstring("does not survive a power cut")))
+		Expect(c.Summary.Notes).To(ContainElement(ContainSubstring("does not survive a host crash or power loss")))
 		var list []struct {
 			Name      string
 			Ephemeral bool

@@ -8,7 +8,7 @@ import (
 	. "github.com/onsi/gomega"
 
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
-	"github.com/kluster-project/kluster/internal/cluster/create"
+	"github.com/kluster-project/kluster/internal/create"
 )
 
 // lengthOf has a step in the middle and the last one walked in short runs too.

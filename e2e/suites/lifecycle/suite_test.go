@@ -1,5 +1,5 @@
-// Package lifecycle_test makes and removes clusters in all the ways that can go
-// wrong, and looks at what is left.
+// Package lifecycle_test creates and deletes clusters with invalid input, interrupts and races, and
+// checks that nothing is left behind.
 package lifecycle_test
 
 import (
@@ -24,8 +24,8 @@ func init() { harness.GatherOnFailure() }
 
 var engine = harness.SpecEngine
 
-// named is a fresh cluster name whose cluster is deleted, however much there is
-// of it, when the spec ends.
+// named returns a new cluster name. The cluster is deleted when the spec ends, even if it is
+// incomplete.
 func named(k *harness.Kluster, kind string) string {
 	name := harness.Name(kind)
 	DeferCleanup(k.Delete, name)
@@ -42,7 +42,7 @@ func expectNothingLeft(ctx SpecContext, k *harness.Kluster, name string) {
 	Expect(contexts(k)).NotTo(ContainElement("kluster-"+name), "in the kubeconfig")
 }
 
-// alone is a kluster whose files and processes can be told from all others.
+// alone returns a kluster whose files and processes can be distinguished from all others.
 func alone(name string) *harness.Kluster {
 	GinkgoHelper()
 	k := harness.New()
@@ -54,8 +54,8 @@ func alone(name string) *harness.Kluster {
 // markVariable holds the name of what a process works for, and its children too.
 const markVariable = "KLUSTER_TEST_MARK"
 
-// expectNoTrace is expectNothingLeft of a kluster that is alone: there are also no files
-// but the kubeconfig, and no processes.
+// expectNoTrace is like expectNothingLeft, for a kluster returned by alone. It also checks that no
+// processes are left, and no files except the kubeconfig.
 func expectNoTrace(ctx SpecContext, k *harness.Kluster, name string) {
 	GinkgoHelper()
 	expectNothingLeft(ctx, k, name)
@@ -65,7 +65,7 @@ func expectNoTrace(ctx SpecContext, k *harness.Kluster, name string) {
 	Expect(processes(markVariable+"="+name)).To(BeEmpty(), "processes")
 }
 
-// files are the names in a folder.
+// files returns the names in a directory.
 func files(dir string) []string {
 	GinkgoHelper()
 	entries, err := os.ReadDir(dir)
@@ -84,7 +84,7 @@ func processes(variable string) []string {
 	Expect(err).NotTo(HaveOccurred())
 	var found []string
 	for _, path := range environments {
-		text, err := os.ReadFile(path) // of a process that has ended there is none
+		text, err := os.ReadFile(path) // fails if the process has exited
 		if err == nil && slices.Contains(strings.Split(string(text), "\x00"), variable) {
 			line, _ := os.ReadFile(filepath.Join(filepath.Dir(path), "cmdline"))
 			found = append(found, strings.ReplaceAll(string(line), "\x00", " "))

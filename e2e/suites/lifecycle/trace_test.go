@@ -9,7 +9,7 @@ import (
 	. "github.com/onsi/gomega"
 
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
-	"github.com/kluster-project/kluster/internal/cluster/create"
+	"github.com/kluster-project/kluster/internal/create"
 )
 
 // traceEvent is one of the Chrome trace event format.

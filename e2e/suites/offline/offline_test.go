@@ -50,12 +50,12 @@ var _ = Describe("a bundle", Ordered, Serial, harness.Long, func() {
 		Expect(err).NotTo(HaveOccurred())
 		DeferCleanup(spoil(f, info.Size()))
 		Expect(m.kluster.Run(ctx, "bundle", "load", file)).To(
-			And(HaveField("Code", 2), HaveField("Stderr", ContainSubstring("damaged or cut off"))))
+			And(HaveField("Code", 2), HaveField("Stderr", ContainSubstring("damaged or truncated"))))
 		Expect(m.images(ctx)).To(BeEmpty())
 		Expect(filepath.Glob(filepath.Join(m.Path("home"), ".cache", "kluster", "steps", "*"))).To(BeEmpty())
 	},
 		Entry("one bit of a layer", NodeTimeout(loadTimeout), func(f *os.File, size int64) func() { return flip(f, size/2) }),
-		Entry("one bit of the programs", NodeTimeout(loadTimeout), func(f *os.File, _ int64) func() { return flip(f, 1<<20) }),
+		Entry("one bit of the binaries", NodeTimeout(loadTimeout), func(f *os.File, _ int64) func() { return flip(f, 1<<20) }),
 		Entry("its end", NodeTimeout(loadTimeout), cut),
 	)
 

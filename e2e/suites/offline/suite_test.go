@@ -1,5 +1,5 @@
-// Package offline_test takes a bundle to a machine without a network: a second engine
-// in a network namespace that leads nowhere, with an empty cache and nothing in PATH.
+// Package offline_test loads a bundle on a simulated air-gapped host: a second engine in an
+// isolated network namespace, with an empty cache and an empty PATH.
 package offline_test
 
 import (

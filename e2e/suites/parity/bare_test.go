@@ -17,12 +17,12 @@ import (
 	. "github.com/onsi/gomega"
 
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// bareNode is a machine made as kluster makes one, from the same image, without
-// anything of kluster's bootstrap: no certificates, no kubeadm, no kubelet.
+// bareNode is a container created like a kluster node, from the same image, but without kluster's
+// bootstrap: it has no certificates, and neither kubeadm nor the kubelet has run.
 type bareNode struct {
 	Name string
 	Role nodespec.Role
@@ -33,12 +33,11 @@ type bareNode struct {
 	APIServers []string
 }
 
-// auditPolicy is a file that kube-apiserver is told to read.
+// auditPolicy is the path of kube-apiserver's audit policy.
 const auditPolicy = "/etc/kluster/apiserver/audit-policy.yaml"
 
-// boot makes the node like the given one of kluster's, starts it, and waits
-// until systemd and the container runtime are up. The node carries its
-// cluster's label, and goes when that is deleted.
+// boot creates the node as a copy of a kluster node, starts it, and waits until systemd and the
+// container runtime are up. The node has its cluster's label, so it is deleted with the cluster.
 func (n bareNode) boot(ctx context.Context, e *harness.Engine, p provider.Provider, like string) {
 	GinkgoHelper()
 	file := n.file(ctx, e, like)
@@ -88,7 +87,7 @@ func (n bareNode) spec(ctx context.Context, e *harness.Engine, like, apiHost str
 	return spec
 }
 
-// file is what the node is told at its start.
+// file returns the configuration that the node reads at boot.
 func (n bareNode) file(ctx context.Context, e *harness.Engine, like string) nodespec.Node {
 	GinkgoHelper()
 	var told nodespec.Node
@@ -108,7 +107,7 @@ func sh(ctx context.Context, e *harness.Engine, node, script string) string {
 	return r.Stdout
 }
 
-// write puts a file of root's own into a node's folder.
+// write writes a root-owned file to a directory in a node.
 func write(ctx context.Context, p provider.Provider, node, dir, name string, data []byte) {
 	GinkgoHelper()
 	list, err := p.Nodes(ctx, provider.Selector{nodespec.LabelCluster: ""})
@@ -118,7 +117,7 @@ func write(ctx context.Context, p provider.Provider, node, dir, name string, dat
 	Expect(p.CopyTo(ctx, list[i].ID, dir, oneFile(name, data))).To(Succeed())
 }
 
-// oneFile is a tar stream of one file, mode 0600, and its folders.
+// oneFile returns a tar stream of one file with mode 0600, and its directory.
 func oneFile(name string, data []byte) *bytes.Reader {
 	GinkgoHelper()
 	var buf bytes.Buffer

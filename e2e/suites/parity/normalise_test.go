@@ -159,7 +159,7 @@ func describeCertificate(c *x509.Certificate) string {
 		addrs = append(addrs, ip.String())
 	}
 	slices.Sort(addrs)
-	// Authorities are dated back a little; a day is the unit that users see.
+	// CA certificates are backdated slightly, so round to days.
 	days := int(c.NotAfter.Sub(c.NotBefore).Round(24*time.Hour) / (24 * time.Hour))
 	return fmt.Sprintf("CERTIFICATE of %s by %s for %v %v, %s, usage %d %v, CA %t, %d days",
 		c.Subject, c.Issuer, names, addrs, describeKey(c.PublicKey), c.KeyUsage, c.ExtKeyUsage, c.IsCA, days)

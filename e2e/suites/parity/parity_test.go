@@ -13,7 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
 var _ = Describe("A cluster of kluster", Ordered, ContinueOnFailure, harness.Long, func() {
@@ -44,7 +44,7 @@ var _ = Describe("A cluster of kluster", Ordered, ContinueOnFailure, harness.Lon
 		expectDocumented(ctx, plain, false)
 	})
 
-	It("has its certificates renewed by kubeadm, and goes on", func(ctx SpecContext) {
+	It("has its certificates renewed by kubeadm, and keeps running", func(ctx SpecContext) {
 		for _, n := range underTest(ctx, engine(ctx)).nodes {
 			if n.Role == nodespec.RoleControlPlane {
 				c.MustExec(ctx, n.Name, "kubeadm", "certs", "renew", "all")

@@ -19,7 +19,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
 // clusterUnderTest is a cluster to look at from inside its nodes: both are
@@ -74,7 +74,7 @@ func (u clusterUnderTest) take(ctx context.Context, e *harness.Engine) snapshot 
 		}
 	}
 	first := u.nodes[0].Name
-	// A taint that the controller manager has yet to take off is no difference.
+	// A taint that the controller manager has yet to remove is not a difference.
 	Eventually(ctx, func() string {
 		return sh(ctx, e, first, "kubectl --kubeconfig=/etc/kubernetes/admin.conf get nodes -o jsonpath='{.items[*].spec.taints[*].key}'")
 	}).WithTimeout(2 * time.Minute).ShouldNot(ContainSubstring("node.kubernetes.io/not-ready"))
@@ -89,8 +89,7 @@ func (u clusterUnderTest) take(ctx context.Context, e *harness.Engine) snapshot 
 // short is a node's name without the cluster's.
 func (u clusterUnderTest) short(n bareNode) string { return strings.TrimPrefix(n.Name, u.name+"-") }
 
-// addFiles adds a path of a node and all below it; a path that is not there
-// adds nothing.
+// addFiles adds a path in a node, recursively. A missing path adds nothing.
 func (s snapshot) addFiles(ctx context.Context, e *harness.Engine, norm normaliser, n bareNode, short, root string) error {
 	stream, _, err := e.API.CopyFromContainer(ctx, n.Name, root)
 	if errdefs.IsNotFound(err) {

@@ -14,8 +14,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// overSSH makes a user who reaches the engine through a server for ssh that ends with the
-// spec, at an address that is not the loopback one: as another machine.
+// overSSH creates a user who reaches the engine through an SSH server that stops with the spec. The
+// server listens on a non-loopback address, so that the engine looks remote.
 func overSSH(ctx SpecContext, e *harness.Engine) place {
 	const sshd = "/usr/sbin/sshd"
 	if _, err := os.Stat(sshd); err != nil {

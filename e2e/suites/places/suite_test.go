@@ -1,5 +1,5 @@
-// Package places_test runs kluster as people have it: in a container that has the engine's
-// socket, behind a VPN, with an engine that answers elsewhere, and as an ordinary user.
+// Package places_test runs kluster in common environments: in a container with the engine's socket,
+// behind a VPN, against a remote engine, and as an unprivileged user.
 package places_test
 
 import (
@@ -37,7 +37,7 @@ type place interface {
 	kluster(ctx context.Context, args ...string) string
 }
 
-// box is a container with kluster and nothing of this machine but what it is given.
+// box is a container that has kluster and only the host resources that are passed to it.
 type box struct {
 	e    *harness.Engine
 	name string
@@ -113,14 +113,14 @@ func socket(e *harness.Engine) string {
 	return path
 }
 
-// onDefaultNetwork listens at this machine's address on the engine's default network.
+// onDefaultNetwork listens on the host's address on the engine's default network.
 func onDefaultNetwork(ctx SpecContext, e *harness.Engine) net.Listener {
 	GinkgoHelper()
 	bridge, err := e.API.NetworkInspect(ctx, network.NetworkBridge, network.InspectOptions{})
 	Expect(err).NotTo(HaveOccurred())
 	subnet, err := netip.ParsePrefix(bridge.IPAM.Config[0].Subnet)
 	Expect(err).NotTo(HaveOccurred())
-	gateway := subnet.Masked().Addr().Next() // old engines do not tell it
+	gateway := subnet.Masked().Addr().Next() // old engines do not report it
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", net.JoinHostPort(gateway.String(), "0"))
 	Expect(err).NotTo(HaveOccurred())
 	return listener

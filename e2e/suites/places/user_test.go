@@ -12,7 +12,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// user is one of this machine who may use the engine, and nothing else that root may.
+// user is a host user who can use the engine but has no other privileges.
 type user struct{ name, home, engine string }
 
 // newUser makes one who goes with the spec.

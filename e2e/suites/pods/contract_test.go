@@ -9,9 +9,9 @@ import (
 	. "github.com/onsi/gomega"
 
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/images"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/provider"
 	"github.com/kluster-project/kluster/provider/docker"
 	"github.com/kluster-project/kluster/provider/kubernetes"
@@ -30,7 +30,7 @@ func (b *bed) connect(ctx context.Context) *kubernetes.Provider {
 }
 
 func push(ctx context.Context, p provider.Provider, ref string) error {
-	return images.New(cluster.New(p, cluster.Options{})).Offer(ctx, ref, status.Discard)
+	return nodeimages.Offer(ctx, cluster.New(p, cluster.Options{}), ref, status.Discard)
 }
 
 func (b *bed) passesContract(ctx SpecContext) {
@@ -54,7 +54,7 @@ func (b *bed) runsJob(ctx SpecContext) {
 	job := func(args ...string) harness.Result {
 		return b.Run(ctx, append([]string{"kubectl", "--cluster", b.Name, "--", "exec", "-n", ns, "job", "--", "/kluster", "--provider", "kubernetes"}, args...)...)
 	}
-	Expect(job("doctor")).To(And(HaveField("Code", 4), HaveField("Stdout", MatchRegexp(`rights +fail +you may not create`))))
+	Expect(job("doctor")).To(And(HaveField("Code", 4), HaveField("Stdout", MatchRegexp(`rights +fail +missing permissions: create`))))
 
 	apply(ctx, b.Cluster, ns, string(kubernetes.Role))
 	kubectl(ctx, b.Cluster, "create", "clusterrolebinding", ns, "--clusterrole", "kluster", "--serviceaccount", ns+":default")

@@ -98,8 +98,8 @@ func (b *bed) emptiedSpecs() {
 	}
 
 	It("refuses to stop and to kill", limit, func(ctx SpecContext) {
-		b.refuses(ctx, "has no claim", "stop")
-		b.refuses(ctx, "has no claim", "fault", "kill", three[0], "--for", "1s")
+		b.refuses(ctx, "has no PVC", "stop")
+		b.refuses(ctx, "has no PVC", "fault", "kill", three[0], "--for", "1s")
 	})
 
 	It("replaces an emptied control plane by node remove and add", limit, func(ctx SpecContext) {

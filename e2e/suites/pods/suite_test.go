@@ -1,4 +1,5 @@
-// Package pods_test makes clusters whose nodes are pods. Their host cluster is one of kluster in Docker.
+// Package pods_test creates clusters whose nodes run as pods. The host cluster is a kluster cluster
+// in Docker.
 package pods_test
 
 import (
@@ -80,7 +81,7 @@ func (b *bed) podOf(ctx context.Context, c *harness.Cluster, node string) *corev
 	return pod
 }
 
-// refuses expects that a command ends with the code of a host that cannot, and says why.
+// refuses checks that a command exits with status 4 and reports the reason.
 func (b *bed) refuses(ctx context.Context, why string, args ...string) {
 	GinkgoHelper()
 	r := b.pods.Run(ctx, args...)
@@ -128,7 +129,7 @@ var _ = Describe("a host cluster of one node without a registry", Ordered, harne
 	})
 
 	It("refuses what pods cannot have, and makes nothing", limit, func(ctx SpecContext) {
-		b.refuses(ctx, "ports of this machine", "create", "--port", "8080:80")
+		b.refuses(ctx, "do not support host ports", "create", "--port", "8080:80")
 		b.refuses(ctx, "overlaps the host cluster's", "create", "--set", "networking.serviceSubnet=10.96.0.0/16")
 		Expect(b.leftovers(ctx)).To(BeEmpty())
 	})

@@ -19,14 +19,14 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
-	"github.com/kluster-project/kluster/internal/cri"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
 func basic(name, word string) string {
 	return base64.StdEncoding.EncodeToString([]byte(name + ":" + word))
 }
 
-// trusting is a transport that trusts an authority besides the machine's.
+// trusting returns a transport that trusts the given CA, or the host's CAs if it is nil.
 func trusting(authority []byte) http.RoundTripper {
 	GinkgoHelper()
 	t := http.DefaultTransport.(*http.Transport).Clone()
@@ -46,9 +46,9 @@ type world struct {
 	ns        string
 	base      v1.Image
 	authority []byte
-	// mirror has images of an upstream that does not exist, private is behind TLS of the
-	// authority, inFile and inHelper want credentials that the user has, and other wants
-	// some that nodes may not use.
+	// mirror has the images of a nonexistent upstream, and private uses TLS with the private CA.
+	// inFile and inHelper require credentials that the user has, and other requires credentials
+	// that the nodes must not use.
 	mirror, private, inFile, inHelper, other *server
 	proxy                                    *server
 	count                                    int
@@ -152,11 +152,11 @@ var _ = Describe("Where nodes pull from", Ordered, ContinueOnFailure, harness.Lo
 		w.runs(ctx, w.image(ctx, w.mirror, "nowhere.example", ""))
 	})
 
-	It("goes on to the next mirror, which has its images below a prefix", func(ctx SpecContext) {
+	It("falls back to the next mirror, which has its images below a prefix", func(ctx SpecContext) {
 		w.runs(ctx, w.image(ctx, w.mirror, "prefixed.example:5000", "hub/"))
 	})
 
-	It("trusts a private authority", func(ctx SpecContext) {
+	It("trusts a private CA", func(ctx SpecContext) {
 		w.runs(ctx, w.image(ctx, w.private, w.private.at, ""))
 	})
 
@@ -237,7 +237,7 @@ var _ = Describe("Where nodes pull from", Ordered, ContinueOnFailure, harness.Lo
 // then some: it tries a pull that failed again ever less often.
 const kubeletsMemory = 5*time.Minute + 3*time.Minute
 
-var _ = Describe("A cluster that there is", harness.Long, func() {
+var _ = Describe("An existing cluster", harness.Long, func() {
 	It("pulls with the user's credentials soon after it was given them", func(ctx SpecContext) {
 		authority, cert := privateAuthority()
 		r := newRegistry(cert, true)
@@ -267,7 +267,7 @@ var _ = Describe("A cluster that there is", harness.Long, func() {
 	}, NodeTimeout(harness.CreateTimeout+30*time.Minute))
 })
 
-// holding names the files of a folder that show the password.
+// holding returns the files in a directory that contain the password.
 func holding(dir string) []string {
 	GinkgoHelper()
 	var found []string
@@ -301,11 +301,11 @@ var _ = Describe("What nodes cannot pull with", harness.Short, func() {
 		Expect(err).NotTo(HaveOccurred())
 		Expect(left).To(BeEmpty())
 	},
-		Entry("a registry without credentials", "registries: {credentials: [unknown.example]}", "credentials of unknown.example: this machine's user has none"),
+		Entry("a registry without credentials", "registries: {credentials: [unknown.example]}", "credentials for unknown.example: no username and password found on the host"),
 		Entry("a helper that fails", "registries: {credentials: [broken.example]}", "the keychain is locked"),
-		Entry("a helper that is not there", "registries: {credentials: [gone.example]}", "docker-credential-gone"),
-		Entry("a key for a certificate", "certificateAuthorities: [DIR/key.pem]", "holds a PRIVATE KEY"),
-		Entry("a file that is not there", "certificateAuthorities: [DIR/none.pem]", "no such file"),
-		Entry("a mirror with a password", "registries: {mirrors: {docker.io: ['https://me:secret@mirror.example']}}", "the URL holds credentials"),
+		Entry("a missing helper", "registries: {credentials: [gone.example]}", "docker-credential-gone"),
+		Entry("a key for a certificate", "certificateAuthorities: [DIR/key.pem]", "unexpected PEM block of type PRIVATE KEY"),
+		Entry("a missing file", "certificateAuthorities: [DIR/none.pem]", "no such file"),
+		Entry("a mirror with a password", "registries: {mirrors: {docker.io: ['https://me:secret@mirror.example']}}", "the URL must not contain credentials"),
 	)
 })

@@ -28,7 +28,7 @@ import (
 	. "github.com/onsi/gomega"
 
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
-	"github.com/kluster-project/kluster/internal/pki"
+	"github.com/kluster-project/kluster/internal/kube/pki"
 )
 
 // The user that registries want, and a password that is nowhere else.
@@ -37,7 +37,7 @@ const (
 	password = "pulls-Spec/pass:word"
 )
 
-// hostAddr is an address of this machine that containers reach.
+// hostAddr returns a host address that containers can reach.
 func hostAddr() string {
 	GinkgoHelper()
 	addrs, err := net.InterfaceAddrs()
@@ -47,7 +47,7 @@ func hostAddr() string {
 			return n.IP.String()
 		}
 	}
-	Fail("this machine has no IPv4 address")
+	Fail("the host has no IPv4 address")
 	return ""
 }
 
@@ -188,8 +188,8 @@ func privateAuthority() (*pki.Servers, *tls.Certificate) {
 	return authority, cert
 }
 
-// dockerConfig makes a folder with the configuration of a user whose credentials of a
-// registry are in the file, and of another in a helper.
+// dockerConfig writes a Docker configuration that has one registry's credentials in the file and
+// another's in a credential helper.
 func dockerConfig(k *harness.Kluster, inFile, inHelper string) {
 	GinkgoHelper()
 	dir := filepath.Dir(k.Kubeconfig)

@@ -1,6 +1,5 @@
-// Package pulls_test looks at what nodes pull, from where, and as whom, on every
-// container runtime: mirrors, private authorities, credentials of this machine's user,
-// and a proxy between the nodes and the world.
+// Package pulls_test tests image pulls on every container runtime, with mirrors, private CAs, the
+// user's registry credentials and an HTTP proxy.
 package pulls_test
 
 import (

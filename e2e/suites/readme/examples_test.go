@@ -14,7 +14,7 @@ type example struct {
 	line string
 	// given makes what the reader has before; seen succeeds when the line has done its work.
 	given, seen string
-	// long is for what takes more than a minute, once the node image is there.
+	// long marks an example that takes more than a minute once the node image exists.
 	long bool
 }
 

@@ -1,5 +1,5 @@
-// Package readme_test runs the examples of README.md from top to bottom, as somebody does
-// who has just installed kluster: on an engine of its own, with a new home.
+// Package readme_test runs the examples in README.md in order, as a new user would: with a private
+// engine and an empty home directory.
 package readme_test
 
 import (
@@ -46,8 +46,8 @@ func newAccount(ctx context.Context) *account {
 	return a
 }
 
-// A line runs inside, where the clusters are, or outside, where Go's modules and Debian's
-// packages can be had.
+// A line runs inside the room, where the clusters are, or outside, where Go modules and Debian
+// packages are available.
 const (
 	inside  = true
 	outside = false

@@ -12,9 +12,8 @@ import (
 )
 
 const (
-	// lostTimeout is how long a run may go on after something broke for good: five
-	// minutes, after one in which nobody notices that a node is silent, and three for its
-	// specs to clean up.
+	// lostTimeout is how long a run may continue after a permanent failure: one minute until a node
+	// is noticed to be down, five until the run gives up, and three for its specs to clean up.
 	lostTimeout = 10 * time.Minute
 	// backTimeout is for what comes back by itself, and the run after it.
 	backTimeout = 5 * time.Minute
@@ -79,8 +78,8 @@ var _ = Describe("A run on a cluster that breaks", func() {
 		Expect(result.Code).To(BeElementOf(incomplete, failed), result.String())
 		expectCounted(r, result)
 		Expect(r.report().Summarize().Missing).To(BeNumerically(">", 0))
-		Expect(result.Stderr).To(ContainSubstring("the API of cluster " + c.Name + " has not answered since "))
-		Expect(r.report().Interrupted).To(ContainSubstring("has not answered since "))
+		Expect(result.Stderr).To(ContainSubstring("the API server of cluster " + c.Name + " has not responded since "))
+		Expect(r.report().Interrupted).To(ContainSubstring("has not responded since "))
 		Expect(texts(r.report())).To(ContainElement(ContainSubstring("the API server was not ready for ")))
 		r.expectNothingLeft()
 	}, NodeTimeout(startTimeout+lostTimeout))

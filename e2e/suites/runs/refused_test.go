@@ -39,13 +39,13 @@ var _ = Describe("A run that cannot be", harness.Short, func() {
 		node := c.Name + "-worker-2"
 		DeferCleanup(func(ctx SpecContext) { cordon(ctx, node, false) })
 		cordon(ctx, node, true)
-		expectRefused(ctx, start(ctx), unfit, "needs 2 nodes that any pod may run on, and the cluster has 1")
+		expectRefused(ctx, start(ctx), unfit, "needs 2 schedulable nodes, but the cluster has 1")
 	})
 
 	It("is refused where its report cannot be written", func(ctx SpecContext) {
 		file := filepath.Join(GinkgoT().TempDir(), "file")
 		Expect(os.WriteFile(file, nil, 0o644)).To(Succeed())
-		expectRefused(ctx, start(ctx, "--report-dir", filepath.Join(file, "report")), badInput, "folder of the report")
+		expectRefused(ctx, start(ctx, "--report-dir", filepath.Join(file, "report")), badInput, "report directory: ")
 	})
 
 	It("is refused where there is no such cluster", func(ctx SpecContext) {

@@ -45,7 +45,7 @@ const markEnv = "KLUSTER_IT_RUN"
 type run struct {
 	*harness.Process
 	dir  string // of its report
-	tmp  string // its folder for temporary files, nobody else's
+	tmp  string // its private temporary directory
 	mark string
 	args []string
 }
@@ -103,8 +103,8 @@ func (r *run) report() *report.Report {
 	return &got
 }
 
-// journal are the names of the specs that have begun and that have passed, as the
-// run's journal tells while it is written.
+// journal returns the names of the specs that have begun and that have passed so far, according to
+// the run's journal.
 func (r *run) journal() (begun, passed []string) {
 	data, err := os.ReadFile(filepath.Join(r.dir, "events.jsonl"))
 	if err != nil {

@@ -13,8 +13,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// graceTimeout bounds the end of a suite that was told to end: its specs have three
-// minutes to clean up.
+// graceTimeout is how long an interrupted suite may take to exit. Its specs have three minutes to
+// clean up.
 const graceTimeout = 4 * time.Minute
 
 // resume takes a run up again, and checks that it ran what had not passed and
@@ -39,7 +39,7 @@ func (r *run) resume(ctx SpecContext) {
 }
 
 var _ = Describe("A run that is stopped", func() {
-	It("leaves no process when it is killed, and can be taken up again", harness.Long, func(ctx SpecContext) {
+	It("leaves no process when it is killed, and can be resumed", harness.Long, func(ctx SpecContext) {
 		r := start(ctx)
 		r.awaitSpecs(ctx)
 		Expect(r.processes()).NotTo(BeEmpty())
@@ -49,7 +49,7 @@ var _ = Describe("A run that is stopped", func() {
 		r.resume(ctx)
 	}, NodeTimeout(startTimeout+graceTimeout+backTimeout))
 
-	It("writes what there is at the first Ctrl-C, and can be taken up again", harness.Short, func(ctx SpecContext) {
+	It("writes a partial report at the first Ctrl-C, and can be resumed", harness.Short, func(ctx SpecContext) {
 		r := start(ctx)
 		r.awaitSpecs(ctx)
 		Expect(r.Signal(syscall.SIGINT)).To(Succeed())

@@ -1,5 +1,5 @@
-// Package runs_test holds "kluster e2e run" to what it promises when something
-// breaks on the way: a node, the API server, the run itself.
+// Package runs_test checks how "kluster e2e run" handles the failure of a node, the API server or
+// the run itself.
 package runs_test
 
 import (
@@ -23,8 +23,8 @@ var engine = harness.SpecEngine
 // the least that conformance runs on. Its node image holds the specs' images.
 var c *harness.Cluster
 
-// buildTimeout bounds the building of that image, and of the programs with the
-// specs, which a machine does once.
+// buildTimeout is the timeout for building that image and the test binaries, which happens once per
+// host.
 const buildTimeout = time.Hour
 
 var _ = BeforeSuite(func(ctx SpecContext) {
@@ -33,7 +33,7 @@ var _ = BeforeSuite(func(ctx SpecContext) {
 	name := harness.Name("runs")
 	DeferCleanup(k.Delete, name, NodeTimeout(2*time.Minute))
 	c = k.Create(ctx, name, "--control-planes", "1", "--workers", "2", "--image", image)
-	// The programs with the specs are made before specs are timed.
+	// Build the test binaries before any spec is timed.
 	Expect(c.Run(ctx, "e2e", "run", "--cluster", name, "--suite", "conformance", "--dry-run", "--focus", quick).Lines()).
 		To(HaveLen(quickSpecs))
 }, NodeTimeout(buildTimeout))

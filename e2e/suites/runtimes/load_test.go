@@ -23,7 +23,7 @@ import (
 // loading is what a node runs while it takes images, as pgrep -f finds it.
 const loading = "^kluster-containerd|^kluster-images|^kluster-node docker-load|images/load"
 
-// staged are the folders in which a node keeps what it takes.
+// staged lists the directories in which a node stages images during a load.
 const staged = "ls -d /var/lib/containerd/kluster-load /var/lib/containers/kluster-load /var/lib/docker/tmp/docker-import-* 2> /dev/null || true"
 
 // imageFile writes an archive with an image of this platform and so many bytes.
@@ -124,8 +124,8 @@ func refusesLoads(ctx SpecContext, m *made) {
 	text[len(text)/4] ^= 0xff // in the content of the first layer
 	Expect(os.WriteFile(damaged, text, 0o600)).To(Succeed())
 	for file, says := range map[string]string{
-		imageFile(ref, "s390x", 1000): "is for linux/s390x, and the nodes are linux/" + arch,
-		damaged:                       "damaged",
+		imageFile(ref, "s390x", 1000): "is built for linux/s390x, but the nodes run linux/" + arch,
+		damaged:                       "content is corrupt",
 	} {
 		r := m.Run(ctx, "load", "--cluster", m.Name, "--archive", file)
 		Expect(r.Code).To(BeElementOf(1, 2), r.String())

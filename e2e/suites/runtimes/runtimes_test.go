@@ -12,7 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
-	"github.com/kluster-project/kluster/internal/cri"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
 var _ = func() bool {
@@ -107,7 +107,7 @@ func attaches(ctx SpecContext, m *made) {
 		m.RunPod(ctx, m.ns, harness.Pod(name, n.Name, c))
 		bounded, stop := context.WithTimeout(ctx, 15*time.Second)
 		defer stop()
-		// attach ends with the pod; what it has shown until then counts.
+		// attach exits when the pod is deleted; its output until then is checked.
 		go func() {
 			defer GinkgoRecover()
 			Eventually(ctx, func(ctx context.Context) string { return m.kubectl(ctx, "", "logs", name).Stdout }).

@@ -11,7 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
-	"github.com/kluster-project/kluster/internal/cri"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
 // has is what "kluster runtime list" says of a node.
@@ -42,7 +42,7 @@ func (m *made) untouched(ctx context.Context) []string {
 	return all
 }
 
-// refuses checks that kluster ends with a code and a reason, and has changed nothing.
+// refuses checks that kluster fails with the given status and reason, and changes nothing.
 func (m *made) refuses(ctx context.Context, code int, why string, args ...string) {
 	GinkgoHelper()
 	before := m.untouched(ctx)
@@ -60,14 +60,14 @@ func refusesSwaps(ctx SpecContext, m *made) {
 			continue
 		}
 		By("to " + to + ", which the image lacks")
-		m.refuses(ctx, 2, "not the container runtime "+to, way{to: to}.swap(m.Name, "--all")...)
+		m.refuses(ctx, 2, "but not container runtime "+to, way{to: to}.swap(m.Name, "--all")...)
 	}
 	i := slices.IndexFunc(first.OCIRuntimes, func(name string) bool { return name != first.OCIRuntime })
 	Expect(i).NotTo(BeNumerically("<", 0), "another OCI runtime than %s in %s", first.OCIRuntime, first.OCIRuntimes)
 	swap := way{first.Runtime, first.OCIRuntimes[i]}.swap(m.Name, "--node", first.Node)
 	if len(nodes) == 1 {
 		By("of the only node")
-		m.refuses(ctx, 2, "it is the only node of its cluster", swap...)
+		m.refuses(ctx, 2, "swapping the runtime of the only node", swap...)
 		return
 	}
 	By("with a pod that nothing brings back")
@@ -76,7 +76,7 @@ func refusesSwaps(ctx SpecContext, m *made) {
 	Expect(m.Client.CoreV1().Pods(m.ns).Get(ctx, alone.Name, metav1.GetOptions{})).To(HaveField("UID", alone.UID))
 }
 
-// stateFiles are what OCI runtimes keep of a container, in a folder of its ID.
+// stateFiles are the files that OCI runtimes keep in a directory named after the container ID.
 var stateFiles = map[string]string{"runc": "state.json", "crun": "status"}
 
 // runBy names the OCI runtimes that keep state of each container that runs in a node's

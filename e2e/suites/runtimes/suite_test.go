@@ -1,5 +1,5 @@
-// Package runtimes_test makes a cluster on each container runtime, and one that has
-// them all, and tries on every one what people do with a cluster.
+// Package runtimes_test creates a cluster for each container runtime, and one that mixes them, and
+// runs common workloads and commands on each.
 package runtimes_test
 
 import (
@@ -14,7 +14,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
-	"github.com/kluster-project/kluster/internal/cri"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
 func TestRuntimes(t *testing.T) { harness.RunSuite(t, "kluster: container runtimes") }

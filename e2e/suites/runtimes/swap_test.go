@@ -99,7 +99,7 @@ var _ = Describe("Three control planes whose runtimes are swapped", Ordered, har
 			n := m.Nodes(ctx)[0]
 			r := m.InterruptedAt(step).Run(ctx, way{to: "cri-dockerd"}.swap(m.Name, "--node", n.Name)...)
 			Expect(r.Code).To(Equal(130), r.String())
-			Expect(r.Stderr).To(ContainSubstring("as before"))
+			Expect(r.Stderr).To(ContainSubstring("the node was rolled back to "))
 			now := m.Nodes(ctx)[0]
 			Expect(on(now).Name).To(Equal(on(n).Name))
 			Expect(now.Spec.Unschedulable).To(BeFalse())
@@ -114,7 +114,7 @@ var _ = Describe("Three control planes whose runtimes are swapped", Ordered, har
 		Expect(e.Kill(ctx, down)).To(Succeed())
 		w.Mark()
 		w.AwaitMore(ctx, 10, time.Minute) // the load balancer knows of it
-		m.refuses(ctx, 4, "node "+down+": it is stopped", way{to: "cri-dockerd"}.swap(m.Name, "--node", down)...)
+		m.refuses(ctx, 4, "node "+down+": the node is stopped", way{to: "cri-dockerd"}.swap(m.Name, "--node", down)...)
 		m.refuses(ctx, 4, "control plane "+down+" is stopped", way{to: "cri-dockerd"}.swap(m.Name, "--all")...)
 		Expect(e.Start(ctx, down)).To(Succeed())
 		m.AwaitNodes(ctx, e, 3*time.Minute)
@@ -141,7 +141,7 @@ var _ = Describe("Three control planes whose runtimes are swapped", Ordered, har
 		Expect(first.Signal(syscall.SIGKILL)).To(Succeed())
 		first.Wait()
 		next := m.Must(ctx, way{to: on(n).Name}.swap(m.Name, "--node", n.Name)...)
-		Expect(next.Stderr).To(And(ContainSubstring("was cut short"), ContainSubstring("0 nodes swapped")))
+		Expect(next.Stderr).To(And(ContainSubstring("removing a stale lock"), ContainSubstring("swapped the runtime of 0 nodes")))
 		_, err = e.Inspect(ctx, lock)
 		Expect(err).To(Satisfy(errdefs.IsNotFound))
 		Expect(m.kubectl(ctx, "", "uncordon", n.Name).Code).To(Equal(0)) // the first may have come to its cordon

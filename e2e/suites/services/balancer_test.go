@@ -45,7 +45,7 @@ var _ = Describe("Services of type LoadBalancer", Ordered, harness.Long, func() 
 
 		r := c.Run(ctx, "port", "remove", hostPort(ctx), "--cluster", c.Name)
 		Expect(r.Code).To(Equal(2), r.String())
-		Expect(r.Stderr).To(ContainSubstring("is of the cluster's create"))
+		Expect(r.Stderr).To(ContainSubstring("it was published when the cluster was created"))
 	})
 
 	It("say so when there is no address left", func(ctx SpecContext) {

@@ -19,7 +19,7 @@ var _ = Describe("Traefik", Ordered, harness.Long, func() {
 	var ns, address string
 
 	BeforeAll(func(ctx SpecContext) {
-		// The host's port leads to the first addresses only.
+		// The host port forwards only to the first addresses.
 		Eventually(ctx, balanced).WithTimeout(harness.BalancerTimeout).Should(BeEmpty(), "Services of earlier specs")
 		c.Must(ctx, "addon", "install", "--cluster", c.Name, "traefik")
 		DeferCleanup(func(ctx context.Context) { c.Must(ctx, "addon", "uninstall", "--cluster", c.Name, "traefik") })
@@ -37,7 +37,7 @@ var _ = Describe("Traefik", Ordered, harness.Long, func() {
 		Expect(err).NotTo(HaveOccurred())
 	})
 
-	It("serves an Ingress of the default class, and tells its address", func(ctx SpecContext) {
+	It("serves an Ingress of the default class, and reports its address", func(ctx SpecContext) {
 		prefix := networkingv1.PathTypePrefix
 		ingresses := c.Client.NetworkingV1().Ingresses(ns)
 		_, err := ingresses.Create(ctx, &networkingv1.Ingress{

@@ -1,6 +1,5 @@
-// Package services_test reaches one cluster of a single node from the host: by
-// addresses of Services of type LoadBalancer, by ports of the host, and through an
-// ingress controller.
+// Package services_test reaches a single-node cluster from the host: through LoadBalancer Service
+// addresses, host ports and an ingress controller.
 package services_test
 
 import (
@@ -11,12 +10,12 @@ import (
 	. "github.com/onsi/gomega"
 
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
 func TestServices(t *testing.T) { harness.RunSuite(t, "kluster: Services, from the host") }
 
-// c has a free port of the host that leads to port 80 of Services.
+// c has a free host port that forwards to port 80 of LoadBalancer Services.
 var c = harness.Shared("services", "--nodes", "1", "--port", "0:80")
 
 // hostPort is that port, with its address.

@@ -1,5 +1,5 @@
-// Package upgrade_test has all nodes of a cluster upgraded to the next minor version of
-// Kubernetes, while one client writes to the API and another asks a Service.
+// Package upgrade_test upgrades all nodes of a cluster to the next Kubernetes minor version, while
+// one client writes to the API and another sends requests to a Service.
 package upgrade_test
 
 import (

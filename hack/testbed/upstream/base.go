@@ -12,12 +12,12 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
-	"github.com/kluster-project/kluster/internal/testbed"
+	"github.com/kluster-project/kluster/internal/testing/testbed"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
-// slim are mmdebstrap's arguments for a root that behaves like Debian's slim image: it starts no
+// slim holds the mmdebstrap arguments for a root file system like Debian's slim image: it starts no
 // services, installs no documentation, keeps apt's lists compressed, and has no package cache.
 var slim = []string{
 	"--format=tar", "--variant=minbase", "--include=debian-archive-keyring,tzdata",
@@ -60,8 +60,8 @@ func (b *Bed) addBase(ctx context.Context) error {
 	return b.pinImage(base)
 }
 
-// bootstrap writes a root to the tar file out. It trusts kluster's copy of Debian's keys, like
-// the source build, because the host's may be too old.
+// bootstrap writes a root file system to the tar file out. Like the source build, it uses kluster's
+// copy of the Debian keys, because the host's may be too old.
 func bootstrap(ctx context.Context, env nodeimage.Env, suite, out string) error {
 	armored, err := fs.ReadFile(env.Keys, "debian.asc")
 	if err != nil {

@@ -17,10 +17,10 @@ import (
 
 	"github.com/opencontainers/go-digest"
 
-	"github.com/kluster-project/kluster/internal/cluster/images"
-	"github.com/kluster-project/kluster/internal/download"
-	"github.com/kluster-project/kluster/internal/local"
-	"github.com/kluster-project/kluster/internal/testbed"
+	"github.com/kluster-project/kluster/internal/base/download"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/setup"
+	"github.com/kluster-project/kluster/internal/testing/testbed"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/build"
 	"github.com/kluster-project/kluster/node-image/cache"
@@ -29,7 +29,7 @@ import (
 // Bed is a filled test bed.
 type Bed struct {
 	*testbed.Server
-	// Patch is the Kubernetes version that the part "patch" adds. It is not in the table.
+	// Patch is the Kubernetes version added by the "patch" part. It is not in the version table.
 	Patch string
 
 	log     io.Writer
@@ -40,8 +40,8 @@ type Bed struct {
 	served  map[string]bool // URLs and image references
 }
 
-// Open returns a test bed with the default node image's downloads and the named Parts. It
-// compiles what the cache lacks, which needs a container engine, and logs its progress.
+// Open returns a test bed with the default node image's downloads and the named Parts. It builds
+// anything that is not cached, which requires a container engine, and logs its progress.
 func Open(ctx context.Context, log io.Writer, names ...string) (_ *Bed, err error) {
 	table, err := parts()
 	if err != nil {
@@ -54,7 +54,7 @@ func Open(ctx context.Context, log io.Writer, names ...string) (_ *Bed, err erro
 		}
 		steps = append(steps, table[name])
 	}
-	engine, err := local.Connect(ctx)
+	engine, err := setup.Connect(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +62,7 @@ func Open(ctx context.Context, log io.Writer, names ...string) (_ *Bed, err erro
 	if err != nil {
 		return nil, err
 	}
-	b.options = build.Options{CacheDir: b.cache.Dir, Sandbox: images.Sandbox{Provider: engine}, Source: nodeimage.SourceModules}
+	b.options = build.Options{CacheDir: b.cache.Dir, Sandbox: nodeimages.Sandbox{Provider: engine}, Source: nodeimage.SourceModules}
 	for _, step := range append(steps, (*Bed).addMarkers, (*Bed).addMirrors, (*Bed).writePins) {
 		if err := step(b, ctx); err != nil {
 			b.Close()
@@ -74,7 +74,7 @@ func Open(ctx context.Context, log io.Writer, names ...string) (_ *Bed, err erro
 
 func newBed(ctx context.Context, log io.Writer) (*Bed, error) {
 	b := &Bed{log: log, pins: map[string]digest.Digest{}, served: map[string]bool{}}
-	dir, err := local.CacheDir()
+	dir, err := setup.CacheDir()
 	if err != nil {
 		return nil, err
 	}
@@ -99,12 +99,13 @@ func (b *Bed) Close() {
 	b.release()
 }
 
-// PinsFile is the file for KLUSTER_PINS. It replaces the real files' pins and signatures.
+// PinsFile returns the path for KLUSTER_PINS. The file overrides the pins and signatures of the
+// real upstream files.
 func (b *Bed) PinsFile() string { return filepath.Join(string(b.Store), "pins") }
 
-// Env returns the variables that point kluster at the bed, if it listens on address.
+// Env returns the environment variables that point kluster at a bed listening on address.
 func (b *Bed) Env(address net.Addr) []string {
-	return []string{download.UpstreamVariable + "=http://" + address.String(), images.PinsVariable + "=" + b.PinsFile()}
+	return []string{download.UpstreamVariable + "=http://" + address.String(), nodeimages.PinsVariable + "=" + b.PinsFile()}
 }
 
 func (b *Bed) writePins(context.Context) error {
@@ -123,11 +124,10 @@ func (b *Bed) tempDir() (string, error) {
 	return os.MkdirTemp(parent, "testbed-")
 }
 
-// format changes when the same inputs are published differently.
+// format is part of the cache key. Increment it when the same inputs produce different content.
 const format = 1
 
-// publish adds the content that fill writes to a store. That store is kept in kluster's
-// cache, by its inputs.
+// publish adds the content that fill writes to a store. The store is cached, keyed by inputs.
 func (b *Bed) publish(ctx context.Context, name string, inputs any, fill func(testbed.Store) error) error {
 	dir, err := b.cache.Get(ctx, cache.OutputName("testbed-"+name, []any{format, inputs}), func(dir string) error {
 		fmt.Fprintln(b.log, "publishing", name)

@@ -14,11 +14,11 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/opencontainers/go-digest"
 
-	"github.com/kluster-project/kluster/internal/testbed"
+	"github.com/kluster-project/kluster/internal/testing/testbed"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// binary is a file of the source build.
+// binary is a file produced by the source build.
 type binary struct {
 	digest string
 	read   func() ([]byte, error)
@@ -73,8 +73,8 @@ func addFile(store testbed.Store, url string, members map[string]binary, version
 	return err
 }
 
-// vouch makes a file verifiable in the way that the catalog expects. A pin replaces upstream's
-// pin or signature.
+// vouch publishes the checksum that the catalog expects for a file, or pins the file if upstream's
+// is pinned or signed.
 func (b *Bed) vouch(p nodeimage.Program) error {
 	pinned, algorithm := p.Sums == nil || p.Sums.Signature != "", digest.SHA256
 	if !pinned && strings.HasSuffix(p.Sums.URL, ".sha512") {
@@ -98,7 +98,7 @@ func (b *Bed) vouch(p nodeimage.Program) error {
 		return nil
 	}
 	text := sum.Encoded()
-	if !strings.HasSuffix(p.Sums.URL, ".sha256") { // those hold the bare sum
+	if !strings.HasSuffix(p.Sums.URL, ".sha256") { // .sha256 files hold only the checksum
 		text += "  " + path.Base(p.URL) + "\n"
 	}
 	_, err = b.AddFile(p.Sums.URL, []byte(text))

@@ -18,14 +18,14 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 	"github.com/klauspost/compress/gzip"
 
-	"github.com/kluster-project/kluster/internal/cluster/images"
-	"github.com/kluster-project/kluster/internal/nodespec"
-	"github.com/kluster-project/kluster/internal/testbed"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/testing/testbed"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/build"
 )
 
-// addImages publishes the pulled images of a recipe, from their stand-ins in an archive.
+// addImages publishes the images that a recipe pulls, using the stand-ins in archive.
 func (b *Bed) addImages(ctx context.Context, wanted []nodeimage.ContainerImage, archive *build.Archive, version stamp) error {
 	standIns := map[string]string{} // manifest digests by upstream's reference
 	var first string
@@ -60,7 +60,7 @@ func (b *Bed) addImages(ctx context.Context, wanted []nodeimage.ContainerImage, 
 	return nil
 }
 
-// pinImage records a published image, and pins it if the catalog pins upstream's.
+// pinImage records a published image, and pins it if the catalog pins the upstream image.
 func (b *Bed) pinImage(image nodeimage.ContainerImage) (err error) {
 	b.served[image.Upstream] = true
 	if image.Digest != "" {
@@ -143,7 +143,7 @@ func compress(file string, version stamp) (v1.Layer, error) {
 
 // unpack writes an archive's OCI layout to dir.
 func unpack(archive *build.Archive, dir string) error {
-	stream := images.StreamOf(archive)
+	stream := nodeimages.StreamOf(archive)
 	defer stream.Close()
 	for r := tar.NewReader(stream); ; {
 		h, err := r.Next()

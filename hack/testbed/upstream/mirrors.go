@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/download"
-	"github.com/kluster-project/kluster/internal/testbed"
+	"github.com/kluster-project/kluster/internal/base/download"
+	"github.com/kluster-project/kluster/internal/testing/testbed"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/cache"
 )
@@ -51,7 +51,7 @@ func debianMirrors(ctx context.Context) (map[string]string, error) {
 	return mirrors, err
 }
 
-// debian passes requests on to a mirror.
+// debian returns a handler that proxies requests to a mirror.
 func (b *Bed) debian(mirror string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		switch err := b.serveDebian(w, r, mirror+r.URL.EscapedPath()); {

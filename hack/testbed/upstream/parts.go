@@ -9,13 +9,13 @@ import (
 
 	"golang.org/x/mod/semver"
 
-	"github.com/kluster-project/kluster/internal/cri"
-	"github.com/kluster-project/kluster/internal/registries"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/registry/registryserver"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/build"
 )
 
-// part adds something to a bed.
+// part adds a set of files or images to a bed.
 type part func(*Bed, context.Context) error
 
 // Parts lists what Open can add to the default node image: container runtimes, the images
@@ -27,7 +27,7 @@ func Parts() ([]string, error) {
 
 func parts() (map[string]part, error) {
 	table := map[string]part{
-		"registry": nodePart(nodeimage.Spec{Extra: []string{registries.Component}}),
+		"registry": nodePart(nodeimage.Spec{Extra: []string{registryserver.Component}}),
 		"e2e":      (*Bed).addSuite,
 		"patch":    (*Bed).addPatch,
 	}
@@ -121,7 +121,7 @@ func (b *Bed) addSuite(ctx context.Context) error {
 	return b.addPicked(ctx, archive, refs)
 }
 
-// addPicked publishes the images of an archive that refs name.
+// addPicked publishes the images in archive that are listed in refs.
 func (b *Bed) addPicked(ctx context.Context, archive *build.Archive, refs []string) error {
 	x, err := beginRelease(ctx)
 	if err != nil {
@@ -141,7 +141,7 @@ func beginRelease(ctx context.Context) (*nodeimage.Resolver, error) {
 	return nodeimage.Begin(ctx, nodeimage.Spec{Source: nodeimage.SourceRelease}, nodeimage.Env{})
 }
 
-// addPatch publishes the default version again, as a patch release that is not in the table.
+// addPatch republishes the default version as a patch release that is not in the version table.
 func (b *Bed) addPatch(ctx context.Context) error {
 	catalog, err := nodeimage.LoadCatalog()
 	if err != nil {

@@ -20,7 +20,7 @@ func unlisted(versions []string) (stamp, error) {
 			return stamp{old, version}, nil
 		}
 	}
-	return stamp{}, fmt.Errorf("every patch release near %s is in the table", old)
+	return stamp{}, fmt.Errorf("no unused patch version near %s: all are in the version table", old)
 }
 
 func (s stamp) apply(data []byte) []byte {

@@ -1,5 +1,5 @@
-// Package command has what the commands of kluster share: the engine's clusters, what is
-// printed and how, arguments and their completion, and what a mistake is.
+// Package command holds the code that all kluster commands share: access to clusters, output
+// formatting, argument parsing, shell completion and usage errors.
 package command
 
 import (
@@ -11,39 +11,41 @@ import (
 
 	"golang.org/x/term"
 
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/config"
-	"github.com/kluster-project/kluster/internal/fault"
-	"github.com/kluster-project/kluster/internal/kubeversion"
-	"github.com/kluster-project/kluster/internal/local"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/fault/faultspec"
+	"github.com/kluster-project/kluster/internal/kube/kubeversion"
+	"github.com/kluster-project/kluster/internal/setup"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// App is one run of the command: what its verbs share.
+// App holds the state of one kluster invocation.
 type App struct {
 	Streams        Streams
 	Deps           Deps
 	Verbose, Quiet bool
-	Target         local.Target
-	// Accepts are the cluster states that the command accepts. Nil accepts all, as shell completion does.
+	Target         setup.Target
+	// Accepts lists the cluster states that the command accepts. If nil, as during shell
+	// completion, all states are accepted.
 	Accepts []cluster.State
 
-	ctx      context.Context    //nolint:containedctx // the command's, by which an interruption is told
-	labels   kubeversion.Lookup // nil during shell completion
-	display  *status.Display
-	unsay    func() // the display tells of interruptions until then
-	clusters Clusters
-	engine   provider.Provider // that of clusters
+	ctx     context.Context    //nolint:containedctx // the command's context, used to report interrupts
+	labels  kubeversion.Lookup // nil during shell completion
+	display *status.Display
+	unsay   func() // stops reporting interrupts through the display
+	env     *cluster.Env
+	engine  provider.Provider // the provider that env uses
 }
 
-// NewApp gives what commands share, for these streams.
+// NewApp returns an App that uses the given streams and dependencies.
 func NewApp(streams Streams, deps Deps) *App {
 	if deps.LookupEnv == nil {
 		deps.LookupEnv = os.LookupEnv
 	}
 	a := &App{Streams: streams, Deps: deps}
-	a.Deps.Config = func() (config.Options, error) {
+	a.Deps.Config = func() (clusterconfig.Options, error) {
 		options, err := deps.Config()
 		options.LookupVersion = a.labels
 		return options, err
@@ -51,7 +53,7 @@ func NewApp(streams Streams, deps Deps) *App {
 	return a
 }
 
-// Begin starts the display, once the flags are known.
+// Begin starts the progress display. Call it after the flags are parsed.
 func (a *App) Begin(ctx context.Context) {
 	level := slog.LevelWarn
 	if a.Verbose {
@@ -64,7 +66,7 @@ func (a *App) Begin(ctx context.Context) {
 	a.unsay = a.SayThrough(func(text string) { a.display.Note("%s", text) })
 }
 
-// Screen is where work is shown to people: nowhere when the command is quiet.
+// Screen returns the options for a progress display. With --quiet, its output is discarded.
 func (a *App) Screen() status.Options {
 	if a.Quiet {
 		return status.Options{Out: io.Discard}
@@ -73,8 +75,7 @@ func (a *App) Screen() status.Options {
 	return status.Options{Out: a.Streams.Err, Terminal: status.Smart(a.Streams.Err, a.Deps.LookupEnv), Width: a.width, Color: !noColor}
 }
 
-// SayThrough has interruptions told by a display until unsay; a quiet one tells
-// nothing.
+// SayThrough sends interrupt messages to say until unsay is called. With --quiet it does nothing.
 func (a *App) SayThrough(say func(string)) (unsay func()) {
 	if a.Quiet || a.ctx == nil {
 		return func() {}
@@ -82,7 +83,7 @@ func (a *App) SayThrough(say func(string)) (unsay func()) {
 	return sayThrough(a.ctx, say)
 }
 
-// width of the terminal that stderr is.
+// width returns the terminal width of stderr, or 80 if it is unknown.
 func (a *App) width() int {
 	if f, ok := a.Streams.Err.(*os.File); ok {
 		if columns, _, err := term.GetSize(int(f.Fd())); err == nil && columns > 0 {
@@ -92,7 +93,7 @@ func (a *App) width() int {
 	return 80
 }
 
-// Close ends the display, so that what is printed next stands alone.
+// Close stops the progress display, so that it does not overwrite later output.
 func (a *App) Close() {
 	if a.display != nil {
 		a.unsay()
@@ -100,45 +101,48 @@ func (a *App) Close() {
 	}
 }
 
-// Manager connects to the engine on the first call, and cleans up after killed commands.
-func (a *App) Manager(ctx context.Context) (Clusters, error) {
-	if a.clusters != nil {
-		return a.clusters, nil
+// Env returns the environment that operations run in. The first call connects to the provider and
+// cleans up after killed commands.
+func (a *App) Env(ctx context.Context) (*cluster.Env, error) {
+	if a.env != nil {
+		return a.env, nil
 	}
-	clusters, err := a.Reach(ctx)
+	env, err := a.Reach(ctx)
 	if err != nil {
 		return nil, err
 	}
-	a.clusters = clusters
+	a.env = env
 	a.sweep(ctx)
-	return clusters, nil
+	return env, nil
 }
 
-// Connect reaches the provider that was chosen.
+// Connect connects to the selected provider.
 func (a *App) Connect(ctx context.Context) (provider.Provider, error) {
 	return a.Target.Connect(ctx, a.Reporter(), a.Deps.Connect)
 }
 
-// InHostCluster reports whether nodes are pods. Connect says what is wrong with the choice.
+// InHostCluster reports whether nodes run as pods. An invalid provider selection is reported by
+// Connect instead.
 func (a *App) InHostCluster() bool {
 	pods, _ := a.Target.InHostCluster()
 	return pods
 }
 
-// UseEngine is for commands that are about this machine, wherever other nodes run.
-func (a *App) UseEngine() { a.Target = local.Target{Provider: local.Providers[0]} }
+// UseEngine selects the container engine as the provider, regardless of flags and environment
+// variables.
+func (a *App) UseEngine() { a.Target = setup.Target{Provider: setup.Providers[0]} }
 
-// Reach gives the clusters of the engine.
-func (a *App) Reach(ctx context.Context) (Clusters, error) {
+// Reach connects to the provider and returns a new environment. Unlike Env, it does no cleanup.
+func (a *App) Reach(ctx context.Context) (*cluster.Env, error) {
 	p, err := a.Connect(ctx)
 	if err != nil {
 		return nil, err
 	}
 	a.engine = p
-	return a.Deps.Clusters(p, a.Reporter())
+	return a.Deps.Env(p, a.Reporter())
 }
 
-// Reporter hears of long work; nobody does when shell completion asks.
+// Reporter returns the progress reporter. During shell completion, it discards all reports.
 func (a *App) Reporter() status.Reporter {
 	if a.display == nil {
 		return status.Discard
@@ -146,21 +150,23 @@ func (a *App) Reporter() status.Reporter {
 	return a.display
 }
 
-// sweep only reports errors: the leftovers may have nothing to do with this command.
+// sweep cleans up after killed commands. Errors are only printed, because the leftovers may be
+// unrelated to this command.
 func (a *App) sweep(ctx context.Context) {
 	if a.display == nil {
-		return // the shell asks for completions
+		return // shell completion
 	}
-	ctx, cancel := context.WithTimeout(ctx, fault.OverdueTime)
+	ctx, cancel := context.WithTimeout(ctx, faultspec.OverdueTime)
 	defer cancel()
-	if err := a.clusters.Sweep(ctx); err != nil && ctx.Err() == nil {
+	if err := cleanup.Sweep(ctx, a.env); err != nil && ctx.Err() == nil {
 		a.Reporter().Note("%v", err)
 	}
 }
 
-// RaiseInotify raises the host's inotify limits if the nodes run on its kernel, and reports it.
+// RaiseInotify raises the host's inotify limits if the nodes share its kernel, and reports any
+// change.
 func (a *App) RaiseInotify(ctx context.Context) error {
-	if _, err := a.Manager(ctx); err != nil || a.Deps.RaiseInotify == nil {
+	if _, err := a.Env(ctx); err != nil || a.Deps.RaiseInotify == nil {
 		return err
 	}
 	host, err := a.engine.Host(ctx)
@@ -175,8 +181,8 @@ func (a *App) RaiseInotify(ctx context.Context) error {
 	return err
 }
 
-// ResolveVersion returns the full Kubernetes version for a flag's value: a full version, a minor
-// version or a label such as "stable". "" stays "".
+// ResolveVersion resolves a version, minor version or label such as "stable" to a full Kubernetes
+// version. It returns "" for an empty request.
 func (a *App) ResolveVersion(request string) (string, error) {
 	options, err := a.Deps.Config()
 	if err != nil || request == "" {
@@ -185,17 +191,17 @@ func (a *App) ResolveVersion(request string) (string, error) {
 	return kubeversion.Resolve(request, options.KubernetesVersions, a.labels)
 }
 
-// LoadConfig resolves the cluster that the flags and the file ask for.
-func (a *App) LoadConfig(flags config.Flags, file string) (*config.Cluster, error) {
+// LoadConfig builds the cluster configuration from flags and an optional file.
+func (a *App) LoadConfig(flags clusterconfig.Flags, file string) (*clusterconfig.Cluster, error) {
 	options, err := a.Deps.Config()
 	if err != nil {
 		return nil, err
 	}
-	var cfg *config.Cluster
+	var cfg *clusterconfig.Cluster
 	if file == "" {
-		cfg, err = config.FromFlags(flags, options)
+		cfg, err = clusterconfig.FromFlags(flags, options)
 	} else {
-		cfg, err = config.Load(file, a.Streams.In, flags, options)
+		cfg, err = clusterconfig.Load(file, a.Streams.In, flags, options)
 	}
 	if err != nil {
 		return nil, err

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestVerbosity checks how much a command tells beside its results.
+// TestVerbosity checks the progress and log output at each verbosity level.
 func TestVerbosity(t *testing.T) {
 	defer slog.SetDefault(slog.Default())
 	for name, test := range map[string]struct {

@@ -9,13 +9,13 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/kluster-project/kluster/internal/suggest"
+	"github.com/kluster-project/kluster/internal/base/suggest"
 )
 
-// suggestionDistance is how many letters of a verb may be wrong.
+// suggestionDistance is the maximum edit distance for "did you mean" suggestions.
 const suggestionDistance = 2
 
-// NoArgs refuses arguments.
+// NoArgs rejects positional arguments.
 func NoArgs(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
 		return UsageError(cmd, "%s takes no arguments, but got %q", cmd.CommandPath(), args[0])
@@ -23,7 +23,7 @@ func NoArgs(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// SubcommandNeeded is for commands whose arguments can only be misspelt verbs.
+// SubcommandNeeded rejects any argument as an unknown subcommand, and suggests similar ones.
 func SubcommandNeeded(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
@@ -43,8 +43,8 @@ func quoteAll(words []string) string {
 	return strings.Join(quoted, " or ")
 }
 
-// FlagError makes a mistake of what pflag says, with the flag or the kind of value that
-// was meant.
+// FlagError converts a pflag error to a usage error that suggests a similar flag or describes the
+// expected value.
 func FlagError(cmd *cobra.Command, err error) error {
 	if value, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 		if wrong := whatIsWrong(value); wrong != "" {
@@ -58,8 +58,8 @@ func FlagError(cmd *cobra.Command, err error) error {
 	return UsageError(cmd, "%w%s", err, DidYouMean(nearestFlag(cmd, name)))
 }
 
-// whatIsWrong says it of a value where Go's own parsers would speak; "" for flags whose
-// values have words of their own.
+// whatIsWrong replaces the parse errors of built-in flag types with plain text. It returns "" for
+// custom types, which have their own messages.
 func whatIsWrong(value *pflag.InvalidValueError) string {
 	switch value.GetFlag().Value.Type() {
 	case "int", "int64":
@@ -67,18 +67,18 @@ func whatIsWrong(value *pflag.InvalidValueError) string {
 			return "is too large"
 		}
 		if _, err := strconv.ParseFloat(value.GetValue(), 64); err == nil {
-			return "is not a whole number"
+			return "is not an integer"
 		}
 		return "is not a number"
 	case "duration":
 		return "is not a duration such as 30s, 5m or 1h30m"
 	case "bool":
-		return "is neither true nor false"
+		return "must be true or false"
 	}
 	return ""
 }
 
-// DidYouMean follows an error about a word with the one that is near, if any is.
+// DidYouMean returns an error message suffix that suggests near, or "" if near is empty.
 func DidYouMean(near string) string {
 	if near == "" {
 		return ""
@@ -86,8 +86,8 @@ func DidYouMean(near string) string {
 	return "; did you mean " + near + "?"
 }
 
-// nearestFlag is the flag whose name is nearest to the one written, with its dashes;
-// "" if none is near.
+// nearestFlag returns the flag most similar to written, including its dashes, or "" if none is
+// similar.
 func nearestFlag(cmd *cobra.Command, written string) string {
 	var names []string
 	add := func(f *pflag.Flag) {
@@ -103,7 +103,7 @@ func nearestFlag(cmd *cobra.Command, written string) string {
 	return ""
 }
 
-// Choice is a flag that takes one of a few words.
+// Choice is a flag value restricted to a fixed set of strings.
 type Choice struct {
 	Value   string
 	allowed []string
@@ -125,30 +125,29 @@ func (c *Choice) Set(value string) error {
 	return fmt.Errorf("must be one of: %s", strings.Join(c.allowed, ", "))
 }
 
-// AddChoice adds a choice as a flag; the first of allowed is the default.
+// AddChoice adds a Choice flag with shell completion. The first allowed value is the default.
 func AddChoice(cmd *cobra.Command, c *Choice, name, short, usage string, allowed ...string) {
 	*c = Choice{Value: allowed[0], allowed: allowed}
 	cmd.Flags().VarP(c, name, short, usage)
 	Complete(cmd, name, cobra.FixedCompletions(allowed, cobra.ShellCompDirectiveNoFileComp))
 }
 
-// Complete gives a flag its shell completion. It fails only for flags that do
-// not exist, which the tests of the tree would meet.
+// Complete registers shell completion for a flag. It panics if the flag does not exist, which any
+// test of the command tree catches.
 func Complete(cmd *cobra.Command, flag string, f cobra.CompletionFunc) {
 	if err := cmd.RegisterFlagCompletionFunc(flag, f); err != nil {
 		panic(err)
 	}
 }
 
-// Hide keeps a flag out of the help. Like Complete, it fails only for flags
-// that do not exist.
+// Hide hides a flag from the help. It panics if the flag does not exist.
 func Hide(cmd *cobra.Command, flag string) {
 	if err := cmd.Flags().MarkHidden(flag); err != nil {
 		panic(err)
 	}
 }
 
-// AtMost refuses more than n arguments.
+// AtMost rejects more than n positional arguments.
 func AtMost(n int) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) > n {
@@ -158,14 +157,14 @@ func AtMost(n int) cobra.PositionalArgs {
 	}
 }
 
-// NewGroupCmd is a verb that only holds others.
+// NewGroupCmd returns a command that only groups subcommands.
 func NewGroupCmd(use, short string, children ...*cobra.Command) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   use,
 		Short: short,
 		Args:  SubcommandNeeded,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return UsageError(cmd, "%s needs one of: %s", cmd.CommandPath(), strings.Join(childNames(cmd), ", "))
+			return UsageError(cmd, "%s requires a subcommand: %s", cmd.CommandPath(), strings.Join(childNames(cmd), ", "))
 		},
 	}
 	cmd.AddCommand(children...)
@@ -182,7 +181,7 @@ func childNames(cmd *cobra.Command) []string {
 	return names
 }
 
-// Given is value if the flag was on the command line, else nil.
+// Given returns value if the flag was set on the command line, and nil otherwise.
 func Given[T any](cmd *cobra.Command, flag string, value *T) *T {
 	if cmd.Flags().Changed(flag) {
 		return value

@@ -8,23 +8,24 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kluster-project/kluster/internal/config"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
-// completionTime bounds a look at the engine, so that Tab never hangs.
+// completionTime is the timeout for provider queries, so that tab completion never hangs.
 const completionTime = 2 * time.Second
 
-// ClusterNames completes names of clusters.
+// ClusterNames completes cluster names.
 func (a *App) ClusterNames(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 	if len(args) > 0 {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	return a.Ask(cmd, func(ctx context.Context, clusters Clusters) ([]string, error) {
-		return clusters.Names(ctx)
+	return a.Ask(cmd, func(ctx context.Context, env *cluster.Env) ([]string, error) {
+		return env.Names(ctx)
 	})
 }
 
-// NodeNames completes names of nodes, those of --cluster if it is given.
+// NodeNames completes node names, limited to the cluster in --cluster if that is set.
 func (a *App) NodeNames(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 	if len(args) > 0 {
 		return nil, cobra.ShellCompDirectiveDefault
@@ -33,8 +34,8 @@ func (a *App) NodeNames(cmd *cobra.Command, args []string, _ string) ([]string, 
 	if f := cmd.Flag("cluster"); f != nil {
 		name = f.Value.String()
 	}
-	return a.Ask(cmd, func(ctx context.Context, clusters Clusters) ([]string, error) {
-		nodes, err := clusters.Nodes(ctx, name)
+	return a.Ask(cmd, func(ctx context.Context, env *cluster.Env) ([]string, error) {
+		nodes, err := env.Nodes(ctx, name)
 		names := make([]string, 0, len(nodes))
 		for _, n := range nodes {
 			names = append(names, n.Name)
@@ -43,34 +44,34 @@ func (a *App) NodeNames(cmd *cobra.Command, args []string, _ string) ([]string, 
 	})
 }
 
-// Ask asks the engine for completions; without an engine there are none. What is
-// known is offered, whatever did not answer.
-func (a *App) Ask(cmd *cobra.Command, f func(context.Context, Clusters) ([]string, error)) ([]string, cobra.ShellCompDirective) {
+// Ask returns the completions that f produces, or none if the provider is unreachable. Partial
+// results are offered even if f fails.
+func (a *App) Ask(cmd *cobra.Command, f func(context.Context, *cluster.Env) ([]string, error)) ([]string, cobra.ShellCompDirective) {
 	ctx, cancel := context.WithTimeout(cmd.Context(), completionTime)
 	defer cancel()
-	clusters, err := a.Manager(ctx)
+	env, err := a.Env(ctx)
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	names, _ := f(ctx, clusters)
+	names, _ := f(ctx, env)
 	return names, cobra.ShellCompDirectiveNoFileComp
 }
 
-// AddCluster adds --cluster, the existing cluster that a verb works on.
+// AddCluster adds the --cluster flag, which selects an existing cluster.
 func (a *App) AddCluster(cmd *cobra.Command, name *string) {
-	cmd.Flags().StringVar(name, "cluster", "", "name of the cluster (default: the only one, else that of kubectl's current context)")
+	cmd.Flags().StringVar(name, "cluster", "", "cluster name (default: the only cluster, or the current context's)")
 	Complete(cmd, "cluster", func(cmd *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
 		return a.ClusterNames(cmd, nil, prefix)
 	})
 }
 
-// options are what clusters can be made of; where that cannot be read nothing is offered.
-func (a *App) options() config.Options {
+// options returns the supported configuration values. Errors are ignored and yield no completions.
+func (a *App) options() clusterconfig.Options {
 	options, _ := a.Deps.Config()
 	return options
 }
 
-// KubernetesVersions completes the versions in the table, and labels.
+// KubernetesVersions completes the known Kubernetes versions and version labels.
 func (a *App) KubernetesVersions(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 	return slices.Concat(a.options().KubernetesVersions, []string{"stable", "latest", "ci/latest"}), cobra.ShellCompDirectiveNoFileComp
 }
@@ -91,12 +92,12 @@ func (a *App) AddonNames(_ *cobra.Command, args []string, _ string) ([]string, c
 	return left, cobra.ShellCompDirectiveNoFileComp
 }
 
-// AllNodeNames is NodeNames for a flag, whatever the arguments are.
+// AllNodeNames completes node names for a flag. Unlike NodeNames, it ignores positional arguments.
 func (a *App) AllNodeNames(cmd *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
 	return a.NodeNames(cmd, nil, prefix)
 }
 
-// MoreNodeNames completes names of nodes that are not on the command line yet.
+// MoreNodeNames completes node names that are not on the command line yet.
 func (a *App) MoreNodeNames(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
 	names, directive := a.NodeNames(cmd, nil, prefix)
 	return slices.DeleteFunc(names, func(name string) bool {

@@ -6,27 +6,27 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kluster-project/kluster/internal/config"
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// explanations are the exit codes and hints of errors that packages below do
-// not know to be the user's or the host's.
+// explanations maps provider errors to exit codes and hints, which the providers do not set
+// themselves.
 var explanations = []struct {
 	is   error
 	code int
 	hint string
 }{
-	{provider.ErrUnavailable, failure.CodeHost, "kluster doctor says what the host lacks"},
-	{provider.ErrNotRunning, failure.CodeHost, "kluster get nodes shows which nodes run, and kluster node start NODE starts one"},
-	{provider.ErrPortTaken, failure.CodeHost, "stop what listens there, or choose another port"},
-	{provider.ErrSubnetTaken, failure.CodeHost, "choose another subnet, or remove networks that nobody needs"},
+	{provider.ErrUnavailable, failure.CodeHost, "check the host: kluster doctor"},
+	{provider.ErrNotRunning, failure.CodeHost, "find the stopped node with kluster get nodes, then run: kluster node start NODE"},
+	{provider.ErrPortTaken, failure.CodeHost, "stop the process that uses the port, or choose another port"},
+	{provider.ErrSubnetTaken, failure.CodeHost, "choose another subnet, or remove unused networks"},
 }
 
-// Explain adds the exit code and hint that belong to err.
+// Explain adds an exit code and a hint to known errors. It returns other errors unchanged.
 func Explain(err error) error {
-	if _, ok := errors.AsType[*config.Invalid](err); ok && failure.Code(err) == failure.CodeFailed {
+	if _, ok := errors.AsType[*clusterconfig.Invalid](err); ok && failure.Code(err) == failure.CodeFailed {
 		return failure.With(err, failure.Exit(failure.CodeUsage))
 	}
 	for _, e := range explanations {
@@ -42,13 +42,14 @@ func Explain(err error) error {
 	return err
 }
 
-// UsageError is a mistake in the arguments of cmd.
+// UsageError returns an error for invalid arguments or flags, with a hint that points to cmd's
+// help.
 func UsageError(cmd *cobra.Command, format string, args ...any) error {
 	return failure.With(fmt.Errorf(format, args...), failure.Exit(failure.CodeUsage),
-		failure.Hint("%s --help", cmd.CommandPath()))
+		failure.Hint("run '%s --help' for usage", cmd.CommandPath()))
 }
 
-// BadInput is a mistake in a value that the user gave.
+// BadInput returns an error for an invalid value from the user. Unlike UsageError, it adds no hint.
 func BadInput(format string, args ...any) error {
 	return failure.With(fmt.Errorf(format, args...), failure.Exit(failure.CodeUsage))
 }

@@ -5,45 +5,46 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// Existing reaches the engine and settles which cluster a verb works on: the named one, which must
-// exist, else the one whose nodes the verb is about, else the current one. It calls CheckState.
-func (a *App) Existing(ctx context.Context, name *string, nodes ...string) (Clusters, error) {
-	clusters, err := a.Manager(ctx)
+// Existing connects to the provider, resolves *name to an existing cluster and checks its state. An
+// empty *name defaults to the cluster that owns nodes, then to the only cluster, then to the
+// current context's.
+func (a *App) Existing(ctx context.Context, name *string, nodes ...string) (*cluster.Env, error) {
+	env, err := a.Env(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if *name == "" && len(nodes) > 0 {
-		machines, err := clusters.Nodes(ctx, "")
+		machines, err := env.Nodes(ctx, "")
 		if err != nil {
 			return nil, err
 		}
 		*name = ownerOf(machines, nodes)
 	}
-	if *name, err = clusters.Only(ctx, *name); err != nil {
+	if *name, err = env.Only(ctx, *name); err != nil {
 		return nil, err
 	}
-	return clusters, a.CheckState(ctx, *name)
+	return env, a.CheckState(ctx, *name)
 }
 
-// CheckState refuses a cluster whose state the command does not accept. Call Manager first.
+// CheckState returns an error if the command does not accept the cluster's state. Call Env first.
 func (a *App) CheckState(ctx context.Context, name string) error {
 	if a.Accepts == nil {
 		return nil
 	}
-	return a.clusters.CheckState(ctx, name, a.Accepts)
+	return a.env.CheckState(ctx, name, a.Accepts)
 }
 
-// ExistingNodes is Existing for a verb on nodes, or on all when none is named. They may be called by what
-// follows the cluster's name in theirs, and have their whole names afterwards.
-func (a *App) ExistingNodes(ctx context.Context, name *string, nodes []string) (Clusters, error) {
-	clusters, err := a.Existing(ctx, name, nodes...)
+// ExistingNodes is like Existing, but also checks that the nodes exist. It expands short names such
+// as "worker-1" to full names in place.
+func (a *App) ExistingNodes(ctx context.Context, name *string, nodes []string) (*cluster.Env, error) {
+	env, err := a.Existing(ctx, name, nodes...)
 	if err != nil || len(nodes) == 0 {
-		return clusters, err
+		return env, err
 	}
-	machines, err := clusters.Nodes(ctx, *name)
+	machines, err := env.Nodes(ctx, *name)
 	if err != nil {
 		return nil, err
 	}
@@ -54,11 +55,11 @@ func (a *App) ExistingNodes(ctx context.Context, name *string, nodes []string) (
 		}
 		nodes[i] = n.Name
 	}
-	return clusters, nil
+	return env, nil
 }
 
-// ownerOf is the cluster of the first node that is called by its full name, "" if none
-// is. The node may be gone already, or not have been made.
+// ownerOf returns the cluster of the first node that is given by its full name, or "" if there is
+// none. The node itself does not have to exist.
 func ownerOf(machines []cluster.NodeInfo, nodes []string) string {
 	for _, node := range nodes {
 		stem := strings.TrimRight(node, "0123456789")
@@ -73,21 +74,21 @@ func ownerOf(machines []cluster.NodeInfo, nodes []string) string {
 	return ""
 }
 
-// Node is Existing for a verb on one node.
-func (a *App) Node(ctx context.Context, name, wanted string) (Clusters, cluster.NodeInfo, error) {
-	clusters, err := a.Existing(ctx, &name, wanted)
+// Node is like Existing, but also returns the node named wanted.
+func (a *App) Node(ctx context.Context, name, wanted string) (*cluster.Env, cluster.NodeInfo, error) {
+	env, err := a.Existing(ctx, &name, wanted)
 	if err != nil {
 		return nil, cluster.NodeInfo{}, err
 	}
-	machines, err := clusters.Nodes(ctx, name)
+	machines, err := env.Nodes(ctx, name)
 	if err != nil {
 		return nil, cluster.NodeInfo{}, err
 	}
 	node, err := FindNode(machines, wanted)
-	return clusters, node, err
+	return env, node, err
 }
 
-// FindNode finds a node by its name, whole or without that of the cluster.
+// FindNode finds a node by name, with or without the cluster name prefix.
 func FindNode(machines []cluster.NodeInfo, wanted string) (cluster.NodeInfo, error) {
 	known := make([]string, 0, len(machines))
 	for _, m := range machines {

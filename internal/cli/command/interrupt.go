@@ -10,12 +10,12 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// Interruptible gives a context that the first interruption (Ctrl-C, SIGTERM,
-// SIGHUP) ends, with failure.ErrInterrupted as its cause, so that work cleans
-// up after itself. The second calls exit with 130 at once. stop ends the watch.
+// Interruptible returns a context that the first SIGINT, SIGTERM or SIGHUP cancels with cause
+// failure.ErrInterrupted, so that operations can clean up. A second signal calls exit(130) without
+// waiting for that cleanup. stop removes the signal handler.
 func Interruptible(parent context.Context, w io.Writer, exit func(code int)) (ctx context.Context, stop func()) {
 	last := &lastCall{kill: make(chan struct{})}
 	ctx, cancel := context.WithCancelCause(context.WithValue(parent, lastCallKey{}, last))
@@ -42,15 +42,14 @@ func onSignals(signals <-chan os.Signal, done <-chan struct{}, w io.Writer, last
 				exit(failure.CodeInterrupted)
 				return
 			}
-			last.tell(w, "interrupted: cleaning up (once more to leave at once)")
+			last.tell(w, "interrupted: cleaning up (press Ctrl-C again to exit immediately)")
 			cancel(failure.ErrInterrupted)
 		}
 	}
 }
 
-// lastCall is for what must not outlive the command: programs that it started in
-// process groups of their own. What there is to say of it is said by the live display
-// there is.
+// lastCall lets a forced exit kill child processes that run in their own process groups and would
+// otherwise outlive kluster. It also routes interrupt messages to the active display.
 type lastCall struct {
 	kill  chan struct{}
 	group sync.WaitGroup
@@ -59,7 +58,7 @@ type lastCall struct {
 	say func(text string) // nil without a live display
 }
 
-// tell says a line above what is drawn live, or on w.
+// tell prints a line through the active display, or to w if there is none.
 func (l *lastCall) tell(w io.Writer, text string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -67,11 +66,11 @@ func (l *lastCall) tell(w io.Writer, text string) {
 		l.say(text)
 		return
 	}
-	_, _ = fmt.Fprintln(w, "\n"+text) // after the terminal's own ^C
+	_, _ = fmt.Fprintln(w, "\n"+text) // the newline ends the terminal's ^C echo
 }
 
-// sayThrough has interruptions told by a display until unsay, which must come before
-// the display's end.
+// sayThrough sends interrupt messages to say until unsay is called. Call unsay before closing the
+// display.
 func sayThrough(ctx context.Context, say func(string)) (unsay func()) {
 	l, ok := ctx.Value(lastCallKey{}).(*lastCall)
 	if !ok {
@@ -90,10 +89,10 @@ func sayThrough(ctx context.Context, say func(string)) (unsay func()) {
 
 type lastCallKey struct{}
 
-// lastCallTime is how long an exit waits for them.
+// lastCallTime is how long a forced exit waits for child processes to be killed.
 const lastCallTime = 5 * time.Second
 
-// end tells everybody, and waits until they are done.
+// end notifies all callers of Killed and waits up to lastCallTime for them to finish.
 func (l *lastCall) end() {
 	close(l.kill)
 	done := make(chan struct{})
@@ -104,8 +103,8 @@ func (l *lastCall) end() {
 	}
 }
 
-// Killed gives a channel that the second interruption closes; the command's exit
-// then waits for done. Without a watch for signals it is never closed.
+// Killed returns a channel that is closed on the second interrupt. The process then waits for done
+// to be called before it exits. If ctx is not from Interruptible, the channel is nil.
 func Killed(ctx context.Context) (kill <-chan struct{}, done func()) {
 	l, ok := ctx.Value(lastCallKey{}).(*lastCall)
 	if !ok {

@@ -8,7 +8,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestInterruptionIsToldByTheDisplay: past it, it would be drawn over.
+// TestInterruptionIsToldByTheDisplay checks that interrupt messages go through the active display,
+// which would otherwise overwrite them.
 func TestInterruptionIsToldByTheDisplay(t *testing.T) {
 	var plain bytes.Buffer
 	l := &lastCall{}

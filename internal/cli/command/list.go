@@ -5,19 +5,21 @@ import (
 	"errors"
 
 	"github.com/spf13/cobra"
+
+	"github.com/kluster-project/kluster/internal/cluster"
 )
 
-// NewListCmd makes of cmd a verb that lists what the engine has. What is known is shown, whatever did
-// not answer; nothing at all would be more than is known.
-func NewListCmd[T any](a *App, cmd *cobra.Command, list func(Clusters, context.Context) ([]T, error), table func([]T) Table) *cobra.Command {
+// NewListCmd turns cmd into a list command. If list fails, partial results are still printed, but
+// an empty table is not: it would suggest that nothing exists.
+func NewListCmd[T any](a *App, cmd *cobra.Command, list func(context.Context, *cluster.Env) ([]T, error), table func([]T) Table) *cobra.Command {
 	var output Choice
 	cmd.Args = NoArgs
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		clusters, err := a.Manager(cmd.Context())
+		env, err := a.Env(cmd.Context())
 		if err != nil {
 			return err
 		}
-		items, err := list(clusters, cmd.Context())
+		items, err := list(cmd.Context(), env)
 		if err != nil && len(items) == 0 {
 			return err
 		}
@@ -28,15 +30,15 @@ func NewListCmd[T any](a *App, cmd *cobra.Command, list func(Clusters, context.C
 	return cmd
 }
 
-// NewClusterListCmd is NewListCmd for what the cluster of --cluster has.
-func NewClusterListCmd[T any](a *App, cmd *cobra.Command, list func(Clusters, context.Context, string) ([]T, error), table func([]T) Table) *cobra.Command {
+// NewClusterListCmd is like NewListCmd, but lists the items of the cluster that --cluster selects.
+func NewClusterListCmd[T any](a *App, cmd *cobra.Command, list func(context.Context, *cluster.Env, string) ([]T, error), table func([]T) Table) *cobra.Command {
 	var name string
 	a.AddCluster(cmd, &name)
-	return NewListCmd(a, cmd, func(_ Clusters, ctx context.Context) ([]T, error) {
-		clusters, err := a.Existing(ctx, &name)
+	return NewListCmd(a, cmd, func(ctx context.Context, _ *cluster.Env) ([]T, error) {
+		env, err := a.Existing(ctx, &name)
 		if err != nil {
 			return nil, err
 		}
-		return list(clusters, ctx, name)
+		return list(ctx, env, name)
 	}, table)
 }

@@ -8,11 +8,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// OutFile is a file that a command writes. It may replace an empty file or one of its own kind.
-// Any other file needs --force.
+// OutFile is a command's output file. An existing file is overwritten only if it is empty, if it
+// has the same format, or with --force.
 type OutFile struct {
 	Path  string
 	Force bool
@@ -20,7 +20,7 @@ type OutFile struct {
 
 // AddForce adds --force to a command.
 func AddForce(cmd *cobra.Command, force *bool, what string) {
-	cmd.Flags().BoolVar(force, "force", false, "overwrite "+what+" whatever it contains")
+	cmd.Flags().BoolVar(force, "force", false, "overwrite "+what+" regardless of its contents")
 }
 
 // Check refuses to replace a file unless isKind recognizes it. kind names what the command writes,
@@ -41,7 +41,7 @@ func (o OutFile) Check(kind string, isKind func(*os.File) bool) error {
 		failure.Exit(failure.CodeUsage), failure.Hint("choose another file, or overwrite this one with --force"))
 }
 
-// Marked recognizes files that have a mark in their first kilobyte.
+// Marked returns a function that reports whether a file's first kilobyte contains mark.
 func Marked(mark string) func(*os.File) bool {
 	return func(f *os.File) bool {
 		head, err := io.ReadAll(io.LimitReader(f, 1024))

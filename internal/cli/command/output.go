@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kluster-project/kluster/internal/encode"
+	"github.com/kluster-project/kluster/internal/base/encode"
 )
 
 // Output formats.
@@ -22,18 +22,18 @@ const (
 	FormatText  = "text"
 )
 
-// AddOutput adds -o with table, json and name.
+// AddOutput adds the -o flag with the formats table, json and name.
 func AddOutput(cmd *cobra.Command, c *Choice) {
 	AddChoice(cmd, c, "output", "o", "output format", FormatTable, FormatJSON, FormatName)
 }
 
-// Table is what -o table and -o name print: the first column holds names.
+// Table is the output of -o table. -o name prints only its first column.
 type Table struct {
 	Head []string
 	Rows [][]string
 }
 
-// Show prints items as JSON, or the table or names that render makes of them.
+// Show prints items in the given format. render builds the table for the table and name formats.
 func Show[T any](w io.Writer, format string, items T, render func(T) Table) error {
 	switch format {
 	case FormatJSON:
@@ -45,7 +45,7 @@ func Show[T any](w io.Writer, format string, items T, render func(T) Table) erro
 	}
 }
 
-// PrintJSON prints v as an indented document.
+// PrintJSON prints v as indented JSON.
 func PrintJSON(w io.Writer, v any) error {
 	e := json.NewEncoder(w)
 	e.SetIndent("", "  ")
@@ -56,7 +56,7 @@ func PrintJSON(w io.Writer, v any) error {
 	return nil
 }
 
-// Print prints the table.
+// Print writes the table to w with aligned columns.
 func (t Table) Print(w io.Writer) error {
 	tw := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
 	for _, row := range append([][]string{t.Head}, t.Rows...) {
@@ -64,7 +64,7 @@ func (t Table) Print(w io.Writer) error {
 		for _, cell := range row {
 			cells = append(cells, encode.TerminalLine(cell))
 		}
-		fmt.Fprintln(tw, strings.TrimRight(strings.Join(cells, "\t"), "\t")) // Flush gives the error
+		fmt.Fprintln(tw, strings.TrimRight(strings.Join(cells, "\t"), "\t")) // Flush reports write errors
 	}
 	if err := tw.Flush(); err != nil {
 		return fmt.Errorf("printing the result: %w", err)
@@ -72,7 +72,7 @@ func (t Table) Print(w io.Writer) error {
 	return nil
 }
 
-// Names are the first column.
+// Names returns the first column.
 func (t Table) Names() []string {
 	names := make([]string, 0, len(t.Rows))
 	for _, row := range t.Rows {
@@ -90,7 +90,7 @@ func printLines(w io.Writer, lines []string) error {
 	return nil
 }
 
-// ListOf makes sure that an empty list is printed as [] and not as null.
+// ListOf returns items as a non-nil slice, so that an empty list is encoded as [] instead of null.
 func ListOf[T any](items []T) []T {
 	if items == nil {
 		return []T{}
@@ -98,7 +98,7 @@ func ListOf[T any](items []T) []T {
 	return items
 }
 
-// OrDash keeps columns in place where something is not known.
+// OrDash returns text, or "-" if it is empty, so that no table cell is blank.
 func OrDash(text string) string {
 	if text == "" {
 		return "-"
@@ -106,7 +106,7 @@ func OrDash(text string) string {
 	return text
 }
 
-// Print prints what a verb has done: the result as JSON, else the names of what it is about.
+// Print stops the progress display and prints result for -o json, or otherwise names, one per line.
 func (a *App) Print(format string, result any, names ...string) error {
 	a.Close()
 	if format == FormatJSON {
@@ -115,7 +115,7 @@ func (a *App) Print(format string, result any, names ...string) error {
 	return printLines(a.Streams.Out, names)
 }
 
-// PrintNames prints what was done, also where it ended with an error.
+// PrintNames prints names even if err is not nil, and returns err joined with any write error.
 func (a *App) PrintNames(names []string, err error) error {
 	return errors.Join(err, a.Print(FormatName, nil, names...))
 }

@@ -9,28 +9,30 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"github.com/kluster-project/kluster/internal/config"
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/snapshot"
+	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 )
 
 const passphraseVariable = "KLUSTER_PASSPHRASE"
 
-// From are the flags that name a snapshot.
+// From holds the flags that select a snapshot.
 type From struct{ Ref, Identity string }
 
 // AddFrom adds --from and --identity.
 func (a *App) AddFrom(cmd *cobra.Command, from *From) {
-	cmd.Flags().StringVar(&from.Ref, "from", "", "begin with this `SNAPSHOT`: a name, a file or REGISTRY/REPOSITORY:TAG")
+	cmd.Flags().StringVar(&from.Ref, "from", "", "restore from `SNAPSHOT`: a name, file or REGISTRY/REPOSITORY:TAG")
 	from.AddIdentity(cmd)
 	Complete(cmd, "from", a.SnapshotsOrFiles)
 }
 
-// Check refuses an empty --from, and flags that mean nothing without it.
+// Check rejects an empty --from, and --identity or any flag in others without --from.
 func (f *From) Check(cmd *cobra.Command, others ...string) error {
 	for _, name := range append(others, "identity", "from") {
 		if f.Ref == "" && cmd.Flags().Changed(name) {
-			return UsageError(cmd, "--%s needs a snapshot: --from SNAPSHOT", name)
+			return UsageError(cmd, "--%s requires a snapshot: use --from SNAPSHOT", name)
 		}
 	}
 	return nil
@@ -38,36 +40,37 @@ func (f *From) Check(cmd *cobra.Command, others ...string) error {
 
 // AddIdentity adds --identity.
 func (f *From) AddIdentity(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.Identity, "identity", "", "`FILE` with the age key of an encrypted snapshot")
+	cmd.Flags().StringVar(&f.Identity, "identity", "", "age identity `FILE` to decrypt the snapshot")
 }
 
 // AddEncrypt adds --encrypt; see Recipients.
 func AddEncrypt(cmd *cobra.Command, words *[]string) {
 	cmd.Flags().StringArrayVar(words, "encrypt", nil,
-		"encrypt the snapshot's file for this public `KEY` of age (repeatable); the word passphrase takes $"+passphraseVariable+", or asks")
+		"encrypt the snapshot file with an age public `KEY` (repeatable), or \"passphrase\" to use $"+passphraseVariable+" or a prompt")
 }
 
-// Recipients are those that --encrypt names.
-func (a *App) Recipients(ctx context.Context, words []string) ([]snapshot.Recipient, error) {
-	return snapshot.Keys{Passphrase: func() (string, error) {
+// Recipients parses the values of --encrypt, and prompts for a passphrase if one is needed.
+func (a *App) Recipients(ctx context.Context, words []string) ([]snapshotfmt.Recipient, error) {
+	return snapshotfmt.Keys{Passphrase: func() (string, error) {
 		first, err := a.passphrase(ctx, "passphrase: ")
 		if err != nil {
 			return "", err
 		}
-		if second, err := a.passphrase(ctx, "once more: "); second != first {
-			return "", cmp.Or(err, BadInput("the passphrases differ"))
+		if second, err := a.passphrase(ctx, "confirm passphrase: "); second != first {
+			return "", cmp.Or(err, BadInput("passphrases do not match"))
 		}
 		return first, nil
 	}}.Recipients(words)
 }
 
-// passphrase is that of the environment, else what a person types, else "".
+// passphrase returns $KLUSTER_PASSPHRASE if it is set, and otherwise prompts for a passphrase.
+// Without a terminal it returns "".
 func (a *App) passphrase(ctx context.Context, prompt string) (string, error) {
 	phrase, set := a.Deps.LookupEnv(passphraseVariable)
 	if set || a.Terminal() == nil {
 		return phrase, nil
 	}
-	// In raw mode Ctrl-C ends the read, and the terminal gets its echo back.
+	// Raw mode turns Ctrl-C into EOF instead of a signal, so terminal echo is always restored.
 	fd := int(a.Terminal().Fd())
 	before, err := term.MakeRaw(fd)
 	if err != nil {
@@ -83,22 +86,24 @@ func (a *App) passphrase(ctx context.Context, prompt string) (string, error) {
 	return phrase, errors.Join(err, term.Restore(fd, before), context.Cause(ctx))
 }
 
-// OpenSnapshot opens the one that flags name, nil if they name none. The caller closes it.
-func (a *App) OpenSnapshot(ctx context.Context, from From) (*snapshot.Snapshot, error) {
+// OpenSnapshot opens the snapshot that from selects, or returns nil if it selects none. The caller
+// must close it.
+func (a *App) OpenSnapshot(ctx context.Context, from From) (*snapshotfmt.Snapshot, error) {
 	if from.Ref == "" {
 		return nil, nil
 	}
-	clusters, err := a.Manager(ctx)
+	env, err := a.Env(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return clusters.OpenSnapshot(ctx, from.Ref, snapshot.Keys{
-		Identity: from.Identity, Passphrase: func() (string, error) { return a.passphrase(ctx, "passphrase of "+from.Ref+": ") },
+	return snapshot.Open(ctx, env, from.Ref, snapshotfmt.Keys{
+		Identity: from.Identity, Passphrase: func() (string, error) { return a.passphrase(ctx, "passphrase for "+from.Ref+": ") },
 	})
 }
 
-// ConfigFrom is LoadConfig where a snapshot, unless nil, stands in for a missing file.
-func (a *App) ConfigFrom(s *snapshot.Snapshot, flags config.Flags, file string) (*config.Cluster, error) {
+// ConfigFrom is like LoadConfig, but uses the configuration saved in s if file is empty. s may be
+// nil.
+func (a *App) ConfigFrom(s *snapshotfmt.Snapshot, flags clusterconfig.Flags, file string) (*clusterconfig.Cluster, error) {
 	if s == nil {
 		return a.LoadConfig(flags, file)
 	}
@@ -111,13 +116,13 @@ func (a *App) ConfigFrom(s *snapshot.Snapshot, flags config.Flags, file string) 
 		return nil, err
 	}
 	cfg, err := s.Setup.Config.Resolve(flags, options)
-	return cfg, failure.With(err, failure.Hint("--config FILE takes the place of the snapshot's configuration"))
+	return cfg, failure.With(err, failure.Hint("use --config FILE to replace the snapshot's configuration"))
 }
 
-// SnapshotNames completes those in the engine.
+// SnapshotNames completes the names of snapshots stored in the container engine.
 func (a *App) SnapshotNames(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
-	return a.Ask(cmd, func(ctx context.Context, clusters Clusters) (names []string, err error) {
-		all, err := clusters.Snapshots(ctx)
+	return a.Ask(cmd, func(ctx context.Context, env *cluster.Env) (names []string, err error) {
+		all, err := snapshot.List(ctx, env)
 		for _, info := range all {
 			names = append(names, info.Name)
 		}
@@ -125,7 +130,7 @@ func (a *App) SnapshotNames(cmd *cobra.Command, _ []string, _ string) ([]string,
 	})
 }
 
-// SnapshotsOrFiles completes files where no name fits.
+// SnapshotsOrFiles completes snapshot names, and falls back to file names.
 func (a *App) SnapshotsOrFiles(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
 	names, _ := a.SnapshotNames(cmd, args, prefix)
 	return names, cobra.ShellCompDirectiveDefault

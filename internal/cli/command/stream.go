@@ -9,11 +9,12 @@ import (
 	"path/filepath"
 )
 
-// StandardStream is the name of a file that is standard input or output.
+// StandardStream is the file name that means standard input or output.
 const StandardStream = "-"
 
-// KeepStream opens a file that is read more than once. What comes through a pipe, or from
-// standard input ("-"), is kept in a file of the cache, which is the caller's to remove.
+// KeepStream opens a file so that it can be read more than once. A pipe or standard input ("-") is
+// first copied to a temporary file in the cache. In that case kept is true, and the caller must
+// remove the file.
 func (a *App) KeepStream(ctx context.Context, name, what string) (_ *os.File, kept bool, err error) {
 	in := a.Streams.In
 	if name != StandardStream {
@@ -31,24 +32,24 @@ func (a *App) KeepStream(ctx context.Context, name, what string) (_ *os.File, ke
 	if err != nil {
 		return nil, false, err
 	}
-	dir = filepath.Join(dir, "tmp") // what a killed command leaves there goes after a day
+	dir = filepath.Join(dir, "tmp") // leftovers of killed commands are removed after a day
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return nil, false, fmt.Errorf("making the cache folder: %w", err)
+		return nil, false, fmt.Errorf("creating the cache directory: %w", err)
 	}
 	f, err := os.CreateTemp(dir, "stream-")
 	if err != nil {
-		return nil, false, fmt.Errorf("keeping %s: %w", what, err)
+		return nil, false, fmt.Errorf("copying %s to a temporary file: %w", what, err)
 	}
 	done := a.Reporter().Start("reading "+what, 0)
 	err = copyDuring(ctx, f, in)
 	done(err)
 	if err != nil {
-		return nil, false, errors.Join(fmt.Errorf("keeping %s: %w", what, err), f.Close(), os.Remove(f.Name()))
+		return nil, false, errors.Join(fmt.Errorf("copying %s to a temporary file: %w", what, err), f.Close(), os.Remove(f.Name()))
 	}
 	return f, true, nil
 }
 
-// copyDuring copies until the end or that of a context, whichever is first.
+// copyDuring copies r to w until EOF or until ctx is done.
 func copyDuring(ctx context.Context, w io.Writer, r io.Reader) error {
 	copied := make(chan error, 1)
 	go func() {
@@ -59,6 +60,6 @@ func copyDuring(ctx context.Context, w io.Writer, r io.Reader) error {
 	case err := <-copied:
 		return err
 	case <-ctx.Done():
-		return context.Cause(ctx) // the copy ends with its pipe, or with the process
+		return context.Cause(ctx) // the goroutine runs until the pipe closes or the process exits
 	}
 }

@@ -9,35 +9,35 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/kluster-project/kluster/internal/host"
+	"github.com/kluster-project/kluster/internal/base/host"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// AttachTerminal gives command the user's terminal: raw, with its size and
-// later changes of it. restore must be called when the command has ended.
+// AttachTerminal puts the user's terminal in raw mode and forwards its size and resize events to
+// command. Call restore after the command exits.
 func (a *App) AttachTerminal(ctx context.Context, command *provider.Command) (restore func(), err error) {
 	in := a.Terminal()
 	if in == nil {
-		return nil, BadInput("-t: standard input is not a terminal")
+		return nil, BadInput("cannot use -t: standard input is not a terminal")
 	}
 	fd := int(in.Fd())
 	columns, rows, err := term.GetSize(fd)
 	if err != nil {
-		return nil, fmt.Errorf("asking for the terminal's size: %w", err)
+		return nil, fmt.Errorf("getting the terminal size: %w", err)
 	}
 	state, err := term.MakeRaw(fd)
 	if err != nil {
-		return nil, fmt.Errorf("setting up the terminal: %w", err)
+		return nil, fmt.Errorf("setting the terminal to raw mode: %w", err)
 	}
 	sizes, stop := watchSize(ctx, fd)
 	command.TTY, command.Cols, command.Rows, command.Resize = true, uint(columns), uint(rows), sizes
 	return func() {
 		stop()
-		_ = term.Restore(fd, state) // nothing more can be done for a terminal that is gone
+		_ = term.Restore(fd, state) // fails only if the terminal is gone
 	}, nil
 }
 
-// Terminal is the one that standard input is, nil if it is none.
+// Terminal returns standard input if it is a terminal, and nil otherwise.
 func (a *App) Terminal() *os.File {
 	if in, ok := a.Streams.In.(*os.File); ok && term.IsTerminal(int(in.Fd())) {
 		return in
@@ -45,13 +45,13 @@ func (a *App) Terminal() *os.File {
 	return nil
 }
 
-// PrintsToTerminal reports whether a person sees what is printed.
+// PrintsToTerminal reports whether standard output is a terminal.
 func (a *App) PrintsToTerminal() bool {
 	out, ok := a.Streams.Out.(*os.File)
 	return ok && term.IsTerminal(int(out.Fd()))
 }
 
-// watchSize gives the terminal's new sizes, as columns and rows, until stop.
+// watchSize sends the terminal's columns and rows after each resize, until stop is called.
 func watchSize(ctx context.Context, fd int) (sizes <-chan [2]uint, stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	changed := make(chan os.Signal, 1)

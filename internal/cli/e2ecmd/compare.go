@@ -12,31 +12,34 @@ import (
 	"github.com/kluster-project/kluster/internal/cli/command"
 )
 
-const e2eCompareLong = `Compares reports of runs: which specs pass on one and fail on another, and how
-long they took. REPORT is the folder of a report, or its report.json.
+const e2eCompareLong = `Compare spec results and durations across runs. REPORT is a report directory or a report.json file.
 
-The exit code is 3 when specs fail on one that pass on another, unless they are
-known to fail (see "kluster e2e run --expectations").`
+Exits with status 3 if a spec passes in one run and fails in another, unless the failure is expected
+(see "kluster e2e run --expectations").`
 
 func newE2ECompareCmd(a *app) *cobra.Command {
 	var output command.Choice
 	var html command.OutFile
 	cmd := &cobra.Command{
-		Use:     "compare REPORT REPORT...",
-		Short:   "Compare the reports of several runs",
-		Long:    e2eCompareLong,
-		Example: "  kluster e2e compare containerd/ cri-o/\n  kluster e2e compare before after --html compared.html",
+		Use:   "compare REPORT REPORT...",
+		Short: "Compare test reports",
+		Long:  e2eCompareLong,
+		Example: `  # Compare two runs
+  kluster e2e compare containerd/ cri-o/
+
+  # Also write the comparison as HTML
+  kluster e2e compare before after --html compared.html`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) < 2 {
-				return command.UsageError(cmd, "there must be two reports at least to compare")
+				return command.UsageError(cmd, "at least two reports are required")
 			}
 			return nil
 		},
 		RunE: func(_ *cobra.Command, args []string) error { return runE2ECompare(a, args, output.Value, html) },
 	}
 	command.AddChoice(cmd, &output, "output", "o", "output format", "text", command.FormatJSON)
-	cmd.Flags().StringVar(&html.Path, "html", "", "`FILE` to write the comparison to as a page")
-	command.AddForce(cmd, &html.Force, "the file of --html")
+	cmd.Flags().StringVar(&html.Path, "html", "", "write an HTML comparison to `FILE`")
+	command.AddForce(cmd, &html.Force, "the --html file")
 	return cmd
 }
 
@@ -64,7 +67,7 @@ func runE2ECompare(a *app, paths []string, format string, html command.OutFile) 
 	return compared.Err()
 }
 
-// document is a report, or a comparison of several.
+// document is a report or a comparison.
 type document interface {
 	JSON() ([]byte, error)
 	Text() string

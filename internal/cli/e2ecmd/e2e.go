@@ -1,4 +1,4 @@
-// Package e2ecmd has "kluster e2e" and the commands below it.
+// Package e2ecmd implements "kluster e2e" and its subcommands.
 package e2ecmd
 
 import (
@@ -7,11 +7,11 @@ import (
 	"github.com/kluster-project/kluster/internal/cli/command"
 )
 
-// app is what these commands have in common with all others.
+// app wraps the state shared by all commands.
 type app struct{ *command.App }
 
-// New gives the command.
+// New returns the "e2e" command.
 func New(all *command.App) *cobra.Command {
 	a := &app{all}
-	return command.NewGroupCmd("e2e", "Run Kubernetes' e2e tests and compare their reports", newE2ERunCmd(a, runE2E), newE2EMatrixCmd(a, runE2EMatrix), newE2ECompareCmd(a))
+	return command.NewGroupCmd("e2e", "Run e2e tests and compare their reports", newE2ERunCmd(a, runE2E), newE2EMatrixCmd(a, runE2EMatrix), newE2ECompareCmd(a))
 }

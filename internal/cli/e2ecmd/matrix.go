@@ -14,52 +14,55 @@ import (
 	"github.com/kluster-project/kluster/e2e/expect"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/cri"
 	"github.com/kluster-project/kluster/internal/e2e"
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
-// e2eMatrixOptions are the flags and arguments of "e2e matrix".
+// e2eMatrixOptions holds the flags and arguments of "e2e matrix".
 type e2eMatrixOptions struct {
 	e2eRunOptions
 	runtimes, ociRuntimes, over []string
 	atOnce                      int
-	fields                      []matrixField // of all three
+	fields                      []matrixField // parsed from runtimes, ociRuntimes and over
 }
 
-const e2eMatrixLong = `Runs one suite on a cluster for each combination of values, and compares the
-reports. The clusters are made for their runs, with the same seed, and deleted
-after them.
+const e2eMatrixLong = `Run a test suite once per combination of cluster settings and compare the results. Each run gets a
+temporary cluster, and all runs use the same seed.
 
---over FIELD=VALUES names a field of the configuration and its values: runtime,
-oci-runtime, kubernetes, cni, kube-proxy, ip-family, or any other as in a file,
-such as hardened=true,false. --runtimes and --oci-runtimes are short for it.
-Without any of these it goes over all container runtimes. Where results differ,
-the comparison names the field that they depend on.
+--over takes runtime, oci-runtime, kubernetes, cni, kube-proxy, ip-family or any other config field,
+such as hardened=true,false. --runtimes and --oci-runtimes are shorthands for it. By default, all
+container runtimes are tested.
 
-Each run has a folder of its own in --report-dir, with all that "e2e run"
-writes; comparison.html, comparison.json and comparison.txt are beside them. A
-combination that could not run is named there, with the reason.
+Each run writes its report to a subdirectory of --report-dir. The comparison.html, .json and .txt
+files show which field each difference depends on, and why any combination could not run. After an
+interrupt, partial results are saved; continue an unfinished run with "kluster e2e run --resume".
 
-Specs that are known to fail on a runtime (--expectations) do not fail its run;
-those of them that pass do: the list is out of date then.
+Known failures (--expectations) do not fail a run, but unexpected passes do.
 
-The exit code is 0 when all specs of all combinations passed or failed as
-expected; 3 when others failed, passed unexpectedly or, unless --allow-flaky is
-given, passed only when run again; 1 when not all could run. An interruption
-writes what there is; "kluster e2e run --resume" takes up the run that was cut.`
+Exit status:
+  0  all specs passed or failed as expected
+  1  some specs could not run
+  3  a spec failed, passed unexpectedly, or was flaky without --allow-flaky`
 
-const e2eMatrixExample = `  kluster e2e matrix --over kubernetes=v1.36.8,v1.37.3 --over kube-proxy=iptables,nftables
+const e2eMatrixExample = `  # Compare container runtimes
   kluster e2e matrix --runtimes containerd,cri-dockerd,cri-o
+
+  # Test two Kubernetes versions with two kube-proxy modes
+  kluster e2e matrix --over kubernetes=v1.36.8,v1.37.3 --over kube-proxy=iptables,nftables
+
+  # Run the probe specs on two OCI runtimes
   kluster e2e matrix --oci-runtimes runc,crun --suite sig-node --focus Probing
+
+  # Run two combinations in parallel
   kluster e2e matrix --runtimes containerd,cri-o --suite conformance --at-once 2`
 
 func newE2EMatrixCmd(a *app, run func(context.Context, *app, *e2eMatrixOptions) error) *cobra.Command {
 	opts := &e2eMatrixOptions{}
 	cmd := &cobra.Command{
-		Use:     "matrix [FOLDER]",
-		Short:   "Run a test suite on clusters that differ and compare the results",
+		Use:     "matrix [DIR]",
+		Short:   "Run a test suite across cluster configurations",
 		Long:    e2eMatrixLong,
 		Example: e2eMatrixExample,
 		Args:    command.AtMost(1),
@@ -70,40 +73,40 @@ func newE2EMatrixCmd(a *app, run func(context.Context, *app, *e2eMatrixOptions) 
 			if err := opts.ownCluster(cmd); err != nil {
 				return err
 			}
-			opts.take(cmd)
+			opts.applyGiven(cmd)
 			if err := opts.check(cmd); err != nil {
 				return err
 			}
-			opts.given = givenFlags(cmd, slices.Concat(ofOneCommand, ofMatrix))
-			opts.Command = commandLine(cmd, opts.Suite, slices.Concat(ofOneRun, ofMatrix))
+			opts.given = givenFlags(cmd, slices.Concat(invocationFlags, matrixFlags))
+			opts.Command = commandLine(cmd, opts.Suite, slices.Concat(runFlags, matrixFlags))
 			return run(cmd.Context(), a, opts)
 		},
 	}
 	opts.addSpecFlags(cmd)
 	opts.addClusterFlags(a, cmd, "")
 	f := cmd.Flags()
-	f.StringSliceVar(&opts.runtimes, "runtimes", cri.Names(), "container runtimes, with commas; not the default beside --over")
-	f.StringSliceVar(&opts.ociRuntimes, "oci-runtimes", nil, "OCI runtimes to combine each with, of "+strings.Join(cri.OCINames(), ", ")+" (default: the clusters' own)")
-	f.StringArrayVar(&opts.over, "over", nil, "`FIELD=VALUES` of the configuration to combine, the values with commas (repeatable)")
-	f.IntVar(&opts.atOnce, "at-once", 1, "how many combinations run at once")
-	f.StringVar(&opts.flags.Name, "name", "e2e", "what the names of the clusters begin with")
-	f.StringVar(&opts.Dir, "report-dir", "", "`FOLDER` of the reports (default: kluster-matrix-SUITE-TIME)")
-	f.StringArrayVar(&opts.expectations, "expectations", []string{expect.BuiltIn}, "`FILE` of failures that are known of a runtime, in place of kluster's own list, or none (repeatable)")
+	f.StringSliceVar(&opts.runtimes, "runtimes", cri.Names(), "container runtimes to test; --over disables the default")
+	f.StringSliceVar(&opts.ociRuntimes, "oci-runtimes", nil, "OCI runtimes to test: "+strings.Join(cri.OCINames(), ", ")+" (default: from config)")
+	f.StringArrayVar(&opts.over, "over", nil, "config field and values to test, as `FIELD=VALUES` (repeatable)")
+	f.IntVar(&opts.atOnce, "at-once", 1, "number of parallel runs")
+	f.StringVar(&opts.flags.Name, "name", "e2e", "cluster name prefix")
+	f.StringVar(&opts.Dir, "report-dir", "", "write reports to `FOLDER` (default: kluster-matrix-SUITE-TIME)")
+	f.StringArrayVar(&opts.expectations, "expectations", []string{expect.BuiltIn}, "known failures: a `FILE`, builtin or none (repeatable)")
 	command.Complete(cmd, "runtimes", a.RuntimeNames)
 	command.Complete(cmd, "oci-runtimes", a.OciRuntimeNames)
 	return cmd
 }
 
-// ofMatrix are flags that say nothing of one of the runs.
-var ofMatrix = []string{"runtimes", "oci-runtimes", "over", "at-once", "name"}
+// matrixFlags apply to the matrix as a whole and are not passed on to its runs.
+var matrixFlags = []string{"runtimes", "oci-runtimes", "over", "at-once", "name"}
 
-// check refuses what no matrix can be made of, before anything is done.
+// check validates the flags and parses the matrix fields.
 func (o *e2eMatrixOptions) check(cmd *cobra.Command) error {
 	switch {
 	case o.atOnce < 1:
 		return command.UsageError(cmd, "--at-once %d: must be at least 1", o.atOnce)
 	case o.file == "-":
-		return command.UsageError(cmd, "--config -: standard input can be read for one cluster only")
+		return command.UsageError(cmd, "--config - cannot be used with multiple clusters")
 	}
 	var err error
 	if o.fields, err = o.matrixFields(cmd); err != nil {
@@ -117,7 +120,7 @@ func runE2EMatrix(ctx context.Context, a *app, opts *e2eMatrixOptions) error {
 	if opts.Expectations, err = expect.Load(opts.expectations...); err != nil {
 		return fmt.Errorf("--expectations: %w", err)
 	}
-	clusters, err := a.Manager(ctx)
+	env, err := a.Env(ctx)
 	if err != nil {
 		return err
 	}
@@ -125,7 +128,7 @@ func runE2EMatrix(ctx context.Context, a *app, opts *e2eMatrixOptions) error {
 	if err != nil {
 		return err
 	}
-	r, err := a.e2eRunner(clusters, cache)
+	r, err := a.e2eRunner(env, cache)
 	if err != nil {
 		return err
 	}
@@ -149,11 +152,11 @@ func runE2EMatrix(ctx context.Context, a *app, opts *e2eMatrixOptions) error {
 	if got == nil {
 		return err
 	}
-	told := a.tellOutcome(&opts.e2eRunOptions, got.Comparison, "comparison: "+filepath.Join(opts.Dir, e2e.ComparisonHTMLFile), matrixMarkdown(got, opts.Suite))
-	return errors.Join(matrixVerdict(got, opts.allowFlaky), told, err)
+	printErr := a.printOutcome(&opts.e2eRunOptions, got.Comparison, "comparison: "+filepath.Join(opts.Dir, e2e.ComparisonHTMLFile), matrixMarkdown(got, opts.Suite))
+	return errors.Join(matrixVerdict(got, opts.allowFlaky), printErr, err)
 }
 
-// plannedCombination is a combination as a dry run shows it.
+// plannedCombination is a combination in the --dry-run output.
 type plannedCombination struct {
 	Name       string            `json:"name"`
 	Fields     map[string]string `json:"fields"`
@@ -161,7 +164,8 @@ type plannedCombination struct {
 	OCIRuntime string            `json:"ociRuntime,omitempty"`
 	Cluster    string            `json:"cluster,omitempty"`
 	Nodes      int               `json:"nodes,omitempty"`
-	// Refused says why it cannot run, and Limits what its runtime cannot do.
+	// Refused is the reason why the combination cannot run. Limits lists the limitations of its
+	// container runtime.
 	Refused string   `json:"refused,omitempty"`
 	Limits  []string `json:"limits,omitempty"`
 }
@@ -210,7 +214,7 @@ func plannedOf(c e2e.Combination) plannedCombination {
 	return p
 }
 
-// matrixMarkdown shows the comparison, and each of the reports.
+// matrixMarkdown renders the comparison and each report as Markdown.
 func matrixMarkdown(m *e2e.Matrix, suite string) string {
 	text := fmt.Sprintf("## e2e matrix %s\n\n````text\n%s````\n", suite, m.Comparison.Text())
 	for _, o := range m.Outcomes {
@@ -221,25 +225,25 @@ func matrixMarkdown(m *e2e.Matrix, suite string) string {
 	return text
 }
 
-// severity orders verdicts as the exit code of several runs does: the worst first.
+// severity lists the verdicts from worst to best. The worst verdict determines the exit status.
 var severity = []report.Verdict{report.VerdictFailed, report.VerdictIncomplete, report.VerdictFlaky, report.VerdictOK}
 
-// matrixVerdict is nil if all runs went well, else the worst of their verdicts, with
-// its exit code. One that has no report is not complete.
+// matrixVerdict returns nil if every run succeeded, or an error with the exit status of the worst
+// verdict. A run without a report counts as incomplete.
 func matrixVerdict(m *e2e.Matrix, allowFlaky bool) error {
 	worst := report.VerdictOK
 	var words []string
 	for _, o := range m.Outcomes {
-		verdict, said := report.VerdictIncomplete, "did not run"
+		verdict, headline := report.VerdictIncomplete, "did not run"
 		if o.Report != nil {
 			s := o.Report.Summarize()
-			verdict, said = s.Verdict, s.Headline()
+			verdict, headline = s.Verdict, s.Headline()
 		}
 		if verdict == report.VerdictFlaky && allowFlaky {
 			verdict = report.VerdictOK
 		}
 		if verdict != report.VerdictOK {
-			words = append(words, o.Combination.Name+": "+said)
+			words = append(words, o.Combination.Name+": "+headline)
 		}
 		if slices.Index(severity, verdict) < slices.Index(severity, worst) {
 			worst = verdict

@@ -12,44 +12,44 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/config"
-	"github.com/kluster-project/kluster/internal/cri"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/e2e"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
-// matrixField is a field of the configuration in which the clusters of a matrix differ.
+// matrixField is a configuration field that a matrix varies.
 type matrixField struct {
-	// name is the user's, which the reports have, too.
+	// name is the field name as the user typed it. It also appears in the reports.
 	name   string
 	values []string
-	flag   string // that gave it, for messages
+	flag   string // the flag it came from, for error messages
 }
 
-// fieldFlag is a flag of "e2e run" that sets a field.
+// fieldFlag is an "e2e run" flag that sets a configuration field.
 type fieldFlag struct {
 	flag  string
-	value func(*config.Flags) *string
-	known func(string) error // refuses what no cluster can have; may be nil
+	value func(*clusterconfig.Flags) *string
+	known func(string) error // validates a value; may be nil
 }
 
-// fieldFlags are the fields that have a flag of their own; --set sets the others.
+// fieldFlags maps fields to their dedicated flags. All other fields use --set.
 var fieldFlags = map[string]fieldFlag{
 	"runtime": {
-		"runtime", func(f *config.Flags) *string { return &f.Runtime },
+		"runtime", func(f *clusterconfig.Flags) *string { return &f.Runtime },
 		func(name string) error { _, err := cri.Get(name); return err },
 	},
 	"oci-runtime": {
-		"oci-runtime", func(f *config.Flags) *string { return &f.OCIRuntime },
+		"oci-runtime", func(f *clusterconfig.Flags) *string { return &f.OCIRuntime },
 		func(name string) error { _, err := cri.GetOCI(name); return err },
 	},
-	"kubernetes": {"kubernetes-version", func(f *config.Flags) *string { return &f.KubernetesVersion }, nil},
+	"kubernetes": {"kubernetes-version", func(f *clusterconfig.Flags) *string { return &f.KubernetesVersion }, nil},
 }
 
-// shortFields are short names of fields in a group.
+// shortFields maps aliases to the full paths of nested fields.
 var shortFields = map[string]string{"cni": "networking.cni", "kube-proxy": "networking.kubeProxyMode", "ip-family": "networking.ipFamily"}
 
-// matrixFields are those of all flags: --runtimes and --oci-runtimes are short for --over.
-// Without any, a matrix goes over the container runtimes.
+// matrixFields parses --over and its shorthands, --runtimes and --oci-runtimes. Without --over, the
+// matrix always varies the container runtime.
 func (o *e2eMatrixOptions) matrixFields(cmd *cobra.Command) ([]matrixField, error) {
 	var fields []matrixField
 	if len(o.over) == 0 || cmd.Flags().Changed("runtimes") {
@@ -64,7 +64,7 @@ func (o *e2eMatrixOptions) matrixFields(cmd *cobra.Command) ([]matrixField, erro
 	}
 	for i, f := range fields {
 		if slices.ContainsFunc(fields[:i], func(other matrixField) bool { return other.name == f.name }) {
-			return nil, command.UsageError(cmd, "%s: %s is there twice", f.flag, f.name)
+			return nil, command.UsageError(cmd, "%s: duplicate field %s", f.flag, f.name)
 		}
 		if err := f.check(); err != nil {
 			return nil, command.UsageError(cmd, "%s: %w", f.flag, err)
@@ -75,14 +75,14 @@ func (o *e2eMatrixOptions) matrixFields(cmd *cobra.Command) ([]matrixField, erro
 
 func (f matrixField) check() error {
 	if len(f.values) == 0 {
-		return fmt.Errorf("there is no value")
+		return fmt.Errorf("at least one value is required")
 	}
 	for i, value := range f.values {
 		if value == "" {
-			return fmt.Errorf("there is an empty value; write --over cni=default,none")
+			return fmt.Errorf("values must not be empty (example: --over cni=default,none)")
 		}
 		if slices.Contains(f.values[:i], value) {
-			return fmt.Errorf("%s is there twice", value)
+			return fmt.Errorf("duplicate value %s", value)
 		}
 		if known := fieldFlags[f.name].known; known != nil {
 			if err := known(value); err != nil {
@@ -93,7 +93,7 @@ func (f matrixField) check() error {
 	return nil
 }
 
-// combinations are all values of each field with all of the others.
+// combinations returns the Cartesian product of the field values.
 func (a *app) combinations(opts *e2eMatrixOptions) []e2e.Combination {
 	chosen := [][]string{nil}
 	for _, f := range opts.fields {
@@ -112,7 +112,7 @@ func (a *app) combinations(opts *e2eMatrixOptions) []e2e.Combination {
 	return all
 }
 
-// combination is that with one value for each field.
+// combination builds the combination for values, which has one value per field.
 func (a *app) combination(opts *e2eMatrixOptions, values []string) e2e.Combination {
 	c := e2e.Combination{Fields: map[string]string{}, Flags: maps.Clone(opts.given), Command: append(slices.Clone(opts.Command), "--create")}
 	flags := opts.flags
@@ -141,7 +141,7 @@ func (a *app) combination(opts *e2eMatrixOptions, values []string) e2e.Combinati
 	flags.Name += "-" + c.Name
 	c.Runtime = flags.Runtime
 	c.Cluster, c.Refused = a.resolveCluster(nil, opts.file, flags)
-	// As "e2e run" would have recorded it, which takes it up again.
+	// Record the flags as "e2e run" would, so that "e2e run --resume" can continue this run.
 	c.Flags["create"], c.Flags["name"] = []string{"true"}, []string{flags.Name}
 	if c.Cluster != nil {
 		c.Runtime = c.Cluster.Runtime
@@ -158,7 +158,8 @@ func (a *app) combination(opts *e2eMatrixOptions, values []string) e2e.Combinati
 
 var notInLabels = regexp.MustCompile(`[^a-z0-9]+`)
 
-// label is a value as a part of names of clusters and folders: "cri-o", "v1-37-3", "hardened-true".
+// label converts a value for use in cluster and directory names, such as "cri-o", "v1-37-3" or
+// "hardened-true".
 func (f matrixField) label(value string) string {
 	if _, err := strconv.ParseBool(value); err == nil {
 		value = f.name[strings.LastIndex(f.name, ".")+1:] + "-" + value

@@ -10,17 +10,17 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/config"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/e2e"
-	"github.com/kluster-project/kluster/internal/failure"
 )
 
-// combined are the combinations of a command line.
+// combined returns the combinations for a command line.
 func combined(t *testing.T, args ...string) []e2e.Combination {
 	t.Helper()
 	a := quietApp()
-	a.Deps.Config = func() (config.Options, error) {
-		return config.Options{KubernetesVersions: []string{"v1.36.3"}, Runtimes: []string{"containerd", "cri-o"}, OCIRuntimes: []string{"runc", "crun", "runsc"}, Addons: []string{"gvisor"}}, nil
+	a.Deps.Config = func() (clusterconfig.Options, error) {
+		return clusterconfig.Options{KubernetesVersions: []string{"v1.36.3"}, Runtimes: []string{"containerd", "cri-o"}, OCIRuntimes: []string{"runc", "crun", "runsc"}, Addons: []string{"gvisor"}}, nil
 	}
 	var all []e2e.Combination
 	cmd := newE2EMatrixCmd(a, func(_ context.Context, a *app, o *e2eMatrixOptions) error { all = a.combinations(o); return nil })
@@ -57,8 +57,8 @@ func TestCombinations(t *testing.T) {
 	}
 }
 
-// TestARunOfAMatrixIsTakenUpByItself: with the flags of its record, "e2e run" finds
-// the same cluster.
+// TestARunOfAMatrixIsTakenUpByItself: "e2e run --resume" resolves the same cluster from the
+// recorded flags.
 func TestARunOfAMatrixIsTakenUpByItself(t *testing.T) {
 	c := combined(t, "--runtimes", "cri-o", "--workers", "3", "--focus", "Pods")[0]
 	dir := recordedRun(t, e2e.Record{Suite: "smoke", Flags: c.Flags})
@@ -88,7 +88,7 @@ func TestARefusedCombinationIsShown(t *testing.T) {
 	}
 }
 
-// TestSpecsInASandbox: pods of specs ask for no RuntimeClass, so that the cluster gives it to them.
+// TestSpecsInASandbox: test pods do not set a RuntimeClass, so the add-on must set it.
 func TestSpecsInASandbox(t *testing.T) {
 	all := combined(t, "--over", "oci-runtime=runc,runsc")
 	if diff := cmp.Diff([][]string{nil, {"gvisor"}}, [][]string{all[0].Cluster.Addons, all[1].Cluster.Addons}); diff != "" {
@@ -115,9 +115,9 @@ func TestAMatrixOverAnyField(t *testing.T) {
 
 func TestAMatrixOfNothing(t *testing.T) {
 	for want, args := range map[string][]string{
-		"runtime is there twice":    {"--runtimes", "containerd", "--over", "runtime=cri-o"},
-		"there is an empty value":   {"--over", "cni"},
-		"none is there twice":       {"--over", "cni=none,none"},
+		"duplicate field runtime":   {"--runtimes", "containerd", "--over", "runtime=cri-o"},
+		"values must not be empty":  {"--over", "cni"},
+		"duplicate value none":      {"--over", "cni=none,none"},
 		"unknown container runtime": {"--over", "runtime=containerdd"},
 	} {
 		cmd := newE2EMatrixCmd(quietApp(), func(context.Context, *app, *e2eMatrixOptions) error { return nil })
@@ -164,7 +164,7 @@ func TestMatrixVerdict(t *testing.T) {
 	}
 }
 
-func TestExpectationsHoldInAnyFolder(t *testing.T) {
+func TestExpectationsHoldInAnyDirectory(t *testing.T) {
 	var got *e2eRunOptions
 	cmd := newE2ERunCmd(quietApp(), func(_ context.Context, _ *app, o *e2eRunOptions) error { got = o; return nil })
 	cmd.SetArgs([]string{"--expectations", "known.yaml", "--expectations", "builtin"})

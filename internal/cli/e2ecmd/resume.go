@@ -11,27 +11,27 @@ import (
 	"github.com/kluster-project/kluster/e2e/expect"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/e2e"
-	"github.com/kluster-project/kluster/internal/snapshot"
+	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 )
 
 var (
-	// ofOneRun are flags that say nothing of what a spec runs on: they pick specs, or
-	// are about the run as a whole.
-	ofOneRun = []string{
+	// runFlags select specs or control the run as a whole. They are omitted from the command that
+	// reruns a single spec.
+	runFlags = []string{
 		"focus", "skip", "label-filter", "procs", "seed", "timeout", "rerun-failed", "allow-flaky", "resume", "dry-run",
 		"report-dir", "output", "clusters", "certification-bundle", "product", "keep-namespace-on-failure", "expectations", "quiet", "verbose",
 		"keep-failed", "encrypt",
 	}
-	// ofOneCommand are flags that say nothing of the run.
-	ofOneCommand = []string{"resume", "dry-run", "report-dir", "output", "quiet", "verbose"}
-	// ofExisting are flags that say which cluster that is there already is run on, and
-	// ofCreated those about clusters that are made for the run.
-	ofExisting = []string{"cluster", "kubeconfig"}
-	ofCreated  = []string{"create", "name", "clusters", "config", "control-planes", "workers", "kubernetes-version", "runtime", "oci-runtime", "set", "from", "identity"}
+	// invocationFlags affect only the current invocation and are not recorded.
+	invocationFlags = []string{"resume", "dry-run", "report-dir", "output", "quiet", "verbose"}
+	// existingFlags select an existing cluster. createFlags configure the clusters that the run
+	// creates.
+	existingFlags = []string{"cluster", "kubeconfig"}
+	createFlags   = []string{"create", "name", "clusters", "config", "control-planes", "workers", "kubernetes-version", "runtime", "oci-runtime", "set", "from", "identity"}
 )
 
-// givenFlags are the flags of the command line, but for some, with their values as
-// they hold in any folder.
+// givenFlags returns the flags set on the command line, except those in without. Paths are made
+// absolute.
 func givenFlags(cmd *cobra.Command, without []string) map[string][]string {
 	given := map[string][]string{}
 	cmd.Flags().Visit(func(f *pflag.Flag) {
@@ -55,14 +55,14 @@ func valuesOf(f *pflag.Flag) []string {
 		return values
 	}
 	value := f.Value.String()
-	if f.Name == "kubeconfig" || f.Name == "identity" || f.Name == "config" && value != "-" || f.Name == "from" && snapshot.PlaceOf(value) == snapshot.InFile {
+	if f.Name == "kubeconfig" || f.Name == "identity" || f.Name == "config" && value != "-" || f.Name == "from" && snapshotfmt.PlaceOf(value) == snapshotfmt.InFile {
 		value = absolute(value)
 	}
 	return []string{value}
 }
 
-// commandLine is "kluster e2e run" for a suite with the flags that were given, but
-// for some. It says the same in any folder.
+// commandLine returns an "e2e run" command line with the flags that were set, except those in
+// without. Paths are made absolute so that the command works from any directory.
 func commandLine(cmd *cobra.Command, suite string, without []string) []string {
 	words := []string{"kluster", "e2e", "run"}
 	if strings.ContainsRune(suite, filepath.Separator) || suite == "." {
@@ -84,23 +84,23 @@ func commandLine(cmd *cobra.Command, suite string, without []string) []string {
 	return words
 }
 
-// takeUp gives the flags that were not given the values with which the run in the
-// report's folder was begun. Whether those that were given say the same is seen when
-// all is known that they mean. folder says that a folder was given as the suite.
-func (o *e2eRunOptions) takeUp(cmd *cobra.Command, folder bool) error {
+// restoreFlags fills in unset flags from the run record in the report directory. Flags that were
+// set are checked against the record later, once they are resolved. suiteIsDir is true if the suite
+// was given as a directory argument.
+func (o *e2eRunOptions) restoreFlags(cmd *cobra.Command, suiteIsDir bool) error {
 	record, err := e2e.LoadRecord(o.Dir)
 	if err != nil {
 		return err
 	}
 	changed := func(names []string) bool { return slices.ContainsFunc(names, cmd.Flags().Changed) }
-	var others []string // would only exclude what was given
-	if changed(ofExisting) {
-		others = slices.Concat(ofExisting, ofCreated)
-	} else if changed(ofCreated) {
-		others = ofExisting
+	var others []string // recorded flags that would conflict with the given ones
+	if changed(existingFlags) {
+		others = slices.Concat(existingFlags, createFlags)
+	} else if changed(createFlags) {
+		others = existingFlags
 	}
 	switch {
-	case folder:
+	case suiteIsDir:
 		others = append(slices.Clone(others), "suite")
 	case !cmd.Flags().Changed("suite"):
 		o.Suite = record.Suite
@@ -111,27 +111,27 @@ func (o *e2eRunOptions) takeUp(cmd *cobra.Command, folder bool) error {
 			continue
 		}
 		if name == "config" && slices.Contains(values, "-") {
-			return command.UsageError(cmd, "the run in %s was begun with a configuration from standard input: give it again, with --config -", o.Dir)
+			return command.UsageError(cmd, "the run in %s read its configuration from stdin; pass it again with --config -", o.Dir)
 		}
 		for _, value := range values {
 			if err := cmd.Flags().Set(name, value); err != nil {
-				return command.BadInput("--%s of the run in %s: %w", name, o.Dir, err)
+				return command.BadInput("invalid --%s in the run record in %s: %w", name, o.Dir, err)
 			}
 		}
 	}
 	return nil
 }
 
-// recordedFlags are the given flags for the record of the run, and what was found for
-// some that were not: the same again must find it too.
+// recordedFlags returns the flags to store in the run record: the flags that were set, plus the
+// resolved cluster name and Kubernetes version, which must not change on resume.
 func (o *e2eRunOptions) recordedFlags() map[string][]string {
 	flags := o.given
 	if _, given := flags["cluster"]; !given && o.Cluster != "" {
 		flags["cluster"] = []string{o.Cluster}
 	}
 	if len(o.Create) > 0 {
-		// A label may have moved by then. A kindest/node tag is not recorded if it may be
-		// substituted, because the flag would forbid that.
+		// Pin the version, because a label such as "stable" can move. Skip a kindest/node tag that
+		// may be substituted, because the flag would forbid the substitution.
 		if cfg := o.Create[0]; cfg.KubernetesVersion != "" && cfg.Substitutes[cfg.KubernetesVersion] == "" {
 			flags["kubernetes-version"] = []string{cfg.KubernetesVersion}
 		}

@@ -10,12 +10,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/kluster-project/kluster/internal/config"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/e2e"
-	"github.com/kluster-project/kluster/internal/failure"
 )
 
-// recordedRun is a folder with the record of a run.
+// recordedRun returns a directory that contains a run record.
 func recordedRun(t *testing.T, x e2e.Record) string {
 	t.Helper()
 	x.APIVersion, x.Kind = "kluster.dev/v1alpha1", "E2ERun"
@@ -30,7 +30,7 @@ func recordedRun(t *testing.T, x e2e.Record) string {
 	return dir
 }
 
-// TestResumeTakesFlagsFromTheRecord: those that are not given.
+// TestResumeTakesFlagsFromTheRecord: flags that are not set come from the record.
 func TestResumeTakesFlagsFromTheRecord(t *testing.T) {
 	created := e2e.Record{Suite: "conformance", Flags: map[string][]string{
 		"suite": {"conformance"}, "create": {"true"}, "clusters": {"2"}, "workers": {"3"}, "kubernetes-version": {"v1.35.4"},
@@ -40,7 +40,7 @@ func TestResumeTakesFlagsFromTheRecord(t *testing.T) {
 	for name, test := range map[string]struct {
 		record e2e.Record
 		args   []string
-		want   []string // the command that takes it up again
+		want   []string // the resume command
 	}{
 		"all of them": {created, nil, []string{
 			"--clusters", "2", "--create", "--focus", "Pods", "--focus", "a,b", "--kubernetes-version", "v1.35.4",
@@ -54,10 +54,10 @@ func TestResumeTakesFlagsFromTheRecord(t *testing.T) {
 			"--cluster", "x", "--focus", "Pods", "--focus", "a,b",
 			"--procs", "3", "--rerun-failed", "2", "--suite", "conformance", "--timeout", "1h0m0s",
 		}},
-		"a folder":            {existing, nil, []string{"/src/specs", "--cluster", "c"}},
-		"a suite is given":    {existing, []string{"--suite", "smoke"}, []string{"--cluster", "c", "--suite", "smoke"}},
-		"a folder is given":   {created, []string{"/other"}, nil},
-		"a cluster to create": {existing, []string{"--create"}, []string{"/src/specs", "--create"}},
+		"a directory":          {existing, nil, []string{"/src/specs", "--cluster", "c"}},
+		"a suite is given":     {existing, []string{"--suite", "smoke"}, []string{"--cluster", "c", "--suite", "smoke"}},
+		"a directory is given": {created, []string{"/other"}, nil},
+		"a cluster to create":  {existing, []string{"--create"}, []string{"/src/specs", "--create"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var got *e2eRunOptions
@@ -85,10 +85,10 @@ func TestWhatCannotBeTakenUp(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, test := range map[string]struct{ dir, want string }{
-		"no run":       {t.TempDir(), "holds no run to take up"},
-		"a newer one":  {odd, "a E2ERun of kluster.dev/v9"},
-		"standard in":  {recordedRun(t, e2e.Record{Suite: "smoke", Flags: map[string][]string{"create": {"true"}, "config": {"-"}}}), "give it again, with --config -"},
-		"an odd value": {recordedRun(t, e2e.Record{Suite: "smoke", Flags: map[string][]string{"procs": {"many"}}}), "--procs of the run in"},
+		"no run":       {t.TempDir(), "no run to resume in "},
+		"a newer one":  {odd, "unsupported record E2ERun kluster.dev/v9"},
+		"standard in":  {recordedRun(t, e2e.Record{Suite: "smoke", Flags: map[string][]string{"create": {"true"}, "config": {"-"}}}), "pass it again with --config -"},
+		"an odd value": {recordedRun(t, e2e.Record{Suite: "smoke", Flags: map[string][]string{"procs": {"many"}}}), "invalid --procs in the run record in"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cmd := newE2ERunCmd(quietApp(), func(context.Context, *app, *e2eRunOptions) error { return nil })
@@ -101,8 +101,7 @@ func TestWhatCannotBeTakenUp(t *testing.T) {
 	}
 }
 
-// TestWhatIsRecorded: the flags that were given as they hold in any folder, and what
-// was found for others.
+// TestWhatIsRecorded: the given flags with absolute paths, and the resolved cluster and version.
 func TestWhatIsRecorded(t *testing.T) {
 	var got *e2eRunOptions
 	cmd := newE2ERunCmd(quietApp(), func(_ context.Context, _ *app, o *e2eRunOptions) error { got = o; return nil })
@@ -115,7 +114,7 @@ func TestWhatIsRecorded(t *testing.T) {
 	if diff := cmp.Diff(want, got.recordedFlags()); diff != "" {
 		t.Errorf("recorded (-want +got):\n%s", diff)
 	}
-	got.given["kubernetes-version"], got.Create = []string{"stable"}, []*config.Cluster{{KubernetesVersion: "v1.37.4"}}
+	got.given["kubernetes-version"], got.Create = []string{"stable"}, []*clusterconfig.Cluster{{KubernetesVersion: "v1.37.4"}}
 	if diff := cmp.Diff([]string{"v1.37.4"}, got.recordedFlags()["kubernetes-version"]); diff != "" {
 		t.Errorf("recorded version of a label (-want +got):\n%s", diff)
 	}

@@ -18,17 +18,18 @@ import (
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/progress"
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/addons"
+	"github.com/kluster-project/kluster/internal/addon/addonspec"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/config"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/e2e"
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/snapshot"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// e2eRunOptions are the flags and arguments of "e2e run".
+// e2eRunOptions holds the flags and arguments of "e2e run".
 type e2eRunOptions struct {
 	e2e.Options
 	create     bool
@@ -36,59 +37,61 @@ type e2eRunOptions struct {
 	file       string
 	from       command.From
 	encrypt    []string
-	flags      config.Flags
+	flags      clusterconfig.Flags
 	procs      procsFlag
 	dryRun     bool
 	allowFlaky bool
 	bundle     string
-	// expectations are files of known failures, or words in their place.
+	// expectations holds known-failure files, or the keywords "builtin" and "none".
 	expectations []string
 	product      string
 	output       command.Choice
 
 	controlPlanes, workers int
 	source                 string
-	// given are the flags that were, with their values.
+	// given holds the flags that were set, with their values.
 	given map[string][]string
 }
 
-const e2eRunLong = `Runs a suite of Kubernetes' own e2e specs, or of any Go package with ginkgo
-specs, on a cluster, and writes a report: report.html for people, junit.xml for
-CI, report.json for machines, and for each spec that failed a folder with what
-explains it.
+const e2eRunLong = `Run a Kubernetes e2e suite, or the Ginkgo specs of the Go package in DIR, on a cluster. Writes
+report.html, report.json, junit.xml and a directory of diagnostics for each failed spec.
 
-The suite's programs and container images are built for the cluster's version of
-Kubernetes and kept in a cache; no registry is needed. Parallel specs run first,
-the longest before the others, and the Serial ones after them.
+Test binaries and images match the cluster's Kubernetes version and are cached; no registry is
+needed. Parallel specs run first, longest first, followed by Serial specs.
 
-It runs on the current cluster, on --cluster or --kubeconfig, or with
---create on a cluster (--clusters N: several at once) that is made for the run
-and deleted after it. The first Ctrl-C lets specs clean up and writes what there
-is, and --resume takes the run up again; the second ends it at once.
+The suite runs on the current cluster unless --cluster, --kubeconfig or --create is set. --from
+creates the clusters from a snapshot. Press Ctrl-C once to let specs clean up and save a partial
+report (continue with --resume), or twice to stop immediately.
 
---from makes these clusters from a snapshot. --keep-failed saves the cluster
-when the first spec fails, as failed.kluster beside the report: "kluster create
---from" restores it. It holds all Secrets and keys; --encrypt encrypts it.
+--keep-failed saves the cluster to failed.kluster in the report directory when the first spec fails.
+Restore it with "kluster create --from". It contains all Secrets and keys, so consider --encrypt.
 
-With --expectations specs that are known to fail on the cluster's container
-runtime do not fail the run, and those of them that pass do: the list is out of
-date then.
+Known failures (--expectations) do not fail the run, but unexpected passes do.
 
-The exit code is 0 when all planned specs passed; 3 when specs failed or, unless
---allow-flaky is given, passed only when run again; 1 when not all could run.`
+Exit status:
+  0  all specs passed or failed as expected
+  1  some specs could not run
+  3  a spec failed, passed unexpectedly, or was flaky without --allow-flaky`
 
-const e2eRunExample = `  kluster e2e run --suite smoke
+const e2eRunExample = `  # Run the smoke suite on the current cluster
+  kluster e2e run --suite smoke
+
+  # Run the conformance suite on a temporary cluster
   kluster e2e run --suite conformance --create
+
+  # Run selected specs on a named cluster
   kluster e2e run --suite sig-network --focus 'Services should' --cluster kluster
+
+  # Run your own specs on any cluster
   kluster e2e run ./test/e2e --kubeconfig ~/.kube/config`
 
-// smokeSuite is what runs when no suite is named.
+// smokeSuite is the default suite.
 const smokeSuite = "smoke"
 
 func newE2ERunCmd(a *app, run func(context.Context, *app, *e2eRunOptions) error) *cobra.Command {
 	opts := &e2eRunOptions{}
 	cmd := &cobra.Command{
-		Use:     "run [FOLDER]",
+		Use:     "run [DIR]",
 		Short:   "Run a test suite on a cluster",
 		Long:    e2eRunLong,
 		Example: e2eRunExample,
@@ -98,22 +101,22 @@ func newE2ERunCmd(a *app, run func(context.Context, *app, *e2eRunOptions) error)
 				return err
 			}
 			if opts.Resume && opts.Dir != "" {
-				if err := opts.takeUp(cmd, len(args) > 0); err != nil {
+				if err := opts.restoreFlags(cmd, len(args) > 0); err != nil {
 					return err
 				}
 			}
 			if err := opts.ownCluster(cmd); err != nil {
 				return err
 			}
-			opts.take(cmd)
+			opts.applyGiven(cmd)
 			if err := opts.checkSnapshots(cmd); err != nil {
 				return err
 			}
 			if err := opts.check(cmd); err != nil {
 				return err
 			}
-			opts.given = givenFlags(cmd, ofOneCommand)
-			opts.Command = commandLine(cmd, opts.Suite, ofOneRun)
+			opts.given = givenFlags(cmd, invocationFlags)
+			opts.Command = commandLine(cmd, opts.Suite, runFlags)
 			opts.Resumed = commandLine(cmd, opts.Suite, []string{"resume", "report-dir"})
 			return run(cmd.Context(), a, opts)
 		},
@@ -121,82 +124,82 @@ func newE2ERunCmd(a *app, run func(context.Context, *app, *e2eRunOptions) error)
 	opts.addSpecFlags(cmd)
 	opts.addClusterFlags(a, cmd, "with --create: ")
 	f := cmd.Flags()
-	f.StringVar(&opts.Cluster, "cluster", "", "name of the cluster (default: the only one, or that of kubectl's current context)")
-	f.StringVar(&opts.Kubeconfig, "kubeconfig", "", "`FILE` of a cluster that kluster did not make")
-	f.BoolVar(&opts.create, "create", false, "make a cluster for the run, and delete it afterwards")
-	f.StringVar(&opts.flags.Name, "name", "e2e", "with --create: name of the cluster")
-	f.IntVar(&opts.clusters, "clusters", 1, "with --create: spread the run over so many clusters at once")
-	f.StringVar(&opts.flags.Runtime, "runtime", "", "with --create: container runtime of all nodes")
-	f.StringVar(&opts.flags.OCIRuntime, "oci-runtime", "", "with --create: OCI runtime of all nodes")
-	f.StringVar(&opts.Dir, "report-dir", "", "`FOLDER` of the report (default: kluster-e2e-SUITE-TIME)")
-	f.BoolVar(&opts.KeepNamespaces, "keep-namespace-on-failure", false, "leave the namespaces of specs that failed")
+	f.StringVar(&opts.Cluster, "cluster", "", "cluster name (default: the only or current cluster)")
+	f.StringVar(&opts.Kubeconfig, "kubeconfig", "", "kubeconfig `FILE` of an external cluster")
+	f.BoolVar(&opts.create, "create", false, "run on a temporary cluster")
+	f.StringVar(&opts.flags.Name, "name", "e2e", "with --create: cluster name")
+	f.IntVar(&opts.clusters, "clusters", 1, "with --create: number of clusters to shard across")
+	f.StringVar(&opts.flags.Runtime, "runtime", "", "with --create: container runtime")
+	f.StringVar(&opts.flags.OCIRuntime, "oci-runtime", "", "with --create: OCI runtime")
+	f.StringVar(&opts.Dir, "report-dir", "", "write the report to `FOLDER` (default: kluster-e2e-SUITE-TIME)")
+	f.BoolVar(&opts.KeepNamespaces, "keep-namespace-on-failure", false, "keep the namespaces of failed specs")
 	a.AddFrom(cmd, &opts.from)
-	f.BoolVar(&opts.KeepFailed, "keep-failed", false, "save a snapshot of the cluster when the first spec fails")
+	f.BoolVar(&opts.KeepFailed, "keep-failed", false, "snapshot the cluster on the first failure")
 	command.AddEncrypt(cmd, &opts.encrypt)
-	f.BoolVar(&opts.Resume, "resume", false, "take up the run in --report-dir that was cut off; flags that are left out are as they were")
-	f.StringArrayVar(&opts.expectations, "expectations", nil, "`FILE` of failures that are known, or builtin for kluster's own lists (repeatable)")
-	f.StringVar(&opts.bundle, "certification-bundle", "", "write the files that a Certified Kubernetes submission needs to this `FOLDER`")
-	f.StringVar(&opts.product, "product", "", "`FILE` like PRODUCT.yaml that says what is certified")
+	f.BoolVar(&opts.Resume, "resume", false, "resume the run in --report-dir with its original flags")
+	f.StringArrayVar(&opts.expectations, "expectations", nil, "known failures: a `FILE` or builtin (repeatable)")
+	f.StringVar(&opts.bundle, "certification-bundle", "", "write a Certified Kubernetes submission to `FOLDER`")
+	f.StringVar(&opts.product, "product", "", "PRODUCT.yaml `FILE` for --certification-bundle")
 	command.Complete(cmd, "cluster", a.ClusterNames)
 	command.Complete(cmd, "runtime", a.RuntimeNames)
 	command.Complete(cmd, "oci-runtime", a.OciRuntimeNames)
 	return cmd
 }
 
-// addSpecFlags adds flags that say which specs run, and how.
+// addSpecFlags adds the flags that select specs and control how they run.
 func (o *e2eRunOptions) addSpecFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringVar(&o.Suite, "suite", smokeSuite, "`NAME` of the suite: conformance, node-conformance, smoke, networkpolicy, sig-..., csi, cri, upgrade, kluster")
-	f.StringVar(&o.Filter.Labels, "label-filter", "", "only specs with these labels, as ginkgo's `QUERY`")
-	f.StringArrayVar(&o.Filter.Focus, "focus", nil, "only specs whose name matches this `REGEXP` (repeatable)")
-	f.StringArrayVar(&o.CSIDrivers, "csi-driver", nil, "with --suite csi: storage driver, an add-on's or by `FILE` (repeatable)")
-	f.StringArrayVar(&o.Filter.Skip, "skip", nil, "no specs whose name matches this `REGEXP` (repeatable)")
-	f.Var(&o.procs, "procs", "parallel processes for each cluster, or auto")
-	f.BoolVar(&o.dryRun, "dry-run", false, "print the specs that would run, and do nothing")
-	f.DurationVar(&o.Timeout, "timeout", 0, "how long all specs may run, those that are run again too (default: a day)")
-	f.Int64Var(&o.Seed, "seed", 0, "ginkgo's seed of the order (default: another one each time)")
-	f.IntVar(&o.RerunFailed, "rerun-failed", 0, "run specs that failed again, alone, up to `N` times")
-	f.BoolVar(&o.allowFlaky, "allow-flaky", false, "specs that passed when they were run again do not fail the run")
-	f.StringVar(&o.source, "source", nodeimage.SourceAuto, "where the suite's binaries come from: release (download), modules (compile) or auto")
+	f.StringVar(&o.Suite, "suite", smokeSuite, "suite `NAME`: conformance, node-conformance, smoke, networkpolicy, sig-*, csi, cri, upgrade, kluster")
+	f.StringVar(&o.Filter.Labels, "label-filter", "", "run specs matching a Ginkgo label `QUERY`")
+	f.StringArrayVar(&o.Filter.Focus, "focus", nil, "run specs matching `REGEXP` (repeatable)")
+	f.StringArrayVar(&o.CSIDrivers, "csi-driver", nil, "with --suite csi: driver add-on or `FILE` (repeatable)")
+	f.StringArrayVar(&o.Filter.Skip, "skip", nil, "skip specs matching `REGEXP` (repeatable)")
+	f.Var(&o.procs, "procs", "parallel processes per cluster")
+	f.BoolVar(&o.dryRun, "dry-run", false, "list the specs without running them")
+	f.DurationVar(&o.Timeout, "timeout", 0, "timeout for all specs, including reruns (default: 24h)")
+	f.Int64Var(&o.Seed, "seed", 0, "seed for the spec order (default: random)")
+	f.IntVar(&o.RerunFailed, "rerun-failed", 0, "rerun failed specs serially, up to `N` times")
+	f.BoolVar(&o.allowFlaky, "allow-flaky", false, "succeed if failed specs pass on a rerun")
+	f.StringVar(&o.source, "source", nodeimage.SourceAuto, "test binary source: release (download), modules (compile) or auto")
 	command.AddChoice(cmd, &o.output, "output", "o", "output format", "text", command.FormatJSON)
 	command.Complete(cmd, "suite", suiteNames)
 }
 
-// addClusterFlags adds flags about clusters that are made for a run; when says in
-// their help when they count.
+// addClusterFlags adds the flags that configure the clusters a run creates. when is a prefix for
+// their usage text.
 func (o *e2eRunOptions) addClusterFlags(a *app, cmd *cobra.Command, when string) {
 	f := cmd.Flags()
-	f.StringVarP(&o.file, "config", "f", "", when+"configuration `FILE` of the cluster")
+	f.StringVarP(&o.file, "config", "f", "", when+"cluster config `FILE`")
 	f.IntVar(&o.controlPlanes, "control-planes", 1, when+"number of control planes")
 	f.IntVar(&o.workers, "workers", 2, when+"number of workers")
 	f.StringVar(&o.flags.KubernetesVersion, "kubernetes-version", "", when+"Kubernetes version")
-	f.StringArrayVar(&o.flags.Set, "set", nil, when+"set a field of the configuration: `FIELD=VALUE` (repeatable)")
+	f.StringArrayVar(&o.flags.Set, "set", nil, when+"set a config `FIELD=VALUE` (repeatable)")
 	command.Complete(cmd, "kubernetes-version", a.KubernetesVersions)
 }
 
-// suiteOf takes the folder of a suite that may be given as an argument.
+// suiteOf sets the suite from the optional directory argument.
 func (o *e2eRunOptions) suiteOf(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
 	if cmd.Flags().Changed("suite") {
-		return command.UsageError(cmd, "give either a folder or --suite, not both")
+		return command.UsageError(cmd, "specify either a directory or --suite, not both")
 	}
-	o.Suite = folderOf(args[0])
+	o.Suite = dirOf(args[0])
 	return nil
 }
 
-// ownCluster has a cluster made for a suite that is to have one. A suite that does not exist is
-// found out later, with a suggestion.
+// ownCluster turns on --create and applies default flags for suites that define their own cluster.
+// An unknown suite is reported later, with a suggestion.
 func (o *e2eRunOptions) ownCluster(cmd *cobra.Command) error {
 	suite, err := plan.Load().Find(o.Suite)
 	switch {
 	case err != nil || suite.Cluster == nil:
-		return nil //nolint:nilerr // as above
+		return nil //nolint:nilerr // reported later
 	case suite.OneNode && (o.Cluster != "" || o.Kubeconfig != "" || o.clusters > 1):
-		return command.UsageError(cmd, "suite %s is run in a node that is made for it: leave out --cluster, --kubeconfig and --clusters", suite.Name)
+		return command.UsageError(cmd, "suite %s runs on a dedicated node: remove --cluster, --kubeconfig and --clusters", suite.Name)
 	case o.Kubeconfig != "" || o.clusters > 1:
-		return command.UsageError(cmd, "suite %s is run on one cluster of kluster's: leave out --kubeconfig and --clusters", suite.Name)
+		return command.UsageError(cmd, "suite %s requires a single kluster cluster: remove --kubeconfig and --clusters", suite.Name)
 	case o.Cluster != "":
 		return nil
 	}
@@ -216,8 +219,8 @@ func (o *e2eRunOptions) ownCluster(cmd *cobra.Command) error {
 	return nil
 }
 
-// take takes flags that count only if they were given.
-func (o *e2eRunOptions) take(cmd *cobra.Command) {
+// applyGiven copies the flags that take effect only when set explicitly.
+func (o *e2eRunOptions) applyGiven(cmd *cobra.Command) {
 	o.flags.ControlPlanes = command.Given(cmd, "control-planes", &o.controlPlanes)
 	o.flags.Workers = command.Given(cmd, "workers", &o.workers)
 	if cmd.Flags().Changed("source") {
@@ -229,15 +232,15 @@ func suiteNames(*cobra.Command, []string, string) ([]string, cobra.ShellCompDire
 	return plan.Load().Names(), cobra.ShellCompDirectiveNoFileComp
 }
 
-// folderOf makes a folder recognisable as one: with a slash.
-func folderOf(arg string) string {
+// dirOf returns arg in a form that cannot be mistaken for a suite name, by adding "./" if needed.
+func dirOf(arg string) string {
 	if filepath.IsAbs(arg) || arg == "." {
 		return arg
 	}
 	return "." + string(filepath.Separator) + filepath.Clean(arg)
 }
 
-// check refuses flags that exclude each other, before anything is done.
+// check rejects invalid flag combinations.
 func (o *e2eRunOptions) check(cmd *cobra.Command) error {
 	targets := 0
 	for _, given := range []bool{o.Cluster != "", o.Kubeconfig != "", o.create} {
@@ -246,31 +249,31 @@ func (o *e2eRunOptions) check(cmd *cobra.Command) error {
 		}
 	}
 	if targets > 1 {
-		return command.UsageError(cmd, "--cluster, --kubeconfig and --create exclude each other")
+		return command.UsageError(cmd, "--cluster, --kubeconfig and --create are mutually exclusive")
 	}
 	for _, name := range []string{"name", "clusters", "config", "control-planes", "workers", "kubernetes-version", "runtime", "oci-runtime", "set"} {
 		if cmd.Flags().Changed(name) && !o.create {
-			return command.UsageError(cmd, "--%s is for clusters that are made for the run: give --create too", name)
+			return command.UsageError(cmd, "--%s requires --create", name)
 		}
 	}
 	switch {
 	case o.clusters > 1 && o.file == "-":
-		return command.UsageError(cmd, "--config -: standard input can be read for one cluster only")
+		return command.UsageError(cmd, "--config - cannot be used with multiple clusters")
 	case o.create && o.KeepNamespaces:
-		return command.UsageError(cmd, "--keep-namespace-on-failure: the cluster is deleted after the run; make it with kluster create")
+		return command.UsageError(cmd, "--keep-namespace-on-failure cannot be used with --create, which deletes the cluster; run kluster create first")
 	case o.clusters < 1:
 		return command.UsageError(cmd, "--clusters %d: must be at least 1", o.clusters)
 	case (o.bundle == "") != (o.product == ""):
-		return command.UsageError(cmd, "--certification-bundle and --product belong together")
+		return command.UsageError(cmd, "--certification-bundle and --product must be used together")
 	case o.bundle != "" && len(o.expectations) > 0:
-		return command.UsageError(cmd, "--expectations: no failure may be expected of a certified run")
+		return command.UsageError(cmd, "--expectations cannot be used with --certification-bundle")
 	case o.Resume && o.Dir == "":
-		return command.UsageError(cmd, "--resume needs the folder of the run that was cut off: give --report-dir")
+		return command.UsageError(cmd, "--resume requires --report-dir")
 	}
 	return o.checkSpecs(cmd)
 }
 
-// checkSpecs refuses numbers that make no sense.
+// checkSpecs validates --rerun-failed and --timeout.
 func (o *e2eRunOptions) checkSpecs(cmd *cobra.Command) error {
 	switch {
 	case o.RerunFailed < 0:
@@ -282,7 +285,7 @@ func (o *e2eRunOptions) checkSpecs(cmd *cobra.Command) error {
 }
 
 func runE2E(ctx context.Context, a *app, opts *e2eRunOptions) error {
-	clusters, err := a.Manager(ctx)
+	env, err := a.Env(ctx)
 	if err != nil && opts.Kubeconfig == "" {
 		return err
 	}
@@ -304,10 +307,10 @@ func runE2E(ctx context.Context, a *app, opts *e2eRunOptions) error {
 		return err
 	}
 	defer opts.From.Close()
-	if err := a.aim(ctx, clusters, opts); err != nil {
+	if err := a.resolveTarget(ctx, env, opts); err != nil {
 		return err
 	}
-	r, err := a.e2eRunner(clusters, cache)
+	r, err := a.e2eRunner(env, cache)
 	if err != nil {
 		return err
 	}
@@ -334,50 +337,50 @@ func runE2E(ctx context.Context, a *app, opts *e2eRunOptions) error {
 	if got == nil {
 		return err
 	}
-	return errors.Join(verdict(got, opts.allowFlaky), a.tellOutcome(opts, got, "report: "+filepath.Join(opts.Dir, e2e.HTMLFile), got.Markdown()), err)
+	return errors.Join(verdict(got, opts.allowFlaky), a.printOutcome(opts, got, "report: "+filepath.Join(opts.Dir, e2e.HTMLFile), got.Markdown()), err)
 }
 
-// e2eRunner is what runs suites.
-func (a *app) e2eRunner(clusters command.Clusters, cache string) (*e2e.Runner, error) {
+func (a *app) e2eRunner(env *cluster.Env, cache string) (*e2e.Runner, error) {
 	self, err := os.Executable()
 	if err != nil {
-		return nil, fmt.Errorf("finding kluster's own program: %w", err)
+		return nil, fmt.Errorf("finding the kluster binary: %w", err)
 	}
-	return &e2e.Runner{Clusters: clusters, Reporter: a.Reporter(), CacheDir: cache, Binary: self}, nil
+	return &e2e.Runner{Clusters: e2e.ClustersOf(env), Reporter: a.Reporter(), CacheDir: cache, Binary: self}, nil
 }
 
-// findDir makes the folder of the report an absolute path; kind is a part of its name
-// if none was given.
+// findDir makes the report directory absolute. If none was given, it generates a name that includes
+// kind.
 func (o *e2eRunOptions) findDir(kind string) (err error) {
 	if o.Dir == "" {
 		o.Dir = fmt.Sprintf("kluster-%s-%s-%s", kind, filepath.Base(absolute(o.Suite)), time.Now().Format("20060102-150405"))
 	}
 	if o.Dir, err = filepath.Abs(o.Dir); err != nil {
-		return fmt.Errorf("folder of the report: %w", err)
+		return fmt.Errorf("report directory: %w", err)
 	}
 	return nil
 }
 
-// showSpecs shows specs where the steps before them were shown.
+// showSpecs starts the spec progress display on the screen that showed the setup steps.
 func (a *app) showSpecs(seconds map[string]float64) e2e.Shown {
 	d := progress.New(a.Screen(), seconds)
 	return &shownSpecs{d, a.SayThrough(d.Note)}
 }
 
-// shownSpecs are specs that are shown, and the interruption among them.
+// shownSpecs is the spec progress display. It also shows interrupt messages while it is open.
 type shownSpecs struct {
 	*progress.Display
-	unsay func()
+	restore func()
 }
 
-// Close ends the display.
+// Close closes the display.
 func (s *shownSpecs) Close() {
-	s.unsay()
+	s.restore()
 	s.Display.Close()
 }
 
-// aim finds the cluster to run on, or resolves those to make.
-func (a *app) aim(ctx context.Context, clusters command.Clusters, opts *e2eRunOptions) error {
+// resolveTarget finds the existing cluster to run on, or resolves the configuration of the clusters
+// to create.
+func (a *app) resolveTarget(ctx context.Context, env *cluster.Env, opts *e2eRunOptions) error {
 	if opts.create {
 		return a.resolveClusters(opts)
 	}
@@ -385,20 +388,20 @@ func (a *app) aim(ctx context.Context, clusters command.Clusters, opts *e2eRunOp
 		return nil
 	}
 	var err error
-	if opts.Cluster, err = clusters.Only(ctx, opts.Cluster); err != nil {
+	if opts.Cluster, err = env.Only(ctx, opts.Cluster); err != nil {
 		return err
 	}
 	return a.CheckState(ctx, opts.Cluster)
 }
 
-// makesClusters reports whether the suite makes its clusters itself. A suite that
-// does not exist is found out later, with a suggestion.
+// makesClusters reports whether the suite creates its own clusters. An unknown suite is reported
+// later, with a suggestion.
 func (o *e2eRunOptions) makesClusters() bool {
 	suite, err := plan.Load().Find(o.Suite)
 	return err == nil && suite.MakesClusters
 }
 
-// resolveClusters resolves the clusters that are made for the run.
+// resolveClusters resolves the configuration of each cluster that the run creates.
 func (a *app) resolveClusters(opts *e2eRunOptions) error {
 	for i := range opts.clusters {
 		flags := opts.flags
@@ -414,18 +417,19 @@ func (a *app) resolveClusters(opts *e2eRunOptions) error {
 	return nil
 }
 
-// resolveCluster resolves a cluster that is made for a run.
-func (a *app) resolveCluster(from *snapshot.Snapshot, file string, flags config.Flags) (*config.Cluster, error) {
+// resolveCluster resolves the configuration of one cluster. The default is one control plane and
+// two workers.
+func (a *app) resolveCluster(from *snapshotfmt.Snapshot, file string, flags clusterconfig.Flags) (*clusterconfig.Cluster, error) {
 	if file == "" && from == nil {
 		one, two := 1, 2
 		flags.ControlPlanes = cmp.Or(flags.ControlPlanes, &one)
 		flags.Workers = cmp.Or(flags.Workers, &two)
 	}
-	table, err := addons.Load()
+	table, err := addonspec.Load()
 	if err != nil {
 		return nil, err
 	}
-	for name, oci := range table.OCIRuntimes() { // pods of specs ask for no RuntimeClass
+	for name, oci := range table.OCIRuntimes() { // test pods do not set a RuntimeClass
 		if oci == flags.OCIRuntime {
 			flags.Addons = append(slices.Clone(flags.Addons), name)
 		}
@@ -457,7 +461,7 @@ func specNames(planned e2e.Planned) []string {
 	return names
 }
 
-// notePlan says how much a run would be.
+// notePlan prints the spec count, the estimated duration and the excluded specs.
 func (a *app) notePlan(planned e2e.Planned) {
 	about := ""
 	if planned.Estimate > 0 {
@@ -469,18 +473,18 @@ func (a *app) notePlan(planned e2e.Planned) {
 			serial++
 		}
 	}
-	a.Reporter().Note("%s, %d of them Serial%s", status.Count(len(planned.Specs), "spec"), serial, about)
+	a.Reporter().Note("%s (%d Serial)%s", status.Count(len(planned.Specs), "spec"), serial, about)
 	for _, s := range planned.LeftOut {
-		a.Reporter().Note("left out: %s: %s", s.Name, s.LeftOut)
+		a.Reporter().Note("excluded: %s: %s", s.Name, s.LeftOut)
 	}
 }
 
-// stepSummary is the variable with the file in which GitHub's runners look for
-// Markdown to show.
+// stepSummary is the environment variable that names the GitHub Actions job summary file.
 const stepSummary = "GITHUB_STEP_SUMMARY"
 
-// tellOutcome prints a document about what has run, with where its page is, and shows it on GitHub's runners.
-func (a *app) tellOutcome(opts *e2eRunOptions, d document, page, markdown string) error {
+// printOutcome prints a report or comparison and the path of its HTML page. On GitHub Actions it
+// also appends markdown to the job summary.
+func (a *app) printOutcome(opts *e2eRunOptions, d document, page, markdown string) error {
 	err := a.printDocument(opts.output.Value, d)
 	if err == nil && opts.output.Value != command.FormatJSON {
 		_, err = fmt.Fprintln(a.Streams.Out, page)
@@ -494,13 +498,13 @@ func (a *app) tellOutcome(opts *e2eRunOptions, d document, page, markdown string
 func appendTo(file, text string) error {
 	f, err := os.OpenFile(file, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
 	if err != nil {
-		return fmt.Errorf("writing the step summary: %w", err)
+		return fmt.Errorf("writing GitHub step summary: %w", err)
 	}
 	_, err = f.WriteString(text)
 	return errors.Join(err, f.Close())
 }
 
-// verdict is nil for a run that went well, else an error with its exit code.
+// verdict returns nil if the run succeeded, or an error that carries the exit status.
 func verdict(r *report.Report, allowFlaky bool) error {
 	s := r.Summarize()
 	code := failure.CodeTests

@@ -10,12 +10,12 @@ import (
 
 	"golang.org/x/mod/semver"
 
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/failure"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-func TestAgainIsTheSameCommandFromAnyFolder(t *testing.T) {
+func TestAgainIsTheSameCommandFromAnyDirectory(t *testing.T) {
 	dir, err := os.Getwd()
 	if err != nil {
 		t.Fatal(err)
@@ -54,7 +54,7 @@ func TestASuiteOfOneNodeHasACluster(t *testing.T) {
 	}
 }
 
-// TestTheUpgradeHasACluster: one of the minor version before the newest, or one that is there.
+// TestTheUpgradeHasACluster: a new cluster at the previous minor version, or an existing one.
 func TestTheUpgradeHasACluster(t *testing.T) {
 	run := func(args ...string) (got *e2eRunOptions, err error) {
 		cmd := newE2ERunCmd(quietApp(), func(_ context.Context, _ *app, o *e2eRunOptions) error { got = o; return nil })
@@ -82,7 +82,7 @@ func TestTheUpgradeHasACluster(t *testing.T) {
 	}
 }
 
-// quietApp has nobody to talk to.
+// quietApp returns an app that discards its output.
 func quietApp() *app {
 	return &app{command.NewApp(command.Streams{Out: io.Discard, Err: io.Discard}, command.Deps{})}
 }

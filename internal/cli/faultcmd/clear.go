@@ -7,9 +7,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/fault"
 )
 
-// faultClearOptions are the flags and arguments of "fault clear".
+// faultClearOptions holds the flags and arguments of "fault clear".
 type faultClearOptions struct {
 	cluster string
 	ids     []string
@@ -20,12 +22,16 @@ type faultClearOptions struct {
 func newFaultClearCmd(a *app) *cobra.Command {
 	opts := &faultClearOptions{}
 	cmd := &cobra.Command{
-		Use:     "clear (ID... | --all)",
-		Short:   "End the active faults of a cluster",
-		Example: "  kluster fault clear --all\n  kluster fault clear 4kq2v7xz",
+		Use:   "clear (ID... | --all)",
+		Short: "Clear active faults",
+		Example: `  # Clear all faults
+  kluster fault clear --all
+
+  # Clear one fault by ID
+  kluster fault clear 4kq2v7xz`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if opts.ids = args; opts.all == (len(args) > 0) {
-				return command.UsageError(cmd, "say which faults: either their IDs (kluster fault list) or --all")
+				return command.UsageError(cmd, "specify either fault IDs (see kluster fault list) or --all")
 			}
 			return runFaultClear(cmd.Context(), a, opts)
 		},
@@ -34,28 +40,28 @@ func newFaultClearCmd(a *app) *cobra.Command {
 		},
 	}
 	a.AddCluster(cmd, &opts.cluster)
-	cmd.Flags().BoolVar(&opts.all, "all", false, "all faults that the cluster has")
+	cmd.Flags().BoolVar(&opts.all, "all", false, "clear all faults in the cluster")
 	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatName, command.FormatJSON)
 	return cmd
 }
 
-// faultIDs completes IDs of faults.
+// faultIDs returns shell completions for fault IDs.
 func (a *app) faultIDs(cmd *cobra.Command, name string) ([]string, cobra.ShellCompDirective) {
-	return a.Ask(cmd, func(ctx context.Context, clusters command.Clusters) ([]string, error) {
-		name, err := clusters.Only(ctx, name)
+	return a.Ask(cmd, func(ctx context.Context, env *cluster.Env) ([]string, error) {
+		name, err := env.Only(ctx, name)
 		if err != nil {
 			return nil, err
 		}
-		all, err := clusters.Faults(ctx, name)
+		all, err := fault.List(ctx, env, name)
 		return faultTable(all).Names(), err
 	})
 }
 
 func runFaultClear(ctx context.Context, a *app, opts *faultClearOptions) error {
-	clusters, err := a.Existing(ctx, &opts.cluster)
+	env, err := a.Existing(ctx, &opts.cluster)
 	if err != nil {
 		return err
 	}
-	cleared, err := clusters.ClearFaults(ctx, opts.cluster, opts.ids...)
+	cleared, err := fault.Clear(ctx, env, opts.cluster, opts.ids...)
 	return errors.Join(err, a.Print(opts.output.Value, command.ListOf(cleared), faultTable(cleared).Names()...))
 }

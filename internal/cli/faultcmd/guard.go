@@ -6,23 +6,24 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/cluster/faults"
+	"github.com/kluster-project/kluster/internal/fault"
 )
 
-// newFaultGuardCmd is what kluster starts itself as, to undo a fault whatever becomes of
-// the kluster that has begun it. NAME is for whoever looks at processes: the order has it too.
+// newFaultGuardCmd returns the hidden command that kluster spawns to undo a fault even if the
+// parent process dies. NAME only labels the process in ps; the guard reads its instructions from
+// stdin.
 func newFaultGuardCmd(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:    "guard [NAME]",
-		Short:  "Guard a fault (kluster starts this itself)",
+		Short:  "Undo a fault when it expires (internal)",
 		Args:   command.AtMost(1),
 		Hidden: true,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			clusters, err := a.Reach(cmd.Context())
+			env, err := a.Reach(cmd.Context())
 			if err != nil {
 				return err
 			}
-			return clusters.Guard(cmd.Context(), a.Streams.In, os.NewFile(faults.GuardAnswers, "answers"))
+			return fault.Guard(cmd.Context(), env, a.Streams.In, os.NewFile(fault.GuardAnswers, "answers"))
 		},
 	}
 }

@@ -12,13 +12,13 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/faults"
 	"github.com/kluster-project/kluster/internal/fault"
+	"github.com/kluster-project/kluster/internal/fault/faultspec"
 )
 
-// faultOptions are the flags and arguments of "fault KIND".
+// faultOptions holds the flags and arguments of "fault KIND".
 type faultOptions struct {
-	fault.Spec
+	faultspec.Spec
 	cluster string
 	detach  bool
 	output  command.Choice
@@ -26,18 +26,17 @@ type faultOptions struct {
 
 const faultLong = `%s.
 
-It lasts for --for, and then %s, whatever becomes of
-this command. Without --detach the command waits for that; Ctrl-C undoes it at
-once.`
+When --for expires, %s, even if this command was killed.
+The command waits until then unless --detach is set. Ctrl-C undoes the fault immediately.`
 
 const faultOnceLong = `%s.
 
-It happens once; with --for the command waits until that time is up and %s.
-Ctrl-C ends it at once.`
+By default the fault happens once. With --for, the command waits until the time is up and %s.
+Ctrl-C ends the fault immediately.`
 
-// newFaultKindCmd is the verb of one kind, made of its row.
-func newFaultKindCmd(a *app, info fault.Info) *cobra.Command {
-	opts := &faultOptions{Spec: fault.Spec{Kind: info.Kind, Params: map[string]string{}}}
+// newFaultKindCmd returns the subcommand for one kind of fault.
+func newFaultKindCmd(a *app, info faultspec.Info) *cobra.Command {
+	opts := &faultOptions{Spec: faultspec.Spec{Kind: info.Kind, Params: map[string]string{}}}
 	given := make(map[string]*string, len(info.Params))
 	cmd := &cobra.Command{
 		Use:     string(info.Kind) + " NODE...",
@@ -46,7 +45,7 @@ func newFaultKindCmd(a *app, info fault.Info) *cobra.Command {
 		Example: faultExample(info),
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return command.UsageError(cmd, "%s needs at least one node", cmd.CommandPath())
+				return command.UsageError(cmd, "%s requires at least one node", cmd.CommandPath())
 			}
 			return nil
 		},
@@ -66,8 +65,8 @@ func newFaultKindCmd(a *app, info fault.Info) *cobra.Command {
 	}
 	a.AddCluster(cmd, &opts.cluster)
 	f := cmd.Flags()
-	f.DurationVar(&opts.For, "for", faultFor(info), fmt.Sprintf("how long it lasts, %v to %v", info.AtLeast(), inWords(fault.Longest)))
-	f.BoolVar(&opts.detach, "detach", false, "return as soon as the fault is active; it still ends after --for")
+	f.DurationVar(&opts.For, "for", faultFor(info), fmt.Sprintf("fault duration, from %v to %v", info.AtLeast(), shortDuration(faultspec.Longest)))
+	f.BoolVar(&opts.detach, "detach", false, "return once the fault is active")
 	for _, p := range info.Params {
 		value := p.Default
 		given[p.Name] = &value
@@ -78,27 +77,27 @@ func newFaultKindCmd(a *app, info fault.Info) *cobra.Command {
 	return cmd
 }
 
-// faultFor is the duration that a kind has when none is given.
-func faultFor(info fault.Info) time.Duration {
+// faultFor returns the default duration for a kind of fault.
+func faultFor(info faultspec.Info) time.Duration {
 	if info.Once {
 		return 0
 	}
-	return fault.DefaultFor
+	return faultspec.DefaultFor
 }
 
-// inWords is a duration without what is zero: "1h".
-func inWords(d time.Duration) string {
+// shortDuration formats d without trailing zero units, such as "1h".
+func shortDuration(d time.Duration) string {
 	return strings.TrimSuffix(strings.TrimSuffix(d.String(), "0s"), "0m")
 }
 
-func paramHelp(p fault.Param) string {
+func paramHelp(p faultspec.Param) string {
 	if p.Words != nil {
 		return fmt.Sprintf("%s: %s", p.Help, strings.Join(p.Words, ", "))
 	}
 	return fmt.Sprintf("`%s`: %s", p.Word, p.Help)
 }
 
-func faultHelp(info fault.Info) string {
+func faultHelp(info faultspec.Info) string {
 	form := faultLong
 	if info.Once {
 		form = faultOnceLong
@@ -110,14 +109,14 @@ func faultHelp(info fault.Info) string {
 	return wrap(text, helpWidth)
 }
 
-// faultExample names a node, and a value for what has no default.
-func faultExample(info fault.Info) string {
+// faultExample returns example command lines, with sample values for the required parameters.
+func faultExample(info faultspec.Info) string {
 	words := []string{"kluster fault", string(info.Kind), "control-plane-1"}
 	for _, p := range info.Params {
 		switch {
 		case p.Needed:
 			words = append(words, "--"+p.Name, p.Words[0])
-		case p.Name == fault.ParamSize: // nodes without a memory limit need it
+		case p.Name == faultspec.ParamSize: // required for nodes without a memory limit
 			words = append(words, "--"+p.Name, "512Mi")
 		}
 	}
@@ -126,10 +125,10 @@ func faultExample(info fault.Info) string {
 
 func capital(s string) string { return strings.ToUpper(s[:1]) + s[1:] }
 
-// helpWidth is how wide the help of a verb may be.
-const helpWidth = 80
+// helpWidth is the maximum line length of help text.
+const helpWidth = 100
 
-// wrap breaks paragraphs into lines.
+// wrap word-wraps each paragraph of text to width columns.
 func wrap(text string, width int) string {
 	var paragraphs []string
 	for p := range strings.SplitSeq(text, "\n\n") {
@@ -146,43 +145,43 @@ func wrap(text string, width int) string {
 	return strings.Join(paragraphs, "\n\n")
 }
 
-// paramValues completes what a parameter takes.
-func (a *app) paramValues(p fault.Param) cobra.CompletionFunc {
-	if p.Name == fault.ParamFrom {
+// paramValues returns the completion function for a parameter's values.
+func (a *app) paramValues(p faultspec.Param) cobra.CompletionFunc {
+	if p.Name == faultspec.ParamFrom {
 		return a.AllNodeNames
 	}
 	return cobra.FixedCompletions(p.Words, cobra.ShellCompDirectiveNoFileComp)
 }
 
 func runFault(ctx context.Context, a *app, opts *faultOptions) error {
-	clusters, err := a.Existing(ctx, &opts.cluster, slices.Concat(opts.Nodes, fault.Names(opts.Params[fault.ParamFrom]))...)
+	env, err := a.Existing(ctx, &opts.cluster, slices.Concat(opts.Nodes, faultspec.Names(opts.Params[faultspec.ParamFrom]))...)
 	if err != nil {
 		return err
 	}
-	active, err := clusters.Fault(ctx, opts.cluster, opts.Spec)
+	active, err := fault.Inject(ctx, env, opts.cluster, opts.Spec)
 	if err != nil {
 		return err
 	}
 	if active.Lasts() && !opts.detach {
-		if err := a.awaitFault(ctx, clusters, *active); err != nil {
+		if err := a.awaitFault(ctx, env, *active); err != nil {
 			return err
 		}
 	}
-	return a.Print(opts.output.Value, []fault.Active{*active}, active.ID)
+	return a.Print(opts.output.Value, []faultspec.Active{*active}, active.ID)
 }
 
-// awaitFault waits until a fault is undone, or undoes it when it is interrupted.
-func (a *app) awaitFault(ctx context.Context, clusters command.Clusters, active fault.Active) error {
+// awaitFault waits until a fault is undone. If interrupted, it undoes the fault immediately.
+func (a *app) awaitFault(ctx context.Context, env *cluster.Env, active faultspec.Active) error {
 	lasts := time.Until(active.Until)
 	step := a.Reporter().Step(active.String(), lasts)
 	step.Detail("until " + active.Until.Local().Format(time.TimeOnly))
-	err := clusters.AwaitFault(ctx, active)
+	err := fault.Await(ctx, env, active)
 	if ctx.Err() != nil {
-		undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), faults.UndoTime(active.Kind))
+		undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), fault.UndoTime(active.Kind))
 		defer cancel()
-		_, undone := clusters.ClearFaults(undo, active.Cluster, active.ID)
+		_, undone := fault.Clear(undo, env, active.Cluster, active.ID)
 		if _, gone := errors.AsType[*cluster.NotFoundError](undone); gone {
-			undone = nil // its time was up just then
+			undone = nil // the fault had just expired
 		}
 		err = errors.Join(context.Cause(ctx), undone)
 	}

@@ -10,39 +10,41 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/scenario"
+	"github.com/kluster-project/kluster/internal/fault/scenario"
 )
 
-// faultRunOptions are the flags and the argument of "fault run".
+// faultRunOptions holds the flags and argument of "fault run".
 type faultRunOptions struct {
 	file, cluster string
 	list          bool
 	output        command.Choice
 }
 
-const faultRunLong = `Runs a scenario: a file that says which faults happen to a cluster, in which
-order, what is waited for meanwhile and what must hold (docs/faults.md). It
-is a file of your own, - for standard input, or the name of one of those that
-kluster brings along (--list).
+const faultRunLong = `Run a scenario: a sequence of faults, waits and checks (see docs/faults.md). FILE is a path, - for
+stdin, or the name of a built-in scenario.
 
-Prints what became of each step, with seconds. The exit code is 1 when
-something that must hold does not. However it ends, the faults that it has begun
-are undone; Ctrl-C undoes them at once.`
+Prints the result and duration of each step, and exits with status 1 if a check fails. Faults are
+always undone when the scenario ends. Ctrl-C undoes them immediately.`
 
-const faultRunExample = `  kluster fault run --list
+const faultRunExample = `  # List the built-in scenarios
+  kluster fault run --list
+
+  # Run a built-in scenario
   kluster fault run lose-leader
+
+  # Run your own scenario and print JSON
   kluster fault run mine.yaml --cluster ci -o json`
 
 func newFaultRunCmd(a *app) *cobra.Command {
 	opts := &faultRunOptions{}
 	cmd := &cobra.Command{
 		Use:     "run FILE",
-		Short:   "Run a scenario of faults, waits and checks",
+		Short:   "Run a fault scenario",
 		Long:    faultRunLong,
 		Example: faultRunExample,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if opts.list && len(args) > 0 || !opts.list && len(args) != 1 {
-				return command.UsageError(cmd, "%s needs a file or the name of a scenario, or --list", cmd.CommandPath())
+				return command.UsageError(cmd, "%s requires exactly one of a file, a scenario name or --list", cmd.CommandPath())
 			}
 			return nil
 		},
@@ -56,12 +58,12 @@ func newFaultRunCmd(a *app) *cobra.Command {
 		ValidArgsFunction: scenarioNames,
 	}
 	a.AddCluster(cmd, &opts.cluster)
-	cmd.Flags().BoolVar(&opts.list, "list", false, "list the scenarios that kluster brings along")
+	cmd.Flags().BoolVar(&opts.list, "list", false, "list the built-in scenarios")
 	command.AddOutput(cmd, &opts.output)
 	return cmd
 }
 
-// scenarioNames completes scenarios by name, besides files.
+// scenarioNames completes built-in scenario names and file names.
 func scenarioNames(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 	all, err := scenario.Named()
 	if err != nil || len(args) > 0 {
@@ -74,7 +76,7 @@ func scenarioNames(_ *cobra.Command, args []string, _ string) ([]string, cobra.S
 	return names, cobra.ShellCompDirectiveDefault
 }
 
-// listedScenario is a scenario in the list.
+// listedScenario is an entry in the --list output.
 type listedScenario struct {
 	Name          string `json:"name"`
 	ControlPlanes int    `json:"controlPlanes"`
@@ -102,16 +104,16 @@ func runFaultRun(ctx context.Context, a *app, opts *faultRunOptions) error {
 	if err != nil {
 		return err
 	}
-	clusters, err := a.Existing(ctx, &opts.cluster)
+	env, err := a.Existing(ctx, &opts.cluster)
 	if err != nil {
 		return err
 	}
 	dir, err := os.MkdirTemp("", "kluster-scenario-")
 	if err != nil {
-		return fmt.Errorf("making a folder for the scenario: %w", err)
+		return fmt.Errorf("creating temporary directory: %w", err)
 	}
 	defer os.RemoveAll(dir)
-	target, err := scenario.Open(ctx, clusters, opts.cluster, dir)
+	target, err := scenario.Open(ctx, env, opts.cluster, dir)
 	if err != nil {
 		return err
 	}

@@ -14,22 +14,22 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/mod/semver"
 
-	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/cluster/images"
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/kubeversion"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/kubeversion"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// buildOptions are the flags of "build node-image".
+// buildOptions holds the flags of "build node-image".
 type buildOptions struct{ image, kind, arch, base string }
 
 func newBuildCmd(a *app) *cobra.Command {
 	opts := &buildOptions{}
 	cmd := &cobra.Command{
 		Use:   "node-image [SOURCE]",
-		Short: "Build a node image of a Kubernetes checkout, version or server archive",
+		Short: "Build a node image from a Kubernetes checkout, version or server archive",
 		Args:  cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			source := "."
@@ -40,28 +40,28 @@ func newBuildCmd(a *app) *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&opts.image, "image", "kindest/node:latest", "name of the image")
-	f.StringVar(&opts.kind, "type", "", "ignored: it is detected")
-	f.StringVar(&opts.arch, "arch", "", "architecture of the image (default: this machine's)")
-	f.StringVar(&opts.base, "base-image", "", "ignored: kluster builds its own")
+	f.StringVar(&opts.image, "image", "kindest/node:latest", "name:tag of the built image")
+	f.StringVar(&opts.kind, "type", "", "ignored: the source type is detected")
+	f.StringVar(&opts.arch, "arch", "", "target architecture (default: the host's)")
+	f.StringVar(&opts.base, "base-image", "", "ignored: kluster builds its own base image")
 	return cmd
 }
 
 func (a *app) build(ctx context.Context, source string, opts *buildOptions) error {
-	programs, err := os.MkdirTemp("", "kind-build-")
+	binDir, err := os.MkdirTemp("", "kind-build-")
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(programs)
-	spec, err := a.specOf(ctx, source, cmp.Or(opts.arch, runtime.GOARCH), programs)
+	defer os.RemoveAll(binDir)
+	spec, err := a.specOf(ctx, source, cmp.Or(opts.arch, runtime.GOARCH), binDir)
 	if err != nil {
 		return fmt.Errorf("error building node image: %w", err)
 	}
-	clusters, err := a.Manager(ctx)
+	env, err := a.Env(ctx)
 	if err != nil {
 		return err
 	}
-	made, err := a.buildImage(ctx, clusters, spec)
+	made, err := a.buildImage(ctx, env, spec)
 	if err != nil {
 		return err
 	}
@@ -76,7 +76,7 @@ func (a *app) build(ctx context.Context, source string, opts *buildOptions) erro
 	return nil
 }
 
-// isNodeImage reports whether the engine has a node image by that name, which a build has made.
+// isNodeImage reports whether ref is a local node image built by kluster.
 func (a *app) isNodeImage(ctx context.Context, ref string) bool {
 	p, err := a.provider(ctx)
 	if err != nil {
@@ -86,8 +86,8 @@ func (a *app) isNodeImage(ctx context.Context, ref string) bool {
 	return err == nil && image.Labels[nodespec.LabelManifest] != ""
 }
 
-// specOf finds out what to build of: a version, the folder of a checkout, or an archive of
-// Kubernetes' programs, which it unpacks to dir.
+// specOf returns the build spec for source, which is a version, a checkout directory, or the path
+// or URL of a server archive. Archives are unpacked into dir.
 func (a *app) specOf(ctx context.Context, source, arch, dir string) (nodeimage.Spec, error) {
 	spec := nodeimage.Spec{Source: nodeimage.SourceAuto, Arch: arch}
 	var err error
@@ -111,15 +111,16 @@ func (a *app) specOf(ctx context.Context, source, arch, dir string) (nodeimage.S
 func (a *app) checkout(spec nodeimage.Spec, dir string) (nodeimage.Spec, error) {
 	if _, err := os.Stat(filepath.Join(dir, "cmd", "kubeadm")); err != nil {
 		return spec, failure.With(errors.New(dir+" is neither a Kubernetes checkout nor a server archive"),
-			failure.Hint("name a checkout, a version such as v1.37.3, or the file or URL of a kubernetes-server-linux-%s.tar.gz", spec.Arch))
+			failure.Hint("specify a checkout, a version such as v1.37.3, or the path or URL of kubernetes-server-linux-%s.tar.gz", spec.Arch))
 	}
 	var err error
 	spec.Checkout, err = filepath.Abs(dir)
 	return spec, err
 }
 
-// settleVersion resolves the version. One that upstream does not publish, such as that of a custom
-// archive, is replaced by the newest row of its minor version.
+// settleVersion resolves spec.Kubernetes. A version that upstream does not publish, such as a
+// custom build, is replaced by the newest patch release of the same minor version in the version
+// table.
 func (a *app) settleVersion(spec *nodeimage.Spec) error {
 	version, err := a.ResolveVersion(spec.Kubernetes)
 	if row := a.substitute(spec.Kubernetes); err != nil && row != "" {
@@ -132,7 +133,8 @@ func (a *app) settleVersion(spec *nodeimage.Spec) error {
 	return err
 }
 
-// substitute returns the row that may replace a version without a row, or "".
+// substitute returns the fallback for a version that is not in the version table, or "" if there is
+// none.
 func (a *app) substitute(version string) string {
 	options, _ := a.Deps.Config() // ResolveVersion reports the error
 	if slices.Contains(options.KubernetesVersions, version) {
@@ -141,10 +143,10 @@ func (a *app) substitute(version string) string {
 	return kubeversion.NewestOfMinor(version, options.KubernetesVersions)
 }
 
-func (a *app) buildImage(ctx context.Context, clusters command.Clusters, spec nodeimage.Spec) (made images.Info, err error) {
+func (a *app) buildImage(ctx context.Context, env *cluster.Env, spec nodeimage.Spec) (made nodeimages.Info, err error) {
 	_, err = kubeversion.OrSubstitute(spec.Kubernetes, a.substitute(spec.Kubernetes), a.Reporter().Note, func(version string) (err error) {
 		spec.Kubernetes = version
-		made, err = clusters.BuildImage(ctx, spec)
+		made, err = nodeimages.Build(ctx, env, spec)
 		return err
 	})
 	return made, err

@@ -10,16 +10,16 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/create"
-	"github.com/kluster-project/kluster/internal/config"
-	"github.com/kluster-project/kluster/internal/naming"
+	"github.com/kluster-project/kluster/internal/cluster/naming"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/create"
 )
 
-// longest bounds a create that does not say --wait: kind has no such bound, and a slow machine
-// must come to its end.
-const longest = 15 * time.Minute
+// createTimeout is the overall timeout for creating a cluster, unless --wait is longer. It is
+// generous because kind has no timeout and slow hosts must still succeed.
+const createTimeout = 15 * time.Minute
 
-// createOptions are the flags of "create cluster".
+// createOptions holds the flags of "create cluster".
 type createOptions struct {
 	name, file, image, kubeconfig string
 	retain                        bool
@@ -31,8 +31,8 @@ func newCreateCmd(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cluster",
 		Short: "Create a cluster",
-		Long: `Creates a cluster and returns when its nodes are Ready. With --wait it waits for
-that no longer than this after the API answers, and the cluster stays.`,
+		Long: `Create a cluster and wait until its nodes are Ready. --wait limits how long to wait once the API
+server responds; the cluster is kept if that time expires.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := a.create(cmd.Context(), opts); err != nil {
@@ -44,15 +44,15 @@ that no longer than this after the API answers, and the cluster stays.`,
 	a.addName(cmd, &opts.name)
 	addKubeconfig(cmd, &opts.kubeconfig)
 	f := cmd.Flags()
-	f.StringVar(&opts.file, "config", "", "configuration `FILE` of kind's or kluster's, - for standard input")
-	f.StringVar(&opts.image, "image", "", "node image: kindest/node:VERSION stands for kluster's of that version")
-	f.BoolVar(&opts.retain, "retain", false, "keep the nodes of a failed create for debugging")
-	f.DurationVar(&opts.wait, "wait", 0, "how long to wait for the nodes once the API answers (default: until they are Ready)")
+	f.StringVar(&opts.file, "config", "", "kind or kluster config `FILE`, or - for stdin")
+	f.StringVar(&opts.image, "image", "", "node image; kindest/node:VERSION maps to kluster's image")
+	f.BoolVar(&opts.retain, "retain", false, "keep nodes for debugging if creation fails")
+	f.DurationVar(&opts.wait, "wait", 0, "time to wait for Ready nodes (default: until Ready)")
 	return cmd
 }
 
 func (a *app) create(ctx context.Context, opts *createOptions) error {
-	flags := config.Flags{Name: opts.name, Image: opts.image}
+	flags := clusterconfig.Flags{Name: opts.name, Image: opts.image}
 	if flags.Name == "" {
 		flags.Name = a.env("KIND_CLUSTER_NAME", "")
 	}
@@ -64,15 +64,15 @@ func (a *app) create(ctx context.Context, opts *createOptions) error {
 		return err
 	}
 	cfg.SharedNetwork = a.network()
-	clusters, err := a.Manager(ctx)
+	env, err := a.Env(ctx)
 	if err != nil {
 		return err
 	}
 	if err := a.RaiseInotify(ctx); err != nil {
 		return err
 	}
-	made, err := clusters.Create(ctx, create.Options{
-		Config: cfg, Wait: max(longest, opts.wait), Patience: opts.wait, Retain: opts.retain, Kubeconfig: a.target(opts.kubeconfig),
+	made, err := create.Run(ctx, env, create.Options{
+		Config: cfg, Wait: max(createTimeout, opts.wait), Patience: opts.wait, Retain: opts.retain, Kubeconfig: a.target(opts.kubeconfig),
 	})
 	if exists, ok := errors.AsType[*cluster.ExistsError](err); ok {
 		return fmt.Errorf("node(s) already exist for a cluster with the name %q", exists.Name)
@@ -87,13 +87,13 @@ func (a *app) create(ctx context.Context, opts *createOptions) error {
 	return nil
 }
 
-// network is the one that all clusters share.
+// network returns the name of the Docker network that all clusters share.
 func (a *app) network() string {
 	const variable = "KIND_EXPERIMENTAL_DOCKER_NETWORK"
 	name := a.env(variable, naming.Kind.DefaultCluster())
 	if name != naming.Kind.DefaultCluster() {
-		a.Reporter().Note("WARNING: the nodes share network %q, because of %s", name, variable)
-		a.Reporter().Note("WARNING: what looks for network %q does not find them", naming.Kind.DefaultCluster())
+		a.Reporter().Note("WARNING: using network %q because %s is set", name, variable)
+		a.Reporter().Note("WARNING: tools that expect network %q will not find the nodes", naming.Kind.DefaultCluster())
 	}
 	return name
 }
@@ -101,9 +101,9 @@ func (a *app) network() string {
 func newInstallCmd(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "install [DIR]",
-		Short: "Make a link named kind to this program",
-		Long: `Makes a link named kind to this program in DIR, or beside the program itself, so
-that what runs kind from the PATH runs kluster. A kind that is there stays.`,
+		Short: "Install a kind symlink to kluster",
+		Long: `Create a symlink named kind in DIR (default: the directory of the kluster binary), so that scripts
+that call kind run kluster instead. An existing kind binary is never replaced.`,
 		Args: command.AtMost(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			link, err := install(args)

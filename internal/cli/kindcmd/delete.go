@@ -8,10 +8,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/kubeconfig"
-	"github.com/kluster-project/kluster/internal/naming"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/naming"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -22,7 +23,7 @@ func newDeleteCmd(a *app) *cobra.Command {
 		Short: "Delete a cluster",
 		Args:  noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			name := a.named(name)
+			name := a.clusterName(name)
 			a.say("Deleting cluster %q ...", name)
 			gone, err := a.delete(cmd.Context(), name, file)
 			if err == nil && len(gone) > 0 {
@@ -41,7 +42,7 @@ func newDeleteManyCmd(a *app) *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
 		Use:   "clusters [NAME...]",
-		Short: "Delete several clusters, or all",
+		Short: "Delete one or more clusters",
 		Args:  cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, names []string) error {
 			if !all && len(names) == 0 {
@@ -74,11 +75,11 @@ func newDeleteManyCmd(a *app) *cobra.Command {
 	return cmd
 }
 
-// delete removes a cluster with kind's names, whole or in parts, and names its nodes. One that
-// kind itself has made is removed, too.
+// delete removes a cluster that uses kind's naming and returns its node names. It also removes
+// partial clusters and clusters created by kind itself.
 func (a *app) delete(ctx context.Context, name, file string) ([]string, error) {
-	if name == "" { // would select every cluster
-		return nil, errors.New("the name of a cluster is empty")
+	if name == "" { // an empty name would match every cluster
+		return nil, errors.New("cluster name must not be empty")
 	}
 	nodes, err := a.nodes(ctx, name)
 	if err != nil {
@@ -89,11 +90,11 @@ func (a *app) delete(ctx context.Context, name, file string) ([]string, error) {
 		return nil, err
 	}
 	if ours {
-		clusters, err := a.Manager(ctx)
+		env, err := a.Env(ctx)
 		if err != nil {
 			return nil, err
 		}
-		if _, err := clusters.Delete(ctx, name, file); err != nil {
+		if _, err := cleanup.Delete(ctx, env, name, file); err != nil {
 			return nil, err
 		}
 	}
@@ -105,11 +106,11 @@ func (a *app) delete(ctx context.Context, name, file string) ([]string, error) {
 	return nodeNames(nodes), removeContext(ctx, name, file)
 }
 
-// isForeign reports whether kind itself has made a node.
+// isForeign reports whether a node was created by kind rather than kluster.
 func isForeign(n provider.Node) bool { return n.Labels[nodespec.LabelCluster] == "" }
 
-// isOurs reports whether kluster has anything of a cluster of that name. A cluster with names of
-// kluster's own is not for this command.
+// isOurs reports whether kluster's cleanup should run for the named cluster. It returns false for a
+// cluster that uses kluster's naming, which the kind command must not touch.
 func (a *app) isOurs(ctx context.Context, name string) (bool, error) {
 	p, err := a.provider(ctx)
 	if err != nil {
@@ -117,18 +118,19 @@ func (a *app) isOurs(ctx context.Context, name string) (bool, error) {
 	}
 	machines, err := p.Nodes(ctx, provider.Selector{nodespec.LabelCluster: name})
 	if err != nil || len(machines) == 0 {
-		return err == nil, err // volumes or an entry of a kubeconfig may be left
+		return err == nil, err // volumes or a kubeconfig entry may remain
 	}
 	f, err := cluster.FactsOf(machines)
 	return err == nil && f.Naming == naming.Kind, err
 }
 
-// removeContext takes a cluster's context out of the kubeconfigs, whoever has written it, as
-// kind does. One that another create of kluster's has made stays.
+// removeContext removes a cluster's context from the kubeconfig files regardless of which tool
+// wrote it, as kind does. It keeps a context that belongs to a different kluster cluster of the
+// same name.
 func removeContext(ctx context.Context, name, file string) error {
 	paths := []string{file}
 	if file == "" {
-		paths, _ = kubeconfig.Paths(os.Getenv) // without a home there is none
+		paths, _ = kubeconfig.Paths(os.Getenv) // no home directory means no kubeconfig
 	}
 	var errs []error
 	for _, path := range paths {

@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kluster-project/kluster/internal/kubeconfig"
-	"github.com/kluster-project/kluster/internal/naming"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/naming"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
 )
 
 func newExportKubeconfigCmd(a *app) *cobra.Command {
@@ -17,24 +17,24 @@ func newExportKubeconfigCmd(a *app) *cobra.Command {
 	var internal bool
 	cmd := &cobra.Command{
 		Use:   "kubeconfig",
-		Short: "Merge the kubeconfig of a cluster into a file",
+		Short: "Merge a cluster's kubeconfig into a file",
 		Args:  noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.exportKubeconfig(cmd.Context(), a.named(name), a.target(file), internal)
+			return a.exportKubeconfig(cmd.Context(), a.clusterName(name), a.target(file), internal)
 		},
 	}
 	a.addName(cmd, &name)
 	addKubeconfig(cmd, &file)
-	cmd.Flags().BoolVar(&internal, "internal", false, "for use from containers on the cluster's network")
+	cmd.Flags().BoolVar(&internal, "internal", false, "use the internal API server address")
 	return cmd
 }
 
 func addKubeconfig(cmd *cobra.Command, file *string) {
-	cmd.Flags().StringVar(file, "kubeconfig", "", "`FILE` in place of $KUBECONFIG or ~/.kube/config")
+	cmd.Flags().StringVar(file, "kubeconfig", "", "kubeconfig `FILE` (default: $KUBECONFIG or ~/.kube/config)")
 }
 
-// target is the file that an entry goes into: of those in $KUBECONFIG the first that exists,
-// else the last. "" stands for the usual one.
+// target returns the kubeconfig file to write: flag if set, otherwise the first existing file in
+// $KUBECONFIG, otherwise the last one listed. An empty result means the default file.
 func (a *app) target(flag string) string {
 	if flag != "" {
 		return flag
@@ -62,7 +62,7 @@ func (a *app) exportKubeconfig(ctx context.Context, name, file string, internal 
 	if err != nil {
 		return err
 	}
-	for _, n := range nodes { // so that a delete knows the entry
+	for _, n := range nodes { // mark the entry so that delete recognizes it
 		if conf, err = kubeconfig.Mark(conf, n.Labels[nodespec.LabelCreation]); err != nil {
 			return err
 		}

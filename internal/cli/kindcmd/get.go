@@ -11,7 +11,7 @@ import (
 func newGetClustersCmd(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "clusters",
-		Short: "Print the names of the clusters",
+		Short: "List clusters",
 		Args:  noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			names, err := a.clusterNames(cmd.Context())
@@ -23,7 +23,7 @@ func newGetClustersCmd(a *app) *cobra.Command {
 	}
 }
 
-// printLines prints results, or tells people that there are none.
+// printLines prints lines to stdout, or the message none to stderr if lines is empty.
 func (a *app) printLines(lines []string, none string) error {
 	if len(lines) == 0 {
 		a.say("%s", none)
@@ -37,10 +37,10 @@ func newGetNodesCmd(a *app) *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
 		Use:   "nodes",
-		Short: "Print the names of a cluster's nodes",
+		Short: "List a cluster's nodes",
 		Args:  noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			name, none := a.named(name), "No kind nodes for any cluster."
+			name, none := a.clusterName(name), "No kind nodes for any cluster."
 			if all {
 				name = ""
 			} else {
@@ -54,7 +54,7 @@ func newGetNodesCmd(a *app) *cobra.Command {
 		},
 	}
 	a.addName(cmd, &name)
-	cmd.Flags().BoolVarP(&all, "all-clusters", "A", false, "those of all clusters")
+	cmd.Flags().BoolVarP(&all, "all-clusters", "A", false, "list the nodes of all clusters")
 	return cmd
 }
 
@@ -63,10 +63,10 @@ func newGetKubeconfigCmd(a *app) *cobra.Command {
 	var internal bool
 	cmd := &cobra.Command{
 		Use:   "kubeconfig",
-		Short: "Print the kubeconfig of a cluster",
+		Short: "Print a cluster's kubeconfig",
 		Args:  noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			conf, err := a.kubeconfig(cmd.Context(), a.named(name), internal)
+			conf, err := a.kubeconfig(cmd.Context(), a.clusterName(name), internal)
 			if err != nil {
 				return err
 			}
@@ -74,11 +74,11 @@ func newGetKubeconfigCmd(a *app) *cobra.Command {
 		},
 	}
 	a.addName(cmd, &name)
-	cmd.Flags().BoolVar(&internal, "internal", false, "for use from containers on the cluster's network")
+	cmd.Flags().BoolVar(&internal, "internal", false, "use the internal API server address")
 	return cmd
 }
 
-// kubeconfig is that of a cluster, which must exist.
+// kubeconfig returns a cluster's kubeconfig, or kind's error if the cluster does not exist.
 func (a *app) kubeconfig(ctx context.Context, name string, internal bool) ([]byte, error) {
 	nodes, err := a.nodes(ctx, name)
 	if err != nil {
@@ -87,9 +87,9 @@ func (a *app) kubeconfig(ctx context.Context, name string, internal bool) ([]byt
 	if len(nodes) == 0 {
 		return nil, fmt.Errorf("could not locate any control plane nodes for cluster named '%s'. Use the --name option to select a different cluster", name)
 	}
-	clusters, err := a.Manager(ctx)
+	env, err := a.Env(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return clusters.Kubeconfig(ctx, name, internal)
+	return env.Kubeconfig(ctx, name, internal)
 }

@@ -7,35 +7,36 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// Name is what the program is called by to be kind's command.
+// Name is the executable name that makes kluster behave as kind.
 const Name = "kind"
 
-// install makes the link, in the folder that args may name, and gives its path.
+// install creates the kind symlink in args[0], or next to the binary if args is empty. It returns
+// the symlink's path.
 func install(args []string) (string, error) {
-	program, err := os.Executable()
+	binary, err := os.Executable()
 	if err == nil {
-		program, err = filepath.EvalSymlinks(program) // the link itself, where this runs by one
+		binary, err = filepath.EvalSymlinks(binary) // kluster may have been run through a symlink
 	}
 	if err != nil {
-		return "", fmt.Errorf("finding this program: %w", err)
+		return "", fmt.Errorf("finding the kluster binary: %w", err)
 	}
-	dir := filepath.Dir(program)
+	dir := filepath.Dir(binary)
 	if len(args) > 0 {
 		dir = args[0]
 	}
 	link := filepath.Join(dir, Name)
-	err = os.Symlink(program, link)
+	err = os.Symlink(binary, link)
 	if !errors.Is(err, fs.ErrExist) {
 		return link, err
 	}
-	if to, err := filepath.EvalSymlinks(link); err == nil && isSame(to, program) {
+	if to, err := filepath.EvalSymlinks(link); err == nil && isSame(to, binary) {
 		return link, nil
 	}
-	return "", failure.New(link+" is there, and is not a link to this program",
-		failure.Hint("remove it, or name another folder that comes earlier in the PATH: kluster kind install DIR"))
+	return "", failure.New(link+" already exists and is not a symlink to kluster",
+		failure.Hint("remove the file, or choose a directory earlier in PATH: kluster kind install DIR"))
 }
 
 func isSame(a, b string) bool {

@@ -1,5 +1,5 @@
-// Package kindcmd is kind's command for clusters of kluster: the same verbs, flags,
-// variables, output and exit codes, so that scripts written for kind run unchanged.
+// Package kindcmd implements a kind-compatible CLI on top of kluster. It has the same commands,
+// flags, environment variables, output and exit codes, so scripts written for kind run unchanged.
 package kindcmd
 
 import (
@@ -12,14 +12,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/config"
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/naming"
+	"github.com/kluster-project/kluster/internal/cluster/naming"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// app is one run of the command.
+// app holds the state of one invocation.
 type app struct {
 	*command.App
 	verbosity int
@@ -27,19 +27,19 @@ type app struct {
 	http      *http.Client
 }
 
-// Main runs kind's command with args, which do not hold the program's name, and gives its
-// exit code: 0 or 1, as kind's.
+// Main runs the kind CLI with args, which exclude the executable name. Like kind, it returns exit
+// status 0 or 1.
 func Main(ctx context.Context, args []string, streams command.Streams, deps command.Deps) int {
 	a := &app{http: http.DefaultClient}
 	options := deps.Config
-	deps.Config = func() (config.Options, error) {
+	deps.Config = func() (clusterconfig.Options, error) {
 		o, err := options()
 		o.Naming = naming.Kind
 		o.IsNodeImage = func(ref string) bool { return a.isNodeImage(ctx, ref) }
 		return o, err
 	}
 	a.App = command.NewApp(streams, deps)
-	a.UseEngine() // scripts for kind look for containers
+	a.UseEngine() // kind scripts expect nodes to be containers
 	root := newRootCmd(a)
 	root.SetArgs(args)
 	err := root.ExecuteContext(ctx)
@@ -56,27 +56,27 @@ func Main(ctx context.Context, args []string, streams command.Streams, deps comm
 	return failure.CodeFailed
 }
 
-// printError begins as kind's messages do.
+// printError prints err with kind's "ERROR: " prefix.
 func printError(w io.Writer, err error) {
 	var b strings.Builder
 	failure.Print(&b, command.Explain(err))
 	_, _ = io.WriteString(w, "ERROR: "+strings.TrimPrefix(b.String(), "error: "))
 }
 
-const rootLong = `kind's command, with clusters made by kluster: the same verbs, flags, variables,
-output and exit codes. See docs/kind.md for what differs.`
+const rootLong = `Manage kluster clusters with kind's commands, flags, environment variables, output and exit codes.
+See docs/kind.md for the differences.`
 
 func newRootCmd(a *app) *cobra.Command {
-	var tellVersion bool
+	var showVersion bool
 	cmd := &cobra.Command{
 		Use:           "kind",
-		Short:         "kind's command, with clusters made by kluster",
+		Short:         "Manage clusters with a kind-compatible CLI",
 		Long:          rootLong,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Args:          noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if tellVersion {
+			if showVersion {
 				return a.print("kind version %s\n", a.version())
 			}
 			return cmd.Help()
@@ -88,11 +88,11 @@ func newRootCmd(a *app) *cobra.Command {
 		},
 	}
 	f := cmd.PersistentFlags()
-	f.IntVarP(&a.verbosity, "verbosity", "v", 0, "more than 0 prints details of what is done")
-	f.BoolVarP(&a.Quiet, "quiet", "q", false, "print results only")
+	f.IntVarP(&a.verbosity, "verbosity", "v", 0, "log verbosity; above 0 prints details")
+	f.BoolVarP(&a.Quiet, "quiet", "q", false, "print only results")
 	f.String("loglevel", "", "ignored")
-	_ = f.MarkHidden("loglevel") // it is there
-	cmd.Flags().BoolVar(&tellVersion, "version", false, "print the version of kind that this command reports")
+	_ = f.MarkHidden("loglevel") // cannot fail: the flag is defined above
+	cmd.Flags().BoolVar(&showVersion, "version", false, "print the emulated kind version")
 	cmd.AddCommand(
 		newGroup("create", "Create a cluster", newCreateCmd(a)),
 		newGroup("delete", "Delete clusters", newDeleteCmd(a), newDeleteManyCmd(a)),
@@ -105,16 +105,16 @@ func newRootCmd(a *app) *cobra.Command {
 	cmd.SetIn(a.Streams.In)
 	cmd.SetOut(a.Streams.Out)
 	cmd.SetErr(a.Streams.Err)
-	cmd.InitDefaultCompletionCmd() // which keeps where it prints
+	cmd.InitDefaultCompletionCmd() // must follow SetOut, because it captures the writer
 	return cmd
 }
 
-// newGroup is a verb that needs another word.
+// newGroup returns a command that requires a subcommand.
 func newGroup(use, short string, children ...*cobra.Command) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: use, Short: short, Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return errors.Join(cmd.Help(), errors.New("Subcommand is required")) //nolint:staticcheck // kind's own words
+			return errors.Join(cmd.Help(), errors.New("Subcommand is required")) //nolint:staticcheck // matches kind's message
 		},
 	}
 	cmd.AddCommand(children...)
@@ -128,14 +128,14 @@ func noArgs(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// print writes a result.
+// print writes to stdout.
 func (a *app) print(format string, args ...any) error {
 	a.Close()
 	_, err := fmt.Fprintf(a.Streams.Out, format, args...)
 	return err
 }
 
-// say writes a line for people, and ends the display of what is under way.
+// say closes the progress display and writes a line to stderr, unless --quiet is set.
 func (a *app) say(format string, args ...any) {
 	if !a.Quiet {
 		a.Close()
@@ -143,7 +143,7 @@ func (a *app) say(format string, args ...any) {
 	}
 }
 
-// env is a variable, or what stands for one that is not set.
+// env returns an environment variable, or fallback if it is unset or empty.
 func (a *app) env(name, fallback string) string {
 	if value, ok := a.Deps.LookupEnv(name); ok && value != "" {
 		return value
@@ -151,35 +151,34 @@ func (a *app) env(name, fallback string) string {
 	return fallback
 }
 
-// addName adds the flag for a cluster's name, which $KIND_CLUSTER_NAME gives where it is left
-// out.
+// addName adds the --name flag.
 func (a *app) addName(cmd *cobra.Command, name *string) {
-	cmd.Flags().StringVarP(name, "name", "n", "", "name of the cluster (default: $KIND_CLUSTER_NAME, else kind)")
+	cmd.Flags().StringVarP(name, "name", "n", "", "cluster name (default: $KIND_CLUSTER_NAME or kind)")
 	command.Complete(cmd, "name", func(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
 		names, _ := a.clusterNames(cmd.Context())
 		return names, cobra.ShellCompDirectiveNoFileComp
 	})
 }
 
-// named is the name of the cluster that a verb is about.
-func (a *app) named(flag string) string {
+// clusterName returns flag if set, otherwise $KIND_CLUSTER_NAME or kind's default name.
+func (a *app) clusterName(flag string) string {
 	if flag != "" {
 		return flag
 	}
 	return a.env("KIND_CLUSTER_NAME", naming.Kind.DefaultCluster())
 }
 
-// only lists kind's variables of which one value works here, and why others do not.
-var only = []struct{ variable, value, why string }{
-	{"KIND_EXPERIMENTAL_PROVIDER", "docker", "kluster has no such provider"},
-	{"KIND_EXPERIMENTAL_CONTAINERD_SNAPSHOTTER", "overlayfs", "node images hold their images unpacked for overlayfs"},
+// fixedVariables lists kind's environment variables for which kluster supports only one value.
+var fixedVariables = []struct{ variable, value, why string }{
+	{"KIND_EXPERIMENTAL_PROVIDER", "docker", "only the docker provider is supported"},
+	{"KIND_EXPERIMENTAL_CONTAINERD_SNAPSHOTTER", "overlayfs", "preloaded images are unpacked for overlayfs"},
 }
 
-// warnOfIgnored names the variables that are set to something else.
+// warnOfIgnored warns about each of fixedVariables that is set to an unsupported value.
 func (a *app) warnOfIgnored() {
-	for _, o := range only {
-		if wish := a.env(o.variable, o.value); wish != o.value {
-			a.Reporter().Note("WARNING: %s=%s is ignored: %s", o.variable, wish, o.why)
+	for _, o := range fixedVariables {
+		if requested := a.env(o.variable, o.value); requested != o.value {
+			a.Reporter().Note("WARNING: %s=%s is ignored: %s", o.variable, requested, o.why)
 		}
 	}
 }

@@ -12,19 +12,19 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/kluster-project/kluster/internal/base/download"
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/create"
-	"github.com/kluster-project/kluster/internal/cluster/images"
-	"github.com/kluster-project/kluster/internal/cluster/inspect"
-	"github.com/kluster-project/kluster/internal/cluster/load"
-	"github.com/kluster-project/kluster/internal/config"
-	"github.com/kluster-project/kluster/internal/download"
-	"github.com/kluster-project/kluster/internal/kubeconfig"
+	"github.com/kluster-project/kluster/internal/cluster/naming"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/create"
+	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
+	"github.com/kluster-project/kluster/internal/load"
 	"github.com/kluster-project/kluster/internal/logs"
-	"github.com/kluster-project/kluster/internal/naming"
-	"github.com/kluster-project/kluster/internal/nodespec"
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/logs/logdump"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/provider"
 	"github.com/kluster-project/kluster/provider/providertest"
@@ -37,7 +37,7 @@ const unavailable = "v1.36.2"
 
 // fakeClusters makes machines that do nothing, in a fake engine.
 type fakeClusters struct {
-	command.Clusters
+	*cluster.Env
 	t        *testing.T
 	p        *providertest.Provider
 	created  create.Options
@@ -57,7 +57,7 @@ func (f *fakeClusters) Create(ctx context.Context, opt create.Options) (*cluster
 	return &cluster.Summary{Name: opt.Config.Name}, nil
 }
 
-func (f *fakeClusters) make(cfg *config.Cluster) {
+func (f *fakeClusters) make(cfg *clusterconfig.Cluster) {
 	f.t.Helper()
 	label, err := cluster.Facts{Naming: cfg.Naming, Kubernetes: cfg.KubernetesVersion}.Label()
 	if err != nil {
@@ -100,22 +100,22 @@ func (f *fakeClusters) Load(_ context.Context, opt load.Options) error {
 	return nil
 }
 
-func (f *fakeClusters) BuildImage(_ context.Context, spec nodeimage.Spec) (images.Info, error) {
+func (f *fakeClusters) BuildImage(_ context.Context, spec nodeimage.Spec) (nodeimages.Info, error) {
 	if spec.Kubernetes == unavailable {
-		return images.Info{}, download.ErrUnavailable
+		return nodeimages.Info{}, download.ErrUnavailable
 	}
 	f.built, f.programs = spec, map[string]string{}
 	for name, file := range spec.Overrides {
 		text, err := os.ReadFile(file)
 		if err != nil {
-			return images.Info{}, err
+			return nodeimages.Info{}, err
 		}
 		f.programs[name] = string(text)
 	}
-	return images.Info{Ref: nodeImage}, nil
+	return nodeimages.Info{Ref: nodeImage}, nil
 }
 
-func (f *fakeClusters) ExportLogs(_ context.Context, opt inspect.ExportOptions) (*logs.Summary, error) {
+func (f *fakeClusters) ExportLogs(_ context.Context, opt logs.ExportOptions) (*logdump.Summary, error) {
 	node, balancer := opt.Cluster+"-control-plane", naming.Kind.LoadBalancer(opt.Cluster)
 	for _, file := range []string{
 		node + "/engine.json", node + "/console.log", node + "/runtime.log", node + "/images.txt", node + "/kubelet.log", node + "/journal.log",
@@ -129,7 +129,7 @@ func (f *fakeClusters) ExportLogs(_ context.Context, opt inspect.ExportOptions) 
 			return nil, err
 		}
 	}
-	return &logs.Summary{}, nil
+	return &logdump.Summary{}, nil
 }
 
 // kind is the command on a fake engine.
@@ -162,9 +162,9 @@ func (k *kind) run(args ...string) (code int, out, talk string) {
 	var stdout, stderr bytes.Buffer
 	code = Main(k.t.Context(), args, command.Streams{In: strings.NewReader(k.in), Out: &stdout, Err: &stderr}, command.Deps{
 		Connect:  func(context.Context) (provider.Provider, error) { return k.clusters.p, nil },
-		Clusters: func(provider.Provider, status.Reporter) (command.Clusters, error) { return k.clusters, nil },
-		Config: func() (config.Options, error) {
-			return config.Options{KubernetesVersions: []string{"v1.37.3", "v1.36.8"}, Runtimes: []string{"containerd"}}, nil
+		Clusters: func(provider.Provider, status.Reporter) (*cluster.Env, error) { return k.clusters, nil },
+		Config: func() (clusterconfig.Options, error) {
+			return clusterconfig.Options{KubernetesVersions: []string{"v1.37.3", "v1.36.8"}, Runtimes: []string{"containerd"}}, nil
 		},
 		CacheDir:  func() (string, error) { return k.t.TempDir(), nil },
 		LookupEnv: func(name string) (string, bool) { value, ok := k.env[name]; return value, ok },
@@ -176,7 +176,7 @@ func (k *kind) run(args ...string) (code int, out, talk string) {
 func (k *kind) has(names ...string) {
 	k.t.Helper()
 	for _, name := range names {
-		k.clusters.make(&config.Cluster{Name: name, Naming: naming.Kind, KubernetesVersion: "v1.37.3", Nodes: []config.Node{
+		k.clusters.make(&clusterconfig.Cluster{Name: name, Naming: naming.Kind, KubernetesVersion: "v1.37.3", Nodes: []clusterconfig.Node{
 			{Name: name + "-control-plane", Role: nodespec.RoleControlPlane},
 		}})
 	}

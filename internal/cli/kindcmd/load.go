@@ -9,11 +9,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kluster-project/kluster/internal/cluster/load"
+	"github.com/kluster-project/kluster/internal/load"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// loadOptions are the flags that both kinds of load have.
+// loadOptions holds the flags shared by the "load" subcommands.
 type loadOptions struct {
 	name  string
 	nodes []string
@@ -34,13 +34,13 @@ func (a *app) newLoad(use, short string, run func(context.Context, load.Options,
 		},
 	}
 	a.addName(cmd, &opts.name)
-	cmd.Flags().StringSliceVar(&opts.nodes, "nodes", nil, "only into these nodes (default: all)")
+	cmd.Flags().StringSliceVar(&opts.nodes, "nodes", nil, "nodes to load into (default: all)")
 	return cmd
 }
 
-// targets checks that there are the nodes that are to be loaded.
+// targets returns the load options after checking that the cluster and the requested nodes exist.
 func (a *app) targets(ctx context.Context, opts *loadOptions) (load.Options, error) {
-	to := load.Options{Cluster: a.named(opts.name), Nodes: opts.nodes}
+	to := load.Options{Cluster: a.clusterName(opts.name), Nodes: opts.nodes}
 	nodes, err := a.nodes(ctx, to.Cluster)
 	if err != nil {
 		return to, err
@@ -57,7 +57,7 @@ func (a *app) targets(ctx context.Context, opts *loadOptions) (load.Options, err
 }
 
 func newLoadImagesCmd(a *app) *cobra.Command {
-	return a.newLoad("docker-image IMAGE...", "Load images of the engine into nodes", func(ctx context.Context, to load.Options, names []string) error {
+	return a.newLoad("docker-image IMAGE...", "Load Docker images from the host into nodes", func(ctx context.Context, to load.Options, names []string) error {
 		for _, name := range names {
 			if _, err := a.engine.Image(ctx, name); errors.Is(err, provider.ErrNotFound) {
 				return fmt.Errorf("image: %q not present locally", name)
@@ -69,7 +69,7 @@ func newLoadImagesCmd(a *app) *cobra.Command {
 }
 
 func newLoadArchivesCmd(a *app) *cobra.Command {
-	return a.newLoad("image-archive FILE...", "Load images of archives into nodes", func(ctx context.Context, to load.Options, files []string) error {
+	return a.newLoad("image-archive FILE...", "Load images from archives into nodes", func(ctx context.Context, to load.Options, files []string) error {
 		for _, file := range files {
 			if err := a.loadArchive(ctx, to, file); err != nil {
 				return err
@@ -93,9 +93,9 @@ func (a *app) loadArchive(ctx context.Context, to load.Options, file string) err
 }
 
 func (a *app) load(ctx context.Context, to load.Options) error {
-	clusters, err := a.Manager(ctx)
+	env, err := a.Env(ctx)
 	if err != nil {
 		return err
 	}
-	return clusters.Load(ctx, to)
+	return load.Run(ctx, env, to)
 }

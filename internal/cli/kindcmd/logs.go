@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/inspect"
-	"github.com/kluster-project/kluster/internal/encode"
-	"github.com/kluster-project/kluster/internal/naming"
+	"github.com/kluster-project/kluster/internal/cluster/naming"
+	"github.com/kluster-project/kluster/internal/logs"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -21,10 +21,10 @@ func newExportLogsCmd(a *app) *cobra.Command {
 	var name string
 	cmd := &cobra.Command{
 		Use:   "logs [DIR]",
-		Short: "Export the logs of a cluster into a folder",
+		Short: "Export a cluster's logs to a directory",
 		Args:  cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			name := a.named(name)
+			name := a.clusterName(name)
 			nodes, err := a.nodes(cmd.Context(), name)
 			if err != nil {
 				return err
@@ -32,7 +32,7 @@ func newExportLogsCmd(a *app) *cobra.Command {
 			if len(nodes) == 0 {
 				return fmt.Errorf("unknown cluster %q", name)
 			}
-			dir, err := folderFor(args)
+			dir, err := logDir(args)
 			if err != nil {
 				return err
 			}
@@ -47,32 +47,32 @@ func newExportLogsCmd(a *app) *cobra.Command {
 	return cmd
 }
 
-// folderFor is the folder that args name, or a new one for temporary files.
-func folderFor(args []string) (string, error) {
+// logDir creates and returns the directory args[0], or a temporary directory if args is empty.
+func logDir(args []string) (string, error) {
 	if len(args) == 0 {
 		return os.MkdirTemp("", "")
 	}
 	return args[0], os.MkdirAll(args[0], 0o755)
 }
 
-// kindFiles are what kind calls files of a node's logs.
+// kindFiles maps kluster's node log file names to kind's.
 var kindFiles = map[string]string{
 	"engine.json": "inspect.json", "console.log": "serial.log", "runtime.log": "containerd.log", "images.txt": "images.log",
 }
 
-// exportLogs takes the logs as kluster does, and lays them as kind does. Files of an earlier
-// export are replaced.
+// exportLogs collects kluster's logs and rearranges them into kind's layout. It overwrites files
+// from an earlier export.
 func (a *app) exportLogs(ctx context.Context, name, dir string, nodes []provider.Node) error {
-	clusters, err := a.Manager(ctx)
+	env, err := a.Env(ctx)
 	if err != nil {
 		return err
 	}
 	taken, err := os.MkdirTemp(dir, ".export-")
 	if err != nil {
-		return fmt.Errorf("making the folder for logs: %w", err)
+		return fmt.Errorf("creating log directory: %w", err)
 	}
 	defer os.RemoveAll(taken)
-	if _, err := clusters.ExportLogs(ctx, inspect.ExportOptions{Cluster: name, Dir: taken}); err != nil {
+	if _, err := logs.Export(ctx, env, logs.ExportOptions{Cluster: name, Dir: taken}); err != nil {
 		return err
 	}
 	host, err := a.engine.Host(ctx)
@@ -84,12 +84,12 @@ func (a *app) exportLogs(ctx context.Context, name, dir string, nodes []provider
 		return err
 	}
 	errs := []error{
-		os.RemoveAll(filepath.Join(taken, "nodes", naming.Kind.LoadBalancer(name))), // kind has logs of nodes alone
+		os.RemoveAll(filepath.Join(taken, "nodes", naming.Kind.LoadBalancer(name))), // kind does not export load balancer logs
 		os.WriteFile(filepath.Join(taken, "docker-info.txt"), encode.Indented(host), 0o600),
 		os.WriteFile(filepath.Join(taken, "kind-version.txt"), []byte(a.version()+"\n"), 0o600),
 	}
 	if err := os.Remove(filepath.Join(taken, "index.html")); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		errs = append(errs, err) // it leads to files that are moved below
+		errs = append(errs, err) // the index is removed because its links break when the files move
 	}
 	machines, err := os.ReadDir(filepath.Join(taken, "nodes"))
 	errs = append(errs, err)
@@ -108,7 +108,7 @@ func (a *app) exportLogs(ctx context.Context, name, dir string, nodes []provider
 	return errors.Join(append(errs, moveInto(taken, dir))...)
 }
 
-// moveInto moves all files of a folder into another, which may have some of them.
+// moveInto moves all files from one directory tree into another, replacing existing files.
 func moveInto(from, to string) error {
 	return filepath.WalkDir(from, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil {

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/naming"
+	"github.com/kluster-project/kluster/internal/cluster/naming"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// nodes are the machines of a cluster that carry kind's labels, of all clusters when name is
-// "", the newest first. Those that kind itself has made are among them.
+// nodes returns the containers with kind's label for the named cluster, or for all clusters if name
+// is empty. The result is sorted newest first and includes nodes created by kind itself.
 func (a *app) nodes(ctx context.Context, name string) ([]provider.Node, error) {
 	p, err := a.provider(ctx)
 	if err != nil {
@@ -30,7 +30,7 @@ func (a *app) provider(ctx context.Context) (_ provider.Provider, err error) {
 	return a.engine, err
 }
 
-// clusterNames lists clusters.
+// clusterNames returns the sorted names of all clusters with kind's label.
 func (a *app) clusterNames(ctx context.Context) ([]string, error) {
 	nodes, err := a.nodes(ctx, "")
 	var names []string

@@ -19,17 +19,17 @@ import (
 
 	"golang.org/x/mod/semver"
 
-	"github.com/kluster-project/kluster/internal/download"
+	"github.com/kluster-project/kluster/internal/base/download"
 )
 
-// serverPrograms are what a node takes of Kubernetes' "kubernetes-server-linux-ARCH.tar.gz".
-var serverPrograms = []string{"kube-apiserver", "kube-controller-manager", "kube-proxy", "kube-scheduler", "kubeadm", "kubectl", "kubelet"}
+// serverBinaries are the binaries that a node needs from kubernetes-server-linux-ARCH.tar.gz.
+var serverBinaries = []string{"kube-apiserver", "kube-controller-manager", "kube-proxy", "kube-scheduler", "kubeadm", "kubectl", "kubelet"}
 
-// versionFile is the one that tells the archive's version.
+// versionFile is the archive entry that contains the Kubernetes version.
 const versionFile = "kube-apiserver.docker_tag"
 
-// unpackServer writes the archive's programs to dir. It gives their version, and their files
-// by name.
+// unpackServer extracts serverBinaries into dir. It returns the Kubernetes version and the
+// extracted paths, keyed by binary name.
 func unpackServer(archive io.Reader, dir string) (version string, files map[string]string, err error) {
 	text, err := gzip.NewReader(archive)
 	if err != nil {
@@ -44,29 +44,29 @@ func unpackServer(archive io.Reader, dir string) (version string, files map[stri
 		if err != nil {
 			return "", nil, err
 		}
-		folder, name := path.Split(path.Clean(entry.Name))
+		parent, name := path.Split(path.Clean(entry.Name))
 		switch {
-		case folder != "kubernetes/server/bin/":
+		case parent != "kubernetes/server/bin/":
 		case name == versionFile:
 			tag, err := io.ReadAll(io.LimitReader(entries, 100))
 			if err != nil {
 				return "", nil, err
 			}
-			version = strings.ReplaceAll(strings.TrimSpace(string(tag)), "_", "+") // tags have no plus
-		case slices.Contains(serverPrograms, name):
+			version = strings.ReplaceAll(strings.TrimSpace(string(tag)), "_", "+") // image tags cannot contain "+"
+		case slices.Contains(serverBinaries, name):
 			files[name] = filepath.Join(dir, name)
-			if err := writeProgram(files[name], entries); err != nil {
+			if err := writeBinary(files[name], entries); err != nil {
 				return "", nil, err
 			}
 		}
 	}
-	for _, name := range serverPrograms {
+	for _, name := range serverBinaries {
 		if files[name] == "" {
-			return "", nil, fmt.Errorf("it has no kubernetes/server/bin/%s", name)
+			return "", nil, fmt.Errorf("missing kubernetes/server/bin/%s", name)
 		}
 	}
 	if !semver.IsValid(version) {
-		return "", nil, fmt.Errorf("its %s names no version: %q", versionFile, version)
+		return "", nil, fmt.Errorf("invalid version in %s: %q", versionFile, version)
 	}
 	return version, files, nil
 }
@@ -78,12 +78,12 @@ func unpackFile(archive, dir string) (version string, files map[string]string, e
 	}
 	defer f.Close()
 	if version, files, err = unpackServer(f, dir); err != nil {
-		return "", nil, fmt.Errorf("%s is no archive of Kubernetes' programs: %w", archive, err)
+		return "", nil, fmt.Errorf("%s is not a Kubernetes server archive: %w", archive, err)
 	}
 	return version, files, nil
 }
 
-func writeProgram(file string, text io.Reader) error {
+func writeBinary(file string, text io.Reader) error {
 	f, err := os.OpenFile(file, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o755)
 	if err != nil {
 		return err
@@ -92,8 +92,8 @@ func writeProgram(file string, text io.Reader) error {
 	return errors.Join(err, f.Close())
 }
 
-// unpackURL is unpackServer for an archive that is downloaded. It must have the checksum that is
-// published beside it, if any is.
+// unpackURL downloads and unpacks a server archive. It verifies the archive against url.sha512 if
+// that file exists.
 func (a *app) unpackURL(ctx context.Context, url, dir string) (version string, files map[string]string, err error) {
 	body, err := a.open(ctx, url)
 	if err != nil {
@@ -108,20 +108,20 @@ func (a *app) unpackURL(ctx context.Context, url, dir string) (version string, f
 	if _, err := io.Copy(io.Discard, text); err != nil {
 		return "", nil, fmt.Errorf("%s: %w", url, err)
 	}
-	published, err := a.text(ctx, url+".sha512")
+	published, err := a.fetchWord(ctx, url+".sha512")
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		a.Reporter().Note("WARNING: no checksum is published for %s", url)
 	case err != nil:
 		return "", nil, err
 	case published != hex.EncodeToString(sum.Sum(nil)):
-		return "", nil, fmt.Errorf("%s has another checksum than %s.sha512 says", url, url)
+		return "", nil, fmt.Errorf("checksum mismatch: %s does not match %s.sha512", url, url)
 	}
 	return version, files, nil
 }
 
-// text is the first word of a small file that is downloaded.
-func (a *app) text(ctx context.Context, url string) (string, error) {
+// fetchWord downloads a small file and returns its first word.
+func (a *app) fetchWord(ctx context.Context, url string) (string, error) {
 	body, err := a.open(ctx, url)
 	if err != nil {
 		return "", err

@@ -13,15 +13,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kluster-project/kluster/internal/download"
+	"github.com/kluster-project/kluster/internal/base/download"
 )
 
-// serverArchive is one as Kubernetes' project publishes it, without some of its programs.
+// serverArchive returns an archive in upstream's layout, omitting the named binaries.
 func serverArchive(t *testing.T, version string, without ...string) []byte {
 	t.Helper()
 	files := map[string]string{"kubernetes/LICENSES": "", "kubernetes/server/bin/mounter": "", "kubernetes/server/bin/" + versionFile: version + "\n"}
-	for _, name := range serverPrograms {
-		files["kubernetes/server/bin/"+name] = "the program " + name
+	for _, name := range serverBinaries {
+		files["kubernetes/server/bin/"+name] = "the binary " + name
 	}
 	for _, name := range without {
 		delete(files, "kubernetes/server/bin/"+name)
@@ -46,8 +46,8 @@ func serverArchive(t *testing.T, version string, without ...string) []byte {
 	return b.Bytes()
 }
 
-// TestBuildOfAnArchive: the image is of the archive's programs, wherever it lies. One that is damaged
-// is refused.
+// TestBuildOfAnArchive: the image uses the binaries from a local or remote archive. A corrupt
+// archive is rejected.
 func TestBuildOfAnArchive(t *testing.T) {
 	good := serverArchive(t, "v1.37.9-rc.1_1234")
 	published := map[string][]byte{
@@ -75,11 +75,11 @@ func TestBuildOfAnArchive(t *testing.T) {
 		{file("server.tar.gz", good), ""},
 		{server.URL + "/server.tar.gz", ""},
 		{server.URL + "/unsigned.tar.gz", "WARNING: no checksum is published"},
-		{server.URL + "/changed.tar.gz", "ERROR: error building node image: " + server.URL + "/changed.tar.gz has another checksum"},
+		{server.URL + "/changed.tar.gz", "ERROR: error building node image: checksum mismatch: " + server.URL + "/changed.tar.gz does not match"},
 		{server.URL + "/none.tar.gz", "ERROR: error building node image: " + server.URL + "/none.tar.gz: file does not exist"},
-		{file("cut.tar.gz", good[:len(good)/2]), "is no archive of Kubernetes' programs: unexpected EOF"},
-		{file("text.tar.gz", []byte("no archive, but text")), "is no archive of Kubernetes' programs: gzip: invalid header"},
-		{file("client.tar.gz", serverArchive(t, "v1.37.9", "kubelet")), "it has no kubernetes/server/bin/kubelet"},
+		{file("cut.tar.gz", good[:len(good)/2]), "is not a Kubernetes server archive: unexpected EOF"},
+		{file("text.tar.gz", []byte("no archive, but text")), "is not a Kubernetes server archive: gzip: invalid header"},
+		{file("client.tar.gz", serverArchive(t, "v1.37.9", "kubelet")), "missing kubernetes/server/bin/kubelet"},
 		{file("old.tar.gz", serverArchive(t, "v1.20.0")), "Kubernetes v1.20.0 is not supported"},
 	} {
 		k := newKind(t)
@@ -87,7 +87,7 @@ func TestBuildOfAnArchive(t *testing.T) {
 		if fails := strings.Contains(talk, "ERROR"); fails != (code != 0) || !strings.Contains(talk, test.says) {
 			t.Errorf("%s: code %d, said %q", test.source, code, talk)
 		}
-		if built := k.clusters.built; code == 0 && (built.Kubernetes != "v1.37.3" || k.clusters.programs["kubelet"] != "the program kubelet" || len(k.clusters.programs) != len(serverPrograms)) {
+		if built := k.clusters.built; code == 0 && (built.Kubernetes != "v1.37.3" || k.clusters.programs["kubelet"] != "the binary kubelet" || len(k.clusters.programs) != len(serverBinaries)) {
 			t.Errorf("%s: built of %+v, %v", test.source, built, k.clusters.programs)
 		}
 	}

@@ -7,16 +7,16 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// reported is the version of kind whose command this is. Scripts compare it with the one
-// that they want, so $KLUSTER_KIND_VERSION replaces it.
-const reported = "0.32.0"
+// kindVersion is the kind version that this CLI emulates. $KLUSTER_KIND_VERSION overrides it for
+// scripts that require a specific version.
+const kindVersion = "0.32.0"
 
-func (a *app) version() string { return a.env("KLUSTER_KIND_VERSION", reported) }
+func (a *app) version() string { return a.env("KLUSTER_KIND_VERSION", kindVersion) }
 
 func newVersionCmd(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
-		Short: "Print the version of kind that this command reports",
+		Short: "Print the emulated kind version",
 		Args:  noArgs,
 		RunE: func(*cobra.Command, []string) error {
 			if a.Quiet {

@@ -7,24 +7,23 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/kluster-project/kluster/internal/status"
+	"github.com/kluster-project/kluster/internal/base/status"
 )
 
-// fullScreen is a view that takes the whole terminal; what was there is there again when it
-// is closed.
+// fullScreen draws on the terminal's alternate screen. Closing it restores the previous contents.
 type fullScreen struct {
 	out  io.Writer
 	open bool
 }
 
-// Sequences of the terminal: another screen without a cursor, and back.
+// Escape sequences that switch to the alternate screen and hide the cursor, and that switch back.
 const (
 	enterPage = "\x1b[?1049h\x1b[?25l"
 	leavePage = "\x1b[?25h\x1b[?1049l"
 )
 
-// draw shows lines, cut where the terminal ends. It overwrites what is there, and clears
-// the rest of each line, so that nothing flickers: all is one write.
+// draw displays lines, truncated to the terminal size. To avoid flicker, it overwrites the previous
+// frame in a single write instead of clearing the screen first.
 func (p *fullScreen) draw(lines []string) {
 	columns, rows := 80, 24
 	if f, ok := p.out.(*os.File); ok {
@@ -45,7 +44,7 @@ func (p *fullScreen) draw(lines []string) {
 		text.WriteString(status.Cut(line, columns) + "\x1b[K")
 	}
 	text.WriteString("\x1b[J")
-	_, _ = io.WriteString(p.out, text.String()) // nobody to tell when the terminal is gone
+	_, _ = io.WriteString(p.out, text.String()) // errors cannot be shown without a terminal
 }
 
 func (p *fullScreen) close() {

@@ -1,4 +1,4 @@
-// Package topcmd has "kluster top".
+// Package topcmd implements "kluster top".
 package topcmd
 
 import (
@@ -13,15 +13,15 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/inspect"
-	"github.com/kluster-project/kluster/internal/encode"
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/cluster/top"
 )
 
-// topOptions are the flags of "top".
+// topOptions holds the flags of "top".
 type topOptions struct {
 	cluster     string
 	once, watch bool
@@ -29,57 +29,64 @@ type topOptions struct {
 	output      command.Choice
 }
 
-const topLong = `Shows what the machines of a cluster use: processors, memory (the working set)
-and pods, and how they are. On a terminal it goes on until q or Ctrl-C; else, or
-with --once, it is one table. A machine that is down and an API that does not
-answer are shown as such.
+const topLong = `Show the status, CPU usage, memory usage (working set) and pod count of each node. Stopped nodes and
+an unreachable API server are reported in the output.
 
-With -o json it is one document, and with --watch one on each line.`
+On a terminal, the table refreshes until you press q or Ctrl-C. Otherwise it is printed once.
+With --watch -o json, each sample is printed as one line of JSON.`
 
-// app is what these commands have in common with all others.
+// app wraps the state shared by all commands.
 type app struct{ *command.App }
 
-// New gives the command.
+// New returns the "top" command.
 func New(all *command.App) *cobra.Command {
 	a, opts := &app{all}, &topOptions{}
 	cmd := &cobra.Command{
-		Use:     "top",
-		Short:   "Show the CPU and memory usage of nodes, live",
-		Long:    topLong,
-		Example: "  kluster top\n  kluster top --once --cluster ci\n  kluster top -o json --watch --every 5s",
-		Args:    command.NoArgs,
+		Use:   "top",
+		Short: "Show live CPU and memory usage of nodes",
+		Long:  topLong,
+		Example: `  # Show live usage
+  kluster top
+
+  # Print one table and exit
+  kluster top --once --cluster ci
+
+  # Print JSON every 5 seconds
+  kluster top -o json --watch --every 5s`,
+		Args: command.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch {
 			case opts.once && opts.watch:
-				return command.UsageError(cmd, "--once and --watch exclude each other")
-			case opts.every < shortestLook:
-				return command.UsageError(cmd, "--every %v: must be at least %v", opts.every, shortestLook)
+				return command.UsageError(cmd, "--once and --watch are mutually exclusive")
+			case opts.every < minInterval:
+				return command.UsageError(cmd, "--every %v: must be at least %v", opts.every, minInterval)
 			}
 			return runTop(cmd.Context(), a, opts)
 		},
 	}
 	a.AddCluster(cmd, &opts.cluster)
-	cmd.Flags().BoolVar(&opts.once, "once", false, "one table, also on a terminal")
-	cmd.Flags().BoolVarP(&opts.watch, "watch", "w", false, "go on until Ctrl-C, also where there is no terminal")
-	cmd.Flags().DurationVar(&opts.every, "every", 2*time.Second, "`TIME` between two looks")
+	cmd.Flags().BoolVar(&opts.once, "once", false, "print one table and exit")
+	cmd.Flags().BoolVarP(&opts.watch, "watch", "w", false, "keep printing, even without a terminal")
+	cmd.Flags().DurationVar(&opts.every, "every", 2*time.Second, "`TIME` between samples")
 	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatTable, command.FormatJSON)
 	return cmd
 }
 
-// shortestLook spares the engine: a look takes it some milliseconds for each machine.
-const shortestLook = 500 * time.Millisecond
+// minInterval limits the load on the container engine, which needs a few milliseconds per node for
+// each sample.
+const minInterval = 500 * time.Millisecond
 
 func runTop(ctx context.Context, a *app, opts *topOptions) error {
-	clusters, err := a.Existing(ctx, &opts.cluster)
+	env, err := a.Existing(ctx, &opts.cluster)
 	if err != nil {
 		return err
 	}
-	looker, err := clusters.Top(ctx, opts.cluster)
+	looker, err := top.Top(ctx, env, opts.cluster)
 	if err != nil {
 		return err
 	}
-	a.Close() // from here on the screen is top's
-	// Ctrl-C is how a view ends: there is nothing to say of it.
+	a.Close() // top takes over the screen
+	// Ctrl-C is the normal way to quit, so suppress the interrupt message.
 	defer a.SayThrough(func(string) {})()
 	live := opts.output.Value == command.FormatTable && !opts.once && a.PrintsToTerminal()
 	switch {
@@ -88,7 +95,7 @@ func runTop(ctx context.Context, a *app, opts *topOptions) error {
 	case opts.watch:
 		return a.topWatch(ctx, looker, opts)
 	}
-	use, err := lookTwice(ctx, looker)
+	use, err := sampleTwice(ctx, looker)
 	if err != nil {
 		return err
 	}
@@ -99,23 +106,24 @@ func runTop(ctx context.Context, a *app, opts *topOptions) error {
 	return err
 }
 
-// lookTwice looks twice, for it takes two to tell how busy processors are.
-func lookTwice(ctx context.Context, looker inspect.Looker) (*inspect.Use, error) {
+// sampleTwice returns the second of two samples, because CPU usage is computed from their
+// difference.
+func sampleTwice(ctx context.Context, looker top.Looker) (*top.Use, error) {
 	if _, err := looker.Look(ctx); err != nil {
 		return nil, err
 	}
-	if !wait.For(ctx, inspect.FirstLook) {
+	if !wait.For(ctx, top.FirstLook) {
 		return nil, context.Cause(ctx)
 	}
 	return looker.Look(ctx)
 }
 
-// topWatch prints again and again, until it is interrupted.
-func (a *app) topWatch(ctx context.Context, looker inspect.Looker, opts *topOptions) error {
-	use, err := lookTwice(ctx, looker)
+// topWatch prints a sample at every interval until interrupted.
+func (a *app) topWatch(ctx context.Context, looker top.Looker, opts *topOptions) error {
+	use, err := sampleTwice(ctx, looker)
 	for {
 		if errors.Is(context.Cause(ctx), failure.ErrInterrupted) {
-			return command.ExitStatus(failure.CodeInterrupted) // that is how it ends
+			return command.ExitStatus(failure.CodeInterrupted) // normal way to quit; print no error
 		}
 		if err != nil {
 			return err
@@ -126,24 +134,24 @@ func (a *app) topWatch(ctx context.Context, looker inspect.Looker, opts *topOpti
 			_, err = fmt.Fprintln(a.Streams.Out, strings.Join(topLines(use), "\n")+"\n")
 		}
 		if err != nil {
-			return fmt.Errorf("printing the result: %w", err)
+			return fmt.Errorf("writing output: %w", err)
 		}
 		wait.For(ctx, opts.every)
 		use, err = looker.Look(ctx)
 	}
 }
 
-// topLive draws on the terminal until somebody ends it.
-func (a *app) topLive(ctx context.Context, looker inspect.Looker, every time.Duration) error {
+// topLive refreshes a full-screen table until the user quits.
+func (a *app) topLive(ctx context.Context, looker top.Looker, every time.Duration) error {
 	out, ok := a.Streams.Out.(*os.File)
 	if !ok {
-		return errors.New("the output is no terminal")
+		return errors.New("stdout is not a terminal")
 	}
 	quit, restore := a.keys()
 	defer restore()
 	page := &fullScreen{out: out}
 	defer page.close()
-	next := inspect.FirstLook // the first look tells nothing of processors
+	next := top.FirstLook // the first sample has no CPU usage
 	for {
 		use, err := looker.Look(ctx)
 		var gone *cluster.NotFoundError
@@ -153,9 +161,9 @@ func (a *app) topLive(ctx context.Context, looker inspect.Looker, every time.Dur
 		case errors.As(err, &gone):
 			return err
 		case err != nil:
-			page.draw([]string{"the engine tells nothing: " + err.Error()})
+			page.draw([]string{"cannot get stats from the container engine: " + err.Error()})
 		default:
-			page.draw(append(topLines(use), "", "q ends"))
+			page.draw(append(topLines(use), "", "Press q to quit"))
 		}
 		select {
 		case <-quit:
@@ -168,8 +176,8 @@ func (a *app) topLive(ctx context.Context, looker inspect.Looker, every time.Dur
 	}
 }
 
-// keys tells when a key was pressed that ends a view. They come one by one, and are not
-// shown, until restore.
+// keys puts the terminal in raw mode until restore is called. quit is closed when the user presses
+// q, Ctrl-C or Ctrl-D.
 func (a *app) keys() (quit <-chan struct{}, restore func()) {
 	in := a.Terminal()
 	if in == nil {
@@ -177,10 +185,10 @@ func (a *app) keys() (quit <-chan struct{}, restore func()) {
 	}
 	state, err := term.MakeRaw(int(in.Fd()))
 	if err != nil {
-		return nil, func() {} // Ctrl-C ends it all the same
+		return nil, func() {} // Ctrl-C still works
 	}
 	pressed := make(chan struct{})
-	go func() { // ends with the process
+	go func() { // may block until the process exits
 		defer close(pressed)
 		key := make([]byte, 1)
 		for {
@@ -190,11 +198,11 @@ func (a *app) keys() (quit <-chan struct{}, restore func()) {
 			}
 		}
 	}()
-	return pressed, func() { _ = term.Restore(int(in.Fd()), state) } // nothing can be done for one that is gone
+	return pressed, func() { _ = term.Restore(int(in.Fd()), state) } // fails only if the terminal is gone
 }
 
-// topLines are a cluster's line, and a table of its machines.
-func topLines(u *inspect.Use) []string {
+// topLines returns the cluster summary line followed by the node table.
+func topLines(u *top.Use) []string {
 	t := command.Table{Head: []string{"NODE", "STATE", "CPU", "MEMORY", "PODS", "LIMIT", "ROLE", "RUNTIME", "CONDITIONS"}}
 	for _, n := range u.Nodes {
 		row := []string{n.Name, topState(n), "-", "-", "-", "-", n.Role, command.OrDash(n.Runtime), command.OrDash(strings.Join(n.Conditions, ","))}
@@ -210,7 +218,7 @@ func topLines(u *inspect.Use) []string {
 		t.Rows = append(t.Rows, row)
 	}
 	var text strings.Builder
-	_ = t.Print(&text) // a Builder takes everything
+	_ = t.Print(&text) // writes to a strings.Builder cannot fail
 	lines := []string{fmt.Sprintf("%s: %.2f of %d CPUs, %s of %s, at %s", u.Cluster, u.CPU, u.CPUs,
 		mebibytes(u.Memory), mebibytes(u.HostMemory), u.Time.Format(time.TimeOnly))}
 	if u.Problem != "" {
@@ -219,8 +227,8 @@ func topLines(u *inspect.Use) []string {
 	return append(lines, strings.Split(strings.TrimRight(text.String(), "\n"), "\n")...)
 }
 
-// topState is a word for how a machine is.
-func topState(n inspect.NodeUse) string {
+// topState returns the value of a node's STATE column.
+func topState(n top.NodeUse) string {
 	switch {
 	case n.State != "running", n.Ready == "":
 		return n.State

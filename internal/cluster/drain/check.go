@@ -11,51 +11,51 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/failure"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Refuse says why the node cannot be taken out of service, if it cannot. It changes nothing.
+// Refuse returns an error if the node cannot be taken out of service. It changes nothing.
 func (d *Node) Refuse(ctx context.Context) error {
-	for _, forbids := range []func(*Node, context.Context) error{(*Node).isDown, (*Node).othersDown, (*Node).RefuseDrain} {
-		if err := forbids(d, ctx); err != nil {
+	for _, check := range []func(*Node, context.Context) error{(*Node).checkReady, (*Node).checkQuorum, (*Node).RefuseDrain} {
+		if err := check(d, ctx); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// RefuseDrain says why the node's pods cannot be evicted, if they cannot.
+// RefuseDrain returns an error if the node's pods cannot be evicted.
 func (d *Node) RefuseDrain(ctx context.Context) error {
 	if err := d.LosesPods(ctx); err != nil {
 		return err
 	}
-	return d.neverDrains(ctx)
+	return d.checkBudgets(ctx)
 }
 
-// isDown checks that the node runs and is Ready.
-func (d *Node) isDown(ctx context.Context) error {
+// checkReady checks that the node is running and Ready.
+func (d *Node) checkReady(ctx context.Context) error {
 	if d.Machine.State != provider.StateRunning {
-		return cluster.UnfitError(fmt.Errorf("it is %s", d.Machine.State), "start it first; kluster get nodes shows what runs")
+		return cluster.UnfitError(fmt.Errorf("the node is %s", d.Machine.State), "start the node first; to see which nodes are running, run: kluster get nodes")
 	}
 	n, err := d.Object(ctx)
 	if err != nil {
 		return err
 	}
 	if why := cluster.NotReady(n); why != "" {
-		return cluster.UnfitError(fmt.Errorf("it is not Ready: %s", why), "%s", d.ByHand)
+		return cluster.UnfitError(fmt.Errorf("the node is not Ready: %s", why), "%s", d.ByHand)
 	}
 	return nil
 }
 
-// controlPlanes are those of the cluster.
 func (d *Node) controlPlanes() []provider.Node {
 	return slices.DeleteFunc(slices.Clone(d.Cluster), func(n provider.Node) bool { return !cluster.IsControlPlane(n) })
 }
 
-// othersDown checks that the cluster keeps a quorum without this control plane.
-func (d *Node) othersDown(ctx context.Context) error {
+// checkQuorum checks that all other control planes are Ready, so that etcd keeps quorum without
+// this one.
+func (d *Node) checkQuorum(ctx context.Context) error {
 	if !cluster.IsControlPlane(d.Machine) {
 		return nil
 	}
@@ -64,20 +64,21 @@ func (d *Node) othersDown(ctx context.Context) error {
 			continue
 		}
 		if other.State != provider.StateRunning {
-			return cluster.UnfitError(fmt.Errorf("control plane %s is %s, and etcd would lose another member", other.Name, other.State), "start it first")
+			return cluster.UnfitError(fmt.Errorf("control plane %s is %s, so etcd would lose a second member", other.Name, other.State), "start that control plane first")
 		}
 		n, err := d.objectOf(ctx, other.Name)
 		if err != nil {
 			return err
 		}
 		if why := cluster.NotReady(n); why != "" {
-			return cluster.UnfitError(fmt.Errorf("control plane %s is not Ready (%s), and etcd would lose another member", other.Name, why), "see to it first")
+			return cluster.UnfitError(fmt.Errorf("control plane %s is not Ready (%s), so etcd would lose a second member", other.Name, why), "repair that control plane first")
 		}
 	}
 	return nil
 }
 
-// LosesPods checks that whatever is evicted comes back.
+// LosesPods returns an error if a drain would evict pods that no controller recreates, unless Force
+// is set.
 func (d *Node) LosesPods(ctx context.Context) error {
 	if d.Force {
 		return nil
@@ -96,11 +97,11 @@ func (d *Node) LosesPods(ctx context.Context) error {
 		return nil
 	}
 	return &cluster.InputError{Err: failure.With(fmt.Errorf("pods without a controller would be lost: %s", strings.Join(lost, ", ")),
-		failure.Hint("delete them yourself, or let them be deleted with --force"))}
+		failure.Hint("delete the pods first, or use --force to delete them"))}
 }
 
-// neverDrains checks that no disruption budget forbids for good what the drain does.
-func (d *Node) neverDrains(ctx context.Context) error {
+// checkBudgets checks that no PodDisruptionBudget blocks the drain permanently.
+func (d *Node) checkBudgets(ctx context.Context) error {
 	pods, err := d.pods(ctx)
 	if err != nil {
 		return err
@@ -118,17 +119,17 @@ func (d *Node) neverDrains(ctx context.Context) error {
 			return err
 		}
 		if budget != "" {
-			return d.undrainable(fmt.Errorf("the PodDisruptionBudget %s never lets it go", budget), []string{PodName(p)})
+			return d.undrainable(fmt.Errorf("PodDisruptionBudget %s never allows an eviction", budget), []string{PodName(p)})
 		}
 	}
 	return nil
 }
 
-// strictBudget names a disruption budget of a pod that allows nothing even when all
-// its pods are well, "" if there is none.
+// strictBudget returns the name of a PodDisruptionBudget that matches p and allows no disruption
+// even when all its pods are healthy, or "" if there is none.
 func (d *Node) strictBudget(ctx context.Context, p corev1.Pod) (string, error) {
 	var list *policyv1.PodDisruptionBudgetList
-	err := cluster.Persist(ctx, "listing disruption budgets", func(ctx context.Context) (err error) {
+	err := cluster.Persist(ctx, "listing PodDisruptionBudgets", func(ctx context.Context) (err error) {
 		list, err = d.Client.PolicyV1().PodDisruptionBudgets(p.Namespace).List(ctx, metav1.ListOptions{})
 		return err
 	})
@@ -145,8 +146,8 @@ func (d *Node) strictBudget(ctx context.Context, p corev1.Pod) (string, error) {
 	return "", nil
 }
 
-// undrainable is a drain that is not allowed.
+// undrainable returns the error for pods that cannot be evicted.
 func (d *Node) undrainable(err error, pods []string) error {
 	return cluster.UnfitError(fmt.Errorf("pods cannot be evicted: %s: %w", strings.Join(pods, ", "), err),
-		"see kluster kubectl -- get pdb --all-namespaces; more replicas or a looser budget let a pod go")
+		"add replicas or relax the budget; to list budgets, run: kluster kubectl -- get pdb --all-namespaces")
 }

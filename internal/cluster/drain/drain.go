@@ -1,4 +1,4 @@
-// Package drain takes a node out of service while it is changed, and back into it.
+// Package drain cordons and drains a node before a change, and returns it to service afterwards.
 package drain
 
 import (
@@ -11,33 +11,33 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
 
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/encode"
-	"github.com/kluster-project/kluster/internal/status"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Node is a node of a cluster that is to be changed.
+// Node is a cluster node that is about to be changed.
 type Node struct {
-	*cluster.Manager
+	*cluster.Env
 	Machine provider.Node
-	Cluster []provider.Node // the nodes of its cluster
+	Cluster []provider.Node // all nodes of the cluster
 	Client  kubernetes.Interface
-	// Force also deletes pods that nothing brings back.
+	// Force allows evicting pods that have no controller.
 	Force bool
-	// Work names the kind of change.
+	// Work is the name of the operation; see cluster.Work.
 	Work string
-	// ByHand says what to do about a node that is not Ready.
+	// ByHand is the hint shown if the node is not Ready.
 	ByHand string
 
-	cordoned bool // by a change
+	cordoned bool // cordoned by kluster, not by the user
 }
 
-// cordonedFor is an annotation of a node that a change has cordoned: its Work. It tells the
-// next change of one that was killed.
+// cordonedFor is the annotation that records which Work cordoned a node. It lets a later operation
+// recognize a cordon that a killed one left behind.
 const cordonedFor = "kluster.dev/cordoned-for"
 
-// Cordon keeps new pods away, and remembers whether somebody had done so before.
+// Cordon marks the node unschedulable and remembers whether the user had already cordoned it.
 func (d *Node) Cordon(ctx context.Context) error {
 	n, err := d.Object(ctx)
 	if err != nil {
@@ -47,11 +47,11 @@ func (d *Node) Cordon(ctx context.Context) error {
 		d.cordoned = n.Annotations[cordonedFor] != ""
 		return nil
 	}
-	d.cordoned = true // also when the answer gets lost
+	d.cordoned = true // set first, in case the patch succeeds but the response is lost
 	return d.setCordon(ctx, true, d.Work)
 }
 
-// Uncordon lets pods come, unless somebody else keeps them away.
+// Uncordon marks the node schedulable, unless the user had cordoned it.
 func (d *Node) Uncordon(ctx context.Context) error {
 	if !d.cordoned {
 		return nil
@@ -59,7 +59,7 @@ func (d *Node) Uncordon(ctx context.Context) error {
 	return d.setCordon(ctx, nil, nil)
 }
 
-// Release is Uncordon that also ends the cordon of a killed change of the same kind.
+// Release is like Uncordon but also removes a cordon left by a killed operation of the same kind.
 func (d *Node) Release(ctx context.Context) error {
 	left, err := d.Left(ctx)
 	if err != nil {
@@ -76,30 +76,30 @@ func (d *Node) setCordon(ctx context.Context, cordon, mark any) error {
 	})
 }
 
-// Left reports whether a change of this kind was killed before it had ended.
+// Left reports whether a killed operation of the same kind left the node cordoned.
 func (d *Node) Left(ctx context.Context) (bool, error) {
 	n, err := d.Object(ctx)
 	return err == nil && n.Annotations[cordonedFor] == d.Work, err
 }
 
-// Object is what the API knows of the node.
+// Object returns the node's API object.
 func (d *Node) Object(ctx context.Context) (*corev1.Node, error) {
 	return d.objectOf(ctx, d.Machine.Name)
 }
 
 func (d *Node) objectOf(ctx context.Context, name string) (n *corev1.Node, err error) {
-	err = cluster.Persist(ctx, "asking the API for "+name, func(ctx context.Context) (err error) {
+	err = cluster.Persist(ctx, "getting node "+name, func(ctx context.Context) (err error) {
 		n, err = d.Client.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{})
 		return err
 	})
 	return n, err
 }
 
-// Patch changes the node's object, as often as it takes: the API server that answered
-// last may be the one that is changed.
+// Patch applies a merge patch to the Node object. It retries transient errors, because the API
+// server in use may be on the node that is being changed.
 func (d *Node) Patch(ctx context.Context, change map[string]any) error {
 	text := encode.JSON(change)
-	return cluster.Persist(ctx, "changing the node's object", func(ctx context.Context) error {
+	return cluster.Persist(ctx, "patching the Node object", func(ctx context.Context) error {
 		_, err := d.Client.CoreV1().Nodes().Patch(ctx, d.Machine.Name, types.MergePatchType, text, metav1.PatchOptions{})
 		return err
 	})
@@ -110,17 +110,17 @@ func (d *Node) Do(ctx context.Context, args ...string) error {
 	return d.Provider.Exec(ctx, d.Machine.ID, provider.Command{Args: args})
 }
 
-// Await waits until the node's kubelet has said, since it was started, that it is Ready and
-// differs in nothing from what is wanted, and until the node's own API server serves.
+// Await waits until the kubelet has reported Ready after started, and differs returns "" for the
+// node's system info. On a control plane, it also waits until the local API server is ready.
 func (d *Node) Await(ctx context.Context, step status.Step, started time.Time, differs func(corev1.NodeSystemInfo) string) error {
-	why := "no answer of the API yet"
+	why := "no response from the API server yet"
 	err := cluster.Until(ctx, func(ctx context.Context) bool {
 		n, err := d.Client.CoreV1().Nodes().Get(ctx, d.Machine.Name, metav1.GetOptions{})
 		if err != nil {
-			return false // an API server that goes away or comes
+			return false // the API server may be restarting
 		}
 		if why = differs(n.Status.NodeInfo); why == "" {
-			why = notBack(n, started)
+			why = notReadySince(n, started)
 		}
 		step.Detail(why)
 		return why == ""
@@ -143,12 +143,12 @@ func (d *Node) Await(ctx context.Context, step status.Step, started time.Time, d
 	return nil
 }
 
-// notBack says why a node is not Ready, by what its kubelet has told since a time; "" if it
-// is.
-func notBack(n *corev1.Node, since time.Time) string {
+// notReadySince returns the reason why a node is not Ready, or "" if it is. A heartbeat older than
+// since does not count.
+func notReadySince(n *corev1.Node, since time.Time) string {
 	for _, c := range n.Status.Conditions {
 		if c.Type == corev1.NodeReady && c.LastHeartbeatTime.Time.Before(since.Truncate(time.Second)) {
-			return "nothing was heard of its kubelet"
+			return "no heartbeat from the kubelet yet"
 		}
 	}
 	return cluster.NotReady(n)

@@ -15,19 +15,18 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/client-go/kubernetes"
 
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/status"
-	"github.com/kluster-project/kluster/internal/wait"
 )
 
-// pollEvery is how often it is looked which pods are left: what they wait for takes
-// seconds.
+// pollEvery is the poll interval during a drain. It can be long because pods take seconds to
+// terminate.
 const pollEvery = 500 * time.Millisecond
 
-// Drain evicts the node's pods, as their disruption budgets allow, and returns when
-// they are gone. Those that come in spite of the cordon, since they tolerate all
-// taints, would come again and again: they stay, as those of daemon sets do. ctx ends with
-// the time-out of the change, which users give by --timeout.
+// Drain evicts the node's pods, respecting PodDisruptionBudgets, and waits until they are gone. It
+// ignores DaemonSet pods and pods scheduled after the drain began: those tolerate the cordon and
+// would keep coming back. ctx should carry the operation's --timeout.
 func (d *Node) Drain(ctx context.Context, step status.Step) error {
 	var left, refused []string
 	first, err := d.pods(ctx)
@@ -65,12 +64,12 @@ func (d *Node) Drain(ctx context.Context, step status.Step) error {
 			if len(refused) > 0 {
 				return d.undrainable(context.Cause(ctx), refused)
 			}
-			return fmt.Errorf("%w: pods are left: %s", context.Cause(ctx), strings.Join(left, ", "))
+			return fmt.Errorf("%w: pods still on the node: %s", context.Cause(ctx), strings.Join(left, ", "))
 		}
 	}
 }
 
-// evict asks for the end of a pod. One that is gone is fine.
+// evict requests the eviction of a pod. A pod that is already gone is not an error.
 func (d *Node) evict(ctx context.Context, p corev1.Pod, options ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTime)
 	defer cancel()
@@ -81,13 +80,14 @@ func (d *Node) evict(ctx context.Context, p corev1.Pod, options ...string) error
 	return cluster.Ignore(err, IsGone)
 }
 
-// IsGone says of an error about a pod with a UID that it has gone, or is another by now.
+// IsGone reports whether err, from a request with a UID precondition, means that the pod was
+// deleted or replaced.
 func IsGone(err error) bool { return apierrors.IsNotFound(err) || apierrors.IsConflict(err) }
 
-// forbidden reports whether a disruption budget forbids the eviction of a pod now.
+// forbidden reports whether a PodDisruptionBudget currently blocks the eviction of p.
 func (d *Node) forbidden(ctx context.Context, p corev1.Pod) (bool, error) {
 	refused := false
-	err := cluster.Persist(ctx, "asking whether "+PodName(p)+" may be evicted", func(ctx context.Context) error {
+	err := cluster.Persist(ctx, "checking whether "+PodName(p)+" can be evicted", func(ctx context.Context) error {
 		err := d.evict(ctx, p, metav1.DryRunAll)
 		refused = apierrors.IsTooManyRequests(err)
 		if refused {
@@ -98,7 +98,7 @@ func (d *Node) forbidden(ctx context.Context, p corev1.Pod) (bool, error) {
 	return refused, err
 }
 
-// blocked names the pods that may not be evicted now.
+// blocked returns the names of the pods that cannot be evicted now.
 func (d *Node) blocked(ctx context.Context) ([]string, error) {
 	pods, err := d.pods(ctx)
 	if err != nil {
@@ -117,10 +117,10 @@ func (d *Node) blocked(ctx context.Context) ([]string, error) {
 	return names, nil
 }
 
-// AwaitBudgets waits until no disruption budget forbids the drain.
+// AwaitBudgets waits until no PodDisruptionBudget blocks the drain.
 func (d *Node) AwaitBudgets(ctx context.Context, step status.Step) error {
 	if cluster.IsControlPlane(d.Machine) && len(d.controlPlanes()) == 1 {
-		step.Note("%s is the only control plane: the API is away until it is back", d.Machine.Name)
+		step.Note("%s is the only control plane: the API will be unavailable until it is back", d.Machine.Name)
 	}
 	for {
 		blocked, err := d.blocked(ctx)
@@ -128,7 +128,7 @@ func (d *Node) AwaitBudgets(ctx context.Context, step status.Step) error {
 		case err == nil && len(blocked) == 0:
 			return nil
 		case err == nil:
-			step.Detail("waiting for the disruption budget of " + blocked[0])
+			step.Detail("waiting for the PodDisruptionBudget of " + blocked[0])
 		case cluster.Permanent(err) != nil:
 			return err
 		}
@@ -138,19 +138,19 @@ func (d *Node) AwaitBudgets(ctx context.Context, step status.Step) error {
 	}
 }
 
-// pods are those of the node that a drain evicts.
+// pods returns the node's pods that a drain evicts.
 func (d *Node) pods(ctx context.Context) ([]corev1.Pod, error) {
 	pods, err := PodsOn(ctx, d.Client, d.Machine.Name)
-	return slices.DeleteFunc(pods, func(p corev1.Pod) bool { return !leaves(&p) }), err
+	return slices.DeleteFunc(pods, func(p corev1.Pod) bool { return !evictable(&p) }), err
 }
 
-// PodsOn are the pods that are bound to a node.
+// PodsOn returns the pods that are bound to a node.
 func PodsOn(ctx context.Context, client kubernetes.Interface, node string) (pods []corev1.Pod, err error) {
-	err = cluster.Persist(ctx, "listing the pods of "+node, func(ctx context.Context) error {
+	err = cluster.Persist(ctx, "listing pods on node "+node, func(ctx context.Context) error {
 		list, err := client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{
 			FieldSelector: fields.OneTermEqualSelector("spec.nodeName", node).String(),
 		})
-		if err == nil { // of an API that does not select, too
+		if err == nil { // filter again for clients that ignore field selectors
 			pods = slices.DeleteFunc(list.Items, func(p corev1.Pod) bool { return p.Spec.NodeName != node })
 		}
 		return err
@@ -158,9 +158,9 @@ func PodsOn(ctx context.Context, client kubernetes.Interface, node string) (pods
 	return pods, err
 }
 
-// leaves reports whether a drain evicts a pod. Static pods and those of daemon sets belong
-// to the node; those that have ended hold nothing there.
-func leaves(p *corev1.Pod) bool {
+// evictable reports whether a drain evicts p. It skips static and DaemonSet pods, which belong to
+// the node, and pods that have finished.
+func evictable(p *corev1.Pod) bool {
 	if _, static := p.Annotations[corev1.MirrorPodAnnotationKey]; static {
 		return false
 	}
@@ -170,7 +170,7 @@ func leaves(p *corev1.Pod) bool {
 	return p.Status.Phase != corev1.PodSucceeded && p.Status.Phase != corev1.PodFailed
 }
 
-// PodName names a pod with its namespace.
+// PodName returns "namespace/name" for a pod.
 func PodName(p corev1.Pod) string { return p.Namespace + "/" + p.Name }
 
 func podNames(pods []corev1.Pod) []string {

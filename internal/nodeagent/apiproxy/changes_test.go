@@ -69,7 +69,7 @@ func TestServerThatGoesIsForgotten(t *testing.T) {
 	if !pool.forget(gone) || len(pool.servers) != 2 {
 		t.Errorf("not forgotten: %v", pool.servers)
 	}
-	for range 4 { // turns go on however many there are
+	for range 4 { // round-robin continues for any number of servers
 		if got := pool.candidates(); got[0].addr != "b" {
 			t.Errorf("first is %s", got[0].addr)
 		}

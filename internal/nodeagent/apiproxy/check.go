@@ -13,13 +13,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-// errNoCA says that it cannot be known yet whom to trust.
-var errNoCA = errors.New("no certificate authority yet")
+// errNoCA means that the server cannot be verified because the CA file is not there yet.
+var errNoCA = errors.New("CA certificate is not available yet")
 
-// watch checks a server until ctx ends, or it is gone.
+// watch health-checks a server until ctx is done or the server is removed.
 func (p *pool) watch(ctx context.Context, s *server, c *checker) {
 	defer c.client.CloseIdleConnections()
 	for pace := wait.Every(p.timing.Retry); !p.forget(s); {
@@ -39,11 +39,11 @@ func (p *pool) watch(ctx context.Context, s *server, c *checker) {
 	}
 }
 
-// spareIntervals is how many intervals pass between checks of a server that nobody needs.
+// spareIntervals is the number of intervals between checks of a spare server.
 const spareIntervals = 10
 
-// rest is the pause after a check, 0 if the next one is urgent. Each costs an API server and etcd
-// a request, and all nodes check all servers.
+// rest returns the delay before the next check, or 0 to retry quickly. Checks are kept infrequent
+// because each costs the API server and etcd a request, and every node checks every server.
 func (p *pool) rest(s *server, passed bool) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -56,11 +56,11 @@ func (p *pool) rest(s *server, passed bool) time.Duration {
 	return 0
 }
 
-// spare servers are those of other nodes that nobody here talks to.
+// spare reports whether s is on another node and has no sessions from this one.
 func (s *server) spare() bool { return !s.own && len(s.sessions) == 0 }
 
-// doubtSpares has the spare servers checked now. None is sound until it has passed: its last check
-// may be long ago. It is called with mu held.
+// doubtSpares triggers a check of all spare servers. Their last results may be stale, so none
+// counts as sound until it passes again. The caller must hold mu.
 func (p *pool) doubtSpares() {
 	for _, s := range p.servers {
 		if s.spare() {
@@ -70,11 +70,11 @@ func (p *pool) doubtSpares() {
 	}
 }
 
-// checker asks one server whether it is ready.
+// checker probes one server's /readyz endpoint.
 type checker struct {
 	url    string
 	caFile string
-	pem    []byte // what client trusts
+	pem    []byte // the CA bundle that client trusts
 	client *http.Client
 	timing Timing
 }
@@ -86,9 +86,8 @@ func newChecker(addr string, config Config) *checker {
 	}
 }
 
-// check is nil for a server that is ready, and errNoCA while that cannot be
-// found out. Servers that let nobody ask anonymously are ready when they say
-// so ("unauthorized").
+// check returns nil if the server is ready, and errNoCA if the CA is not available yet. A 401
+// counts as ready, since anonymous access may be disabled.
 func (c *checker) check(ctx context.Context) error {
 	if err := c.trust(); err != nil {
 		return err
@@ -109,26 +108,26 @@ func (c *checker) check(ctx context.Context) error {
 		return err
 	}
 	if code := response.StatusCode; code != http.StatusOK && code != http.StatusUnauthorized {
-		return fmt.Errorf("server says %s", response.Status)
+		return fmt.Errorf("server returned %s", response.Status)
 	}
 	return nil
 }
 
-// trust reads the certificate authority, which may appear late and be renewed.
+// trust reloads the CA certificate, which may be created late or rotated.
 func (c *checker) trust() error {
 	pem, err := os.ReadFile(c.caFile)
 	if errors.Is(err, os.ErrNotExist) {
 		return errNoCA
 	}
 	if err != nil {
-		return fmt.Errorf("reading the certificate authority: %w", err)
+		return fmt.Errorf("reading the CA certificate: %w", err)
 	}
 	if bytes.Equal(pem, c.pem) {
 		return nil
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(pem) {
-		return errNoCA // half written
+		return errNoCA // partially written
 	}
 	c.client.CloseIdleConnections()
 	c.client.Transport = &http.Transport{

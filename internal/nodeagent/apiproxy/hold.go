@@ -19,18 +19,18 @@ import (
 )
 
 const (
-	// holdQueue is the number of the kernel's packet queue that held connections wait in.
+	// holdQueue is the NFQUEUE number for held connections.
 	holdQueue = 27642
-	// mark is on the proxy's own connections, which are not held: the letters "kl". kube-proxy
-	// marks with bits 14 and 15 of packets, which are not those of a socket that talks to the
+	// mark ("kl" in ASCII) is the fwmark that exempts the proxy's own connections from being held.
+	// kube-proxy uses mark bits 14 and 15, but not on packets from a socket that connects to the
 	// node itself.
 	mark = 0x6b6c
 )
 
-// Hold keeps back the node's own connections to the API server on it, which kubelet, controller
-// manager and scheduler address directly, until release is called, but none for longer than
-// delay.MaxDelay. Their first packets wait in the kernel, so that this process has no part in
-// what they send afterwards.
+// Hold delays local connections to the node's own API server until release is called, each for at
+// most delay.MaxDelay. The kubelet, controller manager and scheduler connect to that server
+// directly. Only their SYN packets are queued in the kernel, so later traffic does not pass through
+// this process.
 func Hold(ctx context.Context, own netip.AddrPort) (release func(context.Context) error, err error) {
 	holding, letGo := context.WithCancel(ctx)
 	bound, failed := make(chan struct{}), make(chan error, 1)
@@ -49,7 +49,7 @@ func Hold(ctx context.Context, own netip.AddrPort) (release func(context.Context
 	var once sync.Once
 	return func(ctx context.Context) (err error) {
 		once.Do(func() {
-			err = holdRule(ctx, "-D", own) // first: what enters a queue that is closed is lost
+			err = holdRule(ctx, "-D", own) // remove the rule first: packets entering a closing queue are lost
 			letGo()
 			err = errors.Join(err, <-failed)
 		})
@@ -57,8 +57,8 @@ func Hold(ctx context.Context, own netip.AddrPort) (release func(context.Context
 	}, nil
 }
 
-// holdRule adds or removes the rule that hands over packets which begin a connection. They
-// pass it while nobody listens to the queue.
+// holdRule adds or removes the iptables rule that queues SYN packets. Packets bypass the queue
+// while it has no listener.
 func holdRule(ctx context.Context, action string, own netip.AddrPort) error {
 	name := "iptables"
 	if own.Addr().Is6() {
@@ -74,13 +74,13 @@ func holdRule(ctx context.Context, action string, own netip.AddrPort) error {
 	return nil
 }
 
-// Dialer connects to API servers without being held.
+// Dialer returns a dialer whose connections bypass Hold.
 func Dialer(timeout time.Duration) *net.Dialer {
 	return &net.Dialer{Timeout: timeout, Control: markSocket}
 }
 
-// markSocket is a net.Dialer's Control. Without the capability to mark, as in
-// tests, nothing is held either.
+// markSocket is a net.Dialer Control function. It ignores errors: a process that may not set marks,
+// such as a test, cannot hold connections either.
 func markSocket(_, _ string, c syscall.RawConn) error {
 	return c.Control(func(fd uintptr) {
 		_ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_MARK, mark)

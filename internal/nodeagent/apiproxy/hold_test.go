@@ -15,10 +15,10 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-// inOwnNetwork runs a test once more, as a program with a network of its own, and reports
+// inOwnNetwork runs a test again in a process with its own network namespace, and reports
 // whether it is that one.
 func inOwnNetwork(t *testing.T) bool {
 	t.Helper()

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-// health of a server; the order is the order of preference.
+// health is a server's state. Lower values are preferred.
 type health int
 
 const (
@@ -22,37 +22,37 @@ const (
 
 func (h health) String() string { return [...]string{"ready", "unknown", "dead"}[h] }
 
-// server is an API server. Its fields below mu's are guarded by pool.mu.
+// server is an API server. Its mutable fields are guarded by pool.mu.
 type server struct {
 	addr string
 	own  bool
-	// nudge asks for a check now.
+	// nudge triggers an immediate check.
 	nudge chan struct{}
 
-	// retired servers get no new sessions. They are watched until their last one has
-	// ended, so that nobody stays with a dead one.
+	// retired servers get no new sessions. They are still checked until their last session ends, so
+	// that no client stays connected to a dead server.
 	retired  bool
 	health   health
 	fails    int
 	sessions map[*session]struct{}
 }
 
-// pool knows the servers and who talks to them.
+// pool tracks the servers and their sessions.
 type pool struct {
 	timing Timing
 	log    *slog.Logger
 	dialer *net.Dialer
 	own    string
-	// begun is closed when the first server is ready, and here when the node's
-	// own is, if it has one.
+	// begun is closed when any server first becomes ready, and here when the node's own server
+	// does.
 	begun, here chan struct{}
-	// changed has a value when a server's health is another since it was last read.
+	// changed is signaled when a server's health changes.
 	changed chan struct{}
 
 	mu      sync.Mutex
 	servers []*server
 	closed  bool
-	turn    int // rotates among servers that are equally good
+	turn    int // round-robin index among equally preferred servers
 }
 
 func newPool(config Config) *pool {
@@ -64,7 +64,7 @@ func newPool(config Config) *pool {
 	return p
 }
 
-// set makes these the servers, and gives those that are new. The others are retired.
+// set replaces the server list and returns the added servers. Servers not in addrs are retired.
 func (p *pool) set(addrs []string) (added []*server) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -84,7 +84,7 @@ func (p *pool) set(addrs []string) (added []*server) {
 	return added
 }
 
-// forget drops a retired server when its last session has ended.
+// forget removes s if it is retired and has no sessions, and reports whether it did.
 func (p *pool) forget(s *server) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -95,8 +95,8 @@ func (p *pool) forget(s *server) bool {
 	return true
 }
 
-// candidates are the servers in the order to try them: the ready ones first,
-// the node's own before others, and others in turn.
+// candidates returns the servers in the order to try them: ready servers first, the node's own
+// before the others, and the others round-robin.
 func (p *pool) candidates() []*server {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -119,16 +119,15 @@ func rank(s *server) int {
 	return 1
 }
 
-// anyReady reports whether a session can go to a server that is ready. It is called with mu
-// held.
+// anyReady reports whether a ready server can take a new session. The caller must hold mu.
 func (p *pool) anyReady() bool {
 	return slices.ContainsFunc(p.servers, func(s *server) bool { return s.health == ready && !s.retired })
 }
 
-// serve connects a client to the first server that takes it.
+// serve proxies a client to the first server that accepts the connection.
 func (p *pool) serve(ctx context.Context, client net.Conn) {
 	defer client.Close()
-	// Until then nobody knows which server would answer.
+	// Until a check has passed, there is no way to pick a working server.
 	wait.ForOr(ctx, p.timing.Hold, p.begun)
 	for _, s := range p.candidates() {
 		upstream, err := p.dialer.DialContext(ctx, "tcp", s.addr)
@@ -147,8 +146,7 @@ func (p *pool) serve(ctx context.Context, client net.Conn) {
 	}
 }
 
-// doubt has a server checked now that a client did not reach. Of one that is not ready this
-// is no news.
+// doubt triggers a check of a ready server after a failed dial.
 func (p *pool) doubt(s *server) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -157,7 +155,8 @@ func (p *pool) doubt(s *server) {
 	}
 }
 
-// join enters a session, unless its server has died or gone while it was being dialled.
+// join registers a session. It returns false if the pool is closed, or if s died or was retired
+// during the dial and another server is ready.
 func (p *pool) join(s *server, session *session) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -165,7 +164,7 @@ func (p *pool) join(s *server, session *session) bool {
 		return false
 	}
 	if p.own != "" && s.spare() {
-		wait.Nudge(s.nudge) // its rest is over
+		wait.Nudge(s.nudge) // no longer spare: resume frequent checks
 	}
 	s.sessions[session] = struct{}{}
 	return true
@@ -177,8 +176,8 @@ func (p *pool) leave(s *server, session *session) {
 	delete(s.sessions, session)
 }
 
-// whenReady calls f once the node's own server is ready, or any where it has
-// none, unless ctx ends first.
+// whenReady calls f once the node's own server is ready, or any server if the node has none. It
+// does not call f if ctx is done first.
 func (p *pool) whenReady(ctx context.Context, f func(context.Context)) {
 	ready := p.begun
 	if p.own != "" {
@@ -191,7 +190,7 @@ func (p *pool) whenReady(ctx context.Context, f func(context.Context)) {
 	}
 }
 
-// begin says that a server is ready. It is called with mu held.
+// begin signals that s is ready. The caller must hold mu.
 func (p *pool) begin(s *server) {
 	closeOnce(p.begun)
 	if s.own {
@@ -216,7 +215,7 @@ func closeOnce(c chan struct{}) {
 	}
 }
 
-// report takes the result of a check. Nobody stays with a server that is to be left.
+// report records the result of a check and closes the sessions of the servers that leaving returns.
 func (p *pool) report(s *server, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -231,7 +230,7 @@ func (p *pool) report(s *server, ok bool) {
 		p.doubtSpares()
 	}
 	if s.health != before {
-		p.log.Info("API server changed", "server", s.addr, "from", before, "to", s.health)
+		p.log.Info("API server health changed", "server", s.addr, "from", before, "to", s.health)
 	} else if s.sound() == sound {
 		return
 	}
@@ -247,7 +246,7 @@ func (s *server) cut() {
 	}
 }
 
-// close ends all sessions and lets no more begin.
+// close closes all sessions and rejects new ones.
 func (p *pool) close() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

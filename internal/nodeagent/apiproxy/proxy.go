@@ -1,17 +1,14 @@
-// Package apiproxy is the node-local proxy to the cluster's API servers: a TCP
-// proxy on the loopback address that sends every connection to an API server
-// that is ready, the node's own for preference, so that no other machine stands
-// between a node and the API.
+// Package apiproxy implements the node-local API server proxy. It is a TCP proxy on the loopback
+// address that forwards each connection to a ready API server, preferring the node's own, so that
+// API access depends on no intermediate machine.
 //
-// Readiness is asked over TLS with a time limit: the kernel of a frozen machine
-// still accepts connections, so a connection proves nothing. Sessions with an
-// API server that is found dead are cut at once, since their clients would
-// else wait for a long time.
+// Readiness is checked over TLS with a timeout, because the kernel of a frozen machine still
+// accepts TCP connections. Sessions with a dead API server are closed immediately, since their
+// clients would otherwise hang for a long time.
 //
-// Until the first server is ready, clients are held instead of turned away. Those
-// of a node that starts are turned away before the API server beside them is up,
-// and each tries again ever less often: a kubelet registers its node after 0.1,
-// 0.3, 0.7, 1.5, 3.1, 6.3 seconds and so on, whenever the API may have come.
+// Until the first server is ready, connections are held instead of refused. Refused clients back
+// off exponentially: a kubelet retries its registration after 0.1, 0.3, 0.7, 1.5, 3.1 and 6.3
+// seconds and so on, no matter when the API comes up.
 package apiproxy
 
 import (
@@ -27,51 +24,49 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-// Config says what to proxy.
+// Config configures the proxy.
 type Config struct {
-	// Servers are the API servers as "host:port"; Own is the one of them on
-	// this node, or "".
+	// Servers lists the API servers as "host:port". Own is the server on this node, or "".
 	Servers []string
 	Own     string
-	// Changes gives the servers again whenever there are others; an empty list is none.
-	// Sessions with one that has gone from it stay, as long as it is well. May be nil.
+	// Changes delivers updated server lists; empty lists are ignored. Sessions with a removed
+	// server stay open while it is healthy. Changes may be nil.
 	Changes <-chan []string
-	// CAFile holds the certificates, in PEM form, that sign the servers'. It
-	// may appear later; until then readiness is unknown and servers are
-	// tried in order.
+	// CAFile is the PEM bundle that verifies the servers. It may be created later; until then,
+	// readiness is unknown and servers are tried in order.
 	CAFile string
-	// Ready, if not nil, is called once, when the node's own server is ready for
-	// the first time, or any where it has none.
+	// Ready, if not nil, is called when the node's own server first becomes ready, or any server if
+	// the node has none.
 	Ready  func(context.Context)
 	Timing Timing
 	Log    *slog.Logger
 }
 
-// Timing of the readiness checks.
+// Timing configures the readiness checks.
 type Timing struct {
-	// Interval is the pause between checks of a ready server, and Retry that
-	// of one that is not, or has just failed.
+	// Interval is the delay between checks of a ready server. Retry is the delay after a failed
+	// check.
 	Interval, Retry time.Duration
-	// Timeout is how long a check or a connection may take.
+	// Timeout limits each check and each dial.
 	Timeout time.Duration
-	// Fails is after how many failures in a row a server counts as dead.
+	// Fails is the number of consecutive failures after which a server is considered dead.
 	Fails int
-	// Hold is how long a client waits at most for the first ready server.
+	// Hold is the longest that a client waits for the first ready server.
 	Hold time.Duration
 }
 
-// DefaultTiming finds a dead server within about three seconds. Hold is less than
-// the ten seconds that client-go gives a TLS handshake.
+// DefaultTiming detects a dead server within about three seconds. Hold is shorter than client-go's
+// ten-second TLS handshake timeout.
 var DefaultTiming = Timing{
 	Interval: time.Second, Retry: 150 * time.Millisecond, Timeout: 1500 * time.Millisecond, Fails: 2,
 	Hold: 8 * time.Second,
 }
 
-// Listen binds the proxy's addresses. Those of a family that the node lacks are
-// left out, but one must work.
+// Listen binds the proxy's addresses. It skips addresses whose IP family is unavailable on the
+// node, but at least one must bind.
 func Listen(ctx context.Context, addrs []string) ([]net.Listener, error) {
 	var listeners []net.Listener
 	var problems []error
@@ -101,8 +96,8 @@ func closeAll(listeners []net.Listener) error {
 	return errors.Join(problems...)
 }
 
-// Serve proxies until ctx ends, which is no error. It closes the listeners and
-// every session before it returns.
+// Serve runs the proxy until ctx is done, which is not an error. It closes the listeners and all
+// sessions before it returns.
 func Serve(ctx context.Context, config Config, listeners []net.Listener) error {
 	if len(config.Servers) == 0 {
 		return errors.New("no API servers to proxy to")
@@ -127,7 +122,7 @@ func Serve(ctx context.Context, config Config, listeners []net.Listener) error {
 	return err
 }
 
-// watchAll checks the servers, also those that come later, until ctx ends.
+// watchAll health-checks all current and future servers until ctx is done.
 func (p *pool) watchAll(ctx context.Context, group *errgroup.Group, config Config) {
 	watch := func(servers []*server) {
 		for _, s := range servers {
@@ -138,7 +133,7 @@ func (p *pool) watchAll(ctx context.Context, group *errgroup.Group, config Confi
 	group.Go(func() error { p.follow(ctx, config.Changes, watch); return nil })
 }
 
-// follow takes over changes of the servers until ctx ends.
+// follow applies updates to the server list until ctx is done.
 func (p *pool) follow(ctx context.Context, changes <-chan []string, watch func([]*server)) {
 	for {
 		select {
@@ -148,7 +143,7 @@ func (p *pool) follow(ctx context.Context, changes <-chan []string, watch func([
 			if len(servers) == 0 {
 				continue
 			}
-			p.log.Info("API servers are others now", "servers", servers)
+			p.log.Info("API server list changed", "servers", servers)
 			watch(p.set(servers))
 		}
 	}
@@ -164,7 +159,7 @@ func accept(ctx context.Context, l net.Listener, pool *pool, sessions *sync.Wait
 			}
 			return nil
 		case errors.Is(err, unix.EMFILE) || errors.Is(err, unix.ENFILE):
-			pool.log.Warn("out of open files; waiting for sessions to end")
+			pool.log.Warn("too many open files; waiting for connections to close")
 			if !wait.For(ctx, pool.timing.Retry) {
 				return nil
 			}

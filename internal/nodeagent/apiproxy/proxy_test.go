@@ -32,7 +32,7 @@ type apiServer struct {
 }
 
 // gate holds back what is read from connections while it is shut, as a frozen
-// process does: the kernel goes on accepting.
+// process does: the kernel keeps accepting connections.
 type gate struct {
 	mu   sync.Mutex
 	shut chan struct{}

@@ -9,11 +9,11 @@ import (
 // session is a client's connection to a server.
 type session struct{ client, server net.Conn }
 
-// Join connects two ends with each other, and closes them when that is over.
+// Join copies data between a and b in both directions, and closes both when done.
 func Join(a, b net.Conn) { (&session{a, b}).run() }
 
-// run copies both ways until both sides have finished, or one breaks. A side
-// that only stops sending is told to the other, and may go on receiving.
+// run copies in both directions until both sides finish or one fails. A half-close is propagated,
+// so the side that closed can keep receiving.
 func (s *session) run() {
 	defer s.close()
 	var wg sync.WaitGroup
@@ -32,7 +32,7 @@ func (s *session) copy(dst, src net.Conn) {
 	}
 }
 
-// close ends the session now; it may be called more than once.
+// close closes both connections. It is safe to call more than once.
 func (s *session) close() {
 	s.client.Close()
 	s.server.Close()

@@ -7,16 +7,15 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-// retell is how often Watch repeats itself: the load balancer may have started again and
-// know nothing.
+// retell is how often Watch resends its state, in case the load balancer has restarted.
 const retell = 5 * time.Second
 
-// Watch checks the servers for a load balancer that keeps the sessions itself, until ctx
-// ends. tell gets those that sessions shall leave at once and that get no new ones: the dead
-// ones while another is ready, or before any is.
+// Watch health-checks the servers for an external load balancer until ctx is done. It calls tell
+// with the servers to disconnect and take out of rotation. These are the dead servers, provided
+// that another server is ready or none has been ready yet.
 func Watch(ctx context.Context, config Config, tell func(ctx context.Context, leave []string) error) {
 	pool := newPool(config)
 	group, ctx := errgroup.WithContext(ctx)
@@ -24,18 +23,18 @@ func Watch(ctx context.Context, config Config, tell func(ctx context.Context, le
 	group.Go(func() error {
 		for {
 			if err := tell(ctx, pool.left()); err != nil && ctx.Err() == nil {
-				pool.log.Warn("the load balancer was not told which API servers are ready", "error", err)
+				pool.log.Warn("cannot send API server health to the load balancer", "error", err)
 			}
 			if !wait.ForOr(ctx, retell, pool.changed) {
 				return nil
 			}
 		}
 	})
-	_ = group.Wait() // nothing in it fails
+	_ = group.Wait() // the goroutines always return nil
 }
 
-// left are the servers that nobody stays with. Until the first one is ready nobody has a
-// session to lose, and is rather turned away at once than kept waiting.
+// left returns the servers to take out of rotation. Until a server has been ready, there are no
+// sessions to lose, so clients are refused rather than kept waiting.
 func (p *pool) left() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -54,9 +53,8 @@ func (p *pool) dead() []*server {
 	return slices.DeleteFunc(slices.Clone(p.servers), func(s *server) bool { return s.health != dead })
 }
 
-// leaving are the dead servers while another is surely ready; while none is, sessions are
-// left where they are, since they may yet work and there is nothing better. It is called with
-// mu held.
+// leaving returns the dead servers if at least one server is sound. Otherwise it returns nil,
+// because existing sessions may still work and have nowhere better to go. The caller must hold mu.
 func (p *pool) leaving() []*server {
 	if !slices.ContainsFunc(p.servers, (*server).sound) {
 		return nil
@@ -64,6 +62,6 @@ func (p *pool) leaving() []*server {
 	return p.dead()
 }
 
-// sound servers are ready and have passed their last check too: when a machine is too busy
-// for all of them, one is found dead a little before the others.
+// sound reports whether s is ready and passed its latest check. The second condition matters on an
+// overloaded host, where all servers fail but one is marked dead slightly earlier.
 func (s *server) sound() bool { return s.health == ready && s.fails == 0 && !s.retired }

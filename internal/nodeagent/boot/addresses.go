@@ -10,9 +10,9 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/hostnet"
 )
 
-// keepAddresses gives the node its fixed addresses when the engine started it with others,
-// as on a network that takes none: certificates, etcd's members and the other nodes' proxies
-// know the node by them, and they lie outside what engines hand out by chance.
+// keepAddresses adds the node's static addresses if the container engine assigned different ones,
+// as on networks without static IP support. Certificates, etcd members and other nodes' proxies
+// depend on these addresses. They are outside the range that engines assign dynamically.
 func keepAddresses(ctx context.Context, m *Machine) error {
 	if len(m.Node.Addrs) == 0 {
 		return nil
@@ -29,7 +29,7 @@ func keepAddresses(ctx context.Context, m *Machine) error {
 		if err != nil {
 			return fmt.Errorf("finding the interface for %s: %w", want, err)
 		}
-		m.Log.Warn("the engine gave the node another address; adding its own", "address", want, "have", have)
+		m.Log.Warn("the container engine assigned a different address; adding the node's static address", "address", want, "have", have)
 		if err := m.addAddress(ctx, want, route.Interface); err != nil {
 			return err
 		}
@@ -37,8 +37,8 @@ func keepAddresses(ctx context.Context, m *Machine) error {
 	return nil
 }
 
-// addAddress gives an interface one more address. In IPv4 other nodes then see the node by it:
-// etcd's members refuse one whose certificate has another.
+// addAddress adds an address to an interface. For IPv4 it also becomes the source address, because
+// etcd rejects peers whose address does not match their certificate.
 func (m *Machine) addAddress(ctx context.Context, addr netip.Addr, iface string) error {
 	bits, err := interfaceBits(iface, addr.Is4())
 	if err != nil {
@@ -53,11 +53,11 @@ func (m *Machine) addAddress(ctx context.Context, addr netip.Addr, iface string)
 	return err
 }
 
-// interfaceBits is the prefix length of the subnet that iface is in.
+// interfaceBits returns the prefix length of iface's subnet.
 func interfaceBits(iface string, ipv4 bool) (int, error) {
 	link, err := net.InterfaceByName(iface)
 	if err != nil {
-		return 0, fmt.Errorf("looking at interface %s: %w", iface, err)
+		return 0, fmt.Errorf("looking up interface %s: %w", iface, err)
 	}
 	addrs, err := link.Addrs()
 	if err != nil {
@@ -69,5 +69,5 @@ func interfaceBits(iface string, ipv4 bool) (int, error) {
 			return p.Bits(), nil
 		}
 	}
-	return 0, fmt.Errorf("interface %s has no address of that family", iface)
+	return 0, fmt.Errorf("interface %s has no address in the required IP family", iface)
 }

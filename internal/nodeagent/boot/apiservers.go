@@ -10,23 +10,23 @@ const (
 	networkUnit = "kluster-network.service"
 )
 
-// RecordAPIServers makes these the API servers that the node knows of.
+// RecordAPIServers saves the API server list in the node's config.
 func RecordAPIServers(m *Machine, servers []string) error {
 	m.Node.APIServers = servers
 	return m.recordNode(m.Node)
 }
 
-// TellAPIServers makes the node's proxy read them, and the pod network too where network
-// says so: that one has to begin anew, which pods do not notice.
+// TellAPIServers makes the node's proxy reload the API server list. If network is true, it also
+// restarts the pod network service, which does not affect running pods.
 func TellAPIServers(ctx context.Context, m *Machine, network bool) error {
 	if err := m.systemctl(ctx, "try-reload-or-restart", proxyUnit); err != nil {
-		return fmt.Errorf("telling the proxy of API servers: %w", err)
+		return fmt.Errorf("reloading the API proxy: %w", err)
 	}
 	if !network {
 		return nil
 	}
 	if err := m.systemctl(ctx, "try-restart", networkUnit); err != nil {
-		return fmt.Errorf("telling the pod network of API servers: %w", err)
+		return fmt.Errorf("restarting the pod network service: %w", err)
 	}
 	return nil
 }

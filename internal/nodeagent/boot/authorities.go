@@ -5,15 +5,15 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// systemCertificates is where Debian's program puts what it took from
+// systemCertificates is where update-ca-certificates installs the certificates from
 // nodespec.AuthoritiesDir.
 const systemCertificates = "/etc/ssl/certs"
 
-// hasNewAuthorities reports whether the node has CA certificates that it does not trust
-// yet. If the user mounted the system's certificates, those decide.
+// hasNewAuthorities reports whether the node has CA certificates that it does not trust yet. A
+// system bundle mounted by the user takes precedence.
 func (m *Machine) hasNewAuthorities() bool {
 	if m.isMounted(systemCertificates + "/ca-certificates.crt") {
 		return false
@@ -31,7 +31,8 @@ func (m *Machine) hasNewAuthorities() bool {
 	return false
 }
 
-// trustAuthorities takes a second or two, and so is only done when it is needed.
+// trustAuthorities updates the system trust store. This takes a second or two, so it only runs when
+// needed.
 func trustAuthorities(ctx context.Context, m *Machine) error {
 	_, err := m.Kernel.Output(ctx, "", "update-ca-certificates")
 	return err

@@ -1,9 +1,7 @@
-// Package boot prepares a node for systemd. A container is not quite the
-// machine that systemd, a container runtime and the kubelet expect: its cgroups
-// are read-only, it has its siblings' machine-id, its DNS server cannot be
-// reached from pods. Steps is what is repaired, one named step each; Run does
-// all of them, at every start of the node, and may be repeated on a node that
-// is already prepared.
+// Package boot prepares a node for systemd. A container differs from the machine that systemd, a
+// container runtime and the kubelet expect: its cgroups are read-only, it shares its machine-id
+// with other nodes, and pods cannot reach its DNS server. Steps lists the fixes. Run applies them
+// on every boot and is idempotent.
 package boot
 
 import (
@@ -13,50 +11,50 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// Step is one repair.
+// Step is one fix applied at boot.
 type Step struct {
 	Name string
-	// Why says what goes wrong on a node without it.
+	// Why describes what goes wrong without the step.
 	Why string
-	// Needed steps end the boot when they fail; others are reported, since a
-	// node that lacks one of them still works for most.
+	// Needed steps abort the boot when they fail. Other failures are only logged, since the node
+	// still works for most uses.
 	Needed bool
 	// When, if not nil, reports whether this machine needs the step.
 	When func(*Machine) bool
 	Run  func(context.Context, *Machine) error
 }
 
-// Machine is the node being prepared, as the steps see it.
+// Machine is the node being prepared.
 type Machine struct {
-	// Root is put before every path: "" on a node, a folder in tests.
+	// Root is the prefix of every path: "" on a node, a temporary directory in tests.
 	Root   string
 	Kernel Kernel
 	Node   nodespec.Node
-	// Getenv reads the environment the engine gave to the first process.
+	// Getenv reads the container's environment.
 	Getenv func(string) string
 	Log    *slog.Logger
 }
 
-// Kernel is what steps do besides reading and writing files.
+// Kernel abstracts the system calls and commands that steps use, other than file I/O.
 type Kernel interface {
 	Mount(source, target, fstype string, flags uintptr, data string) error
 	Unmount(target string) error
-	// FilesystemType is the magic number of the file system that path is on.
+	// FilesystemType returns the magic number of the file system that contains path.
 	FilesystemType(path string) (int64, error)
-	// MaxOpenFiles is the hard limit of open files.
+	// MaxOpenFiles returns the hard limit on open files.
 	MaxOpenFiles() (uint64, error)
-	// Output runs a command with stdin and gives its standard output; its
-	// error carries what the command wrote to stderr.
+	// Output runs a command with the given stdin and returns its stdout. The error includes its
+	// stderr.
 	Output(ctx context.Context, stdin, name string, args ...string) (string, error)
 }
 
-// stepTimeout ends a step whose command hangs; none takes a second.
+// stepTimeout aborts a step whose command hangs. Steps normally take under a second.
 const stepTimeout = 20 * time.Second
 
-// Run does the steps in order. It stops at the first needed one that fails.
+// Run runs the steps in order. It stops at the first Needed step that fails.
 func Run(ctx context.Context, m *Machine, steps []Step) error {
 	for _, step := range steps {
 		if step.When != nil && !step.When(m) {
@@ -66,7 +64,7 @@ func Run(ctx context.Context, m *Machine, steps []Step) error {
 			if step.Needed {
 				return fmt.Errorf("preparing the node: %s: %w", step.Name, err)
 			}
-			m.Log.Warn("node is not fully prepared", "step", step.Name, "consequence", step.Why, "error", err)
+			m.Log.Warn("optional boot step failed", "step", step.Name, "consequence", step.Why, "error", err)
 		}
 	}
 	return nil
@@ -81,5 +79,5 @@ func runStep(ctx context.Context, m *Machine, step Step) error {
 	return err
 }
 
-// path is where p lies on this machine.
+// path returns p under m.Root.
 func (m *Machine) path(p string) string { return filepath.Join("/", m.Root, p) }

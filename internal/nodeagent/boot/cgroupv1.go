@@ -14,7 +14,7 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
 )
 
-// cgroupVersion is 1 or 2.
+// cgroupVersion returns 1 or 2.
 func (m *Machine) cgroupVersion() int {
 	if _, err := os.Stat(m.path(cgroupDir + "/cgroup.controllers")); err == nil {
 		return 2
@@ -24,8 +24,8 @@ func (m *Machine) cgroupVersion() int {
 
 func (m *Machine) cgroupV1() bool { return m.cgroupVersion() == 1 }
 
-// ownCgroup is this process' cgroup in the cpu controller: "/" in a cgroup
-// namespace of our own.
+// ownCgroup returns this process's cgroup in the cpu controller, which is "/" in a private cgroup
+// namespace.
 func (m *Machine) ownCgroup() string {
 	data, err := os.ReadFile(m.path("/proc/self/cgroup"))
 	if err != nil {
@@ -42,7 +42,7 @@ func (m *Machine) ownCgroup() string {
 
 func (m *Machine) sharesCgroupNamespace() bool { return m.cgroupV1() && m.ownCgroup() != "/" }
 
-// controllers are the mount points of cgroup v1 controllers.
+// controllers returns the mount points of the cgroup v1 controllers.
 func (m *Machine) controllers() ([]mountPoint, error) {
 	mounts, err := m.mounts()
 	if err != nil {
@@ -53,11 +53,11 @@ func (m *Machine) controllers() ([]mountPoint, error) {
 	}), nil
 }
 
-// scopeCgroups repairs a node without a cgroup namespace. Controllers that
-// show the host's root are taken away. In the others the node's own cgroup
-// becomes visible at the path that /proc/PID/cgroup says, as on a machine.
+// scopeCgroups fixes up a node that has no cgroup namespace. It unmounts controllers that expose
+// the host's root cgroup. In the others, it bind-mounts the node's cgroup at the path listed in
+// /proc/PID/cgroup, as on a real machine.
 func scopeCgroups(_ context.Context, m *Machine) error {
-	m.Log.Warn("the engine gave no cgroup namespace; use cgroup v2, or cgroup v1 with private namespaces")
+	m.Log.Warn("the node has no cgroup namespace; use cgroup v2, or cgroup v1 with private cgroup namespaces")
 	controllers, err := m.controllers()
 	if err != nil {
 		return err
@@ -71,7 +71,7 @@ func scopeCgroups(_ context.Context, m *Machine) error {
 		}
 		inner := mp.Target + mp.Root
 		if err := os.MkdirAll(m.path(inner), 0o755); err != nil {
-			problems = append(problems, fmt.Errorf("making cgroup %s: %w", inner, err))
+			problems = append(problems, fmt.Errorf("creating cgroup %s: %w", inner, err))
 			continue
 		}
 		problems = append(problems, m.bind(mp.Target, inner, false))
@@ -79,7 +79,7 @@ func scopeCgroups(_ context.Context, m *Machine) error {
 	return errors.Join(problems...)
 }
 
-// dropMount unmounts target if it is mounted, and removes its folder.
+// dropMount unmounts target and removes the directory, if target is a mount point.
 func (m *Machine) dropMount(target string) error {
 	mounts, err := m.mounts()
 	if err != nil {
@@ -99,8 +99,8 @@ func dropUnified(_ context.Context, m *Machine) error { return m.dropMount(cgrou
 // fakeCgroups is /proc/cgroups without the misc controller.
 const fakeCgroups = "/etc/kluster/proc-cgroups"
 
-// dropMisc takes the misc controller away, and hides it in /proc/cgroups until
-// systemd has looked there (see Settle), or systemd would mount it again.
+// dropMisc unmounts the misc controller. It also hides the controller in /proc/cgroups until
+// systemd has started (see Settle), or systemd would mount it again.
 func dropMisc(_ context.Context, m *Machine) error {
 	misc := cgroupDir + "/misc"
 	if _, err := os.Stat(m.path(misc)); os.IsNotExist(err) {
@@ -111,7 +111,7 @@ func dropMisc(_ context.Context, m *Machine) error {
 	}
 	table, err := os.ReadFile(m.path("/proc/cgroups"))
 	if err != nil {
-		return fmt.Errorf("reading the table of controllers: %w", err)
+		return fmt.Errorf("listing cgroup controllers: %w", err)
 	}
 	if err := m.write(fakeCgroups, withoutController(string(table), "misc"), 0o644); err != nil {
 		return err
@@ -129,9 +129,8 @@ func withoutController(table, name string) string {
 	return out.String()
 }
 
-// makeKubeletCgroup makes the kubelet's root cgroup in every controller and mounts it on
-// itself, so that systemd cannot remove it as empty. Two such mounts are more than gVisor
-// can read.
+// makeKubeletCgroup creates the kubelet's root cgroup in every controller and bind-mounts it onto
+// itself, so that systemd cannot remove it while it is empty. gVisor cannot handle two such mounts.
 func makeKubeletCgroup(_ context.Context, m *Machine) error {
 	if err := m.Kernel.Mount("", m.path(cgroupDir), "", unix.MS_PRIVATE|unix.MS_REC, ""); err != nil {
 		return err
@@ -141,7 +140,7 @@ func makeKubeletCgroup(_ context.Context, m *Machine) error {
 		return err
 	}
 	if len(controllers) == 0 {
-		return errors.New("no cgroup v1 controller is mounted below " + cgroupDir)
+		return errors.New("no cgroup v1 controller is mounted under " + cgroupDir)
 	}
 	for _, mp := range controllers {
 		if err := m.makeCgroup(mp.Target, "kubelet"); err != nil {
@@ -154,7 +153,7 @@ func makeKubeletCgroup(_ context.Context, m *Machine) error {
 func (m *Machine) makeCgroup(controller, name string) error {
 	dir := controller + "/" + name
 	if err := os.MkdirAll(m.path(dir), 0o755); err != nil {
-		return fmt.Errorf("making cgroup %s: %w", dir, err)
+		return fmt.Errorf("creating cgroup %s: %w", dir, err)
 	}
 	for _, file := range []string{"cpuset.cpus", "cpuset.mems"} {
 		if err := m.copyCgroupFile(controller+"/"+file, dir+"/"+file); err != nil {
@@ -164,8 +163,8 @@ func (m *Machine) makeCgroup(controller, name string) error {
 	return m.bind(dir, dir, false)
 }
 
-// copyCgroupFile fills a child's cpuset from its parent's: a process cannot be
-// put in a cpuset without CPUs ("no space left on device").
+// copyCgroupFile copies a cpuset file from a parent cgroup to its child. Adding a process to an
+// empty cpuset fails with "no space left on device".
 func (m *Machine) copyCgroupFile(from, to string) error {
 	value, err := os.ReadFile(m.path(from))
 	if os.IsNotExist(err) {

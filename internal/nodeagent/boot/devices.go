@@ -10,9 +10,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// provideKmsg makes the kernel's log where the engine gave none: whoever made the node could
-// not see whether the machine has one. Where the node may make no devices, the console stands
-// in.
+// provideKmsg creates /dev/kmsg if the container engine did not, which happens when kluster could
+// not check whether the engine's host has one. If mknod is not permitted, it symlinks /dev/kmsg to
+// the console.
 func provideKmsg(_ context.Context, m *Machine) error {
 	if m.exists("/dev/kmsg") || !m.exists("/dev") {
 		return nil
@@ -21,13 +21,13 @@ func provideKmsg(_ context.Context, m *Machine) error {
 		return nil
 	}
 	if err := os.Symlink("console", m.path("/dev/kmsg")); err != nil && !os.IsExist(err) {
-		return fmt.Errorf("making /dev/kmsg: %w", err)
+		return fmt.Errorf("creating /dev/kmsg: %w", err)
 	}
 	return nil
 }
 
-// devices are what pods ask for, by where the kernel says their numbers. Loop devices are
-// as many as the host has when the node boots.
+// devices lists the devices that pods commonly need, by the sysfs file that holds their device
+// numbers. The node gets the loop devices that exist on the host at boot.
 var devices = []struct{ numbers, folder string }{
 	{"/sys/class/misc/fuse/dev", "/dev"},
 	{"/sys/class/misc/tun/dev", "/dev/net"},
@@ -36,7 +36,8 @@ var devices = []struct{ numbers, folder string }{
 	{"/sys/block/loop*/dev", "/dev"},
 }
 
-// provideDevices makes those that the engine has not given. A user namespace may make none.
+// provideDevices creates the devices that the container engine did not provide. It does nothing in
+// a user namespace, where mknod is not permitted.
 func provideDevices(_ context.Context, m *Machine) error {
 	if m.inUserNamespace() {
 		return nil
@@ -55,7 +56,7 @@ func provideDevices(_ context.Context, m *Machine) error {
 	return nil
 }
 
-// makeDevice makes a device in a folder of the node by the name that the kernel has for it.
+// makeDevice creates a device node in the given directory, under its kernel name.
 func (m *Machine) makeDevice(numbers, folder string) error {
 	device := filepath.Join(folder, filepath.Base(filepath.Dir(numbers)))
 	if m.exists(device) {
@@ -63,21 +64,21 @@ func (m *Machine) makeDevice(numbers, folder string) error {
 	}
 	text, err := os.ReadFile(numbers)
 	if err != nil {
-		return fmt.Errorf("making %s: %w", device, err)
+		return fmt.Errorf("creating %s: %w", device, err)
 	}
 	var major, minor uint32
 	if _, err := fmt.Sscanf(string(text), "%d:%d", &major, &minor); err != nil {
-		return fmt.Errorf("making %s: numbers %q: %w", device, text, err)
+		return fmt.Errorf("creating %s: invalid device numbers %q: %w", device, text, err)
 	}
 	kind := uint32(unix.S_IFCHR)
 	if strings.Contains(numbers, "/sys/block/") {
 		kind = unix.S_IFBLK
 	}
 	if err := os.MkdirAll(m.path(folder), 0o755); err != nil {
-		return fmt.Errorf("making %s: %w", device, err)
+		return fmt.Errorf("creating %s: %w", device, err)
 	}
 	if err := unix.Mknod(m.path(device), kind|0o600, int(unix.Mkdev(major, minor))); err != nil {
-		return fmt.Errorf("making %s: %w", device, err)
+		return fmt.Errorf("creating %s: %w", device, err)
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/hostnet"
 )
 
-// engineDNS is where Docker's DNS server answers in every container.
+// engineDNS is the address of Docker's embedded DNS server in every container.
 var engineDNS = netip.MustParseAddr("127.0.0.11")
 
 const (
@@ -19,10 +19,9 @@ const (
 	dnsChain   = "KLUSTER_DNS"
 )
 
-// exposeDNS makes the engine's DNS server answer on an address that pods can
-// reach too, the node's gateway (or the node's own address, without one), and
-// names that address in resolv.conf. The server listens on ports of its own
-// choice, which change with every start.
+// exposeDNS makes the container engine's DNS server reachable from pods. It redirects DNS traffic
+// for the node's gateway (or the node's own address if there is no gateway) to the server, and
+// writes that address to resolv.conf. The server's ports are random and change on every start.
 func exposeDNS(ctx context.Context, m *Machine) error {
 	text, err := os.ReadFile(m.path(resolvConf))
 	if err != nil {
@@ -30,7 +29,7 @@ func exposeDNS(ctx context.Context, m *Machine) error {
 	}
 	ports, err := hostnet.PortsOn(m.Root, engineDNS)
 	if err != nil {
-		return fmt.Errorf("finding the engine's DNS server: %w", err)
+		return fmt.Errorf("finding the container engine's DNS server: %w", err)
 	}
 	server := engineDNS
 	if ports.UDP != 0 {
@@ -45,15 +44,15 @@ func exposeDNS(ctx context.Context, m *Machine) error {
 	if rewritten == string(text) || m.isUsers(resolvConf) {
 		return nil
 	}
-	// The engine mounts this file: it can be written, not replaced.
+	// The container engine bind-mounts this file, so it must be written in place.
 	if err := os.WriteFile(m.path(resolvConf), []byte(rewritten), 0o644); err != nil {
 		return fmt.Errorf("writing resolv.conf: %w", err)
 	}
 	return nil
 }
 
-// dnsAddress is the address that stands for the DNS server. Packets to it never
-// leave the node.
+// dnsAddress returns the address to advertise as the DNS server. DNS queries to it never leave the
+// node.
 func (m *Machine) dnsAddress() (netip.Addr, error) {
 	route, err := hostnet.DefaultRoute(m.Root)
 	if err == nil && route.Gateway.Is4() && !route.Gateway.IsUnspecified() {
@@ -64,7 +63,7 @@ func (m *Machine) dnsAddress() (netip.Addr, error) {
 			return addr, nil
 		}
 	}
-	return netip.Addr{}, errors.New("the node has no IPv4 gateway or address to put the engine's DNS server on")
+	return netip.Addr{}, errors.New("cannot expose the container engine's DNS server: the node has no IPv4 gateway or address")
 }
 
 func (m *Machine) redirectDNS(ctx context.Context, server netip.Addr, ports hostnet.Ports) error {
@@ -76,11 +75,10 @@ func (m *Machine) redirectDNS(ctx context.Context, server netip.Addr, ports host
 	return err
 }
 
-// dnsRules is input for iptables-restore that sends DNS queries for server,
-// the node's own and its pods', to the engine's DNS server; now is the NAT
-// table as it is, to which a jump is added only once. Every rule names its
-// port: copies of the engine's rules do not, where the versions of iptables on
-// host and node differ.
+// dnsRules returns iptables-restore input that redirects DNS queries for server, from both the node
+// and its pods, to the container engine's DNS server. now is the current NAT table, used to avoid
+// duplicate jumps. The rules are written from scratch because copies of the engine's rules lose
+// their port when the host and the node have different iptables versions.
 func dnsRules(now string, server netip.Addr, ports hostnet.Ports) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "*nat\n:%s - [0:0]\n", dnsChain)
@@ -102,8 +100,8 @@ func dnsRules(now string, server netip.Addr, ports hostnet.Ports) string {
 	return b.String()
 }
 
-// rewriteResolvConf names server in place of the engine's DNS server and, if
-// not keepSearch, replaces the search list (an empty one removes it).
+// rewriteResolvConf replaces the container engine's DNS server with server. Unless keepSearch is
+// set, it also replaces the search list; an empty list removes it.
 func rewriteResolvConf(text string, server netip.Addr, search []string, keepSearch bool) string {
 	var out strings.Builder
 	if !keepSearch && len(search) > 0 {

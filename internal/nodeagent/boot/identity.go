@@ -7,11 +7,10 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// Where a node keeps what it made up about itself, so that it is the same
-// after a restart.
+// Files that persist the node's generated identity across restarts.
 const (
 	stateDir        = "/etc/kluster"
 	machineIDFile   = stateDir + "/machine-id"
@@ -19,14 +18,14 @@ const (
 	productNameFile = stateDir + "/product_name"
 )
 
-// ProductFiles says which files of sysfs are hidden behind which of the node's.
+// ProductFiles maps each DMI product file in sysfs to the node file that is mounted over it.
 var ProductFiles = map[string]string{
 	"/sys/class/dmi/id/product_name":           productNameFile,
 	"/sys/class/dmi/id/product_uuid":           productUUIDFile,
 	"/sys/devices/virtual/dmi/id/product_uuid": productUUIDFile,
 }
 
-// once gives a file's text, made by create at the first call.
+// once returns a file's content, generating it with create if the file is missing or empty.
 func (m *Machine) once(path string, create func() (string, error)) (string, error) {
 	text, err := os.ReadFile(m.path(path))
 	if err == nil && len(text) > 0 {
@@ -42,14 +41,13 @@ func (m *Machine) once(path string, create func() (string, error)) (string, erro
 	return made, m.write(path, made, 0o444)
 }
 
-// randomUUID is one that the kernel makes up, as a line.
+// randomUUID returns a kernel-generated UUID with a trailing newline.
 func randomUUID() (string, error) {
 	text, err := os.ReadFile("/proc/sys/kernel/random/uuid")
 	return string(text), err
 }
 
-// renewMachineID gives the node a machine-id of its own at its first start,
-// and keeps it.
+// renewMachineID generates a unique machine-id on first boot and reuses it afterwards.
 func renewMachineID(_ context.Context, m *Machine) error {
 	id, err := m.once(machineIDFile, func() (string, error) {
 		uuid, err := randomUUID()
@@ -61,7 +59,7 @@ func renewMachineID(_ context.Context, m *Machine) error {
 	return m.write("/etc/machine-id", id, 0o444)
 }
 
-// hideProduct puts a made-up product name and UUID over the host's.
+// hideProduct mounts a fake product name and UUID over the host's.
 func hideProduct(_ context.Context, m *Machine) error {
 	if err := m.write(productNameFile, "kluster\n", 0o444); err != nil {
 		return err
@@ -80,7 +78,7 @@ func hideProduct(_ context.Context, m *Machine) error {
 	return nil
 }
 
-// resolve follows links: the mount table knows only what they lead to.
+// resolve follows symlinks, because the mount table lists resolved paths.
 func (m *Machine) resolve(path string) string {
 	real, err := filepath.EvalSymlinks(m.path(path))
 	if err != nil {
@@ -94,7 +92,7 @@ func (m *Machine) exists(path string) bool {
 	return err == nil
 }
 
-// forgetBoot takes the mark of the last boot away.
+// forgetBoot removes the previous boot's marker file.
 func forgetBoot(_ context.Context, m *Machine) error {
 	return m.remove(nodespec.BootedFile)
 }

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// chooseIptables makes "iptables" the kind that already holds more rules (the
-// engine's own, for its DNS server), and nft where neither does.
+// chooseIptables selects the iptables backend that already has more rules, which are the container
+// engine's DNS rules. A tie goes to nft.
 func chooseIptables(ctx context.Context, m *Machine) error {
 	kind := "nft"
 	if m.countRules(ctx, "legacy") > m.countRules(ctx, "nft") {
@@ -20,15 +20,14 @@ func chooseIptables(ctx context.Context, m *Machine) error {
 			continue
 		}
 		if _, err := m.Kernel.Output(ctx, "", "update-alternatives", "--set", program, target); err != nil {
-			return fmt.Errorf("choosing %s: %w", target, err)
+			return fmt.Errorf("selecting %s: %w", target, err)
 		}
 	}
 	return nil
 }
 
-// countRules counts rules of one kind of iptables; a kind that cannot be asked
-// has none. Asking the legacy kind would load its kernel modules, so that is
-// done only when it has tables here.
+// countRules counts the rules of one iptables backend, treating errors as zero rules. The legacy
+// backend is only queried if it has tables, because a query would load its kernel modules.
 func (m *Machine) countRules(ctx context.Context, kind string) int {
 	count := 0
 	for program, tables := range map[string]string{

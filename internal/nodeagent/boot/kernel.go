@@ -15,7 +15,7 @@ type Linux struct{}
 
 var _ Kernel = Linux{}
 
-// Mount is mount(2).
+// Mount calls mount(2).
 func (Linux) Mount(source, target, fstype string, flags uintptr, data string) error {
 	if err := unix.Mount(source, target, fstype, flags, data); err != nil {
 		return fmt.Errorf("mounting %s on %s: %w", source, target, err)
@@ -23,7 +23,7 @@ func (Linux) Mount(source, target, fstype string, flags uintptr, data string) er
 	return nil
 }
 
-// Unmount is umount(2).
+// Unmount calls umount(2).
 func (Linux) Unmount(target string) error {
 	if err := unix.Unmount(target, 0); err != nil {
 		return fmt.Errorf("unmounting %s: %w", target, err)
@@ -31,23 +31,23 @@ func (Linux) Unmount(target string) error {
 	return nil
 }
 
-// FilesystemType is the f_type of statfs(2).
+// FilesystemType returns f_type from statfs(2).
 func (Linux) FilesystemType(path string) (int64, error) {
 	var st unix.Statfs_t
 	if err := unix.Statfs(path, &st); err != nil {
-		return 0, fmt.Errorf("asking for the file system of %s: %w", path, err)
+		return 0, fmt.Errorf("getting the file system type of %s: %w", path, err)
 	}
 	return st.Type, nil
 }
 
-// MaxOpenFiles is the hard RLIMIT_NOFILE.
+// MaxOpenFiles returns the hard RLIMIT_NOFILE.
 func (Linux) MaxOpenFiles() (uint64, error) {
 	var limit unix.Rlimit
 	err := unix.Getrlimit(unix.RLIMIT_NOFILE, &limit)
 	return limit.Max, err
 }
 
-// Output runs a command.
+// Output runs a command and returns its stdout.
 func (Linux) Output(ctx context.Context, stdin, name string, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Stdin = strings.NewReader(stdin)

@@ -7,21 +7,21 @@ import (
 	"os"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/cri"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
-// kubeletFiles are those of kubeadm that may name the runtime's socket; which of
-// them do depends on kubeadm's version.
+// kubeletFiles are the kubeadm-generated files that may contain the CRI socket, depending on the
+// kubeadm version.
 var kubeletFiles = []string{
 	"/var/lib/kubelet/instance-config.yaml", "/var/lib/kubelet/config.yaml", kubeletFlags,
 }
 
-// kubeletFlags holds the kubelet's flags, in quotes, as a shell variable.
+// kubeletFlags is the env file that holds the kubelet's flags in one quoted variable.
 const kubeletFlags = "/var/lib/kubelet/kubeadm-flags.env"
 
-// pointKubelet makes the kubelet use the node's container runtime. It changes nothing
-// where it does, or where kubeadm has yet to configure it.
+// pointKubelet configures the kubelet to use the node's container runtime. It does nothing if the
+// kubelet already does, or if kubeadm has not configured it yet.
 func pointKubelet(ctx context.Context, m *Machine) error {
 	runtime, err := cri.Get(m.Node.Runtime)
 	if err != nil {
@@ -41,8 +41,8 @@ func pointKubelet(ctx context.Context, m *Machine) error {
 	return m.dropKubeletGates(ctx, runtime)
 }
 
-// pointFile puts a runtime's socket in place of any other's, and reports whether there
-// is such a file.
+// pointFile replaces any other runtime's socket in file with runtime's socket. It reports whether
+// the file exists.
 func (m *Machine) pointFile(file string, runtime cri.Runtime) (bool, error) {
 	text, err := os.ReadFile(m.path(file))
 	if errors.Is(err, os.ErrNotExist) {
@@ -62,9 +62,9 @@ func (m *Machine) pointFile(file string, runtime cri.Runtime) (bool, error) {
 	return true, m.write(file, pointed, 0o644)
 }
 
-// dropKubeletGates gives the kubelet the feature gates that it needs beside the
-// runtime, and takes away another's. A drop-in that is there is right: the kubelet
-// is only asked for its version where one may be missing.
+// dropKubeletGates writes the drop-in with the kubelet feature gates that runtime needs, or removes
+// it if runtime needs none. An existing drop-in is assumed to be correct, which avoids running
+// "kubelet --version".
 func (m *Machine) dropKubeletGates(ctx context.Context, runtime cri.Runtime) error {
 	if len(runtime.Gates) == 0 {
 		return m.remove(nodespec.RuntimeDropIn)
@@ -74,7 +74,7 @@ func (m *Machine) dropKubeletGates(ctx context.Context, runtime cri.Runtime) err
 	}
 	version, err := m.Kernel.Output(ctx, "", "kubelet", "--version") // "Kubernetes v1.36.3"
 	if err != nil {
-		return fmt.Errorf("asking the kubelet for its version: %w", err)
+		return fmt.Errorf("getting the kubelet version: %w", err)
 	}
 	text, err := runtime.KubeletDropIn(strings.TrimSpace(strings.TrimPrefix(version, "Kubernetes ")))
 	if err != nil || text == nil {
@@ -86,7 +86,8 @@ func (m *Machine) dropKubeletGates(ctx context.Context, runtime cri.Runtime) err
 	return m.passDropIns()
 }
 
-// passDropIns makes the kubelet read drop-ins: one that had none was not told to.
+// passDropIns adds --config-dir to the kubelet's flags. A kubelet that was set up without drop-ins
+// lacks the flag.
 func (m *Machine) passDropIns() error {
 	text, err := os.ReadFile(m.path(kubeletFlags))
 	if errors.Is(err, os.ErrNotExist) {

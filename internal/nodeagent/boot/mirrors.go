@@ -7,12 +7,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/cri"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/nodeagent/mirrors"
 )
 
-// TellMirrors tells the node's container runtime of the mirrors that the node was told
-// of. It takes effect at the next pull.
+// TellMirrors writes the node's registry mirrors to the container runtime's config. The change
+// takes effect on the next pull.
 func TellMirrors(m *Machine) error {
 	runtime, err := cri.Get(m.Node.Runtime)
 	if err != nil {
@@ -23,7 +23,7 @@ func TellMirrors(m *Machine) error {
 
 func (m *Machine) tellMirrors(runtime cri.Runtime) error {
 	if runtime.Mirrors.Files == nil {
-		return nil // its proxy reads them itself
+		return nil // this runtime uses the mirror proxy, which reads the list itself
 	}
 	list, err := mirrors.Read(m.Root)
 	if err != nil {
@@ -31,7 +31,7 @@ func (m *Machine) tellMirrors(runtime cri.Runtime) error {
 	}
 	files, err := runtime.Mirrors.Files(list)
 	if err != nil {
-		return fmt.Errorf("telling %s of mirrors: %w", runtime.Name, err)
+		return fmt.Errorf("configuring registry mirrors for %s: %w", runtime.Name, err)
 	}
 	var written []string
 	for _, f := range files {
@@ -43,14 +43,14 @@ func (m *Machine) tellMirrors(runtime cri.Runtime) error {
 	return m.forgetMirrors(runtime.Mirrors.Glob, written)
 }
 
-// forgetMirrors removes what kluster once wrote of other mirrors.
+// forgetMirrors removes the mirror config files that kluster wrote earlier and no longer needs.
 func (m *Machine) forgetMirrors(glob string, written []string) error {
 	if glob == "" {
 		return nil
 	}
 	found, err := filepath.Glob(m.path(glob))
 	if err != nil {
-		return fmt.Errorf("looking for former mirrors: %w", err)
+		return fmt.Errorf("listing old mirror configs: %w", err)
 	}
 	for _, file := range found {
 		if slices.Contains(written, file) {
@@ -58,13 +58,13 @@ func (m *Machine) forgetMirrors(glob string, written []string) error {
 		}
 		text, err := os.ReadFile(file)
 		if err != nil {
-			return fmt.Errorf("looking at a former mirror: %w", err)
+			return fmt.Errorf("reading an old mirror config: %w", err)
 		}
 		if !strings.HasPrefix(string(text), cri.Mark) || m.isUsers(strings.TrimPrefix(file, m.Root)) {
 			continue
 		}
 		if err := os.Remove(file); err != nil {
-			return fmt.Errorf("removing a former mirror: %w", err)
+			return fmt.Errorf("removing an old mirror config: %w", err)
 		}
 	}
 	return nil

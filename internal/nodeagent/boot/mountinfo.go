@@ -17,7 +17,7 @@ type mountPoint struct {
 	FSType       string
 }
 
-// mounts reads the mount table, the oldest mount first.
+// mounts returns the mount table, oldest mount first.
 func (m *Machine) mounts() ([]mountPoint, error) {
 	data, err := os.ReadFile(m.path("/proc/self/mountinfo"))
 	if err != nil {
@@ -26,7 +26,7 @@ func (m *Machine) mounts() ([]mountPoint, error) {
 	return parseMountInfo(string(data)), nil
 }
 
-// parseMountInfo skips lines that are no mounts.
+// parseMountInfo parses a mountinfo file, skipping malformed lines.
 func parseMountInfo(text string) []mountPoint {
 	var mounts []mountPoint
 	for line := range strings.Lines(text) {
@@ -56,8 +56,8 @@ var mountFlags = map[string]uintptr{
 	"noatime": unix.MS_NOATIME, "nodiratime": unix.MS_NODIRATIME, "relatime": unix.MS_RELATIME,
 }
 
-// flags are the mount's own options as mount(2) takes them. A remount must
-// name them all again, or it clears them, which a user namespace forbids.
+// flags returns the per-mount options as mount(2) flags. A remount clears any flag that it omits,
+// which is not permitted in a user namespace.
 func (mp mountPoint) flags() uintptr {
 	var flags uintptr
 	for _, option := range mp.Options {

@@ -8,15 +8,14 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kluster-project/kluster/internal/cri"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
 const cgroupDir = "/sys/fs/cgroup"
 
-// makeCgroupsWritable remounts /sys/fs/cgroup and all below it read-write,
-// with /sys writable meanwhile. /sys ends read-only, which is how systemd
-// knows that devices are not its business in a container.
+// makeCgroupsWritable remounts /sys/fs/cgroup and its submounts read-write, making /sys writable
+// temporarily. It leaves /sys read-only, which signals to systemd that it must not manage devices.
 func makeCgroupsWritable(_ context.Context, m *Machine) error {
 	mounts, err := m.mounts()
 	if err != nil {
@@ -37,8 +36,8 @@ func makeCgroupsWritable(_ context.Context, m *Machine) error {
 	return m.remountSys(mounts, true)
 }
 
-// remountSys makes /sys read-only or writable. A user namespace may do
-// neither, and need not.
+// remountSys remounts /sys read-only or read-write. It ignores errors in a user namespace, where
+// the remount is neither permitted nor needed.
 func (m *Machine) remountSys(mounts []mountPoint, readOnly bool) error {
 	for _, mp := range mounts {
 		if mp.Target != "/sys" {
@@ -58,8 +57,8 @@ func (m *Machine) remountSys(mounts []mountPoint, readOnly bool) error {
 // aufsMagic is the file system type of aufs.
 const aufsMagic = 0x61756673
 
-// fixMountPrograms makes mount and umount root's own and takes their setuid
-// bits. On aufs a changed program is "text file busy" until a sync.
+// fixMountPrograms changes the owner of mount and umount to root and clears their setuid bits. On
+// aufs, running a modified binary fails with "text file busy" until a sync.
 func fixMountPrograms(_ context.Context, m *Machine) error {
 	for _, program := range []string{"/usr/bin/mount", "/usr/bin/umount"} {
 		path := m.path(program)
@@ -68,7 +67,7 @@ func fixMountPrograms(_ context.Context, m *Machine) error {
 			continue
 		}
 		if err != nil {
-			return fmt.Errorf("looking at %s: %w", program, err)
+			return fmt.Errorf("checking %s: %w", program, err)
 		}
 		if err := os.Chown(path, 0, 0); err != nil {
 			return fmt.Errorf("taking ownership of %s: %w", program, err)
@@ -83,10 +82,9 @@ func fixMountPrograms(_ context.Context, m *Machine) error {
 	return nil
 }
 
-// shareMounts shares all mounts among those of the node. Its volumes are cut off
-// from the host first: where a mount of the node is to send its changes to the
-// host, an engine lets the volumes do the same, and what pods mount in them would
-// stay there for good and keep the volumes from being removed.
+// shareMounts makes all of the node's mounts shared. It first makes the node's volumes private: if
+// any mount propagates to the host, the container engine lets the volumes propagate too. Pod mounts
+// inside them would then leak to the host and block removal of the volumes.
 func shareMounts(_ context.Context, m *Machine) error {
 	mounts, err := m.mounts()
 	if err != nil {
@@ -97,13 +95,13 @@ func shareMounts(_ context.Context, m *Machine) error {
 			continue
 		}
 		if err := m.Kernel.Mount("", m.path(volume), "", unix.MS_PRIVATE, ""); err != nil {
-			return fmt.Errorf("cutting %s off from the host: %w", volume, err)
+			return fmt.Errorf("making mount %s private: %w", volume, err)
 		}
 	}
 	return m.Kernel.Mount("", m.path("/"), "", unix.MS_SHARED|unix.MS_REC, "")
 }
 
-// bind mounts source on target, once.
+// bind bind-mounts source on target, unless target is already a mount point.
 func (m *Machine) bind(source, target string, readOnly bool) error {
 	mounts, err := m.mounts()
 	if err != nil {

@@ -11,18 +11,19 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// kubeletDefaults gives the kubelet flags, which all versions read and which survive "kubeadm upgrade".
+// kubeletDefaults holds extra kubelet flags. It works with all Kubernetes versions and survives
+// "kubeadm upgrade".
 const kubeletDefaults = "/etc/default/kubelet"
 
 var cgroupDrivers = map[int]string{1: "cgroupfs", 2: "systemd"}
 
 func (m *Machine) inPod() bool { return m.exists(nodespec.PodFile) }
 
-// fitKubelet tells the kubelet what a create cannot know: it depends on the host node that the
-// pod has been scheduled to.
+// fitKubelet sets the kubelet flags that depend on the host node that the pod was scheduled to,
+// which is unknown at create time.
 func fitKubelet(_ context.Context, m *Machine) error {
 	text, err := os.ReadFile(m.path(nodespec.PodFile))
 	if err != nil {
@@ -40,7 +41,8 @@ func fitKubelet(_ context.Context, m *Machine) error {
 	return m.writeChanged(kubeletDefaults, "KUBELET_EXTRA_ARGS="+flags+"\n", 0o644)
 }
 
-// beyondLimits is what a kubelet sees of the host node and must not hand out.
+// beyondLimits returns a --system-reserved value for the host node's CPU and memory in excess of
+// the pod's limits.
 func beyondLimits(pod nodespec.Pod, cpus int, memory int64) string {
 	var rest []string
 	if pod.CPUs > 0 && pod.CPUs < float64(cpus) {

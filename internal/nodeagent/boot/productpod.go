@@ -6,9 +6,9 @@ import (
 	"path/filepath"
 )
 
-// HideProductIn puts the node's product files over those in a container whose
-// root file system is at root and whose /sys is already mounted. Each container
-// gets a copy: thousands of mounts of one file slow its host down.
+// HideProductIn mounts the node's DMI product files over those of the container at root. The
+// container's /sys must already be mounted. Each container gets its own copy, because thousands of
+// mounts of one file slow down the host.
 func HideProductIn(m *Machine, root string) error {
 	for target, source := range ProductFiles {
 		inside := filepath.Join(root, target)

@@ -4,16 +4,16 @@ import (
 	"context"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/encode"
+	"github.com/kluster-project/kluster/internal/base/encode"
 )
 
-// proxyFile holds credentials where the proxy has some: only root reads it.
+// proxyFile may contain proxy credentials, so only root can read it.
 const proxyFile = "/etc/systemd/system.conf.d/proxy.conf"
 
 var proxyVariables = []string{"HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY", "ALL_PROXY"}
 
-// passProxy makes the container's proxy variables the default environment of
-// every systemd service, in both cases of spelling.
+// passProxy adds the container's proxy variables, in upper and lower case, to the default
+// environment of all systemd services.
 func passProxy(_ context.Context, m *Machine) error {
 	text := proxyConfig(m.Getenv)
 	if text == "" {
@@ -22,8 +22,8 @@ func passProxy(_ context.Context, m *Machine) error {
 	return m.write(proxyFile, text, 0o600)
 }
 
-// proxyConfig is "" without a proxy. A variable given in one case alone is
-// passed in both: programs differ in which they read.
+// proxyConfig returns the content of proxyFile, or "" if no proxy is set. It sets each variable in
+// upper and lower case, because tools differ in which they read.
 func proxyConfig(getenv func(string) string) string {
 	var words []string
 	for _, upper := range proxyVariables {

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
 // Record is one line of nodespec.BootRecord.
@@ -17,8 +17,8 @@ type Record struct {
 	Error string    `json:"error,omitempty"`
 }
 
-// record notes how long a step took. A node that cannot keep the record boots
-// all the same.
+// record appends a step's timing to the boot record. Errors are ignored, so they never fail the
+// boot.
 func (m *Machine) record(step string, start time.Time, err error) {
 	r := Record{Name: step, Start: start, End: time.Now()}
 	if err != nil {
@@ -34,6 +34,6 @@ func (m *Machine) record(step string, start time.Time, err error) {
 		return
 	}
 	defer f.Close()
-	// What cannot be written is missing in a trace, and nowhere else.
+	// A failed write only leaves a gap in the trace.
 	_, _ = f.Write(append(line, '\n'))
 }

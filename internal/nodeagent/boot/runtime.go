@@ -9,13 +9,12 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kluster-project/kluster/internal/cri"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/nodeagent/ocishim"
 	"github.com/kluster-project/kluster/internal/nodeagent/store"
 )
 
-// configureRuntime writes the container runtime's configuration, and makes its units
-// those that systemd starts.
+// configureRuntime writes the container runtime's config and enables its systemd units.
 func configureRuntime(ctx context.Context, m *Machine) error {
 	runtime, err := cri.Get(m.Node.Runtime)
 	if err != nil {
@@ -42,7 +41,7 @@ func configureRuntime(ctx context.Context, m *Machine) error {
 
 func (m *Machine) runtimeSettings(ctx context.Context, runtime cri.Runtime) (cri.Settings, error) {
 	if err := m.tryOverlay(runtime.StateDir); err != nil {
-		return cri.Settings{}, fmt.Errorf("the images that nodes come with need overlayfs, which does not work on the engine's disk (%s): %w", runtime.StateDir, err)
+		return cri.Settings{}, fmt.Errorf("preloaded images need overlayfs, which does not work on the container engine's storage (%s): %w", runtime.StateDir, err)
 	}
 	settings := cri.Settings{
 		CgroupVersion: m.cgroupVersion(),
@@ -70,8 +69,8 @@ func (m *Machine) runtimeSettings(ctx context.Context, runtime cri.Runtime) (cri
 	return settings, err
 }
 
-// ociRuntimes are those whose programs the node has, first the one that pods get which ask
-// for none: the node's choice, but for a sandbox.
+// ociRuntimes returns the OCI runtimes installed on the node, with the default first. The default
+// is the node's configured runtime, unless that is a sandboxed one.
 func (m *Machine) ociRuntimes(runtime cri.Runtime) ([]cri.OCI, error) {
 	first, err := cri.GetOCI(m.Node.OCIRuntime)
 	if err != nil {
@@ -94,8 +93,8 @@ func (m *Machine) ociRuntimes(runtime cri.Runtime) ([]cri.OCI, error) {
 	return all, nil
 }
 
-// storeInPlace is the folder of the image's preloaded images, where the runtime
-// reads them there. On a FUSE file system they are copied; see package store.
+// storeInPlace returns the directory of preloaded images if the runtime reads them in place, or ""
+// otherwise. Images on a FUSE file system are copied instead; see package store.
 func (m *Machine) storeInPlace(runtime cri.Runtime) (string, error) {
 	dir := store.Dir(runtime)
 	if !runtime.Store.InPlace || !m.exists(dir) {
@@ -108,21 +107,22 @@ func (m *Machine) storeInPlace(runtime cri.Runtime) (string, error) {
 	return dir, nil
 }
 
-// debianOverlay exists on kernels whose overlayfs can be mounted in a user
-// namespace by a patch of Debian's that is not stable.
+// debianOverlay exists on kernels with Debian's unstable patch for mounting overlayfs in a user
+// namespace.
 const debianOverlay = "/sys/module/overlay/parameters/permit_mounts_in_userns"
 
-// tryOverlay mounts overlayfs on the file system of dir, which it is made to show.
+// tryOverlay checks that overlayfs can be mounted on dir's file system. It creates dir if
+// necessary.
 func (m *Machine) tryOverlay(dir string) error {
 	if m.inUserNamespace() && m.exists(debianOverlay) {
 		return errors.New("this kernel's overlayfs is not stable in a user namespace")
 	}
 	if err := os.MkdirAll(m.path(dir), 0o711); err != nil {
-		return fmt.Errorf("making %s: %w", dir, err)
+		return fmt.Errorf("creating %s: %w", dir, err)
 	}
 	top, err := os.MkdirTemp(m.path(dir), ".overlay-test-")
 	if err != nil {
-		return fmt.Errorf("making a folder to try overlayfs in: %w", err)
+		return fmt.Errorf("creating an overlayfs test directory: %w", err)
 	}
 	defer os.RemoveAll(top)
 	for _, name := range []string{"lower", "upper", "work", "merged"} {

@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/sys/unix"
 
-	"github.com/kluster-project/kluster/internal/cri"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/nodeagent/ocishim"
 )
 
@@ -157,7 +157,7 @@ func TestHugetlb(t *testing.T) {
 		want       bool
 	}{
 		{"/nothing", "", false},
-		{"/sys/fs/cgroup/hugetlb/x", "", false}, // a folder, but not mounted
+		{"/sys/fs/cgroup/hugetlb/x", "", false}, // a directory, but not mounted
 		{"/sys/fs/cgroup/hugetlb/cgroup.procs", "", true},
 		{"/sys/fs/cgroup/cgroup.controllers", "cpu memory", false},
 		{"/sys/fs/cgroup/cgroup.controllers", "cpu hugetlb memory", true},

@@ -7,14 +7,13 @@ import (
 	"strings"
 )
 
-// kubeletCgroups are the kubelet's root cgroup as its two cgroup drivers name it. On cgroup
-// v1 kubelets always have the first driver.
+// kubeletCgroups are the names of the kubelet's root cgroup under the cgroupfs and systemd drivers.
+// On cgroup v1, the kubelet always uses cgroupfs.
 var kubeletCgroups = []string{"kubelet", "kubelet.slice"}
 
-// Settle does what can only be done once systemd runs, before the container
-// runtime and the kubelet start: on cgroup v2 it makes the kubelet's root
-// cgroups with all controllers, on v1 it ends the hiding of the misc
-// controller. It may be repeated.
+// Settle finishes the cgroup setup after systemd has started, and before the container runtime and
+// the kubelet start. On cgroup v2 it creates the kubelet's root cgroups with all controllers. On v1
+// it unhides the misc controller. It is idempotent.
 func Settle(m *Machine) error {
 	if m.cgroupVersion() == 2 {
 		return settleV2(m)
@@ -30,23 +29,23 @@ func Settle(m *Machine) error {
 	}
 	dir := cgroupDir + "/systemd/kubelet"
 	if err := os.MkdirAll(m.path(dir), 0o755); err != nil {
-		return fmt.Errorf("making cgroup %s: %w", dir, err)
+		return fmt.Errorf("creating cgroup %s: %w", dir, err)
 	}
 	return nil
 }
 
-// settleV2 enables every controller in the root and in the kubelet's cgroups.
-// It must wait for systemd: a cgroup that holds processes cannot give
-// controllers to its children, and the first process starts in the root.
+// settleV2 enables every controller in the root cgroup and the kubelet's cgroups. It must run after
+// systemd has moved PID 1 out of the root, because a cgroup that contains processes cannot delegate
+// controllers.
 func settleV2(m *Machine) error {
 	procs, err := os.ReadFile(m.path(cgroupDir + "/cgroup.procs"))
 	if err != nil {
 		return fmt.Errorf("reading the root cgroup's processes: %w", err)
 	}
-	// A 0 is a process of another PID namespace, such as an exec into the node.
+	// PID 0 is a process in another PID namespace, such as an exec into the node.
 	for _, pid := range strings.Fields(string(procs)) {
 		if pid != "0" {
-			return errors.New("processes are left in the root cgroup: systemd has not moved them")
+			return errors.New("the root cgroup still contains processes: systemd has not moved them")
 		}
 	}
 	for _, group := range append([]string{""}, kubeletCgroups...) {
@@ -59,7 +58,7 @@ func settleV2(m *Machine) error {
 
 func (m *Machine) delegateAll(group string) error {
 	if err := os.MkdirAll(m.path(group), 0o755); err != nil {
-		return fmt.Errorf("making cgroup %s: %w", group, err)
+		return fmt.Errorf("creating cgroup %s: %w", group, err)
 	}
 	have, err := os.ReadFile(m.path(group + "/cgroup.controllers"))
 	if err != nil {

@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
 func TestManifestsFolder(t *testing.T) {

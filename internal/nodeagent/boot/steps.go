@@ -1,30 +1,30 @@
 package boot
 
-// Steps are all repairs, in the order they must be made.
+// Steps lists all boot steps in the order in which they must run.
 var Steps = []Step{
 	{
 		Name: "user-namespace", Needed: true, When: (*Machine).inUserNamespace,
-		Why: "without root on the host, open files and cgroup controllers are only those that were delegated",
+		Why: "a rootless node is restricted to the open file limit and cgroup controllers delegated to it",
 		Run: settleUserNamespace,
 	},
 	{
 		Name: "cgroup-mounts-writable", Needed: true,
-		Why: "engines mount cgroups read-only unless --privileged, and neither systemd nor a runtime can make a cgroup",
+		Why: "without --privileged, cgroups are mounted read-only, so systemd and the container runtime cannot create cgroups",
 		Run: makeCgroupsWritable,
 	},
 	{
 		Name: "mount-setuid",
-		Why:  "with userns-remap on the host, mount is owned by another user and refuses to work",
+		Why:  "with userns-remap on the host, the mount binary is owned by another user and fails",
 		Run:  fixMountPrograms,
 	},
 	{
 		Name: "shared-mounts", Needed: true,
-		Why: "volumes of pods that ask for mount propagation do not appear in them",
+		Why: "mount propagation does not work for pod volumes",
 		Run: shareMounts,
 	},
 	{
 		Name: "cgroup-v1-unscoped", When: (*Machine).sharesCgroupNamespace,
-		Why: "cgroups made in controllers that the engine does not scope leak to the host, and statistics of the kubelet are missing",
+		Why: "cgroups in controllers that are not scoped to the container leak to the host, and kubelet statistics are missing",
 		Run: scopeCgroups,
 	},
 	{
@@ -34,7 +34,7 @@ var Steps = []Step{
 	},
 	{
 		Name: "cgroup-v1-unified", When: (*Machine).cgroupV1,
-		Why: "a hybrid hierarchy makes systemd and the kubelet take the host for one with cgroup v2",
+		Why: "systemd and the kubelet mistake a hybrid cgroup hierarchy for cgroup v2",
 		Run: dropUnified,
 	},
 	{
@@ -44,17 +44,17 @@ var Steps = []Step{
 	},
 	{
 		Name: "booted-mark", Needed: true,
-		Why: "after a restart the mark of the last boot would say that this one has ended",
+		Why: "after a restart, the previous boot's marker file makes the node appear booted too early",
 		Run: forgetBoot,
 	},
 	{
 		Name: "machine-id", Needed: true,
-		Why: "the kubelet and network add-ons tell nodes apart by it, and every node of an image has the same",
+		Why: "all nodes from one image share a machine-id, which the kubelet and network add-ons use to identify nodes",
 		Run: renewMachineID,
 	},
 	{
 		Name: "product-files",
-		Why:  "nodes of one host have the same DMI product UUID, and software takes them for one machine",
+		Why:  "all nodes on a host share a DMI product UUID, so software treats them as one machine",
 		Run:  hideProduct,
 	},
 	{
@@ -64,72 +64,72 @@ var Steps = []Step{
 	},
 	{
 		Name: "devices",
-		Why:  "pods with volumes on loop devices, VPNs or virtual machines do not find what they open",
+		Why:  "pods that use loop devices, VPNs or virtual machines cannot open their devices",
 		Run:  provideDevices,
 	},
 	{
 		Name: "kernel-parameters", Needed: true,
-		Why: "packets of pods are not forwarded, and pods cannot reach the engine's DNS server on the loopback address",
+		Why: "pod traffic is not forwarded, and pods cannot reach the container engine's DNS server on the loopback address",
 		Run: setKernelParameters,
 	},
 	{
 		Name: "addresses",
-		Why:  "certificates and etcd know the node by its address; an engine may give it another at a restart",
+		Why:  "the container engine may assign a new address on restart, which breaks certificates and etcd membership",
 		Run:  keepAddresses,
 	},
 	{
 		Name: "iptables-alternative", Needed: true,
-		Why: "rules of two kinds of iptables side by side do not see each other",
+		Why: "legacy and nft iptables rules get mixed, and neither backend sees the other's rules",
 		Run: chooseIptables,
 	},
 	{
 		Name: "dns",
-		Why:  "the engine's DNS server listens on the node's loopback, which is another one in a pod",
+		Why:  "pods cannot reach the container engine's DNS server, which listens on the node's loopback interface",
 		Run:  exposeDNS,
 	},
 	{
 		Name: "proxy-environment",
-		Why:  "services of the node do not see the proxy variables of the container, and cannot pull images",
+		Why:  "systemd services do not inherit the container's proxy variables, so image pulls fail",
 		Run:  passProxy,
 	},
 	{
 		Name: "authorities", Needed: true, When: (*Machine).hasNewAuthorities,
-		Why: "the node's programs do not trust the certificate authorities that they are to trust, and images are not pulled",
+		Why: "the node does not trust the extra CA certificates, so image pulls fail",
 		Run: trustAuthorities,
 	},
 	{
 		Name: "etcd-data", Needed: true, When: (*Machine).hasEtcdElsewhere,
-		Why: "a restart has cut a disk-full fault short, and etcd would begin without the data that it has acknowledged",
+		Why: "after a restart during a disk-full fault, etcd starts without writes that it has acknowledged",
 		Run: takeEtcdBack,
 	},
 	{
 		Name: "static-pods", Needed: true, When: (*Machine).isControlPlane,
-		Why: "the kubelet looks for a folder of static pods that is missing every 20 seconds only",
+		Why: "the kubelet checks only every 20 seconds whether the static pod directory has been created",
 		Run: makeManifestsFolder,
 	},
 	{
 		Name: "virtual-address", Needed: true, When: (*Machine).sharesAddress,
-		Why: "nobody takes over the address of the API from a control plane that dies",
+		Why: "the API's virtual address does not fail over when a control plane dies",
 		Run: shareAddress,
 	},
 	{
 		Name: "runtime-configuration", Needed: true,
-		Why: "the container runtime depends on cgroup version, capabilities and the user's patches",
+		Why: "the container runtime's config does not match the cgroup version, capabilities and user patches",
 		Run: configureRuntime,
 	},
 	{
 		Name: "kubelet-runtime", Needed: true,
-		Why: "a swap of the container runtime that was cut short leaves the kubelet with another one than the node has",
+		Why: "after an interrupted runtime swap, the kubelet uses the wrong container runtime",
 		Run: pointKubelet,
 	},
 	{
 		Name: "host-node", Needed: true, When: (*Machine).inPod,
-		Why: "the kubelet has the wrong cgroup driver for this host node, and hands out more than the pod's limits",
+		Why: "the kubelet uses the wrong cgroup driver for the host node and allocates more than the pod's limits",
 		Run: fitKubelet,
 	},
 	{
 		Name: "pod-network-configuration", Needed: true,
-		Why: "the kubelet finds its network configuration at the first look, and the node is Ready seconds sooner",
+		Why: "the kubelet finds no CNI config at startup, so the node becomes Ready seconds later",
 		Run: configurePodNetwork,
 	},
 }

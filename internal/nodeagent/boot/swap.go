@@ -9,29 +9,29 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/kluster-project/kluster/internal/cri"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/nodeagent/store"
-	"github.com/kluster-project/kluster/internal/nodespec"
 )
 
-// A node that runs changes its container runtime in the parts below, with its kubelet
-// stopped: StopRuntime, UseRuntime, StartRuntime, and RecordRuntime last of all. Until
-// then a boot, like RestoreRuntime, makes the node again what its record says.
+// To swap the container runtime of a running node, stop the kubelet and call StopRuntime,
+// UseRuntime, StartRuntime and finally RecordRuntime. Until RecordRuntime, a reboot or
+// RestoreRuntime rolls the node back to the runtime in its config.
 
 const (
 	kubeletUnit = "kubelet.service"
-	// apiServer is the container that ends first, so that clients go elsewhere
-	// before its etcd ends.
+	// apiServer matches the container that is stopped first, so that clients fail over before the
+	// local etcd stops.
 	apiServer = "^kube-apiserver$"
-	// stopGrace is how many seconds a container has to end by itself.
+	// stopGrace is the container stop grace period, in seconds.
 	stopGrace = "10"
 )
 
-// StopRuntime ends all pods of a runtime, and then its units.
+// StopRuntime removes all of a runtime's pods and then stops its units.
 func StopRuntime(ctx context.Context, m *Machine, runtime cri.Runtime) error {
 	if m.systemctl(ctx, "is-active", runtime.Unit()) == nil {
 		if err := m.removePods(ctx, runtime); err != nil {
-			return fmt.Errorf("ending the pods of %s: %w", runtime.Name, err)
+			return fmt.Errorf("removing %s pods: %w", runtime.Name, err)
 		}
 	}
 	if err := m.systemctl(ctx, append([]string{"stop"}, runtime.Units...)...); err != nil {
@@ -40,8 +40,8 @@ func StopRuntime(ctx context.Context, m *Machine, runtime cri.Runtime) error {
 	return nil
 }
 
-// removePods ends containers as their programs want it, and removes what is left of
-// their pods: networks, mounts, processes.
+// removePods stops containers gracefully, then removes the pod sandboxes with their networks,
+// mounts and processes.
 func (m *Machine) removePods(ctx context.Context, runtime cri.Runtime) error {
 	crictl := func(args ...string) (string, error) {
 		args = append(slices.Clone(runtime.Debug), args...)
@@ -64,8 +64,8 @@ func (m *Machine) removePods(ctx context.Context, runtime cri.Runtime) error {
 	return err
 }
 
-// UseRuntime configures the node and its kubelet for a runtime, as a boot does, with
-// the image's preloaded images. Nothing of it may run. The node's record stays.
+// UseRuntime configures the node and its kubelet for a runtime and links the preloaded images, as a
+// boot does. The runtime must be stopped. The node's saved config is not changed.
 func UseRuntime(ctx context.Context, m *Machine, runtime cri.Runtime, oci string) error {
 	next := *m
 	next.Node.Runtime, next.Node.OCIRuntime = runtime.Name, oci
@@ -94,34 +94,34 @@ func (m *Machine) fillStore(ctx context.Context, runtime cri.Runtime) error {
 	return store.Link(ctx, runtime.Store, src, dst, m.Log)
 }
 
-// sharesState reports whether another runtime keeps state in this one's folder.
+// sharesState reports whether another runtime keeps state in this runtime's state directory.
 func sharesState(runtime cri.Runtime) bool {
 	return slices.ContainsFunc(cri.All(), func(other cri.Runtime) bool {
 		return other.Name != runtime.Name && slices.Contains(other.Volumes, runtime.StateDir)
 	})
 }
 
-// StartRuntime returns when the runtime's socket answers.
+// StartRuntime starts a runtime and checks that its socket responds.
 func StartRuntime(ctx context.Context, m *Machine, runtime cri.Runtime) error {
 	if err := m.systemctl(ctx, append([]string{"start"}, runtime.Units...)...); err != nil {
 		return fmt.Errorf("starting %s: %w", runtime.Name, err)
 	}
 	args := append(slices.Clone(runtime.Debug), "version")
 	if _, err := m.Kernel.Output(ctx, "", args[0], args[1:]...); err != nil {
-		return fmt.Errorf("asking %s for its version: %w", runtime.Name, err)
+		return fmt.Errorf("getting the %s version: %w", runtime.Name, err)
 	}
 	return nil
 }
 
-// RecordRuntime makes a runtime the one that the node boots with.
+// RecordRuntime saves the runtime in the node's config, so that later boots use it.
 func RecordRuntime(m *Machine, runtime cri.Runtime, oci string) error {
 	node := m.Node
 	node.Runtime, node.OCIRuntime = runtime.Name, oci
 	return m.recordNode(node)
 }
 
-// RestoreRuntime brings a node back that a swap left half-way: to the runtime of its
-// record, with its kubelet. It may be repeated, also on a node that is well.
+// RestoreRuntime rolls back an interrupted swap: it starts the runtime in the node's config and the
+// kubelet. It is idempotent and safe on a healthy node.
 func RestoreRuntime(ctx context.Context, m *Machine) error {
 	recorded, err := cri.Get(m.Node.Runtime)
 	if err != nil {
@@ -135,14 +135,14 @@ func RestoreRuntime(ctx context.Context, m *Machine) error {
 			continue
 		}
 		if err := StopRuntime(ctx, m, other); err != nil {
-			// What is left of its pods is in nobody's way.
-			m.Log.Warn("another runtime cannot be stopped well", "error", errors.Join(err, m.systemctl(ctx, append([]string{"stop"}, other.Units...)...)))
+			// Leftovers from its pods are harmless.
+			m.Log.Warn("cannot stop an unused container runtime cleanly", "error", errors.Join(err, m.systemctl(ctx, append([]string{"stop"}, other.Units...)...)))
 		}
 	}
 	if err := UseRuntime(ctx, m, recorded, m.Node.OCIRuntime); err != nil {
 		return err
 	}
-	// Its own configuration may have been another when it started.
+	// Restart, because the runtime may be running with a different config.
 	if err := m.systemctl(ctx, append([]string{"restart"}, recorded.Units...)...); err != nil {
 		return fmt.Errorf("starting %s: %w", recorded.Name, err)
 	}
@@ -152,7 +152,7 @@ func RestoreRuntime(ctx context.Context, m *Machine) error {
 	return nil
 }
 
-// hasUnits reports whether the node's image holds a runtime.
+// hasUnits reports whether a runtime is installed in the node image.
 func (m *Machine) hasUnits(runtime cri.Runtime) bool {
 	return !slices.ContainsFunc(runtime.Units, func(unit string) bool { return !m.exists(unitDir + unit) })
 }

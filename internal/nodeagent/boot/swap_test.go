@@ -9,8 +9,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/kluster-project/kluster/internal/cri"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
 const dropIn = "ExtendWebSocketsToKubelet: false"
@@ -102,7 +102,7 @@ func TestEveryRuntimeAfterEveryOther(t *testing.T) {
 				t.Errorf("the last call is %q", last)
 			}
 
-			// A boot now goes back, and so does a boot after the record goes on.
+			// A boot before RecordRuntime rolls back; a boot after it keeps the new runtime.
 			mustStep(t, m, "runtime-configuration")
 			mustStep(t, m, "kubelet-runtime")
 			mustPoint(t, m, former)

@@ -9,7 +9,7 @@ import (
 	"slices"
 )
 
-// kernelParameter is a file below /proc/sys and what it must hold.
+// kernelParameter is a path under /proc/sys and its required value.
 type kernelParameter struct {
 	path, value string
 	// ipv6Only parameters are set only on nodes that have IPv6 addresses.
@@ -18,12 +18,12 @@ type kernelParameter struct {
 
 var kernelParameters = []kernelParameter{
 	{path: "net/ipv4/ip_forward", value: "1"},
-	// Pods reach the engine's DNS server, which listens on 127.0.0.11.
+	// Lets pods reach the container engine's DNS server on 127.0.0.11.
 	{path: "net/ipv4/conf/all/route_localnet", value: "1"},
-	// Point-to-point links to pods have an address that is on no interface
-	// of the asked one.
+	// On point-to-point pod links, ARP must be answered even if the address does not match the
+	// receiving interface.
 	{path: "net/ipv4/conf/all/arp_ignore", value: "0"},
-	// Pods cannot send with an address that is not theirs.
+	// Prevents pods from spoofing their source address.
 	{path: "net/ipv4/conf/all/rp_filter", value: "1"},
 	{path: "net/ipv4/conf/default/rp_filter", value: "1"},
 	{path: "net/ipv6/conf/all/disable_ipv6", value: "0", ipv6Only: true},
@@ -32,9 +32,8 @@ var kernelParameters = []kernelParameter{
 	{path: "net/ipv6/conf/default/forwarding", value: "1", ipv6Only: true},
 }
 
-// setKernelParameters sets those of the node's own network namespace. A
-// parameter the kernel does not have is left alone; one that cannot be written
-// but holds the value already is fine.
+// setKernelParameters sets sysctls in the node's network namespace. It skips parameters that do not
+// exist or already have the right value, so those may be read-only.
 func setKernelParameters(_ context.Context, m *Machine) error {
 	ipv6 := slices.ContainsFunc(m.Node.Addrs, netip.Addr.Is6)
 	var problems []error

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/cri"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
 const (
@@ -14,12 +14,12 @@ const (
 	wantsDir = "/etc/systemd/system/multi-user.target.wants/"
 )
 
-// needRuntime are kluster's units that start after the container runtime, and how
-// much they need it: a node without one has not booted.
+// needRuntime maps the units that start after the container runtime to their dependency type. A
+// node does not count as booted without a runtime.
 var needRuntime = map[string]string{"kubelet.service": "Wants", "kluster-booted.service": "Requires"}
 
-// enableUnits makes systemd start a runtime's units, none of another runtime, and
-// what needs one after them.
+// enableUnits enables a runtime's units, disables those of other runtimes, and orders dependent
+// units after the runtime.
 func (m *Machine) enableUnits(runtime cri.Runtime) error {
 	for _, other := range cri.All() {
 		for _, unit := range other.Units {
@@ -29,10 +29,10 @@ func (m *Machine) enableUnits(runtime cri.Runtime) error {
 		}
 	}
 	if err := os.MkdirAll(m.path(wantsDir), 0o755); err != nil {
-		return fmt.Errorf("making the folder of enabled units: %w", err)
+		return fmt.Errorf("creating the directory for enabled units: %w", err)
 	}
 	for i, unit := range runtime.Units {
-		if err := os.Symlink(unitDir+unit, m.path(wantsDir+unit)); err != nil && !os.IsExist(err) { // in a mount
+		if err := os.Symlink(unitDir+unit, m.path(wantsDir+unit)); err != nil && !os.IsExist(err) { // may exist in a user mount
 			return fmt.Errorf("enabling %s: %w", unit, err)
 		}
 		if err := m.orderUnit(unit, "Wants", runtime.Units[:i]); err != nil {
@@ -47,7 +47,7 @@ func (m *Machine) enableUnits(runtime cri.Runtime) error {
 	return nil
 }
 
-// orderUnit makes a unit start after others, which are started with it.
+// orderUnit writes a drop-in that makes unit depend on, and start after, the units in after.
 func (m *Machine) orderUnit(unit, need string, after []string) error {
 	text := ""
 	if len(after) > 0 {

@@ -10,15 +10,15 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/nodeagent/ocishim"
-	"github.com/kluster-project/kluster/internal/nodespec"
 )
 
-// enoughFiles is how many open files a node with its pods may want.
+// enoughFiles is the recommended open file limit for a node and its pods.
 const enoughFiles = 64000
 
-// inUserNamespace reports whether root here is not root of the host. When it
-// cannot be told, it is taken for the host's.
+// inUserNamespace reports whether the node runs in a user namespace. It returns false if uid_map
+// cannot be read.
 func (m *Machine) inUserNamespace() bool {
 	data, err := os.ReadFile(m.path("/proc/self/uid_map"))
 	if err != nil {
@@ -27,22 +27,22 @@ func (m *Machine) inUserNamespace() bool {
 	return !slices.Equal(strings.Fields(string(data)), []string{"0", "0", "4294967295"})
 }
 
-// usernsDropIn lets the kubelet go on where it may not set what is the host's: kernel
-// parameters, and the log of the kernel.
+// usernsDropIn makes the kubelet tolerate errors from setting host sysctls and opening the kernel
+// log.
 const usernsDropIn = `apiVersion: kubelet.config.k8s.io/v1beta1
 kind: KubeletConfiguration
 featureGates: {KubeletInUserNamespace: true}
 `
 
-// settleUserNamespace tells the kubelet, warns of a low limit of open files and fails when a
-// controller that Kubernetes needs was not delegated.
+// settleUserNamespace configures the kubelet for a user namespace and warns about a low open file
+// limit. It fails if a required cgroup controller is not delegated.
 func settleUserNamespace(_ context.Context, m *Machine) error {
 	if err := m.write(nodespec.KubeletDropIns+"/04-user-namespace.conf", usernsDropIn, 0o644); err != nil {
 		return err
 	}
 	m.Log.Info("running in a user namespace")
 	if n, err := m.Kernel.MaxOpenFiles(); err == nil && n < enoughFiles {
-		m.Log.Warn("the limit of open files is low", "limit", n, "wanted", enoughFiles)
+		m.Log.Warn("open file limit is low", "limit", n, "wanted", enoughFiles)
 	}
 	data, err := os.ReadFile(m.path("/sys/fs/cgroup/cgroup.controllers"))
 	if os.IsNotExist(err) {
@@ -54,14 +54,14 @@ func settleUserNamespace(_ context.Context, m *Machine) error {
 	have := strings.Fields(string(data))
 	for _, controller := range []string{"cpu", "memory", "pids"} {
 		if !slices.Contains(have, controller) {
-			return fmt.Errorf("cgroup controller %s is not delegated to the engine's user (have: %s)", controller, strings.Join(have, " "))
+			return fmt.Errorf("cgroup controller %s is not delegated to the container engine's user (delegated: %s)", controller, strings.Join(have, " "))
 		}
 	}
 	return nil
 }
 
-// restricted reports whether processes here may not lower oom_score_adj or raise
-// limits: the kernel wants CAP_SYS_RESOURCE of the host's own user namespace.
+// restricted reports whether processes are unable to lower oom_score_adj or raise rlimits. Both
+// require CAP_SYS_RESOURCE in the host's user namespace.
 func (m *Machine) restricted() bool {
 	if m.inUserNamespace() || slices.Contains(m.Node.MissingCaps, "CAP_SYS_RESOURCE") {
 		return true
@@ -70,7 +70,8 @@ func (m *Machine) restricted() bool {
 	return err == nil && ocishim.Bounding(string(data))&(1<<unix.CAP_SYS_RESOURCE) == 0
 }
 
-// lacksCapabilities reports whether a capability of the kernel's is not to be had here.
+// lacksCapabilities reports whether any capability that the kernel supports is missing from the
+// bounding set.
 func (m *Machine) lacksCapabilities() bool {
 	status, err := os.ReadFile(m.path("/proc/self/status"))
 	if err != nil {

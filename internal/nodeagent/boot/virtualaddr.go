@@ -5,17 +5,17 @@ import (
 	"fmt"
 	"net/netip"
 
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/nodeagent/hostnet"
-	"github.com/kluster-project/kluster/internal/nodespec"
 )
 
-// keepalivedFile is there on control planes that share a virtual address. keepalived.service
-// starts where it is.
+// keepalivedFile exists on control planes that share a virtual address. keepalived.service only
+// starts if it exists.
 const keepalivedFile = "/etc/keepalived/keepalived.conf"
 
-// keepalivedText is the same for all control planes: whoever has the address keeps it, unless its
-// API server is not ready and another's is. Another takes over 1.8 seconds after the holder's last
-// word.
+// keepalivedText gives all control planes the same priority, so the holder keeps the address unless
+// its API server is unready and another is ready. Failover happens 1.8 seconds after the holder's
+// last advertisement.
 const keepalivedText = `# Made by kluster. What is changed here stays: systemctl reload keepalived
 global_defs {
   script_user root
@@ -45,12 +45,13 @@ vrrp_instance api {
 }
 `
 
-// apiClient is what kubeadm gives API servers to ask kubelets with; they also take it themselves.
+// apiClient is kubeadm's client certificate for API server requests to kubelets. API servers accept
+// it too.
 const apiClient = "/etc/kubernetes/pki/apiserver-kubelet-client"
 
 func (m *Machine) sharesAddress() bool { return m.isControlPlane() && m.Node.VirtualAddr.IsValid() }
 
-// shareAddress has keepalived take the virtual address of the API when it is this node's turn.
+// shareAddress configures keepalived to manage the API's virtual address.
 func shareAddress(_ context.Context, m *Machine) error {
 	route, err := hostnet.DefaultRoute(m.Root)
 	if err != nil {
@@ -61,8 +62,8 @@ func shareAddress(_ context.Context, m *Machine) error {
 	return m.writeChanged(keepalivedFile, text, 0o644)
 }
 
-// routerID tells the clusters on a network apart, from 1 to 255. Their parts of it differ in one
-// of the last bytes.
+// routerID returns a VRRP router ID, from 1 to 255, that distinguishes clusters on the same
+// network. Their address ranges differ in one of the last bytes.
 func routerID(addr netip.Addr) int {
 	var id byte
 	for _, b := range addr.AsSlice() {

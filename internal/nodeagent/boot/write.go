@@ -12,14 +12,14 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
 )
 
-// writtenDir has a copy of each file that users may edit or mount, as kluster last wrote it.
+// writtenDir holds kluster's last written version of each file that users may edit or mount.
 const writtenDir = stateDir + "/written"
 
-// checkedDirs hold files that the create put there. It refuses a mounted directory that has
-// files of the same names, so they are kluster's.
+// checkedDirs hold files written by kluster create. It rejects mounts that would shadow those
+// files, so they always belong to kluster.
 var checkedDirs = []string{stateDir, "/etc/kubernetes", "/var/lib/kubelet"}
 
-// write creates or replaces a file atomically, unless it is the user's.
+// write creates or replaces a file atomically, unless the user mounted it.
 func (m *Machine) write(path, text string, mode os.FileMode) error {
 	if m.isUsers(path) {
 		m.Log.Info("using the mounted file", "path", path)
@@ -28,7 +28,7 @@ func (m *Machine) write(path, text string, mode os.FileMode) error {
 	err := files.Write(m.path(path), []byte(text), mode)
 	if m.inMountedDir(path) {
 		if errors.Is(err, syscall.EROFS) {
-			m.Log.Warn("not adding a file to a read-only mount", "path", path)
+			m.Log.Warn("skipping file in a read-only mount", "path", path)
 			return nil
 		}
 		if err == nil {
@@ -41,8 +41,8 @@ func (m *Machine) write(path, text string, mode os.FileMode) error {
 	return nil
 }
 
-// writeChanged writes a file only if its text differs from the last one, so that users' edits
-// survive a restart. An edited file that must be replaced is kept as PATH.bak.
+// writeChanged writes a file only if text differs from the last version that kluster wrote, so that
+// user edits survive a restart. An edited file that must be replaced is saved as PATH.bak.
 func (m *Machine) writeChanged(path, text string, mode os.FileMode) error {
 	if m.isMounted(path) {
 		return m.write(path, text, mode)
@@ -63,18 +63,18 @@ func (m *Machine) writeChanged(path, text string, mode os.FileMode) error {
 	return m.write(writtenDir+path, text, mode)
 }
 
-// remove removes a file if it exists, unless it is the user's.
+// remove removes a file if it exists, unless the user mounted it.
 func (m *Machine) remove(path string) error {
 	if m.isUsers(path) {
 		return nil
 	}
 	if _, err := os.Lstat(m.path(path)); errors.Is(err, os.ErrNotExist) {
-		return nil // removing it would fail in a read-only mount
+		return nil // in a read-only mount, unlink fails even for a missing file
 	}
 	return files.Remove(m.path(path))
 }
 
-// isUsers reports whether the user mounted a file, by itself or in a directory.
+// isUsers reports whether the user mounted a file, directly or as part of a directory.
 func (m *Machine) isUsers(path string) bool {
 	if slices.Contains(m.Node.Mounts, path) {
 		return true

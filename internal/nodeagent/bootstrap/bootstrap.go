@@ -1,7 +1,6 @@
-// Package bootstrap runs what makes a control plane of a node, once, when the
-// node boots: command lines that lie in it. Nothing outside takes part, so that
-// no time is lost between them; whoever wants to know how it went waits for the
-// result.
+// Package bootstrap runs the commands that set up a control plane, once, on the node's first boot.
+// The commands are stored on the node and run without round trips to the host, which only waits for
+// the result.
 package bootstrap
 
 import (
@@ -17,23 +16,24 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
-	"github.com/kluster-project/kluster/internal/nodespec"
-	"github.com/kluster-project/kluster/internal/wait"
 )
 
-// Result is how a bootstrap ended, the content of nodespec.BootstrapResult.
+// Result is the outcome of a bootstrap, stored in nodespec.BootstrapResult.
 type Result struct {
-	// Error is "" if all commands ended well.
+	// Error is empty if all commands succeeded.
 	Error string `json:"error,omitempty"`
 }
 
-// poll is how often Wait looks for the result. Pods start meanwhile, so that no create waits for it.
+// poll is how often Wait checks for the result. Pods start in the meantime, so the interval does
+// not slow down cluster creation.
 const poll = 250 * time.Millisecond
 
-// Run runs the commands below root ("" on a node) one after the other, with their
-// output to out, and leaves the result. It does nothing where there is nothing to
-// run, or a result already: the node was only started again.
+// Run runs the commands stored under root ("" on a node) in order, sends their output to out, and
+// records the result. It does nothing if there are no commands or a result already exists, as after
+// a restart.
 func Run(ctx context.Context, root string, out io.Writer) error {
 	commands, err := read(root)
 	if err != nil || len(commands) == 0 {
@@ -45,7 +45,7 @@ func Run(ctx context.Context, root string, out io.Writer) error {
 	}
 	err = runWatched(ctx, root, commands, out)
 	if ctx.Err() != nil {
-		return ctx.Err() // the node stops; it is not known how it would have ended
+		return ctx.Err() // the node is stopping, so the outcome is unknown
 	}
 	var r Result
 	if err != nil {
@@ -54,7 +54,7 @@ func Run(ctx context.Context, root string, out io.Writer) error {
 	return errors.Join(err, write(result, r))
 }
 
-// runWatched is runAll until it is clear that a component cannot start.
+// runWatched is like runAll, but fails early if a component is crash-looping.
 func runWatched(ctx context.Context, root string, commands [][]string, out io.Writer) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	watched := make(chan struct{})
@@ -73,7 +73,7 @@ func runWatched(ctx context.Context, root string, commands [][]string, out io.Wr
 	return err
 }
 
-// Pending reports whether the node has yet to make a control plane of itself.
+// Pending reports whether the node has a bootstrap that has not finished yet.
 func Pending(root string) bool {
 	commands, err := read(root)
 	if err != nil || len(commands) == 0 {
@@ -89,11 +89,11 @@ func read(root string) ([][]string, error) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("reading what to run: %w", err)
+		return nil, fmt.Errorf("reading bootstrap commands: %w", err)
 	}
 	var commands [][]string
 	if err := json.Unmarshal(text, &commands); err != nil {
-		return nil, fmt.Errorf("reading what to run: %s: %w", nodespec.BootstrapFile, err)
+		return nil, fmt.Errorf("parsing bootstrap commands in %s: %w", nodespec.BootstrapFile, err)
 	}
 	return commands, nil
 }
@@ -114,7 +114,7 @@ func runAll(ctx context.Context, commands [][]string, out io.Writer) error {
 	return nil
 }
 
-// last is the last max bytes of text.
+// last returns the last limit bytes of text, trimmed of white space.
 func last(text []byte, limit int) []byte {
 	return bytes.TrimSpace(text[max(0, len(text)-limit):])
 }
@@ -125,20 +125,20 @@ func write(file string, r Result) error {
 		err = files.Write(file, text, 0o644)
 	}
 	if err != nil {
-		return fmt.Errorf("noting the result: %w", err)
+		return fmt.Errorf("recording the bootstrap result: %w", err)
 	}
 	return nil
 }
 
-// Wait returns when there is a result below root; an error is that of the
-// bootstrap, or ctx's.
+// Wait blocks until a result exists under root. It returns the bootstrap's error, or ctx.Err() if
+// ctx is done first.
 func Wait(ctx context.Context, root string) error {
 	for pace := wait.Every(poll); ; {
 		text, err := os.ReadFile(filepath.Join("/", root, nodespec.BootstrapResult))
 		if err == nil {
 			var r Result
 			if err := json.Unmarshal(text, &r); err != nil {
-				return fmt.Errorf("reading the result: %w", err)
+				return fmt.Errorf("reading the bootstrap result: %w", err)
 			}
 			if r.Error != "" {
 				return errors.New(r.Error)
@@ -146,7 +146,7 @@ func Wait(ctx context.Context, root string) error {
 			return nil
 		}
 		if !errors.Is(err, os.ErrNotExist) {
-			return fmt.Errorf("reading the result: %w", err)
+			return fmt.Errorf("reading the bootstrap result: %w", err)
 		}
 		if !pace.For(ctx) {
 			return ctx.Err()

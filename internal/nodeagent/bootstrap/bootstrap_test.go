@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
 // node makes the root of a node with these commands.
@@ -114,7 +114,7 @@ func TestAComponentThatCannotStart(t *testing.T) {
 		want  string
 	}{
 		"ended once":                {0, []string{at(1), at(2)}, ""},
-		"ended twice":               {1, []string{at(1), at(20)}, "kube-apiserver cannot start; its last words:\nI0101 a\nE0101 00:00:20: unrecognized"},
+		"ended twice":               {1, []string{at(1), at(20)}, "kube-apiserver cannot start; last log lines:\nI0101 a\nE0101 00:00:20: unrecognized"},
 		"waits for another in vain": {1, []string{slow, slow}, ""},
 		"runs now":                  {4, []string{at(1), "2026-01-01T00:00:10Z stderr F serving\n"}, ""},
 		"has said nothing yet":      {4, []string{at(1), ""}, ""},

@@ -12,36 +12,36 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-// A component that is told nonsense, such as a feature gate that it does not know, ends right
-// after each start, and is started again for good. Nobody needs to wait until a create's
-// time is up to hear why.
+// A misconfigured component, such as one with an unknown feature gate, crash-loops forever.
+// Detecting this reports the cause without waiting for the create to time out.
 
 const (
 	lookEvery = time.Second
-	// soon is in what time of its start such a component ends. One that waits for another
-	// in vain takes longer.
+	// soon is the longest run that counts as a crash on startup. A component that times out waiting
+	// for another runs longer.
 	soon = 3 * time.Second
-	// restarts of the kubelet are as many as no runtime that is slow to answer causes.
+	// restarts is the kubelet restart count that indicates a crash loop. A slow container runtime
+	// causes fewer restarts.
 	restarts = 10
-	// words is how many lines are its last words.
+	// words is the number of log lines to include in the error.
 	words = 5
-	// kubeletRun is systemd's link to the ID of the kubelet's present run.
+	// kubeletRun is systemd's symlink to the kubelet's current invocation ID.
 	kubeletRun = "/run/systemd/units/invocation:kubelet.service"
 )
 
-// watch returns with the reason when a component cannot start, and nil when ctx ends.
+// watch returns an error when a component is crash-looping, or nil when ctx is done.
 func watch(ctx context.Context, root string) error {
 	last := ""
 	for pace := wait.Every(lookEvery); pace.For(ctx); {
 		if err := staticPod(root); err != nil {
 			return err
 		}
-		now, _ := os.Readlink(kubeletRun) // there is none between two runs
+		now, _ := os.Readlink(kubeletRun) // the symlink is missing between restarts
 		steady := now != "" && (now == last || last == "")
-		if last = now; root == "" && !steady { // asking systemd starts a program
+		if last = now; root == "" && !steady { // avoid forking systemctl on every poll
 			if err := kubelet(ctx); err != nil {
 				return err
 			}
@@ -50,8 +50,8 @@ func watch(ctx context.Context, root string) error {
 	return nil
 }
 
-// staticPod finds a component of the control plane that has ended at least twice, soon and
-// with the same words. The kubelet keeps the log of the last run and of the one before.
+// staticPod returns an error if a control plane container has been restarted at least twice and its
+// last two runs exited quickly with the same message. The kubelet keeps the logs of those two runs.
 func staticPod(root string) error {
 	containers, err := filepath.Glob(filepath.Join("/", root, "var/log/pods/kube-system_*/*"))
 	if err != nil {
@@ -73,26 +73,26 @@ func staticPod(root string) error {
 		}
 		before, last := readRun(dir, n-1), readRun(dir, n)
 		if before.ended != "" && before.ended == last.ended && before.took < soon && last.took < soon {
-			return fmt.Errorf("%s cannot start; its last words:\n%s", filepath.Base(dir), strings.Join(last.said, "\n"))
+			return fmt.Errorf("%s cannot start; last log lines:\n%s", filepath.Base(dir), strings.Join(last.said, "\n"))
 		}
 	}
 	return nil
 }
 
-// run is what a log tells of one run of a container.
+// run summarizes the log of one container run.
 type run struct {
-	said  []string      // its last lines
-	ended string        // the very last, without numbers: times and addresses change
-	took  time.Duration // from the first line to the last
+	said  []string      // last lines
+	ended string        // final line without digits, since timestamps and addresses vary
+	took  time.Duration // time from the first line to the last
 }
 
 var numbers = regexp.MustCompile(`[0-9]+`)
 
-// readRun reads the nth log of a container: "TIME STREAM TAG TEXT" in each line.
+// readRun parses a container's nth log file, whose lines have the form "TIME STREAM TAG TEXT".
 func readRun(dir string, n int) run {
 	text, err := os.ReadFile(filepath.Join(dir, strconv.Itoa(n)+".log"))
 	if err != nil {
-		return run{} // it has just been made, or removed
+		return run{} // not created yet, or already removed
 	}
 	var r run
 	var first, last time.Time
@@ -114,11 +114,11 @@ func readRun(dir string, n int) run {
 	return r
 }
 
-// kubelet finds that systemd starts it again and again.
+// kubelet returns an error if systemd keeps restarting the kubelet.
 func kubelet(ctx context.Context) error {
 	out, err := exec.CommandContext(ctx, "systemctl", "show", "--property=NRestarts", "--value", "kubelet.service").Output()
 	if err != nil {
-		return nil // systemd has other work
+		return nil // systemd is busy
 	}
 	if n, err := strconv.Atoi(strings.TrimSpace(string(out))); err != nil || n < restarts {
 		return nil
@@ -127,10 +127,10 @@ func kubelet(ctx context.Context) error {
 	if err != nil {
 		return nil
 	}
-	return fmt.Errorf("the kubelet cannot start; its last words:\n%s", lastError(string(said)))
+	return fmt.Errorf("the kubelet cannot start; last error:\n%s", lastError(string(said)))
 }
 
-// lastError is the last line that says what went wrong; the very last if none does.
+// lastError returns the last line that looks like an error, or else the last line.
 func lastError(text string) string {
 	lines := strings.Split(strings.TrimSpace(text), "\n")
 	for _, line := range slices.Backward(lines) {

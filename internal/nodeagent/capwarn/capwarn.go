@@ -1,5 +1,5 @@
 // Package capwarn records a Warning event for each pod that requests a capability that its node
-// cannot give. kluster-oci starts such a container without it.
+// lacks. kluster-oci starts such containers without the capability.
 package capwarn
 
 import (
@@ -16,11 +16,11 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/cache"
 
-	"github.com/kluster-project/kluster/internal/cri"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/nodeagent/kube"
 )
 
-// Reason is that of the events.
+// Reason is the reason field of the recorded events.
 const Reason = "CapabilityDropped"
 
 const retryAfter = 5 * time.Second
@@ -34,7 +34,7 @@ type Warner struct {
 	Log     *slog.Logger
 }
 
-// Run posts one event for each affected pod, until ctx ends.
+// Run posts one event for each affected pod until ctx is done.
 func (w Warner) Run(ctx context.Context) {
 	if len(w.Missing) == 0 {
 		return
@@ -68,7 +68,7 @@ func (w Warner) Run(ctx context.Context) {
 // summarize reduces a pod to its identity, with the warning (if any) as its status message.
 func (w Warner) summarize(object any) (any, error) {
 	pod, ok := object.(*corev1.Pod)
-	if !ok || len(pod.Spec.Containers) == 0 { // summarized already
+	if !ok || len(pod.Spec.Containers) == 0 { // already summarized
 		return object, nil
 	}
 	out := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name, UID: pod.UID}}
@@ -100,7 +100,7 @@ func (w Warner) dropped(spec *corev1.PodSpec) []string {
 	return slices.DeleteFunc(slices.Clone(w.Missing), func(name string) bool { return !requested[name] && !requested["ALL"] })
 }
 
-// warn reports whether the event exists afterwards.
+// warn posts the event and reports whether it now exists.
 func (w Warner) warn(ctx context.Context, pod *corev1.Pod) bool {
 	now := metav1.Now()
 	err := w.Post(ctx, &corev1.Event{

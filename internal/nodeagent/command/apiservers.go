@@ -10,12 +10,12 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kluster-project/kluster/internal/loadbalancer"
+	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
 	"github.com/kluster-project/kluster/internal/nodeagent/boot"
 )
 
-// runAPIServers tells the node where the API servers are from now on: its record, the
-// proxy, and the pod network where it goes by one that is no more.
+// runAPIServers records new API server addresses and reloads the proxy. It also restarts the pod
+// network if that was using a removed server.
 func runAPIServers(ctx context.Context, log *slog.Logger, args []string) error {
 	if len(args) == 0 {
 		return errors.New("usage: kluster-node api-servers ADDRESS [ADDRESS ...]")
@@ -31,8 +31,8 @@ func runAPIServers(ctx context.Context, log *slog.Logger, args []string) error {
 	return boot.TellAPIServers(ctx, machine, near.IsValid() && !slices.Contains(args, near.String()))
 }
 
-// apiServerChanges reads the API servers whenever this process is told that there are
-// others, until ctx ends.
+// apiServerChanges rereads the API server list on each SIGHUP and sends it on the returned channel,
+// until ctx is done.
 func apiServerChanges(ctx context.Context, log *slog.Logger, read func() ([]string, error)) <-chan []string {
 	told := make(chan os.Signal, 1)
 	signal.Notify(told, unix.SIGHUP)
@@ -47,7 +47,7 @@ func apiServerChanges(ctx context.Context, log *slog.Logger, read func() ([]stri
 			}
 			servers, err := read()
 			if err != nil {
-				log.Error("the API servers stay those of before", "error", err)
+				log.Error("cannot reload the API server list; keeping the previous one", "error", err)
 				continue
 			}
 			select {
@@ -60,7 +60,7 @@ func apiServerChanges(ctx context.Context, log *slog.Logger, read func() ([]stri
 	return changes
 }
 
-// runBalancer makes the running load balancer serve what its configuration says by now.
+// runBalancer applies the current config file to the running load balancer.
 func runBalancer(ctx context.Context, log *slog.Logger, args []string) error {
 	cut := slices.Equal(args, []string{"cut"})
 	if len(args) > 0 && !cut {
@@ -80,5 +80,5 @@ func runBalancer(ctx context.Context, log *slog.Logger, args []string) error {
 	if err := kind.Live.Apply(ctx, config, cut); err != nil {
 		return err
 	}
-	return unix.Kill(firstProcess, unix.SIGHUP) // it checks the backends
+	return unix.Kill(firstProcess, unix.SIGHUP) // update the health checker's backend list
 }

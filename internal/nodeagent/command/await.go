@@ -10,29 +10,30 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/nodeagent/apiproxy"
 	"github.com/kluster-project/kluster/internal/nodeagent/bootstrap"
 	"github.com/kluster-project/kluster/internal/nodeagent/timerslack"
-	"github.com/kluster-project/kluster/internal/nodespec"
-	"github.com/kluster-project/kluster/internal/wait"
 )
 
 const (
 	awaitPoll = 50 * time.Millisecond
-	// awaitLimit ends a wait whose caller is gone. How long to wait is for the caller to say.
+	// awaitLimit only ends waits whose caller has died. Callers set their own timeouts.
 	awaitLimit = 24 * time.Hour
 )
 
-// runBootstrap is the service that runs at a control plane's first start, until its cluster is made.
+// runBootstrap is the service that runs on a control plane's first boot, until the cluster is
+// created.
 func runBootstrap(ctx context.Context, _ *slog.Logger) error {
 	err := bootstrap.Run(ctx, "", os.Stdout)
 	if err == nil {
-		err = await(ctx, "the end of the create", func() error { return exists(nodespec.ReadyFile) })
+		err = await(ctx, "cluster creation to finish", func() error { return exists(nodespec.ReadyFile) })
 	}
 	return errors.Join(err, timerslack.Node.Restore())
 }
 
-// runAwait returns when what it is told to wait for has come.
+// runAwait blocks until the condition in args is met.
 func runAwait(ctx context.Context, _ *slog.Logger, args []string) error {
 	ctx, cancel := context.WithTimeout(ctx, awaitLimit)
 	defer cancel()
@@ -70,9 +71,9 @@ func exists(pattern string) error {
 	return nil
 }
 
-// shakesHands is nil when a server answers there: an API server accepts
-// connections long before. It is tried past the proxy that holds connections to
-// it. Who it is does not matter here.
+// shakesHands returns nil if a TLS handshake with addr succeeds. A TCP connect is not enough,
+// because an API server accepts connections long before it serves them. The dial bypasses
+// apiproxy.Hold, and the server's identity is not verified.
 func shakesHands(ctx context.Context, addr string) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()

@@ -13,33 +13,33 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kluster-project/kluster/internal/fault"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/fault/faultspec"
 	"github.com/kluster-project/kluster/internal/nodeagent/boot"
-	"github.com/kluster-project/kluster/internal/nodeagent/faults"
 	"github.com/kluster-project/kluster/internal/nodeagent/hostnet"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/nodeagent/inject"
 )
 
 var errFaultUsage = errors.New("usage: kluster-node fault check | start | undo ID | work ID | list | addresses")
 
-// mostOfOrder is far above any order.
+// mostOfOrder limits the size of a faultspec.Order, in bytes. Real ones are far smaller.
 const mostOfOrder = 1 << 20
 
-// faultActs are what can be done about faults; check and start read an order.
-var faultActs = map[string]func(ctx context.Context, m *faults.Machine, id string) error{
-	"check": ordered((*faults.Machine).Check),
-	"start": ordered((*faults.Machine).Start),
-	"undo":  func(ctx context.Context, m *faults.Machine, id string) error { return m.Undo(ctx, id) },
-	"work":  func(ctx context.Context, m *faults.Machine, id string) error { return m.Work(ctx, id) },
-	"list": func(_ context.Context, m *faults.Machine, _ string) error {
+// faultActs are the fault subcommands. check and start read a faultspec.Order from stdin.
+var faultActs = map[string]func(ctx context.Context, m *inject.Machine, id string) error{
+	"check": ordered((*inject.Machine).Check),
+	"start": ordered((*inject.Machine).Start),
+	"undo":  func(ctx context.Context, m *inject.Machine, id string) error { return m.Undo(ctx, id) },
+	"work":  func(ctx context.Context, m *inject.Machine, id string) error { return m.Work(ctx, id) },
+	"list": func(_ context.Context, m *inject.Machine, _ string) error {
 		all, err := m.List()
 		if err != nil {
 			return err
 		}
 		return json.NewEncoder(os.Stdout).Encode(all)
 	},
-	// Those by which other machines know this one.
-	"addresses": func(context.Context, *faults.Machine, string) error {
+	// Prints the addresses at which other machines reach this node.
+	"addresses": func(context.Context, *inject.Machine, string) error {
 		all, err := hostnet.Addresses()
 		if err != nil {
 			return err
@@ -49,9 +49,9 @@ var faultActs = map[string]func(ctx context.Context, m *faults.Machine, id strin
 	},
 }
 
-// ordered is an act on the order that stdin has.
-func ordered(act func(*faults.Machine, context.Context, fault.Order) error) func(context.Context, *faults.Machine, string) error {
-	return func(ctx context.Context, m *faults.Machine, _ string) error {
+// ordered wraps act in a subcommand that reads its faultspec.Order from stdin.
+func ordered(act func(*inject.Machine, context.Context, faultspec.Order) error) func(context.Context, *inject.Machine, string) error {
+	return func(ctx context.Context, m *inject.Machine, _ string) error {
 		o, err := readOrder(os.Stdin)
 		if err != nil {
 			return err
@@ -60,7 +60,7 @@ func ordered(act func(*faults.Machine, context.Context, fault.Order) error) func
 	}
 }
 
-// faultTakesID are the acts whose argument is an ID.
+// faultTakesID lists the subcommands that take a fault ID.
 var faultTakesID = map[string]bool{"undo": true, "work": true}
 
 func runFault(ctx context.Context, log *slog.Logger, args []string) error {
@@ -74,7 +74,7 @@ func runFault(ctx context.Context, log *slog.Logger, args []string) error {
 		}
 		id = args[1]
 	}
-	m := &faults.Machine{
+	m := &inject.Machine{
 		Self: nodespec.NodeBinary, Output: boot.Linux{}.Output, Log: log,
 		Kill:  func(pid int) error { return unix.Kill(pid, unix.SIGKILL) },
 		Ready: func() { notifyReady(ctx, log) },
@@ -82,13 +82,13 @@ func runFault(ctx context.Context, log *slog.Logger, args []string) error {
 	return faultActs[args[0]](ctx, m, id)
 }
 
-func readOrder(r io.Reader) (o fault.Order, err error) {
+func readOrder(r io.Reader) (o faultspec.Order, err error) {
 	text, err := io.ReadAll(io.LimitReader(r, mostOfOrder))
 	if err == nil {
 		err = json.Unmarshal(text, &o)
 	}
 	if err != nil {
-		return o, fmt.Errorf("reading the order: %w", err)
+		return o, fmt.Errorf("reading the fault request: %w", err)
 	}
 	return o, nil
 }

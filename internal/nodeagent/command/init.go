@@ -7,17 +7,17 @@ import (
 	"os"
 	"syscall"
 
-	"github.com/kluster-project/kluster/internal/loadbalancer"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
 	"github.com/kluster-project/kluster/internal/nodeagent/boot"
 	"github.com/kluster-project/kluster/internal/nodeagent/bootstrap"
 	"github.com/kluster-project/kluster/internal/nodeagent/timerslack"
-	"github.com/kluster-project/kluster/internal/nodespec"
 )
 
 const systemd = "/lib/systemd/systemd"
 
-// runInit becomes systemd, so that systemd is the node's first process. A load
-// balancer has no systemd and needs nothing repaired.
+// runInit prepares the node and execs systemd, so that systemd is PID 1. A load balancer node has
+// no systemd and needs no preparation.
 func runInit(ctx context.Context, log *slog.Logger, args []string) error {
 	machine, err := newMachine(log)
 	if err != nil {
@@ -29,9 +29,9 @@ func runInit(ctx context.Context, log *slog.Logger, args []string) error {
 	if err := boot.Run(ctx, machine, boot.Steps); err != nil {
 		return err
 	}
-	if bootstrap.Pending("") && !machine.Node.KubeadmDefaults { // runBootstrap takes it back
+	if bootstrap.Pending("") && !machine.Node.KubeadmDefaults { // runBootstrap restores the timer slack
 		if err := timerslack.Node.Lend(); err != nil {
-			log.Warn("the control plane will take longer to start", "error", err)
+			log.Warn("cannot raise timer slack; the control plane will start more slowly", "error", err)
 		}
 	}
 	log.Info("node is prepared, starting systemd")

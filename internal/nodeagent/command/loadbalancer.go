@@ -12,24 +12,24 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kluster-project/kluster/internal/loadbalancer"
+	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
 	"github.com/kluster-project/kluster/internal/nodeagent/apiproxy"
 	"github.com/kluster-project/kluster/internal/nodeagent/supervise"
 )
 
-// balancerTime bounds a change of the load balancer's backends.
+// balancerTime is the timeout for updating the load balancer's backends.
 const balancerTime = 15 * time.Second
 
-// engineStop is the signal that ends systemd, SIGRTMIN+3, and so the stop
-// signal of node images; load balancers do not know it.
+// engineStop is SIGRTMIN+3, which halts systemd and is therefore the stop signal of node images.
+// Load balancers do not handle it.
 const engineStop = unix.Signal(37)
 
-// firstProcess is the load balancer's, which checks the API servers. HUP tells it that
-// there are others.
+// firstProcess is the PID of the process that health-checks the API servers in the load balancer
+// container. SIGHUP makes it reread the server list.
 const firstProcess = 1
 
-// balancerSignals say what signals become: TERM ends a load balancer at once, USR1 when its
-// sessions have ended, USR2 reloads its configuration.
+// balancerSignals maps received signals to the signals sent to the load balancer. TERM stops it
+// immediately, USR1 stops it gracefully, and USR2 reloads its config.
 func balancerSignals(kind loadbalancer.Kind) map[os.Signal]unix.Signal {
 	return map[os.Signal]unix.Signal{
 		unix.SIGTERM: unix.SIGTERM, unix.SIGINT: unix.SIGTERM, engineStop: unix.SIGTERM,
@@ -39,9 +39,9 @@ func balancerSignals(kind loadbalancer.Kind) map[os.Signal]unix.Signal {
 
 var balancerLast = map[os.Signal]bool{unix.SIGTERM: true, unix.SIGINT: true, engineStop: true, unix.SIGUSR1: true}
 
-// runLoadBalancer is the first process of the load balancer's container: it
-// keeps haproxy or another kind running and tells it which API servers to leave. It stays the
-// parent, since the first process of a container ignores signals that it does not handle.
+// runLoadBalancer is PID 1 of the load balancer container. It supervises the load balancer (such as
+// haproxy) and takes dead API servers out of rotation. It does not exec the load balancer, because
+// PID 1 ignores signals that it has no handler for.
 func runLoadBalancer(log *slog.Logger, kind loadbalancer.Kind) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -65,19 +65,19 @@ func runLoadBalancer(log *slog.Logger, kind loadbalancer.Kind) error {
 		Signals: balancerSignals(kind), Last: balancerLast,
 		Pause: 200 * time.Millisecond, Log: log,
 	}
-	// Not the signal context of main: signals are passed on, not obeyed.
+	// Don't use main's signal context: signals are forwarded to the child instead.
 	code, err := program.Run(ctx, signals)
 	if err != nil {
 		return err
 	}
 	if code != 0 && code != 128+int(unix.SIGTERM) {
-		return fmt.Errorf("%s ended with code %d", kind.Name, code)
+		return fmt.Errorf("%s exited with status %d", kind.Name, code)
 	}
 	return nil
 }
 
-// watchBackends checks the API servers behind a load balancer until ctx ends. A load balancer for
-// Services alone has none.
+// watchBackends health-checks the load balancer's API servers in the background until ctx is done.
+// It does nothing for a load balancer that only serves Services.
 func watchBackends(ctx context.Context, log *slog.Logger, kind loadbalancer.Kind) error {
 	read := func() ([]string, error) { return backends(kind) }
 	changes := apiServerChanges(ctx, log, read)
@@ -94,7 +94,7 @@ func watchBackends(ctx context.Context, log *slog.Logger, kind loadbalancer.Kind
 	return nil
 }
 
-// backends are the API servers of a load balancer's configuration.
+// backends returns the API server addresses in the load balancer's config file.
 func backends(kind loadbalancer.Kind) ([]string, error) {
 	config, err := os.ReadFile(kind.File)
 	if err != nil {

@@ -1,7 +1,7 @@
-// Package command is kluster-node, the program inside a node: the container's first
-// process, which prepares the node for systemd, and the small services and
-// plugins that kluster adds to what a Kubernetes node has anyway. Which of them
-// it is follows from the name it is called by, or else from its first argument.
+// Package command implements kluster-node, the binary that runs inside a node. It is the
+// container's init process, which prepares the node for systemd, and it provides the small services
+// and plugins that kluster adds to a Kubernetes node. The subcommand is selected by the name the
+// binary is invoked as, or else by the first argument.
 package command
 
 import (
@@ -16,12 +16,12 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/nodeagent/boot"
-	"github.com/kluster-project/kluster/internal/nodeagent/faults"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/nodeagent/inject"
 )
 
-// command is one of the programs in this one.
+// command is a kluster-node subcommand.
 type command struct {
 	name, help string
 	run        func(ctx context.Context, log *slog.Logger, args []string) error
@@ -29,29 +29,29 @@ type command struct {
 
 func commands() []command {
 	return []command{
-		{"init", "prepare the node, then become systemd (or run the load balancer)", runInit},
-		{"cgroups", "make the kubelet's cgroups; to run before the runtime and the kubelet start", alone(runCgroups)},
-		{"store", "link the image's preloaded container images; to run before the runtime starts: [RUNTIME]", runStore},
+		{"init", "prepare the node, then exec systemd (or run the load balancer)", runInit},
+		{"cgroups", "create the kubelet's cgroups; run before the runtime and the kubelet start", alone(runCgroups)},
+		{"store", "link the preloaded container images; run before the runtime starts: [RUNTIME]", runStore},
 		{"runtime", "change the container runtime: stop R | use R [OCI] | start R | record R [OCI] | restore", runRuntime},
-		{"fault", "do and undo faults: check | start (an order on stdin) | undo ID | work ID | list | addresses", runFault},
-		{"api-proxy", "serve the node-local proxy to the API servers", onNode(runAPIProxy)},
-		{"api-servers", "tell the node where the API servers are from now on: ADDRESS...", runAPIServers},
-		{"balancer", "in the load balancer: serve what its configuration says by now; with cut, end sessions with what has gone", runBalancer},
-		{"bootstrap", "make a control plane of the node, at its first start", alone(runBootstrap)},
+		{"fault", "inject and undo faults: check | start (request on stdin) | undo ID | work ID | list | addresses", runFault},
+		{"api-proxy", "run the node-local API server proxy", onNode(runAPIProxy)},
+		{"api-servers", "update the node's API server addresses: ADDRESS...", runAPIServers},
+		{"balancer", "apply the load balancer's config file: [cut] (also close connections to removed backends)", runBalancer},
+		{"bootstrap", "bootstrap the control plane on the node's first boot", alone(runBootstrap)},
 		{"await", "wait for: file PATTERN | tls ADDRESS | bootstrap", runAwait},
-		{"network", "serve the default pod network, and Services of type LoadBalancer", onNode(runNetwork)},
-		{"registry", "serve container images: FOLDER (an OCI layout) ADDRESS", runRegistry},
-		{"hide-product", "OCI hook: hide the host's product files in a container", alone(runHideProduct)},
-		{"kluster-ipam", "CNI address plugin of the default pod network", runIPAM},
-		{"mirrors", "tell the container runtime of mirrors of registries | serve: ask them for one that cannot be told", runMirrors},
-		{"docker-load", "give Docker Engine the stream of images on stdin, layer by layer as they come", alone(runDockerLoad)},
-		{"pull", "pull the images that stdin names from a registry, into: COMMAND", runPull},
-		{"pod", "in a pod, stand in for the container engine", runPod},
+		{"network", "run the default pod network and serve LoadBalancer Services", onNode(runNetwork)},
+		{"registry", "serve container images from an OCI layout: DIR ADDRESS", runRegistry},
+		{"hide-product", "OCI hook: hide the host's DMI product files in a container", alone(runHideProduct)},
+		{"kluster-ipam", "CNI IPAM plugin for the default pod network", runIPAM},
+		{"mirrors", "configure the runtime's registry mirrors: [serve] (run a proxy for runtimes without mirror support)", runMirrors},
+		{"docker-load", "stream images from stdin into Docker Engine, layer by layer", alone(runDockerLoad)},
+		{"pull", "pull the images listed on stdin and pipe them to a command: COMMAND", runPull},
+		{"pod", "act as the container engine for a node that runs as a pod", runPod},
 		{"version", "print the protocol version", alone(runVersion)},
 	}
 }
 
-// Main runs the command that the program's name or its first argument says.
+// Main runs the subcommand selected by the binary's name or its first argument.
 func Main() {
 	log := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{ReplaceAttr: dropTime}))
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -75,16 +75,15 @@ func Main() {
 	}
 }
 
-// codeOf is the exit code of an error: 1, but for a fault that the node cannot do.
+// codeOf returns the exit status for err, which is 1 unless the node refused a fault.
 func codeOf(err error) int {
-	if refused, ok := errors.AsType[*faults.RefusedError](err); ok {
+	if refused, ok := errors.AsType[*inject.RefusedError](err); ok {
 		return refused.ExitCode()
 	}
 	return 1
 }
 
-// report writes an error to the log, or as it is where it quotes another program
-// at length.
+// report logs err. Multi-line errors, which quote another command's output, are printed verbatim.
 func report(log *slog.Logger, err error) {
 	if text := err.Error(); strings.Contains(text, "\n") {
 		fmt.Fprintln(os.Stderr, text)
@@ -100,7 +99,7 @@ func usage(all []command) {
 	}
 }
 
-// dropTime leaves the time to the journal and to the engine's log.
+// dropTime omits timestamps, which the journal and the container engine's log already add.
 func dropTime(groups []string, a slog.Attr) slog.Attr {
 	if a.Key == slog.TimeKey && len(groups) == 0 {
 		return slog.Attr{}
@@ -108,7 +107,7 @@ func dropTime(groups []string, a slog.Attr) slog.Attr {
 	return a
 }
 
-// alone is a command that takes no arguments.
+// alone adapts a subcommand that takes no arguments.
 func alone(run func(context.Context, *slog.Logger) error) func(context.Context, *slog.Logger, []string) error {
 	return func(ctx context.Context, log *slog.Logger, args []string) error {
 		if len(args) > 0 {
@@ -118,7 +117,7 @@ func alone(run func(context.Context, *slog.Logger) error) func(context.Context, 
 	}
 }
 
-// onNode is one that does what the node was told.
+// onNode adapts a subcommand that takes no arguments and needs the node's config.
 func onNode(run func(context.Context, *slog.Logger, nodespec.Node) error) func(context.Context, *slog.Logger, []string) error {
 	return alone(func(ctx context.Context, log *slog.Logger) error {
 		node, err := boot.ReadNode("")

@@ -14,15 +14,15 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/pki"
 	"github.com/kluster-project/kluster/internal/nodeagent/boot"
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
 	"github.com/kluster-project/kluster/internal/nodeagent/mirrors"
-	"github.com/kluster-project/kluster/internal/nodespec"
-	"github.com/kluster-project/kluster/internal/pki"
 )
 
-// runMirrors tells the container runtime of the mirrors that the node was told of; with
-// the argument "serve" it is the proxy for one that cannot be told.
+// runMirrors writes the node's registry mirrors to the container runtime's config. With the
+// argument "serve", it runs the proxy for runtimes without mirror support.
 func runMirrors(ctx context.Context, log *slog.Logger, args []string) error {
 	if len(args) == 1 && args[0] == "serve" {
 		return serveMirrors(ctx, log)
@@ -44,7 +44,7 @@ func serveMirrors(ctx context.Context, log *slog.Logger) error {
 	}
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(nodespec.MirrorsPort)))
 	if err != nil {
-		return fmt.Errorf("listening for pulls of images: %w", err)
+		return fmt.Errorf("listening for image pulls: %w", err)
 	}
 	notifyReady(ctx, log)
 	return mirrors.Serve(ctx, mirrors.Config{
@@ -54,18 +54,18 @@ func serveMirrors(ctx context.Context, log *slog.Logger) error {
 	}, l)
 }
 
-// mirrorsKey is the authority with its key. It lasts as long as the node runs: so does
-// the runtime's belief in it.
+// mirrorsKey is the file with the mirror proxy's CA certificate and key. The CA must not change
+// while the node is up, because the runtime keeps trusting it.
 var mirrorsKey = filepath.Join(filepath.Dir(nodespec.MirrorsTrusted), "authority.pem")
 
-// mirrorsAuthority is the one that the node has, or a new one.
+// mirrorsAuthority loads the mirror proxy's CA, creating it if necessary.
 func mirrorsAuthority() (*pki.Servers, error) {
 	text, err := os.ReadFile(mirrorsKey)
 	if err == nil {
 		return pki.ReadServers(text)
 	}
 	if !errors.Is(err, os.ErrNotExist) {
-		return nil, fmt.Errorf("reading the authority of mirrors: %w", err)
+		return nil, fmt.Errorf("reading the mirror proxy's CA: %w", err)
 	}
 	made, err := pki.NewServers("kluster-mirrors", time.Now())
 	if err != nil {
@@ -74,17 +74,17 @@ func mirrorsAuthority() (*pki.Servers, error) {
 	if text, err = made.Encode(); err != nil {
 		return nil, err
 	}
-	// The key comes last: with it, the rest is there too.
+	// Write the key last, so that its presence implies that the certificate exists.
 	if err := files.Write(nodespec.MirrorsAuthority, made.Certificate(), 0o644); err != nil {
-		return nil, fmt.Errorf("writing the authority of mirrors: %w", err)
+		return nil, fmt.Errorf("writing the mirror proxy's CA certificate: %w", err)
 	}
 	if err := files.Write(mirrorsKey, text, 0o600); err != nil {
-		return nil, fmt.Errorf("writing the key of mirrors: %w", err)
+		return nil, fmt.Errorf("writing the mirror proxy's CA key: %w", err)
 	}
 	return made, nil
 }
 
-// cachedCertificates signs a certificate for each host once.
+// cachedCertificates returns a function that issues and caches one certificate per host.
 func cachedCertificates(authority *pki.Servers) func(host string) (*tls.Certificate, error) {
 	var mu sync.Mutex
 	made := map[string]*tls.Certificate{}

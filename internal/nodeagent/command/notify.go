@@ -7,7 +7,7 @@ import (
 	"os"
 )
 
-// notifyReady tells systemd that the service is up, if it asked (Type=notify).
+// notifyReady sends READY=1 to systemd if the unit has Type=notify.
 func notifyReady(ctx context.Context, log *slog.Logger) {
 	path := os.Getenv("NOTIFY_SOCKET")
 	if path == "" {
@@ -15,11 +15,11 @@ func notifyReady(ctx context.Context, log *slog.Logger) {
 	}
 	conn, err := new(net.Dialer).DialContext(ctx, "unixgram", path)
 	if err != nil {
-		log.Warn("cannot tell systemd that the service is up", "error", err)
+		log.Warn("cannot notify systemd that the service is ready", "error", err)
 		return
 	}
 	defer conn.Close()
 	if _, err := conn.Write([]byte("READY=1")); err != nil {
-		log.Warn("cannot tell systemd that the service is up", "error", err)
+		log.Warn("cannot notify systemd that the service is ready", "error", err)
 	}
 }

@@ -14,14 +14,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/nodeagent/boot"
 	"github.com/kluster-project/kluster/internal/nodeagent/ipam"
 	"github.com/kluster-project/kluster/internal/nodeagent/netpol"
-	"github.com/kluster-project/kluster/internal/nodespec"
 )
 
-// rangesTimeout is how long a pod's start waits for the node's ranges. The
-// kubelet tries again after it.
+// rangesTimeout is how long pod setup waits for the node's pod CIDRs. The kubelet retries after a
+// timeout.
 const rangesTimeout = 60 * time.Second
 
 // runIPAM is the CNI plugin kluster-ipam.
@@ -50,11 +50,11 @@ func delegateIPAM(ctx context.Context) error {
 	var result bytes.Buffer
 	plugin.Stdin, plugin.Stdout, plugin.Stderr = bytes.NewReader(config), &result, os.Stderr
 	if err := plugin.Run(); err != nil {
-		// It says why on stdout, in CNI's form.
+		// CNI plugins report errors on stdout.
 		return fmt.Errorf("running %s: %w: %s", plugin.Path, err, strings.TrimSpace(result.String()))
 	}
-	// A pod's start goes on when its network policies hold. When they do not in time, the
-	// runtime takes the address back.
+	// Block the pod until its network policies are enforced. On timeout, the runtime releases the
+	// address.
 	if os.Getenv("CNI_COMMAND") == "ADD" && exists(nodespec.PolicySocket) == nil {
 		start, err := ipam.Start(os.Getenv("CNI_ARGS"), result.Bytes())
 		if err != nil {
@@ -68,7 +68,7 @@ func delegateIPAM(ctx context.Context) error {
 	return err
 }
 
-// hostLocal finds the plugin host-local beside this one.
+// hostLocal returns the path of the host-local plugin, searching CNI_PATH first.
 func hostLocal(path string) string {
 	for _, dir := range filepath.SplitList(path) {
 		plugin := filepath.Join(dir, "host-local")
@@ -79,10 +79,10 @@ func hostLocal(path string) string {
 	return "/opt/cni/bin/host-local"
 }
 
-// tryAgainLater is CNI's error code of that name.
+// tryAgainLater is the CNI error code "try again later".
 const tryAgainLater = 11
 
-// cniError tells a container runtime of a failure in CNI's form.
+// cniError writes err to w in the CNI error format.
 func cniError(w io.Writer, err error) error {
 	return json.NewEncoder(w).Encode(struct {
 		Version string `json:"cniVersion"`
@@ -106,7 +106,7 @@ func runHideProduct(_ context.Context, log *slog.Logger) error {
 	return boot.HideProductIn(&boot.Machine{Kernel: boot.Linux{}, Log: log}, root)
 }
 
-// rootOf is the root file system of a bundle's container.
+// rootOf returns the path of an OCI bundle's root file system.
 func rootOf(bundle string) (string, error) {
 	text, err := os.ReadFile(filepath.Join(bundle, "config.json"))
 	if err != nil {

@@ -11,24 +11,24 @@ import (
 	"os/exec"
 	"syscall"
 
-	"github.com/kluster-project/kluster/internal/imageload"
+	"github.com/kluster-project/kluster/internal/load/imagestream"
 	"github.com/kluster-project/kluster/internal/nodeagent/podagent"
 )
 
-// runPod ends the process itself: its messages and exit codes are for the provider.
+// runPod exits directly, because the provider interprets its output and exit status.
 func runPod(ctx context.Context, _ *slog.Logger, args []string) error {
 	os.Exit(podagent.Main(ctx, args))
 	return nil
 }
 
-// runPull reads an imageload.Pull, and feeds a command with the images.
+// runPull reads an imagestream.Pull from stdin and pipes the images to a command.
 func runPull(ctx context.Context, _ *slog.Logger, args []string) error {
 	if len(args) == 0 {
 		return errors.New("usage: kluster-node pull COMMAND")
 	}
-	var pull imageload.Pull
+	var pull imagestream.Pull
 	if err := json.NewDecoder(os.Stdin).Decode(&pull); err != nil {
-		return fmt.Errorf("reading what to pull: %w", err)
+		return fmt.Errorf("reading the list of images to pull: %w", err)
 	}
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
@@ -40,7 +40,7 @@ func runPull(ctx context.Context, _ *slog.Logger, args []string) error {
 		return err
 	}
 	if err = pull.Write(ctx, http.DefaultClient, stream); errors.Is(err, syscall.EPIPE) {
-		err = nil // the command has had enough, and says whether that is bad
+		err = nil // the command stopped reading; its exit status shows whether it failed
 	}
 	return errors.Join(err, stream.Close(), cmd.Wait())
 }

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"log/slog"
 
-	"github.com/kluster-project/kluster/internal/cri"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/nodeagent/boot"
 )
 
 var errRuntimeUsage = errors.New("usage: kluster-node runtime stop R | use R [OCI] | start R | record R [OCI] | restore")
 
-// runtimeActs are the parts of a change of the node's container runtime.
+// runtimeActs are the phases of a container runtime swap.
 var runtimeActs = map[string]func(ctx context.Context, m *boot.Machine, runtime cri.Runtime, oci string) error{
 	"stop": func(ctx context.Context, m *boot.Machine, runtime cri.Runtime, _ string) error {
 		return boot.StopRuntime(ctx, m, runtime)
@@ -25,7 +25,7 @@ var runtimeActs = map[string]func(ctx context.Context, m *boot.Machine, runtime 
 	},
 }
 
-// runRuntime does one part; "restore" undoes those that were done, but a record.
+// runRuntime runs one phase of a swap. "restore" rolls back all phases, unless "record" has run.
 func runRuntime(ctx context.Context, log *slog.Logger, args []string) error {
 	machine, err := newMachine(log)
 	if err != nil {

@@ -17,7 +17,8 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/client-go/tools/cache"
 
-	"github.com/kluster-project/kluster/internal/cri"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/nodeagent/apiproxy"
 	"github.com/kluster-project/kluster/internal/nodeagent/boot"
 	"github.com/kluster-project/kluster/internal/nodeagent/bootstrap"
@@ -30,13 +31,12 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/servicelb"
 	"github.com/kluster-project/kluster/internal/nodeagent/store"
 	"github.com/kluster-project/kluster/internal/nodeagent/timerslack"
-	"github.com/kluster-project/kluster/internal/nodespec"
 )
 
-// clusterCA signs the API servers' certificates; kubeadm's path.
+// clusterCA is kubeadm's path for the CA that signs the API server certificates.
 const clusterCA = "/etc/kubernetes/pki/ca.crt"
 
-// runStore runs before the container runtime.
+// runStore links the preloaded images. It runs before the container runtime starts.
 func runStore(ctx context.Context, log *slog.Logger, args []string) error {
 	if len(args) == 1 {
 		return linkStore(ctx, log, nodespec.Node{Runtime: args[0]})
@@ -52,8 +52,8 @@ func linkStore(ctx context.Context, log *slog.Logger, node nodespec.Node) error 
 	return store.Link(ctx, runtime.Store, store.Source("/", runtime), runtime.StateDir, log)
 }
 
-// runAPIProxy serves until it is told to stop. A machine of no cluster has
-// nothing to proxy to.
+// runAPIProxy runs the API proxy until ctx is done. It returns immediately on a node that belongs
+// to no cluster.
 func runAPIProxy(ctx context.Context, log *slog.Logger, node nodespec.Node) error {
 	if len(node.APIServers) == 0 {
 		notifyReady(ctx, log)
@@ -68,7 +68,7 @@ func runAPIProxy(ctx context.Context, log *slog.Logger, node nodespec.Node) erro
 	if err != nil {
 		return err
 	}
-	// Every node runs this service, and another one would take memory.
+	// These share the proxy's process, which runs on every node, to save memory.
 	go warnOfCapabilities(ctx, log, node)
 	go keepTimerSlack(ctx, log, node)
 	release := holdAPIClients(ctx, node, log)
@@ -85,11 +85,11 @@ func keepTimerSlack(ctx context.Context, log *slog.Logger, node nodespec.Node) {
 		return
 	}
 	if err := timerslack.Node.Keep(ctx); err != nil {
-		log.Warn("the idle node uses more CPU time", "error", err)
+		log.Warn("cannot raise timer slack; the node will use more CPU when idle", "error", err)
 	}
 }
 
-// warnOfCapabilities returns when ctx ends.
+// warnOfCapabilities runs the capwarn.Warner until ctx is done.
 func warnOfCapabilities(ctx context.Context, log *slog.Logger, node nodespec.Node) {
 	client, err := kube.Client(ctx, nodespec.KubeletConf, corev1.SchemeGroupVersion, log)
 	if err != nil {
@@ -105,11 +105,12 @@ func warnOfCapabilities(ctx context.Context, log *slog.Logger, node nodespec.Nod
 	warner.Run(ctx)
 }
 
-// holdAPIClients keeps the clients of this node's own API server, if it has yet to get one,
-// from connecting until release is called. Where that cannot be, the node only takes longer to
-// start. At later starts they must be turned away: a kubelet that had pods asks the API about
-// their volumes before it starts any, its API server among them, and goes on without an answer
-// only if it is refused one.
+// holdAPIClients delays connections to this node's API server until release is called. If that
+// fails, the node only starts more slowly.
+//
+// It applies to the first boot only. On later boots connections must be refused: a kubelet with
+// existing pods queries the API for their volumes before it starts any pod, including the API
+// server, and only skips the query if the connection is refused.
 func holdAPIClients(ctx context.Context, node nodespec.Node, log *slog.Logger) (release func(context.Context)) {
 	addr, err := netip.ParseAddrPort(ownServer(node))
 	if err != nil || node.KubeadmDefaults || !bootstrap.Pending("") {
@@ -117,17 +118,17 @@ func holdAPIClients(ctx context.Context, node nodespec.Node, log *slog.Logger) (
 	}
 	letGo, err := apiproxy.Hold(ctx, addr)
 	if err != nil {
-		log.Error("clients of the API server are not held until it is ready", "error", err)
+		log.Error("cannot hold client connections until the API server is ready", "error", err)
 		return func(context.Context) {}
 	}
 	return func(ctx context.Context) {
 		if err := letGo(ctx); err != nil {
-			log.Error("a rule for clients of the API server is left, and does nothing", "error", err)
+			log.Error("cannot remove the iptables rule that held API clients; the leftover rule is harmless", "error", err)
 		}
 	}
 }
 
-// ownServer is the API server that has one of the node's addresses, or "".
+// ownServer returns the address of the API server on this node, or "".
 func ownServer(node nodespec.Node) string {
 	for _, server := range node.APIServers {
 		host, _, err := net.SplitHostPort(server)
@@ -141,8 +142,8 @@ func ownServer(node nodespec.Node) string {
 	return ""
 }
 
-// nearServer is the node's own API server, else one of the others, not the same for
-// every node; the zero value if there is none.
+// nearServer returns the node's own API server, or else one chosen by a hash of the node name. It
+// returns the zero value if there are no servers.
 func nearServer(node nodespec.Node) netip.AddrPort {
 	server := ownServer(node)
 	if n := len(node.APIServers); server == "" && n > 0 {
@@ -155,10 +156,9 @@ func nearServer(node nodespec.Node) netip.AddrPort {
 	return addr
 }
 
-// runNetwork is what a node does for the cluster's networks beside kube-proxy: the
-// default pod network with its policies, where there is no other, and on control
-// planes what serves Services of type LoadBalancer. Where there is neither, it ends at
-// once, well.
+// runNetwork runs the default pod network and its NetworkPolicy enforcement, unless the cluster
+// uses another CNI. On control planes it also serves LoadBalancer Services. It returns nil
+// immediately if neither applies.
 func runNetwork(ctx context.Context, log *slog.Logger, node nodespec.Node) error {
 	group, ctx := errgroup.WithContext(ctx)
 	if node.CNI == nodespec.OwnNetwork {
@@ -171,14 +171,14 @@ func runNetwork(ctx context.Context, log *slog.Logger, node nodespec.Node) error
 	if node.Role == nodespec.RoleControlPlane {
 		group.Go(func() error { return serviceBalancer(log, node).Run(ctx) })
 	}
-	// The service is up while it waits: the kubelet, which may come later in
-	// the boot, is what brings what it waits for.
+	// Report readiness now: the goroutines wait for the kubelet, which may be ordered after this
+	// service.
 	notifyReady(ctx, log)
 	return group.Wait()
 }
 
-// runPodNetwork is the default pod network, and holds the cluster's network policies on this
-// node. Stopped before there is a cluster, it has nothing to say.
+// runPodNetwork runs the default pod network and enforces network policies on this node. It returns
+// nil if it is stopped before the cluster exists.
 func runPodNetwork(ctx context.Context, log *slog.Logger, node nodespec.Node, gate *netpol.Gate) error {
 	route, err := hostnet.DefaultRoute("")
 	if err != nil && !errors.Is(err, hostnet.ErrNoDefaultRoute) {

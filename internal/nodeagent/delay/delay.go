@@ -1,9 +1,8 @@
-// Package delay keeps packets for a while that the kernel's packet filter hands to
-// it, as sch_netem does in kernels that have that. A rule with the target NFQUEUE
-// and its option bypass hands them over: while nobody listens, and so also when this
-// process is killed, packets pass the rule as if it were not there.
+// Package delay delays packets from a netfilter queue, as a replacement for sch_netem. An NFQUEUE
+// rule with --queue-bypass feeds the queue, so packets pass undelayed whenever there is no
+// listener, including after this process is killed.
 //
-// The packets stay in the kernel, and are told of by number only; their order is kept.
+// Packets stay in the kernel and only their IDs are sent to user space. Their order is preserved.
 package delay
 
 import (
@@ -14,40 +13,39 @@ import (
 	"time"
 )
 
-// Config is what happens to the packets of a queue.
+// Config configures the delay of one queue.
 type Config struct {
-	// Queue is the number that the rule gives.
+	// Queue is the rule's --queue-num.
 	Queue uint16
-	// Delay is how long each packet is kept, give or take Jitter.
+	// Delay is how long each packet is held, plus or minus Jitter.
 	Delay, Jitter time.Duration
 }
 
-// MaxDelay is the longest delay: with it, what a fast connection sends still has room.
+// MaxDelay is the longest delay for which a fast connection's packets still fit in the queue.
 const MaxDelay = 10 * time.Second
 
-// maxPackets is how many packets wait at most; more are lost, as they are in the
-// queue of a slow link.
+// maxPackets is the queue length. Further packets are dropped, as on a slow link.
 const maxPackets = 1 << 16
 
-// kernelQueue is the kernel's end of a queue.
+// kernelQueue is the kernel side of a netfilter queue.
 type kernelQueue interface {
-	// packets gives the numbers of packets, which grow, as they come; at least one.
+	// packets blocks until packets arrive and returns their IDs in increasing order.
 	packets() ([]uint32, error)
-	// accept lets all packets go that have a number up to last.
+	// accept releases all packets with IDs up to and including last.
 	accept(last uint32) error
 }
 
-// held is a packet that waits.
+// held is a queued packet.
 type held struct {
 	id  uint32
 	due time.Time
 }
 
-// Run delays the packets of a queue until ctx ends, and then lets those go that still
-// wait. It calls ready when packets are delayed.
+// Run delays a queue's packets until ctx is done, then releases the remaining ones. It calls ready
+// once the queue is bound.
 func Run(ctx context.Context, c Config, ready func()) error {
 	if c.Delay < 0 || c.Delay > MaxDelay || c.Jitter < 0 || c.Jitter > c.Delay {
-		return fmt.Errorf("a delay of %s give or take %s is not possible: it must be at most %s, and the jitter at most the delay", c.Delay, c.Jitter, MaxDelay)
+		return fmt.Errorf("invalid delay %s with jitter %s: the delay must be at most %s, and the jitter must not exceed the delay", c.Delay, c.Jitter, MaxDelay)
 	}
 	q, err := open(c.Queue)
 	if err != nil {
@@ -58,8 +56,8 @@ func Run(ctx context.Context, c Config, ready func()) error {
 	return run(ctx, c, q)
 }
 
-// run is Run on a queue that is open: one side hears of packets, the other lets them
-// go. The kernel's queue is closed by the caller, which ends the first.
+// run implements Run on an open queue. One goroutine receives packets while the caller's releases
+// them. The caller must close q to stop the receiver.
 func run(ctx context.Context, c Config, q kernelQueue) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	waiting := make(chan held, maxPackets)
@@ -79,8 +77,7 @@ func run(ctx context.Context, c Config, q kernelQueue) error {
 	return nil
 }
 
-// hear notes each packet with the time when it is to go, never before the one in
-// front of it.
+// hear assigns each packet a release time that is never earlier than its predecessor's.
 func hear(ctx context.Context, c Config, q kernelQueue, waiting chan<- held) error {
 	var latest time.Time
 	for {
@@ -102,7 +99,7 @@ func hear(ctx context.Context, c Config, q kernelQueue, waiting chan<- held) err
 	}
 }
 
-// jitter is a time between -most and most.
+// jitter returns a random duration between -most and most.
 func jitter(most time.Duration) time.Duration {
 	if most == 0 {
 		return 0
@@ -110,8 +107,8 @@ func jitter(most time.Duration) time.Duration {
 	return rand.N(2*most+1) - most
 }
 
-// release lets packets go when they are due, as many with one word as are due at a
-// time. It gives the one that it waited for when ctx ended.
+// release accepts packets when they are due, batching them into one verdict. It returns the packet
+// that it was waiting on when ctx was canceled, if any.
 func release(ctx context.Context, q kernelQueue, waiting <-chan held) (*held, error) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -152,7 +149,7 @@ func release(ctx context.Context, q kernelQueue, waiting <-chan held) (*held, er
 	}
 }
 
-// drain is the number of the last packet that still waits.
+// drain empties waiting and returns the ID of the last queued packet, if any.
 func drain(waiting <-chan held, next *held) (last uint32, waits bool) {
 	if next != nil {
 		last, waits = next.id, true

@@ -11,12 +11,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// What the kernel and this program say to each other: messages of netlink's family
-// NETLINK_NETFILTER, of its subsystem for queues (linux/netfilter/nfnetlink_queue.h).
+// Constants of the NETLINK_NETFILTER queue subsystem, from linux/netfilter/nfnetlink_queue.h.
 const (
 	messagePacket  = unix.NFNL_SUBSYS_QUEUE << 8
 	messageConfig  = unix.NFNL_SUBSYS_QUEUE<<8 | 2
-	messageVerdict = unix.NFNL_SUBSYS_QUEUE<<8 | 3 // of a batch
+	messageVerdict = unix.NFNL_SUBSYS_QUEUE<<8 | 3 // batch verdict
 
 	attrPacketHeader  = 1
 	attrVerdict       = 2
@@ -27,17 +26,17 @@ const (
 	attrConfigFlags   = 5
 
 	commandBind = 1
-	copyMeta    = 1 // packets are told of, not copied
-	flagGSO     = 4 // packets that a device would cut up stay whole
+	copyMeta    = 1 // copy metadata only, not the payload
+	flagGSO     = 4 // do not segment GSO packets
 
 	verdictAccept = 1
 )
 
-// receiveBuffer holds what the kernel says while this program is not running: some
-// 200 bytes for each packet.
+// receiveBuffer holds the kernel's notifications, about 200 bytes per packet, while this process is
+// not scheduled.
 const receiveBuffer = maxPackets * 1 << 10
 
-// queue is a netlink socket that a queue is bound to.
+// queue is a netlink socket bound to a netfilter queue.
 type queue struct {
 	file   *os.File
 	number uint16
@@ -49,27 +48,26 @@ type queue struct {
 func open(number uint16) (*queue, error) {
 	socket, err := nl.Subscribe(unix.NETLINK_NETFILTER)
 	if err != nil {
-		return nil, fmt.Errorf("opening the kernel's packet queues: %w", err)
+		return nil, fmt.Errorf("opening a netfilter socket: %w", err)
 	}
 	defer socket.Close()
 	if err := bind(socket, number); err != nil {
-		return nil, fmt.Errorf("taking packet queue %d: %w", number, err)
+		return nil, fmt.Errorf("binding packet queue %d: %w", number, err)
 	}
-	// The same socket as a file: its reads end when it is closed, and need no new buffer
-	// for each packet.
+	// Wrap the socket in an os.File, so that Close interrupts reads and reads can reuse one buffer.
 	fd, err := unix.FcntlInt(uintptr(socket.GetFd()), unix.F_DUPFD_CLOEXEC, 0)
 	if err != nil {
-		return nil, fmt.Errorf("taking packet queue %d: %w", number, err)
+		return nil, fmt.Errorf("binding packet queue %d: %w", number, err)
 	}
 	return &queue{file: os.NewFile(uintptr(fd), "packet queue"), number: number, buf: make([]byte, 1<<16)}, nil
 }
 
 func bind(socket *nl.NetlinkSocket, number uint16) error {
-	// With force where that is allowed; the plain limit serves a slow network, too.
+	// Force the buffer size if permitted. The default limit is enough for a slow network.
 	if unix.SetsockoptInt(socket.GetFd(), unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, receiveBuffer) != nil {
 		_ = unix.SetsockoptInt(socket.GetFd(), unix.SOL_SOCKET, unix.SO_RCVBUF, receiveBuffer)
 	}
-	// A full buffer loses packets, which a full queue does as well.
+	// Ignore ENOBUFS: a full buffer drops packets, just like a full queue.
 	if err := unix.SetsockoptInt(socket.GetFd(), unix.SOL_NETLINK, unix.NETLINK_NO_ENOBUFS, 1); err != nil {
 		return err
 	}
@@ -91,7 +89,7 @@ func bind(socket *nl.NetlinkSocket, number uint16) error {
 	return nil
 }
 
-// message is a netlink message to a queue.
+// message builds a netlink request for a queue.
 func message(kind, flags int, number uint16, attrs ...*nl.RtAttr) *nl.NetlinkRequest {
 	m := nl.NewNetlinkRequest(kind, flags)
 	m.AddData(&nl.Nfgenmsg{NfgenFamily: unix.AF_UNSPEC, ResId: nl.Swap16(number)})
@@ -113,7 +111,7 @@ func (q *queue) packets() ([]uint32, error) {
 	for {
 		n, err := q.file.Read(q.buf)
 		if err != nil {
-			return nil, fmt.Errorf("hearing of packets: %w", err)
+			return nil, fmt.Errorf("reading from the packet queue: %w", err)
 		}
 		if q.ids = packetIDs(q.ids[:0], q.buf[:n]); len(q.ids) > 0 {
 			return q.ids, nil
@@ -121,8 +119,7 @@ func (q *queue) packets() ([]uint32, error) {
 	}
 }
 
-// packetIDs adds the numbers of the packets that the kernel tells of. What else it says is
-// left out.
+// packetIDs appends the packet IDs in a netlink datagram to ids. It ignores other messages.
 func packetIDs(ids []uint32, said []byte) []uint32 {
 	messages, err := syscall.ParseNetlinkMessage(said)
 	if err != nil {
@@ -148,7 +145,7 @@ func packetIDs(ids []uint32, said []byte) []uint32 {
 func (q *queue) accept(last uint32) error {
 	m := message(messageVerdict, 0, q.number, nl.NewRtAttr(attrVerdict, be32(verdictAccept, last)))
 	if _, err := q.file.Write(m.Serialize()); err != nil && !errors.Is(err, unix.ENOENT) {
-		return fmt.Errorf("letting packets go: %w", err)
+		return fmt.Errorf("releasing queued packets: %w", err)
 	}
 	return nil
 }

@@ -1,17 +1,16 @@
-// Package dockerload gives Docker Engine the images of an imageload.Stream while it
-// comes.
+// Package dockerload loads an imagestream.Stream into Docker Engine while the stream is still
+// arriving.
 //
-// By itself Engine lays all of an archive on its disk before it looks into it, and then
-// reads each layer from there. But what the archive has as a layer may be a named pipe:
-// Engine opens it when it comes to that layer, and only if it lacks it. So a layer is
-// unpacked on its way, and passes through memory five times less.
+// Normally Docker extracts a whole archive to disk before it reads the layers from there. But a
+// layer in the archive may be a named pipe, which Docker opens when it reaches that layer, and only
+// if the layer is missing. Layers are therefore unpacked as they arrive, with far fewer passes
+// through memory.
 //
-// Each image of the stream is such an archive, with nothing but pipes in it, and one layer
-// more at the top, at which Engine is made to wait; see session. Nothing is so made an
-// image, and no layer goes as garbage. When all layers are there, what the stream has
-// beside them is loaded as it is: Engine finds every layer, and names the images. Then the
-// others are let fail. They also fail when this process ends, whatever ends it, for with it
-// end the pipes; nothing is on the disk that Engine does not remove itself.
+// Each image in the stream becomes an archive of pipes with one extra top layer, on which Docker
+// blocks; see session. The blocked load creates no image but protects its layers from garbage
+// collection. Once all layers are unpacked, the rest of the stream is loaded as is: Docker finds
+// every layer and tags the images. The blocked loads are then aborted. They also abort if this
+// process dies, because its pipes close. Docker cleans up all temporary files itself.
 package dockerload
 
 import (
@@ -24,20 +23,19 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/kluster-project/kluster/internal/imageload"
+	"github.com/kluster-project/kluster/internal/load/imagestream"
 )
 
-// maxTexts bounds what the files come to that are no layers.
+// maxTexts limits the total size of the non-layer files.
 const maxTexts = 64 << 20
 
-// errEarly is a stream without its end.
-var errEarly = errors.New("reading the stream: it ends early")
+var errEarly = errors.New("reading the stream: unexpected end of input")
 
-// Load gives Engine the images of a stream, which may lack layers that Engine has. It
-// makes all of them, or none.
+// Load loads the images in a stream into Docker. The stream may omit layers that Docker already
+// has. Either all images are created or none.
 func (e Engine) Load(ctx context.Context, stream *os.File) error {
 	l := &load{
-		engine: e, in: stream, stream: imageload.NewReceiver(stream),
+		engine: e, in: stream, stream: imagestream.NewReceiver(stream),
 		texts: map[string][]byte{}, kept: map[string]string{}, demands: make(chan *demand),
 	}
 	e.sweep()
@@ -52,35 +50,35 @@ func (e Engine) Load(ctx context.Context, stream *os.File) error {
 	return e.post(ctx, archive)
 }
 
-// load is one load.
+// load is the state of one Load call.
 type load struct {
 	engine Engine
 	in     *os.File
-	stream *imageload.Receiver
-	// names are those of texts in their order.
+	stream *imagestream.Receiver
+	// names lists the keys of texts in stream order.
 	names []string
 	texts map[string][]byte
 
-	// places are the layers of all images in the order in which Engine asks for them.
+	// places lists the layers of all images in the order in which Docker reads them.
 	places []place
-	// demands is what Engine asks for; it is closed when that is no more, for the reason
-	// failed if it is not nil.
+	// demands delivers Docker's layer requests. It is closed after the last request, or after an
+	// error is stored in failed.
 	demands chan *demand
 	failed  error
-	asking  func() // ends it
+	asking  func() // stops the ask goroutine
 	now     *demand
-	// kept are the files, by name, of layers that Engine has not asked for yet.
+	// kept maps layer names to the temporary files of layers that Docker has not requested yet.
 	kept map[string]string
 }
 
-// place is a layer in an image.
+// place is one occurrence of a layer in an image.
 type place struct {
 	file string
-	// again: Engine has it from an earlier place.
+	// again is true if an earlier image has the same layer chain.
 	again bool
 }
 
-// read takes the stream to its end.
+// read consumes the whole stream.
 func (l *load) read(ctx context.Context) error {
 	for {
 		f, err := l.stream.Next()
@@ -93,7 +91,7 @@ func (l *load) read(ctx context.Context) error {
 		switch {
 		case f.Layer:
 			err = l.layer(f)
-		case f.Name == imageload.PlanFile:
+		case f.Name == imagestream.PlanFile:
 			err = l.begin(ctx, f)
 		default:
 			err = l.text(f)
@@ -104,14 +102,14 @@ func (l *load) read(ctx context.Context) error {
 	}
 }
 
-// text keeps a small file.
-func (l *load) text(f imageload.Received) error {
+// text buffers a non-layer file in memory.
+func (l *load) text(f imagestream.Received) error {
 	left := int64(maxTexts) - f.Size
 	for _, t := range l.texts {
 		left -= int64(len(t))
 	}
 	if left < 0 {
-		return errors.New("reading the stream: its small files are too large")
+		return errors.New("reading the stream: metadata files are too large")
 	}
 	text := make([]byte, f.Size)
 	if _, err := io.ReadFull(l.in, text); err != nil {
@@ -121,12 +119,12 @@ func (l *load) text(f imageload.Received) error {
 	return nil
 }
 
-// begin reads the plan and has Engine begin with what is planned.
-func (l *load) begin(ctx context.Context, f imageload.Received) error {
+// begin reads the plan and starts loading its images.
+func (l *load) begin(ctx context.Context, f imagestream.Received) error {
 	if err := l.text(f); err != nil {
 		return err
 	}
-	plan, err := imageload.ParsePlan(l.texts[f.Name])
+	plan, err := imagestream.ParsePlan(l.texts[f.Name])
 	if err != nil {
 		return err
 	}
@@ -134,7 +132,7 @@ func (l *load) begin(ctx context.Context, f imageload.Received) error {
 	for _, layers := range plan {
 		chain := ""
 		for _, layer := range layers {
-			chain = imageload.Chain(chain, layer.DiffID)
+			chain = imagestream.Chain(chain, layer.DiffID)
 			l.places = append(l.places, place{layer.File, had[chain]})
 			had[chain] = true
 		}
@@ -149,10 +147,10 @@ func (l *load) begin(ctx context.Context, f imageload.Received) error {
 	return nil
 }
 
-// layer brings Engine a layer of the stream, now or when it asks for it.
-func (l *load) layer(f imageload.Received) error {
+// layer passes a layer from the stream to Docker, or saves it until Docker requests it.
+func (l *load) layer(f imagestream.Received) error {
 	if l.asking == nil {
-		return errors.New("reading the stream: a layer comes before the plan")
+		return errors.New("reading the stream: found a layer before the load plan")
 	}
 	want, err := l.feed()
 	if err != nil {
@@ -160,7 +158,7 @@ func (l *load) layer(f imageload.Received) error {
 	}
 	switch {
 	case want == nil || !l.needed(f.Name, want.place):
-		_, err = io.CopyN(io.Discard, l.in, f.Size) // somebody else has brought it meanwhile
+		_, err = io.CopyN(io.Discard, l.in, f.Size) // Docker got it from another source in the meantime
 		return err
 	case want.file == f.Name && !l.needed(f.Name, want.place+1):
 		return l.pour(l.in, f.Size)
@@ -168,7 +166,8 @@ func (l *load) layer(f imageload.Received) error {
 	return l.keep(f)
 }
 
-// feed gives Engine what is kept, and says what it wants that is not; nil if nothing.
+// feed serves Docker's requests from saved layers. It returns the first request that it cannot
+// serve, or nil if there are no more.
 func (l *load) feed() (*demand, error) {
 	for {
 		if l.now == nil {
@@ -187,7 +186,7 @@ func (l *load) feed() (*demand, error) {
 	}
 }
 
-// needed reports whether Engine may ask for a file at a place, or later.
+// needed reports whether Docker may still request file at index at or later.
 func (l *load) needed(file string, at int) bool {
 	for _, p := range l.places[at:] {
 		if p.file == file && !p.again {
@@ -197,15 +196,15 @@ func (l *load) needed(file string, at int) bool {
 	return false
 }
 
-// keep lays a layer beside Engine's pipes.
-func (l *load) keep(f imageload.Received) error {
+// keep saves a layer to a file in Docker's import directory.
+func (l *load) keep(f imagestream.Received) error {
 	file := filepath.Join(l.now.dir, "kept-"+filepath.Base(f.Name))
 	w, err := os.Create(file)
 	if err != nil {
-		return fmt.Errorf("keeping a layer: %w", err)
+		return fmt.Errorf("saving a layer to a temporary file: %w", err)
 	}
 	if _, err := io.CopyN(w, l.in, f.Size); err != nil {
-		return errors.Join(fmt.Errorf("keeping a layer: %w", err), w.Close())
+		return errors.Join(fmt.Errorf("saving a layer to a temporary file: %w", err), w.Close())
 	}
 	l.kept[f.Name] = file
 	return w.Close()
@@ -214,7 +213,7 @@ func (l *load) keep(f imageload.Received) error {
 func (l *load) pourKept(file string) error {
 	f, err := os.Open(file)
 	if err != nil {
-		return fmt.Errorf("reading a layer that was kept: %w", err)
+		return fmt.Errorf("opening a saved layer: %w", err)
 	}
 	defer f.Close()
 	info, err := f.Stat()
@@ -224,7 +223,7 @@ func (l *load) pourKept(file string) error {
 	return l.pour(f, info.Size())
 }
 
-// pour gives Engine the layer that it waits for.
+// pour writes a layer to the pipe that Docker is waiting on.
 func (l *load) pour(from *os.File, size int64) error {
 	to := l.now.pipe
 	l.now = nil
@@ -232,29 +231,29 @@ func (l *load) pour(from *os.File, size int64) error {
 	if !errors.Is(err, errTaker) {
 		return err
 	}
-	// Engine says why it takes no more.
+	// Wait for Docker's error, which explains why it stopped reading.
 	for d := range l.demands {
 		d.pipe.Close()
 	}
 	return errors.Join(l.failed, err)
 }
 
-// complete checks that Engine has got all that it asked for.
+// complete checks that Docker received every layer that it requested.
 func (l *load) complete() error {
-	if l.texts[imageload.ManifestFile] == nil {
+	if l.texts[imagestream.ManifestFile] == nil {
 		return errEarly
 	}
 	if l.asking == nil {
-		return nil // it has no layers
+		return nil // the stream has no layers
 	}
 	want, err := l.feed()
 	if err == nil && want != nil {
-		err = fmt.Errorf("the layer %s is neither there nor in the stream", filepath.Base(want.file))
+		err = fmt.Errorf("layer %s is missing from both Docker and the stream", filepath.Base(want.file))
 	}
 	return err
 }
 
-// archive is what the stream has beside layers.
+// archive returns a tar archive of the stream's non-layer files.
 func (l *load) archive() ([]byte, error) {
 	var text bytes.Buffer
 	w := tar.NewWriter(&text)
@@ -269,7 +268,7 @@ func (l *load) archive() ([]byte, error) {
 	return text.Bytes(), w.Close()
 }
 
-// end lets the waiting loads fail.
+// end aborts the blocked loads.
 func (l *load) end() {
 	if l.now != nil {
 		l.now.pipe.Close()

@@ -16,7 +16,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/random"
 	"github.com/google/go-containerregistry/pkg/v1/types"
 
-	"github.com/kluster-project/kluster/internal/imageload"
+	"github.com/kluster-project/kluster/internal/load/imagestream"
 )
 
 // layerSize is more than a pipe holds.
@@ -35,7 +35,7 @@ func layers(t *testing.T, n int) (all []v1.Layer) {
 }
 
 // image is one of these layers, as a source of streams has it.
-func image(t *testing.T, name string, layers ...v1.Layer) *imageload.Image {
+func image(t *testing.T, name string, layers ...v1.Layer) *imagestream.Image {
 	t.Helper()
 	img, err := mutate.AppendLayers(mutate.MediaType(emptyImage(t), types.DockerManifestSchema2), layers...)
 	if err != nil {
@@ -49,7 +49,7 @@ func image(t *testing.T, name string, layers ...v1.Layer) *imageload.Image {
 	if err != nil {
 		t.Fatal(err)
 	}
-	made := &imageload.Image{Names: []string{"docker.io/library/" + name}, ID: id, Config: config}
+	made := &imagestream.Image{Names: []string{"docker.io/library/" + name}, ID: id, Config: config}
 	for _, l := range layers {
 		made.Layers = append(made.Layers, described(t, l))
 	}
@@ -66,14 +66,14 @@ func emptyImage(t *testing.T) v1.Image {
 }
 
 // described is a layer that is not compressed.
-func described(t *testing.T, l v1.Layer) imageload.Layer {
+func described(t *testing.T, l v1.Layer) imagestream.Layer {
 	t.Helper()
 	diffID, err := l.DiffID()
 	if err != nil {
 		t.Fatal(err)
 	}
 	text := content(t, l)
-	return imageload.Layer{DiffID: diffID, Digest: diffID, Size: int64(len(text)), Media: types.DockerUncompressedLayer}
+	return imagestream.Layer{DiffID: diffID, Digest: diffID, Size: int64(len(text)), Media: types.DockerUncompressedLayer}
 }
 
 func content(t *testing.T, l v1.Layer) []byte {
@@ -91,10 +91,10 @@ func content(t *testing.T, l v1.Layer) []byte {
 }
 
 // stream is one of images, with some layers.
-func stream(t *testing.T, images []*imageload.Image, sent ...v1.Layer) []byte {
+func stream(t *testing.T, images []*imagestream.Image, sent ...v1.Layer) []byte {
 	t.Helper()
 	var text bytes.Buffer
-	s := imageload.NewStream(&text, images)
+	s := imagestream.NewStream(&text, images)
 	for _, l := range sent {
 		w, err := s.Layer(described(t, l))
 		if err == nil {
@@ -130,7 +130,7 @@ func into(t *testing.T, e *fakeEngine, text []byte) error {
 func TestLoad(t *testing.T) {
 	all := layers(t, 4)
 	a, b := image(t, "a:1", all[0], all[1], all[2]), image(t, "b:1", all[0], all[3])
-	both := []*imageload.Image{a, b}
+	both := []*imagestream.Image{a, b}
 	for name, sent := range map[string][]v1.Layer{
 		"in order":                    all,
 		"the last first":              {all[3], all[2], all[1], all[0]},
@@ -152,18 +152,18 @@ func TestLoad(t *testing.T) {
 // What the engine has is not in the stream, or is there for nothing.
 func TestLoadMore(t *testing.T) {
 	e, all := newEngine(t), layers(t, 3)
-	if err := into(t, e, stream(t, []*imageload.Image{image(t, "a:1", all[:2]...)}, all[:2]...)); err != nil {
+	if err := into(t, e, stream(t, []*imagestream.Image{image(t, "a:1", all[:2]...)}, all[:2]...)); err != nil {
 		t.Fatal(err)
 	}
-	next := []*imageload.Image{image(t, "a:2", all...)}
+	next := []*imagestream.Image{image(t, "a:2", all...)}
 	if err := into(t, e, stream(t, next, all[2])); err != nil {
 		t.Fatal(err)
 	}
 	renamed := image(t, "b:1", all...)
-	if err := into(t, e, stream(t, []*imageload.Image{renamed})); err != nil {
+	if err := into(t, e, stream(t, []*imagestream.Image{renamed})); err != nil {
 		t.Fatal("without layers:", err)
 	}
-	if err := into(t, e, stream(t, []*imageload.Image{image(t, "c:1", all...)}, all...)); err != nil {
+	if err := into(t, e, stream(t, []*imagestream.Image{image(t, "c:1", all...)}, all...)); err != nil {
 		t.Fatal("with all of them:", err)
 	}
 	if names, n := e.has(); len(names) != 4 || n != 3 || len(e.opened) != 3 {
@@ -174,7 +174,7 @@ func TestLoadMore(t *testing.T) {
 // A layer at several places is in the stream once.
 func TestLoadOneLayerTwice(t *testing.T) {
 	e, all := newEngine(t), layers(t, 2)
-	twice := []*imageload.Image{image(t, "a:1", all[0], all[1], all[0]), image(t, "b:1", all[1], all[0])}
+	twice := []*imagestream.Image{image(t, "a:1", all[0], all[1], all[0]), image(t, "b:1", all[1], all[0])}
 	if err := into(t, e, stream(t, twice, all...)); err != nil {
 		t.Fatal(err)
 	}
@@ -186,7 +186,7 @@ func TestLoadOneLayerTwice(t *testing.T) {
 // Another load brings a layer that this one has begun with.
 func TestLoadBesideAnother(t *testing.T) {
 	e, all := newEngine(t), layers(t, 3)
-	images := []*imageload.Image{image(t, "a:1", all...)}
+	images := []*imagestream.Image{image(t, "a:1", all...)}
 	text := stream(t, images, all...)
 	var begun atomic.Bool
 	e.before = func(string) {
@@ -206,7 +206,7 @@ func TestLoadBesideAnother(t *testing.T) {
 
 func TestNothingIsLeft(t *testing.T) {
 	all := layers(t, 3)
-	images := []*imageload.Image{image(t, "a:1", all[:2]...), image(t, "b:1", all[2])}
+	images := []*imagestream.Image{image(t, "a:1", all[:2]...), image(t, "b:1", all[2])}
 	whole := stream(t, images, all...)
 	damaged := slices.Clone(whole)
 	damaged[len(damaged)/2] ^= 1
@@ -216,13 +216,13 @@ func TestNothingIsLeft(t *testing.T) {
 		want string
 	}{
 		"a stream that ends in a layer":  {text: whole[:len(whole)/2], want: "unexpected EOF"},
-		"one that ends between files":    {text: whole[:len(stream(t, images, all[0]))-len(stream(t, images))], want: "it ends early"},
-		"one that ends before the names": {text: whole[:len(whole)-2048], want: "it ends early"},
+		"one that ends between files":    {text: whole[:len(stream(t, images, all[0]))-len(stream(t, images))], want: "unexpected end of input"},
+		"one that ends before the names": {text: whole[:len(whole)-2048], want: "unexpected end of input"},
 		"one with a damaged layer":       {text: damaged, want: "invalid diffID"},
-		"one that lacks a layer":         {text: stream(t, images, all[0], all[2]), want: "neither there nor in the stream"},
+		"one that lacks a layer":         {text: stream(t, images, all[0], all[2]), want: "missing from both Docker and the stream"},
 		"an engine without room":         {text: whole, full: true, want: "no space left on device"},
 		"no tar file":                    {text: bytes.Repeat([]byte("x"), 2048), want: "reading the stream"},
-		"an empty one":                   {text: make([]byte, 1024), want: "it ends early"},
+		"an empty one":                   {text: make([]byte, 1024), want: "unexpected end of input"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			e := newEngine(t)
@@ -242,7 +242,7 @@ func TestNothingIsLeft(t *testing.T) {
 // engine does not wait for ever; those of one that lives are not.
 func TestSweep(t *testing.T) {
 	e, all := newEngine(t), layers(t, 1)
-	s, err := e.begin(t.Context(), []imageload.Planned{{File: "a", DiffID: described(t, all[0]).DiffID}})
+	s, err := e.begin(t.Context(), []imagestream.Planned{{File: "a", DiffID: described(t, all[0]).DiffID}})
 	if err != nil {
 		t.Fatal(err)
 	}

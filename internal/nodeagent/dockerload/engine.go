@@ -11,13 +11,13 @@ import (
 	"net/http"
 )
 
-// Engine is a Docker Engine.
+// Engine is a local Docker daemon.
 type Engine struct {
-	// Socket is the path of its API's socket, and Temp its folder for temporary files.
+	// Socket is the path of the API socket. Temp is the daemon's temporary directory.
 	Socket, Temp string
 }
 
-// post has Engine load an archive.
+// post sends an archive to Docker's image load endpoint.
 func (e Engine) post(ctx context.Context, archive []byte) error {
 	transport := &http.Transport{
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
@@ -32,13 +32,13 @@ func (e Engine) post(ctx context.Context, archive []byte) error {
 	req.Header.Set("Content-Type", "application/x-tar")
 	resp, err := (&http.Client{Transport: transport}).Do(req)
 	if err != nil {
-		return fmt.Errorf("asking the engine to load: %w", err)
+		return fmt.Errorf("sending the load request to Docker: %w", err)
 	}
 	defer resp.Body.Close()
 	return answer(resp)
 }
 
-// answer gives the error in what Engine says, which may have begun well.
+// answer returns the error in Docker's response stream, if any. An error can follow a 200 status.
 func answer(resp *http.Response) error {
 	for decoder := json.NewDecoder(resp.Body); ; {
 		var said struct{ Error, Message string }
@@ -46,7 +46,7 @@ func answer(resp *http.Response) error {
 		case errors.Is(err, io.EOF) && resp.StatusCode == http.StatusOK:
 			return nil
 		case err != nil:
-			return fmt.Errorf("the engine answers %s: %w", resp.Status, err)
+			return fmt.Errorf("reading Docker's response (%s): %w", resp.Status, err)
 		case said.Error != "":
 			return errors.New(said.Error)
 		case resp.StatusCode != http.StatusOK:

@@ -18,7 +18,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	"golang.org/x/sys/unix"
 
-	"github.com/kluster-project/kluster/internal/imageload"
+	"github.com/kluster-project/kluster/internal/load/imagestream"
 )
 
 // fakeEngine loads archives in the way of Docker Engine: unpacks all, opens the file of a
@@ -78,7 +78,7 @@ func (f *fakeEngine) load(body io.Reader) error {
 		Config           string
 		RepoTags, Layers []string
 	}
-	if err := readJSON(filepath.Join(dir, imageload.ManifestFile), &entries); err != nil {
+	if err := readJSON(filepath.Join(dir, imagestream.ManifestFile), &entries); err != nil {
 		return err
 	}
 	var held []string
@@ -93,7 +93,7 @@ func (f *fakeEngine) load(body io.Reader) error {
 		}
 		chain := ""
 		for i, diffID := range config.RootFS.DiffIDs {
-			chain = imageload.Chain(chain, diffID)
+			chain = imagestream.Chain(chain, diffID)
 			if err := f.layer(chain, diffID.String(), filepath.Join(dir, e.Layers[i])); err != nil {
 				return err
 			}

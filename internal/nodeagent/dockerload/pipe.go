@@ -10,19 +10,17 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// pipeSize is what a pipe is made to hold, if it may be.
+// pipeSize is the requested pipe capacity.
 const pipeSize = 1 << 20
 
-// pipePause is how long a pipe is left alone that is full, or empty. Who waits for room in
-// a pipe is woken by each page that is read, moves that one, and waits again; the engine
-// reads 100 to 500 kB in this time.
+// pipePause is how long to sleep when a pipe is full or empty. Blocking instead would wake the
+// writer for every page read. Docker reads 100 to 500 kB in this time.
 const pipePause = 2 * time.Millisecond
 
-// errTaker is a pipe whose other end was closed.
-var errTaker = errors.New("the engine takes no more of a layer")
+// errTaker is returned when the read end of a pipe is closed.
+var errTaker = errors.New("the Docker daemon stopped reading the layer")
 
-// openPipe opens a named pipe that somebody reads, or waits to. ENXIO says that nobody
-// does.
+// openPipe opens a named pipe for writing. It fails with ENXIO if the pipe has no reader.
 func openPipe(path string) (*os.File, error) {
 	fd, err := unix.Open(path, unix.O_WRONLY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
 	if err != nil {
@@ -31,12 +29,12 @@ func openPipe(path string) (*os.File, error) {
 	if err := unix.SetNonblock(fd, false); err != nil {
 		return nil, errors.Join(err, unix.Close(fd))
 	}
-	// A smaller one does as well, but slower.
+	// A smaller pipe also works, but is slower.
 	_, _ = unix.FcntlInt(uintptr(fd), unix.F_SETPIPE_SZ, pipeSize)
 	return os.NewFile(uintptr(fd), path), nil
 }
 
-// pour moves bytes into a pipe, from another one without looking at them.
+// pour moves size bytes into a pipe, using splice(2) if possible.
 func pour(to, from *os.File, size int64) error {
 	left := size
 	for left > 0 {
@@ -46,11 +44,11 @@ func pour(to, from *os.File, size int64) error {
 		case errors.Is(err, unix.EAGAIN):
 			time.Sleep(pipePause)
 		case errors.Is(err, unix.EINVAL) && left == size:
-			return pourCopied(to, from, size) // it is no pipe, nor a file that can
+			return pourCopied(to, from, size) // the source does not support splice
 		case errors.Is(err, unix.EPIPE):
 			return errTaker
 		case err != nil:
-			return fmt.Errorf("giving the engine a layer: %w", err)
+			return fmt.Errorf("sending a layer to Docker: %w", err)
 		case n == 0:
 			return fmt.Errorf("reading a layer: %w", io.ErrUnexpectedEOF)
 		}
@@ -65,7 +63,7 @@ func pourCopied(to, from *os.File, size int64) error {
 	case errors.Is(err, unix.EPIPE):
 		return errTaker
 	case err != nil:
-		return fmt.Errorf("giving the engine a layer: %w", err)
+		return fmt.Errorf("sending a layer to Docker: %w", err)
 	case n < size:
 		return fmt.Errorf("reading a layer: %w", io.ErrUnexpectedEOF)
 	}

@@ -17,45 +17,45 @@ import (
 	"github.com/opencontainers/go-digest"
 	"golang.org/x/sys/unix"
 
-	"github.com/kluster-project/kluster/internal/encode"
-	"github.com/kluster-project/kluster/internal/imageload"
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/load/imagestream"
 )
 
 const (
-	// poll is how often is looked which pipe Engine opens, and allPolls how many of the
-	// looks are for those beside the next one.
+	// poll is how often to check whether Docker has opened the next pipe. All remaining pipes are
+	// checked once every allPolls polls.
 	poll     = 4 * time.Millisecond
 	allPolls = 8
-	// endTime bounds the end of a load that fails.
+	// endTime is how long to wait for an aborted load to finish.
 	endTime = 5 * time.Second
-	// markPrefix begins the name of a session's mark, and orphanAge is when one that
-	// nobody holds is of a process that was killed.
+	// markPrefix is the name prefix of a session's marker file. An unlocked marker older than
+	// orphanAge belongs to a killed process.
 	markPrefix = "kluster-load-"
 	orphanAge  = time.Minute
 )
 
-// noGzip begins like something compressed, and has no rest.
+// noGzip is a truncated gzip header.
 var noGzip = []byte{0x1f, 0x8b, 0x08}
 
-// session is Engine's load of an archive with the layers of one image as named pipes.
-// The uppermost is none of the image's: at its pipe Engine waits until the session ends,
-// and what it then reads is not the layer that it expects.
+// session is one Docker load of an archive whose layers are named pipes. The archive holds one
+// image plus a dummy top layer. Docker blocks on the dummy's pipe until the session ends, and then
+// reads invalid data and fails.
 type session struct {
 	temp, mark string
-	// dir is the folder that Engine has unpacked the archive in; "" until it is found.
+	// dir is the directory where Docker extracted the archive, or "" until it is found.
 	dir string
-	// lock tells others that the session is of a living process.
+	// lock shows other processes that the session's owner is alive.
 	lock *os.File
-	// pipes are the names of those that Engine has not opened, in its order. The last one
-	// is for waiting.
+	// pipes lists the pipes that Docker has not opened yet, in layer order. The last one is the
+	// dummy layer.
 	pipes []string
-	first int // of them was not opened
+	first int // layer index of pipes[0]
 	top   *os.File
 	said  <-chan error
 }
 
-// demand is a layer that Engine waits for.
+// demand is a layer that Docker is waiting for.
 type demand struct {
 	place int
 	file  string
@@ -63,8 +63,8 @@ type demand struct {
 	pipe  *os.File
 }
 
-// ask has Engine ask for the layers of one image after the other.
-func (l *load) ask(ctx context.Context, plan [][]imageload.Planned) {
+// ask starts a session for each image in turn and forwards Docker's layer requests.
+func (l *load) ask(ctx context.Context, plan [][]imagestream.Planned) {
 	var all []*session
 	defer func() {
 		close(l.demands)
@@ -88,8 +88,8 @@ func (l *load) ask(ctx context.Context, plan [][]imageload.Planned) {
 	}
 }
 
-// serve passes on what Engine asks for, until it waits at the top. The first layer has
-// the place at.
+// serve forwards Docker's layer requests until it blocks on the dummy layer. at is the index in
+// l.places of the session's first layer.
 func (l *load) serve(ctx context.Context, s *session, at int) error {
 	for {
 		i, pipe, err := s.next(ctx)
@@ -109,8 +109,8 @@ func (l *load) serve(ctx context.Context, s *session, at int) error {
 	}
 }
 
-// begin has Engine begin with an image.
-func (e Engine) begin(ctx context.Context, layers []imageload.Planned) (*session, error) {
+// begin starts a session for one image.
+func (e Engine) begin(ctx context.Context, layers []imagestream.Planned) (*session, error) {
 	s := &session{temp: e.Temp, mark: markPrefix + rand.Text()}
 	for i := range len(layers) + 1 {
 		s.pipes = append(s.pipes, strconv.Itoa(i))
@@ -125,8 +125,9 @@ func (e Engine) begin(ctx context.Context, layers []imageload.Planned) (*session
 	return s, nil
 }
 
-// archive has the pipes, and what makes them an image's layers. The mark comes last.
-func (s *session) archive(layers []imageload.Planned) ([]byte, error) {
+// archive returns a tar archive with the pipes and an image config and manifest that reference
+// them. The marker file comes last.
+func (s *session) archive(layers []imagestream.Planned) ([]byte, error) {
 	var ids []string
 	for _, l := range layers {
 		ids = append(ids, l.DiffID.String())
@@ -146,7 +147,7 @@ func (s *session) archive(layers []imageload.Planned) ([]byte, error) {
 	for _, f := range []struct {
 		name string
 		text []byte
-	}{{"config.json", config}, {imageload.ManifestFile, manifest}, {s.mark, nil}} {
+	}{{"config.json", config}, {imagestream.ManifestFile, manifest}, {s.mark, nil}} {
 		if err := w.WriteHeader(&tar.Header{Name: f.name, Mode: 0o600, Size: int64(len(f.text)), ModTime: time.Now()}); err != nil {
 			return nil, err
 		}
@@ -157,13 +158,13 @@ func (s *session) archive(layers []imageload.Planned) ([]byte, error) {
 	return text.Bytes(), w.Close()
 }
 
-// next waits until Engine opens one of the pipes, and says which of the layers it is for.
+// next waits until Docker opens a pipe, and returns the layer's index and the write end.
 func (s *session) next(ctx context.Context) (int, *os.File, error) {
 	for round := 0; ; round++ {
 		select {
 		case err := <-s.said:
 			s.said = nil
-			return 0, nil, errors.Join(errors.New("the engine ends a load that is not whole"), err)
+			return 0, nil, errors.Join(errors.New("the Docker daemon ended the load before reading all layers"), err)
 		default:
 		}
 		i, pipe, err := s.open(round%allPolls == 0)
@@ -176,8 +177,8 @@ func (s *session) next(ctx context.Context) (int, *os.File, error) {
 	}
 }
 
-// open opens the pipe that Engine waits at: the next one, or with all one behind it.
-// Engine has the layers of those that it left out.
+// open opens the pipe that Docker is waiting on. It tries only the next pipe unless all is set.
+// Docker skips the pipes of layers that it already has.
 func (s *session) open(all bool) (int, *os.File, error) {
 	if !s.found() {
 		return 0, nil, nil
@@ -189,10 +190,10 @@ func (s *session) open(all bool) (int, *os.File, error) {
 	for i, name := range look {
 		pipe, err := openPipe(filepath.Join(s.dir, name))
 		if errors.Is(err, unix.ENXIO) || errors.Is(err, fs.ErrNotExist) {
-			continue // nobody reads, or the load has ended
+			continue // no reader yet, or the load has ended
 		}
 		if err != nil {
-			return 0, nil, fmt.Errorf("opening the engine's pipe: %w", err)
+			return 0, nil, fmt.Errorf("opening a layer pipe: %w", err)
 		}
 		at := s.first + i
 		s.pipes, s.first = s.pipes[i+1:], at+1
@@ -201,7 +202,7 @@ func (s *session) open(all bool) (int, *os.File, error) {
 	return 0, nil, nil
 }
 
-// found reports whether Engine has unpacked the archive.
+// found reports whether Docker has extracted the archive.
 func (s *session) found() bool {
 	if s.dir != "" {
 		return true
@@ -213,16 +214,17 @@ func (s *session) found() bool {
 	if s.lock, err = os.Open(marks[0]); err != nil {
 		return false
 	}
-	// Nobody else knows of it.
+	// The marker is new, so the lock is uncontended.
 	_ = unix.Flock(int(s.lock.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 	s.dir = filepath.Dir(marks[0])
 	return true
 }
 
-// end lets Engine's load fail, and waits for that. Engine may be about to open a pipe.
+// end aborts the load and waits for it to fail. It keeps polling because Docker may be about to
+// open a pipe.
 func (s *session) end() {
 	if s.top != nil {
-		// That the layer is none Engine sees from this before it makes room for it.
+		// A bad header makes Docker reject the layer before it allocates storage.
 		_, _ = s.top.Write(noGzip)
 		s.top.Close()
 	}
@@ -235,7 +237,7 @@ func (s *session) end() {
 	for deadline := time.Now().Add(endTime); time.Now().Before(deadline); {
 		select {
 		case failure := <-s.said:
-			_ = failure // as it shall
+			_ = failure // expected
 			return
 		case <-time.After(poll):
 		}
@@ -243,13 +245,13 @@ func (s *session) end() {
 			continue
 		}
 		if _, pipe, err := s.open(true); err == nil && pipe != nil {
-			_ = pipe.Close() // it is empty, and Engine's load fails at its end
+			_ = pipe.Close() // the empty layer makes the load fail
 		}
 	}
 }
 
-// sweep ends sessions of processes that were killed in just the moment when Engine was
-// about to open a pipe, which it would wait at for ever.
+// sweep aborts sessions whose process was killed just before Docker opened a pipe. Docker would
+// otherwise block on that pipe forever.
 func (e Engine) sweep() {
 	marks, err := filepath.Glob(filepath.Join(e.Temp, "docker-import-*", markPrefix+"*"))
 	if err != nil {

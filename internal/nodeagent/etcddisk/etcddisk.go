@@ -1,15 +1,17 @@
-// Package etcddisk gives etcd's data a small file system of its own for a while, which
-// can be filled without filling the host's disk: a file in etcd's volume, mounted over it.
+// Package etcddisk temporarily moves etcd's data to a small file system that can be filled without
+// filling the host's disk. The file system is an image file stored in etcd's volume and mounted
+// over it.
 //
-// A member of etcd that comes back with older data than it had has forgotten whom it
-// voted for and what it has acknowledged. So at any moment, whatever is killed, one place
-// holds the data and no other counts. Names in Dir say which, and change in one rename:
+// An etcd member that restarts with stale data has forgotten its votes and acknowledged writes. So
+// exactly one copy of the data is authoritative at all times, even after a crash. The image's name
+// in Dir identifies that copy, and changes by atomic rename:
 //
-//	new image            the volume; the image is being filled
-//	image                the image; what the volume has of a member is left from before
-//	old image            the volume again: its member, or the one that is being renamed
+//	new-image  the volume; the image is still being populated
+//	image      the image; any member directory in the volume is stale
+//	old-image  the volume again: its member directory, or new-member until that is renamed
 //
-// etcd must not run while its data moves. A boot takes it back before anything starts.
+// etcd must be stopped while its data moves. On boot, the data is moved back before anything
+// starts.
 package etcddisk
 
 import (
@@ -23,41 +25,42 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
-	"github.com/kluster-project/kluster/internal/wait"
 )
 
 const (
-	// DataDir is etcd's, a volume of the node, and member what etcd has in it.
+	// DataDir is etcd's data directory, which is a node volume. member is etcd's subdirectory in
+	// it.
 	DataDir = "/var/lib/etcd"
 	member  = "member"
-	// Dir is in the volume; it is there while the data is, or was, elsewhere.
+	// Dir is a directory in the volume. It exists from the start of Give until TakeBack completes.
 	Dir = ".kluster"
-	// Names in Dir.
+	// File names in Dir.
 	newImage, image, oldImage = "new-image", "image", "old-image"
 	newMember                 = "new-member"
 
-	// volume is where the volume is seen while the image is mounted over it, and side
-	// where the image is mounted when it is not in use.
+	// volume is where the volume stays accessible while the image is mounted over it. side is where
+	// the image is mounted for copying.
 	volume = "/run/kluster/etcd-volume"
 	side   = "/run/kluster/etcd-image"
-	// Filler takes up all space of the image.
+	// Filler is the file that uses up the image's free space.
 	Filler = "kluster-filler"
 )
 
 const (
-	// room is how much larger than the data the image is: etcd makes the next segment of
-	// its log (64 MiB) when it starts. What is not written costs the host nothing.
+	// room is the image's size in excess of the data. etcd preallocates a 64 MiB WAL segment when
+	// it starts. The image is sparse, so unused space costs the host nothing.
 	room = 256 << 20
-	// HostReserve is what the volume's own file system must have left.
+	// HostReserve is the space that must remain free on the volume's file system.
 	HostReserve = 2 << 30
 )
 
-// Disk is etcd's on a node.
+// Disk is etcd's storage on a node.
 type Disk struct {
-	// Root is put before every path: "" on a node.
+	// Root is the prefix of every path: "" on a node.
 	Root string
-	// Output runs a command with stdin and gives its standard output.
+	// Output runs a command with the given stdin and returns its stdout.
 	Output func(ctx context.Context, stdin, name string, args ...string) (string, error)
 }
 
@@ -65,7 +68,7 @@ func (d Disk) path(elements ...string) string {
 	return filepath.Join("/", d.Root, filepath.Join(elements...))
 }
 
-// volume is where etcd's volume is seen, whatever is mounted over it.
+// volume returns a path to etcd's volume that works even while the image is mounted over it.
 func (d Disk) volume() string {
 	if isMountPoint(d.path(volume)) {
 		return d.path(volume)
@@ -75,7 +78,7 @@ func (d Disk) volume() string {
 
 func (d Disk) in(name string) string { return filepath.Join(d.volume(), Dir, name) }
 
-// Given reports whether something is to be taken back.
+// Given reports whether Give has left anything for TakeBack to undo.
 func (d Disk) Given() bool {
 	return exists(filepath.Join(d.volume(), Dir)) || isMountPoint(d.path(volume))
 }
@@ -85,7 +88,7 @@ func (d Disk) covered() bool {
 	return isMountPoint(d.path(volume)) && device(d.path(volume)) != device(d.path(DataDir))
 }
 
-// Check checks that data can be given a file system, without changing anything.
+// Check verifies the preconditions of Give without moving any data.
 func (d Disk) Check() error {
 	size, err := treeSize(d.path(DataDir, member))
 	if err != nil {
@@ -93,23 +96,23 @@ func (d Disk) Check() error {
 	}
 	var host unix.Statfs_t
 	if err := unix.Statfs(d.path(DataDir), &host); err != nil {
-		return fmt.Errorf("looking at the disk of %s: %w", DataDir, err)
+		return fmt.Errorf("checking free space in %s: %w", DataDir, err)
 	}
 	if free := int64(host.Bavail) * host.Bsize; free < 2*size+HostReserve {
-		return fmt.Errorf("the host's disk has %d MiB left, and less than %d MiB are too few", free>>20, (2*size+HostReserve)>>20)
+		return fmt.Errorf("not enough free space on the host's disk: %d MiB available, %d MiB required", free>>20, (2*size+HostReserve)>>20)
 	}
 	return checkLoop()
 }
 
-// Give moves the data into an image and mounts that over the volume. still is asked just
-// before the image counts, and reports whether etcd is still stopped. After an error, or
-// when it is cut short, TakeBack makes all as it was.
+// Give moves the data into an image and mounts the image over the volume. Just before the image
+// becomes authoritative it calls still, which must return an error if etcd is running. After an
+// error or interruption, TakeBack restores the original state.
 func (d Disk) Give(ctx context.Context, still func() error) error {
 	if d.Given() {
-		return errors.New("the data of etcd has a file system of its own already")
+		return errors.New("etcd's data is already on a temporary file system")
 	}
 	if err := os.Mkdir(d.path(DataDir, Dir), 0o700); err != nil {
-		return fmt.Errorf("making a folder for the image: %w", err)
+		return fmt.Errorf("creating the disk image directory: %w", err)
 	}
 	for _, step := range []func(context.Context) error{
 		d.makeImage,
@@ -129,21 +132,21 @@ func (d Disk) Give(ctx context.Context, still func() error) error {
 func (d Disk) makeImage(ctx context.Context) error {
 	size, err := treeSize(d.path(DataDir, member))
 	if err != nil {
-		return fmt.Errorf("measuring the data of etcd: %w", err)
+		return fmt.Errorf("measuring etcd's data: %w", err)
 	}
 	file, err := os.OpenFile(d.in(newImage), os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600)
 	if err != nil {
-		return fmt.Errorf("making an image: %w", err)
+		return fmt.Errorf("creating the disk image: %w", err)
 	}
 	defer file.Close()
 	if err := file.Truncate(size + room); err != nil {
-		return fmt.Errorf("making an image: %w", err)
+		return fmt.Errorf("creating the disk image: %w", err)
 	}
 	_, err = d.Output(ctx, "", "mke2fs", "-q", "-F", "-t", "ext4", "-m", "0", d.in(newImage))
 	return err
 }
 
-// fillImage copies the data and ensures that all of it is on the disk.
+// fillImage copies the data into the image and syncs it to disk.
 func (d Disk) fillImage(ctx context.Context) error {
 	if err := attach(d.in(newImage), d.path(side)); err != nil {
 		return err
@@ -155,23 +158,23 @@ func (d Disk) fillImage(ctx context.Context) error {
 	return files.Sync(d.in(newImage))
 }
 
-// cover mounts the image over the volume, which stays in sight elsewhere. That must not
-// hear of mounts, or it would be covered as well.
+// cover mounts the image over the volume, after bind-mounting the volume elsewhere. The bind mount
+// must be private, or the image's mount would propagate to it.
 func (d Disk) cover(ctx context.Context) error {
 	if err := os.MkdirAll(d.path(volume), 0o700); err != nil {
-		return fmt.Errorf("making a mount point: %w", err)
+		return fmt.Errorf("creating a mount point: %w", err)
 	}
 	if err := unix.Mount(d.path(DataDir), d.path(volume), "", unix.MS_BIND, ""); err != nil {
-		return fmt.Errorf("mounting the volume of etcd a second time: %w", err)
+		return fmt.Errorf("bind-mounting the etcd volume: %w", err)
 	}
 	if err := unix.Mount("", d.path(volume), "", unix.MS_PRIVATE, ""); err != nil {
-		return fmt.Errorf("mounting the volume of etcd a second time: %w", err)
+		return fmt.Errorf("bind-mounting the etcd volume: %w", err)
 	}
 	return attach(d.in(image), d.path(DataDir))
 }
 
-// TakeBack moves the data back into the volume, however far Give or TakeBack came
-// before, in this life of the node or in one before.
+// TakeBack moves the data back into the volume. It recovers from a Give or TakeBack that was
+// interrupted at any point, even by a node restart.
 func (d Disk) TakeBack(ctx context.Context) error {
 	if !d.Given() {
 		return nil
@@ -191,14 +194,14 @@ func (d Disk) TakeBack(ctx context.Context) error {
 			continue
 		}
 		if err := step.do(ctx); err != nil {
-			return fmt.Errorf("taking back the data of etcd: %w", err)
+			return fmt.Errorf("moving etcd's data back to its volume: %w", err)
 		}
 	}
 	return nil
 }
 
-// copyBack copies the data out of the image, wherever that is mounted, and then says that
-// the image counts no more.
+// copyBack copies the data out of the image, mounting it if necessary, and then marks the image as
+// stale.
 func (d Disk) copyBack(ctx context.Context) error {
 	from := d.path(DataDir)
 	if !d.covered() {
@@ -226,8 +229,8 @@ func (d Disk) putBack(context.Context) error {
 	return files.Rename(d.in(newMember), filepath.Join(d.volume(), member))
 }
 
-// copy copies a tree, and returns when it is on the disk. What is zero is not written:
-// etcd reserves space for it again when it starts.
+// copy copies a directory tree and syncs it to disk. The copy is sparse; etcd preallocates the
+// space again when it starts.
 func (d Disk) copy(ctx context.Context, from, to string) error {
 	if _, err := d.Output(ctx, "", "cp", "--archive", "--sparse=always", from, to); err != nil {
 		return err
@@ -236,15 +239,14 @@ func (d Disk) copy(ctx context.Context, from, to string) error {
 	return err
 }
 
-// Who has looked into a mount is gone soon after etcd; busyFor is how long that is
-// waited for.
+// Other processes release a mount soon after etcd exits. busyFor is how long to wait for them.
 const (
 	busyFor  = 5 * time.Second
 	busyPoll = 50 * time.Millisecond
 )
 
-// detach unmounts. One that stays busy is only taken out of sight: nobody writes to it
-// any more.
+// detach unmounts target. If it stays busy, it is unmounted lazily, which is safe because nothing
+// writes to it any more.
 func (d Disk) detach(ctx context.Context, target string) error {
 	for end := time.Now().Add(busyFor); time.Now().Before(end); {
 		err := unix.Unmount(target, 0)
@@ -266,13 +268,13 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// isMountPoint reports whether path lies in another mount than the folder around it.
+// isMountPoint reports whether path is on a different mount than its parent directory.
 func isMountPoint(path string) bool {
 	own, around := mount(path), mount(filepath.Dir(path))
 	return own != 0 && own != around
 }
 
-// mount is the number of the mount that path lies in, 0 without one.
+// mount returns the ID of the mount that contains path, or 0 on error.
 func mount(path string) uint64 {
 	var st unix.Statx_t
 	if unix.Statx(unix.AT_FDCWD, path, unix.AT_SYMLINK_NOFOLLOW, unix.STATX_MNT_ID, &st) != nil {
@@ -289,7 +291,7 @@ func device(path string) uint64 {
 	return st.Dev
 }
 
-// treeSize is how long all files of a tree are.
+// treeSize returns the total size of the regular files under dir.
 func treeSize(dir string) (int64, error) {
 	total := int64(0)
 	err := filepath.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error {
@@ -298,7 +300,7 @@ func treeSize(dir string) (int64, error) {
 		}
 		info, err := e.Info()
 		if errors.Is(err, fs.ErrNotExist) {
-			return nil // a segment of the log that got its name meanwhile
+			return nil // a WAL segment was renamed during the walk
 		}
 		if err == nil {
 			total += info.Size()

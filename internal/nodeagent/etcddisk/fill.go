@@ -10,16 +10,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// block is what the image's file system gives out at least.
+// block is the allocation unit of the image's file system.
 const block = 4 << 10
 
-// Fill takes up all space that the image has left, so that etcd's next write fails. etcd
-// has reserved space for its log beforehand, with which it could go on for long: that is
-// taken, too, as if the disk had been full then. etcd must be stopped (SIGSTOP): what it
-// has written ends where only zeros follow.
+// Fill uses up the image's free space, so that etcd's next write fails. It also takes the space
+// that etcd preallocated for its WAL, which would otherwise last a long time. etcd must be paused
+// with SIGSTOP, because Fill treats trailing zeros as unwritten.
 func (d Disk) Fill() error {
 	if !d.covered() {
-		return errors.New("etcd's data has no file system of its own")
+		return errors.New("etcd's data is not on a temporary file system")
 	}
 	segments, err := filepath.Glob(d.path(DataDir, member, "wal", "*"))
 	if err != nil {
@@ -27,14 +26,13 @@ func (d Disk) Fill() error {
 	}
 	for _, segment := range segments {
 		if err := release(segment); err != nil {
-			return fmt.Errorf("taking what etcd's log has reserved: %w", err)
+			return fmt.Errorf("deallocating unused etcd WAL space: %w", err)
 		}
 	}
 	return d.fillUp()
 }
 
-// release gives back the space of the zeros at the end of a file. What is read from it
-// stays the same.
+// release punches a hole over the trailing zeros of a file. The content does not change.
 func release(path string) error {
 	file, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
@@ -52,7 +50,7 @@ func release(path string) error {
 	return unix.Fallocate(int(file.Fd()), unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, end, size-end)
 }
 
-// dataEnd is the end of the last block that is not all zeros.
+// dataEnd returns the end offset of the last block that is not all zeros.
 func dataEnd(file io.ReaderAt, size int64) (int64, error) {
 	buf := make([]byte, 256*block)
 	for at := (size - 1) / int64(len(buf)) * int64(len(buf)); at >= 0; at -= int64(len(buf)) {
@@ -69,12 +67,12 @@ func dataEnd(file io.ReaderAt, size int64) (int64, error) {
 	return 0, nil
 }
 
-// fillUp reserves what is left, in ever smaller pieces. Nothing is written, so that the
-// host's disk gets no fuller.
+// fillUp allocates the remaining space in chunks of decreasing size. It writes no data, so the
+// host's disk usage does not grow.
 func (d Disk) fillUp() error {
 	file, err := os.OpenFile(d.path(DataDir, Filler), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
-		return fmt.Errorf("filling the disk of etcd: %w", err)
+		return fmt.Errorf("filling etcd's disk: %w", err)
 	}
 	defer file.Close()
 	at := int64(0)
@@ -85,7 +83,7 @@ func (d Disk) fillUp() error {
 		case errors.Is(err, unix.ENOSPC):
 			piece /= 2
 		default:
-			return fmt.Errorf("filling the disk of etcd: %w", err)
+			return fmt.Errorf("filling etcd's disk: %w", err)
 		}
 	}
 	return nil

@@ -1,5 +1,5 @@
-// Package files changes files so that whoever reads them meanwhile, or after a crash of
-// this process, sees either all of a change or nothing.
+// Package files changes files atomically, so that neither concurrent readers nor a crash of this
+// process can expose a partial change.
 package files
 
 import (
@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 )
 
-// Write makes a file with its folder, or puts it in place of another.
+// Write atomically creates or replaces a file, creating parent directories as needed.
 func Write(path string, text []byte, mode fs.FileMode) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
@@ -18,13 +18,13 @@ func Write(path string, text []byte, mode fs.FileMode) error {
 	if err := os.WriteFile(temp, text, mode); err != nil {
 		return err
 	}
-	if err := os.Chmod(temp, mode); err != nil { // whatever the umask is
+	if err := os.Chmod(temp, mode); err != nil { // override the umask
 		return err
 	}
 	return os.Rename(temp, path)
 }
 
-// Remove removes a file, if there is one.
+// Remove removes a file if it exists.
 func Remove(path string) error {
 	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -32,7 +32,7 @@ func Remove(path string) error {
 	return nil
 }
 
-// Rename renames for good: the name is on the disk when it returns.
+// Rename renames a file and syncs the affected directories to disk.
 func Rename(from, to string) error {
 	if err := os.Rename(from, to); err != nil {
 		return err
@@ -44,7 +44,7 @@ func Rename(from, to string) error {
 	return err
 }
 
-// Sync returns when a file, or the names in a folder, are on the disk.
+// Sync flushes a file, or a directory's entries, to disk.
 func Sync(path string) error {
 	file, err := os.Open(path)
 	if err != nil {

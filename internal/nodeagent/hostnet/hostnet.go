@@ -1,6 +1,5 @@
-// Package hostnet reads what a node's boot and its services need to know of
-// its network from /proc and /sys: the default route and the sockets of a
-// loopback server.
+// Package hostnet reads a node's network state from /proc and /sys: its default route, its
+// addresses and the ports of loopback servers.
 package hostnet
 
 import (
@@ -15,21 +14,21 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// ErrNoDefaultRoute says that the node has no way out.
+// ErrNoDefaultRoute is returned when the node has no default route.
 var ErrNoDefaultRoute = errors.New("no default route")
 
 // Route is the node's default route.
 type Route struct {
 	Interface string
-	Gateway   netip.Addr // IPv4 where there is one
-	MTU       int        // bytes; of the interface, or of the overlay on it that leads to other nodes
+	Gateway   netip.Addr // IPv4 if available
+	MTU       int        // in bytes; the overlay link's if there is one, else the interface's
 }
 
-// DefaultRoute finds the default route, IPv4 before IPv6, below root ("" or
-// "/" on a node). It returns ErrNoDefaultRoute where there is none.
+// DefaultRoute returns the default route, preferring IPv4, or ErrNoDefaultRoute. It reads files
+// under root, which is "" or "/" on a node.
 func DefaultRoute(root string) (Route, error) {
 	route, err := defaultIPv4(root)
 	if errors.Is(err, ErrNoDefaultRoute) {
@@ -44,11 +43,11 @@ func DefaultRoute(root string) (Route, error) {
 	return route, err
 }
 
-// Addresses are all of the node's.
+// Addresses returns the addresses of all of the node's interfaces.
 func Addresses() ([]netip.Addr, error) {
 	all, err := net.InterfaceAddrs()
 	if err != nil {
-		return nil, fmt.Errorf("reading the addresses of this machine: %w", err)
+		return nil, fmt.Errorf("listing the node's addresses: %w", err)
 	}
 	var found []netip.Addr
 	for _, a := range all {
@@ -109,7 +108,7 @@ func mtu(root, iface string) (int, error) {
 	return strconv.Atoi(strings.TrimSpace(string(data)))
 }
 
-// table reads a file of columns.
+// table reads a file of whitespace-separated columns.
 func table(root, path string) ([][]string, error) {
 	data, err := os.ReadFile(filepath.Join("/", root, path))
 	if err != nil {
@@ -122,8 +121,7 @@ func table(root, path string) ([][]string, error) {
 	return rows, nil
 }
 
-// hexAddr reads an IPv4 address as the kernel prints it: hexadecimal, in the
-// byte order of the machine.
+// hexAddr parses an IPv4 address in the kernel's format: hexadecimal, in host byte order.
 func hexAddr(s string) (netip.Addr, error) {
 	n, err := strconv.ParseUint(s, 16, 32)
 	if err != nil {

@@ -8,14 +8,13 @@ import (
 	"strings"
 )
 
-// stateListen is TCP_LISTEN as /proc/net/tcp writes it.
+// stateListen is TCP_LISTEN as it appears in /proc/net/tcp.
 const stateListen = "0A"
 
-// Ports are the ports a server has on one address; 0 is none.
+// Ports holds a server's ports on one address. Zero means not bound.
 type Ports struct{ UDP, TCP uint16 }
 
-// PortsOn finds the ports bound on an IPv4 address, below root. Of several it
-// takes the first.
+// PortsOn returns the first UDP and TCP ports bound on an IPv4 address. It reads files under root.
 func PortsOn(root string, addr netip.Addr) (Ports, error) {
 	udp, err := portOn(root, "/proc/net/udp", addr, "")
 	if err != nil {

@@ -1,6 +1,6 @@
-// Package ipam is the CNI address plugin kluster-ipam. The CNI configuration is
-// on disk before the node knows its pod ranges, so the plugin waits for the
-// ranges and then lets the standard host-local plugin do the work.
+// Package ipam implements the kluster-ipam CNI plugin. The CNI config is written before the node
+// knows its pod CIDRs, so the plugin waits for them and then delegates to the standard host-local
+// plugin.
 package ipam
 
 import (
@@ -12,31 +12,30 @@ import (
 	"os"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/encode"
-	"github.com/kluster-project/kluster/internal/nodespec"
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// dataDir holds host-local's leases. It is in memory: no pod outlives a restart
-// of its node.
+// dataDir holds host-local's leases. It is on tmpfs because no pod survives a node restart.
 const dataDir = "/run/cni-ipam-state"
 
-// poll is how often a waiting ADD looks for the ranges.
+// poll is how often ADD checks for the pod CIDRs.
 const poll = 50 * time.Millisecond
 
-// Request is one call of the plugin.
+// Request is one invocation of the plugin.
 type Request struct {
 	Command string // CNI_COMMAND: ADD, DEL, CHECK, VERSION ...
 	Config  []byte // the network configuration from stdin
-	// NetworkFile is where the ranges appear.
+	// NetworkFile is the file where the pod CIDRs are published.
 	NetworkFile string
 }
 
-// ErrNoRanges says that the node did not learn its pod ranges in time.
-var ErrNoRanges = errors.New("the node has no pod address ranges yet")
+// ErrNoRanges is returned when the node did not get its pod CIDRs in time.
+var ErrNoRanges = errors.New("the node has no pod CIDR yet")
 
-// Delegate makes the configuration to call host-local with. ok is false when
-// there is nothing to call it for. ADD waits for the ranges until ctx ends.
+// Delegate returns the config to pass to host-local. ok is false if host-local need not be called.
+// ADD waits for the pod CIDRs until ctx is done.
 func Delegate(ctx context.Context, r Request) (config []byte, ok bool, err error) {
 	if r.Command == "VERSION" {
 		return r.Config, true, nil
@@ -46,16 +45,15 @@ func Delegate(ctx context.Context, r Request) (config []byte, ok bool, err error
 		return nil, false, fmt.Errorf("%w: %w", ErrNoRanges, err)
 	}
 	if len(ranges) == 0 {
-		// The ranges and the leases are lost together, at a restart of the
-		// node; there is nothing to give back.
+		// A node restart clears both the CIDRs and the leases, so there is nothing to release.
 		return nil, false, nil
 	}
 	config, err = rewrite(r.Config, ranges)
 	return config, true, err
 }
 
-// ranges reads the node's pod ranges. Only ADD waits and CHECK insists; the
-// others get none when there are none.
+// ranges reads the node's pod CIDRs. If they are not published yet, ADD waits, CHECK fails, and
+// other commands get nil.
 func ranges(ctx context.Context, r Request) ([]netip.Prefix, error) {
 	for {
 		ranges, err := readRanges(r.NetworkFile)
@@ -85,8 +83,8 @@ func readRanges(path string) ([]netip.Prefix, error) {
 	return file.Ranges, nil
 }
 
-// rewrite puts host-local in the place of the configuration's "ipam" and
-// leaves all else as it was.
+// rewrite replaces the config's "ipam" section with one for host-local and preserves all other
+// fields.
 func rewrite(config []byte, ranges []netip.Prefix) ([]byte, error) {
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal(config, &fields); err != nil {

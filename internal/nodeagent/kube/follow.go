@@ -12,32 +12,31 @@ import (
 	apiwait "k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/tools/cache"
 
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-// again is the first pause between tries to list objects, and seldom the longest. What a
-// node may read is granted seconds after a new cluster's API is there; client-go by itself
-// would wait for up to half a minute.
+// again and seldom are the initial and maximum backoff between list attempts. A node's RBAC
+// permissions are granted seconds after a new cluster's API comes up, and client-go's default
+// backoff would wait up to 30 seconds.
 const (
 	again  = 250 * time.Millisecond
 	seldom = 2 * time.Second
 )
 
-// Objects are those of a kind, kept up to date. It is the store of a cache.Reflector.
+// Objects is an up-to-date cache of one resource type. It is the store of a cache.Reflector.
 type Objects[T runtime.Object] struct {
 	cache.Store
 	keep   cache.TransformFunc
 	wake   chan<- struct{}
 	listed atomic.Bool
-	// heard says that the API has told something since the last try.
+	// heard is true if a list has succeeded since the last attempt began.
 	heard atomic.Bool
-	// Stop ends the updates, and waits for that.
+	// Stop stops the watch and waits for it to exit.
 	Stop func()
 }
 
-// Follow lists and watches objects until ctx ends, or they are stopped. Of each it keeps
-// what keep makes of it. It nudges wake when they were listed, and whenever what is kept is
-// another.
+// Follow lists and watches objects until ctx is done or Stop is called. It caches each object as
+// transformed by keep. It signals wake after each list and whenever a cached object changes.
 func Follow[T runtime.Object](ctx context.Context, source cache.ListerWatcher, keep cache.TransformFunc, wake chan<- struct{}, log *slog.Logger) *Objects[T] {
 	ctx, cancel := context.WithCancel(ctx)
 	o := &Objects[T]{Store: cache.NewStore(cache.DeletionHandlingMetaNamespaceKeyFunc), keep: keep, wake: wake}
@@ -56,11 +55,11 @@ func (o *Objects[T]) follow(ctx context.Context, source cache.ListerWatcher, log
 	for {
 		began := time.Now()
 		err := reflector.ListAndWatchWithContext(ctx)
-		if o.heard.Swap(false) && time.Since(began) > time.Second { // it was well for a while
+		if o.heard.Swap(false) && time.Since(began) > time.Second { // healthy for a while: reset the backoff
 			pace, told = wait.Every(again), ""
 		}
 		if err != nil && err.Error() != told && ctx.Err() == nil {
-			log.Warn("the API does not tell; trying again", "error", err)
+			log.Warn("list or watch failed; retrying", "error", err)
 			told = err.Error()
 		}
 		if !pace.For(ctx) {
@@ -69,7 +68,8 @@ func (o *Objects[T]) follow(ctx context.Context, source cache.ListerWatcher, log
 	}
 }
 
-// All gives the objects, once they were listed. They are not to be changed.
+// All returns the cached objects and whether the initial list has completed. Callers must not
+// modify the objects.
 func (o *Objects[T]) All() (all []T, listed bool) {
 	listed = o.listed.Load()
 	for _, object := range o.List() {
@@ -113,7 +113,7 @@ func (o *Objects[T]) Replace(all []any, version string) error {
 			return err
 		}
 	}
-	defer wait.Nudge(o.wake) // also if there are none
+	defer wait.Nudge(o.wake) // even if the list is empty
 	defer o.listed.Store(true)
 	o.heard.Store(true)
 	return o.Store.Replace(kept, version)

@@ -1,4 +1,4 @@
-// Package kube tells the services of a node what the API says.
+// Package kube provides lightweight Kubernetes API clients and watches for a node's services.
 package kube
 
 import (
@@ -15,19 +15,18 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-// poll is how often is looked for a kubeconfig.
+// poll is how often Client checks for the kubeconfig.
 const poll = 100 * time.Millisecond
 
-// groups are those that a node's services read. client-go's scheme has every group, which
-// makes kluster-node larger and each of its starts slower.
+// groups registers only the API groups that a node's services use. client-go's full scheme would
+// make kluster-node larger and slower to start.
 var groups = runtime.NewSchemeBuilder(corev1.AddToScheme, networkingv1.AddToScheme)
 
-// Client makes a client of a group of the API. It waits for the kubeconfig, which the
-// bootstrap of the node writes, and for the certificates that it names. Its only error is
-// ctx's.
+// Client returns a REST client for an API group. It waits for the node's bootstrap to write the
+// kubeconfig and the certificates that it references. It only fails if ctx is done.
 func Client(ctx context.Context, kubeconfig string, version schema.GroupVersion, log *slog.Logger) (*rest.RESTClient, error) {
 	told := ""
 	for pace := wait.Every(poll); ; {
@@ -36,7 +35,7 @@ func Client(ctx context.Context, kubeconfig string, version schema.GroupVersion,
 			return client, nil
 		}
 		if err.Error() != told {
-			log.Info("waiting for credentials of the API", "reason", err)
+			log.Info("waiting for API credentials", "reason", err)
 			told = err.Error()
 		}
 		if !pace.For(ctx) {
@@ -52,7 +51,7 @@ func newClient(kubeconfig string, version schema.GroupVersion) (*rest.RESTClient
 	}
 	scheme := runtime.NewScheme()
 	if err := groups.AddToScheme(scheme); err != nil {
-		return nil, fmt.Errorf("registering the types of the API: %w", err)
+		return nil, fmt.Errorf("registering API types: %w", err)
 	}
 	config.GroupVersion, config.APIPath = &version, "/apis"
 	if version.Group == "" {

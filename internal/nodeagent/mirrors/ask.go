@@ -12,24 +12,24 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/cri"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
-// target is a registry as a client knows it.
+// target is the registry that a client addressed.
 type target struct {
 	scheme, host string // "https", "registry.example:5000"
-	of           string // its name in images
+	of           string // its name in image references
 	endpoints    []cri.Endpoint
 }
 
-// dockerHub is the host that clients of docker.io talk to.
+// dockerHub is the API host of docker.io.
 const (
 	dockerHub     = "registry-1.docker.io"
 	dockerHubName = "docker.io"
 )
 
-// registryName is a host as images name it.
+// registryName returns host as it appears in image references.
 func registryName(scheme, host string) string {
 	name, port, err := net.SplitHostPort(host)
 	if err != nil {
@@ -44,7 +44,7 @@ func registryName(scheme, host string) string {
 	return strings.Trim(name, "[]")
 }
 
-// target finds what there is in the place of a host.
+// target looks up the mirrors of a host.
 func (p *proxy) target(scheme, host string) (target, error) {
 	t := target{scheme: scheme, host: host, of: registryName(scheme, host)}
 	list, err := p.Mirrors()
@@ -65,12 +65,12 @@ func (p *proxy) target(scheme, host string) (target, error) {
 	return t, nil
 }
 
-// api is where a registry's API begins; a question for it alone is the one whether the
-// server is a registry and wants to know who asks.
+// api is the root of the registry API. Clients ping it to detect a registry and its authentication
+// scheme.
 const api = "/v2/"
 
-// ask answers a request for a registry: from its mirrors, else from itself. What changes
-// something, and the question what it is, are for itself.
+// ask serves a registry request from the mirrors, falling back to the registry. Writes go only to
+// the registry, and pings try the registry first.
 func (p *proxy) ask(w http.ResponseWriter, r *http.Request, t target) {
 	var asked []string
 	try := func(ctx context.Context, e *cri.Endpoint, good func(code int) bool) bool {
@@ -81,7 +81,7 @@ func (p *proxy) ask(w http.ResponseWriter, r *http.Request, t target) {
 		}
 		defer resp.Body.Close()
 		if !good(resp.StatusCode) {
-			asked = append(asked, fmt.Sprintf("%s says %s", resp.Request.URL.Host, resp.Status))
+			asked = append(asked, fmt.Sprintf("%s returned %s", resp.Request.URL.Host, resp.Status))
 			return false
 		}
 		answer(w, resp)
@@ -90,7 +90,7 @@ func (p *proxy) ask(w http.ResponseWriter, r *http.Request, t target) {
 	whatever := func(int) bool { return true }
 	isPing, reads := strings.TrimSuffix(r.URL.Path, "/") == strings.TrimSuffix(api, "/"), r.Method == http.MethodGet || r.Method == http.MethodHead
 	if isPing {
-		ctx, cancel := context.WithTimeoutCause(r.Context(), p.Timing.Probe, errors.New("it does not answer"))
+		ctx, cancel := context.WithTimeoutCause(r.Context(), p.Timing.Probe, errors.New("timed out"))
 		defer cancel()
 		if try(ctx, nil, func(code int) bool { return code < http.StatusInternalServerError }) {
 			return
@@ -106,12 +106,12 @@ func (p *proxy) ask(w http.ResponseWriter, r *http.Request, t target) {
 	if !isPing && try(r.Context(), nil, whatever) {
 		return
 	}
-	p.Log.Warn("no answer", "registry", t.of, "path", r.URL.Path, "asked", strings.Join(asked, "; "))
-	fail(w, http.StatusBadGateway, fmt.Errorf("neither %s nor a mirror of it answers: %s", t.of, strings.Join(asked, "; ")))
+	p.Log.Warn("registry and mirrors are unavailable", "registry", t.of, "path", r.URL.Path, "asked", strings.Join(asked, "; "))
+	fail(w, http.StatusBadGateway, fmt.Errorf("%s and its mirrors are unavailable: %s", t.of, strings.Join(asked, "; ")))
 }
 
-// send asks an endpoint, or with none the registry itself. A mirror does not learn who
-// asks: that is between client and registry.
+// send sends the request to mirror e, or to the registry if e is nil. The client's credentials are
+// never sent to a mirror.
 func (p *proxy) send(ctx context.Context, r *http.Request, t target, e *cri.Endpoint) (*http.Response, error) {
 	out := r.Clone(ctx)
 	out.RequestURI = ""
@@ -136,15 +136,15 @@ func (p *proxy) send(ctx context.Context, r *http.Request, t target, e *cri.Endp
 		if cause := context.Cause(ctx); cause != nil {
 			err = cause
 		}
-		return nil, fmt.Errorf("asking %s: %w", out.URL.Host, err)
+		return nil, fmt.Errorf("sending request to %s: %w", out.URL.Host, err)
 	}
 	return resp, nil
 }
 
-// hopByHop are headers that are for the proxy itself.
+// hopByHop lists the headers that a proxy must not forward.
 var hopByHop = []string{"Connection", "Proxy-Connection", "Proxy-Authorization", "Keep-Alive", "Te", "Trailer", "Transfer-Encoding", "Upgrade"}
 
-// answer passes an answer on.
+// answer copies resp to w.
 func answer(w http.ResponseWriter, resp *http.Response) {
 	for name, values := range resp.Header {
 		if !slices.Contains(hopByHop, name) {
@@ -153,12 +153,12 @@ func answer(w http.ResponseWriter, resp *http.Response) {
 	}
 	w.WriteHeader(resp.StatusCode)
 	if _, err := io.Copy(w, resp.Body); err != nil {
-		// The client must not take what it has for all.
+		// Abort so that the client does not mistake a truncated body for a complete one.
 		panic(http.ErrAbortHandler)
 	}
 }
 
-// fail answers with an error in the form of a registry's, which clients print.
+// fail writes err in the registry error format, which clients print.
 func fail(w http.ResponseWriter, code int, err error) {
 	text, merr := json.Marshal(map[string]any{"errors": []map[string]string{{"code": "UNAVAILABLE", "message": err.Error()}}})
 	if merr != nil {
@@ -166,5 +166,5 @@ func fail(w http.ResponseWriter, code int, err error) {
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
-	_, _ = w.Write(text) // a client that has gone needs no answer
+	_, _ = w.Write(text) // fails only if the client has disconnected
 }

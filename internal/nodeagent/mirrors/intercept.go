@@ -5,10 +5,10 @@ import (
 	"net"
 	"sync"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// targetConn is a client's connection, and the registry that the client takes it for.
+// targetConn is a client connection and the registry that the client addressed.
 type targetConn struct {
 	net.Conn
 	target target
@@ -16,7 +16,7 @@ type targetConn struct {
 
 type targetKey struct{}
 
-// withTarget is an http.Server's ConnContext.
+// withTarget is an http.Server ConnContext function that stores the connection's target.
 func withTarget(ctx context.Context, c net.Conn) context.Context {
 	return context.WithValue(ctx, targetKey{}, c.(*targetConn).target)
 }
@@ -26,7 +26,7 @@ func targetOf(ctx context.Context) target {
 	return t
 }
 
-// intercepted is a net.Listener of connections that were taken over.
+// intercepted is a net.Listener that yields hijacked connections.
 type intercepted struct {
 	conns  chan net.Conn
 	closed chan struct{}
@@ -37,7 +37,7 @@ func newIntercepted() intercepted {
 	return intercepted{make(chan net.Conn), make(chan struct{}), new(sync.Once)}
 }
 
-// offer hands a connection to whoever accepts.
+// offer passes a connection to Accept, or closes it if the listener is closed.
 func (l intercepted) offer(c net.Conn) {
 	select {
 	case l.conns <- c:

@@ -1,12 +1,10 @@
-// Package mirrors is what a node knows of mirrors of registries, and the proxy that
-// asks them for container runtimes that cannot: Docker Engine, which can be told of
-// mirrors of Docker Hub alone.
+// Package mirrors reads a node's registry mirrors and implements a mirror proxy for Docker Engine,
+// which only supports mirrors for Docker Hub.
 //
-// The engine sends all of its pulls to the proxy (HTTPS_PROXY). What goes to registries
-// without mirrors is passed on as it is, encrypted from end to end; the others' names
-// get certificates of an authority that is this node's own, and which the engine alone
-// trusts. So mirrors can be changed while the engine runs, and neither the node's names
-// nor pods notice.
+// Docker sends all pulls through the proxy (HTTPS_PROXY). Traffic to registries without mirrors is
+// tunneled and stays encrypted end to end. For other registries, the proxy terminates TLS with
+// certificates from a per-node CA that only Docker trusts. Mirrors can therefore change while
+// Docker is running, without affecting the node's name resolution or pods.
 package mirrors
 
 import (
@@ -16,22 +14,22 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// Read gives the mirrors that a node below root ("" for this one) was told of, by any
-// source: each registry once, with all of its endpoints.
+// Read returns the mirrors configured under root ("" on a node). It merges all sources into one
+// entry per registry.
 func Read(root string) ([]nodespec.Mirror, error) {
 	files, err := filepath.Glob(filepath.Join("/", root, nodespec.MirrorsDir, "*.json"))
 	if err != nil {
-		return nil, fmt.Errorf("looking for mirrors: %w", err)
+		return nil, fmt.Errorf("listing mirror configs: %w", err)
 	}
 	slices.Sort(files)
 	var all []nodespec.Mirror
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		if err != nil {
-			return nil, fmt.Errorf("reading mirrors: %w", err)
+			return nil, fmt.Errorf("reading a mirror config: %w", err)
 		}
 		var list []nodespec.Mirror
 		if err := json.Unmarshal(text, &list); err != nil {
@@ -44,7 +42,7 @@ func Read(root string) ([]nodespec.Mirror, error) {
 	return all, nil
 }
 
-// join adds a mirror to those that there are.
+// join merges m into all, skipping duplicate endpoints.
 func join(all []nodespec.Mirror, m nodespec.Mirror) []nodespec.Mirror {
 	i := slices.IndexFunc(all, func(o nodespec.Mirror) bool { return o.Of == m.Of })
 	if i < 0 {

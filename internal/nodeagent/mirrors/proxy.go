@@ -15,27 +15,27 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// Timing of what the proxy waits for.
+// Timing holds the proxy's timeouts.
 type Timing struct {
-	// Dial bounds a connection, Answer the time to the beginning of an answer of a
-	// mirror, which may have to fetch something first. Probe bounds the question
-	// whether the registry itself is there; it is answered for by mirrors if not.
+	// Dial limits connection setup. Answer limits the wait for response headers from a mirror,
+	// which may have to fetch the content first. Probe limits the ping to the registry, after which
+	// the mirrors answer the ping instead.
 	Dial, Answer, Probe time.Duration
 }
 
-// DefaultTiming is for mirrors that are near, and registries that may be far.
+// DefaultTiming suits nearby mirrors and possibly distant registries.
 var DefaultTiming = Timing{Dial: 5 * time.Second, Answer: time.Minute, Probe: 4 * time.Second}
 
-// Config says how to proxy.
+// Config configures the proxy.
 type Config struct {
-	// Mirrors are those of now; it is asked at every connection.
+	// Mirrors returns the current mirrors. It is called for every connection.
 	Mirrors func() ([]nodespec.Mirror, error)
-	// Certificate gives the certificate to show in the place of a host.
+	// Certificate returns the certificate to present when intercepting host.
 	Certificate func(host string) (*tls.Certificate, error)
-	// Proxy is the proxy to reach others through, as http.Transport.Proxy.
+	// Proxy selects the upstream proxy, like http.Transport.Proxy.
 	Proxy  func(*http.Request) (*url.URL, error)
 	Timing Timing
 	Log    *slog.Logger
@@ -46,7 +46,7 @@ type proxy struct {
 	Config
 	dialer    *net.Dialer
 	transport *http.Transport
-	// inner serves what clients believe to be registries.
+	// inner receives the intercepted registry connections.
 	inner intercepted
 }
 
@@ -62,10 +62,10 @@ func newProxy(c Config) *proxy {
 	}
 }
 
-// headerTime bounds how long a client may take to say what it wants.
+// headerTime is the timeout for reading request headers.
 const headerTime = 30 * time.Second
 
-// Serve proxies until ctx ends, which is no error.
+// Serve runs the proxy until ctx is done, which is not an error.
 func Serve(ctx context.Context, config Config, l net.Listener) error {
 	return newProxy(config).serve(ctx, l)
 }
@@ -86,12 +86,12 @@ func (p *proxy) serve(ctx context.Context, l net.Listener) error {
 
 func run(s *http.Server, l net.Listener) error {
 	if err := s.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-		return fmt.Errorf("serving registries' clients: %w", err)
+		return fmt.Errorf("serving registry clients: %w", err)
 	}
 	return nil
 }
 
-// ServeHTTP is what clients of a proxy see.
+// ServeHTTP handles CONNECT and plain HTTP proxy requests.
 func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case r.Method == http.MethodConnect:
@@ -99,11 +99,11 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.URL.Host != "":
 		p.forward(w, r)
 	default:
-		http.Error(w, "this is a proxy for pulls of images", http.StatusBadRequest)
+		http.Error(w, "this server only accepts proxy requests for image pulls", http.StatusBadRequest)
 	}
 }
 
-// connect gives the client a connection to a host, or to what stands for it.
+// connect handles CONNECT. It intercepts hosts that have mirrors and tunnels all others.
 func (p *proxy) connect(w http.ResponseWriter, r *http.Request) {
 	t, err := p.target("https", r.Host)
 	if err != nil {
@@ -126,7 +126,7 @@ func (p *proxy) connect(w http.ResponseWriter, r *http.Request) {
 	}
 	conn, err := hijack(w, "200 Connection established")
 	if err != nil {
-		p.Log.Warn("a client cannot be taken over", "host", r.Host, "error", err)
+		p.Log.Warn("cannot hijack the client connection", "host", r.Host, "error", err)
 		return
 	}
 	p.inner.offer(&targetConn{tls.Server(conn, &tls.Config{
@@ -134,19 +134,19 @@ func (p *proxy) connect(w http.ResponseWriter, r *http.Request) {
 	}), t})
 }
 
-// refuse says why there is no connection in the status itself: of the answer to a
-// CONNECT clients show nothing else.
+// refuse rejects a CONNECT. It puts the reason in the status line, which is the only part of the
+// response that clients show.
 func (p *proxy) refuse(w http.ResponseWriter, r *http.Request, why error) {
 	conn, err := hijack(w, "502 "+strings.Join(strings.Fields(why.Error()), " "))
 	if err != nil {
-		p.Log.Warn("no connection", "host", r.Host, "why", why, "error", err)
+		p.Log.Warn("cannot send the connection error to the client", "host", r.Host, "why", why, "error", err)
 		return
 	}
 	conn.Close()
 }
 
-// hijack takes over a client's connection with a last status. Nothing of what follows
-// from the client is in a buffer yet: it waits for that word.
+// hijack takes over a client connection and writes a status line. No client data is buffered yet,
+// because the client waits for that response.
 func hijack(w http.ResponseWriter, status string) (net.Conn, error) {
 	conn, _, err := http.NewResponseController(w).Hijack()
 	if err != nil {
@@ -158,7 +158,7 @@ func hijack(w http.ResponseWriter, status string) (net.Conn, error) {
 	return conn, nil
 }
 
-// forward passes on a request without TLS.
+// forward handles a plain HTTP proxy request.
 func (p *proxy) forward(w http.ResponseWriter, r *http.Request) {
 	t, err := p.target(r.URL.Scheme, r.URL.Host)
 	if err != nil {
@@ -175,7 +175,7 @@ func (p *proxy) forward(w http.ResponseWriter, r *http.Request) {
 	forward.ServeHTTP(w, r)
 }
 
-// asRegistry serves a client that believes to talk to a registry.
+// asRegistry serves a request on an intercepted connection.
 func (p *proxy) asRegistry(w http.ResponseWriter, r *http.Request) {
 	p.ask(w, r, targetOf(r.Context()))
 }

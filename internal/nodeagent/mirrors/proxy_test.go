@@ -19,8 +19,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
-	"github.com/kluster-project/kluster/internal/pki"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/pki"
 )
 
 // server notes what it is asked, and answers with its name.
@@ -66,7 +66,7 @@ func (s *server) answers(code int) {
 }
 
 // proxied is a client of a proxy which knows mirrors of "registry.example", whose name
-// leads to upstream.
+// routes to upstream.
 func proxied(t *testing.T, upstream string, mirrors ...string) *http.Client {
 	t.Helper()
 	authority, err := pki.NewServers("test", time.Now())
@@ -179,7 +179,7 @@ func TestMirrorsThatAreGone(t *testing.T) {
 		t.Errorf("%d %s", code, text)
 	}
 	upstream.Close()
-	if code, text := get(t, c, http.MethodGet, image); code != http.StatusBadGateway || !strings.Contains(text, "neither registry.example nor a mirror of it answers: asking 127.0.0.1") {
+	if code, text := get(t, c, http.MethodGet, image); code != http.StatusBadGateway || !strings.Contains(text, "registry.example and its mirrors are unavailable: sending request to 127.0.0.1") {
 		t.Errorf("%d %s", code, text)
 	}
 }
@@ -300,7 +300,7 @@ func TestThroughTheNodesProxy(t *testing.T) {
 		resp.Body.Close()
 		t.Fatal("no error of a proxy that is gone")
 	}
-	if want := "reaching " + host(other) + " by the proxy " + via.Host; !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "pass") {
+	if want := "connecting to " + host(other) + " through proxy " + via.Host; !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "pass") {
 		t.Errorf("err = %v", err)
 	}
 }

@@ -15,8 +15,7 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/apiproxy"
 )
 
-// tunnel leads a client to the host it wants, through the node's own proxy if it has one
-// for that.
+// tunnel connects a client to the requested host, through the node's upstream proxy if one applies.
 func (p *proxy) tunnel(w http.ResponseWriter, r *http.Request) {
 	server, err := p.dial(r.Context(), r.Host)
 	if err != nil {
@@ -26,7 +25,7 @@ func (p *proxy) tunnel(w http.ResponseWriter, r *http.Request) {
 	defer server.Close()
 	client, err := hijack(w, "200 Connection established")
 	if err != nil {
-		p.Log.Warn("a client cannot be taken over", "host", r.Host, "error", err)
+		p.Log.Warn("cannot hijack the client connection", "host", r.Host, "error", err)
 		return
 	}
 	apiproxy.Join(client, server)
@@ -41,18 +40,18 @@ func (p *proxy) dial(ctx context.Context, host string) (net.Conn, error) {
 	if via == nil {
 		conn, err := p.dialer.DialContext(ctx, "tcp", host)
 		if err != nil {
-			return nil, fmt.Errorf("reaching %s: %w", host, err)
+			return nil, fmt.Errorf("connecting to %s: %w", host, err)
 		}
 		return conn, nil
 	}
 	conn, err := p.dialVia(ctx, via, host)
 	if err != nil {
-		return nil, fmt.Errorf("reaching %s by the proxy %s: %w", host, via.Host, err)
+		return nil, fmt.Errorf("connecting to %s through proxy %s: %w", host, via.Host, err)
 	}
 	return conn, nil
 }
 
-// dialVia asks an HTTP proxy for a connection.
+// dialVia connects to host through an HTTP proxy.
 func (p *proxy) dialVia(ctx context.Context, via *url.URL, host string) (net.Conn, error) {
 	conn, err := p.dialProxy(ctx, via)
 	if err != nil {
@@ -64,7 +63,7 @@ func (p *proxy) dialVia(ctx context.Context, via *url.URL, host string) (net.Con
 	return conn, nil
 }
 
-// defaultPorts are those of proxies whose URL names none.
+// defaultPorts maps URL schemes to their default ports.
 var defaultPorts = map[string]string{"http": "80", "https": "443"}
 
 func (p *proxy) dialProxy(ctx context.Context, via *url.URL) (net.Conn, error) {
@@ -80,10 +79,10 @@ func (p *proxy) dialProxy(ctx context.Context, via *url.URL) (net.Conn, error) {
 		secure := tls.Dialer{NetDialer: p.dialer, Config: &tls.Config{ServerName: via.Hostname(), MinVersion: tls.VersionTLS12}}
 		return secure.DialContext(ctx, "tcp", addr)
 	}
-	return nil, fmt.Errorf("its kind, %s, is not supported", via.Scheme)
+	return nil, fmt.Errorf("unsupported proxy scheme %s", via.Scheme)
 }
 
-// askProxy makes a connection to a proxy one to a host.
+// askProxy sends a CONNECT request for host on a proxy connection.
 func askProxy(conn net.Conn, user *url.Userinfo, host string, within time.Duration) error {
 	if err := conn.SetDeadline(time.Now().Add(within)); err != nil {
 		return err
@@ -96,15 +95,14 @@ func askProxy(conn net.Conn, user *url.Userinfo, host string, within time.Durati
 	if err := ask.Write(conn); err != nil {
 		return err
 	}
-	// A server says nothing before its client does, so that nothing of what follows is
-	// in the reader.
+	// The client speaks first in the tunnel, so the reader buffers no tunnel data.
 	resp, err := http.ReadResponse(bufio.NewReader(conn), ask)
 	if err != nil {
 		return err
 	}
 	resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return errors.New("it says " + resp.Status)
+		return errors.New("proxy returned " + resp.Status)
 	}
 	return conn.SetDeadline(time.Time{})
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/nft"
 )
 
-// Connect makes the service of the node called name with the credentials of a
-// kubeconfig. Its only error is ctx's.
+// Connect returns the Service for the named node, using the credentials in kubeconfig. It only
+// fails if ctx is done.
 func Connect(ctx context.Context, kubeconfig, name string, gate *Gate, log *slog.Logger) (*Service, error) {
 	core, err := kube.Client(ctx, kubeconfig, corev1.SchemeGroupVersion, log)
 	if err != nil {
@@ -37,7 +37,7 @@ func Connect(ctx context.Context, kubeconfig, name string, gate *Gate, log *slog
 	}, nil
 }
 
-// finder asks for a pod as the API's store has it.
+// finder returns a function that gets a pod from the API server, bypassing caches.
 func finder(core *rest.RESTClient) func(ctx context.Context, namespace, name string) (*corev1.Pod, error) {
 	return func(ctx context.Context, namespace, name string) (*corev1.Pod, error) {
 		pod := &corev1.Pod{}

@@ -14,7 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
-// World is what there is in a cluster when its policies are compiled for a node.
+// World is the cluster state from which a node's policies are compiled.
 type World struct {
 	// Node is the node's name.
 	Node       string
@@ -23,48 +23,46 @@ type World struct {
 	Policies   []*networkingv1.NetworkPolicy
 }
 
-// Plan is what a node must do to hold the policies of its pods.
+// Plan describes the rules that enforce the policies of a node's pods.
 type Plan struct {
-	// Ingress and Egress have an entry for each address of the node's isolated
-	// pods: the name of the group whose rules say what it may be reached by, or reach.
+	// Ingress and Egress map each address of the node's isolated pods to the name of its Group.
 	Ingress, Egress map[netip.Addr]string
 	Groups          map[string]Group
-	// Peers are sets of pods' addresses, Ports sets of addresses and ports.
+	// Peers holds named sets of pod addresses. Ports holds named sets of address and port pairs.
 	Peers map[string][]netip.Addr
 	Ports map[string][]netip.AddrPort
-	// Faults are parts of policies that cannot be understood; they allow nothing.
+	// Faults describes the invalid parts of policies. Those parts allow no traffic.
 	Faults []string
 }
 
-// Group is the pods that the same policies select in one direction.
+// Group represents the pods that are selected by the same policies in one direction.
 type Group struct {
 	Direction networkingv1.PolicyType
 	Policies  []string // namespace/name
-	// Allow is what they may do; all else is dropped.
+	// Allow lists the permitted traffic. Everything else is dropped.
 	Allow []Rule
 }
 
-// Rule allows packets for which all holds that is not zero.
+// Rule allows packets that match all of its non-zero fields.
 type Rule struct {
-	// Peers names a set of the other side's addresses.
+	// Peers is the name of a set of peer addresses.
 	Peers string
-	// Block is the other side's range, without Except.
+	// Block is the peer's CIDR, excluding Except.
 	Block  netip.Prefix
 	Except []netip.Prefix
-	// Protocol of the packet, and the ranges of its destination port.
+	// Protocol and Ports match the packet's protocol and destination port.
 	Protocol corev1.Protocol
 	Ports    []PortRange
-	// Named names a set of destination addresses and ports.
+	// Named is the name of a set of destination address and port pairs.
 	Named string
 }
 
-// PortRange is from First to Last, both included.
+// PortRange is an inclusive range of ports.
 type PortRange struct{ First, Last uint16 }
 
-// Compile says what the world's policies mean for the node's pods. It follows
-// the text of the API (networking.k8s.io/v1): a pod that a policy selects is
-// isolated in the policy's directions, and what any of its policies allows is
-// allowed. Pods with the node's network are no part of it, on either side.
+// Compile computes the plan for the node's pods. It follows the networking.k8s.io/v1 semantics: a
+// pod selected by a policy is isolated in that policy's directions, and traffic is allowed if any
+// of the pod's policies allows it. Host-network pods are ignored, both as targets and as peers.
 func Compile(w World) Plan {
 	c := &compiler{
 		plan: Plan{
@@ -118,8 +116,8 @@ type ruleKey struct {
 	direction networkingv1.PolicyType
 }
 
-// addresses of a pod on the pod network that can have traffic, in a fixed order.
-// Those of pods that have ended may be another's by now.
+// addresses returns a pod's IPs in sorted order. It returns nil for host-network pods and for
+// terminated pods, whose IPs may have been reused.
 func addresses(p *corev1.Pod) []netip.Addr {
 	if p.Spec.HostNetwork || p.Status.Phase == corev1.PodSucceeded || p.Status.Phase == corev1.PodFailed {
 		return nil
@@ -138,12 +136,13 @@ func (c *compiler) fault(format string, args ...any) {
 	c.plan.Faults = append(c.plan.Faults, fmt.Sprintf(format, args...))
 }
 
-// readPolicies keeps the policies in the order of their names.
+// readPolicies parses the policies' pod selectors and sorts the policies by namespace and name.
 func (c *compiler) readPolicies(all []*networkingv1.NetworkPolicy) {
 	for _, p := range all {
 		selects, err := metav1.LabelSelectorAsSelector(&p.Spec.PodSelector)
 		if err != nil {
-			// Nobody knows which pods it means; the API takes no such policy.
+			// The selected pods are unknown, so skip the policy. API validation rejects such
+			// policies.
 			c.fault("policy %s/%s: podSelector: %v", p.Namespace, p.Name, err)
 			continue
 		}
@@ -152,8 +151,8 @@ func (c *compiler) readPolicies(all []*networkingv1.NetworkPolicy) {
 	slices.SortFunc(c.policies, func(a, b policy) int { return strings.Compare(a.key(), b.key()) })
 }
 
-// applies reports whether a policy has a say in a direction. Without types it is
-// about what comes in, and about what goes out if it has rules for that.
+// applies reports whether a policy applies in a direction. Without policyTypes, it applies to
+// ingress, and also to egress if it has egress rules.
 func applies(p *networkingv1.NetworkPolicy, direction networkingv1.PolicyType) bool {
 	if len(p.Spec.PolicyTypes) > 0 {
 		return slices.Contains(p.Spec.PolicyTypes, direction)
@@ -178,7 +177,7 @@ func (c *compiler) isolate(p pod, direction networkingv1.PolicyType, into map[ne
 	}
 }
 
-// group finds or makes the group of some policies.
+// group returns the name of the group for a list of policies, creating the group if needed.
 func (c *compiler) group(by []policy, direction networkingv1.PolicyType) string {
 	g := Group{Direction: direction}
 	for _, p := range by {
@@ -195,7 +194,7 @@ func (c *compiler) group(by []policy, direction networkingv1.PolicyType) string 
 	return name
 }
 
-// name is a kind and a digest of what it is made of; nftables' names are short.
+// name returns kind plus a short hash of the other arguments, since nftables limits name length.
 func name(kind string, of ...string) string {
 	sum := sha256.Sum256([]byte(strings.Join(of, "\n")))
 	return kind + "-" + hex.EncodeToString(sum[:6])
@@ -220,8 +219,8 @@ func (c *compiler) rulesOf(p policy, direction networkingv1.PolicyType) []Rule {
 	return rules
 }
 
-// allow combines each peer with each port. No peers are all peers, and so with
-// ports; peers that cannot be understood are none.
+// allow returns a rule for each combination of peer and port. An empty peer or port list matches
+// everything. Invalid peers match nothing.
 func (c *compiler) allow(p policy, from []networkingv1.NetworkPolicyPeer, to []networkingv1.NetworkPolicyPort) []Rule {
 	peers := []Rule{{}}
 	if len(from) > 0 {
@@ -271,11 +270,11 @@ func (c *compiler) block(p policy, b *networkingv1.IPBlock) (Rule, bool) {
 		except, err := netip.ParsePrefix(text)
 		if err != nil {
 			c.fault("policy %s: ipBlock: except: %v", p.key(), err)
-			return Rule{}, false // what it excepts is unknown
+			return Rule{}, false // the excluded range is unknown, so allow nothing
 		}
 		switch {
 		case except.Bits() <= block.Bits() && except.Contains(block.Addr()):
-			return Rule{}, false // nothing is left
+			return Rule{}, false // the whole block is excluded
 		case except.Addr().BitLen() == block.Addr().BitLen():
 			rule.Except = append(rule.Except, except.Masked())
 		}
@@ -283,8 +282,8 @@ func (c *compiler) block(p policy, b *networkingv1.IPBlock) (Rule, bool) {
 	return rule, true
 }
 
-// peerSet finds or makes the set of the pods that a peer's selectors choose: of
-// the policy's own namespace unless it selects others.
+// peerSet returns the name of the set of pods that a peer selects, creating the set if needed.
+// Without a namespaceSelector, only the policy's namespace matches.
 func (c *compiler) peerSet(namespace string, peer networkingv1.NetworkPolicyPeer) (string, error) {
 	inNamespace := func(ns string) bool { return ns == namespace }
 	scope := "in " + namespace
@@ -321,8 +320,8 @@ func (c *compiler) peerSet(namespace string, peer networkingv1.NetworkPolicyPeer
 	return set, nil
 }
 
-// ports are rules without peers: one for the numbers of each protocol, for each
-// protocol without a number, and for each name.
+// ports returns rules without peers: one per protocol for numeric ports, one for each entry without
+// a port, and one for each named port.
 func (c *compiler) ports(p policy, ports []networkingv1.NetworkPolicyPort) []Rule {
 	numbers := map[corev1.Protocol][]PortRange{}
 	var rules []Rule
@@ -333,7 +332,7 @@ func (c *compiler) ports(p policy, ports []networkingv1.NetworkPolicyPort) []Rul
 		}
 		switch {
 		case !slices.Contains(protocols, protocol):
-			c.fault("policy %s: protocol %q", p.key(), protocol)
+			c.fault("policy %s: unsupported protocol %q", p.key(), protocol)
 		case port.Port == nil:
 			rules = append(rules, Rule{Protocol: protocol})
 		case port.Port.StrVal != "":
@@ -344,7 +343,7 @@ func (c *compiler) ports(p policy, ports []networkingv1.NetworkPolicyPort) []Rul
 				last = *port.EndPort
 			}
 			if first := port.Port.IntVal; first < 1 || last < first || last > 65535 {
-				c.fault("policy %s: ports %d to %d", p.key(), first, last)
+				c.fault("policy %s: invalid port range %d-%d", p.key(), first, last)
 				continue
 			}
 			numbers[protocol] = append(numbers[protocol], PortRange{uint16(port.Port.IntVal), uint16(last)})
@@ -358,10 +357,10 @@ func (c *compiler) ports(p policy, ports []networkingv1.NetworkPolicyPort) []Rul
 	return rules
 }
 
-// protocols are those that the API knows.
+// protocols lists the protocols that NetworkPolicy supports.
 var protocols = []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP, corev1.ProtocolSCTP}
 
-// merge sorts ranges and joins those that touch; nft refuses ones that overlap.
+// merge sorts ranges and merges adjacent and overlapping ones, since nft rejects overlaps.
 func merge(ranges []PortRange) []PortRange {
 	slices.SortFunc(ranges, func(a, b PortRange) int { return int(a.First) - int(b.First) })
 	merged := ranges[:1]
@@ -376,8 +375,9 @@ func merge(ranges []PortRange) []PortRange {
 	return merged
 }
 
-// portSet finds or makes the set of the places where pods' ports of a name are. It
-// is the same in both directions: the destination of a packet is what has the port.
+// portSet returns the name of the set of address and port pairs for a named port, creating the set
+// if needed. The set serves both directions, because a named port always refers to the destination
+// pod.
 func (c *compiler) portSet(protocol corev1.Protocol, port string) string {
 	set := strings.ToLower(string(protocol)) + "-" + port
 	if _, known := c.plan.Ports[set]; known {
@@ -396,8 +396,8 @@ func (c *compiler) portSet(protocol corev1.Protocol, port string) string {
 	return set
 }
 
-// numbers are those of a pod's ports with a name. A container of the pod's start
-// that goes on running has ports, too.
+// numbers resolves a named port in a pod. It includes init containers, because sidecars can have
+// ports.
 func numbers(p *corev1.Pod, protocol corev1.Protocol, port string) []uint16 {
 	var found []uint16
 	for _, containers := range [][]corev1.Container{p.Spec.Containers, p.Spec.InitContainers} {

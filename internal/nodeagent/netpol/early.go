@@ -9,29 +9,28 @@ import (
 )
 
 const (
-	// strangerTime is how long a pod waits of which the watch does not tell, until the
-	// API is asked about it.
+	// strangerTime is how long to wait for a starting pod to appear in the watch before querying
+	// the API directly.
 	strangerTime = 5 * time.Second
-	// forgetTime is when it is forgotten: whoever waited for it has given up.
+	// forgetTime is when such a pod is dropped, because its CNI call has timed out.
 	forgetTime = time.Minute
-	// hashKey is an annotation of the pods that stand in the API for static ones: the
-	// UID by which the node knows these.
+	// hashKey is the mirror pod annotation that holds the static pod's UID on the node.
 	hashKey = "kubernetes.io/config.hash"
 )
 
-// early is the pods that the gate has told of and the API has yet to, by
+// early holds the pods that have reached the gate but whose IPs are not in the API yet, keyed by
 // namespace/name.
 type early map[string]*arrival
 
 func (e early) add(a *arrival) {
 	key := a.Namespace + "/" + a.Pod
 	if old := e[key]; old != nil {
-		old.answer() // its sandbox was made anew
+		old.answer() // the pod's sandbox was recreated
 	}
 	e[key] = a
 }
 
-// waiting reports whether somebody does.
+// waiting reports whether any pod is still blocked at the gate.
 func (e early) waiting() bool {
 	for _, a := range e {
 		if !a.answered {
@@ -41,8 +40,8 @@ func (e early) waiting() bool {
 	return false
 }
 
-// join gives pods the addresses that the API does not tell of yet. It forgets those
-// that it does, and pods that are gone.
+// join adds the IPs that the API does not report yet to pods. It drops entries once the API has
+// caught up or the pod is deleted.
 func (e early) join(pods []*corev1.Pod) []*corev1.Pod {
 	if len(e) == 0 {
 		return pods
@@ -71,13 +70,13 @@ func (e early) join(pods []*corev1.Pod) []*corev1.Pod {
 			a.answer()
 			delete(e, key)
 		case time.Since(a.since) > forgetTime:
-			delete(e, key) // without an answer: nothing holds for it
+			delete(e, key) // don't release the pod: its policies are not enforced
 		}
 	}
 	return pods
 }
 
-// introduce adds the pods that the API tells of when asked, and the watch does not yet.
+// introduce appends the pods that were fetched directly but are not in the watch cache yet.
 func (e early) introduce(pods []*corev1.Pod) []*corev1.Pod {
 	told := map[string]bool{}
 	for _, p := range pods {
@@ -91,12 +90,12 @@ func (e early) introduce(pods []*corev1.Pod) []*corev1.Pod {
 	return pods
 }
 
-// is reports whether a pod of the API is the one that starts.
+// is reports whether p is the starting pod.
 func (a *arrival) is(p *corev1.Pod) bool {
 	return a.UID == "" || a.UID == string(p.UID) || a.UID == p.Annotations[hashKey]
 }
 
-// missing are the addresses that are not in a pod's status.
+// missing returns the addresses that are not in p's status.
 func (a *arrival) missing(p *corev1.Pod) []corev1.PodIP {
 	var all []corev1.PodIP
 	for _, addr := range a.Addrs {
@@ -111,8 +110,8 @@ func (a *arrival) missing(p *corev1.Pod) []corev1.PodIP {
 	return all
 }
 
-// settle answers for those whose policies hold now, which are all if there are no
-// policies.
+// settle releases the pods whose policies are now enforced. If none is true, there are no policies,
+// and all pods are released.
 func (e early) settle(none bool) {
 	for _, a := range e {
 		if none || a.seen {
@@ -124,7 +123,7 @@ func (e early) settle(none bool) {
 	}
 }
 
-// strangers are those that the API is to be asked about.
+// strangers returns the pods that are due for a direct API lookup.
 func (e early) strangers() (all []*arrival) {
 	for _, a := range e {
 		if !a.answered && !a.seen && !a.asked && time.Since(a.since) > strangerTime {
@@ -134,15 +133,15 @@ func (e early) strangers() (all []*arrival) {
 	return all
 }
 
-// told is what the API says of a stranger: nil if it does not know the pod.
+// told is the result of a direct pod lookup. pod is nil if the pod does not exist.
 type told struct {
 	*arrival
 	pod *corev1.Pod
 	err error
 }
 
-// hear takes what the API says. A pod that it does not know has no policies; of one
-// that it cannot tell of, nobody knows which it has.
+// hear handles the result of a lookup. A pod that is not in the API has no policies and is
+// released. After an error the pod stays blocked, because its policies are unknown.
 func (e early) hear(t told) {
 	t.asked = false
 	switch {

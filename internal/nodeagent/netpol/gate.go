@@ -16,18 +16,17 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
-	"github.com/kluster-project/kluster/internal/wait"
 )
 
-// Gate holds up the start of pods on the node until their policies hold. The API
-// tells a pod's addresses when it runs already; the node's address plugin knows
-// them before, and asks at a socket. The socket is there while there are policies,
-// so that other clusters' pods do not wait for anything.
+// Gate blocks pod startup until the pod's policies are enforced. The API only reports a pod's IPs
+// after it is running, so the IPAM plugin reports them earlier over a Unix socket. The socket only
+// exists while there are policies, so clusters without policies see no delay.
 type Gate struct {
-	// Socket is the path of the socket. Mark is that of a file that is there as
-	// long, and outlives a restart of the node, after which pods start before
-	// the API has been asked.
+	// Socket is the socket's path. Mark is the path of a file that exists whenever the socket
+	// should. It survives node restarts, after which pods start before the policies have been
+	// listed.
 	Socket, Mark string
 	Log          *slog.Logger
 
@@ -35,23 +34,23 @@ type Gate struct {
 	listener *net.UnixListener
 }
 
-// Start is a pod that has got addresses, and runs nothing yet.
+// Start identifies a pod that has been assigned addresses but has not started any containers.
 type Start struct {
 	Namespace string       `json:"namespace"`
 	Pod       string       `json:"pod"`
-	UID       string       `json:"uid,omitempty"` // if the runtime tells
+	UID       string       `json:"uid,omitempty"` // if the runtime provides it
 	Addrs     []netip.Addr `json:"addrs"`
 }
 
-// arrival is a start that somebody waits for.
+// arrival is a pod that is blocked at the gate.
 type arrival struct {
 	Start
 	since time.Time
-	// held is closed when the pod's policies hold.
+	// held is closed when the pod's policies are enforced.
 	held     chan struct{}
 	answered bool
-	// seen says that the API knows the pod, and asked that it is being asked. pod is
-	// what it said.
+	// seen is true once the pod is known from the API. asked is true while a direct lookup is in
+	// flight, and pod is its result.
 	seen, asked bool
 	pod         *corev1.Pod
 }
@@ -63,8 +62,7 @@ func (a *arrival) answer() {
 	}
 }
 
-// NewGate makes a gate, which is shut at once if there were policies when the node
-// was last up.
+// NewGate returns a Gate. It starts out shut if policies existed when the node last ran.
 func NewGate(socket, mark string, log *slog.Logger) (*Gate, error) {
 	g := &Gate{Socket: socket, Mark: mark, Log: log, arrivals: make(chan *arrival)}
 	if _, err := os.Stat(mark); errors.Is(err, fs.ErrNotExist) {
@@ -73,55 +71,55 @@ func NewGate(socket, mark string, log *slog.Logger) (*Gate, error) {
 	return g, g.Shut()
 }
 
-// Shut begins to hold pods up.
+// Shut starts blocking new pods.
 func (g *Gate) Shut() error {
 	if g.listener != nil {
 		return nil
 	}
 	if err := files.Write(g.Mark, nil, 0o644); err != nil {
-		return fmt.Errorf("marking that there are policies: %w", err)
+		return fmt.Errorf("writing the network policy marker file: %w", err)
 	}
 	if err := os.MkdirAll(filepath.Dir(g.Socket), 0o755); err != nil {
-		return fmt.Errorf("making the gate of pods: %w", err)
+		return fmt.Errorf("creating the network policy socket: %w", err)
 	}
-	// The socket of an earlier process stays until this one takes its place at once:
-	// without any, a pod would take it that there are no policies.
+	// Replace a previous process's socket atomically. If it were missing for a moment, a starting
+	// pod would assume that no policies exist.
 	fresh := g.Socket + ".new"
 	if err := files.Remove(fresh); err != nil {
-		return fmt.Errorf("removing an old socket: %w", err)
+		return fmt.Errorf("removing a stale socket: %w", err)
 	}
 	listener, err := net.ListenUnix("unix", &net.UnixAddr{Name: fresh, Net: "unix"})
 	if err != nil {
-		return fmt.Errorf("making the gate of pods: %w", err)
+		return fmt.Errorf("creating the network policy socket: %w", err)
 	}
 	listener.SetUnlinkOnClose(false)
 	if err := os.Rename(fresh, g.Socket); err != nil {
-		return errors.Join(fmt.Errorf("making the gate of pods: %w", err), listener.Close())
+		return errors.Join(fmt.Errorf("creating the network policy socket: %w", err), listener.Close())
 	}
 	g.listener = listener
 	go g.serve(listener)
 	return nil
 }
 
-// Lift lets all pods through.
+// Lift stops blocking pods.
 func (g *Gate) Lift() error {
 	g.close()
 	return errors.Join(files.Remove(g.Socket), files.Remove(g.Mark))
 }
 
-// close ends the service and leaves the gate as it is.
+// close stops listening but leaves the socket and marker files in place.
 func (g *Gate) close() {
 	if g.listener != nil {
-		// Closing is all that can be done with it.
+		// A close error is not actionable.
 		_ = g.listener.Close()
 		g.listener = nil
 	}
 }
 
-// askTime bounds a question.
+// askTime is the timeout for reading a request.
 const askTime = time.Second
 
-// serve ends when its listener is closed.
+// serve accepts connections until the listener is closed.
 func (g *Gate) serve(listener *net.UnixListener) {
 	closed := make(chan struct{})
 	defer close(closed)
@@ -129,7 +127,7 @@ func (g *Gate) serve(listener *net.UnixListener) {
 		conn, err := listener.Accept()
 		if err != nil {
 			if !errors.Is(err, net.ErrClosed) {
-				g.Log.Error("pods are not held up for their policies", "error", err)
+				g.Log.Error("cannot accept connections on the network policy socket", "error", err)
 			}
 			return
 		}
@@ -137,8 +135,8 @@ func (g *Gate) serve(listener *net.UnixListener) {
 	}
 }
 
-// answer reads a start and says when its policies hold. It gives up when the other
-// side does.
+// answer reads a Start and replies once the pod's policies are enforced. It returns early if the
+// client disconnects.
 func (g *Gate) answer(conn net.Conn, closed <-chan struct{}) {
 	defer conn.Close()
 	a := &arrival{since: time.Now(), held: make(chan struct{})}
@@ -146,13 +144,13 @@ func (g *Gate) answer(conn net.Conn, closed <-chan struct{}) {
 		return
 	}
 	if err := json.NewDecoder(conn).Decode(&a.Start); err != nil {
-		g.Log.Warn("cannot read what pod starts", "error", err)
+		g.Log.Warn("cannot read the pod start request", "error", err)
 		return
 	}
 	gone := make(chan struct{})
 	go func() {
 		defer close(gone)
-		// Nothing else comes but the end.
+		// The client sends nothing more, so this read only detects a disconnect.
 		_ = conn.SetReadDeadline(time.Time{})
 		_, _ = conn.Read(make([]byte, 1))
 	}()
@@ -166,21 +164,21 @@ func (g *Gate) answer(conn net.Conn, closed <-chan struct{}) {
 	select {
 	case <-a.held:
 		if _, err := conn.Write([]byte(held)); err != nil {
-			g.Log.Warn("cannot say that a pod's policies hold", "pod", a.Pod, "error", err)
+			g.Log.Warn("cannot notify the IPAM plugin that the pod's policies are enforced", "pod", a.Pod, "error", err)
 		}
 	case <-closed:
 	case <-gone:
 	}
 }
 
-// held is the answer.
+// held is the reply that releases a pod.
 const held = "held\n"
 
-// askPoll is how often somebody who is not there is asked again.
+// askPoll is the retry interval while the gate is not responding.
 const askPoll = 50 * time.Millisecond
 
-// Ask returns when the policies of a pod hold that has got its addresses, at once
-// where there are none. Its error says that nobody could tell until ctx ended.
+// Ask blocks until a pod's policies are enforced. It returns immediately if the cluster has no
+// policies, and fails if ctx is done before the gate replies.
 func Ask(ctx context.Context, socket string, s Start) error {
 	for {
 		err := ask(ctx, socket, s)
@@ -206,7 +204,7 @@ func ask(ctx context.Context, socket string, s Start) error {
 	}
 	answer := make([]byte, len(held))
 	if _, err := io.ReadFull(conn, answer); err != nil {
-		return fmt.Errorf("the pod network gave no answer: %w", err)
+		return fmt.Errorf("no reply from the pod network service: %w", err)
 	}
 	return nil
 }

@@ -206,7 +206,7 @@ func TestPackets(t *testing.T) {
 				t.Errorf("%s: %s to port %d of %s: %t", c.policies, c.network, c.port, to, got)
 			}
 		}
-		// A connection that is there ends in the middle, and goes on.
+		// An established connection is interrupted and then resumes.
 		hold(allow)
 		conn := dial(web, patience, "tcp", to, 80)
 		if conn == nil || !say(conn, patience) {

@@ -1,10 +1,9 @@
-// Package netpol holds the NetworkPolicies (networking.k8s.io/v1) of a cluster on
-// one of its nodes: what may reach the node's pods, and what they may reach. It
-// follows the API, compiles a plan of rules, and changes one nftables table of its
-// own in one transaction for each change.
+// Package netpol enforces NetworkPolicies (networking.k8s.io/v1) for the pods on one node. It
+// watches the API, compiles a plan of rules, and applies each change to a dedicated nftables table
+// in one transaction.
 //
-// A node of a cluster without policies watches just these. Pods and namespaces of
-// the whole cluster are watched once there is one.
+// While the cluster has no policies, only policies are watched. The cluster-wide pod and namespace
+// watches start with the first policy.
 package netpol
 
 import (
@@ -18,44 +17,44 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 	"k8s.io/client-go/tools/cache"
 
+	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/nodeagent/kube"
-	"github.com/kluster-project/kluster/internal/wait"
 )
 
 const (
-	// resync is how often everything is set again: someone may have changed it.
+	// resync is how often all rules are reapplied, to undo external changes.
 	resync = 30 * time.Second
-	// retry is how soon a change that could not be made is tried again.
+	// retry is the delay before a failed update is retried.
 	retry = time.Second
-	// linger is how long pods are watched after the last policy is gone; the next
-	// one may come soon, and holds sooner then.
+	// linger is how long pods stay watched after the last policy is deleted, so that a new policy
+	// takes effect quickly.
 	linger = time.Minute
 )
 
-// Service holds the policies of one node.
+// Service enforces network policies on one node.
 type Service struct {
 	// Node is the node's name.
 	Node string
-	// Policies, Pods and Namespaces list and watch those of the whole cluster.
+	// Policies, Pods and Namespaces list and watch their resources cluster-wide.
 	Policies, Pods, Namespaces cache.ListerWatcher
-	// Find asks the API for a pod, nil if there is none.
+	// Find gets a pod from the API. It returns nil if the pod does not exist.
 	Find func(ctx context.Context, namespace, name string) (*corev1.Pod, error)
-	// Apply gives rules to nft.
+	// Apply passes rules to nft.
 	Apply func(ctx context.Context, rules string) error
-	// Gate holds up pods that start.
+	// Gate blocks starting pods until their policies are enforced.
 	Gate *Gate
 	Log  *slog.Logger
 
 	early early
 	told  chan told
-	// set is what the table holds; nil when that is not known.
+	// set is the table's current content, or nil if unknown.
 	set *Rules
-	// faults are those told already.
+	// faults holds the policy errors that were last logged.
 	faults string
 }
 
-// Run serves until ctx ends. The table stays, for the pods that
-// go on running; the next Run takes it over.
+// Run enforces policies until ctx is done. It leaves the table in place for running pods, and the
+// next Run takes it over.
 func (s *Service) Run(ctx context.Context) {
 	wake := make(chan struct{}, 1)
 	defer s.Gate.close()
@@ -93,18 +92,17 @@ func (s *Service) Run(ctx context.Context) {
 	}
 }
 
-// findTime bounds a question about a pod.
+// findTime is the timeout for a direct pod lookup.
 const findTime = 5 * time.Second
 
-// ask asks the API about a pod that the watch does not tell of: it may lag behind, as it
-// does after a time without an API. The pod starts only if there is no such pod, as with
-// a static one.
+// ask looks up a pod that has not appeared in the watch, which can lag after an API outage. The pod
+// is released without policies only if the API does not have it, as with a static pod.
 func (s *Service) ask(ctx context.Context, a *arrival) {
 	asking, cancel := context.WithTimeout(ctx, findTime)
 	defer cancel()
 	t := told{arrival: a}
 	if t.pod, t.err = s.Find(asking, a.Namespace, a.Pod); t.err != nil {
-		s.Log.Warn("a pod waits: the API cannot be asked which network policies it has", "pod", a.Namespace+"/"+a.Pod, "error", t.err)
+		s.Log.Warn("delaying pod start: cannot get the pod from the API to determine its network policies", "pod", a.Namespace+"/"+a.Pod, "error", t.err)
 		wait.For(asking, retry)
 	}
 	select {
@@ -113,16 +111,16 @@ func (s *Service) ask(ctx context.Context, a *arrival) {
 	}
 }
 
-// view is what is watched: the policies, and while there are some, what they are about.
+// view holds the watches: always policies, and pods and namespaces while policies exist.
 type view struct {
 	policies   *kube.Objects[*networkingv1.NetworkPolicy]
 	pods       *kube.Objects[*corev1.Pod]
 	namespaces *kube.Objects[*corev1.Namespace]
-	// unused is since when there has been no policy.
+	// unused is when the last policy was deleted.
 	unused time.Time
 }
 
-// look gives the world as far as policies need it; known says that all of this has
+// look returns the cluster state that the policies depend on. known is false until all of it has
 // been listed.
 func (s *Service) look(ctx context.Context, v *view, wake chan<- struct{}) (w World, known bool) {
 	policies, listed := v.policies.All()
@@ -148,7 +146,7 @@ func (s *Service) look(ctx context.Context, v *view, wake chan<- struct{}) (w Wo
 	return w, true
 }
 
-// rest ends the watch of pods when it has not been needed for long enough.
+// rest stops the pod and namespace watches once they have been unused for linger.
 func (v *view) rest() {
 	switch {
 	case v.pods == nil:
@@ -172,7 +170,7 @@ func (v *view) stop() {
 	v.stopPods()
 }
 
-// hold makes the node what the world wants, and tells whether that worked.
+// hold enforces w's policies on the node and reports whether it succeeded.
 func (s *Service) hold(ctx context.Context, w World) bool {
 	none := len(w.Policies) == 0
 	gate := s.Gate.Shut
@@ -180,7 +178,7 @@ func (s *Service) hold(ctx context.Context, w World) bool {
 		gate = s.Gate.Lift
 	}
 	if err := gate(); err != nil {
-		s.Log.Error("pods may start before their network policies hold", "error", err)
+		s.Log.Error("pods may start before their network policies are enforced", "error", err)
 	}
 	if !s.setRules(ctx, w) {
 		return false
@@ -203,28 +201,28 @@ func (s *Service) setRules(ctx context.Context, w World) bool {
 	}
 	if err := s.Apply(ctx, text); err != nil {
 		s.set = nil
-		s.Log.Error("cannot set the rules of network policies", "error", err)
+		s.Log.Error("cannot apply network policy rules", "error", err)
 		return false
 	}
 	if anew {
-		s.Log.Info("network policies", "policies", len(w.Policies), "isolated addresses", plan.addressCount())
+		s.Log.Info("applied network policies", "policies", len(w.Policies), "isolated addresses", plan.addressCount())
 	}
 	s.set = &rules
 	return true
 }
 
-// forget has all of the table set again, if there is one.
+// forget makes the next update replace the whole table, if there is one.
 func (s *Service) forget() {
 	if s.set != nil && !s.set.Empty() {
 		s.set = nil
 	}
 }
 
-// tell logs what cannot be understood, once.
+// tell logs invalid policy parts, unless they are the same as last time.
 func (s *Service) tell(faults []string) {
 	text := strings.Join(faults, "; ")
 	if text != s.faults && text != "" {
-		s.Log.Warn("parts of network policies are not understood and allow nothing", "faults", text)
+		s.Log.Warn("parts of network policies are invalid and allow no traffic", "faults", text)
 	}
 	s.faults = text
 }

@@ -11,33 +11,33 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 )
 
-// Table is the nftables table that is the policies' alone. There is none while no
-// pod of the node is isolated.
+// Table is the dedicated nftables table for network policies. It only exists while a pod on the
+// node is isolated.
 const Table = "kluster-policy"
 
-// Rules are the objects of the table, as nftables has them.
+// Rules holds the table's nftables objects.
 type Rules struct {
-	// sets and maps, by name.
+	// sets holds the sets and maps by name.
 	sets map[string]set
-	// chains are their rules, by name.
+	// chains holds each chain's rules by chain name.
 	chains map[string][]string
 }
 
-// set is a set or, with verdicts for elements' values, a map.
+// set is an nftables set or verdict map.
 type set struct {
 	kind, typ string // "set" and "ipv4_addr", "map" and "ipv4_addr : verdict"
 	elements  map[string]string
 }
 
-// The only chain that sees packets by itself, and those that it consults. Packets
-// between a node and its own pods do not pass it: a policy never keeps a kubelet
-// from a pod. What kube-proxy translates, it has translated before.
+// entry is the only base chain; it jumps to the per-group chains. Traffic between a node and its
+// own pods does not traverse it, so policies never block the kubelet. It runs after kube-proxy's
+// DNAT.
 const (
 	entry     = "forward"
 	entryHook = "{ type filter hook forward priority filter; policy accept; }"
 )
 
-// family is what nftables calls an address family.
+// family holds the nftables names for an IP family.
 type family struct {
 	v4                       bool
 	name, typ, proto, suffix string
@@ -45,14 +45,14 @@ type family struct {
 
 var families = []family{{true, "ip", "ipv4_addr", "ipv4", "4"}, {false, "ip6", "ipv6_addr", "ipv6", "6"}}
 
-// Render makes the table of a plan.
+// Render converts a plan to nftables objects.
 func Render(p Plan) Rules {
 	r := Rules{sets: map[string]set{}, chains: map[string][]string{}}
 	if len(p.Groups) == 0 {
 		return r
 	}
-	// The answers to what is allowed are. What is not allowed any more ends in the
-	// middle: each packet of its first direction is looked at.
+	// Replies are always accepted. Every packet in the original direction is checked, so
+	// established connections break when a policy stops allowing them.
 	main := []string{"ct direction reply accept", "ct state related accept"}
 	for _, f := range families {
 		self := r.set("self"+f.suffix, "set", f.typ+" . "+f.typ)
@@ -71,7 +71,7 @@ func Render(p Plan) Rules {
 			}
 		}
 		main = append(main,
-			// A pod can always reach itself, by way of a Service.
+			// A pod can always reach itself through a Service.
 			fmt.Sprintf("%[1]s saddr . %[1]s daddr @self%[2]s accept", f.name, f.suffix),
 			fmt.Sprintf("%s saddr vmap @egress%s", f.name, f.suffix),
 			fmt.Sprintf("%s daddr vmap @ingress%s", f.name, f.suffix))
@@ -92,8 +92,7 @@ func (r Rules) set(name, kind, typ string) map[string]string {
 	return s.elements
 }
 
-// chain ends a packet's way in this direction where a rule allows it, and drops it
-// where none does.
+// chain returns a group's rules: return if any rule allows the packet, and drop otherwise.
 func (r Rules) chain(p Plan, g Group) []string {
 	var lines []string
 	for _, rule := range g.Allow {
@@ -104,7 +103,7 @@ func (r Rules) chain(p Plan, g Group) []string {
 	return append(lines, fmt.Sprintf("drop comment %q", comment(g.Policies)))
 }
 
-// commentMax is nftables' limit of a comment, without its last zero.
+// commentMax is the maximum length of an nftables comment, excluding the terminating NUL.
 const commentMax = 127
 
 func comment(policies []string) string {
@@ -112,8 +111,8 @@ func comment(policies []string) string {
 	return text[:min(len(text), commentMax)]
 }
 
-// matches are the conditions of a rule, once for all families where none of them
-// has addresses.
+// matches returns a rule's match expressions: one per IP family, or a single one if the rule has no
+// addresses.
 func (r Rules) matches(p Plan, rule Rule, direction networkingv1.PolicyType) []string {
 	if !rule.Block.IsValid() && rule.Peers == "" && rule.Named == "" {
 		return []string{protocol(rule)}
@@ -146,8 +145,8 @@ func (r Rules) matches(p Plan, rule Rule, direction networkingv1.PolicyType) []s
 
 func word(p corev1.Protocol) string { return strings.ToLower(string(p)) }
 
-// block takes a range of all addresses for what it is: nft would leave the family
-// out of the condition.
+// block returns the expressions for an ipBlock. A /0 becomes an explicit family match, because nft
+// would otherwise drop the family from the condition.
 func block(f family, other string, rule Rule) []string {
 	words := []string{fmt.Sprintf("%s %s %s", f.name, other, rule.Block)}
 	if rule.Block.Bits() == 0 {
@@ -159,7 +158,7 @@ func block(f family, other string, rule Rule) []string {
 	return words
 }
 
-// protocol is a rule's condition of protocol and port numbers.
+// protocol returns the expression that matches a rule's protocol and ports.
 func protocol(rule Rule) string {
 	switch {
 	case rule.Protocol == "":
@@ -181,7 +180,7 @@ func protocol(rule Rule) string {
 	return fmt.Sprintf("%s dport { %s }", word(rule.Protocol), strings.Join(ports, ", "))
 }
 
-// peers is the name of a family's part of a set of addresses, which is made.
+// peers creates the set of a peer's addresses in one IP family and returns its name.
 func (r Rules) peers(f family, name string, p Plan) string {
 	elements := r.set(name+"-"+f.suffix, "set", f.typ)
 	for _, addr := range p.Peers[name] {
@@ -202,13 +201,12 @@ func (r Rules) ports(f family, name string, p Plan) string {
 	return "port-" + name + "-" + f.suffix
 }
 
-// Empty says that there is nothing to hold.
+// Empty reports whether there are no rules to enforce.
 func (r Rules) Empty() bool { return len(r.chains) == 0 }
 
-// Replace is the text for "nft -f -" that puts the table in place of whatever is
-// there, in one transaction.
+// Replace returns "nft -f -" input that replaces the whole table in one transaction.
 func (r Rules) Replace() string {
-	// Declaring it first makes the deletion valid when there is none.
+	// Add the table first so that the delete succeeds if it does not exist.
 	text := fmt.Sprintf("add table inet %[1]s\ndelete table inet %[1]s\n", Table)
 	if r.Empty() {
 		return text
@@ -216,8 +214,8 @@ func (r Rules) Replace() string {
 	return text + fmt.Sprintf("add table inet %s\n", Table) + r.Update(Rules{})
 }
 
-// Update is the text for "nft -f -" that makes the table of before this one, in one
-// transaction; "" where they are the same. Both must have a table.
+// Update returns "nft -f -" input that changes the table from before to r in one transaction, or ""
+// if they are equal. The table must exist in both states.
 func (r Rules) Update(before Rules) string {
 	var b strings.Builder
 	say := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
@@ -233,7 +231,7 @@ func (r Rules) Update(before Rules) string {
 		}
 		say("add chain inet %s %s%s", Table, name, hook)
 	}
-	// Verdicts can only name chains that are there, and rules sets.
+	// Order matters: rules can only reference existing sets, and verdicts existing chains.
 	for _, name := range slices.Sorted(maps.Keys(r.chains)) {
 		if slices.Equal(before.chains[name], r.chains[name]) {
 			continue
@@ -263,7 +261,7 @@ func (r Rules) Update(before Rules) string {
 	return b.String()
 }
 
-// keyDiff are the keys that only after has, and those that only before has.
+// keyDiff returns the keys that are only in after and the keys that are only in before.
 func keyDiff[V any](before, after map[string]V) (added, removed []string) {
 	for _, k := range slices.Sorted(maps.Keys(after)) {
 		if _, had := before[k]; !had {
@@ -278,8 +276,7 @@ func keyDiff[V any](before, after map[string]V) (added, removed []string) {
 	return added, removed
 }
 
-// elementDiff are the elements to remove and to add; one whose value is another now
-// is in both.
+// elementDiff returns the elements to remove and to add. An element whose value changed is in both.
 func elementDiff(before, after map[string]string) (gone, come []string) {
 	for _, k := range slices.Sorted(maps.Keys(before)) {
 		if v, has := after[k]; !has || v != before[k] {
@@ -299,7 +296,7 @@ func elementDiff(before, after map[string]string) (gone, come []string) {
 	return gone, come
 }
 
-// addressCount is how many of a plan's pod addresses are isolated.
+// addressCount returns the number of isolated pod addresses.
 func (p Plan) addressCount() int {
 	all := map[netip.Addr]bool{}
 	for addr := range p.Ingress {

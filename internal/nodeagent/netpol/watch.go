@@ -6,8 +6,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// strip leaves of an object what policies are about: a node keeps that of all pods
-// of the cluster, and those report their health all the time.
+// strip keeps only the fields that policies depend on. Every node caches all pods in the cluster,
+// and their status changes constantly.
 func strip(o any) (any, error) {
 	switch o := o.(type) {
 	case *corev1.Pod:
@@ -35,7 +35,7 @@ func metadata(m metav1.ObjectMeta) metav1.ObjectMeta {
 	return kept
 }
 
-// containers that have named ports, which are all that is kept of them.
+// containers returns the containers that have named ports, stripped to those ports.
 func containers(all []corev1.Container) []corev1.Container {
 	var kept []corev1.Container
 	for _, c := range all {

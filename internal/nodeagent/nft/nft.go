@@ -1,4 +1,4 @@
-// Package nft puts packet rules in place, and has the words of rules that several need.
+// Package nft applies nftables rules and provides shared helpers for building them.
 package nft
 
 import (
@@ -10,8 +10,7 @@ import (
 	"strings"
 )
 
-// Apply gives rules to "nft -f -", which takes all of them or none. Its error
-// carries what nft says.
+// Apply passes rules to "nft -f -", which applies them atomically. The error includes nft's output.
 func Apply(ctx context.Context, rules string) error {
 	cmd := exec.CommandContext(ctx, "nft", "-f", "-")
 	cmd.Stdin = strings.NewReader(rules)
@@ -21,19 +20,19 @@ func Apply(ctx context.Context, rules string) error {
 	return nil
 }
 
-// Without removes a table ("inet mine"). Declaring it first makes that valid when there is
-// none.
+// Without returns nft input that deletes a table, such as "inet mine". It declares the table first
+// so that the delete succeeds if it does not exist.
 func Without(table string) string {
 	return fmt.Sprintf("table %[1]s\ndelete table %[1]s\n", table)
 }
 
-// Families of addresses, as nft names them.
+// The nft names of the IP families.
 const (
 	IPv4 = "ip"
 	IPv6 = "ip6"
 )
 
-// Family is that of an address.
+// Family returns the nft name of addr's IP family.
 func Family(addr netip.Addr) string {
 	if addr.Is4() {
 		return IPv4
@@ -41,8 +40,8 @@ func Family(addr netip.Addr) string {
 	return IPv6
 }
 
-// Set is the prefixes of one family as a set; "" if there are none. One that lies in
-// another is left out: nft refuses it.
+// Set formats the prefixes of one family as an anonymous set, or returns "" if there are none. It
+// omits prefixes contained in others, because nft rejects overlaps.
 func Set(family string, prefixes []netip.Prefix) string {
 	widest := func(a, b netip.Prefix) int { return a.Bits() - b.Bits() }
 	var kept []netip.Prefix

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// capabilityNames are the kernel's capabilities by the number of their bit.
+// capabilityNames lists the kernel's capabilities, indexed by bit number.
 var capabilityNames = []string{
 	"CHOWN", "DAC_OVERRIDE", "DAC_READ_SEARCH", "FOWNER", "FSETID", "KILL", "SETGID", "SETUID", "SETPCAP", "LINUX_IMMUTABLE",
 	"NET_BIND_SERVICE", "NET_BROADCAST", "NET_ADMIN", "NET_RAW", "IPC_LOCK", "IPC_OWNER", "SYS_MODULE", "SYS_RAWIO", "SYS_CHROOT",
@@ -18,8 +18,8 @@ var capabilityNames = []string{
 	"PERFMON", "BPF", "CHECKPOINT_RESTORE",
 }
 
-// Bounding has the bits of the capabilities that a process can give to others, from the
-// text of its /proc/PID/status: all where that does not tell.
+// Bounding returns the capability bounding set from the content of /proc/PID/status. All bits are
+// set if it cannot be parsed.
 func Bounding(status string) uint64 {
 	for line := range strings.Lines(status) {
 		if mask, ok := strings.CutPrefix(line, "CapBnd:"); ok {
@@ -31,12 +31,12 @@ func Bounding(status string) uint64 {
 	return math.MaxUint64
 }
 
-// bounding is Bounding by the capabilities' names.
+// bounding returns a function that reports whether a capability is in the bounding set.
 func bounding(status string) func(name string) bool {
 	bits := Bounding(status)
 	return func(name string) bool {
 		bit := slices.Index(capabilityNames, strings.TrimPrefix(name, "CAP_"))
-		return bit < 0 || bits&(1<<bit) != 0 // of one that is not known, others may decide
+		return bit < 0 || bits&(1<<bit) != 0 // leave unknown capabilities to the runtime
 	}
 }
 
@@ -48,13 +48,14 @@ func ownCapabilities() func(name string) bool {
 	return bounding(string(status))
 }
 
-// MissingCapabilities lists those that this node cannot give to containers ("SYS_TIME").
+// MissingCapabilities returns the capabilities that this node cannot grant to containers, such as
+// "SYS_TIME".
 func MissingCapabilities() []string {
 	return slices.DeleteFunc(slices.Clone(capabilityNames), ownCapabilities())
 }
 
-// dropCapabilities leaves out of every set what this node cannot give: a privileged
-// container has what there is.
+// dropCapabilities removes the capabilities that this node lacks from every set, so a privileged
+// container gets all that are available.
 func dropCapabilities(process object, may func(string) bool) {
 	sets, _ := process["capabilities"].(object)
 	for name, set := range sets {

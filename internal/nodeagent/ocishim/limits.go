@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Here finds out what this node cannot do.
+// Here detects this node's Limits.
 func Here() Limits {
 	return Limits{
 		NoSysResource: !mayLowerOOMScore(),
@@ -19,9 +19,8 @@ func Here() Limits {
 	}
 }
 
-// mayLowerOOMScore tries it on this process: the kernel's answer takes account
-// of capabilities and user namespaces alike. The try changes nothing that
-// lasts: runc sets the score of its container itself.
+// mayLowerOOMScore tries to lower this process's oom_score_adj, which tests capabilities and user
+// namespaces at once. This has no lasting effect, since runc sets the container's score itself.
 func mayLowerOOMScore() bool {
 	const file = "/proc/self/oom_score_adj"
 	before, err := os.ReadFile(file)
@@ -34,13 +33,13 @@ func mayLowerOOMScore() bool {
 	return os.WriteFile(file, before, 0) == nil
 }
 
-// HasHugetlb reports whether there is a cgroup controller of huge pages, in cgroup v1 or v2,
-// below root ("" on a node).
+// HasHugetlb reports whether the hugetlb controller is available, on cgroup v1 or v2. It reads
+// files under root ("" on a node).
 func HasHugetlb(root string) bool {
 	if controllers, err := os.ReadFile(filepath.Join("/", root, "/sys/fs/cgroup/cgroup.controllers")); err == nil {
 		return slices.Contains(strings.Fields(string(controllers)), "hugetlb")
 	}
-	// systemd makes the folder of a controller that it cannot mount.
+	// Check for a file, because systemd creates the directory even if the mount fails.
 	_, err := os.Stat(filepath.Join("/", root, "/sys/fs/cgroup/hugetlb/cgroup.procs"))
 	return err == nil
 }

@@ -1,7 +1,7 @@
-// Package ocishim is kluster-oci, an OCI runtime that asks of the kernel only
-// what a node may have and leaves the rest to runc. Container runtimes run it in place
-// of runc where the node lacks a capability, and those that cannot be told (Docker Engine,
-// CRI-O) also where it lacks a cgroup controller.
+// Package ocishim implements kluster-oci, a wrapper that removes the settings that a node cannot
+// support from the OCI spec and then execs runc. Container runtimes use it instead of runc when the
+// node lacks a capability. Docker Engine and CRI-O also use it when a cgroup controller is missing,
+// since they have no setting for that.
 package ocishim
 
 import (
@@ -14,31 +14,29 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/encode"
+	"github.com/kluster-project/kluster/internal/base/encode"
 )
 
-// Limits is what this node cannot do.
+// Limits describes a node's restrictions.
 type Limits struct {
-	// NoSysResource: oom_score_adj cannot be lowered nor a limit raised.
+	// NoSysResource is true if oom_score_adj cannot be lowered and rlimits cannot be raised.
 	NoSysResource bool
-	// NoHugetlb: there is no hugetlb controller.
+	// NoHugetlb is true if the hugetlb controller is unavailable.
 	NoHugetlb bool
-	// Spec is the version of the OCI specification that the real runtime insists
-	// on; "" for none.
+	// Spec is the OCI spec version that the real runtime requires, or "" for any.
 	Spec string
-	// Capability reports whether a container can have that one ("CAP_SYS_TIME"); nil
-	// for all.
+	// Capability reports whether a container can have a capability, such as "CAP_SYS_TIME". If nil,
+	// all are allowed.
 	Capability func(name string) bool
-	// Rlimit gives this process' own hard limit by OCI name
-	// ("RLIMIT_NOFILE"); false if the name is unknown.
+	// Rlimit returns this process's hard limit for an OCI name such as "RLIMIT_NOFILE", or false if
+	// the name is unknown.
 	Rlimit func(name string) (uint64, bool)
 }
 
-// valueFlags are runc's global flags (and crun's) that take a value.
+// valueFlags are the global flags of runc and crun that take a value.
 var valueFlags = []string{"--root", "--log", "--log-format", "--log-level", "--criu", "--rootless", "--cgroup-manager"}
 
-// Bundle tells from the arguments of an OCI runtime whether they make a
-// container, and if so of which bundle.
+// Bundle returns the bundle directory if args is an OCI runtime's create or run command.
 func Bundle(args []string) (dir string, ok bool) {
 	rest, ok := after(args, "create", "run")
 	if !ok {
@@ -50,8 +48,7 @@ func Bundle(args []string) (dir string, ok bool) {
 	return ".", true
 }
 
-// Process tells from the arguments of an OCI runtime whether they start a process
-// in a container that a file describes, and if so which file.
+// Process returns the process file if args is an OCI runtime's exec command with --process.
 func Process(args []string) (file string, ok bool) {
 	rest, ok := after(args, "exec")
 	if !ok {
@@ -60,7 +57,7 @@ func Process(args []string) (file string, ok bool) {
 	return flag(rest, "process", "p")
 }
 
-// after gives what follows one of the commands, if that is what the arguments are.
+// after returns the arguments after the subcommand, if it is one of commands.
 func after(args []string, commands ...string) (rest []string, ok bool) {
 	i := 0
 	for i < len(args) && strings.HasPrefix(args[i], "-") {
@@ -75,7 +72,7 @@ func after(args []string, commands ...string) (rest []string, ok bool) {
 	return args[i+1:], true
 }
 
-// flag gives the value of a flag, by its long or its short name.
+// flag returns the value of a flag given by its long or short name.
 func flag(args []string, long, short string) (value string, ok bool) {
 	for i, arg := range args {
 		name, value, has := strings.Cut(strings.TrimLeft(arg, "-"), "=")
@@ -92,12 +89,12 @@ func flag(args []string, long, short string) (value string, ok bool) {
 	return "", false
 }
 
-// Adapt rewrites a bundle's config.json to what the node can do.
+// Adapt rewrites a bundle's config.json to fit the node's limits.
 func Adapt(bundle string, l Limits) error {
 	return rewrite(filepath.Join(bundle, "config.json"), l, adapt)
 }
 
-// AdaptProcess does the same to the file of a process.
+// AdaptProcess is like Adapt, but for the process file of an exec.
 func AdaptProcess(file string, l Limits) error { return rewrite(file, l, adaptProcess) }
 
 func rewrite(path string, l Limits, adapt func([]byte, Limits) ([]byte, error)) error {
@@ -121,11 +118,11 @@ func rewrite(path string, l Limits, adapt func([]byte, Limits) ([]byte, error)) 
 // object is a JSON object.
 type object = map[string]any
 
-// changed gives a JSON object after a change, nil if it says the same as before.
+// changed applies change to a JSON object and returns the result, or nil if nothing changed.
 func changed(text []byte, change func(object) error) ([]byte, error) {
 	var all object
 	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.UseNumber() // limits are larger than a float64 can tell apart
+	decoder.UseNumber() // rlimits exceed float64 precision
 	if err := decoder.Decode(&all); err != nil {
 		return nil, err
 	}
@@ -140,7 +137,7 @@ func changed(text []byte, change func(object) error) ([]byte, error) {
 	return after, nil
 }
 
-// adapt gives nil when nothing needs a change.
+// adapt returns the adapted spec, or nil if it needs no change.
 func adapt(config []byte, l Limits) ([]byte, error) {
 	return changed(config, func(spec object) error {
 		if l.Spec != "" {
@@ -156,7 +153,7 @@ func adapt(config []byte, l Limits) ([]byte, error) {
 	})
 }
 
-// adaptProcess is adapt of a process alone.
+// adaptProcess is like adapt, but for a process object.
 func adaptProcess(text []byte, l Limits) ([]byte, error) {
 	return changed(text, func(process object) error { return limitProcess(process, l) })
 }
@@ -171,7 +168,7 @@ func limitProcess(process object, l Limits) error {
 	if raw, ok := process["oomScoreAdj"]; ok {
 		score, isNumber := raw.(json.Number)
 		if !isNumber {
-			return fmt.Errorf("oomScoreAdj is %v", raw)
+			return fmt.Errorf("invalid oomScoreAdj %v: must be a number", raw)
 		}
 		if strings.HasPrefix(score.String(), "-") {
 			process["oomScoreAdj"] = 0
@@ -183,7 +180,7 @@ func limitProcess(process object, l Limits) error {
 func clampRlimits(process object, l Limits) error {
 	limits, ok := process["rlimits"].([]any)
 	if !ok && process["rlimits"] != nil {
-		return fmt.Errorf("rlimits are %v", process["rlimits"])
+		return fmt.Errorf("invalid rlimits %v: must be a list", process["rlimits"])
 	}
 	for _, entry := range limits {
 		limit, _ := entry.(object)
@@ -191,7 +188,7 @@ func clampRlimits(process object, l Limits) error {
 		for _, which := range []string{"hard", "soft"} {
 			wanted, err := strconv.ParseUint(fmt.Sprint(limit[which]), 10, 64)
 			if err != nil {
-				return fmt.Errorf("rlimits: %w", err)
+				return fmt.Errorf("invalid rlimits: %w", err)
 			}
 			if known && wanted > highest {
 				limit[which] = highest

@@ -7,16 +7,16 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/kluster-project/kluster/internal/cri"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
-// Run makes this process the OCI runtime that args[0] is the shim of, after it has left out
-// what this node cannot do. It returns only if that fails.
+// Run adapts the OCI spec to the node and execs the runtime that args[0] wraps. It only returns on
+// error.
 func Run(args []string) error {
 	all := cri.AllOCI()
 	i := slices.IndexFunc(all, func(o cri.OCI) bool { return filepath.Base(o.Shim) == filepath.Base(args[0]) })
 	if i < 0 {
-		return fmt.Errorf("%s is no OCI runtime", args[0])
+		return fmt.Errorf("%s is not a known OCI runtime shim", args[0])
 	}
 	if err := adaptFiles(args[1:], all[i].Spec); err != nil {
 		return err
@@ -27,7 +27,7 @@ func Run(args []string) error {
 	return nil
 }
 
-// adaptFiles changes what a command line has the runtime read: most have nothing.
+// adaptFiles adapts the bundle or process file that args refers to. Most commands have neither.
 func adaptFiles(args []string, spec string) error {
 	bundle, creates := Bundle(args)
 	process, starts := Process(args)

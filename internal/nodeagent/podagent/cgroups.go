@@ -14,20 +14,20 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kluster-project/kluster/internal/encode"
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
 const cgroupDir = "/sys/fs/cgroup"
 
-// ownCgroups makes the cgroup namespace that privileged containers do not get. Without it the
-// node's kubelet finds the cgroup of the node's own pod, takes it for an orphan and kills it.
+// ownCgroups creates a cgroup namespace, which privileged containers do not get by default. Without
+// it, the node's kubelet would mistake the cgroup of the node's own pod for an orphan and kill it.
 func ownCgroups() error {
 	if err := unix.Unshare(unix.CLONE_NEWCGROUP); err != nil {
 		return err
 	}
 	if !exists(cgroupDir + "/cgroup.controllers") {
-		return nil // the mounts of cgroup v1 show the container's part already
+		return nil // cgroup v1 mounts are already scoped to the container
 	}
 	if err := unix.Unmount(cgroupDir, unix.MNT_DETACH); err != nil {
 		return fmt.Errorf("unmounting the host's cgroups: %w", err)
@@ -38,9 +38,9 @@ func ownCgroups() error {
 	return leaveRootCgroup()
 }
 
-// leaveRootCgroup moves all processes to where systemd wants itself, and closes the root cgroup
-// by delegating a controller. A command that began there later would keep systemd from
-// delegating any; now runtimes put it beside the first process.
+// leaveRootCgroup moves all processes to systemd's init.scope and then enables a controller, which
+// bars new processes from the root cgroup. An exec that started there later would stop systemd from
+// delegating controllers. Runtimes now put execs in PID 1's cgroup instead.
 func leaveRootCgroup() (err error) {
 	const scope, tries = cgroupDir + "/init.scope", 100
 	if err := os.MkdirAll(scope, 0o755); err != nil {
@@ -48,17 +48,17 @@ func leaveRootCgroup() (err error) {
 	}
 	for range tries {
 		for _, pid := range words(cgroupDir + "/cgroup.procs") {
-			_ = os.WriteFile(scope+"/cgroup.procs", []byte(pid), 0) // it may have ended
+			_ = os.WriteFile(scope+"/cgroup.procs", []byte(pid), 0) // the process may have exited
 		}
 		if err = os.WriteFile(cgroupDir+"/cgroup.subtree_control", []byte("+memory"), 0); !errors.Is(err, unix.EBUSY) {
 			break
 		}
-		time.Sleep(look) // a command is just being started
+		time.Sleep(look) // an exec is starting in the root cgroup
 	}
 	return err
 }
 
-// joinCgroups enters the cgroup namespace of the first process, of which the runtime does not know.
+// joinCgroups enters PID 1's cgroup namespace, which the container runtime does not know about.
 func joinCgroups() error {
 	ns, err := os.Open("/proc/1/ns/cgroup")
 	if err != nil {
@@ -73,7 +73,8 @@ func printUse(w io.Writer) error {
 	return err
 }
 
-// useOf reads the files of both versions of cgroups below root; those of one are there.
+// useOf returns the resource usage under root. It reads both cgroup v1 and v2 files; missing ones
+// count as zero.
 func useOf(root string) nodespec.PodUse {
 	read := func(file, key string) int64 { return number(filepath.Join(root, cgroupDir, file), key) }
 	all := number(filepath.Join(root, "/proc/meminfo"), "MemTotal:") << 10
@@ -85,7 +86,8 @@ func useOf(root string) nodespec.PodUse {
 	}
 }
 
-// number is the one after key in a file, or without a key the first; 0 if there is none.
+// number returns the integer after key in a file, or the first one if key is empty. It returns 0 if
+// there is none.
 func number(file, key string) int64 {
 	all := append([]string{""}, words(file)...)
 	i := slices.Index(all[:len(all)-1], key)
@@ -96,7 +98,7 @@ func number(file, key string) int64 {
 	return n
 }
 
-// words are those of a file; none if it cannot be read.
+// words returns a file's whitespace-separated fields, or none if it cannot be read.
 func words(file string) []string {
 	text, _ := os.ReadFile(file)
 	return strings.Fields(string(text))

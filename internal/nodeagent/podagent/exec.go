@@ -16,22 +16,23 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/nodespec"
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// idVariable marks a command and all that it starts.
+// idVariable is the environment variable that tags a command and its descendants.
 const idVariable = "KLUSTER_EXEC="
 
-// notFound is a shell's exit code for a program that it does not find.
+// notFound is the shell's exit status for "command not found".
 const notFound = 127
 
-// become runs "[NAME=VALUE...] -- COMMAND..." in a folder: Kubernetes takes the command alone.
+// become execs "[NAME=VALUE...] -- COMMAND..." in dir. The Kubernetes exec API cannot set the
+// environment or working directory.
 func become(id, dir string, args []string) error {
 	i := slices.Index(args[:len(args)-1], "--")
 	if i < 0 {
-		return errors.New("usage: kluster-node pod exec ID FOLDER [NAME=VALUE ...] -- COMMAND")
+		return errors.New("usage: kluster-node pod exec ID DIR [NAME=VALUE ...] -- COMMAND")
 	}
 	errs := []error{joinCgroups(), os.Chdir(dir)}
 	for _, pair := range append([]string{idVariable + id}, args[:i]...) {
@@ -44,7 +45,7 @@ func become(id, dir string, args []string) error {
 	return execute(args[i+1:])
 }
 
-// execute replaces this process. The command does not hear of the host cluster's API.
+// execute execs a command, without the environment variables that point to the host cluster's API.
 func execute(args []string) error {
 	program, err := exec.LookPath(args[0])
 	if err != nil {
@@ -56,7 +57,8 @@ func execute(args []string) error {
 	return fmt.Errorf("starting %s: %w", program, syscall.Exec(program, args, env))
 }
 
-// cancel kills a command, which Kubernetes lets run when its client goes, and waits for its end.
+// cancel kills a command and waits for it to exit. Kubernetes leaves an exec running when its
+// client disconnects.
 func cancel(ctx context.Context, id string) error {
 	for killMarked(id) > 0 {
 		if !wait.For(ctx, look) {
@@ -67,9 +69,9 @@ func cancel(ctx context.Context, id string) error {
 }
 
 func killMarked(id string) (killed int) {
-	all, _ := filepath.Glob("/proc/[0-9]*/environ") // the pattern is right
+	all, _ := filepath.Glob("/proc/[0-9]*/environ") // the pattern is valid
 	for _, file := range all {
-		env, _ := os.ReadFile(file) // it may have ended
+		env, _ := os.ReadFile(file) // the process may have exited
 		pid, err := strconv.Atoi(filepath.Base(filepath.Dir(file)))
 		if err == nil && bytes.Contains(env, []byte(idVariable+id+"\x00")) && unix.Kill(pid, unix.SIGKILL) == nil {
 			killed++
@@ -78,8 +80,8 @@ func killMarked(id string) (killed int) {
 	return killed
 }
 
-// crash is a power cut for the node's peers and programs: a deleted pod would get time to say
-// goodbye. Only the first process cannot be killed from inside.
+// crash simulates a power cut by taking the overlay link down and killing every process except PID
+// 1, which cannot be killed from inside. Deleting the pod would allow a graceful shutdown.
 func crash() error {
 	if link, err := netlink.LinkByName(nodespec.OverlayLink); err == nil {
 		if err := netlink.LinkSetDown(link); err != nil {

@@ -15,18 +15,19 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
-	"github.com/kluster-project/kluster/internal/nodespec"
 )
 
-// serialFile holds the highest nodespec.PodSerial that a disk has got.
+// serialFile holds the highest nodespec.PodSerial that has been restored to the disk.
 const serialFile = "/.kluster/serial"
 
-// errEmptied keeps control planes that have all lost their disks from forming a second, empty cluster.
-var errEmptied = errors.New("this control plane has lost its disk and cannot rejoin etcd; replace it: kluster node remove, then kluster node add")
+// errEmptied prevents control planes that have all lost their disks from forming a new, empty
+// cluster.
+var errEmptied = errors.New("this control plane has lost its disk and cannot rejoin etcd; replace it with \"kluster node remove\" and \"kluster node add\"")
 
-// restore gives the disk below root those files of the pod's Secret that it lacks.
+// restore extracts the files from the pod's Secret that the disk at root has not received yet.
 func restore(root string, archive []byte, voted bool) error {
 	mark := filepath.Join(root, serialFile)
 	empty, had := !exists(mark), number(mark, "")
@@ -35,7 +36,7 @@ func restore(root string, archive []byte, voted bool) error {
 	}
 	last := had
 	err := unpack(bytes.NewReader(archive), root, func(h *tar.Header) bool {
-		serial, _ := strconv.ParseInt(h.PAXRecords[nodespec.PodSerial], 10, 64) // none: the disk had it first
+		serial, _ := strconv.ParseInt(h.PAXRecords[nodespec.PodSerial], 10, 64) // no serial: the file originated on the disk
 		last = max(last, serial)
 		return empty || serial > had
 	})
@@ -49,7 +50,7 @@ func missing(path string) error {
 	return failure.New("no such file: "+path, failure.Exit(nodespec.PodNotFound))
 }
 
-// unpack writes the wanted files of a tar stream, all if wanted is nil, below a folder.
+// unpack extracts the wanted files of a tar stream into dir, or all files if wanted is nil.
 func unpack(stream io.Reader, dir string, wanted func(*tar.Header) bool) error {
 	if !exists(dir) {
 		return missing(dir)
@@ -68,7 +69,7 @@ func unpack(stream io.Reader, dir string, wanted func(*tar.Header) bool) error {
 	}
 }
 
-// put makes one file; no reader sees half of it.
+// put creates one file atomically.
 func put(path string, h *tar.Header, content io.Reader) error {
 	own := func(path string) error {
 		return errors.Join(os.Chown(path, h.Uid, h.Gid), os.Chmod(path, h.FileInfo().Mode()))
@@ -85,7 +86,7 @@ func put(path string, h *tar.Header, content io.Reader) error {
 	case tar.TypeReg:
 		err = cmp.Or(err, writeNew(draft, content), own(draft))
 	default:
-		err = errors.New("it is no file, folder or symbolic link")
+		err = errors.New("not a regular file, directory or symlink")
 	}
 	if err != nil {
 		return fmt.Errorf("writing %s: %w", path, err)
@@ -102,7 +103,8 @@ func writeNew(path string, content io.Reader) error {
 	return errors.Join(err, f.Close())
 }
 
-// pack writes files and folders of dir as a tar stream. At least one of them must exist.
+// pack writes the named files and directories in dir as a tar stream. At least one of them must
+// exist.
 func pack(stream io.Writer, dir string, names []string) error {
 	found := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !exists(filepath.Join(dir, name)) })
 	if len(found) == 0 {
@@ -124,7 +126,7 @@ func pack(stream io.Writer, dir string, names []string) error {
 }
 
 func add(w *tar.Writer, name, path string, info fs.FileInfo) error {
-	link, _ := os.Readlink(path) // "" of what is no link
+	link, _ := os.Readlink(path) // "" if not a symlink
 	h, err := tar.FileInfoHeader(info, link)
 	if err != nil {
 		return err
@@ -140,6 +142,6 @@ func add(w *tar.Writer, name, path string, info fs.FileInfo) error {
 		return err
 	}
 	defer f.Close()
-	_, err = io.CopyN(w, f, h.Size) // a log may have grown
+	_, err = io.CopyN(w, f, h.Size) // a log file may have grown since the stat
 	return err
 }

@@ -16,28 +16,28 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/nodeagent/hostnet"
-	"github.com/kluster-project/kluster/internal/nodespec"
-	"github.com/kluster-project/kluster/internal/wait"
 )
 
-// A pod's address changes with each pod, and pods are not on one link. So nodes have their fixed
-// addresses on a VXLAN overlay, whose ends find each other by the name of a headless Service.
-// Certificates, etcd and the pod network never see the address of a pod.
+// Pod IPs change when a pod is recreated, and pods do not share an L2 network. Nodes therefore get
+// static addresses on a VXLAN overlay, and discover their peers through a headless Service.
+// Certificates, etcd and the pod network never see a pod IP.
 const (
-	// overlayPort is neither Flannel's, which may run in the node, nor the standard one, which
-	// Calico drops when it comes from pods.
+	// overlayPort avoids Flannel's port, since Flannel may run in the node, and the standard VXLAN
+	// port, which Calico blocks for traffic from pods.
 	overlayPort = 16445
-	// overhead is what VXLAN adds to a packet.
+	// overhead is the VXLAN encapsulation overhead in bytes.
 	overhead = 50
-	// forgetAfter is how many seconds the kernel remembers where a silent node was.
+	// forgetAfter is the aging time of learned FDB entries, in seconds.
 	forgetAfter = 30
 
-	// Nodes look for peers often while they boot together, and seldom afterwards.
+	// Nodes poll for peers frequently during boot, and less often afterwards.
 	bootTime, bootLook, laterLook = 20 * time.Second, 250 * time.Millisecond, 3 * time.Second
 )
 
-// joinOverlay makes the interface; a container that restarts in its pod finds it.
+// joinOverlay creates the VXLAN interface, or reuses it after a container restart.
 func (m *machine) joinOverlay() error {
 	if len(m.Addrs) == 0 {
 		return nil
@@ -49,7 +49,7 @@ func (m *machine) joinOverlay() error {
 	vxlan := &netlink.Vxlan{LinkAttrs: netlink.NewLinkAttrs(), VxlanId: m.VNI, Port: overlayPort, Learning: true, Age: forgetAfter}
 	vxlan.Name, vxlan.MTU, vxlan.HardwareAddr = nodespec.OverlayLink, route.MTU-overhead, hardwareAddr(m.Addrs[0].Addr())
 	if err := netlink.LinkAdd(vxlan); err != nil && !errors.Is(err, unix.EEXIST) {
-		return fmt.Errorf("the kernel of the host node must have VXLAN: %w", err)
+		return fmt.Errorf("creating the VXLAN interface (the host node's kernel must support VXLAN): %w", err)
 	}
 	for _, p := range m.Addrs {
 		addr := &netlink.Addr{IPNet: &net.IPNet{IP: p.Addr().AsSlice(), Mask: net.CIDRMask(p.Bits(), p.Addr().BitLen())}}
@@ -60,14 +60,15 @@ func (m *machine) joinOverlay() error {
 	return netlink.LinkSetUp(vxlan)
 }
 
-// hardwareAddr follows from the fixed address, so that the peers' ARP caches outlive a pod.
+// hardwareAddr derives the MAC from the static address, so that peers' ARP caches stay valid when
+// the pod is recreated.
 func hardwareAddr(fixed netip.Addr) net.HardwareAddr {
 	all := fixed.As16()
 	return append(net.HardwareAddr{0x0e, 0x6b}, all[12:]...)
 }
 
-// fullName is that of a Service of the pod's namespace, which is the first search domain. The
-// node may get another search list.
+// fullName returns the FQDN of a Service in the pod's namespace, using the first search domain. The
+// node's search list may change later.
 func fullName(service, resolver string) string {
 	for line := range strings.Lines(resolver) {
 		if f := strings.Fields(line); service != "" && len(f) > 1 && f[0] == "search" {
@@ -77,20 +78,20 @@ func fullName(service, resolver string) string {
 	return service
 }
 
-// followPeers has broadcasts reach all pods of a Service until ctx ends. The kernel learns from
-// them where each node is.
+// followPeers keeps the overlay's broadcast destinations in sync with a Service's pods until ctx is
+// done. The kernel learns each node's location from broadcasts.
 func followPeers(ctx context.Context, service string) error {
 	if service == "" {
-		wait.For(ctx, math.MaxInt64) // for the lock of the disk alone
+		wait.For(ctx, math.MaxInt64) // stay alive only to hold the disk lock
 		return nil
 	}
 	for began, pause := time.Now(), bootLook; ; {
 		asking, cancel := context.WithTimeout(ctx, time.Second)
-		// Without the host cluster's DNS, nodes that hear each other go on as they are.
+		// If the host cluster's DNS is down, connected nodes keep their current peers.
 		named, _ := net.DefaultResolver.LookupNetIP(asking, "ip4", service)
 		cancel()
 		if err := setPeers(named); err != nil {
-			fmt.Fprintln(os.Stderr, "following the other nodes:", err)
+			fmt.Fprintln(os.Stderr, "updating overlay peers:", err)
 		}
 		if time.Since(began) > bootTime {
 			pause = laterLook
@@ -101,7 +102,7 @@ func followPeers(ctx context.Context, service string) error {
 	}
 }
 
-// everybody is the hardware address whose entries say where broadcasts go.
+// everybody is the all-zeros MAC, whose FDB entries are the broadcast destinations.
 var everybody = make(net.HardwareAddr, 6)
 
 func setPeers(named []netip.Addr) error {
@@ -130,8 +131,8 @@ func setPeers(named []netip.Addr) error {
 	return errors.Join(append(errs, announce(link.Index))...)
 }
 
-// peerChanges are the pods that broadcasts must go to from now on (true) and no longer (false).
-// Pods that were heard count like named ones, since DNS answers may be old.
+// peerChanges returns the broadcast destinations to add (true) and remove (false). Learned FDB
+// entries count as peers too, since DNS answers may be stale.
 func peerChanges(table []netlink.Neigh, named, own []netip.Addr) map[netip.Addr]bool {
 	changes, have, want := map[netip.Addr]bool{}, map[netip.Addr]bool{}, map[netip.Addr]bool{}
 	for _, addr := range named {
@@ -158,9 +159,9 @@ func peerChanges(table []netlink.Neigh, named, own []netip.Addr) map[netip.Addr]
 	return changes
 }
 
-// announce broadcasts an empty frame, from which peers learn where this node is now.
+// announce broadcasts an empty frame so that peers learn this node's current pod IP.
 func announce(link int) error {
-	const experimental = 0xb588 // IEEE's type 0x88b5 for local use, in network byte order
+	const experimental = 0xb588 // local experimental EtherType 0x88b5, in network byte order
 	socket, err := unix.Socket(unix.AF_PACKET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return err

@@ -1,7 +1,7 @@
-// Package podagent is "kluster-node pod". It gives a pod what a container of an engine has:
-// a root file system that outlives it, fixed addresses on a link with its peers, and a cgroup
-// namespace. It also does what an engine does from outside: run and cancel commands, copy
-// files, measure.
+// Package podagent implements "kluster-node pod". It gives a pod the features of a Docker
+// container: a persistent root file system, static addresses on a network shared with its peers,
+// and a cgroup namespace. It also replaces the container engine's API for running and canceling
+// commands, copying files and reporting resource usage.
 package podagent
 
 import (
@@ -14,12 +14,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/nodespec"
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// commands by name, each with the fewest arguments that it takes.
+// commands maps each subcommand to its minimum argument count and implementation.
 var commands = map[string]struct {
 	args int
 	run  func(ctx context.Context, args []string) error
@@ -35,7 +35,7 @@ var commands = map[string]struct {
 	"use":    {0, func(context.Context, []string) error { return printUse(os.Stdout) }},
 }
 
-// Main runs one of the commands, and gives its exit code.
+// Main runs a subcommand and returns its exit status.
 func Main(ctx context.Context, args []string) int {
 	err := run(ctx, args)
 	if err == nil {
@@ -49,9 +49,10 @@ func run(ctx context.Context, args []string) error {
 	if len(args) == 0 || commands[args[0]].run == nil || len(args) <= commands[args[0]].args {
 		return fmt.Errorf("usage: kluster-node pod %s", strings.Join(slices.Sorted(maps.Keys(commands)), " | "))
 	}
-	// Namespaces and capabilities belong to a thread, which must be the one that calls exec.
+	// Namespaces and capabilities are per thread, so stay on the thread that will call exec.
 	runtime.LockOSThread()
-	// Kubernetes runs commands as soon as the container does, before it has its own root.
+	// Kubernetes allows execs as soon as the container starts, so wait until init has switched the
+	// root.
 	for args[0] != "init" && !exists(nodespec.PodFile) {
 		if !wait.For(ctx, look) {
 			return context.Cause(ctx)
@@ -60,7 +61,7 @@ func run(ctx context.Context, args []string) error {
 	return commands[args[0]].run(ctx, args[1:])
 }
 
-// look is the pause between looks at what takes milliseconds.
+// look is the poll interval for short waits.
 const look = 20 * time.Millisecond
 
 func exists(path string) bool {

@@ -15,9 +15,9 @@ import (
 
 	"github.com/vishvananda/netlink"
 
-	"github.com/kluster-project/kluster/internal/failure"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
-	"github.com/kluster-project/kluster/internal/nodespec"
 )
 
 // archiveOf has a file for each "name=text=serial", which is the test's user's.

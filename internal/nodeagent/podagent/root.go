@@ -8,14 +8,14 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// newRoot is where the root file system is put together.
+// newRoot is where the root file system is assembled.
 const newRoot = "/.kluster/root"
 
-// mountRoot makes the root an overlay of the image whose changes lie on the disk. Whatever is
-// written anywhere in the node then outlives the pod, as it outlives the stop of a container.
+// mountRoot switches the root to an overlay of the image with its upper layer on the node's volume.
+// All writes then survive pod recreation, as they survive a container stop.
 func (m *machine) mountRoot() error {
 	if err := unix.Mount("", "/", "", unix.MS_PRIVATE|unix.MS_REC, ""); err != nil {
 		return err
@@ -24,15 +24,16 @@ func (m *machine) mountRoot() error {
 	if err := errors.Join(os.MkdirAll(upper, 0o755), os.MkdirAll(work, 0o755)); err != nil {
 		return err
 	}
-	// Each pod has another copy of the image, so nothing on the disk may point into it.
+	// Each pod gets a different copy of the image, so the upper layer must not reference lower
+	// inodes.
 	options := "lowerdir=/,upperdir=" + upper + ",workdir=" + work + ",index=off,metacopy=off,xino=off"
 	if err := mount("overlay", "/", "overlay", 0, options); err != nil {
-		return fmt.Errorf("the node's volume must take overlayfs, as ext4 and XFS do and NFS and FUSE do not: %w", err)
+		return fmt.Errorf("the node's volume must support overlayfs (ext4 and XFS do, NFS and FUSE do not): %w", err)
 	}
 	if err := m.mountFolders(); err != nil {
 		return err
 	}
-	// Unlike chroot this also holds for the commands that Kubernetes runs in the pod.
+	// Unlike chroot, pivot_root also applies to later execs into the pod.
 	if err := os.Chdir(newRoot); err != nil {
 		return err
 	}
@@ -47,7 +48,7 @@ func (m *machine) mountFolders() error {
 	for _, dir := range []string{"/proc", "/sys", "/dev"} {
 		errs = append(errs, mount(dir, dir, "", unix.MS_BIND|unix.MS_REC, ""))
 	}
-	// The kernel stacks two file systems at most, and the root is the second already.
+	// The kernel limits file system stacking to two levels, and the new root already uses both.
 	for _, dir := range m.FromImage {
 		errs = append(errs, mount(dir, dir, "", unix.MS_BIND, ""), mount("", dir, "", unix.MS_REMOUNT|unix.MS_BIND|unix.MS_RDONLY, ""))
 	}
@@ -61,7 +62,7 @@ func (m *machine) mountFolders() error {
 	return errors.Join(errs...)
 }
 
-// modeOf is the option that gives a tmpfs the mode of the image's folder.
+// modeOf returns the tmpfs option that preserves dir's mode from the image.
 func modeOf(dir string) string {
 	var st unix.Stat_t
 	if unix.Stat(dir, &st) != nil {
@@ -70,7 +71,7 @@ func modeOf(dir string) string {
 	return fmt.Sprintf("mode=%o", st.Mode&0o7777)
 }
 
-// mount mounts on a folder of the new root.
+// mount mounts source on dir in the new root.
 func mount(source, dir, kind string, flags uintptr, options string) error {
 	if err := os.MkdirAll(newRoot+dir, 0o755); err != nil {
 		return err

@@ -13,26 +13,26 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kluster-project/kluster/internal/encode"
-	"github.com/kluster-project/kluster/internal/host"
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/host"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
-	"github.com/kluster-project/kluster/internal/nodespec"
 )
 
-// machine is a pod that becomes one.
+// machine is the state for booting a pod as a node.
 type machine struct {
 	nodespec.Pod
 	files    []byte // see nodespec.PodFilesKey
 	voted    bool
-	resolver string   // the pod's resolv.conf
-	hosts    string   // and its hosts file
-	lock     *os.File // of the disk
+	resolver string   // the pod's /etc/resolv.conf
+	hosts    string   // the pod's /etc/hosts
+	lock     *os.File // the disk lock
 }
 
-// start is the container's first process. It only returns with an error.
+// start runs as the container's PID 1. It only returns on error.
 func start() error {
 	if os.Getpid() != 1 {
-		return errors.New("only the first process of a pod may do this")
+		return errors.New("pod init must run as PID 1")
 	}
 	m := &machine{}
 	for _, step := range []struct {
@@ -44,10 +44,10 @@ func start() error {
 		{"mounting the root file system", m.mountRoot},
 		{"restoring files", func() error { return restore("/", m.files, m.voted) }},
 		{"setting host names", m.setNames},
-		{"making a cgroup namespace", ownCgroups},
-		{"joining the nodes' network", m.joinOverlay},
-		{"following the other nodes", m.startPeers},
-		{"accepting commands", func() error { return files.Write(nodespec.PodFile, encode.JSON(m.Pod), 0o644) }},
+		{"creating a cgroup namespace", ownCgroups},
+		{"joining the overlay network", m.joinOverlay},
+		{"starting peer discovery", m.startPeers},
+		{"enabling exec", func() error { return files.Write(nodespec.PodFile, encode.JSON(m.Pod), 0o644) }},
 		{"dropping capabilities", m.confine},
 	} {
 		if err := step.run(); err != nil {
@@ -57,7 +57,7 @@ func start() error {
 	return execute(m.Command)
 }
 
-// read takes what is out of reach once the root is another.
+// read loads the files that become unreachable after the root is switched.
 func (m *machine) read() error {
 	var errs []error
 	read := func(parts ...string) []byte {
@@ -71,7 +71,8 @@ func (m *machine) read() error {
 	return cmp.Or(errors.Join(errs...), err)
 }
 
-// lockDisk waits for the node's last pod: one that was deleted by force still runs for a while.
+// lockDisk waits for the node's previous pod to exit. A force-deleted pod keeps running for a
+// while.
 func (m *machine) lockDisk() (err error) {
 	if m.lock, err = os.Open(nodespec.PodDisk); err != nil {
 		return err
@@ -79,7 +80,8 @@ func (m *machine) lockDisk() (err error) {
 	return host.Lock{Wait: true}.Take(m.lock)
 }
 
-// setNames gives the node its own name, since a StatefulSet names its pod.
+// setNames sets the node's host name, which would otherwise be the StatefulSet pod's name, and
+// writes /etc/hosts and /etc/resolv.conf.
 func (m *machine) setNames() error {
 	hosts := m.hosts
 	for _, p := range m.Addrs {
@@ -96,8 +98,8 @@ func (m *machine) setNames() error {
 	return unix.Sethostname([]byte(m.Hostname))
 }
 
-// startPeers starts the process that lives as long as the container. It also holds the lock of
-// the disk, because systemd closes the files that it inherits.
+// startPeers starts the peer discovery process, which runs for the life of the container. It also
+// holds the disk lock, because systemd closes inherited file descriptors.
 func (m *machine) startPeers() error {
 	_, err := os.StartProcess(nodespec.NodeBinary, []string{nodespec.NodeBinary, "pod", "peers", fullName(m.Peers, m.resolver)},
 		&os.ProcAttr{Files: []*os.File{os.Stdin, os.Stdout, os.Stderr, m.lock}, Sys: &syscall.SysProcAttr{Setsid: true}})
@@ -109,7 +111,7 @@ func (m *machine) confine() error {
 		return nil
 	}
 	for c := range uintptr(unix.CAP_LAST_CAP + 1) {
-		if err := unix.Prctl(unix.PR_CAPBSET_DROP, c, 0, 0, 0); err != nil && !errors.Is(err, unix.EINVAL) { // an older kernel has fewer
+		if err := unix.Prctl(unix.PR_CAPBSET_DROP, c, 0, 0, 0); err != nil && !errors.Is(err, unix.EINVAL) { // older kernels have fewer capabilities
 			return err
 		}
 	}

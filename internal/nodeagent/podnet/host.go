@@ -11,27 +11,26 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"github.com/kluster-project/kluster/internal/encode"
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
 	"github.com/kluster-project/kluster/internal/nodeagent/nft"
-	"github.com/kluster-project/kluster/internal/nodespec"
 )
 
-// routeProtocol marks the routes of this service in the kernel's table, so that
-// it removes its own stale ones and nobody else's. The number is free in
-// iproute2's list (rt_protos).
+// routeProtocol tags this service's routes, so that it only removes its own. The number is
+// unassigned in iproute2's rt_protos.
 const routeProtocol = 107
 
 // LinuxHost is the Host of a real node.
 type LinuxHost struct {
-	// NetworkFile is where the ranges are published, and MTU goes with them.
+	// NetworkFile is where the pod CIDRs and MTU are published.
 	NetworkFile string
 	MTU         int
 }
 
 var _ Host = LinuxHost{}
 
-// Publish writes the file of ranges, unless it says the same already.
+// Publish writes the pod CIDRs to NetworkFile, unless it is already up to date.
 func (h LinuxHost) Publish(ranges []netip.Prefix) error {
 	text := encode.JSON(nodespec.PodRanges{Ranges: ranges, MTU: h.MTU})
 	if now, err := os.ReadFile(h.NetworkFile); err == nil && string(now) == string(text) {
@@ -40,10 +39,10 @@ func (h LinuxHost) Publish(ranges []netip.Prefix) error {
 	return files.Write(h.NetworkFile, text, 0o644)
 }
 
-// Filter runs nft.
+// Filter applies nftables rules.
 func (LinuxHost) Filter(ctx context.Context, rules string) error { return nft.Apply(ctx, rules) }
 
-// Route compares the kernel's table with what shall be and changes what differs.
+// Route reconciles the kernel's routing table with want.
 func (LinuxHost) Route(want []Route) error {
 	have, err := netlink.RouteListFiltered(netlink.FAMILY_ALL,
 		&netlink.Route{Protocol: routeProtocol, Table: unix.RT_TABLE_MAIN}, netlink.RT_FILTER_PROTOCOL|netlink.RT_FILTER_TABLE)
@@ -63,14 +62,14 @@ func (LinuxHost) Route(want []Route) error {
 	}
 	for _, r := range add {
 		if err := netlink.RouteReplace(toNetlink(r)); err != nil {
-			problems = append(problems, fmt.Errorf("adding route to %s by %s: %w", r.Dst, r.Via, err))
+			problems = append(problems, fmt.Errorf("adding route to %s via %s: %w", r.Dst, r.Via, err))
 		}
 	}
 	return errors.Join(problems...)
 }
 
-// diff tells which of have must go, by index, and which of want are missing.
-// One whose destination stays is replaced, not removed.
+// diff returns the indexes of the routes to remove from have, and the routes to add. A route whose
+// gateway changed is replaced, not removed.
 func diff(have, want []Route) (remove []int, add []Route) {
 	wanted, kept := map[netip.Prefix]netip.Addr{}, map[Route]bool{}
 	for _, r := range want {

@@ -1,8 +1,6 @@
-// Package podnet is a node's default pod network: it learns from the API which
-// pod ranges the node has and where those of the others are, and keeps the
-// node's file of ranges (which the CNI plugin waits for), its routes and its
-// packet rules accordingly. It acts on changes as they happen, and looks at
-// everything again from time to time.
+// Package podnet implements a node's default pod network. It watches the nodes' pod CIDRs and
+// maintains the node's routes, its nftables rules and the CIDR file that the CNI plugin waits for.
+// It reacts to changes and resyncs periodically.
 package podnet
 
 import (
@@ -17,25 +15,25 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/cache"
 
+	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/nodeagent/kube"
-	"github.com/kluster-project/kluster/internal/wait"
 )
 
-// resync is how often everything is set again: someone may have changed it.
+// resync is how often all state is reapplied, to undo external changes.
 const resync = 30 * time.Second
 
-// Host is what the service changes on its node. Each call says all that shall
-// be; calls are repeated with the same argument.
+// Host applies network state to the node. Each method takes the full desired state and must be
+// idempotent.
 type Host interface {
-	// Publish tells the CNI plugin the node's pod ranges.
+	// Publish makes the node's pod CIDRs available to the CNI plugin.
 	Publish(ranges []netip.Prefix) error
-	// Route makes these the only routes of the pod network.
+	// Route replaces the pod network's routes.
 	Route(routes []Route) error
-	// Filter sets the packet rules.
+	// Filter applies the nftables rules.
 	Filter(ctx context.Context, rules string) error
 }
 
-// Route leads to a pod range by way of a node.
+// Route is a route to a pod CIDR through a node.
 type Route struct {
 	Dst netip.Prefix
 	Via netip.Addr
@@ -43,39 +41,42 @@ type Route struct {
 
 // Service is the pod network of one node.
 type Service struct {
-	// Name is the node's.
+	// Name is the node's name.
 	Name string
 	// Pods and Services are the cluster's subnets.
 	Pods, Services []netip.Prefix
-	// API is an API server, the node's own if it has one; see Rules.
+	// API is an API server address, preferably the node's own; see Rules.
 	API netip.AddrPort
-	// Self lists and watches this node alone, which a kubelet's credentials always may;
-	// Nodes all of them, which may be refused until the cluster's bootstrap has granted it.
+	// Self lists and watches only this node, which kubelet credentials always permit. Nodes covers
+	// all nodes and may be forbidden until the cluster's bootstrap grants access.
 	Self, Nodes cache.ListerWatcher
 	Host        Host
 	Log         *slog.Logger
 }
 
-// retry is how soon a change that could not be made is tried again.
+// retry is the delay before a failed update is retried.
 const retry = time.Second
 
-// Prepare sets the rules that need nothing of the API, on a node that has none yet. Pods on the
-// node's own network wait for no range, and after a restart or a restore they start at once.
+// Prepare applies the rules that do not depend on the API, on a node that has no rules yet.
+// Host-network pods do not wait for a pod CIDR, and they start immediately after a restart or
+// restore.
 func (s *Service) Prepare(ctx context.Context) {
-	s.try("packet rules", s.Host.Filter(ctx, Rules(nil, s.Pods, s.Services, s.API)))
+	s.try("nftables rules", s.Host.Filter(ctx, Rules(nil, s.Pods, s.Services, s.API)))
 }
 
-// Run serves until ctx ends. Routes and rules stay, for the pods that go on running.
+// Run maintains the pod network until ctx is done. It leaves routes and rules in place for running
+// pods.
 func (s *Service) Run(ctx context.Context) {
 	wake := make(chan struct{}, 1)
 	self := kube.Follow[*corev1.Node](ctx, s.Self, strip, wake, s.Log)
 	defer self.Stop()
 	nodes := kube.Follow[*corev1.Node](ctx, s.Nodes, strip, wake, s.Log)
 	defer nodes.Stop()
-	var own []netip.Prefix // once there, they never change
+	var own []netip.Prefix // immutable once assigned
 	for {
 		one, _ := self.All()
-		// Until all were listed, routes are not touched: those of an earlier run may be right.
+		// Leave routes alone until all nodes are listed, since those from a previous run may be
+		// correct.
 		all, listed := nodes.All()
 		for _, node := range slices.Concat(one, all) {
 			if node.Name == s.Name && len(node.Spec.PodCIDRs) > 0 {
@@ -92,7 +93,7 @@ func (s *Service) Run(ctx context.Context) {
 	}
 }
 
-// strip leaves of a node what matters here: nodes report their health every few seconds.
+// strip keeps only the fields used here, so that frequent node status updates are ignored.
 func strip(o any) (any, error) {
 	node, ok := o.(*corev1.Node)
 	if !ok {
@@ -104,7 +105,7 @@ func strip(o any) (any, error) {
 	}, nil
 }
 
-// ranges are a node's pod ranges; what is none is left out.
+// ranges returns a node's pod CIDRs, skipping invalid ones.
 func ranges(node *corev1.Node) []netip.Prefix {
 	var all []netip.Prefix
 	for _, text := range node.Spec.PodCIDRs {
@@ -115,24 +116,24 @@ func ranges(node *corev1.Node) []netip.Prefix {
 	return all
 }
 
-// apply makes the node what is known, and tells whether all of it worked. Rules come
-// first: a pod's first packet must meet them.
+// apply applies the desired state and reports whether all of it succeeded. Rules come first, so
+// that they cover a pod's first packet.
 func (s *Service) apply(ctx context.Context, own []netip.Prefix, nodes []*corev1.Node, listed bool) bool {
-	ok := s.try("packet rules", s.Host.Filter(ctx, Rules(own, s.Pods, s.Services, s.API)))
+	ok := s.try("nftables rules", s.Host.Filter(ctx, Rules(own, s.Pods, s.Services, s.API)))
 	if listed {
 		ok = s.try("routes", s.Host.Route(s.routes(nodes))) && ok
 	}
-	return s.try("pod ranges", s.Host.Publish(own)) && ok
+	return s.try("pod CIDRs", s.Host.Publish(own)) && ok
 }
 
 func (s *Service) try(what string, err error) bool {
 	if err != nil {
-		s.Log.Error("cannot set "+what, "error", err)
+		s.Log.Error("cannot update "+what, "error", err)
 	}
 	return err == nil
 }
 
-// routes to every other node's pods, in a fixed order.
+// routes returns the routes to all other nodes' pod CIDRs, sorted by node name.
 func (s *Service) routes(nodes []*corev1.Node) []Route {
 	var routes []Route
 	for _, node := range slices.SortedFunc(slices.Values(nodes), func(a, b *corev1.Node) int { return strings.Compare(a.Name, b.Name) }) {
@@ -142,7 +143,7 @@ func (s *Service) routes(nodes []*corev1.Node) []Route {
 		for _, r := range ranges(node) {
 			via, ok := gateway(node, r.Addr().Is4())
 			if !ok {
-				s.Log.Warn("node has pods but no address of that family", "node", node.Name, "range", r)
+				s.Log.Warn("node has no internal IP in the family of its pod CIDR", "node", node.Name, "range", r)
 				continue
 			}
 			routes = append(routes, Route{Dst: r, Via: via})
@@ -151,7 +152,7 @@ func (s *Service) routes(nodes []*corev1.Node) []Route {
 	return routes
 }
 
-// gateway is a node's internal address of a family.
+// gateway returns a node's InternalIP in the given IP family.
 func gateway(node *corev1.Node, ipv4 bool) (netip.Addr, bool) {
 	for _, a := range node.Status.Addresses {
 		if addr, err := netip.ParseAddr(a.Address); err == nil && a.Type == corev1.NodeInternalIP && addr.Is4() == ipv4 {

@@ -8,21 +8,19 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/nft"
 )
 
-// Table is the nftables table that is the pod network's alone.
+// Table is the pod network's dedicated nftables table.
 const Table = "kluster"
 
-// Rules is the text for "nft -f -" that puts the pod network's packet rules in
-// place of the earlier ones, in one transaction:
+// Rules returns "nft -f -" input that replaces the pod network's rules in one transaction:
 //
-//   - Connections to the API's own Service that kube-proxy did not take lead to
-//     api, an API server ("" if unknown). In a node's first seconds pods start
-//     beside kube-proxy; each that is refused, CoreDNS among them, tries again
-//     after a second and more.
-//   - Packets of this node's pods to anywhere but pods leave with the node's
-//     address, the only one that the world outside knows.
-//   - Packets still addressed to a service after kube-proxy had its chance are
-//     refused: no such service, port or endpoint is there, and outside the
-//     node somebody may answer for any address.
+//   - Connections to the kubernetes Service that kube-proxy did not translate
+//     are DNATed to api, if it is valid. Pods such as CoreDNS start at the same
+//     time as kube-proxy, and would back off for a second or more if refused.
+//   - Traffic from this node's pods to non-pod addresses is masqueraded, since
+//     only the node's address is routable outside the cluster.
+//   - Packets to a Service IP that kube-proxy did not translate are rejected.
+//     The Service, port or endpoint does not exist, and something outside the
+//     node might answer for any address.
 func Rules(own, pods, services []netip.Prefix, api netip.AddrPort) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%stable inet %s {\n", nft.Without("inet "+Table), Table)
@@ -48,12 +46,12 @@ func Rules(own, pods, services []netip.Prefix, api netip.AddrPort) string {
 	return b.String()
 }
 
-// afterProxy is just after the priority of kube-proxy's chains, which is that of
-// the name dstnat. The first rule that translates a connection wins.
+// afterProxy is the priority just after kube-proxy's dstnat chains. The first rule that translates
+// a connection wins.
 const afterProxy = -99
 
-// apiServicePort is that of the Service "kubernetes", which has the first address
-// of the first service subnet (kube-apiserver's --service-cluster-ip-range).
+// apiServicePort is the port of the kubernetes Service, whose IP is the first address of the first
+// service subnet (kube-apiserver's --service-cluster-ip-range).
 const apiServicePort = 443
 
 func apiRules(b *strings.Builder, services []netip.Prefix, api netip.AddrPort) {

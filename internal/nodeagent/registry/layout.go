@@ -12,20 +12,20 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 )
 
-// nameKey is the annotation of an index's entry that holds the image's whole name.
+// nameKey is the index annotation that holds an image's full reference.
 const nameKey = "io.containerd.image.name"
 
-// file is one of a layout's.
+// file is a manifest or blob in an OCI layout.
 type file struct {
 	path   string
 	digest v1.Hash
 	media  string
 }
 
-// served is the files of an OCI layout folder, by the path of the URL that clients ask for.
+// served maps URL paths to the files of an OCI layout.
 type served map[string]file
 
-// readLayout finds the files of all images of a folder.
+// readLayout indexes all images in an OCI layout directory.
 func readLayout(dir string, log *slog.Logger) (served, error) {
 	index := filepath.Join(dir, "index.json")
 	text, err := os.ReadFile(index)
@@ -44,7 +44,7 @@ func readLayout(dir string, log *slog.Logger) (served, error) {
 		}
 		here := tag.RepositoryStr() + ":" + tag.TagStr()
 		if other := names[here]; other != "" {
-			return nil, fmt.Errorf("%s and %s would have one name here", other, tag.Name())
+			return nil, fmt.Errorf("%s and %s have the same repository path and tag", other, tag.Name())
 		}
 		names[here] = tag.Name()
 		if err := files.add(dir, tag, entry); err != nil {
@@ -53,23 +53,23 @@ func readLayout(dir string, log *slog.Logger) (served, error) {
 		log.Info("serving", "image", tag.Name(), "digest", entry.Digest)
 	}
 	if len(files) == 0 {
-		return nil, fmt.Errorf("%s lists none", index)
+		return nil, fmt.Errorf("%s lists no images", index)
 	}
 	return files, nil
 }
 
-// add adds an image's manifest, by tag and by digest, and its blobs. All must be there.
+// add registers an image's manifest, by tag and by digest, and its blobs. All files must exist.
 func (s served) add(dir string, tag name.Tag, entry v1.Descriptor) error {
 	text, err := os.ReadFile(blobPath(dir, entry.Digest))
 	if err != nil {
 		return err
 	}
 	if got, _, err := v1.SHA256(bytes.NewReader(text)); err != nil || got != entry.Digest {
-		return errors.Join(fmt.Errorf("its manifest has the digest %s, not %s", got, entry.Digest), err)
+		return errors.Join(fmt.Errorf("manifest digest mismatch: got %s, want %s", got, entry.Digest), err)
 	}
 	manifest, err := v1.ParseManifest(bytes.NewReader(text))
 	if err != nil {
-		return fmt.Errorf("its manifest: %w", err)
+		return fmt.Errorf("parsing the manifest: %w", err)
 	}
 	repository := "/v2/" + tag.RepositoryStr()
 	for _, reference := range []string{tag.TagStr(), entry.Digest.String()} {

@@ -1,9 +1,8 @@
-// Package registry serves container images to the nodes of a cluster, read-only and
-// over plain HTTP. It is for the few that a pod always pulls, though the node has
-// them, and only as large as that. The registries that people push to and that cache
-// others (internal/registries) run distribution's program. This one serves the very
-// layout that nodes are loaded with, from where that was streamed to: distribution
-// would need it pushed, or written anew in the form of its own storage.
+// Package registry is a minimal read-only registry that serves images to a cluster's nodes over
+// plain HTTP. It exists for the few images that pods always pull even when the node has them. Push
+// registries and pull-through caches (internal/registry/registryserver) run distribution instead.
+// This registry serves the OCI layout that nodes are loaded from in place, whereas distribution
+// would need the images pushed or converted to its storage format.
 package registry
 
 import (
@@ -16,9 +15,9 @@ import (
 	"time"
 )
 
-// Handler serves the images of an OCI layout folder, each under the path and the tag
-// of its name: "registry.k8s.io/a/b:1" is a/b:1. It reads files when they are asked
-// for, so the folder must stay.
+// Handler serves the images in an OCI layout directory by repository path and tag, so
+// "registry.k8s.io/a/b:1" is served as a/b:1. It reads files on demand, so the directory must not
+// be removed.
 func Handler(dir string, log *slog.Logger) (http.Handler, error) {
 	files, err := readLayout(dir, log)
 	if err != nil {
@@ -41,14 +40,14 @@ func Handler(dir string, log *slog.Logger) (http.Handler, error) {
 	}), nil
 }
 
-// Limits of a connection. Images are local files, and clients are near.
+// Server timeouts. They are short because images are local files and clients are nearby.
 const (
 	headerTime = 10 * time.Second
 	stopTime   = 2 * time.Second
 )
 
-// Serve answers on the listener until ctx ends, and then lets transfers end for a
-// moment. It closes the listener.
+// Serve serves requests until ctx is done, then gives active transfers a short grace period. It
+// closes the listener.
 func Serve(ctx context.Context, listener net.Listener, handler http.Handler) error {
 	server := &http.Server{Handler: handler, ReadHeaderTimeout: headerTime}
 	failed := make(chan error, 1)

@@ -25,7 +25,7 @@ import (
 
 var silent = slog.New(slog.DiscardHandler)
 
-// folder is an OCI layout with an image under each name.
+// folder creates an OCI layout with one image per name.
 func folder(t *testing.T, names ...string) (string, []v1.Image) {
 	t.Helper()
 	dir := t.TempDir()
@@ -148,7 +148,7 @@ func TestFoldersThatAreRefused(t *testing.T) {
 			t.Helper()
 			write(t, filepath.Join(dir, "index.json"), "what?")
 		},
-		"lists none": func(t *testing.T, dir string) {
+		"lists no images": func(t *testing.T, dir string) {
 			t.Helper()
 			write(t, filepath.Join(dir, "index.json"), `{"schemaVersion":2,"manifests":[]}`)
 		},
@@ -158,7 +158,7 @@ func TestFoldersThatAreRefused(t *testing.T) {
 				t.Fatal(err)
 			}
 		},
-		"its manifest has the digest": func(t *testing.T, dir string) {
+		"manifest digest mismatch": func(t *testing.T, dir string) {
 			t.Helper()
 			files, err := filepath.Glob(filepath.Join(dir, "blobs", "sha256", "*"))
 			if err != nil {
@@ -178,8 +178,8 @@ func TestFoldersThatAreRefused(t *testing.T) {
 		})
 	}
 	for says, names := range map[string][]string{
-		"annotation io.containerd.image.name": {""},
-		"would have one name here":            {"one.example/app:1", "two.example/app:1"},
+		"annotation io.containerd.image.name":   {""},
+		"have the same repository path and tag": {"one.example/app:1", "two.example/app:1"},
 	} {
 		dir, _ := folder(t, names...)
 		if _, err := Handler(dir, silent); err == nil || !strings.Contains(err.Error(), says) {

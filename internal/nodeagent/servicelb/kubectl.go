@@ -11,41 +11,40 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/encode"
-	"github.com/kluster-project/kluster/internal/nodespec"
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
 const (
-	// namespace and manager are the names in upstream's manifests and in
-	// the kustomization beside them.
+	// namespace and manager must match the upstream manifests and kluster's kustomization.
 	namespace = "metallb-system"
 	manager   = "kluster"
-	// poolName names the pool and its advertisement, which are applied last.
+	// poolName is the name of the IPAddressPool and L2Advertisement, which are applied last.
 	poolName = "kluster"
-	// established bounds the time until the API serves MetalLB's types, which are
-	// asked for again and again.
+	// established is how long to retry until the API serves MetalLB's CRDs.
 	established = 30 * time.Second
 	again       = 250 * time.Millisecond
 )
 
-// Kubectl is the Cluster that kubectl with a kubeconfig reaches.
+// Kubectl implements Cluster by running kubectl.
 type Kubectl struct {
 	Kubeconfig string
-	// Manifests is a folder with a kustomization of MetalLB.
+	// Manifests is the directory with MetalLB's kustomization.
 	Manifests string
 }
 
 var _ Cluster = Kubectl{}
 
-// owned prints an object's name and who manages it.
+// owned is the output format that prints an object's name and managed-by label.
 const owned = `jsonpath={.metadata.name} {.metadata.labels.app\.kubernetes\.io/managed-by}`
 
-// marks are objects of every MetalLB, one of which may be in any namespace or have none
-// of its own: those of another than kluster's are left alone.
+// marks are the objects that identify a MetalLB installation. The CRD detects installations in
+// other namespaces. Installations that kluster does not manage are left alone.
 var marks = [][]string{{"namespace", namespace}, {"customresourcedefinition", "ipaddresspools.metallb.io"}}
 
-// State looks at who made what every MetalLB has, and for what Apply makes last.
+// State checks who manages MetalLB's marker objects, and whether the last object that Apply creates
+// exists.
 func (k Kubectl) State(ctx context.Context) (State, error) {
 	whole := true
 	for _, mark := range marks {
@@ -75,7 +74,7 @@ func (k Kubectl) State(ctx context.Context) (State, error) {
 	return Complete, nil
 }
 
-// Apply applies the manifests, then what says which addresses are to be given out.
+// Apply applies the manifests and then the address pool.
 func (k Kubectl) Apply(ctx context.Context, addrs []nodespec.AddrRange) error {
 	if _, err := k.run(ctx, nil, "apply", "--server-side", "--field-manager", manager, "--force-conflicts", "-k", k.Manifests); err != nil {
 		return err
@@ -93,14 +92,14 @@ func (k Kubectl) Apply(ctx context.Context, addrs []nodespec.AddrRange) error {
 	}
 }
 
-// makeSecret makes what the speakers trust each other by. MetalLB's controller would
-// make it later, and kubelets look again for a missing one only after seconds.
+// makeSecret creates the speakers' memberlist Secret. MetalLB's controller would create it later,
+// but kubelets take seconds to retry a missing Secret.
 func (k Kubectl) makeSecret(ctx context.Context) error {
 	secret := encode.JSON(map[string]any{
 		"apiVersion": "v1", "kind": "Secret", "metadata": map[string]any{"name": "memberlist", "namespace": namespace},
 		"stringData": map[string]any{"secretkey": rand.Text()},
 	})
-	// Not as an argument, which everybody on the host can read.
+	// Use stdin, because any user on the host can read command-line arguments.
 	_, err := k.run(ctx, secret, "create", "-f", "-")
 	if err != nil && strings.Contains(err.Error(), "already exists") {
 		return nil
@@ -108,7 +107,7 @@ func (k Kubectl) makeSecret(ctx context.Context) error {
 	return err
 }
 
-// pool is what MetalLB gives out, and says on the nodes' network.
+// pool returns the IPAddressPool and L2Advertisement for addrs.
 func pool(addrs []nodespec.AddrRange) []byte {
 	var ranges []string
 	for _, r := range addrs {
@@ -126,8 +125,8 @@ func pool(addrs []nodespec.AddrRange) []byte {
 	}})
 }
 
-// run gives what kubectl printed. Its cache of the API's types is made anew: an old
-// one does not know MetalLB's.
+// run runs kubectl and returns its output. It uses a fresh discovery cache, because a stale one
+// would lack MetalLB's CRDs.
 func (k Kubectl) run(ctx context.Context, stdin []byte, args ...string) (string, error) {
 	dir, err := os.MkdirTemp("", "kubectl-")
 	if err != nil {

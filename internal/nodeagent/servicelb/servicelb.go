@@ -1,10 +1,9 @@
-// Package servicelb sees to it that Services of type LoadBalancer are served: when the
-// first one appears it applies MetalLB, whose manifests and images lie in the node,
-// with the addresses that the cluster's network has for these Services. A cluster
-// without such a Service pays for one watch of Services.
+// Package servicelb installs MetalLB when the first LoadBalancer Service appears. The manifests and
+// images are preloaded on the node, and the address pool comes from the cluster's network. A
+// cluster without such a Service only pays for a watch on Services.
 //
-// It runs on every control plane. The first one applies; the others look, one after
-// the other, whether that is done, and do it where it is not.
+// It runs on every control plane. The first one installs MetalLB. The others check in turn and
+// finish the installation if it is incomplete.
 package servicelb
 
 import (
@@ -20,56 +19,56 @@ import (
 	"k8s.io/client-go/tools/cache"
 	watchtools "k8s.io/client-go/tools/watch"
 
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/nodeagent/kube"
-	"github.com/kluster-project/kluster/internal/nodespec"
-	"github.com/kluster-project/kluster/internal/wait"
 )
 
 const (
-	// turn is the time that a control plane leaves to each one before it: more than
-	// an apply takes on a busy machine.
+	// turn is how long a control plane waits for each one before it. It is longer than an
+	// installation takes on a busy host.
 	turn = 10 * time.Second
-	// retry is the time between two tries to apply.
+	// retry is the delay between installation attempts.
 	retry = 3 * time.Second
 )
 
-// Service applies MetalLB on demand.
+// Service installs MetalLB on demand.
 type Service struct {
-	// Made returns when the node has made a control plane of itself: before, an
-	// administrator may do nothing. Kubeconfig is the administrator's.
+	// Made blocks until the control plane is bootstrapped. Until then, the admin credentials in
+	// Kubeconfig have no permissions.
 	Made       func(context.Context) error
 	Kubeconfig string
-	// Addrs are what Services get addresses from.
+	// Addrs is the address pool for LoadBalancer Services.
 	Addrs []nodespec.AddrRange
-	// Turn is the node's place among the control planes, from 0.
+	// Turn is the node's zero-based index among the control planes.
 	Turn int
-	// Cluster is what MetalLB is applied to.
+	// Cluster is where MetalLB is installed.
 	Cluster Cluster
 	Log     *slog.Logger
 }
 
-// Cluster is what the service changes.
+// Cluster inspects and installs MetalLB in a cluster.
 type Cluster interface {
-	// State says what there is of MetalLB.
+	// State returns the state of the MetalLB installation.
 	State(ctx context.Context) (State, error)
-	// Apply makes what there is of MetalLB complete.
+	// Apply installs MetalLB or completes a partial installation.
 	Apply(ctx context.Context, addrs []nodespec.AddrRange) error
 }
 
-// State is what there is of MetalLB in a cluster.
+// State is the state of a cluster's MetalLB installation.
 type State int
 
-// The states.
+// The installation states.
 const (
-	// Incomplete: nothing, or what an apply that did not end has left.
+	// Incomplete means that MetalLB is absent or partially installed.
 	Incomplete State = iota
-	// Complete: this service's, as a whole.
+	// Complete means that kluster has fully installed MetalLB.
 	Complete
-	// Foreign: one that somebody else installed.
+	// Foreign means that someone else installed MetalLB.
 	Foreign
 )
 
-// Run returns when Services are served, or when ctx ends, which is no error.
+// Run returns once MetalLB is installed or ctx is done, which is not an error.
 func (s *Service) Run(ctx context.Context) error {
 	if len(s.Addrs) == 0 {
 		return nil
@@ -87,13 +86,13 @@ func (s *Service) Run(ctx context.Context) error {
 	return err
 }
 
-// firstService returns when there is a Service that wants an address of ours.
+// firstService blocks until a Service needs the default load balancer.
 func (s *Service) firstService(ctx context.Context) error {
 	client, err := kube.Client(ctx, s.Kubeconfig, corev1.SchemeGroupVersion, s.Log)
 	if err != nil {
 		return err
 	}
-	// API servers before v1.31 reject a field selector on spec.type, so ours filters instead.
+	// API servers before v1.31 reject a field selector on spec.type, so filter on the client.
 	list := cache.NewListWatchFromClient(client, "services", corev1.NamespaceAll, fields.Everything())
 	_, err = watchtools.UntilWithSync(ctx, list, &corev1.Service{}, nil, func(e watch.Event) (bool, error) {
 		return e.Type != watch.Deleted && ours(e.Object), nil
@@ -101,17 +100,16 @@ func (s *Service) firstService(ctx context.Context) error {
 	return err
 }
 
-// ours reports whether a Service is for the cluster's default load balancer: one with a
-// class is for the one of that class.
+// ours reports whether o is a LoadBalancer Service without a loadBalancerClass.
 func ours(o any) bool {
 	service, ok := o.(*corev1.Service)
 	return ok && service.Spec.Type == corev1.ServiceTypeLoadBalancer && service.Spec.LoadBalancerClass == nil
 }
 
-// errForeign ends the tries: whoever installed MetalLB looks after it.
-var errForeign = errors.New("there is a MetalLB that kluster has not installed; it is left alone")
+// errForeign stops the retries, since someone else manages MetalLB.
+var errForeign = errors.New("MetalLB was not installed by kluster; leaving it unchanged")
 
-// serve tries until MetalLB is there or ctx ends.
+// serve retries until MetalLB is installed or ctx is done.
 func (s *Service) serve(ctx context.Context) {
 	told := ""
 	for {
@@ -120,7 +118,7 @@ func (s *Service) serve(ctx context.Context) {
 			return
 		}
 		if err.Error() != told {
-			s.Log.Warn("Services of type LoadBalancer are not served", "error", err)
+			s.Log.Warn("cannot set up MetalLB for LoadBalancer Services", "error", err)
 			told = err.Error()
 		}
 		if errors.Is(err, errForeign) || !wait.For(ctx, retry) {
@@ -140,7 +138,7 @@ func (s *Service) ensure(ctx context.Context) error {
 	case Foreign:
 		return errForeign
 	}
-	s.Log.Info("the first Service of type LoadBalancer is there: installing MetalLB", "addresses", fmt.Sprint(s.Addrs))
+	s.Log.Info("found the first LoadBalancer Service; installing MetalLB", "addresses", fmt.Sprint(s.Addrs))
 	began := time.Now()
 	if err := s.Cluster.Apply(ctx, s.Addrs); err != nil {
 		return err

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
 var addrs = []nodespec.AddrRange{{First: netip.MustParseAddr("172.28.0.128"), Last: netip.MustParseAddr("172.28.0.191")}}
@@ -118,7 +118,7 @@ func TestNothingIsAppliedWithoutAService(t *testing.T) {
 	}
 }
 
-// TestState plays kubectl: a script that prints what there is of a kind.
+// TestState fakes kubectl with a script that prints the existing objects of a kind.
 func TestState(t *testing.T) {
 	const ns, crd, last, pools = "namespace", "customresourcedefinition", "l2advertisements.metallb.io", "ipaddresspools.metallb.io"
 	for name, test := range map[string]struct {

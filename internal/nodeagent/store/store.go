@@ -1,18 +1,15 @@
-// Package store gives a new node the container images that its node image
-// holds, without copying them: the runtime's databases are copied, and the
-// layers and blobs they speak of become links into the image, which is
-// read-only and shared by all nodes of a host.
+// Package store makes the node image's preloaded container images available to a new node without
+// copying them. It copies the runtime's databases and symlinks the layers and blobs into the node
+// image, which is read-only and shared by all nodes on a host.
 //
-// A linked layer may be the lower layer of a container, and the runtime
-// removes it by removing the link, so garbage collection works as ever.
+// A symlinked layer works as a container's lower layer. The runtime deletes it by removing the
+// symlink, so garbage collection works as usual.
 //
-// Layers on a FUSE file system (an engine whose storage driver is
-// fuse-overlayfs) must not be linked. When a container first writes to a folder,
-// the kernel's overlayfs holds the lock for renames of the file system that the
-// container's own layer is on, and looks at the linked folder; the FUSE daemon
-// that has to answer may at that moment be waiting for the same lock, to rename
-// something on the same file system. Nothing ends that, and all renames on the
-// host wait behind it. Such layers are copied.
+// Layers on a FUSE file system (the fuse-overlayfs storage driver) are copied, because linking them
+// can deadlock. On a container's first write to a directory, overlayfs holds the rename lock of the
+// upper layer's file system while it looks up the linked directory. The FUSE daemon that must
+// answer may be waiting for the same lock. The deadlock is permanent and blocks all renames on the
+// host.
 package store
 
 import (
@@ -29,16 +26,16 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kluster-project/kluster/internal/cri"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
-	"github.com/kluster-project/kluster/internal/nodespec"
 )
 
-// Dir is where a node image keeps the preloaded images of a runtime.
+// Dir returns the directory of a runtime's preloaded images in a node image.
 func Dir(runtime cri.Runtime) string { return filepath.Join(nodespec.StoreDir, runtime.Name) }
 
-// OfSnapshot is the folder with the images of the snapshot that the node below root was restored
-// from, "" if there is none.
+// OfSnapshot returns the image store directory of the snapshot that the node at root was restored
+// from, or "" if there is none.
 func OfSnapshot(root string, runtime cri.Runtime) string {
 	dir := filepath.Join(nodespec.SnapshotStoreDir, runtime.Name)
 	if whole, _ := exists(filepath.Join(root, dir, nodespec.SnapshotStoreMark)); !whole {
@@ -47,7 +44,8 @@ func OfSnapshot(root string, runtime cri.Runtime) string {
 	return dir
 }
 
-// Source is the store to link: a snapshot's has links to all of the node image's.
+// Source returns the store to link. It prefers a snapshot's store, which links to everything in the
+// node image's store.
 func Source(root string, runtime cri.Runtime) string {
 	if runtime.Store.InPlace {
 		return Dir(runtime)
@@ -55,12 +53,11 @@ func Source(root string, runtime cri.Runtime) string {
 	return cmp.Or(OfSnapshot(root, runtime), Dir(runtime))
 }
 
-// Link fills a runtime's state folder dst from the preloaded store src. It
-// does nothing when there is no such store or dst has a state already. The
-// part that makes the rest exist for the runtime comes last and by rename,
-// so a Link that was cut short is done again from wherever it got to.
+// Link populates the runtime state directory dst from the preloaded store src. It does nothing if
+// src does not exist or dst already has state. The entry that makes the images visible to the
+// runtime is renamed into place last, so an interrupted Link can be rerun.
 //
-// It must not run while the runtime does.
+// The runtime must be stopped.
 func Link(ctx context.Context, form cri.Store, src, dst string, log *slog.Logger) error {
 	fuse, err := onFUSE(src)
 	if err != nil {
@@ -71,18 +68,18 @@ func Link(ctx context.Context, form cri.Store, src, dst string, log *slog.Logger
 	}
 	s := filler{form: form, src: src, dst: dst, fuse: fuse}
 	if fuse {
-		log.Warn("preloaded images lie on a FUSE file system; copying their layers", "store", src)
+		log.Warn("preloaded images are on a FUSE file system; copying their layers", "store", src)
 	}
 	return s.fill(ctx)
 }
 
-// mark is a file in a state folder that was filled from a store. One without it may
-// be of another runtime that keeps its state there too.
+// mark is the marker file in a state directory that was populated from a store. A directory without
+// it may hold another runtime's state.
 const mark = ".kluster-store"
 
-// Reclaim readies a state folder for Link where only other runtimes have used it so
-// far: what they keep in the place of the store's parts goes. They must not run, nor
-// have containers that are still wanted.
+// Reclaim prepares a state directory for Link if only other runtimes have used it, by deleting
+// their data at the store's paths. Those runtimes must be stopped and have no containers that are
+// still needed.
 func Reclaim(form cri.Store, src, dst string) error {
 	for path, want := range map[string]bool{filepath.Join(dst, mark): false, src: true} {
 		if have, err := exists(path); err != nil || have != want {
@@ -91,17 +88,17 @@ func Reclaim(form cri.Store, src, dst string) error {
 	}
 	for _, part := range form.Parts {
 		if err := os.RemoveAll(filepath.Join(dst, part)); err != nil {
-			return fmt.Errorf("removing what another runtime left: %w", err)
+			return fmt.Errorf("removing another runtime's state: %w", err)
 		}
 	}
 	return nil
 }
 
-// filler fills a state folder.
+// filler populates a state directory.
 type filler struct {
 	form     cri.Store
 	src, dst string
-	fuse     bool // src is on such a file system
+	fuse     bool // src is on a FUSE file system
 }
 
 func (s *filler) fill(ctx context.Context) error {
@@ -115,18 +112,18 @@ func (s *filler) fill(ctx context.Context) error {
 		return err
 	}
 	if err := s.bringLayers(ctx); err != nil {
-		return fmt.Errorf("bringing over the layers of preloaded images: %w", err)
+		return fmt.Errorf("linking or copying preloaded image layers: %w", err)
 	}
 	if err := s.linkEntries(s.form.Blobs, linkEntry); err != nil {
 		return fmt.Errorf("linking preloaded images: %w", err)
 	}
 	for _, name := range s.form.Copied {
 		if err := s.copied(ctx, name); err != nil {
-			return fmt.Errorf("copying the database of preloaded images: %w", err)
+			return fmt.Errorf("copying the preloaded image database: %w", err)
 		}
 	}
 	if err := os.WriteFile(filepath.Join(s.dst, mark), nil, 0o644); err != nil {
-		return fmt.Errorf("marking the folder as filled: %w", err)
+		return fmt.Errorf("writing the image store marker file: %w", err)
 	}
 	return nil
 }
@@ -141,7 +138,7 @@ func (s *filler) bringLayers(ctx context.Context) error {
 	return s.linkEntries(s.form.Layers, linkEntry)
 }
 
-// linkEntries has each entry of a folder linked, but those that are copied by themselves.
+// linkEntries calls link for each entry of a directory, except those in form.Copied.
 func (s *filler) linkEntries(folder string, link func(from, to string) error) error {
 	entries, err := os.ReadDir(filepath.Join(s.src, folder))
 	if folder == "" || errors.Is(err, os.ErrNotExist) {
@@ -165,7 +162,7 @@ func (s *filler) linkEntries(folder string, link func(from, to string) error) er
 	return nil
 }
 
-// linkEntry makes a link. One that is there already is of an earlier try.
+// linkEntry creates a symlink. It accepts an existing one, left by an earlier attempt.
 func linkEntry(from, to string) error {
 	if err := os.Symlink(from, to); !errors.Is(err, os.ErrExist) {
 		return err
@@ -173,8 +170,8 @@ func linkEntry(from, to string) error {
 	return nil
 }
 
-// linkInner makes a folder for a layer, with copies of its files and a link to the inner
-// folder.
+// linkInner creates a layer directory with copies of the layer's top-level files and a symlink to
+// its inner directory.
 func (s *filler) linkInner(from, to string) error {
 	entries, err := os.ReadDir(from)
 	if err != nil {
@@ -200,7 +197,7 @@ func (s *filler) linkInner(from, to string) error {
 	return nil
 }
 
-// copied copies a file or a folder; a store may lack it.
+// copied copies a file or directory from the store, if it exists.
 func (s *filler) copied(ctx context.Context, name string) error {
 	src, dst := filepath.Join(s.src, name), filepath.Join(s.dst, name)
 	info, err := os.Stat(src)
@@ -224,8 +221,8 @@ func exists(path string) (bool, error) {
 	return err == nil, err
 }
 
-// copyTree copies a folder with all owners, modes, links and attributes. The
-// copy appears as a whole; one that was cut short is thrown away.
+// copyTree copies a directory, preserving owners, modes, links and attributes. The copy appears
+// atomically, and a partial copy from an earlier attempt is discarded.
 func copyTree(ctx context.Context, src, dst string) error {
 	for _, path := range []string{src, dst} {
 		if have, err := exists(path); err != nil || have == (path == dst) {
@@ -253,13 +250,13 @@ func onFUSE(path string) (bool, error) {
 		return false, nil
 	}
 	if err != nil {
-		return false, fmt.Errorf("asking for the file system of %s: %w", path, err)
+		return false, fmt.Errorf("getting the file system type of %s: %w", path, err)
 	}
 	return st.Type == unix.FUSE_SUPER_MAGIC, nil
 }
 
-// copySmall copies a file that need not survive a loss of power: what makes it count
-// comes later.
+// copySmall copies a file without syncing it. The file has no effect until the database is written
+// later.
 func copySmall(src, dst string) error {
 	text, err := os.ReadFile(src)
 	if err != nil {
@@ -268,7 +265,7 @@ func copySmall(src, dst string) error {
 	return os.WriteFile(dst, text, 0o644)
 }
 
-// copyFile puts a copy in place that is whole even after a loss of power.
+// copyFile copies a file atomically and durably.
 func copyFile(src, dst string) error {
 	if err := os.MkdirAll(filepath.Dir(dst), 0o700); err != nil {
 		return err

@@ -8,10 +8,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/kluster-project/kluster/internal/cri"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
-// form is a store of two databases, one folder of layers and one of blobs.
+// form is a store of two databases, one directory of layers and one of blobs.
 var form = cri.Store{
 	Layers: "layers", Blobs: "blobs/sha256", Copied: []string{"layers.db", "layers/l", "meta/meta.db"},
 }
@@ -142,7 +142,7 @@ func TestStoreThatIsReadInPlace(t *testing.T) {
 	}
 }
 
-// What is written into a folder that lies among the linked layers must not reach the
+// Writes to a directory among the linked layers must not reach the
 // image.
 func TestCopiedFolderAmongTheLayers(t *testing.T) {
 	src, dst := preload(t), t.TempDir()
@@ -196,7 +196,7 @@ func TestNoStore(t *testing.T) {
 	}
 }
 
-// What is done where the store lies on FUSE.
+// Covers a store on a FUSE file system.
 func TestCopyLayers(t *testing.T) {
 	src, dst := preload(t), t.TempDir()
 	if err := os.Link(filepath.Join(src, layer, "fs/bin/sh"), filepath.Join(src, layer, "fs/bin/ash")); err != nil {

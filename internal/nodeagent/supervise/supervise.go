@@ -1,6 +1,5 @@
-// Package supervise runs a load balancer as the only service of a machine: it
-// keeps one program running, passes signals on to it, and reaps what processes
-// are left to the first process of a container.
+// Package supervise is a minimal init for the load balancer container. It keeps one process
+// running, forwards signals to it, and reaps orphaned processes.
 package supervise
 
 import (
@@ -12,24 +11,24 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-// Program is what to keep running.
+// Program is a command to keep running.
 type Program struct {
 	Args []string
-	// Signals says which of the signals we get are passed on, and as which.
+	// Signals maps each received signal to the signal that is forwarded. Other signals are not
+	// forwarded.
 	Signals map[os.Signal]unix.Signal
-	// Last are those after whose passing the program shall not be started
-	// again when it ends.
+	// Last lists the signals after which the process is not restarted.
 	Last map[os.Signal]bool
-	// Pause before it is started again.
+	// Pause is the delay before a restart.
 	Pause time.Duration
 	Log   *slog.Logger
 }
 
-// Run keeps the program running until it ends after a Last signal, and gives
-// its exit code. signals are those the process gets, SIGCHLD among them.
+// Run keeps the process running until it exits after a Last signal, and returns its exit status.
+// signals must deliver this process's signals, including SIGCHLD.
 func (p *Program) Run(ctx context.Context, signals <-chan os.Signal) (int, error) {
 	for {
 		pid, err := p.start()
@@ -40,7 +39,7 @@ func (p *Program) Run(ctx context.Context, signals <-chan os.Signal) (int, error
 		if last {
 			return code, nil
 		}
-		p.Log.Warn("program ended; starting it again", "program", p.Args[0], "code", code)
+		p.Log.Warn("process exited; restarting it", "program", p.Args[0], "code", code)
 		if !wait.For(ctx, p.Pause) {
 			return code, nil
 		}
@@ -55,11 +54,11 @@ func (p *Program) start() (int, error) {
 		return 0, fmt.Errorf("starting %s: %w", p.Args[0], err)
 	}
 	pid := process.Pid
-	// It is reaped below, together with all others.
+	// reap collects the process along with all other children.
 	return pid, process.Release()
 }
 
-// wait passes signals on until pid has ended.
+// wait forwards signals until pid exits.
 func (p *Program) wait(ctx context.Context, pid int, signals <-chan os.Signal) (code int, last bool) {
 	done := ctx.Done()
 	for {
@@ -71,18 +70,17 @@ func (p *Program) wait(ctx context.Context, pid int, signals <-chan os.Signal) (
 		}
 		if signal, ok := p.Signals[got]; ok {
 			last = last || p.Last[got]
-			// The program may have ended already, which is seen below.
+			// The process may already have exited, which reap detects below.
 			_ = unix.Kill(pid, signal)
 		}
-		// After every signal, not SIGCHLD alone: signals get lost when many
-		// come at once.
+		// Reap after every signal, not just SIGCHLD, because signals can be dropped in a burst.
 		if code, ended := reap(pid); ended {
 			return code, last
 		}
 	}
 }
 
-// reap collects every child that has ended and reports whether pid was among them.
+// reap collects all exited children and reports whether pid was among them.
 func reap(pid int) (code int, ended bool) {
 	for {
 		var status unix.WaitStatus
@@ -99,7 +97,7 @@ func reap(pid int) (code int, ended bool) {
 	}
 }
 
-// exitCode is as shells give it: 128 and the signal for a killed process.
+// exitCode returns the shell-style exit status: 128 plus the signal number for a killed process.
 func exitCode(status unix.WaitStatus) int {
 	if status.Signaled() {
 		return 128 + int(status.Signal())

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// startShell supervises a shell program that writes to a pipe, which is given.
+// startShell supervises a shell script that writes to a pipe, and returns the pipe.
 func startShell(t *testing.T, script string) (lines io.Reader, signals chan os.Signal, done chan int) {
 	t.Helper()
 	fifo := filepath.Join(t.TempDir(), "out")

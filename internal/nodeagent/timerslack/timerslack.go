@@ -1,9 +1,9 @@
-// Package timerslack lets the timers of Kubernetes' own programs fire up to 10 ms late.
+// Package timerslack lets the timers of Kubernetes components fire up to 10 ms late.
 //
-// The runtime of a Go program has a thread that wakes every 20 µs while any other works. With
-// dozens of such programs on few processors, wake-ups are a good part of a create and of an idle
-// cluster. The kernel may put a timer off by its thread's slack, and then serves many at once.
-// Threads and processes inherit their slack. Those that have chosen their own keep it.
+// The Go runtime's sysmon thread wakes every 20 µs while any other thread is busy. With dozens of
+// Go processes on few CPUs, these wakeups are a significant part of the CPU time of cluster
+// creation and of an idle cluster. Timer slack lets the kernel delay and coalesce them. Threads and
+// processes inherit their slack. Threads that set their own are left alone.
 package timerslack
 
 import (
@@ -18,44 +18,45 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-// Slack in nanoseconds.
+// Timer slack values, in nanoseconds.
 const (
 	usual = "50000" // the kernel's default
 	kept  = "10000000"
-	lent  = "10000001" // odd, so that Restore knows who has inherited it
+	lent  = "10000001" // distinct, so that Restore can find the threads that inherited it
 )
 
-// programs keep their slack; the kernel cuts names after 15 letters. No container runtime is
-// among them, since pods would inherit it.
+// programs lists the processes that keep the higher slack, by name truncated to 15 characters.
+// Container runtimes are excluded because pods would inherit their slack.
 var programs = []string{"etcd", "kube-apiserver", "kube-controller", "kube-scheduler", "kubelet"}
 
-// lookEvery is the pause between looks for programs that have started.
+// lookEvery is the interval between scans for new processes.
 const lookEvery = 10 * time.Second
 
 const everyProcess = "[0-9]*"
 
-// Proc is where the kernel shows a machine's processes.
+// Proc is the path of a procfs mount.
 type Proc string
 
-// Node is that of this machine.
+// Node is the node's own procfs.
 const Node Proc = "/proc"
 
-// Lend gives slack to all that runs and will be started, until Restore.
+// Lend raises the slack of all current and future processes until Restore is called.
 func (p Proc) Lend() error {
 	if err := p.replace(everyProcess, usual, lent); err != nil {
-		_ = p.Restore() // a thread may change its own slack, even where it may not change others'
+		_ = p.Restore() // partial success is possible: a thread may always change its own slack
 		return err
 	}
 	return nil
 }
 
-// Restore takes back what Lend gave.
+// Restore undoes Lend.
 func (p Proc) Restore() error { return p.replace(everyProcess, lent, usual) }
 
-// Keep gives slack to the node's kubelet and control plane, whenever they start, until ctx ends.
+// Keep raises the slack of the kubelet and control plane components, including after they restart,
+// until ctx is done.
 func (p Proc) Keep(ctx context.Context) error {
 	for {
 		for _, pid := range p.ids(everyProcess) {
@@ -72,10 +73,10 @@ func (p Proc) Keep(ctx context.Context) error {
 	}
 }
 
-// isOwn tells the node's components from workloads of the same name by their network and
-// their arguments, which name kubeadm's files.
+// isOwn reports whether pid is one of the node's components rather than a workload with the same
+// name. Components use the node's network namespace and have kubeadm paths in their arguments.
 func (p Proc) isOwn(pid string) bool {
-	name, _ := os.ReadFile(p.path(pid, "comm")) // one that has ended has none
+	name, _ := os.ReadFile(p.path(pid, "comm")) // empty if the process has exited
 	if !slices.Contains(programs, strings.TrimSpace(string(name))) {
 		return false
 	}
@@ -87,24 +88,26 @@ func (p Proc) isOwn(pid string) bool {
 
 func (p Proc) path(id, file string) string { return filepath.Join(string(p), id, file) }
 
-// ids are those of the processes or threads that match a pattern.
+// ids returns the process or thread IDs that match a glob pattern.
 func (p Proc) ids(pattern string) []string {
-	found, _ := filepath.Glob(p.path(pattern, "")) // patterns are well-formed
+	found, _ := filepath.Glob(p.path(pattern, "")) // all patterns are valid
 	for i := range found {
 		found[i] = filepath.Base(found[i])
 	}
 	return found
 }
 
-// replace goes over the threads of processes until none has the slack from: they start others meanwhile.
+// replace changes the slack of the matching processes' threads. It repeats until nothing changes,
+// because new threads may start during a pass.
 func (p Proc) replace(processes, from, to string) (err error) {
 	for changed := true; changed && err == nil; {
 		changed = false
 		for _, thread := range p.ids(processes + "/task/*") {
-			// Only /proc/TID has the file, though /proc does not list that folder.
+			// The file only exists in /proc/TID, which is accessible although /proc does not list
+			// it.
 			did, failed := replaceIn(p.path(thread, "timerslack_ns"), from, to)
 			if changed = changed || did; failed != nil && !hasEnded(failed) {
-				err = fmt.Errorf("changing the slack of timers: %w", failed)
+				err = fmt.Errorf("setting timer slack: %w", failed)
 			}
 		}
 	}

@@ -1,5 +1,5 @@
-// Package etcddb reads and edits a snapshot of etcd while no etcd runs. Such a snapshot is a bbolt
-// database with its SHA-256 sum behind it.
+// Package etcddb reads and edits an etcd snapshot offline. An etcd snapshot is a bbolt database
+// followed by its SHA-256 checksum.
 package etcddb
 
 import (
@@ -16,43 +16,43 @@ import (
 	bolt "go.etcd.io/bbolt"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/kluster-project/kluster/internal/host"
+	"github.com/kluster-project/kluster/internal/base/host"
 )
 
-// The bucket "key" has an entry for each write. Its key is the revision: 8 bytes, '_', 8 bytes,
-// and 't' for a deletion. Its value is etcd's message KeyValue.
+// The "key" bucket has one entry per write. The entry's key is the revision: 8 bytes, '_', 8 bytes,
+// and a trailing 't' for a deletion. Its value is an etcd KeyValue message.
 const (
 	keyBucket, metaBucket = "key", "meta"
 	revisionSize          = 17
 	keyField, valueField  = 1, 5
 )
 
-// compactedKeys of the bucket "meta" say up to which revision history is gone.
+// compactedKeys are the keys in the "meta" bucket that hold the compaction revision.
 var compactedKeys = []string{"scheduledCompactRev", "finishedCompactRev"}
 
 // Entry is a key with its latest value.
 type Entry struct {
 	Key   string
 	Value []byte
-	// revision is its key in the bucket, and rest the other fields of its message.
+	// revision is the entry's key in the bucket. rest holds the other KeyValue fields.
 	revision, rest []byte
 }
 
 // DB is the content of a snapshot.
 type DB struct {
-	// Revision is that of the last write.
+	// Revision is the revision of the last write.
 	Revision int64
-	// Entries are in the order of their last writes. Change or remove some, then call Encode.
+	// Entries are sorted by revision. Modify or remove entries, then call Encode.
 	Entries []*Entry
 
-	others         map[string][]pair // all buckets but keyBucket
+	others         map[string][]pair // all buckets except keyBucket
 	dir            string
 	size, pageSize int64
 }
 
 type pair struct{ key, value []byte }
 
-// reader returns the transaction that reads the database in f.
+// reader returns a transaction function that loads the database in f.
 func (d *DB) reader(f io.ReaderAt) func(*bolt.Tx) error {
 	return func(tx *bolt.Tx) error {
 		seen, left := map[uint64]bool{}, d.size
@@ -71,7 +71,7 @@ func (d *DB) reader(f io.ReaderAt) func(*bolt.Tx) error {
 			d.others[string(name)] = nil
 			return b.ForEach(func(key, value []byte) error {
 				if left -= int64(len(key) + len(value)); left < 0 {
-					return errors.New("its entries are larger than the file")
+					return errors.New("the entries are larger than the file")
 				}
 				d.others[string(name)] = append(d.others[string(name)], pair{bytes.Clone(key), bytes.Clone(value)})
 				return nil
@@ -89,7 +89,7 @@ func (d *DB) takeEntries() error {
 	writes, hasKeys := d.others[keyBucket]
 	meta, hasMeta := d.others[metaBucket]
 	if !hasKeys || !hasMeta {
-		return errors.New("it lacks etcd's buckets")
+		return errors.New("the key or meta bucket is missing")
 	}
 	delete(d.others, keyBucket)
 	for _, p := range meta {
@@ -112,11 +112,11 @@ func (d *DB) takeEntries() error {
 	return nil
 }
 
-// Bump moves Revision past every revision that a client can have seen, so that its watch gets 410 Gone
-// instead of missing changes. A fixed bump would repeat revisions when a snapshot is restored twice.
-// The time in microseconds does not, and is exact as a JSON number.
+// Bump moves Revision past any revision that a client may have seen, so that its watch gets 410
+// Gone instead of missing changes. A fixed increment would repeat revisions when a snapshot is
+// restored twice. The time in microseconds does not repeat, and fits in a JSON number exactly.
 func (d *DB) Bump(now time.Time) {
-	const etcdAdvice = 1_000_000_000 // for a host whose clock is behind that of the last restore
+	const etcdAdvice = 1_000_000_000 // used if the host clock is behind the last restore
 	if now.UnixMicro() > d.Revision {
 		d.Revision = now.UnixMicro()
 	} else {
@@ -156,7 +156,8 @@ func (e *Entry) encode() []byte {
 	return protowire.AppendBytes(protowire.AppendTag(message, valueField, protowire.BytesType), e.Value)
 }
 
-// Encode returns a snapshot of Entries. Each keeps its revision, and history is compacted up to Revision.
+// Encode returns an etcd snapshot of Entries. Each entry keeps its revision, and history is
+// compacted up to Revision.
 func (d *DB) Encode() ([]byte, error) {
 	f, err := host.Scratch(d.dir)
 	if err != nil {
@@ -176,7 +177,7 @@ func (d *DB) Encode() ([]byte, error) {
 		})
 	})
 	if err != nil {
-		return nil, fmt.Errorf("writing etcd's snapshot: %w", err)
+		return nil, fmt.Errorf("writing the etcd snapshot: %w", err)
 	}
 	sum := sha256.Sum256(data)
 	return append(data, sum[:]...), nil
@@ -196,7 +197,7 @@ func (d *DB) write(tx *bolt.Tx) error {
 	if err != nil {
 		return err
 	}
-	writes.FillPercent = 1 // nothing is ever put between them
+	writes.FillPercent = 1 // keys are only appended
 	for _, e := range d.Entries {
 		if err := writes.Put(e.revision, e.encode()); err != nil {
 			return err

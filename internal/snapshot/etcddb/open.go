@@ -12,22 +12,22 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
-	"github.com/kluster-project/kluster/internal/failure"
-	"github.com/kluster-project/kluster/internal/host"
-	"github.com/kluster-project/kluster/internal/limit"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/host"
+	"github.com/kluster-project/kluster/internal/base/limit"
 )
 
 // maxSize is the largest quota that etcd recommends.
 const maxSize = 8 << 30
 
-// ErrDamaged is a snapshot that is not a complete etcd database.
+// ErrDamaged is returned for a snapshot that is not a complete etcd database.
 var ErrDamaged = failure.New("the etcd database is damaged", failure.Exit(failure.CodeUsage))
 
 func damaged(format string, args ...any) error {
 	return fmt.Errorf("%w: "+format, append([]any{ErrDamaged}, args...)...)
 }
 
-// The parts of bbolt's file format that are checked before bbolt, which trusts its input, reads them.
+// The parts of bbolt's file format that are validated up front, because bbolt trusts its input.
 type (
 	pageHeader struct {
 		ID           uint64
@@ -47,7 +47,7 @@ type (
 
 const boltMagic, branchPage, leafPage = 0xED0CDAED, 0x01, 0x02
 
-// Open reads a snapshot. It uses a nameless file on the disk of dir.
+// Open reads an etcd snapshot. It uses an unlinked temporary file on the file system of dir.
 func Open(r io.Reader, dir string) (*DB, error) {
 	f, err := host.Scratch(dir)
 	if err != nil {
@@ -71,20 +71,20 @@ func (d *DB) copyChecked(to io.Writer, r io.Reader) error {
 	from := io.TeeReader(r, io.MultiWriter(to, sum))
 	var meta metaPage
 	if err := binary.Read(from, binary.LittleEndian, &meta); err != nil || meta.Magic != boltMagic || meta.PageSize == 0 {
-		return damaged("it has no bbolt header")
+		return damaged("missing bbolt header")
 	}
 	if meta.Pages > maxSize/uint64(meta.PageSize) {
 		return limit.Exceeded("the etcd database is larger than %d GiB", maxSize>>30)
 	}
 	d.size, d.pageSize = int64(meta.Pages)*int64(meta.PageSize), int64(meta.PageSize)
 	if _, err := io.CopyN(io.Discard, from, d.size-int64(binary.Size(meta))); errors.Is(err, io.EOF) {
-		return damaged("it is shorter than %d bytes", d.size)
+		return damaged("file is shorter than the declared %d bytes", d.size)
 	} else if err != nil {
 		return err
 	}
 	rest, err := io.ReadAll(io.LimitReader(r, sha256.Size+1))
 	if err == nil && !bytes.Equal(rest, sum.Sum(nil)) {
-		return damaged("it does not match its checksum")
+		return damaged("checksum mismatch")
 	}
 	return err
 }
@@ -110,7 +110,8 @@ func recovering(do func() error) (err error) {
 	return do()
 }
 
-// checkTree fails if a page can be reached twice: bbolt would follow a cycle until memory runs out.
+// checkTree fails if a page is reachable twice, because bbolt would follow a cycle until it runs
+// out of memory.
 func (d *DB) checkTree(f io.ReaderAt, page uint64, seen map[uint64]bool) error {
 	if seen[page] || page >= uint64(d.size/d.pageSize) {
 		return fmt.Errorf("page %d is used twice or does not exist", page)

@@ -15,7 +15,7 @@ func IsReady(p *corev1.Pod) bool {
 	})
 }
 
-// ServingIn are the pods of an EndpointSlice that take traffic.
+// ServingIn returns the UIDs of the ready pods in an EndpointSlice.
 func ServingIn(s *discoveryv1.EndpointSlice) []types.UID {
 	var pods []types.UID
 	for _, e := range s.Endpoints {

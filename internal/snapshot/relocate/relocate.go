@@ -1,5 +1,5 @@
-// Package relocate fits the objects of a saved cluster to new machines. It works on etcd's data,
-// so no controller or webhook ever sees the old machines, and objects keep their UIDs.
+// Package relocate adapts the objects of a saved cluster to new nodes. It edits etcd data directly,
+// so no controller or webhook ever sees the old nodes, and objects keep their UIDs.
 package relocate
 
 import (
@@ -18,42 +18,45 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/kubernetes/scheme"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
-	"github.com/kluster-project/kluster/internal/snapshot"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
+	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 )
 
-// Place is what a cluster's objects know of its machines.
+// Place describes the infrastructure that a cluster's objects refer to.
 type Place struct {
 	Nodes   []Node
-	Subnets []netip.Prefix // of the nodes
+	Subnets []netip.Prefix // the node subnets
 	APIHost string
 	CA      []byte // PEM
-	// Pool is what Services of type LoadBalancer get addresses from.
+	// Pool holds the address ranges for Services of type LoadBalancer.
 	Pool []nodespec.AddrRange
 }
 
-// Node is a machine.
+// Node is a node of the saved or the new cluster.
 type Node struct {
-	snapshot.Node
-	// Taints are keys, and Classes the OCI runtimes that pods can pick.
+	snapshotfmt.Node
+	// Taints are the node's taint keys. Classes are the OCI runtimes that its pods can select.
 	Taints, Classes []string
 }
 
-// Move is that of a cluster from one place to another.
+// Move relocates a cluster from one Place to another.
 type Move struct {
 	from, to Place
-	// Heirs are the nodes that take the place of old ones, by the names of these.
+	// Heirs maps the name of each old node to the node that replaces it.
 	Heirs map[string]Node
-	// gone are old nodes without a successor: their heirs get their volumes, and no more.
+	// gone holds the old nodes that have no one-to-one replacement. Their heirs inherit only their
+	// volumes.
 	gone sets.Set[string]
-	// shared are names of old nodes that other objects have too.
+	// shared holds the old node names that unrelated objects also use.
 	shared sets.Set[string]
-	// Ready are the pods that were so, and must start again. Serving were ready behind a Service.
+	// Ready holds the pods that were Ready and must start again. Serving holds the pods that were
+	// ready endpoints of a Service.
 	Ready, Serving sets.Set[types.UID]
 }
 
-// New pairs the nodes of each role in their order. Those left over are dealt to nodes that take pods.
+// New pairs old and new nodes of the same role, in order. The remaining old nodes are spread across
+// the untainted new nodes, or across all of them if every node is tainted.
 func New(from, to Place) *Move {
 	m := &Move{from: from, to: to, Heirs: map[string]Node{}, gone: sets.New[string](), Ready: sets.New[types.UID](), Serving: sets.New[types.UID]()}
 	open := slices.DeleteFunc(slices.Clone(to.Nodes), func(n Node) bool { return len(n.Taints) > 0 })
@@ -73,7 +76,7 @@ func New(from, to Place) *Move {
 	return m
 }
 
-// Apply gives the entries that the new cluster begins with.
+// Apply returns the etcd entries that the new cluster starts with.
 func (m *Move) Apply(entries []*etcddb.Entry) ([]*etcddb.Entry, error) {
 	m.findShared(entries)
 	var kept []*etcddb.Entry
@@ -89,7 +92,8 @@ func (m *Move) Apply(entries []*etcddb.Entry) ([]*etcddb.Entry, error) {
 	return kept, nil
 }
 
-// entry stores what it changes as JSON, which API servers read of every resource.
+// entry relocates one entry. A modified value is stored as JSON, which the API server can read for
+// every resource.
 func (m *Move) entry(e *etcddb.Entry) (keep bool, err error) {
 	r := ruleOf(e.Key)
 	if r.drop {
@@ -112,7 +116,7 @@ func (m *Move) entry(e *etcddb.Entry) (keep bool, err error) {
 		shared := m.shared
 		if _, named := m.Heirs[path.Base(e.Key)]; named && isPerNode(e) {
 			if m.gone.Has(path.Base(e.Key)) {
-				return false, nil // its heir has an object of its own
+				return false, nil // the heir has its own object
 			}
 			shared = nil
 		}
@@ -124,7 +128,8 @@ func (m *Move) entry(e *etcddb.Entry) (keep bool, err error) {
 	return true, nil
 }
 
-// isPerNode reports whether an object describes a node: its kind does, or a Node owns it.
+// isPerNode reports whether an object describes a node, because of its kind or because a Node owns
+// it.
 func isPerNode(e *etcddb.Entry) bool {
 	if ruleOf(e.Key).perNode {
 		return true
@@ -135,8 +140,9 @@ func isPerNode(e *etcddb.Entry) bool {
 		slices.ContainsFunc(o.OwnerReferences, func(r metav1.OwnerReference) bool { return r.Kind == "Node" })
 }
 
-// findShared finds the objects that are merely named like a node. They keep their names. A custom
-// resource may describe a node without saying so, and follows one that has a successor.
+// findShared finds objects that only happen to have the name of a node. They keep their names. A
+// custom resource may describe a node without an owner reference, so it is renamed if the node has
+// a one-to-one replacement.
 func (m *Move) findShared(entries []*etcddb.Entry) {
 	m.shared = sets.New[string]()
 	for _, e := range entries {
@@ -149,7 +155,7 @@ func (m *Move) findShared(entries []*etcddb.Entry) {
 	}
 }
 
-var errEncrypted = errors.New("it is encrypted in etcd, so it cannot be fitted to new machines")
+var errEncrypted = errors.New("the object is encrypted in etcd and cannot be adapted to new nodes")
 
 func jsonOf(stored []byte) ([]byte, error) {
 	switch {
@@ -166,7 +172,7 @@ func jsonOf(stored []byte) ([]byte, error) {
 	return json.Marshal(o)
 }
 
-// Nodes reads the Node objects, by name. It fails for a cluster that could not be moved.
+// Nodes returns the Node objects by name. It fails if the cluster could not be relocated later.
 func Nodes(entries []*etcddb.Entry) (map[string]*corev1.Node, error) {
 	nodes := map[string]*corev1.Node{}
 	for _, e := range entries {
@@ -183,7 +189,7 @@ func Nodes(entries []*etcddb.Entry) (map[string]*corev1.Node, error) {
 		}
 	}
 	if len(nodes) == 0 {
-		return nil, errors.New("etcd has no Node below " + root)
+		return nil, errors.New("no Node objects found in etcd under " + root)
 	}
 	return nodes, nil
 }

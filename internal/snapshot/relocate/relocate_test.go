@@ -9,15 +9,15 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
-	"github.com/kluster-project/kluster/internal/snapshot"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
+	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 )
 
 func place(name string, subnet, controlPlanes, workers int) Place {
 	p := Place{APIHost: name + "-api", CA: []byte(name + " CA"), Subnets: []netip.Prefix{netip.MustParsePrefix(fmt.Sprintf("10.0.%d.0/24", subnet))}}
 	for i := range controlPlanes + workers {
-		n := snapshot.Node{Name: fmt.Sprintf("%s-%d", name, i+1), Role: nodespec.RoleWorker, Addrs: []netip.Addr{netip.AddrFrom4([4]byte{10, 0, byte(subnet), byte(i + 2)})}}
+		n := snapshotfmt.Node{Name: fmt.Sprintf("%s-%d", name, i+1), Role: nodespec.RoleWorker, Addrs: []netip.Addr{netip.AddrFrom4([4]byte{10, 0, byte(subnet), byte(i + 2)})}}
 		if i < controlPlanes {
 			n.Role = nodespec.RoleControlPlane
 		}

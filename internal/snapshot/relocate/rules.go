@@ -13,7 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"github.com/kluster-project/kluster/internal/addons"
+	"github.com/kluster-project/kluster/internal/addon/addonspec"
 )
 
 const (
@@ -21,19 +21,19 @@ const (
 	nodesFolder = "minions/"
 )
 
-// rule says what becomes of objects, besides that names and addresses are translated.
+// rule describes how objects are handled in addition to translating names and addresses.
 type rule struct {
-	// key is one below root, or a folder if it ends with a slash.
+	// key is relative to root. With a trailing slash it is a prefix.
 	key string
-	// drop: the new machines make their own.
+	// drop removes objects that the new cluster recreates.
 	drop bool
-	// data is not translated: it is the user's, or history.
+	// data objects hold user data or history, and are not translated.
 	data bool
-	// perNode objects are named after a node, and are dropped with it.
+	// perNode objects are named after a node and are dropped with it.
 	perNode bool
-	// needed: no cluster works unless it can be read.
+	// needed objects must be decodable, or the restored cluster would not work.
 	needed bool
-	// before edits an object that still has the old names; nil drops it.
+	// before edits an object before names are translated. A nil result drops the object.
 	before func(m *Move, text []byte) ([]byte, error)
 }
 
@@ -69,7 +69,8 @@ func ruleOf(key string) rule {
 	return rule{}
 }
 
-// edit makes a rule's function of one that changes an object and says whether to keep it.
+// edit wraps a typed function as a rule's before function. change reports whether to keep the
+// object.
 func edit[T any](change func(*Move, *T) bool) func(*Move, []byte) ([]byte, error) {
 	return func(m *Move, text []byte) ([]byte, error) {
 		o := new(T)
@@ -80,31 +81,31 @@ func edit[T any](change func(*Move, *T) bool) func(*Move, []byte) ([]byte, error
 	}
 }
 
-// node keeps labels, taints and the range of pods. It is not Ready: a kubelet hurries to report that
-// it is only then, and else takes ten seconds.
+// node keeps a Node's labels, taints and pod CIDRs, and marks it NotReady. The kubelet reports
+// Ready at once only for a NotReady node, and otherwise takes ten seconds.
 func (m *Move) node(n *corev1.Node) bool {
 	heir, ok := m.Heirs[n.Name]
 	if !ok {
-		return true // it is simulated
+		return true // a simulated node
 	}
 	n.Spec.Taints = slices.DeleteFunc(n.Spec.Taints, func(t corev1.Taint) bool {
 		ofMachine := t.Key == corev1.TaintNodeNotReady || t.Key == corev1.TaintNodeUnreachable
 		return ofMachine || t.Key == "node-role.kubernetes.io/control-plane" && !slices.Contains(heir.Taints, t.Key)
 	})
 	maps.DeleteFunc(n.Labels, func(key, _ string) bool {
-		class, ok := strings.CutPrefix(key, addons.OCILabel)
+		class, ok := strings.CutPrefix(key, addonspec.OCILabel)
 		return ok && !slices.Contains(heir.Classes, class)
 	})
 	n.Status.Conditions = []corev1.NodeCondition{{
-		Type: corev1.NodeReady, Status: corev1.ConditionFalse, Reason: "Restored", Message: "its kubelet has not reported yet",
+		Type: corev1.NodeReady, Status: corev1.ConditionFalse, Reason: "Restored", Message: "the kubelet has not reported yet",
 		LastHeartbeatTime: metav1.Now(), LastTransitionTime: metav1.Now(),
 	}}
 	n.Status.Images, n.Status.VolumesInUse, n.Status.VolumesAttached, n.Status.NodeInfo.BootID = nil, nil, nil, ""
 	return true
 }
 
-// pod has a pod start on its node's successor, or be scheduled again if there is none. One
-// that has ended does not run again.
+// pod resets a pod so that it starts on its node's replacement, or is rescheduled if there is none.
+// Completed pods do not run again.
 func (m *Move) pod(p *corev1.Pod) bool {
 	if _, ok := m.Heirs[p.Spec.NodeName]; !ok {
 		return true
@@ -123,7 +124,7 @@ func (m *Move) pod(p *corev1.Pod) bool {
 	}
 	p.Status = corev1.PodStatus{
 		Phase: corev1.PodPending, QOSClass: p.Status.QOSClass, ResourceClaimStatuses: p.Status.ResourceClaimStatuses,
-		// Nobody may be there to open a gate a second time.
+		// Keep readiness gate conditions, which their controller may not set again.
 		Conditions: slices.DeleteFunc(p.Status.Conditions, func(c corev1.PodCondition) bool {
 			return !slices.Contains(p.Spec.ReadinessGates, corev1.PodReadinessGate{ConditionType: c.Type})
 		}),
@@ -131,7 +132,7 @@ func (m *Move) pod(p *corev1.Pod) bool {
 	return true
 }
 
-// lease is released: its holder is gone, and the next one would wait for it to run out.
+// lease releases a Lease, so that the next holder does not have to wait for it to expire.
 func (*Move) lease(l *coordinationv1.Lease) bool {
 	l.Spec.HolderIdentity = new("")
 	return l.Labels["apiserver.kubernetes.io/identity"] == ""
@@ -139,7 +140,8 @@ func (*Move) lease(l *coordinationv1.Lease) bool {
 
 func isPod(r *corev1.ObjectReference) bool { return r != nil && r.Kind == "Pod" }
 
-// endpointSlice loses its pods until they are Ready again: others may get their addresses.
+// endpointSlice removes pod endpoints until the pods are Ready again, because other pods may get
+// their IPs.
 func (m *Move) endpointSlice(s *discoveryv1.EndpointSlice) bool {
 	if s.Labels[discoveryv1.LabelManagedBy] == "endpointslice-controller.k8s.io" {
 		m.Serving.Insert(ServingIn(s)...)
@@ -173,8 +175,8 @@ func (m *Move) proxyConfig(c *corev1.ConfigMap) bool {
 
 func (m *Move) newCA() bool { return !bytes.Equal(m.from.CA, m.to.CA) }
 
-// configMap gives pods the new authority before they start. API servers would add it to the
-// old one in what they publish for extensions.
+// configMap updates kube-root-ca.crt to the new CA before pods start. It drops
+// extension-apiserver-authentication, where the API server would add the new CA to the old one.
 func (m *Move) configMap(c *corev1.ConfigMap) bool {
 	if m.newCA() && c.Name == "kube-root-ca.crt" {
 		c.Data = map[string]string{"ca.crt": string(m.to.CA)}
@@ -182,7 +184,7 @@ func (m *Move) configMap(c *corev1.ConfigMap) bool {
 	return !m.newCA() || c.Namespace != metav1.NamespaceSystem || c.Name != "extension-apiserver-authentication"
 }
 
-// secret has the controller manager sign a service account's token anew.
+// secret removes a service account token, so that the controller manager signs a new one.
 func (m *Move) secret(s *corev1.Secret) bool {
 	if m.newCA() && s.Type == corev1.SecretTypeServiceAccountToken {
 		delete(s.Data, corev1.ServiceAccountTokenKey)

@@ -10,19 +10,19 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 )
 
-// translate replaces names of old nodes and addresses of their network, where one is a whole
-// string of a JSON text, or begins one before a slash ("NODE/volume", "ADDRESS/24"). So
-// selectors, affinities and custom resources follow, in templates and in their pods alike. A shared
-// name is replaced only in fields that refer to nodes.
+// translate replaces old node names and node network addresses in a JSON document. It matches whole
+// strings and prefixes that end at a slash ("NODE/volume", "ADDRESS/24"), which covers selectors,
+// affinities and custom resources, in both pod templates and pods. A name in shared is replaced
+// only in fields that refer to nodes.
 func (m *Move) translate(text []byte, shared sets.Set[string]) []byte {
 	text = bytes.ReplaceAll(text, apiVariable(m.from), apiVariable(m.to))
 	parts := bytes.Split(text, []byte(`"`))
-	var field []byte // the last key so far
+	var field []byte // the most recent JSON key
 	for i, part := range parts {
 		if i > 0 && bytes.HasPrefix(part, []byte(":")) {
 			field = parts[i-1]
 		}
-		end := bytes.IndexAny(part, `/\`) // a backslash ends a string of JSON in an annotation
+		end := bytes.IndexAny(part, `/\`) // a backslash ends a string of JSON nested in an annotation
 		if end < 0 {
 			end = len(part)
 		}
@@ -36,16 +36,17 @@ func (m *Move) translate(text []byte, shared sets.Set[string]) []byte {
 	return bytes.Join(parts, []byte(`"`))
 }
 
-// nodeField matches nodeName, the hostname label, values of selectors, and csi-local's "NODE/volume".
+// nodeField matches nodeName, the hostname label, selector values, and csi-local's "NODE/volume".
 var nodeField = regexp.MustCompile(`(?i)node|hostname|^values|^volumeHandle`)
 
-// apiVariable is how pods such as Flannel's reach the API without a Service. The API's name is
-// replaced only there: a cluster "shop" may well have a Deployment "shop-api".
+// apiVariable returns the env var through which pods such as Flannel's reach the API server without
+// a Service. The API host name is replaced only there, because a cluster "shop" may have a
+// Deployment "shop-api".
 func apiVariable(p Place) []byte {
 	return []byte(`"name":"KUBERNETES_SERVICE_HOST","value":"` + p.APIHost + `"`)
 }
 
-// key renames an object as translate does.
+// key applies the renames of translate to an etcd key.
 func (m *Move) key(old string, shared sets.Set[string]) string {
 	parts := strings.Split(old, "/")
 	for i, part := range parts {
@@ -68,7 +69,8 @@ func (m *Move) word(old string) (string, bool) {
 	return now.String(), now != addr
 }
 
-// address is the heir's for one of a node, else that at the same place of the new subnet.
+// address maps a node's address to its heir's, and any other address to the same offset in the new
+// subnet.
 func (m *Move) address(old netip.Addr) netip.Addr {
 	for _, n := range m.from.Nodes {
 		if i, heir := slices.Index(n.Addrs, old), m.Heirs[n.Name]; i >= 0 && i < len(heir.Addrs) {

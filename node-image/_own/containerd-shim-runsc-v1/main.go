@@ -1,5 +1,5 @@
-// Command containerd-shim-runsc-v1 is gVisor's shim for containerd. Unlike upstream's own it
-// also starts on nodes that may not guard it from the kernel's OOM killer.
+// Command containerd-shim-runsc-v1 is gVisor's containerd shim. Unlike upstream's, it also starts
+// on nodes that lack the privilege to protect it from the OOM killer.
 package main
 
 import (
@@ -9,8 +9,8 @@ import (
 	"gvisor.dev/gvisor/shim/v1/cli"
 )
 
-// inUserNS is what containerd takes for granted once it has looked. In a user namespace a
-// shim that may not lower its oom_score_adj goes on without.
+// inUserNS is containerd's cached result of detecting a user namespace. When it is true, the shim
+// ignores a failure to lower its oom_score_adj.
 //
 //go:linkname inUserNS github.com/containerd/containerd/pkg/userns.inUserNS
 var inUserNS bool

@@ -1,7 +1,6 @@
-// Command flanneld is Flannel's daemon for pods of Kubernetes, with VXLAN and rules of
-// nftables alone. Upstream's own command also links the clients of a cloud provider, whose
-// module the Go module proxy does not serve. Flags are upstream's, as far as its manifest
-// has them.
+// Command flanneld is a Flannel daemon for Kubernetes that supports only VXLAN and nftables.
+// Upstream's command also links a cloud provider's SDK, which the Go module proxy does not serve.
+// It accepts the flags that upstream's manifest uses.
 package main
 
 import (
@@ -29,26 +28,26 @@ import (
 )
 
 const (
-	// networkFile is what the manifest's ConfigMap says of the network.
+	// networkFile is the network configuration from the manifest's ConfigMap.
 	networkFile = "/etc/kube-flannel/net-conf.json"
-	// subnetFile tells others on the node of its subnets.
+	// subnetFile publishes the node's subnets to other processes on the node.
 	subnetFile = "/run/flannel/subnet.env"
-	// annotations is what those of nodes begin with, by which daemons know of each other.
+	// annotations is the prefix of the node annotations through which daemons discover each other.
 	annotations = "flannel.alpha.coreos.com"
-	// retry is the pause between looks for the node's subnets.
+	// retry is the interval between attempts to get the node's subnets.
 	retry = 500 * time.Millisecond
 )
 
 func main() {
-	masquerade := flag.Bool("ip-masq", false, "let pods reach what is outside the network, by the node's address")
-	blackhole := flag.Bool("ip-blackhole-route", false, "drop what is sent to addresses of the node's subnets that no pod has")
-	inKubernetes := flag.Bool("kube-subnet-mgr", false, "take subnets from Kubernetes' nodes; must be set")
-	health := flag.Int("healthz-port", 0, "`port` of /healthz and /readyz; 0 for none")
+	masquerade := flag.Bool("ip-masq", false, "masquerade traffic that leaves the pod network")
+	blackhole := flag.Bool("ip-blackhole-route", false, "drop traffic to unused addresses in the node's subnets")
+	inKubernetes := flag.Bool("kube-subnet-mgr", false, "get subnets from the Kubernetes Node objects (required)")
+	health := flag.Int("healthz-port", 0, "`port` for /healthz and /readyz; 0 to disable")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	if !*inKubernetes {
-		klog.Exit("--kube-subnet-mgr is missing: subnets can only come from Kubernetes")
+		klog.Exit("--kube-subnet-mgr is required: only the Kubernetes subnet manager is supported")
 	}
 	d := &daemon{masquerade: *masquerade, blackhole: *blackhole}
 	if *health > 0 {
@@ -62,7 +61,7 @@ func main() {
 type daemon struct {
 	masquerade, blackhole bool
 
-	ready atomic.Bool // the node is part of the network
+	ready atomic.Bool // the node has joined the network
 }
 
 // serve answers the kubelet's probes.
@@ -78,8 +77,8 @@ func (d *daemon) serve(port int) error {
 	return server.ListenAndServe()
 }
 
-// run makes the node part of the network, and follows the other nodes until ctx ends.
-// Devices, routes and rules stay, for the pods that go on running.
+// run joins the node to the network and watches other nodes until ctx is done. It leaves devices,
+// routes and rules in place, so that running pods stay connected.
 func (d *daemon) run(ctx context.Context) error {
 	klog.Infof("flannel %s", version.Version)
 	manager, err := kube.NewSubnetManager(ctx, "", "", annotations, networkFile, true)
@@ -112,7 +111,7 @@ func (d *daemon) run(ctx context.Context) error {
 	return err
 }
 
-// register makes the node's tunnels, as soon as Kubernetes has given it subnets.
+// register creates the node's tunnels, retrying until Kubernetes has assigned its subnets.
 func register(ctx context.Context, manager subnet.Manager, config *subnet.Config, running *sync.WaitGroup) (backend.Network, error) {
 	families, err := ipmatch.GetIPFamily(config.EnableIPv4, config.EnableIPv6)
 	if err != nil {
@@ -132,7 +131,7 @@ func register(ctx context.Context, manager subnet.Manager, config *subnet.Config
 		if err == nil {
 			return network, nil
 		}
-		klog.Warningf("the node is not part of the network yet: %v", err)
+		klog.Warningf("node has not joined the network yet: %v", err)
 		select {
 		case <-ctx.Done():
 			return nil, err
@@ -141,7 +140,7 @@ func register(ctx context.Context, manager subnet.Manager, config *subnet.Config
 	}
 }
 
-// setRules sets what the node does with packets of the network.
+// setRules installs the masquerade and forwarding rules and the blackhole routes.
 func (d *daemon) setRules(ctx context.Context, config *subnet.Config, own *lease.Lease) error {
 	rules := &nftables.NFTablesManager{}
 	if err := rules.Init(ctx); err != nil {

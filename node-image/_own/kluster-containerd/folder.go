@@ -7,9 +7,9 @@ import (
 	"syscall"
 )
 
-// lockParent waits for those who hold the lock of the folder that base lies in. It is
-// never held while stdin is read: who feeds several nodes at once keeps them in step,
-// and two loads that each wait for the other in one node would wait for ever.
+// lockParent locks the parent directory of base, waiting for other holders. Never hold the lock
+// while reading stdin: a sender streams to several nodes in lockstep, so two loads that block each
+// other on different nodes would deadlock.
 func lockParent(base string) (unlock func(), err error) {
 	parent := filepath.Dir(base)
 	if err := os.MkdirAll(parent, 0o711); err != nil {
@@ -22,7 +22,8 @@ func lockParent(base string) (unlock func(), err error) {
 	return func() { f.Close() }, nil
 }
 
-// lockFolder locks a folder itself, so that no file is left; the lock ends with this process.
+// lockFolder locks the directory itself, so that no lock file is left behind. The lock is released
+// when the process exits.
 func lockFolder(dir string, how int) (*os.File, error) {
 	f, err := os.Open(dir)
 	if err != nil {
@@ -34,8 +35,8 @@ func lockFolder(dir string, how int) (*os.File, error) {
 	return f, nil
 }
 
-// ownFolder makes a folder below base for this load alone, and removes those that
-// nobody holds: of loads that were killed.
+// ownFolder creates and locks a directory under base for this load. It also removes unlocked
+// directories, which killed loads have left.
 func ownFolder(base string) (dir string, free func() error, err error) {
 	unlock, err := lockParent(base)
 	if err != nil {
@@ -62,7 +63,7 @@ func ownFolder(base string) (dir string, free func() error, err error) {
 		}
 		defer unlock()
 		err = errors.Join(os.RemoveAll(dir), held.Close())
-		_ = os.Remove(base) // unless another load has a folder there
+		_ = os.Remove(base) // fails if another load is using it
 		return err
 	}, nil
 }

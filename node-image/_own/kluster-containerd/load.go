@@ -1,14 +1,13 @@
-// Command kluster-containerd loads images from stdin into containerd, layer by layer as
-// they come.
+// Command kluster-containerd streams images from stdin into containerd, layer by layer.
 //
-// What "ctr images import" reads passes through two processes, and is hashed and
-// written twice: as a blob, and unpacked. Here a layer is unpacked while it is read,
-// and becomes a snapshot. What names the images is then imported by "ctr", which finds
-// all snapshots and needs no layer.
+// "ctr images import" passes its input through two processes, and hashes and writes each layer
+// twice: as a blob and unpacked. This command unpacks each layer as it is read and turns it into a
+// snapshot. It then imports only the image metadata with ctr, which finds the snapshots and so does
+// not need the layers.
 //
-// The stream is an archive of images, as both OCI and Docker have them. Files whose
-// owner is called "layer" in it are layers, plain or compressed with gzip; those that
-// containerd has may be missing. All images are made, or none.
+// The input is an image archive that is valid in both OCI and Docker format. Entries with the owner
+// name "layer" are plain or gzipped layers; layers that containerd already has may be omitted.
+// Either all images are imported or none.
 package main
 
 import (
@@ -34,11 +33,11 @@ const (
 	socket      = "unix:///run/containerd/containerd.sock"
 	namespace   = "k8s.io"
 	snapshotter = "overlayfs"
-	// base is for what is being loaded, on the file system of the snapshots.
+	// base is the staging directory. It must be on the same file system as the snapshots.
 	base = "/var/lib/containerd/kluster-load"
-	// leaseTime is how long containerd keeps the snapshots of a load that was killed.
+	// leaseTime is how long containerd keeps the snapshots of a killed load.
 	leaseTime = time.Hour
-	// endTime bounds the end of the lease.
+	// endTime is the timeout for deleting the lease.
 	endTime = 10 * time.Second
 )
 
@@ -58,7 +57,7 @@ func run(ctx context.Context) (err error) {
 	}
 	dir, free, err := ownFolder(base)
 	if err != nil {
-		return fmt.Errorf("making a folder: %w", err)
+		return fmt.Errorf("creating a staging directory: %w", err)
 	}
 	defer func() { err = errors.Join(err, free()) }()
 	c, err := read(ctx, os.Stdin, dir)
@@ -69,7 +68,7 @@ func run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	// Loads of the same layers would make the same snapshots.
+	// Serialize loads, because those that share layers would create the same snapshots.
 	unlock, err := lockParent(base)
 	if err != nil {
 		return fmt.Errorf("waiting for other loads: %w", err)
@@ -79,8 +78,9 @@ func run(ctx context.Context) (err error) {
 	return err
 }
 
-// load makes the snapshots, under a lease that keeps them until images do, and names
-// the images. containerd's own client would bring twice as much to compile.
+// load creates the snapshots and imports the image metadata. A lease protects the snapshots until
+// the images reference them. It uses gRPC directly, because containerd's client package would
+// double the amount of code to compile.
 func load(ctx context.Context, c *content, images []image) (err error) {
 	daemon, err := grpc.NewClient(socket, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
@@ -91,7 +91,7 @@ func load(ctx context.Context, c *content, images []image) (err error) {
 	leased := leasesproxy.NewLeaseManager(leasesapi.NewLeasesClient(daemon))
 	lease, err := leased.Create(ctx, leases.WithRandomID(), leases.WithExpiration(leaseTime))
 	if err != nil {
-		return fmt.Errorf("asking containerd for a lease: %w", err)
+		return fmt.Errorf("creating a containerd lease: %w", err)
 	}
 	defer func() {
 		end, cancel := context.WithTimeout(context.WithoutCancel(ctx), endTime)

@@ -20,36 +20,36 @@ import (
 )
 
 const (
-	// planFile says which layers lie on which.
+	// planFile lists each image's layers in order.
 	planFile = "layers.json"
-	// layerMark is the owner's name, in the stream, of a file that is a layer.
+	// layerMark is the tar owner name that marks an entry as a layer.
 	layerMark = "layer"
-	// maxTexts bounds what the other files come to, which are kept in memory.
+	// maxTexts limits the total size of the other entries, which are kept in memory.
 	maxTexts = 64 << 20
 )
 
-// content is what was read.
+// content holds the entries read from the stream.
 type content struct {
 	texts  []text
-	layers map[string]*layer // by the name of the file
+	layers map[string]*layer // by entry name
 }
 
-// text is a small file.
+// text is a metadata file, such as a manifest or image config.
 type text struct {
 	name string
 	data []byte
 }
 
-// layer is one that was unpacked.
+// layer is an unpacked layer.
 type layer struct {
-	dir    string // has its files; "" when a snapshot has them
+	dir    string // holds the files; "" once they are moved to a snapshot
 	diffID string
-	// implied are the folders that the layer has files in but does not name, outer ones
-	// first: they are as the layers below have them.
+	// implied lists the parent directories that have no tar entry of their own, outermost first.
+	// They inherit their attributes from lower layers.
 	implied []string
 }
 
-// read unpacks the layers of a stream below dir.
+// read unpacks the layers of a stream into subdirectories of dir.
 func read(ctx context.Context, r io.Reader, dir string) (*content, error) {
 	c := &content{layers: map[string]*layer{}}
 	left := int64(maxTexts)
@@ -71,10 +71,10 @@ func read(ctx context.Context, r io.Reader, dir string) (*content, error) {
 			continue
 		}
 		if name == planFile {
-			continue // all is unpacked before anything is laid on anything
+			continue // not needed: all layers are unpacked before any is stacked
 		}
 		if left -= h.Size; left < 0 {
-			return nil, errors.New("reading the stream: it has too many small files")
+			return nil, errors.New("reading the stream: metadata files exceed the size limit")
 		}
 		data, err := io.ReadAll(files)
 		if err != nil {
@@ -84,7 +84,7 @@ func read(ctx context.Context, r io.Reader, dir string) (*content, error) {
 	}
 }
 
-// unpack unpacks a layer into a new folder, as the upper folder of an overlay.
+// unpack extracts a layer into a new directory, in the format of an overlayfs upper directory.
 func (l *layer) unpack(ctx context.Context, r io.Reader) error {
 	if err := os.MkdirAll(l.dir, 0o755); err != nil {
 		return err
@@ -98,22 +98,22 @@ func (l *layer) unpack(ctx context.Context, r io.Reader) error {
 	_, err = archive.Apply(ctx, l.dir, all,
 		archive.WithConvertWhiteout(archive.OverlayConvertWhiteout), archive.WithFilter(l.noteImplied(map[string]bool{".": true})))
 	if err == nil {
-		_, err = io.Copy(io.Discard, all) // what follows the end of a tar file
+		_, err = io.Copy(io.Discard, all) // hash the padding after the end of the archive
 	}
 	l.diffID = sum.Digest().String()
 	return err
 }
 
-// decompressed takes gzip away where it is.
+// decompressed returns a reader that decompresses r if it is gzipped.
 func decompressed(r io.Reader) (io.Reader, error) {
 	ahead := bufio.NewReaderSize(r, 64<<10)
 	if head, err := ahead.Peek(2); err != nil || string(head) != "\x1f\x8b" {
-		return ahead, nil // too short a layer is for who unpacks it to tell
+		return ahead, nil // unpacking reports a truncated layer
 	}
 	return gzip.NewReader(ahead)
 }
 
-// noteImplied sees every file of a layer, and notes folders that should have come before.
+// noteImplied returns a filter that records parent directories that have had no entry of their own.
 func (l *layer) noteImplied(named map[string]bool) archive.Filter {
 	return func(h *tar.Header) (bool, error) {
 		name := path.Clean(strings.TrimPrefix(path.Clean("/"+h.Name), "/"))
@@ -139,7 +139,7 @@ func (c *content) text(name string) []byte {
 	return nil
 }
 
-// name imports the small files, which makes the images.
+// name imports the metadata files with ctr, which creates the images.
 func (c *content) name(ctx context.Context) error {
 	var stream bytes.Buffer
 	out := tar.NewWriter(&stream)
@@ -157,7 +157,7 @@ func (c *content) name(ctx context.Context) error {
 	cmd := exec.CommandContext(ctx, "ctr", "--namespace", namespace, "images", "import", "--snapshotter", snapshotter, "-")
 	cmd.Stdin = &stream
 	if said, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("importing what names the images: %w: %s", err, bytes.TrimSpace(said))
+		return fmt.Errorf("importing image metadata: %w: %s", err, bytes.TrimSpace(said))
 	}
 	return nil
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/opencontainers/go-digest"
 )
 
-// member is a file of an archive; a name that ends with a slash is a folder's.
+// member is a file of an archive; a name that ends with a slash is a directory.
 type member struct{ name, text, owner string }
 
 func archiveOf(t *testing.T, members ...member) []byte {
@@ -108,10 +108,10 @@ func TestBadStreamsMakeNothing(t *testing.T) {
 		want    string
 	}{
 		"ends in a layer":       {members: []member{layer}, cut: 1024, want: "unexpected EOF"},
-		"ends before its names": {members: []member{layer}, want: "the stream ends early"},
-		"another layer":         {members: append([]member{layer}, names(t, []string{"blobs/1"}, digest.FromString("x").String())...), want: "what came as layer"},
-		"too few layers":        {members: append([]member{layer}, names(t, []string{"blobs/1"}, id, id)...), want: "it has 1 layers, but its configuration names 2"},
-		"no image":              {members: []member{{"manifest.json", "[]", ""}}, want: "names no image"},
+		"ends before its names": {members: []member{layer}, want: "stream is truncated"},
+		"another layer":         {members: append([]member{layer}, names(t, []string{"blobs/1"}, digest.FromString("x").String())...), want: "expected layer"},
+		"too few layers":        {members: append([]member{layer}, names(t, []string{"blobs/1"}, id, id)...), want: "has 1 layers, but its config lists 2"},
+		"no image":              {members: []member{{"manifest.json", "[]", ""}}, want: "contains no images"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			stream := archiveOf(t, test.members...)
@@ -146,7 +146,7 @@ func TestFolders(t *testing.T) {
 	}
 }
 
-// A folder that a layer does not name is what it is below, and is no way out of there.
+// An implied directory inherits its attributes from lower layers and cannot escape the layer.
 func TestComplete(t *testing.T) {
 	own, below := t.TempDir(), t.TempDir()
 	for _, dir := range []string{filepath.Join(own, "d"), filepath.Join(own, "link"), filepath.Join(below, "d")} {
@@ -175,7 +175,7 @@ func TestComplete(t *testing.T) {
 	}
 }
 
-// Folders of loads that were killed go with the next one; those of living ones stay.
+// The next load removes the directories of killed loads, but not those of running ones.
 func TestOwnFolder(t *testing.T) {
 	base := filepath.Join(t.TempDir(), "loads")
 	first, free, err := ownFolder(base)

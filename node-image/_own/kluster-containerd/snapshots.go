@@ -16,17 +16,17 @@ import (
 	"github.com/opencontainers/go-digest"
 )
 
-// image is one that is to be made, as the layers that it has from the lowest up.
+// image is an image to import, with its layers from the lowest up.
 type image struct {
 	config string
 	chain  []link
 }
 
-// link is a layer as a snapshot on those below it.
+// link is one layer in an image's snapshot chain.
 type link struct {
-	file   string // its name in the stream
+	file   string // entry name in the stream
 	diffID string
-	id     string // its chain ID
+	id     string // chain ID
 }
 
 // images reads the stream's manifest.json, which comes last.
@@ -36,7 +36,7 @@ func (c *content) images() ([]image, error) {
 		Layers []string
 	}
 	if err := json.Unmarshal(c.text("manifest.json"), &entries); err != nil {
-		return nil, fmt.Errorf("the stream ends early: %w", err)
+		return nil, fmt.Errorf("stream is truncated: %w", err)
 	}
 	var all []image
 	for _, e := range entries {
@@ -46,29 +46,29 @@ func (c *content) images() ([]image, error) {
 			}
 		}
 		if err := json.Unmarshal(c.text(e.Config), &config); err != nil {
-			return nil, fmt.Errorf("image %s: its configuration: %w", e.Config, err)
+			return nil, fmt.Errorf("image %s: parsing config: %w", e.Config, err)
 		}
 		if len(config.RootFS.DiffIDs) != len(e.Layers) {
-			return nil, fmt.Errorf("image %s: it has %d layers, but its configuration names %d", e.Config, len(e.Layers), len(config.RootFS.DiffIDs))
+			return nil, fmt.Errorf("image %s has %d layers, but its config lists %d", e.Config, len(e.Layers), len(config.RootFS.DiffIDs))
 		}
 		img, below := image{config: e.Config}, ""
 		for i, diffID := range config.RootFS.DiffIDs {
 			below = chainID(below, diffID.String())
 			l := link{file: path.Clean(e.Layers[i]), diffID: diffID.String(), id: below}
 			if got := c.layers[l.file]; got != nil && got.diffID != l.diffID {
-				return nil, fmt.Errorf("image %s: what came as layer %s is %s", e.Config, diffID, got.diffID)
+				return nil, fmt.Errorf("image %s: expected layer %s, got %s", e.Config, diffID, got.diffID)
 			}
 			img.chain = append(img.chain, l)
 		}
 		all = append(all, img)
 	}
 	if len(all) == 0 {
-		return nil, errors.New("the stream names no image")
+		return nil, errors.New("stream contains no images")
 	}
 	return all, nil
 }
 
-// chainID names a layer together with those below it.
+// chainID returns the OCI chain ID of a layer on top of the chain below.
 func chainID(below, diffID string) string {
 	if below == "" {
 		return diffID
@@ -76,7 +76,7 @@ func chainID(below, diffID string) string {
 	return digest.FromString(below + " " + diffID).String()
 }
 
-// snapshots makes those of an image's layers that are not there.
+// snapshots creates the image's missing snapshots.
 func (img image) snapshots(ctx context.Context, s snapshots.Snapshotter, layers map[string]*layer) error {
 	parent := ""
 	for _, l := range img.chain {
@@ -96,12 +96,12 @@ func (l link) snapshot(ctx context.Context, s snapshots.Snapshotter, parent stri
 	case !errdefs.IsNotFound(err):
 		return err
 	case unpacked == nil:
-		return errors.New("it is neither there nor in the stream")
+		return errors.New("not found in containerd or in the stream")
 	case unpacked.dir == "":
-		return errors.New("it is there twice, on different layers")
+		return errors.New("used twice with different parent layers")
 	}
 	key := "kluster-load " + l.id
-	if err := s.Remove(ctx, key); err != nil && !errdefs.IsNotFound(err) { // of one that was killed
+	if err := s.Remove(ctx, key); err != nil && !errdefs.IsNotFound(err) { // left by a killed load
 		return err
 	}
 	mounts, err := s.Prepare(ctx, key, parent)
@@ -117,7 +117,7 @@ func (l link) snapshot(ctx context.Context, s snapshots.Snapshotter, parent stri
 	return err
 }
 
-// place makes the folder of an unpacked layer that of a snapshot.
+// place moves an unpacked layer into a snapshot's upper directory.
 func (l *layer) place(mounts []mount.Mount) error {
 	upper, lower, err := folders(mounts)
 	if err != nil {
@@ -125,7 +125,7 @@ func (l *layer) place(mounts []mount.Mount) error {
 	}
 	for _, name := range l.implied {
 		if err := l.complete(name, lower); err != nil {
-			return fmt.Errorf("folder %s: %w", name, err)
+			return fmt.Errorf("directory %s: %w", name, err)
 		}
 	}
 	if err := os.Remove(upper); err != nil {
@@ -136,7 +136,7 @@ func (l *layer) place(mounts []mount.Mount) error {
 	return err
 }
 
-// folders are the one that a snapshot writes to and those below it, the nearest first.
+// folders returns a snapshot's upper directory and its lower directories, topmost first.
 func folders(mounts []mount.Mount) (upper string, lower []string, err error) {
 	if len(mounts) == 1 && mounts[0].Type == "bind" {
 		return mounts[0].Source, nil, nil
@@ -152,20 +152,20 @@ func folders(mounts []mount.Mount) (upper string, lower []string, err error) {
 		}
 	}
 	if upper == "" {
-		return "", nil, fmt.Errorf("the snapshot is not of one folder: %+v", mounts)
+		return "", nil, fmt.Errorf("snapshot has no single upper directory: %+v", mounts)
 	}
 	return upper, lower, nil
 }
 
-// complete makes a folder that the layer does not name what it is in the layers below.
+// complete copies an implied directory's owner, mode and modification time from the lower layers.
 func (l *layer) complete(name string, lower []string) error {
-	own, err := os.OpenRoot(l.dir) // a link in the layer may lead to the node's own folders
+	own, err := os.OpenRoot(l.dir) // a symlink in the layer could point into the node's file system
 	if err != nil {
 		return err
 	}
 	defer own.Close()
 	if info, err := own.Lstat(name); err != nil || !info.IsDir() {
-		return errors.Join(errors.New("it is no folder in the layer"), err)
+		return errors.Join(errors.New("not a directory in the layer"), err)
 	}
 	for _, dir := range lower {
 		info, err := statIn(dir, name)
@@ -177,14 +177,14 @@ func (l *layer) complete(name string, lower []string) error {
 		}
 		owner, ok := info.Sys().(*syscall.Stat_t)
 		if !info.IsDir() || !ok {
-			return errors.New("it is no folder in the layers below")
+			return errors.New("not a directory in the lower layers")
 		}
 		return errors.Join(own.Lchown(name, int(owner.Uid), int(owner.Gid)), own.Chmod(name, info.Mode()), own.Chtimes(name, info.ModTime(), info.ModTime()))
 	}
 	return nil
 }
 
-// statIn tells of a file in a folder, by a name that does not lead out of it.
+// statIn is like os.Lstat, but does not let name escape dir.
 func statIn(dir, name string) (os.FileInfo, error) {
 	root, err := os.OpenRoot(dir)
 	if err != nil {

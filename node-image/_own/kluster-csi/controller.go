@@ -12,10 +12,10 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 )
 
-// defaultBytes is the size of volumes for which none is asked.
+// defaultBytes is the size of a volume if the request does not specify one.
 const defaultBytes = 1 << 30
 
-// controller makes and removes volumes and snapshots, on the node that it runs on.
+// controller creates and deletes volumes and snapshots on the local node.
 type controller struct {
 	csi.UnimplementedControllerServer
 	store *store
@@ -38,7 +38,7 @@ func (c *controller) ControllerGetCapabilities(context.Context, *csi.ControllerG
 
 func (c *controller) CreateVolume(ctx context.Context, req *csi.CreateVolumeRequest) (*csi.CreateVolumeResponse, error) {
 	if req.GetName() == "" {
-		return nil, status.Error(codes.InvalidArgument, "the volume has no name")
+		return nil, status.Error(codes.InvalidArgument, "volume name is required")
 	}
 	if err := refuse(req.GetVolumeCapabilities()...); err != nil {
 		return nil, err
@@ -58,7 +58,7 @@ func (c *controller) CreateVolume(ctx context.Context, req *csi.CreateVolumeRequ
 	case status.Code(err) == codes.NotFound:
 		err = c.store.create(ctx, volumes, id, r, from)
 	case err == nil && (have.Source != r.Source || !fits(have.Bytes, req.GetCapacityRange())):
-		err = status.Errorf(codes.AlreadyExists, "volume %s is there, and is another one", req.GetName())
+		err = status.Errorf(codes.AlreadyExists, "volume %s already exists with different parameters", req.GetName())
 	case err == nil:
 		r = have.record
 	}
@@ -71,8 +71,8 @@ func (c *controller) CreateVolume(ctx context.Context, req *csi.CreateVolumeRequ
 	}}, nil
 }
 
-// wanted is what a new volume is to be, and the folder with the data that it starts with,
-// "" for none.
+// wanted returns the record for a new volume and the directory to copy its initial data from, or ""
+// for an empty volume.
 func (c *controller) wanted(req *csi.CreateVolumeRequest) (r record, from string, err error) {
 	r = record{Bytes: cmp.Or(req.GetCapacityRange().GetRequiredBytes(), defaultBytes), Created: time.Now()}
 	if req.GetVolumeContentSource() != nil {
@@ -88,7 +88,7 @@ func (c *controller) wanted(req *csi.CreateVolumeRequest) (r record, from string
 		r.Bytes, from = max(r.Bytes, source.Bytes), source.data()
 	}
 	if !fits(r.Bytes, req.GetCapacityRange()) {
-		return r, "", status.Errorf(codes.OutOfRange, "the volume would have %d bytes, which is more than its limit", r.Bytes)
+		return r, "", status.Errorf(codes.OutOfRange, "volume size of %d bytes exceeds the requested limit", r.Bytes)
 	}
 	return r, from, nil
 }
@@ -103,19 +103,19 @@ var ofManyNodes = []csi.VolumeCapability_AccessMode_Mode{
 	csi.VolumeCapability_AccessMode_MULTI_NODE_MULTI_WRITER,
 }
 
-// refuse tells why volumes cannot be used as is asked, nil if they can.
+// refuse returns an error if any of the capabilities is unsupported.
 func refuse(all ...*csi.VolumeCapability) error {
 	if len(all) == 0 {
-		return status.Error(codes.InvalidArgument, "the volume's capabilities are missing")
+		return status.Error(codes.InvalidArgument, "volume capabilities are required")
 	}
 	for _, one := range all {
 		switch {
 		case one.GetMount() == nil:
-			return status.Error(codes.InvalidArgument, "a volume is a folder, and no block device")
+			return status.Error(codes.InvalidArgument, "block volumes are not supported")
 		case one.GetMount().GetFsType() != "" || len(one.GetMount().GetMountFlags()) > 0:
-			return status.Error(codes.InvalidArgument, "a volume is a folder of the node's disk, and has neither a file system nor mount options of its own")
+			return status.Error(codes.InvalidArgument, "fsType and mount options are not supported: volumes are directories on the node's disk")
 		case slices.Contains(ofManyNodes, one.GetAccessMode().GetMode()):
-			return status.Error(codes.InvalidArgument, "a volume lies on one node, and others cannot have it")
+			return status.Error(codes.InvalidArgument, "multi-node access modes are not supported: volumes are local to one node")
 		}
 	}
 	return nil
@@ -123,7 +123,7 @@ func refuse(all ...*csi.VolumeCapability) error {
 
 func (c *controller) DeleteVolume(_ context.Context, req *csi.DeleteVolumeRequest) (*csi.DeleteVolumeResponse, error) {
 	if req.GetVolumeId() == "" {
-		return nil, status.Error(codes.InvalidArgument, "the volume's ID is missing")
+		return nil, status.Error(codes.InvalidArgument, "volume ID is required")
 	}
 	release, err := c.store.hold(volumes, req.GetVolumeId())
 	if err != nil {
@@ -135,14 +135,14 @@ func (c *controller) DeleteVolume(_ context.Context, req *csi.DeleteVolumeReques
 		return nil, err
 	}
 	if len(at) > 0 {
-		return nil, status.Errorf(codes.FailedPrecondition, "the volume is in use at %s", at[0])
+		return nil, status.Errorf(codes.FailedPrecondition, "volume is still mounted at %s", at[0])
 	}
 	return &csi.DeleteVolumeResponse{}, c.store.remove(volumes, req.GetVolumeId())
 }
 
 func (c *controller) ValidateVolumeCapabilities(_ context.Context, req *csi.ValidateVolumeCapabilitiesRequest) (*csi.ValidateVolumeCapabilitiesResponse, error) {
 	if req.GetVolumeId() == "" || len(req.GetVolumeCapabilities()) == 0 {
-		return nil, status.Error(codes.InvalidArgument, "the volume's ID or its capabilities are missing")
+		return nil, status.Error(codes.InvalidArgument, "volume ID and capabilities are required")
 	}
 	if _, err := c.store.find(volumes, req.GetVolumeId()); err != nil {
 		return nil, err
@@ -157,7 +157,7 @@ func (c *controller) ValidateVolumeCapabilities(_ context.Context, req *csi.Vali
 
 func (c *controller) CreateSnapshot(ctx context.Context, req *csi.CreateSnapshotRequest) (*csi.CreateSnapshotResponse, error) {
 	if req.GetName() == "" || req.GetSourceVolumeId() == "" {
-		return nil, status.Error(codes.InvalidArgument, "the snapshot's name or its volume's ID is missing")
+		return nil, status.Error(codes.InvalidArgument, "snapshot name and source volume ID are required")
 	}
 	id := c.store.idOf(req.GetName())
 	release, err := c.store.hold(snapshots, id)
@@ -171,7 +171,7 @@ func (c *controller) CreateSnapshot(ctx context.Context, req *csi.CreateSnapshot
 	case status.Code(err) == codes.NotFound:
 		r, err = c.snapshot(ctx, id, req.GetSourceVolumeId())
 	case err == nil && r.Source != req.GetSourceVolumeId():
-		err = status.Errorf(codes.AlreadyExists, "snapshot %s is there, of another volume", req.GetName())
+		err = status.Errorf(codes.AlreadyExists, "snapshot %s already exists with a different source volume", req.GetName())
 	}
 	if err != nil {
 		return nil, err
@@ -192,7 +192,7 @@ func (c *controller) snapshot(ctx context.Context, id, volume string) (record, e
 
 func (c *controller) DeleteSnapshot(_ context.Context, req *csi.DeleteSnapshotRequest) (*csi.DeleteSnapshotResponse, error) {
 	if req.GetSnapshotId() == "" {
-		return nil, status.Error(codes.InvalidArgument, "the snapshot's ID is missing")
+		return nil, status.Error(codes.InvalidArgument, "snapshot ID is required")
 	}
 	release, err := c.store.hold(snapshots, req.GetSnapshotId())
 	if err != nil {

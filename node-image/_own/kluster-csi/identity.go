@@ -8,7 +8,7 @@ import (
 	registerapi "k8s.io/kubelet/pkg/apis/pluginregistration/v1"
 )
 
-// identity says what the driver is.
+// identity implements the CSI Identity service.
 type identity struct {
 	csi.UnimplementedIdentityServer
 }
@@ -34,7 +34,7 @@ func (identity) Probe(context.Context, *csi.ProbeRequest) (*csi.ProbeResponse, e
 	return &csi.ProbeResponse{}, nil
 }
 
-// registration tells the kubelet where the driver is.
+// registration implements the kubelet's plugin registration service.
 type registration struct {
 	registerapi.UnimplementedRegistrationServer
 	endpoint string
@@ -45,12 +45,12 @@ func (r registration) GetInfo(context.Context, *registerapi.InfoRequest) (*regis
 	return &registerapi.PluginInfo{Type: registerapi.CSIPlugin, Name: driverName, Endpoint: r.endpoint, SupportedVersions: []string{"1.0.0"}}, nil
 }
 
-// NotifyRegistrationStatus ends the driver if the kubelet refuses it: it looks again when
-// there is a new socket.
+// NotifyRegistrationStatus stops the driver if registration failed. The kubelet retries when the
+// restarted driver creates a new socket.
 func (r registration) NotifyRegistrationStatus(_ context.Context, s *registerapi.RegistrationStatus) (*registerapi.RegistrationStatusResponse, error) {
 	if !s.GetPluginRegistered() {
 		select {
-		case r.refused <- fmt.Errorf("the kubelet refuses the driver: %s", s.GetError()):
+		case r.refused <- fmt.Errorf("kubelet rejected the driver registration: %s", s.GetError()):
 		default:
 		}
 	}

@@ -1,8 +1,7 @@
-// Command kluster-csi is a CSI driver for volumes on the nodes' own disks. A volume is a
-// folder: its size is written down, and not enforced. A snapshot is a copy of it.
+// Command kluster-csi is a CSI driver for node-local volumes. A volume is a directory whose size is
+// recorded but not enforced. A snapshot is a copy of that directory.
 //
-// It runs on every node, beside upstream's sidecars, and once with --place for the
-// cluster.
+// The driver runs on every node next to upstream's sidecars, and once per cluster with --place.
 package main
 
 import (
@@ -25,7 +24,7 @@ import (
 	registerapi "k8s.io/kubelet/pkg/apis/pluginregistration/v1"
 )
 
-// driverName is what Kubernetes knows the driver by.
+// driverName is the driver's name in Kubernetes.
 const driverName = "local.csi.kluster.dev"
 
 type options struct {
@@ -35,11 +34,11 @@ type options struct {
 
 func main() {
 	var o options
-	flag.StringVar(&o.endpoint, "endpoint", "/csi/csi.sock", "`PATH` of the socket that kubelet and sidecars speak with")
-	flag.StringVar(&o.registration, "registration", "", "`PATH` of the socket by which the kubelet finds the driver; none where pods need no volumes")
-	flag.StringVar(&o.dir, "dir", "/var/lib/csi-local", "`FOLDER` of volumes and snapshots")
+	flag.StringVar(&o.endpoint, "endpoint", "/csi/csi.sock", "`PATH` of the CSI socket for the kubelet and sidecars")
+	flag.StringVar(&o.registration, "registration", "", "`PATH` of the kubelet plugin registration socket; omit if this instance mounts no volumes")
+	flag.StringVar(&o.dir, "dir", "/var/lib/csi-local", "`FOLDER` in which to store volumes and snapshots")
 	flag.StringVar(&o.node, "node", "", "`NAME` of the node")
-	flag.BoolVar(&o.place, "place", false, "tell Kubernetes which node has the data that new volumes start with")
+	flag.BoolVar(&o.place, "place", false, "assign clones, restores and snapshots to the node that holds their source data")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := o.run(ctx)
@@ -52,7 +51,7 @@ func main() {
 
 func (o options) run(ctx context.Context) error {
 	if o.node == "" || flag.NArg() > 0 {
-		return errors.New("--node is missing, or there are arguments that are no flags")
+		return errors.New("--node is required, and positional arguments are not allowed")
 	}
 	s, err := openStore(o.dir, o.node)
 	if err != nil {
@@ -95,7 +94,7 @@ func newServer(s *store, r registration) *grpc.Server {
 	return server
 }
 
-// listen makes a socket, in place of the one that a killed driver has left.
+// listen listens on a Unix socket, replacing any that a killed driver has left.
 func listen(ctx context.Context, socket string) (net.Listener, error) {
 	if err := os.Remove(socket); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, err

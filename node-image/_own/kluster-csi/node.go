@@ -15,10 +15,10 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// topologyKey is the label of nodes by which pods come to where their volumes are.
+// topologyKey is the node label that schedules pods onto the node that holds their volumes.
 const topologyKey = driverName + "/node"
 
-// node gives pods the volumes of the node that it runs on.
+// node implements the CSI Node service, which mounts local volumes into pods.
 type node struct {
 	csi.UnimplementedNodeServer
 	store *store
@@ -45,7 +45,7 @@ func (n *node) NodeGetCapabilities(context.Context, *csi.NodeGetCapabilitiesRequ
 	return out, nil
 }
 
-// mounts are the paths where pods have a volume.
+// mounts returns the paths at which a volume is mounted.
 func (s *store) mounts(id string) (at []string, err error) {
 	dir, err := s.folder(volumes, id)
 	if status.Code(err) == codes.NotFound {
@@ -54,7 +54,8 @@ func (s *store) mounts(id string) (at []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	// The kernel names a folder by its path on its disk, of which the store may be a part.
+	// mountinfo paths are relative to the file system's root, which may be above the store, so
+	// match by suffix.
 	data := strings.TrimPrefix(entry{dir: dir}.data(), s.dir)
 	all, err := mountinfo.GetMounts(func(m *mountinfo.Info) (skip, stop bool) { return !strings.HasSuffix(m.Root, data), false })
 	for _, m := range all {
@@ -66,7 +67,7 @@ func (s *store) mounts(id string) (at []string, err error) {
 func (n *node) NodePublishVolume(_ context.Context, req *csi.NodePublishVolumeRequest) (*csi.NodePublishVolumeResponse, error) {
 	id, target := req.GetVolumeId(), req.GetTargetPath()
 	if id == "" || target == "" {
-		return nil, status.Error(codes.InvalidArgument, "the volume's ID or the target path is missing")
+		return nil, status.Error(codes.InvalidArgument, "volume ID and target path are required")
 	}
 	if err := refuse(req.GetVolumeCapability()); err != nil {
 		return nil, err
@@ -83,12 +84,12 @@ func (n *node) NodePublishVolume(_ context.Context, req *csi.NodePublishVolumeRe
 		return &csi.NodePublishVolumeResponse{}, nil
 	}
 	if len(at) > 0 && req.GetVolumeCapability().GetAccessMode().GetMode() == csi.VolumeCapability_AccessMode_SINGLE_NODE_SINGLE_WRITER {
-		return nil, status.Errorf(codes.FailedPrecondition, "the volume is for one pod, and in use at %s", at[0])
+		return nil, status.Errorf(codes.FailedPrecondition, "volume is restricted to one pod and is already mounted at %s", at[0])
 	}
 	return &csi.NodePublishVolumeResponse{}, mount(volume.data(), target, req.GetReadonly())
 }
 
-// mount shows a folder at another path, or leaves nothing there.
+// mount bind-mounts dir at the path at. It removes the mount point on failure.
 func mount(dir, at string, readOnly bool) error {
 	if err := os.MkdirAll(at, 0o750); err != nil {
 		return err
@@ -104,7 +105,7 @@ func mount(dir, at string, readOnly bool) error {
 }
 
 func unmount(at string) error {
-	if err := unix.Unmount(at, 0); err != nil && !errors.Is(err, unix.EINVAL) && !errors.Is(err, unix.ENOENT) { // it is no mount, or not there
+	if err := unix.Unmount(at, 0); err != nil && !errors.Is(err, unix.EINVAL) && !errors.Is(err, unix.ENOENT) { // not mounted, or does not exist
 		return fmt.Errorf("unmounting %s: %w", at, err)
 	}
 	if err := os.Remove(at); err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -115,15 +116,15 @@ func unmount(at string) error {
 
 func (n *node) NodeUnpublishVolume(_ context.Context, req *csi.NodeUnpublishVolumeRequest) (*csi.NodeUnpublishVolumeResponse, error) {
 	if req.GetVolumeId() == "" || req.GetTargetPath() == "" {
-		return nil, status.Error(codes.InvalidArgument, "the volume's ID or the target path is missing")
+		return nil, status.Error(codes.InvalidArgument, "volume ID and target path are required")
 	}
 	return &csi.NodeUnpublishVolumeResponse{}, unmount(req.GetTargetPath())
 }
 
-// NodeExpandVolume writes the new size down.
+// NodeExpandVolume records the new size.
 func (n *node) NodeExpandVolume(_ context.Context, req *csi.NodeExpandVolumeRequest) (*csi.NodeExpandVolumeResponse, error) {
 	if req.GetVolumeId() == "" || req.GetVolumePath() == "" {
-		return nil, status.Error(codes.InvalidArgument, "the volume's ID or its path is missing")
+		return nil, status.Error(codes.InvalidArgument, "volume ID and volume path are required")
 	}
 	release, err := n.store.hold(volumes, req.GetVolumeId())
 	if err != nil {

@@ -18,7 +18,7 @@ import (
 	"k8s.io/client-go/tools/cache"
 )
 
-// What a placer reads, and changes.
+// Resources that a placer watches or patches.
 var (
 	claims   = schema.GroupVersionResource{Version: "v1", Resource: "persistentvolumeclaims"}
 	pvs      = schema.GroupVersionResource{Version: "v1", Resource: "persistentvolumes"}
@@ -28,16 +28,17 @@ var (
 )
 
 const (
-	// selectedNode is by which scheduler and provisioners know where a claim's volume is to be.
+	// selectedNode is the PVC annotation that selects the node on which the volume is provisioned.
 	selectedNode = "volume.kubernetes.io/selected-node"
-	// managedBy is by which snapshotters know which of them a snapshot is for.
+	// managedBy is the label that assigns a VolumeSnapshotContent to one node's snapshotter.
 	managedBy = "snapshot.storage.kubernetes.io/managed-by"
-	// lookAgain is how often a placer tries again what it could not change.
+	// lookAgain is the informer resync period, after which failed patches are retried.
 	lookAgain = 10 * time.Second
 )
 
-// placer tells Kubernetes where data lies. The scheduler would put a pod on any node, and
-// the new volume of its claim with it, though that is to be a copy of what one node has.
+// placer assigns PVCs and snapshots to the node that holds their source data. Otherwise the
+// scheduler could put a pod and its cloned or restored volume on a node that does not have the
+// source.
 type placer struct {
 	client    dynamic.Interface
 	informers dynamicinformer.DynamicSharedInformerFactory
@@ -48,7 +49,7 @@ func newPlacer(client dynamic.Interface) *placer {
 	return &placer{client, dynamicinformer.NewDynamicSharedInformerFactory(client, lookAgain), make(chan struct{}, 1)}
 }
 
-// run looks at everything again whenever something has changed, until ctx ends.
+// run reconciles all objects on every change, until ctx is done.
 func (p *placer) run(ctx context.Context) error {
 	look := func() {
 		select {
@@ -77,18 +78,18 @@ func (p *placer) run(ctx context.Context) error {
 	}
 }
 
-// placeSnapshots gives snapshots to the snapshotter of the node that has the data.
+// placeSnapshots assigns each snapshot to the snapshotter on the node that holds its data.
 func (p *placer) placeSnapshots(ctx context.Context) {
 	for _, c := range p.all(contents) {
 		if text(c, "spec", "driver") != driverName || c.GetLabels()[managedBy] != "" {
 			continue
 		}
-		source := text(c, "spec", "source", "volumeHandle") + text(c, "spec", "source", "snapshotHandle") // it has one of them
+		source := text(c, "spec", "source", "volumeHandle") + text(c, "spec", "source", "snapshotHandle") // only one is set
 		p.mark(ctx, contents, c, "labels", managedBy, source)
 	}
 }
 
-// placeClaims gives claims that are to be copies to the node that has what they copy.
+// placeClaims assigns each unbound PVC with a data source to the node that holds the source.
 func (p *placer) placeClaims(ctx context.Context) {
 	for _, c := range p.all(claims) {
 		if text(c, "spec", "volumeName") != "" || c.GetAnnotations()[selectedNode] != "" {
@@ -100,7 +101,7 @@ func (p *placer) placeClaims(ctx context.Context) {
 	}
 }
 
-// sourceOf is the ID of what a claim's volume is to be a copy of, "" if there is none yet.
+// sourceOf returns the volume or snapshot ID of a PVC's data source, or "" if it has none yet.
 func (p *placer) sourceOf(claim *unstructured.Unstructured) string {
 	name := text(claim, "spec", "dataSourceRef", "name")
 	switch text(claim, "spec", "dataSourceRef", "kind") {
@@ -118,8 +119,8 @@ func (p *placer) sourceOf(claim *unstructured.Unstructured) string {
 	return ""
 }
 
-// mark sets a label or an annotation of an object to the node's name in an ID. The scheduler
-// may have been quicker with another one: then there is a conflict, and nothing is changed.
+// mark sets a label or annotation on o to the node name in id. If the scheduler has selected a node
+// in the meantime, the patch fails with a conflict and changes nothing.
 func (p *placer) mark(ctx context.Context, r schema.GroupVersionResource, o *unstructured.Unstructured, field, key, id string) {
 	node, _, ok := strings.Cut(id, "/")
 	if !ok {
@@ -131,7 +132,7 @@ func (p *placer) mark(ctx context.Context, r schema.GroupVersionResource, o *uns
 	}
 	what := fmt.Sprintf("%s %s belongs on node %s", o.GetKind(), o.GetName(), node)
 	if err != nil {
-		slog.Warn(what+", which it was not told", "error", err)
+		slog.Warn(what+", but patching it failed", "error", err)
 		return
 	}
 	slog.Info(what)
@@ -140,7 +141,7 @@ func (p *placer) mark(ctx context.Context, r schema.GroupVersionResource, o *uns
 func (p *placer) all(r schema.GroupVersionResource) (out []*unstructured.Unstructured) {
 	list, err := p.informers.ForResource(r).Lister().List(labels.Everything())
 	if err != nil {
-		return nil // never: it reads what the informer has
+		return nil // cannot happen: the lister reads the informer's cache
 	}
 	for _, o := range list {
 		out = append(out, o.(*unstructured.Unstructured))
@@ -148,7 +149,7 @@ func (p *placer) all(r schema.GroupVersionResource) (out []*unstructured.Unstruc
 	return out
 }
 
-// get gives an object, or an empty one if there is none.
+// get returns the named object, or an empty one if it does not exist.
 func (p *placer) get(r schema.GroupVersionResource, namespace, name string) *unstructured.Unstructured {
 	list := p.informers.ForResource(r).Lister()
 	o, err := list.Get(name)

@@ -11,7 +11,7 @@ import (
 	"github.com/kubernetes-csi/csi-test/v5/pkg/sanity"
 )
 
-// mountsVariable says that this test program may mount what it likes.
+// mountsVariable is set when the test binary runs in its own mount namespace.
 const mountsVariable = "KLUSTER_TEST_MOUNTS"
 
 // inMountNamespace runs the test again in a mount namespace of its own, as root there,

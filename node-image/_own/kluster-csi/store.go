@@ -19,21 +19,21 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// store is the folders of volumes and snapshots on a node's disk:
+// store manages the volume and snapshot directories on a node's disk:
 //
-//	volumes/NAME/record.json    what is known of it
-//	volumes/NAME/data           what pods see
-//	snapshots/NAME/...          the same
+//	volumes/NAME/record.json    metadata
+//	volumes/NAME/data           the files that pods see
+//	snapshots/NAME/...          same layout
 //
-// A folder comes and goes as a whole: it is filled and emptied in "tmp".
+// Directories are created and deleted atomically, by renaming them from or into "tmp".
 type store struct {
 	dir, node string
 
 	mu   sync.Mutex
-	busy map[string]bool // the folders that somebody makes or removes
+	busy map[string]bool // IDs with an operation in progress
 }
 
-// kind is a part of the store.
+// kind is a top-level directory of the store.
 type kind string
 
 const (
@@ -44,14 +44,14 @@ const (
 
 const recordFile = "record.json"
 
-// record is what is known of a volume or a snapshot.
+// record is the metadata of a volume or snapshot.
 type record struct {
-	Bytes   int64     `json:"bytes"`            // that were asked for; of a snapshot, its volume's
-	Source  string    `json:"source,omitempty"` // the ID of what its data was copied from
+	Bytes   int64     `json:"bytes"`            // requested size; for a snapshot, that of its volume
+	Source  string    `json:"source,omitempty"` // ID that the data was copied from
 	Created time.Time `json:"created"`
 }
 
-// openStore removes what a killed driver has left half made.
+// openStore opens the store in dir and removes temporary files that a killed driver has left.
 func openStore(dir, node string) (*store, error) {
 	if err := os.RemoveAll(filepath.Join(dir, string(unnamed))); err != nil {
 		return nil, err
@@ -64,11 +64,11 @@ func openStore(dir, node string) (*store, error) {
 	return &store{dir: dir, node: node, busy: map[string]bool{}}, nil
 }
 
-// fileName is what provisioners call volumes and snapshots: "pvc-UID".
+// fileName matches the names that provisioners give volumes and snapshots, such as "pvc-UID".
 var fileName = regexp.MustCompile(`^[a-z0-9][-a-z0-9]{0,59}$`)
 
-// idOf is the ID of what has a name. It begins with the node's name, by which anybody
-// knows where the data lies.
+// idOf returns the ID for a volume or snapshot name. The ID starts with the node's name, so that it
+// identifies where the data is stored.
 func (s *store) idOf(name string) string {
 	if !fileName.MatchString(name) {
 		sum := sha256.Sum256([]byte(name))
@@ -77,30 +77,30 @@ func (s *store) idOf(name string) string {
 	return s.node + "/" + name
 }
 
-// nodeOf is the node's name in an ID.
+// nodeOf returns the node name in an ID.
 func nodeOf(id string) string {
 	node, _, _ := strings.Cut(id, "/")
 	return node
 }
 
-// folder is that of an ID. The error is codes.ResourceExhausted for what is another node's,
-// by which Kubernetes tries others, and codes.NotFound for what this driver has not named.
+// folder returns the directory of an ID. It returns codes.ResourceExhausted for another node's ID,
+// which makes Kubernetes try other nodes, and codes.NotFound for a malformed ID.
 func (s *store) folder(k kind, id string) (string, error) {
 	node, name, ok := strings.Cut(id, "/")
 	switch {
 	case !ok || !fileName.MatchString(name):
 		return "", notFound(k, id)
 	case node != s.node:
-		return "", status.Errorf(codes.ResourceExhausted, "%s lies on node %s, and not on %s", id, node, s.node)
+		return "", status.Errorf(codes.ResourceExhausted, "%s is stored on node %s, not on %s", id, node, s.node)
 	}
 	return filepath.Join(s.dir, string(k), name), nil
 }
 
 func notFound(k kind, id string) error {
-	return status.Errorf(codes.NotFound, "%s is none of the %s", id, k)
+	return status.Errorf(codes.NotFound, "%s not found in %s", id, k)
 }
 
-// entry is a volume or a snapshot that is there.
+// entry is an existing volume or snapshot.
 type entry struct {
 	record
 	dir string
@@ -108,7 +108,8 @@ type entry struct {
 
 func (e entry) data() string { return filepath.Join(e.dir, "data") }
 
-// find gives what is known of an ID, or an error of folder.
+// find returns the entry for an ID. It fails like store.folder, and with codes.NotFound if the
+// entry does not exist.
 func (s *store) find(k kind, id string) (e entry, err error) {
 	if e.dir, err = s.folder(k, id); err != nil {
 		return e, err
@@ -123,13 +124,13 @@ func (s *store) find(k kind, id string) (e entry, err error) {
 	return e, err
 }
 
-// hold keeps others from an ID until release is called. The error is codes.Aborted.
+// hold locks an ID until release is called. It returns codes.Aborted if the ID is already locked.
 func (s *store) hold(k kind, id string) (release func(), err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	key := string(k) + "/" + id
 	if s.busy[key] {
-		return nil, status.Errorf(codes.Aborted, "an earlier call for %s is not done yet", id)
+		return nil, status.Errorf(codes.Aborted, "an operation on %s is already in progress", id)
 	}
 	s.busy[key] = true
 	return func() {
@@ -139,7 +140,8 @@ func (s *store) hold(k kind, id string) (release func(), err error) {
 	}, nil
 }
 
-// create makes an ID, with a copy of the folder from unless that is "".
+// create creates a volume or snapshot. If from is not empty, the data is copied from that
+// directory.
 func (s *store) create(ctx context.Context, k kind, id string, r record, from string) error {
 	dir, err := s.folder(k, id)
 	if err != nil {
@@ -154,7 +156,7 @@ func (s *store) create(ctx context.Context, k kind, id string, r record, from st
 	if from != "" {
 		err = copyFolder(ctx, from, data)
 	} else if err = os.Mkdir(data, 0o777); err == nil {
-		err = os.Chmod(data, 0o777) // whatever the umask is: any user of a pod may write
+		err = os.Chmod(data, 0o777) // override the umask, so that any user in a pod can write
 	}
 	if err == nil {
 		err = r.write(tmp)
@@ -165,8 +167,8 @@ func (s *store) create(ctx context.Context, k kind, id string, r record, from st
 	return err
 }
 
-// copyFolder copies all that files have, as references to the same blocks where the file
-// system can.
+// copyFolder copies a directory with all file attributes, using reflinks if the file system
+// supports them.
 func copyFolder(ctx context.Context, from, to string) error {
 	if out, err := exec.CommandContext(ctx, "cp", "--archive", "--reflink=auto", from, to).CombinedOutput(); err != nil {
 		return fmt.Errorf("copying %s: %w: %s", from, err, out)
@@ -174,7 +176,7 @@ func copyFolder(ctx context.Context, from, to string) error {
 	return nil
 }
 
-// write puts a record in its folder, in place of the one that is there.
+// write atomically replaces the record in dir.
 func (r record) write(dir string) error {
 	text, err := json.Marshal(r)
 	if err != nil {
@@ -187,7 +189,7 @@ func (r record) write(dir string) error {
 	return os.Rename(file+".new", file)
 }
 
-// remove removes an ID, if there is such a thing.
+// remove deletes a volume or snapshot if it exists.
 func (s *store) remove(k kind, id string) error {
 	dir, err := s.folder(k, id)
 	if status.Code(err) == codes.NotFound {

@@ -110,7 +110,7 @@ func TestOtherNodesData(t *testing.T) {
 	}
 }
 
-// TestIDsStayInTheStore: no ID leads out of the store's folders.
+// TestIDsStayInTheStore: no ID can escape the store's directories.
 func TestIDsStayInTheStore(t *testing.T) {
 	c := opened(t, t.TempDir())
 	for _, id := range []string{"node-1/..", "node-1/../volumes", "node-1/a/b", "node-1/", "..", ""} {

@@ -18,8 +18,8 @@ import (
 	"go.podman.io/storage"
 )
 
-// Annotations of a layout's entries: the image's whole name, and one that need
-// only be a tag.
+// Annotations that name an image in an OCI layout. nameKey holds a full reference; tagKey may hold
+// just a tag.
 const (
 	nameKey = "io.containerd.image.name"
 	tagKey  = "org.opencontainers.image.ref.name"
@@ -29,7 +29,7 @@ const (
 func importFolder(ctx context.Context, store storage.Store, dir string) error {
 	text, err := os.ReadFile(filepath.Join(dir, "index.json"))
 	if err != nil {
-		return fmt.Errorf("this is neither an OCI layout nor an archive of docker's: %w", err)
+		return fmt.Errorf("input is not an OCI layout or a Docker archive: %w", err)
 	}
 	var index struct {
 		Manifests []struct {
@@ -57,7 +57,7 @@ func importFolder(ctx context.Context, store storage.Store, dir string) error {
 	return importAll(ctx, store, images)
 }
 
-// importDocker imports the images of an archive of docker's.
+// importDocker imports the images of a Docker archive.
 func importDocker(ctx context.Context, store storage.Store, file string) (err error) {
 	reader, err := archive.NewReader(&types.SystemContext{}, file)
 	if err != nil {
@@ -89,7 +89,7 @@ func save(name string, r io.Reader) (err error) {
 	return err
 }
 
-// each calls do with every entry of a tar file, until it fails or says to stop.
+// each calls do for every entry of a tar file, until do fails or returns false.
 func each(file string, do func(h *tar.Header, r io.Reader) (more bool, err error)) error {
 	f, err := os.Open(file)
 	if err != nil {
@@ -118,7 +118,7 @@ func hasMember(file, name string) (found bool, err error) {
 	return found, err
 }
 
-// unpack writes a tar file's regular files below dir, and none beside it.
+// unpack extracts the regular files of a tar file into dir. It rejects paths that escape dir.
 func unpack(file, dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err

@@ -1,14 +1,13 @@
-// Command kluster-images imports images into the store of CRI-O, which is a
-// library's (containers-storage) and has no daemon that could be asked. Where the
-// store is, says the file storage.conf.
+// Command kluster-images imports images into CRI-O's image store. The store is managed by a library
+// (containers-storage) and has no daemon to call. Its location is read from storage.conf.
 //
-//	kluster-images FOLDER|-
+//	kluster-images DIR|-
 //	kluster-images - EMPTY
 //
-// FOLDER is an OCI layout; "-" is a tar stream on stdin, of such a folder or of
-// what "docker save" writes. With a folder that is empty, or not there, layers go
-// from the stream into the store, and only the rest into that folder; the stream then
-// begins with a plan of the layers.
+// DIR is an OCI layout. "-" reads a tar stream from stdin: an OCI layout or the output of "docker
+// save". In the second form, EMPTY is an empty or missing directory, and the stream starts with a
+// plan of the layers. Layers are streamed directly into the store, and only the remaining files are
+// written to EMPTY.
 package main
 
 import (
@@ -30,7 +29,7 @@ import (
 )
 
 func main() {
-	if reexec.Init() { // the store unpacks layers in a process of its own
+	if reexec.Init() { // the store unpacks layers in a child process
 		return
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -44,11 +43,11 @@ func main() {
 
 func run(ctx context.Context, args []string) error {
 	if len(args) != 1 && (len(args) != 2 || args[0] != "-") {
-		return errors.New("usage: kluster-images FOLDER|- | - EMPTY")
+		return errors.New("usage: kluster-images DIR|- | - EMPTY")
 	}
 	options, err := storage.DefaultStoreOptions()
 	if err != nil {
-		return fmt.Errorf("reading where the store is: %w", err)
+		return fmt.Errorf("reading the storage configuration: %w", err)
 	}
 	store, err := storage.GetStore(options)
 	if err != nil {
@@ -69,12 +68,12 @@ func run(ctx context.Context, args []string) error {
 	return errors.Join(err, end)
 }
 
-// importStream imports what a tar stream holds. It is laid on disk first: what is
-// in it is known only at its end.
+// importStream imports the images of a tar stream. It saves the stream to disk first, because the
+// format is known only at the end.
 func importStream(ctx context.Context, store storage.Store, r io.Reader) error {
 	dir, err := os.MkdirTemp(store.GraphRoot(), "import-")
 	if err != nil {
-		return fmt.Errorf("making a folder for the archive: %w", err)
+		return fmt.Errorf("creating a directory for the archive: %w", err)
 	}
 	defer os.RemoveAll(dir)
 	archive := filepath.Join(dir, "archive.tar")
@@ -103,7 +102,7 @@ type named struct {
 
 func importAll(ctx context.Context, store storage.Store, images []named) error {
 	if len(images) == 0 {
-		return errors.New("the archive names no image")
+		return errors.New("archive contains no named images")
 	}
 	policy, err := signature.NewPolicyContext(&signature.Policy{
 		Default: signature.PolicyRequirements{signature.NewPRInsecureAcceptAnything()},

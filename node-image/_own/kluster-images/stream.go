@@ -18,22 +18,22 @@ import (
 const (
 	// planFile is the first file of a stream; see plan.
 	planFile = "layers.json"
-	// layerMark is the owner's name, in a stream, of a file that is a layer.
+	// layerMark is the tar owner name that marks an entry as a layer.
 	layerMark = "layer"
-	// maxPlan bounds the plan.
+	// maxPlan is the maximum size of the plan in bytes.
 	maxPlan = 4 << 20
 )
 
-// planned is a layer as the stream's plan has it, one list for each image and in each
-// the lowest layer first.
+// planned is a layer in the stream's plan. The plan has one list per image, with the lowest layer
+// first.
 type planned struct {
 	File   string        `json:"file"`
 	DiffID digest.Digest `json:"diffID"`
 }
 
-// importLayered imports a stream of images whose layers the store takes while they are
-// read: those, at least, that lie on layers which the store has by then. The others,
-// and the small files, are laid into a folder, which then is imported as an OCI layout.
+// importLayered imports a stream of images. A layer goes directly into the store if its parent is
+// already there. Other layers and the metadata files are written to dir, which is then imported as
+// an OCI layout.
 func importLayered(ctx context.Context, store storage.Store, r io.Reader, dir string) (err error) {
 	s := &stream{store: store, dir: dir, layers: map[string]place{}}
 	defer func() {
@@ -70,11 +70,11 @@ type stream struct {
 	store  storage.Store
 	dir    string
 	root   *os.Root
-	layers map[string]place // by the name of the file
-	made   []string         // IDs of layers
+	layers map[string]place // by entry name
+	made   []string         // IDs of the layers created
 }
 
-// place is where in the store a layer goes.
+// place identifies a layer's position in the store.
 type place struct {
 	id, parent string
 	diffID     digest.Digest
@@ -86,8 +86,8 @@ func (s *stream) file(h *tar.Header, r io.Reader) error {
 	case name == planFile:
 		return s.plan(r)
 	case known && s.store.Exists(l.id):
-		// It came compressed in another way, and may lie in a store that is read-only. The import
-		// finds that out from the file.
+		// The store has this layer under a different compression, possibly in a read-only store.
+		// Save the file, so that the import can match it.
 	case h.Uname == layerMark && known && (l.parent == "" || s.store.Exists(l.parent)):
 		return s.put(l, digest.Digest("sha256:"+path.Base(name)), h.Size, r)
 	case h.Typeflag != tar.TypeReg:
@@ -104,17 +104,17 @@ func (s *stream) file(h *tar.Header, r io.Reader) error {
 	return errors.Join(err, f.Close())
 }
 
-// plan says which ID each layer will have: that which an import would give it.
+// plan reads the plan and computes the ID that an import would give each layer.
 func (s *stream) plan(r io.Reader) error {
 	var images [][]planned
 	if err := json.NewDecoder(io.LimitReader(r, maxPlan)).Decode(&images); err != nil {
-		return fmt.Errorf("its plan: %w", err)
+		return fmt.Errorf("invalid layer plan: %w", err)
 	}
 	for _, layers := range images {
 		parent := ""
 		for _, l := range layers {
 			if err := l.DiffID.Validate(); err != nil {
-				return fmt.Errorf("its plan: %w", err)
+				return fmt.Errorf("invalid layer plan: %w", err)
 			}
 			id := l.DiffID.Encoded()
 			if parent != "" {
@@ -127,13 +127,13 @@ func (s *stream) plan(r io.Reader) error {
 	return nil
 }
 
-// put makes a layer of the store, and sees that it is what it was said to be.
+// put creates a layer in the store and verifies its digests.
 func (s *stream) put(l place, blob digest.Digest, size int64, r io.Reader) error {
 	sum := digest.Canonical.Digester()
 	all := io.TeeReader(r, sum.Hash())
 	options := &storage.LayerOptions{OriginalDigest: blob, OriginalSize: &size}
 	if blob == l.diffID {
-		options.UncompressedDigest = blob // seen to below
+		options.UncompressedDigest = blob // verified below
 	}
 	layer, _, err := s.store.PutLayer(l.id, l.parent, nil, "", false, options, all)
 	if errors.Is(err, storage.ErrDuplicateID) {
@@ -148,14 +148,14 @@ func (s *stream) put(l place, blob digest.Digest, size int64, r io.Reader) error
 		return fmt.Errorf("layer %s: %w", l.diffID, err)
 	}
 	if sum.Digest() != blob || layer.UncompressedDigest != l.diffID {
-		return fmt.Errorf("layer %s: what came is %s", l.diffID, layer.UncompressedDigest)
+		return fmt.Errorf("layer %s: digest mismatch, got %s", l.diffID, layer.UncompressedDigest)
 	}
 	return nil
 }
 
-// undo removes the layers that no image has.
+// undo deletes the layers that this import created, unless an image uses them.
 func (s *stream) undo() {
 	for i := len(s.made) - 1; i >= 0; i-- {
-		_ = s.store.DeleteLayer(s.made[i]) // it may have become an image's
+		_ = s.store.DeleteLayer(s.made[i]) // fails if an image uses the layer
 	}
 }

@@ -1,6 +1,6 @@
-// Command kluster-oci is an OCI runtime that leaves out what its node cannot do: see
-// internal/nodeagent/ocishim. It is a program of its own because runtimes call it several
-// times for each container, and it starts ten times as fast as kluster-node.
+// Command kluster-oci is an OCI runtime wrapper that drops settings that the node cannot apply; see
+// internal/nodeagent/ocishim. It is a separate binary because it is called several times per
+// container, and it starts ten times as fast as kluster-node.
 package main
 
 import (
@@ -12,6 +12,6 @@ import (
 
 func main() {
 	err := ocishim.Run(os.Args)
-	fmt.Fprintln(os.Stderr, err) // else the other runtime has taken over
+	fmt.Fprintln(os.Stderr, err) // on success, Run execs the real runtime and does not return
 	os.Exit(1)
 }

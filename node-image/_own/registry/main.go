@@ -1,6 +1,5 @@
-// Command registry is distribution's registry, with its storage in a folder: without
-// the clients of cloud storage that upstream's own command also links, which are more
-// than half of that one.
+// Command registry is the CNCF Distribution registry with only the filesystem storage driver. The
+// omitted cloud storage clients make up more than half of upstream's binary.
 package main
 
 import (
@@ -13,16 +12,16 @@ import (
 	_ "github.com/distribution/distribution/v3/registry/storage/driver/filesystem"
 )
 
-// How long a cache waits for its upstream before it gives what it has. Those who pull
-// give up after 30 seconds (containerd), which is also how long Go tries to connect; for an
-// answer it would wait as long as the connection seems to be there.
+// Timeouts after which a pull-through cache gives up on its upstream and serves cached content.
+// Go's defaults are too long: containerd gives up after 30 seconds, which is also Go's dial
+// timeout, and Go has no response timeout.
 const (
 	connectTime = 3 * time.Second
 	answerTime  = 10 * time.Second
 )
 
 func main() {
-	// The one that distribution asks upstreams by.
+	// Distribution uses the default transport for upstream requests.
 	if t, ok := http.DefaultTransport.(*http.Transport); ok {
 		t.DialContext = (&net.Dialer{Timeout: connectTime}).DialContext
 		t.ResponseHeaderTimeout = answerTime

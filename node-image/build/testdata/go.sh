@@ -1,5 +1,5 @@
 #!/bin/sh
-# A go command for tests: "builds" programs that hold their package's name.
+# A go command for tests: "builds" binaries that contain their package's name.
 echo "$*" >> "$FAKE_DIR/go.log"
 echo "$1 GOTOOLCHAIN=$GOTOOLCHAIN GOPROXY=$GOPROXY GOOS=$GOOS" >> "$FAKE_DIR/go-env.log"
 goroot=$FAKE_DIR/goroot
@@ -22,16 +22,16 @@ list)
   *-deps*kube-apiserver/app) printf '%s\n' "k8s.io/marked $FAKE_DIR/marked" "k8s.io/plain $FAKE_DIR/plain" ;;
   *) echo "$FAKE_DIR/module" ;;
   esac ;;
-run) # -mod=readonly GENERATOR -i PACKAGES -p PACKAGE -O FILE -o FOLDER ...
+run) # -mod=readonly GENERATOR -i PACKAGES -p PACKAGE -O FILE -o DIR ...
   mkdir -p "${11}/$7"
   echo "schema of $5" > "${11}/$7/$9.go" ;;
-test) # -c -o PROGRAM ... PACKAGE
+test) # -c -o BINARY ... PACKAGE
   out=$4
   for p; do :; done
   echo "$p" > "$out" ;;
 build)
   case $* in *-toolexec=*) echo "the patched compiler crashed" >&2; exit 1 ;; esac
-  mkdir "$GOTMPDIR/go-build1" # as go does, which is killed before it removes it
+  mkdir "$GOTMPDIR/go-build1" # like a go command that is killed before it cleans up
   out=$3
   shift 3
   for p; do

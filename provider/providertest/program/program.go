@@ -1,5 +1,5 @@
-// Package program is what the nodes of the provider contract run: a few small
-// commands, the same for a fake's nodes and, built as testnode, for real ones.
+// Package program implements the small commands that the provider contract tests run in nodes. Fake
+// nodes call it directly, and real nodes run it as the testnode binary.
 package program
 
 import (
@@ -12,22 +12,22 @@ import (
 	"strings"
 )
 
-// Path is where the program lies in a node.
+// Path is the location of the testnode binary in a node.
 const Path = "/testnode"
 
-// Greeting is what the first process of a node prints.
+// Greeting is the line that a node's init process prints when it starts.
 const Greeting = "the node is up"
 
-// Call is one call of the program.
+// Call describes one command invocation.
 type Call struct {
-	Args           []string // without the program's own name
+	Args           []string // without argv[0]
 	Env            []string
 	Dir            string
 	Stdin          io.Reader
 	Stdout, Stderr io.Writer
 }
 
-// commands by name. Each gives its exit code.
+// commands maps each command name to a function that returns its exit code.
 var commands = map[string]func(ctx context.Context, c Call) int{
 	"echo": echo,
 	"fail": fail,
@@ -39,17 +39,21 @@ var commands = map[string]func(ctx context.Context, c Call) int{
 	"file": file,
 }
 
-// Run runs a command: echo, cat and pwd as everywhere; "fail CODE TEXT" prints
-// TEXT to stderr and ends with CODE; "env NAME" prints a variable; "hold WORD"
-// prints WORD and lasts until ctx ends; "ps WORD" counts the other processes with
-// WORD among their arguments; "file PATH" prints a file.
+// Run runs one of these commands and returns its exit code:
+//
+//   - echo, cat and pwd behave like the Unix commands.
+//   - "fail CODE TEXT" prints TEXT to stderr and exits with status CODE.
+//   - "env NAME" prints an environment variable.
+//   - "hold WORD" prints WORD and blocks until ctx is done.
+//   - "ps WORD" counts the other processes whose arguments contain WORD.
+//   - "file PATH" prints a file.
 func Run(ctx context.Context, c Call) int {
 	if len(c.Args) == 0 {
 		return 2
 	}
 	command, ok := commands[c.Args[0]]
 	if !ok {
-		fmt.Fprintf(c.Stderr, "no command %q\n", c.Args[0])
+		fmt.Fprintf(c.Stderr, "unknown command %q\n", c.Args[0])
 		return 2
 	}
 	c.Args = c.Args[1:]

@@ -1,5 +1,6 @@
-// Command testnode is the only program in the image of the provider contract.
-// Called as sh it knows one script, "kill -s KILL -- -PID ...". It is "kluster-node pod", too.
+// Command testnode is the only binary in the image that the provider contract tests use. When
+// invoked as sh, it supports only the script "kill -s KILL -- -PID ...". It also implements
+// "kluster-node pod".
 package main
 
 import (
@@ -36,7 +37,7 @@ func run() int {
 	})
 }
 
-// initNode is the node's first process: it lasts until it is told to stop.
+// initNode runs as the node's init process and blocks until SIGTERM.
 func initNode() int {
 	stop := make(chan os.Signal, 1)
 	signal.Notify(stop, syscall.SIGTERM)

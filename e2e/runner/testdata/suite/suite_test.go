@@ -1,5 +1,5 @@
 // Package kubernetes is a small suite with every kind of end. Its specs are
-// picked by label; what they leave on disk lies in $SUITE_DIR.
+// picked by label; they write their files to $SUITE_DIR.
 package kubernetes
 
 import (

@@ -18,9 +18,9 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 )
 
-// ProgramImage compiles a Go program (the text of its main package, standard
-// library only) and packs it, alone, as the image ref into an archive of the
-// form that "docker save" writes. It returns the archive's path in dir.
+// ProgramImage compiles the source of a main package, which may import only the standard library,
+// into an image named ref. It writes the image to dir in "docker save" format and returns the
+// archive's path.
 func ProgramImage(ctx context.Context, dir, ref, source string) (string, error) {
 	bin, err := compile(ctx, dir, source)
 	if err != nil {
@@ -60,7 +60,7 @@ func compile(ctx context.Context, dir, source string) ([]byte, error) {
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=", "GOWORK=off")
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("compiling a test program: %w: %s", err, out)
+		return nil, fmt.Errorf("compiling a test binary: %w: %s", err, out)
 	}
 	return os.ReadFile(filepath.Join(dir, "program"))
 }

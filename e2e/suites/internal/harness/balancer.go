@@ -10,11 +10,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// BalancerTimeout bounds the time until a Service of type LoadBalancer has an address
-// and answers there; for the first one of a cluster, MetalLB must start.
+// BalancerTimeout is how long a LoadBalancer Service may take to get an address and respond. The
+// first one in a cluster also waits for MetalLB to start.
 const BalancerTimeout = 2 * time.Minute
 
-// Expose makes a Service of type LoadBalancer and returns it with its addresses.
+// Expose creates a LoadBalancer Service and returns it once it has an address.
 func (c *Cluster) Expose(ctx context.Context, ns string, s *corev1.Service) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	services := c.Client.CoreV1().Services(ns)
@@ -23,14 +23,14 @@ func (c *Cluster) Expose(ctx context.Context, ns string, s *corev1.Service) *cor
 	gomega.Eventually(ctx, func(ctx context.Context) ([]corev1.LoadBalancerIngress, error) {
 		made, err = services.Get(ctx, s.Name, metav1.GetOptions{})
 		return made.Status.LoadBalancer.Ingress, err
-	}).WithTimeout(BalancerTimeout).Should(gomega.Not(gomega.BeEmpty()), "an address for Service %s", s.Name)
+	}).WithTimeout(BalancerTimeout).Should(gomega.Not(gomega.BeEmpty()), "Service %s should get an address", s.Name)
 	return made
 }
 
-// BalancerIP is the first address of a Service that Expose has returned.
+// BalancerIP returns the first address of a Service returned by Expose.
 func BalancerIP(s *corev1.Service) string { return s.Status.LoadBalancer.Ingress[0].IP }
 
-// Answers waits until a URL is answered on the host.
+// Answers waits until a GET of url from the host returns a body that matches text.
 func Answers(ctx context.Context, url string, text gomega.OmegaMatcher) {
 	ginkgo.GinkgoHelper()
 	gomega.Eventually(ctx, func(ctx context.Context) (string, error) {

@@ -6,7 +6,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// Claim is a claim of 16 MiB on the default StorageClass.
+// Claim returns a 16 MiB PVC that uses the default StorageClass.
 func Claim(name string) *corev1.PersistentVolumeClaim {
 	return &corev1.PersistentVolumeClaim{
 		ObjectMeta: metav1.ObjectMeta{Name: name},
@@ -17,13 +17,13 @@ func Claim(name string) *corev1.PersistentVolumeClaim {
 	}
 }
 
-// Mounted is a container with a volume at /data.
+// Mounted returns c with a volume mounted at /data.
 func Mounted(volume string, c corev1.Container) corev1.Container {
 	c.VolumeMounts = []corev1.VolumeMount{{Name: volume, MountPath: "/data"}}
 	return c
 }
 
-// ClaimPod is Pod with a claim at /data.
+// ClaimPod is like Pod, with a PVC mounted at /data.
 func ClaimPod(name, node, claim string, c corev1.Container) *corev1.Pod {
 	p := Pod(name, node, Mounted("data", c))
 	p.Spec.Volumes = []corev1.Volume{{Name: "data", VolumeSource: corev1.VolumeSource{

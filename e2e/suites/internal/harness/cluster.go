@@ -19,24 +19,24 @@ import (
 	"github.com/kluster-project/kluster/e2e/plan"
 )
 
-// CreateTimeout bounds a create, an image build not included.
+// CreateTimeout is the timeout for creating a cluster, excluding any image build.
 const CreateTimeout = 10 * time.Minute
 
-// requestTimeout bounds a request to the API, so that one to an apiserver that
-// has just died ends while the spec still waits.
+// requestTimeout limits an API request, so that a request to a dead API server fails before the
+// spec times out.
 const requestTimeout = 15 * time.Second
 
-// Cluster is a cluster that kluster made, as its user sees it.
+// Cluster is a kluster cluster, accessed the way a user would.
 type Cluster struct {
 	*Kluster
 	Name   string
 	Config *rest.Config
 	Client kubernetes.Interface
-	// Summary is what create printed.
+	// Summary is the output of kluster create.
 	Summary Summary
 }
 
-// Summary is the JSON of `kluster create -o json`.
+// Summary is the output of `kluster create -o json`.
 type Summary struct {
 	Name, KubernetesVersion, Server, Context, Kubeconfig string
 	Nodes                                                []Machine
@@ -44,19 +44,19 @@ type Summary struct {
 	Notes                                                []string
 }
 
-// Machine is a node, or the load balancer, in kluster's JSON.
+// Machine is a node or the load balancer in kluster's JSON output.
 type Machine struct {
 	Cluster, Name, Role, State, Image string
 	Addresses                         []string
 }
 
-// Connect reads the cluster's context from the kubeconfig file.
+// Connect returns a client for a cluster, using its context in the kubeconfig file.
 func Connect(k *Kluster, name string) (*Cluster, error) {
 	return connect(k, name, "kluster-"+name, nil)
 }
 
-// Given is the cluster that "kluster e2e run" has its specs run on; nil if they were started by
-// themselves.
+// Given returns the cluster provided by "kluster e2e run", or nil if the specs were started
+// directly.
 func Given() *Cluster {
 	ginkgo.GinkgoHelper()
 	name := os.Getenv(plan.ClusterEnv)
@@ -70,8 +70,8 @@ func Given() *Cluster {
 	return c
 }
 
-// connect is Connect by any context, "" for the current one, and with another way to dial, if
-// there is one.
+// connect is like Connect, with a kubeconfig context ("" for the current one) and an optional
+// dialer.
 func connect(k *Kluster, name, kubeContext string, dial func(ctx context.Context, network, address string) (net.Conn, error)) (*Cluster, error) {
 	cfg, err := RESTConfig(k.Kubeconfig, kubeContext)
 	if err != nil {
@@ -87,7 +87,7 @@ func connect(k *Kluster, name, kubeContext string, dial func(ctx context.Context
 	return &Cluster{Kluster: k, Name: remember(name), Config: cfg, Client: cs}, nil
 }
 
-// RESTConfig is one context of a kubeconfig file, without client-side limits.
+// RESTConfig loads a context from a kubeconfig file, with client-side rate limiting disabled.
 func RESTConfig(file, kubeContext string) (*rest.Config, error) {
 	cfg, err := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(
 		&clientcmd.ClientConfigLoadingRules{ExplicitPath: file},
@@ -100,8 +100,8 @@ func RESTConfig(file, kubeContext string) (*rest.Config, error) {
 	return cfg, nil
 }
 
-// Create makes a cluster with `kluster create --name NAME -o json ARGS` and
-// fails the spec if that fails. The caller deletes it.
+// Create runs `kluster create --name NAME -o json ARGS` and fails the spec on error. The caller
+// must delete the cluster.
 func (k *Kluster) Create(ctx context.Context, name string, args ...string) *Cluster {
 	ginkgo.GinkgoHelper()
 	r := k.Must(ctx, append([]string{"create", "--name", name, "-o", "json"}, args...)...)
@@ -120,21 +120,19 @@ func (c *Cluster) Delete(ctx context.Context) {
 	c.Kluster.Delete(ctx, c.Name)
 }
 
-// Delete removes a cluster by name, whatever there is of it, unless
-// KLUSTER_KEEP=1.
+// Delete removes a cluster by name, even a partially created one, unless KLUSTER_KEEP=1.
 func (k *Kluster) Delete(ctx context.Context, name string) {
 	ginkgo.GinkgoHelper()
 	if os.Getenv("KLUSTER_KEEP") == "1" {
-		ginkgo.GinkgoWriter.Printf("kept: %s (KUBECONFIG=%s)\n", name, k.Kubeconfig)
+		ginkgo.GinkgoWriter.Printf("keeping cluster %s (KUBECONFIG=%s)\n", name, k.Kubeconfig)
 		return
 	}
 	k.Must(ctx, "delete", name)
 }
 
-// Shared declares the cluster of a suite: made before its first spec by the
-// first parallel process, deleted after the last spec, and with evidence
-// gathered when a spec fails. Call it once, at package level; the value is
-// filled in when the specs run.
+// Shared declares a cluster for the whole suite. The first parallel process creates it before the
+// first spec and deletes it after the last. Logs are collected when a spec fails. Call Shared once,
+// at package level; the result is filled in before the specs run.
 func Shared(kind string, createArgs ...string) *Cluster {
 	type address struct {
 		Bin, Kubeconfig, Name string
@@ -166,8 +164,8 @@ func Shared(kind string, createArgs ...string) *Cluster {
 	return shared
 }
 
-// SuiteKluster is New with a kubeconfig that lives as long as the suite: for a
-// suite that makes its cluster itself.
+// SuiteKluster is like New, but the kubeconfig lasts as long as the suite. It is for suites that
+// create their own cluster.
 func SuiteKluster() *Kluster {
 	ginkgo.GinkgoHelper()
 	bin, err := Binary()
@@ -180,7 +178,7 @@ func SuiteKluster() *Kluster {
 	return &Kluster{Bin: bin, Kubeconfig: dir + "/kubeconfig"}
 }
 
-// Nodes are the cluster's Kubernetes nodes.
+// Nodes returns the cluster's Node objects.
 func (c *Cluster) Nodes(ctx context.Context) []corev1.Node {
 	ginkgo.GinkgoHelper()
 	list, err := c.Client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
@@ -193,7 +191,7 @@ func (c *Cluster) Exec(ctx context.Context, node string, cmd ...string) Result {
 	return c.Run(ctx, append([]string{"exec", "--cluster", c.Name, node, "--"}, cmd...)...)
 }
 
-// MustExec is Exec for commands that have to succeed; it returns stdout.
+// MustExec is like Exec, but fails the spec on error and returns stdout.
 func (c *Cluster) MustExec(ctx context.Context, node string, cmd ...string) string {
 	ginkgo.GinkgoHelper()
 	r := c.Exec(ctx, node, cmd...)
@@ -201,7 +199,7 @@ func (c *Cluster) MustExec(ctx context.Context, node string, cmd ...string) stri
 	return r.Stdout
 }
 
-// InternalIP is a node's own address, of its primary family.
+// InternalIP returns a node's internal IP in its primary IP family.
 func InternalIP(n corev1.Node) string {
 	for _, a := range n.Status.Addresses {
 		if a.Type == corev1.NodeInternalIP {

@@ -21,43 +21,43 @@ import (
 const (
 	counterName = "counter"
 	counterKey  = "n"
-	// countEvery is how often a Counter writes, and countTimeout bounds each request.
+	// countEvery is the interval between writes, and countTimeout the timeout of each request.
 	countEvery   = 100 * time.Millisecond
 	countTimeout = 2 * time.Second
 )
 
-// Counter is a client that adds one to a number, an object of the API, ten times a
-// second through the load balancer: it reads, and writes on the condition that nobody
-// has in the meantime. The number must never be less than the last one acknowledged.
+// Counter detects lost writes. Ten times a second it increments a number in a ConfigMap through the
+// load balancer, using optimistic concurrency. The stored number must never be less than the last
+// acknowledged one.
 type Counter struct {
 	ns     string
 	client kubernetes.Interface
-	reader kubernetes.Interface // has more time for a request
+	reader kubernetes.Interface // has a longer request timeout
 
 	mu sync.Mutex
-	// total counts all writes, and now those since the last mark.
+	// total counts all writes, and now the writes since the last Mark.
 	total, now Writes
-	last       int       // the number of the last acknowledged write
-	at         time.Time // of the last acknowledgement, or of the last mark
+	last       int       // the last acknowledged value
+	at         time.Time // time of the last acknowledgement or Mark
 	lost       []error
 	errs       map[string]int
 }
 
-// Writes are what became of the writes of a Counter.
+// Writes summarizes the writes of a Counter.
 type Writes struct {
-	// Unanswered ones may have been stored or not.
+	// Unanswered writes may or may not have been stored.
 	Acknowledged, Unanswered int
-	// Gap is the longest time without an acknowledgement.
+	// Gap is the longest gap.
 	Gap time.Duration
 }
 
 func (w Writes) String() string {
-	return fmt.Sprintf("%d acknowledged, %d unanswered, longest time without an acknowledgement %s",
+	return fmt.Sprintf("%d acknowledged, %d unanswered, longest gap %s",
 		w.Acknowledged, w.Unanswered, w.Gap.Round(10*time.Millisecond))
 }
 
-// StartCounter starts a Counter, in a namespace of its own, that ends with the spec (or
-// the Ordered container whose BeforeAll calls this). It returns when writes succeed.
+// StartCounter starts a Counter in a new namespace and returns once writes succeed. The Counter
+// stops with the spec, or with the Ordered container if called from BeforeAll.
 func (c *Cluster) StartCounter(ctx context.Context) *Counter {
 	ginkgo.GinkgoHelper()
 	cfg := rest.CopyConfig(c.Config)
@@ -84,7 +84,7 @@ func (w *Counter) create(ctx context.Context) error {
 
 func (w *Counter) run(ctx context.Context) { Repeat(ctx, countEvery, w.count) }
 
-// Repeat does something again and again until ctx ends.
+// Repeat calls do at the given interval until ctx is done.
 func Repeat(ctx context.Context, every time.Duration, do func(context.Context)) {
 	tick := time.NewTicker(every)
 	defer tick.Stop()
@@ -98,7 +98,7 @@ func Repeat(ctx context.Context, every time.Duration, do func(context.Context)) 
 	}
 }
 
-// count adds one. An answer that does not come leaves it open whether it was stored.
+// count increments the number. A write without a response may or may not have been stored.
 func (w *Counter) count(ctx context.Context) {
 	stored := w.client.CoreV1().ConfigMaps(w.ns)
 	cm, err := stored.Get(ctx, counterName, metav1.GetOptions{})
@@ -117,28 +117,27 @@ func (w *Counter) count(ctx context.Context) {
 	switch {
 	case err == nil:
 		w.acknowledged(n + 1)
-	case apierrors.IsConflict(err): // an earlier one was stored since the read
+	case apierrors.IsConflict(err): // an earlier write was stored after the read
 		w.failed(err, 0)
 	default:
 		w.failed(err, 1)
 	}
 }
 
-// numberOf is the number that is stored.
 func numberOf(cm *corev1.ConfigMap) (int, error) {
 	n, err := strconv.Atoi(cm.Data[counterKey])
 	if err != nil {
-		return 0, fmt.Errorf("reading the number that is stored: %w", err)
+		return 0, fmt.Errorf("parsing the stored value: %w", err)
 	}
 	return n, nil
 }
 
-// holds remembers a number that was read and is less than one acknowledged before.
+// holds records a lost write if n is less than a previously acknowledged value.
 func (w *Counter) holds(n, acknowledged int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if n < acknowledged {
-		w.lost = append(w.lost, fmt.Errorf("%d was acknowledged, and %d is stored", acknowledged, n))
+		w.lost = append(w.lost, fmt.Errorf("lost write: %d was acknowledged, but the stored value is %d", acknowledged, n))
 	}
 }
 
@@ -166,14 +165,14 @@ func (w *Counter) lastNumber() int {
 	return w.last
 }
 
-// Mark begins a new measurement.
+// Mark starts a new measurement.
 func (w *Counter) Mark() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.now, w.at, w.errs = Writes{}, time.Now(), map[string]int{}
 }
 
-// Acknowledged is how many writes have been acknowledged since the start.
+// Acknowledged returns the total number of acknowledged writes.
 func (w *Counter) Acknowledged() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -188,8 +187,8 @@ func (w *Counter) AwaitMore(ctx context.Context, n int, within time.Duration) {
 		Should(gomega.BeNumerically(">=", want), func() string { return fmt.Sprint("errors: ", w.complaints()) })
 }
 
-// Verify checks that no acknowledged write is lost, and reports and returns what became
-// of those since the last mark.
+// Verify checks that no acknowledged write was lost. It reports and returns the statistics since
+// the last Mark.
 func (w *Counter) Verify(ctx context.Context, about string) Writes {
 	ginkgo.GinkgoHelper()
 	writes, err := w.verify(ctx)
@@ -199,7 +198,7 @@ func (w *Counter) Verify(ctx context.Context, about string) Writes {
 	return writes
 }
 
-// verify reads the number while the next write may be under way.
+// verify reads the number while the next write may be in flight.
 func (w *Counter) verify(ctx context.Context) (Writes, error) {
 	acknowledged := w.lastNumber()
 	cm, err := w.reader.CoreV1().ConfigMaps(w.ns).Get(ctx, counterName, metav1.GetOptions{})
@@ -213,14 +212,14 @@ func (w *Counter) verify(ctx context.Context) (Writes, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	writes := w.now
-	writes.Gap = max(writes.Gap, time.Since(w.at)) // the one that has not ended yet
+	writes.Gap = max(writes.Gap, time.Since(w.at)) // include the current gap
 	if most := w.total.Acknowledged + w.total.Unanswered + 1; n > most {
-		err = errors.Join(err, fmt.Errorf("%d is stored, and at most %d was written", n, most))
+		err = errors.Join(err, fmt.Errorf("the stored value is %d, but at most %d writes were sent", n, most))
 	}
 	return writes, errors.Join(err, errors.Join(w.lost...))
 }
 
-// complaints are the errors since the last mark, each with how often it came.
+// complaints returns the count of each error since the last Mark.
 func (w *Counter) complaints() map[string]int {
 	w.mu.Lock()
 	defer w.mu.Unlock()

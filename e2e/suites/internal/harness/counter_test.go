@@ -106,7 +106,7 @@ func TestCounterCounts(t *testing.T) {
 		c.goOn(2 * time.Second)
 		c.says(Writes{Acknowledged: 20, Gap: countEvery}, "")
 		if all := c.Acknowledged(); all != 30 {
-			c.t.Errorf("%d in all", all)
+			c.t.Errorf("got %d acknowledged writes, want 30", all)
 		}
 	})
 }
@@ -117,7 +117,7 @@ func TestCounterNoticesLostWrites(t *testing.T) {
 			count(t, func(c *counted) {
 				c.store(stored)
 				if _, err := c.verify(c.t.Context()); err == nil {
-					c.t.Error("nobody noticed")
+					c.t.Error("the lost write was not detected")
 				}
 			})
 		})
@@ -126,7 +126,7 @@ func TestCounterNoticesLostWrites(t *testing.T) {
 		count(t, func(c *counted) {
 			c.store("3")
 			c.goOn(2 * time.Second)
-			c.says(Writes{Acknowledged: 30, Gap: countEvery}, "10 was acknowledged, and 3 is stored")
+			c.says(Writes{Acknowledged: 30, Gap: countEvery}, "10 was acknowledged, but the stored value is 3")
 		})
 	})
 }
@@ -140,7 +140,7 @@ func TestCounterWithoutAnswers(t *testing.T) {
 		c.goOn(time.Second)
 		c.says(Writes{Acknowledged: 20, Unanswered: 10, Gap: time.Second + countEvery}, "")
 		c.store("32")
-		c.says(Writes{Acknowledged: 20, Unanswered: 10, Gap: time.Second + countEvery}, "32 is stored, and at most 31 was written")
+		c.says(Writes{Acknowledged: 20, Unanswered: 10, Gap: time.Second + countEvery}, "the stored value is 32, but at most 31 writes were sent")
 	})
 }
 

@@ -34,7 +34,7 @@ func (k *Kluster) InterruptedAt(step string) *Kluster { return k.hooked("CRASH_I
 // KilledAt returns a kluster that is killed before a step.
 func (k *Kluster) KilledAt(step string) *Kluster { return k.hooked("CRASH_KILL_AT=" + step) }
 
-// HeldAt returns a kluster that creates a file before a step, and waits until it is removed.
+// HeldAt returns a kluster that creates a file before a step and waits until the file is removed.
 func (k *Kluster) HeldAt(step, file string) *Kluster {
 	return k.hooked("CRASH_HOLD_AT=" + step).hooked("CRASH_HOLD_FILE=" + file)
 }

@@ -1,28 +1,27 @@
-// Package harness is what kluster's own ginkgo suites share: it runs the real
-// kluster binary, talks to the clusters it makes with client-go, and looks at
-// and breaks their containers through the engine.
+// Package harness holds the helpers shared by kluster's own Ginkgo suites. It runs the real kluster
+// binary, accesses clusters with client-go, and inspects and disrupts their containers through the
+// container engine.
 //
-// The suites are black boxes: everything a spec claims is seen through the
-// command line, the Kubernetes API or the engine. Every name a suite makes
-// starts with "it-", ends with random digits, and is removed by the suite that
-// made it; nothing else is touched.
+// The suites are black-box tests: specs observe only the command line, the Kubernetes API and the
+// container engine. Everything that a suite creates has a name that starts with "it-" and ends with
+// random digits, and the suite removes it. Nothing else is touched.
 //
 // Environment:
 //
-//	KLUSTER_INTEGRATION=1  run the suites; without it they skip
-//	KLUSTER_BIN            the binary; default bin/kluster of this module
-//	KLUSTER_TEST_RUN       hex digits that tell this run's clusters from those of
-//	                       another run on the same engine
-//	KLUSTER_KEEP=1         leave the clusters for a look
-//	KLUSTER_EVIDENCE       folder for what is gathered when a spec fails;
-//	                       default a new one in the temporary folder
+//	KLUSTER_INTEGRATION=1  run the suites; they are skipped otherwise
+//	KLUSTER_BIN            the binary under test (default: bin/kluster in this module)
+//	KLUSTER_TEST_RUN       hex digits that distinguish this run's clusters from those
+//	                       of other runs on the same engine
+//	KLUSTER_KEEP=1         keep the clusters for debugging
+//	KLUSTER_EVIDENCE       directory for the logs of failed specs
+//	                       (default: kluster-evidence in the temporary directory)
 //
-// Specs labelled Short are what a change must pass; Long are the rest.
+// Every change must pass the specs labelled Short. The rest are labelled Long.
 package harness
 
 import "github.com/onsi/ginkgo/v2"
 
-// Labels of specs: -ginkgo.label-filter=short picks the quick ones.
+// Spec labels. -ginkgo.label-filter=short selects the quick specs.
 var (
 	Short = ginkgo.Label("short")
 	Long  = ginkgo.Label("long")

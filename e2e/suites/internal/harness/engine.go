@@ -16,29 +16,27 @@ import (
 	"github.com/onsi/ginkgo/v2"
 	"github.com/onsi/gomega"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// Engine looks at clusters from below: it reads and breaks containers without
-// asking kluster.
+// Engine inspects and disrupts containers directly, bypassing kluster.
 type Engine struct {
 	API *client.Client
 }
 
-// NewEngine connects to the engine the DOCKER_* variables name and checks that
-// it answers.
+// NewEngine connects to the engine configured by the DOCKER_* variables and pings it.
 func NewEngine(ctx context.Context) (*Engine, error) {
 	api, err := client.NewClientWithOpts(client.FromEnv, client.WithAPIVersionNegotiation())
 	if err != nil {
 		return nil, err
 	}
 	if _, err := api.Ping(ctx); err != nil {
-		return nil, fmt.Errorf("reaching the engine: %w", err)
+		return nil, fmt.Errorf("connecting to the container engine: %w", err)
 	}
 	return &Engine{API: api}, nil
 }
 
-// SpecEngine is NewEngine for a spec, or for a BeforeAll: it closes with it.
+// SpecEngine is like NewEngine, but closes the client when the spec or Ordered container ends.
 func SpecEngine(ctx ginkgo.SpecContext) *Engine {
 	ginkgo.GinkgoHelper()
 	e, err := NewEngine(ctx)
@@ -47,17 +45,17 @@ func SpecEngine(ctx ginkgo.SpecContext) *Engine {
 	return e
 }
 
-// Container is a container of a cluster as the engine sees it.
+// Container is a cluster's container as reported by the engine.
 type Container struct {
 	ID, Name string
 	Role     nodespec.Role
 	Running  bool
 	Labels   map[string]string
-	// Address is its fixed address on the cluster's network.
+	// Address is the container's static IP on the cluster network.
 	Address string
 	// Ports maps "16443/tcp" to "127.0.0.1:40123".
 	Ports map[string]string
-	// Volumes are the names of its volumes.
+	// Volumes are the names of the container's volumes.
 	Volumes []string
 	Started time.Time
 }
@@ -66,7 +64,7 @@ func ofCluster(name string) filters.Args {
 	return filters.NewArgs(filters.Arg("label", nodespec.LabelCluster+"="+name))
 }
 
-// Containers lists a cluster's containers, by name.
+// Containers returns a cluster's containers, sorted by name.
 func (e *Engine) Containers(ctx context.Context, cluster string) ([]Container, error) {
 	list, err := e.API.ContainerList(ctx, container.ListOptions{All: true, Filters: ofCluster(cluster)})
 	if err != nil {
@@ -115,9 +113,8 @@ func (e *Engine) Inspect(ctx context.Context, id string) (Container, error) {
 	return c, nil
 }
 
-// Leftovers names everything of a cluster that the engine still holds, one
-// "container x", "network y" or "volume z" each. Containers and networks are
-// also found by the names they would have, labelled or not.
+// Leftovers returns the remaining resources of a cluster, each as "container x", "network y" or
+// "volume z". Containers and networks are also matched by name, in case they have no label.
 func (e *Engine) Leftovers(ctx context.Context, cluster string) ([]string, error) {
 	var left []string
 	list, err := e.API.ContainerList(ctx, container.ListOptions{All: true})
@@ -172,7 +169,7 @@ func (e *Engine) Networks(ctx context.Context, cluster string) ([]string, error)
 	return out, nil
 }
 
-// Kill sends SIGKILL to a container's first process.
+// Kill sends SIGKILL to a container's init process.
 func (e *Engine) Kill(ctx context.Context, name string) error {
 	return e.API.ContainerKill(ctx, name, "KILL")
 }

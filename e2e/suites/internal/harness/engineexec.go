@@ -9,7 +9,7 @@ import (
 	"github.com/docker/docker/pkg/stdcopy"
 )
 
-// Exec runs a command in a container without kluster's help.
+// Exec runs a command in a container, bypassing kluster.
 func (e *Engine) Exec(ctx context.Context, name string, cmd ...string) (Result, error) {
 	began := time.Now()
 	r := Result{Args: append([]string{name + ":"}, cmd...), Code: -1}

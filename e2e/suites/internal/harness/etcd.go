@@ -6,7 +6,7 @@ import (
 	"fmt"
 )
 
-// Member is an etcd member as etcd's own list names it.
+// Member is an entry in the output of etcdctl member list.
 type Member struct {
 	ID         uint64   `json:"ID"`
 	Name       string   `json:"name"`
@@ -17,14 +17,14 @@ type Member struct {
 
 const etcdPKI = "/etc/kubernetes/pki/etcd/"
 
-// EtcdMembers asks the etcd of a control plane for its members.
+// EtcdMembers returns the member list from the etcd on a control-plane node.
 func (c *Cluster) EtcdMembers(ctx context.Context, node string) ([]Member, error) {
 	var list struct{ Members []Member }
 	err := c.etcdctl(ctx, node, &list, "member", "list")
 	return list.Members, err
 }
 
-// EtcdVoters asks the etcd of a control plane how many members vote and answer.
+// EtcdVoters returns the number of healthy voting members, as seen from a control-plane node.
 func (c *Cluster) EtcdVoters(ctx context.Context, node string) (int, error) {
 	members, err := c.EtcdMembers(ctx, node)
 	if err != nil {
@@ -50,17 +50,18 @@ func (c *Cluster) EtcdVoters(ctx context.Context, node string) (int, error) {
 	return voters, nil
 }
 
-// etcdctl runs etcdctl in the static pod of a control plane's etcd, which listens on the
-// loopback address of the cluster's family.
+// etcdctl runs etcdctl in a node's etcd static pod. It uses localhost because etcd listens on the
+// loopback address of the cluster's IP family.
 func (c *Cluster) etcdctl(ctx context.Context, node string, into any, args ...string) error {
 	cmd := append([]string{
 		"etcdctl", "--endpoints=https://localhost:2379", "--cacert=" + etcdPKI + "ca.crt",
 		"--cert=" + etcdPKI + "server.crt", "--key=" + etcdPKI + "server.key", "--write-out=json",
 	}, args...)
 	r := c.PodExec(ctx, "kube-system", "etcd-"+node, cmd...)
-	// "endpoint health" ends with 1 when any member is ill, and still says which.
+	// "endpoint health" exits with status 1 if any member is unhealthy, but still prints its
+	// report.
 	if err := json.Unmarshal([]byte(r.Stdout), into); err != nil {
-		return fmt.Errorf("reading what etcdctl said: %w\n%s", err, r)
+		return fmt.Errorf("parsing etcdctl output: %w\n%s", err, r)
 	}
 	return nil
 }

@@ -11,9 +11,8 @@ import (
 	"github.com/onsi/ginkgo/v2"
 )
 
-// GatherOnFailure makes every failed spec of the suite leave evidence about all
-// clusters of the suite, and prints where it is. Call it once per suite; Shared
-// does.
+// GatherOnFailure exports the logs of all the suite's clusters after each failed spec, and prints
+// their location. Call it once per suite, unless the suite uses Shared.
 func GatherOnFailure() {
 	ginkgo.JustAfterEach(func(ctx ginkgo.SpecContext) {
 		if !ginkgo.CurrentSpecReport().Failed() {
@@ -21,7 +20,7 @@ func GatherOnFailure() {
 		}
 		dir, err := gather(ctx, ginkgo.CurrentSpecReport().LeafNodeText)
 		if err != nil {
-			fmt.Fprintf(ginkgo.GinkgoWriter, "gathering evidence: %v\n", err)
+			fmt.Fprintf(ginkgo.GinkgoWriter, "collecting logs: %v\n", err)
 		}
 		fmt.Fprintf(os.Stderr, "\nevidence: %s\n", dir)
 	}, ginkgo.NodeTimeout(3*time.Minute))
@@ -29,7 +28,7 @@ func GatherOnFailure() {
 
 var unsafeChars = regexp.MustCompile(`[^a-zA-Z0-9]+`)
 
-// EvidenceDir makes a new folder for evidence.
+// EvidenceDir creates a directory for the logs of a failed spec.
 func EvidenceDir(title string) (string, error) {
 	base := os.Getenv("KLUSTER_EVIDENCE")
 	if base == "" {
@@ -41,8 +40,8 @@ func EvidenceDir(title string) (string, error) {
 	return os.MkdirTemp(base, unsafeChars.ReplaceAllString(title, "-")+"-")
 }
 
-// gather exports the logs of the clusters of this process into a new folder and returns it. A
-// cluster that is gone, or that another engine has, leaves a message.
+// gather exports the logs of this process's clusters to a new directory and returns its path. For a
+// cluster that was deleted or is on another engine, it only logs a message.
 func gather(ctx context.Context, title string) (string, error) {
 	dir, err := EvidenceDir(title)
 	if err != nil {

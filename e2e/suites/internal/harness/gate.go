@@ -16,33 +16,33 @@ import (
 	"github.com/onsi/gomega"
 )
 
-// Enabled reports whether the integration suites are to run.
+// Enabled reports whether the integration suites should run.
 func Enabled() bool { return os.Getenv("KLUSTER_INTEGRATION") == "1" }
 
-// RunSuite runs the specs of the calling package, or skips with the reason. A
-// suite that is asked for and cannot run (no engine, no binary) fails.
+// RunSuite runs the specs of the calling package, or skips them unless Enabled. An enabled suite
+// fails if the engine or the binary is missing.
 func RunSuite(t *testing.T, name string) {
 	t.Helper()
 	if !Enabled() {
-		t.Skip("set KLUSTER_INTEGRATION=1 to run kluster's integration suites (they need a Docker engine)")
+		t.Skip("set KLUSTER_INTEGRATION=1 to run kluster's integration suites (requires Docker)")
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
 	if _, err := NewEngine(ctx); err != nil {
-		t.Fatalf("KLUSTER_INTEGRATION=1 and no engine: %v", err)
+		t.Fatalf("KLUSTER_INTEGRATION=1 requires a container engine: %v", err)
 	}
 	if _, err := Binary(); err != nil {
-		t.Fatalf("KLUSTER_INTEGRATION=1 and no kluster: %v", err)
+		t.Fatalf("KLUSTER_INTEGRATION=1 requires the kluster binary: %v", err)
 	}
 	gomega.RegisterFailHandler(ginkgo.Fail)
 	gomega.SetDefaultEventuallyPollingInterval(250 * time.Millisecond)
 	gomega.SetDefaultConsistentlyPollingInterval(500 * time.Millisecond)
 	suite, reporter := ginkgo.GinkgoConfiguration()
-	suite.Timeout = max(suite.Timeout, 2*time.Hour) // "go test -timeout" is the bound
+	suite.Timeout = max(suite.Timeout, 2*time.Hour) // leave the timeout to "go test -timeout"
 	ginkgo.RunSpecs(t, name, suite, reporter)
 }
 
-// Binary is the path of the kluster under test.
+// Binary returns the path of the kluster binary under test.
 func Binary() (string, error) {
 	bin := os.Getenv("KLUSTER_BIN")
 	if bin == "" {
@@ -62,7 +62,7 @@ func Binary() (string, error) {
 	return bin, nil
 }
 
-// moduleRoot is the nearest folder above the working one that holds a go.mod.
+// moduleRoot returns the nearest ancestor of the working directory that has a go.mod.
 func moduleRoot() (string, error) {
 	dir, err := os.Getwd()
 	if err != nil {
@@ -73,26 +73,26 @@ func moduleRoot() (string, error) {
 			return dir, nil
 		}
 		if dir == filepath.Dir(dir) {
-			return "", fmt.Errorf("no go.mod above the working folder")
+			return "", fmt.Errorf("no go.mod found in the working directory or its parents")
 		}
 	}
 }
 
-// names are the cluster names this process knows of, for Evidence.
+// names holds the cluster names that this process has seen, for gather.
 var names struct {
 	sync.Mutex
 	all []string
 }
 
-// Name is a fresh cluster name, "it-KIND-1a2b3c"; with KLUSTER_TEST_RUN the
-// last part begins with that.
+// Name returns a new cluster name such as "it-KIND-1a2b3c". The last part is prefixed with
+// KLUSTER_TEST_RUN, if set.
 func Name(kind string) string {
 	b := make([]byte, 3)
 	rand.Read(b) // never fails
 	return remember("it-" + kind + "-" + os.Getenv("KLUSTER_TEST_RUN") + hex.EncodeToString(b))
 }
 
-// remember notes a name once, however often the process connects with the cluster.
+// remember adds a cluster name to names, unless it is already listed.
 func remember(name string) string {
 	names.Lock()
 	defer names.Unlock()

@@ -5,12 +5,12 @@ import (
 	"testing"
 )
 
-// TestNamesAreKnownOnce: the logs of a cluster are exported into a folder of its name, which
-// only one export can fill.
+// TestNamesAreKnownOnce checks that names are deduplicated, because a cluster's logs can be
+// exported to its directory only once.
 func TestNamesAreKnownOnce(t *testing.T) {
 	name := Name("once")
 	remember(name) // as connecting does
 	if n := len(slices.DeleteFunc(known(), func(k string) bool { return k != name })); n != 1 {
-		t.Errorf("%s is known %d times", name, n)
+		t.Errorf("%s is listed %d times, want once", name, n)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"net/http"
 )
 
-// Get fetches a URL from where the test runs, on a connection of its own.
+// Get fetches a URL from the host, using a new connection.
 func Get(ctx context.Context, url string) (string, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {

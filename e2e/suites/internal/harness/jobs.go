@@ -10,8 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// FinishJob makes a Job of pods of one container, some of them at a time, and waits
-// until it is complete.
+// FinishJob creates a Job with the given completions and parallelism, and waits until it completes.
 func (c *Cluster) FinishJob(ctx context.Context, ns string, pods, parallel int32, container corev1.Container) {
 	ginkgo.GinkgoHelper()
 	job := &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Name: "job"}}

@@ -18,16 +18,16 @@ import (
 	"github.com/onsi/gomega"
 )
 
-// Kluster is the binary under test with a kubeconfig file of its own.
+// Kluster is the binary under test, with its own kubeconfig file.
 type Kluster struct {
 	Bin        string
 	Kubeconfig string
-	// Env are further variables, "K=V".
+	// Env holds additional environment variables as "K=V".
 	Env []string
 }
 
-// New is the kluster under test with a new, not yet existing kubeconfig file in
-// the spec's temporary folder.
+// New returns a Kluster whose kubeconfig is a new path in the spec's temporary directory. The file
+// does not exist yet.
 func New() *Kluster {
 	ginkgo.GinkgoHelper()
 	bin, err := Binary()
@@ -35,8 +35,8 @@ func New() *Kluster {
 	return &Kluster{Bin: bin, Kubeconfig: filepath.Join(ginkgo.GinkgoT().TempDir(), "kubeconfig")}
 }
 
-// Config are the arguments with which a create reads a configuration. Its file goes with
-// the spec.
+// Config writes a config file, which is removed after the spec, and returns the arguments that pass
+// it to kluster create.
 func Config(text string) []string {
 	ginkgo.GinkgoHelper()
 	file := filepath.Join(ginkgo.GinkgoT().TempDir(), "cluster.yaml")
@@ -44,7 +44,7 @@ func Config(text string) []string {
 	return []string{"--config", file}
 }
 
-// CacheDir is where kluster keeps what builds have made, for one with another HOME.
+// CacheDir returns kluster's cache directory, for specs that run kluster with a different HOME.
 func CacheDir() string {
 	ginkgo.GinkgoHelper()
 	if dir := os.Getenv("KLUSTER_CACHE"); dir != "" {
@@ -55,30 +55,28 @@ func CacheDir() string {
 	return filepath.Join(dir, "kluster")
 }
 
-// Result is a command that has ended.
+// Result is the outcome of a finished command.
 type Result struct {
 	Args           []string
 	Stdout, Stderr string
-	// Code is the exit code; -1 when the command did not start or was killed
-	// by a signal.
+	// Code is the exit status, or -1 if the command did not start or was killed by a signal.
 	Code int
 	Took time.Duration
 }
 
-// String is the whole story, for failure messages.
+// String returns the command, exit status and output, for failure messages.
 func (r Result) String() string {
 	return fmt.Sprintf("%s: exit code %d after %s\n--- stdout\n%s\n--- stderr\n%s",
 		strings.Join(r.Args, " "), r.Code, r.Took.Round(time.Millisecond), r.Stdout, r.Stderr)
 }
 
-// Decode reads stdout as one JSON document into v, which must name every field
-// that it wants; others are ignored.
+// Decode unmarshals stdout as JSON into v, ignoring unknown fields.
 func (r Result) Decode(v any) {
 	ginkgo.GinkgoHelper()
 	gomega.Expect(json.Unmarshal([]byte(r.Stdout), v)).To(gomega.Succeed(), r.String())
 }
 
-// Lines are the lines of stdout.
+// Lines returns the lines of stdout.
 func (r Result) Lines() []string {
 	if text := strings.TrimSpace(r.Stdout); text != "" {
 		return strings.Split(text, "\n")
@@ -86,13 +84,13 @@ func (r Result) Lines() []string {
 	return nil
 }
 
-// Run runs kluster and waits for it. When ctx ends it is interrupted, so that
-// it can clean up, and killed a minute later.
+// Run runs kluster and waits for it to exit. When ctx is done, kluster is interrupted so that it
+// can clean up, and killed a minute later.
 func (k *Kluster) Run(ctx context.Context, args ...string) Result {
 	return k.RunIn(ctx, nil, args...)
 }
 
-// RunIn is Run with something on stdin.
+// RunIn is like Run, with stdin.
 func (k *Kluster) RunIn(ctx context.Context, stdin io.Reader, args ...string) Result {
 	p, err := k.Start(ctx, stdin, args...)
 	if err != nil {
@@ -101,7 +99,7 @@ func (k *Kluster) RunIn(ctx context.Context, stdin io.Reader, args ...string) Re
 	return p.Wait()
 }
 
-// Must is Run for commands that have to succeed: it fails the spec if not.
+// Must is like Run, but fails the spec if the command fails.
 func (k *Kluster) Must(ctx context.Context, args ...string) Result {
 	ginkgo.GinkgoHelper()
 	r := k.Run(ctx, args...)
@@ -109,7 +107,7 @@ func (k *Kluster) Must(ctx context.Context, args ...string) Result {
 	return r
 }
 
-// Process is a kluster that runs.
+// Process is a running kluster process.
 type Process struct {
 	cmd            *exec.Cmd
 	stdout, stderr bytes.Buffer
@@ -129,7 +127,7 @@ func (k *Kluster) Start(ctx context.Context, stdin io.Reader, args ...string) (*
 // Signal sends a signal to the process.
 func (p *Process) Signal(s syscall.Signal) error { return p.cmd.Process.Signal(s) }
 
-// Wait waits for the end.
+// Wait waits for the process to exit.
 func (p *Process) Wait() Result {
 	err := p.cmd.Wait()
 	r := Result{

@@ -22,47 +22,47 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Room is a machine within this one: it has an engine of its own and networks, mounts
-// and processes that nobody else sees. Its loopback interface is all the network that it
-// has, beside those that the engine makes. When it ends, everything in it does.
+// Room simulates a separate host. It runs its own Docker daemon in new network, mount and PID
+// namespaces. Its only interfaces are loopback and those that the daemon creates. Ending a room
+// kills everything in it.
 type Room struct {
-	// Dir holds all that is the room's own; paths are the same inside.
+	// Dir holds the room's files. Paths are the same inside and outside the room.
 	Dir string
-	// API is the engine's.
+	// API is a client for the room's engine.
 	API *client.Client
 	// Flags are additional flags for the next start of the engine.
 	Flags []string
 
-	first  *exec.Cmd // whose end is that of all others
-	daemon *daemon   // that was started last
-	Disk   string    // the file that holds the engine's data, if they have a disk of their own
+	first  *exec.Cmd // init; all other processes die with it
+	daemon *daemon   // the most recently started daemon
+	Disk   string    // the disk image for the engine's data, if any
 }
 
-// daemon is an engine that was started.
+// daemon is a dockerd process.
 type daemon struct {
 	ended chan struct{}
-	err   error // when it has
+	err   error // set before ended is closed
 }
 
-// roomNeeds are this machine's programs that make one.
+// roomNeeds lists the host binaries that a room requires.
 var roomNeeds = []string{"dockerd", "unshare", "nsenter", "ip", "env"}
 
-// firstProcess takes in what others leave behind, as an init does, until it is told to end.
+// firstProcess is the room's init. It reaps orphans until it gets SIGTERM.
 const firstProcess = "trap exit TERM; ip link set lo up && while :; do sleep 1 & wait $!; done"
 
-// NewRoom makes a room whose engine runs; it goes with the spec or container that asked.
-// Without root there is none.
+// NewRoom creates a room with a running engine, and removes it when the spec or Ordered container
+// ends. It skips the spec when not run as root.
 func NewRoom(ctx context.Context) *Room {
 	ginkgo.GinkgoHelper()
 	return NewSmallRoom(ctx, 0)
 }
 
-// NewSmallRoom is NewRoom with a disk of so many bytes for the engine's data; 0 is this
-// machine's.
+// NewSmallRoom is like NewRoom, but stores the engine's data on a disk of the given size. A size of
+// 0 uses the host's disk.
 func NewSmallRoom(ctx context.Context, bytes int64) *Room {
 	ginkgo.GinkgoHelper()
 	if os.Geteuid() != 0 {
-		ginkgo.Skip("namespaces and an engine of its own need root")
+		ginkgo.Skip("creating namespaces and a private Docker daemon requires root")
 	}
 	for _, program := range roomNeeds {
 		if _, err := exec.LookPath(program); err != nil {
@@ -89,53 +89,53 @@ func NewSmallRoom(ctx context.Context, bytes int64) *Room {
 	return r
 }
 
-// Open starts the first process.
+// Open creates the namespaces and starts the init process.
 func (r *Room) Open(ctx context.Context) {
 	ginkgo.GinkgoHelper()
-	r.first = exec.Command("unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-c", firstProcess) //nolint:noctx // it is ended, and waited for
-	r.first.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}                                                                          // Ctrl-C is for the specs
+	r.first = exec.Command("unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-c", firstProcess) //nolint:noctx // End stops it and waits
+	r.first.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}                                                                          // leave Ctrl-C to Ginkgo
 	gomega.Expect(r.first.Start()).To(gomega.Succeed())
 	gomega.Expect(os.WriteFile(r.Path("first"), []byte(strconv.Itoa(r.first.Process.Pid)), 0o600)).To(gomega.Succeed())
 	gomega.Eventually(ctx, func(ctx context.Context) error { return r.Command(ctx, "true").Run() }).
-		WithTimeout(10*time.Second).Should(gomega.Succeed(), "the room opens")
+		WithTimeout(10*time.Second).Should(gomega.Succeed(), "the room's namespaces should be ready")
 }
 
-// EndTime bounds the end of a room's processes.
+// EndTime is the timeout for a room's processes to exit.
 const EndTime = 30 * time.Second
 
-// End ends the first process, with which the kernel kills all others at once (SIGKILL),
-// and returns when they have gone.
+// End stops the init process, which makes the kernel SIGKILL all other processes in the room, and
+// waits for them to exit.
 func (r *Room) End() {
 	if r.first == nil || r.first.ProcessState != nil {
-		return // it was not opened, or has ended
+		return // never opened, or already ended
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), EndTime) // also when the spec's has ended
+	ctx, cancel := context.WithTimeout(context.Background(), EndTime) // the spec's context may be done
 	defer cancel()
-	// It may be killed with the room before it can say that it has done its work.
+	// Ignore the error: kill itself may die with the room before it exits.
 	_ = r.Command(ctx, "kill", "-TERM", "1").Run()
 	defer context.AfterFunc(ctx, func() { _ = r.first.Process.Kill() })()
-	_ = r.first.Wait() // how it ended says nothing
+	_ = r.first.Wait() // the exit status is irrelevant
 	if r.daemon != nil {
 		<-r.daemon.ended
 	}
 }
 
-// Path is that of a file in the room's folder.
+// Path returns the path of a file in the room's directory.
 func (r *Room) Path(name string) string { return filepath.Join(r.Dir, name) }
 
-// ns is a namespace of the room.
+// ns returns the path of one of the room's namespaces.
 func (r *Room) ns(kind string) string {
 	return fmt.Sprintf("/proc/%d/ns/%s", r.first.Process.Pid, kind)
 }
 
-// Command is a command that runs inside.
+// Command returns a command that runs inside the room.
 func (r *Room) Command(ctx context.Context, args ...string) *exec.Cmd {
 	return exec.CommandContext(ctx, "nsenter", append([]string{
 		"--net=" + r.ns("net"), "--mount=" + r.ns("mnt"), "--pid=" + r.ns("pid_for_children"), "--",
 	}, args...)...)
 }
 
-// StartEngine starts the engine, which must not run, and returns when it answers.
+// StartEngine starts the engine, which must be stopped, and waits until it responds.
 func (r *Room) StartEngine(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	log, err := os.OpenFile(r.Path("dockerd.log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
@@ -155,7 +155,7 @@ func (r *Room) StartEngine(ctx context.Context) {
 	gomega.Eventually(ctx, func(ctx context.Context) error {
 		select {
 		case <-d.ended:
-			return gomega.StopTrying("the engine has ended").Wrap(d.err)
+			return gomega.StopTrying("dockerd exited").Wrap(d.err)
 		default:
 		}
 		_, err := r.API.Ping(ctx)
@@ -163,7 +163,7 @@ func (r *Room) StartEngine(ctx context.Context) {
 	}).WithTimeout(2*time.Minute).WithPolling(50*time.Millisecond).Should(gomega.Succeed(), r.Log)
 }
 
-// EndEngine sends the engine a signal and returns when it has ended.
+// EndEngine sends a signal to the engine and waits for it to exit.
 func (r *Room) EndEngine(ctx context.Context, signal string) {
 	ginkgo.GinkgoHelper()
 	pid, err := os.ReadFile(r.Path("pid"))
@@ -172,7 +172,7 @@ func (r *Room) EndEngine(ctx context.Context, signal string) {
 	gomega.Eventually(ctx, r.daemon.ended).WithTimeout(2*time.Minute).Should(gomega.BeClosed(), r.Log)
 }
 
-// RemoveAll removes every container of the engine.
+// RemoveAll removes all containers in the room.
 func (r *Room) RemoveAll(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	list, err := r.API.ContainerList(ctx, container.ListOptions{All: true})
@@ -182,7 +182,7 @@ func (r *Room) RemoveAll(ctx context.Context) {
 	}
 }
 
-// Log is what the engine said last.
+// Log returns the tail of the engine's log.
 func (r *Room) Log() string {
 	text, err := os.ReadFile(r.Path("dockerd.log"))
 	if err != nil {
@@ -191,15 +191,15 @@ func (r *Room) Log() string {
 	return string(text[max(0, len(text)-2000):])
 }
 
-// Engine looks at the room's clusters from below.
+// Engine returns an Engine for the room.
 func (r *Room) Engine() *Engine { return &Engine{API: r.API} }
 
-// Kluster gives a kluster program that sees the room's engine and network, with variables
-// ("K=V") and nothing else of this machine's environment.
+// Kluster returns a Kluster that uses the room's engine and network. It gets the variables in env
+// ("K=V") instead of the host's environment.
 func (r *Room) Kluster(bin string, env ...string) *Kluster {
 	ginkgo.GinkgoHelper()
 	var script bytes.Buffer
-	// It stays one of this machine's processes, so that it can be interrupted.
+	// kluster stays in the host's PID namespace so that it can be interrupted.
 	words := []string{"nsenter", `--net=/proc/$(cat "` + r.Path("first") + `")/ns/net`, "--", "env", "-i", "DOCKER_HOST=unix://" + r.Path("sock"), `KUBECONFIG="$KUBECONFIG"`, "KLUSTER_UPSTREAM=off"}
 	words = append(append(words, env...), bin)
 	fmt.Fprintf(&script, "#!/bin/sh\nexec %s \"$@\"\n", strings.Join(words, " "))
@@ -208,12 +208,12 @@ func (r *Room) Kluster(bin string, env ...string) *Kluster {
 	return &Kluster{Bin: path, Kubeconfig: r.Path("kubeconfig")}
 }
 
-// Connect is harness.Connect to a cluster in the room.
+// Connect is like the Connect function, for a cluster in the room.
 func (r *Room) Connect(k *Kluster, name string) (*Cluster, error) {
 	return connect(k, name, "kluster-"+name, r.Dial)
 }
 
-// Dial connects from inside.
+// Dial connects from the room's network namespace.
 func (r *Room) Dial(ctx context.Context, network, address string) (conn net.Conn, err error) {
 	err = r.inNetwork(func() (err error) {
 		conn, err = new(net.Dialer).DialContext(ctx, network, address)
@@ -232,7 +232,7 @@ func (r *Room) Serve(ctx context.Context, h http.Handler) net.Addr {
 		return err
 	})).To(gomega.Succeed())
 	server := &http.Server{Handler: h}
-	go func() { _ = server.Serve(listener) }() // Close ends it
+	go func() { _ = server.Serve(listener) }() // stopped by Close
 	ginkgo.DeferCleanup(server.Close)
 	return listener.Addr()
 }
@@ -248,7 +248,7 @@ func (r *Room) inNetwork(f func() error) error {
 	go func() {
 		runtime.LockOSThread() // never unlocked, so the thread ends with the goroutine
 		if err := unix.Setns(int(ns.Fd()), unix.CLONE_NEWNET); err != nil {
-			done <- fmt.Errorf("entering the room's network: %w", err)
+			done <- fmt.Errorf("entering the room's network namespace: %w", err)
 			return
 		}
 		done <- f()
@@ -256,7 +256,7 @@ func (r *Room) inNetwork(f func() error) error {
 	return <-done
 }
 
-// addDisk gives the engine's data a disk of so many bytes: a file with a file system.
+// addDisk creates and mounts an ext4 image of the given size for the engine's data.
 func (r *Room) addDisk(ctx context.Context, bytes int64) {
 	ginkgo.GinkgoHelper()
 	r.Disk = r.Path("disk")
@@ -267,7 +267,7 @@ func (r *Room) addDisk(ctx context.Context, bytes int64) {
 	ginkgo.DeferCleanup(r.unmount)
 }
 
-// Mount mounts the disk of the engine's data.
+// Mount mounts the engine's data disk.
 func (r *Room) Mount(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	run(ctx, "mount", "-o", "loop", r.Disk, r.Path("data"))
@@ -278,7 +278,7 @@ func (r *Room) unmount(ctx context.Context) {
 	run(ctx, "umount", r.Path("data"))
 }
 
-// run runs one of this machine's programs.
+// run runs a command on the host.
 func run(ctx context.Context, args ...string) {
 	ginkgo.GinkgoHelper()
 	out, err := exec.CommandContext(ctx, args[0], args[1:]...).CombinedOutput()

@@ -10,11 +10,11 @@ import (
 // grace keeps pods that ignore SIGTERM from holding up a spec.
 var grace int64 = 1
 
-// WebPort is where Web's pods serve HTTP.
+// WebPort is the HTTP port of the Web container.
 const WebPort = 8080
 
-// Web is the container of a web server that answers /hostname with its pod's
-// name and /clientip with the caller's address and port.
+// Web returns a web server container that answers /hostname with its pod name and /clientip with
+// the caller's address and port.
 func Web(agnhost string) corev1.Container {
 	return corev1.Container{
 		Name: "c", Image: agnhost, ImagePullPolicy: corev1.PullNever,
@@ -25,16 +25,16 @@ func Web(agnhost string) corev1.Container {
 	}
 }
 
-// Command is a container that runs a command.
+// Command returns a container that runs a command.
 func Command(image string, cmd ...string) corev1.Container {
 	return corev1.Container{Name: "c", Image: image, ImagePullPolicy: corev1.PullNever, Command: cmd}
 }
 
-// Idle is a container that waits to be exec'ed in.
+// Idle returns a container that sleeps, as a target for exec.
 func Idle(busybox string) corev1.Container { return Command(busybox, "sleep", "86400") }
 
-// Pod is a pod of one container, on a node of choice unless node is "", that is
-// not started again when it ends.
+// Pod returns a single-container pod with restartPolicy Never. It is pinned to node unless node is
+// "".
 func Pod(name, node string, c corev1.Container) *corev1.Pod {
 	spec := podSpec(c)
 	spec.RestartPolicy = corev1.RestartPolicyNever
@@ -63,7 +63,7 @@ func template(app string, c corev1.Container) corev1.PodTemplateSpec {
 	return corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"app": app}}, Spec: podSpec(c)}
 }
 
-// Deployment has its pods spread evenly over the nodes.
+// Deployment returns a Deployment whose pods are spread evenly across the nodes.
 func Deployment(name string, replicas int32, c corev1.Container) *appsv1.Deployment {
 	t := template(name, c)
 	t.Spec.TopologySpreadConstraints = []corev1.TopologySpreadConstraint{{
@@ -74,21 +74,21 @@ func Deployment(name string, replicas int32, c corev1.Container) *appsv1.Deploym
 	}}
 }
 
-// DaemonSet has a pod on every node.
+// DaemonSet returns a DaemonSet that runs on every node.
 func DaemonSet(name string, c corev1.Container) *appsv1.DaemonSet {
 	return &appsv1.DaemonSet{ObjectMeta: meta(name), Spec: appsv1.DaemonSetSpec{
 		Selector: selector(name), Template: template(name, c),
 	}}
 }
 
-// StatefulSet is governed by the headless Service of its own name.
+// StatefulSet returns a StatefulSet governed by the headless Service with the same name.
 func StatefulSet(name string, replicas int32, c corev1.Container, claims ...corev1.PersistentVolumeClaim) *appsv1.StatefulSet {
 	return &appsv1.StatefulSet{ObjectMeta: meta(name), Spec: appsv1.StatefulSetSpec{
 		Replicas: &replicas, ServiceName: name, Selector: selector(name), Template: template(name, c), VolumeClaimTemplates: claims,
 	}}
 }
 
-// Service sends port 80 to WebPort of the pods with label app=APP.
+// Service returns a Service that routes port 80 to WebPort on the pods labelled app=APP.
 func Service(name, app string, kind corev1.ServiceType) *corev1.Service {
 	return &corev1.Service{ObjectMeta: meta(name), Spec: corev1.ServiceSpec{
 		Type: kind, Selector: map[string]string{"app": app},
@@ -96,7 +96,7 @@ func Service(name, app string, kind corev1.ServiceType) *corev1.Service {
 	}}
 }
 
-// Headless is a Service without an address: its name resolves to its pods.
+// Headless is like Service, but returns a headless Service.
 func Headless(name, app string) *corev1.Service {
 	s := Service(name, app, corev1.ServiceTypeClusterIP)
 	s.Spec.ClusterIP = corev1.ClusterIPNone

@@ -20,14 +20,14 @@ import (
 	"k8s.io/streaming/pkg/httpstream"
 )
 
-// PodTimeout bounds the start of a pod whose image is on its node.
+// PodTimeout is the startup timeout for a pod whose image is already on the node.
 const PodTimeout = 2 * time.Minute
 
-// execTimeout bounds a command in a pod.
+// execTimeout is the timeout for a command in a pod.
 const execTimeout = 30 * time.Second
 
-// Namespace makes a namespace that goes when the spec (or the Ordered container
-// whose BeforeAll calls this) ends. It returns when pods can be made in it.
+// Namespace creates a namespace and waits until pods can be created in it. The namespace is deleted
+// after the spec, or after the Ordered container if called from BeforeAll.
 func (c *Cluster) Namespace(ctx context.Context) string {
 	ginkgo.GinkgoHelper()
 	ns, err := c.Client.CoreV1().Namespaces().Create(ctx,
@@ -40,18 +40,18 @@ func (c *Cluster) Namespace(ctx context.Context) string {
 	gomega.Eventually(ctx, func(ctx context.Context) error {
 		_, err := c.Client.CoreV1().ServiceAccounts(ns.Name).Get(ctx, "default", metav1.GetOptions{})
 		return err
-	}).WithTimeout(time.Minute).Should(gomega.Succeed(), "the default service account of a new namespace")
+	}).WithTimeout(time.Minute).Should(gomega.Succeed(), "the new namespace should get a default service account")
 	return ns.Name
 }
 
-// Image is the full name of the preloaded image whose repository ends in name
-// ("agnhost", "busybox"), as the nodes report it.
+// Image returns the full name, as reported by the nodes, of the preloaded image whose repository
+// ends in name ("agnhost", "busybox").
 func (c *Cluster) Image(ctx context.Context, name string) string {
 	ginkgo.GinkgoHelper()
 	return c.ImageOn(ctx, "", name)
 }
 
-// ImageOn is Image of one node, "" for any.
+// ImageOn is like Image for one node. An empty node matches any node.
 func (c *Cluster) ImageOn(ctx context.Context, node, name string) string {
 	ginkgo.GinkgoHelper()
 	for _, n := range c.Nodes(ctx) {
@@ -67,7 +67,7 @@ func (c *Cluster) ImageOn(ctx context.Context, node, name string) string {
 			}
 		}
 	}
-	ginkgo.Fail("no node holds an image named " + name)
+	ginkgo.Fail("no node has an image named " + name)
 	return ""
 }
 
@@ -76,8 +76,8 @@ func (c *Cluster) PodExec(ctx context.Context, ns, pod string, cmd ...string) Re
 	return c.PodExecIn(ctx, nil, ns, pod, cmd...)
 }
 
-// PodExecIn is PodExec with something on stdin. A call that fails before the
-// command runs has Code -1 and the reason in Stderr.
+// PodExecIn is like PodExec, with stdin. If the call fails before the command runs, Code is -1 and
+// Stderr has the reason.
 func (c *Cluster) PodExecIn(ctx context.Context, stdin io.Reader, ns, pod string, cmd ...string) Result {
 	ctx, cancel := context.WithTimeout(ctx, execTimeout)
 	defer cancel()
@@ -94,7 +94,7 @@ func (c *Cluster) PodExecIn(ctx context.Context, stdin io.Reader, ns, pod string
 	return r
 }
 
-// stream runs a command the way kubectl does: over a WebSocket, else SPDY.
+// stream runs a command the way kubectl does: over a WebSocket, falling back to SPDY.
 func (c *Cluster) stream(ctx context.Context, ns, pod string, cmd []string, opt remotecommand.StreamOptions) error {
 	req := c.Client.CoreV1().RESTClient().Post().Namespace(ns).Resource("pods").Name(pod).SubResource("exec").
 		VersionedParams(&corev1.PodExecOptions{
@@ -115,17 +115,17 @@ func (c *Cluster) stream(ctx context.Context, ns, pod string, cmd []string, opt 
 	return both.StreamWithContext(ctx, opt)
 }
 
-// RunPod makes a pod and waits until it is Ready.
+// RunPod creates a pod and waits until it is Ready.
 func (c *Cluster) RunPod(ctx context.Context, ns string, pod *corev1.Pod) *corev1.Pod {
 	ginkgo.GinkgoHelper()
 	return c.podUntil(ctx, ns, pod, "Ready", PodReady)
 }
 
-// FinishPod makes a pod, waits until it has ended, and returns its logs. The
-// spec fails unless the pod succeeded.
+// FinishPod creates a pod, waits until it terminates, and returns its logs. The spec fails unless
+// the pod succeeded.
 func (c *Cluster) FinishPod(ctx context.Context, ns string, pod *corev1.Pod) string {
 	ginkgo.GinkgoHelper()
-	made := c.podUntil(ctx, ns, pod, "ended", func(p *corev1.Pod) bool {
+	made := c.podUntil(ctx, ns, pod, "terminated", func(p *corev1.Pod) bool {
 		return p.Status.Phase == corev1.PodSucceeded || p.Status.Phase == corev1.PodFailed
 	})
 	logs := c.Logs(ctx, ns, made.Name)
@@ -133,23 +133,22 @@ func (c *Cluster) FinishPod(ctx context.Context, ns string, pod *corev1.Pod) str
 	return logs
 }
 
-// podUntil makes a pod and waits until it is as it is to be.
+// podUntil creates a pod and waits until it satisfies a predicate.
 func (c *Cluster) podUntil(ctx context.Context, ns string, pod *corev1.Pod, what string, is func(*corev1.Pod) bool) *corev1.Pod {
 	ginkgo.GinkgoHelper()
 	made, err := c.Client.CoreV1().Pods(ns).Create(ctx, pod, metav1.CreateOptions{})
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
-	name := made.Name // a request that fails gives a pod without one
+	name := made.Name // a failed Get returns a pod without a name
 	gomega.Eventually(ctx, func(ctx context.Context) (bool, error) {
 		made, err = c.Client.CoreV1().Pods(ns).Get(ctx, name, metav1.GetOptions{})
 		return err == nil && is(made), err
 	}).WithTimeout(PodTimeout).Should(gomega.BeTrue(), func() string {
-		return fmt.Sprintf("pod %s/%s %s, and it is %s", ns, name, what, made.Status.Phase)
+		return fmt.Sprintf("pod %s/%s should be %s, but its phase is %s", ns, name, what, made.Status.Phase)
 	})
 	return made
 }
 
-// DeletePod deletes a pod and waits until it is gone; another of its name may
-// have taken its place.
+// DeletePod deletes a pod and waits until it is gone or replaced by a pod with the same name.
 func (c *Cluster) DeletePod(ctx context.Context, ns, name string) {
 	ginkgo.GinkgoHelper()
 	pods := c.Client.CoreV1().Pods(ns)
@@ -162,19 +161,18 @@ func (c *Cluster) DeletePod(ctx context.Context, ns, name string) {
 			return true, nil
 		}
 		return err == nil && now.UID != old.UID, err
-	}).WithTimeout(PodTimeout).Should(gomega.BeTrue(), "pod %s/%s gone", ns, name)
+	}).WithTimeout(PodTimeout).Should(gomega.BeTrue(), "pod %s/%s should be deleted", ns, name)
 }
 
-// Logs are what a pod's only container printed. An API server drops its
-// connections to kubelets when its certificates have been renewed, which ends
-// the request under way with a 500: it is made again.
+// Logs returns the logs of a pod's only container. It retries, because the API server drops its
+// kubelet connections after a certificate renewal, which fails requests in flight with a 500.
 func (c *Cluster) Logs(ctx context.Context, ns, pod string) string {
 	ginkgo.GinkgoHelper()
 	var logs []byte
 	gomega.Eventually(ctx, func(ctx context.Context) (err error) {
 		logs, err = c.Client.CoreV1().Pods(ns).GetLogs(pod, &corev1.PodLogOptions{}).DoRaw(ctx)
 		return err
-	}).WithTimeout(execTimeout).Should(gomega.Succeed(), "logs of pod %s/%s", ns, pod)
+	}).WithTimeout(execTimeout).Should(gomega.Succeed(), "getting the logs of pod %s/%s", ns, pod)
 	return string(logs)
 }
 

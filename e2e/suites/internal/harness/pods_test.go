@@ -11,7 +11,7 @@ import (
 	ktesting "k8s.io/client-go/testing"
 )
 
-// TestRunPodAsksAgain: an API server that does not answer once is no reason to give up.
+// TestRunPodAsksAgain checks that RunPod retries after a failed request.
 func TestRunPodAsksAgain(t *testing.T) {
 	gomega.RegisterTestingT(t)
 	api, asked := fake.NewClientset(), 0

@@ -8,8 +8,8 @@ import (
 	"k8s.io/client-go/tools/portforward"
 )
 
-// PortForward opens a port of 127.0.0.1 that leads to a pod's port, the way
-// kubectl does, until ctx ends. It returns the local port.
+// PortForward forwards a port on 127.0.0.1 to a pod, like kubectl port-forward, until ctx is done.
+// It returns the local port.
 func (c *Cluster) PortForward(ctx context.Context, ns, pod string, port int) (int, error) {
 	url := c.Client.CoreV1().RESTClient().Post().Namespace(ns).Resource("pods").Name(pod).SubResource("portforward").URL()
 	dialer, err := portforward.NewSPDYOverWebsocketDialer(url, c.Config)

@@ -9,17 +9,17 @@ import (
 	"github.com/onsi/ginkgo/v2"
 )
 
-// Pulse is something that is asked ten times a second.
+// Pulse records the results of a probe that runs ten times a second.
 type Pulse struct {
 	mu       sync.Mutex
 	answers  int
-	at       time.Time // of the last answer, or of the start
+	at       time.Time // time of the last success, or the start time
 	gap      time.Duration
-	failures map[string]int // what went wrong, and how often
+	failures map[string]int // count by error message
 }
 
-// Follow asks until the spec (or the Ordered container whose BeforeAll calls this) ends, each
-// time for a second at most.
+// Follow calls ask repeatedly with a one-second timeout. It stops with the spec, or with the
+// Ordered container if called from BeforeAll.
 func Follow(ctx context.Context, ask func(context.Context) error) *Pulse {
 	p := &Pulse{at: time.Now(), failures: map[string]int{}}
 	following, stop := context.WithCancel(context.WithoutCancel(ctx))
@@ -47,16 +47,16 @@ func (p *Pulse) beat(ctx context.Context, ask func(context.Context) error) {
 	p.at = time.Now()
 }
 
-// Gap is the longest time without an answer.
+// Gap returns the longest time without a successful probe.
 func (p *Pulse) Gap() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return max(p.gap, time.Since(p.at)) // the one that has not ended yet
+	return max(p.gap, time.Since(p.at)) // include the current gap
 }
 
 func (p *Pulse) String() string {
 	gap := p.Gap()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return fmt.Sprintf("%d answers, longest time without one %s; errors: %v", p.answers, gap.Round(10*time.Millisecond), p.failures)
+	return fmt.Sprintf("%d responses, longest gap %s; errors: %v", p.answers, gap.Round(10*time.Millisecond), p.failures)
 }

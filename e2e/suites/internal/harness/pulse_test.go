@@ -26,7 +26,7 @@ func TestPulse(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		if gap := p.Gap(); gap != time.Minute+countEvery/2 {
-			t.Errorf("after a minute in which nobody asked: %s", p)
+			t.Errorf("after a minute without probes: %s", p)
 		}
 	})
 }

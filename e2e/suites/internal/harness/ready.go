@@ -13,14 +13,14 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// PodReady reports whether a pod takes traffic: Ready and not on its way out.
+// PodReady reports whether a pod is Ready and not terminating.
 func PodReady(p *corev1.Pod) bool {
 	return p.DeletionTimestamp == nil && slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
 	})
 }
 
-// NodeReady is a node's Ready condition; its zero value means it has none yet.
+// NodeReady returns a node's Ready condition, or the zero value if it has none yet.
 func NodeReady(n corev1.Node) corev1.NodeCondition {
 	for _, c := range n.Status.Conditions {
 		if c.Type == corev1.NodeReady {
@@ -30,13 +30,13 @@ func NodeReady(n corev1.Node) corev1.NodeCondition {
 	return corev1.NodeCondition{}
 }
 
-// unready says why a node takes no pods, or has not said since a time that it is
-// Ready; "" if it does. The taint of a node that was not Ready goes a moment later.
+// unready returns the reason why a node is not Ready or has not reported Ready after since, or "".
+// It also checks the not-ready and unreachable taints, which are removed slightly later.
 func unready(n corev1.Node, since time.Time) string {
 	r := NodeReady(n)
-	since = since.Truncate(time.Second) // a heartbeat's precision
+	since = since.Truncate(time.Second) // heartbeats have one-second precision
 	if r.Status != corev1.ConditionTrue || r.LastHeartbeatTime.Time.Before(since) {
-		return fmt.Sprintf("%s: Ready=%s at %s, wanted since %s: %s %s", n.Name, r.Status, r.LastHeartbeatTime, since, r.Reason, r.Message)
+		return fmt.Sprintf("%s: Ready=%s at %s, want a heartbeat after %s: %s %s", n.Name, r.Status, r.LastHeartbeatTime, since, r.Reason, r.Message)
 	}
 	for _, t := range n.Spec.Taints {
 		if t.Key == corev1.TaintNodeNotReady || t.Key == corev1.TaintNodeUnreachable {
@@ -46,14 +46,13 @@ func unready(n corev1.Node, since time.Time) string {
 	return ""
 }
 
-// NotReady names the nodes that are not Ready, with the reason.
+// NotReady returns the nodes that are not Ready, each with the reason.
 func (c *Cluster) NotReady(ctx context.Context) ([]string, error) {
 	return c.unready(ctx, func(context.Context, string) (time.Time, error) { return time.Time{}, nil })
 }
 
-// Unheard names the nodes that have not said, since their container's last
-// start, that they are Ready. What an apiserver remembers of a node that has
-// been killed since does not count.
+// Unheard returns the nodes that have not reported Ready since their container last started. This
+// ignores the stale status that the API server keeps for a killed node.
 func (c *Cluster) Unheard(ctx context.Context, e *Engine) ([]string, error) {
 	return c.unready(ctx, func(ctx context.Context, name string) (time.Time, error) {
 		machine, err := e.Inspect(ctx, name)
@@ -79,15 +78,14 @@ func (c *Cluster) unready(ctx context.Context, since func(ctx context.Context, n
 	return out, nil
 }
 
-// AwaitNodes waits until every node has said, since its last start, that it is
-// Ready.
+// AwaitNodes waits until every node has reported Ready since it last started.
 func (c *Cluster) AwaitNodes(ctx context.Context, e *Engine, within time.Duration) {
 	ginkgo.GinkgoHelper()
 	gomega.Eventually(ctx, func(ctx context.Context) ([]string, error) { return c.Unheard(ctx, e) }).
-		WithTimeout(within).Should(gomega.BeEmpty(), "all nodes Ready")
+		WithTimeout(within).Should(gomega.BeEmpty(), "all nodes should be Ready")
 }
 
-// AwaitNode waits until a node's kubelet has said, since a time, that it is Ready.
+// AwaitNode waits until a node's kubelet has reported Ready after since.
 func (c *Cluster) AwaitNode(ctx context.Context, name string, since time.Time, within time.Duration) {
 	ginkgo.GinkgoHelper()
 	gomega.Eventually(ctx, func(ctx context.Context) (string, error) {
@@ -96,10 +94,10 @@ func (c *Cluster) AwaitNode(ctx context.Context, name string, since time.Time, w
 			return "", err
 		}
 		return unready(*n, since), nil
-	}).WithTimeout(within).Should(gomega.BeEmpty(), "node %s Ready", name)
+	}).WithTimeout(within).Should(gomega.BeEmpty(), "node %s should be Ready", name)
 }
 
-// Deploy makes a Deployment and waits until it is fully available.
+// Deploy creates a Deployment and waits until it is fully available.
 func (c *Cluster) Deploy(ctx context.Context, ns string, d *appsv1.Deployment) {
 	ginkgo.GinkgoHelper()
 	_, err := c.Client.AppsV1().Deployments(ns).Create(ctx, d, metav1.CreateOptions{})
@@ -117,7 +115,7 @@ func (c *Cluster) AwaitDeployment(ctx context.Context, ns, name string) {
 		}
 		s := d.Status
 		return missing(s.ObservedGeneration >= d.Generation, s.AvailableReplicas, s.UpdatedReplicas, s.Replicas, *d.Spec.Replicas), nil
-	}).WithTimeout(PodTimeout).Should(gomega.BeEmpty(), "deployment %s/%s available", ns, name)
+	}).WithTimeout(PodTimeout).Should(gomega.BeEmpty(), "deployment %s/%s should be available", ns, name)
 }
 
 func missing(observed bool, available, updated, replicas, want int32) string {
@@ -127,8 +125,8 @@ func missing(observed bool, available, updated, replicas, want int32) string {
 	return fmt.Sprintf("observed %t, available %d, updated %d, replicas %d, want %d", observed, available, updated, replicas, want)
 }
 
-// DeployEverywhere makes a DaemonSet and waits for a ready pod on every node;
-// it returns them by node name.
+// DeployEverywhere creates a DaemonSet and waits for a ready pod on every node. It returns the pods
+// by node name.
 func (c *Cluster) DeployEverywhere(ctx context.Context, ns string, d *appsv1.DaemonSet) map[string]corev1.Pod {
 	ginkgo.GinkgoHelper()
 	_, err := c.Client.AppsV1().DaemonSets(ns).Create(ctx, d, metav1.CreateOptions{})
@@ -147,6 +145,6 @@ func (c *Cluster) DeployEverywhere(ctx context.Context, ns string, d *appsv1.Dae
 			}
 		}
 		return ready, nil
-	}).WithTimeout(PodTimeout).Should(gomega.HaveLen(nodes), "a ready pod of %s/%s on every node", ns, d.Name)
+	}).WithTimeout(PodTimeout).Should(gomega.HaveLen(nodes), "DaemonSet %s/%s should have a ready pod on every node", ns, d.Name)
 	return ready
 }

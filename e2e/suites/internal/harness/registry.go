@@ -18,13 +18,13 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// Registry is what "kluster registry list -o json" says of one.
+// Registry is an entry in the output of "kluster registry list -o json".
 type Registry struct {
 	Name, Kind, Address, Upstream, State, Image string
 	Clusters                                    []string
 }
 
-// Registries lists those of the engine.
+// Registries returns all kluster registries on the engine.
 func (k *Kluster) Registries(ctx context.Context) []Registry {
 	ginkgo.GinkgoHelper()
 	var all []Registry
@@ -32,8 +32,8 @@ func (k *Kluster) Registries(ctx context.Context) []Registry {
 	return all
 }
 
-// LocalRegistry ensures that there is a local registry, and gives it. One that was not
-// there goes when the specs have ended; its machine is the engine's only one.
+// LocalRegistry returns the engine's only local registry, creating it if needed. A registry created
+// here is deleted when the specs end.
 func (k *Kluster) LocalRegistry(ctx context.Context) Registry {
 	ginkgo.GinkgoHelper()
 	for range 2 {
@@ -45,29 +45,29 @@ func (k *Kluster) LocalRegistry(ctx context.Context) Registry {
 		ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) { k.Must(ctx, "registry", "delete", "kluster-registry", "--force") })
 		k.Must(ctx, "registry", "create")
 	}
-	ginkgo.Fail("there is no local registry, though one was made")
+	ginkgo.Fail("the local registry is not listed after it was created")
 	return Registry{}
 }
 
-// Upstream is a registry that stands for one far away, until it is removed.
+// Upstream is a registry container that stands in for a remote registry.
 type Upstream struct {
 	engine *Engine
 	id     string
-	// URL is where containers reach it, and Address the host ("localhost:40123").
+	// URL is the address for containers. Address is for the host ("localhost:40123").
 	URL, Address string
 }
 
-// registryConfig is of distribution's registry.
+// registryConfig is the config of the distribution registry.
 const registryConfig = `{"version": "0.1", "storage": {"filesystem": {"rootdirectory": "/srv"}}, "http": {"addr": ":5000"}}`
 
-// StartUpstream starts a registry out of a node image.
+// StartUpstream starts a registry from a node image.
 func (e *Engine) StartUpstream(ctx context.Context, name, nodeImage string) *Upstream {
 	ginkgo.GinkgoHelper()
 	made, err := e.API.ContainerCreate(ctx, &container.Config{
 		Image: nodeImage, ExposedPorts: nat.PortSet{"5000/tcp": {}}, Env: []string{"OTEL_TRACES_EXPORTER=none", "CONFIG=" + registryConfig},
 		Entrypoint: []string{"sh", "-c", `echo "$CONFIG" >/config.yml && exec registry serve /config.yml`},
 	}, &container.HostConfig{
-		PortBindings: nat.PortMap{"5000/tcp": {{HostIP: "127.0.0.1"}}}, // at a free port
+		PortBindings: nat.PortMap{"5000/tcp": {{HostIP: "127.0.0.1"}}}, // any free port
 	}, nil, nil, name)
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
 	u := &Upstream{engine: e, id: made.ID}
@@ -82,7 +82,7 @@ func (e *Engine) StartUpstream(ctx context.Context, name, nodeImage string) *Ups
 	return u
 }
 
-// Remove takes it away, whether it is there or not.
+// Remove removes the registry's container, if it exists.
 func (u *Upstream) Remove(ctx context.Context) error {
 	err := u.engine.API.ContainerRemove(ctx, u.id, container.RemoveOptions{Force: true, RemoveVolumes: true})
 	if err != nil && strings.Contains(err.Error(), "No such container") {
@@ -91,8 +91,8 @@ func (u *Upstream) Remove(ctx context.Context) error {
 	return err
 }
 
-// PushProgram makes an image of a program that prints text, and has the engine push it
-// to a registry on the host, as "docker push" does.
+// PushProgram builds an image that prints text and pushes it through the engine to a registry on
+// the host, like "docker push".
 func (e *Engine) PushProgram(ctx context.Context, ref, text string) {
 	ginkgo.GinkgoHelper()
 	archive, err := ProgramImage(ctx, ginkgo.GinkgoT().TempDir(), ref, fmt.Sprintf("package main\n\nfunc main() { print(%q) }\n", text))
@@ -108,13 +108,13 @@ func (e *Engine) PushProgram(ctx context.Context, ref, text string) {
 		_, err := e.API.ImageRemove(ctx, ref, image.RemoveOptions{})
 		gomega.Expect(err).NotTo(gomega.HaveOccurred())
 	})
-	pushed, err := e.API.ImagePush(ctx, ref, image.PushOptions{RegistryAuth: "e30="}) // {}, for nobody
+	pushed, err := e.API.ImagePush(ctx, ref, image.PushOptions{RegistryAuth: "e30="}) // base64 of {}: anonymous
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
 	defer pushed.Close()
 	gomega.Expect(jsonmessage.DisplayJSONMessagesStream(pushed, io.Discard, 0, false, nil)).To(gomega.Succeed())
 }
 
-// Pulled is Command with an image that the node pulls, whether it has it or not.
+// Pulled is like Command, with imagePullPolicy Always.
 func Pulled(ref string) corev1.Container {
 	c := Command(ref)
 	c.ImagePullPolicy = corev1.PullAlways

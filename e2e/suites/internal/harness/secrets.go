@@ -20,44 +20,44 @@ import (
 	"github.com/onsi/gomega"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kluster-project/kluster/internal/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// Secret is what only those who need it may see. It is seen where a text has one of
-// its forms, or what Like matches.
+// Secret is a value that must not leak. A text leaks it if the text contains one of Forms or
+// matches Like.
 type Secret struct {
 	Name  string
 	Forms []string
 	Like  *regexp.Regexp
 }
 
-// Planted are texts of which the search must find each, by the name of its shape.
+// Planted holds one fake secret per entry in shapes, to check that the search finds it.
 var Planted = []Place{
-	{"a token of a service account", "eyJhbGciOiJSUzI1NiIsImtpZCI6InBsYW50ZWQifQ.eyJpc3MiOiJwbGFudGVkIiwic3ViIjoicGxhbnRlZCJ9.cGxhbnRlZC1wbGFudGVkLXBsYW50ZWQ"},
-	{"credentials of a registry", `{"auths":{"planted.example":{"auth":"cGxhbnRlZDpwbGFudGVk"}}}`},
+	{"a service account token", "eyJhbGciOiJSUzI1NiIsImtpZCI6InBsYW50ZWQifQ.eyJpc3MiOiJwbGFudGVkIiwic3ViIjoicGxhbnRlZCJ9.cGxhbnRlZC1wbGFudGVkLXBsYW50ZWQ"},
+	{"registry credentials", `{"auths":{"planted.example":{"auth":"cGxhbnRlZDpwbGFudGVk"}}}`},
 	{"a password in a URL", "http://planted:planted@proxy.example:3128"},
 }
 
-// in reports whether a text has the secret.
+// in reports whether text contains the secret.
 func (s Secret) in(text string) bool {
 	return slices.ContainsFunc(s.Forms, func(form string) bool { return strings.Contains(text, form) }) ||
 		s.Like != nil && s.Like.MatchString(text)
 }
 
-// shapes are secrets that are known by their look alone, since a cluster makes new ones at
-// any time, or a user brings them.
+// shapes lists secrets that can only be matched by pattern, because the cluster creates them at any
+// time or the user supplies them.
 var shapes = []Secret{
-	// A JSON web token: header, claims and signature, the first two being JSON.
-	{Name: "a token of a service account", Like: regexp.MustCompile(`\beyJ[A-Za-z0-9_-]{10,}\.eyJ[A-Za-z0-9_-]{10,}\.[A-Za-z0-9_-]{20,}`)},
-	// As docker's configuration has them, also quoted within JSON.
-	{Name: "credentials of a registry", Like: regexp.MustCompile(`\\?"(?:auth|identitytoken|registrytoken)\\?":\s*\\?"[A-Za-z0-9+/=_.-]{8,}\\?"`)},
+	// A JWT: header, claims and signature. The first two are encoded JSON.
+	{Name: "a service account token", Like: regexp.MustCompile(`\beyJ[A-Za-z0-9_-]{10,}\.eyJ[A-Za-z0-9_-]{10,}\.[A-Za-z0-9_-]{20,}`)},
+	// As in Docker's config.json, also when escaped inside other JSON.
+	{Name: "registry credentials", Like: regexp.MustCompile(`\\?"(?:auth|identitytoken|registrytoken)\\?":\s*\\?"[A-Za-z0-9+/=_.-]{8,}\\?"`)},
 	{Name: "a password in a URL", Like: regexp.MustCompile(`[a-z0-9+]://[^/\s:@"']+:[^/\s@"']+@[A-Za-z0-9\[]`)},
 }
 
-// Place is where somebody may look, or what he is given.
+// Place is a named text to search for leaked secrets.
 type Place struct{ Name, Text string }
 
-// keyFiles prints all files of a node that hold keys, each after a line with its name.
+// keyFiles prints every key file on a node, each preceded by a line with its name.
 const keyFiles = `find /etc/kubernetes /etc/kluster/apiserver /var/lib/kubelet/pki -type f \
 	\( -name '*.key' -o -name '*.conf' -o -name '*.pem' -o -name encryption.yaml \) -printf '\n@@ %p\n' -exec cat {} \; 2>/dev/null; true`
 
@@ -67,7 +67,7 @@ var (
 	sealingKey = regexp.MustCompile(`secret: ([A-Za-z0-9+/=]+)`)
 )
 
-// Secrets are the keys and tokens of a cluster as they are now, and the looks of others.
+// Secrets returns the cluster's current keys and tokens, and the patterns for other secrets.
 func (c *Cluster) Secrets(ctx context.Context, e *Engine) []Secret {
 	var found []Secret
 	for _, node := range c.machines(ctx, e) {
@@ -86,7 +86,7 @@ func (c *Cluster) Secrets(ctx context.Context, e *Engine) []Secret {
 	return append(found, shapes...)
 }
 
-// secretsIn gives the forms of each secret in a file.
+// secretsIn returns the searchable forms of each secret in a file.
 func secretsIn(text string) [][]string {
 	var all [][]string
 	for _, m := range keyData.FindAllStringSubmatch(text, -1) {
@@ -98,9 +98,9 @@ func secretsIn(text string) [][]string {
 		lines := strings.Fields(m[2])
 		line := lines[len(lines)/2]
 		if m[1] == "EC " {
-			line = lines[0] // what follows is the public key
+			line = lines[0] // the remaining lines hold the public key
 		}
-		// In a kubeconfig it is the base64 of the whole, after what all have in common.
+		// A kubeconfig holds the whole PEM block in base64. Skip the prefix that all keys share.
 		whole := base64.StdEncoding.EncodeToString([]byte(m[0]))
 		all = append(all, []string{line, whole[64:128]})
 	}
@@ -110,7 +110,7 @@ func secretsIn(text string) [][]string {
 	return all
 }
 
-// machines are the names of the nodes, without the load balancer.
+// machines returns the names of the running nodes, without the load balancer.
 func (c *Cluster) machines(ctx context.Context, e *Engine) []string {
 	list, err := e.Containers(ctx, c.Name)
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
@@ -123,21 +123,20 @@ func (c *Cluster) machines(ctx context.Context, e *Engine) []string {
 	return names
 }
 
-// nodePlaces are commands that print what processes of a node, or whoever has its logs,
-// can see.
+// nodePlaces holds commands that print the data visible to a node's processes or to readers of its
+// logs.
 var nodePlaces = map[string]string{
 	"arguments":    `for p in /proc/[0-9]*; do tr '\0' ' ' < $p/cmdline; echo; done 2>/dev/null; true`,
 	"environments": `for p in /proc/[0-9]*; do tr '\0' '\n' < $p/environ; done 2>/dev/null; true`,
 	"journal":      `journalctl --no-pager --output=cat --all`,
-	"told":         `cat /etc/kluster/*.json /etc/kluster/*.yaml 2>/dev/null; true`,
+	"node config":  `cat /etc/kluster/*.json /etc/kluster/*.yaml 2>/dev/null; true`,
 	"audit":        `cat /var/log/kubernetes/* 2>/dev/null; true`,
-	// But for those of specs, one of which prints what looks like a secret.
+	// Skip the specs' own pods, one of which prints a fake secret.
 	"pod logs": `for d in /var/log/pods/*; do case $d in */it-*) ;; *) cat $d/*/*.log ;; esac; done 2>/dev/null; true`,
 }
 
-// Places are all that others can see of a cluster: what the engine tells of its machines
-// and their images, what they print, processes and journals of the nodes, and a bundle
-// of logs.
+// Places returns the texts in which secrets must not appear: container and image metadata,
+// container output, the nodes' processes and journals, and the exported logs.
 func (c *Cluster) Places(ctx context.Context, e *Engine, bundle string) []Place {
 	places := c.enginePlaces(ctx, e)
 	for _, node := range c.machines(ctx, e) {
@@ -167,7 +166,7 @@ func (c *Cluster) enginePlaces(ctx context.Context, e *Engine) []Place {
 		name := strings.TrimPrefix(found.Names[0], "/")
 		_, raw, err := e.API.ContainerInspectWithRaw(ctx, found.ID, false)
 		gomega.Expect(err).NotTo(gomega.HaveOccurred())
-		places = append(places, Place{"engine on " + name, string(raw)}, Place{"output of " + name, e.Output(ctx, found.ID)})
+		places = append(places, Place{"metadata of " + name, string(raw)}, Place{"output of " + name, e.Output(ctx, found.ID)})
 		images[found.ImageID] = true
 	}
 	for _, id := range slices.Sorted(maps.Keys(images)) {
@@ -182,7 +181,7 @@ func (c *Cluster) enginePlaces(ctx context.Context, e *Engine) []Place {
 	return places
 }
 
-// Output is what a container has printed.
+// Output returns a container's stdout and stderr.
 func (e *Engine) Output(ctx context.Context, id string) string {
 	r, err := e.API.ContainerLogs(ctx, id, container.LogsOptions{ShowStdout: true, ShowStderr: true})
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
@@ -193,7 +192,7 @@ func (e *Engine) Output(ctx context.Context, id string) string {
 	return text.String()
 }
 
-// Seen says which secrets are seen where, "SECRET in PLACE".
+// Seen returns every leak as "SECRET in PLACE".
 func Seen(secrets []Secret, places []Place) []string {
 	var seen []string
 	for _, p := range places {

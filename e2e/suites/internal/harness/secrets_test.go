@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/pki"
+	"github.com/kluster-project/kluster/internal/kube/pki"
 )
 
 // TestSeen: a key is seen in the forms that it is kept in, and a certificate of it is

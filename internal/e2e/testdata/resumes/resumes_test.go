@@ -10,7 +10,7 @@ import (
 
 	"github.com/onsi/ginkgo/v2"
 
-	"github.com/kluster-project/kluster/internal/wait"
+	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
 func TestResumes(t *testing.T) { ginkgo.RunSpecs(t, "a suite that is cut off") }

@@ -1,14 +1,13 @@
-# MetalLB as kluster runs it: upstream's manifests, which lie beside this file, for
-# layer 2 alone. kluster-node applies it when the first Service of type LoadBalancer
-# appears.
+# Customizes upstream's MetalLB manifests, stored next to this file, for layer 2 mode
+# only. kluster-node applies it when the first Service of type LoadBalancer is created.
 resources:
 - metallb.yaml
 labels:
-# By which kluster-node tells its own from one that a user installed.
+# Lets kluster-node distinguish this installation from a user's own MetalLB.
 - pairs: {app.kubernetes.io/managed-by: kluster}
 patches:
-# Without the webhooks, nothing waits for their certificate, and the pool can be
-# applied before the controller runs. What kluster applies is valid.
+# Remove the webhooks, so that startup does not wait for their certificate and the pool
+# can be applied before the controller runs. kluster's own resources need no validation.
 - patch: |-
     apiVersion: admissionregistration.k8s.io/v1
     kind: ValidatingWebhookConfiguration
@@ -33,7 +32,7 @@ patches:
       template:
         spec:
           priorityClassName: system-cluster-critical
-          # Back soon when its node dies: without it no Service gets an address.
+          # Reschedule quickly if the node fails, because only the controller assigns addresses.
           tolerations:
           - {key: node-role.kubernetes.io/control-plane, operator: Exists, effect: NoSchedule}
           - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 5}

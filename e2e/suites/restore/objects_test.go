@@ -1,0 +1,49 @@
+package restore_test
+
+import (
+	"context"
+	"path"
+	"regexp"
+
+	. "github.com/onsi/ginkgo/v2"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/client-go/discovery"
+	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/rest"
+
+	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
+)
+
+// ofMachines are objects that come and go with machines, as do the pods of Nodes and DaemonSets.
+var ofMachines = regexp.MustCompile(`^(events|nodes|csinodes|leases|componentstatuses|servicel2statuses|configurationstates)/` +
+	`|^endpoints(lices)?/default/kubernetes$|^secrets/kube-system/bootstrap-token-`)
+
+// ofAuthority matches the objects that are recreated for a new CA.
+var ofAuthority = regexp.MustCompile(`^clustertrustbundles/|/extension-apiserver-authentication$`)
+
+// objects are all but ofMachines, of every resource: their UIDs and generations, and the content of those in
+// the namespace "default", without what depends on the node.
+func objects(ctx context.Context, c *harness.Cluster) map[string]any {
+	GinkgoHelper()
+	conf := rest.CopyConfig(c.Config)
+	conf.WarningHandler = rest.NoWarnings{}
+	client, all := must(dynamic.NewForConfig(conf)), map[string]any{}
+	listable := discovery.FilteredBy(discovery.SupportsAllVerbs{Verbs: []string{"list"}}, must(c.Client.Discovery().ServerPreferredResources()))
+	for resource := range must(discovery.GroupVersionResources(listable)) {
+		for _, o := range must(client.Resource(resource).List(ctx, metav1.ListOptions{})).Items {
+			key, owner := path.Join(resource.Resource, o.GetNamespace(), o.GetName()), metav1.GetControllerOf(&o)
+			switch {
+			case ofMachines.MatchString(key), o.GetKind() == "Pod" && owner != nil && (owner.Kind == "Node" || owner.Kind == "DaemonSet"):
+			case o.GetKind() == "EndpointSlice":
+				all[key] = o.GetUID()
+			case o.GetNamespace() != "default" || o.GetName() == "kube-root-ca.crt":
+				all[key] = []any{o.GetUID(), o.GetGeneration()}
+			default:
+				unstructured.RemoveNestedField(o.Object, "spec", "nodeName")
+				all[key] = []any{o.GetUID(), o.GetGeneration(), o.GetLabels(), o.Object["spec"], o.Object["data"]}
+			}
+		}
+	}
+	return all
+}

@@ -1,0 +1,291 @@
+package addon
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/kubernetes/scheme"
+
+	"github.com/kluster-project/kluster/internal/addon/addonspec"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster"
+)
+
+// Install installs the add-ons in order. A failed add-on is rolled back unless it was already
+// installed or is the pod network. Add-ons installed before the failure are kept.
+func (j *Job) Install(ctx context.Context, v addonspec.Values, step status.Step) error {
+	for i, a := range j.All {
+		one := step.Step(a.Name, 0)
+		err := j.installOne(ctx, i, v, one)
+		one.End(err)
+		if err != nil {
+			return fmt.Errorf("add-on %s: %w", a.Name, err)
+		}
+	}
+	return nil
+}
+
+func (j *Job) installOne(ctx context.Context, i int, v addonspec.Values, step status.Step) error {
+	objects, err := j.render(i, v)
+	if err != nil {
+		return err
+	}
+	before, err := readRecord(ctx, j.Client, j.All[i].Name)
+	if err != nil {
+		return err
+	}
+	if before == nil {
+		if err := checkConflicts(ctx, j.Client, j.All[i].Name, objects); err != nil {
+			return err
+		}
+	}
+	r := record{Name: j.All[i].Name, Requires: j.All[i].Requires}
+	stages := splitIntoStages(objects)
+	for _, stage := range stages {
+		r.Stages = append(r.Stages, referencesOf(stage))
+	}
+	gone := before.without(r)
+	r.Stages = append(gone, r.Stages...) // an uninstall at this point must also find the obsolete objects
+	if err := r.write(ctx, j.Client); err != nil {
+		return err
+	}
+	err = j.applyStages(ctx, stages, step)
+	if err == nil {
+		err = remove(ctx, j.Client, gone, step)
+	}
+	if err == nil {
+		r.Installed, r.Stages = true, r.Stages[len(gone):]
+		return r.write(ctx, j.Client)
+	}
+	err = steps.WithCause(ctx, err)
+	if before != nil || j.All[i].PodNetwork { // a pod network has already changed the nodes; the next install resumes it
+		return err
+	}
+	return errors.Join(err, j.rollBack(ctx, r, step))
+}
+
+// checkConflicts fails if one of the add-on's objects already exists and was created by someone
+// else. Installing would overwrite the object, and uninstalling would delete it.
+func checkConflicts(ctx context.Context, client dynamic.Interface, addon string, objects []*unstructured.Unstructured) error {
+	for _, o := range objects {
+		var have *unstructured.Unstructured
+		err := cluster.Persist(ctx, "getting "+o.GetKind()+" "+o.GetName(), func(ctx context.Context) (err error) {
+			have, err = resource(client, reference(o)).Get(ctx, o.GetName(), metav1.GetOptions{})
+			return cluster.Ignore(err, apierrors.IsNotFound) // also returned for a kind whose CRD is not installed yet
+		})
+		if err != nil {
+			return err
+		}
+		if have != nil && have.GetName() != "" && have.GetLabels()[addonLabel] != addon {
+			return failure.With(fmt.Errorf("%s %s already exists and does not belong to the add-on; nothing was changed", o.GetKind(), o.GetName()),
+				failure.Hint("use the existing installation, or remove it before installing the add-on"))
+		}
+	}
+	return nil
+}
+
+// rollbackTimeout limits the rollback of a failed install. The rollback has its own context because
+// the install's context may be canceled.
+const rollbackTimeout = time.Minute
+
+func (j *Job) rollBack(ctx context.Context, r record, step status.Step) error {
+	clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
+	defer cancel()
+	if err := r.uninstall(clean, j.Client, step); err != nil {
+		return fmt.Errorf("rolling back: %w", err)
+	}
+	return nil
+}
+
+func (j *Job) applyStages(ctx context.Context, stages [][]*unstructured.Unstructured, step status.Step) error {
+	for _, stage := range stages {
+		for _, o := range stage {
+			err := cluster.Persist(ctx, "applying "+o.GetKind()+" "+o.GetName(), func(ctx context.Context) error {
+				err := cluster.ApplyObject(ctx, j.Client, o)
+				if err != nil && apierrors.IsNotFound(err) {
+					return apierrors.NewServiceUnavailable(err.Error()) // retry: this API server may not serve the new CRD yet
+				}
+				return err
+			})
+			if err != nil {
+				return err
+			}
+		}
+		if err := waitFor(ctx, j.Client, stage, step); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+const crdKind = "CustomResourceDefinition"
+
+// splitIntoStages groups objects by install order: CRDs and namespaces, then other built-in kinds,
+// then custom resources. Custom resources come last because a webhook rejects them until its pods
+// are running.
+func splitIntoStages(objects []*unstructured.Unstructured) [][]*unstructured.Unstructured {
+	stages := make([][]*unstructured.Unstructured, 3)
+	for _, o := range objects {
+		at := 1
+		switch {
+		case o.GetKind() == crdKind || o.GetKind() == "Namespace":
+			at = 0
+		case !builtInGroup(o.GroupVersionKind().Group):
+			at = 2
+		}
+		stages[at] = append(stages[at], o)
+	}
+	return slices.DeleteFunc(stages, func(s []*unstructured.Unstructured) bool { return len(s) == 0 })
+}
+
+// builtInGroup reports whether Kubernetes itself serves an API group.
+func builtInGroup(group string) bool {
+	return scheme.Scheme.IsGroupRegistered(group) || group == "apiregistration.k8s.io" || group == "apiextensions.k8s.io"
+}
+
+const waitPoll = 200 * time.Millisecond
+
+// waitFor waits until every object that has a readiness check is ready.
+func waitFor(ctx context.Context, client dynamic.Interface, objects []*unstructured.Unstructured, step status.Step) error {
+	for _, o := range objects {
+		check := readinessChecks[o.GetKind()]
+		if check == nil {
+			continue
+		}
+		if err := waitForOne(ctx, client, o, check, step); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func waitForOne(ctx context.Context, client dynamic.Interface, o *unstructured.Unstructured, check func(*unstructured.Unstructured) string, step status.Step) error {
+	name := o.GetKind() + " " + o.GetName()
+	for {
+		var why string
+		bounded, cancel := context.WithTimeout(ctx, cluster.RequestTime)
+		now, err := resource(client, reference(o)).Get(bounded, o.GetName(), metav1.GetOptions{})
+		if err != nil {
+			why = err.Error()
+		} else {
+			why = check(now)
+		}
+		cancel()
+		if why == "" {
+			return nil
+		}
+		step.Detail(name + ": " + why)
+		if wait.For(ctx, waitPoll) {
+			continue
+		}
+		why = strings.Join(append([]string{why}, unreadyPods(ctx, client, o)...), "; ")
+		return fmt.Errorf("waiting for %s (%s): %w", name, why, context.Cause(ctx))
+	}
+}
+
+// unreadyPods describes the unready pods of o's add-on, on a best-effort basis. The rollback is
+// about to delete them, so their status must be captured now.
+func unreadyPods(ctx context.Context, client dynamic.Interface, o *unstructured.Unstructured) []string {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RequestTime)
+	defer cancel()
+	list, err := client.Resource(cluster.Pods).List(ctx, metav1.ListOptions{LabelSelector: addonLabel + "=" + o.GetLabels()[addonLabel]})
+	if err != nil {
+		return nil
+	}
+	var reasons []string
+	for _, item := range list.Items {
+		var pod corev1.Pod
+		if runtime.DefaultUnstructuredConverter.FromUnstructured(item.Object, &pod) == nil && !readyOrSucceeded(&pod) {
+			reasons = append(reasons, "pod "+pod.Name+": "+cluster.PodState(&pod))
+		}
+	}
+	return reasons
+}
+
+func readyOrSucceeded(pod *corev1.Pod) bool {
+	return pod.Status.Phase == corev1.PodSucceeded || slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
+	})
+}
+
+// readinessChecks maps a kind to a function that returns why an object is not ready, or "" if it is
+// ready.
+var readinessChecks = map[string]func(*unstructured.Unstructured) string{
+	crdKind:       conditionCheck("Established"),
+	"APIService":  conditionCheck("Available"),
+	"Deployment":  replicasCheck("replicas", "updatedReplicas", "availableReplicas"),
+	"StatefulSet": replicasCheck("replicas", "updatedReplicas", "readyReplicas"),
+	"DaemonSet":   checkDaemonSet,
+}
+
+func conditionCheck(kind string) func(*unstructured.Unstructured) string {
+	return func(o *unstructured.Unstructured) string {
+		list, _, _ := unstructured.NestedSlice(o.Object, "status", "conditions")
+		for _, one := range list {
+			c, _ := one.(map[string]any)
+			if c["type"] != kind {
+				continue
+			}
+			if c["status"] == "True" {
+				return ""
+			}
+			return strings.TrimSpace(fmt.Sprint(c["reason"], " ", c["message"]))
+		}
+		return "not " + kind + " yet"
+	}
+}
+
+// observed reports whether the object's controller has observed its latest generation.
+func observed(o *unstructured.Unstructured) bool {
+	at, _, _ := unstructured.NestedInt64(o.Object, "status", "observedGeneration")
+	return at >= o.GetGeneration()
+}
+
+func replicasCheck(wanted string, fields ...string) func(*unstructured.Unstructured) string {
+	return func(o *unstructured.Unstructured) string {
+		want, set, _ := unstructured.NestedInt64(o.Object, "spec", wanted)
+		if !set {
+			want = 1
+		}
+		return checkCounts(o, want, fields...)
+	}
+}
+
+func checkDaemonSet(o *unstructured.Unstructured) string {
+	want, _, _ := unstructured.NestedInt64(o.Object, "status", "desiredNumberScheduled")
+	return checkCounts(o, want, "updatedNumberScheduled", "numberAvailable")
+}
+
+func checkCounts(o *unstructured.Unstructured, want int64, fields ...string) string {
+	if !observed(o) {
+		return "not observed by its controller yet"
+	}
+	for _, f := range fields {
+		if have, _, _ := unstructured.NestedInt64(o.Object, "status", f); have < want {
+			return fmt.Sprintf("%s %d of %d", f, have, want)
+		}
+	}
+	return ""
+}
+
+// resource returns the dynamic client for r's kind and namespace.
+func resource(client dynamic.Interface, r objectReference) dynamic.ResourceInterface {
+	kind := cluster.ResourceOf(r.groupVersionKind())
+	if r.Namespace == "" {
+		return client.Resource(kind)
+	}
+	return client.Resource(kind).Namespace(r.Namespace)
+}

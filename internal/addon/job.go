@@ -1,0 +1,154 @@
+package addon
+
+import (
+	"context"
+	"fmt"
+	"maps"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/client-go/dynamic"
+
+	"github.com/kluster-project/kluster/internal/addon/addonspec"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/load"
+	nodeimage "github.com/kluster-project/kluster/node-image"
+	"github.com/kluster-project/kluster/node-image/build"
+	"github.com/kluster-project/kluster/node-image/cache"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// Job installs a set of add-ons into a cluster.
+type Job struct {
+	env   *cluster.Env
+	All   []addonspec.Addon // in install order
+	files [][][][]byte      // manifests, indexed like All
+	Refs  []string          // full references of the images to load
+	named map[string]string
+
+	images  *build.Archive // nil if no images need loading
+	release func()
+
+	Nodes  []provider.Node
+	Client dynamic.Interface
+}
+
+// NewJob returns a job for the named add-ons and their dependencies.
+func NewJob(env *cluster.Env, names []string) (*Job, error) {
+	table, err := addonspec.Load()
+	if err != nil {
+		return nil, err
+	}
+	j := &Job{env: env, release: func() {}}
+	if j.All, err = table.Pick(names...); err != nil {
+		return nil, err
+	}
+	if j.named, err = build.OnDemandImages(); err != nil {
+		return nil, err
+	}
+	for _, name := range addonspec.ArtifactsOf(j.All).Images {
+		if ref := j.named[name]; ref != "" {
+			j.Refs = append(j.Refs, ref)
+		}
+	}
+	return j, nil
+}
+
+// ModuleFiles returns the add-ons' manifest files, without duplicates.
+func (j *Job) ModuleFiles() []build.ModuleFile {
+	return moduleFilesOf(addonspec.ArtifactsOf(j.All).Files)
+}
+
+// Close releases the build cache.
+func (j *Job) Close() {
+	if j != nil {
+		j.release()
+	}
+}
+
+// Prepare fetches the manifests and the images in refs. It does not modify the cluster.
+func (j *Job) Prepare(ctx context.Context, refs []string, step status.Step) (err error) {
+	if j.release, err = cache.UseCache(ctx, j.env.CacheDir); err != nil {
+		j.release = func() {}
+		return err
+	}
+	for _, a := range j.All {
+		texts, err := addonFiles(ctx, j.env, a.Files, step)
+		if err != nil {
+			return fmt.Errorf("fetching manifests for %s: %w", a.Name, err)
+		}
+		j.files = append(j.files, texts)
+	}
+	if len(refs) == 0 {
+		return nil
+	}
+	if j.images, err = addonImages(ctx, j.env, refs, step); err != nil {
+		return fmt.Errorf("preparing add-on images: %w", err)
+	}
+	for _, img := range j.images.Images() { // a substitute image has a different tag
+		j.named[nodeimage.ShortName(img.Ref)] = img.Ref
+	}
+	return nil
+}
+
+// render returns the objects of the i-th add-on, labeled with its name.
+func (j *Job) render(i int, v addonspec.Values) ([]*unstructured.Unstructured, error) {
+	images := maps.Clone(v.Images)
+	if images == nil {
+		images = map[string]string{}
+	}
+	maps.Copy(images, j.named)
+	v.Images = images
+	objects, err := j.All[i].Render(v, j.files[i])
+	if err != nil {
+		return nil, err
+	}
+	for _, o := range objects {
+		if err := setAddonLabel(o, j.All[i].Name); err != nil {
+			return nil, fmt.Errorf("labeling %s %s: %w", o.GetKind(), o.GetName(), err)
+		}
+	}
+	return objects, nil
+}
+
+// setAddonLabel labels an object and its pod template with the add-on's name.
+func setAddonLabel(o *unstructured.Unstructured, name string) error {
+	if err := unstructured.SetNestedField(o.Object, name, "metadata", "labels", addonLabel); err != nil {
+		return err
+	}
+	if _, hasPodTemplate, err := unstructured.NestedMap(o.Object, "spec", "template", "spec"); !hasPodTemplate || err != nil {
+		return err
+	}
+	return unstructured.SetNestedField(o.Object, name, "spec", "template", "metadata", "labels", addonLabel)
+}
+
+// Load loads the prepared images into j.Nodes.
+func (j *Job) Load(ctx context.Context, reporter status.Reporter) error {
+	if j.images == nil {
+		return nil
+	}
+	source, err := j.images.Source(ctx)
+	if err != nil {
+		return err
+	}
+	return load.Send(ctx, j.env, j.Nodes, source, false, reporter)
+}
+
+// ApplyRuntimeClasses creates the RuntimeClasses for the named OCI runtimes.
+func ApplyRuntimeClasses(ctx context.Context, client dynamic.Interface, names []string) error {
+	table, err := addonspec.Load()
+	if err != nil {
+		return err
+	}
+	classes, err := table.RuntimeClasses(names)
+	if err != nil {
+		return err
+	}
+	for _, o := range classes {
+		err := cluster.Persist(ctx, "applying "+o.GetKind()+" "+o.GetName(), func(ctx context.Context) error { return cluster.ApplyObject(ctx, client, o) })
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,183 @@
+package addon
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/kubernetes"
+
+	"github.com/kluster-project/kluster/internal/addon/addonspec"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/node-image/build"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// A cluster's pod network cannot be replaced: it leaves devices, routes and configuration on the
+// nodes that last until the nodes are deleted.
+
+// MayBeNetwork reports whether an add-on may provide the pod network for nodes created with cni
+// (nodespec.Node.CNI).
+func MayBeNetwork(cni string) bool {
+	return cni == nodespec.NoNetwork || nodespec.AddonNetwork(cni) != ""
+}
+
+// LoadNetwork loads the pod network's images into nodes if the pod network is an add-on.
+func LoadNetwork(ctx context.Context, env *cluster.Env, cni string, client dynamic.Interface, nodes []provider.Node, step status.Step) error {
+	name, err := networkOf(ctx, cni, client)
+	if name == "" || err != nil {
+		return err
+	}
+	inUse, err := daemonImages(ctx, client, name)
+	if err != nil {
+		return err
+	}
+	return loadImages(ctx, env, []string{name}, inUse, nodes, step)
+}
+
+// daemonImages lists the images of an add-on's DaemonSets.
+func daemonImages(ctx context.Context, client dynamic.Interface, addon string) ([]string, error) {
+	var list *unstructured.UnstructuredList
+	err := cluster.Persist(ctx, "listing the DaemonSets of "+addon, func(ctx context.Context) (err error) {
+		list, err = client.Resource(appsv1.SchemeGroupVersion.WithResource("daemonsets")).List(ctx, metav1.ListOptions{LabelSelector: addonLabel + "=" + addon})
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	var images []string
+	for _, item := range list.Items {
+		var set appsv1.DaemonSet
+		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(item.Object, &set); err != nil {
+			return nil, fmt.Errorf("reading DaemonSet %s: %w", item.GetName(), err)
+		}
+		for _, c := range set.Spec.Template.Spec.Containers {
+			images = append(images, c.Image)
+		}
+	}
+	return images, nil
+}
+
+// LoadInstalled loads the images of a cluster's add-ons into nodes, except the pod network's.
+func LoadInstalled(ctx context.Context, env *cluster.Env, client dynamic.Interface, nodes []provider.Node, step status.Step) error {
+	table, err := addonspec.Load()
+	if err != nil {
+		return err
+	}
+	have, err := readRecords(ctx, client)
+	if err != nil {
+		return err
+	}
+	var names []string
+	for _, r := range have {
+		if slices.Contains(table.Names(), r.Name) && !slices.Contains(table.PodNetworks(), r.Name) {
+			names = append(names, r.Name)
+		}
+	}
+	return loadImages(ctx, env, names, nil, nodes, step)
+}
+
+// loadImages loads the images of the named add-ons. inUse lists the references that the cluster
+// already uses for them: the cluster may have been created with the upstream image while only the
+// substitute is available now, or vice versa.
+func loadImages(ctx context.Context, env *cluster.Env, names, inUse []string, nodes []provider.Node, step status.Step) error {
+	j, err := NewJob(env, names)
+	if err != nil || len(j.Refs) == 0 {
+		return err
+	}
+	defer j.Close()
+	if err := j.Prepare(ctx, j.Refs, step); err != nil {
+		return err
+	}
+	for _, ref := range inUse {
+		if !slices.Contains(j.Refs, strings.TrimSuffix(ref, build.ModifiedTag)) {
+			continue // a user-supplied image
+		}
+		if err := j.images.Rename(ref); err != nil {
+			return err
+		}
+	}
+	j.Nodes = nodes
+	return j.Load(ctx, step)
+}
+
+// networkOf returns the add-on that provides the cluster's pod network, or "" if there is none.
+func networkOf(ctx context.Context, cni string, client dynamic.Interface) (string, error) {
+	if cni != nodespec.NoNetwork {
+		return nodespec.AddonNetwork(cni), nil
+	}
+	table, err := addonspec.Load()
+	if err != nil {
+		return "", err
+	}
+	have, err := readRecords(ctx, client)
+	for _, r := range have { // one may have been installed after the cluster was created
+		if slices.Contains(table.PodNetworks(), r.Name) {
+			return r.Name, nil
+		}
+	}
+	return "", err
+}
+
+// checkNetwork fails if the job includes a pod network and the cluster already has a different one.
+func (j *Job) checkNetwork(ctx context.Context, cni string, client kubernetes.Interface) error {
+	i := slices.IndexFunc(j.All, func(a addonspec.Addon) bool { return a.PodNetwork })
+	if i < 0 {
+		return nil
+	}
+	has, err := networkOf(ctx, cni, j.Client)
+	if err != nil || has == j.All[i].Name {
+		return err
+	}
+	if has == "" {
+		if has, err = nonAddonNetwork(ctx, cni, client); has == "" || err != nil {
+			return err
+		}
+	}
+	return cluster.UnfitError(fmt.Errorf("cannot install pod network %s: the cluster already uses %s; nothing was changed", j.All[i].Name, has),
+		"create a new cluster with it: kluster create --cni %s", j.All[i].Name)
+}
+
+// nonAddonNetwork describes the cluster's pod network when it is not an add-on. It returns "" if
+// the cluster has no pod network.
+func nonAddonNetwork(ctx context.Context, cni string, client kubernetes.Interface) (string, error) {
+	if cni != nodespec.NoNetwork {
+		return "kluster's built-in pod network", nil
+	}
+	var nodes *corev1.NodeList
+	err := cluster.Persist(ctx, "listing nodes", func(ctx context.Context) (err error) {
+		nodes, err = client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
+		return err
+	})
+	if err != nil {
+		return "", err
+	}
+	if slices.ContainsFunc(nodes.Items, func(n corev1.Node) bool { return cluster.NotReady(&n) == "" }) {
+		return "a manually installed pod network", nil // nodes become Ready only with a pod network
+	}
+	return "", nil
+}
+
+// checkNotNetwork fails if one of the add-ons to uninstall is a pod network.
+func checkNotNetwork(selected []record) error {
+	table, err := addonspec.Load()
+	if err != nil {
+		return err
+	}
+	for _, r := range selected {
+		if slices.Contains(table.PodNetworks(), r.Name) {
+			return cluster.UnfitError(fmt.Errorf("cannot uninstall %s: it is the cluster's pod network; nothing was changed", r.Name),
+				"create a new cluster with a different pod network: kluster create --cni NAME")
+		}
+	}
+	return nil
+}

@@ -1,0 +1,90 @@
+// Package download fetches files and container images from upstream's servers or
+// their mirrors. It retries, resumes and verifies, and its errors distinguish an
+// artifact that is unavailable from a transfer that failed.
+package download
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strconv"
+	"sync"
+
+	"github.com/google/go-containerregistry/pkg/authn"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+)
+
+// The environment variables that FromEnv reads.
+const (
+	OfflineVariable  = "KLUSTER_OFFLINE"
+	UpstreamVariable = "KLUSTER_UPSTREAM"
+)
+
+// parallel is the number of files and blobs that a Client transfers at once.
+const parallel = 6
+
+// Client downloads files and images. The zero value uses upstream's servers. A Client is
+// safe for concurrent use; do not copy it or change its fields after the first download.
+type Client struct {
+	// Offline disables all downloads.
+	Offline bool
+	// Upstream names the mirrors that replace upstream's servers.
+	Upstream Upstream
+	// HubMirrors are the container engine's Docker Hub mirrors. Each is tried once before
+	// Docker Hub, unless Upstream has a mirror for docker.io.
+	HubMirrors []string
+	// Login returns the credentials for the registry that is contacted (host[:port], or
+	// "docker.io"). If it is nil or fails, the pull is anonymous.
+	Login func(ctx context.Context, registry string) (authn.AuthConfig, error)
+	// HTTP provides the transport. The default honors HTTPS_PROXY and NO_PROXY.
+	HTTP *http.Client
+
+	timing      timing
+	once        sync.Once
+	slots       chan struct{}
+	unreachable sync.Map // scheme://host -> error
+	logins      sync.Map // registry -> func() authn.Authenticator
+	sessions    sync.Map // repository URL -> http.RoundTripper
+}
+
+// FromEnv returns a Client that is configured by KLUSTER_OFFLINE and KLUSTER_UPSTREAM.
+func FromEnv(lookup func(string) (string, bool)) (*Client, error) {
+	c := &Client{}
+	var err error
+	if value, _ := lookup(OfflineVariable); value != "" {
+		if c.Offline, err = strconv.ParseBool(value); err != nil {
+			return nil, failure.New(fmt.Sprintf("invalid %s %q: must be 1, true, 0 or false", OfflineVariable, value), failure.Exit(failure.CodeUsage))
+		}
+	}
+	value, _ := lookup(UpstreamVariable)
+	if c.Upstream, err = ParseUpstream(value); err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// Disabled returns the reason why nothing can be downloaded, or "".
+func (c *Client) Disabled() string {
+	switch {
+	case c.Offline:
+		return "offline mode is on"
+	case c.Upstream.off:
+		return UpstreamVariable + " is off"
+	}
+	return ""
+}
+
+// begin initializes the Client on first use and returns an error if downloads are disabled.
+func (c *Client) begin(what string) error {
+	c.once.Do(func() {
+		c.slots = make(chan struct{}, parallel)
+		if c.timing == (timing{}) {
+			c.timing = defaultTiming
+		}
+	})
+	if reason := c.Disabled(); reason != "" {
+		return unavailable{error: fmt.Errorf("cannot download %s: %s", what, reason)}
+	}
+	return nil
+}

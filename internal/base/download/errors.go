@@ -1,0 +1,60 @@
+package download
+
+import (
+	"errors"
+	"fmt"
+)
+
+var (
+	// ErrUnavailable matches errors after which the caller may compile an artifact instead:
+	// downloads are disabled, the connection failed, or the server denied access or does not have
+	// the artifact.
+	ErrUnavailable = errors.New("not available from upstream")
+	// ErrNotFound matches the ErrUnavailable errors caused by HTTP 404 or 410.
+	ErrNotFound = errors.New("not found upstream")
+)
+
+// unavailable makes an error match ErrUnavailable without changing its message.
+type unavailable struct {
+	error
+	notFound bool
+}
+
+func (e unavailable) Unwrap() error { return e.error }
+
+func (e unavailable) Is(target error) bool {
+	return target == ErrUnavailable || e.notFound && target == ErrNotFound
+}
+
+// NetworkError is a failed request to a server.
+type NetworkError struct {
+	What string
+	Err  error
+}
+
+func (e *NetworkError) Error() string {
+	var status StatusError
+	if errors.As(e.Err, &status) {
+		return fmt.Sprintf("cannot download from %s: the server returned %s", e.What, status)
+	}
+	return fmt.Sprintf("cannot download from %s: %v", e.What, e.Err)
+}
+
+func (e *NetworkError) Unwrap() error { return e.Err }
+
+// StatusError is an unexpected HTTP status, such as "404 Not Found".
+type StatusError string
+
+func (e StatusError) Error() string { return string(e) }
+
+// ChecksumError reports content that does not match its checksum or signature.
+type ChecksumError struct {
+	What string
+	Err  error
+}
+
+func (e *ChecksumError) Error() string {
+	return fmt.Sprintf("%s failed verification and was not used: %v", e.What, e.Err)
+}
+
+func (e *ChecksumError) Unwrap() error { return e.Err }

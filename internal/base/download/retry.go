@@ -1,0 +1,121 @@
+package download
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/wait"
+)
+
+// timing is the retry policy.
+type timing struct {
+	stall    time.Duration // a request fails after this long without data
+	backoff  time.Duration // initial delay, doubled on each retry
+	maxPause time.Duration // caps Retry-After
+	patience time.Duration // maximum time without progress, including retries
+}
+
+var defaultTiming = timing{stall: 15 * time.Second, backoff: 500 * time.Millisecond, maxPause: 15 * time.Second, patience: 50 * time.Second}
+
+// maxRetries is the number of retries without progress.
+const maxRetries = 5
+
+// transient is a failure that a retry may fix.
+type transient struct {
+	error
+	status int           // the HTTP status, if there was a response
+	after  time.Duration // from Retry-After
+}
+
+func (e *transient) Unwrap() error { return e.error }
+
+func retryAfter(header string) time.Duration {
+	if seconds, err := strconv.ParseInt(header, 10, 32); err == nil {
+		return time.Duration(seconds) * time.Second
+	}
+	if at, err := http.ParseTime(header); err == nil {
+		return time.Until(at)
+	}
+	return 0
+}
+
+// source is a location to download from.
+type source struct {
+	name      string // for messages
+	get       func(ctx context.Context, offset int64) (*http.Response, error)
+	noRetries bool // set if there is another source to fall back to
+	dockerHub bool
+}
+
+// retry runs attempt until it succeeds, fails permanently or stops making progress.
+// attempt calls advanced whenever it gets further than all attempts before it.
+func (c *Client) retry(ctx context.Context, from source, attempt func(advanced func()) error) error {
+	since, retries := time.Now(), 0
+	for {
+		err := attempt(func() { since, retries = time.Now(), 0 })
+		if err == nil {
+			return nil
+		}
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		var t *transient
+		if !errors.As(err, &t) || retries == maxRetries || from.noRetries {
+			return from.describe(err)
+		}
+		pause := min(max(c.timing.backoff<<retries, t.after), c.timing.maxPause)
+		if time.Since(since)+pause+c.timing.stall > c.timing.patience {
+			return from.describe(err)
+		}
+		if !wait.For(ctx, pause) {
+			return ctx.Err()
+		}
+		retries++
+	}
+}
+
+// describe turns the error of the last attempt into one line with a hint.
+func (s source) describe(err error) error {
+	var (
+		checksum *ChecksumError
+		disk     *fs.PathError
+		t        *transient
+		missing  unavailable
+		registry *transport.Error
+		request  *url.Error
+	)
+	switch {
+	case errors.As(err, &checksum):
+		return failure.With(err, failure.Hint("try again; if the error persists, check your proxy or mirror"))
+	case errors.As(err, &t):
+		if err = t.error; t.status == http.StatusTooManyRequests && s.dockerHub {
+			return failure.With(&NetworkError{What: s.name, Err: err}, failure.Hint("run `docker login` to raise Docker Hub's rate limit"))
+		}
+	case errors.As(err, &missing):
+		err = missing
+	case errors.As(err, &disk):
+		return err
+	case errors.As(err, &registry):
+		err = statusError(registry.StatusCode)
+	case errors.As(err, &request): // drop the URL from the message: it may be signed
+		err = request.Err
+	case errors.As(err, new(StatusError)):
+	default: // later lines may quote a token response
+		line, _, _ := strings.Cut(err.Error(), "\n")
+		err = errors.New(line)
+	}
+	err = &NetworkError{What: s.name, Err: err}
+	if errors.Is(err, ErrUnavailable) {
+		return err
+	}
+	return failure.With(err, failure.Hint(`try again, or set %s to the URL of a mirror, or to "off" to compile from source`, UpstreamVariable))
+}

@@ -1,0 +1,173 @@
+package download
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptrace"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	connectTimeout = 10 * time.Second
+	maxRedirects   = 10
+)
+
+var errTruncated = errors.New("the server closed the connection early")
+
+// defaultTransport uses HTTP/1.1, so that a retry after a stall gets a new connection.
+var defaultTransport = &http.Transport{
+	Proxy:               http.ProxyFromEnvironment,
+	DialContext:         (&net.Dialer{Timeout: connectTimeout}).DialContext,
+	TLSHandshakeTimeout: connectTimeout,
+	MaxIdleConnsPerHost: parallel,
+	IdleConnTimeout:     30 * time.Second,
+}
+
+// guard wraps the transport of every request, including registry token requests. It detects stalls,
+// checks redirects and classifies failures for retry.
+type guard struct{ c *Client }
+
+func (g guard) RoundTrip(req *http.Request) (*http.Response, error) {
+	if err := checkRedirect(req); err != nil {
+		return nil, err
+	}
+	server := req.URL.Scheme + "://" + req.URL.Host
+	if err, known := g.c.unreachable.Load(server); known {
+		return nil, err.(error)
+	}
+	var connected atomic.Bool
+	w := watch(req.Context(), g.c.timing.stall)
+	resp, err := g.inner().RoundTrip(req.WithContext(httptrace.WithClientTrace(w.ctx, &httptrace.ClientTrace{
+		GetConn: func(string) { connected.Store(false) },
+		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
+	})))
+	if err != nil {
+		defer w.stop()
+		if connected.Load() || req.Context().Err() != nil {
+			return nil, &transient{error: w.explain(err)}
+		}
+		// DNS, the dial, the proxy or the TLS handshake failed.
+		err = unavailable{error: fmt.Errorf("cannot connect to %s: %w", req.URL.Host, w.explain(err))}
+		g.c.unreachable.Store(server, err)
+		return nil, err
+	}
+	w.timer.Reset(w.limit)
+	resp.Body = &watchedBody{resp.Body, w}
+	if code := resp.StatusCode; code == http.StatusRequestTimeout || code == http.StatusTooManyRequests || code >= 500 {
+		resp.Body.Close()
+		return nil, &transient{error: statusError(code), status: code, after: retryAfter(resp.Header.Get("Retry-After"))}
+	}
+	return resp, nil
+}
+
+func (g guard) inner() http.RoundTripper {
+	switch {
+	case g.c.HTTP == nil:
+		return defaultTransport
+	case g.c.HTTP.Transport == nil:
+		return http.DefaultTransport
+	}
+	return g.c.HTTP.Transport
+}
+
+func checkRedirect(req *http.Request) error {
+	if from := req.Response; from != nil && from.Request.URL.Scheme == "https" && req.URL.Scheme != "https" {
+		return fmt.Errorf("refusing the redirect from https to %s", display(req.URL))
+	}
+	return nil
+}
+
+// get requests a URL from an offset and follows redirects.
+func get(ctx context.Context, t http.RoundTripper, url, accept string, offset int64) (*http.Response, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return nil, err
+	}
+	// Checksums and offsets refer to the stored bytes.
+	req.Header.Set("Accept-Encoding", "identity")
+	req.Header.Set("User-Agent", "kluster")
+	if accept != "" {
+		req.Header.Set("Accept", accept)
+	}
+	if offset > 0 {
+		req.Header.Set("Range", fmt.Sprintf("bytes=%d-", offset))
+	}
+	client := http.Client{Transport: t, CheckRedirect: func(next *http.Request, via []*http.Request) error {
+		if len(via) > maxRedirects {
+			return fmt.Errorf("more than %d redirects", maxRedirects)
+		}
+		next.Header.Del("Referer")
+		return nil
+	}}
+	return client.Do(req)
+}
+
+// statusError returns the error for an HTTP status that is not a success.
+func statusError(code int) error {
+	err := StatusError(fmt.Sprintf("%d %s", code, http.StatusText(code)))
+	switch code {
+	case http.StatusNotFound, http.StatusGone:
+		return unavailable{error: err, notFound: true}
+	case http.StatusUnauthorized, http.StatusForbidden, http.StatusProxyAuthRequired:
+		return unavailable{error: err}
+	}
+	return err
+}
+
+// watchdog cancels a request that receives no data for too long.
+type watchdog struct {
+	ctx     context.Context
+	cancel  context.CancelCauseFunc
+	timer   *time.Timer
+	limit   time.Duration
+	stalled error
+}
+
+func watch(ctx context.Context, limit time.Duration) *watchdog {
+	w := &watchdog{limit: limit, stalled: fmt.Errorf("no data received for %s", limit)}
+	w.ctx, w.cancel = context.WithCancelCause(ctx)
+	w.timer = time.AfterFunc(limit, func() { w.cancel(w.stalled) })
+	return w
+}
+
+func (w *watchdog) stop() {
+	w.timer.Stop()
+	w.cancel(nil)
+}
+
+// explain replaces a cancellation or EOF error with its underlying reason.
+func (w *watchdog) explain(err error) error {
+	switch {
+	case errors.Is(context.Cause(w.ctx), w.stalled):
+		return w.stalled
+	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF):
+		return errTruncated
+	}
+	return err
+}
+
+type watchedBody struct {
+	io.ReadCloser
+	w *watchdog
+}
+
+func (b *watchedBody) Read(p []byte) (int, error) {
+	// Only time spent waiting for the server counts, not time spent writing to a slow disk.
+	b.w.timer.Reset(b.w.limit)
+	n, err := b.ReadCloser.Read(p)
+	b.w.timer.Stop()
+	if err != nil && !errors.Is(err, io.EOF) {
+		err = &transient{error: b.w.explain(err)}
+	}
+	return n, err
+}
+
+func (b *watchedBody) Close() error {
+	defer b.w.stop()
+	return b.ReadCloser.Close()
+}

@@ -1,0 +1,112 @@
+package download
+
+import (
+	"errors"
+	"fmt"
+	"net/url"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+)
+
+// dockerHub is the name of Docker Hub in KLUSTER_UPSTREAM and for Client.Login.
+const dockerHub = "docker.io"
+
+// Upstream is a parsed KLUSTER_UPSTREAM. The zero value means upstream's own servers.
+type Upstream struct {
+	off     bool
+	mirrors map[string]*url.URL // by host; "" is the mirror of all other hosts
+}
+
+// ParseUpstream parses "", "off", or a comma-separated list of HOST=URL and at most one bare URL.
+func ParseUpstream(value string) (Upstream, error) {
+	switch strings.TrimSpace(value) {
+	case "":
+		return Upstream{}, nil
+	case "off":
+		return Upstream{off: true}, nil
+	}
+	u := Upstream{mirrors: map[string]*url.URL{}}
+	for i, entry := range strings.Split(value, ",") {
+		if err := u.add(strings.TrimSpace(entry)); err != nil {
+			// The entry is not quoted because it may contain a password.
+			return Upstream{}, failure.With(fmt.Errorf("invalid %s: entry %d: %w", UpstreamVariable, i+1, err),
+				failure.Exit(failure.CodeUsage),
+				failure.Hint(`use "off", a URL, or a comma-separated list of HOST=URL`))
+		}
+	}
+	return u, nil
+}
+
+func (u Upstream) add(entry string) error {
+	host, address, named := strings.Cut(entry, "=")
+	if !named || strings.Contains(host, "://") && !strings.Contains(address, "://") {
+		host, address = "", entry
+	} else if host == "" || strings.ContainsAny(host, "/@ ") {
+		return errors.New(`expected a host name before "="`)
+	}
+	mirror, err := parseServer(address)
+	if err != nil {
+		return err
+	}
+	host = canonicalHost(host)
+	switch {
+	case u.mirrors[host] == nil:
+		u.mirrors[host] = mirror
+		return nil
+	case host == "":
+		return errors.New("only one URL may be given without a host")
+	}
+	return fmt.Errorf("%s already has a mirror", host)
+}
+
+// parseServer parses the URL of a mirror.
+func parseServer(address string) (*url.URL, error) {
+	u, err := url.Parse(strings.TrimRight(address, "/"))
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.RawQuery != "" || u.Fragment != "" {
+		return nil, errors.New("expected an http:// or https:// URL without a query")
+	}
+	return u, nil
+}
+
+func canonicalHost(host string) string {
+	host = strings.ToLower(host)
+	if host == "index.docker.io" || host == "registry-1.docker.io" {
+		return dockerHub
+	}
+	return host
+}
+
+// mirror returns the URL that replaces the root of host, or nil.
+func (u Upstream) mirror(host string) *url.URL {
+	host = canonicalHost(host)
+	if m := u.mirrors[host]; m != nil {
+		return m
+	}
+	if m := u.mirrors[""]; m != nil {
+		below := *m
+		below.Path, below.RawPath = m.Path+"/"+host, ""
+		return &below
+	}
+	return nil
+}
+
+// locate returns the URL from which a file is downloaded.
+func (u Upstream) locate(address string) (*url.URL, error) {
+	file, err := url.Parse(address)
+	if err != nil {
+		return nil, fmt.Errorf("invalid download URL: %w", errors.Unwrap(err))
+	}
+	if file.Scheme != "http" && file.Scheme != "https" || file.Host == "" {
+		return nil, fmt.Errorf("invalid download URL %q: must start with https:// or http://", display(file))
+	}
+	if m := u.mirror(file.Host); m != nil {
+		return url.Parse(m.String() + file.RequestURI())
+	}
+	return file, nil
+}
+
+// display formats a URL for messages, without the parts that may hold credentials.
+func display(u *url.URL) string {
+	return (&url.URL{Scheme: u.Scheme, Host: u.Host, Path: u.Path}).String()
+}

@@ -1,0 +1,65 @@
+package encode
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// isControl reports whether a character changes how a terminal or a line-based file is read.
+func isControl(r rune) bool {
+	return unicode.IsControl(r) || unicode.In(r, unicode.Bidi_Control, unicode.Zl, unicode.Zp)
+}
+
+// IsLine reports whether text is valid UTF-8 without control characters. It validates values
+// for formats that have no escapes, such as resolv.conf.
+func IsLine(text string) bool {
+	return utf8.ValidString(text) && !strings.ContainsFunc(text, isControl)
+}
+
+// Terminal makes text safe to print: control characters become Go escapes, except for tabs and line
+// breaks. Use it for anything that a pod, a node, a registry or a file may have written.
+func Terminal(text string) string {
+	return escape(strings.ReplaceAll(text, "\r\n", "\n"), func(r rune) string {
+		if r == '\n' || r == '\t' || !isControl(r) {
+			return string(r)
+		}
+		return strings.Trim(strconv.QuoteRuneToASCII(r), "'")
+	})
+}
+
+// TerminalLine is like Terminal, but also replaces tabs and line breaks with spaces, for a table
+// cell or status line.
+func TerminalLine(text string) string {
+	return strings.NewReplacer("\n", " ", "\t", " ").Replace(Terminal(text))
+}
+
+// TOML returns text as a TOML basic string.
+func TOML(text string) string { return `"` + escape(text, quoted) + `"` }
+
+// Systemd quotes text as one word of a systemd configuration file and escapes "%" specifiers.
+func Systemd(text string) string {
+	return `"` + strings.ReplaceAll(escape(text, quoted), "%", "%%") + `"`
+}
+
+// quoted escapes r, using only the escapes that both TOML and systemd accept.
+func quoted(r rune) string {
+	switch {
+	case r == '"', r == '\\':
+		return `\` + string(r)
+	case isControl(r):
+		return fmt.Sprintf(`\u%04x`, r)
+	}
+	return string(r)
+}
+
+// escape maps each rune of text through of. Invalid UTF-8 becomes U+FFFD.
+func escape(text string, of func(rune) string) string {
+	var b strings.Builder
+	for _, r := range text {
+		b.WriteString(of(r))
+	}
+	return b.String()
+}

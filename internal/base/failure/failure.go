@@ -1,0 +1,78 @@
+// Package failure attaches user-facing details to errors: hints, an exit code, the output of the
+// failed command and the path of its log.
+//
+// Error types in other packages can supply an exit code or a hint by implementing ExitCode() int or
+// Hint() string.
+package failure
+
+import (
+	"errors"
+	"fmt"
+)
+
+// Exit codes of the kluster command.
+const (
+	CodeOK          = 0
+	CodeFailed      = 1   // kluster failed
+	CodeUsage       = 2   // bad flags or configuration
+	CodeTests       = 3   // tests ran and failed
+	CodeHost        = 4   // the host does not meet the requirements
+	CodeInterrupted = 130 // Ctrl-C
+)
+
+// ErrInterrupted is the cause of a context that was canceled by a signal.
+var ErrInterrupted = errors.New("interrupted")
+
+// Error is an error with user-facing details. Create one with New or With.
+type Error struct {
+	err    error
+	code   int
+	hints  []string
+	output string
+	log    string
+}
+
+// Option adds a detail to an Error.
+type Option func(*Error)
+
+// Exit sets the exit code. The default is the wrapped error's code, or 1.
+func Exit(code int) Option { return func(e *Error) { e.code = code } }
+
+// Hint adds a suggestion for what to try next, written without a final period. An error may have
+// several hints.
+func Hint(format string, args ...any) Option {
+	return func(e *Error) { e.hints = append(e.hints, fmt.Sprintf(format, args...)) }
+}
+
+// Output attaches the output of the failed command.
+func Output(text string) Option { return func(e *Error) { e.output = text } }
+
+// Log attaches the path of the full log.
+func Log(path string) Option { return func(e *Error) { e.log = path } }
+
+// New returns an error with the given message and details.
+func New(message string, opts ...Option) error { return With(errors.New(message), opts...) }
+
+// With adds details to err without changing its message. It returns nil if err is nil.
+func With(err error, opts ...Option) error {
+	if err == nil {
+		return nil
+	}
+	e := &Error{err: err}
+	for _, opt := range opts {
+		opt(e)
+	}
+	return e
+}
+
+// Error returns the message of the wrapped error.
+func (e *Error) Error() string { return e.err.Error() }
+
+// Unwrap returns the wrapped error.
+func (e *Error) Unwrap() error { return e.err }
+
+// ExitCode returns the code set with Exit, or 0.
+func (e *Error) ExitCode() int { return e.code }
+
+// LogPath returns the path set with Log.
+func (e *Error) LogPath() string { return e.log }

@@ -1,0 +1,72 @@
+// Package limit protects against small inputs that expand to use excessive memory or time.
+// docs/limits.md lists all limits.
+package limit
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"regexp"
+
+	jsonpatch "gopkg.in/evanphx/json-patch.v4"
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+)
+
+// Limits that several formats share.
+const (
+	quantityLength = 64
+	// JSONObjects limits the objects in a document, because "{}" can decode to hundreds of bytes.
+	JSONObjects = 100_000
+	// PatchedSize limits a document's size after each JSON patch operation, because "copy" can
+	// double it.
+	PatchedSize = 4 << 20
+	// ZstdWindow limits the window size, which the decoder allocates based on the header alone. It
+	// matches the zstd command's default.
+	ZstdWindow = 128 << 20
+)
+
+// Exceeded returns a usage error for input that exceeds a limit.
+func Exceeded(format string, args ...any) error {
+	return failure.New(fmt.Sprintf(format, args...), failure.Exit(failure.CodeUsage))
+}
+
+// ReadAll is like io.ReadAll, but fails if r has more than size bytes.
+func ReadAll(r io.Reader, size int64) ([]byte, error) {
+	data, err := io.ReadAll(io.LimitReader(r, size+1))
+	if int64(len(data)) > size {
+		return nil, Exceeded("content expands to more than %d MiB", size>>20)
+	}
+	return data, err
+}
+
+// CheckJSON rejects a document with too many objects.
+func CheckJSON(text []byte) error {
+	if bytes.Count(text, []byte("{")) > JSONObjects {
+		return Exceeded("document has more than %d JSON objects", JSONObjects)
+	}
+	return nil
+}
+
+var largeExponent = regexp.MustCompile(`[eE][-+]?0*[1-9][0-9]{2}`)
+
+// Quantity is like resource.ParseQuantity, but rejects large exponents, which take minutes to
+// parse.
+func Quantity(text string) (resource.Quantity, error) {
+	if len(text) > quantityLength || largeExponent.MatchString(text) {
+		return resource.Quantity{}, Exceeded("quantity must have at most %d characters and an exponent below 100", quantityLength)
+	}
+	return resource.ParseQuantity(text)
+}
+
+// Patch applies an RFC 6902 patch.
+func Patch(doc, patch []byte) ([]byte, error) {
+	ops, err := jsonpatch.DecodePatch(patch)
+	for i := 0; err == nil && i < len(ops); i++ {
+		if doc, err = ops[i : i+1].Apply(doc); len(doc) > PatchedSize {
+			return nil, Exceeded("operation %d expands the document to more than %d MiB", i+1, PatchedSize>>20)
+		}
+	}
+	return doc, err
+}

@@ -1,0 +1,25 @@
+package shellquote_test
+
+import (
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kluster-project/kluster/internal/base/shellquote"
+)
+
+// TestAShellReadsTheWords checks the quoting against a real shell.
+func TestAShellReadsTheWords(t *testing.T) {
+	words := []string{"plain", "--flag=value", "", "two words", "it's", `\[sig-node\] Pods $`, "a\nb", "*", "ö"}
+	out, err := exec.CommandContext(t.Context(), "/bin/sh", "-c", `printf '%s\0' `+shellquote.Join(words)).Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := strings.Split(strings.TrimSuffix(string(out), "\x00"), "\x00"); !slices.Equal(got, words) {
+		t.Errorf("%q", got)
+	}
+	if got := shellquote.Join(words[:2]); got != "plain --flag=value" {
+		t.Errorf("%q", got)
+	}
+}

@@ -1,0 +1,247 @@
+// Package steps runs plans. A plan describes an operation on a cluster as named steps with
+// dependencies and undo actions.
+package steps
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/trace"
+)
+
+// Step is one step of a plan that operates on a T.
+type Step[T any] struct {
+	Name string
+	// After names the steps that must succeed first. It defaults to the previous step in the plan.
+	// Names that are not in the plan are ignored.
+	After []string
+	// When, if set, is called when the step is due and reports whether to run it. A skipped step
+	// counts as successful and is not reported.
+	When func(T) bool
+	// Limit, if set, applies a timeout to the step's context.
+	Limit func(T, context.Context) (context.Context, context.CancelFunc)
+	Run   func(T, context.Context, status.Step) error
+	// Undo, if set, rolls back Run. It is also called if Run failed halfway.
+	Undo func(T, context.Context) error
+	// NoReturn marks the point of no return: once this step succeeds, the plan can no longer be
+	// interrupted or rolled back.
+	NoReturn bool
+	// Optional, if set, reports whether a failure should skip only the dependent steps instead of
+	// canceling the plan.
+	Optional func(T) bool
+}
+
+// Quiet adapts a function that reports no progress for use as Step.Run.
+func Quiet[T any](run func(T, context.Context) error) func(T, context.Context, status.Step) error {
+	return func(of T, ctx context.Context, _ status.Step) error { return run(of, ctx) }
+}
+
+// Names returns the step names in order.
+func Names[T any](plan []Step[T]) []string {
+	var names []string
+	for _, s := range plan {
+		names = append(names, s.Name)
+	}
+	return names
+}
+
+// Back configures the rollback of a failed plan. The zero value disables rollback.
+type Back struct {
+	Title string
+	// Time is the timeout for the rollback, which runs even if the plan's context is canceled. It
+	// also applies to each step after the point of no return.
+	Time time.Duration
+	// Untouched is appended to the error if there was nothing to roll back, and Undone if the
+	// rollback succeeded.
+	Untouched, Undone string
+}
+
+// UndoError reports that a plan failed and could not be rolled back.
+type UndoError struct{ error }
+
+// Unwrap returns the plan's error joined with the rollback errors.
+func (e *UndoError) Unwrap() error { return e.error }
+
+// TimeoutError reports that a plan timed out.
+type TimeoutError struct {
+	Goal   string // the awaited state, such as "ready"
+	After  time.Duration
+	Advice string
+}
+
+func (e *TimeoutError) Error() string { return fmt.Sprintf("not %s within %v", e.Goal, e.After) }
+
+// Hint returns e.Advice.
+func (e *TimeoutError) Hint() string { return e.Advice }
+
+func isTimeout(err error) bool {
+	_, is := errors.AsType[*TimeoutError](err)
+	return is
+}
+
+// WithCause prefixes err with the cause of ctx's cancellation, if it is missing. Libraries report
+// only "context canceled" or "deadline exceeded".
+func WithCause(ctx context.Context, err error) error {
+	if cause := context.Cause(ctx); err != nil && cause != nil && !errors.Is(err, cause) {
+		return fmt.Errorf("%w: %w", cause, err)
+	}
+	return err
+}
+
+type hookKey struct{}
+
+// OnStep returns a context that makes Run call hook before each step.
+func OnStep(ctx context.Context, hook func(ctx context.Context, step string)) context.Context {
+	return context.WithValue(ctx, hookKey{}, hook)
+}
+
+// Run runs each step of a plan as soon as its dependencies have succeeded. If a step fails or ctx
+// is canceled, Run cancels the running steps, starts no more, and undoes all started steps in
+// reverse order. It returns the first error, prefixed with the step's name, or after a timeout the
+// errors of all steps that timed out.
+func Run[T any](ctx context.Context, of T, reporter status.Reporter, back Back, plan []Step[T]) error {
+	r := &run[T]{of: of, reporter: reporter, back: back, plan: plan, ends: map[string]*end{}}
+	err := r.forward(ctx)
+	if err == nil || r.committed || back == (Back{}) {
+		return err
+	}
+	return r.undo(ctx, err)
+}
+
+// run is the state of a running plan.
+type run[T any] struct {
+	of       T
+	reporter status.Reporter
+	back     Back
+	plan     []Step[T]
+	ends     map[string]*end
+
+	mu        sync.Mutex
+	begun     []Step[T]
+	committed bool // past the point of no return
+}
+
+// end is the result of a step. well may be read once done is closed.
+type end struct {
+	done chan struct{}
+	well bool
+}
+
+func (r *run[T]) forward(ctx context.Context) error {
+	for _, s := range r.plan {
+		r.ends[s.Name] = &end{done: make(chan struct{})}
+	}
+	errs := make([]error, len(r.plan))
+	group, ctx := errgroup.WithContext(ctx)
+	for i, s := range r.plan {
+		group.Go(func() error {
+			end := r.ends[s.Name]
+			defer close(end.done)
+			if !r.due(i) {
+				return nil
+			}
+			err := r.step(ctx, s)
+			if end.well = err == nil; end.well {
+				return nil
+			}
+			errs[i] = fmt.Errorf("%s: %w", s.Name, err)
+			if s.Optional != nil && s.Optional(r.of) {
+				return nil
+			}
+			return errs[i]
+		})
+	}
+	err := group.Wait()
+	if err == nil || isTimeout(err) {
+		return errors.Join(slices.DeleteFunc(errs, func(e error) bool { return err != nil && !isTimeout(e) })...)
+	}
+	return err
+}
+
+// due waits for the dependencies of step i and reports whether they all succeeded. It needs no
+// context, because every step returns soon after the plan is canceled.
+func (r *run[T]) due(i int) bool {
+	needs := r.plan[i].After
+	if needs == nil && i > 0 {
+		needs = []string{r.plan[i-1].Name}
+	}
+	well := true
+	for _, name := range needs {
+		if end := r.ends[name]; end != nil {
+			<-end.done
+			well = well && end.well
+		}
+	}
+	return well
+}
+
+func (r *run[T]) step(ctx context.Context, s Step[T]) error {
+	if s.When != nil && !s.When(r.of) {
+		return nil
+	}
+	if hook, ok := ctx.Value(hookKey{}).(func(context.Context, string)); ok && hook != nil {
+		hook(OnStep(ctx, nil), s.Name) // clear the hook, since it may run plans itself
+	}
+	ctx, cancel := r.begin(ctx, s)
+	defer cancel()
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	part := r.reporter.Step(s.Name, 0)
+	span := trace.Start(ctx, trace.Step, "plan", s.Name)
+	err := WithCause(ctx, s.Run(r.of, trace.Within(ctx, s.Name), part))
+	span.EndWith(err)
+	part.End(err)
+	if err != nil && !errors.Is(err, status.ErrSkipped) {
+		return err
+	}
+	if s.NoReturn {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.committed = true
+	}
+	return nil
+}
+
+// begin records that a step has started and returns its context.
+func (r *run[T]) begin(ctx context.Context, s Step[T]) (context.Context, context.CancelFunc) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.begun = append(r.begun, s)
+	switch {
+	case r.committed:
+		return context.WithTimeout(context.WithoutCancel(ctx), r.back.Time)
+	case s.Limit != nil:
+		return s.Limit(r.of, ctx)
+	}
+	return ctx, func() {}
+}
+
+func (r *run[T]) undo(ctx context.Context, err error) error {
+	steps := slices.DeleteFunc(r.begun, func(s Step[T]) bool { return s.Undo == nil })
+	if len(steps) == 0 {
+		return fmt.Errorf("%w; %s", err, r.back.Untouched)
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.back.Time)
+	defer cancel()
+	part := r.reporter.Step(r.back.Title, 0)
+	var failed []error
+	for _, s := range slices.Backward(steps) {
+		if e := s.Undo(r.of, ctx); e != nil {
+			failed = append(failed, fmt.Errorf("rolling back %q: %w", s.Name, e))
+		}
+	}
+	problem := errors.Join(failed...)
+	part.End(problem)
+	if problem == nil {
+		return fmt.Errorf("%w; %s", err, r.back.Undone)
+	}
+	return &UndoError{errors.Join(err, problem)}
+}

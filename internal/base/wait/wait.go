@@ -1,0 +1,31 @@
+// Package wait provides context-aware sleeps and poll pacing.
+package wait
+
+import (
+	"context"
+	"time"
+)
+
+// For sleeps for d. It returns false as soon as ctx is done.
+func For(ctx context.Context, d time.Duration) bool { return ForOr(ctx, d, nil) }
+
+// ForOr is like For, but returns true early when it receives from nudge.
+func ForOr(ctx context.Context, d time.Duration, nudge <-chan struct{}) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-ctx.Done():
+		return false
+	case <-timer.C:
+	case <-nudge:
+	}
+	return true
+}
+
+// Nudge sends on c without blocking. c should have capacity 1, so that pending nudges coalesce.
+func Nudge(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}

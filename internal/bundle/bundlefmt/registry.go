@@ -1,0 +1,180 @@
+package bundlefmt
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/google/go-containerregistry/pkg/name"
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/partial"
+	"github.com/google/go-containerregistry/pkg/v1/remote"
+
+	"github.com/kluster-project/kluster/provider"
+)
+
+// Registry is a registry repository that holds the contents of bundles. Node images are stored
+// under their own tags, and outputs are tagged with their names.
+type Registry struct {
+	repo name.Repository
+	// Login holds the user's credentials for Host. The zero value is anonymous.
+	Login provider.Credentials
+	// Fetch downloads a blob from the repository. Image and Output require it.
+	Fetch func(ctx context.Context, blob v1.Hash) (io.ReadCloser, error)
+
+	scheme atomic.Pointer[string] // URL scheme of the last manifest request
+}
+
+// NewRegistry returns the Registry for a repository such as "ghcr.io/kluster-project/node".
+func NewRegistry(repository string) (*Registry, error) {
+	repo, err := name.NewRepository(repository)
+	if err != nil {
+		return nil, fmt.Errorf("repository %q: %w", repository, err)
+	}
+	return &Registry{repo: repo}, nil
+}
+
+func (r *Registry) String() string { return r.repo.Name() }
+
+// Host returns the registry's host name, such as "ghcr.io".
+func (r *Registry) Host() string { return r.repo.RegistryStr() }
+
+// URL returns the registry's base URL. Call it only after Image or Output has found something,
+// because a private registry may use either HTTP or HTTPS.
+func (r *Registry) URL() string { return *r.scheme.Load() + "://" + r.Host() }
+
+// RoundTrip records the URL scheme of manifest requests.
+func (r *Registry) RoundTrip(req *http.Request) (*http.Response, error) {
+	if req.URL.Host == r.Host() && strings.Contains(req.URL.Path, "/manifests/") {
+		r.scheme.Store(&req.URL.Scheme)
+	}
+	return remote.DefaultTransport.RoundTrip(req)
+}
+
+// manifestTime is the timeout for a registry that accepts connections but does not respond.
+const manifestTime = 30 * time.Second
+
+// tagOf returns the tag under which an image or output is stored in a repository.
+func tagOf(ref string) string { return ref[strings.LastIndexByte(ref, ':')+1:] }
+
+func (r *Registry) options(ctx context.Context) []remote.Option {
+	return []remote.Option{remote.WithContext(ctx), remote.WithAuth(r.Login.Authenticator())}
+}
+
+// Image returns the named node image. Its layers are downloaded on demand and verified against
+// their digests. ok is false if the registry does not have the image.
+func (r *Registry) Image(ctx context.Context, ref string) (img Image, ok bool, err error) {
+	m, raw, err := r.manifest(ctx, ref)
+	if m == nil || err != nil {
+		return Image{}, false, err
+	}
+	from := registryBlobs{r, ctx}
+	config, err := from.text(m.Config.Digest)
+	if err == nil {
+		img, err = newImage(ref, m, raw, config, from)
+	}
+	if err != nil {
+		return Image{}, false, fmt.Errorf("reading %s:%s: %w", r, tagOf(ref), err)
+	}
+	return img, true, nil
+}
+
+// Output returns the named output. ok is false if the registry does not have it.
+func (r *Registry) Output(ctx context.Context, output string) (out Output, ok bool, err error) {
+	m, raw, err := r.manifest(ctx, output)
+	if m == nil || err != nil {
+		return Output{}, false, err
+	}
+	out, err = newOutput(output, m, raw, registryBlobs{r, ctx})
+	return out, err == nil, err
+}
+
+// manifest fetches the manifest of ref. It returns nil if ref is not published.
+func (r *Registry) manifest(ctx context.Context, ref string) (*v1.Manifest, []byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, manifestTime)
+	defer cancel()
+	d, err := remote.Get(r.repo.Tag(tagOf(ref)), append(r.options(ctx), remote.WithTransport(r))...)
+	if provider.NotPublished(err, r.Login == provider.Credentials{}) {
+		return nil, nil, nil
+	}
+	if err != nil {
+		return nil, nil, fmt.Errorf("querying %s for %s: %w", r, tagOf(ref), err)
+	}
+	m, err := v1.ParseManifest(bytes.NewReader(d.Manifest))
+	return m, d.Manifest, err
+}
+
+type registryBlobs struct {
+	*Registry
+	ctx context.Context //nolint:containedctx // layers are fetched after Image returns
+}
+
+func (b registryBlobs) blob(digest v1.Hash) (io.ReadCloser, error) {
+	return b.Fetch(b.ctx, digest)
+}
+
+func (b registryBlobs) text(digest v1.Hash) ([]byte, error) {
+	r, err := b.blob(digest)
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	return io.ReadAll(io.LimitReader(r, maxText))
+}
+
+// Push uploads all images and outputs of a verified bundle. It calls progress with the number of
+// bytes sent.
+func (r *Registry) Push(ctx context.Context, b *Bundle, progress func(done, total int64)) error {
+	for _, img := range b.Images {
+		if err := r.push(ctx, img.Ref, img.Image, progress); err != nil {
+			return err
+		}
+	}
+	for _, out := range b.Outputs {
+		img, err := out.artifact()
+		if err != nil {
+			return err
+		}
+		if err := r.push(ctx, out.Name, img, progress); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *Registry) push(ctx context.Context, ref string, img v1.Image, progress func(done, total int64)) error {
+	updates := make(chan v1.Update, 1)
+	told := make(chan struct{})
+	go func() {
+		defer close(told)
+		for u := range updates {
+			if progress != nil && u.Error == nil {
+				progress(u.Complete, u.Total)
+			}
+		}
+	}()
+	err := remote.Write(r.repo.Tag(tagOf(ref)), img, append(r.options(ctx), remote.WithProgress(updates))...)
+	<-told
+	if err != nil {
+		return fmt.Errorf("pushing %s to %s: %w", ref, r, err)
+	}
+	return nil
+}
+
+// artifact returns the output as an OCI artifact that can be pushed.
+func (o Output) artifact() (v1.Image, error) {
+	img := image{raw: o.raw, config: []byte("{}"), layers: map[v1.Hash]layer{}}
+	m, err := v1.ParseManifest(bytes.NewReader(o.raw))
+	if err != nil {
+		return nil, err
+	}
+	for _, d := range m.Layers {
+		img.layers[d.Digest] = layer{d: d, diffID: d.Digest, from: o.from}
+	}
+	return partial.CompressedToImage(img)
+}

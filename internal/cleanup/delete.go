@@ -1,0 +1,139 @@
+// Package cleanup deletes clusters and prunes unused images and cache entries.
+package cleanup
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// Delete removes a cluster, even a partially created one. It removes the cluster's kubeconfig entry
+// from kubeconfigPath (or the default files if that is empty) and from the file given at creation.
+// If there is nothing to remove, existed is false and err is nil.
+//
+// Delete does not touch a cluster whose nodes are being added, removed or swapped, or a cluster of
+// the same name that another process starts creating concurrently.
+func Delete(ctx context.Context, env *cluster.Env, name, kubeconfigPath string) (existed bool, err error) {
+	if name == "" { // an empty name would select every cluster
+		return false, &cluster.NotFoundError{Kind: "cluster"}
+	}
+	// Read the entries first. An entry written after this point belongs either to a newer cluster
+	// or to one whose nodes are found below.
+	paths := cluster.UsualKubeconfigs(kubeconfigPath)
+	ids := env.EntryCreations(paths, name)
+	sel := provider.Selector{nodespec.LabelCluster: name}
+	left, err := env.Provider.Leftovers(ctx, sel)
+	if err != nil {
+		return false, err
+	}
+	nodes, err := env.Provider.Nodes(ctx, sel)
+	if err != nil {
+		return len(left) > 0, err
+	}
+	if err := checkUnlocked(ctx, env, nodes); err != nil {
+		return len(left) > 0, err
+	}
+	created, err := creationIDs(ctx, env, sel)
+	if err != nil {
+		return len(left) > 0, err
+	}
+	ids = append(ids, created...)
+	// Remove the entry even if removing the nodes fails, and vice versa: the kubeconfig path is
+	// recorded only on the nodes.
+	err = errors.Join(removeCreated(ctx, env, sel, created), env.RemoveEntry(ctx, cluster.WithToldKubeconfig(paths, nodes), name, ids))
+	if facts, _ := cluster.FactsOf(nodes); len(facts.Unpacked) > 0 { // the helper container of a killed restore may still use these volumes
+		err = errors.Join(err, nodeimages.SweepBuilds(ctx, env), env.ReleaseUnpacked(ctx, facts))
+	}
+	return len(left) > 0, err
+}
+
+// checkUnlocked fails while another process is changing the cluster. CI cleanup must be able to
+// delete a killed job's cluster, so it waits to see whether the lease is renewed or expires.
+func checkUnlocked(ctx context.Context, env *cluster.Env, nodes []provider.Node) error {
+	first, err := env.Underway(ctx, nodes)
+	if first == nil || first.Work.Yields {
+		return err
+	}
+	if time.Until(first.By.Until) > 2*cluster.LeaseTime { // a lock from an older kluster version, which is never renewed
+		return nil
+	}
+	if !first.By.Until.IsZero() {
+		env.Reporter.Note("cluster %q is locked by %s; checking whether that process is alive", first.Cluster, first.By)
+	}
+	for now := first; now != nil; {
+		if now.By.Until.IsZero() || now.By != first.By {
+			return now
+		}
+		if !wait.For(ctx, time.Second) {
+			return context.Cause(ctx)
+		}
+		if now, err = env.SweepLocks(ctx, first.Cluster); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// removeCreated removes the resources with the given creation IDs. It then removes anything else
+// that matches sel, such as orphaned volumes, unless a new create has started in the meantime.
+func removeCreated(ctx context.Context, env *cluster.Env, sel provider.Selector, ids []string) error {
+	var errs []error
+	for _, id := range ids {
+		errs = append(errs, env.Provider.Remove(ctx, withCreation(sel, id)))
+	}
+	if err := errors.Join(errs...); err != nil {
+		return err
+	}
+	left, err := env.Provider.Leftovers(ctx, sel)
+	if err != nil || len(left) == 0 {
+		return err
+	}
+	if begun, err := creationIDs(ctx, env, sel); err != nil || len(begun) > 0 {
+		return err
+	}
+	return env.Provider.Remove(ctx, sel)
+}
+
+// withCreation narrows sel to the resources with the given creation ID.
+func withCreation(sel provider.Selector, id string) provider.Selector {
+	own := maps.Clone(sel)
+	own[nodespec.LabelCreation] = id
+	return own
+}
+
+// creationIDs returns the creation IDs of the resources that match sel, ignoring volumes.
+func creationIDs(ctx context.Context, env *cluster.Env, sel provider.Selector) ([]string, error) {
+	return env.ValuesOf(ctx, sel, nodespec.LabelCreation)
+}
+
+// DeleteAll removes every cluster and returns the names of those it removed. It continues after an
+// error.
+func DeleteAll(ctx context.Context, env *cluster.Env, kubeconfigPath string) ([]string, error) {
+	names, err := env.Names(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var gone []string
+	var errs []error
+	for _, name := range names {
+		if _, err := Delete(ctx, env, name, kubeconfigPath); err != nil {
+			errs = append(errs, err)
+			continue
+		}
+		gone = append(gone, name)
+	}
+	errs = append(errs, nodeimages.SweepBuilds(ctx, env))
+	err = errors.Join(errs...)
+	if now := (*cluster.UnderwayError)(nil); errors.As(err, &now) {
+		return gone, err
+	}
+	// Remove orphaned volumes of clusters that no longer exist.
+	return gone, errors.Join(err, removeCreated(ctx, env, provider.Selector{nodespec.LabelCluster: ""}, nil))
+}

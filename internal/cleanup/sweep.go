@@ -1,0 +1,17 @@
+package cleanup
+
+import (
+	"context"
+	"errors"
+
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/snapshot"
+)
+
+// Sweep cleans up after killed commands: it undoes their faults and removes their locks, helper
+// containers and partial snapshots. Every command calls it first.
+func Sweep(ctx context.Context, env *cluster.Env) error {
+	faults := env.UndoOverdue(ctx)
+	_, locks := env.SweepLocks(ctx, "")
+	return errors.Join(faults, locks, snapshot.SweepHelpers(ctx, env))
+}

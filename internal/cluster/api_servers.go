@@ -1,0 +1,187 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// Member is a node together with its configuration.
+type Member struct {
+	provider.Node
+	NodeConf nodespec.Node
+}
+
+// Members returns a cluster's nodes with their configurations, omitting the load balancer. Each
+// node's addresses are in the order of the cluster's IP families.
+func (env *Env) Members(ctx context.Context, machines []provider.Node) ([]Member, error) {
+	nodes := slices.DeleteFunc(slices.Clone(machines), IsLoadBalancer)
+	all := make([]Member, len(nodes))
+	group, ctx := errgroup.WithContext(ctx)
+	for i, n := range nodes {
+		group.Go(func() error {
+			nodeConf, err := env.NodeConf(ctx, n)
+			if err != nil {
+				return err
+			}
+			n.Addrs = nodeConf.Addrs
+			all[i] = Member{n, nodeConf}
+			return nil
+		})
+	}
+	return all, group.Wait()
+}
+
+// MachinesIn returns the provider.Node of each member.
+func MachinesIn(members []Member) []provider.Node {
+	var nodes []provider.Node
+	for _, n := range members {
+		nodes = append(nodes, n.Node)
+	}
+	return nodes
+}
+
+// APIServersOf returns the API server endpoints of the control planes among members.
+func APIServersOf(members []Member) []loadbalancer.Backend {
+	var all []loadbalancer.Backend
+	for _, n := range members {
+		if IsControlPlane(n.Node) {
+			all = append(all, loadbalancer.Backend{Name: n.Name, Addr: netip.AddrPortFrom(n.Addrs[0], nodespec.APIServerPort)})
+		}
+	}
+	return all
+}
+
+// AddrsOf returns the addresses of API servers in the format of the node configuration.
+func AddrsOf(servers []loadbalancer.Backend) []string {
+	var addrs []string
+	for _, s := range servers {
+		addrs = append(addrs, s.Addr.String())
+	}
+	return addrs
+}
+
+// TellAPIServers sets the API server list of every node's proxy and of the load balancer. The list
+// persists across restarts. A removed server keeps its open connections but gets no new ones.
+func (env *Env) TellAPIServers(ctx context.Context, members []Member, balancer []provider.Node, servers []loadbalancer.Backend) error {
+	addrs := AddrsOf(servers)
+	var group sync.WaitGroup // not an errgroup: one failure must not cancel the other updates
+	errs := make([]error, len(members)+len(balancer))
+	for i, n := range members {
+		if !slices.Equal(n.NodeConf.APIServers, addrs) {
+			group.Go(func() { errs[i] = env.setNodeServers(ctx, n, addrs) })
+		}
+	}
+	for i, lb := range balancer {
+		group.Go(func() { errs[len(members)+i] = env.setBalancerServers(ctx, lb, servers) })
+	}
+	group.Wait()
+	return errors.Join(errs...)
+}
+
+// Unpaused returns an error if any machine is paused. A paused proxy cannot be given a new API
+// server list and would keep using the old one when resumed.
+func Unpaused(cluster string, machines []provider.Node) error {
+	paused := slices.DeleteFunc(slices.Clone(machines), func(n provider.Node) bool { return n.State != provider.StatePaused })
+	if len(paused) == 0 {
+		return nil
+	}
+	return UnfitError(fmt.Errorf("cannot update the API server list on paused nodes: %s", strings.Join(NodeNames(paused), ", ")),
+		"resume them first: kluster resume %s", cluster)
+}
+
+// setNodeServers updates one node's API server list. A stopped node reads the list when it starts.
+// The node must not be paused (see Unpaused).
+func (env *Env) setNodeServers(ctx context.Context, n Member, servers []string) error {
+	if n.State == provider.StateRunning {
+		args := append([]string{nodespec.NodeBinary, "api-servers"}, servers...)
+		if err := env.Provider.Exec(ctx, n.ID, provider.Command{Args: args}); err != nil {
+			return fmt.Errorf("updating the API server list on %s: %w", n.Name, err)
+		}
+		return nil
+	}
+	nodeConf := n.NodeConf
+	nodeConf.APIServers = servers
+	return env.PutFiles(ctx, n.Node, nodespec.File{Path: nodespec.NodeFile, Mode: 0o644, Data: encode.Indented(nodeConf)})
+}
+
+// SendClientsTo makes the load balancers route only to the given API servers, also after a restart.
+// Connections to other servers are closed.
+func (env *Env) SendClientsTo(ctx context.Context, balancers []provider.Node, servers []loadbalancer.Backend) error {
+	for _, lb := range balancers {
+		if err := env.setBalancerServers(ctx, lb, servers, "cut"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// setBalancerServers rewrites the load balancer's configuration file and applies it. how is passed
+// to SettleBalancer.
+func (env *Env) setBalancerServers(ctx context.Context, lb provider.Node, servers []loadbalancer.Backend, how ...string) error {
+	kind := BalancerKind(lb)
+	config, err := env.ReadFile(ctx, lb.ID, kind.File)
+	if err != nil {
+		return err
+	}
+	if config, err = kind.SetBackends(config, servers); err != nil {
+		return err
+	}
+	if err := env.PutFiles(ctx, lb, nodespec.File{Path: kind.File, Mode: 0o644, Data: config}); err != nil {
+		return err
+	}
+	return env.SettleBalancer(ctx, lb, how...)
+}
+
+// SettleBalancer makes a running load balancer apply its configuration file. If how is "cut", it
+// also closes connections to servers that are no longer listed.
+func (env *Env) SettleBalancer(ctx context.Context, lb provider.Node, how ...string) error {
+	if lb.State != provider.StateRunning {
+		return nil
+	}
+	args := append([]string{nodespec.NodeBinary, "balancer"}, how...)
+	if err := env.Provider.Exec(ctx, lb.ID, provider.Command{Args: args}); err != nil {
+		return fmt.Errorf("updating the API server list on %s: %w", lb.Name, err)
+	}
+	return nil
+}
+
+// PutFiles copies files into a node, which need not be running.
+func (env *Env) PutFiles(ctx context.Context, n provider.Node, files ...nodespec.File) error {
+	archive, err := TarOf(files, time.Now())
+	if err != nil {
+		return fmt.Errorf("archiving files for %s: %w", n.Name, err)
+	}
+	return env.Provider.CopyTo(ctx, n.ID, "/", archive)
+}
+
+// Balancers returns the load balancers that kluster configures, which excludes Services in a host
+// cluster.
+func Balancers(machines []provider.Node) []provider.Node {
+	return slices.DeleteFunc(slices.Clone(machines), func(n provider.Node) bool { return !IsLoadBalancer(n) || n.Service != "" })
+}
+
+// ErrNoAPI is returned when a cluster has no running control plane.
+var ErrNoAPI = errors.New("the cluster has no running control plane")
+
+// OwnAPIServes checks that the API server on control plane n is ready. That server uses only its
+// local etcd member, so readiness implies that the member has quorum.
+func (env *Env) OwnAPIServes(ctx context.Context, n provider.Node) error {
+	ctx, cancel := context.WithTimeout(ctx, RequestTime)
+	defer cancel()
+	return env.Provider.Exec(ctx, n.ID, provider.Command{Args: []string{
+		"kubectl", "--kubeconfig", AdminConf, "--server", "https://127.0.0.1:6443", "get", "--raw", "/readyz",
+	}})
+}

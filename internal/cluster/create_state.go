@@ -1,0 +1,200 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// PortError converts a failure to listen on a requested address into an error for the user. It
+// returns nil if permission was denied.
+func PortError(what string, err error) error {
+	switch {
+	case errors.Is(err, syscall.EACCES): // the container engine may bind ports that this user cannot
+		return nil
+	case errors.Is(err, syscall.EADDRINUSE):
+		return fmt.Errorf("%s: %w: %w", what, provider.ErrPortTaken, err)
+	default: // for example, the address does not belong to the host
+		return &InputError{Err: fmt.Errorf("%s: %w", what, err)}
+	}
+}
+
+// ExistsError reports that a cluster name is already in use.
+type ExistsError struct {
+	Name, Why string
+	// By is the process that is still creating the cluster, if any.
+	By *Holder
+}
+
+func (e *ExistsError) Error() string { return fmt.Sprintf("cluster %q %s", e.Name, e.Why) }
+
+// Hint suggests how to resolve the conflict.
+func (e *ExistsError) Hint() string {
+	if e.By != nil {
+		return "choose another --name, or " + e.By.Wait()
+	}
+	return fmt.Sprintf("use the existing cluster, choose another --name, or delete it: kluster delete %s", e.Name)
+}
+
+// ExitCode returns failure.CodeHost if the cluster is still being created, and failure.CodeFailed
+// otherwise.
+func (e *ExistsError) ExitCode() int {
+	if e.By != nil {
+		return failure.CodeHost
+	}
+	return failure.CodeFailed
+}
+
+// LostName returns the error for a create whose first container name was already taken. If another
+// create won a race for the name, the error identifies its process.
+func (env *Env) LostName(ctx context.Context, name string, taken error) error {
+	for began := time.Now(); time.Since(began) < raceTime && wait.For(ctx, racePoll); {
+		if _, err := env.DeadCreations(ctx, name); err != nil {
+			return err
+		}
+	}
+	return fmt.Errorf("%w: %w", &ExistsError{Name: name, Why: "needs a container name that is already in use"}, taken)
+}
+
+// DeadCreations returns the creation IDs of abandoned attempts to create the named cluster. It
+// returns an *ExistsError if the cluster exists or is being created.
+func (env *Env) DeadCreations(ctx context.Context, name string) ([]string, error) {
+	creations, err := env.creations(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	var dead []string
+	for id, nodes := range creations {
+		state, by, err := env.StateOf(ctx, nodes)
+		if err != nil {
+			return nil, err
+		}
+		switch state {
+		case CreateDone:
+			return nil, &ExistsError{Name: name, Why: "exists"}
+		case CreateRuns:
+			return nil, &ExistsError{Name: name, Why: "is being created by " + by.String(), By: by}
+		default:
+			dead = append(dead, id)
+		}
+	}
+	return dead, nil
+}
+
+// ClearName removes the leftovers of the creates that DeadCreations returns. It selects objects by
+// creation ID, so a create that starts in the meantime is not affected.
+func (env *Env) ClearName(ctx context.Context, name string) error {
+	dead, err := env.DeadCreations(ctx, name)
+	if err != nil {
+		return err
+	}
+	for _, id := range dead {
+		env.Reporter.Note("cleaning up after an interrupted create of cluster %q", name)
+		sel := provider.Selector{nodespec.LabelCluster: name, nodespec.LabelCreation: id}
+		if err := env.Provider.Remove(ctx, sel); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// creations groups a cluster's machines by creation ID. A create that left only a network maps to
+// nil.
+func (env *Env) creations(ctx context.Context, name string) (map[string][]provider.Node, error) {
+	sel := provider.Selector{nodespec.LabelCluster: name}
+	// List networks first. A create makes its first machine before its network, so in this order a
+	// create that is just starting is not mistaken for a leftover network.
+	nets, err := env.Provider.Networks(ctx, sel)
+	if err != nil {
+		return nil, err
+	}
+	nodes, err := env.Provider.Nodes(ctx, sel)
+	if err != nil {
+		return nil, err
+	}
+	byID := map[string][]provider.Node{}
+	for _, n := range nets {
+		byID[n.Labels[nodespec.LabelCreation]] = nil
+	}
+	for _, n := range nodes {
+		id := n.Labels[nodespec.LabelCreation]
+		byID[id] = append(byID[id], n)
+	}
+	if len(byID[""]) > 0 {
+		return nil, fmt.Errorf("container %s has no %s label: %w", byID[""][0].Name, nodespec.LabelCreation, &ExistsError{Name: name, Why: "exists or was not fully deleted"})
+	}
+	delete(byID, "") // an empty selector value would match everything
+	return byID, nil
+}
+
+// CreateState is the progress of a cluster's creation.
+type CreateState int
+
+// Values of CreateState.
+const (
+	CreateNone      CreateState = iota // no machines exist
+	CreateDone                         // the create succeeded
+	CreateRuns                         // the creating process may still be running
+	CreateAbandoned                    // the creating process exited before the cluster was ready
+)
+
+// StateOf returns the creation state of a cluster's machines and, if the create is still running,
+// its process.
+func (env *Env) StateOf(ctx context.Context, nodes []provider.Node) (CreateState, *Holder, error) {
+	if len(nodes) == 0 {
+		return CreateNone, nil, nil
+	}
+	made, err := env.IsMade(ctx, nodes)
+	if err != nil {
+		return CreateNone, nil, err
+	}
+	if made {
+		return CreateDone, nil, nil
+	}
+	i := slices.IndexFunc(nodes, IsLoadBalancer) // the load balancer holds the lease
+	if i < 0 {
+		i = slices.IndexFunc(nodes, isMachine)
+	}
+	if i < 0 {
+		return CreateAbandoned, nil, nil
+	}
+	by, err := env.HolderOf(ctx, nodes[i])
+	if by == nil {
+		return CreateAbandoned, nil, err
+	}
+	return CreateRuns, by, nil
+}
+
+// IsMade reports whether any control plane has the marker file that a successful create writes
+// last.
+func (env *Env) IsMade(ctx context.Context, nodes []provider.Node) (bool, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, LookTime, fmt.Errorf("the container engine did not respond within %v", LookTime))
+	defer cancel()
+	for _, n := range nodes {
+		if n.Labels[nodespec.LabelRole] != string(nodespec.RoleControlPlane) {
+			continue
+		}
+		if err := env.Provider.Stat(ctx, n.ID, nodespec.ReadyFile); !errors.Is(err, provider.ErrNotFound) {
+			return err == nil, err
+		}
+	}
+	return false, nil
+}
+
+// LabelsOfCreate returns the labels that identify the create that made n. Machines added later get
+// the same labels, so that they are removed with the rest of the cluster.
+func LabelsOfCreate(n provider.Node) map[string]string {
+	labels := map[string]string{}
+	for _, name := range []string{nodespec.LabelCluster, nodespec.LabelCreation, nodespec.LabelCreator} {
+		labels[name] = n.Labels[name]
+	}
+	return labels
+}

@@ -1,0 +1,30 @@
+package cluster_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/testing/clustertest"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// TestWorkOfAnotherMachine checks that a create or lock from another host counts only while its
+// lease is valid.
+func TestWorkOfAnotherMachine(t *testing.T) {
+	other, _ := clustertest.Creators(t)
+	other.Boot = "another"
+	env := clustertest.Env(t, clustertest.Engine(t))
+	for left, want := range map[time.Duration]bool{time.Hour: true, -time.Hour: false} {
+		held := func(role nodespec.Role) []provider.Node {
+			return []provider.Node{{HeldUntil: time.Now().Add(left), Labels: map[string]string{nodespec.LabelRole: string(role), nodespec.LabelCreator: other.String()}}}
+		}
+		if state, _, err := env.StateOf(t.Context(), held(nodespec.RoleLoadBalancer)); err != nil || (state == cluster.CreateRuns) != want {
+			t.Errorf("held for %v: the create is in state %v, %v", left, state, err)
+		}
+		if now, err := env.Underway(t.Context(), held(nodespec.RoleLock)); err != nil || (now != nil) != want || want && now.By.Until.IsZero() {
+			t.Errorf("held for %v: under way is %+v, %v", left, now, err)
+		}
+	}
+}

@@ -1,0 +1,48 @@
+package naming
+
+import (
+	"fmt"
+	"net/netip"
+
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+)
+
+// kind's container labels, which its library and other tools use to find nodes.
+const (
+	KindClusterLabel = "io.x-k8s.kind.cluster"
+	kindRoleLabel    = "io.x-k8s.kind.role"
+)
+
+// kindBalancer is kind's role and name suffix for a load balancer.
+const kindBalancer = "external-load-balancer"
+
+// kindNode returns kind's name for a node. The first node of each role has no number.
+func kindNode(cluster string, role nodespec.Role, number int) string {
+	if number == 1 {
+		return fmt.Sprintf("%s-%s", cluster, role)
+	}
+	return fmt.Sprintf("%s-%s%d", cluster, role, number)
+}
+
+func kindLabels(cluster string, role nodespec.Role) map[string]string {
+	name := string(role)
+	if role == nodespec.RoleLoadBalancer {
+		name = kindBalancer
+	}
+	return map[string]string{KindClusterLabel: cluster, kindRoleLabel: name}
+}
+
+func kindFiles(kubernetes string, addrs []netip.Addr) []nodespec.File {
+	files := []nodespec.File{
+		{Path: "/kind/version", Mode: 0o644, Data: []byte(kubernetes)},
+		{Path: "/kind/kubeadm.conf", Link: nodespec.KubeadmFile},
+	}
+	for _, a := range addrs {
+		name := "/kind/old-ipv4"
+		if a.Is6() {
+			name = "/kind/old-ipv6"
+		}
+		files = append(files, nodespec.File{Path: name, Mode: 0o644, Data: []byte(a.String())})
+	}
+	return files
+}

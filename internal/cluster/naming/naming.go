@@ -1,0 +1,103 @@
+// Package naming defines a cluster's externally visible names: its machine names, kubeconfig
+// context and API port. A cluster keeps the names it was created with.
+package naming
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+)
+
+// Scheme is a naming convention. Each cluster records its scheme.
+type Scheme string
+
+// Naming schemes. Kind uses kind's names, so that scripts written for kind keep working.
+const (
+	Kluster Scheme = ""
+	Kind    Scheme = "kind"
+)
+
+// names defines a Scheme.
+type names struct {
+	cluster, contextPrefix, balancerSuffix string
+	node                                   func(cluster string, role nodespec.Role, number int) string
+	// apiPort is the load balancer's API port.
+	apiPort int
+	// publishesOnNode is set if a single control plane node publishes the API port itself.
+	publishesOnNode bool
+	// labels and files return the machine labels and node files that third-party tools expect.
+	labels func(cluster string, role nodespec.Role) map[string]string
+	files  func(kubernetes string, addrs []netip.Addr) []nodespec.File
+	// cniFile is the name of the CNI configuration file, or "" for the default.
+	cniFile string
+}
+
+var schemes = map[Scheme]names{
+	Kluster: {
+		cluster: "kluster", contextPrefix: "kluster-", balancerSuffix: "-lb",
+		node: func(cluster string, role nodespec.Role, number int) string {
+			return fmt.Sprintf("%s-%s-%d", cluster, role, number)
+		},
+		apiPort: nodespec.APIPort,
+		labels:  func(string, nodespec.Role) map[string]string { return nil },
+		files:   func(string, []netip.Addr) []nodespec.File { return nil },
+	},
+	Kind: {
+		cluster: "kind", contextPrefix: "kind-", balancerSuffix: "-" + kindBalancer,
+		node:    kindNode,
+		apiPort: nodespec.APIServerPort, publishesOnNode: true,
+		labels: kindLabels, files: kindFiles, cniFile: "10-kindnet.conflist",
+	},
+}
+
+// DefaultCluster returns the default cluster name.
+func (s Scheme) DefaultCluster() string { return schemes[s].cluster }
+
+// Context returns the name of a cluster's kubeconfig context.
+func (s Scheme) Context(cluster string) string { return schemes[s].contextPrefix + cluster }
+
+// Hosted returns the context name of a cluster that runs in a host cluster. It includes hostContext
+// because both clusters may have the same name.
+func Hosted(cluster, hostContext string) string { return Kluster.Context(cluster) + "@" + hostContext }
+
+// HostOf returns the host cluster's context from a name built by Hosted, or "" for any other name.
+func HostOf(context string) string {
+	if !strings.HasPrefix(context, Kluster.Context("")) {
+		return ""
+	}
+	_, host, _ := strings.Cut(context, "@")
+	return host
+}
+
+// Node returns the name of a node and its machine. number starts at 1 for each role.
+func (s Scheme) Node(cluster string, role nodespec.Role, number int) string {
+	return schemes[s].node(cluster, role, number)
+}
+
+// LoadBalancer returns the name of a cluster's load balancer.
+func (s Scheme) LoadBalancer(cluster string) string { return cluster + schemes[s].balancerSuffix }
+
+// APIPort returns the port on which the load balancer serves the API.
+func (s Scheme) APIPort() int { return schemes[s].apiPort }
+
+// PublishesOnNode reports whether the API port is published on the control plane node instead of
+// the load balancer.
+func (s Scheme) PublishesOnNode(controlPlanes int) bool {
+	return schemes[s].publishesOnNode && controlPlanes == 1
+}
+
+// Labels returns the labels that third-party tools use to find a machine.
+func (s Scheme) Labels(cluster string, role nodespec.Role) map[string]string {
+	return schemes[s].labels(cluster, role)
+}
+
+// Files returns the files that third-party tools expect in a node with the given Kubernetes version
+// and addresses.
+func (s Scheme) Files(kubernetes string, addrs []netip.Addr) []nodespec.File {
+	return schemes[s].files(kubernetes, addrs)
+}
+
+// CNIFile returns the name of the CNI configuration file in a node, or "" for the default.
+func (s Scheme) CNIFile() string { return schemes[s].cniFile }

@@ -1,0 +1,88 @@
+package nodeimages
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"syscall"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/host"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/node-image/build"
+	"github.com/kluster-project/kluster/node-image/cache"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// imageExists reports whether the container engine has an image.
+func imageExists(ctx context.Context, env *cluster.Env, ref string) (bool, error) {
+	_, err := env.ImageStore().Image(ctx, ref)
+	if errors.Is(err, provider.ErrNotFound) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// buildImage builds the image in the cache.
+func (r *request) buildImage(ctx context.Context) (*found, error) {
+	if err := SweepBuilds(ctx, r.Env); err != nil {
+		return nil, err
+	}
+	release, err := cache.UseCache(ctx, r.CacheDir)
+	if err != nil {
+		return nil, err
+	}
+	recipe, img, err := build.Make(ctx, r.spec, r.opts)
+	if err != nil {
+		release()
+	}
+	if isDiskFull(err) {
+		return nil, fullCacheError(r.Env, err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &found{ref: recipe.Ref(), content: img, release: release}, nil
+}
+
+// cacheNeed is the cache space needed to build all components.
+const cacheNeed = "5 GB"
+
+// isDiskFull reports whether err means that a host disk, rather than the container engine's, is
+// full. It also searches the output of build tools.
+func isDiskFull(err error) bool {
+	var inMachine *provider.ExecError
+	if err == nil || errors.Is(err, provider.ErrNoSpace) || errors.As(err, &inMachine) {
+		return false
+	}
+	output := err.Error() + strings.Join(failure.Outputs(err), "")
+	return host.DiskFull(err) || strings.Contains(output, syscall.ENOSPC.Error())
+}
+
+// fullCacheError adds a hint about the disk space that a build needs.
+func fullCacheError(env *cluster.Env, err error) error {
+	return failure.With(err, failure.Exit(failure.CodeHost), failure.Hint(
+		"a full build needs %s in the cache (%s) and some space in %s; free up space with kluster prune or set KLUSTER_CACHE to another directory, then rerun the command to resume the build",
+		cacheNeed, env.CacheDir, os.TempDir()))
+}
+
+// Build calls Ensure in its own progress step and describes the resulting image.
+func Build(ctx context.Context, env *cluster.Env, spec Options) (Info, error) {
+	step := env.Reporter.Step("node image", 0)
+	ref, err := Ensure(ctx, env, spec, step)
+	step.End(err)
+	if err != nil {
+		return Info{}, err
+	}
+	img, err := env.Provider.Image(ctx, ref)
+	if err != nil {
+		return Info{}, err
+	}
+	manifest, err := ManifestOf(img)
+	if err != nil {
+		return Info{}, fmt.Errorf("image %s: %w", ref, err)
+	}
+	return Info{Ref: ref, ID: img.ID, Size: img.Size, Manifest: manifest}, nil
+}

@@ -1,0 +1,282 @@
+// Package nodeimages finds, pulls or builds node images.
+package nodeimages
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/base/download"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	nodeimage "github.com/kluster-project/kluster/node-image"
+	"github.com/kluster-project/kluster/node-image/cache"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// imageSource is a place to get a node image from.
+type imageSource struct {
+	name string // value of --image-from
+	// get returns nil if the source does not have the image.
+	get func(*request, context.Context) (*found, error)
+}
+
+var (
+	fromEngine       = imageSource{"engine", (*request).findLocal}
+	fromRegistry     = imageSource{"registry", (*request).findPublished}
+	fromOtherRelease = imageSource{"engine", (*request).findCompatible}
+	fromBuild        = imageSource{"", (*request).buildImage}
+
+	// allSources lists the sources in the order they are tried.
+	allSources = []imageSource{fromEngine, fromRegistry, fromOtherRelease, fromBuild}
+	// exactSources omits images built by other kluster releases.
+	exactSources = []imageSource{fromEngine, fromRegistry, fromBuild}
+)
+
+// buildSources maps the --image-from values that choose how the image is built to their build
+// source.
+var buildSources = map[string]string{"release": nodeimage.SourceRelease, "source": nodeimage.SourceModules}
+
+// Sources returns the valid values of --image-from.
+func Sources() []string {
+	return append([]string{fromEngine.name, fromRegistry.name}, slices.Sorted(maps.Keys(buildSources))...)
+}
+
+// Find returns a reference to an image that matches spec. It tries the container engine, then the
+// repository of published images, and then builds the image from upstream releases or from source.
+// A non-empty from restricts it to one of Sources. On return, the image is in the container engine,
+// or in a registry that the host cluster can pull from.
+func Find(ctx context.Context, env *cluster.Env, spec Options, from string, step status.Step) (string, error) {
+	sources := allSources
+	if source := buildSources[from]; source != "" {
+		spec.Source = source
+	} else if from != "" {
+		sources = slices.DeleteFunc(slices.Clone(sources), func(s imageSource) bool { return s.name != from })
+	}
+	return provide(ctx, env, spec, sources, from == "", step)
+}
+
+// Ensure is like Find but does not accept images built by other kluster releases.
+func Ensure(ctx context.Context, env *cluster.Env, spec Options, step status.Step) (string, error) {
+	return provide(ctx, env, spec, exactSources, true, step)
+}
+
+func provide(ctx context.Context, env *cluster.Env, spec Options, sources []imageSource, hosted bool, step status.Step) (string, error) {
+	r, err := newRequest(ctx, env, spec, step)
+	if err != nil {
+		return "", err
+	}
+	if hosted && env.HostCluster() != nil {
+		if ref, err := r.hosted(ctx); ref != "" || err != nil {
+			return ref, err
+		}
+	}
+	f, err := r.find(ctx, sources, func(ctx context.Context, f *found, step status.Step) error { return loadImage(ctx, env, f, step) })
+	if err != nil {
+		return "", err
+	}
+	return f.ref, nil
+}
+
+// hosted returns the image's reference if the host cluster can pull it, and "" otherwise.
+func (r *request) hosted(ctx context.Context) (string, error) {
+	refs, err := r.refs(ctx, nil)
+	if err != nil {
+		return "", err
+	}
+	for _, ref := range refs {
+		if _, err = r.Provider.Image(ctx, ref); err == nil {
+			return ref, nil
+		}
+	}
+	if why := provider.Lacks(r.ImageStore()); why != nil {
+		return "", failure.With(fmt.Errorf("%w; %w", err, why), failure.Hint("specify an image in a registry with --image, or set KLUSTER_IMAGES to a repository"))
+	}
+	return "", nil
+}
+
+// find passes the first image that it finds to use. If a source or use fails, find prints a warning
+// and tries the next source, except after a checksum mismatch.
+func (r *request) find(ctx context.Context, sources []imageSource, use func(context.Context, *found, status.Step) error) (*found, error) {
+	if _, err := r.refs(ctx, nil); err != nil {
+		if bad, ok := errors.AsType[*nodeimage.SpecError](err); ok && bad.Field == nodeimage.FieldKubernetes {
+			err = unavailableError{err}
+		}
+		return nil, err
+	}
+	var last error
+	for _, source := range sources {
+		if last != nil {
+			r.Reporter.Note("%v; trying the next source", last)
+		}
+		var f *found
+		if f, last = source.get(r, ctx); f != nil && last == nil {
+			last = use(ctx, f, r.step)
+		}
+		if ctx.Err() != nil {
+			return nil, context.Cause(ctx)
+		}
+		if _, mismatch := errors.AsType[*nodeimage.ChecksumError](last); mismatch {
+			break
+		}
+		if f != nil && last == nil {
+			if f.otherRelease {
+				r.Reporter.Note("using node image %s, built by another kluster release; to update it, run: kluster build node-image", f.ref)
+			}
+			return f, nil
+		}
+	}
+	if last == nil {
+		last = unavailableError{failure.New("no matching node image found", failure.Hint("omit --image-from, or choose another source: %s", strings.Join(Sources(), ", ")))}
+	}
+	return nil, last
+}
+
+// unavailableError reports that none of the allowed sources has the requested version. Callers may
+// substitute another version.
+type unavailableError struct{ error }
+
+func (e unavailableError) Unwrap() error      { return e.error }
+func (unavailableError) Is(target error) bool { return target == download.ErrUnavailable }
+
+// findLocal looks in the container engine for this release's image, whether its components were
+// downloaded, compiled or both.
+func (r *request) findLocal(ctx context.Context) (*found, error) {
+	mixes := [][]string{nil}
+	if r.spec.Source == nodeimage.SourceAuto {
+		all, err := List(ctx, r.Env)
+		if err != nil {
+			return nil, err
+		}
+		for _, img := range all {
+			if len(img.Manifest.Unavailable) > 0 {
+				mixes = append(mixes, img.Manifest.Unavailable)
+			}
+		}
+	}
+	for _, unavailable := range mixes {
+		refs, _ := r.refs(ctx, unavailable) // a list from another version's image may not resolve
+		for _, ref := range refs {
+			if exists, err := imageExists(ctx, r.Env, ref); exists || err != nil {
+				return &found{ref: ref}, err
+			}
+		}
+	}
+	return nil, nil
+}
+
+// findPublished looks for this release's image in the repository of published images.
+func (r *request) findPublished(ctx context.Context) (*found, error) {
+	if r.opts.Offline || r.spec.Source != nodeimage.SourceAuto {
+		return nil, nil
+	}
+	registry, err := openRepository(ctx, r.Env, r.step)
+	if registry == nil || err != nil {
+		return nil, err
+	}
+	refs, err := r.refs(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	release, err := cache.UseCache(ctx, r.CacheDir)
+	if err != nil {
+		return nil, err
+	}
+	for _, ref := range refs {
+		img, ok, err := registry.Image(ctx, ref)
+		if ok {
+			return &found{ref: ref, content: img, registry: registry, release: release}, nil
+		}
+		if err != nil {
+			release()
+			return nil, err
+		}
+	}
+	release()
+	return nil, nil
+}
+
+// findCompatible returns the newest image from another kluster release that has the requested
+// components. It is skipped for host clusters, because such an image may be too old to run as a
+// pod.
+func (r *request) findCompatible(ctx context.Context) (*found, error) {
+	spec := r.spec
+	if spec.Source != nodeimage.SourceAuto || spec.Checkout != "" || len(spec.Overrides) > 0 || r.HostCluster() != nil {
+		return nil, nil
+	}
+	want, err := nodeimage.Resolve(ctx, spec, nodeimage.Env{})
+	if err != nil {
+		return nil, err
+	}
+	local, err := r.ImageStore().Images(ctx, provider.Selector{nodespec.LabelManifest: ""})
+	if err != nil {
+		return nil, err
+	}
+	matches := map[string]provider.Image{}
+	for _, img := range local {
+		manifest, err := ManifestOf(img)
+		if err != nil || manifest.Kubernetes != want.Kubernetes || manifest.Arch != want.Arch || hasCustom(manifest) ||
+			!containsAll(manifest.Runtimes, want.Runtimes) || !containsAll(ExtraOf(manifest), spec.Extra) || spec.Conformance && !HasConformance(manifest) {
+			continue
+		}
+		for _, ref := range img.Refs {
+			if strings.HasPrefix(ref, nodespec.ImageRepository+":") {
+				matches[ref] = img
+			}
+		}
+	}
+	if len(matches) == 0 {
+		return nil, nil
+	}
+	ref := slices.MaxFunc(slices.Sorted(maps.Keys(matches)), func(a, b string) int {
+		return cmp.Or(matches[a].Created.Compare(matches[b].Created), cmp.Compare(a, b))
+	})
+	return &found{ref: ref, otherRelease: true}, nil
+}
+
+// hasCustom reports whether an image contains user-supplied binaries.
+func hasCustom(m nodespec.Manifest) bool { return slices.ContainsFunc(m.Components, isCustom) }
+
+// isCustom reports whether a component comes from a user's file or checkout.
+func isCustom(c nodespec.ComponentRecord) bool {
+	return c.Source == nodeimage.SourceFile || strings.HasPrefix(c.Source, nodeimage.SourceCheckout)
+}
+
+// OwnPrograms returns the names of the user-supplied binaries in a node image's preloaded container
+// images.
+func OwnPrograms(m nodespec.Manifest) ([]string, error) {
+	catalog, err := nodeimage.LoadCatalog()
+	if err != nil {
+		return nil, err
+	}
+	var names []string
+	for _, c := range m.Components {
+		if comp := catalog.Component(c.Name); isCustom(c) && comp != nil && comp.Target == "" {
+			names = append(names, c.Name)
+		}
+	}
+	return names, nil
+}
+
+// containsAll reports whether have contains every non-empty element of wanted.
+func containsAll(have, wanted []string) bool {
+	return !slices.ContainsFunc(wanted, func(w string) bool { return w != "" && !slices.Contains(have, w) })
+}
+
+// NodeHas reports whether the image of node n has the given Kubernetes version and the runtimes
+// that want requires.
+func NodeHas(n provider.Node, want clusterconfig.Node, kubernetes string) bool {
+	manifest, err := ManifestOf(provider.Image{Labels: n.Labels})
+	if err != nil || manifest.Kubernetes != kubernetes {
+		return false
+	}
+	_, err = RunsOf(want, manifest)
+	return err == nil
+}

@@ -1,0 +1,52 @@
+package nodeimages
+
+import (
+	"context"
+
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/node-image/build"
+)
+
+// found is a node image that is in the container engine or can be loaded into it. It must be
+// closed; loadImage does that.
+type found struct {
+	ref          string
+	otherRelease bool     // built by another kluster release
+	content      v1.Image // nil if the image is already in the container engine
+	// registry is the source of content, or nil if content comes from the cache.
+	registry *repository
+	// release releases the cache. It is nil if the cache is not used.
+	release func()
+}
+
+func (f *found) close() {
+	if f.release != nil {
+		f.release()
+	}
+}
+
+// loadImage loads an image into the container engine, unless it is already present.
+func loadImage(ctx context.Context, env *cluster.Env, f *found, step status.Step) error {
+	defer f.close()
+	if f.content == nil {
+		return nil
+	}
+	if f.registry != nil {
+		pull := step.Step("pulling from "+f.registry.String(), 0)
+		f.registry.to = pull
+		err := f.registry.prefetch(ctx, f.content)
+		if pull.End(err); err != nil {
+			return err
+		}
+		if err := build.NoteImage(env.CacheDir, f.ref); err != nil {
+			return err
+		}
+	}
+	load := step.Step("loading into the container engine", 0)
+	err := env.ImageStore().LoadImage(ctx, f.ref, f.content, load.Progress)
+	load.End(err)
+	return err
+}

@@ -1,0 +1,134 @@
+package nodeimages
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+
+	"github.com/google/go-containerregistry/pkg/authn"
+
+	"github.com/kluster-project/kluster/internal/base/download"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	nodeimage "github.com/kluster-project/kluster/node-image"
+	"github.com/kluster-project/kluster/node-image/build"
+)
+
+// PinsVariable is the environment variable that names a file of checksums, which extend or override
+// the built-in ones.
+const PinsVariable = "KLUSTER_PINS"
+
+// Options describes the requested node image. Source defaults to nodeimage.SourceAuto, and Arch to
+// the container engine's architecture.
+type Options = nodeimage.Spec
+
+// BuildOptions returns the options common to all builds. With these options, a build looks for an
+// artifact in the cache, the repository of published images and upstream, in that order, before
+// compiling it.
+func BuildOptions(ctx context.Context, env *cluster.Env, step status.Step) (build.Options, error) {
+	opts := build.Options{CacheDir: env.CacheDir, Sandbox: Sandbox{env.Provider}, Progress: &buildLine{step: step}, Reporter: step, Source: nodeimage.SourceAuto}
+	host, err := env.Provider.Host(ctx)
+	if err != nil {
+		return opts, err
+	}
+	if opts.Downloads, err = download.FromEnv(envLookup(env)); err != nil {
+		return opts, err
+	}
+	opts.Downloads.HubMirrors, opts.Downloads.Login = host.HubMirrors, registryLogin(env)
+	opts.Arch, opts.Offline = host.Arch, opts.Downloads.Offline
+	if !opts.Offline {
+		opts.Published = func(ctx context.Context, name, dir string) (bool, error) {
+			return publishedOutput(ctx, env, name, dir, step)
+		}
+	}
+	opts.Pins, err = loadPins(env)
+	return opts, err
+}
+
+// envLookup returns the function that reads download settings. If env has none, upstream downloads
+// are disabled.
+func envLookup(env *cluster.Env) func(string) (string, bool) {
+	if env.LookupEnv != nil {
+		return env.LookupEnv
+	}
+	return func(name string) (string, bool) {
+		if name == download.UpstreamVariable {
+			return "off", true
+		}
+		return "", false
+	}
+}
+
+func registryLogin(env *cluster.Env) func(context.Context, string) (authn.AuthConfig, error) {
+	return func(ctx context.Context, registry string) (authn.AuthConfig, error) {
+		user, err := env.Provider.Abilities().Credentials(ctx, registry)
+		return user.AuthConfig(), err
+	}
+}
+
+func loadPins(env *cluster.Env) (map[string]string, error) {
+	file, _ := envLookup(env)(PinsVariable)
+	if file == "" {
+		return nil, nil
+	}
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return nil, failure.With(fmt.Errorf("reading %s: %w", PinsVariable, err), failure.Exit(failure.CodeUsage))
+	}
+	pins, err := nodeimage.ParsePins(string(text))
+	if err != nil {
+		return nil, failure.With(fmt.Errorf("reading %s: %s: %w", PinsVariable, file, err), failure.Exit(failure.CodeUsage))
+	}
+	return pins, nil
+}
+
+// request is a search for one node image.
+type request struct {
+	*cluster.Env
+	spec Options
+	opts build.Options
+	step status.Step
+}
+
+func newRequest(ctx context.Context, env *cluster.Env, spec Options, step status.Step) (*request, error) {
+	opts, err := BuildOptions(ctx, env, step)
+	spec.Source, spec.Arch, spec.Pins = cmp.Or(spec.Source, opts.Source), cmp.Or(spec.Arch, opts.Arch), opts.Pins
+	return &request{env, spec, opts, step}, err
+}
+
+// refs returns the references that this release uses for the requested image, the downloaded
+// variant first. unavailable lists the artifacts that were compiled because they could not be
+// downloaded.
+func (r *request) refs(ctx context.Context, unavailable []string) ([]string, error) {
+	spec := r.spec
+	spec.Unavailable = unavailable
+	recipe, err := nodeimage.Resolve(ctx, spec, nodeimage.Env{})
+	if err != nil {
+		return nil, err
+	}
+	refs := []string{recipe.Ref()}
+	if spec.Source == nodeimage.SourceAuto {
+		spec.Source = nodeimage.SourceModules
+		if recipe, err := nodeimage.Resolve(ctx, spec, nodeimage.Env{}); err == nil { // not every version can be compiled
+			refs = append(refs, recipe.Ref())
+		}
+	}
+	return refs, nil
+}
+
+// CurrentRefs returns the references that this release uses for images with the version and
+// runtimes in manifest.
+func CurrentRefs(ctx context.Context, env *cluster.Env, manifest nodespec.Manifest) ([]string, error) {
+	spec := Options{Kubernetes: manifest.Kubernetes, Arch: manifest.Arch, Runtimes: manifest.Runtimes, Extra: ExtraOf(manifest)}
+	r, err := newRequest(ctx, env, spec, status.Discard)
+	if err != nil {
+		return nil, err
+	}
+	plain, err := r.refs(ctx, manifest.Unavailable)
+	r.spec.Conformance = true
+	conformance, _ := r.refs(ctx, manifest.Unavailable) // not every version has test images
+	return append(plain, conformance...), err
+}

@@ -1,0 +1,160 @@
+package nodeimages
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// Parts gives read access to directories of a node image that each consist of a single layer. The
+// image need not be in the container engine. The caller must call Close.
+type Parts struct {
+	Manifest nodespec.Manifest // of the whole image
+	Layers   []Layer
+
+	env *cluster.Env
+	f   *found
+}
+
+// Layer is the image layer that provides one directory of a node image.
+type Layer struct {
+	Folder string
+	DiffID string // "sha256:..."
+	Size   int64  // approximate size in bytes; 0 if unknown
+}
+
+// OpenParts finds an image for spec like Find, without loading it into the container engine, and
+// opens the given directories.
+func OpenParts(ctx context.Context, env *cluster.Env, spec Options, dirs []string, step status.Step) (*Parts, error) {
+	r, err := newRequest(ctx, env, spec, step)
+	if err != nil {
+		return nil, err
+	}
+	var opened *Parts
+	_, err = r.find(ctx, allSources, func(ctx context.Context, f *found, _ status.Step) error {
+		p := &Parts{env: env, f: f}
+		if err := p.findLayers(ctx, dirs); err != nil {
+			p.Close()
+			return fmt.Errorf("image %q: %w", f.ref, err)
+		}
+		opened = p
+		return nil
+	})
+	if err != nil && opened != nil { // canceled after the image was opened
+		opened.Close()
+	}
+	return opened, err
+}
+
+// Close releases the cache, if the parts are read from it.
+func (p *Parts) Close() { p.f.close() }
+
+// findLayers looks up the layer of each directory.
+func (p *Parts) findLayers(ctx context.Context, dirs []string) error {
+	img, sizes, err := p.describe(ctx)
+	if err != nil {
+		return err
+	}
+	if p.Manifest, err = ManifestOf(img); err != nil {
+		return err
+	}
+	own, err := LayersOf(img)
+	if err != nil {
+		return err
+	}
+	for _, dir := range dirs {
+		id, ok := own[dir]
+		if !ok {
+			return fmt.Errorf("no separate layer for %s", dir)
+		}
+		p.Layers = append(p.Layers, Layer{dir, id, sizes[id]})
+	}
+	return nil
+}
+
+// describe returns the image's labels and, where known, its layer sizes.
+func (p *Parts) describe(ctx context.Context) (img provider.Image, sizes map[string]int64, err error) {
+	sizes = map[string]int64{}
+	if p.f.content == nil {
+		if img, err = p.env.ImageStore().Image(ctx, p.f.ref); err != nil {
+			return img, nil, err
+		}
+		files, err := p.env.ImageStore().OpenImage(ctx, p.f.ref, nil)
+		if errors.Is(err, errors.ErrUnsupported) {
+			return img, sizes, nil
+		}
+		if err != nil {
+			return img, nil, err
+		}
+		for _, l := range files.Content().Layers {
+			sizes[l.DiffID] = l.Size
+		}
+		return img, sizes, nil
+	}
+	config, err := p.f.content.ConfigFile()
+	if err != nil {
+		return img, nil, err
+	}
+	img.Labels = config.Config.Labels
+	for _, id := range config.RootFS.DiffIDs {
+		l, err := p.f.content.LayerByDiffID(id)
+		if err != nil {
+			return img, nil, err
+		}
+		if sizes[id.String()], err = l.Size(); err != nil {
+			return img, nil, err
+		}
+	}
+	return img, sizes, nil
+}
+
+// Read calls put with the uncompressed tar stream of each layer whose diff ID is in wanted.
+func (p *Parts) Read(ctx context.Context, wanted map[string]bool, put func(ctx context.Context, l Layer, r io.Reader) error) error {
+	if p.f.content == nil {
+		_, err := p.env.ImageStore().ReadImage(ctx, p.f.ref, wanted, func(l provider.ImageLayer, r io.Reader) error {
+			plain, err := l.Compression.Unpack(r)
+			if err != nil {
+				return fmt.Errorf("layer %s: %w", l.DiffID, err)
+			}
+			defer plain.Close()
+			i := slices.IndexFunc(p.Layers, func(own Layer) bool { return own.DiffID == l.DiffID })
+			return put(ctx, p.Layers[i], plain)
+		})
+		return err
+	}
+	for _, l := range p.Layers {
+		if !wanted[l.DiffID] {
+			continue
+		}
+		if err := p.readLayer(ctx, l, put); err != nil {
+			return fmt.Errorf("reading image %q: layer %s: %w", p.f.ref, l.DiffID, err)
+		}
+	}
+	return nil
+}
+
+func (p *Parts) readLayer(ctx context.Context, l Layer, put func(ctx context.Context, l Layer, r io.Reader) error) error {
+	hash, err := v1.NewHash(l.DiffID)
+	if err != nil {
+		return err
+	}
+	content, err := p.f.content.LayerByDiffID(hash)
+	if err != nil {
+		return err
+	}
+	r, err := content.Uncompressed()
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	return put(ctx, l, r)
+}

@@ -1,0 +1,91 @@
+package nodeimages
+
+import (
+	"context"
+	"io"
+	"os"
+
+	"github.com/google/go-containerregistry/pkg/name"
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+
+	"github.com/kluster-project/kluster/internal/base/download"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/bundle/bundlefmt"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/node-image/build"
+)
+
+// repository holds published node images and build outputs.
+type repository struct {
+	*bundlefmt.Registry
+	env *cluster.Env
+	to  status.Reporter
+}
+
+// openRepository returns nil if no repository is configured. The caller must hold the cache (see
+// cache.UseCache) while reading from it.
+func openRepository(ctx context.Context, env *cluster.Env, to status.Reporter) (*repository, error) {
+	if env.Repository == "" {
+		return nil, nil
+	}
+	registry, err := RegistryAt(ctx, env, env.Repository)
+	if err != nil {
+		return nil, err
+	}
+	r := &repository{registry, env, to}
+	r.Fetch = func(ctx context.Context, blob v1.Hash) (io.ReadCloser, error) {
+		files, err := r.download(ctx, []v1.Descriptor{{Digest: blob}})
+		if err != nil {
+			return nil, err
+		}
+		return os.Open(files[0])
+	}
+	return r, nil
+}
+
+// download fetches blobs into the cache. It ignores KLUSTER_UPSTREAM, because the user chose this
+// registry explicitly.
+func (r *repository) download(ctx context.Context, blobs []v1.Descriptor) ([]string, error) {
+	client := &download.Client{Login: registryLogin(r.env)}
+	if r.Host() != name.DefaultRegistry {
+		var err error
+		if client.Upstream, err = download.ParseUpstream(r.Host() + "=" + r.URL()); err != nil {
+			return nil, err
+		}
+	}
+	return build.Blobs(ctx, r.String(), blobs, build.Options{CacheDir: r.env.CacheDir, Downloads: client, Reporter: r.to})
+}
+
+// prefetch downloads all layers of an image in parallel.
+func (r *repository) prefetch(ctx context.Context, img v1.Image) error {
+	manifest, err := img.Manifest()
+	if err == nil {
+		_, err = r.download(ctx, manifest.Layers)
+	}
+	return err
+}
+
+// RegistryAt opens a repository with the user's credentials for its registry.
+func RegistryAt(ctx context.Context, env *cluster.Env, repository string) (*bundlefmt.Registry, error) {
+	registry, err := bundlefmt.NewRegistry(repository)
+	if err != nil {
+		return nil, err
+	}
+	if registry.Login, err = env.Provider.Abilities().Credentials(ctx, registry.Host()); err != nil {
+		return nil, err
+	}
+	return registry, nil
+}
+
+// publishedOutput unpacks a published build output into dir, if the registry has it.
+func publishedOutput(ctx context.Context, env *cluster.Env, name, dir string, to status.Reporter) (found bool, err error) {
+	registry, err := openRepository(ctx, env, to)
+	if registry == nil || err != nil {
+		return false, err
+	}
+	out, found, err := registry.Output(ctx, name)
+	if !found || err != nil {
+		return false, err
+	}
+	return true, out.Unpack(ctx, dir, nil)
+}

@@ -1,0 +1,88 @@
+package nodeimages
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
+	"github.com/kluster-project/kluster/internal/registry/registryserver"
+)
+
+// Runs describes the container and OCI runtimes available on a node.
+type Runs struct {
+	// Runtime is the node's container runtime. Held names all container runtimes in its image.
+	Runtime cri.Runtime
+	Held    []string
+	// OCI names the OCI runtimes in the image.
+	OCI []string
+}
+
+// RunsOf returns the runtimes that a node would have with an image. It returns an error if the
+// image lacks a runtime that the node requires.
+func RunsOf(n clusterconfig.Node, m nodespec.Manifest) (Runs, error) {
+	r := Runs{Held: m.Runtimes, OCI: OCIOf(m)}
+	if !slices.Contains(r.Held, n.Runtime) {
+		return r, fmt.Errorf("the image has %s but not container runtime %s; build one that does: kluster build node-image --runtime %s",
+			strings.Join(r.Held, ", "), n.Runtime, n.Runtime)
+	}
+	oci, err := cri.GetOCI(n.OCIRuntime)
+	if err != nil {
+		return r, err
+	}
+	if n.OCIRuntime != "" && !slices.Contains(r.OCI, oci.Name) {
+		return r, fmt.Errorf("the image has %s but not OCI runtime %s; build one that does: kluster build node-image --oci-runtime %s",
+			strings.Join(r.OCI, ", "), oci.Name, oci.Name)
+	}
+	if r.Runtime, err = cri.Get(n.Runtime); err != nil {
+		return r, err
+	}
+	return r, cri.Together(n.Runtime, n.OCIRuntime)
+}
+
+// Classes returns the OCI runtimes that pods on the node can select by RuntimeClass.
+func (r Runs) Classes() []string {
+	if !r.Runtime.Classes {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(r.OCI), func(name string) bool { return cri.Together(r.Runtime.Name, name) != nil })
+}
+
+// OCIOf returns the names of the OCI runtimes in an image.
+func OCIOf(m nodespec.Manifest) []string {
+	return slices.DeleteFunc(cri.OCINames(), func(name string) bool { return !hasComponent(m, name) })
+}
+
+func hasComponent(m nodespec.Manifest, name string) bool {
+	return slices.ContainsFunc(m.Components, func(c nodespec.ComponentRecord) bool { return c.Name == name })
+}
+
+// ExtraOf returns the optional components in an image, in the form of Options.Extra.
+func ExtraOf(m nodespec.Manifest) []string {
+	extra := append(OCIOf(m), slices.DeleteFunc(loadbalancer.Names(), func(name string) bool { return CheckBalancer(name, m) != nil })...)
+	if hasComponent(m, registryserver.Component) {
+		extra = append(extra, registryserver.Component)
+	}
+	return extra
+}
+
+// CheckControlPlane checks that a control plane's image includes the load balancer, if that load
+// balancer runs on the control planes.
+func CheckControlPlane(balancer string, m nodespec.Manifest) error {
+	if !loadbalancer.Get(balancer).Virtual {
+		return nil
+	}
+	return CheckBalancer(balancer, m)
+}
+
+// CheckBalancer checks that an image includes the named load balancer.
+func CheckBalancer(name string, m nodespec.Manifest) error {
+	kind := loadbalancer.Get(name)
+	if kind.Package == "" || hasComponent(m, kind.Package) {
+		return nil
+	}
+	return fmt.Errorf("the image does not include load balancer %s; build one that does: kluster build node-image --api-balancer %s", kind.Name, kind.Name)
+}

@@ -1,0 +1,120 @@
+package nodeimages
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/node-image/build"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// sandboxRepository is the repository name for the images of build containers. Each tag is removed
+// when its run ends.
+const sandboxRepository = "kluster/sandbox"
+
+// Sandbox runs steps of an image build in temporary containers.
+type Sandbox struct{ Provider provider.Provider }
+
+var _ build.Sandbox = Sandbox{}
+
+// Run implements build.Sandbox.
+func (s Sandbox) Run(ctx context.Context, r build.SandboxRun) (err error) {
+	can := s.Provider.Abilities()
+	if err := provider.Lacks(can.Images); err != nil {
+		return err
+	}
+	s.Provider = can.Builder
+	access, err := s.Provider.Access(ctx)
+	if err != nil {
+		return err
+	}
+	if len(r.Mounts) > 0 && !access.SeesFiles() {
+		return cluster.UnfitError(errors.New("compiling C code requires host files that the container engine cannot mount"),
+			"allow downloads from upstream, set KLUSTER_IMAGES to a registry, or run: kluster bundle load FILE")
+	}
+	id := strings.ToLower(rand.Text())
+	ref := sandboxRepository + ":" + id // unique tag, because runs with the same image may overlap
+	if err := can.Images.LoadImage(ctx, ref, r.Image, nil); err != nil {
+		return fmt.Errorf("preparing a container for %s: %w", r.Name, err)
+	}
+	labels, release, err := cluster.New(s.Provider, cluster.Options{}).HoldBuild(ctx)
+	if err != nil {
+		return err
+	}
+	defer release()
+	spec := provider.NodeSpec{
+		Name: "kluster-build-" + r.Name + "-" + id[:8], Image: ref, Labels: labels,
+		Command: []string{"sleep", "infinity"}, System: r.System, Volumes: slices.AppendSeq(slices.Clone(r.Volumes), maps.Keys(r.Inputs)),
+		NoNetwork: true, // build steps download nothing
+	}
+	for host, path := range r.Mounts {
+		spec.Mounts = append(spec.Mounts, provider.Mount{HostPath: host, Path: path, ReadOnly: true})
+	}
+	// Defer the cleanup first: an interrupted CreateNode may still create the container.
+	defer func() { err = errors.Join(err, s.clean(ctx, labels, ref)) }()
+	node, err := s.Provider.CreateNode(ctx, spec)
+	if err != nil {
+		return err
+	}
+	return s.runIn(ctx, node, r)
+}
+
+func (s Sandbox) runIn(ctx context.Context, node provider.Node, r build.SandboxRun) error {
+	if err := s.Provider.StartNode(ctx, node.ID); err != nil {
+		return err
+	}
+	for dir, write := range r.Inputs {
+		if err := s.copyIn(ctx, node, dir, write); err != nil {
+			return err
+		}
+	}
+	if err := s.Provider.Exec(ctx, node.ID, provider.Command{Args: r.Args, Env: r.Env, Stdout: r.Stdout}); err != nil {
+		return err
+	}
+	for path, w := range r.Outputs {
+		if err := s.copyOut(ctx, node, path, w); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s Sandbox) copyIn(ctx context.Context, node provider.Node, dir string, write func(io.Writer) error) error {
+	r, w := io.Pipe()
+	var writing sync.WaitGroup
+	defer writing.Wait()
+	defer r.Close()
+	writing.Go(func() { w.CloseWithError(write(w)) })
+	return s.Provider.CopyTo(ctx, node.ID, dir, r)
+}
+
+func (s Sandbox) copyOut(ctx context.Context, node provider.Node, path string, w io.Writer) error {
+	out, err := s.Provider.CopyFrom(ctx, node.ID, path)
+	if err != nil {
+		return err
+	}
+	defer out.Close()
+	if _, err := io.Copy(w, out); err != nil {
+		return fmt.Errorf("reading %s from %s: %w", path, node.Name, err)
+	}
+	return nil
+}
+
+// clean removes the container and its image tag, even if ctx is canceled.
+func (s Sandbox) clean(ctx context.Context, sel provider.Selector, ref string) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTime)
+	defer cancel()
+	if err := s.Provider.Remove(ctx, sel); err != nil {
+		return err
+	}
+	_ = s.Provider.Abilities().Images.RemoveImage(ctx, ref)
+	return nil
+}

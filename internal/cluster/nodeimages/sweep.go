@@ -1,0 +1,53 @@
+package nodeimages
+
+import (
+	"context"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// SweepBuilds removes the temporary build containers that dead processes left behind.
+func SweepBuilds(ctx context.Context, env *cluster.Env) error {
+	dead, err := DeadBuilds(ctx, env)
+	if err != nil {
+		return err
+	}
+	for _, n := range dead {
+		if err := RemoveBuild(ctx, env, n); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// DeadBuilds returns the temporary build containers whose process has exited.
+func DeadBuilds(ctx context.Context, env *cluster.Env) ([]provider.Node, error) {
+	nodes, err := env.Provider.Nodes(ctx, provider.Selector{cluster.BuildLabel: ""})
+	if err != nil {
+		return nil, err
+	}
+	var dead []provider.Node
+	for _, n := range nodes {
+		by, err := env.HolderOf(ctx, n)
+		if err != nil {
+			return nil, err
+		}
+		if by == nil {
+			dead = append(dead, n)
+		}
+	}
+	return dead, nil
+}
+
+// RemoveBuild removes a temporary build container, its volumes and its image tag.
+func RemoveBuild(ctx context.Context, env *cluster.Env, n provider.Node) error {
+	if err := env.Provider.Remove(ctx, provider.Selector{cluster.BuildLabel: n.Labels[cluster.BuildLabel]}); err != nil {
+		return err
+	}
+	if !strings.HasPrefix(n.Image, sandboxRepository+":") {
+		return nil // a Helper uses a node image, which must be kept
+	}
+	return env.ImageStore().RemoveImage(ctx, n.Image)
+}

@@ -1,0 +1,94 @@
+// Package nodeparts installs parts of another node image in running nodes. It unpacks the image's
+// layers next to the node's own files and adds symlinks to them. Running processes are not
+// affected, and the installed parts survive restarts.
+package nodeparts
+
+import (
+	"context"
+	"fmt"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// Target is a node to install parts in.
+type Target struct {
+	Node provider.Node
+	// Volumes lists directories to place on a volume.
+	Volumes []string
+	// Holds is the node's manifest after the installation.
+	Holds nodespec.Manifest
+}
+
+// Install installs parts in running nodes in parallel, sending each node only the layers it lacks.
+// title names the parts in progress output. If Install fails, the nodes keep working as before, and
+// a retry reuses the layers already sent.
+func Install(ctx context.Context, env *cluster.Env, title string, parts *nodeimages.Parts, to ...Target) error {
+	return send(ctx, env, title, parts, to, (*node).withoutOwn, (*node).activate)
+}
+
+// Unpack is like Install for parts that will replace a node's existing binaries. The parts stay
+// unused until Replace is called. Unpack also sends layers of the node's own image, because an
+// earlier Replace may have superseded them.
+func Unpack(ctx context.Context, env *cluster.Env, title string, parts *nodeimages.Parts, nodes ...provider.Node) error {
+	var to []Target
+	for _, n := range nodes {
+		to = append(to, Target{Node: n})
+	}
+	nothing := func(*node, context.Context) error { return nil }
+	return send(ctx, env, title, parts, to, nothing, nothing)
+}
+
+func send(ctx context.Context, env *cluster.Env, title string, parts *nodeimages.Parts, to []Target, choose, activate func(*node, context.Context) error) error {
+	var nodes []*node
+	for _, t := range to {
+		nodes = append(nodes, &node{Target: t, env: env, layers: parts.Layers, step: env.Reporter.Step("copying "+title+" to "+t.Node.Name, 0)})
+	}
+	err := each(ctx, nodes, choose)
+	if err == nil {
+		err = install(ctx, env, parts, nodes)
+	}
+	if err == nil {
+		err = each(ctx, nodes, activate)
+	}
+	if ctx.Err() != nil {
+		err = context.Cause(ctx)
+	}
+	for _, n := range nodes {
+		n.step.End(err)
+	}
+	return err
+}
+
+func install(ctx context.Context, env *cluster.Env, parts *nodeimages.Parts, nodes []*node) error {
+	if err := each(ctx, nodes, (*node).listLayers); err != nil {
+		return err
+	}
+	host, err := env.Provider.Host(ctx)
+	if err != nil {
+		return err
+	}
+	s := &stream{nodes: nodes}
+	if err := s.checkDisk(host, parts.Layers); err != nil {
+		return err
+	}
+	return parts.Read(ctx, s.wanted(parts.Layers), s.layer)
+}
+
+// each calls do for all nodes in parallel.
+func each(ctx context.Context, nodes []*node, do func(*node, context.Context) error) error {
+	group, ctx := errgroup.WithContext(ctx)
+	for _, n := range nodes {
+		group.Go(func() error {
+			if err := do(n, ctx); err != nil {
+				return fmt.Errorf("node %s: %w", n.Node.Name, err)
+			}
+			return nil
+		})
+	}
+	return group.Wait()
+}

@@ -1,0 +1,43 @@
+package nodeparts
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// Manifest returns a node's current manifest. The node need not be running.
+func Manifest(ctx context.Context, env *cluster.Env, n provider.Node) (nodespec.Manifest, error) {
+	own, err := nodeimages.ManifestOf(provider.Image{Labels: n.Labels})
+	if err != nil {
+		return own, fmt.Errorf("image %q: %w", n.Image, err)
+	}
+	now, err := env.Brought(ctx, n)
+	if errors.Is(err, provider.ErrNotFound) {
+		return own, nil
+	}
+	return now, err
+}
+
+// With returns holds with the components selected by match replaced by their records in from.
+func With(holds, from nodespec.Manifest, match func(component string) bool) nodespec.Manifest {
+	holds.Components = slices.Clone(holds.Components)
+	for i, own := range holds.Components {
+		j := slices.IndexFunc(from.Components, func(c nodespec.ComponentRecord) bool { return c.Name == own.Name })
+		if j >= 0 && match(own.Name) {
+			holds.Components[i] = from.Components[j]
+		}
+	}
+	return holds
+}
+
+func writeManifest(ctx context.Context, env *cluster.Env, n provider.Node, holds nodespec.Manifest) error {
+	return env.PutFiles(ctx, n, nodespec.File{Path: nodespec.ManifestFile, Mode: 0o644, Data: encode.JSON(holds)})
+}

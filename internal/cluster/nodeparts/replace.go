@@ -1,0 +1,46 @@
+package nodeparts
+
+import (
+	"context"
+	_ "embed" // for the scripts
+
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// beforeDir holds a backup of the symlinks that Replace overwrote, until Keep or Restore is called.
+const beforeDir = partsDir + "/before"
+
+var (
+	//go:embed replace.sh
+	replaceScript string
+	//go:embed restore.sh
+	restoreScript string
+)
+
+// Replace points a node's symlinks at the unpacked parts instead of its current binaries of the
+// same names. Running processes are not affected.
+func Replace(ctx context.Context, env *cluster.Env, n provider.Node, parts *nodeimages.Parts) error {
+	args := []string{beforeDir}
+	for _, l := range parts.Layers {
+		args = append(args, layerDir(l))
+	}
+	return nodeOf(env, n).run(ctx, replaceScript, args...)
+}
+
+// Restore undoes Replace, even if a killed process called it.
+func Restore(ctx context.Context, env *cluster.Env, n provider.Node) error {
+	return nodeOf(env, n).run(ctx, restoreScript, beforeDir)
+}
+
+// Keep makes Replace permanent and records the node's new manifest.
+func Keep(ctx context.Context, env *cluster.Env, n provider.Node, holds nodespec.Manifest) error {
+	if err := nodeOf(env, n).run(ctx, `rm -rf "$1"`, beforeDir); err != nil {
+		return err
+	}
+	return writeManifest(ctx, env, n, holds)
+}
+
+func nodeOf(env *cluster.Env, n provider.Node) *node { return &node{Target: Target{Node: n}, env: env} }

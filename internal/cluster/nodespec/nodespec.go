@@ -1,0 +1,332 @@
+// Package nodespec defines the contract between kluster and the node image: labels, paths, ports,
+// the configuration that a node reads at boot, and the image manifest. It contains no logic beyond
+// encoding.
+package nodespec
+
+import (
+	"net/netip"
+	"strings"
+)
+
+// Labels on containers, volumes, networks and images.
+const (
+	// LabelCluster holds the cluster name. Every object of a cluster has it.
+	LabelCluster = "io.kluster.cluster"
+	// LabelCreation holds the random ID of the create operation that created the object, so that a
+	// rollback removes only its own objects.
+	LabelCreation = "io.kluster.creation"
+	// LabelCreator identifies the process that created the object; see cluster.Creator.
+	LabelCreator = "io.kluster.creator"
+	// LabelRole holds a Role.
+	LabelRole = "io.kluster.role"
+	// LabelNode holds the node name, on a node and on the objects that belong to it.
+	LabelNode = "io.kluster.node"
+	// LabelSpec, on each node, holds the resolved settings that later commands need (version, API
+	// port, subnets) as JSON. It contains no secrets.
+	LabelSpec = "io.kluster.spec"
+	// LabelManifest, on images, holds a Manifest as JSON.
+	LabelManifest = "io.kluster.manifest"
+	// LabelProtocol, on images, holds the Protocol version of the image's kluster-node.
+	LabelProtocol = "io.kluster.protocol"
+	// LabelLayers, on images, holds a JSON object that maps directories to layer diff IDs. It lists
+	// each directory that comes from a single layer (those in StoreDir and those of large
+	// binaries), for container engines that mount such layers separately.
+	LabelLayers = "io.kluster.layers"
+	// LabelKubernetes, on images, holds the Kubernetes version, "v1.36.3".
+	LabelKubernetes = "io.kluster.kubernetes"
+)
+
+// ImageRepository is the repository for node images, as in
+// "kluster/node:v1.36.3-0123456789ab".
+const ImageRepository = "kluster/node"
+
+// Protocol is the version of the contract between kluster and the kluster-node binary in an image.
+// It covers the Node type and the paths.
+const Protocol = 6
+
+// Role is the role of a machine in a cluster.
+type Role string
+
+// Roles. Those from RoleRegistry on belong to auxiliary containers, not to cluster members.
+const (
+	RoleControlPlane Role = "control-plane"
+	RoleWorker       Role = "worker"
+	RoleLoadBalancer Role = "load-balancer"
+	// RoleRegistry is a registry that serves images to the nodes.
+	RoleRegistry Role = "registry"
+	// RoleLock is a container that never runs. It exists while an operation is changing the
+	// cluster's nodes.
+	RoleLock Role = "lock"
+	// RoleFault is a container that never runs. It records a fault that has to be reverted from
+	// outside the affected nodes.
+	RoleFault Role = "fault"
+	// RolePort forwards a host port to the cluster's Services.
+	RolePort Role = "port"
+)
+
+// Ports.
+const (
+	// APIPort is the port of the node-local proxy and the load balancer. It cannot be 6443, which
+	// kubeadm's kube-apiserver binds on every address.
+	APIPort = 16443
+	// APIServerPort is the port of kube-apiserver itself.
+	APIServerPort = 6443
+	// MirrorsPort is the port, on 127.0.0.1, of the registry mirror proxy for container runtimes
+	// that cannot be configured with mirrors.
+	MirrorsPort = 16444
+	// FirstServicePort is the first of the consecutive load balancer ports that forward to Services
+	// of type LoadBalancer.
+	FirstServicePort = 20000
+)
+
+// InternalDomain is the DNS suffix of services that clusters share. These names bypass HTTP
+// proxies.
+const InternalDomain = ".kluster.internal"
+
+// Paths in a node.
+const (
+	// NodeFile holds the Node as JSON. It is copied in before the node first starts.
+	NodeFile = "/etc/kluster/node.json"
+	// ManifestFile holds the node's Manifest if the node has more components than its image.
+	ManifestFile = "/etc/kluster/manifest.json"
+	// RecordFile, on control plane nodes, records the configuration that the cluster was created
+	// with, for snapshots.
+	RecordFile = "/etc/kluster/cluster.json"
+	// KubeadmFile is the node's kubeadm configuration.
+	KubeadmFile = "/etc/kluster/kubeadm.yaml"
+	// ReadyFile is written on the first control plane node when a create succeeds. A cluster
+	// without it is incomplete.
+	ReadyFile = "/etc/kluster/created"
+	// BootedFile is written once systemd and the container runtime are up. It is a regular file on
+	// the root filesystem so that it can be checked without an exec: on cgroup v2, starting a
+	// process in the node before systemd has moved to its own cgroup would break the hierarchy.
+	BootedFile = "/etc/kluster/booted"
+	// BootstrapFile holds the commands that bootstrap a control plane node, as a JSON array of
+	// argument lists. BootstrapResult holds their result.
+	BootstrapFile   = "/etc/kluster/bootstrap.json"
+	BootstrapResult = "/etc/kluster/bootstrapped.json"
+	// JoinFile is the kubeadm join configuration of an added control plane node, and JoinConf its
+	// discovery kubeconfig. Both are written when it is the node's turn to join, followed by the
+	// empty marker JoinTurn. All three are removed after the join.
+	JoinFile = "/etc/kluster/join.yaml"
+	JoinConf = "/etc/kluster/join.conf"
+	JoinTurn = "/etc/kluster/join"
+	// JoinedFile is written on a node once it has been added to a cluster successfully.
+	JoinedFile = "/etc/kluster/joined"
+	// StoreDir holds the preloaded images in the node image's read-only layers, with one directory
+	// per runtime ("/opt/kluster/store/containerd").
+	StoreDir = "/opt/kluster/store"
+	// SnapshotStoreDir is like StoreDir, for the images of the snapshot that the cluster was
+	// restored from. A runtime's directory is used only if it contains SnapshotStoreMark.
+	SnapshotStoreDir  = "/opt/kluster/snapshot"
+	SnapshotStoreMark = ".complete"
+	// NetworkFile holds the node's pod CIDRs as PodRanges JSON. The pod network service writes it
+	// for the CNI plugin.
+	NetworkFile = "/run/kluster/pod-ranges.json"
+	// PolicySocket is where the IPAM plugin waits for a new pod's NetworkPolicies to be enforced.
+	// It and PolicyMark exist while the cluster has policies; PolicyMark also survives a node
+	// restart.
+	PolicySocket = "/run/kluster/policy.sock"
+	PolicyMark   = "/var/lib/kluster/policies"
+	// BootRecord holds the timings of kluster-node's steps during the last boot, as one JSON object
+	// per line: name, start, end, error.
+	BootRecord = "/run/kluster/boot-steps.jsonl"
+	// NodeBinary is the binary built from cmd/kluster-node. It is the image's entrypoint ("init")
+	// and also runs under other names through symlinks.
+	NodeBinary = "/usr/local/bin/kluster-node"
+	// KubeletConf is the kubelet's kubeconfig, in kubeadm's location.
+	KubeletConf = "/etc/kubernetes/kubelet.conf"
+	// KubeletDropIns is the kubelet's drop-in directory. RuntimeDropIn holds the settings that are
+	// specific to the container runtime.
+	KubeletDropIns = "/etc/kubernetes/kubelet.conf.d"
+	RuntimeDropIn  = KubeletDropIns + "/05-runtime.conf"
+	// AuthoritiesDir is Debian's directory for additional trusted CA certificates, stored as PEM
+	// files named NAME.crt.
+	AuthoritiesDir = "/usr/local/share/ca-certificates"
+	// MirrorsDir holds the node's registry mirrors: one NAME.json per source, containing a list of
+	// Mirror. Mirrors are tried in file name order.
+	MirrorsDir = "/etc/kluster/mirrors.d"
+	// MirrorsTrusted contains only MirrorsAuthority, the CA of the mirror proxy. Runtimes that
+	// cannot be configured with mirrors trust it in addition to the system CAs.
+	MirrorsTrusted   = "/run/kluster/mirrors/trusted"
+	MirrorsAuthority = MirrorsTrusted + "/kluster-mirrors.pem"
+	// BalancerManifests is the kustomization directory for MetalLB, which implements Services of
+	// type LoadBalancer.
+	BalancerManifests = "/usr/local/share/kluster/metallb"
+	// AdminConf is kubeadm's admin kubeconfig, on control plane nodes.
+	AdminConf = "/etc/kubernetes/admin.conf"
+	// LoadBalancerConfig is the HAProxy configuration file in the load balancer.
+	LoadBalancerConfig = "/etc/haproxy/haproxy.cfg"
+)
+
+// Volumes are the write-heavy directories of a node, which must not be on the container's root
+// filesystem. Container runtime directories also get volumes, because overlayfs cannot keep its
+// upper layers on overlayfs. The PVC directory gets one for the same reason: PVCs may be the node
+// disks of a nested cluster.
+var Volumes = []string{"/var/lib/kubelet", "/var/lib/etcd", "/var/log", "/var/local-path-provisioner"}
+
+// Pod networks that are not provided by an add-on.
+const (
+	OwnNetwork = "default" // kluster's built-in network
+	NoNetwork  = "none"    // the user may install a CNI plugin
+)
+
+// AddonNetwork returns the name of the add-on that provides the pod network cni, or "" if there is
+// none.
+func AddonNetwork(cni string) string {
+	if cni == OwnNetwork || cni == NoNetwork {
+		return ""
+	}
+	return cni
+}
+
+// File is a root-owned file to copy into a node before it first starts.
+type File struct {
+	Path string // absolute
+	Mode uint32 // permission bits
+	Data []byte
+	Link string // symlink target; if set, Mode and Data are ignored
+}
+
+// Node is the configuration that a node reads at boot. It contains no secrets.
+type Node struct {
+	Protocol int    `json:"protocol"`
+	Cluster  string `json:"cluster"`
+	Name     string `json:"name"`
+	Role     Role   `json:"role"`
+	Runtime  string `json:"runtime"`
+	// OCIRuntime is the OCI runtime for containers, or "" for the container runtime's default.
+	OCIRuntime string `json:"ociRuntime,omitempty"`
+	// Addrs are the node's fixed addresses, the primary family first.
+	Addrs []netip.Addr `json:"addrs"`
+	// APIHost is the hostname of the cluster's API endpoint. It resolves to 127.0.0.1 (or ::1) on
+	// every node.
+	APIHost string `json:"apiHost"`
+	// APIServers lists the "host:port" of every kube-apiserver, for the node-local proxy, which
+	// prefers the node's own.
+	APIServers []string `json:"apiServers"`
+	// PodSubnets and ServiceSubnets are the cluster's CIDRs, the primary family first.
+	PodSubnets     []netip.Prefix `json:"podSubnets"`
+	ServiceSubnets []netip.Prefix `json:"serviceSubnets"`
+	// CNI is the pod network that the node was created for: OwnNetwork, NoNetwork or the name of an
+	// add-on.
+	CNI string `json:"cni"`
+	// APIBalancer names the load balancer implementation (see internal/kube/loadbalancer), or is ""
+	// for the default.
+	APIBalancer string `json:"apiBalancer,omitempty"`
+	// VirtualAddr is the virtual IP of the API server, which moves between control plane nodes. It
+	// is the zero value if there is none.
+	VirtualAddr netip.Addr `json:"virtualAddr,omitzero"`
+	// CNIFile is the name of the CNI configuration file, or "" for the default.
+	CNIFile string `json:"cniFile,omitempty"`
+	// BalancerAddrs are the address pools for Services of type LoadBalancer. It is empty if kluster
+	// does not implement them.
+	BalancerAddrs []AddrRange `json:"balancerAddrs,omitempty"`
+	// DNSSearch, if not nil, replaces the search list of resolv.conf.
+	DNSSearch []string `json:"dnsSearch,omitempty"`
+	// KeepDNSSearch is true if the user did not set DNSSearch.
+	KeepDNSSearch bool `json:"keepDNSSearch"`
+	// MissingCaps are the capabilities that the container engine could not grant. The OCI shim and
+	// the runtime's configuration depend on them.
+	MissingCaps []string `json:"missingCaps,omitempty"`
+	// PauseImage is the sandbox image of every pod, as kubeadm names it
+	// ("registry.k8s.io/pause:3.10.2").
+	PauseImage string `json:"pauseImage,omitempty"`
+	// RuntimePatches are TOML documents merged into the container runtime's configuration, and
+	// RuntimeJSONPatches are RFC 6902 patches applied to it. If the runtime does not support
+	// patches, they are kept in case the node switches runtimes later.
+	RuntimePatches     []string `json:"runtimePatches,omitempty"`
+	RuntimeJSONPatches []string `json:"runtimeJSONPatches,omitempty"`
+	// KubeadmDefaults turns off the node's tuning.
+	KubeadmDefaults bool `json:"kubeadmDefaults,omitempty"`
+	// SelfSignedKubelet is set if the kubelet signs its own serving certificate, as with kubeadm.
+	SelfSignedKubelet bool `json:"selfSignedKubelet,omitempty"`
+	// Mounts are the paths at which the user mounted files and directories.
+	Mounts []string `json:"mounts,omitempty"`
+}
+
+// Mirror sources, in the order they are tried; see MirrorsDir.
+const (
+	MirrorsOfCluster = "10-cluster"
+	MirrorsOfUser    = "20-user"
+	MirrorsOfCaches  = "30-caches"
+)
+
+// Mirror lists the mirrors of one registry.
+type Mirror struct {
+	// Of is the registry host as it appears in image references, with the port unless it is 443:
+	// "docker.io", "registry.example:5000".
+	Of string `json:"of"`
+	// Endpoints are the mirror URLs, tried in order before the registry itself:
+	// "http://cache.example:5000", or "https://mirror.example/hub" if the mirror prefixes
+	// repository names with "hub/".
+	Endpoints []string `json:"endpoints"`
+}
+
+// AddrRange is an inclusive range of addresses in one IP family.
+type AddrRange struct {
+	First netip.Addr `json:"first"`
+	Last  netip.Addr `json:"last"`
+}
+
+// String returns "FIRST-LAST".
+func (r AddrRange) String() string { return r.First.String() + "-" + r.Last.String() }
+
+// PodRanges is the content of NetworkFile.
+type PodRanges struct {
+	Ranges []netip.Prefix `json:"ranges"`
+	MTU    int            `json:"mtu"`
+}
+
+// Manifest describes the contents of a node image.
+type Manifest struct {
+	Kubernetes string            `json:"kubernetes"` // "v1.36.3"
+	Arch       string            `json:"arch"`
+	Runtimes   []string          `json:"runtimes"`
+	Recipe     string            `json:"recipe"` // digest of all inputs, "sha256:..."
+	Components []ComponentRecord `json:"components"`
+	Packages   []PackageRecord   `json:"packages"` // Debian packages in the base image
+	Images     []ImageRecord     `json:"images"`   // preloaded container images
+	// Unavailable lists the URLs and image references that could not be downloaded and were built
+	// from source instead.
+	Unavailable []string `json:"unavailable,omitempty"`
+	// KubeadmDefaults is set if the image honours Node.KubeadmDefaults.
+	KubeadmDefaults bool `json:"kubeadmDefaults,omitempty"`
+}
+
+// ComponentRecord describes one binary in the image.
+type ComponentRecord struct {
+	Name    string `json:"name"`
+	Version string `json:"version"`
+	Source  string `json:"source"` // "module example.com/x@v1", "release URL", "debian", "file"
+	Digest  string `json:"digest"` // "sha256:..." of the binary or its layer
+	// Differs describes how the binary differs from upstream's. If it is set, Version ends in
+	// Modified.
+	Differs string `json:"differs,omitempty"`
+}
+
+// Modified is the version suffix of a source build that differs from upstream's.
+const Modified = "+kluster"
+
+// Release returns the upstream version that a component's version is based on.
+func Release(version string) string { return strings.TrimSuffix(version, Modified) }
+
+// PackageRecord is one Debian package.
+type PackageRecord struct {
+	Name    string `json:"name"`
+	Version string `json:"version"`
+}
+
+// ImageRecord is one preloaded container image.
+type ImageRecord struct {
+	Ref    string `json:"ref"` // "registry.k8s.io/pause:3.10.2"
+	Digest string `json:"digest"`
+	Size   int64  `json:"size"` // bytes, unpacked
+	// Upstream and ID are set for a pulled image. Upstream is its published digest, and ID the
+	// digest of its config.
+	Upstream string `json:"upstream,omitempty"`
+	ID       string `json:"id,omitempty"`
+	// Without lists the container runtimes for which the image is not preloaded. Their nodes pull
+	// it.
+	Without []string `json:"without,omitempty"`
+}

@@ -1,0 +1,62 @@
+package nodespec
+
+import (
+	"net/netip"
+	"time"
+)
+
+// Pod configures "kluster-node pod init", which turns a pod into a machine with a disk and fixed
+// addresses.
+type Pod struct {
+	Hostname string `json:"hostname"`
+	// Command runs as PID 1.
+	Command []string              `json:"command"`
+	Hosts   map[string]netip.Addr `json:"hosts,omitempty"`
+	// Volumes are mounted from the disk, Tmpfs from memory, and FromImage read-only from the image.
+	Volumes   []string `json:"volumes,omitempty"`
+	Tmpfs     []string `json:"tmpfs,omitempty"`
+	FromImage []string `json:"fromImage,omitempty"`
+	// Confined drops all capabilities from Command.
+	Confined bool `json:"confined,omitempty"`
+	// CPUs and Memory (in bytes) are the pod's limits; 0 means unlimited.
+	CPUs   float64 `json:"cpus,omitempty"`
+	Memory int64   `json:"memory,omitempty"`
+
+	// Addrs are the pod's addresses on the overlay network. VNI is the overlay's VXLAN ID, and
+	// Peers the headless Service that lists its pods.
+	Addrs []netip.Prefix `json:"addrs,omitempty"`
+	VNI   int            `json:"vni,omitempty"`
+	Peers string         `json:"peers,omitempty"`
+}
+
+// A pod's mount points, and the keys of its Secret.
+const (
+	PodDisk   = "/.kluster/disk"
+	PodSecret = "/.kluster/secret"
+
+	// PodKey holds a Pod as JSON.
+	PodKey = "pod.json"
+	// PodFilesKey holds a tar archive. An empty disk receives all of its files; otherwise only the
+	// files whose PodSerial PAX record is higher than at the last start are extracted.
+	PodFilesKey = "files.tar"
+	PodSerial   = "KLUSTER.serial"
+	// PodVotedKey is set once a quorum member has run. From then on, the member must not start with
+	// an empty disk.
+	PodVotedKey = "voted"
+)
+
+const (
+	// PodFile holds the Pod as JSON once "pod init" has finished. It is in /dev so that it
+	// disappears when the container restarts.
+	PodFile = "/dev/.kluster-pod.json"
+	// OverlayLink is the interface that has a pod's fixed addresses.
+	OverlayLink = "kluster0"
+	// PodNotFound is the exit code of "pod pack" and "pod unpack" for a path that does not exist.
+	PodNotFound = 44
+)
+
+// PodUse is the output of "kluster-node pod use"; see provider.Use.
+type PodUse struct {
+	CPU                 time.Duration
+	Memory, MemoryLimit int64
+}

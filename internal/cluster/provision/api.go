@@ -1,0 +1,143 @@
+package provision
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/kluster-project/kluster/internal/addon/addonspec"
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/trace"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+)
+
+// Connect creates the batch's Kubernetes clients from a kubeconfig.
+func (b *Batch) Connect(conf []byte) (err error) {
+	b.Client, b.Dynamic, err = b.Clients(conf)
+	return err
+}
+
+// Poll calls done until it returns true or an error, ctx is done, or the cluster is deleted.
+func (b *Batch) Poll(ctx context.Context, done func(context.Context) (bool, error)) error {
+	checked := time.Now()
+	return cluster.AskUntil(ctx, cluster.PollEvery, func(ctx context.Context) (bool, error) {
+		if ok, err := done(ctx); ok || err != nil || time.Since(checked) < cluster.DeletedLook {
+			return ok, err
+		}
+		checked = time.Now()
+		if b.IsDeleted(ctx) {
+			return false, errors.New("the cluster's nodes were removed")
+		}
+		return false, nil
+	})
+}
+
+// WaitNodes waits until all nodes are registered and, if ready is set, Ready.
+func (b *Batch) WaitNodes(ctx context.Context, step status.Step, ready bool) error {
+	defer trace.Start(ctx, trace.Act, "API", "wait for the nodes").End()
+	var missing []string
+	err := b.FollowNodes(ctx, func(nodes map[string]*corev1.Node) (bool, error) {
+		missing = nil
+		for _, n := range b.Cfg.Nodes {
+			if node := nodes[n.Name]; node == nil {
+				missing = append(missing, n.Name+" is not registered")
+			} else if why := cluster.NotReady(node); ready && why != "" {
+				missing = append(missing, n.Name+": "+why)
+			}
+		}
+		step.Detail(strings.Join(missing, ", "))
+		return len(missing) == 0, nil
+	})
+	if err != nil {
+		return fmt.Errorf("waiting for nodes (%s): %w", strings.Join(missing, "; "), err)
+	}
+	return nil
+}
+
+// Persist retries do until it succeeds or fails with a permanent error.
+func (b *Batch) Persist(ctx context.Context, what string, do func(context.Context) error) error {
+	return b.Poll(ctx, func(ctx context.Context) (bool, error) {
+		err := do(ctx)
+		if err != nil && cluster.Permanent(err) != nil {
+			return false, fmt.Errorf("%s: %w", what, err)
+		}
+		return err == nil, nil
+	})
+}
+
+// Apply applies an object with server-side apply. It retries transient errors, because API servers
+// behind the load balancer may still be starting.
+func (b *Batch) Apply(ctx context.Context, o *unstructured.Unstructured) error {
+	return b.Persist(ctx, "applying "+o.GetKind()+" "+o.GetName(), func(ctx context.Context) error {
+		return cluster.ApplyObject(ctx, b.Dynamic, o)
+	})
+}
+
+// ExcludeLabel excludes a node from LoadBalancer Services. kubeadm sets it on control planes, which
+// is wrong for control planes that run workloads.
+const ExcludeLabel = "node.kubernetes.io/exclude-from-external-load-balancers"
+
+// LabelNodes labels every node as soon as it is registered.
+func (b *Batch) LabelNodes(ctx context.Context) error {
+	labeled := map[string]bool{}
+	return b.FollowNodes(ctx, func(nodes map[string]*corev1.Node) (bool, error) {
+		for _, n := range b.Cfg.Nodes {
+			if nodes[n.Name] == nil || labeled[n.Name] {
+				continue
+			}
+			if err := b.labelNode(ctx, n); err != nil {
+				return false, err
+			}
+			labeled[n.Name] = true
+		}
+		return len(labeled) == len(b.Cfg.Nodes), nil
+	})
+}
+
+// metadataPatch returns the metadata of a merge patch. It omits empty maps, because null would
+// remove values set by others, such as the kubelet.
+func metadataPatch(labels map[string]any, annotations map[string]string) map[string]any {
+	patch := map[string]any{}
+	if len(labels) > 0 {
+		patch["labels"] = labels
+	}
+	if len(annotations) > 0 {
+		patch["annotations"] = annotations
+	}
+	return patch
+}
+
+// labelNode sets the labels and annotations that a kubelet may not set on its own node, and removes
+// ExcludeLabel from control planes that run workloads.
+func (b *Batch) labelNode(ctx context.Context, n clusterconfig.Node) error {
+	labels := map[string]any{}
+	for k, v := range b.Kubeadm[n.Name].Labels {
+		labels[k] = v
+	}
+	for _, name := range b.Runs[n.Name].Classes() {
+		labels[addonspec.OCILabel+name] = "true"
+	}
+	if n.Role == nodespec.RoleControlPlane && !n.KeepExcludeLB {
+		labels[ExcludeLabel] = nil
+	}
+	metadata := metadataPatch(labels, b.Kubeadm[n.Name].Annotations)
+	if len(metadata) == 0 {
+		return nil
+	}
+	patch := encode.JSON(map[string]any{"metadata": metadata})
+	_, err := b.Client.CoreV1().Nodes().Patch(ctx, n.Name, types.MergePatchType, patch, metav1.PatchOptions{})
+	if err != nil {
+		return fmt.Errorf("labeling node %s: %w", n.Name, err)
+	}
+	return nil
+}

@@ -1,0 +1,67 @@
+package provision
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// IsDeleted reports whether the load balancer, which reserves the cluster's name, has been removed.
+func (b *Batch) IsDeleted(ctx context.Context) bool {
+	if _, made := b.Nodes[b.Balancer()]; !made {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, cluster.LookTime)
+	defer cancel()
+	var last []provider.Node
+	for changed := time.Now(); ; {
+		nodes, err := b.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCreation: b.ID})
+		if err != nil {
+			return false
+		}
+		if !slices.ContainsFunc(nodes, cluster.IsLoadBalancer) {
+			return true
+		}
+		if slices.ContainsFunc(nodes, isRemoving) || !slices.EqualFunc(nodes, last, sameState) {
+			last, changed = nodes, time.Now()
+		}
+		// Delete removes machines in parallel, so the load balancer may disappear after the others.
+		if !b.anyRemoved(nodes) || time.Since(changed) >= removalSettleTime || !wait.For(ctx, removalPoll) {
+			return false
+		}
+	}
+}
+
+const (
+	// removalSettleTime is how long IsDeleted waits for further removals after the last change.
+	removalSettleTime = 2 * time.Second
+	// removalPoll is the poll interval while machines are being removed.
+	removalPoll = 250 * time.Millisecond
+)
+
+func sameState(a, b provider.Node) bool {
+	return a.ID == b.ID && a.State == b.State
+}
+
+func isRemoving(n provider.Node) bool { return n.Removing }
+
+// anyRemoved reports whether any of the batch's machines is being removed or is missing from now.
+func (b *Batch) anyRemoved(now []provider.Node) bool {
+	present := map[string]bool{}
+	for _, n := range now {
+		if present[n.ID] = true; n.Removing {
+			return true
+		}
+	}
+	for _, n := range b.Nodes {
+		if !present[n.ID] {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,85 @@
+package provision
+
+import (
+	"context"
+	"path"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/watch"
+
+	"github.com/kluster-project/kluster/internal/cluster"
+)
+
+// FollowNodes calls done with all nodes, keyed by name, whenever a node changes. It stops when done
+// returns true or a permanent error.
+func (b *Batch) FollowNodes(ctx context.Context, done func(map[string]*corev1.Node) (bool, error)) error {
+	return b.Poll(ctx, follow(b.Client.CoreV1().Nodes(), metav1.ListOptions{}, done))
+}
+
+// FollowPods is like FollowNodes for the pods that match which, keyed by "namespace/name".
+func (b *Batch) FollowPods(ctx context.Context, namespace string, which metav1.ListOptions, done func(map[string]*corev1.Pod) (bool, error)) error {
+	return b.Poll(ctx, follow(b.Client.CoreV1().Pods(namespace), which, done))
+}
+
+type objectList interface {
+	runtime.Object
+	metav1.ListInterface
+}
+
+type watchable[L objectList] interface {
+	List(context.Context, metav1.ListOptions) (L, error)
+	Watch(context.Context, metav1.ListOptions) (watch.Interface, error)
+}
+
+// follow returns a condition for Poll that lists objects and then watches them until the watch
+// ends. Plain polling lags by up to two seconds on a busy host, and informers back off for even
+// longer.
+func follow[O metav1.Object, L objectList](api watchable[L], which metav1.ListOptions, done func(map[string]O) (bool, error)) func(context.Context) (bool, error) {
+	return func(ctx context.Context) (bool, error) {
+		list, err := api.List(ctx, which)
+		if err != nil {
+			return false, nil // the API server may be restarting; Poll retries
+		}
+		all := objects[O]{}
+		if err := meta.EachListItem(list, func(o runtime.Object) error { all.apply(watch.Event{Object: o}); return nil }); err != nil {
+			return false, err
+		}
+		if ok, err := done(all); ok || err != nil {
+			return ok, cluster.Permanent(err)
+		}
+		since := which
+		since.ResourceVersion = list.GetResourceVersion()
+		w, err := api.Watch(ctx, since)
+		if err != nil {
+			return false, nil
+		}
+		defer w.Stop()
+		defer context.AfterFunc(ctx, w.Stop)()
+		for all.apply(<-w.ResultChan()) {
+			if ok, err := done(all); ok || err != nil {
+				return ok, cluster.Permanent(err)
+			}
+		}
+		return false, nil
+	}
+}
+
+type objects[O metav1.Object] map[string]O
+
+// apply updates the map from an event. It returns false when the watch has ended or failed, for
+// example because the resource version is too old.
+func (all objects[O]) apply(event watch.Event) bool {
+	o, ok := event.Object.(O)
+	if !ok {
+		return false
+	}
+	if name := path.Join(o.GetNamespace(), o.GetName()); event.Type == watch.Deleted {
+		delete(all, name)
+	} else {
+		all[name] = o
+	}
+	return true
+}

@@ -1,0 +1,35 @@
+package provision
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// startsKubelet reports whether f is the kubelet's configuration file, without which the kubelet
+// does not start.
+func startsKubelet(f nodespec.File) bool { return f.Path == "/var/lib/kubelet/config.yaml" }
+
+// WithoutKubelet removes the kubelet's configuration from files, so that the node boots without a
+// kubelet. StartKubelet starts it later.
+func WithoutKubelet(files []nodespec.File) []nodespec.File {
+	return slices.DeleteFunc(files, startsKubelet)
+}
+
+// StartKubelet starts the kubelet on a node that was booted without one; see WithoutKubelet.
+func (b *Batch) StartKubelet(ctx context.Context, n provider.Node) error {
+	for _, f := range b.Kubeadm[n.Name].Files {
+		if startsKubelet(f) {
+			if err := b.PutFiles(ctx, n, f); err != nil {
+				return err
+			}
+		}
+	}
+	if err := b.Provider.Exec(ctx, n.ID, provider.Command{Args: []string{"systemctl", "start", "kubelet"}}); err != nil {
+		return fmt.Errorf("starting the kubelet on node %s: %w", n.Name, err)
+	}
+	return nil
+}

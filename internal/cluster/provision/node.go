@@ -1,0 +1,165 @@
+package provision
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net/netip"
+	"path"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/kube/kubeadm"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// MakeNodes creates all nodes in parallel, since nodes boot independently of each other.
+func (b *Batch) MakeNodes(ctx context.Context, node func(context.Context, clusterconfig.Node) (provider.Node, error)) error {
+	g, ctx := errgroup.WithContext(ctx)
+	made := make([]provider.Node, len(b.Cfg.Nodes))
+	for i, n := range b.Cfg.Nodes {
+		g.Go(func() (err error) { made[i], err = node(ctx, n); return err })
+	}
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	for _, n := range made {
+		b.Nodes[n.Name] = n
+	}
+	return nil
+}
+
+// FillAndStart copies files into a newly created node and starts it.
+func (b *Batch) FillAndStart(ctx context.Context, n provider.Node, files []nodespec.File) error {
+	if err := b.PutFiles(ctx, n, files...); err != nil {
+		return err
+	}
+	return b.Provider.StartNode(ctx, n.ID)
+}
+
+// LabelsFor returns the labels for a machine.
+func (b *Batch) LabelsFor(name string, role nodespec.Role, facts cluster.Facts) (map[string]string, error) {
+	spec, err := facts.Label()
+	labels := map[string]string{nodespec.LabelRole: string(role), nodespec.LabelNode: name, nodespec.LabelSpec: spec}
+	maps.Copy(labels, b.Labels)
+	return labels, err
+}
+
+// NodeSpec returns the provider spec for a node.
+func (b *Batch) NodeSpec(ctx context.Context, n clusterconfig.Node, env map[string]string) (provider.NodeSpec, error) {
+	own := b.Facts
+	own.Runtime = n.Runtime
+	labels, err := b.LabelsFor(n.Name, n.Role, own)
+	if err != nil {
+		return provider.NodeSpec{}, err
+	}
+	maps.Copy(labels, b.Cfg.Naming.Labels(b.Cfg.Name, n.Role))
+	loopback := netip.AddrFrom4([4]byte{127, 0, 0, 1})
+	if b.Cfg.Networking.PodSubnets[0].Addr().Is6() {
+		loopback = netip.IPv6Loopback()
+	}
+	spec := provider.NodeSpec{
+		Name: n.Name, Image: b.Image[n.Name], Labels: labels,
+		Network: b.Facts.NetworkOf(b.Cfg.Name), Addrs: b.Addrs[n.Name],
+		Hosts:  map[string]netip.Addr{cluster.APIHost(b.Cfg.Name): loopback},
+		System: true, Privileged: own.Privileged, Volumes: ownVolumes(n, b.Runs[n.Name].Held), Tmpfs: []string{"/run", "/tmp"},
+		LayerMounts: b.layerMounts(b.Image[n.Name]),
+		Restart:     true, CPUs: n.CPUs, Memory: n.Memory, Env: env, Ephemeral: own.Ephemeral,
+	}
+	for _, u := range own.Unpacked {
+		if u.Image == spec.Image {
+			spec.Shared = append(spec.Shared, provider.SharedVolume{Volume: u.Volume, Path: path.Join(nodespec.SnapshotStoreDir, u.Runtime), ReadOnly: true})
+		}
+	}
+	for _, m := range n.Mounts {
+		spec.Mounts = append(spec.Mounts, provider.Mount{
+			HostPath: m.HostPath, Path: m.ContainerPath, ReadOnly: m.ReadOnly,
+			SELinuxRelabel: m.SELinuxRelabel, Propagation: propagations[m.Propagation],
+		})
+	}
+	spec.Ports, err = b.HostPorts(ctx, n.Ports)
+	return spec, err
+}
+
+// layerMounts returns the directories of an image that a node may mount read-only. In a container
+// engine, directories with binaries stay writable so that "docker cp" can replace one; a host
+// cluster has no such command.
+func (b *Batch) layerMounts(image string) map[string]string {
+	mounts := maps.Clone(b.Layers[image])
+	if b.HostCluster() == nil {
+		maps.DeleteFunc(mounts, func(dir, _ string) bool { return !cluster.Within(dir, nodespec.StoreDir) })
+	}
+	return mounts
+}
+
+// propagations maps Kubernetes mount propagation modes to Linux mount options.
+var propagations = map[string]string{
+	"": "", "None": "private", "HostToContainer": "rslave", "Bidirectional": "rshared",
+}
+
+// ownVolumes returns the node directories that get a volume, omitting any that the user mounts
+// over.
+func ownVolumes(n clusterconfig.Node, runtimes []string) []string {
+	mounted := func(at string) bool {
+		return slices.ContainsFunc(n.Mounts, func(m clusterconfig.Mount) bool { return m.ContainerPath == at })
+	}
+	return slices.DeleteFunc(slices.Concat(nodespec.Volumes, cri.Volumes(runtimes...)), mounted)
+}
+
+// OwnFiles returns the files that are specific to one node: its configuration, its kubelet
+// certificates and its kubeadm files.
+func (b *Batch) OwnFiles(n clusterconfig.Node, conf nodespec.Node) ([]nodespec.File, error) {
+	kubelet, err := b.CA.KubeletFiles(n.Name)
+	if err != nil {
+		return nil, err
+	}
+	var serving []nodespec.File
+	if !conf.SelfSignedKubelet {
+		if serving, err = b.CA.KubeletServingFiles(n.Name, b.Addrs[n.Name]); err != nil {
+			return nil, err
+		}
+	}
+	conf.Mounts = nil // an added node starts from another node's configuration
+	for _, m := range n.Mounts {
+		conf.Mounts = append(conf.Mounts, m.ContainerPath)
+	}
+	files := slices.Concat([]nodespec.File{{Path: nodespec.NodeFile, Mode: 0o644, Data: encode.Indented(conf)}}, kubelet, serving, serviceEnv(n.Env), b.Kubeadm[n.Name].Files)
+	commands := b.Kubeadm[n.Name].Commands
+	if len(commands) == 0 {
+		return files, nil
+	}
+	return append(files, nodespec.File{Path: nodespec.BootstrapFile, Mode: 0o644, Data: encode.JSON(commands)}), nil
+}
+
+// serviceEnv returns a systemd drop-in that sets env for all services, because systemd does not
+// pass its own environment to them.
+func serviceEnv(env map[string]string) []nodespec.File {
+	if len(env) == 0 {
+		return nil
+	}
+	text := "[Manager]\n"
+	for _, name := range slices.Sorted(maps.Keys(env)) {
+		text += "DefaultEnvironment=" + encode.Systemd(name+"="+env[name]) + "\n"
+	}
+	return []nodespec.File{{Path: "/etc/systemd/system.conf.d/kluster-env.conf", Mode: 0o600, Data: []byte(text)}}
+}
+
+// KubeadmRuntime returns the kubeadm settings for a node's container runtime.
+func (b *Batch) KubeadmRuntime(n clusterconfig.Node) (kubeadm.Runtime, error) {
+	runtime, err := cri.Get(n.Runtime)
+	if err != nil {
+		return kubeadm.Runtime{}, fmt.Errorf("node %s: %w", n.Name, err)
+	}
+	dropIn, err := runtime.KubeletDropIn(cmp.Or(n.KubernetesVersion, b.Cfg.KubernetesVersion))
+	if err != nil {
+		return kubeadm.Runtime{}, fmt.Errorf("node %s: %w", n.Name, err)
+	}
+	return kubeadm.Runtime{Socket: runtime.Socket, DropIn: dropIn, KubeletArgs: runtime.KubeletArgs}, nil
+}

@@ -1,0 +1,84 @@
+package cluster
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"iter"
+	"net/netip"
+	"slices"
+)
+
+// sharedPools are the fallback address pools for a shared network. They match the default pools of
+// container engines.
+var sharedPools = []netip.Prefix{
+	netip.MustParsePrefix("172.18.0.0/15"), netip.MustParsePrefix("172.20.0.0/14"),
+	netip.MustParsePrefix("172.24.0.0/13"), netip.MustParsePrefix("192.168.0.0/16"),
+}
+
+// SharedCandidates yields free subnets for a network that clusters share. It yields /16s first,
+// because users' scripts take load balancer addresses from the last /24 of a /16.
+func SharedCandidates(pools, taken []netip.Prefix) iter.Seq[netip.Prefix] {
+	pools = append(slices.Clone(pools), sharedPools...)
+	return func(yield func(netip.Prefix) bool) {
+		for _, bits := range []int{16, 20, 24} {
+			for p := range freeIn(pools, bits, taken) {
+				if !yield(p) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// SharedDynamic returns the range of a shared network that the container engine allocates from: the
+// first half, or the first /96 of a large IPv6 network (see dynamicBits).
+func SharedDynamic(p netip.Prefix) netip.Prefix {
+	bits := p.Bits() + 1
+	if p.Addr().Is6() {
+		bits = max(bits, dynamicBits)
+	}
+	return netip.PrefixFrom(p.Masked().Addr(), bits)
+}
+
+// smallestPart is the longest prefix length that leaves room for a few nodes and Services.
+const smallestPart = 28
+
+// Parts yields the ranges of a shared network that a cluster may claim, in an order derived from
+// seed. IPv4 ranges come from the third quarter, because container engines allocate from the bottom
+// and users take load balancer addresses from the top.
+func Parts(p netip.Prefix, seed string) iter.Seq[netip.Prefix] {
+	if p.Addr().Is6() {
+		return parts6(p, seed)
+	}
+	bits := max(subnetBits, p.Bits()+3)
+	return func(yield func(netip.Prefix) bool) {
+		if bits > smallestPart {
+			return
+		}
+		quarter := uint32(1) << (bits - p.Bits() - 2)
+		sum := sha256.Sum256([]byte(seed))
+		start := binary.BigEndian.Uint32(sum[:])
+		for i := range quarter {
+			if !yield(subnetAt(p, bits, 2*quarter+(start+i)%quarter)) {
+				return
+			}
+		}
+	}
+}
+
+// partBits6 is the prefix length of a cluster's range in an IPv6 network.
+const partBits6 = 112
+
+// parts6 yields one range of an IPv6 network, which must be a /64 or larger. One is enough because
+// collisions are negligible in a space that large.
+func parts6(p netip.Prefix, seed string) iter.Seq[netip.Prefix] {
+	return func(yield func(netip.Prefix) bool) {
+		if p.Bits() > 64 {
+			return
+		}
+		a, sum := p.Masked().Addr().As16(), sha256.Sum256([]byte(seed))
+		copy(a[8:14], sum[:])
+		a[8] |= 0x80 // stay above the addresses that container engines allocate
+		yield(netip.PrefixFrom(netip.AddrFrom16(a), partBits6))
+	}
+}

@@ -1,0 +1,228 @@
+// Package top samples the CPU, memory and health of a cluster's nodes.
+package top
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
+
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// NodeUse is a sample of one machine's resource usage and health.
+type NodeUse struct {
+	Name    string `json:"name"`
+	Role    string `json:"role"`
+	State   string `json:"state"`             // as reported by the provider
+	Runtime string `json:"runtime,omitempty"` // container runtime
+	// CPU is the average number of CPUs in use since the previous sample.
+	CPU         float64 `json:"cpu"`
+	Memory      int64   `json:"memory"`      // working set in bytes
+	MemoryLimit int64   `json:"memoryLimit"` // bytes
+	// Pods is the number of unfinished pods on the node, or nil if the API server does not report
+	// it.
+	Pods *int `json:"pods"`
+	// Ready is the status of the node's Ready condition: "True", "False", "Unknown", or "" if the
+	// API server does not report it. Conditions lists the other true conditions, such as
+	// "MemoryPressure", and the reason why the node is not Ready.
+	Ready      string   `json:"ready"`
+	Conditions []string `json:"conditions,omitempty"`
+	// Problem is the error from reading the machine's usage, if any.
+	Problem string `json:"problem,omitempty"`
+}
+
+// Use is a sample of a cluster's resource usage and health.
+type Use struct {
+	Cluster string    `json:"cluster"`
+	Time    time.Time `json:"time"`
+	// CPU and Memory (in bytes) are totals over all machines. CPUs and HostMemory are the capacity
+	// of the container engine's host.
+	CPU        float64   `json:"cpu"`
+	CPUs       int       `json:"cpus"`
+	Memory     int64     `json:"memory"`
+	HostMemory int64     `json:"hostMemory"`
+	Nodes      []NodeUse `json:"nodes"`
+	// Problem is the error from querying the API server, if any.
+	Problem string `json:"problem,omitempty"`
+}
+
+const (
+	// apiTimeout limits the API requests of one sample. It is short so that a live view quickly
+	// shows an unresponsive server.
+	apiTimeout = 2 * time.Second
+	// FirstLook is how long to wait between the first two samples. CPU usage needs two samples.
+	FirstLook = time.Second
+)
+
+// Looker samples a cluster repeatedly. It is not safe for concurrent use.
+type Looker interface {
+	// Look takes a sample. Stopped machines and an unresponsive API server are reported in the
+	// sample. The error is a provider error or a *cluster.NotFoundError.
+	Look(ctx context.Context) (*Use, error)
+}
+
+// top implements Looker.
+type top struct {
+	env     *cluster.Env
+	cluster string
+	host    provider.Host
+	before  map[string]provider.Use // previous sample, by node ID
+	client  kubernetes.Interface    // created on demand
+}
+
+// Top returns a Looker for an existing cluster.
+func Top(ctx context.Context, env *cluster.Env, cluster string) (Looker, error) {
+	if _, err := env.Existing(ctx, cluster); err != nil {
+		return nil, err
+	}
+	host, err := env.Provider.Host(ctx)
+	return &top{env: env, cluster: cluster, host: host, before: map[string]provider.Use{}}, err
+}
+
+// Look implements Looker.
+func (t *top) Look(ctx context.Context) (*Use, error) {
+	machines, err := t.env.Machines(ctx, t.cluster)
+	if err != nil {
+		return nil, err
+	}
+	if len(machines) == 0 {
+		return nil, t.env.NoSuchCluster(ctx, t.cluster)
+	}
+	u := &Use{Cluster: t.cluster, Time: time.Now(), CPUs: t.host.CPUs, HostMemory: t.host.Memory}
+	var view apiView
+	var apiErr error
+	var asked sync.WaitGroup
+	asked.Go(func() { view, apiErr = t.askAPI(ctx) })
+	u.Nodes = t.uses(ctx, machines)
+	asked.Wait()
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	if apiErr != nil {
+		u.Problem = apiErr.Error()
+	}
+	for i := range u.Nodes {
+		n := &u.Nodes[i]
+		u.CPU, u.Memory = u.CPU+n.CPU, u.Memory+n.Memory
+		if apiErr == nil && n.Role != string(nodespec.RoleLoadBalancer) {
+			view.describe(n)
+		}
+	}
+	return u, nil
+}
+
+// uses reads the usage of all machines in parallel.
+func (t *top) uses(ctx context.Context, machines []provider.Node) []NodeUse {
+	uses, now := make([]NodeUse, len(machines)), make([]provider.Use, len(machines))
+	infos := t.env.DescribeNow(ctx, machines)
+	var group errgroup.Group
+	for i, n := range machines {
+		group.Go(func() error {
+			uses[i] = NodeUse{Name: n.Name, Role: n.Labels[nodespec.LabelRole], State: string(n.State), Runtime: infos[i].Runtime}
+			var err error
+			if now[i], err = t.env.Provider.Abilities().Meter.Use(ctx, n.ID); err != nil && !errors.Is(err, provider.ErrNotFound) {
+				uses[i].Problem = err.Error()
+			}
+			uses[i].Memory, uses[i].MemoryLimit = now[i].Memory, now[i].MemoryLimit
+			uses[i].CPU = cpusUsed(t.before[n.ID], now[i])
+			return nil
+		})
+	}
+	_ = group.Wait() // errors are recorded in each Problem field
+	clear(t.before)
+	for i, n := range machines {
+		t.before[n.ID] = now[i]
+	}
+	return uses
+}
+
+// cpusUsed returns the average number of CPUs in use between two samples. It returns 0 if a sample
+// is missing or the node restarted in between.
+func cpusUsed(before, now provider.Use) float64 {
+	passed := now.At.Sub(before.At)
+	if before.At.IsZero() || now.At.IsZero() || passed <= 0 || now.CPU < before.CPU {
+		return 0
+	}
+	return float64(now.CPU-before.CPU) / float64(passed)
+}
+
+// apiView is the part of a sample that comes from the API server.
+type apiView struct {
+	nodes map[string]corev1.Node
+	pods  map[string]int // count by node name
+}
+
+func (t *top) askAPI(ctx context.Context) (v apiView, err error) {
+	timedOut := fmt.Errorf("no response within %s", apiTimeout)
+	bounded, cancel := context.WithTimeoutCause(ctx, apiTimeout, timedOut)
+	defer cancel()
+	defer func() {
+		if err != nil {
+			t.client = nil // the cluster may have been recreated with a new address or credentials
+			if errors.Is(context.Cause(bounded), timedOut) {
+				err = timedOut
+			}
+			err = fmt.Errorf("querying the API server: %w", err)
+		}
+	}()
+	if t.client == nil {
+		if t.client, _, err = t.env.ClientsOf(bounded, t.cluster); err != nil {
+			return v, err
+		}
+	}
+	cached := metav1.ListOptions{ResourceVersion: "0"} // served from the API server's watch cache
+	nodes, err := t.client.CoreV1().Nodes().List(bounded, cached)
+	if err != nil {
+		return v, err
+	}
+	pods, err := t.client.CoreV1().Pods(metav1.NamespaceAll).List(bounded, cached)
+	if err != nil {
+		return v, err
+	}
+	v = apiView{nodes: map[string]corev1.Node{}, pods: map[string]int{}}
+	for _, n := range nodes.Items {
+		v.nodes[n.Name] = n
+	}
+	for _, p := range pods.Items {
+		if p.Status.Phase != corev1.PodSucceeded && p.Status.Phase != corev1.PodFailed {
+			v.pods[p.Spec.NodeName]++
+		}
+	}
+	return v, nil
+}
+
+// describe fills in a node's pod count and conditions.
+func (v apiView) describe(u *NodeUse) {
+	node, ok := v.nodes[u.Name]
+	if !ok {
+		u.Conditions = []string{"NotRegistered"}
+		return
+	}
+	pods := v.pods[u.Name]
+	u.Pods = &pods
+	for _, c := range node.Status.Conditions {
+		switch {
+		case c.Type == corev1.NodeReady:
+			u.Ready = string(c.Status)
+			if c.Status != corev1.ConditionTrue {
+				u.Conditions = append(u.Conditions, c.Reason)
+			}
+		case c.Status == corev1.ConditionTrue:
+			u.Conditions = append(u.Conditions, string(c.Type))
+		}
+	}
+	if node.Spec.Unschedulable {
+		u.Conditions = append(u.Conditions, "SchedulingDisabled")
+	}
+	slices.Sort(u.Conditions)
+}

@@ -1,0 +1,41 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// AddedLabel holds the ID of the operation that added a node, so that a failed operation rolls back
+// only its own nodes.
+const AddedLabel = "io.kluster.added"
+
+// ChangingFile holds the name of the Work that stopped a node's kubelet, or is empty. It is stored
+// in the node because the API server, a static pod of that kubelet, may be down.
+const ChangingFile = "/etc/kluster/changing"
+
+// MarkChanging records in a node that the named Work has stopped its kubelet. An empty name clears
+// the mark.
+func (env *Env) MarkChanging(ctx context.Context, n provider.Node, work string) error {
+	return env.PutFiles(ctx, n, nodespec.File{Path: ChangingFile, Mode: 0o644, Data: []byte(work)})
+}
+
+// Unfinished returns the name of the Work that left a node partly changed, or "". The caller must
+// hold the cluster's lock.
+func (env *Env) Unfinished(ctx context.Context, n provider.Node) (string, error) {
+	if IsLoadBalancer(n) {
+		return "", nil
+	}
+	if n.Labels[AddedLabel] != "" {
+		if err := env.Provider.Stat(ctx, n.ID, nodespec.JoinedFile); errors.Is(err, provider.ErrNotFound) {
+			return AddWork.Name, nil
+		}
+	}
+	work, err := env.ReadFile(ctx, n.ID, ChangingFile)
+	if errors.Is(err, provider.ErrNotFound) {
+		return "", nil
+	}
+	return string(work), err
+}

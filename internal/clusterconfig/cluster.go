@@ -1,0 +1,181 @@
+// Package clusterconfig resolves flags, a kluster.dev/v1alpha1 file or a kind file into a defaulted
+// and validated Cluster. It reports all problems at once, each with its file, line and field.
+package clusterconfig
+
+import (
+	"net/netip"
+	"slices"
+
+	"github.com/kluster-project/kluster/configs/v1alpha1"
+	"github.com/kluster-project/kluster/internal/cluster/naming"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+)
+
+// Cluster is a resolved configuration. All defaults are applied except the node subnet and the API
+// port, which depend on the host.
+type Cluster struct {
+	Name string
+	// Naming determines the names of the containers and the kubeconfig context.
+	Naming naming.Scheme `json:",omitempty"`
+	// SharedNetwork names a network that the nodes share with other containers. If empty, the
+	// cluster gets its own network.
+	SharedNetwork string `json:",omitempty"`
+	// KubernetesVersion is a full version such as "v1.36.3". Image, if set, overrides the default
+	// image for that version. If only Image is set, the version comes from the image's label; if
+	// both are set, they must agree.
+	KubernetesVersion string
+	Image             string
+	// Substitutes maps versions that came from kindest/node tags to the patch release that may
+	// replace each if it cannot be downloaded.
+	Substitutes map[string]string `json:"-"`
+	// ImageFrom is the source of the node image, or "" for the fastest one available.
+	ImageFrom string `json:",omitempty"`
+	// Runtime and OCIRuntime are the defaults for nodes that do not set their own.
+	Runtime, OCIRuntime string
+	// Ephemeral means the cluster need not survive a power failure on the host.
+	Ephemeral bool
+	// Hardened enables the settings described in docs/security.md.
+	Hardened bool `json:",omitempty"`
+	// KubeadmDefaults turns off the tuning that docs/differences.md lists.
+	KubeadmDefaults bool `json:",omitempty"`
+	// Privileged runs nodes as privileged containers, with root access to the container engine's
+	// host.
+	Privileged bool `json:",omitempty"`
+	Nodes      []Node
+	Networking Networking
+	Registries Registries `json:",omitzero"`
+	// CertificateAuthorities are trusted by processes on the nodes, but not by pods.
+	CertificateAuthorities []Authority `json:",omitempty"`
+	// Proxy is the nodes' HTTP proxy, or nil to use the host's.
+	Proxy        *Proxy `json:",omitempty"`
+	FeatureGates map[string]bool
+	// RuntimeConfig is kube-apiserver's --runtime-config.
+	RuntimeConfig map[string]string
+	Patches       Patches
+	// SimulatedNodes is the number of kwok nodes in addition to Nodes.
+	SimulatedNodes int `json:",omitempty"`
+	// Addons are the names of the requested add-ons, without duplicates.
+	Addons []string `json:",omitempty"`
+	// Notes are messages for the user about how the configuration was interpreted.
+	Notes []string `json:"-"`
+	// Asked is the file merged with the flags, before defaults. Fields that need no resolving can
+	// be read from here.
+	Asked v1alpha1.Cluster `json:"-"`
+}
+
+// Runtimes returns the container runtimes that the cluster's default node image must contain.
+func (c *Cluster) Runtimes() []string {
+	return c.ofImage(c.Runtime, func(n Node) string { return n.Runtime })
+}
+
+// OCIRuntimes returns the OCI runtimes that the cluster's default node image must contain.
+func (c *Cluster) OCIRuntimes() []string {
+	return c.ofImage(c.OCIRuntime, func(n Node) string { return n.OCIRuntime })
+}
+
+// ofImage returns the distinct results of calling of on the nodes that use the default image. If no
+// node uses that image, it returns usual.
+func (c *Cluster) ofImage(usual string, of func(Node) string) []string {
+	var names []string
+	for _, n := range c.Nodes {
+		if n.Image == "" && !slices.Contains(names, of(n)) {
+			names = append(names, of(n))
+		}
+	}
+	if len(names) == 0 {
+		names = []string{usual}
+	}
+	return names
+}
+
+// Node is a resolved node. Cluster.Nodes lists control plane nodes first, and otherwise keeps the
+// requested order.
+type Node struct {
+	Name  string // "NAME-control-plane-1"
+	Role  nodespec.Role
+	Image string // "" for the cluster's image
+	// KubernetesVersion is the kubelet version, or "" for the cluster's version.
+	KubernetesVersion string `json:",omitempty"`
+	// Runtime and OCIRuntime are the node's container runtime and OCI runtime.
+	Runtime, OCIRuntime string
+	Labels              map[string]string
+	// Taints are passed to kubeadm. They are nil on a schedulable control plane node.
+	Taints []Taint
+	// KeepExcludeLB keeps kubeadm's exclude-from-external-load-balancers label.
+	KeepExcludeLB bool
+	CPUs          float64
+	Memory        int64 // bytes
+	Mounts        []Mount
+	Ports         []PortMapping
+	Env           map[string]string
+	// Patches apply to this node only, after the cluster's patches.
+	Patches Patches
+}
+
+// Taint is a node taint.
+type Taint struct{ Key, Value, Effect string }
+
+// Mount is a host path mounted into a node.
+type Mount struct {
+	HostPath, ContainerPath  string
+	ReadOnly, SELinuxRelabel bool
+	Propagation              string // "", "None", "HostToContainer", "Bidirectional"
+}
+
+// PortMapping publishes a node's port on the host.
+type PortMapping struct {
+	ContainerPort int
+	HostPort      int // 0: kluster picks a free one
+	ListenAddress string
+	Protocol      string // "TCP", "UDP", "SCTP"
+}
+
+// Networking holds the cluster's resolved network settings.
+type Networking struct {
+	// PodSubnets and ServiceSubnets hold one prefix per family, primary first.
+	PodSubnets     []netip.Prefix
+	ServiceSubnets []netip.Prefix
+	// NodeSubnets are the subnets of the node network. If empty, kluster picks free ones.
+	NodeSubnets   []netip.Prefix
+	IPFamily      string // "ipv4", "ipv6", "dual"
+	KubeProxyMode string // "iptables", "nftables", "ipvs", "none"
+	// CNI is the pod network: nodespec.OwnNetwork, nodespec.NoNetwork or an add-on.
+	CNI string
+	// APIBalancer names the API load balancer (see internal/kube/loadbalancer), or is "" for the
+	// default.
+	APIBalancer  string `json:",omitempty"`
+	LoadBalancer string // for Services: "default", "none"
+	// LoadBalancerPorts are the TCP host ports that forward to LoadBalancer Services.
+	LoadBalancerPorts []PortMapping
+	APIServerAddress  netip.Addr
+	APIServerPort     int // 0: kluster picks a free one
+	// DNSSearch, if not nil, replaces the nodes' DNS search list.
+	DNSSearch *[]string
+}
+
+// Patches modify the configuration that kluster and kubeadm generate.
+type Patches struct {
+	// Kubeadm are YAML merge patches (RFC 7386) for the generated document of the same kind:
+	// InitConfiguration, ClusterConfiguration, JoinConfiguration, KubeletConfiguration or
+	// KubeProxyConfiguration. They are in v1beta4 form, with v1beta3's extraArgs maps already
+	// converted to lists.
+	//
+	// Lists are replaced, with two exceptions: extraArgs and kubeletExtraArgs are merged by name (a
+	// null value removes the argument), and certSANs is extended. JoinConfiguration applies to
+	// every node except the first control plane node.
+	Kubeadm []string
+	// KubeadmJSON6902 are RFC 6902 patches, applied after Kubeadm. A node's patches are applied
+	// after the cluster's.
+	KubeadmJSON6902 []JSON6902
+	// Containerd are TOML documents merged into containerd's version 3 configuration.
+	// ContainerdJSON6902 are RFC 6902 patches in JSON, applied afterwards.
+	Containerd         []string
+	ContainerdJSON6902 []string
+}
+
+// JSON6902 is an RFC 6902 patch for the generated document of the given kind. extraArgs and
+// kubeletExtraArgs are string maps for a v1beta3 patch, and name/value lists for a v1beta4 patch.
+type JSON6902 struct {
+	Group, Version, Kind string
+	Patch                string // JSON
+}

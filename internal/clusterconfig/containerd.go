@@ -1,0 +1,251 @@
+package clusterconfig
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/pelletier/go-toml/v2"
+)
+
+// Version 2 of containerd's configuration, which kind uses, has a single CRI plugin. Version 3
+// splits it into three.
+const (
+	criV2      = "io.containerd.grpc.v1.cri"
+	criImages  = "io.containerd.cri.v1.images"
+	criRuntime = "io.containerd.cri.v1.runtime"
+)
+
+// criMove maps a version 2 CRI setting to its version 3 location; "*" matches any key. Settings
+// without a move go to the runtime plugin under the same name.
+type criMove struct{ from, plugin, to string }
+
+var criMoves = []criMove{
+	{"sandbox_image", criImages, "pinned_images/sandbox"},
+	{"registry", criImages, "registry"},
+	{"image_decryption", criImages, "image_decryption"},
+	{"max_concurrent_downloads", criImages, "max_concurrent_downloads"},
+	{"image_pull_progress_timeout", criImages, "image_pull_progress_timeout"},
+	{"image_pull_with_sync_fs", criImages, "image_pull_with_sync_fs"},
+	{"stats_collect_period", criImages, "stats_collect_period"},
+	{"containerd/snapshotter", criImages, "snapshotter"},
+	{"containerd/disable_snapshot_annotations", criImages, "disable_snapshot_annotations"},
+	{"containerd/discard_unpacked_layers", criImages, "discard_unpacked_layers"},
+	{"containerd/runtimes/*/sandbox_mode", criRuntime, "containerd/runtimes/*/sandboxer"},
+	{"cni/bin_dir", criRuntime, "cni/bin_dirs"},
+	{"disable_tcp_service", criV2, "disable_tcp_service"},
+	{"stream_server_address", criV2, "stream_server_address"},
+	{"stream_server_port", criV2, "stream_server_port"},
+	{"stream_idle_timeout", criV2, "stream_idle_timeout"},
+	{"enable_tls_streaming", criV2, "enable_tls_streaming"},
+	{"x509_key_pair_streaming", criV2, "x509_key_pair_streaming"},
+	{"enable_cdi", "", ""}, // always on
+}
+
+// movePath converts a path under the version 2 CRI plugin to a version 3 path under "plugins". ok
+// is false if the setting was removed.
+func movePath(path []string) (moved []string, ok bool) {
+	for _, m := range criMoves {
+		from := strings.Split(m.from, "/")
+		if len(path) < len(from) || !slices.EqualFunc(from, path[:len(from)], func(f, s string) bool { return f == "*" || f == s }) {
+			continue
+		}
+		if m.plugin == "" {
+			return nil, false
+		}
+		to := strings.Split(m.to, "/")
+		for i := range to {
+			if to[i] == "*" {
+				to[i] = path[i]
+			}
+		}
+		return append(append([]string{m.plugin}, to...), path[len(from):]...), true
+	}
+	return append([]string{criRuntime}, path...), true
+}
+
+type table = map[string]any
+
+// tomlPatch is a patch for containerd's configuration. version is 0 if the patch does not set one.
+type tomlPatch struct {
+	version int64
+	text    string
+}
+
+// containerdPatches validates TOML patches and converts them to version 3. If the list has patches
+// for several versions, only the newest version's and the unversioned ones are kept, as in kind.
+func containerdPatches(texts []patchText, p *problems) []string {
+	var list []tomlPatch
+	newest := int64(0)
+	for _, t := range texts {
+		patch, ok := readTOMLPatch(t, p)
+		if ok {
+			list = append(list, patch)
+			newest = max(newest, patch.version)
+		}
+	}
+	var out []string
+	for _, patch := range list {
+		if patch.text != "" && (patch.version == 0 || patch.version == newest) {
+			out = append(out, patch.text)
+		}
+	}
+	return out
+}
+
+func readTOMLPatch(t patchText, p *problems) (tomlPatch, bool) {
+	if err := p.spent.checkTOMLText(t.text); err != nil {
+		p.add(t.field, "", "%v", err)
+		return tomlPatch{}, false
+	}
+	var doc table
+	if err := toml.Unmarshal([]byte(t.text), &doc); err != nil {
+		var at *toml.DecodeError
+		if errors.As(err, &at) {
+			row, column := at.Position()
+			p.add(t.field, "", "invalid TOML at line %d, column %d of the patch: %s", row, column, strings.TrimPrefix(err.Error(), "toml: "))
+		} else {
+			p.add(t.field, "", "invalid TOML: %v", err)
+		}
+		return tomlPatch{}, false
+	}
+	if err := p.spent.checkTOML(doc, 0); err != nil {
+		p.add(t.field, "", "%v", err)
+		return tomlPatch{}, false
+	}
+	version, _ := doc["version"].(int64)
+	if version > 3 {
+		p.add(t.field, "rewrite the patch for version 3", "containerd configuration version %d is not supported", version)
+		return tomlPatch{}, false
+	}
+	delete(doc, "version")
+	upgradeTOML(doc)
+	plugins, _ := doc["plugins"].(table)
+	images, _ := plugins[criImages].(table)
+	if s, ok := images["snapshotter"].(string); ok && !takesSnapshotter(s, t.field, p) {
+		return tomlPatch{}, false
+	}
+	text, err := toml.Marshal(doc)
+	if err != nil {
+		p.add(t.field, "", "invalid patch: %v", err)
+	}
+	return tomlPatch{version, string(text)}, err == nil
+}
+
+// nodeSnapshotter is the snapshotter for which the preloaded images are unpacked.
+const nodeSnapshotter = "overlayfs"
+
+// takesSnapshotter reports whether pods can start with the named snapshotter, and records a problem
+// if not.
+func takesSnapshotter(name, field string, p *problems) bool {
+	if name != nodeSnapshotter {
+		p.add(field, "remove the snapshotter setting",
+			"snapshotter %q is not supported: the preloaded images are unpacked for %s", shorten(name), nodeSnapshotter)
+	}
+	return name == nodeSnapshotter
+}
+
+// upgradeTOML moves version 2 CRI settings to their version 3 locations.
+func upgradeTOML(doc table) {
+	plugins, _ := doc["plugins"].(table)
+	for _, name := range []string{criV2, "cri"} {
+		old, ok := plugins[name].(table)
+		if !ok {
+			continue
+		}
+		delete(plugins, name)
+		eachLeaf(old, nil, func(path []string, value any) {
+			moved, ok := movePath(path)
+			if !ok {
+				return
+			}
+			if s, isString := value.(string); isString && slices.Equal(path, []string{"cni", "bin_dir"}) {
+				value = []string{s}
+			}
+			put(plugins, moved, value)
+		})
+	}
+	preferMirrors(plugins)
+}
+
+// preferMirrors clears the registry's config_path if a patch sets registry mirrors, because
+// containerd refuses to start with both.
+func preferMirrors(plugins table) {
+	images, _ := plugins[criImages].(table)
+	registry, _ := images["registry"].(table)
+	if registry["mirrors"] != nil && registry["config_path"] == nil {
+		registry["config_path"] = ""
+	}
+}
+
+// eachLeaf calls f, in key order, for every value other than a non-empty table.
+func eachLeaf(t table, path []string, f func([]string, any)) {
+	for _, key := range slices.Sorted(maps.Keys(t)) {
+		at := append(slices.Clone(path), key)
+		if sub, ok := t[key].(table); ok && len(sub) > 0 {
+			eachLeaf(sub, at, f)
+			continue
+		}
+		f(at, t[key])
+	}
+}
+
+// put sets the value at path unless one is already set, so that version 3 settings take precedence.
+func put(t table, path []string, value any) {
+	for _, key := range path[:len(path)-1] {
+		sub, ok := t[key].(table)
+		if !ok {
+			if t[key] != nil {
+				return
+			}
+			sub = table{}
+			t[key] = sub
+		}
+		t = sub
+	}
+	if last := path[len(path)-1]; t[last] == nil {
+		t[last] = value
+	}
+}
+
+// containerdJSONPatches validates RFC 6902 patches for containerd's configuration, converts version
+// 2 paths to version 3, and returns the patches as JSON.
+func containerdJSONPatches(texts []patchText, p *problems) []string {
+	var out []string
+	for _, t := range texts {
+		ops, ok := readOperations(t, p)
+		if !ok {
+			continue
+		}
+		var kept []operation
+		for _, op := range ops {
+			path, okPath := upgradePointer(op.path)
+			from, okFrom := upgradePointer(op.from)
+			if okPath && okFrom {
+				if op.value != nil && slices.Equal(path, []string{"plugins", criImages, "snapshotter"}) && !takesSnapshotter(op.value.Value, t.field, p) {
+					continue
+				}
+				op.path, op.from = path, from
+				kept = append(kept, op)
+			}
+		}
+		text, err := encodeOperations(kept)
+		if err != nil {
+			p.add(t.field, "", "invalid patch: %v", err)
+			continue
+		}
+		out = append(out, text)
+	}
+	return out
+}
+
+// upgradePointer converts a version 2 path to version 3. It returns false if the setting was
+// removed.
+func upgradePointer(path []string) ([]string, bool) {
+	if len(path) < 3 || path[0] != "plugins" || path[1] != criV2 && path[1] != "cri" {
+		return path, true
+	}
+	moved, ok := movePath(path[2:])
+	return append([]string{"plugins"}, moved...), ok
+}

@@ -1,0 +1,200 @@
+package clusterconfig
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+
+	yaml "go.yaml.in/yaml/v4"
+
+	"github.com/kluster-project/kluster/configs/v1alpha1"
+)
+
+// decode fills out, a pointer to a struct with json tags, from a YAML tree. Fields missing from the
+// tree are left unchanged. It records each field's position, and reports unknown fields, duplicate
+// keys and values of the wrong type.
+func decode(root *yaml.Node, out any, p *problems) {
+	p.at, p.broken = map[string]position{}, map[string]bool{}
+	decodeValue(root, reflect.ValueOf(out).Elem(), "", p)
+}
+
+var documentType = reflect.TypeFor[v1alpha1.Document]()
+
+func decodeValue(n *yaml.Node, v reflect.Value, path string, p *problems) {
+	if _, ok := p.at[path]; !ok {
+		p.at[path] = position{n.Line, n.Column}
+	}
+	if isNull(n) {
+		return // null is the same as omitted
+	}
+	if v.Type() == documentType {
+		decodeDocument(n, v, path, p)
+		return
+	}
+	switch v.Kind() {
+	case reflect.Pointer:
+		if v.IsNil() {
+			v.Set(reflect.New(v.Type().Elem()))
+		}
+		decodeValue(n, v.Elem(), path, p)
+	case reflect.Struct:
+		decodeStruct(n, v, path, p)
+	case reflect.Slice:
+		decodeSlice(n, v, path, p)
+	case reflect.Map:
+		decodeMap(n, v, path, p)
+	default:
+		decodeScalar(n, v, path, p)
+	}
+}
+
+// decodeDocument stores a mapping or a string as YAML text.
+func decodeDocument(n *yaml.Node, v reflect.Value, path string, p *problems) {
+	switch n.Kind {
+	case yaml.MappingNode:
+		// Encoding is much more expensive than parsing, so check the size limits first.
+		trial := p.spent
+		if _, err := trial.expand(n, 0); err != nil {
+			p.spent = trial
+			p.add(path, "", "%v", err)
+			return
+		}
+		v.SetString(encodeYAML(n))
+	case yaml.ScalarNode:
+		v.SetString(n.Value)
+	default:
+		wrongForm(n, "mapping", path, p)
+	}
+}
+
+func decodeStruct(n *yaml.Node, v reflect.Value, path string, p *problems) {
+	fields := fieldsOf(v.Type())
+	eachPair(n, path, p, func(key string, at position, value *yaml.Node) {
+		field := child(path, key)
+		p.at[field] = at
+		i, ok := fields.index[key]
+		if !ok {
+			p.add(field, nearestOrAll(key, fields.names), "unknown field")
+			return
+		}
+		decodeValue(value, v.Field(i), field, p)
+	})
+}
+
+func decodeMap(n *yaml.Node, v reflect.Value, path string, p *problems) {
+	if v.IsNil() {
+		v.Set(reflect.MakeMap(v.Type()))
+	}
+	eachPair(n, path, p, func(key string, at position, value *yaml.Node) {
+		field := item(path, key)
+		p.at[field] = at
+		element := reflect.New(v.Type().Elem()).Elem()
+		decodeValue(value, element, field, p)
+		v.SetMapIndex(reflect.ValueOf(key), element)
+	})
+}
+
+func decodeSlice(n *yaml.Node, v reflect.Value, path string, p *problems) {
+	if n.Kind != yaml.SequenceNode {
+		wrongForm(n, "list", path, p)
+		return
+	}
+	v.Set(reflect.MakeSlice(v.Type(), len(n.Content), len(n.Content)))
+	for i, c := range n.Content {
+		field := item(path, i)
+		if isNull(c) {
+			p.at[field] = position{c.Line, c.Column}
+			p.add(field, "", "list item must not be empty")
+			continue
+		}
+		decodeValue(c, v.Index(i), field, p)
+	}
+}
+
+// eachPair calls f once for each key of a mapping, and reports duplicate keys.
+func eachPair(n *yaml.Node, path string, p *problems, f func(key string, at position, value *yaml.Node)) {
+	if n.Kind != yaml.MappingNode {
+		wrongForm(n, "mapping", path, p)
+		return
+	}
+	seen := map[string]position{}
+	for i := 0; i+1 < len(n.Content); i += 2 {
+		key := n.Content[i]
+		at := position{key.Line, key.Column}
+		if key.Kind != yaml.ScalarNode {
+			p.list = append(p.list, Problem{File: p.file, Line: at.line, Column: at.column, Field: path, Message: "keys must be strings"})
+			continue
+		}
+		if first, ok := seen[key.Value]; ok {
+			p.list = append(p.list, Problem{
+				File: p.file, Line: at.line, Column: at.column, Field: child(path, key.Value),
+				Message: "duplicate key, first defined on line " + strconv.Itoa(first.line),
+			})
+			continue
+		}
+		seen[key.Value] = at
+		f(key.Value, at, n.Content[i+1])
+	}
+}
+
+func decodeScalar(n *yaml.Node, v reflect.Value, path string, p *problems) {
+	if n.Kind != yaml.ScalarNode {
+		wrongForm(n, v.Kind().String(), path, p)
+		return
+	}
+	if v.Kind() == reflect.String {
+		v.SetString(n.Value) // numbers are accepted as strings
+	} else if n.Decode(v.Addr().Interface()) != nil {
+		wrongForm(n, v.Kind().String(), path, p)
+	}
+}
+
+func wrongForm(n *yaml.Node, want, path string, p *problems) {
+	want = cmp.Or(map[string]string{"bool": "true or false", "int": "an integer"}[want], "a "+want)
+	got := kindName(n)
+	if n.Kind == yaml.ScalarNode {
+		got += " " + strconv.Quote(shorten(n.Value))
+	}
+	p.add(path, "", "must be %s, not a %s", want, got)
+	p.broken[path] = true
+}
+
+// shorten truncates a long value for use in a message.
+func shorten(s string) string {
+	if r := []rune(s); len(r) > 60 {
+		return string(r[:57]) + "..."
+	}
+	return s
+}
+
+type fieldSet struct {
+	index map[string]int
+	names []string
+}
+
+func fieldsOf(t reflect.Type) fieldSet {
+	f := fieldSet{index: map[string]int{}}
+	for i := range t.NumField() {
+		name, _, _ := strings.Cut(t.Field(i).Tag.Get("json"), ",")
+		f.index[name] = i
+		f.names = append(f.names, name)
+	}
+	slices.Sort(f.names)
+	return f
+}
+
+// child returns the path of a field in a mapping.
+func child(path, key string) string {
+	if path == "" {
+		return key
+	}
+	return path + "." + key
+}
+
+// item returns the path of a list or map element.
+func item[K int | string](path string, key K) string { return fmt.Sprintf("%s[%v]", path, key) }
+
+func quote(s string) string { return strconv.Quote(shorten(s)) }

@@ -1,0 +1,146 @@
+package clusterconfig
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	yaml "go.yaml.in/yaml/v4"
+)
+
+// Limits for a file and its embedded patches, after aliases are expanded.
+const (
+	maxNodes     = 100_000
+	maxExpanded  = 8 << 20 // bytes of keys and values
+	maxDepth     = 100
+	maxTOMLKeys  = 10_000
+	maxTOMLPaths = 1 << 20 // total bytes of fully qualified keys
+	maxPatchOps  = 1000
+)
+
+// spent tracks usage of each limit. A file and its patches share one budget; otherwise each of a
+// thousand patches could use the full limit.
+type spent struct{ nodes, bytes, tomlKeys, tomlPaths, patchOps int }
+
+func (s *spent) checkYAML(at position) error {
+	switch {
+	case s.nodes > maxNodes:
+		return &yamlError{at, fmt.Sprintf("too large after expanding aliases: more than %d YAML nodes", maxNodes)}
+	case s.bytes > maxExpanded:
+		return &yamlError{at, fmt.Sprintf("too large after expanding aliases: more than %d MiB", maxExpanded>>20)}
+	}
+	return nil
+}
+
+// expand returns a copy of a tree with aliases and merge keys ("<<") resolved. It keeps positions
+// and drops comments.
+func (s *spent) expand(n *yaml.Node, depth int) (*yaml.Node, error) {
+	if n.Kind == yaml.AliasNode {
+		n = n.Alias
+	}
+	at := position{n.Line, n.Column}
+	if depth > maxDepth {
+		return nil, &yamlError{at, fmt.Sprintf("nested too deeply: more than %d levels", maxDepth)}
+	}
+	s.nodes, s.bytes = s.nodes+1, s.bytes+len(n.Value)+len(n.Tag)+2*depth
+	if err := s.checkYAML(at); err != nil {
+		return nil, err
+	}
+	out := &yaml.Node{Kind: n.Kind, Style: n.Style, Tag: n.Tag, Value: n.Value, Line: n.Line, Column: n.Column}
+	for _, child := range n.Content {
+		c, err := s.expand(child, depth+1)
+		if err != nil {
+			return nil, err
+		}
+		out.Content = append(out.Content, c)
+	}
+	if n.Kind != yaml.MappingNode {
+		return out, nil
+	}
+	return out, mergeKeys(out)
+}
+
+// checkTOMLText limits the number of keys before parsing, which takes quadratic time. It
+// overestimates by counting every character that can introduce a key.
+func (s *spent) checkTOMLText(text string) error {
+	for _, mark := range []string{".", "=", "[", "{"} {
+		s.tomlKeys += strings.Count(text, mark)
+	}
+	if s.tomlKeys > maxTOMLKeys {
+		return fmt.Errorf("too large: more than %d keys, tables and dots", maxTOMLKeys)
+	}
+	return nil
+}
+
+// checkTOML limits the total length of qualified keys before encoding, because the encoder repeats
+// a table's full name for each subtable.
+func (s *spent) checkTOML(value any, path int) error {
+	if s.tomlPaths += path; s.tomlPaths > maxTOMLPaths {
+		return fmt.Errorf("too large: the full names of the TOML keys exceed %d MiB", maxTOMLPaths>>20)
+	}
+	var err error
+	switch value := value.(type) {
+	case table:
+		for key, v := range value {
+			err = cmp.Or(err, s.checkTOML(v, path+len(key)+1))
+		}
+	case []any:
+		for _, v := range value {
+			err = cmp.Or(err, s.checkTOML(v, path))
+		}
+	}
+	return err
+}
+
+// mergeKeys resolves "<<" in a mapping. The mapping's own keys take precedence, then earlier
+// sources.
+func mergeKeys(n *yaml.Node) error {
+	own := n.Content
+	n.Content = nil
+	var sources []*yaml.Node
+	for i := 0; i+1 < len(own); i += 2 {
+		key, value := own[i], own[i+1]
+		if key.ShortTag() != "!!merge" {
+			n.Content = append(n.Content, key, value)
+			continue
+		}
+		if value.Kind == yaml.SequenceNode {
+			sources = append(sources, value.Content...)
+		} else {
+			sources = append(sources, value)
+		}
+	}
+	have := map[string]bool{}
+	for i := 0; i < len(n.Content); i += 2 {
+		have[n.Content[i].Value] = true
+	}
+	for _, s := range sources {
+		if s.Kind != yaml.MappingNode {
+			return &yamlError{position{s.Line, s.Column}, fmt.Sprintf("a merge key (<<) needs a mapping, not a %s", kindName(s))}
+		}
+		for i := 0; i+1 < len(s.Content); i += 2 {
+			if name := s.Content[i].Value; !have[name] {
+				have[name] = true
+				n.Content = append(n.Content, s.Content[i], s.Content[i+1])
+			}
+		}
+	}
+	return nil
+}
+
+// kindName returns the name of a YAML node's type for use in messages.
+func kindName(n *yaml.Node) string {
+	switch n.Kind {
+	case yaml.MappingNode:
+		return "mapping"
+	case yaml.SequenceNode:
+		return "list"
+	}
+	names := map[string]string{
+		"!!str": "string", "!!int": "number", "!!float": "number", "!!bool": "boolean", "!!null": "null",
+	}
+	if name, ok := names[n.ShortTag()]; ok {
+		return name
+	}
+	return n.ShortTag()
+}

@@ -1,0 +1,109 @@
+package clusterconfig
+
+import (
+	"errors"
+	"reflect"
+	"slices"
+	"strconv"
+
+	"github.com/kluster-project/kluster/configs/v1alpha1"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+)
+
+// File returns a kluster configuration file that describes the cluster, whether it came from flags,
+// a kind file or a kluster file.
+func (c *Cluster) File() (v1alpha1.Cluster, error) {
+	file := c.Asked
+	file.APIVersion, file.Kind = v1alpha1.APIVersion, v1alpha1.Kind
+	file.Name, file.KubernetesVersion, file.Addons = c.Name, c.KubernetesVersion, c.Addons
+	file.Networking.APIServerPort = c.Networking.APIServerPort
+	file.Networking.LoadBalancerPorts = filePorts(c.Networking.LoadBalancerPorts)
+	file.Patches = c.Patches.file()
+	file.Nodes = nil
+	jsonPatches := c.Patches.hasJSON()
+	for _, n := range c.Nodes {
+		jsonPatches = jsonPatches || n.Patches.hasJSON()
+		file.Nodes = appendNode(file.Nodes, c.fileNode(n))
+	}
+	if jsonPatches {
+		return file, errors.New("the kind file has JSON 6902 patches, which kluster's format does not support: rewrite them as merge patches")
+	}
+	return file, nil
+}
+
+// appendNode appends n, or increments the last entry's count if the two are identical.
+func appendNode(nodes []v1alpha1.Node, n v1alpha1.Node) []v1alpha1.Node {
+	if len(nodes) == 0 {
+		return append(nodes, n)
+	}
+	last := &nodes[len(nodes)-1]
+	count := 1
+	if last.Count != nil {
+		count = *last.Count
+	}
+	n.Count = last.Count
+	if reflect.DeepEqual(*last, n) {
+		count++
+		last.Count = &count
+		return nodes
+	}
+	n.Count = nil
+	return append(nodes, n)
+}
+
+func (c *Cluster) fileNode(n Node) v1alpha1.Node {
+	out := v1alpha1.Node{
+		Role: string(n.Role), KubernetesVersion: n.KubernetesVersion, Image: n.Image, Labels: n.Labels, Taints: c.fileTaints(n), Env: n.Env,
+		ExtraPortMappings: filePorts(n.Ports), Patches: n.Patches.file(),
+	}
+	if n.Runtime != c.Runtime {
+		out.Runtime = n.Runtime
+	}
+	if n.OCIRuntime != c.OCIRuntime {
+		out.OCIRuntime = n.OCIRuntime
+	}
+	if n.CPUs != 0 {
+		out.CPUs = v1alpha1.Number(strconv.FormatFloat(n.CPUs, 'f', -1, 64))
+	}
+	if n.Memory != 0 {
+		out.Memory = strconv.FormatInt(n.Memory, 10)
+	}
+	for _, m := range n.Mounts {
+		out.ExtraMounts = append(out.ExtraMounts, v1alpha1.Mount(m))
+	}
+	return out
+}
+
+// fileTaints returns a node's taints, or nil if they are the defaults.
+func (c *Cluster) fileTaints(n Node) []v1alpha1.Taint {
+	var usual []Taint
+	if n.Role == nodespec.RoleControlPlane && slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.Role == nodespec.RoleWorker }) {
+		usual = []Taint{controlPlaneTaint}
+	}
+	if slices.Equal(n.Taints, usual) {
+		return nil
+	}
+	taints := []v1alpha1.Taint{}
+	for _, t := range n.Taints {
+		taints = append(taints, v1alpha1.Taint(t))
+	}
+	return taints
+}
+
+func filePorts(ports []PortMapping) []v1alpha1.PortMapping {
+	var out []v1alpha1.PortMapping
+	for _, m := range ports {
+		out = append(out, v1alpha1.PortMapping(m))
+	}
+	return out
+}
+
+func (p Patches) hasJSON() bool { return len(p.KubeadmJSON6902)+len(p.ContainerdJSON6902) > 0 }
+
+func (p Patches) file() v1alpha1.Patches {
+	out := v1alpha1.Patches{Containerd: p.Containerd}
+	for _, text := range p.Kubeadm {
+		out.Kubeadm = append(out.Kubeadm, v1alpha1.Document(text))
+	}
+	return out
+}

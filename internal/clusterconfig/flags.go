@@ -1,0 +1,136 @@
+package clusterconfig
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/kluster-project/kluster/configs/v1alpha1"
+	"github.com/kluster-project/kluster/internal/cluster/naming"
+	"github.com/kluster-project/kluster/internal/kube/kubeversion"
+)
+
+// Flags are the command-line settings. A flag that is set overrides the file.
+type Flags struct {
+	// Fields overrides the file's fields with its non-zero values.
+	Fields v1alpha1.Cluster
+	// An empty string means the flag is not set.
+	Name, Image, KubernetesVersion, Runtime, OCIRuntime string
+	// Nodes is the total number of nodes (--nodes); ControlPlanes and Workers are the counts per
+	// role. Each is nil if not set.
+	Nodes, ControlPlanes, Workers *int
+	// Addons are added to the file's add-ons.
+	Addons []string
+	// Ports (--port) forward host ports to LoadBalancer Services, each as
+	// "[ADDRESS:]HOSTPORT:PORT". They are added to the file's ports.
+	Ports []string
+	// Registry enables the local registry. Caches, each REGISTRY or REGISTRY=URL, replace the
+	// file's caches.
+	Registry bool
+	Caches   []string
+	// Mirrors, each REGISTRY=URL, replace the file's mirrors for the same registry.
+	Mirrors []string
+	// Set overrides individual fields, each as FIELD=VALUE.
+	Set []string
+}
+
+// Options describe the environment in which a configuration is resolved.
+type Options struct {
+	// Naming determines the names of the cluster's containers.
+	Naming naming.Scheme
+	// KubernetesVersions are the versions in the version table, such as "v1.36.3". The first is the
+	// default.
+	KubernetesVersions []string
+	// LookupVersion resolves labels such as "stable"; nil rejects them. Its failures are returned
+	// as they are, not as an *Invalid.
+	LookupVersion kubeversion.Lookup
+	// Runtimes are the supported container runtimes. The first is the default.
+	Runtimes []string
+	// OCIRuntimes are the supported OCI runtimes. The first is the default.
+	OCIRuntimes []string
+	// ImageSources are the valid values of imageFrom.
+	ImageSources []string
+	// Addons are the available add-ons. PodNetworks are the add-ons that replace kluster's built-in
+	// pod network.
+	Addons, PodNetworks []string
+	// AddonOCIRuntimes maps an add-on name to the OCI runtime that the add-on requires.
+	AddonOCIRuntimes map[string]string
+	// IsNodeImage reports whether the container engine has a kluster node image named ref, which
+	// may be a kindest/node name. A nil func means false.
+	IsNodeImage func(ref string) bool
+	// PathExists checks a mount's host path; nil skips the check. Host paths in a kind file are not
+	// checked, because the container engine creates missing ones, as it does for kind.
+	PathExists func(path string) bool
+	// ReadFile reads a CA certificate file. If it is nil, the files are skipped.
+	ReadFile func(path string) ([]byte, error)
+	// WorkDir is the base for relative host paths in a kind file, or "" for the current directory.
+	WorkDir string
+}
+
+// FromFlags resolves a cluster without a file. The error is an *Invalid.
+func FromFlags(f Flags, o Options) (*Cluster, error) {
+	p := &problems{at: map[string]position{}, broken: map[string]bool{}}
+	w := wish{}
+	w.applyFlags(f, p)
+	return resolve(w, o, p)
+}
+
+// overlay copies the non-zero fields of from into to, which has the same type. Nested structs are
+// merged field by field.
+func overlay(to, from reflect.Value) {
+	for i := range from.NumField() {
+		switch field := from.Field(i); {
+		case field.Kind() == reflect.Struct:
+			overlay(to.Field(i), field)
+		case !field.IsZero():
+			to.Field(i).Set(field)
+		}
+	}
+}
+
+// applyFlags overrides the file's settings with the flags. --image and the runtime flags also
+// override per-node settings, and --kubernetes-version overrides kindest/node tags.
+func (w *wish) applyFlags(f Flags, p *problems) {
+	override := func(value *string, field, flag, given string) {
+		if given != "" {
+			*value = given
+			p.given(field, flag)
+		}
+	}
+	override(&w.Name, "name", "--name", f.Name)
+	override(&w.Runtime, "runtime", "--runtime", f.Runtime)
+	override(&w.OCIRuntime, "ociRuntime", "--oci-runtime", f.OCIRuntime)
+	override(&w.KubernetesVersion, "kubernetesVersion", "--kubernetes-version", f.KubernetesVersion)
+	override(&w.Image, "image", "--image", f.Image)
+	overlay(reflect.ValueOf(&w.Cluster).Elem(), reflect.ValueOf(f.Fields))
+	w.set(f.Set, p)
+	for i := range f.Addons {
+		p.given(item("addons", len(w.Addons)+i), "--addon")
+	}
+	w.Addons = slices.Concat(w.Addons, f.Addons)
+	w.portsFromFlags(f.Ports, func(string) string { return "--port" }, p)
+	if f.Registry && w.Registries.Local == nil {
+		w.Registries.Local = &v1alpha1.LocalRegistry{}
+	}
+	if len(f.Caches) > 0 {
+		w.cachesFromFlags(f.Caches, p)
+	}
+	if len(f.Mirrors) > 0 {
+		w.mirrorsFromFlags(f.Mirrors, p)
+	}
+	w.Nodes = slices.Clone(w.Nodes)
+	for i := range w.Nodes {
+		if f.Image != "" || f.KubernetesVersion != "" && isKindImage(w.Nodes[i].Image) {
+			w.Nodes[i].Image = ""
+		}
+		if f.Runtime != "" {
+			w.Nodes[i].Runtime = ""
+		}
+		if f.OCIRuntime != "" {
+			w.Nodes[i].OCIRuntime = ""
+		}
+	}
+	if f.KubernetesVersion != "" && isKindImage(w.Image) && f.Image == "" {
+		w.Image = ""
+	}
+	w.nodesFromFlags(f, p)
+}

@@ -1,0 +1,153 @@
+package clusterconfig
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+	"syscall"
+	"unicode/utf8"
+
+	yaml "go.yaml.in/yaml/v4"
+
+	"github.com/kluster-project/kluster/configs/v1alpha1"
+)
+
+// maxFileSize is far larger than any real configuration file.
+const maxFileSize = 1 << 20
+
+// Load reads a configuration file, or stdin if path is "-", and resolves it with the flags. The
+// error is an *Invalid, even if the file is unreadable.
+func Load(path string, stdin io.Reader, f Flags, o Options) (*Cluster, error) {
+	name, data, err := ReadFile(path, stdin)
+	if err != nil {
+		return nil, err
+	}
+	return Parse(name, data, f, o)
+}
+
+// ReadFile returns the display name and content of a file, or of stdin if path is "-". The error is
+// an *Invalid.
+func ReadFile(path string, stdin io.Reader) (name string, data []byte, err error) {
+	name, in := path, stdin
+	if path == "-" {
+		name = "standard input"
+	} else {
+		file, err := os.Open(path)
+		if err != nil {
+			return name, nil, unreadable(path, err)
+		}
+		defer file.Close()
+		in = file
+	}
+	if data, err = io.ReadAll(io.LimitReader(in, maxFileSize+1)); err != nil {
+		return name, nil, unreadable(name, err)
+	}
+	return name, data, nil
+}
+
+func unreadable(name string, err error) error {
+	message, hint := "cannot be read: "+err.Error(), ""
+	var path *fs.PathError
+	switch {
+	case errors.Is(err, syscall.EISDIR):
+		message, hint = "is a directory, not a configuration file", "pass the path of a file"
+	case errors.Is(err, fs.ErrNotExist):
+		message = "no such file"
+	case errors.As(err, &path):
+		message = "cannot be read: " + path.Err.Error()
+	}
+	return &Invalid{Problems: []Problem{{File: name, Message: message, Hint: hint}}}
+}
+
+// Parse resolves the content of a kluster or kind configuration file. Flags override the file, and
+// name is used in messages. The error is an *Invalid that lists every problem.
+func Parse(name string, data []byte, f Flags, o Options) (*Cluster, error) {
+	p := &problems{file: name, at: map[string]position{}}
+	root, ok := readRoot(data, p, "start with apiVersion: "+v1alpha1.APIVersion, "keep only one document")
+	if !ok {
+		return nil, p.err()
+	}
+	w, ok := readWish(root, p)
+	if !ok {
+		return nil, p.err()
+	}
+	w.applyFlags(f, p)
+	return resolve(w, o, p)
+}
+
+// readRoot parses a file that must contain exactly one document. begin is the hint for an empty
+// file, and single is the hint for several documents.
+func readRoot(data []byte, p *problems, begin, single string) (*yaml.Node, bool) {
+	data = PlainText(data)
+	switch {
+	case len(data) > maxFileSize:
+		p.add("", "", "the file is larger than %d MiB", maxFileSize>>20)
+		return nil, false
+	case !utf8.Valid(data) || bytes.ContainsRune(data, 0):
+		p.add("", "", "the file is not UTF-8 text")
+		return nil, false
+	}
+	roots, err := p.spent.parseYAML(data)
+	var syntax *yamlError
+	switch {
+	case errors.As(err, &syntax):
+		p.at[""] = syntax.at
+		p.add("", strangerIn(data, syntax.at.line), "%s", syntax.message)
+	case len(roots) == 0:
+		p.add("", begin, "the file is empty")
+	case len(roots) > 1:
+		p.at[""] = position{roots[1].Line, roots[1].Column}
+		p.add("", single, "the file contains %d YAML documents", len(roots))
+	case roots[0].Kind != yaml.MappingNode:
+		p.at[""] = position{roots[0].Line, roots[0].Column}
+		p.add("", begin, "must be a mapping, not a %s", kindName(roots[0]))
+	default:
+		return roots[0], true
+	}
+	return nil, false
+}
+
+// readWish decodes a document according to its apiVersion. It returns false if the apiVersion or
+// kind is unknown.
+func readWish(root *yaml.Node, p *problems) (wish, bool) {
+	if !checkType(root, p) {
+		return wish{}, false
+	}
+	if get(root, "apiVersion").Value == kindAPIVersion {
+		var k kindCluster
+		decode(root, &k, p)
+		return fromKind(k, p), true
+	}
+	w := wish{}
+	decode(root, &w.Cluster, p)
+	w.patches = filePatches(w.Patches, "patches", p)
+	for i, n := range w.Nodes {
+		w.nodePatches = append(w.nodePatches, filePatches(n.Patches, item("nodes", i)+".patches", p))
+	}
+	return w, true
+}
+
+// checkType validates apiVersion and kind.
+func checkType(root *yaml.Node, p *problems) bool {
+	versions := []string{v1alpha1.APIVersion, kindAPIVersion}
+	for _, want := range []struct {
+		field string
+		known []string
+	}{{"apiVersion", versions}, {"kind", []string{v1alpha1.Kind}}} {
+		n := get(root, want.field)
+		if isNull(n) || n.Kind != yaml.ScalarNode {
+			p.at[want.field] = position{root.Line, root.Column}
+			p.add(want.field, "", "is required and must be %s", alternatives(want.known))
+			return false
+		}
+		p.at[want.field] = position{n.Line, n.Column}
+		if !slices.Contains(want.known, n.Value) {
+			p.add(want.field, nearest(n.Value, want.known), "must be %s, not %s", alternatives(want.known), quote(n.Value))
+			return false
+		}
+	}
+	return true
+}

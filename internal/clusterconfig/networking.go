@@ -1,0 +1,86 @@
+package clusterconfig
+
+import (
+	"net/netip"
+	"slices"
+
+	"github.com/kluster-project/kluster/configs/v1alpha1"
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
+)
+
+const (
+	familyIPv4 = "ipv4"
+	familyIPv6 = "ipv6"
+	familyDual = "dual"
+)
+
+var (
+	families   = []string{familyIPv4, familyIPv6, familyDual}
+	proxyModes = []string{"iptables", "nftables", "none"}
+	balancers  = []string{"default", "none"}
+)
+
+// resolveNetworking fills c.Networking. The nodes must already be resolved.
+func resolveNetworking(w *wish, c *Cluster, o Options, p *problems) {
+	spec, net := w.Networking, &c.Networking
+	net.IPFamily = choice(spec.IPFamily, families, "networking.ipFamily", p)
+	net.CNI = choice(spec.CNI, slices.Concat([]string{nodespec.OwnNetwork, nodespec.NoNetwork}, o.PodNetworks), "networking.cni", p)
+	net.LoadBalancer = choice(spec.LoadBalancer, balancers, "networking.loadBalancer", p)
+	if spec.APIBalancer != "" {
+		net.APIBalancer = choice(spec.APIBalancer, loadbalancer.Names(), "networking.apiBalancer", p)
+	}
+	net.LoadBalancerPorts = balancerPorts(w, net.LoadBalancer, p)
+	net.KubeProxyMode = proxyMode(w, p)
+	net.DNSSearch = dnsSearch(spec.DNSSearch, p)
+	net.APIServerPort = hostPort(w, spec.APIServerPort, "networking.apiServerPort", p)
+	net.APIServerAddress = apiServerAddress(spec, net.IPFamily, p)
+	if slices.Contains(families, net.IPFamily) {
+		resolveSubnets(spec, c, p)
+	}
+}
+
+func dnsSearch(domains *[]string, p *problems) *[]string {
+	for i := 0; domains != nil && i < len(*domains); i++ {
+		if domain := (*domains)[i]; !encode.IsLine(domain) {
+			p.add(item("networking.dnsSearch", i), "", "%q contains a control character", shorten(domain))
+		}
+	}
+	return domains
+}
+
+// choice validates written against the known values and defaults to the first one.
+func choice(written string, known []string, field string, p *problems) string {
+	if written == "" {
+		return known[0]
+	}
+	if !slices.Contains(known, written) {
+		p.add(field, nearest(written, known), "must be %s, not %q", alternatives(known), shorten(written))
+	}
+	return written
+}
+
+// proxyMode accepts ipvs only in a kind file. Kernel support is checked when the cluster is
+// created.
+func proxyMode(w *wish, p *problems) string {
+	const field = "networking.kubeProxyMode"
+	if w.Networking.KubeProxyMode != "ipvs" || !w.kind {
+		return choice(w.Networking.KubeProxyMode, proxyModes, field, p)
+	}
+	return "ipvs"
+}
+
+func apiServerAddress(spec v1alpha1.Networking, family string, p *problems) netip.Addr {
+	switch {
+	case spec.APIServerAddress != "":
+		addr, err := netip.ParseAddr(spec.APIServerAddress)
+		if err != nil {
+			p.add("networking.apiServerAddress", "use an address such as 127.0.0.1", "%q is not an IP address", shorten(spec.APIServerAddress))
+		}
+		return addr
+	case family == familyIPv6:
+		return netip.IPv6Loopback()
+	}
+	return netip.AddrFrom4([4]byte{127, 0, 0, 1})
+}

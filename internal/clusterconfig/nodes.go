@@ -1,0 +1,74 @@
+package clusterconfig
+
+import (
+	"slices"
+
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+)
+
+// controlPlaneTaint is kubeadm's default taint for control plane nodes.
+var controlPlaneTaint = Taint{Key: "node-role.kubernetes.io/control-plane", Effect: "NoSchedule"}
+
+var nodeRoles = []string{string(nodespec.RoleControlPlane), string(nodespec.RoleWorker)}
+
+// resolveNodes names and resolves every node, control plane nodes first.
+func resolveNodes(w *wish, c *Cluster, o Options, p *problems) {
+	byRole, counts, total := map[nodespec.Role][]Node{}, map[nodespec.Role]int{}, 0
+	for i, spec := range w.Nodes {
+		field := item("nodes", i)
+		role := nodespec.Role(oneOf("role", spec.Role, nodeRoles, field+".role", p))
+		count := bounded(field+".count", spec.Count, 1, MaxNodes, 1, p)
+		n := resolveNode(w, spec, field, o, p)
+		n.Runtime, n.OCIRuntime = nodeRuntimes(spec, c, field, o, p)
+		if i < len(w.nodePatches) {
+			n.Patches = w.nodePatches[i]
+		}
+		n.Role = role
+		n.KubernetesVersion = kubeletVersion(spec, role, c, field+".kubernetesVersion", o, p)
+		counts[role] += count
+		if total += count; total <= MaxNodes {
+			byRole[role] = append(byRole[role], slices.Repeat([]Node{n}, count)...)
+		}
+	}
+	for _, role := range []nodespec.Role{nodespec.RoleControlPlane, nodespec.RoleWorker} {
+		for i, n := range byRole[role] {
+			n.Name = c.Naming.Node(c.Name, role, i+1)
+			c.Nodes = append(c.Nodes, n)
+		}
+	}
+	workers := counts[nodespec.RoleWorker]
+	checkCounts(counts[nodespec.RoleControlPlane], workers, p)
+	schedule(c.Nodes, workers == 0 || w.shorthand)
+}
+
+func checkCounts(controlPlanes, workers int, p *problems) {
+	if n := controlPlanes + workers; n > MaxNodes {
+		p.add("nodes", "", "a cluster can have at most %d nodes, not %d", MaxNodes, n)
+	}
+	switch {
+	case controlPlanes == 0 && len(p.list) == 0:
+		p.add("nodes", "add a node with role: control-plane", "at least one control plane node is required")
+	case controlPlanes == 2:
+		p.add("nodes", "use 1 or 3", "two control plane nodes are not supported: etcd would lose quorum if either one failed")
+	}
+}
+
+// schedule adds the default taint to control plane nodes, unless open is true. Nodes with an
+// explicit taint list keep it.
+func schedule(nodes []Node, open bool) {
+	for i := range nodes {
+		n := &nodes[i]
+		if n.Role != nodespec.RoleControlPlane {
+			continue
+		}
+		if n.Taints == nil && !open {
+			n.Taints = []Taint{controlPlaneTaint}
+		}
+		n.KeepExcludeLB = slices.Contains(n.Taints, controlPlaneTaint)
+	}
+	for i := range nodes {
+		if len(nodes[i].Taints) == 0 {
+			nodes[i].Taints = nil
+		}
+	}
+}

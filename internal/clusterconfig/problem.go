@@ -1,0 +1,139 @@
+package clusterconfig
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Problem is a single validation error.
+type Problem struct {
+	// File is the file's name, "standard input", or "" for a flag.
+	File string
+	// Line and Column are 1-based, or 0 if unknown.
+	Line, Column int
+	// Field is a path such as "nodes[1].role", or a flag such as "--nodes";
+	// "" for the file as a whole.
+	Field string
+	// Message describes the error. Hint, which is optional, suggests a fix.
+	Message, Hint string
+}
+
+// String formats the problem as "FILE:LINE:COLUMN: FIELD: MESSAGE (HINT)", omitting empty parts.
+func (p Problem) String() string {
+	var b strings.Builder
+	if p.File != "" {
+		b.WriteString(p.File)
+		if p.Line > 0 {
+			fmt.Fprintf(&b, ":%d:%d", p.Line, max(p.Column, 1))
+		}
+		b.WriteString(": ")
+	}
+	if p.Field != "" {
+		b.WriteString(p.Field + ": ")
+	}
+	b.WriteString(p.Message)
+	if p.Hint != "" {
+		b.WriteString(" (" + p.Hint + ")")
+	}
+	return b.String()
+}
+
+// Invalid is an error that lists every problem in a configuration: flag problems first, then file
+// problems in line order.
+type Invalid struct {
+	Problems []Problem
+}
+
+func (e *Invalid) Error() string {
+	if len(e.Problems) == 1 {
+		return e.Problems[0].String()
+	}
+	lines := []string{fmt.Sprintf("%d problems in the configuration:", len(e.Problems))}
+	for _, p := range e.Problems {
+		lines = append(lines, "  "+p.String())
+	}
+	return strings.Join(lines, "\n")
+}
+
+// position is the location of a field in a file.
+type position struct{ line, column int }
+
+// problems collects validation errors and tracks the position of each field.
+type problems struct {
+	file string
+	at   map[string]position
+	// broken marks fields whose value has the wrong type. Further problems with them are
+	// suppressed.
+	broken map[string]bool
+	// flags maps a field to the flag that set it.
+	flags map[string]string
+	list  []Problem
+	spent spent
+	// failed is an error that is not the configuration's fault, such as a failed download.
+	failed error
+}
+
+// given records that a flag set a field.
+func (p *problems) given(field, flag string) {
+	if p.flags == nil {
+		p.flags = map[string]string{}
+	}
+	p.flags[field] = flag
+}
+
+// called returns the name to use for a field in messages: the flag that set it or one of its
+// parents, or else its path.
+func (p *problems) called(field string) string {
+	for at := field; at != ""; at = around(at) {
+		if flag := p.flags[at]; flag != "" {
+			return flag
+		}
+	}
+	return field
+}
+
+// around returns the path of a field's parent, or "" for a top-level field.
+func around(field string) string { return field[:max(strings.LastIndexAny(field, ".["), 0)] }
+
+// add records a problem at the position of a field, or of its nearest parent in the file.
+func (p *problems) add(field, hint, format string, args ...any) {
+	if field = p.called(field); p.broken[field] {
+		return
+	}
+	at, file := p.find(field), p.file
+	// A file may have keys that look like flags.
+	if _, inFile := p.at[field]; !inFile && strings.HasPrefix(field, "--") {
+		file = ""
+	}
+	p.list = append(p.list, Problem{
+		File: file, Line: at.line, Column: at.column,
+		Field: field, Message: fmt.Sprintf(format, args...), Hint: hint,
+	})
+}
+
+func (p *problems) find(field string) position {
+	for {
+		if at, ok := p.at[field]; ok || field == "" {
+			return at
+		}
+		field = around(field)
+	}
+}
+
+// err returns p.failed if set, an *Invalid if there are problems, and nil otherwise.
+func (p *problems) err() error {
+	if p.failed != nil {
+		return p.failed
+	}
+	if len(p.list) == 0 {
+		return nil
+	}
+	slices.SortStableFunc(p.list, func(a, b Problem) int {
+		if a.Line != b.Line {
+			return a.Line - b.Line
+		}
+		return a.Column - b.Column
+	})
+	return &Invalid{Problems: slices.Compact(p.list)}
+}

@@ -1,0 +1,210 @@
+package clusterconfig
+
+import (
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+
+	"golang.org/x/mod/semver"
+
+	"github.com/kluster-project/kluster/configs/v1alpha1"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/kube/kubeversion"
+)
+
+var (
+	kindImage = regexp.MustCompile(`^(?:.*/)?kindest/node(?::([^@]*))?(?:@.*)?$`)
+	// klusterImage matches kluster's image tags, which consist of the Kubernetes version and the
+	// recipe digest. CI builds use "_" in place of "+".
+	klusterImage = regexp.MustCompile(`^` + regexp.QuoteMeta(nodespec.ImageRepository) +
+		`:(v\d+\.\d+\.\d+(?:-(?:alpha|beta|rc)\.\d+|-[a-z0-9.]+_[0-9a-f]+)?)(?:-[0-9a-f]+)?(?:@.*)?$`)
+)
+
+func isKindImage(image string) bool { return kindImage.MatchString(image) }
+
+// versionWish is a requested Kubernetes version and the field it came from.
+type versionWish struct {
+	version, field string
+	// ofKind is true if the version is the tag of a kindest/node image.
+	ofKind bool
+}
+
+// resolveVersion determines the cluster's Kubernetes version. kluster cannot run kindest/node
+// images, so their tags only select the version.
+func resolveVersion(w *wish, c *Cluster, o Options, p *problems) {
+	var wishes []versionWish
+	var explicit []string // kubelet versions that are never substituted
+	for _, n := range w.Nodes {
+		explicit = append(explicit, kubeversion.Normalize(n.KubernetesVersion))
+	}
+	add := func(v versionWish) {
+		if v.version != "" {
+			wishes = append(wishes, v)
+		}
+	}
+	add(versionWish{version: givenVersion(w, o, p), field: "kubernetesVersion"})
+	add(w.versionOfImage(&w.Image, "image", o, p))
+	for _, role := range []nodespec.Role{nodespec.RoleControlPlane, nodespec.RoleWorker} {
+		for i := range w.Nodes {
+			n := &w.Nodes[i]
+			if (n.Role == string(nodespec.RoleWorker)) != (role == nodespec.RoleWorker) {
+				continue
+			}
+			v := w.versionOfImage(&n.Image, item("nodes", i)+".image", o, p)
+			if v.ofKind && n.KubernetesVersion == "" && role == nodespec.RoleWorker && len(wishes) > 0 {
+				n.KubernetesVersion = w.kindKubelet(v, wishes[0].version, c, o)
+				continue
+			}
+			add(v)
+		}
+	}
+	for _, other := range wishes[min(1, len(wishes)):] {
+		if first := wishes[0]; other.version != first.version && !w.yields(other, first.version) {
+			p.add(other.field, "use the same version in both", "Kubernetes %s conflicts with %s, which requests %s", other.version, p.called(first.field), first.version)
+		}
+	}
+	if len(wishes) > 0 && !slices.ContainsFunc(wishes, func(v versionWish) bool { return !v.ofKind }) {
+		c.allowSubstitute(wishes[0].version, o)
+	}
+	for _, version := range explicit {
+		delete(c.Substitutes, version)
+	}
+	c.Notes = w.notes
+	c.Image, c.ImageFrom = w.Image, w.ImageFrom
+	if w.ImageFrom != "" && len(o.ImageSources) > 0 && !slices.Contains(o.ImageSources, w.ImageFrom) {
+		p.add("imageFrom", "use one of: "+strings.Join(o.ImageSources, ", "), "unknown image source %q", w.ImageFrom)
+	}
+	switch {
+	case len(wishes) > 0:
+		c.KubernetesVersion = wishes[0].version
+	case w.Image == "" && len(o.KubernetesVersions) > 0 && slices.ContainsFunc(w.Nodes, func(n v1alpha1.Node) bool { return n.Image == "" }):
+		c.KubernetesVersion = o.KubernetesVersions[0]
+	}
+}
+
+// kindKubelet returns the kubelet version of a worker with a kindest/node image, which is how kind
+// users select an older kubelet. It returns "" for the cluster's version.
+func (w *wish) kindKubelet(v versionWish, cluster string, c *Cluster, o Options) string {
+	if v.version == cluster || semver.Compare(v.version, cluster) > 0 && w.yields(v, cluster) {
+		return ""
+	}
+	c.allowSubstitute(v.version, o)
+	return v.version
+}
+
+// yields reports whether the cluster's version replaces v, and warns if so. kind configuration
+// files may mix patch releases, because kind allows that.
+func (w *wish) yields(v versionWish, cluster string) bool {
+	if !v.ofKind || semver.MajorMinor(v.version) != semver.MajorMinor(cluster) {
+		return false
+	}
+	w.note(kubeversion.Substitution(v.version, cluster, "the cluster runs that version"))
+	return true
+}
+
+func (w *wish) note(text string) {
+	if !slices.Contains(w.notes, text) {
+		w.notes = append(w.notes, text)
+	}
+}
+
+// allowSubstitute lets the newest patch release in the version table replace a version that is not
+// in the table.
+func (c *Cluster) allowSubstitute(version string, o Options) {
+	row := kubeversion.NewestOfMinor(version, o.KubernetesVersions)
+	if row == "" || slices.Contains(o.KubernetesVersions, version) {
+		return
+	}
+	if c.Substitutes == nil {
+		c.Substitutes = map[string]string{}
+	}
+	c.Substitutes[version] = row
+}
+
+// givenVersion resolves kubernetesVersion. With a custom image, any full version is accepted.
+func givenVersion(w *wish, o Options, p *problems) string {
+	if w.KubernetesVersion == "" {
+		return ""
+	}
+	version := kubeversion.Normalize(w.KubernetesVersion)
+	if w.Image != "" && !isKindImage(w.Image) && semver.Canonical(version)+semver.Build(version) == version {
+		return version
+	}
+	return checkedVersion(w.KubernetesVersion, "kubernetesVersion", o, p)
+}
+
+// checkedVersion returns the full version for a request, or "" if there is none.
+func checkedVersion(request, field string, o Options, p *problems) string {
+	version, err := kubeversion.Resolve(request, o.KubernetesVersions, o.lookupVersion)
+	if bad, ok := errors.AsType[*kubeversion.Error](err); ok {
+		p.add(field, bad.Hint, "%s", bad.Message)
+	} else if err != nil {
+		p.failed = err
+	}
+	return version
+}
+
+func (o Options) lookupVersion(label string) (string, error) {
+	if o.LookupVersion == nil {
+		return "", &kubeversion.Error{Message: "version label " + label + " cannot be used here", Hint: "specify a full version"}
+	}
+	return o.LookupVersion(label)
+}
+
+// versionOfImage returns the Kubernetes version in an image's name, if any. It clears a
+// kindest/node image name, unless the container engine has a kluster node image with that name.
+func (w *wish) versionOfImage(image *string, field string, o Options, p *problems) versionWish {
+	if m := klusterImage.FindStringSubmatch(*image); m != nil {
+		return versionWish{version: kubeversion.Normalize(m[1]), field: field}
+	}
+	m := kindImage.FindStringSubmatch(*image)
+	if m == nil || o.IsNodeImage != nil && o.IsNodeImage(*image) {
+		return versionWish{}
+	}
+	*image = ""
+	return versionWish{version: w.versionOfKindTag(m[1], field, o, p), field: field, ofKind: true}
+}
+
+func (w *wish) versionOfKindTag(tag, field string, o Options, p *problems) string {
+	version := kubeversion.Normalize(tag) // the tag may lack the "v", since it is ignored when a digest follows
+	switch row := kubeversion.NewestOfMinor(version, o.KubernetesVersions); {
+	case !semver.IsValid(version):
+		p.add(field, "pass --kubernetes-version", "kindest/node images only select a Kubernetes version, and this one has no version tag")
+		return ""
+	case row != "" && version != semver.MajorMinor(version) && !kubeversion.Supported(version) && !slices.Contains(o.KubernetesVersions, version):
+		w.note(kubeversion.Substitution(version, row, "the requested version cannot be downloaded"))
+		return row
+	}
+	return checkedVersion(version, field, o, p)
+}
+
+// nodeRuntimes returns a node's container runtime and OCI runtime, which default to the cluster's.
+func nodeRuntimes(spec v1alpha1.Node, c *Cluster, field string, o Options, p *problems) (runtime, oci string) {
+	runtime, oci = c.Runtime, c.OCIRuntime
+	if spec.Runtime != "" {
+		runtime = oneOf("container runtime", spec.Runtime, o.Runtimes, field+".runtime", p)
+	}
+	if spec.OCIRuntime != "" {
+		oci = oneOf("OCI runtime", spec.OCIRuntime, o.OCIRuntimes, field+".ociRuntime", p)
+	}
+	if err := cri.Together(runtime, oci); err != nil {
+		if spec.OCIRuntime == "" {
+			field = ""
+		}
+		p.add(strings.TrimPrefix(field+".ociRuntime", "."), "", "%v", err)
+	}
+	return runtime, oci
+}
+
+// oneOf validates name against the known values and defaults to the first one.
+func oneOf(what, name string, known []string, field string, p *problems) string {
+	switch {
+	case name == "" && len(known) > 0:
+		return known[0]
+	case name != "" && !slices.Contains(known, name):
+		p.add(field, nearestOrAll(name, known), "unknown %s %q", what, shorten(name))
+	}
+	return name
+}

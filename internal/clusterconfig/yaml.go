@@ -1,0 +1,109 @@
+package clusterconfig
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	yaml "go.yaml.in/yaml/v4"
+)
+
+// yamlError is a syntax error with its position.
+type yamlError struct {
+	at      position
+	message string
+}
+
+func (e *yamlError) Error() string {
+	if e.at.line == 0 {
+		return e.message
+	}
+	return fmt.Sprintf("line %d: %s", e.at.line, e.message)
+}
+
+// parseYAML returns the root of each non-empty document, with aliases and merge keys resolved.
+func (s *spent) parseYAML(data []byte) ([]*yaml.Node, error) {
+	if err := s.checkYAML(position{}); err != nil {
+		return nil, err
+	}
+	var roots []*yaml.Node
+	for d := yaml.NewDecoder(bytes.NewReader(data)); ; {
+		var doc yaml.Node
+		err := d.Decode(&doc)
+		if errors.Is(err, io.EOF) {
+			return roots, nil
+		}
+		if err != nil {
+			return nil, syntaxError(err)
+		}
+		if len(doc.Content) == 0 || doc.Content[0].ShortTag() == "!!null" {
+			continue
+		}
+		root, err := s.expand(doc.Content[0], 0)
+		if err != nil {
+			return nil, err
+		}
+		roots = append(roots, root)
+	}
+}
+
+func syntaxError(err error) error {
+	var load *yaml.LoadError
+	if errors.As(err, &load) {
+		at := position{load.Mark.Line, load.Mark.Column}
+		return &yamlError{at, "not valid YAML: " + load.Message}
+	}
+	return &yamlError{message: "not valid " + strings.Replace(err.Error(), "yaml:", "YAML:", 1)}
+}
+
+func encodeYAML(n *yaml.Node) string {
+	text, _ := yaml.Dump(n, yaml.WithV3Defaults(), yaml.WithIndent(2)) // encoding a parsed node cannot fail
+	return string(text)
+}
+
+// get returns the value of a mapping's key, or nil.
+func get(n *yaml.Node, key string) *yaml.Node {
+	if n == nil || n.Kind != yaml.MappingNode {
+		return nil
+	}
+	for i := 0; i+1 < len(n.Content); i += 2 {
+		if n.Content[i].Value == key {
+			return n.Content[i+1]
+		}
+	}
+	return nil
+}
+
+// set sets a key in a mapping. A new key is inserted first.
+func set(n *yaml.Node, key string, value *yaml.Node) {
+	for i := 0; i+1 < len(n.Content); i += 2 {
+		if n.Content[i].Value == key {
+			n.Content[i+1] = value
+			return
+		}
+	}
+	n.Content = append([]*yaml.Node{text(key), value}, n.Content...)
+}
+
+// remove deletes a key from a mapping.
+func remove(n *yaml.Node, key string) {
+	for i := 0; i+1 < len(n.Content); i += 2 {
+		if n.Content[i].Value == key {
+			n.Content = append(n.Content[:i:i], n.Content[i+2:]...)
+			return
+		}
+	}
+}
+
+// text returns a YAML string node.
+func text(s string) *yaml.Node {
+	n := &yaml.Node{}
+	n.SetString(s)
+	return n
+}
+
+func isNull(n *yaml.Node) bool {
+	return n == nil || n.Kind == yaml.ScalarNode && n.ShortTag() == "!!null"
+}

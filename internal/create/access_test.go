@@ -1,0 +1,75 @@
+package create
+
+import (
+	"net/netip"
+	"strings"
+	"testing"
+
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/testing/clustertest"
+	"github.com/kluster-project/kluster/provider"
+)
+
+func TestServerFromWhereTheCommandRuns(t *testing.T) {
+	nodes := []provider.Node{{
+		Name: "c-lb", Labels: map[string]string{nodespec.LabelCluster: "c", nodespec.LabelRole: string(nodespec.RoleLoadBalancer)},
+		Ports: []provider.Port{{NodePort: nodespec.APIPort, HostAddr: netip.IPv4Unspecified(), HostPort: 4000}},
+	}}
+	for want, from := range map[string]provider.Access{
+		"https://127.0.0.1:4000": {},
+		"https://docker:4000":    {Host: "docker"},
+		"https://[fd00::1]:4000": {Host: "fd00::1"},
+		"https://c-lb:16443":     {Machine: "ide"},
+	} {
+		if got, err := cluster.ServerOf(nodes, from); got != want || err != nil {
+			t.Errorf("%+v: %s, %v, want %s", from, got, err, want)
+		}
+	}
+}
+
+// TestAPIWhereItCanBeReached: an API on the loopback address of another machine is of no
+// use, and one that cannot be reached ends the create before anything is made.
+func TestAPIWhereItCanBeReached(t *testing.T) {
+	local, chosen := netip.MustParseAddr("127.0.0.1"), netip.MustParseAddr("10.0.0.7")
+	for name, tt := range map[string]struct {
+		from      provider.Access
+		at, want  netip.Addr
+		refusedAs string
+	}{
+		"here":                 {provider.Access{}, local, local, ""},
+		"elsewhere":            {provider.Access{Host: "docker"}, local, netip.IPv4Unspecified(), ""},
+		"elsewhere, as chosen": {provider.Access{Host: "docker"}, chosen, chosen, ""},
+		"in a machine":         {provider.Access{Machine: "ide"}, local, local, ""},
+		"apart":                {provider.Access{Apart: true}, local, local, "different network namespaces"},
+		"apart, as chosen":     {provider.Access{Apart: true}, chosen, chosen, ""},
+	} {
+		p := clustertest.Engine(t)
+		p.From = tt.from
+		c := creating(clustertest.Env(t, p), &clusterconfig.Cluster{Networking: clusterconfig.Networking{APIServerAddress: tt.at}})
+		err := c.checkAccess(t.Context())
+		if tt.refusedAs == "" && err != nil || tt.refusedAs != "" && (err == nil || !strings.Contains(err.Error(), tt.refusedAs)) {
+			t.Errorf("%s: %v", name, err)
+		}
+		if got := c.Cfg.Networking.APIServerAddress; got != tt.want {
+			t.Errorf("%s: at %s, want %s", name, got, tt.want)
+		}
+	}
+}
+
+// TestProxiesOfThisMachineAlone: in a node they would be the node itself.
+func TestProxiesOfThisMachineAlone(t *testing.T) {
+	c := creating(nil, &clusterconfig.Cluster{})
+	c.host.ProxyEnv = map[string]string{
+		"HTTP_PROXY": "http://127.0.0.1:3128", "HTTPS_PROXY": "http://me:secret@localhost:3128", "NO_PROXY": "127.0.0.1",
+	}
+	c.warnOfProxies()
+	if len(c.Notes) != 2 || strings.Contains(c.Notes[0]+c.Notes[1], "secret") {
+		t.Errorf("%q", c.Notes)
+	}
+	c.Notes, c.host.ProxyEnv = nil, map[string]string{"HTTP_PROXY": "http://10.0.0.1:3128"}
+	if c.warnOfProxies(); c.Notes != nil {
+		t.Errorf("%q", c.Notes)
+	}
+}

@@ -1,0 +1,87 @@
+package create
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/testing/clustertest"
+)
+
+// withAddon is a create of a cluster with an add-on, which no test can build.
+func withAddon(t *testing.T, l *clustertest.Lab) Options {
+	t.Helper()
+	l.Cache = filepath.Join(t.TempDir(), "file")
+	if err := os.WriteFile(l.Cache, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	opt := labCreate(t, l, "c")
+	opt.Config.Addons, opt.KeepReady = []string{"metrics-server"}, true
+	return opt
+}
+
+func TestAddonThatFailsLeavesTheCluster(t *testing.T) {
+	for name, keep := range map[string]bool{"kept": true, "not kept": false} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				l := clustertest.NewLab(t)
+				opt := withAddon(t, l)
+				opt.KeepReady = keep
+				_, err := Run(t.Context(), l.Env(t, l), opt)
+				if err == nil || !strings.Contains(err.Error(), "artifacts of add-ons") || failure.Code(err) != failure.CodeFailed {
+					t.Errorf("err = %v", err)
+				}
+				if hinted := slices.Contains(failure.Hints(err), "install them with: kluster addon install metrics-server --cluster c"); hinted != keep {
+					t.Errorf("hints %q", failure.Hints(err))
+				}
+				if !keep {
+					l.CheckGone(t, "c")
+					return
+				}
+				l.CheckWhole(t, "c")
+			})
+		})
+	}
+}
+
+// TestCreateWithAddonInterrupted: an interruption before the cluster is ready leaves
+// nothing, and one after that the cluster.
+func TestCreateWithAddonInterrupted(t *testing.T) {
+	for name, at := range map[string]string{"before": "readiness", "after": ""} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				l := clustertest.NewLab(t)
+				opt := withAddon(t, l)
+				ctx, cancel := context.WithCancelCause(t.Context())
+				defer cancel(nil)
+				onStep := func(ctx context.Context, step string) {
+					if step == at {
+						cancel(failure.ErrInterrupted)
+					}
+					if step == "artifacts of add-ons" { // a build that takes longer than all else
+						wait.For(ctx, time.Hour)
+						cancel(failure.ErrInterrupted)
+					}
+				}
+				_, err := Run(steps.OnStep(ctx, onStep), l.Env(t, l), opt)
+				if !errors.Is(err, failure.ErrInterrupted) {
+					t.Errorf("err = %v", err)
+				}
+				if at == "" {
+					l.CheckWhole(t, "c")
+					return
+				}
+				l.CheckGone(t, "c")
+			})
+		})
+	}
+}

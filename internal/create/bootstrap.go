@@ -1,0 +1,71 @@
+package create
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/trace"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// waitControlPlanes waits until kubeadm has bootstrapped every control plane. No node joins
+// another: each starts with the full etcd member list, so they can come up in any order.
+func (c *creation) waitControlPlanes(ctx context.Context) error {
+	err := c.eachNode(ctx, nodespec.RoleControlPlane, func(ctx context.Context, n provider.Node) error {
+		if err := c.WaitBooted(ctx, n); err != nil {
+			return err
+		}
+		return c.Provider.Exec(ctx, n.ID, provider.Command{Args: []string{"kluster-node", "await", "bootstrap"}})
+	})
+	if err == nil && !c.opt.NoKubeconfig { // read the kubeconfig while pods start, to save time at the end
+		c.entry, err = c.Kubeconfig(ctx, c.Cfg.Name, false)
+	}
+	return err
+}
+
+// connectAsAdmin creates the API clients, with a newly issued admin certificate.
+func (c *creation) connectAsAdmin() error {
+	admin, err := c.CA.SuperAdmin()
+	if err != nil {
+		return err
+	}
+	conf, err := kubeconfig.Render(kubeconfig.Entry{
+		Name: c.kubeContext(), Server: c.server, CA: c.CA.CACertificate(),
+		ClientCertificate: admin.Certificate, ClientKey: admin.Key,
+	})
+	if err != nil {
+		return err
+	}
+	return c.Connect(conf)
+}
+
+// waitAPI creates the API clients and waits until the API is ready behind the load balancer.
+func (c *creation) waitAPI(ctx context.Context) error {
+	if err := c.connectAsAdmin(); err != nil {
+		return err
+	}
+	defer trace.Start(ctx, trace.Act, "API", "wait until it is ready behind the load balancer").End()
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(c.CA.CACertificate())
+	client := &http.Client{
+		Timeout:   3 * time.Second,
+		Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}},
+	}
+	defer client.CloseIdleConnections()
+	last := errors.New("not checked yet")
+	err := c.Poll(ctx, func(ctx context.Context) (bool, error) {
+		last = c.Readyz(ctx, client, c.server)
+		return last == nil, nil
+	})
+	if err != nil {
+		return fmt.Errorf("waiting for the API (%w): %w", last, err)
+	}
+	return nil
+}

@@ -1,0 +1,176 @@
+package create
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"os"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// Check returns the error that Run would return before starting any node. It does not create, build
+// or download anything.
+func Check(ctx context.Context, env *cluster.Env, opt Options) error {
+	cfg := *opt.Config
+	c := &creation{Batch: provision.New(env, &cfg), opt: opt, mirrors: map[string][]nodespec.Mirror{}}
+	if err := c.checkRequirements(ctx); err != nil {
+		return err
+	}
+	dead, err := env.DeadCreations(ctx, cfg.Name)
+	if err == nil && len(dead) == 0 { // otherwise Run would first free the ports and subnets of a killed create
+		err = c.checkFree(ctx)
+	}
+	if err == nil {
+		err = c.rehearseFiles(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	for _, note := range c.Notes {
+		env.Reporter.Note("%s", note)
+	}
+	return nil
+}
+
+// checkHost runs the preflight checks and removes the leftovers of a killed create with the same
+// name.
+func (c *creation) checkHost(ctx context.Context) error {
+	if err := c.checkRequirements(ctx); err != nil {
+		return err
+	}
+	if err := c.ClearName(ctx, c.Cfg.Name); err != nil {
+		return err
+	}
+	return c.checkFree(ctx)
+}
+
+// checkFree checks that the requested host ports and node subnets are free.
+func (c *creation) checkFree(ctx context.Context) error {
+	if err := c.checkPorts(ctx); err != nil {
+		return err
+	}
+	return c.checkSubnets(ctx)
+}
+
+// checkRequirements checks that the engine is reachable and supports the configuration, and that
+// the kubeconfig is writable.
+func (c *creation) checkRequirements(ctx context.Context) error {
+	if err := c.checkKubeconfig(); err != nil {
+		return err
+	}
+	if err := c.fitHostCluster(ctx); err != nil {
+		return err
+	}
+	if err := c.checkAccess(ctx); err != nil {
+		return err
+	}
+	if err := c.createCAs(); err != nil {
+		return err
+	}
+	host, err := c.Provider.Host(ctx)
+	if err != nil {
+		return err
+	}
+	c.host = host
+	if missing := host.MissingCgroups; len(missing) > 0 {
+		return cluster.UnfitError(fmt.Errorf("the container engine does not provide the cgroup controllers that the kubelet requires: %s", strings.Join(missing, ", ")), "run kluster doctor to see how to enable them")
+	}
+	if missing := host.MissingCaps; c.Cfg.Privileged && len(missing) > 0 {
+		return cluster.UnfitError(fmt.Errorf("the container engine cannot run privileged containers: missing capabilities %s", strings.Join(missing, ", ")), "omit --privileged")
+	}
+	if err := c.checkSnapshot(); err != nil {
+		return err
+	}
+	if err := c.checkRuntimes(ctx); err != nil {
+		return err
+	}
+	if c.Cfg.Networking.KubeProxyMode == "ipvs" {
+		if err := c.CheckIPVS(host); err != nil {
+			return err
+		}
+	}
+	if err := c.checkDisk(); err != nil {
+		return err
+	}
+	if err := c.readCredentials(ctx); err != nil {
+		return err
+	}
+	if len(c.Cfg.Registries.Mirrors) > 0 {
+		c.mirrors[nodespec.MirrorsOfUser] = c.Cfg.Registries.Mirrors
+	}
+	c.warnOfProxies()
+	_, err = c.rehearse(ctx)
+	return err
+}
+
+// checkKubeconfig selects and validates the kubeconfig file for the cluster's entry.
+func (c *creation) checkKubeconfig() error {
+	if c.opt.NoKubeconfig {
+		return nil
+	}
+	path, err := kubeconfig.Path(c.opt.Kubeconfig, os.Getenv)
+	if err != nil {
+		return &cluster.InputError{Err: err}
+	}
+	if err := kubeconfig.Check(path, c.kubeContext()); err != nil {
+		return &cluster.InputError{Err: failure.With(err, failure.Hint("fix the file, or choose another with --kubeconfig"))}
+	}
+	c.kubeconfig = path
+	return nil
+}
+
+// checkPorts checks that the host ports requested for the API and for Services are free.
+func (c *creation) checkPorts(ctx context.Context) error {
+	want := c.Cfg.Networking
+	if c.access.Host != "" {
+		return nil // the ports are on a remote host, whose engine reports conflicts
+	}
+	if err := cluster.CheckPort(ctx, "API server address", want.APIServerAddress, want.APIServerPort); err != nil {
+		return err
+	}
+	return cluster.CheckBalancerPorts(ctx, want.LoadBalancerPorts)
+}
+
+// checkSubnets checks that the requested node subnets are free. They may overlap the host's own
+// networks, since the user chose them.
+func (c *creation) checkSubnets(ctx context.Context) error {
+	want := c.Cfg.Networking.NodeSubnets
+	if len(want) == 0 {
+		return nil
+	}
+	taken, err := c.ownPrefixes(ctx)
+	if err != nil {
+		return err
+	}
+	for _, p := range want {
+		for _, t := range taken {
+			if p.Overlaps(t) {
+				return fmt.Errorf("node subnet %s overlaps %s: %w", p, t, provider.ErrSubnetTaken)
+			}
+		}
+	}
+	return nil
+}
+
+// checkAccess checks that this process will be able to reach the API.
+func (c *creation) checkAccess(ctx context.Context) (err error) {
+	if c.access, err = c.Provider.Access(ctx); err != nil {
+		return err
+	}
+	at := &c.Cfg.Networking.APIServerAddress
+	switch {
+	case c.access.Host != "" && at.IsLoopback(): // a remote host's loopback address is unreachable
+		*at = netip.IPv4Unspecified()
+	case c.access.Apart && at.IsLoopback():
+		return cluster.UnfitError(fmt.Errorf("cannot reach an API server at %s: kluster and the container engine run in different network namespaces", at),
+			"run kluster in the engine's network namespace, or set networking.apiServerAddress to an address that both can reach")
+	}
+	return nil
+}

@@ -1,0 +1,186 @@
+// Package create creates clusters by running a plan of named steps. If the plan fails or is
+// interrupted, everything it created is removed.
+package create
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"net/netip"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/kluster-project/kluster/internal/addon"
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/base/trace"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/registry"
+	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
+	"github.com/kluster-project/kluster/node-image/cache"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// Options configures Run and Check.
+type Options struct {
+	Config *clusterconfig.Cluster
+	// Wait is the timeout from starting the nodes until the cluster is ready.
+	Wait time.Duration
+	// Patience, if set, limits the wait for readiness. When it expires, Run warns and continues
+	// instead of failing.
+	Patience time.Duration
+	// Retain keeps the nodes of a failed create for debugging.
+	Retain bool
+	// KeepReady keeps a ready cluster if installing its add-ons fails or is interrupted.
+	KeepReady bool
+	// Kubeconfig is the file to merge the cluster's entry into. If empty, the default kubeconfig is
+	// used.
+	Kubeconfig string
+	// NoKubeconfig skips updating any kubeconfig file.
+	NoKubeconfig bool
+	// From, if set, is the snapshot to restore. The cluster reuses the snapshot's CAs unless NewCA
+	// is set.
+	From  *snapshotfmt.Snapshot
+	NewCA bool
+}
+
+// creation is the state of a running create.
+type creation struct {
+	*provision.Batch
+	opt Options
+	// waitCtx returns the context that limits the waiting steps; see limit.
+	waitCtx     func() context.Context
+	diskWatcher sync.WaitGroup // the goroutine that polls free disk space
+	releaseTurn func()         // nil unless this create holds a turn
+	made        bool           // there may be containers or networks to roll back
+	kept        bool           // keep the cluster even if its add-ons fail
+
+	host            provider.Host
+	hostRanges      []netip.Prefix // address ranges of the host cluster
+	access          provider.Access
+	pauseImage      string
+	mirrors         map[string][]nodespec.Mirror // by source, such as nodespec.MirrorsOfUser
+	images          ownImages
+	secrets         []nodespec.File // registry credentials for every node
+	kubeconfig      string          // absolute path of the file to merge the entry into
+	entry           []byte          // the cluster's own kubeconfig
+	merged          bool            // the kubeconfig file may contain the entry
+	publishesOnNode bool            // the single control plane publishes the API port instead of the load balancer
+	server          string          // URL of the API as seen from the host
+	dnsRuns         chan struct{}   // closed once the cluster DNS pods are running
+
+	addons  *addon.Job // the requested add-ons, or nil
+	network *addon.Job // the pod network add-on, or nil
+
+	kubelets map[string]*nodeimages.Parts // kubelets older than the cluster, by version
+	restored restoration
+}
+
+// Run creates a cluster and waits until it is ready and its add-ons are installed. On failure it
+// removes everything it created, unless Options.Retain or Options.KeepReady applies.
+func Run(ctx context.Context, env *cluster.Env, opt Options) (*cluster.Summary, error) {
+	self, err := cluster.ThisProcess()
+	if err != nil {
+		return nil, err
+	}
+	// Stop a concurrent prune from removing the node image. Failing to lock is harmless, because
+	// such a cache cannot be pruned either.
+	if release, err := cache.UseCache(ctx, env.CacheDir); err == nil {
+		defer release()
+	}
+	cfg := *opt.Config
+	c := &creation{Batch: provision.New(traced(ctx, env), &cfg), opt: opt, dnsRuns: make(chan struct{})}
+	c.ID = rand.Text()
+	c.mirrors = map[string][]nodespec.Mirror{nodespec.MirrorsOfCaches: registry.MirrorsOf(registry.Specs(cfg.Registries))}
+	c.Labels = map[string]string{
+		nodespec.LabelCluster:  opt.Config.Name,
+		nodespec.LabelCreation: c.ID,
+		nodespec.LabelCreator:  self.String(),
+	}
+	defer env.Hold(ctx, provider.Selector{nodespec.LabelCluster: cfg.Name, nodespec.LabelCreation: c.ID, nodespec.LabelRole: string(nodespec.RoleLoadBalancer)}, nil)()
+	bounded, release := context.WithCancel(ctx)
+	defer func() {
+		release()
+		c.diskWatcher.Wait()
+	}()
+	c.waitCtx = c.limit(bounded)
+	var s *cluster.Summary
+	// The steps have no undo actions: fail collects logs first and then removes everything at once.
+	if err = steps.Run(ctx, c, c.Reporter, steps.Back{}, createPlan()); err == nil {
+		s, err = c.summary(ctx)
+		err = steps.WithCause(ctx, err)
+	}
+	c.endTurn()
+	c.addons.Close()
+	c.network.Close()
+	c.closeKubelets()
+	err = cmp.Or(err, c.restored.close())
+	trace.FromContext(ctx).Finish() // keep log collection and rollback out of the trace
+	if err != nil {
+		return nil, c.fail(ctx, err)
+	}
+	return s, nil
+}
+
+const (
+	// engineRestartTimeout is how long a rollback waits for an unreachable engine. A restarted
+	// engine would bring the half-created cluster back.
+	engineRestartTimeout = time.Minute
+	enginePollInterval   = 500 * time.Millisecond
+)
+
+// eachNode runs f concurrently for all nodes of a role.
+func (c *creation) eachNode(ctx context.Context, role nodespec.Role, f func(context.Context, provider.Node) error) error {
+	g, ctx := errgroup.WithContext(ctx)
+	for _, n := range c.Cfg.Nodes {
+		if n.Role == role {
+			g.Go(func() error { return f(ctx, c.Nodes[n.Name]) })
+		}
+	}
+	return g.Wait()
+}
+
+const ephemeralNote = "this cluster is ephemeral: etcd does not sync to disk, so it does not survive a host crash or power loss"
+
+// summary describes the new cluster, based on the engine's current state.
+func (c *creation) summary(ctx context.Context) (*cluster.Summary, error) {
+	if c.Nodes[c.Cfg.Nodes[0].Name].Ephemeral {
+		c.Note("the nodes have no PVCs: a node loses its disk if its pod is deleted or evicted")
+	} else if c.Cfg.Ephemeral {
+		c.Note(ephemeralNote)
+	}
+	if addr := c.Facts.VirtualAddr(); addr.IsValid() {
+		c.Note(fmt.Sprintf("virtual address of the API, which fails over between control planes: https://%s", netip.AddrPortFrom(addr, nodespec.APIServerPort)))
+	}
+	for _, note := range cluster.Exposed(c.Cfg.Networking) {
+		c.Note(note)
+	}
+	if c.access.Unrouted {
+		c.Note("LoadBalancer and node addresses are not reachable from the host; " +
+			"forward a host port to a LoadBalancer Service with: kluster port add 8080:80 --cluster " + c.Cfg.Name)
+	}
+	c.noteRuntimes()
+	nodes, err := c.Env.Nodes(ctx, c.Cfg.Name)
+	if err != nil {
+		return nil, err
+	}
+	// Detect a concurrent delete. If it began before the kubeconfig was written, only the rollback
+	// can remove the entry.
+	if len(nodes) <= len(c.Cfg.Nodes) {
+		return nil, fmt.Errorf("only %d of the cluster's %d containers still exist", len(nodes), len(c.Cfg.Nodes)+1)
+	}
+	s := &cluster.Summary{
+		Name: c.Cfg.Name, Kubernetes: c.Facts.Kubernetes, Runtime: cluster.RuntimesOf(nodes), CNI: c.Cfg.Networking.CNI,
+		Image: c.Image[c.Cfg.Nodes[0].Name], Server: c.server,
+		Context: c.kubeContext(), Kubeconfig: c.kubeconfig, Notes: c.Notes,
+		Took: time.Since(c.Began), Nodes: nodes, Addons: c.Cfg.Addons,
+	}
+	s.Seconds = s.Took.Seconds()
+	return s, nil
+}

@@ -1,0 +1,98 @@
+package create
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/load"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// diskNeed is the number of bytes that a node writes until it is Ready, by role. etcd alone
+// preallocates 128 MB.
+var diskNeed = map[nodespec.Role]int64{nodespec.RoleControlPlane: 200e6, nodespec.RoleWorker: 50e6}
+
+// diskNeed returns the number of bytes that all nodes need together.
+func (c *creation) diskNeed() (need int64) {
+	for _, n := range c.Cfg.Nodes {
+		need += diskNeed[n.Role]
+	}
+	return need
+}
+
+// checkDisk checks for enough free disk space, because nodes fail with obscure errors without it.
+func (c *creation) checkDisk() error {
+	need, free := c.diskNeed(), c.host.DataFree
+	if free == 0 || free >= need { // 0 means unknown
+		return nil
+	}
+	return failure.With(fmt.Errorf("%w: %s free in %s, but this cluster needs %s", provider.ErrNoSpace, load.Size(free), c.host.DataRoot, load.Size(need)),
+		failure.Exit(failure.CodeHost), failure.Hint("free up disk space (%s removes unused images), or create fewer nodes", c.host.Prune))
+}
+
+const (
+	// diskFullThreshold is the free space below which the disk counts as full. etcd preallocates
+	// four times as much for each new WAL file.
+	diskFullThreshold = 16e6
+	diskPollInterval  = 2 * time.Second
+)
+
+// diskFullError returns an error if the engine's disk is full.
+func (c *creation) diskFullError(host provider.Host) error {
+	if host.DataFree == 0 || host.DataFree >= diskFullThreshold { // 0 means unknown
+		return nil
+	}
+	return failure.With(fmt.Errorf("%w: %s free in %s", provider.ErrNoSpace, load.Size(host.DataFree), host.DataRoot),
+		failure.Exit(failure.CodeHost), c.diskSpaceHint(host))
+}
+
+func (c *creation) diskSpaceHint(host provider.Host) failure.Option {
+	return failure.Hint("free up disk space in %s (%s removes unused images); this cluster needs %s", host.DataRoot, host.Prune, load.Size(c.diskNeed()))
+}
+
+// cancelOnFullDisk returns a context that is canceled when the engine's disk fills up. Nodes do not
+// exit on a full disk; they just never become ready, and their logs rarely show why.
+func (c *creation) cancelOnFullDisk(ctx context.Context) context.Context {
+	ctx, end := context.WithCancelCause(ctx)
+	c.diskWatcher.Go(func() {
+		defer end(nil)
+		for wait.For(ctx, diskPollInterval) {
+			host, err := c.Provider.Host(ctx)
+			if err != nil {
+				continue // the steps report engine failures themselves
+			}
+			if err := c.diskFullError(host); err != nil {
+				end(err)
+			}
+		}
+	})
+	return ctx
+}
+
+// withDiskFull adds a disk-full cause and a hint to err if the engine's disk is full and err lacks
+// them.
+func (c *creation) withDiskFull(ctx context.Context, err error) error {
+	full := errors.Is(err, provider.ErrNoSpace)
+	if full && failure.Code(err) == failure.CodeHost {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, cluster.LookTime)
+	defer cancel()
+	host, herr := c.Provider.Host(ctx)
+	if herr != nil {
+		return err
+	}
+	if full {
+		return failure.With(err, failure.Exit(failure.CodeHost), c.diskSpaceHint(host))
+	}
+	if diskErr := c.diskFullError(host); diskErr != nil {
+		return fmt.Errorf("%w: %w", diskErr, err)
+	}
+	return err
+}

@@ -1,0 +1,28 @@
+package create
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// dnsPods selects the cluster DNS pods by the label that kubeadm sets.
+const dnsPods = "k8s-app=kube-dns"
+
+// awaitDNSPods closes c.dnsRuns when all cluster DNS pods are running or ctx is done.
+func (c *creation) awaitDNSPods(ctx context.Context) {
+	defer close(c.dnsRuns)
+	// Any error here also fails waitProbe, which reports it.
+	_ = c.FollowPods(ctx, metav1.NamespaceSystem, metav1.ListOptions{LabelSelector: dnsPods}, func(pods map[string]*corev1.Pod) (bool, error) {
+		return len(pods) > 0 && !slices.ContainsFunc(slices.Collect(maps.Values(pods)), notRunning), nil
+	})
+}
+
+// notRunning reports whether any of a pod's containers is not running.
+func notRunning(pod *corev1.Pod) bool {
+	all := pod.Status.ContainerStatuses
+	return len(all) == 0 || slices.ContainsFunc(all, func(cs corev1.ContainerStatus) bool { return cs.State.Running == nil })
+}

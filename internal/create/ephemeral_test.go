@@ -1,0 +1,36 @@
+package create
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/kluster-project/kluster/internal/testing/clustertest"
+)
+
+func TestEphemeralIsMarkedFromTheStart(t *testing.T) {
+	for _, ephemeral := range []bool{true, false} {
+		p := clustertest.Engine(t) // in which creates fail after the nodes have been made
+		opt := wanted(t, "c", 1)
+		opt.Config.Ephemeral, opt.Retain = ephemeral, true
+		env := clustertest.Env(t, p)
+		if _, err := Run(t.Context(), env, opt); err == nil {
+			t.Fatal("created")
+		}
+		if info, err := env.Inspect(t.Context(), "c"); err != nil || info.Ephemeral != ephemeral {
+			t.Errorf("ephemeral %v: got %+v, %v", ephemeral, info, err)
+		}
+	}
+}
+
+func TestSummaryTellsOfEphemeral(t *testing.T) {
+	p := clustertest.Engine(t)
+	clustertest.Running(t, p, "c")
+	for _, ephemeral := range []bool{true, false} {
+		c := creating(clustertest.Env(t, p), wanted(t, "c", 1).Config)
+		c.Cfg.Ephemeral = ephemeral
+		s, err := c.summary(t.Context())
+		if err != nil || slices.Contains(s.Notes, ephemeralNote) != ephemeral {
+			t.Errorf("ephemeral %v: got %+v, %v", ephemeral, s, err)
+		}
+	}
+}

@@ -1,0 +1,85 @@
+package create
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/logs/inventory"
+	"github.com/kluster-project/kluster/internal/logs/logdump"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// logTimeout limits log collection, because an unhealthy node may not respond.
+const logTimeout = 30 * time.Second
+
+// logDirsKept is the number of failed creates whose logs are kept.
+const logDirsKept = 10
+
+// withLogs exports the nodes' logs before the rollback, and attaches the log directory and the
+// problems found in the logs to err.
+func (c *creation) withLogs(ctx context.Context, err error) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, logTimeout, fmt.Errorf("timed out after %s", logTimeout))
+	defer cancel()
+	nodes, lerr := c.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCreation: c.ID})
+	if lerr != nil || len(nodes) == 0 {
+		return err
+	}
+	all := filepath.Join(c.CacheDir, "logs")
+	dir := filepath.Join(all, c.Cfg.Name+"-"+c.Began.UTC().Format(cluster.EvidenceForm))
+	done := c.Reporter.Start("collecting logs", 0)
+	opt := logdump.Options{Cluster: c.Cfg.Name, Provider: c.Provider, Machines: c.LogMachines(ctx, nodes), Dir: dir}
+	if c.Client != nil {
+		opt.API = &inventory.API{Client: c.Client, Dynamic: c.Dynamic}
+	}
+	s, lerr := logdump.Export(ctx, opt)
+	done(nil)
+	if lerr != nil {
+		c.Reporter.Note("some logs could not be collected: %v", lerr)
+	}
+	if perr := pruneLogs(all); perr != nil {
+		c.Reporter.Note("%v", perr)
+	}
+	if s == nil {
+		return err
+	}
+	options := []failure.Option{failure.Log(dir)}
+	if len(s.Causes) > 0 && !errors.Is(err, provider.ErrNoSpace) { // on a full disk, the findings are only symptoms
+		options = append(options, failure.Output(findings(s.Causes)))
+	}
+	return failure.With(err, options...)
+}
+
+// findings quotes the first few problems in the logs. Which of them caused the failure is not known.
+func findings(causes []logdump.Cause) string {
+	text := "found in the logs:\n"
+	for _, c := range causes[:min(len(causes), 3)] {
+		text += c.Said() + "\n"
+		if c.Line != "" {
+			text += "  last line: " + c.Line + "\n"
+		}
+	}
+	return text
+}
+
+// pruneLogs removes the log directories of all but the most recent failed creates.
+func pruneLogs(dir string) error {
+	oldest, err := cluster.FailuresIn(dir)
+	if err != nil {
+		return err
+	}
+	var errs []error
+	for _, f := range oldest[:max(0, len(oldest)-logDirsKept)] {
+		errs = append(errs, os.RemoveAll(f.Path))
+	}
+	if err := errors.Join(errs...); err != nil {
+		return fmt.Errorf("removing old logs: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,77 @@
+package create
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
+	"github.com/kluster-project/kluster/internal/registry"
+)
+
+// unsupportedInPods lists the features that nodes in a host cluster do not support, each with an
+// alternative.
+var unsupportedInPods = []struct {
+	what, instead string
+	asked         func(*clusterconfig.Cluster) bool
+}{
+	{"host mounts", "copy the files in with kluster exec, or add them to the node image", func(c *clusterconfig.Cluster) bool {
+		return slices.ContainsFunc(c.Nodes, func(n clusterconfig.Node) bool { return len(n.Mounts) > 0 })
+	}},
+	{"host ports", "use kubectl port-forward to reach Services", func(c *clusterconfig.Cluster) bool {
+		return len(c.Networking.LoadBalancerPorts) > 0 || slices.ContainsFunc(c.Nodes, func(n clusterconfig.Node) bool { return len(n.Ports) > 0 })
+	}},
+	{"the local registry or registry caches", "use kluster load or --registry-mirror to provide images", func(c *clusterconfig.Cluster) bool {
+		return len(registry.Specs(c.Registries)) > 0
+	}},
+	{"choosing the API load balancer", "omit apiBalancer; a Service in the host cluster routes to the API", func(c *clusterconfig.Cluster) bool {
+		return loadbalancer.Get(c.Networking.APIBalancer).Name != loadbalancer.Get("").Name
+	}},
+	{"IPv6", "omit ipFamily", func(c *clusterconfig.Cluster) bool { return c.Networking.IPFamily != "ipv4" }},
+}
+
+// fitHostCluster rejects features that nodes running as pods do not support, and keeps the
+// cluster's subnets from overlapping the host cluster's.
+func (c *creation) fitHostCluster(ctx context.Context) (err error) {
+	if c.HostCluster() == nil {
+		return nil
+	}
+	var errs []error
+	for _, feature := range unsupportedInPods {
+		if feature.asked(c.Cfg) {
+			errs = append(errs, cluster.UnfitError(errors.New("nodes that run as pods do not support "+feature.what), "%s", feature.instead))
+		}
+	}
+	if err := errors.Join(errs...); err != nil {
+		return err
+	}
+	if c.hostRanges, err = c.HostCluster().Ranges(ctx); err != nil {
+		return err
+	}
+	have, asked := &c.Cfg.Networking, c.Cfg.Asked.Networking
+	return errors.Join(
+		c.avoidHostRanges("podSubnet", &have.PodSubnets, asked.PodSubnet),
+		c.avoidHostRanges("serviceSubnet", &have.ServiceSubnets, asked.ServiceSubnet),
+		c.avoidHostRanges("nodeSubnet", &have.NodeSubnets, asked.NodeSubnet),
+	)
+}
+
+// avoidHostRanges replaces a default subnet that overlaps the host cluster's ranges. If the user
+// chose the subnet, it returns an error instead.
+func (c *creation) avoidHostRanges(field string, subnets *[]netip.Prefix, asked string) error {
+	if len(*subnets) == 0 || !cluster.OverlapsAny((*subnets)[0], c.hostRanges) {
+		return nil
+	}
+	clash, have := (*subnets)[0], c.Cfg.Networking
+	free := cluster.SpareSubnet(clash.Bits(), slices.Concat(c.hostRanges, have.PodSubnets, have.ServiceSubnets, have.NodeSubnets))
+	if asked == "" && free.IsValid() {
+		*subnets = []netip.Prefix{free}
+		return nil
+	}
+	return cluster.UnfitError(fmt.Errorf("networking.%s %s overlaps the host cluster's %s", field, clash, cluster.Joined(c.hostRanges)),
+		"choose another subnet, or omit the field")
+}

@@ -1,0 +1,35 @@
+package create
+
+import (
+	"crypto/x509"
+	"encoding/pem"
+	"strings"
+	"testing"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/testing/clustertest"
+)
+
+func TestKubeadmDefaultsHaveRSAKeys(t *testing.T) {
+	for defaults, want := range map[bool]x509.PublicKeyAlgorithm{false: x509.ECDSA, true: x509.RSA} {
+		c := creating(nil, &clusterconfig.Cluster{KubeadmDefaults: defaults})
+		if err := c.createCAs(); err != nil {
+			t.Fatal(err)
+		}
+		block, _ := pem.Decode(c.CA.CACertificate())
+		if ca, err := x509.ParseCertificate(block.Bytes); err != nil || ca.PublicKeyAlgorithm != want {
+			t.Errorf("kubeadm defaults %v: want a CA with %v (%v)", defaults, want, err)
+		}
+	}
+}
+
+// The node agent of an older image would keep its tuning without a word.
+func TestKubeadmDefaultsRefuseOlderImages(t *testing.T) {
+	opt := wanted(t, "c", 1)
+	opt.Config.KubeadmDefaults = true
+	_, err := Run(t.Context(), clustertest.Env(t, clustertest.Engine(t)), opt)
+	if err == nil || failure.Code(err) != failure.CodeHost || !strings.Contains(err.Error(), "--kubeadm-defaults") {
+		t.Errorf("err = %v", err)
+	}
+}

@@ -1,0 +1,143 @@
+package create
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"golang.org/x/mod/semver"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/kube/kubeversion"
+	nodeimage "github.com/kluster-project/kluster/node-image"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// A worker with an older kubelet uses the same node image as the other nodes, so that it has the
+// container images of the cluster's version. Its kubelet binary is replaced with one from an older
+// node image before it first starts.
+
+// kubeletLayer is the node image layer that contains kubelet and kubectl.
+const kubeletLayer = "kubelet"
+
+func (c *creation) hasOlderKubelets() bool {
+	for _, n := range c.Cfg.Nodes {
+		if n.KubernetesVersion != "" {
+			return true
+		}
+	}
+	return false
+}
+
+// findKubelets finds or builds the node images that provide the older kubelets.
+func (c *creation) findKubelets(ctx context.Context, step status.Step) error {
+	c.kubelets = map[string]*nodeimages.Parts{}
+	return c.settleKubelets(func(version, runtime string) error {
+		spec := nodeimages.Options{Kubernetes: version, Runtimes: []string{runtime}}
+		parts, err := nodeimages.OpenParts(ctx, c.Env, spec, []string{nodeimage.ProgramFolder(kubeletLayer)}, step)
+		if err == nil {
+			c.kubelets[version] = parts
+		}
+		return err
+	})
+}
+
+// settleKubelets calls open for each kubelet version that differs from the cluster's, and records
+// the resolved version in each node's configuration.
+func (c *creation) settleKubelets(open func(version, runtime string) error) error {
+	used := map[string]string{}
+	c.Cfg.Nodes = slices.Clone(c.Cfg.Nodes) // do not modify the caller's slice
+	for i, n := range c.Cfg.Nodes {
+		asked := n.KubernetesVersion
+		if _, done := used[asked]; !done && asked != "" {
+			var err error
+			if used[asked], err = c.settleKubelet(n, open); err != nil {
+				return fmt.Errorf("getting kubelet %s: %w", asked, err)
+			}
+		}
+		c.Cfg.Nodes[i].KubernetesVersion = used[asked]
+	}
+	return nil
+}
+
+// settleKubelet returns the version of a node's kubelet, or "" for the cluster's. Either version may
+// have been substituted, and a kubelet must not be newer than the cluster.
+func (c *creation) settleKubelet(n clusterconfig.Node, open func(version, runtime string) error) (string, error) {
+	own, asked, substitute := c.Cfg.KubernetesVersion, n.KubernetesVersion, c.Cfg.Substitutes[n.KubernetesVersion]
+	if semver.Compare(asked, own) > 0 {
+		c.Reporter.Note("%s", kubeversion.Substitution(asked, own, "a kubelet must not be newer than the cluster"))
+		return "", nil
+	}
+	if semver.Compare(substitute, own) > 0 {
+		substitute = own
+	}
+	version, err := kubeversion.OrSubstitute(asked, substitute, c.Reporter.Note, func(version string) error {
+		if version == own || c.kubelets[version] != nil {
+			return nil
+		}
+		return open(version, n.Runtime)
+	})
+	if version == own {
+		return "", err
+	}
+	return version, err
+}
+
+// startKubelets installs the older kubelets on their nodes and starts them.
+func (c *creation) startKubelets(ctx context.Context) error {
+	group, ctx := errgroup.WithContext(ctx)
+	for version, parts := range c.kubelets {
+		group.Go(func() error { return c.startKubeletsOf(ctx, version, parts) })
+	}
+	return group.Wait()
+}
+
+func (c *creation) startKubeletsOf(ctx context.Context, version string, parts *nodeimages.Parts) error {
+	var nodes []provider.Node
+	for _, n := range c.Cfg.Nodes {
+		if n.KubernetesVersion == version {
+			if err := c.WaitBooted(ctx, c.Nodes[n.Name]); err != nil {
+				return err
+			}
+			nodes = append(nodes, c.Nodes[n.Name])
+		}
+	}
+	to := c.Env
+	if err := nodeparts.Unpack(ctx, to, "kubelet "+version, parts, nodes...); err != nil {
+		return err
+	}
+	catalog, err := nodeimage.LoadCatalog()
+	if err != nil {
+		return err
+	}
+	isReplaced := func(binary string) bool {
+		comp := catalog.Component(binary)
+		return comp != nil && comp.Layer == kubeletLayer
+	}
+	for _, n := range nodes {
+		if err := nodeparts.Replace(ctx, to, n, parts); err != nil {
+			return err
+		}
+		holds, err := nodeparts.Manifest(ctx, to, n)
+		if err != nil {
+			return err
+		}
+		if err := nodeparts.Keep(ctx, to, n, nodeparts.With(holds, parts.Manifest, isReplaced)); err != nil {
+			return err
+		}
+		if err := c.StartKubelet(ctx, n); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *creation) closeKubelets() {
+	for _, parts := range c.kubelets {
+		parts.Close()
+	}
+}

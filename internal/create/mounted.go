@@ -1,0 +1,125 @@
+package create
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/kube/pki"
+)
+
+// createCAs generates the cluster's CAs and keys in memory. Files that the user mounts into
+// kubeadm's PKI directory take precedence.
+func (c *creation) createCAs() error {
+	given := map[string][]byte{}
+	for _, n := range c.Cfg.Nodes {
+		for _, name := range pki.Shared {
+			text, err := c.readMounted(n, path.Join(pki.Dir, name))
+			if err != nil {
+				return &cluster.InputError{Err: err}
+			}
+			if before := given[name]; before != nil && text != nil && !bytes.Equal(before, text) {
+				return &cluster.InputError{Err: fmt.Errorf("node %s mounts a different %s than the other nodes", n.Name, path.Join(pki.Dir, name))}
+			}
+			if text != nil {
+				given[name] = text
+			}
+		}
+	}
+	keys := c.savedKeys()
+	maps.Copy(keys, given)
+	caKeys := pki.ECDSA
+	if c.Cfg.KubeadmDefaults {
+		caKeys = pki.RSA
+	}
+	ca, err := pki.New(time.Now(), keys, caKeys)
+	if err != nil && len(given) > 0 {
+		return &cluster.InputError{Err: err}
+	}
+	c.CA = ca
+	return err
+}
+
+// readMounted returns the content of a node's file if a user mount provides it, or nil.
+func (c *creation) readMounted(n clusterconfig.Node, at string) ([]byte, error) {
+	m, host := mountOf(n, at)
+	if host == "" {
+		return nil, nil
+	}
+	if !c.access.SeesFiles() {
+		return nil, remoteMountError(n, m)
+	}
+	text, err := os.ReadFile(host)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("reading mounted file %s of node %s: %w", at, n.Name, err)
+	}
+	return text, nil
+}
+
+// mountOf returns the user mount that contains a path in a node, and the corresponding host path.
+// host is "" if there is no such mount.
+func mountOf(n clusterconfig.Node, at string) (m clusterconfig.Mount, host string) {
+	for _, other := range n.Mounts {
+		if cluster.Within(at, other.ContainerPath) && len(other.ContainerPath) > len(m.ContainerPath) {
+			m = other
+			host = filepath.Join(m.HostPath, strings.TrimPrefix(at, m.ContainerPath))
+		}
+	}
+	return m, host
+}
+
+// withoutMounted filters out the files that a user mount already provides, so that user files are
+// never overwritten. A configuration file that is mounted individually replaces kluster's; any
+// other conflict is an error.
+func (c *creation) withoutMounted(n clusterconfig.Node, files []nodespec.File) ([]nodespec.File, error) {
+	var kept []nodespec.File
+	for _, f := range files {
+		m, host := mountOf(n, f.Path)
+		if host == "" {
+			kept = append(kept, f)
+			continue
+		}
+		if m.ContainerPath == f.Path && !isIdentity(f.Path) {
+			continue
+		}
+		if !c.access.SeesFiles() {
+			return nil, &cluster.InputError{Err: remoteMountError(n, m)}
+		}
+		_, err := os.Lstat(host)
+		switch {
+		case err == nil && slices.Contains(pki.Shared, strings.TrimPrefix(f.Path, pki.Dir+"/")):
+			// createCAs has read this file, and all nodes use it.
+		case errors.Is(err, fs.ErrNotExist) && !m.ReadOnly:
+			kept = append(kept, f)
+		case err != nil && !errors.Is(err, fs.ErrNotExist):
+			return nil, &cluster.InputError{Err: fmt.Errorf("checking the mount at %s of node %s: %w", m.ContainerPath, n.Name, err)}
+		default:
+			return nil, &cluster.InputError{Err: fmt.Errorf("mount of %s at %s conflicts with a file that node %s needs: %s", m.HostPath, m.ContainerPath, n.Name, f.Path)}
+		}
+	}
+	return kept, nil
+}
+
+// isIdentity reports whether a file ties a node to this cluster and so must not be replaced.
+func isIdentity(file string) bool {
+	return path.Dir(file) == path.Dir(nodespec.NodeFile) || file == nodespec.KubeletConf || file == pki.KubeletClientPEM
+}
+
+// remoteMountError is the error for a mount that kluster must inspect but cannot access.
+func remoteMountError(n clusterconfig.Node, m clusterconfig.Mount) error {
+	return fmt.Errorf("cannot inspect the mount at %s of node %s: its source is on the container engine's host", m.ContainerPath, n.Name)
+}

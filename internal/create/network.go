@@ -1,0 +1,169 @@
+package create
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// reserveName creates the load balancer's container without starting it. The engine assigns
+// container names atomically, so only one of two concurrent creates with the same name gets past
+// this step, and the other has nothing to clean up.
+func (c *creation) reserveName(ctx context.Context) error {
+	unpacked, err := c.nameUnpacked(ctx)
+	if err != nil {
+		return err
+	}
+	c.Facts = cluster.Facts{
+		Naming: c.Cfg.Naming, Network: c.Cfg.SharedNetwork,
+		Kubernetes: c.Cfg.KubernetesVersion, Runtime: c.Cfg.Runtime, Ephemeral: c.Cfg.Ephemeral, Hardened: c.Cfg.Hardened, Privileged: c.Cfg.Privileged,
+		CNI: c.Cfg.Networking.CNI, APIBalancer: c.Cfg.Networking.APIBalancer, Kubeconfig: c.kubeconfig, Unpacked: unpacked,
+	}
+	c.publishesOnNode = c.Cfg.Naming.PublishesOnNode(c.controlPlanes())
+	err = c.reserveSubnets(ctx, c.createLoadBalancer)
+	if errors.Is(err, provider.ErrNameTaken) {
+		c.made = false
+		return c.LostName(ctx, c.Cfg.Name, err)
+	}
+	return err
+}
+
+func (c *creation) controlPlanes() (count int) {
+	for _, n := range c.Cfg.Nodes {
+		if n.Role == nodespec.RoleControlPlane {
+			count++
+		}
+	}
+	return count
+}
+
+// createLoadBalancer chooses the load balancer's host ports and creates its container.
+func (c *creation) createLoadBalancer(ctx context.Context) error {
+	ports, err := c.balancerPorts(ctx)
+	if err != nil {
+		return err
+	}
+	labels, err := c.LabelsFor(c.Balancer(), nodespec.RoleLoadBalancer, c.Facts)
+	if err != nil {
+		return err
+	}
+	holder, err := cluster.HolderLabels()
+	if err != nil {
+		return err
+	}
+	maps.Copy(labels, holder)
+	if !c.publishesOnNode { // otherwise hide the load balancer from tools that look for kind's labels
+		maps.Copy(labels, c.Cfg.Naming.Labels(c.Cfg.Name, nodespec.RoleLoadBalancer))
+	}
+	// Set this first, because an interrupted call may still create the container.
+	c.made = true
+	lb, err := c.Provider.CreateNode(ctx, cluster.BalancerSpec(labels, c.Facts.NetworkOf(c.Cfg.Name), c.Image[c.Cfg.Nodes[0].Name], ports))
+	if err != nil {
+		return err
+	}
+	c.Nodes[lb.Name] = lb
+	return nil
+}
+
+// createNetwork creates the cluster's network and assigns each node a static address.
+func (c *creation) createNetwork(ctx context.Context) error {
+	if c.Cfg.SharedNetwork == "" {
+		net, err := c.makeNetwork(ctx)
+		if err != nil {
+			return err
+		}
+		c.Facts.Subnets = net.Subnets
+	}
+	c.assignAddrs()
+	return c.JoinNetwork(ctx, c.Facts.NetworkOf(c.Cfg.Name), c.access)
+}
+
+func (c *creation) assignAddrs() {
+	for i, n := range c.Cfg.Nodes {
+		for _, p := range c.Facts.Subnets {
+			c.Addrs[n.Name] = append(c.Addrs[n.Name], cluster.NodeAddr(p, i))
+		}
+	}
+}
+
+func (c *creation) makeNetwork(ctx context.Context) (provider.Network, error) {
+	if want := c.Cfg.Networking.NodeSubnets; len(want) > 0 {
+		return c.tryNetwork(ctx, want)
+	}
+	taken, err := c.takenPrefixes(ctx)
+	if err != nil {
+		return provider.Network{}, err
+	}
+	for p := range cluster.Candidates(c.host.AddressPools, taken) {
+		net, err := c.tryNetwork(ctx, c.withFamilies(p, cluster.Subnet6(c.ID)))
+		// If a concurrent create has taken the subnet, try the next one.
+		if !errors.Is(err, provider.ErrSubnetTaken) {
+			return net, err
+		}
+	}
+	return provider.Network{}, fmt.Errorf("no free subnet in %s: %w", cluster.Joined(append(slices.Clone(c.host.AddressPools), cluster.SubnetPool)), provider.ErrSubnetTaken)
+}
+
+// withFamilies returns the subnets for the cluster's IP families, primary family first. An IPv6
+// network also gets an IPv4 subnet, which Docker requires before version 27.
+func (c *creation) withFamilies(v4, v6 netip.Prefix) []netip.Prefix {
+	switch c.Cfg.Networking.IPFamily {
+	case "ipv6":
+		return []netip.Prefix{v6, v4}
+	case "dual":
+		if c.Cfg.Networking.PodSubnets[0].Addr().Is6() {
+			return []netip.Prefix{v6, v4}
+		}
+		return []netip.Prefix{v4, v6}
+	default:
+		return []netip.Prefix{v4}
+	}
+}
+
+func (c *creation) tryNetwork(ctx context.Context, subnets []netip.Prefix) (provider.Network, error) {
+	spec := provider.NetworkSpec{Name: c.Cfg.Name, Labels: c.Labels, Subnets: subnets}
+	for _, p := range subnets {
+		spec.Dynamic = append(spec.Dynamic, cluster.DynamicRange(p))
+	}
+	net, err := c.Provider.CreateNetwork(ctx, spec)
+	if err != nil {
+		return provider.Network{}, err
+	}
+	net.Subnets = subnets
+	return net, nil
+}
+
+// takenPrefixes returns the prefixes that an automatically chosen subnet must not overlap: the
+// host's and the engine's networks, and the cluster's pod and Service subnets.
+func (c *creation) takenPrefixes(ctx context.Context) ([]netip.Prefix, error) {
+	host, err := cluster.HostPrefixes()
+	if err != nil {
+		return nil, err
+	}
+	own, err := c.ownPrefixes(ctx)
+	return append(host, own...), err
+}
+
+// ownPrefixes is takenPrefixes without the host's networks. Not even a user-chosen subnet may
+// overlap these.
+func (c *creation) ownPrefixes(ctx context.Context) ([]netip.Prefix, error) {
+	taken := slices.Concat(c.Cfg.Networking.PodSubnets, c.Cfg.Networking.ServiceSubnets, c.hostRanges)
+	if c.HostCluster() != nil {
+		return taken, nil // networks in a host cluster are isolated from each other
+	}
+	nets, err := c.Provider.Networks(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	for _, n := range nets {
+		taken = append(taken, n.Subnets...)
+	}
+	return taken, nil
+}

@@ -1,0 +1,77 @@
+package create
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/registry"
+)
+
+// createPlan returns the steps of a create. Independent steps run concurrently, because most of the
+// time is spent waiting for components to start.
+func createPlan() []steps.Step[*creation] {
+	return []steps.Step[*creation]{
+		{Name: "host", Run: steps.Quiet((*creation).checkHost)},
+		{Name: "node image", Run: (*creation).ensureImage},
+		{Name: "older kubelets", When: (*creation).hasOlderKubelets, Run: (*creation).findKubelets},
+		// The load balancer's container is the lock on the cluster's name.
+		{Name: "name", Run: steps.Quiet((*creation).reserveName)},
+		{Name: "network", Run: steps.Quiet((*creation).createNetwork)},
+		// Generate all certificates up front, so that no node has to wait for another.
+		{Name: "certificates", Run: steps.Quiet((*creation).renderNodes)},
+		{Name: "snapshot", After: []string{"host"}, When: (*creation).restores, Run: steps.Quiet((*creation).readEtcd)},
+		{Name: "saved objects", After: []string{"snapshot", "network"}, When: (*creation).restores, Run: steps.Quiet((*creation).relocateObjects)},
+		{Name: "saved images", After: []string{"name"}, When: (*creation).restoresImages, Run: (*creation).unpackImages},
+		{Name: "artifacts of the pod network", After: []string{"host"}, When: (*creation).addsNetwork, Run: (*creation).prepareNetwork},
+		{Name: "turn", After: []string{"certificates", "artifacts of the pod network", "saved objects", "saved images"}, When: (*creation).lacksTurn, Run: (*creation).awaitTurn},
+		// Fetching artifacts and waiting for a turn can take minutes, so the timeout starts here.
+		{Name: "nodes", Limit: (*creation).inTime, Run: steps.Quiet((*creation).createNodes)},
+		{Name: "control plane", Limit: (*creation).inTime, Run: steps.Quiet((*creation).waitControlPlanes)},
+		{Name: "saved volumes", After: []string{"nodes"}, When: (*creation).restoresVolumes, Limit: (*creation).inTime, Run: steps.Quiet((*creation).restoreVolumes)},
+		{Name: "API", After: []string{"nodes"}, Limit: (*creation).inTime, Run: steps.Quiet((*creation).waitAPI)},
+		{Name: "start of older kubelets", After: []string{"nodes"}, When: (*creation).hasOlderKubelets, Limit: (*creation).inTime, Run: steps.Quiet((*creation).startKubelets)},
+		{Name: "add-ons", After: []string{"API"}, Limit: (*creation).inTime, Run: steps.Quiet((*creation).installAddons)},
+		{Name: "pod network", After: []string{"API"}, When: (*creation).addsNetwork, Limit: (*creation).inTime, Run: (*creation).installNetwork},
+		{Name: "readiness", After: []string{"API"}, Limit: (*creation).inTime, Run: (*creation).waitReady},
+		{Name: "storage", After: []string{"API"}, Limit: (*creation).inTime, Run: steps.Quiet((*creation).installLate)},
+		{Name: "registries", After: []string{"network"}, When: (*creation).sharesRegistries, Run: (*creation).shareRegistries},
+		{Name: "artifacts of add-ons", After: []string{"host"}, When: (*creation).wantsAddons, Optional: (*creation).keepsReady, Run: (*creation).prepareAddons},
+		// Apply the labels that a kubelet may not set on its own node, after kubeadm has applied
+		// its labels.
+		{Name: "labels", After: []string{"control plane", "API"}, Limit: (*creation).inTime, Run: steps.Quiet((*creation).LabelNodes)},
+		{Name: "workloads", After: []string{"readiness"}, When: (*creation).restores, Optional: (*creation).keepsReady, Limit: (*creation).inTime, Run: (*creation).waitWorkloads},
+		// Write the kubeconfig as soon as the cluster is usable.
+		{Name: "kubeconfig", After: []string{"add-ons", "pod network", "readiness", "storage", "labels", "registries"}, Run: (*creation).handOver},
+		{Name: "chosen add-ons", After: []string{"kubeconfig", "artifacts of add-ons", "workloads"}, When: (*creation).wantsAddons, Optional: (*creation).keepsReady, Run: (*creation).installChosen},
+	}
+}
+
+func (c *creation) sharesRegistries() bool { return len(registry.Specs(c.Cfg.Registries)) > 0 }
+func (c *creation) wantsAddons() bool      { return len(c.Cfg.Addons) > 0 }
+func (c *creation) keepsReady() bool       { return c.opt.KeepReady }
+
+// Steps returns the names of the unconditional steps of a create, in order.
+func Steps() []string {
+	return steps.Names(slices.DeleteFunc(createPlan(), func(s steps.Step[*creation]) bool { return s.When != nil }))
+}
+
+// limit returns a function that returns the context shared by all waiting steps. The context is
+// canceled Options.Wait after the first call, or when the engine's disk fills up.
+func (c *creation) limit(ctx context.Context) func() context.Context {
+	return sync.OnceValue(func() context.Context {
+		late, cancel := context.WithTimeoutCause(ctx, c.opt.Wait, cluster.LateReady(c.opt.Wait))
+		context.AfterFunc(late, cancel) // canceling when ctx ends could replace the cause with context.Canceled
+		return c.cancelOnFullDisk(late)
+	})
+}
+
+// inTime applies the shared limit to a step's context.
+func (c *creation) inTime(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, end := context.WithCancelCause(ctx)
+	limit := c.waitCtx()
+	stop := context.AfterFunc(limit, func() { end(context.Cause(limit)) })
+	return ctx, func() { stop(); end(nil) }
+}

@@ -1,0 +1,142 @@
+package create
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/trace"
+	"github.com/kluster-project/kluster/internal/cluster"
+)
+
+// Name and namespace of the DNS probe pod and its service account.
+const (
+	probeName      = "kluster-dns-probe"
+	probeNamespace = metav1.NamespaceSystem
+)
+
+// probeScript uses only bash builtins: it resolves the name by opening a UDP socket, and sleeps by
+// reading from an empty pipe. It queries both address families at once, so that no lookup falls
+// through to the host's search domains, whose servers may not respond.
+const probeScript = `exec 3<> <(:); until : 2>/dev/null >/dev/udp/kubernetes.default/443; do read -t 0.1 -u 3; done; echo resolved`
+
+// verifyDNS runs a probe pod until it resolves kubernetes.default, and then deletes it.
+func (c *creation) verifyDNS(ctx context.Context, step status.Step) error {
+	if err := c.startProbe(ctx); err != nil {
+		return err
+	}
+	if err := c.waitServing(ctx, step); err != nil {
+		return err
+	}
+	return c.removeProbe(ctx)
+}
+
+// startProbe creates the probe pod. It has its own service account, because "default" does not
+// exist until the controller manager has started.
+func (c *creation) startProbe(ctx context.Context) error {
+	defer trace.Start(ctx, trace.Act, "API", "create the pod that proves DNS").End()
+	account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Name: probeName}}
+	err := c.Persist(ctx, "creating service account "+probeName, func(ctx context.Context) error {
+		_, err := c.Client.CoreV1().ServiceAccounts(probeNamespace).Create(ctx, account, metav1.CreateOptions{})
+		return cluster.Ignore(err, apierrors.IsAlreadyExists)
+	})
+	if err != nil {
+		return err
+	}
+	return c.Persist(ctx, "creating pod "+probeName, func(ctx context.Context) error {
+		_, err := c.Client.CoreV1().Pods(probeNamespace).Create(ctx, c.probe(), metav1.CreateOptions{})
+		return cluster.Ignore(err, apierrors.IsAlreadyExists)
+	})
+}
+
+// probe returns a pod that succeeds once it can resolve kubernetes.default. It tolerates all
+// taints, so that it tests the network and not scheduling.
+func (c *creation) probe() *corev1.Pod {
+	no, grace := false, int64(0)
+	return &corev1.Pod{
+		ObjectMeta: metav1.ObjectMeta{Name: probeName},
+		Spec: corev1.PodSpec{
+			ServiceAccountName:            probeName,
+			AutomountServiceAccountToken:  &no,
+			EnableServiceLinks:            &no,
+			RestartPolicy:                 corev1.RestartPolicyOnFailure,
+			TerminationGracePeriodSeconds: &grace,
+			Tolerations:                   []corev1.Toleration{{Operator: corev1.TolerationOpExists}},
+			// Retry lost queries quickly.
+			DNSConfig: &corev1.PodDNSConfig{Options: []corev1.PodDNSConfigOption{{Name: "timeout", Value: new("1")}, {Name: "attempts", Value: new("1")}}},
+			Containers: []corev1.Container{{
+				Name: "resolve", Image: c.images.agnhost, ImagePullPolicy: corev1.PullNever, // the only preloaded upstream image with bash
+				Command: []string{"bash", "-c", probeScript},
+			}},
+		},
+	}
+}
+
+// waitServing waits for the probe pod, and watches the cluster DNS pods in the meantime.
+func (c *creation) waitServing(ctx context.Context, step status.Step) error {
+	watchCtx, stop := context.WithCancel(ctx)
+	var group sync.WaitGroup
+	group.Go(func() { c.awaitDNSPods(watchCtx) })
+	err := c.waitProbe(ctx, step)
+	stop()
+	group.Wait()
+	return err
+}
+
+func (c *creation) waitProbe(ctx context.Context, step status.Step) error {
+	defer trace.Start(ctx, trace.Act, "API", "wait for the pod that proves DNS").End()
+	var last string
+	which := metav1.ListOptions{FieldSelector: "metadata.name=" + probeName}
+	err := c.FollowPods(ctx, probeNamespace, which, func(pods map[string]*corev1.Pod) (bool, error) {
+		pod := pods[probeNamespace+"/"+probeName]
+		if pod == nil {
+			return false, nil
+		}
+		last = cluster.PodState(pod)
+		step.Detail("DNS probe pod: " + last)
+		switch pod.Status.Phase {
+		case corev1.PodSucceeded:
+			return true, nil
+		case corev1.PodRunning:
+			return c.probeResolved(ctx), nil
+		}
+		return false, nil
+	})
+	if err != nil {
+		return fmt.Errorf("waiting for a pod to resolve kubernetes.default (pod is %s): %w", last, err)
+	}
+	return nil
+}
+
+// probeResolved follows the probe pod's log and reports whether the success line appeared. This is
+// up to a second faster than waiting for the kubelet to notice that the pod has exited.
+func (c *creation) probeResolved(ctx context.Context) bool {
+	log, err := c.Client.CoreV1().Pods(probeNamespace).GetLogs(probeName, &corev1.PodLogOptions{Follow: true}).Stream(ctx)
+	if err != nil {
+		return false
+	}
+	defer log.Close()
+	line, err := bufio.NewReader(log).ReadString('\n')
+	return err == nil && strings.TrimSpace(line) != ""
+}
+
+func (c *creation) removeProbe(ctx context.Context) error {
+	err := c.Persist(ctx, "removing pod "+probeName, func(ctx context.Context) error {
+		err := c.Client.CoreV1().Pods(probeNamespace).Delete(ctx, probeName, *metav1.NewDeleteOptions(0))
+		return cluster.Ignore(err, apierrors.IsNotFound)
+	})
+	if err != nil {
+		return err
+	}
+	return c.Persist(ctx, "removing service account "+probeName, func(ctx context.Context) error {
+		err := c.Client.CoreV1().ServiceAccounts(probeNamespace).Delete(ctx, probeName, metav1.DeleteOptions{})
+		return cluster.Ignore(err, apierrors.IsNotFound)
+	})
+}

@@ -1,0 +1,137 @@
+package create
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/kubeadm"
+	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
+	"github.com/kluster-project/kluster/internal/snapshot/relocate"
+	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// A restore is a create whose etcd is seeded from a snapshot. The cluster state carries over, but
+// the nodes are new.
+
+// restoration is the extra state of a create that restores a snapshot.
+type restoration struct {
+	move    *relocate.Move
+	db      *etcddb.DB
+	etcd    []byte               // the etcd snapshot, rewritten for the new nodes
+	helpers []*nodeimages.Helper // keep the image volumes in use until nodes mount them
+	usable  bool                 // keep the cluster for debugging if its workloads do not recover
+	partial string               // name of an image volume that was only partly filled
+}
+
+func (c *creation) restores() bool { return c.opt.From != nil }
+
+func (r *restoration) close() (err error) {
+	for _, h := range r.helpers {
+		err = errors.Join(err, h.Remove())
+	}
+	return err
+}
+
+// checkSnapshot checks that the snapshot is compatible with the engine and the requested cluster.
+func (c *creation) checkSnapshot() error {
+	if !c.restores() {
+		return nil
+	}
+	if err := provider.Lacks(c.Provider.Abilities().Volumes); err != nil {
+		return err
+	}
+	if saved := c.opt.From.Content; len(saved.Images) > 0 && saved.Arch != c.host.Arch {
+		return cluster.UnfitError(fmt.Errorf("the snapshot's container images are for %s, but the container engine runs on %s", saved.Arch, c.host.Arch), "restore the snapshot on a host with the same architecture")
+	}
+	return c.opt.From.Setup.Config.Fits(c.Cfg)
+}
+
+// savedKeys returns the CAs and keys to reuse from the snapshot.
+func (c *creation) savedKeys() map[string][]byte {
+	keys := map[string][]byte{}
+	if c.restores() && !c.opt.NewCA {
+		maps.Copy(keys, c.opt.From.Setup.Keys)
+	}
+	return keys
+}
+
+// forgetSavedImage falls back to the default node image if the kluster image recorded in the
+// snapshot is missing or lacks the nodes' runtimes.
+func (c *creation) forgetSavedImage(ctx context.Context) {
+	ref := c.Cfg.Image
+	if !c.restores() || ref != c.opt.From.Setup.Config.Cluster.Image || !strings.HasPrefix(ref, nodespec.ImageRepository+":") {
+		return
+	}
+	img, missing := c.Provider.Image(ctx, ref)
+	holds, foreign := nodeimages.ManifestOf(img)
+	_, unsupported := nodeimages.RunsOf(c.Cfg.Nodes[0], holds)
+	if err := cmp.Or(missing, foreign, unsupported); err != nil {
+		c.Note(fmt.Sprintf("using the default node image instead of the snapshot's %s: %v", ref, err))
+		c.Cfg.Image = ""
+	}
+}
+
+func (c *creation) readEtcd(ctx context.Context) error {
+	return c.opt.From.Unpack(ctx, c.opt.From.Content.Etcd, func(r io.Reader) (err error) {
+		c.restored.db, err = etcddb.Open(r, c.CacheDir)
+		return err
+	})
+}
+
+// relocateObjects rewrites the saved objects for the new nodes' names and addresses.
+func (c *creation) relocateObjects(context.Context) (err error) {
+	r := &c.restored
+	r.move = relocate.New(c.oldPlace(), c.newPlace())
+	if err := c.checkVolumes(); err != nil {
+		return err
+	}
+	if r.db.Entries, err = r.move.Apply(r.db.Entries); err == nil {
+		r.db.Bump(time.Now())
+		r.etcd, err = r.db.Encode()
+	}
+	return err
+}
+
+func (c *creation) oldPlace() relocate.Place {
+	saved := c.opt.From.Content
+	p := relocate.Place{Subnets: saved.Subnets, APIHost: cluster.APIHost(saved.Cluster), CA: c.opt.From.Setup.Keys["ca.crt"]}
+	for _, n := range saved.Nodes {
+		p.Nodes = append(p.Nodes, relocate.Node{Node: n})
+	}
+	return p
+}
+
+func (c *creation) newPlace() relocate.Place {
+	p := relocate.Place{Subnets: c.Facts.Subnets, APIHost: cluster.APIHost(c.Cfg.Name), CA: c.CA.CACertificate(), Pool: c.balancerAddrs()}
+	for _, n := range c.Cfg.Nodes {
+		node := relocate.Node{Node: snapshotfmt.Node{Name: n.Name, Role: n.Role, Addrs: c.Addrs[n.Name]}, Classes: c.Runs[n.Name].Classes()}
+		for _, t := range n.Taints {
+			node.Taints = append(node.Taints, t.Key)
+		}
+		p.Nodes = append(p.Nodes, node)
+	}
+	return p
+}
+
+// withSavedFiles adds the snapshot's etcd data and encryption configuration to a control plane's
+// files.
+func (c *creation) withSavedFiles(files []nodespec.File) []nodespec.File {
+	if !c.restores() {
+		return files
+	}
+	if i := slices.IndexFunc(files, func(f nodespec.File) bool { return f.Path == kubeadm.EncryptionFile }); i >= 0 {
+		files[i].Data = c.opt.From.Setup.Encryption
+	}
+	return append(files, nodespec.File{Path: kubeadm.EtcdSnapshotFile, Mode: 0o600, Data: c.restored.etcd})
+}

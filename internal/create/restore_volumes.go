@@ -1,0 +1,81 @@
+package create
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"path"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/kube/kubeadm"
+	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
+	"github.com/kluster-project/kluster/provider"
+)
+
+func (c *creation) restoresVolumes() bool { return c.restores() && len(c.opt.From.Content.Volumes) > 0 }
+
+// volumesOf returns the saved volumes that a node inherits.
+func (c *creation) volumesOf(n clusterconfig.Node) (own []snapshotfmt.Volume) {
+	for _, v := range c.opt.From.Content.Volumes {
+		if c.restored.move.Heirs[v.Node].Name == n.Name {
+			own = append(own, v)
+		}
+	}
+	return own
+}
+
+// checkVolumes rejects a snapshot that would write into a user mount or outside the volume
+// directories.
+func (c *creation) checkVolumes() error {
+	for _, n := range c.Cfg.Nodes {
+		for _, v := range c.volumesOf(n) {
+			if snapshotfmt.Provisioners[path.Dir(v.Path)] == "" || path.Clean(v.Path) != v.Path {
+				return fmt.Errorf("%w: %q is not a volume directory", snapshotfmt.ErrDamaged, v.Path)
+			}
+			if m, at := mountOf(n, v.Path); at != "" {
+				return &cluster.InputError{Err: fmt.Errorf("mount of %s conflicts with a volume that node %s restores from the snapshot: %s", m.HostPath, n.Name, v.Path)}
+			}
+		}
+	}
+	return nil
+}
+
+// extractVolume runs tar inside the node, because the engine's copy does not preserve sparse files.
+const extractVolume = `tar --extract --numeric-owner --same-owner --preserve-permissions --delay-directory-restore ` +
+	`--xattrs --xattrs-include='*' --xattrs-exclude=security.selinux --warning=no-timestamp --no-unquote -C / -- "$1" && cat >/dev/null`
+
+// restoreVolumes fills the volumes and then lets etcd start, so that no pod sees a partial volume.
+func (c *creation) restoreVolumes(ctx context.Context) error {
+	group, filling := errgroup.WithContext(ctx)
+	for _, n := range c.Cfg.Nodes {
+		group.Go(func() error { return c.fillVolumes(filling, c.Nodes[n.Name], c.volumesOf(n)) })
+	}
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	return c.eachNode(ctx, nodespec.RoleControlPlane, func(ctx context.Context, n provider.Node) error {
+		return c.PutFiles(ctx, n, nodespec.File{Path: kubeadm.VolumesRestoredFile, Mode: 0o644})
+	})
+}
+
+func (c *creation) fillVolumes(ctx context.Context, n provider.Node, volumes []snapshotfmt.Volume) error {
+	if len(volumes) == 0 {
+		return nil
+	}
+	if err := c.WaitBooted(ctx, n); err != nil {
+		return err
+	}
+	for _, v := range volumes {
+		err := c.opt.From.Unpack(ctx, v.Blob, func(r io.Reader) error {
+			return c.RunScript(ctx, n.ID, extractVolume, provider.Command{Args: []string{v.Path[1:]}, Stdin: r, Bulk: true})
+		})
+		if err != nil {
+			return fmt.Errorf("restoring %s: %w", v.Path, err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,115 @@
+package create
+
+import (
+	"crypto/rand"
+	"fmt"
+	"net/netip"
+	"strings"
+	"testing"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/naming"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/testing/clustertest"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// onShared gives a create of a cluster on the network "kind" that has found its image.
+func onShared(t *testing.T, p provider.Provider, name string, nodes int) *creation {
+	t.Helper()
+	cfg := clustertest.Config(t, name, nodes)
+	cfg.Naming, cfg.SharedNetwork = naming.Kind, "kind"
+	for i := range cfg.Nodes {
+		cfg.Nodes[i].Name = naming.Kind.Node(name, nodespec.RoleControlPlane, i+1)
+	}
+	c := creating(clustertest.Env(t, p), cfg)
+	c.ID = rand.Text()
+	c.Labels = map[string]string{nodespec.LabelCluster: name, nodespec.LabelCreation: c.ID}
+	for _, n := range cfg.Nodes {
+		c.Image[n.Name] = clustertest.Image
+	}
+	return c
+}
+
+// TestClustersShareANetwork has as many clusters made at the same time as the network has parts.
+func TestClustersShareANetwork(t *testing.T) {
+	p := clustertest.Engine(t)
+	subnet := netip.MustParsePrefix("172.19.0.0/20")
+	if _, err := p.CreateNetwork(t.Context(), provider.NetworkSpec{Name: "kind", Subnets: []netip.Prefix{subnet}}); err != nil {
+		t.Fatal(err)
+	}
+	var group errgroup.Group
+	all := make([]*creation, 4)
+	for i := range all {
+		all[i] = onShared(t, p, fmt.Sprint("c", i), 1)
+		group.Go(func() error {
+			if err := all[i].reserveName(t.Context()); err != nil {
+				return err
+			}
+			return all[i].createNetwork(t.Context())
+		})
+	}
+	if err := group.Wait(); err != nil {
+		t.Fatal(err)
+	}
+	var taken []netip.Prefix
+	for _, c := range all {
+		part := c.Facts.Subnets[0]
+		if cluster.OverlapsAny(part, taken) || !subnet.Overlaps(part) || !part.Contains(c.Addrs[c.Cfg.Nodes[0].Name][0]) {
+			t.Errorf("%s has %v, and others %v", c.Cfg.Name, c.Facts.Subnets, taken)
+		}
+		taken = append(taken, part)
+	}
+	err := onShared(t, p, "more", 1).reserveName(t.Context())
+	if err == nil || !strings.Contains(err.Error(), "network kind (172.19.0.0/20) has no free subnet") {
+		t.Errorf("one more: %v", err)
+	}
+}
+
+// TestSharedNetworkIsMadeAndStays: the first create makes it, and no delete removes it.
+func TestSharedNetworkIsMadeAndStays(t *testing.T) {
+	p := clustertest.Engine(t)
+	c := onShared(t, p, "c", 3)
+	if err := c.reserveName(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.removeCreated(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	nets, err := p.Networks(t.Context(), nil)
+	if err != nil || len(nets) != 1 || nets[0].Name != "kind" || len(nets[0].Subnets) != 2 || nets[0].Subnets[0].Bits() != 16 {
+		t.Errorf("networks %+v, %v", nets, err)
+	}
+}
+
+// TestWhoPublishesTheAPI: with kind's names the only control plane does, at kind's port, and
+// of several the load balancer.
+func TestWhoPublishesTheAPI(t *testing.T) {
+	for nodes, want := range map[int]string{1: "c-control-plane", 3: "c-external-load-balancer"} {
+		p := clustertest.Engine(t)
+		c := onShared(t, p, "c", nodes)
+		if err := c.reserveName(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		spec, err := c.nodeSpec(t.Context(), c.Cfg.Nodes[0])
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := p.CreateNode(t.Context(), spec); err != nil {
+			t.Fatal(err)
+		}
+		machines, err := p.Nodes(t.Context(), provider.Selector{nodespec.LabelCluster: "c"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if server, err := cluster.InternalServer(machines); err != nil || server != "https://"+want+":6443" {
+			t.Errorf("%d control planes: %s, %v", nodes, server, err)
+		}
+		found, err := p.Nodes(t.Context(), provider.Selector{naming.KindClusterLabel: "c"})
+		if balancer := nodes > 1; err != nil || len(found) != len(machines) && balancer || len(found) != 1 && !balancer {
+			t.Errorf("%d control planes: kind's labels are on %d of %d machines, %v", nodes, len(found), len(machines), err)
+		}
+	}
+}

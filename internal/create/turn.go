@@ -1,0 +1,43 @@
+package create
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/node-image/cache"
+)
+
+// Concurrent creates take turns, with one running per CPU of the engine. A starting cluster polls
+// and retries until it is up, so a slow start costs more CPU time in total.
+
+const (
+	turnPatience     = time.Minute
+	turnPollInterval = 200 * time.Millisecond
+)
+
+// lacksTurn tries to take a turn and reports whether none was free.
+func (c *creation) lacksTurn() bool {
+	c.releaseTurn = cache.Turns{Dir: c.CacheDir, Of: c.host.Endpoint, AtOnce: c.host.CPUs, Patience: turnPatience}.Take()
+	return c.releaseTurn == nil
+}
+
+func (c *creation) awaitTurn(ctx context.Context, step status.Step) error {
+	step.Detail(fmt.Sprintf("waiting for other creates to finish (the container engine has %s)", status.Count(c.host.CPUs, "CPU")))
+	for c.lacksTurn() {
+		if !wait.For(ctx, turnPollInterval) {
+			return context.Cause(ctx)
+		}
+	}
+	return nil
+}
+
+// endTurn releases the turn, if any. It is idempotent.
+func (c *creation) endTurn() {
+	if c.releaseTurn != nil {
+		c.releaseTurn()
+		c.releaseTurn = nil
+	}
+}

@@ -1,0 +1,129 @@
+package create
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/logs/redact"
+	"github.com/kluster-project/kluster/internal/registry"
+	"github.com/kluster-project/kluster/internal/testing/clustertest"
+	"github.com/kluster-project/kluster/provider"
+	"github.com/kluster-project/kluster/provider/providertest"
+)
+
+// asking is a create that wants the credentials of registries.
+func asking(t *testing.T, p *providertest.Provider, registries ...string) *creation {
+	t.Helper()
+	c := creating(clustertest.Env(t, p), wanted(t, "c", 1).Config)
+	c.Cfg.Registries.Credentials = registries
+	return c
+}
+
+func TestCredentialsForKubelets(t *testing.T) {
+	p := clustertest.Engine(t)
+	p.Auth = map[string]provider.Credentials{
+		"docker.io": {Username: "me", Password: "hub-secret"}, "r.example:5000": {Username: "you", Password: "with:colon"},
+	}
+	c := asking(t, p, "docker.io", "r.example:5000")
+	if err := c.readCredentials(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if len(c.secrets) != 1 || c.secrets[0].Path != "/var/lib/kubelet/config.json" || c.secrets[0].Mode != 0o600 {
+		t.Fatalf("files %+v", c.secrets)
+	}
+	var got registry.DockerConfig
+	if err := json.Unmarshal(c.secrets[0].Data, &got); err != nil {
+		t.Fatal(err)
+	}
+	passwords := map[string]string{}
+	for of, auth := range got.Auths {
+		passwords[of] = auth.Secret()
+	}
+	if diff := cmp.Diff(map[string]string{"https://index.docker.io/v1/": "hub-secret", "r.example:5000": "with:colon"}, passwords); diff != "" {
+		t.Error(diff)
+	}
+	if text := string(redact.Text([]byte("it said hub-secret and with:colon"))); strings.Contains(text, "secret") || strings.Contains(text, "colon") {
+		t.Errorf("a bundle would show %s", text)
+	}
+}
+
+// TestCredentialsThatAreNot: nothing may have been made by then.
+func TestCredentialsThatAreNot(t *testing.T) {
+	broken := errors.New("the helper failed")
+	for name, test := range map[string]struct {
+		has  provider.Credentials
+		fail error
+		says string
+	}{
+		"none":     {says: "credentials for r.example: no username and password found on the host"},
+		"no name":  {has: provider.Credentials{Password: "secret"}, says: "no username and password found on the host"},
+		"identity": {has: provider.Credentials{Username: "<token>", IdentityToken: "secret"}, says: "the kubelet does not support identity tokens"},
+		"helper":   {fail: broken, says: "the helper failed"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := clustertest.Engine(t)
+			p.Auth = map[string]provider.Credentials{"r.example": test.has}
+			p.Fail = func(op, _ string) error {
+				if op == "Credentials" {
+					return test.fail
+				}
+				return nil
+			}
+			opt := wanted(t, "c", 1)
+			opt.Config.Registries.Credentials = []string{"r.example"}
+			_, err := Run(t.Context(), clustertest.Env(t, p), opt)
+			var input *cluster.InputError
+			if !errors.As(err, &input) || !strings.Contains(err.Error(), test.says) || strings.Contains(err.Error(), "secret") {
+				t.Errorf("err = %v", err)
+			}
+			if nodes, err := p.Nodes(t.Context(), nil); err != nil || len(nodes) > 0 {
+				t.Errorf("nodes %v, %v", nodes, err)
+			}
+		})
+	}
+}
+
+func TestNodesTrustAuthorities(t *testing.T) {
+	p := clustertest.Engine(t)
+	opt := wanted(t, "c", 1)
+	opt.Config.CertificateAuthorities = []clusterconfig.Authority{{Path: "/a", PEM: []byte("A")}, {Path: "/b", PEM: []byte("B")}}
+	opt.Config.Registries.Mirrors = []nodespec.Mirror{{Of: "docker.io", Endpoints: []string{"https://a.example"}}}
+	opt.Retain, opt.Wait = true, time.Second
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	defer cancel()
+	// The fake nodes have no API: what they were given is of interest.
+	_, _ = Run(ctx, clustertest.Env(t, p), opt)
+	for file, want := range map[string]string{
+		"/usr/local/share/ca-certificates/kluster-1.crt": "A", "/usr/local/share/ca-certificates/kluster-2.crt": "B",
+		"/etc/kluster/mirrors.d/20-user.json": "https://a.example",
+	} {
+		if text, err := p.ReadFile("c-control-plane-1", file); err != nil || !strings.Contains(string(text), want) {
+			t.Errorf("%s is %q, %v", file, text, err)
+		}
+	}
+}
+
+func TestProxyThatIsAskedFor(t *testing.T) {
+	c := creating(nil, wanted(t, "c", 1).Config)
+	c.host.ProxyEnv = map[string]string{"HTTPS_PROXY": "http://hosts:3128", "NO_PROXY": "hosts.example"}
+	node := c.Cfg.Nodes[0]
+	c.Cfg.Proxy = &clusterconfig.Proxy{}
+	if env := c.nodeEnv(node); !maps.Equal(env, map[string]string{"KUBECONFIG": cluster.AdminConf}) {
+		t.Errorf("without a proxy: %v", env)
+	}
+	c.Cfg.Proxy = &clusterconfig.Proxy{HTTP: "http://own:3128", No: []string{"own.example"}}
+	env := c.nodeEnv(node)
+	if _, other := env["HTTPS_PROXY"]; other || env["http_proxy"] != "http://own:3128" || !strings.HasPrefix(env["NO_PROXY"], "own.example,10.244.0.0/16,") {
+		t.Errorf("env = %v", env)
+	}
+}

@@ -1,0 +1,202 @@
+package e2e
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+
+	"golang.org/x/mod/semver"
+
+	"github.com/kluster-project/kluster/e2e/plan"
+	"github.com/kluster-project/kluster/e2e/report"
+	"github.com/kluster-project/kluster/e2e/runner"
+	"github.com/kluster-project/kluster/e2e/suite"
+	"github.com/kluster-project/kluster/internal/base/download"
+	"github.com/kluster-project/kluster/internal/base/host"
+	"github.com/kluster-project/kluster/internal/base/status"
+	nodeimage "github.com/kluster-project/kluster/node-image"
+	"github.com/kluster-project/kluster/node-image/build"
+	"github.com/kluster-project/kluster/node-image/cache"
+)
+
+// binary is a test binary and its planned specs.
+type binary struct {
+	runner.Program
+	name string // report subdirectory; empty if the suite has only one binary
+	plan runner.Plan
+}
+
+// binaryEnv is the environment variable that points kluster's own specs to the binary under test.
+const binaryEnv = "KLUSTER_BIN"
+
+// Names of suite components in the catalog.
+const (
+	partGinkgo  = "ginkgo"
+	partKubectl = "kubectl"
+)
+
+// makeBinaries builds or downloads the suite's test binaries, or reuses cached ones.
+func (r *run) makeBinaries(ctx context.Context, shown status.Step) error {
+	switch r.suite.Program {
+	case plan.CRI:
+		return r.makeCRI(ctx, shown)
+	case plan.Own, plan.Stock:
+		return r.makeKubernetes(ctx, shown)
+	case plan.Package:
+	}
+	for _, pkg := range r.suite.Packages {
+		if err := r.compile(ctx, pkg, shown); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *run) makeKubernetes(ctx context.Context, shown status.Step) error {
+	release, err := cache.UseCache(ctx, r.CacheDir)
+	if err != nil {
+		return err
+	}
+	r.later(release)
+	built, err := r.makeSuite(ctx, shown)
+	if err != nil {
+		return err
+	}
+	if built.Path(build.PartMain) == "" { // the suite was downloaded, not built
+		r.suite.Program = plan.Stock
+	}
+	for _, p := range built.Parts {
+		if r.used(p) {
+			r.parts = append(r.parts, partOf(p))
+		}
+	}
+	list, err := os.ReadFile(built.Path(build.PartSpecs))
+	if err != nil {
+		return fmt.Errorf("reading conformance spec list: %w", err)
+	}
+	if r.list, err = plan.ParseConformance(list); err != nil {
+		return err
+	}
+	tmp, err := r.tempDir()
+	if err != nil {
+		return err
+	}
+	r.binaries = []binary{{Program: runner.Program{
+		Path: built.Path(kubernetesBinaries[r.suite.Program]), Ginkgo: built.Path(partGinkgo),
+		Args: r.kubernetesArgs(built.Path(partKubectl)),
+		Env:  []string{"TMPDIR=" + tmp}, // every test process leaves files in TMPDIR
+	}}}
+	return nil
+}
+
+// makeSuite returns the Kubernetes e2e suite for the host's platform. If the version is not in the
+// version table and cannot be downloaded, it falls back to the table's patch release of the same
+// minor version.
+func (r *run) makeSuite(ctx context.Context, shown status.Step) (build.Suite, error) {
+	opts, err := r.Clusters.BuildOptions(ctx, shown)
+	if err != nil {
+		return build.Suite{}, err
+	}
+	opts.Progress = &building{Step: shown, nearlyDone: func() { _ = r.makeAhead(ctx, nil) }}
+	suiteOf := func(version string) (build.Suite, error) {
+		return build.MakeSuite(ctx, build.SuiteSpec{Kubernetes: version, Source: r.opt.Source, OS: runtime.GOOS, Main: suite.SourceFor(version)}, opts)
+	}
+	built, err := suiteOf(r.version)
+	if like := samePatchLine(r.version); like != "" && errors.Is(err, download.ErrUnavailable) {
+		r.Reporter.Note("using the Kubernetes %s test suite for %s, so a few specs may differ: %v", like, r.version, err)
+		return suiteOf(like)
+	}
+	return built, err
+}
+
+// samePatchLine returns the version table's patch release for the same minor version. It returns ""
+// if version itself is in the table or its minor version is not.
+func samePatchLine(version string) string {
+	catalog, err := nodeimage.LoadCatalog()
+	if err != nil {
+		return ""
+	}
+	if k, err := catalog.Find(version); err == nil && semver.MajorMinor(k.Like) == semver.MajorMinor(version) {
+		return k.Like
+	}
+	return ""
+}
+
+// kubernetesBinaries maps each kind of Kubernetes test binary to its file name.
+var kubernetesBinaries = map[plan.Program]string{plan.Own: build.PartMain, plan.Stock: build.PartTests}
+
+// kubernetesArgs returns the flags for the Kubernetes test binaries. The skeleton provider assumes
+// no cloud. The framework's log dump is disabled because kluster collects evidence at the moment of
+// failure.
+func (r *run) kubernetesArgs(kubectl string) []string {
+	args := []string{"--provider=skeleton", "--disable-log-dump", "--kubectl-path=" + kubectl}
+	for _, d := range r.drivers {
+		args = append(args, "--storage.testdriver="+d.file)
+	}
+	if r.opt.KeepNamespaces {
+		args = append(args, "--delete-namespace-on-failure=false")
+	}
+	return args
+}
+
+// compile builds the test binary of a Go package. For parallel runs it also builds the Ginkgo CLI,
+// at the version that the package's module requires.
+func (r *run) compile(ctx context.Context, pkg string, shown status.Step) error {
+	shown.Detail(pkg)
+	dir, err := r.tempDir()
+	if err != nil {
+		return err
+	}
+	in, err := filepath.Abs(pkg)
+	if err != nil {
+		return fmt.Errorf("resolving path %s: %w", pkg, err)
+	}
+	p := binary{name: filepath.Base(in), Program: runner.Program{
+		Path: filepath.Join(dir, "suite.test"), Ginkgo: filepath.Join(dir, "ginkgo"), WorkDir: in,
+	}}
+	if len(r.suite.Packages) == 1 {
+		p.name = ""
+	}
+	if r.suite.OfKluster() {
+		if _, err := os.Stat(in); err != nil {
+			return usageError(fmt.Errorf("suite %s: %w", r.suite.Name, err), "run this suite from a checkout of kluster")
+		}
+		p.Env = append(r.suite.Handover("", report.Cluster{}), binaryEnv+"="+r.Binary)
+	}
+	var hooked []string
+	if r.opt.KeepFailed {
+		if hooked, err = hookFlags(in, dir); err != nil {
+			return err
+		}
+	}
+	if err := goRun(ctx, in, append([]string{"test", "-c", "-o", p.Path}, hooked...)...); err != nil {
+		return err
+	}
+	if r.opt.Procs > 1 {
+		if err := goRun(ctx, in, "build", "-o", p.Ginkgo, "github.com/onsi/ginkgo/v2/ginkgo"); err != nil {
+			return err
+		}
+	}
+	r.binaries = append(r.binaries, p)
+	return nil
+}
+
+func goRun(ctx context.Context, dir string, args ...string) error {
+	cmd := host.Together(exec.CommandContext(ctx, "go", args...))
+	cmd.Dir = dir
+	var out bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &out, &out
+	if err := cmd.Run(); err != nil {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		return fmt.Errorf("go %s in %s: %w\n%s", args[0], dir, err, strings.TrimSpace(out.String()))
+	}
+	return nil
+}

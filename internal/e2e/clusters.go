@@ -1,0 +1,73 @@
+package e2e
+
+import (
+	"context"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cleanup"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/create"
+	"github.com/kluster-project/kluster/internal/e2e/testimages"
+	"github.com/kluster-project/kluster/internal/snapshot"
+	nodeimage "github.com/kluster-project/kluster/node-image"
+	"github.com/kluster-project/kluster/node-image/build"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// ClustersOf returns a Clusters that operates on env.
+func ClustersOf(env *cluster.Env) Clusters { return envClusters{env} }
+
+// Clusters is the set of cluster operations that a run needs. Tests replace it with a fake.
+type Clusters interface {
+	Create(ctx context.Context, opt create.Options) (*cluster.Summary, error)
+	Delete(ctx context.Context, name, kubeconfig string) (existed bool, err error)
+	Kubeconfig(ctx context.Context, name string, internal bool) ([]byte, error)
+	Exec(ctx context.Context, name, node string, cmd provider.Command) error
+	SaveSnapshot(ctx context.Context, opt snapshot.SaveOptions) (*snapshot.Info, error)
+	FindImage(ctx context.Context, spec nodeimage.Spec, from string, step status.Step) (string, error)
+	// PrepareConformance loads the conformance images into a cluster and starts a registry for the
+	// images that specs pull.
+	PrepareConformance(ctx context.Context, name string) error
+	// ConformanceImages lists the conformance images on a cluster's nodes.
+	ConformanceImages(ctx context.Context, name string) ([]testimages.Placed, error)
+	// PrepareCRI serves the cri-tools test images from each node and returns the images. Afterwards
+	// the cluster is only usable for the cri-tools specs.
+	PrepareCRI(ctx context.Context, name string) ([]testimages.Placed, error)
+	// BuildOptions returns the options for downloading or building the test binaries.
+	BuildOptions(ctx context.Context, step status.Step) (build.Options, error)
+}
+
+type envClusters struct{ *cluster.Env }
+
+func (c envClusters) Create(ctx context.Context, opt create.Options) (*cluster.Summary, error) {
+	return create.Run(ctx, c.Env, opt)
+}
+
+func (c envClusters) Delete(ctx context.Context, name, kubeconfig string) (bool, error) {
+	return cleanup.Delete(ctx, c.Env, name, kubeconfig)
+}
+
+func (c envClusters) SaveSnapshot(ctx context.Context, opt snapshot.SaveOptions) (*snapshot.Info, error) {
+	return snapshot.Save(ctx, c.Env, opt)
+}
+
+func (c envClusters) FindImage(ctx context.Context, spec nodeimage.Spec, from string, step status.Step) (string, error) {
+	return nodeimages.Find(ctx, c.Env, spec, from, step)
+}
+
+func (c envClusters) PrepareConformance(ctx context.Context, name string) error {
+	return testimages.PrepareConformance(ctx, c.Env, name)
+}
+
+func (c envClusters) ConformanceImages(ctx context.Context, name string) ([]testimages.Placed, error) {
+	return testimages.ConformanceImages(ctx, c.Env, name)
+}
+
+func (c envClusters) PrepareCRI(ctx context.Context, name string) ([]testimages.Placed, error) {
+	return testimages.PrepareCRI(ctx, c.Env, name)
+}
+
+func (c envClusters) BuildOptions(ctx context.Context, step status.Step) (build.Options, error) {
+	return nodeimages.BuildOptions(ctx, c.Env, step)
+}

@@ -1,0 +1,89 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/kluster-project/kluster/e2e/preflight"
+	"github.com/kluster-project/kluster/internal/base/status"
+	nodeimage "github.com/kluster-project/kluster/node-image"
+)
+
+// preflightFirst checks an existing cluster before the slow build steps. It skips the test images,
+// which are loaded into kluster clusters later.
+func (r *run) preflightFirst(ctx context.Context, _ status.Step) error {
+	if len(r.clusters) == 0 {
+		return nil // new clusters are checked after they are created
+	}
+	shown := r.Reporter.Step("preflight", 0)
+	err := errors.Join(r.checkClusters(ctx, nil), r.refuseUnproven(ctx), r.refuseWithoutDrivers(ctx))
+	shown.End(err)
+	return err
+}
+
+// preflight checks all clusters, including their test images, just before the specs start.
+func (r *run) preflight(ctx context.Context, _ status.Step) error {
+	images, err := r.images()
+	if err != nil {
+		return err
+	}
+	return r.checkClusters(ctx, images)
+}
+
+// nodeDirs are the node directories that specs fill with data.
+var nodeDirs = []string{"/var/lib/kubelet", "/var/log"}
+
+// checkClusters runs the preflight checks on all clusters in parallel and returns every error.
+func (r *run) checkClusters(ctx context.Context, images []string) error {
+	problems := make([][]preflight.Problem, len(r.clusters))
+	errs := make([]error, len(r.clusters))
+	var group sync.WaitGroup
+	for i, t := range r.clusters {
+		group.Go(func() {
+			t.facts, problems[i], errs[i] = preflight.Check(ctx, preflight.Target{
+				Name: t.name, Config: t.config, Suite: r.suite, Images: images,
+				Folders: nodeDirs, Exec: t.exec,
+			})
+		})
+	}
+	group.Wait()
+	for i, t := range r.clusters {
+		r.warn(t.name, problems[i])
+		errs[i] = errors.Join(errs[i], preflight.Err(problems[i]))
+	}
+	return errors.Join(errs...)
+}
+
+// warn reports each preflight warning once.
+func (r *run) warn(cluster string, problems []preflight.Problem) {
+	for _, p := range problems {
+		text := cluster + ": " + p.String()
+		if p.Level == preflight.Warning && !slices.Contains(r.warned, text) {
+			r.warned = append(r.warned, text)
+			r.Reporter.Note("%s", text)
+		}
+	}
+}
+
+// images returns the image references that the suite's specs use, or nil if they are unknown.
+func (r *run) images() ([]string, error) {
+	if len(r.list) == 0 {
+		return nil, nil
+	}
+	all, err := nodeimage.ConformanceImages(r.version)
+	if err != nil {
+		return nil, err
+	}
+	var refs []string
+	for _, image := range all {
+		if len(r.suite.Images) == 0 || slices.ContainsFunc(append([]string{"pause"}, r.suite.Images...), func(name string) bool {
+			return strings.Contains(image.Ref, "/"+name+":")
+		}) {
+			refs = append(refs, image.Ref)
+		}
+	}
+	return refs, nil
+}

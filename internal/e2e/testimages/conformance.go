@@ -1,0 +1,261 @@
+// Package testimages loads the container images that test suites need into clusters.
+package testimages
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/load"
+	"github.com/kluster-project/kluster/internal/load/imagestream"
+	"github.com/kluster-project/kluster/internal/registry"
+	nodeimage "github.com/kluster-project/kluster/node-image"
+	"github.com/kluster-project/kluster/node-image/cache"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// PrepareConformance loads the conformance images into a cluster and starts a registry for the
+// images that tests pull.
+func PrepareConformance(ctx context.Context, env *cluster.Env, cluster string) error {
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return loadConformance(ctx, env, cluster) })
+	g.Go(func() error { return registry.EnsureRegistry(ctx, env, cluster) })
+	return g.Wait()
+}
+
+// HeldImage is an image in a node's container runtime.
+type HeldImage struct {
+	ID   string   `json:"id"` // config digest, "sha256:..."
+	Refs []string `json:"repoTags"`
+}
+
+// conformance holds the images that conformance tests need and the images that a cluster's nodes
+// have.
+type conformance struct {
+	nodes  []provider.Node
+	facts  cluster.Facts
+	wanted []nodeimage.ConformanceImage
+	held   map[string][]HeldImage // keyed by node name; running nodes only
+}
+
+func conformanceOf(ctx context.Context, env *cluster.Env, cluster string) (c conformance, err error) {
+	if c.nodes, c.facts, err = env.MachinesOf(ctx, cluster); err != nil {
+		return c, err
+	}
+	if c.wanted, err = nodeimage.ConformanceImages(c.facts.Kubernetes); err != nil {
+		return c, err
+	}
+	c.held, err = HeldImages(ctx, env, c.nodes)
+	return c, err
+}
+
+// HeldImages returns the images on each running node, keyed by node name.
+func HeldImages(ctx context.Context, env *cluster.Env, nodes []provider.Node) (map[string][]HeldImage, error) {
+	var mu sync.Mutex
+	held := map[string][]HeldImage{}
+	g, ctx := errgroup.WithContext(ctx)
+	for _, n := range nodes {
+		if !cluster.RunsContainers(n) {
+			continue
+		}
+		g.Go(func() error {
+			runtime, err := env.RuntimeOf(ctx, n)
+			if err != nil {
+				return err
+			}
+			var out strings.Builder
+			args := append(slices.Clone(runtime.Debug), "images", "--output", "json")
+			if err := env.Provider.Exec(ctx, n.ID, provider.Command{Args: args, Stdout: &out}); err != nil {
+				return fmt.Errorf("listing images on node %s: %w", n.Name, err)
+			}
+			list, err := parseImages(out.String())
+			if err != nil {
+				return fmt.Errorf("listing images on node %s: %w", n.Name, err)
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			held[n.Name] = list
+			return nil
+		})
+	}
+	return held, g.Wait()
+}
+
+// parseImages parses the JSON output of "crictl images".
+func parseImages(text string) ([]HeldImage, error) {
+	var list struct {
+		Images []HeldImage `json:"images"`
+	}
+	if err := json.Unmarshal([]byte(text), &list); err != nil {
+		return nil, fmt.Errorf("parsing crictl output: %w", err)
+	}
+	return list.Images, nil
+}
+
+// loadConformance loads missing conformance images into a cluster's running nodes. Node images
+// built for conformance already include them.
+func loadConformance(ctx context.Context, env *cluster.Env, cluster string) error {
+	c, err := conformanceOf(ctx, env, cluster)
+	if err != nil {
+		return err
+	}
+	var refs []string
+	for _, img := range c.wanted {
+		refs = append(refs, img.Ref)
+	}
+	lacking := LackingImages(refs, c.held)
+	if len(lacking) == 0 {
+		return nil
+	}
+	step := env.Reporter.Step("loading conformance images", 0)
+	err = provideImages(ctx, env, c.nodes, c.facts, lacking, step)
+	step.End(err)
+	return err
+}
+
+// Placed is a test image that is present on a cluster's nodes.
+type Placed struct {
+	Ref string
+	ID  string // config digest, "sha256:..."
+	// StandIn describes how the image differs from upstream's, if it does.
+	StandIn string
+	// Upstream is the published digest. It is empty unless the image came from upstream.
+	Upstream string
+}
+
+// ConformanceImages lists the conformance images on a cluster's running nodes. An image with
+// different IDs on different nodes is listed once per ID.
+func ConformanceImages(ctx context.Context, env *cluster.Env, cluster string) ([]Placed, error) {
+	c, err := conformanceOf(ctx, env, cluster)
+	if err != nil {
+		return nil, err
+	}
+	placed := placedImages(c.wanted, c.held)
+	known, err := recordsOf(ctx, env, c, placed)
+	markUpstream(placed, known)
+	return placed, err
+}
+
+// recordsOf returns the image records for placed. They come from the node image manifests or, for
+// images loaded later, from the image archive.
+func recordsOf(ctx context.Context, env *cluster.Env, c conformance, placed []Placed) ([]nodespec.ImageRecord, error) {
+	var known []nodespec.ImageRecord
+	for _, n := range c.nodes {
+		if manifest, err := nodeimages.ManifestOf(provider.Image{Labels: n.Labels}); err == nil {
+			known = append(known, manifest.Images...)
+		}
+	}
+	var loaded []string
+	for _, img := range placed {
+		if !slices.Contains(loaded, img.Ref) && !slices.ContainsFunc(known, func(r nodespec.ImageRecord) bool { return r.Ref == img.Ref }) {
+			loaded = append(loaded, img.Ref)
+		}
+	}
+	if len(loaded) == 0 {
+		return known, nil
+	}
+	release, err := cache.UseCache(ctx, env.CacheDir)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	archive, err := nodeimages.BuildArchive(ctx, env, c.facts.Kubernetes, loaded, status.Discard)
+	if err != nil {
+		return nil, err
+	}
+	return append(known, archive.Images()...), nil
+}
+
+// markUpstream marks the images whose ID matches an image pulled from upstream.
+func markUpstream(placed []Placed, known []nodespec.ImageRecord) {
+	for i, img := range placed {
+		for _, r := range known {
+			if r.Ref == img.Ref && r.Upstream != "" && r.ID == "sha256:"+strings.TrimPrefix(img.ID, "sha256:") { // CRI-O omits the algorithm
+				placed[i].StandIn, placed[i].Upstream = "", r.Upstream
+			}
+		}
+	}
+}
+
+func placedImages(wanted []nodeimage.ConformanceImage, held map[string][]HeldImage) []Placed {
+	var placed []Placed
+	for _, want := range wanted {
+		for _, node := range slices.Sorted(maps.Keys(held)) {
+			i := slices.IndexFunc(held[node], func(img HeldImage) bool { return img.is(want.Ref) })
+			if i < 0 {
+				continue
+			}
+			img := Placed{Ref: want.Ref, ID: held[node][i].ID, StandIn: want.StandIn}
+			if !slices.Contains(placed, img) {
+				placed = append(placed, img)
+			}
+		}
+	}
+	return placed
+}
+
+// LackingImages returns the wanted images that are missing from each node, keyed by node name.
+func LackingImages(wanted []string, held map[string][]HeldImage) map[string][]string {
+	lacking := map[string][]string{}
+	for node, images := range held {
+		for _, want := range wanted {
+			if !slices.ContainsFunc(images, func(img HeldImage) bool { return img.is(want) }) {
+				lacking[node] = append(lacking[node], want)
+			}
+		}
+	}
+	return lacking
+}
+
+// is reports whether the image has the given name. It normalizes references, because Docker Engine
+// omits the docker.io prefix.
+func (img HeldImage) is(name string) bool {
+	return slices.ContainsFunc(img.Refs, func(ref string) bool {
+		whole, err := imagestream.WholeName(ref)
+		return ref == name || err == nil && whole == name
+	})
+}
+
+// provideImages builds an archive of the missing images and loads it into every node that is
+// missing any.
+func provideImages(ctx context.Context, env *cluster.Env, nodes []provider.Node, f cluster.Facts, lacking map[string][]string, step status.Step) error {
+	release, err := cache.UseCache(ctx, env.CacheDir)
+	if err != nil {
+		return err
+	}
+	defer release()
+	images, err := nodeimages.BuildArchive(ctx, env, f.Kubernetes, AnyLacks(lacking), step)
+	if err != nil {
+		return err
+	}
+	src, err := images.Source(ctx)
+	if err != nil {
+		return err
+	}
+	return load.Send(ctx, env, LackingNodes(nodes, lacking), src, false, step)
+}
+
+// AnyLacks returns the images that are missing from at least one node, sorted and deduplicated.
+func AnyLacks(lacking map[string][]string) []string {
+	var refs []string
+	for _, names := range lacking {
+		refs = append(refs, names...)
+	}
+	slices.Sort(refs)
+	return slices.Compact(refs)
+}
+
+// LackingNodes returns the nodes that are missing at least one image.
+func LackingNodes(nodes []provider.Node, lacking map[string][]string) []provider.Node {
+	return slices.DeleteFunc(slices.Clone(nodes), func(n provider.Node) bool { return len(lacking[n.Name]) == 0 })
+}

@@ -1,0 +1,97 @@
+package testimages
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/base/shellquote"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/registry"
+	"github.com/kluster-project/kluster/node-image/build"
+	"github.com/kluster-project/kluster/node-image/cache"
+	"github.com/kluster-project/kluster/provider"
+)
+
+const (
+	// The systemd unit and URL of the in-node registry that serves the cri-tools test images.
+	criRegistry    = "kluster-registry.service"
+	criRegistryURL = "http://127.0.0.1:80"
+)
+
+// PrepareCRI starts a registry in every node that serves the cri-tools test images under their
+// original names, and returns the images. Each node resolves the upstream registry hosts to itself,
+// so pulls behave the same with or without internet access. Afterwards the nodes are not usable for
+// anything else.
+func PrepareCRI(ctx context.Context, env *cluster.Env, name string) (placed []Placed, err error) {
+	step := env.Reporter.Step("loading cri-tools images", 0)
+	defer func() { step.End(err) }()
+	nodes, _, err := env.MachinesOf(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	release, err := cache.UseCache(ctx, env.CacheDir)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	opts, err := nodeimages.BuildOptions(ctx, env, step)
+	if err != nil {
+		return nil, err
+	}
+	images, err := build.MakeCRIImages(ctx, opts)
+	if err != nil {
+		return nil, err
+	}
+	for _, n := range slices.DeleteFunc(slices.Clone(nodes), func(n provider.Node) bool { return !cluster.RunsContainers(n) }) {
+		if err := serveInNode(ctx, env, n, images, images.Registries); err != nil {
+			return nil, fmt.Errorf("setting up registry in node %s: %w", n.Name, err)
+		}
+	}
+	for _, img := range images.Placed {
+		placed = append(placed, Placed{Ref: img.Ref, ID: img.Digest, StandIn: img.StandIn})
+	}
+	return placed, nil
+}
+
+// serveInNode starts a registry in a node that replaces the given registries.
+func serveInNode(ctx context.Context, env *cluster.Env, n provider.Node, archive nodeimages.Archive, registries []string) error {
+	stream := nodeimages.StreamOf(archive)
+	defer stream.Close()
+	if err := env.Provider.CopyTo(ctx, n.ID, registry.Folder, stream); err != nil {
+		return fmt.Errorf("copying images: %w", err)
+	}
+	if err := pointAtItself(ctx, env, n, registries); err != nil {
+		return err
+	}
+	serve := []string{nodespec.NodeBinary, "registry", registry.Folder, strings.TrimPrefix(criRegistryURL, "http://")}
+	start := append([]string{"systemd-run", "--quiet", "--unit", criRegistry}, serve...)
+	if err := env.Provider.Exec(ctx, n.ID, provider.Command{Args: start}); err != nil {
+		return fmt.Errorf("starting registry: %w", err)
+	}
+	return registry.WaitForRegistry(ctx, env, n, criRegistryURL, func(ctx context.Context) error {
+		ask := provider.Command{Args: []string{"systemctl", "is-active", "--quiet", criRegistry}}
+		if env.Provider.Exec(ctx, n.ID, ask) == nil {
+			return nil
+		}
+		return fmt.Errorf("the registry exited; for its logs, run: kluster exec %s -- journalctl --unit %s", n.Name, criRegistry)
+	})
+}
+
+// pointAtItself makes the in-node registry the mirror for the given registries. It also maps their
+// hostnames to 127.0.0.1, so that pulls cannot fall back to upstream.
+func pointAtItself(ctx context.Context, env *cluster.Env, n provider.Node, registries []string) error {
+	line := "127.0.0.1 " + strings.Join(registries, " ")
+	name := provider.Command{Args: []string{"sh", "-c", "echo " + shellquote.Quote(line) + " >> /etc/hosts"}}
+	if err := env.Provider.Exec(ctx, n.ID, name); err != nil {
+		return fmt.Errorf("adding registry hosts to /etc/hosts: %w", err)
+	}
+	var list []nodespec.Mirror
+	for _, host := range registries {
+		list = append(list, nodespec.Mirror{Of: host, Endpoints: []string{criRegistryURL}})
+	}
+	return registry.SetMirrors(ctx, env, []provider.Node{n}, nodespec.MirrorsOfCluster, list)
+}

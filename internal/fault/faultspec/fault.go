@@ -1,0 +1,162 @@
+// Package faultspec describes the faults that can be injected into a cluster: the parameters,
+// supported node roles, duration and undo mechanism of each kind. It also defines the types for a
+// requested fault (Spec), an injected fault (Active), and the instruction sent to a node (Order).
+//
+// The package only holds data. internal/nodeagent/inject implements the part of a fault that runs
+// inside nodes, and internal/fault implements the rest.
+package faultspec
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+)
+
+// Kind names a kind of fault.
+type Kind string
+
+// The kinds of fault.
+const (
+	Kill        Kind = "kill"
+	Pause       Kind = "pause"
+	Partition   Kind = "partition"
+	Latency     Kind = "latency"
+	Loss        Kind = "loss"
+	Bandwidth   Kind = "bandwidth"
+	DiskFull    Kind = "disk-full"
+	KillProcess Kind = "kill-process"
+	CPU         Kind = "cpu"
+	Memory      Kind = "memory"
+)
+
+// Undo identifies the mechanism that undoes a fault.
+type Undo string
+
+// The undo mechanisms.
+const (
+	// ByNode is a systemd timer on the node.
+	ByNode Undo = "node"
+	// ByGuard is a process on the host, for faults that a node cannot undo itself.
+	ByGuard Undo = "guard"
+)
+
+// Fault durations. Info.Shortest can raise the minimum for a kind. Longest limits the damage from a
+// forgotten fault.
+const (
+	DefaultFor = 30 * time.Second
+	Shortest   = time.Second
+	Longest    = time.Hour
+)
+
+// Info describes a kind of fault.
+type Info struct {
+	Kind Kind
+	// Help is a short description of what happens to the target nodes.
+	Help string
+	// Undo is the undo mechanism. Undone describes its effect, for help text.
+	Undo   Undo
+	Undone string
+	// Takes lists the node roles that the fault can target.
+	Takes []nodespec.Role
+	// Between is true for faults that affect traffic between the target nodes and their peers. They
+	// can be applied on either side.
+	Between bool
+	// Once is true for one-shot faults, which need no undo unless a duration is requested.
+	Once bool
+	// Shortest raises the minimum duration for a fault that is slow to set up. The duration
+	// includes the setup, so a shorter fault would expire before it takes effect.
+	Shortest time.Duration
+	// SlowUndo is true if the undo is slow and must finish even if the caller exits. systemd on the
+	// node then runs it, as it does when the fault expires.
+	SlowUndo bool
+	Params   []Param
+	// Limits describes the fault's limitations, for help text.
+	Limits string
+}
+
+// Param is a parameter of a fault kind.
+type Param struct {
+	Name string
+	// Word is the placeholder in help text, such as "SIZE". Words lists the allowed values, or is
+	// nil if they cannot be listed.
+	Word  string
+	Words []string
+	// Default is used if the parameter is omitted. If it is empty, Help describes the behavior.
+	Default string
+	// Needed is true for a required parameter.
+	Needed bool
+	Help   string
+	// Check validates a value. If it is nil, only Words restricts the value.
+	Check func(value string) error
+}
+
+// Names of the parameters shared by kinds with Between set.
+const (
+	ParamFrom      = "from"
+	ParamDirection = "direction"
+)
+
+// Directions of the affected traffic, as seen from the target nodes.
+const (
+	Both = "both"
+	In   = "in"
+	Out  = "out"
+)
+
+// fromParam selects the peers of the target nodes.
+var fromParam = Param{Name: ParamFrom, Word: "NODE,...", Help: "peers whose traffic with the target nodes is affected (default: all other nodes)", Check: checkNames}
+
+// between holds the parameters shared by kinds with Between set.
+var between = []Param{
+	fromParam,
+	{Name: ParamDirection, Words: []string{Both, In, Out}, Default: Both, Help: "direction of the affected traffic, as seen from the target nodes"},
+}
+
+// Role sets for Info.Takes.
+var (
+	nodes    = []nodespec.Role{nodespec.RoleControlPlane, nodespec.RoleWorker}
+	machines = append(slices.Clone(nodes), nodespec.RoleLoadBalancer)
+)
+
+// Kinds returns all fault kinds in table order.
+func Kinds() []Info { return slices.Clone(table) }
+
+// Get returns the Info of a fault kind.
+func Get(kind Kind) (Info, error) {
+	i := slices.IndexFunc(table, func(info Info) bool { return info.Kind == kind })
+	if i < 0 {
+		return Info{}, fmt.Errorf("unknown fault kind %q (known: %s)", kind, strings.Join(names(), ", "))
+	}
+	return table[i], nil
+}
+
+func names() []string {
+	var all []string
+	for _, info := range table {
+		all = append(all, string(info.Kind))
+	}
+	return all
+}
+
+// UndoesSlowly reports whether a kind has Info.SlowUndo set.
+func UndoesSlowly(kind Kind) bool {
+	info, err := Get(kind)
+	return err == nil && info.SlowUndo
+}
+
+// AtLeast returns the minimum duration of a fault of this kind.
+func (i Info) AtLeast() time.Duration { return max(i.Shortest, Shortest) }
+
+// TakesRole reports whether the fault can target a node with this role.
+func (i Info) TakesRole(role nodespec.Role) bool { return slices.Contains(i.Takes, role) }
+
+func (i Info) param(name string) (Param, bool) {
+	at := slices.IndexFunc(i.Params, func(p Param) bool { return p.Name == name })
+	if at < 0 {
+		return Param{}, false
+	}
+	return i.Params[at], true
+}

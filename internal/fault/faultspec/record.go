@@ -1,0 +1,87 @@
+package faultspec
+
+import (
+	"fmt"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Active is a fault that has been injected, or is about to be.
+type Active struct {
+	ID      string            `json:"id"`
+	Cluster string            `json:"cluster"`
+	Kind    Kind              `json:"kind"`
+	Nodes   []string          `json:"nodes"`
+	Params  map[string]string `json:"params,omitempty"`
+	Since   time.Time         `json:"since"`
+	// Until is when the fault is undone. It equals Since if no undo is needed.
+	Until time.Time `json:"until"`
+	Undo  Undo      `json:"undo"`
+}
+
+// Lasts reports whether the fault needs to be undone.
+func (a Active) Lasts() bool { return a.Until.After(a.Since) }
+
+// String returns a description such as "partition of c-worker-1, c-worker-2".
+func (a Active) String() string {
+	return fmt.Sprintf("%s of %s", a.Kind, strings.Join(a.Nodes, ", "))
+}
+
+// Order instructs a node to apply its part of a fault.
+type Order struct {
+	Active
+	// Node is the node that receives the order.
+	Node string `json:"node"`
+	// Peers are the nodes on the other side, for kinds with Between set.
+	Peers []Peer `json:"peers,omitempty"`
+}
+
+// Peer is a node on the other side of a network fault. In is true if traffic from the peer is
+// affected, and Out if traffic to the peer is.
+type Peer struct {
+	Name  string       `json:"name"`
+	Addrs []netip.Addr `json:"addrs"`
+	In    bool         `json:"in"`
+	Out   bool         `json:"out"`
+}
+
+// OverdueTime limits how long a process spends undoing other processes' overdue faults before it
+// starts its own work.
+const OverdueTime = 30 * time.Second
+
+// UndoUnit returns the name, without suffix, of the systemd timer and service that undo a fault on
+// a node.
+func UndoUnit(id string) string { return "kluster-undo-" + id }
+
+// idForm matches a fault ID, which is used in the names of units, nftables tables and files.
+var idForm = regexp.MustCompile(`^[a-z0-9]{6,32}$`)
+
+// CheckID returns an error if id is not a valid fault ID.
+func CheckID(id string) error {
+	if !idForm.MatchString(id) {
+		return fmt.Errorf("invalid fault ID %q", id)
+	}
+	return nil
+}
+
+// Check validates an order without trusting its sender.
+func (o Order) Check() error {
+	if err := CheckID(o.ID); err != nil {
+		return err
+	}
+	for _, p := range o.Peers {
+		if slices.ContainsFunc(p.Addrs, func(a netip.Addr) bool { return !a.IsValid() }) {
+			return fmt.Errorf("peer %s has an invalid address", p.Name)
+		}
+	}
+	spec := Spec{Kind: o.Kind, Nodes: o.Nodes, For: o.Until.Sub(o.Since), Params: o.Params}
+	_, err := spec.Complete()
+	return err
+}
+
+// CodeRefused is the exit status of "kluster-node fault" if the node cannot apply the fault, or
+// cannot apply it now. The node is left unchanged.
+const CodeRefused = 3

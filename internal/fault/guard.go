@@ -1,0 +1,206 @@
+package fault
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/fault/faultspec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// States that a guard reports. Once the guard is armed, the fault will be undone even if its parent
+// process exits before reading guardHolds.
+const (
+	guardArmed = "armed"
+	guardHolds = "holds"
+)
+
+// guardAnswer is one JSON line that a guard sends to its parent.
+type guardAnswer struct {
+	State string `json:"state,omitempty"`
+	Error string `json:"error,omitempty"`
+	Code  int    `json:"code,omitempty"` // exit status for Error
+}
+
+// guardRetryLimit is how long after expiry a guard keeps retrying the undo if the container engine
+// is unresponsive. After that, the next kluster command undoes the fault.
+const guardRetryLimit = time.Hour
+
+// Intervals for polling the fault's record and for retrying the undo.
+const (
+	guardPoll  = time.Second
+	guardRetry = time.Second
+)
+
+// underGuard injects a fault through a guard process, which also undoes it.
+func (h *injection) underGuard(ctx context.Context) error {
+	if err := checkDuplicate(ctx, h.env, h.Active); err != nil {
+		return err
+	}
+	g := cluster.GuardedFault{Active: h.Active, Image: h.targets[0].Image, Creation: h.targets[0].Labels[nodespec.LabelCreation]}
+	for _, n := range h.targets {
+		g.Targets = append(g.Targets, n.ID)
+	}
+	guard, err := h.startGuard(h.env, encode.JSON(g))
+	if err != nil {
+		return err
+	}
+	stop := context.AfterFunc(ctx, guard.dismiss)
+	defer stop()
+	err = awaitGuard(guard.answers)
+	if ctx.Err() != nil {
+		// The fault may already be in effect. Wait for the guard to undo it before returning.
+		select {
+		case <-guard.ended:
+		case <-time.After(UndoTime(h.Kind)):
+		}
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+// awaitGuard reads the guard's answers until the fault is in effect.
+func awaitGuard(answers io.ReadCloser) error {
+	defer answers.Close()
+	armed := false
+	for d := json.NewDecoder(answers); ; {
+		var a guardAnswer
+		err := d.Decode(&a)
+		switch {
+		case err != nil:
+			return fmt.Errorf("the guard process exited before the fault took effect (armed: %t): %w", armed, err)
+		case a.Error != "":
+			return failure.New(a.Error, failure.Exit(a.Code))
+		case a.State == guardHolds:
+			return nil
+		}
+		armed = a.State == guardArmed
+	}
+}
+
+// checkDuplicate fails if a target already has a fault of the same kind. If two injections race,
+// the one that was recorded later fails.
+func checkDuplicate(ctx context.Context, env *cluster.Env, a faultspec.Active) error {
+	all, err := env.Guarded(ctx, a.Cluster)
+	if err != nil {
+		return err
+	}
+	own := slices.IndexFunc(all, func(g cluster.GuardedFault) bool { return g.ID == a.ID })
+	for _, g := range all {
+		if g.ID == a.ID || g.Kind != a.Kind || !shareNode(g.Nodes, a.Nodes) {
+			continue
+		}
+		if own >= 0 && g.Later(all[own]) {
+			continue
+		}
+		return failure.New(fmt.Sprintf("fault %s (ID %s) is already active until %s; nothing was changed", g, g.ID, g.Until.Local().Format(time.TimeOnly)),
+			failure.Exit(failure.CodeHost), failure.Hint("clear it first: kluster fault clear %s", g.ID))
+	}
+	return nil
+}
+
+func shareNode(a, b []string) bool {
+	return slices.ContainsFunc(a, func(name string) bool { return slices.Contains(b, name) })
+}
+
+// Guard is the main function of a guard process. It reads a fault from order, records it and
+// applies it, reporting progress on answers, which it then closes. It undoes the fault on expiry or
+// when ctx is canceled, and returns early if another process undoes the fault.
+func Guard(ctx context.Context, env *cluster.Env, order io.Reader, answers io.WriteCloser) error {
+	var g cluster.GuardedFault
+	err := json.NewDecoder(order).Decode(&g)
+	if err == nil {
+		defer env.Hold(ctx, provider.Selector{nodespec.LabelCluster: g.Cluster, cluster.FaultLabel: g.ID}, nil)()
+		err = beginGuarded(ctx, env, g, answers)
+	}
+	if err != nil {
+		err = errors.Join(err, reply(answers, guardAnswer{Error: err.Error(), Code: failure.Code(err)}))
+	}
+	err = errors.Join(err, answers.Close())
+	if err != nil {
+		return err
+	}
+	return endGuarded(ctx, env, g)
+}
+
+// reply sends an answer to the parent process. It ignores write errors because the parent may have
+// exited.
+func reply(answers io.Writer, a guardAnswer) error {
+	_ = json.NewEncoder(answers).Encode(a)
+	return nil
+}
+
+// beginGuarded records a fault and then applies it. On failure it rolls back only the nodes that it
+// changed, because other nodes may be affected by another fault.
+func beginGuarded(ctx context.Context, env *cluster.Env, g cluster.GuardedFault, answers io.Writer) error {
+	remedy, ok := cluster.Remedies[g.Kind]
+	if !ok {
+		return fmt.Errorf("fault kind %q does not use a guard process", g.Kind)
+	}
+	var hit []string
+	apply := func(id string) error {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		err := remedy.Hit(ctx, env.Provider, id)
+		// With any other error, the fault may still have taken effect.
+		if !errors.Is(err, provider.ErrNotRunning) && !errors.Is(err, provider.ErrNotFound) {
+			hit = append(hit, id)
+		}
+		return err
+	}
+	begin := func() error {
+		if err := env.RecordFault(ctx, g); err != nil {
+			return err
+		}
+		if err := checkDuplicate(ctx, env, g.Active); err != nil {
+			return err
+		}
+		_ = reply(answers, guardAnswer{State: guardArmed})
+		var errs []error
+		for _, id := range g.Targets {
+			errs = append(errs, apply(id))
+		}
+		return errors.Join(errs...)
+	}
+	if err := begin(); err != nil {
+		undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
+		defer cancel()
+		if len(hit) == 0 {
+			return errors.Join(err, env.ForgetFault(undo, g.Cluster, g.ID))
+		}
+		g.Targets = hit
+		return errors.Join(err, env.UndoFault(undo, g))
+	}
+	return reply(answers, guardAnswer{State: guardHolds})
+}
+
+// endGuarded waits until the fault expires and then undoes it.
+func endGuarded(ctx context.Context, env *cluster.Env, g cluster.GuardedFault) error {
+	for time.Now().Before(g.Until) {
+		if active, err := exists(ctx, env, g.Active); err == nil && !active {
+			return nil
+		}
+		if !wait.For(ctx, min(guardPoll, max(time.Until(g.Until), time.Millisecond))) {
+			break // canceled: undo early
+		}
+	}
+	ctx, cancel := context.WithDeadline(context.WithoutCancel(ctx), g.Until.Add(guardRetryLimit))
+	defer cancel()
+	for {
+		err := env.UndoGuarded(ctx, g.Cluster, g.ID)
+		if err == nil || !wait.For(ctx, guardRetry) {
+			return err
+		}
+	}
+}

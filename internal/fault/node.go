@@ -1,0 +1,308 @@
+package fault
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/fault/faultspec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// inNodes injects a fault that the nodes undo themselves. All nodes run a preflight check before
+// any of them applies it.
+func (h *injection) inNodes(ctx context.Context) error {
+	orders, err := h.orders(ctx)
+	if err != nil {
+		return err
+	}
+	if err := h.sendOrders(ctx, "check", orders); err != nil {
+		return failure.With(fmt.Errorf("%w; nothing was changed", err), failure.Exit(checkExitCode(err)))
+	}
+	err = h.sendOrders(ctx, "start", orders)
+	if err == nil {
+		return nil
+	}
+	undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), UndoTime(h.Kind))
+	defer cancel()
+	return errors.Join(err, undoInside(undo, h.env, h.Active))
+}
+
+// checkExitCode returns failure.CodeHost if a node rejected the fault, and err's own exit code
+// otherwise.
+func checkExitCode(err error) int {
+	if failed, ok := errors.AsType[*provider.ExecError](err); ok && failed.Code == faultspec.CodeRefused {
+		return failure.CodeHost
+	}
+	return failure.Code(err)
+}
+
+// sendOrders sends each node its order in parallel.
+func (h *injection) sendOrders(ctx context.Context, act string, orders []faultspec.Order) error {
+	errs := make([]error, len(orders))
+	var group sync.WaitGroup
+	for i, o := range orders {
+		group.Go(func() { errs[i] = sendOrder(ctx, h.env, h.node(o.Node), act, o) })
+	}
+	group.Wait()
+	return errors.Join(errs...)
+}
+
+func (h *injection) node(name string) provider.Node {
+	return h.machines[slices.IndexFunc(h.machines, func(n provider.Node) bool { return n.Name == name })]
+}
+
+func sendOrder(ctx context.Context, env *cluster.Env, n provider.Node, act string, o faultspec.Order) error {
+	return askAgent(ctx, env, n, encode.JSON(o), nil, act)
+}
+
+// agentUnknown is the exit status of a kluster-node that has no fault command.
+const agentUnknown = 2
+
+var errFaultsUnsupported = errors.New("the node image is too old to support faults")
+
+// askAgent runs "kluster-node fault" in a node. If answer is not nil, it decodes the JSON output
+// into answer.
+func askAgent(ctx context.Context, env *cluster.Env, n provider.Node, stdin []byte, answer any, args ...string) error {
+	ctx, cancel := context.WithTimeout(ctx, execTimeout)
+	defer cancel()
+	var stdout bytes.Buffer
+	err := env.Provider.Exec(ctx, n.ID, provider.Command{
+		Args: append([]string{nodespec.NodeBinary, "fault"}, args...), Stdin: bytes.NewReader(stdin), Stdout: &stdout,
+	})
+	if failed, ok := errors.AsType[*provider.ExecError](err); ok {
+		return agentError(n, failed)
+	}
+	if err == nil && answer != nil {
+		if err = json.Unmarshal(stdout.Bytes(), answer); err != nil {
+			err = fmt.Errorf("parsing fault command output from %s: %w", n.Name, err)
+		}
+	}
+	return err
+}
+
+// agentError returns the agent's error message without the command line.
+func agentError(n provider.Node, failed *provider.ExecError) error {
+	if failed.Code == agentUnknown {
+		return failure.With(fmt.Errorf("%s: %w", n.Name, errFaultsUnsupported),
+			failure.Exit(failure.CodeHost), failure.Hint("recreate the cluster; kluster create builds an up-to-date node image"))
+	}
+	return &agentFailure{node: n.Name, cause: failed}
+}
+
+// agentFailure is an error reported by a node's agent.
+type agentFailure struct {
+	node  string
+	cause *provider.ExecError
+}
+
+func (e *agentFailure) Error() string { return e.node + ": " + logMessage(e.cause.Output) }
+
+func (e *agentFailure) Unwrap() error { return e.cause }
+
+// logMessage extracts the message from a kluster-node log line.
+func logMessage(output string) string {
+	text := strings.TrimSpace(output)
+	if _, msg, ok := strings.Cut(text, "msg="); ok && !strings.Contains(text, "\n") {
+		var plain string
+		if json.Unmarshal([]byte(msg), &plain) == nil {
+			return plain
+		}
+		return msg
+	}
+	return text
+}
+
+// orders returns one order for each node that must apply the fault.
+func (h *injection) orders(ctx context.Context) ([]faultspec.Order, error) {
+	if h.info.Between {
+		return h.ordersBetween(ctx)
+	}
+	var orders []faultspec.Order
+	for _, n := range h.targets {
+		orders = append(orders, faultspec.Order{Active: h.Active, Node: n.Name})
+	}
+	return orders, nil
+}
+
+// ordersBetween returns the orders for a network fault between the targets and their peers.
+// Normally the targets apply it. The load balancer is not permitted to change its own network, so
+// its peers apply the fault instead, with the directions reversed.
+func (h *injection) ordersBetween(ctx context.Context) ([]faultspec.Order, error) {
+	others, err := h.otherSide()
+	if err != nil {
+		return nil, err
+	}
+	in, out := h.Params[faultspec.ParamDirection] != faultspec.Out, h.Params[faultspec.ParamDirection] != faultspec.In
+	peers := map[string][]faultspec.Peer{}
+	for _, t := range h.targets {
+		for _, o := range others {
+			at, peer, comes, goes := t, o, in, out
+			if cluster.IsLoadBalancer(t) {
+				at, peer, comes, goes = o, t, out, in
+			}
+			addrs, err := h.addrsOf(ctx, peer)
+			if err != nil {
+				return nil, err
+			}
+			if len(addrs) > 0 {
+				peers[at.Name] = append(peers[at.Name], faultspec.Peer{Name: peer.Name, Addrs: addrs, In: comes, Out: goes})
+			}
+		}
+	}
+	var orders []faultspec.Order
+	for _, n := range h.machines {
+		if len(peers[n.Name]) == 0 {
+			continue
+		}
+		if n.State != provider.StateRunning {
+			return nil, failure.New(fmt.Sprintf("%s is %s; nothing was changed", n.Name, n.State), failure.Exit(failure.CodeHost))
+		}
+		orders = append(orders, faultspec.Order{Active: h.Active, Node: n.Name, Peers: peers[n.Name]})
+	}
+	if len(orders) == 0 {
+		return nil, &cluster.InputError{Err: errors.New("no peer nodes found on the other side of the fault")}
+	}
+	return orders, nil
+}
+
+// mayHave reports whether a node may have received an order for the fault, either as a target or on
+// behalf of the load balancer.
+func mayHave(n provider.Node, a faultspec.Active) bool {
+	facts, _ := cluster.FactsOf([]provider.Node{n}) // on error, the default naming applies
+	switch info, err := faultspec.Get(a.Kind); {
+	case cluster.IsLoadBalancer(n):
+		return false
+	case slices.Contains(a.Nodes, n.Name):
+		return true
+	case err != nil || !info.Between || !slices.Contains(a.Nodes, facts.Naming.LoadBalancer(a.Cluster)):
+		return false
+	}
+	from := faultspec.Names(a.Params[faultspec.ParamFrom])
+	return from == nil || slices.ContainsFunc(from, func(name string) bool { return isNamed(n, a.Cluster, name) })
+}
+
+// otherSide returns the machines named by --from, or by default all machines except the targets.
+func (h *injection) otherSide() ([]provider.Node, error) {
+	isTarget := func(n provider.Node) bool { return slices.Contains(h.Nodes, n.Name) }
+	names := faultspec.Names(h.Params[faultspec.ParamFrom])
+	if names == nil {
+		return slices.DeleteFunc(slices.Clone(h.machines), isTarget), nil
+	}
+	others, err := pick(h.Cluster, h.machines, names)
+	if err == nil && slices.ContainsFunc(others, isTarget) {
+		err = &cluster.InputError{Err: errors.New("a node cannot be both a target and listed in --from")}
+	}
+	return others, err
+}
+
+// addrsOf returns a machine's addresses. The load balancer gets dynamic addresses when it starts,
+// so it must be queried, and it has none while stopped.
+func (h *injection) addrsOf(ctx context.Context, n provider.Node) ([]netip.Addr, error) {
+	if len(n.Addrs) > 0 || n.State != provider.StateRunning {
+		return n.Addrs, nil
+	}
+	var addrs []netip.Addr
+	err := askAgent(ctx, h.env, n, nil, &addrs, "addresses")
+	return addrs, err
+}
+
+// faultsInside returns the faults that the cluster's nodes manage themselves. If some nodes do not
+// respond, it returns partial results and an error that names them. Paused nodes are skipped.
+func faultsInside(ctx context.Context, env *cluster.Env, cluster string) ([]faultspec.Order, error) {
+	nodes, err := env.Machines(ctx, cluster)
+	if err != nil {
+		return nil, err
+	}
+	return faultsIn(ctx, env, nodes)
+}
+
+// faultsIn is like faultsInside for a subset of the cluster's machines.
+func faultsIn(ctx context.Context, env *cluster.Env, nodes []provider.Node) ([]faultspec.Order, error) {
+	found := make([][]faultspec.Order, len(nodes))
+	err := inEach(ctx, env, nodes, func(i int, n provider.Node) (err error) {
+		found[i], err = faultsOf(ctx, env, n)
+		return err
+	})
+	return slices.Concat(found...), err
+}
+
+// inEach calls do in parallel for each running machine except load balancers.
+func inEach(ctx context.Context, env *cluster.Env, machines []provider.Node, do func(i int, n provider.Node) error) error {
+	errs := make([]error, len(machines))
+	var group sync.WaitGroup
+	for i, n := range machines {
+		if !cluster.IsLoadBalancer(n) && n.State == provider.StateRunning {
+			group.Go(func() { errs[i] = do(i, n) })
+		}
+	}
+	group.Wait()
+	return joinNodeErrors(ctx, env, machines, errs)
+}
+
+// faultsOf returns the faults that one node manages itself.
+func faultsOf(ctx context.Context, env *cluster.Env, n provider.Node) ([]faultspec.Order, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, listTimeout, fmt.Errorf("timed out after %v", listTimeout))
+	defer cancel()
+	var found []faultspec.Order
+	err := askAgent(ctx, env, n, nil, &found, "list")
+	if err == nil {
+		return found, nil
+	}
+	return nil, &listError{node: n.Name, cause: steps.WithCause(ctx, err)}
+}
+
+// listError reports that a running node failed to list its faults.
+type listError struct {
+	node  string
+	cause error
+}
+
+func (e *listError) Error() string {
+	return fmt.Sprintf("listing faults on %s: %v", e.node, e.cause)
+}
+
+func (e *listError) Unwrap() error { return e.cause }
+
+// Hint tells the user how to clear the node's faults.
+func (e *listError) Hint() string {
+	return fmt.Sprintf("wait for the faults on %s to expire, or clear them now: kluster node restart %s", e.node, e.node)
+}
+
+// joinNodeErrors joins the errors of the nodes that are still running. It drops errors from nodes
+// that were stopped, paused or deleted in the meantime, and from nodes too old to support faults.
+func joinNodeErrors(ctx context.Context, env *cluster.Env, nodes []provider.Node, errs []error) error {
+	for i, err := range errs {
+		if errors.Is(err, errFaultsUnsupported) {
+			errs[i] = nil
+		}
+	}
+	if errors.Join(errs...) == nil {
+		return nil
+	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	now, err := env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: nodes[0].Labels[nodespec.LabelCluster]})
+	if err != nil {
+		return err
+	}
+	for i, n := range nodes {
+		runs := slices.ContainsFunc(now, func(other provider.Node) bool { return other.ID == n.ID && other.State == provider.StateRunning })
+		if !runs {
+			errs[i] = nil
+		}
+	}
+	return errors.Join(errs...)
+}

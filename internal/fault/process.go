@@ -1,0 +1,65 @@
+package fault
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"syscall"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/fault/faultspec"
+)
+
+// guardProcess is a handle to a running guard.
+type guardProcess struct {
+	answers io.ReadCloser
+	// dismiss asks the guard to undo its fault and exit.
+	dismiss func()
+	// ended is closed when the guard exits.
+	ended <-chan struct{}
+}
+
+// GuardArgs are the kluster arguments that run [Guard], which reads standard input and answers on
+// file descriptor GuardAnswers. The cluster name is appended only to identify the process in ps
+// output.
+var GuardArgs = []string{"fault", "guard"}
+
+// GuardAnswers is the file descriptor for a guard's answers. Standard output is not used because
+// writing to it after the parent exits would kill the guard with SIGPIPE.
+const GuardAnswers = 3
+
+// startGuardProcess starts kluster as a guard in a new session, detached from the terminal and its
+// signals.
+func startGuardProcess(env *cluster.Env, order []byte) (guardProcess, error) {
+	if env.Binary == "" {
+		return guardProcess{}, failure.New("kluster binary not found; it is required to undo this kind of fault if this process exits",
+			failure.Exit(failure.CodeHost), failure.Hint("install kluster in a directory on your PATH"))
+	}
+	var guarded faultspec.Active
+	if err := json.Unmarshal(order, &guarded); err != nil {
+		return guardProcess{}, fmt.Errorf("decoding the fault: %w", err)
+	}
+	answers, theirs, err := os.Pipe()
+	if err != nil {
+		return guardProcess{}, fmt.Errorf("starting the guard process: %w", err)
+	}
+	defer theirs.Close()
+	cmd := env.Background(append(slices.Clone(GuardArgs), guarded.Cluster)...)
+	cmd.Stdin = bytes.NewReader(order)
+	cmd.ExtraFiles = []*os.File{theirs}
+	if err := cmd.Start(); err != nil {
+		answers.Close()
+		return guardProcess{}, fmt.Errorf("starting the guard process: %w", err)
+	}
+	// Reap the guard in case this process outlives it.
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		_ = cmd.Wait()
+	}()
+	return guardProcess{answers: answers, dismiss: func() { _ = cmd.Process.Signal(syscall.SIGTERM) }, ended: ended}, nil
+}

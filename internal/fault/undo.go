@@ -1,0 +1,74 @@
+package fault
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/fault/faultspec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+const (
+	// slowUndoTimeout limits the wait for fault kinds that are slow to undo
+	// (faultspec.UndoesSlowly).
+	slowUndoTimeout = 2 * time.Minute
+	// slowUndoPoll is the poll interval during that wait.
+	slowUndoPoll = 500 * time.Millisecond
+)
+
+// UndoTime returns the timeout for undoing a failed or canceled fault of the given kind.
+func UndoTime(kind faultspec.Kind) time.Duration {
+	if faultspec.UndoesSlowly(kind) {
+		return slowUndoTimeout + undoTimeout
+	}
+	return undoTimeout
+}
+
+// undoInside asks every running node to undo the fault.
+func undoInside(ctx context.Context, env *cluster.Env, a faultspec.Active) error {
+	nodes, err := env.Machines(ctx, a.Cluster)
+	if err != nil {
+		return err
+	}
+	return inEach(ctx, env, nodes, func(_ int, n provider.Node) error { return undoIn(ctx, env, n, a) })
+}
+
+// undoIn undoes a fault in one node and waits for the undo to finish.
+func undoIn(ctx context.Context, env *cluster.Env, n provider.Node, a faultspec.Active) error {
+	if faultspec.UndoesSlowly(a.Kind) && slices.Contains(a.Nodes, n.Name) {
+		err := env.Provider.Exec(ctx, n.ID, provider.Command{Args: []string{"systemctl", "start", "--no-block", faultspec.UndoUnit(a.ID) + ".service"}})
+		if _, none := errors.AsType[*provider.ExecError](err); !none {
+			if err != nil {
+				return err
+			}
+			return awaitUndoIn(ctx, env, n, a)
+		}
+		// The unit does not exist: the fault was not armed yet or is already undone.
+	}
+	return askAgent(ctx, env, n, nil, nil, "undo", a.ID)
+}
+
+// awaitUndoIn waits until the node's systemd unit has undone the fault.
+func awaitUndoIn(ctx context.Context, env *cluster.Env, n provider.Node, a faultspec.Active) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, slowUndoTimeout, fmt.Errorf("timed out after %v", slowUndoTimeout))
+	defer cancel()
+	for {
+		found, err := faultsOf(ctx, env, n)
+		if err == nil && !slices.ContainsFunc(found, func(o faultspec.Order) bool { return o.ID == a.ID }) {
+			return nil
+		}
+		if errors.Is(err, provider.ErrNotRunning) || errors.Is(err, provider.ErrNotFound) {
+			return err
+		}
+		if !wait.For(ctx, slowUndoPoll) {
+			return failure.With(fmt.Errorf("%s is still undoing the fault and will continue in the background: %w", n.Name, context.Cause(ctx)),
+				failure.Hint("check its progress: kluster exec %s -- journalctl --unit %s", n.Name, faultspec.UndoUnit(a.ID)))
+		}
+	}
+}

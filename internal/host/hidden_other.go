@@ -1,6 +1,0 @@
-//go:build !linux
-
-package host
-
-// createHidden has to name the file at once here.
-var createHidden = createNamed

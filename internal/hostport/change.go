@@ -1,0 +1,268 @@
+package hostport
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
+	"github.com/kluster-project/kluster/provider"
+)
+
+const (
+	// portTimeout limits adding one port, and portPoll is the interval between readiness checks.
+	portTimeout = 2 * time.Minute
+	portPoll    = 50 * time.Millisecond
+)
+
+// Add forwards additional host ports to the Services of a running cluster and waits until they
+// accept connections. If any port fails, none is added.
+func Add(ctx context.Context, env *cluster.Env, name string, ports []clusterconfig.PortMapping) (added []Info, err error) {
+	if env.HostCluster() != nil {
+		return nil, cluster.UnfitError(errors.New("host ports are not supported when nodes run as pods"), "use kubectl port-forward to reach Services")
+	}
+	machines, err := env.Existing(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	a, err := newPortAddition(ctx, env, machines)
+	if err != nil {
+		return nil, err
+	}
+	ports = a.withAddresses(ports)
+	if err := cluster.CheckBalancerPorts(ctx, ports); err != nil {
+		return nil, err
+	}
+	timeout := portTimeout * time.Duration(len(ports))
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("timed out after %v", timeout))
+	defer cancel()
+	ctx, unlock, err := env.Lock(ctx, cluster.PortWork, name, machines)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	if err := clearPorts(ctx, env, name); err != nil {
+		return nil, err
+	}
+	id := rand.Text()
+	a.labels[cluster.PortLabel] = id
+	for _, p := range ports {
+		one, err := a.add(ctx, p)
+		if err != nil {
+			clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTime)
+			defer cancel()
+			return nil, errors.Join(err, env.Provider.Remove(clean, provider.Selector{nodespec.LabelCluster: name, cluster.PortLabel: id}))
+		}
+		added = append(added, one...)
+	}
+	for _, note := range cluster.Exposed(clusterconfig.Networking{LoadBalancerPorts: ports}) {
+		env.Reporter.Note("%s", note)
+	}
+	return added, nil
+}
+
+// clearPorts removes containers left behind by a killed Add.
+func clearPorts(ctx context.Context, env *cluster.Env, name string) error {
+	nodes, err := env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: name, cluster.PortLabel: ""})
+	for _, n := range nodes {
+		if n.State == provider.StateCreated {
+			err = errors.Join(err, removePort(ctx, env, name, n.Name))
+		}
+	}
+	return err
+}
+
+func removePort(ctx context.Context, env *cluster.Env, name, machine string) error {
+	return env.Provider.Remove(ctx, provider.Selector{nodespec.LabelCluster: name, cluster.PortLabel: "", nodespec.LabelNode: machine})
+}
+
+// portAddition adds ports to a cluster.
+type portAddition struct {
+	env      *cluster.Env
+	template provider.Node // a running control plane, used as a template
+	nodeConf nodespec.Node
+	network  string
+	labels   map[string]string
+}
+
+// newPortAddition checks that ports can be added to the cluster.
+func newPortAddition(ctx context.Context, env *cluster.Env, machines []provider.Node) (*portAddition, error) {
+	clusterName := machines[0].Labels[nodespec.LabelCluster]
+	created, err := env.IsMade(ctx, machines)
+	if err != nil {
+		return nil, err
+	}
+	if !created {
+		return nil, cluster.UnfitError(fmt.Errorf("cluster %q has not been fully created", clusterName), "wait for kluster create to finish, or delete the cluster")
+	}
+	i := slices.IndexFunc(machines, func(n provider.Node) bool { return cluster.IsControlPlane(n) && n.State == provider.StateRunning })
+	if i < 0 {
+		return nil, cluster.UnfitError(cluster.ErrNoAPI, "start the cluster first: kluster start %s", clusterName)
+	}
+	a := &portAddition{env: env, template: machines[i], network: cluster.NetworkOf(machines), labels: cluster.LabelsOfCreate(machines[i])}
+	a.labels[nodespec.LabelRole] = string(nodespec.RolePort)
+	if a.nodeConf, err = env.NodeConf(ctx, a.template); err != nil {
+		return nil, err
+	}
+	if len(a.nodeConf.BalancerAddrs) == 0 {
+		return nil, &cluster.InputError{Err: fmt.Errorf("cannot forward ports to cluster %q: its Services have no load balancer addresses (networking.loadBalancer is none)", clusterName)}
+	}
+	return a, nil
+}
+
+// hasFamily reports whether the cluster has a pod subnet of the given IP family.
+func (a *portAddition) hasFamily(family func(netip.Addr) bool) bool {
+	return slices.ContainsFunc(a.nodeConf.PodSubnets, func(p netip.Prefix) bool { return family(p.Addr()) })
+}
+
+// withAddresses defaults each port's listen address to loopback.
+func (a *portAddition) withAddresses(ports []clusterconfig.PortMapping) []clusterconfig.PortMapping {
+	loopback := "127.0.0.1"
+	if !a.hasFamily(netip.Addr.Is4) {
+		loopback = "::1"
+	}
+	ports = slices.Clone(ports)
+	for i := range ports {
+		if ports[i].ListenAddress == "" {
+			ports[i].ListenAddress = loopback
+		}
+	}
+	return ports
+}
+
+// add creates the container for one port and waits until it accepts connections.
+func (a *portAddition) add(ctx context.Context, p clusterconfig.PortMapping) (added []Info, err error) {
+	name := a.labels[nodespec.LabelCluster]
+	labels := maps.Clone(a.labels)
+	if labels[nodespec.LabelNode], err = portName(ctx, a.env, name); err != nil {
+		return nil, err
+	}
+	step := a.env.Reporter.Step(fmt.Sprintf("port %d", p.ContainerPort), 0)
+	defer func() { step.End(err) }()
+	cfg := loadbalancer.Config{IPv6: a.hasFamily(netip.Addr.Is6), Services: []loadbalancer.Service{{
+		Listen: nodespec.FirstServicePort, Port: p.ContainerPort, Addrs: cluster.FirstAddrs(a.nodeConf.BalancerAddrs),
+	}}}
+	var node provider.Node
+	undo := func(ctx context.Context) error { return removePort(ctx, a.env, name, labels[nodespec.LabelNode]) }
+	err = cluster.OnFreePorts(ctx, p.HostPort == 0, undo, func(ctx context.Context) error {
+		ports, err := a.env.HostPorts(ctx, []clusterconfig.PortMapping{p})
+		if err != nil {
+			return err
+		}
+		ports[0].NodePort = nodespec.FirstServicePort
+		if node, err = a.env.Provider.CreateNode(ctx, cluster.BalancerSpec(labels, a.network, a.template.Image, ports)); err != nil {
+			return err
+		}
+		files, err := cluster.BalancerFiles(node, cfg)
+		if err != nil {
+			return err
+		}
+		if err := a.env.PutFiles(ctx, node, files...); err != nil {
+			return err
+		}
+		return a.env.Provider.StartNode(ctx, node.ID)
+	})
+	if err != nil {
+		return nil, err
+	}
+	if err := awaitPort(ctx, a.env, node); err != nil {
+		return nil, err
+	}
+	return portsOf(ctx, a.env, node)
+}
+
+// portName returns an unused name for a port container. The caller must hold the cluster lock.
+func portName(ctx context.Context, env *cluster.Env, clusterName string) (string, error) {
+	nodes, err := env.PortMachines(ctx, clusterName)
+	names := cluster.NodeNames(nodes)
+	for i := 1; ; i++ {
+		if name := fmt.Sprintf("%s-port-%d", clusterName, i); !slices.Contains(names, name) {
+			return name, err
+		}
+	}
+}
+
+// awaitPort waits until haproxy is listening.
+func awaitPort(ctx context.Context, env *cluster.Env, n provider.Node) error {
+	connect := provider.Command{Args: []string{"bash", "-c", fmt.Sprintf("</dev/tcp/127.0.0.1/%d", nodespec.FirstServicePort)}}
+	for {
+		err := env.Provider.Exec(ctx, n.ID, connect)
+		if err == nil {
+			return nil
+		}
+		if !wait.For(ctx, portPoll) {
+			return fmt.Errorf("waiting for %s: %w: %w", n.Name, context.Cause(ctx), err)
+		}
+	}
+}
+
+// Remove removes host ports from a cluster and returns their names. A port without an address
+// matches every address. Ports published at cluster creation cannot be removed; if one is named,
+// nothing is removed.
+func Remove(ctx context.Context, env *cluster.Env, name string, ports []netip.AddrPort) ([]string, error) {
+	have, err := List(ctx, env, name)
+	if err != nil {
+		return nil, err
+	}
+	selected, err := portsNamed(have, ports)
+	if err != nil {
+		return nil, err
+	}
+	machines, err := env.Existing(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	ctx, unlock, err := env.Lock(ctx, cluster.PortWork, name, machines)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	var gone []string
+	for _, p := range selected {
+		if err := removePort(ctx, env, name, p.machine); err != nil {
+			return gone, err
+		}
+		gone = append(gone, p.Name())
+	}
+	return gone, nil
+}
+
+// portsNamed returns the ports that match wanted. It fails if one is missing or not removable.
+func portsNamed(have []Info, wanted []netip.AddrPort) ([]Info, error) {
+	var names []string
+	for _, p := range have {
+		names = append(names, p.Name())
+	}
+	var selected []Info
+	for _, w := range wanted {
+		found := slices.DeleteFunc(slices.Clone(have), func(p Info) bool {
+			return p.HostPort != int(w.Port()) || w.Addr().IsValid() && p.Address != w.Addr().String()
+		})
+		if len(found) == 0 {
+			return nil, failure.New(fmt.Sprintf("host port %d is not forwarded to this cluster", w.Port()),
+				failure.Hint("forwarded ports: %s", cmp.Or(strings.Join(names, ", "), "none")), failure.Exit(failure.CodeUsage))
+		}
+		for _, p := range found {
+			if !p.Removable {
+				return nil, failure.New(fmt.Sprintf("cannot remove port %s: it was published when the cluster was created; nothing was removed", p.Name()),
+					failure.Hint("recreate the cluster without this port; the load balancer's ports cannot be changed"), failure.Exit(failure.CodeUsage))
+			}
+			if !slices.Contains(selected, p) {
+				selected = append(selected, p)
+			}
+		}
+	}
+	return selected, nil
+}

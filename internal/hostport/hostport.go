@@ -1,0 +1,71 @@
+// Package hostport forwards host ports to the Services of running clusters.
+//
+// A container engine can publish ports only when it creates a container. Each port added later
+// therefore gets its own small container, which runs haproxy like the load balancer. These
+// containers are not listed among the cluster's nodes.
+package hostport
+
+import (
+	"context"
+	"net"
+	"slices"
+	"strconv"
+
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// Info describes a host port that forwards to Services of type LoadBalancer.
+type Info struct {
+	Address  string `json:"address"` // listen address on the host
+	HostPort int    `json:"hostPort"`
+	Port     int    `json:"port"` // Service port
+	// Removable is false for ports published at cluster creation.
+	Removable bool `json:"removable"`
+
+	machine string
+}
+
+// Name returns the host address and port, such as "127.0.0.1:8080".
+func (p Info) Name() string { return net.JoinHostPort(p.Address, strconv.Itoa(p.HostPort)) }
+
+// List returns the host ports that forward to a cluster's Services.
+func List(ctx context.Context, env *cluster.Env, name string) ([]Info, error) {
+	machines, err := env.Existing(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	added, err := env.PortMachines(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	var all []Info
+	for _, n := range slices.Concat(cluster.Balancers(machines), added) {
+		found, err := portsOf(ctx, env, n)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, found...)
+	}
+	slices.SortFunc(all, func(a, b Info) int { return a.HostPort - b.HostPort })
+	return all, nil
+}
+
+// portsOf returns the ports that one container forwards.
+func portsOf(ctx context.Context, env *cluster.Env, n provider.Node) ([]Info, error) {
+	text, err := env.ReadFile(ctx, n.ID, cluster.BalancerKind(n).File)
+	if err != nil {
+		return nil, err
+	}
+	services := loadbalancer.ServicePorts(text)
+	var found []Info
+	for _, p := range n.Ports {
+		if port := services[p.NodePort]; port != 0 {
+			found = append(found, Info{
+				Address: p.HostAddr.String(), HostPort: p.HostPort, Port: port, Removable: cluster.IsPort(n), machine: n.Name,
+			})
+		}
+	}
+	return found, nil
+}

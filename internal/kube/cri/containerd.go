@@ -1,0 +1,158 @@
+package cri
+
+import (
+	_ "embed" // of scripts
+	"maps"
+	"slices"
+
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+)
+
+const containerdSocket = "unix:///run/containerd/containerd.sock"
+
+//go:embed fill/containerd.sh
+var fillContainerd string
+
+//go:embed read/containerd.sh
+var readContainerd string
+
+//go:embed load/containerd.sh
+var holdsContainerd string
+
+var containerd = Runtime{
+	Name:         "containerd",
+	Reports:      "containerd",
+	Socket:       containerdSocket,
+	Units:        []string{"containerd.service"},
+	LogUnits:     []string{"containerd.service"},
+	Configure:    configureContainerd,
+	TakesPatches: true,
+	DefaultSpec:  []string{"ctr", "oci", "spec"},
+	Holds:        script(holdsContainerd),
+	Load:         []string{"kluster-containerd"},
+	Import:       []string{"ctr", "-n", "k8s.io", "images", "import", "-"},
+	Pin:          []string{"sh", "-ec", `for image; do ctr -n k8s.io images label "$image" io.cri-containerd.pinned=pinned; done`, "sh"},
+	Read:         readContainerd,
+	Debug:        []string{"crictl", "--runtime-endpoint", containerdSocket},
+	Mirrors:      Mirrors{Files: containerdMirrors, Glob: containerdHosts + "/*/hosts.toml"},
+	StateDir:     "/var/lib/containerd",
+	Volumes:      []string{"/var/lib/containerd"},
+	Store: Store{
+		Fill: fillContainerd,
+		Parts: []string{
+			"io.containerd.metadata.v1.bolt", "io.containerd.content.v1.content", "io.containerd.snapshotter.v1.overlayfs",
+		},
+		Layers: "io.containerd.snapshotter.v1.overlayfs/snapshots",
+		Blobs:  "io.containerd.content.v1.content/blobs/sha256",
+		Copied: []string{"io.containerd.snapshotter.v1.overlayfs/metadata.db", "io.containerd.metadata.v1.bolt/meta.db"},
+	},
+	Classes:          true,
+	Sandboxes:        true,
+	TakesDigestNames: true,
+}
+
+// containerdConfig is the path of containerd's configuration file.
+const containerdConfig = "/etc/containerd/config.toml"
+
+// Version 3 of containerd's configuration splits the CRI plugin into three. The streaming server
+// keeps the version 2 plugin name.
+const (
+	pluginRuntime = "io.containerd.cri.v1.runtime"
+	pluginImages  = "io.containerd.cri.v1.images"
+	pluginGRPC    = "io.containerd.grpc.v1.cri"
+)
+
+func configureContainerd(s Settings) ([]nodespec.File, error) {
+	conf, err := containerdTree(s)
+	if err != nil {
+		return nil, err
+	}
+	files := takeHosts(conf)
+	trees := map[string]tomlTree{containerdConfig: asVersion2(conf)}
+	for _, o := range s.allOCI() {
+		if o.Sandbox != nil && o.Sandbox.Config != nil {
+			trees[o.Sandbox.File] = o.Sandbox.Config(s)
+		}
+	}
+	for _, path := range slices.Sorted(maps.Keys(trees)) {
+		text, err := encodeTOML(trees[path])
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, nodespec.File{Path: path, Mode: 0o644, Data: text})
+	}
+	return append(files, crictlFile(containerdSocket)), nil
+}
+
+// containerdTree returns the patched configuration in version 3 format. Package clusterconfig has
+// already converted the patches to that version.
+func containerdTree(s Settings) (tomlTree, error) {
+	base := tomlTree{
+		"version": int64(3),
+		"plugins": tomlTree{pluginRuntime: containerdRuntime(s), pluginImages: containerdImages(s)},
+	}
+	return patched(base, s.Patches, s.JSONPatches)
+}
+
+// handlers returns a node's runtime handlers: one per OCI runtime, plus test-handler, an alias of
+// the default that the Kubernetes conformance tests use.
+func handlers(s Settings) tomlTree {
+	handler := func(o OCI) tomlTree {
+		if o.Sandbox != nil {
+			return o.Sandbox.handler()
+		}
+		options := tomlTree{"SystemdCgroup": s.CgroupVersion == 2}
+		if called := s.calledByContainerd(o); called != runc.Program {
+			options["BinaryName"] = called
+		}
+		h := tomlTree{"runtime_type": "io.containerd.runc.v2", "options": options}
+		if s.BaseSpec != "" {
+			h["base_runtime_spec"] = s.BaseSpec
+		}
+		return h
+	}
+	all := tomlTree{"test-handler": handler(s.defaultOCI())}
+	for _, o := range s.allOCI() {
+		all[o.Name] = handler(o)
+	}
+	return all
+}
+
+func (x *Sandbox) handler() tomlTree {
+	h := tomlTree{"runtime_type": x.Type, "options": tomlTree{"TypeUrl": x.Type + ".options", "ConfigPath": x.File}}
+	if x.KVM { // the node's devices cannot be passed into the VM, so privileged containers get the guest's
+		h["privileged_without_host_devices"] = true
+	}
+	return h
+}
+
+func containerdRuntime(s Settings) tomlTree {
+	t := tomlTree{
+		"restrict_oom_score_adj":              s.RestrictOOM,
+		"disable_apparmor":                    true,
+		"tolerate_missing_hugetlb_controller": true,
+		"containerd":                          tomlTree{"default_runtime_name": s.defaultOCI().Name, "runtimes": handlers(s)},
+		"cni":                                 defaultCNI(),
+	}
+	if !s.Untuned {
+		t["stats_collect_period"] = "10s" // matches the kubelet; the default wakes every shim each second
+	}
+	return t
+}
+
+// defaultCNI returns containerd's CNI defaults, so that JSON patches can modify them.
+func defaultCNI() tomlTree {
+	return tomlTree{"bin_dirs": []any{"/opt/cni/bin"}, "conf_dir": "/etc/cni/net.d"}
+}
+
+func containerdImages(s Settings) tomlTree {
+	t := tomlTree{
+		"snapshotter":             "overlayfs",
+		"discard_unpacked_layers": true,
+		"registry":                tomlTree{"config_path": containerdHosts},
+	}
+	if s.PauseImage != "" {
+		t["pinned_images"] = tomlTree{"sandbox": s.PauseImage}
+	}
+	return t
+}

@@ -1,0 +1,59 @@
+package cri
+
+import (
+	"maps"
+	"reflect"
+)
+
+// asVersion2 converts a version 3 configuration to version 2, because scripts written for kind
+// append version 2 tables to the file. containerd migrates those tables at startup, but a version 3
+// table would shadow its version 2 counterpart.
+func asVersion2(conf tomlTree) tomlTree {
+	plugins := tableIn(conf, "plugins")
+	runtime, images := tableIn(plugins, pluginRuntime), tableIn(plugins, pluginImages)
+	dropDefaults(runtime, images)
+	old, containerd := tomlTree{}, tomlTree{}
+	maps.Copy(old, tableIn(plugins, pluginGRPC))
+	maps.Copy(containerd, tableIn(runtime, "containerd"))
+	delete(runtime, "containerd")
+	move(old, runtime, "cni", "restrict_oom_score_adj", "disable_apparmor", "tolerate_missing_hugetlb_controller")
+	move(old, images, "registry")
+	move(containerd, images, "snapshotter", "discard_unpacked_layers", "disable_snapshot_annotations")
+	if pinned := tableIn(images, "pinned_images"); len(pinned) == 1 && pinned["sandbox"] != nil {
+		old["sandbox_image"] = pinned["sandbox"]
+		delete(images, "pinned_images")
+	}
+	old["containerd"] = containerd
+	merge(conf, tomlTree{"version": int64(2), "plugins": tomlTree{pluginGRPC: old}})
+	dropEmpty(plugins, pluginRuntime, pluginImages)
+	return conf
+}
+
+// dropDefaults removes tables that only repeat containerd's defaults. TOML forbids defining a
+// table twice, so users could not append them otherwise.
+func dropDefaults(runtime, images tomlTree) {
+	if reflect.DeepEqual(runtime["cni"], defaultCNI()) {
+		delete(runtime, "cni")
+	}
+	if registry := tableIn(images, "registry"); registry["config_path"] == containerdHosts {
+		delete(registry, "config_path")
+	}
+	dropEmpty(images, "registry")
+}
+
+func move(to, from tomlTree, keys ...string) {
+	for _, key := range keys {
+		if value, ok := from[key]; ok {
+			to[key] = value
+			delete(from, key)
+		}
+	}
+}
+
+func dropEmpty(t tomlTree, keys ...string) {
+	for _, key := range keys {
+		if len(tableIn(t, key)) == 0 {
+			delete(t, key)
+		}
+	}
+}

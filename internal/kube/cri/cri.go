@@ -1,0 +1,251 @@
+// Package cri describes the container runtimes that a node can run: their sockets, systemd units,
+// configuration and commands. The descriptions are data, so other packages need no runtime-specific
+// code.
+package cri
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"golang.org/x/mod/semver"
+
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+)
+
+// Default is the name of the default container runtime.
+const Default = "containerd"
+
+// Runtime describes a container runtime.
+type Runtime struct {
+	// Name identifies the runtime in configuration files and in node.json.
+	Name string
+	// Reports is the runtime's name in a Node's status ("containerd" in "containerd://2.4.2").
+	Reports string
+	// Socket is the CRI endpoint as a URL ("unix:///run/...").
+	Socket string
+	// Units are the runtime's systemd units in start order; Socket is ready once the last one is
+	// up. LogUnits are the units whose journals help with debugging.
+	Units, LogUnits []string
+	// Configure returns the files that a node needs before Units start.
+	Configure func(Settings) ([]nodespec.File, error)
+	// TakesPatches is true if the user's containerd patches (Settings.Patches) apply to this
+	// runtime.
+	TakesPatches bool
+	// DefaultSpec is the command that prints the default OCI spec, from which Settings.BaseSpec is
+	// derived. It is nil if the runtime does not use a base spec.
+	DefaultSpec []string
+	// Debug is the crictl command line for this runtime.
+	Debug []string
+	// Holds is the command that lists the node's images and layers for imagestream.ParseHeld. Load
+	// imports an imagestream.Stream from stdin, which may omit the layers that Holds listed. It
+	// imports either all images or, if it fails or is killed, none. Import is a slower fallback for
+	// streams that Load does not accept, and may be nil.
+	Holds, Load, Import []string
+	// Pin is the command that protects the images named after it from being pruned; nil if the
+	// runtime cannot do that.
+	Pin []string
+	// Read is a script that defines bash functions for locating image content; see ReadScript.
+	Read string
+	// TakesDigestNames is true if an imported image can be named REPOSITORY@DIGEST, even if its
+	// actual digest differs.
+	TakesDigestNames bool
+	// Mirrors describes how to configure registry mirrors.
+	Mirrors Mirrors
+	// StateDir is the directory that stores images and containers. Volumes are the directories that
+	// must not be on the node's root file system, starting with the one that contains StateDir.
+	StateDir string
+	Volumes  []string
+	// StateAt returns a configuration file that sets the real path of StateDir. It is nil unless
+	// the runtime cannot follow symlinks to that directory.
+	StateAt func(dir string) nodespec.File
+	// Store describes how preloaded images get into StateDir.
+	Store Store
+	// Gates are the kubelet feature gates that this runtime requires.
+	Gates []Gate
+	// Classes is true if pods can select an OCI runtime with a RuntimeClass whose handler is the
+	// OCI runtime's name. Otherwise all pods use the node's default.
+	Classes bool
+	// Sandboxes is true if the runtime supports OCI runtimes that have a Sandbox.
+	Sandboxes bool
+	// Limits describes the runtime's limitations to users.
+	Limits []string
+	// KubeletArgs are the kubelet flags for a runtime whose CRI is built into the kubelet, in which
+	// case Socket only works while the kubelet runs. Last is the last Kubernetes minor version that
+	// supports the runtime ("v1.23"), or "".
+	KubeletArgs map[string]string
+	Last        string
+}
+
+// ReadScript returns a script preamble that defines these functions. Digests omit the "sha256:"
+// prefix.
+//
+//	preloaded                    lists IDs that include those of all preloaded images
+//	config ID                    prints an image's configuration
+//	layer CHAIN-ID DIFF-ID...    prints the directory of the last of these layers
+func (r Runtime) ReadScript() string {
+	return fmt.Sprintf("set -e\nimage_store=%s/%s snapshot_store=%s/%[2]s\n%[4]s", nodespec.StoreDir, r.Name, nodespec.SnapshotStoreDir, r.Read)
+}
+
+// InKubelet reports whether the runtime's CRI is built into the kubelet.
+func (r Runtime) InKubelet() bool { return r.KubeletArgs != nil }
+
+// Fits returns an error if the given Kubernetes version does not support the runtime.
+func (r Runtime) Fits(kubernetes string) error {
+	if r.Last == "" || semver.Compare(semver.MajorMinor(kubernetes), r.Last) <= 0 {
+		return nil
+	}
+	return fmt.Errorf("%s is not available in Kubernetes %s: it was removed after %s", r.Name, kubernetes, r.Last)
+}
+
+// Gate is a kubelet feature gate that exists since the given minor version ("v1.36").
+type Gate struct {
+	Name  string
+	Value bool
+	Since string
+}
+
+// KubeletGates returns the kubelet feature gates that the runtime requires in a Kubernetes version
+// ("v1.36.3").
+func (r Runtime) KubeletGates(kubernetes string) map[string]bool {
+	gates := map[string]bool{}
+	for _, g := range r.Gates {
+		if semver.Compare(semver.MajorMinor(kubernetes), g.Since) >= 0 {
+			gates[g.Name] = g.Value
+		}
+	}
+	return gates
+}
+
+// Store describes how preloaded images get from a node image into StateDir.
+type Store struct {
+	// Fill is the shell script that imports the OCI layout at /images. It runs as root in a
+	// container that has the runtime's binaries. Its arguments are the images to protect from
+	// garbage collection.
+	Fill string
+	// Parts are the entries of StateDir that make up the store. All paths in Store are relative to
+	// StateDir.
+	Parts []string
+	// Layers is the directory of layers, and Blobs is a directory of other immutable files; a node
+	// symlinks each of their entries. Copied are the files and directories that each node copies.
+	// Once the last one exists, the store counts as complete.
+	Layers, Blobs string
+	Copied        []string
+	// Inner is the subdirectory of a layer that contains its files, or "" for the layer directory
+	// itself. Only Inner is linked, because the runtime writes next to it.
+	Inner string
+	// InPlace is true if the runtime reads the store directly from Settings.Store, so no links are
+	// needed.
+	InPlace bool
+}
+
+// Unit returns the last of Units.
+func (r Runtime) Unit() string { return r.Units[len(r.Units)-1] }
+
+// drivers maps the cgroup version to the cgroup driver. All runtimes must use the same driver,
+// because all nodes share one kubelet configuration.
+var drivers = map[int]string{1: "cgroupfs", 2: "systemd"}
+
+var table = []Runtime{containerd, dockerd, crio}
+
+// past are the runtimes that only older Kubernetes versions support.
+var past = []Runtime{dockershim}
+
+func known() []Runtime { return slices.Concat(table, past) }
+
+// Get returns the runtime with the given name, or the default runtime for "".
+func Get(name string) (Runtime, error) {
+	if name == "" {
+		name = Default
+	}
+	all := known()
+	i := slices.IndexFunc(all, func(r Runtime) bool { return r.Name == name })
+	if i < 0 {
+		return Runtime{}, fmt.Errorf("unknown container runtime %q (known: %s)", name, strings.Join(Known(), ", "))
+	}
+	return all[i], nil
+}
+
+// Reported returns the runtime for a Node's containerRuntimeVersion ("docker://28.5.2").
+func Reported(version string) (Runtime, bool) {
+	name, _, _ := strings.Cut(version, "://")
+	i := slices.IndexFunc(table, func(r Runtime) bool { return r.Reports == name })
+	if i < 0 {
+		return Runtime{}, false
+	}
+	return table[i], true
+}
+
+// Names returns the names of the runtimes that current Kubernetes versions support, the default
+// first.
+func Names() []string { return namesOf(table) }
+
+// Known is like Names, but includes runtimes that only older Kubernetes versions support.
+func Known() []string { return namesOf(known()) }
+
+func namesOf(runtimes []Runtime) []string {
+	names := make([]string, len(runtimes))
+	for i, r := range runtimes {
+		names[i] = r.Name
+	}
+	return names
+}
+
+// Volumes returns the combined Volumes of the named runtimes, without duplicates.
+func Volumes(names ...string) []string {
+	var all []string
+	for _, r := range known() {
+		for _, v := range r.Volumes {
+			if slices.Contains(names, r.Name) && !slices.Contains(all, v) {
+				all = append(all, v)
+			}
+		}
+	}
+	return all
+}
+
+// Settings are the inputs to a runtime's configuration.
+type Settings struct {
+	// CgroupVersion is 1 or 2.
+	CgroupVersion int
+	// PauseImage is the sandbox image, or "" for the runtime's default.
+	PauseImage string
+	// OCI are the node's OCI runtimes, the default first.
+	OCI []OCI
+	// RestrictOOM is true if processes on the node cannot lower their oom_score_adj, so the runtime
+	// must not try. NoHugetlb is true if the hugetlb cgroup controller is missing.
+	RestrictOOM, NoHugetlb bool
+	// LacksCaps is true if the node lacks some of the kernel's capabilities. Runtimes request all
+	// of them for privileged containers, so they need the OCI shim.
+	LacksCaps bool
+	// Untuned leaves the runtime's defaults wherever the node works with them.
+	Untuned bool
+	// BaseSpec is the path of the base OCI spec for containers, or "" for the runtime's default.
+	// Hook is an optional command to run after a container is created. Each runtime supports only
+	// one of the two.
+	BaseSpec string
+	Hook     []string
+	// Store is the directory of preloaded images to read in place, or ""; see Store.InPlace.
+	// SnapshotStore is the same for a snapshot's images.
+	Store, SnapshotStore string
+	// Patches are merged into the configuration, and then JSONPatches (RFC 6902, as JSON or YAML)
+	// are applied.
+	Patches, JSONPatches []string
+}
+
+// restricted reports whether the node lacks a kernel feature or privilege that containers may
+// request.
+func (s Settings) restricted() bool { return s.RestrictOOM || s.NoHugetlb || s.LacksCaps }
+
+// script returns the command line that runs a shell script.
+func script(text string) []string { return []string{"sh", "-c", text} }
+
+// crictlFile returns the crictl configuration for a CRI socket.
+func crictlFile(socket string) nodespec.File {
+	text := fmt.Sprintf("runtime-endpoint: %s\nimage-endpoint: %s\ntimeout: 10\n", socket, socket)
+	return textFile("/etc/crictl.yaml", text)
+}
+
+func textFile(path, text string) nodespec.File {
+	return nodespec.File{Path: path, Mode: 0o644, Data: []byte(text)}
+}

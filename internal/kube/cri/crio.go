@@ -1,0 +1,163 @@
+package cri
+
+import (
+	_ "embed" // of scripts
+	"path"
+	"slices"
+
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+)
+
+const crioSocket = "unix:///var/run/crio/crio.sock"
+
+//go:embed fill/crio.sh
+var fillCRIO string
+
+//go:embed read/crio.sh
+var readCRIO string
+
+//go:embed load/crio.sh
+var holdsCRIO string
+
+//go:embed load/crio-import.sh
+var loadCRIO string
+
+var crio = Runtime{
+	Name:      "cri-o",
+	Reports:   "cri-o",
+	Socket:    crioSocket,
+	Units:     []string{"crio.service"},
+	LogUnits:  []string{"crio.service"},
+	Configure: configureCRIO,
+	Holds:     script(holdsCRIO),
+	Load:      script(loadCRIO),
+	Read:      readCRIO,
+	Debug:     []string{"crictl", "--runtime-endpoint", crioSocket},
+	Mirrors:   Mirrors{Files: crioMirrors},
+	StateDir:  crioStorage,
+	Volumes:   []string{"/var/lib/containers"},
+	StateAt:   crioStateAt,
+	Store: Store{
+		Fill:    fillCRIO,
+		Parts:   []string{"overlay", "overlay-images", "overlay-layers", "storage.lock"},
+		Copied:  []string{"overlay", "overlay-layers", "overlay-images"},
+		InPlace: true,
+	},
+	Classes: true,
+	Limits:  []string{"preloaded images cannot be used as image volumes (containers/storage#1864)"},
+}
+
+const (
+	crioStorage = "/var/lib/containers/storage"
+	crioRun     = "/run/containers/storage"
+	// crioRegistries is the registry configuration directory, which CRI-O watches for changes.
+	crioRegistries = "/etc/containers/registries.conf.d"
+	crioHooks      = "/etc/containers/oci/hooks.d"
+)
+
+func configureCRIO(s Settings) ([]nodespec.File, error) {
+	conf, err := patchedText(tomlTree{"crio": tomlTree{
+		"root": crioStorage, "runroot": crioRun, "storage_driver": "overlay",
+		"log_dir": "/var/log/crio/pods",
+		// Stop CRI-O from wiping images. Killing a node loses no data in the page cache, and a new
+		// node's images come from its own node image.
+		"version_file_persist": "", "clean_shutdown_file": "", "internal_repair": false,
+		"api":     tomlTree{"listen": "/var/run/crio/crio.sock", "stream_address": "127.0.0.1", "stream_port": "0"},
+		"runtime": crioRuntime(s),
+		"image":   crioImage(s),
+		"network": tomlTree{"network_dir": "/etc/cni/net.d", "plugin_dirs": []any{"/opt/cni/bin"}},
+	}}, s.Patches, s.JSONPatches)
+	if err != nil {
+		return nil, err
+	}
+	storage, err := patchedText(crioStores(s), nil, nil)
+	if err != nil {
+		return nil, err
+	}
+	files := []nodespec.File{
+		{Path: "/etc/crio/crio.conf", Mode: 0o644, Data: conf},
+		{Path: "/etc/containers/storage.conf", Mode: 0o644, Data: storage},
+		textFile("/etc/containers/policy.json", `{"default": [{"type": "insecureAcceptAnything"}]}`+"\n"),
+		textFile("/etc/containers/registries.conf", "unqualified-search-registries = ['docker.io']\n"),
+		textFile(path.Join(crioRegistries, "kluster.conf"), crioLoopback),
+		crictlFile(crioSocket),
+	}
+	if len(s.Hook) == 0 {
+		return files, nil
+	}
+	return append(files, crioHook(s.Hook)), nil
+}
+
+// crioLoopback allows plain HTTP for registries on the node's loopback address, as containerd and
+// Docker do by default. Mirrors are configured in a separate file.
+const crioLoopback = `[[registry]]
+location = "localhost"
+insecure = true
+[[registry]]
+location = "127.0.0.1"
+insecure = true
+`
+
+// crioStateAt sets the real path of the storage directory, because runc rejects symlinks in a
+// container's rootfs path.
+func crioStateAt(dir string) nodespec.File {
+	return textFile("/etc/crio/crio.conf.d/10-state.conf", "[crio]\nroot = "+encode.TOML(dir)+"\n")
+}
+
+func crioRuntime(s Settings) tomlTree {
+	runtimes := tomlTree{}
+	handler := func(o OCI) tomlTree {
+		// Run conmon in the pod's cgroup, since systemd may not be available to create another one.
+		return tomlTree{
+			"runtime_path": s.program(o), "runtime_type": "oci", "runtime_root": "/run/" + o.Name,
+			"monitor_path": "/usr/bin/conmon", "monitor_cgroup": "pod",
+		}
+	}
+	for _, o := range s.allOCI() {
+		runtimes[o.Name] = handler(o)
+	}
+	runtimes["test-handler"] = handler(s.defaultOCI())
+	return tomlTree{
+		"default_runtime": s.defaultOCI().Name, "runtimes": runtimes,
+		"cgroup_manager": drivers[s.CgroupVersion], "conmon_cgroup": "pod",
+		"pinns_path": "/usr/local/bin/pinns", "hooks_dir": []any{crioHooks},
+		"selinux": false, "apparmor_profile": "unconfined",
+		// Use the kernel's maximum and let the kubelet limit PIDs. Debian 12's crun rejects -1
+		// (unlimited).
+		"pids_limit": int64(4194304),
+	}
+}
+
+func crioImage(s Settings) tomlTree {
+	t := tomlTree{
+		"signature_policy": "/etc/containers/policy.json", "auto_reload_registries": true,
+		"pause_command": "/pause", // the image's entrypoint
+	}
+	if s.PauseImage != "" {
+		t["pause_image"] = s.PauseImage
+	}
+	return t
+}
+
+// crioStores returns storage.conf, which both CRI-O and kluster-images read.
+func crioStores(s Settings) tomlTree {
+	options := tomlTree{}
+	if stores := slices.DeleteFunc([]any{s.SnapshotStore, s.Store}, func(dir any) bool { return dir == "" }); len(stores) > 0 {
+		options["additionalimagestores"] = stores
+	}
+	return tomlTree{"storage": tomlTree{
+		"driver": "overlay", "graphroot": crioStorage, "runroot": crioRun, "options": options,
+	}}
+}
+
+// crioHook returns an OCI hook that makes CRI-O run command for every new container.
+func crioHook(command []string) nodespec.File {
+	hook := map[string]any{
+		"version": "1.0.0",
+		"hook":    map[string]any{"path": command[0], "args": append([]string{path.Base(command[0])}, command[1:]...)},
+		"when":    map[string]any{"always": true},
+		"stages":  []string{"createContainer"},
+	}
+	return textFile(path.Join(crioHooks, "kluster.json"), string(encode.Indented(hook))+"\n")
+}

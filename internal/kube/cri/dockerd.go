@@ -1,0 +1,93 @@
+package cri
+
+import (
+	_ "embed" // of scripts
+
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+)
+
+const dockerdSocket = "unix:///run/cri-dockerd.sock"
+
+//go:embed fill/dockerd.sh
+var fillDockerd string
+
+//go:embed read/dockerd.sh
+var readDockerd string
+
+//go:embed load/dockerd.sh
+var holdsDockerd string
+
+//go:embed load/dockerd-import.sh
+var loadDockerd string
+
+// mirrorsUnit runs the proxy that forwards pulls to registry mirrors; see nodeagent/mirrors.
+const mirrorsUnit = "kluster-mirrors.service"
+
+// dockerd is Docker Engine with Mirantis' cri-dockerd adapter.
+var dockerd = Runtime{
+	Name:    "cri-dockerd",
+	Reports: "docker",
+	Socket:  dockerdSocket,
+	// Docker Engine only supports mirrors for Docker Hub, so all its pulls go through a proxy.
+	Units:     []string{"containerd.service", mirrorsUnit, "docker.service", "cri-docker.service"},
+	LogUnits:  []string{mirrorsUnit, "docker.service", "cri-docker.service"},
+	Configure: configureDockerd,
+	Holds:     script(holdsDockerd),
+	Load:      []string{"kluster-node", "docker-load"},
+	Import:    script(loadDockerd),
+	Read:      readDockerd,
+	Debug:     []string{"crictl", "--runtime-endpoint", dockerdSocket},
+	StateDir:  "/var/lib/docker",
+	// containerd keeps the state of Docker's containers.
+	Volumes: []string{"/var/lib/docker", "/var/lib/containerd"},
+	Store: Store{
+		Fill:   fillDockerd,
+		Parts:  []string{"overlay2", "image/overlay2"},
+		Layers: "overlay2",
+		Inner:  "diff",
+		Copied: []string{"overlay2/l", "image/overlay2"},
+	},
+	// cri-dockerd returns streaming URLs without a scheme. That breaks exec, attach and
+	// port-forward if the kubelet connects with WebSockets.
+	Gates: []Gate{{Name: "ExtendWebSocketsToKubelet", Value: false, Since: "v1.36"}},
+	Limits: []string{
+		"all pods on a node use the same OCI runtime, regardless of RuntimeClass",
+		"no image volumes, user namespaces, pod-level statistics or container events",
+		"containers see the host's product name and UUID",
+	},
+}
+
+func configureDockerd(s Settings) ([]nodespec.File, error) {
+	flags := ""
+	if s.PauseImage != "" {
+		flags = "--pod-infra-container-image=" + s.PauseImage
+	}
+	return append(engineFiles(s), textFile("/etc/default/cri-docker", "CRI_DOCKERD_FLAGS="+flags+"\n"), crictlFile(dockerdSocket)), nil
+}
+
+// engineFiles returns the configuration of Docker Engine and its containerd, for both cri-dockerd
+// and dockershim.
+func engineFiles(s Settings) []nodespec.File {
+	runtimes := map[string]any{}
+	for _, o := range s.allOCI() {
+		runtimes[dockerRuntime(o)] = map[string]string{"path": s.program(o)}
+	}
+	text := encode.Indented(map[string]any{
+		"data-root": "/var/lib/docker", "storage-driver": "overlay2", "log-driver": "json-file",
+		"exec-opts":  []string{"native.cgroupdriver=" + drivers[s.CgroupVersion]},
+		"containerd": "/run/containerd/containerd.sock", "features": map[string]bool{"containerd-snapshotter": false},
+		// CNI manages the pod network, so Docker must not create networks or iptables rules.
+		"bridge": "none", "iptables": false, "ip6tables": false, "ip-masq": false, "userland-proxy": false,
+		"live-restore": true, "max-concurrent-downloads": 3,
+		// The names are prefixed because Docker reserves "runc".
+		"default-runtime": dockerRuntime(s.defaultOCI()), "runtimes": runtimes,
+	})
+	return []nodespec.File{
+		// This containerd only serves Docker, so disable its CRI plugins.
+		textFile(containerdConfig, "version = 3\ndisabled_plugins = ['"+pluginImages+"', '"+pluginRuntime+"', '"+pluginGRPC+"']\n"),
+		textFile("/etc/docker/daemon.json", string(text)+"\n"),
+	}
+}
+
+func dockerRuntime(o OCI) string { return "kluster-" + o.Name }

@@ -1,0 +1,34 @@
+package cri
+
+import "github.com/kluster-project/kluster/internal/cluster/nodespec"
+
+// dockershimSocket is the kubelet's default dockershim endpoint.
+const dockershimSocket = "unix:///var/run/dockershim.sock"
+
+// dockershim is Docker Engine with the CRI shim that was built into the kubelet.
+var dockershim = Runtime{
+	Name:      "dockershim",
+	Reports:   dockerd.Reports,
+	Socket:    dockershimSocket,
+	Units:     []string{"containerd.service", mirrorsUnit, "docker.service"},
+	LogUnits:  []string{mirrorsUnit, "docker.service"},
+	Configure: configureDockershim,
+	Holds:     dockerd.Holds,
+	Load:      dockerd.Load,
+	Import:    dockerd.Import,
+	Read:      dockerd.Read,
+	Debug:     []string{"crictl", "--runtime-endpoint", dockershimSocket},
+	StateDir:  dockerd.StateDir,
+	Volumes:   dockerd.Volumes,
+	Store:     dockerd.Store,
+	Limits: append([]string{
+		"exported logs have no container list, because crictl does not support this CRI version",
+		"a node's runtime cannot be swapped, so use kluster node add to add nodes with another runtime",
+	}, dockerd.Limits...),
+	Last:        "v1.23",
+	KubeletArgs: map[string]string{"container-runtime": "docker", "network-plugin": "cni"},
+}
+
+func configureDockershim(s Settings) ([]nodespec.File, error) {
+	return append(engineFiles(s), crictlFile(dockershimSocket)), nil
+}

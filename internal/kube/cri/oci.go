@@ -1,0 +1,138 @@
+package cri
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// OCI describes an OCI runtime, such as runc.
+type OCI struct {
+	// Name identifies the runtime in configuration files. Program is the path of its binary on a
+	// node.
+	Name, Program string
+	// Shim is the path of a wrapper that drops settings that the node cannot apply, for container
+	// runtimes that cannot be configured to omit them. It is empty for a Sandbox.
+	Shim string
+	// Spec is the OCI runtime spec version to write into each container's configuration, or "" if
+	// the runtime accepts newer versions. If it is set, the runtime is always invoked through Shim.
+	Spec string
+	// Sandbox is set if the runtime gives each pod its own kernel.
+	Sandbox *Sandbox
+}
+
+// Sandbox describes an OCI runtime that gives each pod its own kernel. System pods need the node's
+// kernel, so pods must opt in with the RuntimeClass.
+type Sandbox struct {
+	// Class is the name of the RuntimeClass.
+	Class string
+	// Type is containerd's runtime_type for the shim ("io.containerd.runsc.v1"). File is the shim's
+	// configuration file. Config returns its content, and is nil if the node image already includes
+	// the file.
+	Type, File string
+	Config     func(Settings) tomlTree
+	// KVM is true if pods are virtual machines, which requires /dev/kvm on the nodes.
+	KVM bool
+}
+
+var runc = OCI{Name: "runc", Program: "/usr/local/sbin/runc", Shim: "/usr/local/sbin/kluster-oci"}
+
+// ociTable lists the OCI runtimes, the default first.
+var ociTable = []OCI{
+	runc,
+	// Debian 12's crun only accepts spec version 1.0. Newer versions only add fields.
+	{Name: "crun", Program: "/usr/bin/crun", Shim: "/usr/local/sbin/kluster-oci-crun", Spec: "1.0.2"},
+	runsc,
+	// Kata uses Cloud Hypervisor, which unlike QEMU does not need the host's vhost devices.
+	{Name: "kata", Program: "/usr/local/bin/containerd-shim-kata-v2", Sandbox: &Sandbox{
+		Class: "kata", Type: "io.containerd.kata.v2", File: "/etc/kata-containers/configuration.toml", KVM: true,
+	}},
+}
+
+// AllOCI lists the OCI runtimes, the default first.
+func AllOCI() []OCI { return slices.Clone(ociTable) }
+
+// OCINames lists the names of the OCI runtimes, the default first.
+func OCINames() []string {
+	var names []string
+	for _, o := range ociTable {
+		names = append(names, o.Name)
+	}
+	return names
+}
+
+// GetOCI returns the OCI runtime with the given name, or the default for "".
+func GetOCI(name string) (OCI, error) {
+	if name == "" {
+		return runc, nil
+	}
+	i := slices.IndexFunc(ociTable, func(o OCI) bool { return o.Name == name })
+	if i < 0 {
+		return OCI{}, fmt.Errorf("unknown OCI runtime %q (known: %s)", name, strings.Join(OCINames(), ", "))
+	}
+	return ociTable[i], nil
+}
+
+// Class returns the name of the RuntimeClass that selects this runtime.
+func (o OCI) Class() string {
+	if o.Sandbox != nil {
+		return o.Sandbox.Class
+	}
+	return o.Name
+}
+
+// Runs reports whether the container runtime supports an OCI runtime.
+func (r Runtime) Runs(o OCI) bool { return o.Sandbox == nil || r.Sandboxes }
+
+// Together returns an error if the container runtime does not support the OCI runtime. It ignores
+// unknown names.
+func Together(runtime, oci string) error {
+	r, unknown := Get(runtime)
+	o, unknownOCI := GetOCI(oci)
+	if unknown != nil || unknownOCI != nil || r.Runs(o) {
+		return nil
+	}
+	var fitting []string
+	for _, other := range table {
+		if other.Runs(o) {
+			fitting = append(fitting, other.Name)
+		}
+	}
+	return fmt.Errorf("OCI runtime %s requires %s and does not work with %s", o.Name, strings.Join(fitting, ", "), r.Name)
+}
+
+// allOCI returns the node's OCI runtimes, defaulting to runc.
+func (s Settings) allOCI() []OCI {
+	if len(s.OCI) == 0 {
+		return []OCI{runc}
+	}
+	return s.OCI
+}
+
+func (s Settings) defaultOCI() OCI { return s.allOCI()[0] }
+
+// program returns the binary for a container runtime that cannot be configured for the node's
+// restrictions.
+func (s Settings) program(o OCI) string {
+	if s.restricted() {
+		return o.Shim
+	}
+	return o.called()
+}
+
+// calledByContainerd returns the binary for containerd, which can be configured for every
+// restriction except missing capabilities.
+func (s Settings) calledByContainerd(o OCI) string {
+	if s.LacksCaps {
+		return o.Shim
+	}
+	return o.called()
+}
+
+// called returns the binary to use when no node restriction requires the shim.
+func (o OCI) called() string {
+	if o.Spec != "" {
+		return o.Shim
+	}
+	return o.Program
+}

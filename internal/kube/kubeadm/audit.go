@@ -1,0 +1,104 @@
+package kubeadm
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+)
+
+// Paths that kube-apiserver uses on every control plane node, in addition to kubeadm's.
+const (
+	// PolicyDir contains kube-apiserver's configuration files. "kubeadm reset" does not delete it,
+	// so a node can rejoin after a reset.
+	PolicyDir = "/etc/kluster/apiserver"
+	// AuditDir contains the audit log and its rotated files.
+	AuditDir = "/var/log/kubernetes"
+	AuditLog = AuditDir + "/audit.log"
+
+	auditPolicyFile = PolicyDir + "/audit-policy.yaml"
+)
+
+// auditArgs enable the audit log, with size limits that are small compared to the cluster's other
+// disk usage.
+var auditArgs = []arg{
+	{"audit-policy-file", auditPolicyFile},
+	{"audit-log-path", AuditLog},
+	{"audit-log-maxsize", "50"}, // MB
+	{"audit-log-maxbackup", "2"},
+	{"audit-log-maxage", "30"}, // days
+}
+
+// auditPolicy logs request metadata only, because request bodies can contain Secrets. It skips
+// high-volume noise: health checks, and Lease reads and renewals.
+var auditPolicy = object{
+	"apiVersion": "audit.k8s.io/v1", "kind": "Policy",
+	"omitStages": []any{"RequestReceived"},
+	"rules": []any{
+		object{"level": "None", "nonResourceURLs": []any{"/healthz*", "/livez*", "/readyz*"}},
+		object{
+			"level": "None", "verbs": []any{"get", "update"},
+			"resources": []any{object{"group": "coordination.k8s.io", "resources": []any{"leases"}}},
+		},
+		object{"level": "Metadata"},
+	},
+}
+
+// hostFolder is a node directory that is mounted into kube-apiserver at the same path.
+type hostFolder struct {
+	name, path string
+	readOnly   bool
+	pathType   string
+}
+
+// apiServerFolders are the directories that kluster's kube-apiserver flags refer to.
+var apiServerFolders = []hostFolder{
+	{"kluster-policies", PolicyDir, true, "Directory"},
+	{"kluster-audit", AuditDir, false, "DirectoryOrCreate"},
+}
+
+// mountFolders mounts the apiServerFolders that kube-apiserver's flags refer to. It runs after
+// patching, because a patch may replace extraVolumes or use its own audit policy.
+func mountFolders(api object) {
+	args, ok := argsOf(api["extraArgs"])
+	if !ok {
+		return
+	}
+	volumes, _ := api["extraVolumes"].([]any)
+	for _, f := range apiServerFolders {
+		used := slices.ContainsFunc(args, func(a arg) bool { return strings.HasPrefix(a.value, f.path+"/") })
+		if used && !mounted(volumes, f.path) {
+			volumes = append(volumes, object{"name": f.name, "hostPath": f.path, "mountPath": f.path, "readOnly": f.readOnly, "pathType": f.pathType})
+		}
+	}
+	if len(volumes) > 0 {
+		api["extraVolumes"] = volumes
+	}
+}
+
+// mounted reports whether a volume is already mounted at path.
+func mounted(volumes []any, path string) bool {
+	return slices.ContainsFunc(volumes, func(v any) bool {
+		o, _ := v.(object)
+		return strings.TrimRight(str(o, "mountPath"), "/") == path
+	})
+}
+
+// policyFiles renders the files in PolicyDir. Only root can read them, as the CIS benchmark
+// requires for control plane configuration.
+func (r *renderer) policyFiles() []nodespec.File {
+	docs := map[string]object{auditPolicyFile: auditPolicy}
+	if r.in.Cluster.Hardened {
+		docs[admissionFile], docs[EncryptionFile] = admission, encryption(r.in.EncryptionKey)
+	}
+	args, _ := argsOf(child(r.cluster, "apiServer")["extraArgs"])
+	if file, _ := valueOf(args, "authentication-config"); file == authenticationFile {
+		docs[authenticationFile] = r.authentication()
+	}
+	var files []nodespec.File
+	for _, path := range slices.Sorted(maps.Keys(docs)) {
+		files = append(files, nodespec.File{Path: path, Mode: 0o600, Data: encode(docs[path])})
+	}
+	return files
+}

@@ -1,0 +1,209 @@
+package kubeadm
+
+import (
+	"fmt"
+	"net"
+	"net/netip"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+)
+
+const etcdPeerPort = 2380
+
+// etcdLogs matches the log directory that the kubelet creates just before it starts etcd's static
+// pod.
+const etcdLogs = "/var/log/pods/kube-system_etcd-*"
+
+// Phases of "kubeadm init" that are skipped, and why.
+var (
+	skipAlways = []string{
+		"preflight",         // kluster checked the host, and images are preloaded
+		"etcd",              // run earlier, so that etcd starts before its clients
+		"kubelet-finalize",  // the kubelet already has a rotatable certificate
+		"upload-certs",      // every control plane node already has the certificates
+		"show-join-command", // the output is unused
+	}
+	// skipOthers run once per cluster, on the first control plane node.
+	skipOthers = []string{"upload-config", "bootstrap-token", "addon"}
+	// lastPhases run once per cluster, after the add-ons, because the bootstrap token waits for a
+	// namespace that the API server is slow to create. (The add-ons cannot be deferred instead:
+	// kubeadm records skipped add-ons as disabled.)
+	lastPhases = [][]string{{"bootstrap-token", "--skip-token-print"}}
+	// dnsPhases are the phases that cluster DNS depends on.
+	dnsPhases = []string{"addon", "addon/all", "addon/coredns", "addon/kube-proxy"}
+)
+
+// dnsPatch probes CoreDNS readiness every second instead of every ten. A newly started kubelet
+// delays the first probe by up to one period.
+var dnsPatch = nodespec.File{
+	Path: "/etc/kluster/patches/corednsdeployment+strategic.yaml", Mode: 0o644,
+	Data: []byte("spec: {template: {spec: {containers: [{name: coredns, readinessProbe: {periodSeconds: 1}}]}}}\n"),
+}
+
+// controlPlane adds kubeadm's configuration and commands to out, and the kubelet's files unless
+// kubeadm must write them. With those files the kubelet starts at boot, and runs each static pod as
+// soon as its manifest exists.
+func (r *renderer) controlPlane(out *Node, reg object, first bool) {
+	conf, skip := initFrom(reg, first), slices.Clone(skipAlways)
+	if !first {
+		skip = append(skip, skipOthers...)
+	}
+	// Only kubeadm can apply patches from a directory on the node.
+	kubelet := reg["patches"] == nil
+	if kubelet {
+		out.Files = append(out.Files, r.kubeletFiles(reg, true)...)
+		skip = append(skip, "kubelet-start")
+	}
+	if first && kubelet && r.tuned() {
+		conf["patches"] = object{"directory": path.Dir(dnsPatch.Path)}
+		out.Files = append(out.Files, dnsPatch)
+	}
+	// --skip-phases overrides skipPhases in the configuration, so merge the two.
+	user := takeSkipped(conf)
+	skip = append(skip, user...)
+	config, phases := ConfigFile, lastPhases
+	if r.in.Restored {
+		skip = append(skip, "addon") // the snapshot has the add-ons, including the user's changes
+	}
+	alone := len(r.controls) == 1 && r.tuned()
+	if alone || r.in.Restored {
+		// Upload the regular configuration, which later joins and upgrades use.
+		phases = append([][]string{{"upload-config", "all"}}, phases...)
+	}
+	if alone {
+		config = AloneConfigFile
+		out.Files = append(out.Files, r.configFile(AloneConfigFile, conf, r.withoutElection()))
+	}
+	out.WithoutDNS = first && slices.ContainsFunc(user, func(phase string) bool { return slices.Contains(dnsPhases, phase) })
+	var last [][]string
+	for _, phase := range phases {
+		// If the user skips any part of this phase, leave it to the main init command.
+		if inPart := func(s string) bool { return strings.HasPrefix(s, phase[0]) }; first && !slices.ContainsFunc(user, inPart) {
+			skip = append(skip, phase[0])
+			last = append(last, phaseCommand(ConfigFile, phase...))
+		}
+	}
+	out.Files = append(append(out.Files, r.configFile(ConfigFile, conf, r.cluster)), r.policyFiles()...)
+	etcd := ConfigFile
+	if len(r.controls) > 1 {
+		etcd = EtcdConfigFile
+		out.Files = append(out.Files, r.configFile(EtcdConfigFile, conf, r.withEtcdMembers()))
+	}
+	if r.proxy == nil && r.release.api == v1beta3 {
+		skip = append(skip, "addon/kube-proxy") // v1beta3 has no field to disable it
+	}
+	skip = r.release.named(skip)
+	slices.Sort(skip)
+	all := []string{
+		"kubeadm", "init", "--config", config, "--skip-token-print", "--skip-phases=" + strings.Join(slices.Compact(skip), ","),
+	}
+	out.Commands = append(r.starts(child(conf, "localAPIEndpoint"), etcd, kubelet), all)
+	out.Commands = append(out.Commands, last...)
+	if !first {
+		// Every control plane node may need this file during startup, but a real join does not
+		// create it.
+		out.Commands = append(out.Commands, []string{"rm", "-f", superAdminConf})
+	}
+}
+
+// starts returns the commands that run before the main "kubeadm init". If the kubelet is already
+// running, they start etcd and then kube-apiserver, each just before it is needed, so that
+// components do not compete for CPU. An API server that cannot reach etcd waits a second to retry,
+// and the controller manager is idle until the API is up.
+func (r *renderer) starts(endpoint object, etcdConfig string, kubelet bool) [][]string {
+	commands := [][]string{phaseCommand(ConfigFile, "certs", "all")}
+	if child(r.cluster, "etcd")["external"] == nil {
+		commands = append(commands, phaseCommand(etcdConfig, "etcd", "local"))
+		if kubelet {
+			commands = append(commands, []string{"kluster-node", "await", "file", etcdLogs})
+		}
+	}
+	if !kubelet {
+		return commands
+	}
+	address := net.JoinHostPort(str(endpoint, "advertiseAddress"), fmt.Sprint(endpoint["bindPort"]))
+	return append(commands, phaseCommand(ConfigFile, "control-plane", "apiserver"), []string{"kluster-node", "await", "tls", address})
+}
+
+// phaseCommand returns the command line for one phase of "kubeadm init".
+func phaseCommand(config string, names ...string) []string {
+	return slices.Concat([]string{"kubeadm", "init", "phase"}, names, []string{"--config", config})
+}
+
+// takeSkipped removes skipPhases from an InitConfiguration and returns it.
+func takeSkipped(conf object) []string {
+	var names []string
+	list, _ := conf["skipPhases"].([]any)
+	for _, p := range list {
+		names = append(names, fmt.Sprint(p))
+	}
+	delete(conf, "skipPhases")
+	return names
+}
+
+// initFrom returns the InitConfiguration for a control plane node. reg is an InitConfiguration for
+// the first node, and a JoinConfiguration to convert for the others.
+func initFrom(reg object, first bool) object {
+	if first {
+		return clone(reg)
+	}
+	conf := object{"localAPIEndpoint": child(child(reg, "controlPlane"), "localAPIEndpoint")}
+	for _, key := range []string{"nodeRegistration", "patches", "timeouts", "skipPhases"} {
+		if v, ok := reg[key]; ok {
+			conf[key] = v
+		}
+	}
+	return clone(conf)
+}
+
+// withEtcdMembers returns the ClusterConfiguration with all etcd members in initial-cluster.
+func (r *renderer) withEtcdMembers() object {
+	doc := clone(r.cluster)
+	local := ensure(ensure(doc, "etcd"), "local")
+	setArg(local, "initial-cluster", r.etcdMembers())
+	setArg(local, "initial-cluster-token", r.in.EtcdToken)
+	return doc
+}
+
+func (r *renderer) etcdMembers() string {
+	var members []string
+	for _, n := range r.controls {
+		members = append(members, n.Name+"="+r.etcdPeer(n.Name))
+	}
+	return strings.Join(members, ",")
+}
+
+func (r *renderer) etcdPeer(node string) string {
+	return "https://" + netip.AddrPortFrom(r.in.Addrs[node][0], etcdPeerPort).String()
+}
+
+// LeaderElection is the flag that controls leader election in the controller manager and the
+// scheduler.
+const LeaderElection = "leader-elect"
+
+// withoutElection returns the ClusterConfiguration for a single control plane node, with leader
+// election disabled. Otherwise the controller manager and scheduler exit if a slow host keeps them
+// from renewing their lease for ten seconds, and wait for the old lease after a restart. Adding a
+// control plane node enables leader election again.
+func (r *renderer) withoutElection() object {
+	doc := clone(r.cluster)
+	for _, name := range []string{"controllerManager", "scheduler"} {
+		component := ensure(doc, name)
+		args, _ := argsOf(component["extraArgs"])
+		if _, set := valueOf(args, LeaderElection); !set {
+			setArg(component, LeaderElection, "false")
+		}
+	}
+	return doc
+}
+
+func (r *renderer) configFile(path string, conf, cluster object) nodespec.File {
+	docs := []object{r.document(initKind, conf), r.document(clusterKind, cluster), headed(kubeletKind, r.kubelet)}
+	if r.proxy != nil {
+		docs = append(docs, headed(proxyKind, r.proxy))
+	}
+	return nodespec.File{Path: path, Mode: 0o600, Data: encode(docs...)}
+}

@@ -1,0 +1,149 @@
+package kubeadm
+
+import (
+	"encoding/base64"
+	"slices"
+	"strings"
+)
+
+// EncryptionKeySize is the size in bytes of the key that encrypts Secrets.
+const EncryptionKeySize = 32
+
+// Configuration files for kube-apiserver in a hardened cluster.
+const (
+	// EncryptionFile contains the key that encrypts Secrets. It exists only on control plane nodes,
+	// which cannot read Secrets without it.
+	EncryptionFile     = PolicyDir + "/encryption.yaml"
+	admissionFile      = PolicyDir + "/admission.yaml"
+	authenticationFile = PolicyDir + "/authentication.yaml"
+)
+
+// strongCiphers are the TLS 1.2 cipher suites that the CIS benchmark allows. All TLS 1.3 suites are
+// strong.
+var strongCiphers = []string{
+	"TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256", "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
+	"TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384", "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384",
+	"TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256", "TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256",
+}
+
+// hardenedArgs are the flags for a hardened cluster, in addition to securityArgs.
+var hardenedArgs = map[string][]arg{
+	"apiServer": {
+		{"admission-control-config-file", admissionFile},
+		// kubeadm's default plugin, plus one that stops Services from hijacking external IPs.
+		{"enable-admission-plugins", "NodeRestriction,DenyServiceExternalIPs"},
+		{"authentication-config", authenticationFile},
+		{"encryption-provider-config", EncryptionFile},
+		// Kubelet serving certificates are signed by the cluster CA; see package pki.
+		{"kubelet-certificate-authority", "/etc/kubernetes/pki/ca.crt"},
+		// Don't extend the lifetime of pod tokens to a year.
+		{"service-account-extend-token-expiration", "false"},
+		{"tls-cipher-suites", strings.Join(strongCiphers, ",")},
+		// Values from the CIS benchmark.
+		{"audit-log-maxsize", "100"},
+		{"audit-log-maxbackup", "10"},
+	},
+}
+
+// hardenedKubelet is the kubelet configuration for a hardened cluster. It omits
+// protectKernelDefaults, which would stop the kubelet from starting if the host's sysctls differ
+// from the expected values.
+var hardenedKubelet = object{
+	// Use the RuntimeDefault seccomp profile for pods that do not set one.
+	"seccompDefault":         true,
+	"enableProfilingHandler": false,
+	"tlsCipherSuites":        anyList(strongCiphers),
+	"tlsMinVersion":          "VersionTLS12",
+}
+
+// exempt are the system namespaces that are exempt from Pod Security.
+var exempt = []string{"kube-system", "local-path-storage", "metallb-system"}
+
+// admission enforces the Pod Security "baseline" level unless a namespace's labels override it, and
+// records violations of "restricted" in the audit log.
+var admission = object{
+	"apiVersion": "apiserver.config.k8s.io/v1", "kind": "AdmissionConfiguration",
+	"plugins": []any{object{
+		"name": "PodSecurity",
+		"configuration": object{
+			"apiVersion": "pod-security.admission.config.k8s.io/v1", "kind": "PodSecurityConfiguration",
+			"defaults": object{
+				"enforce": "baseline", "enforce-version": "latest",
+				"warn": "baseline", "warn-version": "latest",
+				"audit": "restricted", "audit-version": "latest",
+			},
+			"exemptions": object{"namespaces": anyList(exempt)},
+		},
+	}},
+}
+
+// healthPaths allow anonymous access, because load balancers have no client certificate.
+var healthPaths = []string{"/healthz", "/livez", "/readyz"}
+
+func (r *renderer) authentication() object {
+	var conditions []any
+	for _, path := range healthPaths {
+		conditions = append(conditions, object{"path": path})
+	}
+	return object{
+		"apiVersion": "apiserver.config.k8s.io/" + r.release.authentication, "kind": "AuthenticationConfiguration",
+		"anonymous": object{"enabled": true, "conditions": conditions},
+	}
+}
+
+// encryption returns the configuration that encrypts Secrets in etcd. Existing unencrypted Secrets
+// remain readable.
+func encryption(key []byte) object {
+	return object{
+		"apiVersion": "apiserver.config.k8s.io/v1", "kind": "EncryptionConfiguration",
+		"resources": []any{object{
+			"resources": []any{"secrets"},
+			"providers": []any{
+				object{"secretbox": object{"keys": []any{object{"name": "kluster-1", "secret": base64.StdEncoding.EncodeToString(key)}}}},
+				object{"identity": object{}},
+			},
+		}},
+	}
+}
+
+// settleAuthentication resolves conflicts between the user's flags and kluster's authentication
+// file, which kube-apiserver rejects in combination. It replaces --anonymous-auth=false with the
+// file, which still allows healthPaths. The flag would also reject the API server's own probes, and
+// the kubelet would keep restarting it.
+func settleAuthentication(api object) {
+	args, ok := argsOf(api["extraArgs"])
+	if !ok {
+		return
+	}
+	file, named := valueOf(args, "authentication-config")
+	rival := slices.ContainsFunc(args, func(a arg) bool { return strings.HasPrefix(a.name, "oidc-") })
+	switch anonymous, said := valueOf(args, "anonymous-auth"); {
+	case named && file != authenticationFile:
+		return
+	case said && anonymous == "false" && !rival:
+		args = append(without(args, map[string]bool{"anonymous-auth": true, "authentication-config": true}), arg{"authentication-config", authenticationFile})
+	case named && (said || rival):
+		args = without(args, map[string]bool{"authentication-config": true})
+	default:
+		return
+	}
+	api["extraArgs"] = argList(args)
+}
+
+// turnOnGate adds the feature gate that kluster's authentication file requires to the user's gates.
+func (r *renderer) turnOnGate(api object) {
+	args, _ := argsOf(api["extraArgs"])
+	if file, _ := valueOf(args, "authentication-config"); file != authenticationFile || r.release.anonymousGate == "" {
+		return
+	}
+	gates, _ := valueOf(args, featureGates)
+	setArg(api, featureGates, strings.TrimPrefix(gates+","+r.release.anonymousGate+"=true", ","))
+}
+
+func anyList(words []string) []any {
+	var list []any
+	for _, w := range words {
+		list = append(list, w)
+	}
+	return list
+}

@@ -1,0 +1,158 @@
+package kubeadm
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+)
+
+// JoinInput describes a node to add to an existing cluster. It contains no secrets.
+type JoinInput struct {
+	// Cluster and Kubelet are the cluster's stored ClusterConfiguration and KubeletConfiguration,
+	// as YAML.
+	Cluster, Kubelet []byte
+	// Kubernetes is the version of the node's binaries.
+	Kubernetes string
+	Node       clusterconfig.Node
+	// Addrs are the node's static IPs, primary family first. DualStack is true if pods get both
+	// families.
+	Addrs     []netip.Addr
+	DualStack bool
+	// KubeadmDefaults is the cluster's kubeadmDefaults setting.
+	KubeadmDefaults bool
+	Runtime         Runtime
+	// CA is the PEM-encoded cluster CA certificate.
+	CA []byte
+}
+
+// Joining holds the files and commands for a node that joins a cluster.
+type Joining struct {
+	Node
+	// Join is nodespec.JoinFile for a control plane node. It is written when it is the node's turn
+	// to join.
+	Join nodespec.File
+}
+
+// Phases of "kubeadm join" that are skipped, and why.
+var (
+	joinSkipAlways = []string{
+		"preflight",              // kluster checked the cluster, and images are preloaded
+		"kubelet-start",          // the kubelet is already configured and running
+		"kubelet-wait-bootstrap", // the kubelet already has its certificate
+	}
+	// joinSkipFirst are deferred until etcd has joined, because an API server without etcd backs
+	// off exponentially.
+	joinSkipFirst = []string{"control-plane-prepare/control-plane", "control-plane-join/mark-control-plane", "wait-control-plane"}
+	// joinSkipThen were completed by the first "kubeadm join".
+	joinSkipThen = []string{
+		"control-plane-prepare/download-certs", "control-plane-prepare/certs", "control-plane-prepare/kubeconfig", "check-etcd", "etcd-join",
+	}
+)
+
+// RenderJoin renders the files and commands for a new node. A worker gets the files that "kubeadm
+// join" would write. A control plane node runs the join phases, and its etcd member starts as a
+// learner.
+func RenderJoin(in JoinInput) (Joining, error) {
+	r, err := joinRenderer(in)
+	if err != nil {
+		return Joining{}, err
+	}
+	if r, err = r.forNode(in.Node, patches{}); err != nil {
+		return Joining{}, err
+	}
+	node, reg, err := r.anyNode(in.Node, false, patches{})
+	if err != nil {
+		return Joining{}, err
+	}
+	out, controlPlane := Joining{Node: node}, in.Node.Role == nodespec.RoleControlPlane
+	out.Files = append(out.Files, r.kubeletFiles(reg, controlPlane)...)
+	if controlPlane {
+		out.Commands, out.Join = r.joinCommands(), r.joinFile(reg)
+	}
+	return out, nil
+}
+
+// joinRenderer returns a renderer for an existing cluster's stored configuration, which already
+// includes any patches.
+func joinRenderer(in JoinInput) (*renderer, error) {
+	r := &renderer{in: Input{
+		Cluster: &clusterconfig.Cluster{Nodes: []clusterconfig.Node{in.Node}, Networking: clusterconfig.Networking{IPFamily: "ipv4"}, KubeadmDefaults: in.KubeadmDefaults},
+		Addrs:   map[string][]netip.Addr{in.Node.Name: in.Addrs}, Runtimes: map[string]Runtime{in.Node.Name: in.Runtime}, CA: in.CA,
+	}}
+	if in.DualStack {
+		r.in.Cluster.Networking.IPFamily = "dual"
+	}
+	var err error
+	if r.release, err = releaseOf(in.Kubernetes); err != nil {
+		return nil, err
+	}
+	for _, doc := range []struct {
+		kind kind
+		text []byte
+		to   *object
+	}{{clusterKind, in.Cluster, &r.cluster}, {kubeletKind, in.Kubelet, &r.kubelet}} {
+		if err := yaml.Unmarshal(doc.text, doc.to); err != nil {
+			return nil, fmt.Errorf("reading the cluster's %s: %w", doc.kind, err)
+		}
+		if got := str(*doc.to, "kind"); got != string(doc.kind) {
+			return nil, fmt.Errorf("reading the cluster's %s: unexpected kind %q", doc.kind, got)
+		}
+	}
+	return r, r.expandKubelet()
+}
+
+// joinCommands returns commands that wait for the node's turn and then join in two passes. The
+// kubelet starts etcd's static pod between them.
+func (r *renderer) joinCommands() [][]string {
+	join := func(skip []string) []string {
+		skip = r.release.named(slices.Concat(skip, joinSkipAlways))
+		return []string{"kubeadm", "join", "--config", nodespec.JoinFile, "--skip-phases=" + strings.Join(skip, ",")}
+	}
+	return [][]string{
+		{"kluster-node", "await", "file", nodespec.JoinTurn},
+		join(joinSkipFirst),
+		join(joinSkipThen),
+		{"rm", "-f", nodespec.JoinConf, nodespec.JoinFile, nodespec.JoinTurn},
+	}
+}
+
+// joinFile returns the kubeadm configuration for a joining control plane node. It uses kubeconfig
+// discovery, which avoids a bootstrap token that others could use.
+func (r *renderer) joinFile(reg object) nodespec.File {
+	doc := clone(reg)
+	doc["discovery"] = object{"file": object{"kubeConfigPath": nodespec.JoinConf}}
+	return nodespec.File{Path: nodespec.JoinFile, Mode: 0o600, Data: encode(r.document(joinKind, doc))}
+}
+
+// ClusterFacts are the parts of a ClusterConfiguration that are needed to add nodes.
+type ClusterFacts struct {
+	Kubernetes string // "v1.36.3"
+	// ExternalEtcd is true if control plane nodes do not run etcd.
+	ExternalEtcd bool
+	// Mounted are the node paths that control plane components mount read-only.
+	Mounted []string
+}
+
+// ReadCluster parses a cluster's stored ClusterConfiguration.
+func ReadCluster(text []byte) (ClusterFacts, error) {
+	var doc object
+	if err := yaml.Unmarshal(text, &doc); err != nil {
+		return ClusterFacts{}, fmt.Errorf("reading the cluster's %s: %w", clusterKind, err)
+	}
+	f := ClusterFacts{Kubernetes: str(doc, "kubernetesVersion"), ExternalEtcd: child(doc, "etcd")["external"] != nil}
+	for _, name := range components {
+		volumes, _ := child(doc, name)["extraVolumes"].([]any)
+		for _, v := range volumes {
+			if o, ok := v.(object); ok && o["readOnly"] == true {
+				f.Mounted = append(f.Mounted, str(o, "hostPath"))
+			}
+		}
+	}
+	return f, nil
+}

@@ -1,0 +1,45 @@
+package kubeadm
+
+import "maps"
+
+// This file holds the settings that clusterconfig.Cluster.KubeadmDefaults turns off. Each needs a
+// row in docs/differences.md.
+
+const (
+	// ecdsa keys are much faster to generate than RSA keys.
+	ecdsa = "ECDSA-P256"
+	// noTimeout effectively disables kubeadm's timeouts. kluster has its own timeout, and detects
+	// components that fail to start.
+	noTimeout = "24h0m0s"
+)
+
+var (
+	clusterTuning = object{"encryptionAlgorithm": ecdsa}
+	kubeletTuning = object{"enableProfilingHandler": false}
+	// Cluster creation does not use the bootstrap token, and later joins create their own.
+	initTuning         = object{"bootstrapTokens": []any{object{"ttl": "15m0s"}}}
+	registrationTuning = object{"timeouts": object{
+		"controlPlaneComponentHealthCheck": noTimeout, "kubeletHealthCheck": noTimeout,
+		"kubernetesAPICall": noTimeout, "tlsBootstrap": noTimeout,
+	}}
+)
+
+// At startup the controller manager sends over 200 requests for service accounts and tokens.
+// At the default 20 QPS, it creates no pods for ten seconds.
+var speedArgs = map[string][]arg{"controllerManager": {{"kube-api-burst", "400"}, {"kube-api-qps", "200"}}}
+
+// securityArgs stay in a hardened cluster even without tuning.
+var securityArgs = map[string][]arg{
+	"apiServer":         append([]arg{{"profiling", "false"}}, auditArgs...),
+	"controllerManager": {{"profiling", "false"}},
+	"scheduler":         {{"profiling", "false"}},
+}
+
+func (r *renderer) tuned() bool { return !r.in.Cluster.KubeadmDefaults }
+
+// tune adds settings to a document, unless tuning is off.
+func (r *renderer) tune(doc, settings object) {
+	if r.tuned() {
+		maps.Copy(doc, clone(settings))
+	}
+}

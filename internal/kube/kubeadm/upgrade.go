@@ -1,0 +1,36 @@
+package kubeadm
+
+import (
+	"fmt"
+
+	"golang.org/x/mod/semver"
+	"sigs.k8s.io/yaml"
+)
+
+// UpgradeCommand returns the kubeadm command that upgrades a node to the given version, whose
+// kubeadm binary must already be installed. The first control plane node also upgrades the
+// cluster's configuration. back allows a downgrade. config is the content of the node's ConfigFile,
+// or nil.
+func UpgradeCommand(to string, first, back bool, config []byte) ([]string, error) {
+	command := []string{"kubeadm", "upgrade", "node"}
+	if first {
+		command = []string{"kubeadm", "upgrade", "apply", to, "--yes"}
+		if semver.Prerelease(to) != "" {
+			command = append(command, "--allow-experimental-upgrades") // includes release candidates
+		}
+	}
+	if back {
+		command = append(command, "--force", "--ignore-preflight-errors=all")
+	} else {
+		// This check needs the kernel configuration, which nodes do not have.
+		command = append(command, "--ignore-preflight-errors=SystemVerification")
+	}
+	var doc object // the first document in the file
+	if err := yaml.Unmarshal(config, &doc); err != nil {
+		return nil, fmt.Errorf("reading %s: %w", ConfigFile, err)
+	}
+	if folder := str(child(doc, "patches"), "directory"); folder != "" {
+		command = append(command, "--patches="+folder)
+	}
+	return command, nil
+}

@@ -1,0 +1,59 @@
+package kubeconfig
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/kluster-project/kluster/internal/base/host"
+)
+
+// Check returns an error if an entry with the given name could not be merged into the file at path.
+// It writes nothing, so a later Merge can still fail.
+func Check(path, name string) error {
+	if err := check(path, name); err != nil {
+		return fmt.Errorf("kubeconfig %s cannot be used: %w", path, err)
+	}
+	return nil
+}
+
+func check(path, name string) error {
+	path, target, err := locate(path)
+	if err != nil {
+		return err
+	}
+	old, err := read(target)
+	if err != nil {
+		return err
+	}
+	if _, err := withEntry(old.data, Entry{Name: name}); err != nil {
+		return err
+	}
+	// Lock files are created in both directories, and the new file in the target's directory.
+	for _, p := range []string{path, target} {
+		if err := checkFolder(filepath.Dir(p)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkFolder checks that dir, or its nearest existing ancestor, is a writable directory.
+func checkFolder(dir string) error {
+	info, err := os.Stat(dir)
+	if errors.Is(err, fs.ErrNotExist) && dir != filepath.Dir(dir) {
+		return checkFolder(filepath.Dir(dir))
+	}
+	if err != nil {
+		return err
+	}
+	if !info.IsDir() {
+		return fmt.Errorf("%s is not a directory", dir)
+	}
+	if err := host.MayWrite(dir); err != nil {
+		return fmt.Errorf("cannot write to directory %s: %w", dir, err)
+	}
+	return nil
+}

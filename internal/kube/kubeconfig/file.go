@@ -1,0 +1,119 @@
+package kubeconfig
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"k8s.io/client-go/tools/clientcmd"
+
+	"github.com/kluster-project/kluster/internal/base/host"
+)
+
+// Merge adds the current context of conf, with its cluster and user, to the file at path and makes
+// it current. It creates the file if necessary, and restricts its mode to 0600 or stricter. A
+// warning for the user may be returned even with an error.
+func Merge(ctx context.Context, path string, conf []byte) (warning string, err error) {
+	e, err := Parse(conf)
+	if err != nil {
+		return "", err
+	}
+	if err = makeFolders(path); err == nil {
+		warning, err = change(ctx, path, func(old []byte) ([]byte, error) { return withEntry(old, e) })
+	}
+	if err != nil {
+		return warning, fmt.Errorf("adding context %s to kubeconfig %s: %w", e.Name, path, err)
+	}
+	return warning, nil
+}
+
+// Remove deletes the named cluster, user and context from the file at path, and resets
+// current-context if it pointed to them. It keeps an entry whose creation ID is set but not listed
+// in creations. A file that is missing or does not mention name is not touched. See Merge for the
+// warning.
+func Remove(ctx context.Context, path, name string, creations []string) (warning string, err error) {
+	old, err := os.ReadFile(path)
+	// ENOTDIR means that a parent of path is a file.
+	absent := errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
+	if absent || err == nil && !bytes.Contains(old, []byte(name)) {
+		return "", nil
+	}
+	warning, err = change(ctx, path, func(old []byte) ([]byte, error) {
+		if by := CreationIn(old, name); by != "" && !slices.Contains(creations, by) {
+			return old, nil
+		}
+		return withoutEntry(old, name)
+	})
+	if err != nil {
+		return warning, fmt.Errorf("removing context %s from kubeconfig %s: %w", name, path, err)
+	}
+	return warning, nil
+}
+
+// CreationIn returns the creation ID of the named kubeconfig entry, or "" if the entry is missing
+// or has none.
+func CreationIn(conf []byte, name string) string {
+	c, err := clientcmd.Load(conf)
+	if err != nil || c.Contexts[name] == nil {
+		return ""
+	}
+	return creationOf(c.Contexts[name])
+}
+
+// makeFolders creates the parent directories of path and of its symlink target.
+func makeFolders(path string) error {
+	path, target, err := locate(path)
+	if err != nil {
+		return err
+	}
+	for _, p := range []string{path, target} {
+		if err := os.MkdirAll(filepath.Dir(p), 0o700); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// change locks the file at path, following symlinks, and replaces its content with the result of f.
+func change(ctx context.Context, path string, f func(old []byte) ([]byte, error)) (warning string, err error) {
+	path, target, err := locate(path)
+	if err != nil {
+		return "", err
+	}
+	unlock, notes, err := lockAll(ctx, path, target)
+	warning = strings.Join(notes, "; ")
+	if err != nil {
+		return warning, err
+	}
+	defer unlock()
+
+	old, err := read(target)
+	if err != nil {
+		return warning, err
+	}
+	data, err := f(old.data)
+	if err != nil {
+		return warning, err
+	}
+	if bytes.Equal(data, old.data) && old.mode == old.mode&0o600 {
+		return warning, nil
+	}
+	old.data, old.mode = data, old.mode&0o600
+	return warning, replace(target, old)
+}
+
+// locate returns path with its directory resolved, and the file that it links to.
+func locate(path string) (link, target string, err error) {
+	if link, err = host.ResolveDir(path); err != nil {
+		return "", "", err
+	}
+	target, err = host.Resolve(link)
+	return link, target, err
+}

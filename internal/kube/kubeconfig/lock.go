@@ -1,0 +1,148 @@
+package kubeconfig
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/host"
+	"github.com/kluster-project/kluster/internal/base/wait"
+)
+
+// Locking follows client-go, which creates "PATH.lock" exclusively. Other tools leave that file
+// empty, so its owner is unknown. They only hold it for milliseconds, so a lock older than
+// staleAfter is considered stale.
+//
+// kluster also takes an advisory lock on the file and writes heldByKluster into it. The kernel
+// releases the advisory lock when the process exits, so other kluster processes can detect a dead
+// holder immediately and never break the lock of a slow one.
+const (
+	staleAfter = 30 * time.Second
+	// lockWait exceeds staleAfter, so that a recently abandoned lock does not fail cluster
+	// creation.
+	lockWait = 40 * time.Second
+	// The retry delay starts at firstPause and doubles up to maxPause.
+	firstPause = 5 * time.Millisecond
+	maxPause   = 500 * time.Millisecond
+
+	heldByKluster = "kluster\n"
+)
+
+// lockAll locks path and, if it is a symlink, its target. It returns a note for each stale lock
+// that it removed.
+func lockAll(ctx context.Context, path, target string) (unlock func(), notes []string, err error) {
+	first, notes, err := lock(ctx, path)
+	if err != nil || path == target {
+		return first, notes, err
+	}
+	second, more, err := lock(ctx, target)
+	notes = append(notes, more...)
+	if err != nil {
+		first()
+		return nil, notes, err
+	}
+	return func() { second(); first() }, notes, nil
+}
+
+func lock(ctx context.Context, path string) (unlock func(), notes []string, err error) {
+	name := path + ".lock"
+	ctx, cancel := context.WithTimeoutCause(ctx, lockWait, fmt.Errorf(
+		"timed out after %s waiting for the lock %s; remove it if no other process is using the kubeconfig", lockWait, name))
+	defer cancel()
+	for pause := firstPause; ; pause = min(2*pause, maxPause) {
+		f, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644)
+		if err == nil {
+			sign(f)
+			return func() { _ = errors.Join(os.Remove(name), f.Close()) }, notes, nil
+		}
+		if !errors.Is(err, fs.ErrExist) {
+			return nil, notes, fmt.Errorf("creating lock file: %w", err)
+		}
+		age, broken, err := breakStale(name)
+		if err != nil {
+			return nil, notes, err
+		}
+		if broken {
+			notes = append(notes, fmt.Sprintf("removed stale lock %s (%s old)", name, age.Round(time.Second)))
+			continue
+		}
+		if !wait.For(ctx, pause/2+rand.N(pause)) {
+			return nil, notes, context.Cause(ctx)
+		}
+	}
+}
+
+// sign marks a lock file as kluster's. If that fails, for example on a full disk, the file acts as
+// a plain client-go lock.
+func sign(f *os.File) {
+	// Wait, because holderDied in another process may hold the advisory lock briefly.
+	if (host.Lock{Wait: true}).Take(f) == nil {
+		_, _ = f.WriteString(heldByKluster)
+	}
+}
+
+// breakStale removes the named lock file if it is stale, and returns its age. An advisory lock on
+// the directory serializes callers, so that one cannot remove a fresh lock that another just took.
+func breakStale(name string) (age time.Duration, broken bool, err error) {
+	if _, stale := staleAge(name); !stale {
+		return 0, false, nil
+	}
+	dir, err := host.OpenFolder(filepath.Dir(name))
+	if err != nil {
+		return 0, false, fmt.Errorf("removing stale lock: %w", err)
+	}
+	defer dir.Close()
+	if err := (host.Lock{Wait: true}).Take(dir); err != nil {
+		return 0, false, fmt.Errorf("removing stale lock: locking %s: %w", dir.Name(), err)
+	}
+	age, stale := staleAge(name)
+	if !stale {
+		return 0, false, nil
+	}
+	if err := os.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return 0, false, fmt.Errorf("removing stale lock: %w", err)
+	}
+	return age, true, nil
+}
+
+// staleAge returns the age of a lock file and whether it is stale.
+func staleAge(name string) (age time.Duration, stale bool) {
+	info, err := os.Lstat(name)
+	if err != nil {
+		return 0, false
+	}
+	age = time.Since(info.ModTime())
+	if died, known := holderDied(name); known {
+		return age, died
+	}
+	return age, age > staleAfter
+}
+
+// holderDied reports whether the kluster process that created a lock file has exited. known is
+// false for locks of other tools or other users.
+func holderDied(name string) (died, known bool) {
+	f, err := os.Open(name)
+	if err != nil {
+		return false, false // kubectl's lock files are unreadable
+	}
+	defer f.Close()
+	err = host.Lock{Shared: true}.Take(f)
+	if errors.Is(err, host.ErrLocked) {
+		return false, true
+	}
+	text, rerr := io.ReadAll(io.LimitReader(f, int64(len(heldByKluster))))
+	if err != nil || rerr != nil || string(text) != heldByKluster {
+		return false, false
+	}
+	// The lock may have been released or replaced in the meantime.
+	mine, err := f.Stat()
+	now, serr := os.Lstat(name)
+	known = err == nil && serr == nil && os.SameFile(mine, now)
+	return known, known
+}

@@ -1,0 +1,61 @@
+package kubeconfig
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"k8s.io/client-go/tools/clientcmd"
+	"k8s.io/client-go/util/homedir"
+)
+
+// Paths returns the files that kubectl would read, in order: the list in $KUBECONFIG, or else
+// ~/.kube/config. On Windows, the home directory may also come from USERPROFILE, or HOMEDRIVE and
+// HOMEPATH.
+func Paths(getenv func(string) string) ([]string, error) {
+	list := filepath.SplitList(getenv("KUBECONFIG"))
+	list = slices.DeleteFunc(list, func(p string) bool { return p == "" })
+	if len(list) > 0 {
+		return list, nil
+	}
+	home := homedir.HomeDir()
+	if home == "" {
+		return nil, errors.New("neither KUBECONFIG nor HOME is set: pass --kubeconfig")
+	}
+	return []string{filepath.Join(home, ".kube", "config")}, nil
+}
+
+// Path returns the absolute path of the kubeconfig to write to. If explicit is empty, it follows
+// kubectl and uses the first of Paths that exists, or else the last.
+func Path(explicit string, getenv func(string) string) (string, error) {
+	if explicit == "" {
+		list, err := Paths(getenv)
+		if err != nil {
+			return "", err
+		}
+		explicit = list[len(list)-1]
+		for _, path := range list {
+			if _, err := os.Stat(path); err == nil {
+				explicit = path
+				break
+			}
+		}
+	}
+	path, err := filepath.Abs(explicit)
+	if err != nil {
+		return "", fmt.Errorf("resolving kubeconfig path %s: %w", explicit, err)
+	}
+	return path, nil
+}
+
+// Current merges the files as kubectl does and returns the cluster name of the current context. It
+// returns "" if no context is current or a file is unreadable.
+func Current(paths []string) string {
+	conf, err := (&clientcmd.ClientConfigLoadingRules{Precedence: paths}).Load()
+	if err != nil || conf.Contexts[conf.CurrentContext] == nil {
+		return ""
+	}
+	return conf.Contexts[conf.CurrentContext].Cluster
+}

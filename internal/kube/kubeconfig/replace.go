@@ -1,0 +1,131 @@
+package kubeconfig
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/host"
+)
+
+// content is a file's data and the metadata to preserve when replacing it.
+type content struct {
+	data []byte
+	mode fs.FileMode
+	// uid and gid are the file's owner. owned is false if the file is missing or the OS has no
+	// numeric owners.
+	uid, gid int
+	owned    bool
+}
+
+// read reads the file at path. A missing file is treated as empty, with mode 0600.
+func read(path string) (content, error) {
+	info, err := os.Stat(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return content{mode: 0o600}, nil
+	}
+	if err != nil {
+		return content{}, err
+	}
+	if !info.Mode().IsRegular() {
+		return content{}, errors.New("not a regular file")
+	}
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return content{}, err
+	}
+	c := content{data: data, mode: info.Mode().Perm()}
+	c.uid, c.gid, c.owned = host.Owner(info)
+	return c, nil
+}
+
+// Save writes a standalone kubeconfig with mode 0600, replacing the file at path or its symlink
+// target. Special files such as /dev/stdout are written to directly.
+func Save(path string, conf []byte) error {
+	if err := save(path, conf); err != nil {
+		return fmt.Errorf("writing %s: %w", path, err)
+	}
+	return nil
+}
+
+func save(path string, conf []byte) error {
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+		return writeTo(path, conf)
+	}
+	target, err := host.Resolve(path)
+	if err != nil {
+		return err
+	}
+	return replace(target, content{data: conf, mode: 0o600})
+}
+
+// writeTo writes to a device or a pipe.
+func writeTo(path string, conf []byte) error {
+	f, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(conf)
+	return errors.Join(err, f.Close())
+}
+
+// replace atomically replaces path by writing a temporary file and renaming it, so that even a
+// power failure leaves either the old or the new file. The lock excludes other writers, so the
+// temporary name is fixed, and a leftover from a killed process is removed.
+func replace(path string, c content) (err error) {
+	dir := filepath.Dir(path)
+	name := filepath.Join(dir, "."+filepath.Base(path)+".kluster")
+	if err := os.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	tmp, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, tmp.Close(), os.Remove(tmp.Name()))
+		}
+	}()
+	if err := fill(tmp, c); err != nil {
+		return noSpace(fmt.Errorf("writing temporary file: %w", err), dir, len(c.data))
+	}
+	if err := os.Rename(tmp.Name(), path); err != nil {
+		return err
+	}
+	// The new file is in place, so ignore further errors.
+	_ = tmp.Close()
+	if d, err := os.Open(dir); err == nil {
+		_ = d.Sync()
+		_ = d.Close()
+	}
+	return nil
+}
+
+// noSpace adds a hint with the required space to a disk-full error.
+func noSpace(err error, dir string, bytes int) error {
+	if !host.DiskFull(err) {
+		return err
+	}
+	return failure.With(err, failure.Exit(failure.CodeHost),
+		failure.Hint("free up %d bytes in %s and try again; the file was not changed", bytes, dir))
+}
+
+func fill(f *os.File, c content) error {
+	if _, err := f.Write(c.data); err != nil {
+		return err
+	}
+	// Keep the owner when root edits a user's file under sudo.
+	if c.owned && os.Geteuid() == 0 {
+		if err := f.Chown(c.uid, c.gid); err != nil {
+			return err
+		}
+	}
+	if err := f.Chmod(c.mode); err != nil {
+		return err
+	}
+	return f.Sync()
+}

@@ -1,0 +1,57 @@
+package kubeconfig
+
+import (
+	"os"
+	"slices"
+	"strings"
+
+	"sigs.k8s.io/yaml"
+)
+
+// HasOthers reports whether the file at path is a kubeconfig with entries other than those for the
+// given context's cluster. Entries named USER@CONTEXT count as part of that cluster.
+func HasOthers(path, context string) bool {
+	names, ok := entryNames(path)
+	if !ok {
+		return false
+	}
+	for _, name := range names {
+		if clusterOf(name) != clusterOf(context) {
+			return true
+		}
+	}
+	return len(names) > len(lists)
+}
+
+// Is reports whether the file at path is a kubeconfig.
+func Is(path string) bool {
+	_, ok := entryNames(path)
+	return ok
+}
+
+func clusterOf(context string) string { return context[strings.LastIndex(context, "@")+1:] }
+
+// maxSize avoids reading large unrelated files into memory.
+const maxSize = 64 << 20
+
+// entryNames returns the names of a kubeconfig's clusters, users and contexts.
+func entryNames(path string) (names []string, isKubeconfig bool) {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() || info.Size() > maxSize {
+		return nil, false
+	}
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return nil, false
+	}
+	var file struct {
+		Kind                      string
+		Clusters, Users, Contexts []struct{ Name string }
+	}
+	if yaml.Unmarshal(data, &file) != nil {
+		return nil, false
+	}
+	for _, entry := range slices.Concat(file.Clusters, file.Users, file.Contexts) {
+		names = append(names, entry.Name)
+	}
+	return names, file.Kind == "Config" || file.Kind == "" && len(file.Contexts) > 0
+}

@@ -1,0 +1,37 @@
+package kubeversion
+
+import (
+	"errors"
+	"fmt"
+
+	"golang.org/x/mod/semver"
+
+	"github.com/kluster-project/kluster/internal/base/download"
+)
+
+// NewestOfMinor returns the newest of rows with the same minor version as version, or "".
+func NewestOfMinor(version string, rows []string) string {
+	newest := ""
+	for _, row := range rows {
+		if semver.MajorMinor(row) == semver.MajorMinor(version) && semver.Compare(row, newest) > 0 {
+			newest = row
+		}
+	}
+	return newest
+}
+
+// Substitution returns the warning that substitute is used in place of version.
+func Substitution(version, substitute string, reason any) string {
+	return fmt.Sprintf("WARNING: using Kubernetes %s instead of %s: %v", substitute, version, reason)
+}
+
+// OrSubstitute calls get with version. If upstream cannot provide that version and substitute is
+// not empty, it warns and calls get with substitute. It returns the version that it used.
+func OrSubstitute(version, substitute string, warn func(string, ...any), get func(version string) error) (string, error) {
+	err := get(version)
+	if substitute == "" || substitute == version || !errors.Is(err, download.ErrUnavailable) {
+		return version, err
+	}
+	warn("%s", Substitution(version, substitute, err))
+	return substitute, get(substitute)
+}

@@ -1,0 +1,79 @@
+package loadbalancer
+
+import (
+	"bytes"
+	_ "embed"
+	"fmt"
+	"net/netip"
+	"text/template"
+)
+
+// CAFile is the path of the cluster CA certificate, which health checks use to verify backends.
+const CAFile = "/etc/haproxy/cluster-ca.crt"
+
+// Config describes a load balancer's ports and backends.
+type Config struct {
+	// Port is the API port to listen on, on all addresses. If it is 0, only Services are forwarded.
+	Port int
+	// IPv6 also listens on IPv6, which requires kernel support.
+	IPv6 bool
+	// CAFile overrides the default CAFile if set.
+	CAFile string
+	// Socket overrides the default Socket if set.
+	Socket   string
+	Backends []Backend
+	// Services are additional ports that forward to LoadBalancer Services.
+	Services []Service
+}
+
+// Service forwards a port to the first of Addrs that accepts connections. The addresses are
+// health-checked continuously, because Services come and go.
+type Service struct {
+	Listen int // the port to listen on, on all addresses
+	Port   int // the target port on Addrs
+	Addrs  []netip.Addr
+}
+
+// Servers returns the candidate endpoints of the Service, in order of preference.
+func (s Service) Servers() []netip.AddrPort {
+	var out []netip.AddrPort
+	for _, a := range s.Addrs {
+		out = append(out, netip.AddrPortFrom(a, uint16(s.Port)))
+	}
+	return out
+}
+
+// Backend is one kube-apiserver.
+type Backend struct {
+	Name string // the node name
+	Addr netip.AddrPort
+}
+
+//go:embed haproxy.cfg.tmpl
+var source string
+
+var config = template.Must(template.New("haproxy.cfg").Parse(source))
+
+// renderHAProxy returns haproxy's configuration. It fails if a port has no backends, because
+// haproxy would silently refuse every client.
+func renderHAProxy(c Config) ([]byte, error) {
+	if err := checkBackends(c.Backends); err != nil && c.Port != 0 {
+		return nil, err
+	}
+	for _, s := range c.Services {
+		if len(s.Addrs) == 0 {
+			return nil, fmt.Errorf("load balancer: port %d has no backends", s.Port)
+		}
+	}
+	if c.CAFile == "" {
+		c.CAFile = CAFile
+	}
+	if c.Socket == "" {
+		c.Socket = Socket
+	}
+	var buf bytes.Buffer
+	if err := config.Execute(&buf, c); err != nil {
+		return nil, fmt.Errorf("rendering haproxy.cfg: %w", err)
+	}
+	return buf.Bytes(), nil
+}

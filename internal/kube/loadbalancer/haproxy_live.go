@@ -1,0 +1,192 @@
+package loadbalancer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/wait"
+)
+
+// Socket is haproxy's admin socket inside the load balancer container. It is in a world-writable
+// directory because haproxy does not run as root.
+const Socket = "/tmp/kluster-haproxy.sock"
+
+const (
+	// answerTime is the timeout for one haproxy command.
+	answerTime = 5 * time.Second
+	// retry is the polling interval for connecting to haproxy and for deleting a server with open
+	// sessions.
+	retry = 50 * time.Millisecond
+)
+
+// HAProxy updates the backends of a running haproxy one at a time, without affecting other
+// sessions. It avoids reloads, because the old process would stop its health checks and keep
+// sessions open to backends that fail later.
+type HAProxy struct {
+	// Socket is the path of haproxy's admin socket.
+	Socket string
+}
+
+// Prepare implements Live. It does nothing.
+func (HAProxy) Prepare() error { return nil }
+
+// Apply implements Live.
+func (l HAProxy) Apply(ctx context.Context, config []byte, cut bool) error {
+	wanted, err := haproxyBackends(config)
+	if err != nil {
+		return err
+	}
+	options, err := serverOptions(config)
+	if err != nil {
+		return err
+	}
+	now, err := l.servers(ctx)
+	if err != nil {
+		return err
+	}
+	for _, b := range now {
+		switch {
+		case slices.Contains(wanted, b):
+			err = l.do(ctx, "set server %s state ready", b)
+		case cut || slices.ContainsFunc(wanted, func(w Backend) bool { return w.Name == b.Name }): // server names must be unique
+			err = l.remove(ctx, b)
+		default:
+			err = l.do(ctx, "set server %s state drain", b)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	for _, b := range wanted {
+		if slices.Contains(now, b) {
+			continue
+		}
+		if err := l.add(ctx, b, options); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Leave implements Live. It disables haproxy's own health checks, which judge each backend in
+// isolation and would also mark the last one down.
+func (l HAProxy) Leave(ctx context.Context, addrs []string) error {
+	now, err := l.servers(ctx)
+	if err != nil {
+		return err
+	}
+	var up, down []string
+	for _, b := range now {
+		name := apiBackend + "/" + b.Name
+		up = append(up, "disable health "+name)
+		if slices.Contains(addrs, b.Addr.String()) {
+			down = append(down, "set server "+name+" health down")
+		} else {
+			up = append(up, "set server "+name+" health up")
+		}
+	}
+	said, err := l.ask(ctx, strings.Join(append(up, down...), ";"))
+	if said = strings.TrimSpace(said); err == nil && said != "" {
+		err = fmt.Errorf("load balancer: %s", said)
+	}
+	return err
+}
+
+func (l HAProxy) add(ctx context.Context, b Backend, options string) error {
+	said, err := l.ask(ctx, fmt.Sprintf("add server %s/%s %s %s", apiBackend, b.Name, b.Addr, options))
+	if err != nil {
+		return err
+	}
+	if !strings.Contains(said, "registered") {
+		return fmt.Errorf("load balancer: adding backend %s: %s", b.Name, strings.TrimSpace(said))
+	}
+	return errors.Join(l.do(ctx, "enable health %s", b), l.do(ctx, "enable server %s", b))
+}
+
+// remove closes a server's sessions and then deletes the server.
+func (l HAProxy) remove(ctx context.Context, b Backend) error {
+	if err := errors.Join(l.do(ctx, "set server %s state maint", b), l.do(ctx, "shutdown sessions server %s", b)); err != nil {
+		return err
+	}
+	for {
+		said, err := l.ask(ctx, "del server "+apiBackend+"/"+b.Name)
+		if err != nil {
+			return err
+		}
+		if strings.Contains(said, "deleted") {
+			return nil
+		}
+		if !wait.For(ctx, retry) {
+			return fmt.Errorf("load balancer: deleting backend %s: %s", b.Name, strings.TrimSpace(said))
+		}
+	}
+}
+
+// do runs a command for one server. Any output from haproxy is an error.
+func (l HAProxy) do(ctx context.Context, command string, b Backend) error {
+	command = fmt.Sprintf(command, apiBackend+"/"+b.Name)
+	said, err := l.ask(ctx, command)
+	if said = strings.TrimSpace(said); err == nil && said != "" {
+		err = fmt.Errorf("load balancer: %s: %s", command, said)
+	}
+	return err
+}
+
+// servers returns the backends of the running haproxy.
+func (l HAProxy) servers(ctx context.Context) ([]Backend, error) {
+	said, err := l.ask(ctx, "show servers conn "+apiBackend)
+	if err != nil {
+		return nil, err
+	}
+	var found []Backend
+	for line := range strings.SplitSeq(said, "\n") {
+		// "apiservers/NAME 3/1 ADDRESS PORT ..."
+		words := strings.Fields(line)
+		if len(words) < 4 || !strings.HasPrefix(words[0], apiBackend+"/") {
+			continue
+		}
+		addr, err := netip.ParseAddrPort(net.JoinHostPort(words[2], words[3]))
+		if err != nil {
+			return nil, fmt.Errorf("load balancer: parsing haproxy's server list: %w", err)
+		}
+		found = append(found, Backend{Name: strings.TrimPrefix(words[0], apiBackend+"/"), Addr: addr})
+	}
+	return found, nil
+}
+
+// ask sends a command to haproxy and returns the response.
+func (l HAProxy) ask(ctx context.Context, command string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+	conn, err := l.reach(ctx)
+	if err != nil {
+		return "", fmt.Errorf("load balancer: connecting to haproxy: %w", err)
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	if _, err := io.WriteString(conn, command+"\n"); err != nil {
+		return "", fmt.Errorf("load balancer: sending %q to haproxy: %w", command, err)
+	}
+	said, err := io.ReadAll(conn)
+	if err != nil {
+		return "", fmt.Errorf("load balancer: reading haproxy's response to %q: %w", command, err)
+	}
+	return string(said), nil
+}
+
+// reach connects to haproxy, retrying in case it is restarting.
+func (l HAProxy) reach(ctx context.Context) (net.Conn, error) {
+	for {
+		conn, err := new(net.Dialer).DialContext(ctx, "unix", l.Socket)
+		if err == nil || !wait.For(ctx, retry) {
+			return conn, err
+		}
+	}
+}

@@ -1,0 +1,306 @@
+package loadbalancer
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/nodeagent/apiproxy"
+)
+
+// balancer is one that runs before apiservers of the test's own, and is told which to
+// leave.
+type balancer struct {
+	Kind
+	ctx     context.Context //nolint:containedctx // the test's
+	config  Config
+	servers []*apiserver
+	at      string
+	ca      []byte
+	changes chan []string
+	health  chan string // "unknown ready" and the like
+}
+
+// ownFolder runs a kind in a temporary directory, where its configuration is "config".
+var ownFolder = map[string]func(k *Kind, dir string){
+	"haproxy": func(k *Kind, dir string) {
+		k.Live = HAProxy{Socket: filepath.Join(dir, "s")}
+		k.Command = []string{"haproxy", "-db", "-f", k.File}
+	},
+	"nginx": func(k *Kind, dir string) {
+		n := Nginx{File: k.File, Run: filepath.Join(dir, "run"), PID: filepath.Join(dir, "pid")}
+		k.Live = n
+		k.Command = []string{"nginx", "-e", "stderr", "-g", "daemon off; pid " + n.PID + ";", "-c", n.Run}
+	},
+}
+
+// eachKind tests all kinds that are installed. A virtual address has haproxy before it, as the first
+// kind does.
+func eachKind(t *testing.T, test func(t *testing.T, kind string)) {
+	t.Helper()
+	for _, name := range Names() {
+		if Get(name).Virtual {
+			continue
+		}
+		t.Run(name, func(t *testing.T) { test(t, name) })
+	}
+}
+
+func startBalancer(t *testing.T, kind string, servers int, of ...int) *balancer {
+	t.Helper()
+	installed(t, kind)
+	dir := t.TempDir()
+	cert, ca := serverCertificate(t, "kubernetes")
+	b := &balancer{Kind: Get(kind), ca: ca, config: Config{Port: freePort(t), CAFile: filepath.Join(dir, "ca.crt"), Socket: filepath.Join(dir, "s")}}
+	b.File = filepath.Join(dir, "config")
+	ownFolder[kind](&b.Kind, dir)
+	if err := os.WriteFile(b.config.CAFile, ca, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	for i := range servers {
+		b.servers = append(b.servers, newAPIServer(t, fmt.Sprint(i), cert))
+	}
+	b.config.Backends = b.backends(of...)
+	b.write(t, b.config)
+	if err := b.Live.Prepare(); err != nil {
+		t.Fatal(err)
+	}
+	run(t, b.Command)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	t.Cleanup(cancel)
+	b.ctx, b.at = ctx, fmt.Sprintf("127.0.0.1:%d", b.config.Port)
+	b.watch(t)
+	return b
+}
+
+// watch runs what checks the apiservers, as in a cluster but quicker.
+func (b *balancer) watch(t *testing.T) {
+	t.Helper()
+	timing := apiproxy.DefaultTiming
+	timing.Interval, timing.Retry = 50*time.Millisecond, 10*time.Millisecond
+	b.changes, b.health = make(chan []string), make(chan string, 1000)
+	config := apiproxy.Config{
+		Servers: addresses(b.config.Backends), Changes: b.changes, CAFile: b.config.CAFile, Timing: timing,
+		Log: slog.New(healthLog{seen: b.health}),
+	}
+	done, told := make(chan struct{}), make(chan struct{})
+	first := sync.OnceFunc(func() { close(told) })
+	ctx, cancel := context.WithCancel(b.ctx)
+	go func() {
+		defer close(done)
+		apiproxy.Watch(ctx, config, func(ctx context.Context, leave []string) error {
+			defer first()
+			return b.Live.Leave(ctx, leave)
+		})
+	}()
+	t.Cleanup(func() { cancel(); <-done })
+	<-told // from now on haproxy's own checks have no say
+}
+
+// write gives it a configuration, which it does not read by itself.
+func (b *balancer) write(t *testing.T, c Config) []byte {
+	t.Helper()
+	text, err := b.Render(c)
+	if err == nil {
+		err = os.WriteFile(b.File, text, 0o644)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return text
+}
+
+func addresses(backends []Backend) []string {
+	var all []string
+	for _, b := range backends {
+		all = append(all, b.Addr.String())
+	}
+	return all
+}
+
+// healthLog tells how the health of apiservers changes.
+type healthLog struct {
+	slog.Handler
+	seen chan string
+}
+
+func (l healthLog) Enabled(context.Context, slog.Level) bool { return true }
+
+func (l healthLog) Handle(_ context.Context, r slog.Record) error {
+	var words []string
+	r.Attrs(func(a slog.Attr) bool {
+		if a.Key == "from" || a.Key == "to" {
+			words = append(words, fmt.Sprint(a.Value))
+		}
+		return true
+	})
+	l.seen <- strings.Join(words, " ")
+	return nil
+}
+
+// until waits for a change of health.
+func (b *balancer) until(t *testing.T, change string) {
+	t.Helper()
+	for {
+		select {
+		case got := <-b.health:
+			if got == change {
+				return
+			}
+		case <-b.ctx.Done():
+			t.Fatalf("no backend went %q", change)
+		}
+	}
+}
+
+func (b *balancer) backends(of ...int) []Backend {
+	var out []Backend
+	for _, i := range of {
+		s := b.servers[i]
+		out = append(out, Backend{Name: "cp" + s.name, Addr: netip.MustParseAddrPort(s.server.Listener.Addr().String())})
+	}
+	return out
+}
+
+// apply makes the balancer serve these.
+func (b *balancer) apply(t *testing.T, cut bool, of ...int) {
+	t.Helper()
+	c := b.config
+	c.Backends = b.backends(of...)
+	if err := b.Live.Apply(b.ctx, b.write(t, c), cut); err != nil {
+		t.Fatal(err)
+	}
+	b.changes <- addresses(c.Backends)
+}
+
+// open makes a session, and says who serves it.
+func (b *balancer) open(t *testing.T) (*tls.Conn, int) {
+	t.Helper()
+	return open(b.ctx, t, b.at, b.ca)
+}
+
+// serve checks who serves new sessions: these, all of them.
+func (b *balancer) serve(t *testing.T, want ...int) {
+	t.Helper()
+	var got []int
+	for range 6 {
+		_, by := b.open(t)
+		got = append(got, by)
+	}
+	slices.Sort(got)
+	if got = slices.Compact(got); !slices.Equal(got, want) {
+		t.Errorf("%v serve, want %v", got, want)
+	}
+}
+
+// has checks which backends it has, those on their way out among them.
+func (b *balancer) has(t *testing.T, want ...int) {
+	t.Helper()
+	var got []Backend
+	var err error
+	switch l := b.Live.(type) {
+	case HAProxy:
+		got, err = l.servers(b.ctx)
+	case Nginx:
+		var now nginxConfig
+		now, err = l.now()
+		got = now.Backends
+	}
+	slices.SortFunc(got, func(a, b Backend) int { return strings.Compare(a.Name, b.Name) })
+	if err != nil || !slices.Equal(got, b.backends(want...)) {
+		t.Errorf("%v, %v", got, err)
+	}
+}
+
+// lasts reports whether a session is still open.
+func lasts(t *testing.T, session *tls.Conn, within time.Duration) bool {
+	t.Helper()
+	if err := session.SetReadDeadline(time.Now().Add(within)); err != nil {
+		t.Fatal(err)
+	}
+	_, err := session.Read(make([]byte, 1))
+	return errors.Is(err, os.ErrDeadlineExceeded)
+}
+
+func TestBackendsChangeWhileItRuns(t *testing.T) { eachKind(t, testBackendsChangeWhileItRuns) }
+
+func testBackendsChangeWhileItRuns(t *testing.T, kind string) {
+	t.Helper()
+	b := startBalancer(t, kind, 2, 0)
+	first, _ := b.open(t)
+	b.apply(t, false, 0, 1)
+	b.serve(t, 0, 1)
+	b.apply(t, false, 1)
+	b.serve(t, 1)
+	if !lasts(t, first, 200*time.Millisecond) {
+		t.Error("the session with a backend that goes was cut")
+	}
+	b.apply(t, false, 0, 1) // it comes back before it has gone
+	b.serve(t, 0, 1)
+	b.has(t, 0, 1)
+}
+
+func TestBackendThatGoesIsCut(t *testing.T) { eachKind(t, testBackendThatGoesIsCut) }
+
+func testBackendThatGoesIsCut(t *testing.T, kind string) {
+	t.Helper()
+	b := startBalancer(t, kind, 2, 0)
+	session, _ := b.open(t)
+	b.apply(t, true, 1)
+	if lasts(t, session, 10*time.Second) {
+		t.Error("the session with a backend that has gone goes on")
+	}
+	b.serve(t, 1)
+	b.has(t, 1)
+	b.apply(t, true, 1) // again is nothing
+}
+
+// TestBackendThatCameIsChecked: what is added while haproxy runs is checked as others are.
+func TestBackendThatCameIsChecked(t *testing.T) { eachKind(t, testBackendThatCameIsChecked) }
+
+func testBackendThatCameIsChecked(t *testing.T, kind string) {
+	t.Helper()
+	b := startBalancer(t, kind, 2, 0)
+	b.apply(t, false, 0, 1)
+	var session *tls.Conn
+	for by := 0; by != 1; {
+		session, by = b.open(t)
+	}
+	b.servers[1].ready.Store(false)
+	if lasts(t, session, 30*time.Second) {
+		t.Error("the session to a backend that is down was not cut")
+	}
+	b.serve(t, 0)
+}
+
+func TestBackendWithAnotherAddress(t *testing.T) { eachKind(t, testBackendWithAnotherAddress) }
+
+func testBackendWithAnotherAddress(t *testing.T, kind string) {
+	t.Helper()
+	b := startBalancer(t, kind, 2, 0)
+	b.servers[1].name = "0"
+	b.apply(t, false, 1)
+	b.has(t, 1)
+}
+
+func TestNoHaproxyToChange(t *testing.T) {
+	l := HAProxy{Socket: filepath.Join(t.TempDir(), "none")}
+	ctx, cancel := context.WithTimeout(t.Context(), 2*retry)
+	defer cancel()
+	if err := l.Apply(ctx, rendered(t, configs["one"]), false); err == nil {
+		t.Error("no error")
+	}
+	if err := l.Apply(t.Context(), []byte("listen api\n"), false); err == nil {
+		t.Error("no error of a configuration that is not ours")
+	}
+}

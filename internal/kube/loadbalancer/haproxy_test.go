@@ -1,0 +1,129 @@
+package loadbalancer
+
+import (
+	"errors"
+	"maps"
+	"net/netip"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/pki"
+	"github.com/kluster-project/kluster/internal/testing/golden"
+)
+
+func backend(name, addr string) Backend {
+	return Backend{Name: name, Addr: netip.MustParseAddrPort(addr)}
+}
+
+var configs = map[string]Config{
+	"one":   {Port: nodespec.APIPort, Backends: []Backend{backend("a-control-plane-1", "172.28.0.3:6443")}},
+	"three": {Port: nodespec.APIPort, Backends: []Backend{backend("a", "172.28.0.3:6443"), backend("b", "172.28.0.4:6443"), backend("c", "172.28.0.5:6443")}},
+	"services": {Port: nodespec.APIPort, Backends: []Backend{backend("a", "172.28.0.3:6443")}, Services: []Service{
+		{Listen: 20000, Port: 80, Addrs: []netip.Addr{netip.MustParseAddr("172.28.0.128"), netip.MustParseAddr("172.28.0.129")}},
+		{Listen: 20001, Port: 80, Addrs: []netip.Addr{netip.MustParseAddr("fd00:1::ff00")}},
+	}},
+	"ipv6": {Port: nodespec.APIPort, IPv6: true, Backends: []Backend{backend("a", "[fd00:1::3]:6443"), backend("b", "[fd00:1::4]:6443")}},
+}
+
+// allConfigs are configs and one without the API.
+func allConfigs() map[string]Config {
+	all := maps.Clone(configs)
+	all["ports"] = Config{Services: configs["services"].Services}
+	return all
+}
+
+func TestRenderGolden(t *testing.T) {
+	for name, c := range allConfigs() {
+		t.Run(name, func(t *testing.T) {
+			got, err := renderHAProxy(c)
+			if err != nil {
+				t.Fatal(err)
+			}
+			golden.Check(t, filepath.Join("testdata", name+".golden"), string(got))
+		})
+	}
+}
+
+func TestRenderErrors(t *testing.T) {
+	for name, c := range map[string]Config{
+		"no backends":             {Port: 1},
+		"no address":              {Port: 1, Backends: []Backend{{Name: "a"}}},
+		"no address of a Service": {Port: 1, Backends: []Backend{backend("a", "10.0.0.1:1")}, Services: []Service{{Listen: 2, Port: 80}}},
+		"no name":                 {Port: 1, Backends: []Backend{{Addr: netip.MustParseAddrPort("10.0.0.1:1")}}},
+	} {
+		if got, err := renderHAProxy(c); err == nil {
+			t.Errorf("%s: no error, but\n%s", name, got)
+		}
+	}
+}
+
+func TestServicePorts(t *testing.T) {
+	for name, want := range map[string]map[int]int{"one": {}, "services": {20000: 80, 20001: 80}, "ports": {20000: 80, 20001: 80}} {
+		if diff := cmp.Diff(want, ServicePorts(rendered(t, allConfigs()[name]))); diff != "" {
+			t.Errorf("%s: %s", name, diff)
+		}
+	}
+}
+
+// installed skips the test of a kind that is not installed on the host.
+func installed(t *testing.T, kind string) {
+	t.Helper()
+	if _, err := exec.LookPath(Get(kind).Command[0]); err != nil {
+		t.Skipf("%s is not installed: %v", kind, err)
+	}
+}
+
+// TestTheyTakeIt lets each kind check what is rendered for it.
+func TestTheyTakeIt(t *testing.T) { eachKind(t, testTheyTakeIt) }
+
+func testTheyTakeIt(t *testing.T, name string) {
+	t.Helper()
+	installed(t, name)
+	kind := Get(name)
+	ca, err := pki.New(time.Now(), nil, pki.ECDSA)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range allConfigs() {
+		if len(c.Services) > 0 && !kind.Services {
+			continue
+		}
+		c.CAFile = filepath.Join(t.TempDir(), "ca.crt")
+		file := filepath.Join(t.TempDir(), "config")
+		text, err := kind.Render(c)
+		if err := errors.Join(err, os.WriteFile(c.CAFile, ca.CACertificate(), 0o644), os.WriteFile(file, text, 0o644)); err != nil {
+			t.Fatal(err)
+		}
+		out, err := exec.CommandContext(t.Context(), kind.Check[0], append(kind.Check[1:], file)...).CombinedOutput()
+		if err != nil {
+			t.Errorf("%s: %v\n%s", name, err, out)
+		}
+	}
+}
+
+// TestNothingElse: haproxy serves what it is for, and tells and does what it may be asked
+// for by a socket that is its own user's alone, and by no port.
+func TestNothingElse(t *testing.T) {
+	for name, c := range configs {
+		got, err := renderHAProxy(c)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for line := range strings.Lines(string(got)) {
+			words := strings.Fields(line)
+			if len(words) == 0 || line == "  stats socket "+Socket+" mode 600 level admin\n" {
+				continue
+			}
+			if words[0] == "stats" || words[0] == "listen" || words[0] == "program" || words[0] == "http-request" {
+				t.Errorf("%s: %s", name, line)
+			}
+		}
+	}
+}

@@ -1,0 +1,104 @@
+// Package loadbalancer configures and controls the load balancer that exposes a cluster's API to
+// the host. There are several implementations; haproxy (2.6 or newer) also forwards host ports to
+// Services.
+//
+// Backends are checked with GET /readyz over TLS, because the kernel of a frozen node still accepts
+// connections, and because /readyz fails first when an API server shuts down. Sessions to a failed
+// backend are closed, since an HTTP/2 client would take 45 seconds to notice.
+package loadbalancer
+
+import (
+	"context"
+	"slices"
+	"syscall"
+
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+)
+
+// Kind is an implementation of the API load balancer.
+type Kind struct {
+	Name string
+	// Package is the Debian package that the node image must list, or "" if every node image
+	// includes this kind.
+	Package string
+	// File is the path of the configuration file in the load balancer container.
+	File string
+	// Command runs the load balancer. Check, followed by a file name, validates a configuration.
+	Command, Check []string
+	// Finish is the signal for a graceful shutdown, and Reload is the signal to reload the
+	// configuration.
+	Finish, Reload syscall.Signal
+	// Services is true if this kind can also forward host ports to Services.
+	Services bool
+	// Virtual is true if this kind forwards to a virtual IP that moves between control plane nodes,
+	// instead of to each node.
+	Virtual bool
+
+	// Render returns a configuration. Backends returns the API servers in a configuration, and
+	// SetBackends replaces them, leaving the rest unchanged.
+	Render      func(Config) ([]byte, error)
+	Backends    func(config []byte) ([]Backend, error)
+	SetBackends func(config []byte, backends []Backend) ([]byte, error)
+	// Live controls the instance that runs in the current container.
+	Live Live
+}
+
+// Live controls a running load balancer.
+type Live interface {
+	// Prepare is called before the load balancer first starts.
+	Prepare() error
+	// Apply updates the backends to match a configuration. Removed backends get no new sessions,
+	// and if cut is true, their existing sessions are closed.
+	Apply(ctx context.Context, config []byte, cut bool) error
+	// Leave closes the sessions of the given backends and stops using them. All other backends are
+	// enabled. It is idempotent.
+	Leave(ctx context.Context, addrs []string) error
+}
+
+var haproxy = Kind{
+	Name: "haproxy", File: nodespec.LoadBalancerConfig, Services: true,
+	Command: []string{"haproxy", "-W", "-f", nodespec.LoadBalancerConfig}, Check: []string{"haproxy", "-c", "-dW", "-f"},
+	Finish: usr1, Reload: usr2,
+	Render: renderHAProxy, Backends: haproxyBackends, SetBackends: setHAProxyBackends, Live: HAProxy{Socket: Socket},
+}
+
+// kinds lists the implementations, the default first.
+var kinds = []Kind{
+	haproxy,
+	{
+		Name: "nginx", File: nginxFile, Package: "libnginx-mod-stream",
+		Command: []string{"nginx", "-e", "stderr", "-g", nginxOptions, "-c", nginxRun}, Check: []string{"nginx", "-e", "stderr", "-g", nginxOptions, "-t", "-c"},
+		Finish: syscall.SIGQUIT, Reload: syscall.SIGHUP,
+		Render: renderNginx, Backends: nginxBackends, SetBackends: setNginxBackends, Live: Nginx{File: nginxFile, Run: nginxRun, PID: nginxPID},
+	},
+	keepalived(),
+}
+
+// keepalived runs on the control plane nodes. haproxy forwards from the host to their virtual IP,
+// so its only backend never changes.
+func keepalived() Kind {
+	k := haproxy
+	k.Name, k.Package, k.Virtual = "keepalived", "keepalived", true
+	k.SetBackends = func(config []byte, _ []Backend) ([]byte, error) { return config, nil }
+	return k
+}
+
+// Linux signal numbers, defined here so that the package compiles on every OS.
+const (
+	usr1 = syscall.Signal(10)
+	usr2 = syscall.Signal(12)
+)
+
+// Names returns the names of all kinds, the default first.
+func Names() []string {
+	var names []string
+	for _, k := range kinds {
+		names = append(names, k.Name)
+	}
+	return names
+}
+
+// Get returns the kind with the given name, or the default if the name is unknown.
+func Get(name string) Kind {
+	return kinds[max(0, slices.Index(Names(), name))]
+}

@@ -1,0 +1,211 @@
+// Package certs renews a cluster's certificates, even expired ones, and issues user kubeconfigs.
+package certs
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
+	"github.com/kluster-project/kluster/internal/kube/pki"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// Options configures Renew.
+type Options struct {
+	Cluster string
+	// Kubeconfig is a file to update instead of the default ones. The file that create wrote is
+	// always updated.
+	Kubeconfig string
+	Timeout    time.Duration
+}
+
+// Renewed is the result of a renewal.
+type Renewed struct {
+	Cluster string    `json:"cluster"`
+	Expires time.Time `json:"expires"` // the earliest expiry of any certificate
+	// Kubeconfigs are the files that were updated.
+	Kubeconfigs []string `json:"kubeconfigs"`
+}
+
+type renewal struct {
+	*cluster.Env
+	opt           Options
+	machines      []provider.Node
+	nodes         []cluster.Member
+	controlPlanes []cluster.Member
+	ca            *pki.Authority
+	result        Renewed
+}
+
+// plan needs no rollback: old and new certificates work together, and every step can be repeated.
+// Only the last step needs the API.
+var plan = []steps.Step[*renewal]{
+	{Name: "check", Run: steps.Quiet((*renewal).check)},
+	{Name: "control plane certificates", Run: steps.Quiet((*renewal).renewControlPlanes)},
+	{Name: "kubeconfig", Run: steps.Quiet((*renewal).updateKubeconfigs)},
+	{Name: "kubelet certificates", Run: steps.Quiet((*renewal).renewKubelets)},
+	{Name: "control plane restart", Run: steps.Quiet((*renewal).restartControlPlanes)},
+}
+
+// Renew issues new certificates from the cluster's CAs and restarts the components that use them.
+// Workloads keep running.
+func Renew(ctx context.Context, env *cluster.Env, opt Options) (*Renewed, error) {
+	machines, err := env.Existing(ctx, opt.Cluster)
+	if err != nil {
+		return nil, err
+	}
+	ctx, unlock, err := env.Lock(ctx, cluster.CertsWork, opt.Cluster, machines)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	ctx, cancel := context.WithTimeoutCause(ctx, opt.Timeout, cluster.LateChange(opt.Timeout))
+	defer cancel()
+	r := &renewal{Env: env, opt: opt, result: Renewed{Cluster: opt.Cluster, Kubeconfigs: []string{}}}
+	if err := steps.Run(ctx, r, env.Reporter, steps.Back{}, plan); err != nil {
+		return nil, err
+	}
+	r.result.Expires = env.FirstExpiry(ctx, cluster.MachinesIn(r.nodes)).At
+	return &r.result, nil
+}
+
+var rewritten = regexp.MustCompile(`^(` + cluster.KubeadmCerts + `|/var/lib/kubelet/pki/kubelet.*)$`)
+
+func (r *renewal) check(ctx context.Context) (err error) {
+	if r.machines, err = r.Existing(ctx, r.opt.Cluster); err != nil {
+		return err
+	}
+	if r.nodes, err = r.Members(ctx, r.machines); err != nil {
+		return err
+	}
+	for _, n := range r.nodes {
+		if n.State != provider.StateRunning {
+			return cluster.UnfitError(fmt.Errorf("node %s is %s", n.Name, n.State), "start it: kluster node start %s", n.Name)
+		}
+		switch at, err := r.MountedAt(ctx, n.Node, rewritten); {
+		case err != nil:
+			return err
+		case at != "":
+			return cluster.UnfitError(fmt.Errorf("renewing certificates would overwrite the file mounted at %s on node %s", at, n.Name),
+				"renew the other certificates individually; see: kluster exec %s -- kubeadm certs renew --help", n.Name)
+		}
+		if cluster.IsControlPlane(n.Node) {
+			r.controlPlanes = append(r.controlPlanes, n)
+		}
+	}
+	if len(r.controlPlanes) == 0 {
+		return cluster.ErrNoAPI
+	}
+	return r.readCA(ctx)
+}
+
+func (r *renewal) readCA(ctx context.Context) error {
+	keys, err := r.ReadKeys(ctx, r.controlPlanes[0].Node)
+	if err != nil {
+		return err
+	}
+	if r.ca, err = pki.Read(keys["ca.crt"].Data, keys["ca.key"].Data, time.Now()); err != nil {
+		return err
+	}
+	if at := r.ca.NotAfter(); time.Now().After(at) {
+		return cluster.UnfitError(fmt.Errorf("the cluster's CA expired on %s and cannot be renewed", at.Format(time.DateOnly)), "create a new cluster: kluster create")
+	}
+	return nil
+}
+
+func (r *renewal) run(ctx context.Context, n cluster.Member, args ...string) error {
+	return r.Provider.Exec(ctx, n.ID, provider.Command{Args: args})
+}
+
+func (r *renewal) renewControlPlanes(ctx context.Context) error {
+	for _, n := range r.controlPlanes {
+		if err := r.run(ctx, n, "kubeadm", "certs", "renew", "all"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// updateKubeconfigs puts the new admin certificate into the kubeconfig entries that create wrote.
+func (r *renewal) updateKubeconfigs(ctx context.Context) error {
+	conf, err := r.Kubeconfig(ctx, r.opt.Cluster, false)
+	if err != nil {
+		return err
+	}
+	entry, err := kubeconfig.Parse(conf)
+	if err != nil {
+		return err
+	}
+	for _, path := range cluster.WithToldKubeconfig(cluster.UsualKubeconfigs(r.opt.Kubeconfig), r.machines) {
+		if old, _ := os.ReadFile(path); !kubeconfig.HasAdminOf(old, entry) { // a missing file has no entry
+			continue
+		}
+		warning, err := kubeconfig.UpdateUser(ctx, path, entry)
+		if warning != "" {
+			r.Reporter.Note("%s", warning)
+		}
+		if err != nil {
+			return err
+		}
+		r.result.Kubeconfigs = append(r.result.Kubeconfigs, path)
+	}
+	return r.ShareKubeconfig(ctx, r.opt.Cluster, r.machines)
+}
+
+// renewKubelets issues new kubelet certificates. Rotation is not enough: a kubelet cannot rotate an
+// expired certificate, and never rotates its serving certificate.
+func (r *renewal) renewKubelets(ctx context.Context) error {
+	for _, n := range r.nodes {
+		files, err := r.ca.KubeletFiles(n.Name)
+		if err != nil {
+			return err
+		}
+		var serving []nodespec.File
+		if n.NodeConf.SelfSignedKubelet {
+			err = r.run(ctx, n, "rm", "-f", pki.KubeletServingCert, pki.KubeletServingKey)
+		} else {
+			serving, err = r.ca.KubeletServingFiles(n.Name, n.Addrs)
+		}
+		if err == nil {
+			err = r.PutFiles(ctx, n.Node, slices.Concat(files, serving)...)
+		}
+		if err == nil {
+			err = r.run(ctx, n, "systemctl", "try-restart", "kubelet", "kluster-network")
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// stopStaticPods stops the control plane containers, which the kubelet then restarts. Its arguments
+// are the runtime's crictl command.
+const stopStaticPods = `"$@" ps --quiet --label io.kubernetes.pod.namespace=kube-system \
+  --name '^(etcd|kube-apiserver|kube-controller-manager|kube-scheduler)$' | xargs -r "$@" stop --timeout 5`
+
+// restartControlPlanes restarts one control plane at a time, so that an HA cluster stays available.
+func (r *renewal) restartControlPlanes(ctx context.Context) error {
+	for _, n := range r.controlPlanes {
+		runtime, err := cri.Get(n.NodeConf.Runtime)
+		if err != nil {
+			return err
+		}
+		if err := r.RunScript(ctx, n.ID, stopStaticPods, provider.Command{Args: runtime.Debug}); err != nil {
+			return fmt.Errorf("restarting the control plane of %s: %w", n.Name, err)
+		}
+		var last error
+		if err := cluster.Until(ctx, func(ctx context.Context) bool { last = r.OwnAPIServes(ctx, n.Node); return last == nil }, nil); err != nil {
+			return fmt.Errorf("waiting for the API server of %s (%w): %w", n.Name, last, err)
+		}
+	}
+	return nil
+}

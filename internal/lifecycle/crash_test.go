@@ -1,0 +1,186 @@
+package lifecycle
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/cleanup"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/node/runtimeswap"
+	"github.com/kluster-project/kluster/internal/testing/clustertest"
+	"github.com/kluster-project/kluster/provider"
+)
+
+func life(env *cluster.Env, verb Verb, nodes ...string) clustertest.Command {
+	return func(ctx context.Context) error {
+		_, err := Run(ctx, env, Options{Verb: verb, Cluster: "c", Nodes: nodes, Timeout: time.Minute})
+		return err
+	}
+}
+
+func deletion(env *cluster.Env, t *testing.T) clustertest.Command {
+	t.Helper()
+	return func(ctx context.Context) error {
+		_, err := cleanup.Delete(ctx, env, "c", filepath.Join(t.TempDir(), "config"))
+		return err
+	}
+}
+
+func TestCrashesOfSwap(t *testing.T) {
+	clustertest.Crashes(t, func(t *testing.T) clustertest.World {
+		t.Helper()
+		l := newLiving(t, clustertest.ThreeControlPlanes)
+		// to checks that the node is in service with the runtime, whatever it went through.
+		to := func(runtime string) clustertest.Command {
+			return func(ctx context.Context) error {
+				_, err := runtimeswap.Run(ctx, l.Env, runtimeswap.Options{Cluster: "c", Timeout: 10 * time.Second, Nodes: []string{"c-2"}, Runtime: runtime})
+				if err != nil || ctx.Err() != nil {
+					return err
+				}
+				n, err := l.Client.CoreV1().Nodes().Get(ctx, "c-2", metav1.GetOptions{})
+				if err == nil && (n.Spec.Unschedulable || l.Uses["c-2"] != runtime || !l.runsKubelet("c-2")) {
+					t.Errorf("cordoned %v, runs %s, commands %q", n.Spec.Unschedulable, l.Uses["c-2"], l.Seen())
+				}
+				return err
+			}
+		}
+		return clustertest.World{
+			Engine: l.Provider, Manager: l.Env, Run: to("cri-o"), Done: func() {}, Delete: deletion(l.Env, t),
+			Others: map[string]clustertest.Command{"swap back": to("containerd"), "start": life(l.Env, Start)},
+		}
+	})
+}
+
+func TestNodeThatTheUserRepairedAfterAKilledSwapKeepsItsPods(t *testing.T) {
+	l := newLiving(t, clustertest.ThreeControlPlanes)
+	if err := l.WriteFile("c-2", cluster.ChangingFile, []byte("swap")); err != nil {
+		t.Fatal(err)
+	}
+	err := life(l.Env, Start)(t.Context())
+	mark, _ := l.ReadFile("c-2", cluster.ChangingFile)
+	if err != nil || len(mark) > 0 || slices.Contains(l.Seen(), "c-2: kluster-node runtime restore") {
+		t.Errorf("mark %q, commands %q: %v", mark, l.Seen(), err)
+	}
+}
+
+// runsKubelet reports whether a node's kubelet was started after it was last stopped.
+func (s *living) runsKubelet(node string) bool {
+	for _, line := range slices.Backward(s.Seen()) {
+		switch strings.TrimPrefix(line, node+": ") {
+		case "systemctl stop kubelet":
+			return false
+		case "systemctl start kubelet", "kluster-node runtime restore":
+			return true
+		}
+	}
+	return true
+}
+
+func TestCrashesOfStopAndStart(t *testing.T) {
+	for verb, tt := range map[Verb]struct {
+		before Verb
+		nodes  []string
+		want   string
+	}{
+		Stop: {Start, nil, "stopped"}, Start: {Stop, nil, "running"}, Restart: {Start, nil, "running"},
+		Pause: {Start, nil, "paused"}, Resume: {Pause, nil, "running"}, Reboot: {Start, []string{"c-2"}, "running"},
+	} {
+		t.Run(string(verb), func(t *testing.T) {
+			clustertest.Crashes(t, func(t *testing.T) clustertest.World {
+				t.Helper()
+				l := newLiving(t, clustertest.ThreeControlPlanes)
+				if err := life(l.Env, tt.before)(t.Context()); err != nil {
+					t.Fatal(err)
+				}
+				return clustertest.World{
+					Engine: l.Provider, Manager: l.Env, Run: life(l.Env, verb, tt.nodes...), Delete: deletion(l.Env, t),
+					Others: map[string]clustertest.Command{"stop": life(l.Env, Stop), "start": life(l.Env, Start)},
+					Done: func() {
+						if info, err := l.Env.Inspect(t.Context(), "c"); err != nil || info.Status != tt.want {
+							t.Errorf("the cluster is %s: %v", info.Status, err)
+						}
+					},
+				}
+			})
+		})
+	}
+}
+
+// An interrupted stop continues in the engine, and the node still counts as running.
+func TestStartOfANodeThatIsShuttingDown(t *testing.T) {
+	clustertest.InBubble(t, "start", func(t *testing.T) {
+		t.Helper()
+		l := newLiving(t, clustertest.ThreeControlPlanes)
+		inner := l.Handle
+		l.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
+			if n.Name == "c-2" && slices.Contains(cmd.Args, "is-system-running") {
+				fmt.Fprintln(cmd.Stdout, "stopping")
+				return 1
+			}
+			return inner(ctx, n, cmd)
+		}
+		if got, err := l.do(t, Options{Verb: Start}); err != nil || !slices.Contains(got, "c-2 running! ready") || !slices.Contains(got, "c-1 running ready") {
+			t.Errorf("%q, %v", got, err)
+		}
+	})
+}
+
+// The node may also be past the point at which its systemd answers.
+func TestStartOfANodeThatFinishesStoppingLater(t *testing.T) {
+	clustertest.InBubble(t, "start", func(t *testing.T) {
+		t.Helper()
+		l := newLiving(t, clustertest.ThreeControlPlanes)
+		inner := l.Handle
+		l.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
+			if n.Name == "c-1" && l.boots[n.Name] == 0 && slices.Contains(cmd.Args, "/readyz") {
+				_ = l.StopNode(ctx, n.ID, 0) // the result below shows whether it worked
+				return 1
+			}
+			return inner(ctx, n, cmd)
+		}
+		if err := life(l.Env, Start)(t.Context()); err != nil || strings.Contains(l.states(t), "stopped") {
+			t.Errorf("%s: %v", l.states(t), err)
+		}
+	})
+}
+
+func TestStartRunsNothingInANodeThatIsBooting(t *testing.T) {
+	p := clustertest.EngineWith(t, "not-booted")
+	clustertest.Running(t, p, "c")
+	n, err := clustertest.Env(t, p).Machine(t.Context(), "c", "c-worker-1")
+	if err != nil || clustertest.Env(t, p).IsShuttingDown(t.Context(), n) || slices.Contains(p.Calls(), "Exec c-worker-1") {
+		t.Errorf("calls %q: %v", p.Calls(), err)
+	}
+}
+
+func TestStartOfANodeThatExits(t *testing.T) {
+	clustertest.InBubble(t, "start", func(t *testing.T) {
+		t.Helper()
+		l := newLiving(t, clustertest.ThreeControlPlanes)
+		if err := life(l.Env, Stop)(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		l.mute["c-2"] = true
+		boot := l.Boot
+		l.Boot = func(n provider.Node) string { return boot(n) + "cannot mount cgroups\n" }
+		err := life(l.Env, Start)(steps.OnStep(t.Context(), func(ctx context.Context, step string) {
+			if step == "readiness" && l.KillNode(ctx, "c-2", "KILL") != nil {
+				t.Error("c-2 was not running")
+			}
+		}))
+		var said strings.Builder
+		failure.Print(&said, err)
+		if !strings.Contains(said.String(), "c-2 is stopped") || !strings.Contains(said.String(), "cannot mount cgroups") {
+			t.Error(said.String())
+		}
+	})
+}

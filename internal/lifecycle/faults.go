@@ -1,0 +1,53 @@
+package lifecycle
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/kluster-project/kluster/provider"
+)
+
+// endFaults undoes the guarded faults on the selected machines. Otherwise a fault's guard could
+// later restart a machine that this operation stops.
+func (l *operation) endFaults(ctx context.Context) error {
+	all, err := l.env.Guarded(ctx, l.opt.Cluster)
+	if err != nil {
+		return err
+	}
+	ended := false
+	began := time.Now()
+	for _, g := range all {
+		if !slices.ContainsFunc(l.chosen, func(n *machine) bool { return slices.Contains(g.Targets, n.ID) }) {
+			continue
+		}
+		l.env.Reporter.Note("undoing fault %s first", g)
+		if err := l.env.UndoFault(ctx, g); err != nil {
+			return fmt.Errorf("undoing fault %s: %w", g, err)
+		}
+		ended = true
+	}
+	if !ended {
+		return nil
+	}
+	return l.refresh(ctx, began)
+}
+
+// refresh rereads the state of all machines. A machine whose state changed counts as started or
+// resumed at since.
+func (l *operation) refresh(ctx context.Context, since time.Time) error {
+	now, err := l.env.Existing(ctx, l.opt.Cluster)
+	if err != nil {
+		return err
+	}
+	for _, n := range l.machines {
+		i := slices.IndexFunc(now, func(other provider.Node) bool { return other.ID == n.ID })
+		if i < 0 || now[i].State == n.State {
+			continue
+		}
+		n.resumed = isPaused(n)
+		n.State, n.since = now[i].State, since
+	}
+	return nil
+}

@@ -1,0 +1,271 @@
+// Package lifecycle stops, starts, restarts and pauses clusters and their nodes.
+package lifecycle
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"k8s.io/client-go/kubernetes"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// Verb is a lifecycle action on a whole cluster or on some of its nodes.
+type Verb string
+
+// The supported verbs.
+const (
+	Stop    Verb = "stop"
+	Start   Verb = "start"
+	Restart Verb = "restart" // stop and start through the container engine
+	Reboot  Verb = "reboot"  // reboot through the node's systemd; requires Options.Nodes
+	Pause   Verb = "pause"
+	Resume  Verb = "resume"
+)
+
+// Options configures Run.
+type Options struct {
+	Verb    Verb
+	Cluster string
+	// Nodes names the nodes to act on. If empty, the verb applies to the whole cluster.
+	Nodes []string
+	// Force allows breaking the etcd quorum.
+	Force bool
+	// Timeout limits the whole operation, including waits. Zero means no limit.
+	Timeout time.Duration
+}
+
+// Result is the outcome of Run.
+type Result struct {
+	Cluster string       `json:"cluster"`
+	Verb    Verb         `json:"verb"`
+	Nodes   []NodeResult `json:"nodes"`
+	Seconds float64      `json:"seconds"`
+}
+
+// NodeResult is the outcome for one machine.
+type NodeResult struct {
+	Node    string `json:"node"`
+	Role    string `json:"role"`
+	Before  string `json:"before"` // the state before the operation
+	State   string `json:"state"`
+	Changed bool   `json:"changed"`
+	Ready   bool   `json:"ready"` // the operation waited for the node, and it became Ready
+	// Seconds is measured from the first step that involved the node.
+	Seconds float64 `json:"seconds"`
+}
+
+// Changed reports whether the operation changed any machine.
+func (r *Result) Changed() bool {
+	return slices.ContainsFunc(r.Nodes, func(n NodeResult) bool { return n.Changed })
+}
+
+// operation is the state of a running verb.
+type operation struct {
+	env      *cluster.Env
+	opt      Options
+	plan     verbPlan
+	network  string     // name of the cluster's network
+	machines []*machine // all machines of the cluster
+	chosen   []*machine // the machines to act on
+	ports    []*machine // the host port forwarders, if acting on the whole cluster
+	batch    []*machine // the machines that the plan is currently running on
+	client   kubernetes.Interface
+}
+
+// machine is a node or load balancer, with its result so far.
+type machine struct {
+	provider.Node
+	result NodeResult
+	began  time.Time
+	// since is when this operation started or resumed the machine, or zero.
+	since   time.Time
+	resumed bool // unpaused, so its processes did not restart
+	// leaving is set for a node whose add or removal was killed. It may never become Ready.
+	leaving bool
+	downs   int // number of readiness polls that found it stopped
+}
+
+const timeoutHint = "check the nodes with kluster get nodes and kluster logs NODE, or increase --timeout"
+
+// Run applies a verb to a cluster or some of its nodes, and waits until the nodes that it starts
+// are Ready. It is idempotent. The result reports the state of each machine even on error. Run
+// fails without changes if another operation holds the cluster lock.
+func Run(ctx context.Context, env *cluster.Env, opt Options) (*Result, error) {
+	began := time.Now()
+	l, err := newOperation(ctx, env, opt)
+	if err != nil {
+		return nil, err
+	}
+	if opt.Timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, opt.Timeout, &steps.TimeoutError{Goal: "done", After: opt.Timeout, Advice: timeoutHint})
+		defer cancel()
+	}
+	ctx, unlock, err := l.lock(ctx)
+	defer unlock()
+	if err == nil {
+		err = l.check(ctx)
+	}
+	if err == nil {
+		err = l.endFaults(ctx)
+	}
+	if err == nil {
+		err = l.run(ctx)
+	}
+	result := &Result{Cluster: opt.Cluster, Verb: opt.Verb, Nodes: []NodeResult{}, Seconds: time.Since(began).Seconds()}
+	for _, n := range l.chosen {
+		n.result.State = string(n.State)
+		n.result.Changed = n.result.Changed || n.result.State != n.result.Before
+		result.Nodes = append(result.Nodes, n.result)
+	}
+	return result, err
+}
+
+// newOperation looks up the verb's plan and the machines to act on.
+func newOperation(ctx context.Context, env *cluster.Env, opt Options) (*operation, error) {
+	plan, ok := verbPlans()[opt.Verb]
+	if !ok {
+		return nil, &cluster.InputError{Err: fmt.Errorf("unknown verb %q", opt.Verb)}
+	}
+	nodes, err := env.Existing(ctx, opt.Cluster)
+	if err != nil {
+		return nil, err
+	}
+	l := &operation{env: env, opt: opt, plan: plan, network: cluster.NetworkOf(nodes)}
+	for _, n := range nodes {
+		l.machines = append(l.machines, &machine{Node: n, result: NodeResult{
+			Node: n.Name, Role: n.Labels[nodespec.LabelRole], Before: string(n.State),
+		}})
+	}
+	if l.chosen, err = l.choose(); err != nil || len(opt.Nodes) > 0 {
+		return l, err
+	}
+	ports, err := env.PortMachines(ctx, opt.Cluster)
+	for _, n := range ports {
+		l.ports = append(l.ports, &machine{Node: n})
+	}
+	return l, err
+}
+
+// choose returns the named machines without duplicates, or all machines if none are named.
+func (l *operation) choose() ([]*machine, error) {
+	if len(l.opt.Nodes) == 0 {
+		return l.machines, nil
+	}
+	var chosen []*machine
+	for _, name := range l.opt.Nodes {
+		i := slices.IndexFunc(l.machines, func(n *machine) bool { return n.Name == name })
+		if i < 0 {
+			return nil, &cluster.NotFoundError{Kind: "node", Name: name, Known: namesOf(l.machines)}
+		}
+		if !slices.Contains(chosen, l.machines[i]) {
+			chosen = append(chosen, l.machines[i])
+		}
+	}
+	return chosen, nil
+}
+
+func namesOf(machines []*machine) []string {
+	var names []string
+	for _, n := range machines {
+		names = append(names, n.Name)
+	}
+	return names
+}
+
+// check runs the preflight checks.
+func (l *operation) check(ctx context.Context) error {
+	for _, n := range l.chosen {
+		if err := l.checkMachine(n); err != nil {
+			return err
+		}
+	}
+	return l.checkQuorum(ctx)
+}
+
+// checkMachine returns an error if the verb cannot be applied to a machine.
+func (l *operation) checkMachine(n *machine) error {
+	switch {
+	case l.opt.Verb == Pause:
+		return cluster.Unpausable(l.env.Provider, n.Node)
+	case l.plan.disruptive && n.Service != "" && len(l.opt.Nodes) > 0:
+		return cluster.ServiceError(n.Node)
+	case l.opt.Verb == Stop, l.opt.Verb == Restart:
+		return cluster.Unstoppable(l.env.Provider, n.Node)
+	case l.opt.Verb != Reboot:
+		return nil
+	case cluster.IsLoadBalancer(n.Node):
+		return &cluster.InputError{Err: failure.With(fmt.Errorf("cannot reboot %s: the load balancer does not run systemd", n.Name),
+			failure.Hint("restart it instead: kluster node restart %s", n.Name))}
+	case n.State != provider.StateRunning && n.State != provider.StatePaused:
+		return cluster.UnfitError(fmt.Errorf("cannot reboot %s: the node is %s", n.Name, n.State), "start it instead: kluster node start %s", n.Name)
+	}
+	return nil
+}
+
+// run runs the plan on all selected machines together, or one at a time for a rolling plan.
+func (l *operation) run(ctx context.Context) error {
+	batches := [][]*machine{slices.Concat(l.chosen, l.ports)}
+	if l.plan.rolling && len(l.opt.Nodes) > 0 {
+		batches = nil
+		for _, n := range l.chosen {
+			batches = append(batches, []*machine{n})
+		}
+	}
+	for _, l.batch = range batches {
+		if err := l.runBatch(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (l *operation) runBatch(ctx context.Context) error {
+	title := l.plan.doing + " " + l.about()
+	whole := l.env.Reporter.Step(title, 0)
+	err := steps.Run(ctx, l, whole, steps.Back{}, l.plan.steps)
+	whole.End(err)
+	if err != nil {
+		return fmt.Errorf("%s: %w", title, err)
+	}
+	return nil
+}
+
+// about returns the name of the cluster, or the names of the nodes in the current batch.
+func (l *operation) about() string {
+	if len(l.opt.Nodes) == 0 {
+		return l.opt.Cluster
+	}
+	return strings.Join(namesOf(l.batch), ", ")
+}
+
+// each calls do concurrently for the machines in the current batch that match the filter, which may
+// be nil. A failure on one machine does not cancel the others.
+func (l *operation) each(of func(*machine) bool, do func(*machine) error) error {
+	errs := make([]error, len(l.batch))
+	var all sync.WaitGroup
+	for i, n := range l.batch {
+		if of != nil && !of(n) {
+			continue
+		}
+		if n.began.IsZero() {
+			n.began = time.Now()
+		}
+		all.Go(func() {
+			errs[i] = do(n)
+			n.result.Seconds = time.Since(n.began).Seconds()
+		})
+	}
+	all.Wait()
+	return errors.Join(errs...)
+}

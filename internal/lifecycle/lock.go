@@ -1,0 +1,39 @@
+package lifecycle
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// allowedStates are the cluster states in which machines can be stopped and started.
+var allowedStates = slices.DeleteFunc(slices.Clone(cluster.States), func(s cluster.State) bool { return s == cluster.Creating || s == cluster.Locked })
+
+// lock takes the cluster lock and rereads the machines, because another operation may just have
+// finished. Its results are as for cluster.Env.Lock.
+func (l *operation) lock(ctx context.Context) (locked context.Context, unlock func(), err error) {
+	if err := l.env.CheckState(ctx, l.opt.Cluster, allowedStates); err != nil {
+		return ctx, func() {}, err
+	}
+	nodes := make([]provider.Node, 0, len(l.machines))
+	for _, n := range l.machines {
+		nodes = append(nodes, n.Node)
+	}
+	locked, unlock, err = l.env.Lock(ctx, cluster.LifeWorks[string(l.opt.Verb)], l.opt.Cluster, nodes)
+	switch {
+	case errors.Is(err, provider.ErrNotFound), errors.Is(err, provider.ErrNoSpace):
+		// The lock container needs the node image and disk space. Machines can run without their
+		// image, and stopping them frees space.
+		l.env.Reporter.Note("continuing without a lock: %v", err)
+	case err != nil:
+		return locked, unlock, err
+	}
+	now, err := newOperation(locked, l.env, l.opt)
+	if err == nil {
+		*l = *now
+	}
+	return locked, unlock, err
+}

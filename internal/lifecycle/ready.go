@@ -1,0 +1,212 @@
+package lifecycle
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/node/runtimeswap"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// waitReady waits until each node in the batch has reported Ready since it was started, and each
+// control plane's API server is ready, which implies that etcd has a quorum.
+func (l *operation) waitReady(ctx context.Context, step status.Step) error {
+	if err := l.connect(ctx); err != nil {
+		return err
+	}
+	if err := l.findUnfinished(ctx); err != nil {
+		return err
+	}
+	var why []string
+	err := l.until(ctx, func(ctx context.Context) bool {
+		why = l.unready(ctx)
+		step.Detail(strings.Join(why, "; "))
+		return len(why) == 0
+	})
+	if err != nil {
+		return fmt.Errorf("waiting for nodes (%s): %w", strings.Join(why, "; "), err)
+	}
+	step.Detail("API servers")
+	for _, n := range l.batch {
+		if !isControlPlaneMachine(n) {
+			continue
+		}
+		var last error
+		err := l.until(ctx, func(ctx context.Context) bool {
+			last = l.env.OwnAPIServes(ctx, n.Node)
+			return last == nil
+		})
+		if err != nil {
+			return fmt.Errorf("waiting for the API server of %s (%w): %w", n.Name, last, err)
+		}
+		n.result.Seconds = time.Since(n.began).Seconds()
+	}
+	return nil
+}
+
+func isControlPlaneMachine(n *machine) bool { return cluster.IsControlPlane(n.Node) && !n.leaving }
+
+// findUnfinished handles nodes left behind by a killed add, remove or runtime swap, which would
+// make the wait time out.
+func (l *operation) findUnfinished(ctx context.Context) error {
+	_ = l.each(isNode, func(n *machine) error {
+		work, _ := l.env.Unfinished(ctx, n.Node) // wait for an unreadable node as usual
+		if n.leaving = work == cluster.AddWork.Name || work == cluster.RemoveWork.Name; n.leaving {
+			l.env.Reporter.Note("not waiting for %s, whose %q did not finish; remove it with: kluster node remove %[1]s", n.Name, "node "+work)
+		}
+		return nil
+	})
+	if l.opt.Verb != Start && l.opt.Verb != Resume {
+		return nil
+	}
+	var settled []provider.Node // a node that boots rolls back an unfinished swap by itself
+	for _, n := range l.machines {
+		if n.since.IsZero() || n.resumed {
+			settled = append(settled, n.Node)
+		}
+	}
+	return runtimeswap.Recover(ctx, l.env, l.opt.Cluster, settled)
+}
+
+// connect creates the API client, which requires a running load balancer.
+func (l *operation) connect(ctx context.Context) (err error) {
+	i := slices.IndexFunc(l.machines, func(n *machine) bool { return cluster.IsLoadBalancer(n.Node) })
+	if i >= 0 && !isUp(l.machines[i]) {
+		lb := l.machines[i]
+		return cluster.UnfitError(fmt.Errorf("cannot wait for nodes: the load balancer %s is %s", lb.Name, lb.State), "start it: kluster node start %s", lb.Name)
+	}
+	if l.client == nil {
+		l.client, _, err = l.env.ClientsOf(ctx, l.opt.Cluster)
+	}
+	return err
+}
+
+// until polls until done returns true or ctx ends. It fails early if the cluster is deleted or a
+// machine stays down.
+func (l *operation) until(ctx context.Context, done func(context.Context) bool) error {
+	return cluster.Until(ctx, done, func(ctx context.Context) error {
+		now, err := l.env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: l.opt.Cluster})
+		if err != nil {
+			return nil //nolint:nilerr // the next poll asks again
+		}
+		for _, n := range l.machines {
+			i := slices.IndexFunc(now, func(other provider.Node) bool { return other.ID == n.ID })
+			if i < 0 && cluster.IsLoadBalancer(n.Node) {
+				return fmt.Errorf("cluster %q was deleted during the wait", l.opt.Cluster)
+			}
+			if i >= 0 && now[i].State == provider.StateStopped && isUp(n) && !n.leaving && slices.Contains(l.batch, n) {
+				if err := l.exited(ctx, n, now[i]); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	})
+}
+
+// downPolls is the number of polls that may find a machine stopped before the wait fails. The
+// engine needs a moment to restart a machine that exits.
+const downPolls = 5
+
+// exited handles a machine that stopped during the wait. If it was already running when a start
+// began, it was still shutting down from an interrupted stop, so exited starts it.
+func (l *operation) exited(ctx context.Context, n *machine, now provider.Node) error {
+	if l.opt.Verb == Start && n.since.IsZero() {
+		n.since, n.result.Changed, n.result.Ready = time.Now(), true, false
+		return l.env.Provider.StartNode(ctx, n.ID)
+	}
+	if n.downs++; n.downs < downPolls {
+		return nil
+	}
+	return l.env.ExitedError(ctx, now)
+}
+
+// unready returns a reason for each node in the batch that is not ready yet.
+func (l *operation) unready(ctx context.Context) []string {
+	nodes, leases, err := l.listNodes(ctx)
+	if err != nil {
+		return []string{"the API is not responding: " + err.Error()}
+	}
+	var out []string
+	for _, n := range l.batch {
+		if !isNode(n) || n.leaving || n.result.Ready || !isUp(n) {
+			continue
+		}
+		if why := l.whyNot(ctx, n, nodes[n.Name], leases[n.Name]); why != "" {
+			out = append(out, n.Name+": "+why)
+			continue
+		}
+		n.result.Ready, n.result.Seconds = true, time.Since(n.began).Seconds()
+	}
+	return out
+}
+
+// listNodes returns the Node objects and their leases, by node name.
+func (l *operation) listNodes(ctx context.Context) (map[string]*corev1.Node, map[string]*coordinationv1.Lease, error) {
+	list, err := l.client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: nodespec.RealNodes})
+	if err != nil {
+		return nil, nil, err
+	}
+	renewed, err := l.client.CoordinationV1().Leases(corev1.NamespaceNodeLease).List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return nil, nil, err
+	}
+	nodes, leases := map[string]*corev1.Node{}, map[string]*coordinationv1.Lease{}
+	for i := range list.Items {
+		nodes[list.Items[i].Name] = &list.Items[i]
+	}
+	for i := range renewed.Items {
+		leases[renewed.Items[i].Name] = &renewed.Items[i]
+	}
+	return nodes, leases, nil
+}
+
+// whyNot returns the reason why a node is not ready yet, or "" if it is.
+func (l *operation) whyNot(ctx context.Context, m *machine, n *corev1.Node, lease *coordinationv1.Lease) string {
+	switch {
+	case n == nil:
+		return "not registered"
+	case m.resumed && !renewedSince(lease, m.since), !m.resumed && !reportedSince(n, m.since):
+		return "the kubelet has not reported yet"
+	}
+	why := cluster.NotReady(n)
+	if strings.Contains(why, "NetworkPluginNotReady") && l.hasNoPodNetwork(ctx, m) {
+		return "" // installing a pod network is up to the user
+	}
+	return why
+}
+
+// reportedSince reports whether the kubelet has posted the node's status after since. Status
+// timestamps have one-second resolution, which is enough because a kubelet takes longer than that
+// to start.
+func reportedSince(n *corev1.Node, since time.Time) bool {
+	for _, c := range n.Status.Conditions {
+		if c.Type == corev1.NodeReady {
+			return c.LastHeartbeatTime.Time.Truncate(time.Second).After(since.Truncate(time.Second))
+		}
+	}
+	return false
+}
+
+// renewedSince reports whether the kubelet has renewed its lease after since. A resumed kubelet
+// posts an unchanged status only every few minutes.
+func renewedSince(lease *coordinationv1.Lease, since time.Time) bool {
+	return lease != nil && lease.Spec.RenewTime != nil && lease.Spec.RenewTime.After(since)
+}
+
+// hasNoPodNetwork reports whether the node was created without a pod network. Such a node is Ready
+// only if the user has installed one.
+func (l *operation) hasNoPodNetwork(ctx context.Context, n *machine) bool {
+	nodeConf, err := l.env.NodeConf(ctx, n.Node)
+	return err == nil && nodeConf.CNI == nodespec.NoNetwork
+}

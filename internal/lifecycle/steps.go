@@ -1,0 +1,310 @@
+package lifecycle
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/registry"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// verbPlan describes how to carry out a verb.
+type verbPlan struct {
+	doing string // progress text, such as "stopping"
+	// rolling is set if named nodes go through the steps one at a time.
+	rolling bool
+	// disruptive is set if the verb makes nodes unavailable, even temporarily.
+	disruptive bool
+	steps      []steps.Step[*operation]
+}
+
+func verbPlans() map[Verb]verbPlan {
+	type plan = []steps.Step[*operation]
+	var (
+		// A paused machine cannot handle signals, so it must be resumed before it can stop.
+		resume = steps.Step[*operation]{Name: "resume", When: some(isPaused), Run: steps.Quiet((*operation).resume)}
+		// Stop all machines at once, so that none waits for another. Include stopped machines,
+		// which an engine restart might otherwise bring back.
+		down = steps.Step[*operation]{Name: "stop", Run: steps.Quiet((*operation).stop)}
+		stop = steps.Step[*operation]{Name: "stop", When: some(isUp), Run: steps.Quiet((*operation).stop)}
+		// Start all machines at once, because etcd needs a quorum before it responds. This step
+		// also starts the registries, so it runs even if the cluster is up.
+		start = steps.Step[*operation]{Name: "start", Run: steps.Quiet((*operation).start)}
+		// An interrupted stop continues in the engine.
+		settle = steps.Step[*operation]{Name: "finish stopping", When: (*operation).mayBeStopping, Run: steps.Quiet((*operation).finishStopping)}
+		// With expired certificates the wait for readiness could only time out.
+		expiry    = steps.Step[*operation]{Name: "certificates", Run: steps.Quiet((*operation).checkCerts)}
+		readiness = steps.Step[*operation]{Name: "readiness", Run: (*operation).waitReady}
+		reboot    = steps.Step[*operation]{Name: "reboot", When: some(isUp), Run: (*operation).reboot}
+		pause     = steps.Step[*operation]{Name: "pause", When: some(isUp), Run: steps.Quiet((*operation).pause)}
+	)
+	return map[Verb]verbPlan{
+		Stop:    {"stopping", false, true, plan{resume, down}},
+		Start:   {"starting", false, false, plan{resume, settle, start, expiry, readiness}},
+		Restart: {"restarting", true, true, plan{resume, stop, start, expiry, readiness}},
+		Reboot:  {"rebooting", true, true, plan{resume, reboot, readiness}},
+		Pause:   {"pausing", false, true, plan{pause}},
+		Resume:  {"resuming", false, false, plan{resume, expiry, readiness}},
+	}
+}
+
+// some returns a step condition that is true if any machine in the current batch matches.
+func some(of func(*machine) bool) func(*operation) bool {
+	return func(l *operation) bool { return slices.ContainsFunc(l.batch, of) }
+}
+
+func isUp(n *machine) bool     { return n.State == provider.StateRunning }
+func isPaused(n *machine) bool { return n.State == provider.StatePaused }
+func isDown(n *machine) bool   { return !isUp(n) && !isPaused(n) }
+
+// become records a machine's new state.
+func (n *machine) become(state provider.State) {
+	n.State, n.result.Changed = state, true
+}
+
+func (l *operation) resume(ctx context.Context) error {
+	return l.each(isPaused, func(n *machine) error {
+		n.since, n.resumed = time.Now(), true
+		if err := l.env.Provider.Abilities().Pauser.UnpauseNode(ctx, n.ID); err != nil {
+			return err
+		}
+		n.become(provider.StateRunning)
+		return nil
+	})
+}
+
+func (l *operation) pause(ctx context.Context) error {
+	return l.each(isUp, func(n *machine) error {
+		if err := l.env.Provider.Abilities().Pauser.PauseNode(ctx, n.ID); err != nil {
+			return err
+		}
+		n.become(provider.StatePaused)
+		return nil
+	})
+}
+
+// stopGrace is how long a node may take to stop before it is killed.
+const stopGrace = 20 * time.Second
+
+// stop stops all machines in the batch, even stopped ones. If a machine was killed through the
+// engine, an engine restart would otherwise bring it back.
+func (l *operation) stop(ctx context.Context) error {
+	return l.each(nil, func(n *machine) error {
+		if err := l.env.Provider.Abilities().Stopper.StopNode(ctx, n.ID, stopGrace); err != nil {
+			return err
+		}
+		if isUp(n) {
+			n.become(provider.StateStopped)
+		}
+		return nil
+	})
+}
+
+func (l *operation) mayBeStopping() bool { return some(isUp)(l) }
+
+// finishStopping waits for nodes that are shutting down, so that they are started too.
+func (l *operation) finishStopping(ctx context.Context) error {
+	return l.each(func(n *machine) bool { return isUp(n) && isNode(n) }, func(n *machine) error {
+		if !l.env.IsShuttingDown(ctx, n.Node) {
+			return nil
+		}
+		err := l.env.Provider.Abilities().Stopper.StopNode(ctx, n.ID, stopGrace)
+		if err == nil {
+			n.become(provider.StateStopped)
+		}
+		return err
+	})
+}
+
+func isNode(n *machine) bool { return !cluster.IsLoadBalancer(n.Node) && !cluster.IsPort(n.Node) }
+
+// checkCerts warns about certificates that expire soon, and fails if the nodes cannot run with
+// their current ones.
+func (l *operation) checkCerts(ctx context.Context) error {
+	var nodes []provider.Node
+	for _, n := range l.batch {
+		if isNode(n) {
+			nodes = append(nodes, n.Node)
+		}
+	}
+	switch first := l.env.FirstExpiry(ctx, nodes); {
+	case first.Fatal():
+		return cluster.UnfitError(fmt.Errorf("the nodes are running, but %s", first), "%s", first.Advice())
+	case first.Soon():
+		l.env.Reporter.Note("warning: %s; %s", first, first.Advice())
+	}
+	return nil
+}
+
+// startRegistries starts the cluster's registries, which are shared and so not stopped with the
+// cluster. A failure is only a warning, because it affects nothing but image pulls.
+func (l *operation) startRegistries(ctx context.Context) {
+	started, err := registry.Servers(l.env).StartFor(ctx, l.network)
+	for _, name := range started {
+		l.env.Reporter.Note("started registry %s, which was not running", name)
+	}
+	if err != nil && ctx.Err() == nil {
+		l.env.Reporter.Note("%v; starting the cluster without that registry", err)
+	}
+}
+
+func (l *operation) start(ctx context.Context) error {
+	var beside sync.WaitGroup
+	defer beside.Wait()
+	if len(l.opt.Nodes) == 0 {
+		beside.Go(func() { l.startRegistries(ctx) })
+	}
+	// A killed add may have left a container without its files.
+	complete := func(n *machine) bool { return n.State != provider.StateCreated || n.Labels[cluster.AddedLabel] == "" }
+	return l.each(func(n *machine) bool { return isDown(n) && complete(n) }, func(n *machine) error {
+		n.since = time.Now()
+		err := l.env.Provider.StartNode(ctx, n.ID)
+		if errors.Is(err, provider.ErrPortTaken) {
+			if cluster.IsPort(n.Node) {
+				err = failure.With(err, failure.Hint("or remove the port mapping: kluster port remove %d --cluster %s", n.Ports[0].HostPort, l.opt.Cluster))
+			}
+			return cluster.UnfitError(err, "stop the process that is using the host port of %s, and try again", n.Name)
+		}
+		if err != nil {
+			return err
+		}
+		n.become(provider.StateRunning)
+		return nil
+	})
+}
+
+const (
+	rebootPoll = 500 * time.Millisecond
+	// rebootTime is how long to wait for the engine to restart a rebooting node before starting it
+	// explicitly.
+	rebootTime = 5 * time.Second
+)
+
+// reboot asks systemd to reboot each node and waits for the new boot. The container exits, and the
+// engine's restart policy starts it again.
+func (l *operation) reboot(ctx context.Context, step status.Step) error {
+	return l.each(isUp, func(n *machine) error {
+		before, err := l.initStartTime(ctx, n)
+		if err != nil {
+			return err
+		}
+		n.since = time.Now()
+		err = l.env.Provider.Exec(ctx, n.ID, provider.Command{Args: []string{"systemctl", "--no-block", "reboot"}})
+		if ended := (*provider.ExecError)(nil); err != nil && (!errors.As(err, &ended) || ended.Code < 128) {
+			return err // ignore only an exit by signal, which the reboot itself causes
+		}
+		n.result.Changed = true
+		step.Detail(n.Name + " is rebooting")
+		return l.awaitReboot(ctx, n, before)
+	})
+}
+
+// awaitReboot waits until a node has a new PID 1.
+func (l *operation) awaitReboot(ctx context.Context, n *machine, before string) error {
+	var ended time.Time
+	for {
+		now, err := l.initStartTime(ctx, n)
+		if err == nil && now != before {
+			return nil
+		}
+		if err != nil && ended.IsZero() {
+			ended = time.Now()
+		}
+		if err != nil && time.Since(ended) > rebootTime {
+			if err := l.env.Provider.StartNode(ctx, n.ID); err != nil {
+				return err
+			}
+		}
+		if !wait.For(ctx, rebootPoll) {
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// initStartTime returns the start time of a node's PID 1 in clock ticks, which identifies the
+// current boot.
+func (l *operation) initStartTime(ctx context.Context, n *machine) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, cluster.LookTime)
+	defer cancel()
+	var stat bytes.Buffer
+	err := l.env.Provider.Exec(ctx, n.ID, provider.Command{Args: []string{"cat", "/proc/1/stat"}, Stdout: &stat})
+	if err != nil {
+		return "", err
+	}
+	_, rest, _ := strings.Cut(stat.String(), ") ")
+	fields := strings.Fields(rest)
+	if len(fields) < 20 {
+		return "", fmt.Errorf("%s: unexpected format of /proc/1/stat", n.Name)
+	}
+	return fields[19], nil
+}
+
+// checkQuorum checks that the operation does not cost etcd its quorum, if it currently has one.
+func (l *operation) checkQuorum(ctx context.Context) error {
+	var leaving []string
+	for _, n := range l.chosen {
+		if cluster.IsControlPlane(n.Node) && isUp(n) {
+			leaving = append(leaving, n.Name)
+		}
+	}
+	if !l.plan.disruptive || len(l.opt.Nodes) == 0 || l.opt.Force || len(leaving) == 0 {
+		return nil
+	}
+	members := slices.DeleteFunc(slices.Clone(l.machines), func(n *machine) bool { return !cluster.IsControlPlane(n.Node) })
+	healthy := l.serving(ctx, members)
+	quorum := len(members)/2 + 1
+	left := len(slices.DeleteFunc(slices.Clone(healthy), func(name string) bool { return slices.Contains(leaving, name) }))
+	if l.plan.rolling && left < len(healthy) { // a rolling plan takes down at most one healthy member at a time
+		left = len(healthy) - 1
+	}
+	switch {
+	case len(healthy) < quorum || left >= quorum:
+		return nil
+	case l.plan.rolling && len(healthy) == len(members):
+		l.env.Reporter.Note("the API will be unavailable until %s is back", strings.Join(leaving, ", "))
+		return nil
+	}
+	return cluster.UnfitError(
+		fmt.Errorf("%s %s would make the API unavailable: it leaves %d of %d control planes, but etcd needs %d; nothing was changed",
+			l.plan.doing, strings.Join(leaving, ", "), left, len(members), quorum),
+		"%s", l.quorumHint(members, healthy))
+}
+
+func (l *operation) quorumHint(members []*machine, healthy []string) string {
+	hint := fmt.Sprintf("use --force to continue anyway, or stop the whole cluster with kluster stop %s", l.opt.Cluster)
+	for _, n := range members {
+		if !slices.Contains(healthy, n.Name) {
+			return fmt.Sprintf("start or repair the unhealthy control plane %s first; otherwise %s", n.Name, hint)
+		}
+	}
+	return hint
+}
+
+// serving returns the names of the control planes whose API server is ready, which includes an etcd
+// check.
+func (l *operation) serving(ctx context.Context, members []*machine) []string {
+	serves := make([]bool, len(members))
+	var asked sync.WaitGroup
+	for i, n := range members {
+		asked.Go(func() { serves[i] = isUp(n) && l.env.OwnAPIServes(ctx, n.Node) == nil })
+	}
+	asked.Wait()
+	var names []string
+	for i, n := range members {
+		if serves[i] {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}

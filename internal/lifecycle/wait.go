@@ -1,0 +1,93 @@
+package lifecycle
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// WaitReady waits until the named nodes, or all nodes if none are named, are running and Ready. For
+// control planes it also waits for the API server.
+func WaitReady(ctx context.Context, env *cluster.Env, name string, nodes ...string) error {
+	var last error
+	for {
+		l, err := newOperation(ctx, env, Options{Verb: Start, Cluster: name, Nodes: nodes})
+		if err != nil {
+			return err
+		}
+		if last = l.checkReady(ctx); last == nil {
+			return nil
+		}
+		if !wait.For(ctx, 5*cluster.PollEvery) {
+			return fmt.Errorf("waiting for cluster %q: %w: %w", name, last, context.Cause(ctx))
+		}
+	}
+}
+
+// checkReady returns an error that lists the machines that are not running or, if all are, the
+// nodes that are not ready.
+func (l *operation) checkReady(ctx context.Context) error {
+	var down []string
+	for _, n := range l.chosen {
+		if !isUp(n) {
+			down = append(down, n.Name+" is "+string(n.State))
+		}
+	}
+	if len(down) > 0 {
+		return errors.New(strings.Join(down, "; "))
+	}
+	if err := l.connect(ctx); err != nil {
+		return err
+	}
+	l.batch = l.chosen
+	ctx, cancel := context.WithTimeout(ctx, 2*cluster.RequestTime)
+	defer cancel()
+	if why := l.unready(ctx); len(why) > 0 {
+		return errors.New(strings.Join(why, "; "))
+	}
+	return l.each(isControlPlaneMachine, func(n *machine) error { return l.env.OwnAPIServes(ctx, n.Node) })
+}
+
+// WaitNotReady waits until a node is not Ready or has no Node object.
+func WaitNotReady(ctx context.Context, env *cluster.Env, name, node string) error {
+	l, err := newOperation(ctx, env, Options{Verb: Start, Cluster: name, Nodes: []string{node}})
+	if err != nil {
+		return err
+	}
+	if cluster.IsLoadBalancer(l.chosen[0].Node) {
+		return &cluster.InputError{Err: fmt.Errorf("%s is the load balancer, not a Kubernetes node", node)}
+	}
+	if err := l.connect(ctx); err != nil {
+		return err
+	}
+	err = l.until(ctx, func(ctx context.Context) bool {
+		nodes, _, err := l.listNodes(ctx)
+		return err == nil && (nodes[node] == nil || cluster.NotReady(nodes[node]) != "")
+	})
+	if err != nil {
+		return fmt.Errorf("waiting until node %s is not Ready: %w", node, err)
+	}
+	return nil
+}
+
+// WaitGone waits until a cluster has been completely deleted.
+func WaitGone(ctx context.Context, env *cluster.Env, name string) error {
+	for {
+		left, err := env.Provider.Leftovers(ctx, provider.Selector{nodespec.LabelCluster: name})
+		if err == nil && len(left) == 0 {
+			return nil
+		}
+		if !wait.For(ctx, 5*cluster.PollEvery) {
+			return fmt.Errorf("waiting for cluster %q to be deleted (remaining: %s): %w", name, strings.Join(left, ", "), context.Cause(ctx))
+		}
+		if err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,164 @@
+package imagestream
+
+import (
+	"bufio"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/distribution/reference"
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/opencontainers/go-digest"
+)
+
+// Held describes the images and layers on a node.
+type Held struct {
+	// Chains are the chain IDs of the node's layers. A layer need not be sent if the node has its
+	// chain.
+	Chains map[string]bool
+	// Blobs are the digests of layers that the node can reuse on top of any parent.
+	Blobs map[string]bool
+	// Names maps fully qualified names to image IDs.
+	Names map[string]string
+	// Images lists all images, including untagged ones.
+	Images []Listed
+	// Free is the free disk space in bytes, or -1 if unknown.
+	Free int64
+}
+
+// Listed is an image as listed by a container runtime, with fully qualified names.
+type Listed struct {
+	ID            string
+	Tags, Digests []string
+}
+
+// importName is the prefix of the digest references that containerd generates on import.
+const importName = "docker.io/library/import-"
+
+// imagesLine starts the last section of ParseHeld's input.
+const imagesLine = "images"
+
+// ParseHeld parses a node's image inventory. The input has lines of the form "chain DIGEST", "blob
+// DIGEST", "free BYTES" and "name NAME ID" (which selects one of several images with the same
+// name), then the line "images", then crictl's image list as JSON. Other lines are ignored.
+func ParseHeld(text string) (Held, error) {
+	h := Held{Chains: map[string]bool{}, Blobs: map[string]bool{}, Names: map[string]string{}, Free: -1}
+	lines := bufio.NewScanner(strings.NewReader(text))
+	lines.Buffer(nil, 1<<20)
+	read := 0
+	for lines.Scan() {
+		read += len(lines.Bytes()) + 1
+		key, value, _ := strings.Cut(lines.Text(), " ")
+		switch {
+		case key == imagesLine:
+			return h, h.parseNames(text[min(read, len(text)):])
+		case key == "chain" && digest.Digest(value).Validate() == nil:
+			h.Chains[value] = true
+		case key == "blob" && digest.Digest(value).Validate() == nil:
+			h.Blobs[value] = true
+		case key == "name":
+			if name, id, _ := strings.Cut(value, " "); digest.Digest(id).Validate() == nil {
+				h.Names[name] = id
+			}
+		case key == "free":
+			if n, err := strconv.ParseInt(value, 10, 64); err == nil && n >= 0 {
+				h.Free = n
+			}
+		}
+	}
+	return h, fmt.Errorf("the node's image list is truncated: %q", tail(text))
+}
+
+func tail(text string) string { return text[max(0, len(text)-200):] }
+
+func (h *Held) parseNames(text string) error {
+	var list struct {
+		Images []struct {
+			ID          string   `json:"id"`
+			RepoTags    []string `json:"repoTags"`
+			RepoDigests []string `json:"repoDigests"`
+		} `json:"images"`
+	}
+	if err := json.Unmarshal([]byte(text), &list); err != nil {
+		return fmt.Errorf("parsing the node's image list: %w", err)
+	}
+	for _, img := range list.Images {
+		id := img.ID
+		if !strings.Contains(id, ":") {
+			id = "sha256:" + id
+		}
+		listed := Listed{ID: id}
+		for _, tag := range img.RepoTags {
+			if whole, err := WholeName(tag); err == nil && cmp.Or(h.Names[whole], id) != id {
+				img.RepoDigests = nil // the tag has moved to another image
+			} else if err == nil {
+				h.Names[whole], listed.Tags = id, append(listed.Tags, whole)
+			}
+		}
+		for _, name := range img.RepoDigests {
+			if whole, err := reference.ParseDockerRef(name); err == nil && !strings.HasPrefix(whole.String(), importName) {
+				listed.Digests = append(listed.Digests, whole.String())
+			}
+		}
+		h.Images = append(h.Images, listed)
+	}
+	return nil
+}
+
+// Has reports whether the node has the image under all of its names.
+func (h Held) Has(img *Image) bool {
+	return len(img.Names) > 0 && !slices.ContainsFunc(img.Names, func(name string) bool { return h.Names[name] != img.ID.String() })
+}
+
+// Missing returns the digests of the layers that must be sent to the node. It skips images that the
+// node already has.
+func (h Held) Missing(all []*Image) map[v1.Hash]bool {
+	missing := map[v1.Hash]bool{}
+	for _, img := range all {
+		if h.Has(img) {
+			continue
+		}
+		for _, l := range img.Layers[h.base(img):] {
+			if !h.Blobs[l.Digest.String()] {
+				missing[l.Digest] = true
+			}
+		}
+	}
+	return missing
+}
+
+// base returns how many of the image's layers, from the base layer up, the node has as a chain.
+func (h Held) base(img *Image) int {
+	most, at := 0, ""
+	for i, l := range img.Layers {
+		if at = Chain(at, l.DiffID); h.Chains[at] {
+			most = i + 1
+		}
+	}
+	return most
+}
+
+// Check verifies that the node has each image under all of its names, with the right ID and all of
+// its layers.
+func (h Held) Check(all []*Image) error {
+	for _, img := range all {
+		for _, name := range img.Names {
+			switch h.Names[name] {
+			case img.ID.String():
+			case "":
+				return fmt.Errorf("image %s not found", name)
+			default:
+				return fmt.Errorf("image %s has ID %s, expected %s", name, h.Names[name], img.ID)
+			}
+		}
+		for _, l := range img.Layers[h.base(img):] {
+			if !h.Blobs[l.Digest.String()] && !h.Blobs[l.DiffID.String()] {
+				return fmt.Errorf("image %s is missing layer %s", img.label(), l.DiffID)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,298 @@
+package imagestream
+
+import (
+	"archive/tar"
+	"bufio"
+	"bytes"
+	"compress/gzip"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/base/limit"
+)
+
+// tree is an archive or directory that contains images.
+type tree interface {
+	// size returns the size of a file, or false if it does not exist.
+	size(name string) (int64, bool)
+	// text reads a small file. head reads the first bytes of any file.
+	text(name string) ([]byte, error)
+	head(name string) ([]byte, error)
+	// read calls do once for each named file, in the most efficient order.
+	read(ctx context.Context, names map[string]bool, do func(name string, r io.Reader) error) error
+	// share opens the tree for concurrent reads. It returns errors.ErrUnsupported if the files can
+	// only be read sequentially.
+	share() (shared, error)
+}
+
+const (
+	// maxText limits the size of a small file, and maxTexts the total size of an archive's small
+	// files.
+	maxText  = 4 << 20
+	maxTexts = 64 << 20
+	// headSize is enough bytes to detect a file's compression.
+	headSize = 8
+	// maxLinks limits the length of a chain of links.
+	maxLinks = 8
+)
+
+var errNoFile = errors.New("file not found")
+
+// archiveTree is a tar file, optionally compressed with gzip. Its entries are indexed once, and
+// layers are read in archive order.
+type archiveTree struct {
+	path  string
+	files map[string]archived
+	links map[string]string
+	// once is set if any file is compressed or sparse, which rules out random access.
+	once bool
+}
+
+type archived struct {
+	size int64
+	at   int64  // offset of the content, if the archive is uncompressed
+	text []byte // the whole content of a small file, otherwise its head
+}
+
+// openArchive indexes a tar file.
+func openArchive(ctx context.Context, file string) (*archiveTree, error) {
+	t := &archiveTree{path: file, files: map[string]archived{}, links: map[string]string{}}
+	const entryCost = 512 // a tar header
+	kept, listed := int64(0), 0
+	err := t.each(ctx, func(h *tar.Header, at int64, r io.Reader) error {
+		name := path.Clean(h.Name)
+		if listed += len(h.Name) + len(h.Linkname) + entryCost; listed > maxTexts {
+			return limit.Exceeded("file list is larger than %d MiB", maxTexts>>20)
+		}
+		t.once = t.once || at < 0
+		switch h.Typeflag {
+		case tar.TypeSymlink:
+			t.links[name] = path.Join(path.Dir(name), h.Linkname)
+		case tar.TypeLink:
+			t.links[name] = path.Clean(h.Linkname)
+		case tar.TypeReg:
+			keep := h.Size
+			if keep > maxText || kept+keep > maxTexts {
+				keep = min(headSize, keep)
+			}
+			kept += keep
+			text, err := io.ReadAll(io.LimitReader(r, keep))
+			t.files[name] = archived{h.Size, at, text}
+			return err
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("reading archive %s: %w", file, err)
+	}
+	if len(t.files) == 0 {
+		return nil, fmt.Errorf("reading archive %s: archive contains no files", file)
+	}
+	return t, nil
+}
+
+// each calls do for every entry with the offset of its content in the file, or -1 if the content is
+// compressed or sparse.
+func (t *archiveTree) each(ctx context.Context, do func(h *tar.Header, at int64, r io.Reader) error) error {
+	f, err := os.Open(t.path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	r, err := plain(f)
+	if err != nil {
+		return err
+	}
+	for tr := tar.NewReader(r); ; {
+		h, err := tr.Next()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err == nil {
+			err = ctx.Err()
+		}
+		if err != nil {
+			return err
+		}
+		at := int64(-1)
+		if r == f && !sparse(h) { // tar.Reader does not read past the header
+			at, err = f.Seek(0, io.SeekCurrent)
+		}
+		if err == nil {
+			err = do(h, at, tr)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// sparse reports whether h is a sparse file.
+func sparse(h *tar.Header) bool {
+	for key := range h.PAXRecords {
+		if strings.HasPrefix(key, "GNU.sparse.") {
+			return true
+		}
+	}
+	return h.Typeflag == tar.TypeGNUSparse
+}
+
+// plain returns the decompressed content of f. An uncompressed file is returned as is, so that
+// tar.Reader can seek past unwanted entries.
+func plain(f *os.File) (io.Reader, error) {
+	head := make([]byte, headSize)
+	n, err := io.ReadFull(f, head)
+	if n == 0 {
+		if errors.Is(err, io.EOF) {
+			err = errors.New("file is empty")
+		}
+		return nil, err
+	}
+	if _, err := f.Seek(0, io.SeekStart); err != nil {
+		return nil, err
+	}
+	switch c := compression(head[:n]); c {
+	case "":
+		return f, nil
+	case "gzip":
+		return gzip.NewReader(bufio.NewReaderSize(f, 1<<20))
+	default:
+		return nil, fmt.Errorf("%s compression is not supported; decompress the file first", c)
+	}
+}
+
+// compression returns the compression format that head indicates, or "" if there is none.
+func compression(head []byte) string {
+	for _, c := range []struct{ name, magic string }{
+		{"gzip", "\x1f\x8b"}, {"zstd", "\x28\xb5\x2f\xfd"}, {"xz", "\xfd7zXZ\x00"}, {"bzip2", "BZh"},
+	} {
+		if bytes.HasPrefix(head, []byte(c.magic)) {
+			return c.name
+		}
+	}
+	return ""
+}
+
+// real resolves links in name.
+func (t *archiveTree) real(name string) string {
+	name = path.Clean(name)
+	for range maxLinks {
+		to, linked := t.links[name]
+		if !linked {
+			break
+		}
+		name = to
+	}
+	return name
+}
+
+func (t *archiveTree) size(name string) (int64, bool) {
+	f, ok := t.files[t.real(name)]
+	return f.size, ok
+}
+
+func (t *archiveTree) text(name string) ([]byte, error) {
+	f, ok := t.files[t.real(name)]
+	if !ok {
+		return nil, fmt.Errorf("%s: %w", name, errNoFile)
+	}
+	if int64(len(f.text)) != f.size {
+		return nil, fmt.Errorf("%s is too large (%d bytes)", name, f.size)
+	}
+	return f.text, nil
+}
+
+func (t *archiveTree) head(name string) ([]byte, error) {
+	f, ok := t.files[t.real(name)]
+	if !ok {
+		return nil, fmt.Errorf("%s: %w", name, errNoFile)
+	}
+	return f.text[:min(headSize, len(f.text))], nil
+}
+
+func (t *archiveTree) read(ctx context.Context, names map[string]bool, do func(name string, r io.Reader) error) error {
+	wanted := map[string][]string{}
+	for name := range names {
+		wanted[t.real(name)] = append(wanted[t.real(name)], name)
+	}
+	return t.each(ctx, func(h *tar.Header, _ int64, r io.Reader) error {
+		name := path.Clean(h.Name)
+		if h.Typeflag != tar.TypeReg || len(wanted[name]) == 0 {
+			return nil
+		}
+		as := wanted[name][0] // links to the same file are read only once
+		delete(wanted, name)
+		return do(as, r)
+	})
+}
+
+// folderTree is a directory. It follows symlinks that point outside it, because Bazel writes
+// layouts that consist of symlinks. This is safe because the content must match the digests in the
+// layout.
+type folderTree string
+
+func (t folderTree) path(name string) string {
+	return filepath.Join(string(t), filepath.FromSlash(path.Clean("/"+name)))
+}
+
+func (t folderTree) size(name string) (int64, bool) {
+	info, err := os.Stat(t.path(name))
+	if err != nil || !info.Mode().IsRegular() {
+		return 0, false
+	}
+	return info.Size(), true
+}
+
+func (t folderTree) text(name string) ([]byte, error) {
+	if size, _ := t.size(name); size > maxText {
+		return nil, fmt.Errorf("%s is too large (%d bytes)", name, size)
+	}
+	return t.first(name, maxText)
+}
+
+func (t folderTree) head(name string) ([]byte, error) { return t.first(name, headSize) }
+
+func (t folderTree) first(name string, n int64) ([]byte, error) {
+	f, err := t.open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return io.ReadAll(io.LimitReader(f, n))
+}
+
+func (t folderTree) open(name string) (*os.File, error) {
+	f, err := os.Open(t.path(name))
+	if errors.Is(err, fs.ErrNotExist) {
+		err = fmt.Errorf("%s: %w", name, errNoFile)
+	}
+	return f, err
+}
+
+func (t folderTree) read(ctx context.Context, names map[string]bool, do func(name string, r io.Reader) error) error {
+	for name := range names {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if err := t.readOne(name, do); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t folderTree) readOne(name string, do func(name string, r io.Reader) error) error {
+	f, err := t.open(name)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	return do(name, f)
+}

@@ -1,0 +1,434 @@
+// Package load loads container images into the nodes of a cluster.
+package load
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/load/imagestream"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// Options selects the images to load and the target nodes. Exactly one of Images, Archive and
+// Layout must be set.
+type Options struct {
+	Cluster string
+	// Nodes are the target nodes. Empty means all nodes except load balancers.
+	Nodes []string
+	// Images names images in the container engine. Archive is an image archive, and Layout is an
+	// OCI layout directory. Name is assigned to an untagged image in either.
+	Images                []string
+	Archive, Layout, Name string
+	// Verify checks afterwards that the nodes have the images.
+	Verify bool
+}
+
+// Run loads images into nodes in parallel, sending each node only its missing layers. A node that
+// fails gets none of the images and does not affect the other nodes.
+func Run(ctx context.Context, env *cluster.Env, opt Options) (err error) {
+	defer func() { err = orInterrupted(ctx, err) }()
+	targets, err := Targets(ctx, env, opt.Cluster, opt.Nodes)
+	if err != nil {
+		return err
+	}
+	src, err := loadSource(ctx, env, opt)
+	if err != nil {
+		return err
+	}
+	return Send(ctx, env, targets, src, opt.Verify, env.Reporter)
+}
+
+// Send loads the images from src into the target nodes.
+func Send(ctx context.Context, env *cluster.Env, targets []provider.Node, src imagestream.Source, check bool, reporter status.Reporter) error {
+	l := &loader{env: env, runtimeOf: env.RuntimeOf, src: src, checked: map[v1.Hash]bool{}, reporter: reporter}
+	return l.load(ctx, targets, check)
+}
+
+// SendToRuntime is like Send for a runtime that the node has not recorded yet, as during a runtime
+// swap.
+func SendToRuntime(ctx context.Context, env *cluster.Env, n provider.Node, runtime cri.Runtime, src imagestream.Source, reporter status.Reporter) error {
+	runtimeOf := func(context.Context, provider.Node) (cri.Runtime, error) { return runtime, nil }
+	l := &loader{env: env, runtimeOf: runtimeOf, src: src, checked: map[v1.Hash]bool{}, reporter: reporter}
+	return l.load(ctx, []provider.Node{n}, false)
+}
+
+func (l *loader) load(ctx context.Context, targets []provider.Node, check bool) (err error) {
+	defer func() { err = orInterrupted(ctx, err) }()
+	if err := l.inspectNodes(ctx, targets); err != nil {
+		return err
+	}
+	if err := l.open(ctx, l.targets); err != nil {
+		return l.abort(err)
+	}
+	defer func() { l.close() }()
+	if err := l.checkSpace(); err != nil {
+		return err
+	}
+	err = l.send(ctx, l.sendByRegistry(ctx))
+	for _, fallback := range []func(*target, *loader){(*target).byImport, (*target).withAll} {
+		if again := l.retryTargets(fallback); err == nil && len(again) > 0 {
+			if err = l.open(ctx, again); err == nil {
+				err = l.send(ctx, again)
+			}
+		}
+	}
+	for _, t := range l.targets {
+		if err == nil && t.err == nil && check {
+			t.err = l.verify(ctx, t)
+		}
+		t.step.End(t.result())
+	}
+	if err != nil {
+		return err
+	}
+	return l.failures()
+}
+
+// orInterrupted replaces err with the cancellation cause if ctx is done. The container engine's
+// error for an aborted call would be misleading.
+func orInterrupted(ctx context.Context, err error) error {
+	if err != nil && ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+// Targets returns the named nodes or, if names is empty, all nodes except load balancers.
+func Targets(ctx context.Context, env *cluster.Env, clusterName string, names []string) ([]provider.Node, error) {
+	if len(names) > 0 {
+		var out []provider.Node
+		for _, name := range names {
+			n, err := env.Machine(ctx, clusterName, name)
+			if err != nil {
+				return nil, err
+			}
+			if cluster.IsLoadBalancer(n) {
+				return nil, &cluster.InputError{Err: fmt.Errorf("%s is the load balancer and cannot run containers", name)}
+			}
+			if !slices.ContainsFunc(out, func(o provider.Node) bool { return o.ID == n.ID }) {
+				out = append(out, n)
+			}
+		}
+		return out, nil
+	}
+	nodes, err := env.Machines(ctx, clusterName)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(nodes, cluster.IsLoadBalancer), nil
+}
+
+// loadSource opens the image source selected by opt.
+func loadSource(ctx context.Context, env *cluster.Env, opt Options) (imagestream.Source, error) {
+	host, err := env.Provider.Host(ctx)
+	if err != nil {
+		return nil, err
+	}
+	want := v1.Platform{OS: "linux", Architecture: host.Arch}
+	var src imagestream.Source
+	switch {
+	case opt.Archive != "":
+		src, err = imagestream.Archive(ctx, opt.Archive, opt.Name, want)
+	case opt.Layout != "":
+		src, err = imagestream.Layout(ctx, opt.Layout, opt.Name, want)
+	default:
+		src, err = newEngineSource(ctx, env, opt.Images, want)
+	}
+	if err != nil && ctx.Err() == nil && !errors.Is(err, provider.ErrUnavailable) {
+		err = &cluster.InputError{Err: err}
+	}
+	return src, err
+}
+
+// loader holds the state of one load.
+type loader struct {
+	runtimeOf func(context.Context, provider.Node) (cri.Runtime, error)
+	env       *cluster.Env
+	src       imagestream.Source
+	// files is non-nil if the source lets each node read the layers independently.
+	files   imagestream.Opened
+	targets []*target
+	// checked holds the layers whose digests were already verified on the host.
+	checked  map[v1.Hash]bool
+	reporter status.Reporter
+}
+
+// target is a node to load into.
+type target struct {
+	node    provider.Node
+	runtime cri.Runtime
+	step    status.Step
+	held    imagestream.Held
+	missing map[v1.Hash]bool // layer digests
+	// upToDate is true if the node already has all the images.
+	upToDate bool
+	// imports is true if the node uses its runtime's native import command.
+	imports bool
+	err     error
+
+	feed   *feed // used by sendAll
+	stream *imagestream.Stream
+}
+
+// command returns the command that reads the image stream in the node.
+func (t *target) command() []string {
+	if t.imports && len(t.runtime.Import) > 0 {
+		return t.runtime.Import
+	}
+	return t.runtime.Load
+}
+
+func (t *target) result() error {
+	if t.err == nil && t.upToDate {
+		return status.Skip("already present")
+	}
+	return t.err
+}
+
+// inspectNodes queries every node for its images and layers and sets l.targets.
+func (l *loader) inspectNodes(ctx context.Context, nodes []provider.Node) error {
+	all := l.src.Images()
+	l.targets = make([]*target, len(nodes))
+	g, ctx := errgroup.WithContext(ctx)
+	for i, n := range nodes {
+		g.Go(func() error {
+			runtime, err := l.runtimeOf(ctx, n)
+			if err != nil {
+				return err
+			}
+			t := &target{node: n, runtime: runtime, step: status.Discard}
+			if t.held, err = l.held(ctx, t); err != nil {
+				return err
+			}
+			t.missing = t.held.Missing(all)
+			t.upToDate = !slices.ContainsFunc(all, func(img *imagestream.Image) bool { return !t.held.Has(img) })
+			l.targets[i] = t
+			return nil
+		})
+	}
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	for _, t := range l.targets {
+		t.step = l.reporter.Step("loading into "+t.node.Name, 0)
+	}
+	return nil
+}
+
+// held returns the images and layers that a node already has.
+func (l *loader) held(ctx context.Context, t *target) (imagestream.Held, error) {
+	var out bytes.Buffer
+	err := l.env.Provider.Exec(ctx, t.node.ID, provider.Command{Args: t.runtime.Holds, Stdout: &out})
+	if err != nil {
+		return imagestream.Held{}, fmt.Errorf("listing images on %s: %w", t.node.Name, err)
+	}
+	held, err := imagestream.ParseHeld(out.String())
+	if err != nil {
+		return held, fmt.Errorf("listing images on %s: %w", t.node.Name, err)
+	}
+	return held, nil
+}
+
+// spaceFactor allows for a runtime storing each layer twice, at least temporarily: as a blob and
+// unpacked.
+const spaceFactor = 2
+
+// checkSpace checks that every node has enough disk space before anything is sent.
+func (l *loader) checkSpace() error {
+	for _, t := range l.targets {
+		need, known := imagestream.Bytes(l.src.Images(), t.missing)
+		if need *= spaceFactor; known && t.held.Free >= 0 && need > t.held.Free {
+			name := t.node.Name
+			return l.abort(withSpaceHints(fmt.Errorf("not enough disk space on %s: %s free, %s required", name, Size(t.held.Free), Size(need)), name))
+		}
+	}
+	return nil
+}
+
+// abort ends every node's step with err, before anything has been sent.
+func (l *loader) abort(err error) error {
+	for _, t := range l.targets {
+		t.step.End(err)
+	}
+	return err
+}
+
+func withSpaceHints(err error, node string) error {
+	return failure.With(err, failure.Hint("remove unused images: kluster exec %s -- crictl rmi --prune", node),
+		failure.Hint("check the free space on the container engine's disk, which all nodes share: kluster doctor"))
+}
+
+// Size formats a byte count for display.
+func Size(n int64) string { return fmt.Sprintf("%.1f MB", float64(n)/1e6) }
+
+// open opens the missing layers if the source lets each node read them independently.
+func (l *loader) open(ctx context.Context, targets []*target) error {
+	l.close()
+	src, ok := l.src.(imagestream.Opener)
+	if !ok || !slices.ContainsFunc(targets, func(t *target) bool { return !t.upToDate }) {
+		return nil
+	}
+	files, err := src.Open(ctx, missing(targets))
+	if errors.Is(err, errors.ErrUnsupported) {
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("reading the images: %w", err)
+	}
+	l.files = files
+	return nil
+}
+
+func (l *loader) close() {
+	if l.files != nil {
+		_ = l.files.Close() // opened read-only
+		l.files = nil
+	}
+}
+
+// missing returns the layers that at least one target is missing.
+func missing(targets []*target) map[v1.Hash]bool {
+	all := map[v1.Hash]bool{}
+	for _, t := range targets {
+		maps.Copy(all, t.missing)
+	}
+	return all
+}
+
+// send sends each target its missing layers.
+func (l *loader) send(ctx context.Context, targets []*target) error {
+	targets = slices.DeleteFunc(slices.Clone(targets), func(t *target) bool { return t.upToDate })
+	if len(targets) == 0 {
+		return nil
+	}
+	var err error
+	if l.files != nil {
+		err = l.sendEach(ctx, targets)
+	} else {
+		err = l.sendAll(ctx, targets)
+	}
+	switch {
+	case ctx.Err() != nil:
+		err = context.Cause(ctx)
+	case err != nil:
+		err = fmt.Errorf("reading the images: %w", err)
+	case l.files != nil:
+		return l.findDamage(ctx, targets)
+	default:
+		return nil
+	}
+	for _, t := range targets {
+		if t.err != nil {
+			t.err = err
+		}
+	}
+	return err
+}
+
+// run runs the node's import command on stream. If ctx is canceled, the command gets exitGrace to
+// exit.
+func (l *loader) run(ctx context.Context, t *target, stream io.Reader) error {
+	ending, end := outlive(ctx, exitGrace)
+	defer end()
+	err := l.env.Provider.Exec(ending, t.node.ID, provider.Command{Args: t.command(), Stdin: stream, Bulk: true})
+	return importError(t.node.Name, err)
+}
+
+// exitGrace is how long a node's import command has to clean up and exit after its stream is cut
+// short. If the command is killed instead, the next load has to clean up.
+const exitGrace = 10 * time.Second
+
+// outlive returns a context that is canceled the given duration after ctx.
+func outlive(ctx context.Context, by time.Duration) (later context.Context, end func()) {
+	later, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, func() {
+		timer := time.AfterFunc(by, func() { cancel(context.Cause(ctx)) })
+		context.AfterFunc(later, func() { timer.Stop() })
+	})
+	return later, func() { stop(); cancel(nil) }
+}
+
+// importError wraps a node's import error and adds hints if its disk is full.
+func importError(node string, err error) error {
+	if err == nil {
+		return nil
+	}
+	wrapped := fmt.Errorf("importing images into %s: %w", node, err)
+	var failed *provider.ExecError
+	if errors.As(err, &failed) && strings.Contains(failed.Output, "no space left on device") {
+		return withSpaceHints(fmt.Errorf("%s has no disk space left: %w", node, wrapped), node)
+	}
+	return wrapped
+}
+
+// retryTargets applies a fallback to the failed nodes and returns the nodes for which it changes
+// the plan. Nodes that ran out of disk space are not retried.
+func (l *loader) retryTargets(fallback func(*target, *loader)) []*target {
+	var again []*target
+	for _, t := range l.targets {
+		if t.err == nil || t.upToDate || len(failure.Hints(t.err)) > 0 {
+			continue
+		}
+		before := t.plan()
+		if fallback(t, l); t.plan() != before {
+			again = append(again, t)
+		}
+	}
+	return again
+}
+
+// plan summarizes what is sent to a node and how, for comparison.
+func (t *target) plan() string { return fmt.Sprint(len(t.missing), t.command()) }
+
+// byImport falls back to the runtime's native import, which some layers require.
+func (t *target) byImport(*loader) { t.imports = true }
+
+// withAll falls back to sending every layer, in case a skipped layer was garbage-collected during
+// the load.
+func (t *target) withAll(l *loader) { t.missing = imagestream.Held{}.Missing(l.src.Images()) }
+
+// Verification polls because some runtimes register images asynchronously.
+const (
+	verifyTime = 15 * time.Second
+	verifyPoll = 250 * time.Millisecond
+)
+
+// verify checks that the node lists each image with the expected digest.
+func (l *loader) verify(ctx context.Context, t *target) error {
+	deadline := time.Now().Add(verifyTime)
+	for {
+		held, err := l.held(ctx, t)
+		if err == nil {
+			err = held.Check(l.src.Images())
+		}
+		if err == nil {
+			return nil
+		}
+		if time.Now().After(deadline) || !wait.For(ctx, verifyPoll) {
+			return fmt.Errorf("verifying images on %s: %w", t.node.Name, err)
+		}
+	}
+}
+
+func (l *loader) failures() error {
+	var all []error
+	for _, t := range l.targets {
+		all = append(all, t.err)
+	}
+	return errors.Join(all...)
+}

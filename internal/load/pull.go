@@ -1,0 +1,72 @@
+package load
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"maps"
+	"slices"
+
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/bundle/bundlefmt"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/load/imagestream"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// layerRepository holds uploaded layers in the host cluster's registry. No manifest references
+// them, so the registry's garbage collector eventually removes them.
+const layerRepository = "kluster/layers"
+
+// sendByRegistry uploads each layer once and has the nodes pull it, which avoids streaming it
+// through the host cluster's API server once per node. It returns the nodes that still need the
+// images.
+func (l *loader) sendByRegistry(ctx context.Context) []*target {
+	lacking := slices.DeleteFunc(slices.Clone(l.targets), func(t *target) bool { return t.upToDate })
+	repository, err := nodeimages.OpenHostRepository(ctx, l.env, layerRepository)
+	if len(lacking) == 0 || repository == nil && err == nil {
+		return lacking
+	}
+	var pull imagestream.Pull
+	if err == nil {
+		pull, err = l.upload(ctx, repository, lacking)
+	}
+	if err == nil {
+		lacking, err = l.pullAll(ctx, pull, lacking)
+	}
+	if err != nil && ctx.Err() == nil {
+		l.reporter.Note("cannot load through the host cluster's registry: %v; sending the images to each node instead", err)
+	}
+	return lacking
+}
+
+func (l *loader) upload(ctx context.Context, to *nodeimages.HostRepository, targets []*target) (imagestream.Pull, error) {
+	p := progress{step: l.reporter.Step("pushing to the host cluster's registry", 0)}
+	p.total, _ = imagestream.Bytes(l.src.Images(), missing(targets))
+	err := l.src.Read(ctx, missing(targets), func(layer imagestream.Layer, r io.Reader) error {
+		return to.Put(v1.Descriptor{Digest: layer.Digest, Size: layer.Size, MediaType: layer.Media}, bundlefmt.Telling(r, p.add))
+	})
+	if p.step.End(err); err != nil {
+		return imagestream.Pull{}, err
+	}
+	return to.ForPods()
+}
+
+// pullAll has the targets pull the images. It returns the failed targets and the first error.
+func (l *loader) pullAll(ctx context.Context, pull imagestream.Pull, targets []*target) ([]*target, error) {
+	var all errgroup.Group
+	for _, t := range targets {
+		pull.Images, pull.Layers = l.src.Images(), slices.Collect(maps.Keys(t.missing))
+		cmd := provider.Command{Args: append([]string{nodespec.NodeBinary, "pull"}, t.command()...), Stdin: bytes.NewReader(encode.JSON(pull))}
+		all.Go(func() error {
+			t.err = l.env.Provider.Exec(ctx, t.node.ID, cmd)
+			return t.err
+		})
+	}
+	err := all.Wait()
+	return slices.DeleteFunc(targets, func(t *target) bool { return t.err == nil }), err
+}

@@ -1,0 +1,163 @@
+package splice
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"syscall"
+	"time"
+)
+
+const (
+	// bufferSize is the size of the buffer that batches small pieces. A pipe has a fixed number of
+	// slots, and even a small write can take one.
+	bufferSize = 256 << 10
+	// minSplice is the smallest file range that is worth its own system call.
+	minSplice = 64 << 10
+	// maxSplice limits a single splice, so that progress is reported even if the pipe never fills.
+	maxSplice = 4 << 20
+	// fullPause is how long to sleep when the pipe is full; a node reads a few hundred kB in that
+	// time. Blocking instead would wake the writer for every page read, about 100,000 times a
+	// second with three nodes.
+	fullPause = 2 * time.Millisecond
+)
+
+var (
+	// errPipe is a permanent write failure. errFull is temporary.
+	errPipe = errors.New("cannot write to the pipe")
+	errFull = errors.New("the pipe is full")
+)
+
+// writer writes pieces to an io.Writer, splicing where possible.
+type writer struct {
+	to io.Writer
+	// pipe is the destination's raw connection, or nil if it does not support splice.
+	pipe syscall.RawConn
+	// over is called before each write and aborts it by returning an error. note is called after
+	// each write with its size.
+	over func() error
+	note func(n int64)
+
+	buf    []byte
+	sum    int64
+	failed error // error from to or over
+}
+
+func newWriter(to io.Writer, over func() error, note func(n int64)) *writer {
+	return &writer{to: to, pipe: pipeOf(to), over: over, note: note, buf: make([]byte, 0, bufferSize)}
+}
+
+// pipeOf returns the raw connection of a non-blocking pipe, or nil for any other writer.
+func pipeOf(to io.Writer) syscall.RawConn {
+	f, ok := to.(*os.File)
+	if !ok {
+		return nil
+	}
+	if info, err := f.Stat(); err != nil || info.Mode().Type() != fs.ModeNamedPipe {
+		return nil
+	}
+	// A file that does not support deadlines is in blocking mode, so use ordinary writes.
+	if err := f.SetWriteDeadline(time.Time{}); err != nil {
+		return nil
+	}
+	conn, err := f.SyscallConn()
+	if err != nil {
+		return nil
+	}
+	return conn
+}
+
+func (w *writer) put(p Piece) error {
+	if p.File == nil {
+		return w.text(p.Text)
+	}
+	if w.pipe != nil && p.Size >= minSplice {
+		if err := w.flush(); err != nil {
+			return err
+		}
+		if err := w.splice(&p); err != nil {
+			return err
+		}
+	}
+	return w.copy(&p) // copy the part that was not spliced
+}
+
+// text appends text to the buffer, flushing as needed.
+func (w *writer) text(text []byte) error {
+	for len(text) > 0 {
+		if len(w.buf) == cap(w.buf) {
+			if err := w.flush(); err != nil {
+				return err
+			}
+		}
+		n := copy(w.buf[len(w.buf):cap(w.buf)], text)
+		w.buf, text = w.buf[:len(w.buf)+n], text[n:]
+	}
+	return nil
+}
+
+// copy reads a file range into the buffer, flushing as needed.
+func (w *writer) copy(p *Piece) error {
+	for p.Size > 0 {
+		if len(w.buf) == cap(w.buf) {
+			if err := w.flush(); err != nil {
+				return err
+			}
+		}
+		n, err := p.take(w.buf[len(w.buf):cap(w.buf)])
+		if err != nil {
+			return err
+		}
+		w.buf = w.buf[:len(w.buf)+n]
+	}
+	return nil
+}
+
+func (w *writer) flush() error {
+	if len(w.buf) == 0 {
+		return nil
+	}
+	if w.failed = w.over(); w.failed != nil {
+		return w.failed
+	}
+	n, err := w.to.Write(w.buf)
+	w.buf = w.buf[:0]
+	return w.wrote(int64(n), err)
+}
+
+// wrote records the result of a write and returns err.
+func (w *writer) wrote(n int64, err error) error {
+	w.sum += n
+	w.note(n)
+	w.failed = err
+	return err
+}
+
+// splice moves a piece into the pipe. If splicing is unsupported, it leaves the remainder in p.
+func (w *writer) splice(p *Piece) error {
+	for p.Size > 0 {
+		if w.failed = w.over(); w.failed != nil {
+			return w.failed
+		}
+		n, err := splice(w.pipe, p)
+		switch {
+		case errors.Is(err, errFull):
+			time.Sleep(fullPause)
+			continue
+		case unfit(err):
+			w.pipe = nil
+			return nil
+		case errors.Is(err, errPipe):
+			return w.wrote(0, err)
+		case err != nil:
+			return fmt.Errorf("reading %s: %w", p.File.Name(), err)
+		case n == 0:
+			return p.short()
+		}
+		p.Offset, p.Size = p.Offset+n, p.Size-n
+		_ = w.wrote(n, nil) // returns its nil argument
+	}
+	return nil
+}

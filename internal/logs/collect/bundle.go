@@ -1,0 +1,132 @@
+// Package collect writes failure diagnostics to a directory. It never writes outside the directory,
+// redacts secrets (see package redact) and enforces size limits.
+package collect
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/kluster-project/kluster/internal/logs/redact"
+)
+
+// Folder is an open output directory. A Folder and its Shares are safe for concurrent use.
+type Folder struct {
+	root *os.Root
+	mode os.FileMode
+
+	mu    sync.Mutex
+	files []File
+}
+
+// File describes a written file.
+type File struct {
+	Name string `json:"name"` // slash-separated, relative to the directory
+	Size int    `json:"size"` // bytes
+	// Cut is set if the file was truncated.
+	Cut bool `json:"cut,omitempty"`
+}
+
+// Open opens the existing directory dir. New files get mode, such as 0600, and new subdirectories
+// get mode plus the matching execute bits.
+func Open(dir string, mode os.FileMode) (*Folder, error) {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return nil, fmt.Errorf("opening output directory: %w", err)
+	}
+	return &Folder{root: root, mode: mode}, nil
+}
+
+// Close closes the directory.
+func (f *Folder) Close() error { return f.root.Close() }
+
+// Files returns the files written so far, sorted by name.
+func (f *Folder) Files() []File {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	files := slices.Clone(f.files)
+	slices.SortFunc(files, func(a, b File) int { return strings.Compare(a.Name, b.Name) })
+	return files
+}
+
+// Share returns a Share with the given quota in bytes.
+func (f *Folder) Share(most int) *Share { return &Share{folder: f, left: most} }
+
+func (f *Folder) write(name string, data []byte, mode os.FileMode, cut bool) error {
+	if !filepath.IsLocal(filepath.FromSlash(name)) {
+		return fmt.Errorf("%q is outside the output directory", name)
+	}
+	if dir := path.Dir(name); dir != "." {
+		if err := f.root.MkdirAll(dir, f.mode|f.mode&0o444>>2); err != nil {
+			return fmt.Errorf("creating directory for %s: %w", name, err)
+		}
+	}
+	if err := f.root.WriteFile(name, data, mode); err != nil {
+		return fmt.Errorf("writing %s: %w", name, err)
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.files = append(slices.DeleteFunc(f.files, func(old File) bool { return old.Name == name }), File{name, len(data), cut})
+	return nil
+}
+
+// Share writes files to a Folder within a size quota.
+type Share struct {
+	folder *Folder
+
+	mu   sync.Mutex
+	left int
+	full []string // files skipped because the quota was used up
+	errs []error
+}
+
+// Put redacts data, truncates it to the given size or the remaining quota, writes it and returns
+// the written content. It skips empty files.
+func (s *Share) Put(name string, data []byte, most int, keep Part) []byte {
+	data = redact.Text(data)
+	if len(data) == 0 {
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	whole := len(data)
+	data = Cut(data, min(most, s.left), keep)
+	if len(data) == 0 {
+		s.full = append(s.full, name)
+		return nil
+	}
+	s.left -= len(data)
+	if err := s.folder.write(name, data, s.folder.mode, len(data) < whole); err != nil {
+		s.errs = append(s.errs, err)
+	}
+	return data
+}
+
+// maxRequiredFileSize limits the size of a file written by Must.
+const maxRequiredFileSize = 2 << 20
+
+// Must redacts and writes a required file, even if the quota is used up.
+func (s *Share) Must(name, text string, mode os.FileMode) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	data := Cut(redact.Text([]byte(text)), maxRequiredFileSize, Head)
+	if err := s.folder.write(name, data, mode, false); err != nil {
+		s.errs = append(s.errs, err)
+	}
+}
+
+// Err returns an error for the failed writes and skipped files so far, or nil.
+func (s *Share) Err() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	errs := slices.Clone(s.errs)
+	if n := len(s.full); n > 0 {
+		errs = append(errs, fmt.Errorf("size limit reached: skipped %d file(s), including %s", n, strings.Join(s.full[:min(n, 3)], ", ")))
+	}
+	return errors.Join(errs...)
+}

@@ -1,0 +1,128 @@
+// Package inventory dumps a cluster's API objects for debugging: all objects as YAML, with Secret
+// data redacted, and events and node conditions as tables.
+package inventory
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	apidiscoveryv2 "k8s.io/api/apidiscovery/v2"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
+	"sigs.k8s.io/yaml"
+
+	"github.com/kluster-project/kluster/internal/logs/redact"
+)
+
+// API holds the clients for a cluster's API server.
+type API struct {
+	Client  kubernetes.Interface
+	Dynamic dynamic.Interface
+}
+
+// New creates the clients without contacting the cluster.
+func New(cfg *rest.Config) (*API, error) {
+	client, err := kubernetes.NewForConfig(cfg)
+	if err != nil {
+		return nil, fmt.Errorf("creating Kubernetes client: %w", err)
+	}
+	objects, err := dynamic.NewForConfig(cfg)
+	if err != nil {
+		return nil, fmt.Errorf("creating Kubernetes client: %w", err)
+	}
+	return &API{client, objects}, nil
+}
+
+// Kind is a listable API resource.
+type Kind struct {
+	Resource schema.GroupVersionResource
+	// Name is the group-qualified resource name, such as "pods" or "deployments.apps".
+	Name string
+	// Namespaced is set for a namespace-scoped resource.
+	Namespaced bool
+}
+
+// Kinds discovers the listable resources, including custom resources. It omits events, which
+// EventTable formats. On error it also returns the resources found so far.
+func (a *API) Kinds(ctx context.Context) ([]Kind, error) {
+	var kinds []Kind
+	for _, path := range []string{"/api", "/apis"} {
+		groups, err := a.discover(ctx, path)
+		if err != nil {
+			return kinds, fmt.Errorf("discovering API resources at %s: %w", path, err)
+		}
+		for _, g := range groups {
+			kinds = append(kinds, kindsOf(g)...)
+		}
+	}
+	return kinds, nil
+}
+
+// aggregated is the media type of aggregated discovery, which returns all groups in one response.
+const aggregated = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList"
+
+// discover requests aggregated discovery directly, because client-go's discovery methods take no
+// context.
+func (a *API) discover(ctx context.Context, path string) ([]apidiscoveryv2.APIGroupDiscovery, error) {
+	data, err := a.Client.Discovery().RESTClient().Get().AbsPath(path).SetHeader("Accept", aggregated).Do(ctx).Raw()
+	if err != nil {
+		return nil, err
+	}
+	var list apidiscoveryv2.APIGroupDiscoveryList
+	if err := json.Unmarshal(data, &list); err != nil {
+		return nil, err
+	}
+	return list.Items, nil
+}
+
+// kindsOf returns the listable resources of a group, each in the server's preferred version.
+func kindsOf(g apidiscoveryv2.APIGroupDiscovery) []Kind {
+	var kinds []Kind
+	seen := map[string]bool{"events": true} // events are exported as a table
+	for _, v := range g.Versions {
+		for _, r := range v.Resources {
+			if !slices.Contains(r.Verbs, "list") || seen[r.Resource] {
+				continue
+			}
+			seen[r.Resource] = true
+			kinds = append(kinds, Kind{
+				schema.GroupVersionResource{Group: g.Name, Version: v.Version, Resource: r.Resource},
+				strings.TrimSuffix(r.Resource+"."+g.Name, "."), r.Scope == apidiscoveryv2.ScopeNamespace,
+			})
+		}
+	}
+	return kinds
+}
+
+// mostObjects limits the number of objects listed per resource.
+const mostObjects = 200
+
+// Objects returns a resource's objects as redacted YAML, or nil if there are none. An empty
+// namespace means all namespaces. If the list is truncated, it returns both the YAML and an error.
+func (a *API) Objects(ctx context.Context, k Kind, namespace string) ([]byte, error) {
+	list, err := a.Dynamic.Resource(k.Resource).Namespace(namespace).List(ctx, metav1.ListOptions{Limit: mostObjects})
+	if apierrors.IsNotFound(err) || apierrors.IsMethodNotSupported(err) {
+		return nil, nil // the resource was removed or cannot be listed
+	}
+	if err != nil || len(list.Items) == 0 {
+		return nil, err
+	}
+	for i := range list.Items {
+		redact.Object(&list.Items[i])
+	}
+	text, err := yaml.Marshal(list.UnstructuredContent())
+	if err != nil {
+		return nil, err
+	}
+	if left := list.GetRemainingItemCount(); left != nil && *left > 0 {
+		return text, fmt.Errorf("%d objects omitted (the limit is %d)", *left, mostObjects)
+	}
+	return text, nil
+}

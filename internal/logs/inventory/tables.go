@@ -1,0 +1,79 @@
+package inventory
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+// clock is the timestamp layout. Times are in UTC, like the nodes' journals.
+const clock = "2006-01-02 15:04:05.000"
+
+// ConditionTable formats each node's conditions, taints and allocatable resources.
+func ConditionTable(nodes []corev1.Node) []byte {
+	var b strings.Builder
+	for _, n := range nodes {
+		fmt.Fprintf(&b, "%s (%s, %s)\n", n.Name, n.Status.NodeInfo.KubeletVersion, n.Status.NodeInfo.ContainerRuntimeVersion)
+		w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+		for _, c := range n.Status.Conditions {
+			fmt.Fprintf(w, "  %s\t%s\tsince %s\t%s: %s\n", c.Type, c.Status, c.LastTransitionTime.UTC().Format(clock), c.Reason, c.Message)
+		}
+		_ = w.Flush() // writing to a strings.Builder cannot fail
+		for _, t := range n.Spec.Taints {
+			fmt.Fprintf(&b, "  taint %s\n", t.ToString())
+		}
+		if n.Spec.Unschedulable {
+			b.WriteString("  cordoned\n")
+		}
+		fmt.Fprintf(&b, "  allocatable: cpu %s, memory %s, pods %s\n\n", n.Status.Allocatable.Cpu(), n.Status.Allocatable.Memory(), n.Status.Allocatable.Pods())
+	}
+	return []byte(b.String())
+}
+
+// Ready returns the status and reason of a node's Ready condition.
+func Ready(n *corev1.Node) (status corev1.ConditionStatus, why string) {
+	for _, c := range n.Status.Conditions {
+		if c.Type == corev1.NodeReady {
+			return c.Status, cmp.Or(strings.TrimSpace(c.Reason+" "+c.Message), "no reason reported")
+		}
+	}
+	return "", "no status yet"
+}
+
+// EventTable formats events one per line, in chronological order.
+func EventTable(events []corev1.Event) []byte {
+	slices.SortStableFunc(events, func(a, b corev1.Event) int {
+		return cmp.Or(EventTime(&a).Compare(EventTime(&b)), strings.Compare(a.Name, b.Name))
+	})
+	var b strings.Builder
+	for _, e := range events {
+		times, n := "", e.Count
+		if e.Series != nil {
+			n = max(n, e.Series.Count)
+		}
+		if n > 1 {
+			times = fmt.Sprintf(" (%d times)", n)
+		}
+		fmt.Fprintf(&b, "%s %-7s %s %s/%s%s: %s\n", EventTime(&e).UTC().Format(clock), e.Type, e.Reason,
+			strings.ToLower(e.InvolvedObject.Kind), e.InvolvedObject.Name, times, strings.Join(strings.Fields(e.Message), " "))
+	}
+	return []byte(b.String())
+}
+
+// EventTime returns the time at which an event last occurred.
+func EventTime(e *corev1.Event) time.Time {
+	switch {
+	case e.Series != nil:
+		return e.Series.LastObservedTime.Time
+	case !e.LastTimestamp.IsZero():
+		return e.LastTimestamp.Time
+	case !e.EventTime.IsZero():
+		return e.EventTime.Time
+	}
+	return e.CreationTimestamp.Time
+}

@@ -1,0 +1,35 @@
+// Package journal builds journalctl commands that read a node's systemd journal.
+package journal
+
+import (
+	"fmt"
+	"time"
+)
+
+// Query selects entries from a node's journal.
+type Query struct {
+	// Units limits the entries to these systemd units. Empty means all units.
+	Units []string
+	// Since and Until limit the time range, with one-second precision. A zero value means no limit.
+	Since, Until time.Time
+	// Follow keeps streaming new entries.
+	Follow bool
+}
+
+// Args returns the journalctl command, which prints one line per entry with a UTC timestamp.
+func (q Query) Args() []string {
+	argv := []string{"journalctl", "--no-pager", "--quiet", "--utc", "--output=short-precise"}
+	if !q.Since.IsZero() {
+		argv = append(argv, fmt.Sprintf("--since=@%d", q.Since.Unix()))
+	}
+	if !q.Until.IsZero() {
+		argv = append(argv, fmt.Sprintf("--until=@%d", q.Until.Unix()+1))
+	}
+	if q.Follow {
+		argv = append(argv, "--follow", "--no-tail")
+	}
+	for _, unit := range q.Units {
+		argv = append(argv, "--unit="+unit)
+	}
+	return argv
+}

@@ -1,0 +1,46 @@
+package logdump
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"maps"
+
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/logs/collect"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// engineFile holds the container engine's description of a machine.
+const engineFile = "engine.json"
+
+// engine writes engineFile, and records a cause if the machine is not running.
+func (n *nodeExport) engine() {
+	known := n.Node
+	known.Labels = maps.Clone(known.Labels)
+	for _, long := range []string{nodespec.LabelManifest, nodespec.LabelLayers} {
+		delete(known.Labels, long)
+	}
+	n.share.Put(n.file(engineFile), indented(known), maxFileSize, collect.Head)
+	if n.State == provider.StateRunning {
+		return
+	}
+	text := fmt.Sprintf("%s is %s", n.Name, n.State)
+	switch n.State {
+	case provider.StateStopped:
+		text += fmt.Sprintf(": its init process exited with status %d", n.ExitCode)
+	case provider.StateCreated:
+		text = n.Name + " was never started"
+	}
+	n.find(Cause{Kind: KindNodeStopped, Text: text, File: n.file(engineFile)})
+}
+
+// indented returns v as indented JSON without HTML escaping.
+func indented(v any) []byte {
+	var b bytes.Buffer
+	e := json.NewEncoder(&b)
+	e.SetIndent("", "  ")
+	e.SetEscapeHTML(false)
+	_ = e.Encode(v) // encoding plain data to a buffer cannot fail
+	return b.Bytes()
+}

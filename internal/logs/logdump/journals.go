@@ -1,0 +1,108 @@
+package logdump
+
+import (
+	"bytes"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// pattern recognizes a cause in a journal line.
+type pattern struct {
+	kind Kind
+	// line matches the log line. Its first group, if any, is the affected object. Lines with the
+	// same object are merged into one cause.
+	line *regexp.Regexp
+	text string // "%s" is replaced with the object
+	// asAPI is set if the API server, when available, reports this cause in more detail.
+	asAPI bool
+}
+
+var patterns = []pattern{
+	{KindOOM, regexp.MustCompile(`System OOM encountered.*?victim process:? ?"?([^",]*)`), "SystemOOM: the kernel OOM-killed process %s", false},
+	{KindImagePull, regexp.MustCompile(`Failed to pull image.*?image="([^"]+)"`), "cannot pull image %s (ErrImagePull)", true},
+	{KindDiskPressure, regexp.MustCompile(`no space left on device`), "no space left on device", false},
+	{KindDiskPressure, regexp.MustCompile(`Eviction manager: attempting to reclaim.*?resourceName="?([a-z-]+)`), "the kubelet is evicting pods to reclaim %s", false},
+	{KindOOM, regexp.MustCompile(`Out of memory: Killed process \d+ \(([^)]*)\)`), "the kernel OOM-killed process %s", false},
+}
+
+// readKubelet and readRuntime scan the kubelet and runtime journals for causes.
+func (n *nodeExport) readKubelet(text []byte) { n.findLines(kubeletFile, text) }
+func (n *nodeExport) readRuntime(text []byte) { n.findLines(runtimeFile, text) }
+
+// findLines records each distinct cause in a file, with its last matching line.
+func (n *nodeExport) findLines(file string, text []byte) {
+	for _, p := range patterns {
+		var found []Cause
+		for line := range bytes.Lines(text) {
+			match := p.line.FindSubmatch(line)
+			if match == nil {
+				continue
+			}
+			about := ""
+			if len(match) > 1 {
+				about = string(match[1])
+			}
+			i := slices.IndexFunc(found, func(c Cause) bool { return c.Object == about })
+			if i < 0 {
+				i = len(found)
+				found = append(found, Cause{Kind: p.kind, Object: about, Text: strings.Replace(p.text, "%s", about, 1), File: n.file(file), asAPI: p.asAPI})
+			}
+			found[i].Times++
+			found[i].Line = clip(strings.TrimSpace(string(line)), 300)
+		}
+		for _, c := range found {
+			n.find(c)
+		}
+	}
+}
+
+// oomKill matches the kernel's OOM kill message. It captures the cgroup, which contains the
+// machine's ID, and the process name.
+var oomKill = regexp.MustCompile(`oom-kill:.*task_memcg=([^,]*).*task=([^,]*)`)
+
+// readKernel records the OOM kills in this machine. The kernel log covers the whole host.
+func (n *nodeExport) readKernel(text []byte) {
+	for line := range bytes.Lines(text) {
+		match := oomKill.FindSubmatch(line)
+		if match == nil || !bytes.Contains(match[1], []byte(n.ID)) {
+			continue
+		}
+		task := string(match[2])
+		n.find(Cause{
+			Kind: KindOOM, Object: task, Text: fmt.Sprintf("the kernel OOM-killed process %s", task),
+			Line: clip(strings.TrimSpace(string(line)), 300), File: n.file(kernelFile), kernel: true,
+		})
+	}
+}
+
+// fullDisk is the usage, in percent, at which a node's filesystem is reported as a cause.
+const fullDisk = 97
+
+// watchedMounts are the mount points that a node writes to.
+var watchedMounts = []string{"/", "/var", "/var/log", "/var/lib/kubelet", "/var/lib/etcd", "/var/lib/containerd", "/var/lib/docker", "/var/lib/containers"}
+
+// readDisks records the full filesystems in df output, whose columns are filesystem, blocks, used,
+// available, capacity and mount point.
+func (n *nodeExport) readDisks(text []byte) {
+	seen := map[string]bool{} // report a filesystem once, even if it has several mounts
+	for _, mount := range watchedMounts {
+		for line := range strings.Lines(string(text)) {
+			f := strings.Fields(line)
+			if len(f) != 6 || f[5] != mount || seen[f[0]] {
+				continue
+			}
+			used, err := strconv.Atoi(strings.TrimSuffix(f[4], "%"))
+			if err != nil || used < fullDisk {
+				continue
+			}
+			seen[f[0]] = true
+			n.find(Cause{
+				Kind: KindDiskPressure, Object: mount, Text: fmt.Sprintf("the filesystem at %s is %d%% full", mount, used),
+				Line: strings.TrimSpace(line), File: n.file(disksFile),
+			})
+		}
+	}
+}

@@ -1,0 +1,94 @@
+package logdump
+
+import (
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/kube/kubeadm"
+	"github.com/kluster-project/kluster/internal/logs/journal"
+)
+
+// Size limits per file, in bytes.
+const (
+	maxJournalSize = 16 << 20
+	maxLogSize     = 2 << 20 // per container log
+	maxFileSize    = 2 << 20
+	maxAuditSize   = 8 << 20
+)
+
+// Names of the files that the summary refers to.
+const (
+	summaryFile    = "summary.txt"
+	consoleFile    = "console.log"
+	kubeletFile    = "kubelet.log"
+	runtimeFile    = "runtime.log"
+	kernelFile     = "kernel.log"
+	statesFile     = "unit-states.txt"
+	containersFile = "containers.json"
+	disksFile      = "disks.txt"
+	auditFile      = "audit.log"
+)
+
+// source is an exported file and the command that produces it on a running node.
+type source struct {
+	file string
+	args []string
+	most int
+	// read, if not nil, scans the file's content for causes.
+	read func(n *nodeExport, text []byte)
+}
+
+// kernelScript prints the kernel's OOM kills in the machine whose ID is $1, matched by cgroup name.
+// The rest of the kernel log belongs to the host and must not be exported.
+const kernelScript = `dmesg --time-format=iso 2>/dev/null | grep oom-kill: | grep -F "$1" | tail -n 1000; true`
+
+// auditScript prints the last $2 bytes of the audit log $1, which exists only on control plane
+// nodes.
+const auditScript = `[ ! -f "$1" ] || tail -c "$2" "$1"`
+
+// sources returns the files to export from a running node, most useful first, because the last ones
+// are dropped when the size limit is reached.
+func sources(id string, runtime cri.Runtime, since time.Time) []source {
+	units := func(names ...string) []string { return journal.Query{Units: names, Since: since}.Args() }
+	states := append([]string{"systemctl", "show", "--property=" + unitProperties, cri.KubeletUnit}, runtime.Units...) // units that must be running
+	return []source{
+		{statesFile, states, maxFileSize, (*nodeExport).readStates},
+		{kubeletFile, units(cri.KubeletUnit), maxJournalSize, (*nodeExport).readKubelet},
+		{runtimeFile, units(runtime.LogUnits...), maxJournalSize, (*nodeExport).readRuntime},
+		{kernelFile, []string{"sh", "-c", kernelScript, "sh", id}, maxFileSize, (*nodeExport).readKernel},
+		{disksFile, []string{"df", "-P", "-k"}, maxFileSize, (*nodeExport).readDisks},
+		{"units.txt", []string{"systemctl", "--no-pager", "--all", "--plain", "--type=service", "list-units"}, maxFileSize, nil},
+		{"containers.txt", slices.Concat(runtime.Debug, []string{"ps", "--all"}), maxFileSize, nil},
+		{"sandboxes.txt", slices.Concat(runtime.Debug, []string{"pods"}), maxFileSize, nil},
+		{"images.txt", slices.Concat(runtime.Debug, []string{"images"}), maxFileSize, nil},
+		{"processes.txt", []string{"ps", "-eo", "pid,ppid,stat,etime,rss,comm"}, maxFileSize, nil},
+		{"memory.txt", []string{"cat", "/proc/meminfo", "/proc/pressure/memory", "/proc/pressure/io", "/proc/loadavg"}, maxFileSize, nil},
+		{"addresses.txt", []string{"ip", "address"}, maxFileSize, nil},
+		{"routes.txt", []string{"ip", "route", "show", "table", "all"}, maxFileSize, nil},
+		{"packet-rules.txt", []string{"sh", "-c", "nft list ruleset 2>/dev/null || iptables-save"}, maxFileSize, nil},
+		{"boot-steps.jsonl", []string{"cat", nodespec.BootRecord}, maxFileSize, nil},
+		{auditFile, []string{"sh", "-c", auditScript, "sh", kubeadm.AuditLog, strconv.Itoa(maxAuditSize)}, maxAuditSize, nil},
+		{"journal.log", units(), maxJournalSize, nil},
+	}
+}
+
+// config lists a node's configuration files and directories. Any key material in them is redacted.
+var config = []string{
+	nodespec.NodeFile,
+	nodespec.ManifestFile,
+	nodespec.BootstrapFile,
+	nodespec.BootstrapResult,
+	kubeadm.ConfigFile,
+	"/var/lib/kubelet/config.yaml",
+	"/var/lib/kubelet/instance-config.yaml",
+	"/var/lib/kubelet/kubeadm-flags.env",
+	"/etc/default/kubelet",
+	nodespec.KubeletDropIns,
+	nodespec.KubeletConf,
+	"/etc/kubernetes/manifests",
+	"/etc/cni/net.d",
+	"/etc/crictl.yaml",
+}

@@ -1,0 +1,66 @@
+package logdump
+
+import (
+	"fmt"
+	"strings"
+)
+
+// unitProperties are the properties requested from "systemctl show".
+const unitProperties = "Id,LoadState,ActiveState,SubState,Result,ExecMainStatus,NRestarts,StateChangeTimestamp"
+
+// manyRestarts is the restart count at which even an active unit is reported.
+const manyRestarts = 5
+
+// readStates records a cause for each unhealthy kubelet or runtime unit.
+func (n *nodeExport) readStates(text []byte) {
+	for _, unit := range parseUnits(string(text)) {
+		if said := unit.trouble(); said != "" {
+			n.find(Cause{Kind: KindUnit, Object: unit["Id"], Text: said, File: n.file(statesFile)})
+		}
+	}
+}
+
+// unit holds a systemd unit's properties by name.
+type unit map[string]string
+
+// parseUnits parses "systemctl show" output, which has one block of NAME=VALUE lines per unit.
+func parseUnits(text string) []unit {
+	var units []unit
+	for block := range strings.SplitSeq(text, "\n\n") {
+		u := unit{}
+		for line := range strings.Lines(block) {
+			if name, value, ok := strings.Cut(strings.TrimSpace(line), "="); ok {
+				u[name] = value
+			}
+		}
+		if u["Id"] != "" {
+			units = append(units, u)
+		}
+	}
+	return units
+}
+
+// trouble describes the problem with a unit that should be running, or returns "" if it is healthy.
+func (u unit) trouble() string {
+	var restarts int
+	_, _ = fmt.Sscan(u["NRestarts"], &restarts) // 0 if the property is missing
+	switch {
+	case u["LoadState"] == "not-found":
+		return fmt.Sprintf("unit %s does not exist", u["Id"])
+	case u["ActiveState"] == "active" && restarts < manyRestarts:
+		return ""
+	case u["ActiveState"] == "active":
+		return fmt.Sprintf("unit %s is active but has restarted %d times", u["Id"], restarts)
+	}
+	said := fmt.Sprintf("unit %s is %s (%s)", u["Id"], u["ActiveState"], u["SubState"])
+	if since := u["StateChangeTimestamp"]; since != "" {
+		said += " since " + since
+	}
+	if u["Result"] != "" && u["Result"] != "success" {
+		said += fmt.Sprintf(": %s, exit status %s", u["Result"], u["ExecMainStatus"])
+	}
+	if restarts > 0 {
+		said += fmt.Sprintf(", restarted %d times", restarts)
+	}
+	return said
+}

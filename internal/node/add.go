@@ -1,0 +1,159 @@
+// Package node adds nodes to a running cluster and removes them.
+package node
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/node/runtimeswap"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// AddOptions configures Add.
+type AddOptions struct {
+	Cluster string
+	Role    nodespec.Role
+	Count   int
+	// Runtime and OCIRuntime default to those of the first running control plane. Image defaults to
+	// a suitable image that the cluster already uses, or else to the one that create would pick.
+	Runtime, OCIRuntime, Image string
+	// Wait is the timeout for each step, including the wait for the nodes to become ready.
+	Wait time.Duration
+}
+
+// Added is the result of Add.
+type Added struct {
+	Cluster string             `json:"cluster"`
+	Nodes   []cluster.NodeInfo `json:"nodes"` // only the new nodes
+	Notes   []string           `json:"notes,omitempty"`
+	Seconds float64            `json:"seconds"`
+}
+
+// addition is the state of a running Add. It provisions nodes the same way as create.
+type addition struct {
+	*provision.Batch
+	env      *cluster.Env
+	add      AddOptions
+	change   string // unique ID of this add
+	machines []provider.Node
+	existing []cluster.Member // the nodes before the add
+	source   cluster.Member   // the control plane that new nodes copy their files from
+	cluster  clusterDocs
+	shared   *cluster.Shared
+	joins    map[string]nodespec.File // nodespec.JoinFile of each new control plane
+	// expectReady is set if new nodes should become Ready, which they do not without a pod network.
+	expectReady bool
+}
+
+func addPlan() []steps.Step[*addition] {
+	return []steps.Step[*addition]{
+		{Name: "check", Run: steps.Quiet((*addition).check)},
+		{Name: "files", Limit: (*addition).bounded, Run: steps.Quiet((*addition).collect)},
+		{Name: "leader election", Limit: (*addition).bounded, Run: steps.Quiet((*addition).electLeaders)},
+		{Name: "nodes", Limit: (*addition).bounded, Run: steps.Quiet((*addition).createNodes), Undo: (*addition).removeNodes},
+		{Name: "pod network", When: (*addition).mayNeedNetwork, Limit: (*addition).bounded, Run: (*addition).loadNetwork},
+		// Join one at a time, because etcd accepts only one learner at a time.
+		{Name: "control plane", Limit: (*addition).bounded, Run: (*addition).joinControlPlanes},
+		{Name: "readiness", Limit: (*addition).bounded, Run: (*addition).waitReady},
+		// Apply the labels that a kubelet may not set on its own node.
+		{Name: "labels", Limit: (*addition).bounded, Run: steps.Quiet((*addition).labelNodes)},
+		// Add the new control planes to the nodes' API proxies and to the load balancer.
+		{Name: "API servers", Limit: (*addition).bounded, Run: steps.Quiet((*addition).announce), Undo: (*addition).restoreAPIServers},
+		{Name: "record", Limit: (*addition).bounded, Run: steps.Quiet((*addition).record)},
+	}
+}
+
+// Add adds nodes to a running cluster, configured like the existing ones, and waits until they are
+// ready. On failure it removes the containers, etcd members and Node objects that it created.
+func Add(ctx context.Context, env *cluster.Env, opt AddOptions) (*Added, error) {
+	began := time.Now()
+	if err := opt.validate(); err != nil {
+		return nil, err
+	}
+	machines, err := env.Existing(ctx, opt.Cluster)
+	if err != nil {
+		return nil, err
+	}
+	// Do this before locking, so that an image build does not block other commands.
+	if err := ensureImage(ctx, env, &opt, machines); err != nil {
+		return nil, err
+	}
+	ctx, unlock, err := env.Lock(ctx, cluster.AddWork, opt.Cluster, machines)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	if err := runtimeswap.Recover(ctx, env, opt.Cluster, machines); err != nil {
+		return nil, err
+	}
+	if _, err := clearAdded(ctx, env, opt.Cluster); err != nil {
+		return nil, err
+	}
+	a := &addition{Batch: provision.New(env, &clusterconfig.Cluster{Name: opt.Cluster}), env: env, add: opt, change: rand.Text()}
+	whole := env.Reporter.Step(opt.title(), 0)
+	err = steps.Run(ctx, a, whole, rollback, addPlan())
+	whole.End(err)
+	if err != nil {
+		return nil, err
+	}
+	added := &Added{Cluster: opt.Cluster, Nodes: []cluster.NodeInfo{}, Notes: a.Notes}
+	for _, n := range a.Cfg.Nodes {
+		info := cluster.Describe(a.Nodes[n.Name])
+		info.State, info.Runtime = string(provider.StateRunning), n.Runtime
+		added.Nodes = append(added.Nodes, info)
+	}
+	added.Seconds = time.Since(began).Seconds()
+	return added, nil
+}
+
+// title returns the progress title, such as "adding 2 workers".
+func (o AddOptions) title() string {
+	what := strings.ReplaceAll(string(o.Role), "-", " ")
+	if o.Count == 1 {
+		return "adding a " + what
+	}
+	return fmt.Sprintf("adding %d %ss", o.Count, what)
+}
+
+func (o AddOptions) validate() error {
+	var errs []error
+	if o.Role != nodespec.RoleControlPlane && o.Role != nodespec.RoleWorker {
+		errs = append(errs, fmt.Errorf("unknown role %q", o.Role))
+	}
+	if o.Count < 1 || o.Count > clusterconfig.MaxNodes {
+		errs = append(errs, fmt.Errorf("invalid node count %d: must be from 1 to %d", o.Count, clusterconfig.MaxNodes))
+	}
+	if o.Runtime != "" {
+		_, err := cri.Get(o.Runtime)
+		errs = append(errs, err, cri.Together(o.Runtime, o.OCIRuntime))
+	}
+	if o.OCIRuntime != "" {
+		_, err := cri.GetOCI(o.OCIRuntime)
+		errs = append(errs, err)
+	}
+	if err := errors.Join(errs...); err != nil {
+		return &cluster.InputError{Err: err}
+	}
+	return nil
+}
+
+func (a *addition) controlPlanesAdded() bool { return a.add.Role == nodespec.RoleControlPlane }
+
+// removeNodes removes the nodes that this add created.
+func (a *addition) removeNodes(ctx context.Context) error {
+	nodes, err := a.env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: a.Cfg.Name, cluster.AddedLabel: a.change})
+	if err != nil {
+		return err
+	}
+	return removeAdded(ctx, a.env, a.Cfg.Name, nodes)
+}

@@ -1,0 +1,34 @@
+package node
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/testing/clustertest"
+)
+
+// TestVirtualAddressIsSharedByControlPlanesThatAreAdded: the load balancer still forwards to it.
+func TestVirtualAddressIsSharedByControlPlanesThatAreAdded(t *testing.T) {
+	g := growBehind(t, "keepalived", 1)
+	before := g.file("c-lb", nodespec.LoadBalancerConfig)
+	const bare = "bare:1"
+	clustertest.Hold(t, g.Provider, bare, clustertest.Booted, nodespec.Manifest{Kubernetes: "v1.36.3", Runtimes: []string{"containerd"}})
+	_, err := g.add(t.Context(), AddOptions{Role: nodespec.RoleControlPlane, Image: bare})
+	if failure.Code(err) != failure.CodeUsage || !strings.Contains(err.Error(), "--api-balancer keepalived") {
+		t.Errorf("of an image without keepalived: %v", err)
+	}
+	if _, err := g.add(t.Context(), AddOptions{Role: nodespec.RoleControlPlane, Count: 2}); err != nil {
+		t.Fatal(err)
+	}
+	for _, n := range g.controlPlanes(t) {
+		node, err := g.env.NodeConf(t.Context(), n)
+		if err != nil || !strings.HasSuffix(before, " "+node.VirtualAddr.String()+":6443") {
+			t.Errorf("%s shares %s, %v, and the load balancer has\n%s", n.Name, node.VirtualAddr, err, before)
+		}
+	}
+	if after := g.file("c-lb", nodespec.LoadBalancerConfig); after != before {
+		t.Errorf("the load balancer has other backends now:\n%s", after)
+	}
+}

@@ -1,0 +1,333 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/kube/kubeadm"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// clusterDocs holds the configuration and Node objects read from the cluster's API.
+type clusterDocs struct {
+	config, kubelet []byte // ClusterConfiguration, KubeletConfiguration
+	facts           kubeadm.ClusterFacts
+	nodes           []corev1.Node
+}
+
+// check verifies that the nodes can be added and chooses their image, names and addresses. It runs
+// under the cluster lock, so the results stay valid.
+func (a *addition) check(ctx context.Context) error {
+	for _, part := range []func(context.Context) error{a.inspectMachines, a.inspectCluster, a.chooseImage, a.chooseNodes, a.checkEtcd} {
+		if err := part(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// inspectMachines finds a running control plane to use as the template for the new nodes.
+func (a *addition) inspectMachines(ctx context.Context) (err error) {
+	if a.machines, err = a.env.Existing(ctx, a.Cfg.Name); err != nil {
+		return err
+	}
+	made, err := a.env.IsMade(ctx, a.machines)
+	if err != nil {
+		return err
+	}
+	if !made {
+		return cluster.UnfitError(fmt.Errorf("cluster %q has not been fully created", a.Cfg.Name), "wait for kluster create to finish, or delete the cluster")
+	}
+	if a.controlPlanesAdded() {
+		if err := cluster.Unpaused(a.Cfg.Name, a.machines); err != nil {
+			return err
+		}
+	}
+	if a.existing, err = a.env.Members(ctx, a.machines); err != nil {
+		return err
+	}
+	i := slices.IndexFunc(a.existing, func(n cluster.Member) bool { return cluster.IsControlPlane(n.Node) && n.State == provider.StateRunning })
+	if i < 0 {
+		return cluster.UnfitError(cluster.ErrNoAPI, "start the cluster first: kluster start %s", a.Cfg.Name)
+	}
+	a.source = a.existing[i]
+	if a.Facts, err = cluster.FactsOf([]provider.Node{a.source.Node}); err != nil {
+		return err
+	}
+	a.Cfg.Naming, a.Cfg.SharedNetwork = a.Facts.Naming, a.Facts.Network
+	a.ID = a.source.Labels[nodespec.LabelCreation]
+	a.Labels = cluster.LabelsOfCreate(a.source.Node)
+	a.Labels[cluster.AddedLabel] = a.change
+	nodeConf := a.source.NodeConf
+	a.Cfg.KubeadmDefaults = nodeConf.KubeadmDefaults
+	a.Cfg.Networking = clusterconfig.Networking{PodSubnets: nodeConf.PodSubnets, ServiceSubnets: nodeConf.ServiceSubnets, CNI: nodeConf.CNI}
+	a.Client, a.Dynamic, err = a.env.ClientsOf(ctx, a.Cfg.Name)
+	return err
+}
+
+// inspectCluster reads the cluster's configuration and nodes from the API.
+func (a *addition) inspectCluster(ctx context.Context) (err error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, a.add.Wait, cluster.LateReady(a.add.Wait))
+	defer cancel()
+	if a.cluster.config, err = configOf(ctx, a.Client, "kubeadm-config", "ClusterConfiguration"); err != nil {
+		return err
+	}
+	if a.cluster.kubelet, err = configOf(ctx, a.Client, "kubelet-config", "kubelet"); err != nil {
+		return err
+	}
+	if a.cluster.facts, err = kubeadm.ReadCluster(a.cluster.config); err != nil {
+		return err
+	}
+	return cluster.Persist(ctx, "listing nodes", func(ctx context.Context) error {
+		list, err := a.Client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: nodespec.RealNodes})
+		if err != nil {
+			return err
+		}
+		a.cluster.nodes = list.Items
+		a.expectReady = slices.ContainsFunc(list.Items, func(n corev1.Node) bool { return cluster.NotReady(&n) == "" })
+		return nil
+	})
+}
+
+// configOf reads one key of a kubeadm ConfigMap in kube-system.
+func configOf(ctx context.Context, client kubernetes.Interface, name, key string) (text []byte, err error) {
+	err = cluster.Persist(ctx, "reading "+name, func(ctx context.Context) error {
+		cm, err := client.CoreV1().ConfigMaps(metav1.NamespaceSystem).Get(ctx, name, metav1.GetOptions{})
+		if err == nil {
+			text = []byte(cm.Data[key])
+		}
+		return err
+	})
+	return text, err
+}
+
+// chooseImage chooses and validates the new nodes' image and runtimes.
+func (a *addition) chooseImage(ctx context.Context) error {
+	if a.add.OCIRuntime == "" && (a.add.Runtime == "" || a.add.Runtime == a.source.NodeConf.Runtime) {
+		a.add.OCIRuntime = a.source.NodeConf.OCIRuntime
+	}
+	if a.add.Runtime == "" {
+		a.add.Runtime = a.source.NodeConf.Runtime
+	}
+	want := clusterconfig.Node{Runtime: a.add.Runtime, OCIRuntime: a.add.OCIRuntime}
+	ref := a.add.Image
+	if ref == "" {
+		ref = a.imageWith(want)
+	}
+	if err := nodeimages.Offer(ctx, a.Env, ref, a.Reporter); err != nil {
+		return err
+	}
+	img, err := a.env.Provider.Image(ctx, ref)
+	if errors.Is(err, provider.ErrNotFound) {
+		return fmt.Errorf("image %q: %w", ref, cluster.ErrNoImage)
+	}
+	if err != nil {
+		return err
+	}
+	m, err := nodeimages.ManifestOf(img)
+	if err != nil {
+		return fmt.Errorf("image %q: %w", ref, err)
+	}
+	held, err := nodeimages.RunsOf(want, m)
+	if err != nil {
+		return &cluster.InputError{Err: failure.With(fmt.Errorf("image %q: %w", ref, err), failure.Hint("use --image to choose an image with that runtime; kluster get images lists the available images"))}
+	}
+	if err := a.checkVersion(m.Kubernetes); err != nil {
+		return &cluster.InputError{Err: fmt.Errorf("image %q: %w", ref, err)}
+	}
+	if a.controlPlanesAdded() {
+		if err := nodeimages.CheckControlPlane(a.Facts.APIBalancer, m); err != nil {
+			return &cluster.InputError{Err: fmt.Errorf("image %q: %w", ref, err)}
+		}
+	}
+	layers, err := nodeimages.LayersOf(img)
+	if err != nil {
+		return fmt.Errorf("image %q: %w", ref, err)
+	}
+	a.add.Image, a.Layers[ref], a.Runs[""] = ref, layers, held
+	a.Cfg.KubernetesVersion = m.Kubernetes
+	return nil
+}
+
+// imageWith returns the image of an existing node that has the requested runtimes. It prefers the
+// source node's image, which is also the fallback.
+func (a *addition) imageWith(want clusterconfig.Node) string {
+	for _, n := range append([]cluster.Member{a.source}, a.existing...) {
+		if nodeimages.NodeHas(n.Node, want, a.cluster.facts.Kubernetes) {
+			return n.Image
+		}
+	}
+	return a.source.Image
+}
+
+// checkVersion checks an image's Kubernetes version. A worker must satisfy the version skew policy,
+// and a control plane must match the cluster exactly.
+func (a *addition) checkVersion(version string) error {
+	own := a.cluster.facts.Kubernetes
+	if a.controlPlanesAdded() && version != own {
+		return fmt.Errorf("contains Kubernetes %s, but a control plane must match the cluster version %s", version, own)
+	}
+	return clusterconfig.CheckSkew(version, own)
+}
+
+// chooseNodes assigns unused names and addresses to the new nodes.
+func (a *addition) chooseNodes(context.Context) error {
+	if n := len(a.existing) + a.add.Count; n > clusterconfig.MaxNodes {
+		return &cluster.InputError{Err: fmt.Errorf("a cluster can have at most %d nodes, but this one would have %d", clusterconfig.MaxNodes, n)}
+	}
+	if err := a.checkPodCIDRs(); err != nil {
+		return err
+	}
+	a.Addrs = map[string][]netip.Addr{}
+	names, addrs := a.freeNames(), a.freeAddrs()
+	if len(addrs) < a.add.Count {
+		return cluster.UnfitError(
+			fmt.Errorf("not enough static addresses in the cluster's network %s: %d free, %d needed", cluster.Joined(a.Facts.Subnets), len(addrs), a.add.Count),
+			"create the cluster with a larger networking.nodeSubnet; the remaining addresses are reserved for LoadBalancer Services")
+	}
+	for i := range a.add.Count {
+		n := clusterconfig.Node{Name: names[i], Role: a.add.Role, Runtime: a.add.Runtime, OCIRuntime: a.add.OCIRuntime}
+		if a.controlPlanesAdded() {
+			n.Taints, n.KeepExcludeLB = a.controlPlaneTaints()
+		}
+		a.Addrs[n.Name], a.Image[n.Name], a.Runs[n.Name] = addrs[i], a.add.Image, a.Runs[""]
+		a.Cfg.Nodes = append(a.Cfg.Nodes, n)
+	}
+	if note := evenNote(a.Cfg.Name, len(cluster.APIServersOf(a.existing))+a.add.Count); a.controlPlanesAdded() && note != "" {
+		a.Note(note)
+	}
+	return nil
+}
+
+// checkPodCIDRs checks that the pod subnets have room for another pod CIDR of the current size for
+// each new node.
+func (a *addition) checkPodCIDRs() error {
+	for _, subnet := range a.Cfg.Networking.PodSubnets {
+		for _, n := range a.cluster.nodes {
+			for _, text := range n.Spec.PodCIDRs {
+				own, err := netip.ParsePrefix(text)
+				if err != nil || !subnet.Overlaps(own) {
+					continue
+				}
+				bits := own.Bits() - subnet.Bits()
+				if need := len(a.cluster.nodes) + a.add.Count; bits >= 0 && bits < 16 && 1<<bits < need {
+					return cluster.UnfitError(fmt.Errorf("pod subnet %s has room for %d nodes with a /%d each, but the cluster would have %d", subnet, 1<<bits, own.Bits(), need),
+						"create the cluster with a larger networking.podSubnet")
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// controlPlaneTaints returns the source node's control-plane taints, and whether it is excluded
+// from LoadBalancer Services.
+func (a *addition) controlPlaneTaints() (taints []clusterconfig.Taint, keepExclude bool) {
+	i := slices.IndexFunc(a.cluster.nodes, func(n corev1.Node) bool { return n.Name == a.source.Name })
+	if i < 0 {
+		return nil, false
+	}
+	for _, t := range a.cluster.nodes[i].Spec.Taints {
+		if t.Key == controlPlaneLabel {
+			taints = append(taints, clusterconfig.Taint{Key: t.Key, Value: t.Value, Effect: string(t.Effect)})
+		}
+	}
+	_, keepExclude = a.cluster.nodes[i].Labels[provision.ExcludeLabel]
+	return taints, keepExclude
+}
+
+// controlPlaneLabel is the key of kubeadm's control-plane label and taint.
+const controlPlaneLabel = "node-role.kubernetes.io/control-plane"
+
+// freeNames returns the lowest-numbered names that no container or Node object uses.
+func (a *addition) freeNames() []string {
+	taken := map[string]bool{}
+	for _, n := range a.existing {
+		taken[n.Name] = true
+	}
+	for _, n := range a.cluster.nodes {
+		taken[n.Name] = true
+	}
+	var names []string
+	for i := 1; len(names) < a.add.Count; i++ {
+		if name := a.Facts.Naming.Node(a.Cfg.Name, a.add.Role, i); !taken[name] {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// freeAddrs returns the unused static addresses, as one address per IP family for each node. They
+// all precede the LoadBalancer pool, which never changes.
+func (a *addition) freeAddrs() [][]netip.Addr {
+	taken := map[netip.Addr]bool{}
+	for _, n := range a.machines {
+		for _, addr := range n.Addrs {
+			taken[addr] = true
+		}
+	}
+	var free [][]netip.Addr
+	for i := range clusterconfig.MaxNodes + len(a.existing) {
+		var addrs []netip.Addr
+		for _, p := range a.Facts.Subnets {
+			if addr := cluster.NodeAddr(p, i); !taken[addr] && addr.Less(a.endOfNodes(p)) {
+				addrs = append(addrs, addr)
+			}
+		}
+		if len(addrs) == len(a.Facts.Subnets) {
+			free = append(free, addrs)
+		}
+	}
+	return free
+}
+
+// endOfNodes returns the first address after the node range of a subnet. The address just before
+// the LoadBalancer pool is reserved for a registry.
+func (a *addition) endOfNodes(p netip.Prefix) netip.Addr {
+	for _, r := range a.source.NodeConf.BalancerAddrs {
+		if p.Contains(r.First) {
+			if registry := cluster.BalancerRange(p).Addr().Prev(); registry.Less(r.First) {
+				return registry
+			}
+			return r.First
+		}
+	}
+	return cluster.DynamicRange(p).Addr()
+}
+
+// checkEtcd checks that all etcd members are healthy before more are added.
+func (a *addition) checkEtcd(ctx context.Context) error {
+	if !a.controlPlanesAdded() || a.cluster.facts.ExternalEtcd {
+		return nil
+	}
+	machines := cluster.MachinesIn(a.existing)
+	e, err := findEtcd(ctx, a.env, machines)
+	if err != nil {
+		return cluster.UnfitError(err, "run kluster get nodes to see which nodes are running")
+	}
+	members, err := e.members(ctx)
+	if err != nil {
+		return err
+	}
+	healthy := e.healthy(ctx, members, machines)
+	for _, m := range members {
+		if !healthy[m.ID] {
+			return cluster.UnfitError(fmt.Errorf("etcd member %q is not responding, so adding another member would put the quorum at risk", m.Name),
+				"start or remove its node first: kluster node start %[1]s, or kluster node remove %[1]s", m.Name)
+		}
+	}
+	return nil
+}

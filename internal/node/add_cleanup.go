@@ -1,0 +1,127 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/drain"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// clearAdded removes the nodes left by killed adds and returns their names. The caller holds the
+// lock, so no add is running. Such a node may have become Ready and been used since; it is kept if
+// removing it would require --force.
+func clearAdded(ctx context.Context, env *cluster.Env, name string) ([]string, error) {
+	nodes, err := env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: name, cluster.AddedLabel: ""})
+	if err != nil {
+		return nil, err
+	}
+	var unused []provider.Node
+	for _, n := range nodes {
+		err := env.Provider.Stat(ctx, n.ID, nodespec.JoinedFile)
+		if err == nil {
+			continue
+		}
+		if !errors.Is(err, provider.ErrNotFound) {
+			return nil, err
+		}
+		switch err := checkUnused(ctx, env, name, n); {
+		case err == nil:
+			unused = append(unused, n)
+		case errors.As(err, new(*cluster.InputError)):
+			env.Reporter.Note("keeping %s, left by an interrupted node add: %v", n.Name, err)
+		default:
+			return nil, err
+		}
+	}
+	names := cluster.NodeNames(unused)
+	if len(names) > 0 {
+		env.Reporter.Note("removing %s, left by an interrupted node add", strings.Join(names, ", "))
+	}
+	return names, removeAdded(ctx, env, name, unused)
+}
+
+// checkUnused returns an InputError if removing a node would lose volumes or pods.
+func checkUnused(ctx context.Context, env *cluster.Env, name string, n provider.Node) error {
+	client, _, err := env.ClientsOf(ctx, name)
+	if err != nil {
+		return err
+	}
+	if err := checkVolumes(ctx, client, n.Name); err != nil {
+		return err
+	}
+	return (&drain.Node{Env: env, Machine: n, Client: client}).LosesPods(ctx)
+}
+
+// removeAdded removes nodes whose add did not complete. It removes their etcd members first, while
+// there is still a quorum, and then their containers and Node objects.
+func removeAdded(ctx context.Context, env *cluster.Env, name string, nodes []provider.Node) error {
+	if len(nodes) == 0 {
+		return nil
+	}
+	machines, err := env.Existing(ctx, name)
+	if err != nil {
+		return err
+	}
+	left := slices.DeleteFunc(slices.Clone(machines), func(n provider.Node) bool { return slices.Contains(cluster.NodeNames(nodes), n.Name) })
+	var errs []error
+	for _, n := range nodes {
+		if cluster.IsControlPlane(n) {
+			errs = append(errs, forgetMember(ctx, env, left, n))
+		}
+	}
+	if err := errors.Join(errs...); err != nil {
+		return err // removing the container of a voting member could break the quorum
+	}
+	if existing, err := env.Members(ctx, left); err != nil {
+		errs = append(errs, err)
+	} else {
+		errs = append(errs, env.TellAPIServers(ctx, existing, cluster.Balancers(left), cluster.APIServersOf(existing)))
+	}
+	for _, n := range nodes {
+		errs = append(errs, env.Provider.Remove(ctx, provider.Selector{nodespec.LabelCluster: name, nodespec.LabelNode: n.Name}))
+	}
+	return errors.Join(append(errs, deleteNodeObjects(ctx, env, name, cluster.NodeNames(nodes)))...)
+}
+
+// forgetMember stops a new node from joining, and removes its etcd member if it already has one.
+func forgetMember(ctx context.Context, env *cluster.Env, left []provider.Node, n provider.Node) error {
+	if n.State == provider.StateRunning {
+		// Ignore errors: systemd may not be running in the node.
+		_ = env.Provider.Exec(ctx, n.ID, provider.Command{Args: []string{"systemctl", "stop", "kluster-bootstrap.service"}})
+	}
+	members, err := env.Members(ctx, left)
+	if err != nil {
+		return err
+	}
+	e, err := findEtcd(ctx, env, cluster.MachinesIn(members))
+	if err != nil {
+		return err
+	}
+	list, err := e.members(ctx)
+	if err != nil {
+		return err
+	}
+	if member, ok := memberOf(list, n); ok {
+		return e.remove(ctx, member)
+	}
+	return nil
+}
+
+// deleteNodeObjects deletes the Node objects and pods of removed nodes. Kubernetes would take
+// minutes to clean up the pods.
+func deleteNodeObjects(ctx context.Context, env *cluster.Env, cluster string, names []string) error {
+	client, _, err := env.ClientsOf(ctx, cluster)
+	if err != nil {
+		return err
+	}
+	var errs []error
+	for _, name := range names {
+		errs = append(errs, deleteNodeObject(ctx, client, name), deletePodsOf(ctx, client, name))
+	}
+	return errors.Join(errs...)
+}

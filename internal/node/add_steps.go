@@ -1,0 +1,250 @@
+package node
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/kluster-project/kluster/internal/addon"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/kube/kubeadm"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// collect reads the shared files from the source node and renders each new node's kubeadm
+// configuration.
+func (a *addition) collect(ctx context.Context) (err error) {
+	if a.shared, err = a.env.ReadShared(ctx, a.source.Node, a.cluster.facts.Mounted); err != nil {
+		return err
+	}
+	a.CA, a.Kubeadm, a.joins = a.shared.CA, map[string]kubeadm.Node{}, map[string]nodespec.File{}
+	for _, n := range a.Cfg.Nodes {
+		runtime, err := a.KubeadmRuntime(n)
+		if err != nil {
+			return err
+		}
+		part, err := kubeadm.RenderJoin(kubeadm.JoinInput{
+			Cluster: a.cluster.config, Kubelet: a.cluster.kubelet, Kubernetes: a.Cfg.KubernetesVersion,
+			Node: n, Addrs: a.Addrs[n.Name], DualStack: len(a.Cfg.Networking.PodSubnets) > 1, Runtime: runtime, CA: a.CA.CACertificate(),
+			KubeadmDefaults: a.Cfg.KubeadmDefaults,
+		})
+		if err != nil {
+			return fmt.Errorf("node %s: %w", n.Name, err)
+		}
+		a.Kubeadm[n.Name], a.joins[n.Name] = part.Node, part.Join
+	}
+	return nil
+}
+
+// createNodes creates and starts the new containers concurrently.
+func (a *addition) createNodes(ctx context.Context) error {
+	env, err := a.proxies(ctx)
+	if err != nil {
+		return err
+	}
+	return a.MakeNodes(ctx, func(ctx context.Context, n clusterconfig.Node) (provider.Node, error) {
+		files, err := a.files(n)
+		if err != nil {
+			return provider.Node{}, err
+		}
+		spec, err := a.NodeSpec(ctx, n, env)
+		if err != nil {
+			return provider.Node{}, err
+		}
+		node, err := a.env.Provider.CreateNode(ctx, spec)
+		if err != nil {
+			return provider.Node{}, err
+		}
+		return node, a.FillAndStart(ctx, node, files)
+	})
+}
+
+var proxyNames = []string{"HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY", "ALL_PROXY"}
+
+// proxies returns the source node's proxy variables, with the new nodes added to NO_PROXY.
+func (a *addition) proxies(ctx context.Context) (map[string]string, error) {
+	var out bytes.Buffer
+	if err := a.env.Provider.Exec(ctx, a.source.ID, provider.Command{Args: []string{"env", "--null"}, Stdout: &out}); err != nil {
+		return nil, fmt.Errorf("reading the proxy settings of %s: %w", a.source.Name, err)
+	}
+	env := map[string]string{}
+	for pair := range strings.SplitSeq(out.String(), "\x00") {
+		name, value, _ := strings.Cut(pair, "=")
+		if upper := strings.ToUpper(name); slices.Contains(proxyNames, upper) {
+			if upper == "NO_PROXY" && value != "" {
+				for _, n := range a.Cfg.Nodes {
+					value += "," + n.Name
+				}
+			}
+			env[name] = value
+		}
+	}
+	return env, nil
+}
+
+// files returns all files to copy into a new node before its first start.
+func (a *addition) files(n clusterconfig.Node) ([]nodespec.File, error) {
+	own, err := a.OwnFiles(n, a.nodeConf(n))
+	if err != nil {
+		return nil, err
+	}
+	if a.mayNeedNetwork() {
+		own = provision.WithoutKubelet(own)
+	}
+	if n.Role != nodespec.RoleControlPlane {
+		return slices.Concat(own, a.shared.Every, a.CA.WorkerFiles()), nil
+	}
+	mark := func(f nodespec.File) bool { return f.Path == nodespec.ReadyFile } // written last, by record
+	others := slices.DeleteFunc(slices.Clone(a.shared.ControlPlanes), mark)
+	return slices.Concat(own, a.shared.Every, a.shared.Authority, others), nil
+}
+
+// nodeConf returns a new node's configuration, derived from the source node's.
+func (a *addition) nodeConf(n clusterconfig.Node) nodespec.Node {
+	conf := a.source.NodeConf
+	conf.Name, conf.Role, conf.Runtime, conf.OCIRuntime, conf.Addrs = n.Name, n.Role, n.Runtime, n.OCIRuntime, a.Addrs[n.Name]
+	conf.APIServers = cluster.AddrsOf(cluster.APIServersOf(a.existing))
+	if n.Role == nodespec.RoleControlPlane {
+		conf.APIServers = append(conf.APIServers, netip.AddrPortFrom(conf.Addrs[0], nodespec.APIServerPort).String())
+	}
+	conf.RuntimePatches = common(a.existing, func(t nodespec.Node) []string { return t.RuntimePatches })
+	conf.RuntimeJSONPatches = common(a.existing, func(t nodespec.Node) []string { return t.RuntimeJSONPatches })
+	return conf
+}
+
+// common returns the values that all nodes share, in the first node's order. This separates
+// cluster-wide patches from per-node ones.
+func common(nodes []cluster.Member, of func(nodespec.Node) []string) []string {
+	all := slices.Clone(of(nodes[0].NodeConf))
+	for _, n := range nodes[1:] {
+		all = slices.DeleteFunc(all, func(text string) bool { return !slices.Contains(of(n.NodeConf), text) })
+	}
+	return all
+}
+
+// bounded applies the timeout to a step, so that a hung engine or node cannot hold the cluster lock
+// forever.
+func (a *addition) bounded(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, a.add.Wait, cluster.LateReady(a.add.Wait))
+}
+
+// joinControlPlanes joins the new control planes one at a time.
+func (a *addition) joinControlPlanes(ctx context.Context, step status.Step) error {
+	if !a.controlPlanesAdded() {
+		return status.Skip("not needed for workers")
+	}
+	for _, n := range a.Cfg.Nodes {
+		step.Detail(n.Name)
+		node := a.Nodes[n.Name]
+		if err := a.WaitBooted(ctx, node); err != nil {
+			return err
+		}
+		err := a.env.PutFiles(ctx, node,
+			a.joins[n.Name], nodespec.File{Path: nodespec.JoinConf, Mode: 0o600, Data: a.shared.Admin}, nodespec.File{Path: nodespec.JoinTurn, Mode: 0o600})
+		if err != nil {
+			return err
+		}
+		if err := a.env.Provider.Exec(ctx, node.ID, provider.Command{Args: []string{"kluster-node", "await", "bootstrap"}}); err != nil {
+			return fmt.Errorf("joining %s: %w", n.Name, err)
+		}
+	}
+	return nil
+}
+
+// waitReady waits until the new nodes are usable.
+func (a *addition) waitReady(ctx context.Context, step status.Step) error {
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error { return a.WaitNodes(ctx, step, a.expectReady) })
+	for _, n := range a.Cfg.Nodes {
+		group.Go(func() error { return a.WaitBooted(ctx, a.Nodes[n.Name]) })
+		if a.controlPlanesAdded() {
+			group.Go(func() error { return a.waitOwnAPI(ctx, a.Nodes[n.Name]) })
+		}
+	}
+	return group.Wait()
+}
+
+// waitOwnAPI waits until a control plane's local API server is ready.
+func (a *addition) waitOwnAPI(ctx context.Context, n provider.Node) error {
+	last := errors.New("not checked yet")
+	err := a.Poll(ctx, func(ctx context.Context) (bool, error) {
+		last = a.env.OwnAPIServes(ctx, n)
+		return last == nil, nil
+	})
+	if err != nil {
+		return fmt.Errorf("waiting for the API server of %s (%w): %w", n.Name, last, err)
+	}
+	return nil
+}
+
+// labelNodes labels the new nodes and creates RuntimeClasses for any OCI runtimes that they
+// introduce.
+func (a *addition) labelNodes(ctx context.Context) error {
+	if err := a.LabelNodes(ctx); err != nil {
+		return err
+	}
+	return addon.ApplyRuntimeClasses(ctx, a.Dynamic, a.Classes())
+}
+
+// announce adds the new API servers to all nodes and the load balancer.
+func (a *addition) announce(ctx context.Context) error {
+	if !a.controlPlanesAdded() {
+		return status.Skip("unchanged")
+	}
+	servers := cluster.APIServersOf(a.existing)
+	for _, n := range a.Cfg.Nodes {
+		node := a.Nodes[n.Name]
+		node.Addrs = a.Addrs[n.Name]
+		servers = append(servers, cluster.APIServersOf([]cluster.Member{{Node: node}})...)
+	}
+	all, err := a.membersNow(ctx)
+	if err != nil {
+		return err
+	}
+	return a.env.TellAPIServers(ctx, all, cluster.Balancers(a.machines), servers)
+}
+
+// membersNow returns the cluster's nodes, including the new ones.
+func (a *addition) membersNow(ctx context.Context) ([]cluster.Member, error) {
+	machines, err := a.env.Existing(ctx, a.Cfg.Name)
+	if err != nil {
+		return nil, err
+	}
+	return a.env.Members(ctx, machines)
+}
+
+// restoreAPIServers rolls back announce.
+func (a *addition) restoreAPIServers(ctx context.Context) error {
+	if !a.controlPlanesAdded() {
+		return nil
+	}
+	existing, err := a.env.Members(ctx, cluster.MachinesIn(a.existing))
+	if err != nil {
+		return err
+	}
+	return a.env.TellAPIServers(ctx, existing, cluster.Balancers(a.machines), cluster.APIServersOf(existing))
+}
+
+// record writes the marker files that make the new nodes permanent members of the cluster.
+func (a *addition) record(ctx context.Context) error {
+	for _, n := range a.Cfg.Nodes {
+		marks := []nodespec.File{{Path: nodespec.JoinedFile, Mode: 0o644}}
+		if n.Role == nodespec.RoleControlPlane {
+			marks = append(marks, nodespec.File{Path: nodespec.ReadyFile, Mode: 0o644, Data: []byte(a.ID + "\n")})
+		}
+		if err := a.env.PutFiles(ctx, a.Nodes[n.Name], marks...); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,15 @@
+package node
+
+import (
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/create"
+	"github.com/kluster-project/kluster/internal/testing/clustertest"
+)
+
+func wanted(t *testing.T, name string, nodes int) create.Options {
+	t.Helper()
+	return create.Options{Config: clustertest.Config(t, name, nodes), Wait: 10 * time.Second, Kubeconfig: filepath.Join(t.TempDir(), "config")}
+}

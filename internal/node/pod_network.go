@@ -1,0 +1,35 @@
+package node
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/kluster-project/kluster/internal/addon"
+	"github.com/kluster-project/kluster/internal/base/status"
+)
+
+// mayNeedNetwork reports whether the pod network may be an add-on. Node images do not include
+// add-on images, so they must be loaded into new nodes.
+
+func (a *addition) mayNeedNetwork() bool { return addon.MayBeNetwork(a.source.NodeConf.CNI) }
+
+// loadNetwork loads the pod network's images into the new nodes before starting their kubelets,
+// because its pods are the first to be scheduled there.
+func (a *addition) loadNetwork(ctx context.Context, step status.Step) error {
+	for _, n := range a.Nodes {
+		if err := a.WaitBooted(ctx, n); err != nil {
+			return err
+		}
+	}
+	nodes := slices.Collect(maps.Values(a.Nodes))
+	if err := addon.LoadNetwork(ctx, a.env, a.source.NodeConf.CNI, a.Dynamic, nodes, step); err != nil {
+		return err
+	}
+	for _, n := range nodes {
+		if err := a.StartKubelet(ctx, n); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,249 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/drain"
+	"github.com/kluster-project/kluster/internal/kube/kubeadm"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// check verifies that the node can be removed safely.
+func (r *removal) check(ctx context.Context, step status.Step) error {
+	if err := r.inspect(ctx); err != nil {
+		return err
+	}
+	if r.isControl || r.node == nil { // a node without a container may have been a control plane
+		others := slices.DeleteFunc(slices.Clone(r.machines), func(n provider.Node) bool { return n.Name == r.name })
+		if err := cluster.Unpaused(r.opt.Cluster, others); err != nil {
+			return err
+		}
+	}
+	if err := r.checkEtcd(ctx); err != nil {
+		return err
+	}
+	if err := r.checkData(ctx); err != nil {
+		return err
+	}
+	if !r.canDrain(ctx) {
+		return nil
+	}
+	if err := r.drainer.RefuseDrain(ctx); err != nil {
+		return err
+	}
+	return r.drainer.AwaitBudgets(ctx, step)
+}
+
+// inspect looks up the node and the rest of the cluster.
+func (r *removal) inspect(ctx context.Context) (err error) {
+	if r.machines, err = r.env.Existing(ctx, r.opt.Cluster); err != nil {
+		return err
+	}
+	if r.existing, err = r.env.Members(ctx, r.machines); err != nil {
+		return err
+	}
+	if i := slices.IndexFunc(r.existing, func(n cluster.Member) bool { return n.Name == r.name }); i >= 0 {
+		r.node, r.isControl = &r.existing[i], cluster.IsControlPlane(r.existing[i].Node)
+	}
+	if r.client, _, err = r.env.ClientsOf(ctx, r.opt.Cluster); err != nil {
+		return err
+	}
+	r.drainer = &drain.Node{
+		Env: r.env, Machine: provider.Node{Name: r.name}, Cluster: cluster.MachinesIn(r.existing), Client: r.client,
+		Force: r.opt.Force, Work: cluster.RemoveWork.Name,
+	}
+	if r.node != nil {
+		r.drainer.Machine = r.node.Node
+	}
+	return nil
+}
+
+// checkEtcd checks that etcd keeps its quorum without the node. If no other member responds, the
+// membership cannot be changed, even with --force.
+func (r *removal) checkEtcd(ctx context.Context) error {
+	if r.node != nil && !r.isControl {
+		return nil
+	}
+	machines := cluster.MachinesIn(r.existing)
+	e, err := findEtcd(ctx, r.env, machines, r.name)
+	if err != nil {
+		if external, e := r.externalEtcd(ctx); e != nil || external {
+			return e
+		}
+		return cluster.UnfitError(err, "start the control planes first: kluster start %s", r.opt.Cluster)
+	}
+	members, err := e.members(ctx)
+	if err != nil {
+		return err
+	}
+	own, has := r.memberOf(members)
+	if !has {
+		if r.node == nil {
+			return r.checkNodeExists(ctx)
+		}
+		return nil
+	}
+	r.etcd, r.isControl = &e, true
+	if own.IsLearner {
+		return nil
+	}
+	healthy := e.healthy(ctx, members, machines)
+	return r.checkQuorum(votes{members: voting(members), healthy: healthy, own: own.ID})
+}
+
+// externalEtcd reports whether the cluster uses an external etcd.
+func (r *removal) externalEtcd(ctx context.Context) (external bool, err error) {
+	text, err := configOf(ctx, r.client, "kubeadm-config", "ClusterConfiguration")
+	if err != nil {
+		return false, err
+	}
+	f, err := kubeadm.ReadCluster(text)
+	return f.ExternalEtcd, err
+}
+
+// memberOf finds the node's etcd member, even if its container is gone.
+func (r *removal) memberOf(members []etcdMember) (etcdMember, bool) {
+	if r.node != nil {
+		return memberOf(members, r.node.Node)
+	}
+	i := slices.IndexFunc(members, func(m etcdMember) bool { return m.Name == r.name })
+	if i < 0 {
+		return etcdMember{}, false
+	}
+	return members[i], true
+}
+
+// votes holds etcd's voting members, their health, and the ID of the one to remove.
+type votes struct {
+	members []etcdMember
+	healthy map[string]bool
+	own     string
+}
+
+// countHealthy returns the number of healthy members other than except.
+func (v votes) countHealthy(except string) int {
+	n := 0
+	for _, m := range v.members {
+		if v.healthy[m.ID] && m.ID != except {
+			n++
+		}
+	}
+	return n
+}
+
+// unhealthy returns the names of the remaining members that do not respond.
+func (v votes) unhealthy() []string {
+	var names []string
+	for _, m := range v.members {
+		if !v.healthy[m.ID] && m.ID != v.own {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
+// checkQuorum returns an error if etcd has no quorum now, or would have none after the removal.
+func (r *removal) checkQuorum(v votes) error {
+	all := len(v.members)
+	if now := v.countHealthy(""); now < cluster.Quorum(all) {
+		return cluster.UnfitError(
+			fmt.Errorf("etcd has no quorum: %d of %d voting members healthy, %d required", now, all, cluster.Quorum(all)),
+			"start %s first; removing a member requires a quorum, even with --force", strings.Join(v.unhealthy(), ", "))
+	}
+	left := v.countHealthy(v.own)
+	if left >= cluster.Quorum(all-1) || r.opt.Force {
+		return nil
+	}
+	return cluster.UnfitError(
+		fmt.Errorf("etcd would lose quorum: %d of %d remaining voting members healthy, %d required", left, all-1, cluster.Quorum(all-1)),
+		"start or remove %s first, or use --force to remove this node anyway", strings.Join(v.unhealthy(), ", "))
+}
+
+// checkNodeExists returns a NotFoundError if the node has no Node object.
+func (r *removal) checkNodeExists(ctx context.Context) error {
+	_, err := r.drainer.Object(ctx)
+	if apierrors.IsNotFound(err) {
+		return &cluster.NotFoundError{Kind: "node", Name: r.name, Known: cluster.NodeNames(cluster.MachinesIn(r.existing))}
+	}
+	return err
+}
+
+// checkData rejects a removal that would lose volumes, unless it is forced.
+func (r *removal) checkData(ctx context.Context) error {
+	if r.opt.Force || r.node == nil {
+		return nil
+	}
+	return checkVolumes(ctx, r.client, r.name)
+}
+
+// checkVolumes returns an InputError if any PersistentVolumes are stored on a node.
+func checkVolumes(ctx context.Context, client kubernetes.Interface, node string) error {
+	var lost []string
+	err := cluster.Persist(ctx, "listing volumes", func(ctx context.Context) error {
+		list, err := client.CoreV1().PersistentVolumes().List(ctx, metav1.ListOptions{})
+		if err != nil {
+			return err
+		}
+		lost = nil
+		for _, v := range list.Items {
+			if livesOn(&v, node) {
+				lost = append(lost, claimOf(&v))
+			}
+		}
+		return nil
+	})
+	if err != nil || len(lost) == 0 {
+		return err
+	}
+	return &cluster.InputError{Err: failure.With(fmt.Errorf("persistent volumes stored on the node would be lost: %s", strings.Join(lost, ", ")),
+		failure.Hint("delete the PVCs first, or use --force to discard the data"))}
+}
+
+// livesOn reports whether a volume's node affinity pins it to the given node.
+func livesOn(v *corev1.PersistentVolume, node string) bool {
+	if v.Spec.NodeAffinity == nil || v.Spec.NodeAffinity.Required == nil {
+		return false
+	}
+	for _, term := range v.Spec.NodeAffinity.Required.NodeSelectorTerms {
+		for _, e := range term.MatchExpressions {
+			if e.Key == corev1.LabelHostname && e.Operator == corev1.NodeSelectorOpIn && slices.Equal(e.Values, []string{node}) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func claimOf(v *corev1.PersistentVolume) string {
+	if c := v.Spec.ClaimRef; c != nil {
+		return c.Namespace + "/" + c.Name
+	}
+	return v.Name
+}
+
+// canDrain reports whether the node can be drained. Pods never terminate on a node that is stopped
+// or whose kubelet is unresponsive.
+func (r *removal) canDrain(ctx context.Context) bool {
+	if !r.isRunning() {
+		return false
+	}
+	n, err := r.drainer.Object(ctx)
+	return err == nil && kubeletReports(n)
+}
+
+// kubeletReports reports whether a node's kubelet is posting its status, Ready or not.
+func kubeletReports(n *corev1.Node) bool {
+	i := slices.IndexFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool { return c.Type == corev1.NodeReady })
+	return i >= 0 && n.Status.Conditions[i].Status != corev1.ConditionUnknown
+}

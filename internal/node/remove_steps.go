@@ -1,0 +1,219 @@
+package node
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/drain"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// cordon cordons the node, unless it has no Node object.
+func (r *removal) cordon(ctx context.Context) error {
+	return cluster.Ignore(r.drainer.Cordon(ctx), apierrors.IsNotFound)
+}
+
+func (r *removal) uncordon(ctx context.Context) error {
+	return cluster.Ignore(r.drainer.Uncordon(ctx), apierrors.IsNotFound)
+}
+
+func (r *removal) drain(ctx context.Context, step status.Step) error {
+	if !r.canDrain(ctx) {
+		return status.Skip("the kubelet is not responding")
+	}
+	if err := r.drainer.Drain(ctx, step); err != nil {
+		return err
+	}
+	r.drained = true
+	return nil
+}
+
+// leaveAPI stops routing new API connections to a control plane.
+func (r *removal) leaveAPI(ctx context.Context) error {
+	if !r.isControl {
+		return status.Skip("not needed for workers")
+	}
+	return r.env.TellAPIServers(ctx, r.others(), cluster.Balancers(r.machines), cluster.APIServersOf(r.others()))
+}
+
+func (r *removal) returnToAPI(ctx context.Context) error {
+	if !r.isControl {
+		return nil
+	}
+	now, err := r.env.Members(ctx, cluster.MachinesIn(r.existing))
+	if err != nil {
+		return err
+	}
+	return r.env.TellAPIServers(ctx, now, cluster.Balancers(r.machines), cluster.APIServersOf(now))
+}
+
+// sweepTime is the timeout for the final cleanup in the API.
+const sweepTime = 30 * time.Second
+
+// apiServerGrace is the API server's shutdown grace period in seconds. It finishes pending requests
+// quickly but then waits for open watches, and some clients on its own node have no other server to
+// move to.
+const apiServerGrace = "5"
+
+// stopServices stops the kubelet, so that it cannot re-register the node or restart containers, and
+// then shuts down the API server gracefully.
+func (r *removal) stopServices(ctx context.Context) error {
+	if !r.isRunning() {
+		return status.Skip("the node is not running")
+	}
+	_ = r.env.MarkChanging(ctx, r.node.Node, cluster.RemoveWork.Name) // a node with a full disk must be removable
+	err := r.exec(ctx, nil, "systemctl", "stop", "kubelet")
+	if err == nil && r.isControl {
+		err = r.stopAPIServer(ctx)
+	}
+	if err != nil && r.opt.Force && ctx.Err() == nil {
+		r.env.Reporter.Note("could not stop the services on %s; continuing because of --force: %v", r.name, err)
+		return nil
+	}
+	return err
+}
+
+func (r *removal) stopAPIServer(ctx context.Context) error {
+	runtime, err := r.env.RuntimeOf(ctx, r.node.Node)
+	if err != nil || runtime.InKubelet() { // a runtime built into the kubelet has stopped with it
+		return err
+	}
+	crictl := func(out *bytes.Buffer, args ...string) error {
+		return r.exec(ctx, out, append(append([]string{}, runtime.Debug...), args...)...)
+	}
+	var ids bytes.Buffer
+	if err := crictl(&ids, "ps", "--quiet", "--name", "^kube-apiserver$"); err != nil {
+		return err
+	}
+	for _, id := range strings.Fields(ids.String()) {
+		if err := crictl(nil, "stop", "--timeout", apiServerGrace, id); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *removal) startServices(ctx context.Context) error {
+	if !r.isRunning() {
+		return nil
+	}
+	return errors.Join(r.exec(ctx, nil, "systemctl", "start", "kubelet"), r.env.MarkChanging(ctx, r.node.Node, ""))
+}
+
+// exec runs a command in the node.
+func (r *removal) exec(ctx context.Context, out *bytes.Buffer, args ...string) error {
+	cmd := provider.Command{Args: args}
+	if out != nil {
+		cmd.Stdout = out
+	}
+	return r.env.Provider.Exec(ctx, r.node.ID, cmd)
+}
+
+// leaveEtcd removes the node's etcd member. It ignores cancellation once started, because the
+// outcome decides whether to roll back.
+func (r *removal) leaveEtcd(ctx context.Context, step status.Step) error {
+	if r.etcd == nil {
+		return status.Skip("the node has no etcd member")
+	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
+	defer cancel()
+	members, err := r.etcd.members(ctx)
+	if err != nil {
+		return err
+	}
+	own, has := r.memberOf(members)
+	if !has {
+		return nil
+	}
+	if via, ok := memberOf(members, r.etcd.via); ok && r.isRunning() {
+		etcd{r.env, r.node.Node}.transferLeadership(ctx, r.node.Addrs[0], own, via.ID)
+	}
+	err = r.etcd.remove(ctx, own)
+	if err == nil {
+		return nil
+	}
+	if now, e := r.etcd.members(ctx); e == nil {
+		if _, has := r.memberOf(now); !has {
+			return nil // the member was removed, and only the response was lost
+		}
+	}
+	if r.opt.Force {
+		step.Note("could not remove the etcd member of %s (%v); run kluster node remove %s again once etcd has a quorum", r.name, err, r.name)
+		return nil
+	}
+	return err
+}
+
+// forgetNode deletes the Node object. The kubelet is stopped by now, so it cannot re-register.
+func (r *removal) forgetNode(ctx context.Context) error {
+	return deleteNodeObject(ctx, r.client, r.name)
+}
+
+func (r *removal) removeMachine(ctx context.Context) error {
+	if r.node == nil {
+		return status.Skip("already removed")
+	}
+	sel := provider.Selector{nodespec.LabelCluster: r.opt.Cluster, nodespec.LabelNode: r.name}
+	return r.env.Provider.Remove(ctx, sel)
+}
+
+// sweep closes the load balancer's connections to the node and deletes its remaining API objects.
+// With --force, API errors are only warnings, because the quorum may be gone.
+func (r *removal) sweep(ctx context.Context) error {
+	var errs []error
+	if r.isControl {
+		for _, lb := range cluster.Balancers(r.machines) {
+			errs = append(errs, r.env.SettleBalancer(ctx, lb, "cut"))
+		}
+	}
+	bounded, cancel := context.WithTimeout(ctx, sweepTime)
+	defer cancel()
+	err := errors.Join(deleteNodeObject(bounded, r.client, r.name), deletePodsOf(bounded, r.client, r.name))
+	if err != nil && r.opt.Force {
+		r.env.Reporter.Note("could not delete the Node object and pods of %s: %v", r.name, err)
+		err = nil
+	}
+	return errors.Join(append(errs, err)...)
+}
+
+// deleteNodeObject deletes a Node object if it exists.
+func deleteNodeObject(ctx context.Context, client kubernetes.Interface, name string) error {
+	return cluster.Persist(ctx, "deleting Node object "+name, func(ctx context.Context) error {
+		return cluster.Ignore(client.CoreV1().Nodes().Delete(ctx, name, metav1.DeleteOptions{}), apierrors.IsNotFound)
+	})
+}
+
+// deletePodsOf force-deletes the pods of a removed node. No kubelet is left to terminate them, and
+// they may block their replacements.
+func deletePodsOf(ctx context.Context, client kubernetes.Interface, name string) error {
+	pods, err := drain.PodsOn(ctx, client, name)
+	if err != nil {
+		return err
+	}
+	now := int64(0)
+	for _, p := range pods {
+		err := cluster.Persist(ctx, "deleting pod "+drain.PodName(p), func(ctx context.Context) error {
+			err := client.CoreV1().Pods(p.Namespace).Delete(ctx, p.Name, metav1.DeleteOptions{
+				GracePeriodSeconds: &now, Preconditions: metav1.NewUIDPreconditions(string(p.UID)),
+			})
+			return cluster.Ignore(err, drain.IsGone)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,23 @@
+package node
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/steps"
+)
+
+const rollbackTimeout = 3 * time.Minute
+
+// rollback configures how Add and Remove roll back.
+var rollback = steps.Back{Title: "rolling back", Time: rollbackTimeout, Untouched: "nothing was changed", Undone: "the changes were rolled back"}
+
+// evenNote returns a warning for an even number of control planes, or "". It is not an error,
+// because scaling and replacing a broken node both pass through an even count.
+func evenNote(cluster string, controlPlanes int) string {
+	if controlPlanes%2 != 0 {
+		return ""
+	}
+	return fmt.Sprintf("%d control planes tolerate no more failures than %d; add another with: kluster node add --role control-plane --cluster %s",
+		controlPlanes, controlPlanes-1, cluster)
+}

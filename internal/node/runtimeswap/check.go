@@ -1,0 +1,64 @@
+package runtimeswap
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+)
+
+// preflightWithTimeout runs preflight under the swap's timeout, because API requests are otherwise
+// retried forever.
+func (s *swap) preflightWithTimeout(ctx context.Context) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, s.opt.Timeout, cluster.LateChange(s.opt.Timeout))
+	defer cancel()
+	return steps.WithCause(ctx, s.preflight(ctx))
+}
+
+// preflight returns an error if the node's runtime cannot be swapped. It changes nothing.
+func (s *swap) preflight(ctx context.Context) error {
+	if s.from.same(s.to) {
+		return nil
+	}
+	for _, check := range []func(*swap, context.Context) error{
+		(*swap).checkNotBuiltIn, (*swap).checkCustomBinaries, (*swap).checkOCI, (*swap).checkNotOnlyNode, (*swap).Refuse,
+	} {
+		if err := check(s, ctx); err != nil {
+			return fmt.Errorf("node %s: %w", s.Machine.Name, err)
+		}
+	}
+	return nil
+}
+
+// check runs preflight and then waits for PodDisruptionBudgets that temporarily block the drain.
+func (s *swap) check(ctx context.Context, step status.Step) error {
+	if err := s.preflight(ctx); err != nil {
+		return err
+	}
+	return s.AwaitBudgets(ctx, step)
+}
+
+// checkNotBuiltIn rejects runtimes that are built into the kubelet, because a swap stops the
+// kubelet first.
+func (s *swap) checkNotBuiltIn(context.Context) error {
+	for _, r := range []cri.Runtime{s.from.runtime, s.to.runtime} {
+		if r.InKubelet() {
+			return &cluster.InputError{Err: failure.With(fmt.Errorf("%s is built into the kubelet and cannot be swapped", r.Name),
+				failure.Hint("add a node with another runtime: kluster node add --runtime containerd"))}
+		}
+	}
+	return nil
+}
+
+func (s *swap) checkNotOnlyNode(context.Context) error {
+	if len(s.Cluster) > 1 || s.opt.Force {
+		return nil
+	}
+	return &cluster.InputError{Err: failure.With(errors.New("swapping the runtime of the only node would make the cluster unavailable"),
+		failure.Hint("use --force to swap it anyway"))}
+}

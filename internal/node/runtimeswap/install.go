@@ -1,0 +1,118 @@
+package runtimeswap
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	nodeimage "github.com/kluster-project/kluster/node-image"
+)
+
+// donors holds the node images that provide the requested runtime, keyed by donorOf. Nodes with the
+// same Kubernetes version and runtimes share a donor.
+type donors map[string]*nodeimages.Parts
+
+func (d donors) close() {
+	for _, parts := range d {
+		parts.Close()
+	}
+}
+
+// needsInstall reports whether the target runtime is missing from the node.
+func (s *swap) needsInstall() bool {
+	return !s.from.same(s.to) && !slices.Contains(s.holds.Runtimes, s.to.runtime.Name)
+}
+
+// donor describes the image to install from: the node's own image plus the target runtime.
+func (s *swap) donor() nodeimages.Options {
+	return nodeimages.Options{Kubernetes: s.holds.Kubernetes, Runtimes: append(slices.Clone(s.image.Runtimes), s.to.runtime.Name)}
+}
+
+func donorOf(s *swap) string { return fmt.Sprint(s.donor()) }
+
+// findDonors finds or builds the donor images for the nodes that lack the target runtime.
+func findDonors(ctx context.Context, env *cluster.Env, swaps []*swap) (donors, error) {
+	catalog, err := nodeimage.LoadCatalog()
+	if err != nil {
+		return nil, err
+	}
+	found := donors{}
+	for _, s := range swaps {
+		if !s.needsInstall() || found[donorOf(s)] != nil {
+			continue
+		}
+		step := env.Reporter.Step("node image", 0)
+		parts, err := nodeimages.OpenParts(ctx, env, s.donor(), catalog.FoldersOf(s.to.runtime.Name), step)
+		step.End(err)
+		if err != nil {
+			found.close()
+			return nil, fmt.Errorf("getting %s for %s: %w; nothing was changed", s.to.runtime.Name, s.Machine.Name, err)
+		}
+		found[donorOf(s)] = parts
+	}
+	return found, nil
+}
+
+// installRuntime installs the target runtime's files on the nodes that lack it. Running workloads
+// are not affected.
+func installRuntime(ctx context.Context, env *cluster.Env, swaps []*swap, from donors, limit time.Duration) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, cluster.LateChange(limit))
+	defer cancel()
+	for donor, parts := range from {
+		var to []nodeparts.Target
+		for _, s := range swaps {
+			if s.needsInstall() && donorOf(s) == donor {
+				s.holds = withRuntime(s.holds, parts.Manifest, s.to.runtime)
+				to = append(to, nodeparts.Target{Node: s.Machine, Volumes: s.to.runtime.Volumes, Holds: s.holds})
+			}
+		}
+		if err := nodeparts.Install(ctx, env, swaps[0].to.runtime.Name, parts, to...); err != nil {
+			return fmt.Errorf("%w; running workloads were not affected", err)
+		}
+	}
+	return nil
+}
+
+// withRuntime returns a node's manifest with a runtime from another image added.
+func withRuntime(holds, from nodespec.Manifest, runtime cri.Runtime) nodespec.Manifest {
+	holds.Runtimes = append(slices.Clone(holds.Runtimes), runtime.Name)
+	holds.Components = slices.Clone(holds.Components)
+	for _, c := range from.Components {
+		if !slices.ContainsFunc(holds.Components, func(own nodespec.ComponentRecord) bool { return own.Name == c.Name }) {
+			holds.Components = append(holds.Components, c)
+		}
+	}
+	return holds
+}
+
+// checkCustomBinaries rejects a node that needs a donor but whose image was built with custom
+// binaries. No donor would have the same container images.
+func (s *swap) checkCustomBinaries(context.Context) error {
+	own, err := nodeimages.OwnPrograms(s.holds)
+	if err != nil || len(own) == 0 || !s.needsInstall() {
+		return err
+	}
+	return &cluster.InputError{Err: failure.With(
+		fmt.Errorf("image %q contains custom binaries (%s), so %s cannot be installed from another image", s.Machine.Image, strings.Join(own, ", "), s.to.runtime.Name),
+		failure.Hint("rebuild the image with --runtime %s, and create a cluster from it", strings.Join(s.donor().Runtimes, ",")))}
+}
+
+// checkOCI checks that the node has the target OCI runtime, and that it works with the target
+// runtime.
+func (s *swap) checkOCI(context.Context) error {
+	if want := ociName(s.to.oci); !slices.Contains(s.classes, want) {
+		return &cluster.InputError{Err: fmt.Errorf("image %q does not contain the OCI runtime %s (available: %s)", s.Machine.Image, want, strings.Join(s.classes, ", "))}
+	}
+	if err := cri.Together(s.to.runtime.Name, s.to.oci); err != nil {
+		return &cluster.InputError{Err: failure.With(err, failure.Hint("choose another OCI runtime with --oci-runtime"))}
+	}
+	return nil
+}

@@ -1,0 +1,49 @@
+package runtimeswap
+
+import (
+	"context"
+	"slices"
+
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
+)
+
+// NodeRuntime describes the active and the installed runtimes of a node.
+type NodeRuntime struct {
+	Cluster    string `json:"cluster"`
+	Node       string `json:"node"`
+	Runtime    string `json:"runtime"`
+	OCIRuntime string `json:"ociRuntime"`
+	// Runtimes and OCIRuntimes list the runtimes installed on the node.
+	Runtimes    []string `json:"runtimes"`
+	OCIRuntimes []string `json:"ociRuntimes"`
+	Image       string   `json:"image"`
+}
+
+// List returns the runtimes of each node in a cluster, including stopped nodes.
+func List(ctx context.Context, env *cluster.Env, name string) ([]NodeRuntime, error) {
+	nodes, err := env.Existing(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	all := []NodeRuntime{}
+	for _, n := range nodes {
+		if cluster.IsLoadBalancer(n) {
+			continue
+		}
+		nodeConf, err := env.NodeConf(ctx, n)
+		if err != nil {
+			return nil, err
+		}
+		one := NodeRuntime{
+			Cluster: nodeConf.Cluster, Node: n.Name, Runtime: nodeConf.Runtime, OCIRuntime: ociName(nodeConf.OCIRuntime), Image: n.Image,
+			Runtimes: []string{nodeConf.Runtime}, OCIRuntimes: []string{},
+		}
+		if manifest, err := nodeparts.Manifest(ctx, env, n); err == nil {
+			one.Runtimes, one.OCIRuntimes = slices.Clone(manifest.Runtimes), nodeimages.OCIOf(manifest)
+		}
+		all = append(all, one)
+	}
+	return all, nil
+}

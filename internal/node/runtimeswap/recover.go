@@ -1,0 +1,62 @@
+package runtimeswap
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// Recover returns running nodes to service after a killed swap, using the runtime recorded in their
+// configuration.
+func Recover(ctx context.Context, env *cluster.Env, name string, machines []provider.Node) error {
+	for _, n := range machines {
+		if n.State != provider.StateRunning {
+			continue
+		}
+		if work, err := env.Unfinished(ctx, n); work != cluster.SwapWork.Name || err != nil {
+			continue // the calling command reports unreadable nodes
+		}
+		step := env.Reporter.Step("recovering "+n.Name+" from a killed runtime swap", 0)
+		err := finishSwap(ctx, env, name, n, machines, step)
+		if step.End(err); err != nil {
+			return fmt.Errorf("recovering %s from a killed runtime swap: %w", n.Name, err)
+		}
+	}
+	return nil
+}
+
+func finishSwap(ctx context.Context, env *cluster.Env, name string, n provider.Node, machines []provider.Node, step status.Step) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, rollbackTimeout, cluster.LateChange(rollbackTimeout))
+	defer cancel()
+	swaps, err := planSwaps(ctx, env, Options{Cluster: name}, cri.Runtime{}, []provider.Node{n}, machines)
+	if err != nil {
+		return err
+	}
+	s := swaps[0]
+	if s.isRepaired(ctx) {
+		return s.release(ctx)
+	}
+	s.to, s.started = s.from, time.Now()
+	if err := s.Do(ctx, restoreCommand...); err != nil {
+		return err
+	}
+	plan := swapPlan()
+	rest := plan[slices.IndexFunc(plan, func(p steps.Step[*swap]) bool { return p.Name == "readiness" }):]
+	return steps.Run(ctx, s, step, steps.Back{}, rest)
+}
+
+// isRepaired reports whether the user has already uncordoned the node, in which case its pods must
+// not be restarted.
+func (s *swap) isRepaired(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTime) // the API may be down along with this node
+	defer cancel()
+	n, err := s.Object(ctx)
+	return err == nil && !n.Spec.Unschedulable
+}

@@ -1,0 +1,162 @@
+package runtimeswap
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/kluster-project/kluster/internal/addon"
+	"github.com/kluster-project/kluster/internal/addon/addonspec"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/load"
+	"github.com/kluster-project/kluster/node-image/cache"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// act runs a "kluster-node runtime" subcommand in the node.
+func (s *swap) act(ctx context.Context, name string, c choice) error {
+	return s.Do(ctx, "kluster-node", "runtime", name, c.runtime.Name, c.oci)
+}
+
+func (s *swap) stopKubelet(ctx context.Context) error {
+	if err := s.Env.MarkChanging(ctx, s.Machine, cluster.SwapWork.Name); err != nil {
+		return err
+	}
+	return s.Do(ctx, "systemctl", "stop", "kubelet")
+}
+
+// release uncordons the node, even if a killed swap cordoned it, and clears its in-progress marker.
+func (s *swap) release(ctx context.Context) error {
+	if err := s.Release(ctx); err != nil {
+		return err
+	}
+	return s.Env.MarkChanging(ctx, s.Machine, "")
+}
+
+func (s *swap) stopRuntime(ctx context.Context) error { return s.act(ctx, "stop", s.from) }
+
+func (s *swap) configure(ctx context.Context) error {
+	if err := s.act(ctx, "use", s.to); err != nil || s.to.runtime.StateAt == nil {
+		return err
+	}
+	var out strings.Builder
+	cmd := provider.Command{Args: []string{"readlink", "-f", s.to.runtime.StateDir}, Stdout: &out}
+	if err := s.Provider.Exec(ctx, s.Machine.ID, cmd); err != nil {
+		return err
+	}
+	return s.PutFiles(ctx, s.Machine, s.to.runtime.StateAt(strings.TrimSpace(out.String())))
+}
+
+func (s *swap) startRuntime(ctx context.Context) error { return s.act(ctx, "start", s.to) }
+
+// isUpgraded reports whether the node's Kubernetes version differs from its image's.
+func (s *swap) isUpgraded() bool { return s.holds.Kubernetes != s.image.Kubernetes }
+
+// loadImages loads the images of the node's Kubernetes version into the new runtime. Static pods
+// need them, and the preloaded ones predate the upgrade.
+func (s *swap) loadImages(ctx context.Context, step status.Step) error {
+	release, err := cache.UseCache(ctx, s.CacheDir)
+	if err != nil {
+		return err
+	}
+	defer release()
+	archive, err := nodeimages.PreloadedArchive(ctx, s.Env, s.holds, step)
+	if err != nil {
+		return err
+	}
+	source, err := archive.Source(ctx)
+	if err != nil {
+		return err
+	}
+	return load.SendToRuntime(ctx, s.Env, s.Machine, s.to.runtime, source, step)
+}
+
+func (s *swap) startKubelet(ctx context.Context) error {
+	s.started = time.Now()
+	return s.Do(ctx, "systemctl", "start", "kubelet")
+}
+
+// restore rolls back all changes inside the node.
+func (s *swap) restore(ctx context.Context) error {
+	s.started = time.Now()
+	if err := s.Do(ctx, restoreCommand...); err != nil {
+		return err
+	}
+	if err := s.waitFor(ctx, s.from.runtime, status.Discard); err != nil {
+		return err
+	}
+	return s.Env.MarkChanging(ctx, s.Machine, "")
+}
+
+func (s *swap) waitNew(ctx context.Context, step status.Step) error {
+	return s.waitFor(ctx, s.to.runtime, step)
+}
+
+// waitFor waits until the node is Ready and reports the given runtime.
+func (s *swap) waitFor(ctx context.Context, runtime cri.Runtime, step status.Step) error {
+	return s.Await(ctx, step, s.started, func(info corev1.NodeSystemInfo) string {
+		if now, ok := cri.Reported(info.ContainerRuntimeVersion); !ok || now.Name != runtime.Name {
+			return "the node reports runtime " + info.ContainerRuntimeVersion
+		}
+		return ""
+	})
+}
+
+// criSocketAnnotation is where older versions of kubeadm look up a node's runtime.
+const criSocketAnnotation = "kubeadm.alpha.kubernetes.io/cri-socket"
+
+func (s *swap) label(ctx context.Context) error { return s.labelFor(ctx, s.to) }
+
+func (s *swap) undoLabel(ctx context.Context) error { return s.labelFor(ctx, s.from) }
+
+// labelFor labels the Node with the OCI runtimes that pods can select, creates their
+// RuntimeClasses, and updates kubeadm's CRI socket annotation.
+func (s *swap) labelFor(ctx context.Context, c choice) error {
+	pick := nodeimages.Runs{Runtime: c.runtime, OCI: s.classes}.Classes()
+	labels := map[string]any{}
+	for _, name := range s.classes {
+		labels[addonspec.OCILabel+name] = nil
+	}
+	for _, name := range pick {
+		labels[addonspec.OCILabel+name] = "true"
+	}
+	meta := map[string]any{"labels": labels}
+	n, err := s.Object(ctx)
+	if err != nil {
+		return err
+	}
+	if _, annotated := n.Annotations[criSocketAnnotation]; annotated {
+		meta["annotations"] = map[string]any{criSocketAnnotation: c.runtime.Socket}
+	}
+	if err := s.Patch(ctx, map[string]any{"metadata": meta}); err != nil {
+		return err
+	}
+	return addon.ApplyRuntimeClasses(ctx, s.dynamic, pick)
+}
+
+func (s *swap) record(ctx context.Context) error { return s.act(ctx, "record", s.to) }
+
+func (s *swap) undoRecord(ctx context.Context) error { return s.act(ctx, "record", s.from) }
+
+func (s *swap) mayNeedNetwork() bool { return addon.MayBeNetwork(s.cni) }
+
+// loadNetwork loads the pod network's images into the new runtime. The node keeps its existing
+// routes in the meantime.
+func (s *swap) loadNetwork(ctx context.Context, step status.Step) error {
+	return addon.LoadNetwork(ctx, s.Env, s.cni, s.dynamic, []provider.Node{s.Machine}, step)
+}
+
+// loadAddons loads the images of the other add-ons into the new runtime. A failure is only a
+// warning, because the node may be able to pull them.
+func (s *swap) loadAddons(ctx context.Context, step status.Step) error {
+	err := addon.LoadInstalled(ctx, s.Env, s.dynamic, []provider.Node{s.Machine}, step)
+	if err != nil && ctx.Err() == nil {
+		s.Reporter.Note("could not load add-on images, so %s must pull them: %v", s.Machine.Name, err)
+	}
+	return ctx.Err()
+}

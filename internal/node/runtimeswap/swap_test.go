@@ -1,0 +1,317 @@
+package runtimeswap
+
+import (
+	"archive/tar"
+	"context"
+	"errors"
+	"fmt"
+	goruntime "runtime"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/testing/clustertest"
+	nodeimage "github.com/kluster-project/kluster/node-image"
+	"github.com/kluster-project/kluster/provider/providertest"
+)
+
+type swapping struct{ *clustertest.Cluster }
+
+func newSwapping(t *testing.T, nodes map[string]nodespec.Role, objects ...runtime.Object) *swapping {
+	t.Helper()
+	return &swapping{clustertest.NewCluster(t, nodes, objects...)}
+}
+
+func (s *swapping) swap(ctx context.Context, opt Options) ([]Swapped, error) {
+	opt.Cluster = "c"
+	if opt.Timeout == 0 {
+		opt.Timeout = 10 * time.Second
+	}
+	return Run(ctx, s.Env, opt)
+}
+
+// state is what the cluster looks like: records, labels, cordons.
+func (s *swapping) state(t *testing.T) string {
+	t.Helper()
+	all, err := List(t.Context(), s.Env, "c")
+	if err != nil {
+		t.Fatal(err)
+	}
+	nodes, err := s.Client.CoreV1().Nodes().List(t.Context(), metav1.ListOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var lines []string
+	for i, n := range nodes.Items {
+		lines = append(lines, fmt.Sprint(n.Name, " ", all[i].Runtime, " ", all[i].OCIRuntime, " ", n.Status.NodeInfo.ContainerRuntimeVersion,
+			" ", n.Annotations[criSocketAnnotation], " ", n.Labels["oci.kluster.dev/runc"], n.Labels["oci.kluster.dev/crun"], " cordoned:", n.Spec.Unschedulable))
+	}
+	return strings.Join(lines, "\n")
+}
+
+func static(name, node string) *corev1.Pod {
+	p := clustertest.Pod(name, node, "Node")
+	p.Annotations = map[string]string{corev1.MirrorPodAnnotationKey: "x"}
+	return p
+}
+
+func TestSwapOfANode(t *testing.T) {
+	s := newSwapping(t, clustertest.ThreeControlPlanes, clustertest.Pod("web", "c-2", "ReplicaSet"), clustertest.Pod("proxy", "c-2", "DaemonSet"), static("etcd", "c-2"), clustertest.Pod("elsewhere", "c-1", "ReplicaSet"))
+	got, err := s.swap(t.Context(), Options{Nodes: []string{"c-2"}, Runtime: "cri-o", OCIRuntime: "crun"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := []Swapped{{Node: "c-2", From: "containerd with runc", To: "cri-o with crun", Swapped: true}}
+	got[0].Seconds = 0
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Error(diff)
+	}
+	if diff := cmp.Diff([]string{"web"}, s.Evicted); diff != "" {
+		t.Errorf("evicted: %s", diff)
+	}
+	if diff := cmp.Diff([]string{
+		"c-2: systemctl stop kubelet", "c-2: kluster-node runtime stop containerd", "c-2: kluster-node runtime use cri-o crun",
+		"c-2: readlink -f /var/lib/containers/storage",
+		"c-2: kluster-node runtime start cri-o crun", "c-2: systemctl start kubelet",
+		"c-2: kubectl --kubeconfig /etc/kubernetes/admin.conf --server https://127.0.0.1:6443 get --raw /readyz",
+		"c-2: kluster-node runtime record cri-o crun",
+	}, s.Commands); diff != "" {
+		t.Error(diff)
+	}
+	if diff := cmp.Diff([]string{"runc", "crun"}, s.Applied); diff != "" {
+		t.Errorf("classes: %s", diff)
+	}
+	if state := s.state(t); !strings.Contains(state, "c-2 cri-o crun cri-o://1.0 unix:///var/run/crio/crio.sock truetrue cordoned:false") || s.Locked(t.Context(), t) {
+		t.Error(state)
+	}
+	if infos, err := s.Env.NodesNow(t.Context(), "c"); err != nil || cluster.RuntimesOf(infos) != "containerd,cri-o" {
+		t.Errorf("%+v, %v", infos, err)
+	}
+
+	// Again is nothing; to a runtime without classes takes the labels away.
+	before := len(s.Commands)
+	if got, err := s.swap(t.Context(), Options{Nodes: []string{"c-2"}, Runtime: "cri-o"}); err != nil || got[0].Swapped || len(s.Commands) != before {
+		t.Errorf("a second time: %+v, %v, %q", got, err, s.Commands[before:])
+	}
+	if _, err := s.swap(t.Context(), Options{Runtime: "cri-dockerd"}); err != nil {
+		t.Fatal(err)
+	}
+	if state := s.state(t); strings.Count(state, "docker://1.0 unix:///run/cri-dockerd.sock  cordoned:false") != 3 || !strings.Contains(state, "c-2 cri-dockerd crun") {
+		t.Error(state)
+	}
+}
+
+// addSmall adds two nodes of an image with one container runtime.
+func (s *swapping) addSmall(t *testing.T, components ...nodespec.ComponentRecord) {
+	t.Helper()
+	small := nodespec.Manifest{Kubernetes: "v1.36.3", Runtimes: []string{"containerd"}, Components: components}
+	s.AddNode(t, "c-1", nodespec.RoleControlPlane, small)
+	s.AddNode(t, "c-2", nodespec.RoleWorker, small)
+}
+
+// TestSwapToARuntimeThatNodesLack: it comes from another image, which stays where it is.
+func TestSwapToARuntimeThatNodesLack(t *testing.T) {
+	s := newSwapping(t, nil)
+	s.HostInfo.Arch = goruntime.GOARCH
+	s.addSmall(t, nodespec.ComponentRecord{Name: "runc"})
+	catalog, err := nodeimage.LoadCatalog()
+	if err != nil {
+		t.Fatal(err)
+	}
+	dirs := map[string][]providertest.File{}
+	for _, dir := range catalog.FoldersOf("cri-o") {
+		dirs[dir] = []providertest.File{{Header: tar.Header{Name: dir[1:], Typeflag: tar.TypeReg}}}
+	}
+	donor := nodespec.Manifest{
+		Kubernetes: "v1.36.3", Runtimes: []string{"containerd", "cri-o"}, Arch: goruntime.GOARCH, Components: []nodespec.ComponentRecord{{Name: "crio"}},
+	}
+	if err := s.LoadImage(t.Context(), nodespec.ImageRepository+":donor", clustertest.FoldersImage(t, donor, dirs), nil); err != nil {
+		t.Fatal(err)
+	}
+	before := len(s.Calls())
+	if done, err := s.swap(t.Context(), Options{Runtime: "cri-o"}); err != nil || len(done) != 2 {
+		t.Fatalf("%+v, %v", done, err)
+	}
+	if calls := strings.Join(s.Calls()[before:], "\n"); strings.Contains(calls, "LoadImage") {
+		t.Errorf("the engine was given an image:\n%s", calls)
+	}
+	now, err := List(t.Context(), s.Env, "c")
+	if err != nil || now[0].Runtime != "cri-o" || !slices.Equal(now[0].Runtimes, []string{"containerd", "cri-o"}) || !slices.Equal(now[0].OCIRuntimes, []string{"runc"}) {
+		t.Errorf("%+v, %v", now, err)
+	}
+	// What the nodes have is not brought again.
+	if err := s.RemoveImage(t.Context(), nodespec.ImageRepository+":donor"); err != nil {
+		t.Fatal(err)
+	}
+	for _, runtime := range []string{"containerd", "cri-o"} {
+		if _, err := s.swap(t.Context(), Options{Runtime: runtime}); err != nil {
+			t.Errorf("to %s: %v", runtime, err)
+		}
+	}
+}
+
+func TestSwapOfANodeThatPodsComeBackTo(t *testing.T) {
+	s := newSwapping(t, clustertest.ThreeControlPlanes, clustertest.Pod("stubborn", "c-2", "ReplicaSet"))
+	s.Returns = "stubborn"
+	if _, err := s.swap(t.Context(), Options{Nodes: []string{"c-2"}, Runtime: "cri-o"}); err != nil || len(s.Evicted) != 1 {
+		t.Errorf("%v; evicted %q", err, s.Evicted)
+	}
+}
+
+func TestSwapLeavesACordonAlone(t *testing.T) {
+	s := newSwapping(t, clustertest.ThreeControlPlanes)
+	n, err := s.Client.CoreV1().Nodes().Get(t.Context(), "c-1", metav1.GetOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	n.Spec.Unschedulable = true
+	if _, err := s.Client.CoreV1().Nodes().Update(t.Context(), n, metav1.UpdateOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.swap(t.Context(), Options{Nodes: []string{"c-1"}, Runtime: "cri-o"}); err != nil {
+		t.Fatal(err)
+	}
+	if state := s.state(t); !strings.Contains(state, "c-1 cri-o runc cri-o://1.0 unix:///var/run/crio/crio.sock truetrue cordoned:true") {
+		t.Error(state)
+	}
+}
+
+func TestSwapGoesBack(t *testing.T) {
+	for _, broken := range []string{"stop kubelet", "runtime stop", "runtime use", "runtime start", "start kubelet", "runtime record cri-o"} {
+		t.Run(broken, func(t *testing.T) {
+			s := newSwapping(t, clustertest.ThreeControlPlanes)
+			before := s.state(t)
+			s.Broken = broken
+			done, err := s.swap(t.Context(), Options{Runtime: "cri-o"})
+			if err == nil || len(done) != 0 || !strings.Contains(err.Error(), "the node was rolled back to containerd with runc") || failure.Code(err) != failure.CodeFailed {
+				t.Errorf("%v, %v", done, err)
+			}
+			after := strings.ReplaceAll(s.state(t), " truetrue ", "  ") // labels of the former runtime
+			if diff := cmp.Diff(before, after); diff != "" || s.Locked(t.Context(), t) {
+				t.Errorf("locked %v: %s", s.Locked(t.Context(), t), diff)
+			}
+			if slices.ContainsFunc(s.Commands, func(c string) bool { return !strings.HasPrefix(c, "c-1: ") }) {
+				t.Errorf("other nodes were touched: %q", s.Commands)
+			}
+		})
+	}
+}
+
+func TestSwapInterruptedGoesBack(t *testing.T) {
+	for _, hung := range []string{"runtime stop", "runtime start", "get --raw /readyz"} {
+		t.Run(hung, func(t *testing.T) {
+			s := newSwapping(t, clustertest.ThreeControlPlanes)
+			s.Hung = hung
+			ctx, cancel := context.WithCancelCause(t.Context())
+			go func() {
+				for !slices.ContainsFunc(s.Seen(), func(c string) bool { return strings.Contains(c, hung) }) {
+					time.Sleep(time.Millisecond)
+				}
+				s.Unhang()
+				cancel(failure.ErrInterrupted)
+			}()
+			_, err := s.swap(ctx, Options{Runtime: "cri-o"})
+			if !errors.Is(err, failure.ErrInterrupted) || !strings.Contains(err.Error(), "was rolled back to") {
+				t.Errorf("err = %v", err)
+			}
+			if state := s.state(t); strings.Contains(state, "cri-o") || strings.Contains(state, "cordoned:true") || s.Locked(t.Context(), t) {
+				t.Error(state)
+			}
+		})
+	}
+}
+
+func TestSwapSaysHowToGoBackByHand(t *testing.T) {
+	s := newSwapping(t, clustertest.ThreeControlPlanes)
+	s.Broken = "runtime" // both ways
+	_, err := s.swap(t.Context(), Options{Runtime: "cri-o"})
+	if hints := strings.Join(failure.Hints(err), "\n"); !strings.Contains(hints, "kluster exec c-1 -- kluster-node runtime restore") || !strings.Contains(hints, "uncordon c-1") {
+		t.Errorf("%v; hints: %s", err, hints)
+	}
+}
+
+func TestSwapsThatAreRefused(t *testing.T) {
+	budget := &policyv1.PodDisruptionBudget{
+		ObjectMeta: metav1.ObjectMeta{Name: "all-of-it", Namespace: "x"},
+		Spec:       policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}}},
+		Status:     policyv1.PodDisruptionBudgetStatus{ExpectedPods: 1, DesiredHealthy: 1, CurrentHealthy: 1},
+	}
+	for name, tt := range map[string]struct {
+		nodes   map[string]nodespec.Role
+		objects []runtime.Object
+		prepare func(t *testing.T, s *swapping)
+		opt     Options
+		code    int
+		err     string
+	}{
+		"an unknown runtime":      {clustertest.ThreeControlPlanes, nil, nil, Options{Runtime: "rkt"}, failure.CodeUsage, `unknown container runtime "rkt"`},
+		"an unknown OCI runtime":  {clustertest.ThreeControlPlanes, nil, nil, Options{Runtime: "cri-o", OCIRuntime: "youki"}, failure.CodeUsage, `unknown OCI runtime "youki"`},
+		"a runtime of kubelets":   {clustertest.ThreeControlPlanes, nil, nil, Options{Runtime: "dockershim"}, failure.CodeUsage, "dockershim is built into the kubelet"},
+		"no such node":            {clustertest.ThreeControlPlanes, nil, nil, Options{Runtime: "cri-o", Nodes: []string{"c-9"}}, failure.CodeUsage, `node "c-9" not found`},
+		"the load balancer":       {clustertest.ThreeControlPlanes, nil, nil, Options{Runtime: "cri-o", Nodes: []string{"c-lb"}}, failure.CodeUsage, "c-lb is the load balancer"},
+		"the only node":           {map[string]nodespec.Role{"c-1": nodespec.RoleControlPlane}, nil, nil, Options{Runtime: "cri-o"}, failure.CodeUsage, "only node"},
+		"pods that would be lost": {clustertest.ThreeControlPlanes, []runtime.Object{clustertest.Pod("alone", "c-1", "")}, nil, Options{Runtime: "cri-o"}, failure.CodeUsage, "would be lost: x/alone"},
+		"an unavailable runtime": {nil, nil, func(t *testing.T, s *swapping) {
+			t.Helper()
+			t.Setenv("PATH", t.TempDir()) // no Go
+			s.addSmall(t, nodespec.ComponentRecord{Name: "runc"})
+		}, Options{Runtime: "cri-o"}, failure.CodeHost, "getting cri-o for c-1"},
+		"custom binaries": {nil, nil, func(t *testing.T, s *swapping) {
+			t.Helper()
+			s.addSmall(t, nodespec.ComponentRecord{Name: "runc"}, nodespec.ComponentRecord{Name: "kube-apiserver", Source: "file"})
+		}, Options{Runtime: "cri-o"}, failure.CodeUsage, "custom binaries (kube-apiserver)"},
+		"a node that is down": {clustertest.ThreeControlPlanes, nil, func(t *testing.T, s *swapping) {
+			t.Helper()
+			if err := s.StopNode(t.Context(), "c-2", 0); err != nil {
+				t.Fatal(err)
+			}
+		}, Options{Runtime: "cri-o", Nodes: []string{"c-2"}}, failure.CodeHost, "the node is stopped"},
+		"a quorum that would be lost": {clustertest.ThreeControlPlanes, nil, func(t *testing.T, s *swapping) {
+			t.Helper()
+			if err := s.StopNode(t.Context(), "c-2", 0); err != nil {
+				t.Fatal(err)
+			}
+		}, Options{Runtime: "cri-o", Nodes: []string{"c-1"}}, failure.CodeHost, "control plane c-2 is stopped"},
+		"a budget that never allows it": {clustertest.ThreeControlPlanes, []runtime.Object{clustertest.Pod("web", "c-3", "ReplicaSet"), budget}, func(_ *testing.T, s *swapping) {
+			s.Budgets["web"] = true
+		}, Options{Runtime: "cri-o"}, failure.CodeHost, "PodDisruptionBudget x/all-of-it"},
+		"a budget that does not allow it in time": {clustertest.ThreeControlPlanes, []runtime.Object{clustertest.Pod("web", "c-1", "ReplicaSet")}, func(_ *testing.T, s *swapping) {
+			s.Budgets["web"] = true
+		}, Options{Runtime: "cri-o", Timeout: 300 * time.Millisecond}, failure.CodeHost, "x/web"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSwapping(t, tt.nodes, tt.objects...)
+			if tt.prepare != nil {
+				tt.prepare(t, s)
+			}
+			before := s.state(t)
+			_, err := s.swap(t.Context(), tt.opt)
+			if err == nil || failure.Code(err) != tt.code || !strings.Contains(err.Error(), tt.err) {
+				t.Errorf("code %d, err = %v", failure.Code(err), err)
+			}
+			if diff := cmp.Diff(before, s.state(t)); diff != "" || len(s.Commands) > 0 || len(s.Evicted) > 0 || s.Locked(t.Context(), t) {
+				t.Errorf("changed: %s%q %q", diff, s.Commands, s.Evicted)
+			}
+		})
+	}
+}
+
+func TestSwapForced(t *testing.T) {
+	s := newSwapping(t, map[string]nodespec.Role{"c-1": nodespec.RoleControlPlane}, clustertest.Pod("alone", "c-1", ""))
+	if _, err := s.swap(t.Context(), Options{Runtime: "cri-o", Force: true}); err != nil {
+		t.Fatal(err)
+	}
+	if state := s.state(t); !strings.Contains(state, "c-1 cri-o") || len(s.Evicted) != 1 {
+		t.Errorf("%s; evicted %q", state, s.Evicted)
+	}
+}

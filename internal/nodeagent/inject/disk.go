@@ -1,0 +1,197 @@
+package inject
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/fault/faultspec"
+	"github.com/kluster-project/kluster/internal/nodeagent/etcddisk"
+)
+
+// A disk-full fault stops etcd and the kubelet and moves etcd's data to a small file system (see
+// package etcddisk). It then restarts etcd and fills that file system while etcd is up.
+
+const (
+	kubelet = "kubelet.service"
+	// etcdHealth is etcd's node-local health endpoint.
+	etcdHealth = "http://127.0.0.1:2381/health"
+
+	etcdPoll   = 50 * time.Millisecond
+	etcdGrace  = 8 * time.Second
+	etcdServes = 40 * time.Second
+)
+
+// etcd returns the kill-process definition of etcd.
+func etcd() faultspec.Process {
+	p, _ := faultspec.GetProcess("etcd")
+	return p
+}
+
+func (m *Machine) disk() etcddisk.Disk { return etcddisk.Disk{Root: m.Root, Output: m.Output} }
+
+func checkDisk(ctx context.Context, m *Machine, _ faultspec.Order) error {
+	if err := m.run(ctx, "mke2fs", "-V"); err != nil {
+		return refuse("the node image has no mke2fs: %v", err)
+	}
+	if err := m.disk().Check(); err != nil {
+		return refuse("%v", err)
+	}
+	pids, err := m.programs(etcd())
+	if err == nil && len(pids) == 0 {
+		return refuse("etcd is not running")
+	}
+	return err
+}
+
+func fillDisk(ctx context.Context, m *Machine, _ faultspec.Order) error {
+	if err := m.withoutEtcd(ctx, func() error { return m.disk().Give(ctx, m.noEtcd) }); err != nil {
+		return err
+	}
+	if err := m.awaitEtcd(ctx); err != nil {
+		return err
+	}
+	return m.frozen(ctx, m.disk().Fill)
+}
+
+// emptyDisk moves etcd's data back. The kubelet, and therefore etcd, stays stopped until that
+// succeeds. Restarting the kubelet also resets etcd's CrashLoopBackOff.
+func emptyDisk(ctx context.Context, m *Machine, _ faultspec.Order) error {
+	return m.withoutEtcd(ctx, func() error { return m.disk().TakeBack(ctx) })
+}
+
+// withoutEtcd calls do while the kubelet and etcd are stopped.
+func (m *Machine) withoutEtcd(ctx context.Context, do func() error) error {
+	if err := m.run(ctx, "systemctl", "stop", kubelet); err != nil {
+		return err
+	}
+	if err := m.endAPIServer(); err != nil {
+		return err
+	}
+	if err := m.stopEtcd(ctx); err != nil {
+		return err
+	}
+	if err := do(); err != nil {
+		return err
+	}
+	return m.run(ctx, "systemctl", "start", kubelet)
+}
+
+// endAPIServer kills the node's API server, which is useless without the local etcd. Otherwise
+// etcd's shutdown would wait for its connections, and the restarted kubelet would hang on its Node
+// request instead of starting etcd.
+func (m *Machine) endAPIServer() error {
+	p, _ := faultspec.GetProcess("apiserver")
+	pids, err := m.programs(p)
+	for _, pid := range pids {
+		if err := m.Kill(pid); err != nil && !errors.Is(err, unix.ESRCH) {
+			return fmt.Errorf("killing the API server: %w", err)
+		}
+	}
+	return err
+}
+
+func (m *Machine) noEtcd() error {
+	pids, err := m.programs(etcd())
+	if err == nil && len(pids) > 0 {
+		err = errors.New("etcd is still running after being stopped")
+	}
+	return err
+}
+
+// stopEtcd sends SIGTERM so that etcd can transfer leadership, then SIGKILL after etcdGrace.
+func (m *Machine) stopEtcd(ctx context.Context) error {
+	kill := time.Now().Add(etcdGrace)
+	for asked := false; ; asked = true {
+		pids, err := m.programs(etcd())
+		if err != nil || len(pids) == 0 {
+			return err
+		}
+		for _, pid := range pids {
+			switch {
+			case !asked:
+				err = m.signal(ctx, "TERM", pid)
+			case time.Now().After(kill):
+				err = m.Kill(pid)
+			}
+			if err != nil && !errors.Is(err, unix.ESRCH) && m.noEtcd() != nil {
+				return fmt.Errorf("stopping etcd: %w", err)
+			}
+		}
+		if !wait.For(ctx, etcdPoll) {
+			return fmt.Errorf("waiting for etcd to exit: %w", context.Cause(ctx))
+		}
+	}
+}
+
+func (m *Machine) signal(ctx context.Context, signal string, pid int) error {
+	return m.run(ctx, "kill", "-s", signal, strconv.Itoa(pid))
+}
+
+// awaitEtcd waits until etcd is healthy.
+func (m *Machine) awaitEtcd(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, etcdServes)
+	defer cancel()
+	for {
+		err := m.run(ctx, "curl", "--silent", "--show-error", "--fail", "--max-time", "2", etcdHealth)
+		if err == nil {
+			return nil
+		}
+		if !wait.For(ctx, etcdPoll) {
+			return fmt.Errorf("etcd is not healthy %v after restarting on a temporary file system: %w", etcdServes, err)
+		}
+	}
+}
+
+// frozen calls do while all of etcd's threads are paused with SIGSTOP.
+func (m *Machine) frozen(ctx context.Context, do func() error) error {
+	pids, err := m.programs(etcd())
+	if err != nil {
+		return err
+	}
+	defer func() {
+		for _, pid := range pids {
+			_ = m.signal(context.WithoutCancel(ctx), "CONT", pid)
+		}
+	}()
+	for _, pid := range pids {
+		if err := m.signal(ctx, "STOP", pid); err != nil {
+			return err
+		}
+		for !m.stopped(pid) {
+			if !wait.For(ctx, etcdPoll/10) {
+				return context.Cause(ctx)
+			}
+		}
+	}
+	return do()
+}
+
+// stopped reports whether all threads of a process are stopped. A thread finishes any write in
+// progress before it stops.
+func (m *Machine) stopped(pid int) bool {
+	tasks := m.path(fmt.Sprintf("/proc/%d/task", pid))
+	entries, err := os.ReadDir(tasks)
+	if err != nil {
+		return true // the process has exited
+	}
+	for _, e := range entries {
+		text, err := os.ReadFile(tasks + "/" + e.Name() + "/stat")
+		if err != nil {
+			continue
+		}
+		// The format is "PID (NAME) STATE ...", and NAME may contain any character.
+		line := string(text)
+		if _, after, ok := strings.Cut(line[strings.LastIndexByte(line, ')')+1:], " "); !ok || after == "" || after[0] != 'T' {
+			return false
+		}
+	}
+	return true
+}

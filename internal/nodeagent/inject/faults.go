@@ -1,0 +1,203 @@
+// Package inject injects and undoes faults inside a node. Before it changes anything, it schedules
+// the undo with a systemd timer, so recovery does not depend on the host. Active faults are
+// recorded under /run, so a node restart clears both the fault and its record.
+package inject
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/fault/faultspec"
+)
+
+// Machine is the node that faults are injected into.
+type Machine struct {
+	// Root is the prefix of every path: "" on a node, a temporary directory in tests.
+	Root string
+	// Self is the path of this binary, which the transient systemd units run.
+	Self string
+	// Output runs a command with the given stdin and returns its stdout. The error includes its
+	// stderr.
+	Output func(ctx context.Context, stdin, name string, args ...string) (string, error)
+	// Kill sends SIGKILL to a process.
+	Kill func(pid int) error
+	// Ready is called by a worker process once its fault is in effect.
+	Ready func()
+	Log   *slog.Logger
+}
+
+// run runs a command and discards its output.
+func (m *Machine) run(ctx context.Context, name string, args ...string) error {
+	_, err := m.Output(ctx, "", name, args...)
+	return err
+}
+
+// RefusedError means that the node cannot apply a fault. Nothing was changed.
+type RefusedError struct{ Why string }
+
+func (e *RefusedError) Error() string { return e.Why }
+
+// ExitCode returns faultspec.CodeRefused, which distinguishes a refusal from a failure.
+func (e *RefusedError) ExitCode() int { return faultspec.CodeRefused }
+
+func refuse(format string, args ...any) error {
+	return &RefusedError{Why: fmt.Sprintf(format, args...)}
+}
+
+// kind implements one kind of fault.
+type kind struct {
+	// check returns an error if the node cannot apply the fault. It runs before any change.
+	check func(ctx context.Context, m *Machine, o faultspec.Order) error
+	// apply injects the fault. work, if not nil, runs in a separate process until the fault is
+	// undone, and calls m.Ready once it is in effect.
+	apply func(ctx context.Context, m *Machine, o faultspec.Order) error
+	work  func(ctx context.Context, m *Machine, o faultspec.Order) error
+	// undo reverts the fault. It must handle a partially applied or already reverted fault.
+	undo func(ctx context.Context, m *Machine, o faultspec.Order) error
+}
+
+// kinds lists the faults that are injected from inside a node.
+var kinds = map[faultspec.Kind]kind{
+	faultspec.Partition:   {check: checkPartition, apply: cutOff, undo: reunite},
+	faultspec.Latency:     {check: checkLatency, apply: lateBy, work: keepBack, undo: onTime},
+	faultspec.Loss:        {check: checkLoss, apply: lose, undo: loseNoMore},
+	faultspec.Bandwidth:   {check: checkBandwidth, apply: slow, undo: fast},
+	faultspec.DiskFull:    {check: checkDisk, apply: fillDisk, undo: emptyDisk},
+	faultspec.KillProcess: {check: checkKill, apply: killOnce, work: killAgain, undo: restart},
+	faultspec.CPU:         {work: burn},
+	faultspec.Memory:      {check: checkMemory, work: fill},
+}
+
+func kindOf(o faultspec.Order) (kind, error) {
+	k, ok := kinds[o.Kind]
+	if !ok {
+		return k, refuse("fault kind %q is not supported by this node", o.Kind)
+	}
+	return k, nil
+}
+
+// Check returns an error if the node cannot apply a fault or already has one of the same kind.
+func (m *Machine) Check(ctx context.Context, o faultspec.Order) error {
+	k, err := kindOf(o)
+	if err != nil {
+		return err
+	}
+	if err := o.Check(); err != nil {
+		return err
+	}
+	have, err := m.List()
+	if err != nil {
+		return err
+	}
+	for _, other := range have {
+		if other.Kind == o.Kind {
+			return refuse("fault %s of the same kind is already active until %s", other.ID, other.Until.Local().Format(time.TimeOnly))
+		}
+	}
+	if k.check == nil {
+		return nil
+	}
+	return k.check(ctx, m, o)
+}
+
+// Start schedules a fault's undo and then injects it. On failure it rolls back immediately.
+func (m *Machine) Start(ctx context.Context, o faultspec.Order) error {
+	// One-shot faults need no record, and the load balancer has nowhere to store one.
+	if !o.Lasts() {
+		if err := m.Check(ctx, o); err != nil {
+			return err
+		}
+		return kinds[o.Kind].apply(ctx, m, o)
+	}
+	return m.locked(func() error {
+		if err := m.Check(ctx, o); err != nil {
+			return err
+		}
+		for _, step := range []func() error{
+			func() error { return m.record(o) },
+			func() error { return m.arm(ctx, o) },
+			func() error { return m.do(ctx, kinds[o.Kind], o) },
+		} {
+			if err := step(); err != nil {
+				return errors.Join(err, m.undo(context.WithoutCancel(ctx), o))
+			}
+		}
+		return nil
+	})
+}
+
+// do injects a fault whose undo is already scheduled.
+func (m *Machine) do(ctx context.Context, k kind, o faultspec.Order) error {
+	if k.apply != nil {
+		if err := k.apply(ctx, m, o); err != nil {
+			return err
+		}
+	}
+	if k.work != nil {
+		return m.startWork(ctx, o)
+	}
+	return nil
+}
+
+// Undo reverts a fault. An unknown ID is treated as already reverted.
+func (m *Machine) Undo(ctx context.Context, id string) error {
+	if err := faultspec.CheckID(id); err != nil {
+		return err
+	}
+	return m.locked(func() error {
+		o, found, err := m.read(id)
+		if err != nil || !found {
+			return err
+		}
+		return m.undo(ctx, o)
+	})
+}
+
+// undo reverts a fault. It removes the timer and the record last, so that a failed undo is retried.
+func (m *Machine) undo(ctx context.Context, o faultspec.Order) error {
+	k, err := kindOf(o)
+	if err != nil {
+		return err
+	}
+	if k.work != nil {
+		if err := m.endWork(ctx, o); err != nil {
+			return err
+		}
+	}
+	if k.undo != nil {
+		if err := k.undo(ctx, m, o); err != nil {
+			return err
+		}
+	}
+	m.disarm(ctx, o)
+	return m.forget(o.ID)
+}
+
+// Work is the body of the worker process that startWork launches. It returns when the fault
+// expires, even if nothing stops it.
+func (m *Machine) Work(ctx context.Context, id string) error {
+	if err := faultspec.CheckID(id); err != nil {
+		return err
+	}
+	o, found, err := m.read(id)
+	if err != nil || !found {
+		return err
+	}
+	k, err := kindOf(o)
+	if err != nil || k.work == nil {
+		return err
+	}
+	ctx, cancel := context.WithDeadline(ctx, o.Until)
+	defer cancel()
+	return k.work(ctx, m, o)
+}
+
+// seconds returns a fault's remaining duration as a systemd time span.
+func seconds(o faultspec.Order) string {
+	left := max(0, time.Until(o.Until))
+	return fmt.Sprintf("%dms", int64(math.Ceil(float64(left)/float64(time.Millisecond))))
+}

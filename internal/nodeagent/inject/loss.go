@@ -1,0 +1,128 @@
+package inject
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+
+	"github.com/vishvananda/netlink"
+	"golang.org/x/sys/unix"
+
+	"github.com/kluster-project/kluster/internal/fault/faultspec"
+	"github.com/kluster-project/kluster/internal/nodeagent/nft"
+)
+
+// Packet loss must be invisible to the sender. A drop rule on egress is reported to local senders:
+// UDP gets an error, and TCP does not count the packet as sent. Outgoing packets are therefore
+// forwarded to the sink, a link that is down.
+const (
+	sink    = "kluster-sink"
+	sinkEnd = "kluster-sink-e" // the sink's veth peer
+)
+
+// lossTables returns a loss fault's tables: inet for ingress and netdev for egress.
+func lossTables(id string) []string {
+	return []string{"inet " + partitionTable(id), "netdev " + partitionTable(id)}
+}
+
+// noTables returns nft input that deletes a loss fault's tables.
+func noTables(id string) string {
+	tables := lossTables(id)
+	return nft.Without(tables[0]) + nft.Without(tables[1])
+}
+
+// lossParts is the range of the random number, for a resolution of 0.01%.
+const lossParts = 10_000
+
+// lossRules returns nft input that drops a percentage of the traffic to and from the peers. away is
+// the link that discards outgoing packets.
+func lossRules(o faultspec.Order, away string) (string, error) {
+	percent, err := strconv.ParseFloat(o.Params[faultspec.ParamPercent], 64)
+	if err != nil {
+		return "", err
+	}
+	from, to, err := sides(o)
+	if err != nil {
+		return "", err
+	}
+	chance := fmt.Sprintf("numgen random mod %d < %d counter", lossParts, int(math.Round(percent*lossParts/100)))
+	tables := lossTables(o.ID)
+	var b strings.Builder
+	b.WriteString(noTables(o.ID))
+	if len(from) > 0 {
+		fmt.Fprintf(&b, "table %s {\n", tables[0])
+		rules(&b, "arrival", fmt.Sprintf("prerouting priority %d", onArrival), among("saddr", from), chance+" drop")
+		b.WriteString("}\n")
+	}
+	if len(to) == 0 {
+		return b.String(), nil
+	}
+	links, err := linksTo(o.Peers)
+	if err != nil {
+		return "", err
+	}
+	fmt.Fprintf(&b, "table %s {\n", tables[1])
+	for i, link := range links {
+		hook := fmt.Sprintf("egress device %q priority 0", link)
+		rules(&b, fmt.Sprintf("leaving-%d", i), hook, among("daddr", to), fmt.Sprintf("%s fwd to %q", chance, away))
+	}
+	b.WriteString("}\n")
+	return b.String(), nil
+}
+
+// checkLoss validates the rules with the kernel. The sink does not exist yet, so lo stands in for
+// it.
+func checkLoss(ctx context.Context, m *Machine, o faultspec.Order) error {
+	text, err := lossRules(o, "lo")
+	if err != nil {
+		return err
+	}
+	if err := m.checkRules(ctx, text); err != nil {
+		return refuse("%v; dropping outgoing packets requires Linux 5.16 with CONFIG_NETFILTER_EGRESS (on older kernels, use --%s %s)", err, faultspec.ParamDirection, faultspec.In)
+	}
+	return nil
+}
+
+func lose(ctx context.Context, m *Machine, o faultspec.Order) error {
+	if err := addLink(sink, sinkEnd); err != nil {
+		return err
+	}
+	text, err := lossRules(o, sink)
+	if err != nil {
+		return err
+	}
+	return m.setRules(ctx, text)
+}
+
+func loseNoMore(ctx context.Context, m *Machine, o faultspec.Order) error {
+	if err := m.setRules(ctx, noTables(o.ID)); err != nil {
+		return err
+	}
+	return removeLink(sink)
+}
+
+// addLink creates a veth pair and leaves it down.
+func addLink(name, end string) error {
+	err := netlink.LinkAdd(&netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: name}, PeerName: end})
+	if err != nil && !errors.Is(err, unix.EEXIST) {
+		return fmt.Errorf("creating link %s: %w", name, err)
+	}
+	return nil
+}
+
+func removeLink(name string) error {
+	link, err := netlink.LinkByName(name)
+	if errors.As(err, new(netlink.LinkNotFoundError)) {
+		return nil
+	}
+	if err == nil {
+		err = netlink.LinkDel(link)
+	}
+	if err != nil {
+		return fmt.Errorf("removing link %s: %w", name, err)
+	}
+	return nil
+}

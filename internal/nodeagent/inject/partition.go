@@ -1,0 +1,85 @@
+package inject
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/vishvananda/netlink"
+
+	"github.com/kluster-project/kluster/internal/fault/faultspec"
+	"github.com/kluster-project/kluster/internal/nodeagent/nft"
+)
+
+// partitionTable returns the name of a fault's dedicated nftables table.
+func partitionTable(id string) string { return "kluster_fault_" + id }
+
+const (
+	// Hook priorities. onArrival runs before conntrack and NAT, so it sees packets as the peer sent
+	// them. onLeaving runs after both.
+	onArrival = -450
+	onLeaving = 450
+)
+
+// routesVia returns the prefixes routed through the given gateways, which are those nodes' pod
+// CIDRs.
+var routesVia = func(via []netip.Addr) ([]netip.Prefix, error) {
+	routes, err := netlink.RouteList(nil, netlink.FAMILY_ALL)
+	if err != nil {
+		return nil, fmt.Errorf("reading the node's routes: %w", err)
+	}
+	var found []netip.Prefix
+	for _, r := range routes {
+		gateway, ok := netip.AddrFromSlice(r.Gw)
+		if !ok || r.Dst == nil || !slices.Contains(via, gateway.Unmap()) {
+			continue
+		}
+		if addr, ok := netip.AddrFromSlice(r.Dst.IP); ok {
+			bits, _ := r.Dst.Mask.Size()
+			found = append(found, netip.PrefixFrom(addr.Unmap(), bits))
+		}
+	}
+	return found, nil
+}
+
+func checkPartition(ctx context.Context, m *Machine, o faultspec.Order) error {
+	rules, err := partitionRules(o)
+	if err != nil {
+		return err
+	}
+	return m.checkRules(ctx, rules)
+}
+
+func cutOff(ctx context.Context, m *Machine, o faultspec.Order) error {
+	rules, err := partitionRules(o)
+	if err != nil {
+		return err
+	}
+	return m.setRules(ctx, rules)
+}
+
+func reunite(ctx context.Context, m *Machine, o faultspec.Order) error {
+	return m.setRules(ctx, nft.Without("inet "+partitionTable(o.ID)))
+}
+
+func partitionRules(o faultspec.Order) (string, error) {
+	return filtering(o, "counter drop", "counter drop")
+}
+
+// filtering returns nft input that applies the arrival statement to traffic from the peers and
+// their pods, and the leaving statement to traffic to them.
+func filtering(o faultspec.Order, arrival, leaving string) (string, error) {
+	from, to, err := sides(o)
+	if err != nil {
+		return "", err
+	}
+	table := "inet " + partitionTable(o.ID)
+	var b strings.Builder
+	fmt.Fprintf(&b, "%stable %s {\n", nft.Without(table), table)
+	rules(&b, "arrival", fmt.Sprintf("prerouting priority %d", onArrival), among("saddr", from), arrival)
+	rules(&b, "leaving", fmt.Sprintf("postrouting priority %d", onLeaving), among("daddr", to), leaving)
+	b.WriteString("}\n")
+	return b.String(), nil
+}

@@ -1,0 +1,152 @@
+package inject
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"regexp"
+	"strconv"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/fault/faultspec"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/nodeagent/boot"
+)
+
+// killPause is the poll interval for killing a process each time it restarts.
+const killPause = 200 * time.Millisecond
+
+// staticPod matches the cgroup of a static pod's container. The kubelet generates static pod UIDs
+// without separators, while other pods' UIDs contain hyphens or underscores.
+var staticPod = regexp.MustCompile(`pod[0-9a-f]{32}\b`)
+
+func checkKill(ctx context.Context, m *Machine, o faultspec.Order) error {
+	pids, err := m.victims(ctx, o)
+	if err == nil && len(pids) == 0 {
+		return refuse("%s is not running", o.Params[faultspec.ParamProcess])
+	}
+	return err
+}
+
+func killOnce(ctx context.Context, m *Machine, o faultspec.Order) error {
+	pids, err := m.victims(ctx, o)
+	if err != nil {
+		return err
+	}
+	var errs []error
+	for _, pid := range pids {
+		if err := m.Kill(pid); err != nil && !errors.Is(err, unix.ESRCH) {
+			errs = append(errs, fmt.Errorf("killing process %d: %w", pid, err))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// killAgain kills the process each time it restarts.
+func killAgain(ctx context.Context, m *Machine, o faultspec.Order) error {
+	m.Ready()
+	for wait.For(ctx, killPause) {
+		if err := killOnce(ctx, m, o); err != nil && ctx.Err() == nil {
+			m.Log.Warn("cannot kill process", "error", err)
+		}
+	}
+	return nil
+}
+
+// restart brings a repeatedly killed process back immediately. systemd gives up on some units, and
+// the kubelet backs off for up to five minutes unless it is restarted.
+func restart(ctx context.Context, m *Machine, o faultspec.Order) error {
+	p, _ := faultspec.GetProcess(o.Params[faultspec.ParamProcess])
+	units, err := m.unitsOf(p)
+	if err != nil {
+		return err
+	}
+	if p.Pod != "" {
+		return m.run(ctx, "systemctl", "restart", "--no-block", kubelet)
+	}
+	for _, unit := range units {
+		if err := m.run(ctx, "systemctl", "reset-failed", unit); err != nil {
+			return err
+		}
+		if err := m.run(ctx, "systemctl", "start", "--no-block", unit); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// unitsOf returns the systemd units whose main process is p.
+func (m *Machine) unitsOf(p faultspec.Process) ([]string, error) {
+	switch {
+	case p.Unit != "":
+		return []string{p.Unit}, nil
+	case !p.Runtime:
+		return nil, nil
+	}
+	node, err := boot.ReadNode(m.Root)
+	if err != nil {
+		return nil, err
+	}
+	runtime, err := cri.Get(node.Runtime)
+	return runtime.Units, err
+}
+
+// victims returns the PIDs to kill. Each node has its own PID namespace, so other nodes' processes
+// are never included.
+func (m *Machine) victims(ctx context.Context, o faultspec.Order) ([]int, error) {
+	p, ok := faultspec.GetProcess(o.Params[faultspec.ParamProcess])
+	if !ok {
+		return nil, refuse("process %q is not supported by this node", o.Params[faultspec.ParamProcess])
+	}
+	if p.Program != "" {
+		return m.programs(p)
+	}
+	units, err := m.unitsOf(p)
+	if err != nil {
+		return nil, err
+	}
+	var pids []int
+	for _, unit := range units {
+		text, err := m.Output(ctx, "", "systemctl", "show", "--property=MainPID", "--value", unit)
+		if err != nil {
+			return nil, err
+		}
+		if pid, err := strconv.Atoi(trimmed(text)); err == nil && pid > 1 {
+			pids = append(pids, pid)
+		}
+	}
+	return pids, nil
+}
+
+// programs returns the PIDs whose comm matches p's executable. If p runs as a static pod, only
+// processes in static pods match.
+func (m *Machine) programs(p faultspec.Process) ([]int, error) {
+	entries, err := os.ReadDir(m.path("/proc"))
+	if err != nil {
+		return nil, fmt.Errorf("looking for %s: %w", p.Name, err)
+	}
+	var pids []int
+	for _, e := range entries {
+		pid, err := strconv.Atoi(e.Name())
+		if err != nil || pid == 1 {
+			continue
+		}
+		// A process may exit during the scan.
+		comm, err := os.ReadFile(m.path("/proc/" + e.Name() + "/comm"))
+		if err != nil || trimmed(string(comm)) != p.Program[:min(len(p.Program), commLength)] {
+			continue
+		}
+		groups, err := os.ReadFile(m.path("/proc/" + e.Name() + "/cgroup"))
+		if err == nil && (p.Pod == "" || staticPod.Match(groups)) {
+			pids = append(pids, pid)
+		}
+	}
+	return pids, nil
+}
+
+// commLength is the length to which the kernel truncates process names.
+const commLength = 15

@@ -1,0 +1,89 @@
+package inject
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/fault/faultspec"
+	"github.com/kluster-project/kluster/internal/nodeagent/files"
+)
+
+// dir holds the records of the node's active faults.
+const dir = "/run/kluster/faults"
+
+func (m *Machine) path(p string) string { return filepath.Join("/", m.Root, p) }
+
+func (m *Machine) file(id string) string { return m.path(filepath.Join(dir, id+".json")) }
+
+// locked calls f while holding the lock that serializes starting and undoing faults.
+func (m *Machine) locked(f func() error) error {
+	if err := os.MkdirAll(m.path(dir), 0o700); err != nil {
+		return fmt.Errorf("creating the fault directory: %w", err)
+	}
+	lock, err := os.OpenFile(m.path(dir+"/lock"), os.O_CREATE|os.O_RDWR|unix.O_CLOEXEC, 0o600)
+	if err != nil {
+		return fmt.Errorf("locking the fault directory: %w", err)
+	}
+	defer lock.Close()
+	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX); err != nil {
+		return fmt.Errorf("locking the fault directory: %w", err)
+	}
+	return f()
+}
+
+// record saves a fault before it is injected.
+func (m *Machine) record(o faultspec.Order) error {
+	if err := files.Write(m.file(o.ID), encode.JSON(o), 0o600); err != nil {
+		return fmt.Errorf("recording fault %s: %w", o.ID, err)
+	}
+	return nil
+}
+
+// read returns a fault's record.
+func (m *Machine) read(id string) (o faultspec.Order, found bool, err error) {
+	text, err := os.ReadFile(m.file(id))
+	if errors.Is(err, os.ErrNotExist) {
+		return o, false, nil
+	}
+	if err == nil {
+		err = json.Unmarshal(text, &o)
+	}
+	if err != nil {
+		return o, false, fmt.Errorf("reading the record of fault %s: %w", id, err)
+	}
+	return o, true, nil
+}
+
+func (m *Machine) forget(id string) error { return files.Remove(m.file(id)) }
+
+// List returns the node's active faults.
+func (m *Machine) List() ([]faultspec.Order, error) {
+	entries, err := os.ReadDir(m.path(dir))
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return nil, fmt.Errorf("listing active faults: %w", err)
+	}
+	var all []faultspec.Order
+	for _, e := range entries {
+		id, ok := strings.CutSuffix(e.Name(), ".json")
+		if !ok {
+			continue
+		}
+		o, found, err := m.read(id)
+		if err != nil {
+			return nil, err
+		}
+		if found {
+			all = append(all, o)
+		}
+	}
+	return all, nil
+}
+
+func trimmed(s string) string { return strings.TrimSpace(s) }

@@ -1,0 +1,56 @@
+package inject
+
+import (
+	"context"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/fault/faultspec"
+)
+
+// workUnit returns the unit name of a fault's worker process.
+func workUnit(id string) string { return "kluster-fault-" + id + ".service" }
+
+const (
+	// undoRetry is the delay before a failed undo is retried. It stays under systemd's limit of
+	// five starts in ten seconds.
+	undoRetry = 3 * time.Second
+	// workLonger is how long after a fault expires systemd kills its worker, if the undo has not.
+	workLonger = 5 * time.Second
+	// workBegins is the timeout for the worker to report readiness.
+	workBegins = "20s"
+)
+
+// arm creates a systemd timer that undoes the fault when it expires and retries until the undo
+// succeeds.
+func (m *Machine) arm(ctx context.Context, o faultspec.Order) error {
+	return m.run(ctx, "systemd-run", "--quiet", "--collect", "--unit="+faultspec.UndoUnit(o.ID),
+		"--on-active="+seconds(o), "--timer-property=AccuracySec=100ms",
+		"--property=Restart=on-failure", "--property=RestartSec="+undoRetry.String(),
+		"--", m.Self, "fault", "undo", o.ID)
+}
+
+// disarm stops the timer. It ignores errors: the timer may already have fired and been removed, and
+// a leftover timer finds nothing to undo.
+func (m *Machine) disarm(ctx context.Context, o faultspec.Order) {
+	_ = m.run(ctx, "systemctl", "stop", faultspec.UndoUnit(o.ID)+".timer")
+}
+
+// startWork starts a fault's worker and waits until it is ready. The worker is the OOM killer's
+// first choice.
+func (m *Machine) startWork(ctx context.Context, o faultspec.Order) error {
+	longest := time.Until(o.Until) + workLonger
+	return m.run(ctx, "systemd-run", "--quiet", "--collect", "--unit="+workUnit(o.ID),
+		"--property=Type=notify", "--property=TimeoutStartSec="+workBegins,
+		"--property=RuntimeMaxSec="+longest.Round(time.Second).String(),
+		"--property=KillSignal=SIGKILL", "--property=OOMScoreAdjust=1000",
+		"--", m.Self, "fault", "work", o.ID)
+}
+
+// endWork stops a fault's worker, if it exists.
+func (m *Machine) endWork(ctx context.Context, o faultspec.Order) error {
+	state, err := m.Output(ctx, "", "systemctl", "show", "--property=LoadState", "--value", workUnit(o.ID))
+	if err != nil || trimmed(state) != "loaded" {
+		return err
+	}
+	return m.run(ctx, "systemctl", "stop", workUnit(o.ID))
+}

@@ -1,0 +1,272 @@
+package registryserver
+
+import (
+	"archive/tar"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/netip"
+	"net/url"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/wait"
+	"sigs.k8s.io/yaml"
+
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/provider"
+	"golang.org/x/net/publicsuffix"
+)
+
+// Paths in a registry's container.
+const (
+	program    = "/usr/local/bin/registry"
+	dataFolder = "/var/lib/registry"
+	// This directory and its files are readable only by root.
+	folder     = "/etc/registry"
+	configFile = folder + "/config.yml"
+	// helperFile is a Docker credential helper that prints credentialsFile. See helperOf.
+	helperFile      = folder + "/credential-helper"
+	credentialsFile = folder + "/credentials.json"
+)
+
+var loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
+
+const (
+	// startTime is the startup timeout, and pollTime the readiness poll interval.
+	startTime = 30 * time.Second
+	pollTime  = 100 * time.Millisecond
+	// rollbackTime is the timeout for removing a registry that failed to start.
+	rollbackTime = time.Minute
+	// upstreamTime is the timeout for probing an upstream.
+	upstreamTime = 5 * time.Second
+)
+
+// start starts a registry if it is not running, and gives a cache the user's current upstream
+// credentials.
+func (m *Manager) start(ctx context.Context, n provider.Node, s Spec) error {
+	files, err := m.files(ctx, s)
+	if err != nil {
+		return err
+	}
+	archive, err := pack(files)
+	if err != nil {
+		return err
+	}
+	if err := m.provider.CopyTo(ctx, n.ID, "/", archive); err != nil {
+		return err
+	}
+	if n.State != provider.StateRunning {
+		if err := m.leaveGone(ctx, n); err != nil {
+			return err
+		}
+		if err := m.provider.StartNode(ctx, n.ID); err != nil {
+			return err
+		}
+	}
+	return m.answers(ctx, n)
+}
+
+// leaveGone detaches a registry from networks that were deleted while it was stopped. It could not
+// start otherwise.
+func (m *Manager) leaveGone(ctx context.Context, n provider.Node) error {
+	if len(n.Networks) == 0 {
+		return nil
+	}
+	networks, err := m.provider.Networks(ctx, nil)
+	if err != nil {
+		return err
+	}
+	for _, name := range n.Networks {
+		if !slices.ContainsFunc(networks, func(network provider.Network) bool { return isOn(n, network, name) }) {
+			if err := m.provider.Abilities().Connector.Disconnect(ctx, n.ID, name); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// isOn reports whether the container's network with the given name is network, and not an earlier
+// network with the same name.
+func isOn(n provider.Node, network provider.Network, name string) bool {
+	id := n.NetworkIDs[name]
+	return network.Name == name && (id == "" || id == network.ID)
+}
+
+// answers waits until a registry responds, or its container is removed.
+func (m *Manager) answers(ctx context.Context, n provider.Node) error {
+	ask := []string{"curl", "--silent", "--show-error", "--fail", "--max-time", "2", "--noproxy", "*", fmt.Sprintf("http://127.0.0.1:%d/v2/", port)}
+	var last error
+	err := wait.PollUntilContextTimeout(ctx, pollTime, startTime, true, func(ctx context.Context) (bool, error) {
+		if last = m.provider.Exec(ctx, n.ID, provider.Command{Args: ask}); errors.Is(last, provider.ErrNotFound) {
+			return false, last // the container was removed
+		}
+		return last == nil, nil
+	})
+	if err == nil || errors.Is(err, provider.ErrNotFound) {
+		return err
+	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	err = fmt.Errorf("no response after %s: %w", startTime, last)
+	var said strings.Builder
+	if m.provider.Logs(ctx, n.ID, provider.LogOptions{}, &said) == nil && said.Len() > 0 {
+		err = failure.With(err, failure.Output(said.String()))
+	}
+	return err
+}
+
+// tellUpstream warns if a cache's upstream is unreachable. This is not an error, because a cache
+// can serve stored images without its upstream.
+func (m *Manager) tellUpstream(ctx context.Context, n provider.Node, s Spec) {
+	if !s.IsCache() {
+		return
+	}
+	ask := []string{"curl", "--silent", "--show-error", "--output", "/dev/null", "--max-time", strconv.Itoa(int(upstreamTime.Seconds())), s.URL + "/v2/"}
+	var said bytes.Buffer
+	err := m.provider.Exec(ctx, n.ID, provider.Command{Args: ask, Stderr: &said})
+	if failed := (*provider.ExecError)(nil); errors.As(err, &failed) {
+		m.reporter.Note("%s: upstream %s is unreachable (%s); pulls through this empty cache will fail until it is reachable", n.Name, s.URL, strings.TrimSpace(said.String()))
+	}
+}
+
+// size returns a registry's disk usage in bytes, or 0 if it is unknown.
+func (m *Manager) size(ctx context.Context, n provider.Node) int64 {
+	if n.State != provider.StateRunning {
+		return 0
+	}
+	var out bytes.Buffer
+	if m.provider.Exec(ctx, n.ID, provider.Command{Args: []string{"du", "-sk", dataFolder}, Stdout: &out}) != nil {
+		return 0
+	}
+	first, _, _ := strings.Cut(out.String(), "\t")
+	kib, err := strconv.ParseInt(first, 10, 64)
+	if err != nil {
+		return 0
+	}
+	return kib << 10
+}
+
+// file is a file to copy into a registry's container.
+type file struct {
+	path string
+	mode int64
+	text []byte
+}
+
+// files returns a registry's config file and, for a cache, its credentials and credential helper.
+func (m *Manager) files(ctx context.Context, s Spec) ([]file, error) {
+	config, err := configOf(s)
+	if err != nil {
+		return nil, err
+	}
+	files := []file{{configFile, 0o600, config}}
+	if !s.IsCache() {
+		return files, nil
+	}
+	credentials, err := m.credentials(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	return append(files, file{credentialsFile, 0o600, credentials},
+		file{helperFile, 0o700, helperOf(s, credentialsFile)}), nil
+}
+
+// helperOf returns the credential helper script. It prints the upstream's credentials only for
+// hosts in the upstream's domain, which includes its token server. The check is needed because an
+// upstream can name any token server, and distribution sends it whatever the helper prints.
+func helperOf(s Spec, credentials string) []byte {
+	domain := s.URL
+	if u, err := url.Parse(s.URL); err == nil {
+		domain = u.Hostname()
+	}
+	own, err := publicsuffix.EffectiveTLDPlusOne(domain)
+	_, notName := netip.ParseAddr(domain)
+	pattern := fmt.Sprintf("'%[1]s' | '%[1]s':*", domain)
+	if err == nil && notName != nil {
+		pattern = fmt.Sprintf("'%[1]s' | '%[1]s':* | *.'%[1]s' | *.'%[1]s':*", own)
+	}
+	return fmt.Appendf(nil, `#!/bin/sh
+read -r host
+host=${host#*://}
+case ${host%%%%/*} in
+%s) exec cat %s ;;
+esac
+echo '{"ServerURL": "", "Username": "", "Secret": ""}'
+`, pattern, credentials)
+}
+
+// credentials returns the helper's output: the user's upstream credentials, or an empty username
+// and password for anonymous pulls.
+func (m *Manager) credentials(ctx context.Context, s Spec) ([]byte, error) {
+	registry := s.asks()
+	c, err := m.provider.Abilities().Credentials(ctx, registry)
+	if err != nil {
+		return nil, err
+	}
+	if c.IdentityToken != "" {
+		m.reporter.Note("%s: the credentials for %s are an identity token, which caches cannot use; pulling anonymously", s.Name(), registry)
+		c = provider.Credentials{}
+	}
+	return encode.JSON(map[string]string{"ServerURL": s.URL, "Username": c.Username, "Secret": c.Password}), nil
+}
+
+type tree = map[string]any
+
+// configOf returns the distribution config. A cache never expires content. It gets credentials from
+// a helper, so that they can be updated and so that it can start offline: with credentials in the
+// config, the registry contacts the upstream at startup to find its token server.
+func configOf(s Spec) ([]byte, error) {
+	config := tree{
+		"version": "0.1",
+		"log":     tree{"level": "warn", "accesslog": tree{"disabled": true}},
+		"storage": tree{"filesystem": tree{"rootdirectory": dataFolder}, "delete": tree{"enabled": true}},
+		"http":    tree{"addr": fmt.Sprintf(":%d", port)},
+	}
+	if s.IsCache() {
+		config["proxy"] = tree{
+			"remoteurl": s.URL, "ttl": "0s",
+			// Do not cache the helper's output, which would be reused for other hosts.
+			"exec": tree{"command": helperFile, "lifetime": "0s"},
+		}
+	}
+	text, err := yaml.Marshal(config)
+	if err != nil {
+		return nil, fmt.Errorf("encoding the registry config: %w", err)
+	}
+	return text, nil
+}
+
+// pack returns a tar archive of files and their directory.
+func pack(files []file) (io.Reader, error) {
+	var buf bytes.Buffer
+	w := tar.NewWriter(&buf)
+	now := time.Now()
+	headers := []*tar.Header{{Name: strings.TrimPrefix(folder, "/") + "/", Mode: 0o700, ModTime: now, Typeflag: tar.TypeDir}}
+	for _, f := range files {
+		headers = append(headers, &tar.Header{Name: strings.TrimPrefix(path.Clean(f.path), "/"), Mode: f.mode, ModTime: now, Typeflag: tar.TypeReg, Size: int64(len(f.text))})
+	}
+	for i, h := range headers {
+		if err := w.WriteHeader(h); err != nil {
+			return nil, err
+		}
+		if i == 0 {
+			continue
+		}
+		if _, err := w.Write(files[i-1].text); err != nil {
+			return nil, err
+		}
+	}
+	if err := w.Close(); err != nil {
+		return nil, err
+	}
+	return &buf, nil
+}

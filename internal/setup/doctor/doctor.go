@@ -1,0 +1,156 @@
+// Package doctor checks whether the host can run clusters and suggests a fix for each problem. It
+// changes nothing on the host, except that RaiseInotify raises inotify limits.
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"net/netip"
+	"os"
+	"os/exec"
+
+	"github.com/kluster-project/kluster/internal/base/download"
+	nodeimage "github.com/kluster-project/kluster/node-image"
+	"github.com/kluster-project/kluster/node-image/build"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// Level is the severity of a check's result.
+type Level string
+
+// Levels. Warn means that clusters work but may run into problems. Fail means that no cluster can
+// be created.
+const (
+	OK   Level = "ok"
+	Warn Level = "warn"
+	Fail Level = "fail"
+)
+
+// Check is the result of one check.
+type Check struct {
+	Name  string `json:"name"`
+	Level Level  `json:"level"`
+	// Value summarizes the result in a few words.
+	Value string `json:"value"`
+	// Advice suggests a fix. It is empty if the check passed.
+	Advice string `json:"advice,omitempty"`
+}
+
+// Host holds the dependencies of the checks, so that tests can replace them.
+type Host struct {
+	// Connect connects to the container engine.
+	Connect func(ctx context.Context) (provider.Provider, error)
+	// Root is the root filesystem, for reading proc/sys.
+	Root fs.FS
+	// LookPath finds an executable in PATH.
+	LookPath func(name string) (string, error)
+	// LookupEnv reads the download settings.
+	LookupEnv func(name string) (string, bool)
+	// Toolchain selects the Go toolchain as a build does.
+	Toolchain func(ctx context.Context, offline bool) (build.Toolchain, error)
+	// Carries reports whether this kluster includes its in-node binaries for an architecture.
+	Carries func(arch string) bool
+	// FreeSubnets returns some of the subnets available to a new cluster, given the container
+	// engine's address pools and the subnets in use.
+	FreeSubnets func(pools, taken []netip.Prefix) ([]netip.Prefix, error)
+	// Ordinary is set if the user is not root.
+	Ordinary bool
+}
+
+// ThisHost returns the Host that kluster is running on. connect and free become its Connect and
+// FreeSubnets.
+func ThisHost(connect func(context.Context) (provider.Provider, error), free func(pools, taken []netip.Prefix) ([]netip.Prefix, error)) Host {
+	return Host{
+		Connect:   connect,
+		Root:      os.DirFS("/"),
+		LookPath:  exec.LookPath,
+		LookupEnv: os.LookupEnv,
+		Toolchain: func(ctx context.Context, offline bool) (build.Toolchain, error) {
+			return build.CheckToolchain(ctx, nodeimage.Env{}, offline)
+		},
+		Carries:     build.Carries,
+		FreeSubnets: free,
+		Ordinary:    os.Geteuid() != 0,
+	}
+}
+
+// checks lists all checks in display order. Those marked ofEngine need a reachable container
+// engine.
+var checks = []struct {
+	name     string
+	ofEngine bool
+	look     func(e *examination, ctx context.Context) finding
+}{
+	{"engine", false, (*examination).reach},
+	{"engine location", true, (*examination).location},
+	{"capabilities", true, (*examination).capabilities},
+	{"cgroups", true, (*examination).cgroups},
+	{"storage driver", true, (*examination).storage},
+	{"disk", true, (*examination).disk},
+	{"memory", true, (*examination).memory},
+	{"cpus", true, (*examination).cpus},
+	{"inotify instances", true, instances.look},
+	{"inotify watches", true, watches.look},
+	{"subnets", true, (*examination).subnets},
+	{"downloads", false, (*examination).downloadSettings},
+	{"proxy", false, (*examination).proxy},
+	{"go toolchain", false, (*examination).goToolchain},
+	{"mmdebstrap", false, (*examination).mmdebstrap},
+}
+
+// examination is the state shared by the checks of one run.
+type examination struct {
+	host   Host
+	engine provider.Provider
+	info   provider.Host
+	err    error // error from querying the container engine
+
+	downloads    *download.Client
+	downloadsErr error // error from parsing the download settings
+}
+
+// finding is a Check without its name.
+type finding struct {
+	level         Level
+	value, advice string
+}
+
+func (f finding) named(name string) Check {
+	return Check{Name: name, Level: f.level, Value: f.value, Advice: f.advice}
+}
+
+func ok(format string, args ...any) finding { return finding{OK, fmt.Sprintf(format, args...), ""} }
+
+// unknown is the result of a check that needs the container engine when it is unreachable. The
+// "engine" check reports the failure.
+var unknown = finding{Warn, "unknown", "fix the connection to the container engine first"}
+
+// Examine runs every check. It returns an error only if ctx is canceled; other errors are reported
+// as check results.
+func Examine(ctx context.Context, host Host) ([]Check, error) {
+	e := examine(ctx, host)
+	found := make([]Check, 0, len(checks))
+	for _, c := range checks {
+		if err := context.Cause(ctx); err != nil {
+			return nil, fmt.Errorf("checking the host: %w", err)
+		}
+		f := unknown
+		if e.err == nil || !c.ofEngine {
+			f = c.look(e, ctx)
+		}
+		found = append(found, f.named(c.name))
+	}
+	return found, nil
+}
+
+func examine(ctx context.Context, host Host) *examination {
+	e := &examination{host: host}
+	if e.downloads, e.downloadsErr = download.FromEnv(host.LookupEnv); e.downloadsErr != nil {
+		e.downloads = &download.Client{}
+	}
+	if e.engine, e.err = host.Connect(ctx); e.err == nil {
+		e.info, e.err = e.engine.Host(ctx)
+	}
+	return e
+}

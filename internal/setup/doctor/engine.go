@@ -1,0 +1,137 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// Thresholds below which a check fails or warns.
+const (
+	gib = 1 << 30
+	// Enough for a node image, its build cache and a cluster's data.
+	diskFail, diskWarn = 5 * gib, 20 * gib
+	// Three idle control plane nodes use 1.3 GiB, not counting workloads.
+	memoryFail, memoryWarn = 2 * gib, 4 * gib
+)
+
+func (e *examination) reach(context.Context) finding {
+	if e.err != nil {
+		advice := strings.Join(failure.Hints(e.err), "; ")
+		if advice == "" {
+			advice = "install and start a container engine"
+		}
+		return finding{Fail, firstLine(e.err.Error()), advice}
+	}
+	return ok("%s, API %s", e.info.Engine, e.info.APIVersion)
+}
+
+func (e *examination) location(context.Context) finding {
+	switch {
+	case !e.info.Local:
+		return ok("remote: %s; mounts and published ports are on that machine", e.info.Endpoint)
+	case e.info.Rootless:
+		return ok("local, rootless: %s", e.info.Endpoint)
+	}
+	return ok("local: %s", e.info.Endpoint)
+}
+
+func (e *examination) capabilities(context.Context) finding {
+	if len(e.info.MissingCaps) == 0 {
+		return ok("all available")
+	}
+	// Nodes work around missing capabilities at a small cost, so the user need not act.
+	return ok("all except %s (not required)", strings.Join(e.info.MissingCaps, ", "))
+}
+
+func (e *examination) cgroups(context.Context) finding {
+	if e.info.CgroupVersion != 1 && e.info.CgroupVersion != 2 {
+		return finding{Fail, fmt.Sprintf("version %d", e.info.CgroupVersion), "mount cgroup v1 or v2 on the host"}
+	}
+	if missing := e.info.MissingCgroups; len(missing) > 0 {
+		return finding{
+			Fail, fmt.Sprintf("version %d without %s", e.info.CgroupVersion, strings.Join(missing, ", ")),
+			"enable these controllers in the kernel; for a rootless container engine, also delegate them to its user in systemd",
+		}
+	}
+	return ok("version %d", e.info.CgroupVersion)
+}
+
+func (e *examination) storage(context.Context) finding {
+	if e.info.StorageDriver == "vfs" {
+		return finding{Warn, "vfs", "use an overlay storage driver; vfs copies every layer for every node"}
+	}
+	return ok("%s", e.info.StorageDriver)
+}
+
+func (e *examination) disk(context.Context) finding {
+	if e.info.DataFree == 0 && !e.info.SharesFiles {
+		return ok("not checked: the container engine's disk is not visible from the host")
+	}
+	if e.info.DataFree == 0 {
+		return finding{Warn, "free space in " + e.info.DataRoot + " is unknown", fmt.Sprintf("make sure that at least %s is free", size(diskWarn))}
+	}
+	f := atLeast(e.info.DataFree, diskFail, diskWarn, "free up disk space"+inParentheses(e.info.Prune)+" or use a larger disk")
+	f.value += " free in " + e.info.DataRoot
+	return f
+}
+
+func (e *examination) memory(context.Context) finding {
+	return atLeast(e.info.Memory, memoryFail, memoryWarn, "add memory or create fewer nodes")
+}
+
+func (e *examination) cpus(context.Context) finding {
+	if e.info.CPUs < 2 {
+		return finding{Warn, fmt.Sprint(e.info.CPUs), "use at least 2 CPUs; clusters start much faster"}
+	}
+	return ok("%d", e.info.CPUs)
+}
+
+func (e *examination) subnets(ctx context.Context) finding {
+	networks, err := e.engine.Networks(ctx, provider.Selector{})
+	if err != nil {
+		return finding{Fail, firstLine(err.Error()), "check that the container engine can list its networks"}
+	}
+	var taken []netip.Prefix
+	for _, n := range networks {
+		taken = append(taken, n.Subnets...)
+	}
+	free, err := e.host.FreeSubnets(e.info.AddressPools, taken)
+	if err != nil {
+		return finding{Fail, firstLine(err.Error()), "check that `ip address` lists the host's addresses"}
+	}
+	if len(free) == 0 {
+		return finding{Fail, "no free subnets", "remove unused networks" + inParentheses(e.info.PruneNetworks)}
+	}
+	return ok("%d free, next is %s", len(free), free[0])
+}
+
+// atLeast grades a size in bytes against the fail and warn thresholds.
+func atLeast(got, fail, warn int64, advice string) finding {
+	switch {
+	case got < fail:
+		return finding{Fail, size(got), fmt.Sprintf("%s; at least %s is required", advice, size(fail))}
+	case got < warn:
+		return finding{Warn, size(got), fmt.Sprintf("%s; at least %s is recommended", advice, size(warn))}
+	}
+	return ok("%s", size(got))
+}
+
+// inParentheses returns " (command)", or "" if command is empty.
+func inParentheses(command string) string {
+	if command == "" {
+		return ""
+	}
+	return " (" + command + ")"
+}
+
+func size(bytes int64) string { return fmt.Sprintf("%.1f GiB", float64(bytes)/gib) }
+
+func firstLine(text string) string {
+	line, _, _ := strings.Cut(text, "\n")
+	return line
+}

@@ -1,0 +1,46 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/kluster-project/kluster/provider"
+)
+
+// ExamineHostCluster is like Examine, for a host cluster that runs nodes as pods.
+func ExamineHostCluster(ctx context.Context, host Host) ([]Check, error) {
+	e := examine(ctx, host)
+	if e.engine == nil { // ignore e.err: after a permission error, the other checks are still useful
+		return []Check{e.reach(ctx).named("host cluster")}, context.Cause(ctx)
+	}
+	h := e.engine.Abilities().HostCluster
+	found := []Check{ok("%s at %s, context %s", e.info.Engine, e.info.Endpoint, h.Name()).named("host cluster")}
+	for _, f := range h.Examine(ctx) {
+		level := OK
+		if f.Fatal {
+			level = Fail
+		} else if f.Advice != "" {
+			level = Warn
+		}
+		found = append(found, finding{level, firstLine(f.Found), f.Advice}.named(f.Name))
+	}
+	return append(found, e.ranges(ctx, h).named("ranges"), e.builder().named("image builds")), context.Cause(ctx)
+}
+
+func (e *examination) ranges(ctx context.Context, h provider.HostCluster) finding {
+	taken, err := h.Ranges(ctx)
+	if err != nil {
+		return finding{Fail, firstLine(err.Error()), "fix the failed checks above first"}
+	}
+	if free, err := e.host.FreeSubnets(nil, taken); err != nil || len(free) == 0 {
+		return finding{Warn, fmt.Sprintf("%v overlap all default node subnets", taken), "set networking.nodeSubnet"}
+	}
+	return ok("%v in use; default subnets avoid these ranges, and custom subnets must too", taken)
+}
+
+func (e *examination) builder() finding {
+	if why := provider.Lacks(e.engine.Abilities().Images); why != nil {
+		return finding{Warn, why.Error(), "use node images that are already in a registry, and load images with `kluster load --archive`"}
+	}
+	return ok("on the local container engine")
+}

@@ -1,0 +1,56 @@
+package doctor
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"runtime"
+	"strings"
+
+	"github.com/kluster-project/kluster/node-image/build"
+)
+
+// A missing build tool is a warning only if creating a cluster would need it, and never a
+// failure: existing node images still work.
+
+const upstreamOff = "KLUSTER_UPSTREAM=off builds node images from source"
+
+func (e *examination) goToolchain(ctx context.Context) finding {
+	t, err := e.host.Toolchain(ctx, e.downloads.Offline)
+	installed := strings.TrimPrefix(t.Installed, "go")
+	switch {
+	case err == nil && t.Selected == t.Installed:
+		return ok("%s", installed)
+	case err == nil:
+		return ok("%s; builds that need a newer Go download %s", installed, t.Selected)
+	}
+	problem := firstLine(err.Error())
+	if unusable, is := errors.AsType[*build.ToolchainError](err); is {
+		problem = firstLine(unusable.Reason)
+	}
+	const install = ": install the latest Go (https://go.dev/dl)"
+	switch {
+	case e.buildsFromSource():
+		return finding{Warn, problem, upstreamOff + install}
+	case !e.host.Carries(cmp.Or(e.info.Arch, runtime.GOARCH)):
+		return finding{Warn, problem, "this kluster build compiles its in-node binaries from source" + install + ", or use a kluster release"}
+	}
+	return optional(problem)
+}
+
+func (e *examination) mmdebstrap(context.Context) finding {
+	path, err := e.host.LookPath("mmdebstrap")
+	problem, pkg := "not found", "mmdebstrap"
+	if err == nil {
+		if _, err := e.host.LookPath("newuidmap"); err == nil || !e.host.Ordinary {
+			return ok("%s", path)
+		}
+		problem, pkg = "cannot run without root", "uidmap"
+	}
+	if e.buildsFromSource() {
+		return finding{Warn, problem, upstreamOff + ": install the package " + pkg + " (Debian or Ubuntu)"}
+	}
+	return optional(problem)
+}
+
+func optional(problem string) finding { return ok("%s (only needed to build from source)", problem) }

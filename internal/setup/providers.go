@@ -1,0 +1,61 @@
+package setup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/provider"
+	"github.com/kluster-project/kluster/provider/docker"
+	"github.com/kluster-project/kluster/provider/kubernetes"
+)
+
+// Providers lists the provider names, the default first.
+var Providers = []string{"docker", kubernetes.Name}
+
+// Target selects where nodes run. Empty fields default to values from the environment.
+type Target struct {
+	Provider string
+	// HostContext is the kubeconfig context of the host cluster. Setting it selects the kubernetes
+	// provider.
+	HostContext string
+}
+
+// InHostCluster reports whether nodes run as pods in a host cluster.
+func (t Target) InHostCluster() (bool, error) {
+	chosen := cmp.Or(t.Provider, os.Getenv(provider.Variable), Providers[0])
+	switch {
+	case !slices.Contains(Providers, chosen):
+		return false, failure.New(fmt.Sprintf("unknown provider %q", chosen), failure.Exit(failure.CodeUsage),
+			failure.Hint("set --provider or %s to %s", provider.Variable, strings.Join(Providers, " or ")))
+	case t.HostContext != "" && t.Provider == Providers[0]:
+		return false, failure.New("a host context requires provider "+kubernetes.Name, failure.Exit(failure.CodeUsage))
+	}
+	return chosen == kubernetes.Name || t.HostContext != "", nil
+}
+
+// builderTime is the timeout for connecting to the local container engine when the target is a host
+// cluster. It is short because most commands do not need the engine.
+const builderTime = 5 * time.Second
+
+// Connect returns the provider for the target. engine connects to the local container engine.
+func (t Target) Connect(ctx context.Context, to status.Reporter, engine func(context.Context) (provider.Provider, error)) (provider.Provider, error) {
+	pods, err := t.InHostCluster()
+	if err != nil {
+		return nil, err
+	}
+	if !pods {
+		return engine(ctx)
+	}
+	opt := kubernetes.Options{Context: t.HostContext, Credentials: docker.Credentials, Published: Images(), Reporter: to}
+	brief, cancel := context.WithTimeout(ctx, builderTime)
+	defer cancel()
+	opt.Builder, _ = engine(brief) // commands that need the builder report that it is missing
+	return connect(ctx, func(ctx context.Context) (provider.Provider, error) { return kubernetes.New(ctx, opt) })
+}

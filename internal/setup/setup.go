@@ -1,0 +1,134 @@
+// Package setup discovers kluster's environment on the host: the provider, the cache directory, the
+// kluster binary and the supported cluster options. Both the CLI and the public Go API use it.
+package setup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/addon/addonspec"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	nodeimage "github.com/kluster-project/kluster/node-image"
+	"github.com/kluster-project/kluster/provider"
+	"github.com/kluster-project/kluster/provider/docker"
+)
+
+// connectTime is the timeout for the first request to the provider. A container engine that is
+// starting or hung accepts connections but does not respond.
+const connectTime = 20 * time.Second
+
+// Connect connects to the container engine. It returns provider.ErrUnavailable if the engine does
+// not respond in time.
+func Connect(ctx context.Context) (provider.Provider, error) {
+	return connect(ctx, func(ctx context.Context) (provider.Provider, error) { return docker.New(ctx) })
+}
+
+func connect(ctx context.Context, to func(context.Context) (provider.Provider, error)) (provider.Provider, error) {
+	timedOut := fmt.Errorf("%w: no response within %v", provider.ErrUnavailable, connectTime)
+	ctx, cancel := context.WithTimeoutCause(ctx, connectTime, timedOut)
+	defer cancel()
+	p, err := to(ctx)
+	switch {
+	case err == nil:
+		return p, nil
+	case errors.Is(context.Cause(ctx), timedOut):
+		return nil, timedOut
+	}
+	return nil, err
+}
+
+// cacheVariable is the environment variable that overrides the cache directory.
+const cacheVariable = "KLUSTER_CACHE"
+
+// CacheDir returns the path of the cache directory.
+func CacheDir() (string, error) {
+	if dir := os.Getenv(cacheVariable); dir != "" {
+		return filepath.Abs(dir)
+	}
+	dir, err := os.UserCacheDir()
+	if err != nil {
+		return "", failure.With(fmt.Errorf("finding the cache directory: %w", err), failure.Hint("set %s", cacheVariable))
+	}
+	return filepath.Join(dir, "kluster"), nil
+}
+
+const binaryName = "kluster"
+
+// imagesVariable is the environment variable that overrides the repository of published node
+// images.
+const imagesVariable = "KLUSTER_IMAGES"
+
+// images is the default repository. Release builds set it with -ldflags -X; it is empty in other
+// builds.
+var images string
+
+// Images returns the repository of published node images, or "" if there is none.
+func Images() string {
+	if repository, set := os.LookupEnv(imagesVariable); set {
+		return repository
+	}
+	return images
+}
+
+// Program returns the absolute path of the kluster binary in PATH, or "" if it is not found. The
+// current process may be another binary that uses the Go API.
+func Program() (string, error) {
+	found, err := exec.LookPath(binaryName)
+	if err != nil {
+		return "", nil
+	}
+	return filepath.Abs(found)
+}
+
+// Config returns the options for validating a cluster configuration, including the supported
+// versions, runtimes and add-ons.
+func Config() (clusterconfig.Options, error) {
+	catalog, err := nodeimage.LoadCatalog()
+	if err != nil {
+		return clusterconfig.Options{}, err
+	}
+	table, err := addonspec.Load()
+	if err != nil {
+		return clusterconfig.Options{}, err
+	}
+	return clusterconfig.Options{
+		Addons:             table.Names(),
+		PodNetworks:        table.PodNetworks(),
+		AddonOCIRuntimes:   table.OCIRuntimes(),
+		ImageSources:       nodeimages.Sources(),
+		KubernetesVersions: catalog.Versions(),
+		Runtimes:           cri.Known(),
+		OCIRuntimes:        cri.OCINames(),
+		PathExists: func(path string) bool {
+			_, err := os.Stat(path)
+			return err == nil
+		},
+		ReadFile: readLimited,
+	}, nil
+}
+
+// maxFileSize is far larger than any certificate bundle.
+const maxFileSize = 4 << 20
+
+// readLimited reads a file of at most maxFileSize bytes.
+func readLimited(path string) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	text, err := io.ReadAll(io.LimitReader(f, maxFileSize+1))
+	if err == nil && len(text) > maxFileSize {
+		err = fmt.Errorf("file is larger than %d MiB", maxFileSize>>20)
+	}
+	return text, err
+}

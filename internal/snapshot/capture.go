@@ -1,0 +1,105 @@
+package snapshot
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
+	"github.com/kluster-project/kluster/internal/snapshot/relocate"
+	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// capture copies etcd and the volumes while the pods that write to the volumes are frozen.
+func (s *saver) capture(ctx context.Context, step status.Step) (err error) {
+	if err := s.findVolumes(ctx); err != nil {
+		return err
+	}
+	member, err := s.findEtcdMember(ctx)
+	if err != nil {
+		return err
+	}
+	s.content.Created = time.Now().UTC().Truncate(time.Second)
+	if len(s.volumes) > 0 && !s.opt.Volumes {
+		step.Note("%s will be empty after a restore; use --volumes to include the data", status.Count(len(s.volumes), "volume"))
+	}
+	return s.whileFrozen(ctx, func() error {
+		group, ctx := errgroup.WithContext(ctx)
+		group.SetLimit(parallelCopies)
+		group.Go(func() error { return s.copyEtcd(ctx, member) })
+		for _, v := range s.volumes {
+			group.Go(func() error { return s.copyVolume(ctx, v) })
+		}
+		return group.Wait()
+	})
+}
+
+// parallelCopies limits the number of concurrent copies.
+const parallelCopies = 4
+
+// findEtcdMember returns a control plane whose etcd member has quorum.
+func (s *saver) findEtcdMember(ctx context.Context) (n cluster.Member, err error) {
+	for _, n := range s.running {
+		if !cluster.IsControlPlane(n.Node) {
+			break
+		}
+		if err = s.catchUp(ctx, n); err == nil {
+			return n, nil
+		}
+	}
+	if s.opt.Broken {
+		return s.running[0], nil
+	}
+	return n, cluster.UnfitError(fmt.Errorf("no etcd member has quorum: %w", err), "check the cluster's health with kluster top; an external etcd cannot be saved")
+}
+
+// catchUp uses a linearizable read to wait until the member has applied every acknowledged write.
+func (s *saver) catchUp(ctx context.Context, n cluster.Member) error {
+	read := cluster.EtcdRequest(n.Addrs[0], "/v3/kv/range", map[string][]byte{"key": []byte("health")}, time.Minute)
+	return s.Provider.Exec(ctx, n.ID, provider.Command{Args: read})
+}
+
+func (s *saver) copyEtcd(ctx context.Context, n cluster.Member) error {
+	if err := s.catchUp(ctx, n); err != nil && !s.opt.Broken { // include the writes that pods made before they were frozen
+		return err
+	}
+	ask := cluster.EtcdRequest(n.Addrs[0], "/v3/maintenance/snapshot", struct{}{}, etcdCopyTimeout)
+	return snapshotfmt.Pipe(func(w io.Writer) error {
+		return s.Provider.Exec(ctx, n.ID, provider.Command{Args: ask, Stdout: w})
+	}, func(r io.Reader) error {
+		for answers := json.NewDecoder(r); answers.More(); {
+			var part struct{ Result struct{ Blob []byte } }
+			if err := answers.Decode(&part); err != nil {
+				return fmt.Errorf("reading the etcd snapshot: %w", err)
+			}
+			s.etcd = append(s.etcd, part.Result.Blob...)
+		}
+		return nil
+	})
+}
+
+// packCapture turns the data that capture copied into layers.
+func (s *saver) packCapture(ctx context.Context) error {
+	db, err := etcddb.Open(bytes.NewReader(s.etcd), s.CacheDir)
+	if err != nil {
+		return err
+	}
+	nodes, err := relocate.Nodes(db.Entries)
+	if err != nil {
+		return err
+	}
+	forgetRemoved(&s.setup.Config, nodes)
+	s.content.Revision = db.Revision
+	if s.content.Etcd, err = s.draft.AddBytes(s.etcd); err != nil {
+		return err
+	}
+	return s.packVolumes(ctx)
+}

@@ -1,0 +1,152 @@
+package snapshot
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/opencontainers/go-digest"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/load/imagestream"
+	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// heldImage is a container image together with a node that has it.
+type heldImage struct {
+	imagestream.Listed
+	node    cluster.Member
+	runtime cri.Runtime
+}
+
+// saveImages saves the images that were added on top of the node image, reading each from one node.
+func (s *saver) saveImages(ctx context.Context, step status.Step) error {
+	found := make([][]heldImage, len(s.running))
+	group, asking := errgroup.WithContext(ctx)
+	for i, n := range s.running {
+		group.Go(func() (err error) { found[i], err = s.addedImages(asking, n); return err })
+	}
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	all, known := distinct(slices.Concat(found...), step), s.storedLayers()
+	for i, img := range all {
+		name := slices.Concat(img.Tags, img.Digests)[0]
+		step.Detail(name)
+		step.Progress(int64(i), int64(len(all)))
+		saved, err := s.saveImage(ctx, img, known)
+		if err != nil {
+			return fmt.Errorf("saving %s from %s: %w", name, img.node.Name, err)
+		}
+		s.content.Images = append(s.content.Images, saved)
+	}
+	return nil
+}
+
+// addedImages returns a node's images with the preloaded tags removed.
+func (s *saver) addedImages(ctx context.Context, n cluster.Member) ([]heldImage, error) {
+	runtime, err := cri.Get(n.NodeConf.Runtime)
+	if err != nil {
+		return nil, err
+	}
+	var out strings.Builder
+	if err := s.Provider.Exec(ctx, n.ID, provider.Command{Args: runtime.Holds, Stdout: &out}); err != nil {
+		return nil, fmt.Errorf("listing images on %s: %w", n.Name, err)
+	}
+	has, err := imagestream.ParseHeld(out.String())
+	if err != nil {
+		return nil, err
+	}
+	isPreloaded, err := s.preloadedOn(ctx, n, runtime)
+	if err != nil {
+		return nil, err
+	}
+	var all []heldImage
+	for _, img := range has.Images {
+		tags := len(img.Tags)
+		if img.Tags = slices.DeleteFunc(img.Tags, func(tag string) bool { return isPreloaded(tag, img.ID) }); len(img.Tags) < tags {
+			img.Digests = nil
+		}
+		all = append(all, heldImage{img, n, runtime})
+	}
+	return all, nil
+}
+
+// preloadedOn returns a function that reports whether a new node would already have an image under
+// a tag. It compares IDs where possible, because users can load their own image over a preloaded
+// tag.
+func (s *saver) preloadedOn(ctx context.Context, n cluster.Member, runtime cri.Runtime) (func(tag, id string) bool, error) {
+	manifest, err := nodeimages.ManifestOf(provider.Image{Labels: n.Labels})
+	if err != nil {
+		return nil, err
+	}
+	brought, err := s.Brought(ctx, n.Node)
+	if err != nil && !errors.Is(err, provider.ErrNotFound) {
+		return nil, err
+	}
+	var ids strings.Builder
+	err = s.RunScript(ctx, n.ID, runtime.ReadScript()+`[ ! -d "$image_store" ] || preloaded`, provider.Command{Stdout: &ids})
+	return func(tag, id string) bool {
+		named := func(r nodespec.ImageRecord) bool { return r.Ref == tag }
+		if slices.ContainsFunc(manifest.Images, named) && ids.Len() > 0 {
+			return strings.Contains(ids.String(), digest.Digest(id).Encoded())
+		}
+		return slices.ContainsFunc(brought.Images, named)
+	}, err
+}
+
+// distinct merges the images by ID and sorts them. If a name refers to different images on
+// different nodes, the first image keeps it.
+func distinct(all []heldImage, step status.Step) []heldImage {
+	owners, byID := map[string]heldImage{}, map[string]heldImage{}
+	for _, img := range all {
+		taken := func(name string) bool {
+			first, ok := owners[name]
+			if !ok {
+				owners[name] = img
+			} else if first.ID != img.ID {
+				step.Note("image %s differs between nodes: saving the one from %s and skipping the one from %s", name, first.node.Name, img.node.Name)
+			}
+			return ok
+		}
+		img.Tags = append(byID[img.ID].Tags, slices.DeleteFunc(img.Tags, taken)...)
+		img.Digests = append(byID[img.ID].Digests, slices.DeleteFunc(img.Digests, taken)...)
+		slices.Sort(img.Tags)
+		slices.Sort(img.Digests)
+		if len(img.Tags)+len(img.Digests) > 0 {
+			byID[img.ID] = img
+		}
+	}
+	return slices.SortedFunc(maps.Values(byID), func(a, b heldImage) int {
+		return cmp.Or(slices.Compare(a.Tags, b.Tags), slices.Compare(a.Digests, b.Digests))
+	})
+}
+
+// storedLayers returns the layers that are already in the store, keyed by both their original and
+// their restored chain IDs.
+func (s *saver) storedLayers() map[string]snapshotfmt.Layer {
+	known := map[string]snapshotfmt.Layer{}
+	if s.store == nil {
+		return known
+	}
+	for _, c := range s.store.held {
+		for _, img := range c.Images {
+			chain := ""
+			for _, l := range img.Layers {
+				chain = imagestream.Chain(chain, l.DiffID)
+				known[l.Chain], known[chain] = l, l
+			}
+		}
+	}
+	return known
+}

@@ -1,0 +1,189 @@
+package snapshot
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/host"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// SaveOptions configures Save.
+type SaveOptions struct {
+	Cluster, Name string
+	// To is a file or REGISTRY/REPOSITORY:TAG. If it is empty, the snapshot is stored in the
+	// container engine.
+	To string
+	// Volumes includes the data of local volumes.
+	Volumes bool
+	// Recipients are the keys to encrypt the file for.
+	Recipients []snapshotfmt.Recipient
+	// Broken saves as much as possible even if nodes are down or etcd has no quorum.
+	Broken bool
+	// Quiet suppresses progress output.
+	Quiet bool
+}
+
+// saver holds the state of a Save call.
+type saver struct {
+	*cluster.Env
+	opt     SaveOptions
+	draft   *snapshotfmt.Draft
+	content snapshotfmt.Content
+	setup   snapshotfmt.Setup
+	facts   cluster.Facts
+	// members lists all nodes, control planes first. running is the subset that is running.
+	members, running []cluster.Member
+
+	store *store // nil unless saving to the container engine
+	put   func(context.Context, *snapshotfmt.Snapshot) (added int64, err error)
+
+	etcd    []byte
+	volumes []*volume
+	result  Info
+}
+
+var savePlan = []steps.Step[*saver]{
+	{Name: "cluster", Run: steps.Quiet((*saver).findCluster)},
+	{Name: "destination", Run: steps.Quiet((*saver).openDestination)},
+	{Name: "keys and configuration", Run: steps.Quiet((*saver).readSetup)},
+	// Runs alone and before the images, so that the state is captured early and pods are frozen
+	// only briefly.
+	{Name: "etcd and volumes", Run: (*saver).capture},
+	{Name: "compressing", Run: steps.Quiet((*saver).packCapture)},
+	{Name: "container images", After: []string{"etcd and volumes"}, Run: (*saver).saveImages},
+	{Name: "writing", After: []string{"compressing", "container images"}, Run: steps.Quiet((*saver).write)},
+}
+
+// etcdCopyTimeout limits the download of the etcd snapshot.
+const etcdCopyTimeout = 30 * time.Minute
+
+// Save saves a running cluster without stopping it. A failed save leaves nothing behind.
+func Save(ctx context.Context, env *cluster.Env, opt SaveOptions) (*Info, error) {
+	if err := snapshotfmt.CheckName(opt.Name); err != nil {
+		return nil, err
+	}
+	if len(opt.Recipients) > 0 && (opt.To == "" || snapshotfmt.PlaceOf(opt.To) == snapshotfmt.InRegistry) {
+		return nil, failure.New("only snapshots saved to a file can be encrypted", failure.Exit(failure.CodeUsage), failure.Hint("add --to FILE"))
+	}
+	if opt.Quiet {
+		quiet := *env
+		quiet.Reporter = status.Discard
+		env = &quiet
+	}
+	machines, err := env.Existing(ctx, opt.Cluster)
+	if err != nil {
+		return nil, err
+	}
+	if made, err := env.IsMade(ctx, machines); !made {
+		return nil, cmp.Or(err, cluster.UnfitError(fmt.Errorf("cluster %q has not been fully created", opt.Cluster), "wait for kluster create to finish"))
+	}
+	ctx, unlock, err := env.Lock(ctx, cluster.SnapshotWork, opt.Cluster, machines)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	s := &saver{Env: env, opt: opt, draft: snapshotfmt.NewDraft(env.CacheDir)}
+	s.content = snapshotfmt.Content{Name: opt.Name, Cluster: opt.Cluster, VolumeData: opt.Volumes}
+	err = steps.Run(ctx, s, env.Reporter, steps.Back{}, savePlan)
+	if host.DiskFull(err) {
+		err = cluster.UnfitError(err, "free up space at the snapshot's destination and in %s (KLUSTER_CACHE), which holds a temporary copy", env.CacheDir)
+	}
+	if err := errors.Join(err, s.close(ctx, err != nil)); err != nil {
+		return nil, err
+	}
+	return &s.result, nil
+}
+
+func (s *saver) close(ctx context.Context, failed bool) error {
+	for _, v := range s.volumes {
+		v.archive.Close()
+	}
+	switch err := s.draft.Close(); {
+	case s.store == nil:
+		return err
+	case failed:
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTime)
+		defer cancel()
+		return errors.Join(err, s.store.remove(ctx))
+	default:
+		return errors.Join(err, s.store.Close())
+	}
+}
+
+func (s *saver) findCluster(ctx context.Context) (err error) {
+	var machines []provider.Node
+	if machines, s.facts, err = s.MachinesOf(ctx, s.opt.Cluster); err != nil {
+		return err
+	}
+	if s.members, err = s.Members(ctx, machines); err != nil {
+		return err
+	}
+	slices.SortFunc(s.members, func(a, b cluster.Member) int { // worker-10 sorts after worker-9
+		return cmp.Or(cmp.Compare(a.NodeConf.Role, b.NodeConf.Role), cmp.Compare(len(a.Name), len(b.Name)), cmp.Compare(a.Name, b.Name))
+	})
+	return s.findRunning()
+}
+
+func (s *saver) findRunning() error {
+	for _, n := range s.members {
+		switch {
+		case n.State == provider.StateRunning:
+			s.running = append(s.running, n)
+		case s.opt.Broken:
+			s.Reporter.Note("%s is %s; skipping its images and volumes", n.Name, n.State)
+		default:
+			return cluster.UnfitError(fmt.Errorf("%s is %s; all nodes must be running to save a snapshot", n.Name, n.State), "run kluster start %[1]s or kluster resume %[1]s", s.opt.Cluster)
+		}
+	}
+	if len(s.running) == 0 || !cluster.IsControlPlane(s.running[0].Node) {
+		return cluster.ErrNoAPI
+	}
+	return nil
+}
+
+// openDestination fails if the destination already exists. It runs before any pod is frozen.
+func (s *saver) openDestination(ctx context.Context) (err error) {
+	switch {
+	case s.opt.To == "":
+		if s.store, err = openStore(ctx, s.Env, s.running[0].Image); err != nil {
+			return err
+		}
+		s.put = s.store.put
+		if _, err := s.store.find(s.opt.Name); err == nil {
+			return failure.New("snapshot "+s.opt.Name+" already exists", failure.Exit(failure.CodeUsage),
+				failure.Hint("choose another name, or delete the existing snapshot: kluster snapshot delete %s", s.opt.Name))
+		}
+		return nil
+	case snapshotfmt.PlaceOf(s.opt.To) == snapshotfmt.InRegistry:
+		r, err := openRepository(ctx, s.Env, s.opt.To)
+		if err != nil {
+			return err
+		}
+		s.put = r.Push
+		return r.Check(ctx)
+	}
+	s.put = func(ctx context.Context, saved *snapshotfmt.Snapshot) (int64, error) {
+		return snapshotfmt.Bytes(saved.Content.Blobs()), saved.WriteFile(ctx, s.opt.To, s.opt.Recipients)
+	}
+	return snapshotfmt.CheckFile(s.opt.To)
+}
+
+func (s *saver) write(ctx context.Context) error {
+	saved, err := s.draft.Finish(s.content, s.setup)
+	if err != nil {
+		return err
+	}
+	s.result = Describe(saved.Content)
+	s.result.AddedBytes, err = s.put(ctx, saved)
+	return err
+}

@@ -1,0 +1,95 @@
+package snapshot
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/kluster-project/kluster/configs/v1alpha1"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/kube/kubeadm"
+	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// readSetup reads the configuration and keys needed to recreate the nodes.
+func (s *saver) readSetup(ctx context.Context) error {
+	first := s.running[0]
+	text, err := s.ReadFile(ctx, first.ID, nodespec.RecordFile)
+	if errors.Is(err, provider.ErrNotFound) {
+		return cluster.UnfitError(fmt.Errorf("cluster %q was created by an older kluster version that did not record its configuration", s.opt.Cluster), "recreate the cluster with this version of kluster")
+	}
+	if err == nil {
+		err = json.Unmarshal(text, &s.setup.Config)
+	}
+	if err != nil {
+		return err
+	}
+	if err := s.readKeys(ctx, first.Node); err != nil {
+		return err
+	}
+	holds, err := nodeimages.ManifestOf(provider.Image{Labels: first.Labels})
+	s.content.Kubernetes, s.content.Arch, s.content.Subnets = s.facts.Kubernetes, holds.Arch, s.facts.Subnets
+	s.content.Conformance = nodeimages.HasConformance(holds)
+	s.recordNodes(ctx)
+	return err
+}
+
+func (s *saver) readKeys(ctx context.Context, from provider.Node) error {
+	files, err := s.ReadKeys(ctx, from)
+	s.setup.Keys = map[string][]byte{}
+	for name, f := range files {
+		s.setup.Keys[name] = f.Data
+	}
+	if err == nil && s.facts.Hardened {
+		s.setup.Encryption, err = s.ReadFile(ctx, from.ID, kubeadm.EncryptionFile)
+	}
+	return err
+}
+
+// recordNodes updates the recorded configuration for nodes that were added, removed, swapped or
+// upgraded since creation.
+func (s *saver) recordNodes(ctx context.Context) {
+	was, is := s.setup.Config, &s.setup.Config
+	upgraded := was.Cluster.KubernetesVersion != s.facts.Kubernetes
+	is.Nodes, is.Cluster.KubernetesVersion = nil, s.facts.Kubernetes
+	is.Cluster.Runtime, is.Cluster.OCIRuntime = s.members[0].NodeConf.Runtime, s.members[0].NodeConf.OCIRuntime
+	for i, now := range s.DescribeNow(ctx, cluster.MachinesIn(s.members)) {
+		conf := s.members[i].NodeConf
+		n := was.Another(conf.Role)
+		if at := slices.IndexFunc(was.Nodes, func(n clusterconfig.RecordedNode) bool { return n.Name == now.Name }); at >= 0 {
+			n = was.Nodes[at]
+		}
+		n.Name, n.Spec.Runtime, n.Spec.OCIRuntime, n.Spec.KubernetesVersion = now.Name, conf.Runtime, conf.OCIRuntime, ""
+		if upgraded {
+			n.Spec.Image, is.Cluster.Image = "", ""
+		}
+		if conf.Role == nodespec.RoleWorker && n.Spec.Image == "" && now.Kubernetes != s.facts.Kubernetes {
+			n.Spec.KubernetesVersion = now.Kubernetes
+		}
+		is.Nodes = append(is.Nodes, n)
+		s.content.Nodes = append(s.content.Nodes, snapshotfmt.Node{Name: now.Name, Role: conf.Role, Addrs: conf.Addrs})
+	}
+	is.Nodes[0].Patches = was.Nodes[0].Patches // the first node's patches apply to the whole cluster
+}
+
+// forgetRemoved drops the recorded labels and taints that the user has since removed from the
+// nodes.
+func forgetRemoved(record *clusterconfig.Record, nodes map[string]*corev1.Node) {
+	for i, n := range record.Nodes {
+		if now := nodes[n.Name]; now != nil {
+			maps.DeleteFunc(n.Spec.Labels, func(key, value string) bool { return !provider.Selector{key: value}.Matches(now.Labels) })
+			record.Nodes[i].Spec.Taints = slices.DeleteFunc(slices.Clone(n.Spec.Taints), func(was v1alpha1.Taint) bool {
+				return !slices.ContainsFunc(now.Spec.Taints, func(t corev1.Taint) bool { return t.Key == was.Key })
+			})
+		}
+	}
+}

@@ -1,0 +1,187 @@
+// Package snapshotfmt defines the snapshot format, and reads and writes snapshots in files and
+// registries. A snapshot is an OCI artifact whose config is a Content, which describes each layer.
+package snapshotfmt
+
+import (
+	"bytes"
+	"fmt"
+	"net/netip"
+	"slices"
+	"time"
+
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/types"
+
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+)
+
+// Version is the format version that this package writes. It also reads all earlier versions.
+const Version = 1
+
+const (
+	contentType     types.MediaType = "application/vnd.kluster.snapshot.config.v1+json"
+	setupType       types.MediaType = "application/vnd.kluster.snapshot.setup.v1.json+gzip"
+	etcdType        types.MediaType = "application/vnd.kluster.snapshot.etcd.v1+gzip"
+	volumeType      types.MediaType = "application/vnd.kluster.snapshot.volume.v1.tar+gzip"
+	imageConfigType types.MediaType = "application/vnd.kluster.snapshot.image-config.v1.json+gzip"
+)
+
+// Content describes a snapshot. It holds no secrets; its layers do.
+type Content struct {
+	Version    int       `json:"version"`
+	Name       string    `json:"name"`
+	Cluster    string    `json:"cluster"`
+	Created    time.Time `json:"created"`
+	Kubernetes string    `json:"kubernetesVersion"`
+	Arch       string    `json:"arch"`
+	// Revision is the etcd revision at which the snapshot was taken.
+	Revision int64 `json:"revision"`
+	// Conformance is true if the node image included the conformance test images.
+	Conformance bool           `json:"conformance,omitempty"`
+	Subnets     []netip.Prefix `json:"subnets"` // the node subnets
+	Nodes       []Node         `json:"nodes"`
+	Setup       Blob           `json:"setup"`
+	Etcd        Blob           `json:"etcd"`
+	Images      []Image        `json:"images,omitempty"`
+	Volumes     []Volume       `json:"volumes,omitempty"`
+	// VolumeData is false if the volumes were saved as empty directories.
+	VolumeData bool `json:"volumeData"`
+}
+
+// Blob identifies content by its digest. All layers are compressed with gzip.
+type Blob struct {
+	Digest v1.Hash `json:"digest"`
+	Size   int64   `json:"size"`
+}
+
+// Node is a node of the saved cluster.
+type Node struct {
+	Name  string        `json:"name"`
+	Role  nodespec.Role `json:"role"`
+	Addrs []netip.Addr  `json:"addrs"`
+}
+
+// Image is a container image that was on the nodes but not in their node image.
+type Image struct {
+	Tags []string `json:"tags,omitempty"`
+	// Digests are references of the form REPOSITORY@DIGEST.
+	Digests []string `json:"digests,omitempty"`
+	Config  Blob     `json:"config"`
+	Layers  []Layer  `json:"layers"`
+}
+
+// Layer is a layer of an Image.
+type Layer struct {
+	Blob
+	DiffID v1.Hash `json:"diffID"`
+	// Chain is the layer's chain ID on the node. It lets a later snapshot reuse the layer without
+	// reading it.
+	Chain string `json:"chain"`
+}
+
+// Volume is a directory on a node, saved as a tar archive with paths relative to the root.
+type Volume struct {
+	Blob
+	Node string `json:"node"`
+	Path string `json:"path"`
+}
+
+// Provisioners lists the directories in which kluster's provisioners keep one subdirectory per
+// volume. Each maps to a glob that matches the pod data in such a subdirectory.
+var Provisioners = map[string]string{
+	"/var/local-path-provisioner":  "*",
+	"/var/lib/csi-local/volumes":   "data/*",
+	"/var/lib/csi-local/snapshots": "data/*",
+}
+
+// Setup is the layer with the configuration and keys needed to create the nodes.
+type Setup struct {
+	Config clusterconfig.Record `json:"config"`
+	// Keys are the files of pki.Shared, by name.
+	Keys map[string][]byte `json:"keys"`
+	// Encryption is the EncryptionConfiguration of a hardened cluster.
+	Encryption []byte `json:"encryption,omitempty"`
+}
+
+func blobOf(data []byte) Blob {
+	sum, size, _ := v1.SHA256(bytes.NewReader(data)) // reading from memory cannot fail
+	return Blob{sum, size}
+}
+
+func (b Blob) as(media types.MediaType) v1.Descriptor {
+	return v1.Descriptor{MediaType: media, Digest: b.Digest, Size: b.Size}
+}
+
+// layers returns the descriptors of all layers, without duplicates.
+func (c Content) layers() []v1.Descriptor {
+	all := []v1.Descriptor{c.Setup.as(setupType), c.Etcd.as(etcdType)}
+	for _, v := range c.Volumes {
+		all = append(all, v.as(volumeType))
+	}
+	for _, img := range c.Images {
+		all = append(all, img.Config.as(imageConfigType))
+		for _, l := range img.Layers {
+			all = append(all, l.as(types.OCILayer))
+		}
+	}
+	seen := map[v1.Hash]int{}
+	return slices.DeleteFunc(all, func(d v1.Descriptor) bool {
+		seen[d.Digest]++
+		return seen[d.Digest] > 1
+	})
+}
+
+// Blobs returns all layers, without duplicates.
+func (c Content) Blobs() []Blob {
+	var all []Blob
+	for _, d := range c.layers() {
+		all = append(all, Blob{d.Digest, d.Size})
+	}
+	return all
+}
+
+// Bytes returns the total size of blobs.
+func Bytes(blobs []Blob) (sum int64) {
+	for _, b := range blobs {
+		sum += b.Size
+	}
+	return sum
+}
+
+// ImagesID returns a hash that is equal for snapshots with the same images.
+func (c Content) ImagesID() string {
+	var all []any
+	for _, img := range c.Images {
+		all = append(all, img.Tags, img.Digests, img.Config)
+	}
+	return blobOf(encode.JSON(all)).Digest.Hex
+}
+
+// manifest returns the OCI manifest of the snapshot.
+func (c Content) manifest() []byte {
+	return encode.JSON(v1.Manifest{
+		SchemaVersion: 2, MediaType: types.OCIManifestSchema1, Config: blobOf(encode.JSON(c)).as(contentType), Layers: c.layers(),
+	})
+}
+
+// Errors for input that is not a valid snapshot.
+var (
+	ErrForeign = failure.New("not a kluster snapshot", failure.Exit(failure.CodeUsage),
+		failure.Hint("create one with kluster snapshot save; if the snapshot is inside an archive, extract it first"))
+	ErrDamaged = failure.New("the snapshot is damaged or truncated", failure.Exit(failure.CodeUsage), failure.Hint("copy or save the snapshot again"))
+)
+
+// check returns an error if the format version is unsupported or there are no nodes.
+func (c Content) check() error {
+	switch {
+	case c.Version > Version:
+		return failure.New(fmt.Sprintf("unsupported format version %d: this kluster reads versions up to %d", c.Version, Version),
+			failure.Exit(failure.CodeUsage), failure.Hint("use a newer kluster"))
+	case c.Version < 1 || len(c.Nodes) == 0:
+		return ErrForeign
+	}
+	return nil
+}

@@ -1,0 +1,220 @@
+package archtest
+
+import (
+	"encoding/json"
+	"errors"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"io"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+const module = "github.com/kluster-project/kluster"
+
+// listed is a package as "go list" describes it.
+type listed struct {
+	ImportPath string
+	Dir        string
+	Doc        string
+	GoFiles    []string
+	Imports    []string
+}
+
+// packages returns this module's packages by relative path.
+func packages(t *testing.T) map[string]listed {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), "go", "list", "-e", "-json=ImportPath,Dir,Doc,GoFiles,Imports", module+"/...")
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("go list: %v", err)
+	}
+	found := map[string]listed{}
+	for d := json.NewDecoder(strings.NewReader(string(out))); ; {
+		var p listed
+		if err := d.Decode(&p); errors.Is(err, io.EOF) {
+			return found
+		} else if err != nil {
+			t.Fatal(err)
+		}
+		found[strings.TrimPrefix(strings.TrimPrefix(p.ImportPath, module), "/")] = p
+	}
+}
+
+// within reports whether a package is dir or one of its subdirectories.
+func within(path, dir string) bool { return path == dir || strings.HasPrefix(path, dir+"/") }
+
+func withinAny(path string, dirs []string) bool {
+	return slices.ContainsFunc(dirs, func(dir string) bool { return within(path, dir) })
+}
+
+// layer is a group of directories.
+type layer struct {
+	name string
+	dirs []string
+}
+
+// layers lists the layers from the bottom up. A package imports only from its own and lower layers.
+var layers = []layer{
+	{"base", []string{
+		"configs", "internal/base", "internal/cluster/naming", "internal/cluster/nodespec", "internal/kube/kubeversion", "internal/kube/pki",
+		"internal/load/imagestream", "internal/load/splice", "internal/logs/collect", "internal/logs/inventory", "internal/logs/journal",
+		"internal/logs/redact", "internal/testing/golden", "internal/testing/testbed",
+	}},
+	{"specifications", []string{"internal/clusterconfig", "internal/kube", "internal/addon/addonspec", "internal/fault/faultspec"}},
+	{"providers, images and suites", []string{"provider", "node-image", "e2e", "internal/nodeagent"}},
+	{"formats", []string{
+		"internal/bundle/bundlefmt", "internal/logs/logdump", "internal/registry/registryserver", "internal/setup/doctor",
+		"internal/snapshot/etcddb", "internal/snapshot/relocate", "internal/snapshot/snapshotfmt",
+	}},
+	{"cluster", []string{"internal/cluster"}},
+	{"operations", []string{
+		"internal/addon", "internal/bundle", "internal/cleanup", "internal/cluster/nodeparts", "internal/create", "internal/e2e",
+		"internal/fault", "internal/hostport", "internal/lifecycle", "internal/load", "internal/logs", "internal/node",
+		"internal/registry", "internal/snapshot", "internal/testing", "internal/upgrade",
+	}},
+	{"setup", []string{"internal/setup"}},
+	{"user interfaces", []string{"internal/cli", ""}}, // the command and the public package
+	{"binaries", []string{"cmd", "hack"}},
+}
+
+// layerOf returns the layer that lists a package or its nearest parent, or -1.
+func layerOf(pkg string) int {
+	if pkg == "internal" { // it embeds source files and imports nothing
+		return 0
+	}
+	for dir := pkg; dir != "."; dir = path.Dir(dir) {
+		if i := slices.IndexFunc(layers, func(l layer) bool { return slices.Contains(l.dirs, dir) }); i >= 0 {
+			return i
+		}
+	}
+	return -1
+}
+
+// TestLayers checks that no package imports from a higher layer.
+func TestLayers(t *testing.T) {
+	for path, p := range packages(t) {
+		at := layerOf(path)
+		if at < 0 {
+			t.Errorf("%s is in no layer: give it one in layers", path)
+			continue
+		}
+		for _, imported := range p.Imports {
+			to, ours := strings.CutPrefix(imported+"/", module+"/")
+			to = strings.TrimSuffix(to, "/")
+			if ours && layerOf(to) > at {
+				t.Errorf("%s (%s) imports %s (%s), which is above it", path, layers[at].name, to, layers[layerOf(to)].name)
+			}
+		}
+	}
+}
+
+// TestSiblings checks that providers, image builds and e2e runs never import each other. They
+// share internal/cluster/nodespec.
+func TestSiblings(t *testing.T) {
+	siblings := []string{"provider", "node-image", "e2e"}
+	for path, p := range packages(t) {
+		for _, imported := range p.Imports {
+			to := strings.TrimPrefix(imported, module+"/")
+			if withinAny(path, siblings) && withinAny(to, siblings) && !sameFamily(path, to) {
+				t.Errorf("%s imports %s", path, to)
+			}
+		}
+	}
+}
+
+func sameFamily(a, b string) bool {
+	first, _, _ := strings.Cut(a, "/")
+	return within(b, first)
+}
+
+// bans are imports that only a few packages may have, each with its alternative. Tests are exempt.
+var bans = []struct {
+	prefix string
+	except []string
+	use    string
+}{
+	{"github.com/docker/docker", []string{"provider/docker", "e2e/suites"}, "the provider interface"},
+	{module + "/provider/docker", []string{"provider/docker", "internal/setup"}, "the provider interface"},
+	{module + "/provider/kubernetes", []string{"internal/setup"}, "the provider interface"},
+	{module + "/provider/providertest", []string{"provider", "internal/testing/clustertest"}, "a real provider: this one is for tests"},
+	{"github.com/spf13/cobra", []string{"internal/cli", "cmd"}, "plain functions"},
+	{"k8s.io/kubernetes", nil, "a module graph of its own, as node images do"},
+	{"github.com/pkg/errors", nil, "the standard library"},
+	{"github.com/stretchr/testify", nil, "testing and go-cmp"},
+}
+
+func TestBans(t *testing.T) {
+	for path, p := range packages(t) {
+		for _, imported := range p.Imports {
+			for _, ban := range bans {
+				if within(imported, ban.prefix) && !withinAny(path, ban.except) {
+					t.Errorf("%s imports %s: use %s", path, imported, ban.use)
+				}
+			}
+		}
+	}
+}
+
+// TestNodeProgramStartsQuickly: a create starts kluster-node ten times in each node, and each start
+// would register every group of the API.
+func TestNodeProgramStartsQuickly(t *testing.T) {
+	out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", module+"/internal/nodeagent/command").Output()
+	if err != nil {
+		t.Fatalf("go list: %v", err)
+	}
+	if scheme := "k8s.io/client-go/kubernetes/scheme"; slices.Contains(strings.Fields(string(out)), scheme) {
+		t.Errorf("kluster-node imports %s: add the group to those of internal/nodeagent/kube", scheme)
+	}
+}
+
+// engineWords match Docker's commands, variables and packages, which only its provider may mention.
+var engineWords = regexp.MustCompile(`\bdocker [a-z]|\bDOCKER_|\bdocker\.(service|sock)\b|\binstall docker\.io\b`)
+
+// TestEngineWords checks the strings of all layers between the providers and the binaries.
+func TestEngineWords(t *testing.T) {
+	for path, p := range packages(t) {
+		if at := layerOf(path); at <= layerOf("provider") || at == layerOf("cmd") {
+			continue
+		}
+		for _, name := range p.GoFiles {
+			for _, text := range texts(t, filepath.Join(p.Dir, name)) {
+				if engineWords.MatchString(text) {
+					t.Errorf("%s/%s: %s: let the provider say it", path, name, text)
+				}
+			}
+		}
+	}
+}
+
+// texts returns the string literals of a Go file.
+func texts(t *testing.T, file string) []string {
+	t.Helper()
+	parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var found []string
+	ast.Inspect(parsed, func(n ast.Node) bool {
+		if lit, ok := n.(*ast.BasicLit); ok && lit.Kind == token.STRING {
+			found = append(found, lit.Value)
+		}
+		return true
+	})
+	return found
+}
+
+// TestPackageDocs checks that every package has a doc comment.
+func TestPackageDocs(t *testing.T) {
+	for path, p := range packages(t) {
+		if len(p.GoFiles) > 0 && p.Doc == "" {
+			t.Errorf("%s has no package comment", path)
+		}
+	}
+}

@@ -1,0 +1,264 @@
+package clustertest
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/dynamic"
+	dynamicfake "k8s.io/client-go/dynamic/fake"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/kubernetes/fake"
+	ktesting "k8s.io/client-go/testing"
+
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/provider"
+	"github.com/kluster-project/kluster/provider/providertest"
+)
+
+// CRISocketAnnotation is set on every Node of a Cluster.
+const CRISocketAnnotation = "kubeadm.alpha.kubernetes.io/cri-socket"
+
+// Cluster is a fake cluster named "c". Its nodes handle the commands that swap container runtimes,
+// and report the new runtime to the API when their kubelet starts.
+type Cluster struct {
+	*providertest.Provider
+	Env    *cluster.Env
+	Client *fake.Clientset
+
+	mu       sync.Mutex
+	Commands []string          // "NODE: COMMAND"; reads are not recorded
+	Uses     map[string]string // node name to configured runtime
+	// Commands that contain Broken fail. Those that contain Hung block until they are canceled.
+	Broken, Hung string
+	// Budgets holds the names of the pods whose eviction is refused.
+	Budgets map[string]bool
+	Evicted []string
+	Returns string // pod that is recreated on c-2 under a new name when evicted
+	Applied []string
+}
+
+// allRuntimes is the manifest of an image with all container runtimes.
+var allRuntimes = nodespec.Manifest{
+	Kubernetes: "v1.36.3", Runtimes: cri.Names(), Components: []nodespec.ComponentRecord{{Name: "runc"}, {Name: "crun"}},
+}
+
+// NewCluster returns a Cluster with the given nodes and API objects.
+func NewCluster(t *testing.T, nodes map[string]nodespec.Role, objects ...runtime.Object) *Cluster {
+	t.Helper()
+	s := &Cluster{Provider: Engine(t), Client: fake.NewClientset(objects...), Uses: map[string]string{}, Budgets: map[string]bool{}}
+	s.Env = Env(t, s.Provider)
+	s.AddNode(t, "c-lb", nodespec.RoleLoadBalancer, allRuntimes)
+	for name, role := range nodes {
+		s.AddNode(t, name, role, allRuntimes)
+	}
+	s.Handle = s.handle
+	s.Client.PrependReactor("create", "pods", s.eviction)
+	scheme := dynamicfake.NewSimpleDynamicClientWithCustomListKinds(runtime.NewScheme(), map[schema.GroupVersionResource]string{cluster.ConfigMaps: "ConfigMapList"})
+	scheme.PrependReactor("patch", "*", func(a ktesting.Action) (bool, runtime.Object, error) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.Applied = append(s.Applied, a.(ktesting.PatchAction).GetName())
+		return true, nil, nil
+	})
+	s.Env.Clients = func([]byte) (kubernetes.Interface, dynamic.Interface, error) { return s.Client, scheme, nil }
+	return s
+}
+
+// AddNode starts a node from an image with the given manifest.
+func (s *Cluster) AddNode(t *testing.T, name string, role nodespec.Role, image nodespec.Manifest) {
+	t.Helper()
+	manifest, err := json.Marshal(image)
+	if err != nil {
+		t.Fatal(err)
+	}
+	spec := provider.NodeSpec{Name: name, Image: Image, Restart: true, Labels: map[string]string{
+		nodespec.LabelCluster: "c", nodespec.LabelRole: string(role), nodespec.LabelManifest: string(manifest),
+		nodespec.LabelProtocol: fmt.Sprint(nodespec.Protocol),
+	}}
+	if role == nodespec.RoleLoadBalancer {
+		spec.Ports = []provider.Port{{NodePort: nodespec.APIPort, HostPort: 40000, Protocol: "tcp"}}
+	}
+	n, err := s.CreateNode(t.Context(), spec)
+	if err == nil {
+		err = s.StartNode(t.Context(), n.ID)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if role == nodespec.RoleLoadBalancer {
+		return
+	}
+	nodeConf, err := json.Marshal(nodespec.Node{Cluster: "c", Name: name, Role: role, Runtime: "containerd"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for path, data := range map[string][]byte{nodespec.NodeFile: nodeConf, cluster.AdminConf: []byte(adminConf)} {
+		if err := s.WriteFile(n.ID, path, data); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.Uses[name] = "containerd"
+	if err := s.Client.Tracker().Add(&corev1.Node{
+		ObjectMeta: metav1.ObjectMeta{Name: name, Annotations: map[string]string{CRISocketAnnotation: "unix:///run/containerd/containerd.sock"}},
+		Status:     s.status("containerd"),
+	}); err != nil {
+		t.Fatal(err)
+	}
+}
+
+const adminConf = `apiVersion: v1
+kind: Config
+current-context: a
+contexts: [{name: a, context: {cluster: a, user: a}}]
+clusters: [{name: a, cluster: {server: "https://c-api:16443"}}]
+users: [{name: a, user: {}}]
+`
+
+func (s *Cluster) status(name string) corev1.NodeStatus {
+	r, _ := cri.Get(name)
+	return corev1.NodeStatus{
+		NodeInfo:   corev1.NodeSystemInfo{ContainerRuntimeVersion: r.Reports + "://1.0"},
+		Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue, LastHeartbeatTime: metav1.Now()}},
+	}
+}
+
+// handle simulates a command in a node.
+func (s *Cluster) handle(ctx context.Context, n provider.Node, cmd provider.Command) int {
+	if cmd.Args[0] == "sh" { // a nodeparts script
+		if _, err := io.Copy(io.Discard, cmd.Stdin); err != nil {
+			return 1
+		}
+		return 0
+	}
+	line := strings.TrimSpace(strings.Join(cmd.Args, " "))
+	s.mu.Lock()
+	s.Commands = append(s.Commands, n.Name+": "+line)
+	broken, hung := s.Broken != "" && strings.Contains(line, s.Broken), s.Hung != "" && strings.Contains(line, s.Hung)
+	s.mu.Unlock()
+	if hung {
+		<-ctx.Done()
+		return 1
+	}
+	if broken {
+		return 1
+	}
+	switch {
+	case strings.HasPrefix(line, "kluster-node runtime use "):
+		s.Uses[n.Name] = cmd.Args[3]
+	case strings.HasPrefix(line, "kluster-node runtime record "):
+		return s.nodeConf(n, cmd.Args[3], cmd.Args[4])
+	case line == "kluster-node runtime restore":
+		nodeConf, err := s.Env.NodeConf(ctx, n)
+		if err != nil {
+			return 1
+		}
+		s.Uses[n.Name] = nodeConf.Runtime
+		return s.report(ctx, n.Name)
+	case line == "systemctl start kubelet":
+		return s.report(ctx, n.Name)
+	}
+	return 0
+}
+
+func (s *Cluster) nodeConf(n provider.Node, name, oci string) int {
+	nodeConf, err := json.Marshal(nodespec.Node{Cluster: "c", Name: n.Name, Runtime: name, OCIRuntime: oci})
+	if err != nil || s.WriteFile(n.ID, nodespec.NodeFile, nodeConf) != nil {
+		return 1
+	}
+	return 0
+}
+
+// report updates the node's status, as a kubelet does when it starts.
+func (s *Cluster) report(ctx context.Context, name string) int {
+	n, err := s.Client.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{})
+	if err != nil {
+		return 1
+	}
+	n.Status = s.status(s.Uses[name])
+	if _, err := s.Client.CoreV1().Nodes().Update(ctx, n, metav1.UpdateOptions{}); err != nil {
+		return 1
+	}
+	return 0
+}
+
+// eviction deletes a pod unless a budget forbids it.
+func (s *Cluster) eviction(a ktesting.Action) (bool, runtime.Object, error) {
+	if a.GetSubresource() != "eviction" {
+		return false, nil, nil
+	}
+	eviction := a.(ktesting.CreateAction).GetObject().(*policyv1.Eviction)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.Budgets[eviction.Name] {
+		return true, nil, apierrors.NewTooManyRequests("it would violate the pod's disruption budget", 0)
+	}
+	if len(eviction.DeleteOptions.DryRun) > 0 {
+		return true, nil, nil
+	}
+	s.Evicted = append(s.Evicted, eviction.Name)
+	if s.Returns == eviction.Name {
+		again := Pod(eviction.Name+"-again", "c-2", "ReplicaSet")
+		again.UID = "again"
+		if err := s.Client.Tracker().Add(again); err != nil {
+			return true, nil, err
+		}
+	}
+	return true, nil, s.Client.Tracker().Delete(corev1.SchemeGroupVersion.WithResource("pods"), eviction.Namespace, eviction.Name)
+}
+
+// Seen returns a copy of Commands.
+func (s *Cluster) Seen() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.Commands)
+}
+
+// ThreeControlPlanes is a node set for NewCluster.
+var ThreeControlPlanes = map[string]nodespec.Role{
+	"c-1": nodespec.RoleControlPlane, "c-2": nodespec.RoleControlPlane, "c-3": nodespec.RoleControlPlane,
+}
+
+// Pod returns a running pod on a node. If owner is not empty, the pod has a controller of that
+// kind.
+func Pod(name, node string, owner string) *corev1.Pod {
+	p := &corev1.Pod{
+		ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "x", Labels: map[string]string{"app": name}},
+		Spec:       corev1.PodSpec{NodeName: node}, Status: corev1.PodStatus{Phase: corev1.PodRunning},
+	}
+	if owner != "" {
+		yes := true
+		p.OwnerReferences = []metav1.OwnerReference{{Kind: owner, Name: name, Controller: &yes}}
+	}
+	return p
+}
+
+// Locked reports whether the cluster's lock exists.
+func (s *Cluster) Locked(ctx context.Context, t *testing.T) bool {
+	t.Helper()
+	nodes, err := s.Nodes(ctx, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return slices.ContainsFunc(nodes, func(n provider.Node) bool { return n.Name == cluster.LockName("c") })
+}
+
+// Unhang lets later commands that contain Hung finish.
+func (s *Cluster) Unhang() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.Hung = ""
+}

@@ -1,0 +1,194 @@
+package clustertest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/kubernetes"
+	ktesting "k8s.io/client-go/testing"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/provider"
+	"github.com/kluster-project/kluster/provider/providertest"
+)
+
+// Command is one run of kluster.
+type Command func(context.Context) error
+
+// World is the state of cluster "c" before the command under test crashes.
+type World struct {
+	Engine *providertest.Provider
+	// Manager is the environment that all commands use.
+	Manager *cluster.Env
+	Run     Command
+	// Done checks the cluster after Run has succeeded.
+	Done func()
+	// Others are other commands that change the cluster, by name.
+	Others map[string]Command
+	Delete Command
+}
+
+// Crashes interrupts or kills a command before each of its steps, and then runs the same command,
+// one of the others, or delete. The follow-up must succeed or be refused with a hint, and must
+// leave no locks or helpers behind.
+func Crashes(t *testing.T, build func(*testing.T) World) {
+	t.Helper()
+	var all, nexts []string
+	synctest.Test(t, func(t *testing.T) {
+		w := build(t)
+		var mu sync.Mutex
+		err := w.Run(steps.OnStep(t.Context(), func(_ context.Context, step string) {
+			mu.Lock()
+			defer mu.Unlock()
+			all = append(all, step)
+		}))
+		if err != nil || len(all) == 0 {
+			t.Fatalf("without a crash: steps %q, %v", all, err)
+		}
+		w.Done()
+		nexts = append(slices.Sorted(maps.Keys(w.Others)), "same", "delete")
+	})
+	for i, step := range all {
+		nth := count(all[:i+1], step)
+		if nth > 1 && nth < count(all, step) {
+			continue // a step that runs once per node is crashed only on the first and last node
+		}
+		for _, how := range []string{"interrupted", "killed"} {
+			for _, next := range nexts {
+				t.Run(fmt.Sprintf("%s at %s %d then %s", how, step, nth, next), func(t *testing.T) {
+					t.Parallel()
+					synctest.Test(t, func(t *testing.T) {
+						w := build(t)
+						w.crash(t, step, nth, how == "killed")
+						w.follow(t, next)
+					})
+				})
+			}
+		}
+	}
+}
+
+func count(all []string, one string) int {
+	return len(slices.DeleteFunc(slices.Clone(all), func(s string) bool { return s != one }))
+}
+
+var errKilled = errors.New("killed")
+
+// doomed is a provider that labels its containers as owned by a dead process.
+type doomed struct {
+	provider.Provider
+	by cluster.Creator
+}
+
+func (d doomed) CreateNode(ctx context.Context, spec provider.NodeSpec) (provider.Node, error) {
+	spec.Labels[nodespec.LabelCreator] = d.by.String()
+	return d.Provider.CreateNode(ctx, spec)
+}
+
+// crash runs the command and cancels it at a step. To simulate a kill, the command keeps running
+// but all its provider and API calls fail.
+func (w World) crash(t *testing.T, step string, nth int, killed bool) {
+	t.Helper()
+	var dead atomic.Bool
+	defer dead.Store(false)
+	if killed {
+		defer w.doom(t, &dead)()
+	}
+	ctx, cancel := context.WithCancelCause(t.Context())
+	defer cancel(nil)
+	var seen atomic.Int64
+	_ = w.Run(steps.OnStep(ctx, func(_ context.Context, name string) { // the command may still succeed if it is past its point of no return
+		if name == step && seen.Add(1) == int64(nth) {
+			dead.Store(killed)
+			cancel(failure.ErrInterrupted)
+		}
+	}))
+	if ctx.Err() == nil {
+		t.Fatalf("step %q did not run", step)
+	}
+	if !killed {
+		w.checkTidy(t)
+	}
+}
+
+func (w World) doom(t *testing.T, dead *atomic.Bool) (undo func()) {
+	t.Helper()
+	_, by := Creators(t)
+	engine, fail, clients := w.Manager.Provider, w.Engine.Fail, w.Manager.Clients
+	w.Manager.Provider = doomed{engine, by}
+	w.Engine.Fail = func(op, object string) error {
+		switch {
+		case dead.Load():
+			return errKilled
+		case fail != nil:
+			return fail(op, object)
+		}
+		return nil
+	}
+	type fake interface {
+		PrependReactor(verb, resource string, reaction ktesting.ReactionFunc)
+	}
+	unreachable := func(ktesting.Action) (bool, runtime.Object, error) { return dead.Load(), nil, errKilled }
+	w.Manager.Clients = func(conf []byte) (kubernetes.Interface, dynamic.Interface, error) {
+		typed, untyped, err := clients(conf)
+		if err == nil {
+			typed.(fake).PrependReactor("*", "*", unreachable)
+			untyped.(fake).PrependReactor("*", "*", unreachable)
+		}
+		return typed, untyped, err
+	}
+	return func() { w.Manager.Provider, w.Engine.Fail, w.Manager.Clients = engine, fail, clients }
+}
+
+func (w World) follow(t *testing.T, next string) {
+	t.Helper()
+	if _, err := w.Manager.SweepLocks(t.Context(), ""); err != nil { // as every command does
+		t.Fatal(err)
+	}
+	command := map[string]Command{"same": w.Run, "delete": w.Delete}[next]
+	if command == nil {
+		command = w.Others[next]
+	}
+	err := command(t.Context())
+	_, exists := errors.AsType[*cluster.ExistsError](err)
+	refused := exists || failure.Code(err) == failure.CodeUsage || failure.Code(err) == failure.CodeHost
+	if err != nil && (next == "delete" || !refused || len(failure.Hints(err)) == 0) {
+		t.Fatalf("neither recovered nor refused: exit status %d, hints %q: %v", failure.Code(err), failure.Hints(err), err)
+	}
+	w.checkTidy(t)
+	if err == nil && next == "same" {
+		w.Done()
+	}
+	if err := w.Delete(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if left := Leftovers(t, w.Engine, "c"); len(left) > 0 {
+		t.Errorf("left after delete: %q", left)
+	}
+}
+
+func (w World) checkTidy(t *testing.T) {
+	t.Helper()
+	nodes, err := w.Engine.Nodes(t.Context(), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, n := range nodes {
+		if _, helper := n.Labels[cluster.BuildLabel]; helper || strings.HasSuffix(n.Name, cluster.LockName("")) {
+			t.Errorf("%s was left behind", n.Name)
+		}
+	}
+}

@@ -1,0 +1,91 @@
+package crossops
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"k8s.io/client-go/tools/clientcmd"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
+	"github.com/kluster-project/kluster/internal/lifecycle"
+	"github.com/kluster-project/kluster/provider"
+)
+
+const day = 24 * time.Hour
+
+func TestCertificatesExpireAndAreRenewed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		must(t, w.creation(t.Context()))
+		var said bytes.Buffer
+		display := status.New(status.Options{Out: &said})
+		start := func(after time.Duration) (string, error) {
+			display.Close()
+			time.Sleep(after) // in the bubble
+			said.Reset()
+			display = status.New(status.Options{Out: &said})
+			w.Reporter = display
+			err := w.life(lifecycle.Start)(t.Context())
+			display.Close()
+			return said.String(), err
+		}
+		if text, err := start(300 * day); err != nil || strings.Contains(text, "warning") {
+			t.Errorf("after 300 days: %v\n%s", err, text)
+		}
+		if text, err := start(50 * day); err != nil || !strings.Contains(text, "kluster certs renew") {
+			t.Errorf("after 350 days: %v\n%s", err, text)
+		}
+		if _, err := start(50 * day); failure.Code(err) != failure.CodeHost || !strings.Contains(fmt.Sprint(failure.Hints(err)), "kluster certs renew") {
+			t.Errorf("after 400 days: %v", err)
+		}
+		must(t, w.renewal(t.Context()))
+		if text, err := start(0); err != nil || strings.Contains(text, "warning") {
+			t.Errorf("after the renewal: %v\n%s", err, text)
+		}
+	})
+}
+
+func TestRenewalChangesOnlyTheUserOfTheKubeconfig(t *testing.T) {
+	w := newWorld(t)
+	must(t, w.creation(t.Context()))
+	conf, err := clientcmd.LoadFromFile(w.Config)
+	must(t, err)
+	conf.CurrentContext, conf.Contexts["kluster-c"].Namespace = "", "mine"
+	must(t, clientcmd.WriteToFile(*conf, w.Config))
+	renewed, err := kubeconfig.Render(kubeconfig.Entry{Name: "admin", Server: "https://c-api", ClientCertificate: []byte("new"), ClientKey: []byte("key")})
+	must(t, err)
+	must(t, w.WriteFile("c-control-plane-1", cluster.AdminConf, renewed))
+
+	must(t, w.renewal(t.Context()))
+	conf, err = clientcmd.LoadFromFile(w.Config)
+	must(t, err)
+	if string(conf.AuthInfos["kluster-c"].ClientCertificateData) != "new" || conf.CurrentContext != "" || conf.Contexts["kluster-c"].Namespace != "mine" {
+		text, _ := os.ReadFile(w.Config)
+		t.Errorf("%s", text)
+	}
+}
+
+func TestRenewalKeepsAMountedCertificate(t *testing.T) {
+	w := newWorld(t)
+	must(t, w.creation(t.Context()))
+	w.Handle = func(_ context.Context, _ provider.Node, cmd provider.Command) int {
+		if !slices.Contains(cmd.Args, "findmnt") {
+			t.Errorf("ran %q", cmd.Args)
+		}
+		fmt.Fprintln(cmd.Stdout, "/etc/kubernetes/pki/ca.crt\n/etc/kubernetes/pki/apiserver.crt")
+		return 0
+	}
+	if err := w.renewal(t.Context()); failure.Code(err) != failure.CodeHost || !strings.Contains(err.Error(), "apiserver.crt") {
+		t.Error(err)
+	}
+}

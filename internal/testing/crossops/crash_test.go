@@ -1,0 +1,168 @@
+package crossops
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/cleanup"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/create"
+	"github.com/kluster-project/kluster/internal/lifecycle"
+	"github.com/kluster-project/kluster/internal/lifecycle/certs"
+	"github.com/kluster-project/kluster/internal/snapshot"
+	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
+	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
+	"github.com/kluster-project/kluster/internal/testing/clustertest"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// world is a lab whose nodes can be saved: each has a volume, and etcd has a Node.
+type world struct {
+	*clustertest.Lab
+	*cluster.Env
+	create create.Options
+	file   string
+}
+
+// noVolumes is an engine that could share volumes, and has none.
+type noVolumes struct{ provider.Provider }
+
+func (p noVolumes) Abilities() provider.Abilities {
+	can := p.Provider.Abilities()
+	can.Volumes = p
+	return can
+}
+
+func (noVolumes) Volumes(context.Context, provider.Selector) ([]provider.Volume, error) {
+	return nil, nil
+}
+func (noVolumes) RemoveUnused(context.Context, string) error { return nil }
+
+func newWorld(t *testing.T) *world {
+	t.Helper()
+	l := clustertest.NewLab(t)
+	w := &world{Lab: l, Env: l.Env(t, noVolumes{l}), create: labCreate(t, l, "c"), file: filepath.Join(t.TempDir(), "s.kluster")}
+	etcd, inner := etcdWithANode(t), l.Handle
+	l.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
+		_, _ = io.Copy(io.Discard, io.LimitReader(cmd.Stdin, 1<<20))
+		switch line := strings.Join(slices.Concat(cmd.Args, cmd.Env), " "); {
+		case strings.Contains(line, "/v3/maintenance/snapshot"):
+			_ = json.NewEncoder(cmd.Stdout).Encode(map[string]map[string][]byte{"result": {"blob": etcd}})
+		case strings.Contains(line, "lost+found"):
+			fmt.Fprintln(cmd.Stdout, "/var/local-path-provisioner/pvc-1")
+		case strings.Contains(line, "crictl") && strings.Contains(line, "images"):
+			fmt.Fprint(cmd.Stdout, "images\n{}")
+		}
+		return inner(ctx, n, cmd)
+	}
+	return w
+}
+
+func etcdWithANode(t *testing.T) []byte {
+	t.Helper()
+	data, err := os.ReadFile("../../snapshot/etcddb/testdata/etcd.db")
+	must(t, err)
+	db, err := etcddb.Open(bytes.NewReader(data), t.TempDir())
+	must(t, err)
+	db.Entries[0].Key, db.Entries[0].Value = "/registry/minions/c-worker-1", []byte(`{"metadata":{"name":"c-worker-1"}}`)
+	data, err = db.Encode()
+	must(t, err)
+	return data
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (w *world) creation(ctx context.Context) error {
+	_, err := create.Run(ctx, w.Env, w.create)
+	return err
+}
+
+func (w *world) saving(ctx context.Context) error {
+	_, err := snapshot.Save(ctx, w.Env, snapshot.SaveOptions{Cluster: "c", Name: "s", To: w.file})
+	return err
+}
+
+func (w *world) deletion(ctx context.Context) error {
+	_, err := cleanup.Delete(ctx, w.Env, "c", w.Config)
+	return err
+}
+
+func (w *world) renewal(ctx context.Context) error {
+	_, err := certs.Renew(ctx, w.Env, certs.Options{Cluster: "c", Kubeconfig: w.Config, Timeout: time.Minute})
+	return err
+}
+
+func (w *world) life(verb lifecycle.Verb) clustertest.Command {
+	return func(ctx context.Context) error {
+		_, err := lifecycle.Run(ctx, w.Env, lifecycle.Options{Verb: verb, Cluster: "c", Timeout: time.Minute})
+		return err
+	}
+}
+
+func (w *world) running(t *testing.T, run clustertest.Command) clustertest.World {
+	t.Helper()
+	return clustertest.World{
+		Engine: w.Lab.Provider, Manager: w.Env, Run: run, Delete: w.deletion, Done: func() { w.CheckWhole(t, "c") },
+		Others: map[string]clustertest.Command{"stop": w.life(lifecycle.Stop)},
+	}
+}
+
+func TestCrashesOfCreate(t *testing.T) {
+	clustertest.Crashes(t, func(t *testing.T) clustertest.World {
+		t.Helper()
+		w := newWorld(t)
+		return w.running(t, w.creation)
+	})
+}
+
+func TestCrashesOfSave(t *testing.T) {
+	clustertest.Crashes(t, func(t *testing.T) clustertest.World {
+		t.Helper()
+		w := newWorld(t)
+		must(t, w.creation(t.Context()))
+		t.Cleanup(func() {
+			if beside, _ := os.ReadDir(filepath.Dir(w.file)); slices.ContainsFunc(beside, func(e os.DirEntry) bool { return e.Name() != "s.kluster" }) {
+				t.Errorf("files were left: %v", beside)
+			}
+		})
+		return w.running(t, w.saving)
+	})
+}
+
+func TestCrashesOfRestore(t *testing.T) {
+	saved := newWorld(t)
+	must(t, saved.creation(t.Context()))
+	must(t, saved.saving(t.Context()))
+	clustertest.Crashes(t, func(t *testing.T) clustertest.World {
+		t.Helper()
+		w := newWorld(t)
+		from, err := snapshotfmt.OpenFile(t.Context(), saved.file, snapshotfmt.Keys{})
+		must(t, err)
+		t.Cleanup(func() { must(t, from.Close()) })
+		w.create.From, w.create.Config.KubernetesVersion = from, from.Content.Kubernetes
+		return w.running(t, w.creation)
+	})
+}
+
+func TestCrashesOfRenewal(t *testing.T) {
+	clustertest.Crashes(t, func(t *testing.T) clustertest.World {
+		t.Helper()
+		w := newWorld(t)
+		must(t, w.creation(t.Context()))
+		return w.running(t, w.renewal)
+	})
+}

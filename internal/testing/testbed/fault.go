@@ -1,0 +1,159 @@
+package testbed
+
+import (
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Kind is a way in which a server misbehaves.
+type Kind string
+
+// The kinds of fault. Stall, Truncate and Corrupt take effect in the middle of a file, wherever the
+// request starts, so a client cannot get past a persistent fault by resuming.
+const (
+	Stall       Kind = "stall"    // stops sending and keeps the connection open
+	Truncate    Kind = "truncate" // closes the connection
+	Corrupt     Kind = "corrupt"  // changes one byte
+	Redirect    Kind = "redirect" // redirects to the same URL, which is a loop if it persists
+	RateLimit   Kind = "429"
+	Unavailable Kind = "503"
+	NotFound    Kind = "404"
+)
+
+// Kinds lists every Kind.
+var Kinds = []Kind{Stall, Truncate, Corrupt, Redirect, RateLimit, Unavailable, NotFound}
+
+func (k Kind) inBody() bool { return k == Stall || k == Truncate || k == Corrupt }
+
+// Always is the Count of a persistent fault.
+const Always = -1
+
+// Fault makes Count requests whose path matches Path fail.
+type Fault struct {
+	Kind  Kind
+	Count int
+	Path  *regexp.Regexp
+}
+
+// ParseFault parses KIND:COUNT:REGEXP, where COUNT is a number or "always".
+func ParseFault(text string) (Fault, error) {
+	fields := strings.SplitN(text, ":", 3)
+	if len(fields) != 3 || !slices.Contains(Kinds, Kind(fields[0])) {
+		return Fault{}, fmt.Errorf("invalid fault %q: must be KIND:COUNT:REGEXP, where KIND is one of %v", text, Kinds)
+	}
+	f := Fault{Kind: Kind(fields[0]), Count: Always}
+	var err error
+	if fields[1] != "always" {
+		if f.Count, err = strconv.Atoi(fields[1]); err != nil || f.Count < 1 {
+			return Fault{}, fmt.Errorf(`invalid fault %q: COUNT must be a positive number or "always"`, text)
+		}
+	}
+	if f.Path, err = regexp.Compile(fields[2]); err != nil {
+		return Fault{}, fmt.Errorf("invalid fault %q: %w", text, err)
+	}
+	return f, nil
+}
+
+// Inject adds a fault.
+func (s *Server) Inject(f Fault) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.faults = append(s.faults, &f)
+}
+
+// Heal removes all faults and returns those that were not used up.
+func (s *Server) Heal() (left []Fault) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, f := range s.faults {
+		if f.Count != 0 {
+			left = append(left, *f)
+		}
+	}
+	s.faults = nil
+	return left
+}
+
+// take uses up one fault for a request and returns its kind, or "".
+func (s *Server) take(r *http.Request, inBody bool) Kind {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, f := range s.faults {
+		if f.Count != 0 && f.Kind.inBody() == inBody && f.Path.MatchString(r.URL.Path) {
+			f.Count = max(f.Count-1, Always)
+			return f.Kind
+		}
+	}
+	return ""
+}
+
+// refuse sends a fault in place of the response, if one applies, and reports whether it did.
+func (s *Server) refuse(w http.ResponseWriter, r *http.Request) bool {
+	switch s.take(r, false) {
+	case Redirect:
+		http.Redirect(w, r, r.URL.RequestURI(), http.StatusFound)
+	case RateLimit:
+		w.Header().Set("Retry-After", "1")
+		w.WriteHeader(http.StatusTooManyRequests)
+	case Unavailable:
+		w.WriteHeader(http.StatusServiceUnavailable)
+	case NotFound:
+		w.WriteHeader(http.StatusNotFound)
+	default:
+		return false
+	}
+	return true
+}
+
+// response counts the bytes of a body and injects a fault into it.
+type response struct {
+	http.ResponseWriter
+	server  *Server
+	request *http.Request
+	fault   Kind
+	intact  int64 // bytes left before the fault
+}
+
+func (r *response) WriteHeader(status int) {
+	var start, end, size int64
+	var err error
+	if status == http.StatusPartialContent {
+		_, err = fmt.Sscanf(r.Header().Get("Content-Range"), "bytes %d-%d/%d", &start, &end, &size)
+	} else {
+		size, err = strconv.ParseInt(r.Header().Get("Content-Length"), 10, 64)
+	}
+	if err == nil && status < http.StatusMultipleChoices {
+		r.fault, r.intact = r.server.take(r.request, true), max(size/2-start, 0)
+	}
+	r.ResponseWriter.WriteHeader(status)
+}
+
+func (r *response) Write(p []byte) (int, error) {
+	if r.fault == "" || int64(len(p)) <= r.intact {
+		r.intact -= int64(len(p))
+		return r.send(p)
+	}
+	if r.fault == Corrupt {
+		p = slices.Clone(p)
+		p[r.intact] ^= 1
+		r.fault = ""
+		return r.send(p)
+	}
+	// The connection is dropped below, so these errors do not matter.
+	_, _ = r.send(p[:r.intact])
+	_ = http.NewResponseController(r.ResponseWriter).Flush()
+	if r.fault == Stall {
+		<-r.request.Context().Done()
+	}
+	panic(http.ErrAbortHandler)
+}
+
+func (r *response) send(p []byte) (int, error) {
+	// Count first, so that the total is complete by the time the client has the bytes.
+	r.server.served.Add(int64(len(p)))
+	return r.ResponseWriter.Write(p)
+}

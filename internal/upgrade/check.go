@@ -1,0 +1,141 @@
+package upgrade
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"golang.org/x/mod/semver"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/drain"
+	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/kube/kubeversion"
+	nodeimage "github.com/kluster-project/kluster/node-image"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// planNodes returns the cluster's nodes, control planes first, or an error if they cannot be
+// upgraded. It resolves opt.To and does not change the cluster.
+func planNodes(ctx context.Context, env *cluster.Env, opt *Options) ([]*node, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, opt.Timeout, cluster.LateChange(opt.Timeout))
+	defer cancel()
+	catalog, err := nodeimage.LoadCatalog()
+	if err != nil {
+		return nil, err
+	}
+	to, err := catalog.Find(opt.To)
+	if err != nil {
+		return nil, err
+	}
+	opt.To = to.Version
+	nodes, err := inspect(ctx, env, *opt)
+	for _, n := range nodes {
+		if err == nil {
+			err = n.checkVersion(catalog, nodes[0].from)
+		}
+		if err == nil && n.due() {
+			err = n.checkMounts(ctx)
+		}
+	}
+	if err == nil {
+		err = checkDrainable(ctx, nodes)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w; nothing was changed", err)
+	}
+	return nodes, nil
+}
+
+// inspect returns the cluster's nodes with their current versions, control planes first.
+func inspect(ctx context.Context, env *cluster.Env, opt Options) ([]*node, error) {
+	machines, err := env.Existing(ctx, opt.Cluster)
+	if err != nil {
+		return nil, err
+	}
+	if i := slices.IndexFunc(machines, func(n provider.Node) bool { return n.State != provider.StateRunning }); i >= 0 {
+		return nil, cluster.UnfitError(fmt.Errorf("%s is %s, but all nodes must be running for an upgrade", machines[i].Name, machines[i].State),
+			"start it first: kluster node start %s --cluster %s", machines[i].Name, opt.Cluster)
+	}
+	client, _, err := env.ClientsOf(ctx, opt.Cluster)
+	if err != nil {
+		return nil, err
+	}
+	isWorker := func(n provider.Node) bool { return !cluster.IsControlPlane(n) }
+	balancers := cluster.Balancers(machines)
+	machines = slices.DeleteFunc(machines, cluster.IsLoadBalancer)
+	machines = slices.Concat(slices.DeleteFunc(slices.Clone(machines), isWorker), slices.DeleteFunc(slices.Clone(machines), cluster.IsControlPlane))
+	var nodes []*node
+	for i, machine := range machines {
+		n := &node{opt: opt, balancers: balancers, first: i == 0, Node: &drain.Node{
+			Env: env, Machine: machine, Cluster: machines, Client: client, Force: opt.Force, Work: cluster.UpgradeWork.Name,
+			ByHand: fmt.Sprintf("check the kubelet's log: kluster logs %s --cluster %s", machine.Name, opt.Cluster),
+		}}
+		if n.holds, err = nodeparts.Manifest(ctx, env, machine); err != nil {
+			return nil, err
+		}
+		n.from = cluster.KubeletOf(n.holds)
+		nodes = append(nodes, n)
+	}
+	return nodes, nil
+}
+
+// checkVersion rejects downgrades, and upgrades that would skip a minor version or violate the
+// version skew policy.
+func (n *node) checkVersion(catalog *nodeimage.Catalog, clusterVersion string) error {
+	from, to := n.from, n.opt.To
+	has := fmt.Sprintf("node %s runs Kubernetes %s", n.Machine.Name, from)
+	if semver.Compare(from, to) > 0 {
+		return &cluster.InputError{Err: failure.With(fmt.Errorf("%s and cannot be downgraded to %s", has, to),
+			failure.Hint("create a new cluster: kluster create --kubernetes-version %s", to))}
+	}
+	if !cluster.IsControlPlane(n.Machine) {
+		// Control planes are upgraded first, so the old kubelet must work with the new API servers.
+		if err := clusterconfig.CheckSkew(from, to); err != nil {
+			return &cluster.InputError{Err: failure.With(fmt.Errorf("node %s: %w", n.Machine.Name, err),
+				failure.Hint("upgrade its kubelet to the cluster's version first: kluster upgrade --to %s", clusterVersion))}
+		}
+		return nil
+	}
+	if minor(to) <= minor(from)+1 {
+		return nil
+	}
+	next := fmt.Sprintf("v1.%d", minor(from)+1)
+	err := errors.New(has + ", but " + to + " is more than one minor version ahead")
+	if kubeversion.Supported(next + ".0") {
+		next = cmp.Or(kubeversion.NewestOfMinor(next, catalog.Versions()), next)
+		err = failure.With(err, failure.Hint("upgrade one minor version at a time, starting with: kluster upgrade --to %s", next))
+	}
+	return &cluster.InputError{Err: err}
+}
+
+// minor returns the minor number of a Kubernetes version.
+func minor(version string) (n int) {
+	_, _ = fmt.Sscanf(version, "v1.%d", &n)
+	return n
+}
+
+// checkDrainable returns an error if a node cannot be taken out of service. The checks stop at a
+// node left half-upgraded by a killed upgrade: it may be in any state, and the other nodes depend
+// on it.
+func checkDrainable(ctx context.Context, nodes []*node) (err error) {
+	for _, n := range nodes {
+		if n.halfUpgraded, err = n.Left(ctx); err != nil {
+			return err
+		}
+		if !n.due() {
+			continue
+		}
+		if n.halfUpgraded {
+			return nil
+		}
+		if err := n.Refuse(ctx); err != nil {
+			return fmt.Errorf("node %s: %w", n.Machine.Name, err)
+		}
+	}
+	return nil
+}

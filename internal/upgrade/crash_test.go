@@ -1,0 +1,39 @@
+package upgrade
+
+import (
+	"context"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/cleanup"
+	"github.com/kluster-project/kluster/internal/lifecycle"
+	"github.com/kluster-project/kluster/internal/testing/clustertest"
+)
+
+func TestCrashesOfUpgrade(t *testing.T) {
+	clustertest.Crashes(t, func(t *testing.T) clustertest.World {
+		t.Helper()
+		a := newAging(t)
+		return clustertest.World{
+			Engine: a.Provider, Manager: a.env,
+			Run: func(ctx context.Context) error {
+				_, err := Run(ctx, a.env, Options{Cluster: "c", To: to, Timeout: time.Minute, images: kept{}})
+				return err
+			},
+			Done: func() {
+				if got := a.state(t); got != upgraded || a.serving[len(a.serving)-1] != "c-1 c-2 c-3" {
+					t.Errorf("%s\nthe load balancer had %q", got, a.serving)
+				}
+			},
+			Others: map[string]clustertest.Command{"stop": func(ctx context.Context) error {
+				_, err := lifecycle.Run(ctx, a.env, lifecycle.Options{Verb: lifecycle.Stop, Cluster: "c"})
+				return err
+			}},
+			Delete: func(ctx context.Context) error {
+				_, err := cleanup.Delete(ctx, a.env, "c", filepath.Join(t.TempDir(), "config"))
+				return err
+			},
+		}
+	})
+}

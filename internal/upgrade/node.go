@@ -1,0 +1,258 @@
+package upgrade
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/drain"
+	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/kubeadm"
+	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// node is the state of upgrading one node.
+type node struct {
+	*drain.Node
+	opt          Options
+	holds        nodespec.Manifest
+	from         string // the kubelet version, which on a worker may be older than the cluster's
+	balancers    []provider.Node
+	first        bool // kubeadm on this node upgrades the cluster-wide configuration
+	halfUpgraded bool // left half-upgraded by a killed upgrade or a failed rollback
+	parts        *parts
+	started      time.Time // when the kubelet was last restarted
+}
+
+// due reports whether the node still needs upgrading, according to its manifest, which is written
+// last.
+func (n *node) due() bool { return n.holds.Kubernetes != n.opt.To || n.from != n.opt.To }
+
+func plan() []steps.Step[*node] {
+	return []steps.Step[*node]{
+		{Name: "check", Run: (*node).check},
+		{Name: "cordon", Run: steps.Quiet((*node).Cordon), Undo: (*node).undoCordon},
+		{Name: "drain", Run: (*node).Drain},
+		{Name: "leave the load balancer", When: (*node).isHAControlPlane, Run: steps.Quiet((*node).leaveBalancer), Undo: (*node).rejoinBalancer},
+		{Name: "API access", When: (*node).isHAControlPlane, Run: steps.Quiet((*node).useAnyAPIServer), Undo: (*node).rollBack},
+		{Name: "programs", Run: steps.Quiet((*node).replace)},
+		// Upgrade the static pods, the kubelet configuration and, on the first node, the
+		// cluster-wide configuration.
+		{Name: "kubeadm", Run: steps.Quiet((*node).upgrade)},
+		{Name: "kubelet", Run: steps.Quiet((*node).startNewKubelet)},
+		{Name: "readiness", Run: (*node).await},
+		{Name: "back to the load balancer", When: (*node).isHAControlPlane, Run: steps.Quiet((*node).rejoinBalancer)},
+		{Name: "pin images", Run: steps.Quiet((*node).pinImages)},
+		{Name: "record", Run: steps.Quiet((*node).record), NoReturn: true},
+		{Name: "uncordon", Run: steps.Quiet((*node).Uncordon)},
+	}
+}
+
+// rollbackTimeout is long because kubeadm waits for each static pod.
+const rollbackTimeout = 10 * time.Minute
+
+// run runs the plan. Only the first control plane of an HA cluster is rolled back on failure. For
+// later nodes the cluster-wide configuration already has the new version, and with a single control
+// plane kubeadm has no working API to roll back with.
+func (n *node) run(ctx context.Context) (err error) {
+	whole := n.Reporter.Step(n.Machine.Name+" to "+n.opt.To, 0)
+	defer func() { whole.End(err) }()
+	ctx, cancel := context.WithTimeoutCause(ctx, n.opt.Timeout, cluster.LateChange(n.opt.Timeout))
+	defer cancel()
+	todo, back := plan(), steps.Back{
+		Title: "rolling back to " + n.from, Time: rollbackTimeout,
+		Untouched: "nothing was changed", Undone: "the node was rolled back to " + n.from + " as before",
+	}
+	if !n.first || !n.isHAControlPlane() {
+		back.Untouched = "run the same command again to resume the upgrade"
+		for i := range todo {
+			todo[i].Undo = nil
+		}
+	}
+	if err = steps.Run(ctx, n, whole, back, todo); err == nil {
+		return nil
+	}
+	if _, stuck := errors.AsType[*steps.UndoError](err); stuck {
+		err = failure.With(err, failure.Hint("run the same command again to retry the upgrade"))
+	}
+	return fmt.Errorf("node %s: %w", n.Machine.Name, err)
+}
+
+func (n *node) check(ctx context.Context, step status.Step) error {
+	if n.halfUpgraded {
+		return nil
+	}
+	if err := n.Refuse(ctx); err != nil {
+		return err
+	}
+	return n.AwaitBudgets(ctx, step)
+}
+
+// isHAControlPlane reports whether the node is one of several control planes.
+func (n *node) isHAControlPlane() bool {
+	return cluster.IsControlPlane(n.Machine) && slices.ContainsFunc(n.Cluster, func(o provider.Node) bool {
+		return cluster.IsControlPlane(o) && o.ID != n.Machine.ID
+	})
+}
+
+// leaveBalancer removes the node from the load balancer. While kubeadm restarts the node's etcd,
+// its API server accepts requests but does not answer them.
+func (n *node) leaveBalancer(ctx context.Context) error {
+	return n.balance(ctx, func(s loadbalancer.Backend) bool { return s.Name == n.Machine.Name })
+}
+
+func (n *node) rejoinBalancer(ctx context.Context) error {
+	return n.balance(ctx, func(loadbalancer.Backend) bool { return false })
+}
+
+// balance points the load balancers at all API servers except those that match leftOut.
+func (n *node) balance(ctx context.Context, leftOut func(loadbalancer.Backend) bool) error {
+	members, err := n.Members(ctx, n.Cluster)
+	if err != nil {
+		return err
+	}
+	return n.SendClientsTo(ctx, n.balancers, slices.DeleteFunc(cluster.APIServersOf(members), leftOut))
+}
+
+// useAnyAPIServer points the kubelet at all API servers while kubeadm restarts the local etcd and
+// API server. Otherwise the kubelet would wait for the local server before starting any static pod.
+// kubeadm reverts this change.
+func (n *node) useAnyAPIServer(ctx context.Context) error {
+	nodeConf, err := n.NodeConf(ctx, n.Machine)
+	if err != nil {
+		return err
+	}
+	server := fmt.Sprintf("s|server: .*|server: https://%s:%d|", nodeConf.APIHost, nodespec.APIPort)
+	if err := n.Do(ctx, "sed", "-i", server, nodespec.KubeletConf); err != nil {
+		return err
+	}
+	return n.Do(ctx, "systemctl", "restart", "kubelet")
+}
+
+func (n *node) replace(ctx context.Context) error {
+	return nodeparts.Replace(ctx, n.Env, n.Machine, n.parts.binaries)
+}
+
+func (n *node) upgrade(ctx context.Context) error {
+	return n.kubeadm(ctx, n.opt.To, false)
+}
+
+// kubeadm runs "kubeadm upgrade" in the node. The flock waits for a kubeadm process left running by
+// a killed upgrade.
+func (n *node) kubeadm(ctx context.Context, to string, back bool) error {
+	config, err := n.ReadFile(ctx, n.Machine.ID, nodespec.KubeadmFile)
+	if err != nil && !errors.Is(err, provider.ErrNotFound) {
+		return err
+	}
+	command, err := kubeadm.UpgradeCommand(to, n.first, back, config)
+	if err != nil {
+		return err
+	}
+	return n.Do(ctx, append([]string{"flock", "/run/kluster-upgrade"}, command...)...)
+}
+
+func (n *node) startNewKubelet(ctx context.Context) error { return n.restartKubelet(ctx, n.opt.To) }
+
+// restartKubelet restarts the kubelet, whose installed binary must have the given version.
+func (n *node) restartKubelet(ctx context.Context, version string) error {
+	if err := n.setFeatureGates(ctx, version); err != nil {
+		return err
+	}
+	n.started = time.Now()
+	return n.Do(ctx, "systemctl", "restart", "kubelet")
+}
+
+// setFeatureGates sets the kubelet feature gates that the container runtime needs with the given
+// Kubernetes version.
+func (n *node) setFeatureGates(ctx context.Context, version string) error {
+	runtime, err := n.RuntimeOf(ctx, n.Machine)
+	if err != nil || len(runtime.Gates) == 0 {
+		return err
+	}
+	text, err := runtime.KubeletDropIn(version)
+	if err != nil {
+		return err
+	}
+	if text == nil {
+		return n.Do(ctx, "rm", "-f", nodespec.RuntimeDropIn)
+	}
+	if err := n.PutFiles(ctx, n.Machine, nodespec.File{Path: nodespec.RuntimeDropIn, Mode: 0o644, Data: text}); err != nil {
+		return err
+	}
+	// A node that had no drop-in files also lacks the --config-dir flag.
+	return n.Do(ctx, "sed", "-i", `/--config-dir=/! s|"$| --config-dir=`+nodespec.KubeletDropIns+`"|`, "/var/lib/kubelet/kubeadm-flags.env")
+}
+
+func (n *node) await(ctx context.Context, step status.Step) error {
+	return n.awaitVersion(ctx, step, n.opt.To)
+}
+
+func (n *node) awaitVersion(ctx context.Context, step status.Step, version string) error {
+	return n.Await(ctx, step, n.started, func(info corev1.NodeSystemInfo) string {
+		if nodespec.Release(info.KubeletVersion) != version {
+			return "the kubelet reports version " + info.KubeletVersion
+		}
+		return ""
+	})
+}
+
+// rollBack restores the previous version on the node and in the cluster-wide configuration. etcd is
+// not downgraded, because an older version may not be able to read the data.
+func (n *node) rollBack(ctx context.Context) error {
+	n.halfUpgraded = true
+	if err := nodeparts.Restore(ctx, n.Env, n.Machine); err != nil {
+		return err
+	}
+	// kubeadm needs a running kubelet to start the static pods. It also rewrites the kubelet's
+	// configuration, hence the second restart.
+	if err := errors.Join(n.setFeatureGates(ctx, n.from), n.useAnyAPIServer(ctx)); err != nil {
+		return err
+	}
+	if err := n.kubeadm(ctx, n.from, true); err != nil {
+		return err
+	}
+	if err := n.restartKubelet(ctx, n.from); err != nil {
+		return err
+	}
+	if err := n.awaitVersion(ctx, status.Discard, n.from); err != nil {
+		return err
+	}
+	n.halfUpgraded = false
+	return nil
+}
+
+// undoCordon uncordons the node unless its rollback failed. The next upgrade recognizes a
+// half-upgraded node by its cordon.
+func (n *node) undoCordon(ctx context.Context) error {
+	if n.halfUpgraded {
+		return nil
+	}
+	return n.Uncordon(ctx)
+}
+
+// pinImages protects the new version's images from "crictl rmi --prune", like the preloaded ones.
+func (n *node) pinImages(ctx context.Context) error {
+	runtime, err := n.RuntimeOf(ctx, n.Machine)
+	if err != nil || runtime.Pin == nil {
+		return err
+	}
+	command := slices.Clone(runtime.Pin)
+	for _, img := range n.parts.images.Images() {
+		command = append(command, img.Ref)
+	}
+	return n.Do(ctx, command...)
+}
+
+func (n *node) record(ctx context.Context) error {
+	return nodeparts.Keep(ctx, n.Env, n.Machine, n.parts.addTo(n.holds))
+}

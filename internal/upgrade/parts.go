@@ -1,0 +1,114 @@
+package upgrade
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/load"
+	"github.com/kluster-project/kluster/internal/load/imagestream"
+	nodeimage "github.com/kluster-project/kluster/node-image"
+	"github.com/kluster-project/kluster/node-image/cache"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// parts holds the binaries and images of a Kubernetes version.
+type parts struct {
+	env      *cluster.Env
+	catalog  *nodeimage.Catalog
+	binaries *nodeimages.Parts
+	images   archive
+	release  func()
+}
+
+// collectParts finds or builds the parts for the target version, using the container runtime of
+// like.
+func collectParts(ctx context.Context, env *cluster.Env, opt Options, like *node) (p *parts, err error) {
+	step := env.Reporter.Step("Kubernetes "+opt.To, 0)
+	defer func() { step.End(err) }()
+	catalog, err := nodeimage.LoadCatalog()
+	if err != nil {
+		return nil, err
+	}
+	runtime, err := env.RuntimeOf(ctx, like.Machine)
+	if err != nil {
+		return nil, err
+	}
+	p = &parts{env: env, catalog: catalog}
+	if p.release, err = cache.UseCache(ctx, env.CacheDir); err != nil {
+		return nil, err
+	}
+	spec := nodeimages.Options{Kubernetes: opt.To, Runtimes: []string{runtime.Name}}
+	if p.binaries, err = nodeimages.OpenParts(ctx, env, spec, catalog.KubernetesFolders(), step); err != nil {
+		p.release()
+		return nil, err
+	}
+	if p.images, err = preloadedImages(ctx, env, opt, p.binaries.Manifest, step); err != nil {
+		p.close()
+	}
+	return p, err
+}
+
+func (p *parts) close() {
+	p.binaries.Close()
+	p.release()
+}
+
+// distribute copies the parts to all nodes that need upgrading. Running workloads are not affected.
+func (p *parts) distribute(ctx context.Context, nodes []*node) error {
+	var to []provider.Node
+	for _, n := range nodes {
+		if n.due() {
+			n.parts, to = p, append(to, n.Machine)
+		}
+	}
+	limit := time.Duration(len(to)) * nodes[0].opt.Timeout
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, cluster.LateChange(limit))
+	defer cancel()
+	if err := nodeparts.Unpack(ctx, p.env, "Kubernetes "+nodes[0].opt.To, p.binaries, to...); err != nil {
+		return err
+	}
+	source, err := p.images.Source(ctx)
+	if err != nil {
+		return err
+	}
+	return load.Send(ctx, p.env, to, source, false, p.env.Reporter)
+}
+
+// addTo returns a node's manifest updated with the parts.
+func (p *parts) addTo(holds nodespec.Manifest) nodespec.Manifest {
+	holds = nodeparts.With(holds, p.binaries.Manifest, p.includes)
+	holds.Kubernetes = p.binaries.Manifest.Kubernetes
+	holds.Images = slices.Clone(holds.Images)
+	for _, img := range p.images.Images() {
+		if !slices.ContainsFunc(holds.Images, func(o nodespec.ImageRecord) bool { return o.Ref == img.Ref }) {
+			holds.Images = append(holds.Images, img)
+		}
+	}
+	return holds
+}
+
+// includes reports whether the parts include the named component.
+func (p *parts) includes(name string) bool {
+	c := p.catalog.Component(name)
+	return c != nil && (c.Target == "" || slices.Contains(p.catalog.KubernetesFolders(), nodeimage.ProgramFolder(c.Layer)))
+}
+
+// archive is the subset of build.Archive that an upgrade uses.
+type archive interface {
+	Source(ctx context.Context) (imagestream.Source, error)
+	Images() []nodespec.ImageRecord
+}
+
+// preloadedImages returns the archive of the images that a node image preloads.
+func preloadedImages(ctx context.Context, env *cluster.Env, opt Options, image nodespec.Manifest, step status.Step) (archive, error) {
+	if opt.images != nil {
+		return opt.images, nil
+	}
+	return nodeimages.PreloadedArchive(ctx, env, image, step)
+}

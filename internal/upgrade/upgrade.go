@@ -1,0 +1,81 @@
+// Package upgrade upgrades Kubernetes in running clusters, one node at a time.
+package upgrade
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/cluster"
+)
+
+// Options configures Run.
+type Options struct {
+	Cluster string
+	To      string // the target version, such as "v1.37.3"
+	// Force allows deleting pods that have no controller.
+	Force bool
+	// Timeout limits the upgrade of each node.
+	Timeout time.Duration
+
+	images archive // set by tests to avoid a build
+}
+
+// Upgraded is the result for one node.
+type Upgraded struct {
+	Node     string  `json:"node"`
+	From     string  `json:"from"` // such as "v1.36.8"
+	To       string  `json:"to"`
+	Upgraded bool    `json:"upgraded"` // false if the node already ran the target version
+	Seconds  float64 `json:"seconds"`
+}
+
+// Run upgrades all nodes of a cluster, control planes first. If the first control plane of an HA
+// cluster fails, it is rolled back. After any other failure, or if the process is killed, calling
+// Run again resumes the upgrade. Run returns the results of the finished nodes even on error.
+func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Upgraded, error) {
+	machines, err := env.Existing(ctx, opt.Cluster)
+	if err != nil {
+		return nil, err
+	}
+	nodes, err := planNodes(ctx, env, &opt)
+	if err != nil {
+		return nil, err
+	}
+	if slices.ContainsFunc(nodes, (*node).due) {
+		// Do this before locking, so that an image build does not block other commands.
+		parts, err := collectParts(ctx, env, opt, nodes[0])
+		if err != nil {
+			return nil, fmt.Errorf("getting Kubernetes %s: %w; nothing was changed", opt.To, err)
+		}
+		defer parts.close()
+		var unlock func()
+		if ctx, unlock, err = env.Lock(ctx, cluster.UpgradeWork, opt.Cluster, machines); err != nil {
+			return nil, err
+		}
+		defer unlock()
+		if nodes, err = planNodes(ctx, env, &opt); err != nil { // the nodes may have changed before the lock was taken
+			return nil, err
+		}
+		if err := parts.distribute(ctx, nodes); err != nil {
+			return nil, fmt.Errorf("%w; running workloads were not affected", err)
+		}
+	}
+	var done []Upgraded
+	for _, n := range nodes {
+		began := time.Now()
+		result := Upgraded{Node: n.Machine.Name, From: n.from, To: opt.To, Upgraded: n.due()}
+		if !result.Upgraded {
+			env.Reporter.Note("%s already runs %s", n.Machine.Name, opt.To)
+			if err := n.Release(ctx); err != nil {
+				return done, fmt.Errorf("node %s: %w", n.Machine.Name, err)
+			}
+		} else if err := n.run(ctx); err != nil {
+			return done, err
+		}
+		result.Seconds = time.Since(began).Seconds()
+		done = append(done, result)
+	}
+	return done, nil
+}
