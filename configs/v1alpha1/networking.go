@@ -13,8 +13,9 @@ type Networking struct {
 	NodeSubnet string `json:"nodeSubnet,omitempty"`
 	// IP family of nodes, pods and Services. Default: ipv4.
 	IPFamily string `json:"ipFamily,omitempty" jsonschema:"enum=ipv4,enum=ipv6,enum=dual"`
-	// Mode of kube-proxy; none disables kube-proxy. Default: iptables.
-	KubeProxyMode string `json:"kubeProxyMode,omitempty" jsonschema:"enum=iptables,enum=nftables,enum=none"`
+	// Mode of kube-proxy; none disables kube-proxy. ipvs requires the ip_vs kernel module on the
+	// host. Default: iptables.
+	KubeProxyMode string `json:"kubeProxyMode,omitempty" jsonschema:"enum=iptables,enum=nftables,enum=ipvs,enum=none"`
 	// Pod network: default for kluster's built-in network, none to install your own CNI plugin, or
 	// the name of a network add-on. Default: default.
 	CNI string `json:"cni,omitempty" jsonschema:"enum=default,enum=none,enum=flannel" flag:"pod network: default, none, flannel (default: from --config, or the built-in network)"`

@@ -42,9 +42,7 @@ func TestFileAsksForTheSame(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !strings.Contains(string(text), "ipvs") { // which only kind's files may ask for
-			t.Run(name, func(t *testing.T) { asksForTheSame(t, name, string(text), Flags{}) })
-		}
+		t.Run(name, func(t *testing.T) { asksForTheSame(t, name, string(text), Flags{}) })
 	}
 }
 

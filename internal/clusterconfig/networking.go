@@ -18,7 +18,7 @@ const (
 
 var (
 	families   = []string{familyIPv4, familyIPv6, familyDual}
-	proxyModes = []string{"iptables", "nftables", "none"}
+	proxyModes = []string{"iptables", "nftables", "ipvs", "none"}
 	balancers  = []string{"default", "none"}
 )
 
@@ -32,7 +32,7 @@ func resolveNetworking(w *wish, c *Cluster, o Options, p *problems) {
 		net.APIBalancer = choice(spec.APIBalancer, loadbalancer.Names(), "networking.apiBalancer", p)
 	}
 	net.LoadBalancerPorts = balancerPorts(w, net.LoadBalancer, p)
-	net.KubeProxyMode = proxyMode(w, p)
+	net.KubeProxyMode = choice(spec.KubeProxyMode, proxyModes, "networking.kubeProxyMode", p)
 	net.DNSSearch = dnsSearch(spec.DNSSearch, p)
 	net.APIServerPort = hostPort(w, spec.APIServerPort, "networking.apiServerPort", p)
 	net.APIServerAddress = apiServerAddress(spec, net.IPFamily, p)
@@ -59,16 +59,6 @@ func choice(written string, known []string, field string, p *problems) string {
 		p.add(field, nearest(written, known), "must be %s, not %q", alternatives(known), shorten(written))
 	}
 	return written
-}
-
-// proxyMode accepts ipvs only in a kind file. Kernel support is checked when the cluster is
-// created.
-func proxyMode(w *wish, p *problems) string {
-	const field = "networking.kubeProxyMode"
-	if w.Networking.KubeProxyMode != "ipvs" || !w.kind {
-		return choice(w.Networking.KubeProxyMode, proxyModes, field, p)
-	}
-	return "ipvs"
 }
 
 func apiServerAddress(spec v1alpha1.Networking, family string, p *problems) netip.Addr {

@@ -61,7 +61,7 @@ func TestBadNetworking(t *testing.T) {
 		{"serviceSubnet: 10.0.0.0/29", "serviceSubnet: 10.0.0.0/29 is too small: it must be /28 or larger"},
 		{"nodeSubnet: 172.30.0.0/30", "nodeSubnet: 172.30.0.0/30 is too small: 5 addresses are needed"},
 		{"apiServerPort: 70000", "apiServerPort: must be from 1 to 65535, not 70000"},
-		{"kubeProxyMode: ipvs", "kubeProxyMode: must be iptables, nftables or none"},
+		{"kubeProxyMode: userspace", "kubeProxyMode: must be iptables, nftables, ipvs or none"},
 		{"apiBalancer: ngnix", `networking.apiBalancer: must be haproxy, nginx or keepalived, not "ngnix" (did you mean "nginx"?)`},
 		{"apiBalancer: nginx\nloadBalancerPorts: [{containerPort: 80, hostPort: 8080}]", "cannot publish Service ports during cluster creation when networking.apiBalancer is nginx (add them afterwards with kluster port add)"},
 		{"cni: overlai", `networking.cni: must be default, none or overlay, not "overlai" (did you mean "overlay"?)`},

@@ -81,7 +81,7 @@ func (r Record) Resolve(f Flags, o Options) (*Cluster, error) {
 		return nil, err
 	}
 	p := &problems{file: "the snapshot's configuration", at: map[string]position{}, broken: map[string]bool{}}
-	w := wish{Cluster: own.Cluster, patches: own.Patches, kind: r.Cluster.Networking.KubeProxyMode == "ipvs"}
+	w := wish{Cluster: own.Cluster, patches: own.Patches}
 	for _, n := range own.resized(f, p) {
 		w.Nodes, w.nodePatches = append(w.Nodes, n.Spec), append(w.nodePatches, n.Patches)
 	}

@@ -31,7 +31,7 @@ nodes:
 - null
 networking:
   ipFamily: ipv5
-  kubeProxyMode: ipvs
+  kubeProxyMode: userspace
   cni: [none]
   apiServerAddress: here
   apiServerPort: -1
