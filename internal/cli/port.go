@@ -15,8 +15,9 @@ import (
 
 const portLong = `Manage the host ports that forward to a cluster's LoadBalancer Services.
 
-For example, 8080:80 forwards host port 8080 to the first LoadBalancer Service with port 80. Publish
-ports with "kluster create --port", or add them to a running cluster with "kluster port add".`
+For example, 8080:80 forwards host port 8080 to the first LoadBalancer Service with port 80, and
+8080:svc/web:80 forwards it to the Service "web". Publish ports with "kluster create --port", or add
+them to a running cluster with "kluster port add".`
 
 const portExample = `  kluster port add 8080:80
   kluster port remove 8080`
@@ -31,18 +32,24 @@ func newPortCmd(a *app) *cobra.Command {
 
 func newPortAddCmd(a *app) *cobra.Command {
 	var output command.Choice
-	var name string
+	var name, namespace string
 	cmd := &cobra.Command{
-		Use:   "add [ADDRESS:]HOSTPORT:PORT...",
+		Use:   "add [ADDRESS:]HOSTPORT:[svc/NAME:]PORT...",
 		Short: "Forward host ports to Services of a running cluster",
 		Long: `Forward host ports to the LoadBalancer Services of a running cluster, and print the host addresses.
-The syntax is the same as for "kluster create --port". ADDRESS defaults to 127.0.0.1, and HOSTPORT 0
-picks a free port.
+ADDRESS defaults to 127.0.0.1, and HOSTPORT 0 picks a free port.
+
+Without a Service name, connections go to the first LoadBalancer Service that has PORT, which may be
+created later. With svc/NAME, svc/NAMESPACE/NAME or svc/NAME.NAMESPACE, they go to the current
+external IP of that Service. If you recreate the Service and its IP changes, add the port again.
 
 The ports are stopped, started and deleted with the cluster. If any port is unavailable, for example
 because it is in use on the host, none are added.`,
 		Example: `  # Forward host ports 8080 and 8443 to Service ports 80 and 443
   kluster port add 8080:80 8443:443
+
+  # Forward to the Service "web" in the namespace "shop"
+  kluster port add 8080:svc/web:80 -n shop
 
   # Pick a free host port
   kluster port add 0:80 --cluster ci
@@ -53,7 +60,7 @@ because it is in use on the host, none are added.`,
 			if len(args) == 0 {
 				return command.UsageError(cmd, "no port specified; for example, 8080:80 forwards host port 8080 to Service port 80")
 			}
-			ports, err := clusterconfig.CheckPorts(args)
+			ports, err := clusterconfig.CheckPorts(args, namespace)
 			if err != nil {
 				return err
 			}
@@ -71,6 +78,8 @@ because it is in use on the host, none are added.`,
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	a.AddCluster(cmd, &name)
+	cmd.Flags().StringVarP(&namespace, "namespace", "n", "default", "`NAMESPACE` of the Services given as svc/NAME")
+	command.Complete(cmd, "namespace", cobra.NoFileCompletions)
 	command.AddChoice(cmd, &output, "output", "o", "output format", command.FormatName, command.FormatJSON, command.FormatTable)
 	return cmd
 }
@@ -85,9 +94,9 @@ func newPortListCmd(a *app) *cobra.Command {
 }
 
 func portTable(ports []hostport.Info) command.Table {
-	t := command.Table{Head: []string{"HOST", "SERVICE PORT", "REMOVABLE"}}
+	t := command.Table{Head: []string{"HOST", "SERVICE", "PORT", "REMOVABLE"}}
 	for _, p := range ports {
-		t.Rows = append(t.Rows, []string{p.Name(), strconv.Itoa(p.Port), yesOrDash(p.Removable)})
+		t.Rows = append(t.Rows, []string{p.Name(), command.OrDash(p.Service), strconv.Itoa(p.Port), yesOrDash(p.Removable)})
 	}
 	return t
 }

@@ -2,9 +2,13 @@ package clusterconfig
 
 import (
 	"net/netip"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
 	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
@@ -31,7 +35,10 @@ func balancerPorts(w *wish, balancer string, p *problems) []PortMapping {
 	if kind := loadbalancer.Get(w.Networking.APIBalancer); len(specs) > 0 && !kind.Services {
 		p.add(item(balancerPortsField, 0), "add them afterwards with kluster port add", "cannot publish Service ports during cluster creation when networking.apiBalancer is %s", kind.Name)
 	}
-	out := ports(w, specs, balancerPortsField, p)
+	// kind has no such ports, so its default of listening on all addresses does not apply.
+	native := *w
+	native.kind = false
+	out := ports(&native, specs, balancerPortsField, p)
 	for i, m := range out {
 		if m.Protocol == "UDP" || m.Protocol == "SCTP" {
 			p.add(item(balancerPortsField, i), "", "only TCP can be forwarded, not %s", m.Protocol)
@@ -40,33 +47,82 @@ func balancerPorts(w *wish, balancer string, p *problems) []PortMapping {
 	return out
 }
 
-// portsFromFlags appends ports from the command line to those from the file. field returns the name
-// under which a flag's problems are reported.
-func (w *wish) portsFromFlags(flags []string, field func(flag string) string, p *problems) {
-	added := slices.Clone(w.Networking.LoadBalancerPorts)
-	for _, flag := range flags {
-		m, complaint := parsePort(flag)
-		if complaint != "" {
-			p.add(field(flag), "use 8080:80 to forward host port 8080 to port 80 of a LoadBalancer Service", "%q %s", shorten(flag), complaint)
+// portsFromFlags appends the --port flags to the ports from the file.
+func (w *wish) portsFromFlags(flags []string, p *problems) {
+	for _, text := range flags {
+		if serviceInPort.MatchString(text) {
+			p.add("--port", "create the Service first, then run: kluster port add "+text, "cannot name a Service during cluster creation")
 			continue
 		}
-		p.given(item(balancerPortsField, len(added)), field(flag))
-		added = append(added, m)
+		w.addPort("--port", text, text, p)
 	}
-	w.Networking.LoadBalancerPorts = added
 }
 
-// CheckPorts parses ports in --port syntax for an existing cluster. An omitted listen address stays
+// addPort parses port and appends it to the load balancer's ports. Problems are reported under
+// field and quote written, the text that the user typed.
+func (w *wish) addPort(field, written, port string, p *problems) {
+	m, complaint := parsePort(port)
+	if complaint != "" {
+		p.add(field, "use 8080:80 to forward host port 8080 to port 80 of a LoadBalancer Service", "%q %s", shorten(written), complaint)
+		return
+	}
+	p.given(item(balancerPortsField, len(w.Networking.LoadBalancerPorts)), field)
+	w.Networking.LoadBalancerPorts = append(slices.Clip(w.Networking.LoadBalancerPorts), m)
+}
+
+// ServicePort is a host port to add to a running cluster.
+type ServicePort struct {
+	PortMapping
+	// Service is the target. If its name is empty, the target is the first LoadBalancer Service
+	// that has the port.
+	Service types.NamespacedName
+}
+
+// serviceInPort matches the Service in "8080:svc/web:80".
+var serviceInPort = regexp.MustCompile(`(?:^|:)(?:svc|services?)/([^:]*)`)
+
+// CheckPorts parses ports of the form "[ADDRESS:]HOSTPORT:[svc/[NAMESPACE/]NAME:]PORT" for an
+// existing cluster. namespace applies to Services that have none. An omitted listen address stays
 // empty, because its default depends on the cluster. The error is an *Invalid.
-func CheckPorts(texts []string) ([]PortMapping, error) {
+func CheckPorts(texts []string, namespace string) ([]ServicePort, error) {
 	p, c, w := &problems{}, Cluster{}, wish{}
-	w.portsFromFlags(texts, func(text string) string { return "port " + text }, p)
+	out := make([]ServicePort, len(texts))
+	for i, text := range texts {
+		field, port := "port "+text, text
+		if m := serviceInPort.FindStringSubmatch(text); m != nil {
+			out[i].Service = serviceName(m[1], namespace, field, p)
+			port = strings.Replace(text, m[0], "", 1)
+			if strings.HasSuffix(text, m[0]) {
+				p.add(field, "add it, as in "+text+":80", "the Service port is missing")
+				continue
+			}
+		}
+		w.addPort(field, text, port, p)
+	}
 	c.Networking.LoadBalancerPorts = balancerPorts(&w, "", p)
 	checkHostPorts(&w, &c, p)
-	for i, m := range w.Networking.LoadBalancerPorts {
-		c.Networking.LoadBalancerPorts[i].ListenAddress = m.ListenAddress
+	if err := p.err(); err != nil {
+		return nil, err
 	}
-	return c.Networking.LoadBalancerPorts, p.err()
+	for i, m := range c.Networking.LoadBalancerPorts {
+		m.ListenAddress = w.Networking.LoadBalancerPorts[i].ListenAddress
+		out[i].PortMapping = m
+	}
+	return out, nil
+}
+
+// serviceName parses NAME, NAMESPACE/NAME, or NAME.NAMESPACE as in the cluster's DNS.
+func serviceName(text, namespace, field string, p *problems) types.NamespacedName {
+	s := types.NamespacedName{Namespace: namespace, Name: text}
+	if namespace, name, ok := strings.Cut(text, "/"); ok {
+		s.Namespace, s.Name = namespace, name
+	} else if name, namespace, ok := strings.Cut(text, "."); ok {
+		s.Namespace, s.Name = namespace, name
+	}
+	if len(validation.IsDNS1123Label(s.Namespace))+len(validation.IsDNS1123Label(s.Name)) > 0 {
+		p.add(field, "use svc/NAME or svc/NAMESPACE/NAME", "%q is not a valid Service name", shorten(s.String()))
+	}
+	return s
 }
 
 // parsePort parses "[ADDRESS:]HOSTPORT:PORT[/tcp][@loadbalancer]". complaint is empty if the text

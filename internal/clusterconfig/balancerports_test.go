@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"k8s.io/apimachinery/pkg/types"
 )
 
 func TestPortFlags(t *testing.T) {
@@ -43,6 +44,7 @@ func TestBadPortFlags(t *testing.T) {
 		"8080:80/udp":        "--port: only TCP can be forwarded, not UDP",
 		"8080:80/quic":       `unknown protocol "quic"`,
 		"8080:80/tcp/tcp@lb": "has an unsupported target",
+		"8080:svc/web:80":    "create the Service first, then run: kluster port add 8080:svc/web:80",
 	} {
 		if _, err := FromFlags(Flags{Ports: []string{flag}}, testOptions()); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q in it", flag, err, want)
@@ -50,17 +52,52 @@ func TestBadPortFlags(t *testing.T) {
 	}
 }
 
-func TestPortsOfAClusterThatThereIs(t *testing.T) {
-	got, err := CheckPorts([]string{"8080:80", "0.0.0.0:0:443"})
-	if diff := cmp.Diff([]PortMapping{{80, 8080, "", "TCP"}, {443, 0, "0.0.0.0", "TCP"}}, got); err != nil || diff != "" {
-		t.Errorf("%v\n%s", err, diff)
+func TestPortFlagWithKindFileListensOnLoopback(t *testing.T) {
+	file := "kind: Cluster\napiVersion: kind.x-k8s.io/v1alpha4\nnodes: [{extraPortMappings: [{containerPort: 30080, hostPort: 9090}]}]"
+	c, err := Parse("f", []byte(file), Flags{Ports: []string{"8080:80"}}, testOptions())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if flag, node := c.Networking.LoadBalancerPorts[0].ListenAddress, c.Nodes[0].Ports[0].ListenAddress; flag != "127.0.0.1" || node != "0.0.0.0" {
+		t.Errorf("--port listens on %s and extraPortMappings on %s, want 127.0.0.1 and 0.0.0.0", flag, node)
+	}
+}
+
+func TestIPVSIsAcceptedFromSet(t *testing.T) {
+	c, err := FromFlags(Flags{Set: []string{"networking.kubeProxyMode=ipvs"}}, testOptions())
+	if err != nil || c.Networking.KubeProxyMode != "ipvs" {
+		t.Errorf("got %+v, %v", c, err)
+	}
+}
+
+func TestCheckPorts(t *testing.T) {
+	web := func(namespace string) types.NamespacedName {
+		return types.NamespacedName{Namespace: namespace, Name: "web"}
+	}
+	for text, want := range map[string]ServicePort{
+		"8080:80":                      {PortMapping: PortMapping{80, 8080, "", "TCP"}},
+		"0.0.0.0:0:443":                {PortMapping: PortMapping{443, 0, "0.0.0.0", "TCP"}},
+		"8080:svc/web:80":              {PortMapping{80, 8080, "", "TCP"}, web("mine")},
+		"8080:service/web.shop:80/tcp": {PortMapping{80, 8080, "", "TCP"}, web("shop")},
+		"[::1]:8080:svc/shop/web:80":   {PortMapping{80, 8080, "::1", "TCP"}, web("shop")},
+	} {
+		got, err := CheckPorts([]string{text}, "mine")
+		if diff := cmp.Diff([]ServicePort{want}, got); err != nil || diff != "" {
+			t.Errorf("%s: %v\n%s", text, err, diff)
+		}
 	}
 	for want, texts := range map[string][]string{
 		`port 80: "80" must include a host port`:                           {"80"},
 		"port 8080:81: host port 8080/TCP is already used by port 8080:80": {"80", "8080:80", "8080:81"},
 		"port 8080:80/udp: only TCP can be forwarded, not UDP":             {"8080:80/udp"},
+		"port 8080:svc/web: the Service port is missing":                   {"8080:svc/web"},
+		`"svc/web:80" must include a host port`:                            {"svc/web:80"},
+		`"8080:svc/web:http" must end with a Service port`:                 {"8080:svc/web:http"},
+		`"default/" is not a valid Service name`:                           {"8080:svc/:80"},
+		`"a/b/c" is not a valid Service name`:                              {"8080:svc/a/b/c:80"},
+		"is already used by port 8080:svc/a:80":                            {"8080:svc/a:80", "8080:svc/b:80"},
 	} {
-		if _, err := CheckPorts(texts); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := CheckPorts(texts, "default"); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q in it", texts, err, want)
 		}
 	}

@@ -107,7 +107,7 @@ func (w *wish) applyFlags(f Flags, p *problems) {
 		p.given(item("addons", len(w.Addons)+i), "--addon")
 	}
 	w.Addons = slices.Concat(w.Addons, f.Addons)
-	w.portsFromFlags(f.Ports, func(string) string { return "--port" }, p)
+	w.portsFromFlags(f.Ports, p)
 	if f.Registry && w.Registries.Local == nil {
 		w.Registries.Local = &v1alpha1.LocalRegistry{}
 	}

@@ -29,7 +29,7 @@ const (
 
 // Add forwards additional host ports to the Services of a running cluster and waits until they
 // accept connections. If any port fails, none is added.
-func Add(ctx context.Context, env *cluster.Env, name string, ports []clusterconfig.PortMapping) (added []Info, err error) {
+func Add(ctx context.Context, env *cluster.Env, name string, ports []clusterconfig.ServicePort) (added []Info, err error) {
 	if env.HostCluster() != nil {
 		return nil, cluster.UnfitError(errors.New("host ports are not supported when nodes run as pods"), "use kubectl port-forward to reach Services")
 	}
@@ -41,8 +41,8 @@ func Add(ctx context.Context, env *cluster.Env, name string, ports []clusterconf
 	if err != nil {
 		return nil, err
 	}
-	ports = a.withAddresses(ports)
-	if err := cluster.CheckBalancerPorts(ctx, ports); err != nil {
+	mappings := a.withAddresses(ports)
+	if err := cluster.CheckBalancerPorts(ctx, mappings); err != nil {
 		return nil, err
 	}
 	timeout := portTimeout * time.Duration(len(ports))
@@ -58,7 +58,8 @@ func Add(ctx context.Context, env *cluster.Env, name string, ports []clusterconf
 	}
 	id := rand.Text()
 	a.labels[cluster.PortLabel] = id
-	for _, p := range ports {
+	for i, p := range ports {
+		p.PortMapping = mappings[i]
 		one, err := a.add(ctx, p)
 		if err != nil {
 			clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTime)
@@ -67,9 +68,10 @@ func Add(ctx context.Context, env *cluster.Env, name string, ports []clusterconf
 		}
 		added = append(added, one...)
 	}
-	for _, note := range cluster.Exposed(clusterconfig.Networking{LoadBalancerPorts: ports}) {
+	for _, note := range cluster.Exposed(clusterconfig.Networking{LoadBalancerPorts: mappings}) {
 		env.Reporter.Note("%s", note)
 	}
+	findServices(ctx, env, name, added)
 	return added, nil
 }
 
@@ -107,7 +109,7 @@ func newPortAddition(ctx context.Context, env *cluster.Env, machines []provider.
 	if !created {
 		return nil, cluster.UnfitError(fmt.Errorf("cluster %q has not been fully created", clusterName), "wait for kluster create to finish, or delete the cluster")
 	}
-	i := slices.IndexFunc(machines, func(n provider.Node) bool { return cluster.IsControlPlane(n) && n.State == provider.StateRunning })
+	i := slices.IndexFunc(machines, servesAPI)
 	if i < 0 {
 		return nil, cluster.UnfitError(cluster.ErrNoAPI, "start the cluster first: kluster start %s", clusterName)
 	}
@@ -128,22 +130,21 @@ func (a *portAddition) hasFamily(family func(netip.Addr) bool) bool {
 }
 
 // withAddresses defaults each port's listen address to loopback.
-func (a *portAddition) withAddresses(ports []clusterconfig.PortMapping) []clusterconfig.PortMapping {
+func (a *portAddition) withAddresses(ports []clusterconfig.ServicePort) []clusterconfig.PortMapping {
 	loopback := "127.0.0.1"
 	if !a.hasFamily(netip.Addr.Is4) {
 		loopback = "::1"
 	}
-	ports = slices.Clone(ports)
-	for i := range ports {
-		if ports[i].ListenAddress == "" {
-			ports[i].ListenAddress = loopback
-		}
+	var mappings []clusterconfig.PortMapping
+	for _, p := range ports {
+		p.ListenAddress = cmp.Or(p.ListenAddress, loopback)
+		mappings = append(mappings, p.PortMapping)
 	}
-	return ports
+	return mappings
 }
 
 // add creates the container for one port and waits until it accepts connections.
-func (a *portAddition) add(ctx context.Context, p clusterconfig.PortMapping) (added []Info, err error) {
+func (a *portAddition) add(ctx context.Context, p clusterconfig.ServicePort) (added []Info, err error) {
 	name := a.labels[nodespec.LabelCluster]
 	labels := maps.Clone(a.labels)
 	if labels[nodespec.LabelNode], err = portName(ctx, a.env, name); err != nil {
@@ -151,13 +152,20 @@ func (a *portAddition) add(ctx context.Context, p clusterconfig.PortMapping) (ad
 	}
 	step := a.env.Reporter.Step(fmt.Sprintf("port %d", p.ContainerPort), 0)
 	defer func() { step.End(err) }()
+	addrs := cluster.FirstAddrs(a.nodeConf.BalancerAddrs)
+	if p.Service.Name != "" {
+		labels[serviceLabel] = p.Service.String()
+		if addrs, err = serviceAddrs(ctx, a.env, name, p); err != nil {
+			return nil, err
+		}
+	}
 	cfg := loadbalancer.Config{IPv6: a.hasFamily(netip.Addr.Is6), Services: []loadbalancer.Service{{
-		Listen: nodespec.FirstServicePort, Port: p.ContainerPort, Addrs: cluster.FirstAddrs(a.nodeConf.BalancerAddrs),
+		Listen: nodespec.FirstServicePort, Port: p.ContainerPort, Addrs: addrs,
 	}}}
 	var node provider.Node
 	undo := func(ctx context.Context) error { return removePort(ctx, a.env, name, labels[nodespec.LabelNode]) }
 	err = cluster.OnFreePorts(ctx, p.HostPort == 0, undo, func(ctx context.Context) error {
-		ports, err := a.env.HostPorts(ctx, []clusterconfig.PortMapping{p})
+		ports, err := a.env.HostPorts(ctx, []clusterconfig.PortMapping{p.PortMapping})
 		if err != nil {
 			return err
 		}
@@ -212,15 +220,15 @@ func awaitPort(ctx context.Context, env *cluster.Env, n provider.Node) error {
 // matches every address. Ports published at cluster creation cannot be removed; if one is named,
 // nothing is removed.
 func Remove(ctx context.Context, env *cluster.Env, name string, ports []netip.AddrPort) ([]string, error) {
-	have, err := List(ctx, env, name)
+	machines, err := env.Existing(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	have, err := configured(ctx, env, name, machines)
 	if err != nil {
 		return nil, err
 	}
 	selected, err := portsNamed(have, ports)
-	if err != nil {
-		return nil, err
-	}
-	machines, err := env.Existing(ctx, name)
 	if err != nil {
 		return nil, err
 	}
@@ -231,7 +239,7 @@ func Remove(ctx context.Context, env *cluster.Env, name string, ports []netip.Ad
 	defer unlock()
 	var gone []string
 	for _, p := range selected {
-		if err := removePort(ctx, env, name, p.machine); err != nil {
+		if err := removePort(ctx, env, name, p.container); err != nil {
 			return gone, err
 		}
 		gone = append(gone, p.Name())
@@ -259,7 +267,7 @@ func portsNamed(have []Info, wanted []netip.AddrPort) ([]Info, error) {
 				return nil, failure.New(fmt.Sprintf("cannot remove port %s: it was published when the cluster was created; nothing was removed", p.Name()),
 					failure.Hint("recreate the cluster without this port; the load balancer's ports cannot be changed"), failure.Exit(failure.CodeUsage))
 			}
-			if !slices.Contains(selected, p) {
+			if !slices.ContainsFunc(selected, func(s Info) bool { return s.Name() == p.Name() }) {
 				selected = append(selected, p)
 			}
 		}

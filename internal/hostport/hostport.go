@@ -8,6 +8,7 @@ package hostport
 import (
 	"context"
 	"net"
+	"net/netip"
 	"slices"
 	"strconv"
 
@@ -21,10 +22,14 @@ type Info struct {
 	Address  string `json:"address"` // listen address on the host
 	HostPort int    `json:"hostPort"`
 	Port     int    `json:"port"` // Service port
+	// Service is the NAMESPACE/NAME of the Service that currently receives the connections. It is
+	// empty if no Service does, or if the API server is unavailable and no Service was named.
+	Service string `json:"service,omitempty"`
 	// Removable is false for ports published at cluster creation.
 	Removable bool `json:"removable"`
 
-	machine string
+	container string
+	addrs     []netip.Addr // load balancer addresses, in order of preference
 }
 
 // Name returns the host address and port, such as "127.0.0.1:8080".
@@ -36,6 +41,19 @@ func List(ctx context.Context, env *cluster.Env, name string) ([]Info, error) {
 	if err != nil {
 		return nil, err
 	}
+	ports, err := configured(ctx, env, name, machines)
+	if len(ports) > 0 && slices.ContainsFunc(machines, servesAPI) {
+		findServices(ctx, env, name, ports)
+	}
+	return ports, err
+}
+
+func servesAPI(n provider.Node) bool {
+	return cluster.IsControlPlane(n) && n.State == provider.StateRunning
+}
+
+// configured returns a cluster's ports without contacting the API server.
+func configured(ctx context.Context, env *cluster.Env, name string, machines []provider.Node) ([]Info, error) {
 	added, err := env.PortMachines(ctx, name)
 	if err != nil {
 		return nil, err
@@ -58,13 +76,15 @@ func portsOf(ctx context.Context, env *cluster.Env, n provider.Node) ([]Info, er
 	if err != nil {
 		return nil, err
 	}
-	services := loadbalancer.ServicePorts(text)
 	var found []Info
-	for _, p := range n.Ports {
-		if port := services[p.NodePort]; port != 0 {
-			found = append(found, Info{
-				Address: p.HostAddr.String(), HostPort: p.HostPort, Port: port, Removable: cluster.IsPort(n), machine: n.Name,
-			})
+	for _, s := range loadbalancer.Services(text) {
+		for _, p := range n.Ports {
+			if p.NodePort == s.Listen {
+				found = append(found, Info{
+					Address: p.HostAddr.String(), HostPort: p.HostPort, Port: s.Port, Service: n.Labels[serviceLabel],
+					Removable: cluster.IsPort(n), container: n.Name, addrs: s.Addrs,
+				})
+			}
 		}
 	}
 	return found, nil

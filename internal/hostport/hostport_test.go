@@ -86,8 +86,8 @@ func free(t *testing.T) int {
 	return port
 }
 
-func tcp(hostPort, port int) clusterconfig.PortMapping {
-	return clusterconfig.PortMapping{ContainerPort: port, HostPort: hostPort, Protocol: "TCP"}
+func tcp(hostPort, port int) clusterconfig.ServicePort {
+	return clusterconfig.ServicePort{PortMapping: clusterconfig.PortMapping{ContainerPort: port, HostPort: hostPort, Protocol: "TCP"}}
 }
 
 func (l *lab) wantPorts(t *testing.T, want ...Info) {
@@ -105,7 +105,7 @@ func TestPortsComeAndGo(t *testing.T) {
 	l := newLab(t)
 	l.wantPorts(t, published)
 	port := free(t)
-	added, err := Add(t.Context(), l.env, "c", []clusterconfig.PortMapping{tcp(port, 443), tcp(0, 80)})
+	added, err := Add(t.Context(), l.env, "c", []clusterconfig.ServicePort{tcp(port, 443), tcp(0, 80)})
 	if err != nil || len(added) != 2 || added[1].HostPort == 0 {
 		t.Fatalf("%v, %v", added, err)
 	}
@@ -153,7 +153,7 @@ func TestPortsThatCannotBeAdded(t *testing.T) {
 				}
 				return nil
 			}
-			_, err := Add(t.Context(), l.env, "c", []clusterconfig.PortMapping{tcp(0, 80), tcp(test.last, 443)})
+			_, err := Add(t.Context(), l.env, "c", []clusterconfig.ServicePort{tcp(0, 80), tcp(test.last, 443)})
 			if !errors.Is(err, test.is) {
 				t.Errorf("err = %v", err)
 			}
@@ -172,14 +172,14 @@ func TestPortsOfAKilledAddAreCleared(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.wantPorts(t, published)
-	if _, err := Add(t.Context(), l.env, "c", []clusterconfig.PortMapping{tcp(0, 80)}); err != nil {
+	if _, err := Add(t.Context(), l.env, "c", []clusterconfig.ServicePort{tcp(0, 80)}); err != nil {
 		t.Error(err)
 	}
 }
 
 func TestPortsThatCannotBeRemoved(t *testing.T) {
 	l := newLab(t)
-	added, err := Add(t.Context(), l.env, "c", []clusterconfig.PortMapping{tcp(0, 80)})
+	added, err := Add(t.Context(), l.env, "c", []clusterconfig.ServicePort{tcp(0, 80)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -199,7 +199,7 @@ func TestPortsOfAStoppedCluster(t *testing.T) {
 	if err := l.StopNode(t.Context(), "c-1", 0); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Add(t.Context(), l.env, "c", []clusterconfig.PortMapping{tcp(0, 80)}); failure.Code(err) != failure.CodeHost {
+	if _, err := Add(t.Context(), l.env, "c", []clusterconfig.ServicePort{tcp(0, 80)}); failure.Code(err) != failure.CodeHost {
 		t.Errorf("err = %v", err)
 	}
 }

@@ -48,6 +48,20 @@ var _ = Describe("Services of type LoadBalancer", Ordered, harness.Long, func() 
 		Expect(r.Stderr).To(ContainSubstring("it was published when the cluster was created"))
 	})
 
+	It("are reached by name when another Service has the same port", func(ctx SpecContext) {
+		c.Deploy(ctx, ns, harness.Deployment("other", 1, harness.Web(c.Image(ctx, "agnhost"))))
+		c.Expose(ctx, ns, harness.Service("other", "other", corev1.ServiceTypeLoadBalancer))
+		DeferCleanup(func(ctx context.Context) {
+			Expect(c.Client.CoreV1().Services(ns).Delete(ctx, "other", metav1.DeleteOptions{})).To(Succeed())
+		})
+		for _, name := range []string{"other", "web"} {
+			at := c.Must(ctx, "port", "add", "0:svc/"+name+":80", "-n", ns, "--cluster", c.Name).Lines()[0]
+			DeferCleanup(func(ctx context.Context) { c.Must(ctx, "port", "remove", at, "--cluster", c.Name) })
+			harness.Answers(ctx, "http://"+at+"/hostname", HavePrefix(name+"-"))
+			Expect(c.Must(ctx, "port", "list", "--cluster", c.Name).Lines()).To(ContainElement(MatchRegexp(`^%s +%s/%s +80 `, at, ns, name)))
+		}
+	})
+
 	It("say so when there is no address left", func(ctx SpecContext) {
 		services := c.Client.CoreV1().Services(ns)
 		for i := range addresses {

@@ -89,17 +89,22 @@ func checkBackends(backends []Backend) error {
 	return nil
 }
 
-// serviceFrontend matches the first line of a Service port's frontend.
-var serviceFrontend = regexp.MustCompile(`(?m)^frontend service-(\d+)-at-(\d+)$`)
+// serviceBackend matches the backend section of a Service port.
+var serviceBackend = regexp.MustCompile(`(?m)^backend service-(\d+)-at-(\d+)((?:\n  .*)*)`)
 
-// ServicePorts returns a map from listen port to Service port for a configuration from
-// renderHAProxy.
-func ServicePorts(config []byte) map[int]int {
-	ports := map[int]int{}
-	for _, found := range serviceFrontend.FindAllSubmatch(config, -1) {
-		port, _ := strconv.Atoi(string(found[1])) // the regexp only matches digits
-		listen, _ := strconv.Atoi(string(found[2]))
-		ports[listen] = port
+// Services returns the forwarded Service ports in a configuration from renderHAProxy.
+func Services(config []byte) []Service {
+	var all []Service
+	for _, found := range serviceBackend.FindAllStringSubmatch(string(config), -1) {
+		var s Service
+		s.Port, _ = strconv.Atoi(found[1]) // the regexp only matches digits
+		s.Listen, _ = strconv.Atoi(found[2])
+		for word := range strings.FieldsSeq(found[3]) {
+			if server, err := netip.ParseAddrPort(word); err == nil {
+				s.Addrs = append(s.Addrs, server.Addr())
+			}
+		}
+		all = append(all, s)
 	}
-	return ports
+	return all
 }

@@ -64,9 +64,9 @@ func TestRenderErrors(t *testing.T) {
 	}
 }
 
-func TestServicePorts(t *testing.T) {
-	for name, want := range map[string]map[int]int{"one": {}, "services": {20000: 80, 20001: 80}, "ports": {20000: 80, 20001: 80}} {
-		if diff := cmp.Diff(want, ServicePorts(rendered(t, allConfigs()[name]))); diff != "" {
+func TestServices(t *testing.T) {
+	for name, c := range allConfigs() {
+		if diff := cmp.Diff(c.Services, Services(rendered(t, c)), cmp.Comparer(func(a, b netip.Addr) bool { return a == b })); diff != "" {
 			t.Errorf("%s: %s", name, diff)
 		}
 	}
