@@ -3,10 +3,12 @@ package cli
 import (
 	"context"
 	"os"
+	"regexp"
 
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/load"
 )
 
@@ -15,6 +17,9 @@ const loadLong = `Load container images into the nodes of a cluster, so that pod
 Images can come from the container engine, from an archive, or from an OCI image layout directory.
 An archive is the output of "docker save" or a tar file of an OCI image layout, optionally gzipped.
 Nodes are loaded in parallel, and each receives only its missing layers.
+
+An argument is an archive or a layout if it starts with "./", "../" or "/", or names an existing
+.tar, .tar.gz or .tgz file. kind's "load docker-image" and "load image-archive" also work.
 
 Avoid the tag "latest": Kubernetes pulls such images from a registry unless the pod sets
 imagePullPolicy to IfNotPresent or Never.`
@@ -26,63 +31,108 @@ const loadExample = `  # Load an image from the container engine
   kluster load app:dev db:dev --cluster ci --verify
 
   # Load an archive into one node, or from standard input
-  kluster load --archive app.tar --node kluster-worker-1
+  kluster load ./app.tar --node kluster-worker-1
   kluster load --archive - < app.tar
 
   # Load an OCI image layout and name its image
-  kluster load --oci-layout build/app --name app:dev`
+  kluster load --oci-layout build/app --name app:dev
+
+  # Use kind's syntax
+  kluster load docker-image app:dev --name ci`
 
 func newLoadCmd(a *app) *cobra.Command {
 	opts := &load.Options{}
 	cmd := &cobra.Command{
-		Use:     "load IMAGE... | --archive FILE | --oci-layout DIR",
+		Use:     "load IMAGE|FILE... | --archive FILE | --oci-layout DIR",
 		Short:   "Load container images into nodes",
 		Long:    loadLong,
 		Example: loadExample,
 		Args:    cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			opts.Images = args
-			if err := checkLoad(cmd, opts); err != nil {
+			sources, err := loadSources(cmd, opts, args)
+			if err != nil {
 				return err
 			}
-			return runLoad(cmd.Context(), a, opts)
+			env, err := a.ExistingNodes(cmd.Context(), &opts.Cluster, opts.Nodes)
+			if err != nil {
+				return err
+			}
+			for _, src := range sources {
+				src.Cluster, src.Nodes, src.Verify = opts.Cluster, opts.Nodes, opts.Verify
+				if err := runLoad(cmd.Context(), a, env, src); err != nil {
+					return err
+				}
+			}
+			return nil
 		},
 	}
 	a.AddCluster(cmd, &opts.Cluster)
 	f := cmd.Flags()
 	f.StringVar(&opts.Archive, "archive", "", "image archive `FILE`, or - for standard input")
 	f.StringVar(&opts.Layout, "oci-layout", "", "OCI image layout `DIR`")
-	f.StringVar(&opts.Name, "name", "", "`NAME` for an unnamed image in the archive or layout")
+	f.StringVar(&opts.Name, "name", "", "cluster `NAME`; with --archive or --oci-layout, the name for an unnamed image")
 	f.StringSliceVar(&opts.Nodes, "node", nil, "node to load into (repeatable; default: all)")
+	f.Var(f.Lookup("node").Value, "nodes", "same as --node")
 	f.BoolVar(&opts.Verify, "verify", false, "verify the image digests on the nodes afterwards")
 	command.Complete(cmd, "node", a.AllNodeNames)
+	command.Complete(cmd, "nodes", a.AllNodeNames)
 	return cmd
 }
 
-// checkLoad checks that exactly one image source is specified.
-func checkLoad(cmd *cobra.Command, opts *load.Options) error {
-	given := 0
-	for _, is := range []bool{len(opts.Images) > 0, opts.Archive != "", opts.Layout != ""} {
-		if is {
-			given++
-		}
-	}
+// loadSources returns the image sources that the flags or arguments select. With arguments, --name
+// selects the cluster as it does in kind, and is copied to opts.Cluster.
+func loadSources(cmd *cobra.Command, opts *load.Options, args []string) ([]load.Options, error) {
+	hasFlag := opts.Archive != "" || opts.Layout != ""
 	switch {
-	case given == 0:
-		return command.UsageError(cmd, "nothing to load: specify image names, --archive FILE or --oci-layout DIR")
-	case given > 1:
-		return command.UsageError(cmd, "specify only one of image names, --archive and --oci-layout")
-	case opts.Name != "" && len(opts.Images) > 0:
-		return command.UsageError(cmd, "--name requires --archive or --oci-layout; to select a cluster, use --cluster")
+	case hasFlag && len(args) > 0, opts.Archive != "" && opts.Layout != "":
+		return nil, command.UsageError(cmd, "specify only one of image names, --archive and --oci-layout")
+	case hasFlag:
+		return []load.Options{*opts}, nil
+	case opts.Name != "" && opts.Cluster != "" && opts.Name != opts.Cluster:
+		return nil, command.UsageError(cmd, "--name %s and --cluster %s select different clusters; to name an image, use --name with --archive or --oci-layout", opts.Name, opts.Cluster)
+	case opts.Name != "":
+		opts.Cluster = opts.Name
 	}
-	return nil
+	sources := sourcesOfArgs(args)
+	if len(sources) == 0 {
+		return nil, command.UsageError(cmd, "nothing to load: specify image names, --archive FILE or --oci-layout DIR")
+	}
+	return sources, nil
 }
 
-func runLoad(ctx context.Context, a *app, opts *load.Options) error {
-	env, err := a.ExistingNodes(ctx, &opts.Cluster, opts.Nodes)
-	if err != nil {
-		return err
+var (
+	// explicitPath matches arguments that cannot be image names.
+	explicitPath = regexp.MustCompile(`^(-$|/|\.\.?(/|$))`)
+	archiveName  = regexp.MustCompile(`\.(tar|tar\.gz|tgz)$`)
+)
+
+// sourcesOfArgs returns one source for each archive or layout, and one for all image names.
+func sourcesOfArgs(args []string) []load.Options {
+	form := "" // kind's subcommand
+	if len(args) > 0 && (args[0] == "docker-image" || args[0] == "image-archive") {
+		form, args = args[0], args[1:]
 	}
+	var sources []load.Options
+	var images []string
+	for _, arg := range args {
+		info, err := os.Stat(arg)
+		isPath := explicitPath.MatchString(arg) || err == nil && archiveName.MatchString(arg)
+		switch {
+		case form == "docker-image", form == "" && !isPath:
+			images = append(images, arg)
+		case err == nil && info.IsDir():
+			sources = append(sources, load.Options{Layout: arg})
+		default:
+			sources = append(sources, load.Options{Archive: arg})
+		}
+	}
+	if len(images) > 0 {
+		sources = append(sources, load.Options{Images: images})
+	}
+	return sources
+}
+
+func runLoad(ctx context.Context, a *app, env *cluster.Env, opts load.Options) error {
 	if opts.Archive != "" {
 		f, kept, err := a.KeepStream(ctx, opts.Archive, "the archive")
 		if err != nil {
@@ -94,5 +144,5 @@ func runLoad(ctx context.Context, a *app, opts *load.Options) error {
 			defer os.Remove(f.Name())
 		}
 	}
-	return load.Run(ctx, env, *opts)
+	return load.Run(ctx, env, opts)
 }

@@ -50,8 +50,20 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) (err error) {
 	if err != nil {
 		return err
 	}
-	return Send(ctx, env, targets, src, opt.Verify, env.Reporter)
+	if err := Send(ctx, env, targets, src, opt.Verify, env.Reporter); err != nil {
+		return err
+	}
+	for _, img := range src.Images() {
+		// An image with another tag as well can be used under that tag.
+		if len(img.Names) > 0 && !slices.ContainsFunc(img.Names, func(name string) bool { return !strings.HasSuffix(name, ":latest") }) {
+			env.Reporter.Note(latestWarning, img.Names[0])
+		}
+	}
+	return nil
 }
+
+const latestWarning = "WARNING: pods will try to pull %s from a registry, because imagePullPolicy defaults to Always " +
+	"for the tag \"latest\"; use another tag, or set imagePullPolicy: IfNotPresent"
 
 // Send loads the images from src into the target nodes.
 func Send(ctx context.Context, env *cluster.Env, targets []provider.Node, src imagestream.Source, check bool, reporter status.Reporter) error {

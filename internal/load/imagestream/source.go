@@ -106,7 +106,7 @@ func (s *files) name(name string) error {
 			continue
 		}
 		if name == "" {
-			return fmt.Errorf("image %s has no name; set one with --name", img.ID)
+			return fmt.Errorf("image %s has no name; set one by using --name together with --archive or --oci-layout", img.ID)
 		}
 		if len(s.images) > 1 {
 			return errors.New("cannot apply one name to multiple images")
