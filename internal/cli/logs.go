@@ -20,6 +20,7 @@ type logsOptions struct {
 	units         []string
 	follow        bool
 	since         time.Duration
+	tail          int
 }
 
 const logsLong = `Print the logs of a node's kubelet and container runtime, or of the systemd units in --unit. For the
@@ -34,13 +35,16 @@ func newLogsCmd(a *app) *cobra.Command {
 		Use:     "logs NODE",
 		Short:   "Print the logs of a node",
 		Long:    logsLong,
-		Example: "  kluster logs control-plane-1\n  kluster logs worker-1 -f --unit kubelet\n  kluster logs lb --since 10m",
+		Example: "  kluster logs control-plane-1\n  kluster logs worker-1 -f --tail 20 --unit kubelet\n  kluster logs lb --since 10m",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 {
 				return command.UsageError(cmd, "logs requires exactly one node: kluster logs NODE")
 			}
 			if opts.since < 0 {
 				return command.UsageError(cmd, "invalid --since %v: must not be negative", opts.since)
+			}
+			if opts.tail < -1 {
+				return command.UsageError(cmd, "invalid --tail %d: must be a number of lines, or -1 for all", opts.tail)
 			}
 			opts.node = args[0]
 			return runLogs(cmd.Context(), a, opts)
@@ -55,6 +59,7 @@ func newLogsCmd(a *app) *cobra.Command {
 	a.AddCluster(cmd, &opts.cluster)
 	cmd.Flags().BoolVarP(&opts.follow, "follow", "f", false, "stream new log lines")
 	cmd.Flags().StringArrayVar(&opts.units, "unit", nil, "systemd `UNIT` (repeatable; default: kubelet and container runtime)")
+	cmd.Flags().IntVar(&opts.tail, "tail", -1, "print only the last `N` lines, or all lines with -1")
 	command.Complete(cmd, "unit", a.unitNames)
 	addSince(cmd, &opts.since)
 	return cmd
@@ -81,9 +86,11 @@ func runLogs(ctx context.Context, a *app, opts *logsOptions) error {
 		// Ctrl-C is the normal way to stop following, so suppress the interrupt message.
 		defer a.SayThrough(func(string) {})()
 	}
-	err = logs.Show(ctx, env, node.Cluster, node.Name, logs.LogOptions{
-		Units: opts.units, Since: ago(opts.since), Follow: opts.follow,
-	}, a.Streams.Out, a.Streams.Err)
+	show := logs.LogOptions{Units: opts.units, Since: ago(opts.since), Follow: opts.follow}
+	if opts.tail >= 0 {
+		show.Tail = &opts.tail
+	}
+	err = logs.Show(ctx, env, node.Cluster, node.Name, show, a.Streams.Out, a.Streams.Err)
 	if opts.follow && errors.Is(context.Cause(ctx), failure.ErrInterrupted) {
 		return command.ExitStatus(failure.CodeInterrupted)
 	}

@@ -63,6 +63,10 @@ func TestNodeLogs(t *testing.T) {
 	p.Boot = func(n provider.Node) string { return n.Name + " is up\n" }
 	clustertest.Running(t, p, "c")
 	p.Handle = func(_ context.Context, _ provider.Node, cmd provider.Command) int {
+		if cmd.Args[0] == "sh" {
+			_, _ = io.WriteString(cmd.Stdout, "dbus.service static -\nkubelet.service enabled enabled\n")
+			return 0
+		}
 		_, _ = io.WriteString(cmd.Stdout, strings.Join(cmd.Args[5:], " ")+"\n")
 		return 0
 	}
@@ -83,6 +87,9 @@ func TestNodeLogs(t *testing.T) {
 		{"c-control-plane-1", LogOptions{}, "--unit=kubelet.service --unit=containerd.service\n"},
 		{"c-worker-1", LogOptions{Follow: true}, "--follow --no-tail --unit=kubelet.service --unit=crio.service\n"},
 		{"c-worker-1", LogOptions{Units: []string{"dbus"}, Since: time.Unix(1000, 0)}, "--since=@1000 --unit=dbus\n"},
+		{"c-worker-1", LogOptions{Units: []string{"kube*"}, Tail: new(5), Follow: true}, "--follow --lines=5 --unit=kube*\n"},
+		{"c-worker-1", LogOptions{Units: []string{"dbus.service"}, Tail: new(5), Since: time.Unix(1000, 0)}, "--since=@1000 --unit=dbus.service\n"},
+		{"c-lb", LogOptions{Tail: new(0)}, ""},
 		{"c-lb", LogOptions{}, "c-lb is up\n"},
 		{"c-lb", LogOptions{Since: time.Now().Add(time.Hour)}, ""},
 	} {
@@ -93,6 +100,12 @@ func TestNodeLogs(t *testing.T) {
 	if _, err := read("c-lb", LogOptions{Units: []string{"kubelet"}}); failure.Code(err) != failure.CodeUsage {
 		t.Errorf("a unit of the load balancer: %v", err)
 	}
+	for unit, hint := range map[string]string{"kublet": `did you mean "kubelet"?`, "nothing": "systemctl list-units"} {
+		out, err := read("c-worker-1", LogOptions{Units: []string{"dbus", unit}})
+		if out != "" || failure.Code(err) != failure.CodeUsage || !strings.Contains(strings.Join(failure.Hints(err), ""), hint) {
+			t.Errorf("unit %s: %q, %v, hints %q", unit, out, err, failure.Hints(err))
+		}
+	}
 	var missing *cluster.NotFoundError
 	if _, err := read("d", LogOptions{}); !errors.As(err, &missing) {
 		t.Errorf("no such node: %v", err)
@@ -102,5 +115,31 @@ func TestNodeLogs(t *testing.T) {
 	}
 	if _, err := read("c-worker-1", LogOptions{}); err == nil || !strings.Contains(err.Error(), "c-worker-1 is stopped") {
 		t.Errorf("a node that is stopped: %v", err)
+	}
+}
+
+func TestTail(t *testing.T) {
+	read := func(follow bool, w io.Writer) error {
+		chunks := []string{"1\n2\n", "3\n"}
+		if follow {
+			chunks = []string{"1\n", "2\n3\n4\n", "5\n"}
+		}
+		for _, chunk := range chunks {
+			if n, err := io.WriteString(w, chunk); n != len(chunk) {
+				return errors.Join(err, io.ErrShortWrite)
+			}
+		}
+		return nil
+	}
+	for want, opt := range map[string]LogOptions{
+		"2\n3\n":    {Tail: new(2)},
+		"1\n2\n3\n": {Tail: new(9)},
+		"3\n4\n5\n": {Tail: new(1), Follow: true},
+		"4\n5\n":    {Tail: new(0), Follow: true},
+	} {
+		var out strings.Builder
+		if err := tail(opt, &out, read); err != nil || out.String() != want {
+			t.Errorf("got %q, %v, want %q", &out, err, want)
+		}
 	}
 }

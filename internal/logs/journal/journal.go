@@ -14,6 +14,9 @@ type Query struct {
 	Since, Until time.Time
 	// Follow keeps streaming new entries.
 	Follow bool
+	// Lines, if not nil, limits the existing entries to the newest ones. Do not combine it with
+	// Since: some versions of journalctl then print the oldest ones.
+	Lines *int
 }
 
 // Args returns the journalctl command, which prints one line per entry with a UTC timestamp.
@@ -26,7 +29,12 @@ func (q Query) Args() []string {
 		argv = append(argv, fmt.Sprintf("--until=@%d", q.Until.Unix()+1))
 	}
 	if q.Follow {
-		argv = append(argv, "--follow", "--no-tail")
+		argv = append(argv, "--follow")
+	}
+	if q.Lines != nil {
+		argv = append(argv, fmt.Sprintf("--lines=%d", *q.Lines))
+	} else if q.Follow {
+		argv = append(argv, "--no-tail")
 	}
 	for _, unit := range q.Units {
 		argv = append(argv, "--unit="+unit)
