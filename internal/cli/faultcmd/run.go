@@ -15,9 +15,9 @@ import (
 
 // faultRunOptions holds the flags and argument of "fault run".
 type faultRunOptions struct {
-	file, cluster string
-	list          bool
-	output        command.Choice
+	file, cluster       string
+	list, print, dryRun bool
+	output              command.Choice
 }
 
 const faultRunLong = `Run a scenario: a sequence of faults, waits and checks (see docs/faults.md). FILE is a path, - for
@@ -31,6 +31,10 @@ const faultRunExample = `  # List the built-in scenarios
 
   # Run a built-in scenario
   kluster fault run lose-leader
+
+  # Copy a built-in scenario, then check your changes without running it
+  kluster fault run lose-worker --print > mine.yaml
+  kluster fault run mine.yaml --dry-run
 
   # Run your own scenario and print JSON
   kluster fault run mine.yaml --cluster ci -o json`
@@ -49,16 +53,24 @@ func newFaultRunCmd(a *app) *cobra.Command {
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if opts.print && opts.dryRun || opts.list && (opts.print || opts.dryRun) {
+				return command.UsageError(cmd, "specify only one of --list, --print and --dry-run")
+			}
 			if opts.list {
 				return a.listScenarios(opts.output.Value)
 			}
 			opts.file = args[0]
+			if opts.print {
+				return a.printScenario(opts.file)
+			}
 			return runFaultRun(cmd.Context(), a, opts)
 		},
 		ValidArgsFunction: scenarioNames,
 	}
 	a.AddCluster(cmd, &opts.cluster)
 	cmd.Flags().BoolVar(&opts.list, "list", false, "list the built-in scenarios")
+	cmd.Flags().BoolVar(&opts.print, "print", false, "print the scenario's YAML instead of running it")
+	cmd.Flags().BoolVar(&opts.dryRun, "dry-run", false, "validate the scenario and list its steps; needs no cluster")
 	command.AddOutput(cmd, &opts.output)
 	return cmd
 }
@@ -90,7 +102,7 @@ func (a *app) listScenarios(format string) error {
 		return err
 	}
 	var listed []listedScenario
-	t := command.Table{Head: []string{"NAME", "CONTROL-PLANES", "WORKERS", "WHAT HAPPENS"}}
+	t := command.Table{Head: []string{"NAME", "CONTROL-PLANES", "WORKERS", "DESCRIPTION"}}
 	for _, s := range all {
 		listed = append(listed, listedScenario{s.Name, s.Needs.ControlPlanes, s.Needs.Workers, strings.TrimSpace(s.Description)})
 		t.Rows = append(t.Rows, []string{s.Name, fmt.Sprint(s.Needs.ControlPlanes), fmt.Sprint(s.Needs.Workers), s.Summary()})
@@ -99,10 +111,24 @@ func (a *app) listScenarios(format string) error {
 	return command.Show(a.Streams.Out, format, command.ListOf(listed), func([]listedScenario) command.Table { return t })
 }
 
+func (a *app) printScenario(file string) error {
+	_, text, err := scenario.Source(file, a.Streams.In)
+	if err != nil {
+		return err
+	}
+	a.Close()
+	_, err = a.Streams.Out.Write(text)
+	return err
+}
+
 func runFaultRun(ctx context.Context, a *app, opts *faultRunOptions) error {
 	s, err := scenario.Load(opts.file, a.Streams.In)
 	if err != nil {
 		return err
+	}
+	if opts.dryRun {
+		a.Close()
+		return command.Show(a.Streams.Out, opts.output.Value, scenario.Plan(s.Steps), planTable)
 	}
 	env, err := a.Existing(ctx, &opts.cluster)
 	if err != nil {
@@ -120,6 +146,16 @@ func runFaultRun(ctx context.Context, a *app, opts *faultRunOptions) error {
 	report, err := scenario.Run(ctx, s, target, scenario.DefaultTiming, a.Reporter())
 	a.Close()
 	return errors.Join(err, command.Show(a.Streams.Out, opts.output.Value, report, scenarioTable))
+}
+
+// planTable is the first column of scenarioTable.
+func planTable(steps []*scenario.StepReport) command.Table {
+	t := command.Table{Head: []string{"STEP"}}
+	addSteps(&t, steps, "")
+	for i, row := range t.Rows {
+		t.Rows[i] = row[:1]
+	}
+	return t
 }
 
 func scenarioTable(r *scenario.Report) command.Table {

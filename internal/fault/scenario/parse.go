@@ -53,14 +53,20 @@ func Named() ([]*Scenario, error) {
 // Load reads a scenario from a file ("-" for stdin), or a built-in scenario by name. The error is a
 // *clusterconfig.Invalid.
 func Load(path string, stdin io.Reader) (*Scenario, error) {
-	if data, err := fs.ReadFile(configs.Scenarios(), path+".yaml"); err == nil {
-		return Parse(path+".yaml", data)
-	}
-	name, data, err := clusterconfig.ReadFile(path, stdin)
+	name, data, err := Source(path, stdin)
 	if err != nil {
-		return nil, withNames(path, err)
+		return nil, err
 	}
 	return Parse(name, data)
+}
+
+// Source returns the file name and the YAML text of the scenario that Load reads.
+func Source(path string, stdin io.Reader) (name string, data []byte, err error) {
+	if data, err := fs.ReadFile(configs.Scenarios(), path+".yaml"); err == nil {
+		return path + ".yaml", data, nil
+	}
+	name, data, err = clusterconfig.ReadFile(path, stdin)
+	return name, data, withNames(path, err)
 }
 
 // withNames adds a hint about the built-in scenarios if path looks like a name.

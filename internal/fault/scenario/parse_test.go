@@ -175,7 +175,7 @@ func FuzzParse(f *testing.F) {
 			if s.Name == "" || len(s.Steps) == 0 {
 				t.Errorf("accepted %+v", s)
 			}
-			for _, r := range planned(s.Steps) {
+			for _, r := range Plan(s.Steps) {
 				if r.Name == "" || r.State != Skipped {
 					t.Errorf("bad report %+v", r)
 				}

@@ -43,11 +43,11 @@ type StepReport struct {
 	Steps   []*StepReport `json:"steps,omitempty"`
 }
 
-// planned returns the initial reports of steps, all marked Skipped.
-func planned(steps []Step) []*StepReport {
+// Plan returns the reports of steps that have not run, all marked Skipped.
+func Plan(steps []Step) []*StepReport {
 	var all []*StepReport
 	for i := range steps {
-		all = append(all, &StepReport{Name: steps[i].title(), State: Skipped, Steps: planned(steps[i].Parallel)})
+		all = append(all, &StepReport{Name: steps[i].title(), State: Skipped, Steps: Plan(steps[i].Parallel)})
 	}
 	return all
 }

@@ -67,7 +67,7 @@ type run struct {
 func Run(ctx context.Context, s *Scenario, c Cluster, t Timing, reporter status.Reporter) (*Report, error) {
 	began := time.Now()
 	r := &run{cluster: c, timing: t, names: map[string][]string{}}
-	report := &Report{Scenario: s.Name, Cluster: c.Name(), Steps: planned(s.Steps)}
+	report := &Report{Scenario: s.Name, Cluster: c.Name(), Steps: Plan(s.Steps)}
 	err := r.scenario(ctx, s, report.Steps, reporter)
 	clean := &StepReport{Name: "clean up", State: Skipped}
 	if r.left() {
