@@ -12,11 +12,20 @@ import (
 	"github.com/kluster-project/kluster/configs/v1alpha1"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/provider"
 )
 
-// quietApp has nobody to talk to.
+// offlineDeps returns dependencies that cannot reach a container engine or change the host.
+func offlineDeps() command.Deps {
+	deps := RealDeps()
+	deps.Connect = func(context.Context) (provider.Provider, error) { return nil, provider.ErrUnavailable }
+	deps.RaiseInotify = nil
+	return deps
+}
+
+// quietApp returns an app that discards its output.
 func quietApp() *app {
-	return newApp(command.Streams{Out: io.Discard, Err: io.Discard}, fakeDeps())
+	return newApp(command.Streams{Out: io.Discard, Err: io.Discard}, offlineDeps())
 }
 
 func TestCreateFlags(t *testing.T) {

@@ -2,6 +2,8 @@ package cli
 
 import (
 	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"strings"
 	"testing"
@@ -12,11 +14,13 @@ import (
 
 func TestOfflineReachesEveryDownload(t *testing.T) {
 	t.Setenv(download.OfflineVariable, "")
-	t.Setenv(download.UpstreamVariable, "http://127.0.0.1:1")
-	var said strings.Builder
-	streams := command.Streams{In: strings.NewReader(""), Out: io.Discard, Err: &said}
-	code := MainOf(t.Context(), "kluster", []string{"--offline", "build", "node-image", "--kubernetes-version", "stable"}, streams, RealDeps())
-	if code == 0 || !strings.Contains(said.String(), "offline mode is on") || os.Getenv(download.OfflineVariable) != "1" {
-		t.Errorf("exit status %d: %s", code, said.String())
+	upstream := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { t.Errorf("downloaded %s", r.URL) }))
+	defer upstream.Close()
+	t.Setenv(download.UpstreamVariable, upstream.URL)
+	var stderr strings.Builder
+	streams := command.Streams{In: strings.NewReader(""), Out: io.Discard, Err: &stderr}
+	code := MainOf(t.Context(), "kluster", []string{"--offline", "build", "node-image", "--kubernetes-version", "stable"}, streams, offlineDeps())
+	if code == 0 || !strings.Contains(stderr.String(), "offline mode is on") || os.Getenv(download.OfflineVariable) != "1" {
+		t.Errorf("exit status %d: %s", code, stderr.String())
 	}
 }

@@ -8,13 +8,13 @@ import (
 	"maps"
 	"net/netip"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
 
+	"github.com/kluster-project/kluster/internal/base/download"
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
@@ -25,7 +25,7 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest"
 )
 
-// leaves are the commands that do something, by their path.
+// leaves returns the commands that have no subcommands, keyed by their path.
 func leaves() map[string]*cobra.Command {
 	all := map[string]*cobra.Command{}
 	eachCommand(newRootCmd(quietApp()), func(cmd *cobra.Command) {
@@ -40,7 +40,7 @@ func TestEveryCommandDeclaresItsStates(t *testing.T) {
 	all := leaves()
 	for path, cmd := range all {
 		if acceptedBy(cmd) == nil {
-			t.Errorf("kluster %s does not say which cluster states it accepts: add it to states.go", path)
+			t.Errorf("kluster %s does not declare which cluster states it accepts: add it to states.go", path)
 		}
 	}
 	for path := range accepted {
@@ -50,7 +50,7 @@ func TestEveryCommandDeclaresItsStates(t *testing.T) {
 	}
 }
 
-// inState returns an engine with cluster "c" in a state.
+// inState returns an engine with cluster "c" in the given state.
 func inState(t *testing.T, state cluster.State) *providertest.Provider {
 	t.Helper()
 	p, ctx := clustertest.Engine(t), t.Context()
@@ -92,32 +92,52 @@ func inState(t *testing.T, state cluster.State) *providertest.Provider {
 	return p
 }
 
-// gate stops a command after the real check has accepted the state.
-type gate struct{ *cluster.Env }
-
-func (g gate) CheckState(ctx context.Context, name string, states []cluster.State) error {
-	if err := g.Env.CheckState(ctx, name, states); err != nil {
-		return err
+// runUntilChange runs a command and cancels it when it first uses a node or changes the engine.
+func runUntilChange(t *testing.T, p *providertest.Provider, args []string) (code int, stderr string, canceled bool) {
+	t.Helper()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	p.Fail = func(op, _ string) error {
+		if !slices.Contains([]string{"Nodes", "Networks", "Host", "Access", "Stat", "CopyFrom", "Exec"}, op) {
+			cancel()
+		}
+		return ctx.Err()
 	}
-	return errors.New("the state is accepted")
+	systemctl := p.Handle
+	p.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
+		if !slices.Contains(cmd.Args, "is-system-running") {
+			cancel()
+		}
+		return systemctl(ctx, n, cmd)
+	}
+	deps := offlineDeps()
+	deps.Connect = func(context.Context) (provider.Provider, error) { return p, nil }
+	deps.Env = func(p provider.Provider, r status.Reporter) (*cluster.Env, error) {
+		return cluster.New(p, cluster.Options{Reporter: r, CacheDir: t.TempDir()}), nil
+	}
+	var out strings.Builder
+	code = Main(ctx, args, command.Streams{In: strings.NewReader(""), Out: io.Discard, Err: &out}, deps)
+	return code, out.String(), ctx.Err() != nil
 }
 
-// arguments are what commands need besides --cluster.
+// arguments holds the required arguments of each command, other than --cluster.
 var arguments = map[string]string{
-	"addon install": "figures", "addon uninstall": "figures", "e2e run": "--suite smoke", "exec": "worker-1 -- true",
+	"addon install": "metrics-server", "addon uninstall": "metrics-server", "e2e run": "--suite smoke", "exec": "worker-1 -- true",
 	"fault bandwidth": "worker-1 --rate 1mbit", "fault cpu": "worker-1", "fault disk-full": "worker-1", "fault kill": "worker-1",
 	"fault kill-process": "worker-1 --process kubelet", "fault latency": "worker-1 --delay 1s", "fault loss": "worker-1 --percent 1",
-	"fault memory": "worker-1 --size 1Mi", "fault partition": "worker-1", "fault pause": "worker-1", "fault run": "SCENARIO",
+	"fault memory": "worker-1 --size 1Mi", "fault partition": "worker-1", "fault pause": "worker-1", "fault run": "lose-leader",
 	"kubectl": "-- version", "load": "app:1", "node reboot": "worker-1", "node remove": "worker-1", "node restart": "worker-1",
 	"node start": "worker-1", "node stop": "worker-1", "port add": "8080:80", "port remove": "8080",
 	"runtime swap": "--to cri-o --all", "snapshot save": "s", "upgrade": "--to v1.36.3",
 }
 
 func TestEveryCommandInEveryState(t *testing.T) {
-	scenario, err := filepath.Glob("../../configs/scenarios/*.yaml")
-	if err != nil || len(scenario) == 0 {
-		t.Fatal("no scenario: ", err)
-	}
+	t.Chdir(t.TempDir())
+	t.Setenv("PATH", "")
+	t.Setenv("HOME", t.TempDir())
+	t.Setenv("KUBECONFIG", "")
+	t.Setenv(provider.Variable, "")
+	t.Setenv(download.OfflineVariable, "1")
 	for path, cmd := range leaves() {
 		states := acceptedBy(cmd)
 		if len(states) == len(cluster.States) {
@@ -126,20 +146,15 @@ func TestEveryCommandInEveryState(t *testing.T) {
 		for _, state := range cluster.States {
 			t.Run(path+"/"+string(state), func(t *testing.T) {
 				p := inState(t, state)
-				deps := fakeDeps()
-				deps.Connect = func(context.Context) (provider.Provider, error) { return p, nil }
-				deps.Env = func(p provider.Provider, r status.Reporter) (*cluster.Env, error) {
-					return gate{cluster.New(p, cluster.Options{Reporter: r})}, nil
+				refusal := clustertest.Env(t, p).CheckState(t.Context(), "c", nil)
+				args := strings.Fields(path + " --cluster c " + arguments[path])
+				code, stderr, canceled := runUntilChange(t, p, args)
+				refused := refusal != nil && strings.Contains(stderr, "error: "+refusal.Error()+"\n")
+				if refused == slices.Contains(states, state) {
+					t.Fatalf("accepts %v, but printed:\n%s", states, stderr)
 				}
-				var stderr strings.Builder
-				args := strings.Fields(path + " --cluster c " + strings.Replace(arguments[path], "SCENARIO", scenario[0], 1))
-				code := Main(t.Context(), args, command.Streams{In: strings.NewReader(""), Out: io.Discard, Err: &stderr}, deps)
-				said := stderr.String()
-				if slices.Contains(states, state) != strings.Contains(said, "the state is accepted") {
-					t.Fatalf("accepts %v, and said:\n%s", states, said)
-				}
-				if !slices.Contains(states, state) && (code != failure.CodeHost || !strings.Contains(said, nextStep[state])) {
-					t.Errorf("exit status %d:\n%s", code, said)
+				if refused && (code != failure.CodeHost || canceled || !strings.Contains(stderr, nextStep[state])) {
+					t.Errorf("exit status %d, changed the cluster: %t:\n%s", code, canceled, stderr)
 				}
 			})
 		}
@@ -175,7 +190,7 @@ func TestDocsOfStates(t *testing.T) {
 	if *update {
 		err = os.WriteFile(file, []byte(text), 0o644)
 	} else if text != string(old) {
-		err = errors.New("it is out of date: run make docs")
+		err = errors.New("the table is out of date: run make docs")
 	}
 	if err != nil {
 		t.Errorf("%s: %v", file, err)

@@ -1,0 +1,209 @@
+//go:build unix
+
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/netip"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/fault/faultspec"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
+	"github.com/kluster-project/kluster/internal/kube/pki"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// simNode is the state of the processes in a node. simulation.mu protects it.
+type simNode struct {
+	provider.Node
+	boots      int
+	runtime    string // the running container runtime, if it differs from the configured one
+	registered bool   // the kubelet has created its Node object
+	etcdID     string // empty unless the node is an etcd member
+	faults     map[string]faultspec.Order
+}
+
+// node returns the state of a container. The caller must hold s.mu.
+func (s *simulation) node(n provider.Node) *simNode {
+	if s.nodes[n.ID] == nil {
+		s.nodes[n.ID] = &simNode{faults: map[string]faultspec.Order{}}
+	}
+	s.nodes[n.ID].Node = n
+	return s.nodes[n.ID]
+}
+
+// exec runs a command in a node and returns its exit status.
+func (s *simulation) exec(ctx context.Context, n provider.Node, cmd provider.Command) int {
+	call := "exec " + n.Name + ": " + strings.ReplaceAll(strings.Join(cmd.Args, " "), "\n", " ")
+	scripted, err := s.rules.apply(ctx, call)
+	switch {
+	case err != nil:
+	case scripted == nil:
+		err = s.run(n, cmd)
+	case scripted.action == "echo":
+		fmt.Fprintln(cmd.Stdout, call)
+		_, err = io.Copy(cmd.Stdout, cmd.Stdin)
+	default:
+		fmt.Fprintln(cmd.Stdout, scripted.text)
+		return scripted.code
+	}
+	if err != nil {
+		if ctx.Err() == nil {
+			fmt.Fprintln(cmd.Stderr, err)
+		}
+		return 1
+	}
+	return 0
+}
+
+// run simulates the commands whose output or effect the operations depend on.
+func (s *simulation) run(container provider.Node, cmd provider.Command) error {
+	input, err := io.ReadAll(cmd.Stdin)
+	if err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	n, line := s.node(container), strings.Join(cmd.Args, " ")
+	switch {
+	case path.Base(cmd.Args[0]) == "kluster-node":
+		return s.runAgent(n, cmd.Args[1:], input, cmd.Stdout)
+	case cmd.Args[0] == "curl" && strings.Contains(line, "/etcd/"):
+		return s.runEtcd(n, cmd.Args, cmd.Stdout)
+	case line == "cat /proc/1/stat":
+		fmt.Fprintf(cmd.Stdout, "1 (systemd) S %s%d 0\n", strings.Repeat("0 ", 18), n.boots)
+	case line == "systemctl --no-block reboot":
+		n.boots++
+	case strings.HasPrefix(line, "systemctl start --no-block "+faultspec.UndoUnit("")):
+		maps.DeleteFunc(n.faults, func(id string, _ faultspec.Order) bool { return strings.Contains(line, id) })
+	case line == "systemctl is-system-running":
+		fmt.Fprintln(cmd.Stdout, "running")
+	case cmd.Args[0] == "readlink":
+		fmt.Fprintln(cmd.Stdout, cmd.Args[len(cmd.Args)-1])
+	case listsImages(cmd.Args):
+		fmt.Fprintln(cmd.Stdout, "images\n{}")
+	}
+	return nil
+}
+
+func listsImages(args []string) bool {
+	return slices.ContainsFunc(cri.Names(), func(name string) bool {
+		r, err := cri.Get(name)
+		return err == nil && slices.Equal(args, r.Holds)
+	})
+}
+
+// runAgent simulates kluster-node.
+func (s *simulation) runAgent(n *simNode, args []string, input []byte, out io.Writer) error {
+	switch line := strings.Join(args, " "); {
+	case line == "await bootstrap":
+		return s.bootstrap(n)
+	case strings.HasPrefix(line, "api-servers "):
+		return s.changeNodeConf(n, func(conf *nodespec.Node) { conf.APIServers = args[1:] })
+	case strings.HasPrefix(line, "runtime use "):
+		n.runtime = args[2]
+	case strings.HasPrefix(line, "runtime record "):
+		return s.changeNodeConf(n, func(conf *nodespec.Node) { conf.Runtime, conf.OCIRuntime = args[2], args[3] })
+	case line == "runtime restore":
+		n.runtime = ""
+	case line == "fault start":
+		var order faultspec.Order
+		if err := json.Unmarshal(input, &order); err != nil || !order.Lasts() {
+			return err
+		}
+		n.faults[order.ID] = order
+	case strings.HasPrefix(line, "fault undo "):
+		delete(n.faults, args[2])
+	case line == "fault list":
+		return json.NewEncoder(out).Encode(slices.Collect(maps.Values(n.faults)))
+	case line == "fault addresses":
+		fmt.Fprintln(out, `["192.0.2.1"]`)
+	}
+	return nil
+}
+
+func (s *simulation) nodeConf(n *simNode) (conf nodespec.Node, err error) {
+	data, err := s.engine.ReadFile(n.ID, nodespec.NodeFile)
+	if err == nil {
+		err = json.Unmarshal(data, &conf)
+	}
+	return conf, err
+}
+
+func (s *simulation) changeNodeConf(n *simNode, change func(*nodespec.Node)) error {
+	conf, err := s.nodeConf(n)
+	if err != nil {
+		return err
+	}
+	change(&conf)
+	return s.engine.WriteFile(n.ID, nodespec.NodeFile, encode.JSON(conf))
+}
+
+// bootstrap simulates kubeadm on a control plane: it joins etcd, uploads its configuration and writes
+// admin.conf.
+func (s *simulation) bootstrap(n *simNode) error {
+	n.etcdID = strings.TrimPrefix(n.ID, "node-")
+	config, err := s.engine.ReadFile(n.ID, "/etc/kluster/kubeadm.yaml")
+	if err != nil {
+		return err
+	}
+	for doc := range strings.SplitSeq(string(config), "---\n") {
+		switch api := s.api(n.Node); {
+		case strings.Contains(doc, "kind: ClusterConfiguration"):
+			api.addConfigMap("kubeadm-config", "ClusterConfiguration", doc)
+		case strings.Contains(doc, "kind: KubeletConfiguration"):
+			api.addConfigMap("kubelet-config", "kubelet", doc)
+		}
+	}
+	ca, _ := s.engine.ReadFile(n.ID, pki.Dir+"/ca.crt") // a joining node downloads it instead
+	conf, err := kubeconfig.Render(kubeconfig.Entry{Name: "admin", Server: "https://" + n.Name, CA: ca})
+	if err != nil {
+		return err
+	}
+	return s.engine.WriteFile(n.ID, cluster.AdminConf, conf)
+}
+
+// etcdMembers returns the etcd members of n's cluster, including those whose container was removed.
+func (s *simulation) etcdMembers(n *simNode) (members []*simNode) {
+	for _, id := range slices.Sorted(maps.Keys(s.nodes)) {
+		if m := s.nodes[id]; m.etcdID != "" && m.Labels[nodespec.LabelCreation] == n.Labels[nodespec.LabelCreation] {
+			members = append(members, m)
+		}
+	}
+	return members
+}
+
+// runEtcd simulates a curl request to etcd's HTTP gateway.
+func (s *simulation) runEtcd(n *simNode, args []string, out io.Writer) error {
+	target, err := url.Parse(args[len(args)-1])
+	if err != nil {
+		return err
+	}
+	running := slices.ContainsFunc(s.containers(nil), func(c provider.Node) bool {
+		return c.State == provider.StateRunning && len(c.Addrs) > 0 && c.Addrs[0].String() == target.Hostname()
+	})
+	if !running {
+		return errors.New("curl: (7) connection refused")
+	}
+	var list []object
+	for _, m := range s.etcdMembers(n) {
+		if target.Path == "/v3/cluster/member/remove" && strings.Contains(strings.Join(args, " "), `"`+m.etcdID+`"`) {
+			m.etcdID = ""
+			continue
+		}
+		list = append(list, object{"ID": m.etcdID, "name": m.Name, "peerURLs": []string{"https://" + netip.AddrPortFrom(m.Addrs[0], 2380).String()}})
+	}
+	return json.NewEncoder(out).Encode(object{"members": list, "leader": n.etcdID})
+}

@@ -1,0 +1,214 @@
+//go:build unix
+
+package cli
+
+// The simulation is kept in memory but must outlive each command. Every script therefore has a server
+// process that holds it and runs the commands. The kluster and sim executables are clients that pass
+// their arguments, environment, working directory, open files and signals to that server.
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cli/command"
+	"github.com/kluster-project/kluster/internal/fault"
+)
+
+const simSocketVariable = "SIM_SOCKET"
+
+var interruptSignals = []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGHUP}
+
+// invocation describes a client process.
+type invocation struct {
+	Args, Env []string
+	Dir       string
+}
+
+func isGuard(args []string) bool {
+	return len(args) > 2 && slices.Equal(args[1:3], fault.GuardArgs)
+}
+
+// check ends a client or server process if err is not nil.
+func check(err error) {
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "simulation:", err)
+		os.Exit(99)
+	}
+}
+
+// startSimServer starts a script's server, which exits when the script ends.
+func startSimServer(env *testscript.Env) error {
+	dir, err := os.MkdirTemp("", "sim") // $WORK may be too long for a socket address
+	if err != nil {
+		return err
+	}
+	env.Defer(func() { _ = os.RemoveAll(dir) })
+	socket := filepath.Join(dir, "socket")
+	env.Setenv(simSocketVariable, socket)
+	server := exec.CommandContext(context.Background(), "sim-server", socket)
+	server.Env, server.Stderr = env.Vars, os.Stderr
+	stdin, err := server.StdinPipe()
+	if err != nil {
+		return err
+	}
+	stdout, err := server.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	if err := server.Start(); err != nil {
+		return err
+	}
+	env.Defer(func() {
+		if err := errors.Join(stdin.Close(), server.Wait()); err != nil {
+			env.T().Fatal("simulation server: ", err)
+		}
+	})
+	_, err = stdout.Read(make([]byte, 1)) // the server is listening
+	return err
+}
+
+// simClient runs this process's command line in the server.
+func simClient() {
+	signals := make(chan os.Signal, 2)
+	signal.Notify(signals, interruptSignals...)
+	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: os.Getenv(simSocketVariable)})
+	check(err)
+	fds := []int{0, 1, 2}
+	if isGuard(os.Args) {
+		fds = append(fds, fault.GuardAnswers)
+	}
+	_, _, err = conn.WriteMsgUnix([]byte{0}, syscall.UnixRights(fds...), nil)
+	check(err)
+	if isGuard(os.Args) {
+		check(syscall.Close(fault.GuardAnswers))
+	}
+	dir, err := os.Getwd()
+	check(err)
+	requests := json.NewEncoder(conn)
+	check(requests.Encode(invocation{Args: os.Args, Env: os.Environ(), Dir: dir}))
+	go func() {
+		for s := range signals {
+			_ = requests.Encode(s) // fails only if the command has already finished
+		}
+	}()
+	var code int
+	check(json.NewDecoder(conn).Decode(&code))
+	os.Exit(code)
+}
+
+// simServer serves clients until its standard input is closed.
+func simServer() {
+	signal.Notify(make(chan os.Signal, 1), interruptSignals...) // survive signals between commands
+	listener, err := net.ListenUnix("unix", &net.UnixAddr{Name: os.Args[1]})
+	check(err)
+	self, err := exec.LookPath("kluster")
+	check(err)
+	s := newSimulation(self)
+	go func() {
+		for {
+			conn, err := listener.AcceptUnix()
+			check(err)
+			go s.serve(conn)
+		}
+	}()
+	fmt.Println()
+	_, err = io.Copy(io.Discard, os.Stdin)
+	check(err)
+	os.Exit(0)
+}
+
+// serve runs one client's command and sends back the exit status.
+func (s *simulation) serve(conn *net.UnixConn) {
+	defer conn.Close()
+	files := receiveFiles(conn)
+	requests := json.NewDecoder(conn)
+	var inv invocation
+	check(requests.Decode(&inv))
+	exit := func(code int) {
+		for _, f := range files {
+			_ = f.Close()
+		}
+		_ = json.NewEncoder(conn).Encode(code) // fails only if the client was killed
+	}
+	streams := command.Streams{In: files[0], Out: files[1], Err: files[2]}
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	if filepath.Base(inv.Args[0]) == "sim" || isGuard(inv.Args) {
+		go func() { _ = requests.Decode(new(syscall.Signal)); cancel() }()
+		exit(s.runAside(ctx, inv, streams, files[len(files)-1]))
+		return
+	}
+	inv.adopt()
+	os.Stdout = files[1] // cobra writes completion scripts there
+	ctx, stop := command.Interruptible(ctx, streams.Err, exit)
+	s.rules.setCommand(ctx)
+	go func() {
+		var sig syscall.Signal
+		for requests.Decode(&sig) == nil {
+			check(syscall.Kill(os.Getpid(), sig))
+		}
+		cancel()
+	}()
+	code := MainOf(ctx, inv.Args[0], inv.Args[1:], streams, s.deps())
+	stop()
+	exit(code)
+}
+
+// runAside runs a sim command or a fault guard. They leave the process's state alone, because they
+// run next to a kluster command. A guard is called directly because its answers are not on the
+// server's file descriptor 3.
+func (s *simulation) runAside(ctx context.Context, inv invocation, streams command.Streams, answers *os.File) int {
+	var err error
+	if isGuard(inv.Args) {
+		err = fault.Guard(ctx, s.env(status.Discard), streams.In, answers)
+	} else {
+		err = s.control(ctx, inv.Dir, inv.Args[1:], streams.Out)
+	}
+	if err != nil {
+		fmt.Fprintln(streams.Err, err)
+		return 1
+	}
+	return 0
+}
+
+// adopt gives the server the client's environment and working directory.
+func (inv invocation) adopt() {
+	for _, pair := range os.Environ() {
+		if name, _, _ := strings.Cut(pair, "="); !slices.Contains(inv.Env, pair) {
+			check(os.Unsetenv(name))
+		}
+	}
+	for _, pair := range inv.Env {
+		name, value, _ := strings.Cut(pair, "=")
+		check(os.Setenv(name, value))
+	}
+	check(os.Chdir(inv.Dir))
+}
+
+func receiveFiles(conn *net.UnixConn) (files []*os.File) {
+	oob := make([]byte, 128)
+	_, n, _, _, err := conn.ReadMsgUnix(make([]byte, 1), oob)
+	check(err)
+	messages, err := syscall.ParseSocketControlMessage(oob[:n])
+	check(err)
+	fds, err := syscall.ParseUnixRights(&messages[0])
+	check(err)
+	for _, fd := range fds {
+		files = append(files, os.NewFile(uintptr(fd), "client file"))
+	}
+	return files
+}
