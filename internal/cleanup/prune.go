@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -60,7 +61,7 @@ func Prune(ctx context.Context, env *cluster.Env, opt PruneOptions) (*Pruned, er
 	p := &pruner{env: env, opt: opt, result: &Pruned{Items: []PrunedItem{}, DryRun: opt.DryRun}}
 	release, err := cache.Alone(env.CacheDir) // excludes concurrent creates, which also use the cache
 	if err != nil {
-		return p.result, err
+		return p.result, failure.With(err, failure.Exit(failure.CodeHost))
 	}
 	defer release()
 	for _, part := range []func(context.Context) error{p.cache, p.failures, p.images, p.builds, p.unpacked} {

@@ -17,6 +17,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/random"
 
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -202,7 +203,7 @@ func TestPruneLeavesACreateAlone(t *testing.T) {
 	}
 	defer release()
 	before := i.heldRefs(t)
-	if _, err := Prune(t.Context(), i.Env, PruneOptions{}); err == nil || !strings.Contains(err.Error(), "the cache is in use") {
+	if _, err := Prune(t.Context(), i.Env, PruneOptions{}); failure.Code(err) != failure.CodeHost || !strings.Contains(err.Error(), "the cache is in use") {
 		t.Errorf("err = %v", err)
 	}
 	if diff := cmp.Diff(before, i.heldRefs(t)); diff != "" {

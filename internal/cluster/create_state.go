@@ -44,14 +44,8 @@ func (e *ExistsError) Hint() string {
 	return fmt.Sprintf("use the existing cluster, choose another --name, or delete it: kluster delete %s", e.Name)
 }
 
-// ExitCode returns failure.CodeHost if the cluster is still being created, and failure.CodeFailed
-// otherwise.
-func (e *ExistsError) ExitCode() int {
-	if e.By != nil {
-		return failure.CodeHost
-	}
-	return failure.CodeFailed
-}
+// ExitCode returns failure.CodeHost.
+func (e *ExistsError) ExitCode() int { return failure.CodeHost }
 
 // LostName returns the error for a create whose first container name was already taken. If another
 // create won a race for the name, the error identifies its process.

@@ -37,7 +37,7 @@ func TestAddonThatFailsLeavesTheCluster(t *testing.T) {
 				opt := withAddon(t, l)
 				opt.KeepReady = keep
 				_, err := Run(t.Context(), l.Env(t, l), opt)
-				if err == nil || !strings.Contains(err.Error(), "artifacts of add-ons") || failure.Code(err) != failure.CodeFailed {
+				if err == nil || !strings.Contains(err.Error(), "preparing add-ons: ") || failure.Code(err) != failure.CodeFailed {
 					t.Errorf("err = %v", err)
 				}
 				if hinted := slices.Contains(failure.Hints(err), "install them with: kluster addon install metrics-server --cluster c"); hinted != keep {

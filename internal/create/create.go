@@ -112,7 +112,7 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) (*cluster.Summary, 
 	c.waitCtx = c.limit(bounded)
 	var s *cluster.Summary
 	// The steps have no undo actions: fail collects logs first and then removes everything at once.
-	if err = steps.Run(ctx, c, c.Reporter, steps.Back{}, createPlan()); err == nil {
+	if err = steps.Run(ctx, c, c.Reporter, steps.Back{}, c.plan()); err == nil {
 		s, err = c.summary(ctx)
 		err = steps.WithCause(ctx, err)
 	}

@@ -44,8 +44,9 @@ func TestCheckCreateMakesNothing(t *testing.T) {
 	if err := p.WriteFile("c-control-plane-1", nodespec.ReadyFile, nil); err != nil {
 		t.Fatal(err)
 	}
-	if _, ok := errors.AsType[*cluster.ExistsError](Check(t.Context(), env, opt)); !ok {
-		t.Error("a second cluster of that name could be made")
+	err := Check(t.Context(), env, opt)
+	if _, ok := errors.AsType[*cluster.ExistsError](err); !ok || failure.Code(err) != failure.CodeHost {
+		t.Errorf("checking a name in use: exit status %d, %v", failure.Code(err), err)
 	}
 }
 
@@ -123,7 +124,7 @@ func TestCreateNamesTheStepThatFailed(t *testing.T) {
 	p := clustertest.Engine(t)
 	_, err := Run(t.Context(), clustertest.Env(t, p), wanted(t, "c", 1))
 	var exec *provider.ExecError
-	if !errors.As(err, &exec) || !strings.HasPrefix(err.Error(), "control plane: ") {
+	if !errors.As(err, &exec) || !strings.HasPrefix(err.Error(), "starting the control plane: ") {
 		t.Errorf("err = %v", err)
 	}
 }

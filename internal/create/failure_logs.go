@@ -33,7 +33,7 @@ func (c *creation) withLogs(ctx context.Context, err error) error {
 	}
 	all := filepath.Join(c.CacheDir, "logs")
 	dir := filepath.Join(all, c.Cfg.Name+"-"+c.Began.UTC().Format(cluster.EvidenceForm))
-	done := c.Reporter.Start("collecting logs", 0)
+	done := c.Reporter.Start("Collecting logs", 0)
 	opt := logdump.Options{Cluster: c.Cfg.Name, Provider: c.Provider, Machines: c.LogMachines(ctx, nodes), Dir: dir}
 	if c.Client != nil {
 		opt.API = &inventory.API{Client: c.Client, Dynamic: c.Dynamic}

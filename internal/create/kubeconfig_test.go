@@ -210,7 +210,7 @@ func TestCreateFindsABadKubeconfigFirst(t *testing.T) {
 			opt := wanted(t, "c", 1)
 			opt.Kubeconfig = path
 			_, err := Run(t.Context(), clustertest.Env(t, p), opt)
-			if failure.Code(err) != failure.CodeUsage || !strings.HasPrefix(err.Error(), "host: ") || !strings.Contains(err.Error(), path) {
+			if failure.Code(err) != failure.CodeUsage || !strings.HasPrefix(err.Error(), "running preflight checks: ") || !strings.Contains(err.Error(), path) {
 				t.Errorf("err = %v", err)
 			}
 		})

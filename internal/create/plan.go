@@ -5,47 +5,54 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/registry"
 )
 
-// createPlan returns the steps of a create. Independent steps run concurrently, because most of the
+// plan returns the steps of a create. Independent steps run concurrently, because most of the
 // time is spent waiting for components to start.
-func createPlan() []steps.Step[*creation] {
+func (c *creation) plan() []steps.Step[*creation] {
+	readiness := "Waiting for nodes"
+	if c.reachesServices() && !c.restores() {
+		readiness = "Waiting for nodes and DNS"
+	}
 	return []steps.Step[*creation]{
-		{Name: "host", Run: steps.Quiet((*creation).checkHost)},
-		{Name: "node image", Run: (*creation).ensureImage},
-		{Name: "older kubelets", When: (*creation).hasOlderKubelets, Run: (*creation).findKubelets},
+		{Name: "host", Title: "Running preflight checks", Run: steps.Quiet((*creation).checkHost)},
+		{Name: "node image", Title: "Preparing the node image", Run: (*creation).ensureImage},
+		{Name: "older kubelets", Title: "Preparing older kubelets", When: (*creation).hasOlderKubelets, Run: (*creation).findKubelets},
 		// The load balancer's container is the lock on the cluster's name.
 		{Name: "name", Run: steps.Quiet((*creation).reserveName)},
 		{Name: "network", Run: steps.Quiet((*creation).createNetwork)},
 		// Generate all certificates up front, so that no node has to wait for another.
 		{Name: "certificates", Run: steps.Quiet((*creation).renderNodes)},
-		{Name: "snapshot", After: []string{"host"}, When: (*creation).restores, Run: steps.Quiet((*creation).readEtcd)},
+		{Name: "snapshot", Title: "Reading the snapshot", After: []string{"host"}, When: (*creation).restores, Run: steps.Quiet((*creation).readEtcd)},
 		{Name: "saved objects", After: []string{"snapshot", "network"}, When: (*creation).restores, Run: steps.Quiet((*creation).relocateObjects)},
-		{Name: "saved images", After: []string{"name"}, When: (*creation).restoresImages, Run: (*creation).unpackImages},
-		{Name: "artifacts of the pod network", After: []string{"host"}, When: (*creation).addsNetwork, Run: (*creation).prepareNetwork},
-		{Name: "turn", After: []string{"certificates", "artifacts of the pod network", "saved objects", "saved images"}, When: (*creation).lacksTurn, Run: (*creation).awaitTurn},
+		{Name: "saved images", Title: "Unpacking the snapshot's images", After: []string{"name"}, When: (*creation).restoresImages, Run: (*creation).unpackImages},
+		{Name: "artifacts of the pod network", Title: "Preparing the pod network", After: []string{"host"}, When: (*creation).addsNetwork, Run: (*creation).prepareNetwork},
+		{Name: "turn", Title: "Waiting for other clusters to start", After: []string{"certificates", "artifacts of the pod network", "saved objects", "saved images"}, When: (*creation).lacksTurn, Run: (*creation).awaitTurn},
 		// Fetching artifacts and waiting for a turn can take minutes, so the timeout starts here.
-		{Name: "nodes", Limit: (*creation).inTime, Run: steps.Quiet((*creation).createNodes)},
-		{Name: "control plane", Limit: (*creation).inTime, Run: steps.Quiet((*creation).waitControlPlanes)},
-		{Name: "saved volumes", After: []string{"nodes"}, When: (*creation).restoresVolumes, Limit: (*creation).inTime, Run: steps.Quiet((*creation).restoreVolumes)},
+		{Name: "nodes", Title: "Starting " + status.Count(len(c.Cfg.Nodes), "node"), Limit: (*creation).inTime, Run: steps.Quiet((*creation).createNodes)},
+		{Name: "control plane", Title: "Starting the control plane", Limit: (*creation).inTime, Run: steps.Quiet((*creation).waitControlPlanes)},
+		{Name: "saved volumes", Title: "Restoring volumes", After: []string{"nodes"}, When: (*creation).restoresVolumes, Limit: (*creation).inTime, Run: steps.Quiet((*creation).restoreVolumes)},
 		{Name: "API", After: []string{"nodes"}, Limit: (*creation).inTime, Run: steps.Quiet((*creation).waitAPI)},
 		{Name: "start of older kubelets", After: []string{"nodes"}, When: (*creation).hasOlderKubelets, Limit: (*creation).inTime, Run: steps.Quiet((*creation).startKubelets)},
 		{Name: "add-ons", After: []string{"API"}, Limit: (*creation).inTime, Run: steps.Quiet((*creation).installAddons)},
-		{Name: "pod network", After: []string{"API"}, When: (*creation).addsNetwork, Limit: (*creation).inTime, Run: (*creation).installNetwork},
-		{Name: "readiness", After: []string{"API"}, Limit: (*creation).inTime, Run: (*creation).waitReady},
+		{Name: "pod network", Title: "Installing the pod network", After: []string{"API"}, When: (*creation).addsNetwork, Limit: (*creation).inTime, Run: (*creation).installNetwork},
+		{Name: "readiness", Title: readiness, After: []string{"API"}, Limit: (*creation).inTime, Run: (*creation).waitReady},
 		{Name: "storage", After: []string{"API"}, Limit: (*creation).inTime, Run: steps.Quiet((*creation).installLate)},
-		{Name: "registries", After: []string{"network"}, When: (*creation).sharesRegistries, Run: (*creation).shareRegistries},
-		{Name: "artifacts of add-ons", After: []string{"host"}, When: (*creation).wantsAddons, Optional: (*creation).keepsReady, Run: (*creation).prepareAddons},
+		{Name: "registries", Title: "Starting registries", After: []string{"network"}, When: (*creation).sharesRegistries, Run: (*creation).shareRegistries},
+		{Name: "artifacts of add-ons", Title: "Preparing add-ons", After: []string{"host"}, When: (*creation).wantsAddons, Optional: (*creation).keepsReady, Run: (*creation).prepareAddons},
 		// Apply the labels that a kubelet may not set on its own node, after kubeadm has applied
 		// its labels.
 		{Name: "labels", After: []string{"control plane", "API"}, Limit: (*creation).inTime, Run: steps.Quiet((*creation).LabelNodes)},
-		{Name: "workloads", After: []string{"readiness"}, When: (*creation).restores, Optional: (*creation).keepsReady, Limit: (*creation).inTime, Run: (*creation).waitWorkloads},
+		{Name: "workloads", Title: "Waiting for pods", After: []string{"readiness"}, When: (*creation).restores, Optional: (*creation).keepsReady, Limit: (*creation).inTime, Run: (*creation).waitWorkloads},
 		// Write the kubeconfig as soon as the cluster is usable.
 		{Name: "kubeconfig", After: []string{"add-ons", "pod network", "readiness", "storage", "labels", "registries"}, Run: (*creation).handOver},
-		{Name: "chosen add-ons", After: []string{"kubeconfig", "artifacts of add-ons", "workloads"}, When: (*creation).wantsAddons, Optional: (*creation).keepsReady, Run: (*creation).installChosen},
+		{Name: "chosen add-ons", Title: "Installing add-ons", After: []string{"kubeconfig", "artifacts of add-ons", "workloads"}, When: (*creation).wantsAddons, Optional: (*creation).keepsReady, Run: (*creation).installChosen},
 	}
 }
 
@@ -55,7 +62,8 @@ func (c *creation) keepsReady() bool       { return c.opt.KeepReady }
 
 // Steps returns the names of the unconditional steps of a create, in order.
 func Steps() []string {
-	return steps.Names(slices.DeleteFunc(createPlan(), func(s steps.Step[*creation]) bool { return s.When != nil }))
+	c := &creation{Batch: &provision.Batch{Cfg: &clusterconfig.Cluster{}}}
+	return steps.Names(slices.DeleteFunc(c.plan(), func(s steps.Step[*creation]) bool { return s.When != nil }))
 }
 
 // limit returns a function that returns the context shared by all waiting steps. The context is

@@ -11,9 +11,13 @@ import (
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/kube/kubeadm"
 	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
 	"github.com/kluster-project/kluster/internal/snapshot/relocate"
@@ -134,4 +138,15 @@ func (c *creation) withSavedFiles(files []nodespec.File) []nodespec.File {
 		files[i].Data = c.opt.From.Setup.Encryption
 	}
 	return append(files, nodespec.File{Path: kubeadm.EtcdSnapshotFile, Mode: 0o600, Data: c.restored.etcd})
+}
+
+// waitWorkloads waits until the pods that were Ready in the snapshot are Ready again and their
+// Services route to them.
+func (c *creation) waitWorkloads(ctx context.Context, step status.Step) error {
+	saved := c.restored.move
+	wasReady := func(p *corev1.Pod) bool { return saved.Ready.Has(p.UID) }
+	if err := c.WaitWorkloads(ctx, step, provision.Workloads{Expected: wasReady, Serving: saved.Serving}); err != nil {
+		return err
+	}
+	return c.WaitProxies(ctx)
 }

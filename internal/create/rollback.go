@@ -39,7 +39,7 @@ func (c *creation) fail(ctx context.Context, err error) error {
 	}
 	clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTime)
 	defer cancel()
-	done := c.Reporter.Start("rolling back", 0)
+	done := c.Reporter.Start("Rolling back", 0)
 	rerr := c.rollback(clean)
 	done(rerr)
 	return errors.Join(err, rerr)

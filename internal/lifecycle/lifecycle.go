@@ -98,8 +98,9 @@ type machine struct {
 const timeoutHint = "check the nodes with kluster get nodes and kluster logs NODE, or increase --timeout"
 
 // Run applies a verb to a cluster or some of its nodes, and waits until the nodes that it starts
-// are Ready. It is idempotent. The result reports the state of each machine even on error. Run
-// fails without changes if another operation holds the cluster lock.
+// are Ready. After starting a whole cluster it also waits for the pods. Run is idempotent. The
+// result reports the state of each machine even on error. Run fails without changes if another
+// operation holds the cluster lock.
 func Run(ctx context.Context, env *cluster.Env, opt Options) (*Result, error) {
 	began := time.Now()
 	l, err := newOperation(ctx, env, opt)
@@ -133,7 +134,7 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) (*Result, error) {
 
 // newOperation looks up the verb's plan and the machines to act on.
 func newOperation(ctx context.Context, env *cluster.Env, opt Options) (*operation, error) {
-	plan, ok := verbPlans()[opt.Verb]
+	plan, ok := verbPlans("")[opt.Verb]
 	if !ok {
 		return nil, &cluster.InputError{Err: fmt.Errorf("unknown verb %q", opt.Verb)}
 	}
@@ -223,28 +224,17 @@ func (l *operation) run(ctx context.Context) error {
 		}
 	}
 	for _, l.batch = range batches {
-		if err := l.runBatch(ctx); err != nil {
+		if err := steps.Run(ctx, l, l.env.Reporter, steps.Back{}, verbPlans(l.target())[l.opt.Verb].steps); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (l *operation) runBatch(ctx context.Context) error {
-	title := l.plan.doing + " " + l.about()
-	whole := l.env.Reporter.Step(title, 0)
-	err := steps.Run(ctx, l, whole, steps.Back{}, l.plan.steps)
-	whole.End(err)
-	if err != nil {
-		return fmt.Errorf("%s: %w", title, err)
-	}
-	return nil
-}
-
-// about returns the name of the cluster, or the names of the nodes in the current batch.
-func (l *operation) about() string {
+// target names the cluster, or the nodes in the current batch.
+func (l *operation) target() string {
 	if len(l.opt.Nodes) == 0 {
-		return l.opt.Cluster
+		return "cluster " + l.opt.Cluster
 	}
 	return strings.Join(namesOf(l.batch), ", ")
 }

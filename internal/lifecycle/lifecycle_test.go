@@ -382,7 +382,7 @@ func TestLifeThatDoesNotGoWell(t *testing.T) {
 		l := newLiving(t, clustertest.ThreeControlPlanes)
 		l.mute["c-2"] = true
 		got, err := l.do(t, Options{Verb: Restart, Nodes: []string{"c-2"}, Timeout: 500 * time.Millisecond})
-		if err == nil || !strings.Contains(err.Error(), "restarting c-2: readiness: waiting for nodes (c-2: the kubelet has not reported yet): not done within 500ms") {
+		if err == nil || !strings.Contains(err.Error(), "waiting for nodes: not done within 500ms: c-2: the kubelet has not reported yet") {
 			t.Errorf("got %v", err)
 		}
 		if diff := cmp.Diff([]string{"c-2 running!"}, got); diff != "" {

@@ -34,7 +34,7 @@ func (l *operation) waitReady(ctx context.Context, step status.Step) error {
 		return len(why) == 0
 	})
 	if err != nil {
-		return fmt.Errorf("waiting for nodes (%s): %w", strings.Join(why, "; "), err)
+		return fmt.Errorf("%w: %s", err, strings.Join(why, "; "))
 	}
 	step.Detail("API servers")
 	for _, n := range l.batch {

@@ -21,7 +21,7 @@ import (
 
 // verbPlan describes how to carry out a verb.
 type verbPlan struct {
-	doing string // progress text, such as "stopping"
+	doing string // for messages, such as "stopping"
 	// rolling is set if named nodes go through the steps one at a time.
 	rolling bool
 	// disruptive is set if the verb makes nodes unavailable, even temporarily.
@@ -29,30 +29,32 @@ type verbPlan struct {
 	steps      []steps.Step[*operation]
 }
 
-func verbPlans() map[Verb]verbPlan {
+// verbPlans returns the plan of each verb. target names the cluster or nodes in progress lines.
+func verbPlans(target string) map[Verb]verbPlan {
 	type plan = []steps.Step[*operation]
 	var (
 		// A paused machine cannot handle signals, so it must be resumed before it can stop.
-		resume = steps.Step[*operation]{Name: "resume", When: some(isPaused), Run: steps.Quiet((*operation).resume)}
+		resume = steps.Step[*operation]{Name: "resume", Title: "Resuming " + target, When: some(isPaused), Run: steps.Quiet((*operation).resume)}
 		// Stop all machines at once, so that none waits for another. Include stopped machines,
 		// which an engine restart might otherwise bring back.
-		down = steps.Step[*operation]{Name: "stop", Run: steps.Quiet((*operation).stop)}
-		stop = steps.Step[*operation]{Name: "stop", When: some(isUp), Run: steps.Quiet((*operation).stop)}
+		down = steps.Step[*operation]{Name: "stop", Title: "Stopping " + target, Run: steps.Quiet((*operation).stop)}
+		stop = steps.Step[*operation]{Name: "stop", Title: "Stopping " + target, When: some(isUp), Run: steps.Quiet((*operation).stop)}
 		// Start all machines at once, because etcd needs a quorum before it responds. This step
 		// also starts the registries, so it runs even if the cluster is up.
-		start = steps.Step[*operation]{Name: "start", Run: steps.Quiet((*operation).start)}
+		start = steps.Step[*operation]{Name: "start", Title: "Starting " + target, Run: steps.Quiet((*operation).start)}
 		// An interrupted stop continues in the engine.
 		settle = steps.Step[*operation]{Name: "finish stopping", When: (*operation).mayBeStopping, Run: steps.Quiet((*operation).finishStopping)}
 		// With expired certificates the wait for readiness could only time out.
 		expiry    = steps.Step[*operation]{Name: "certificates", Run: steps.Quiet((*operation).checkCerts)}
-		readiness = steps.Step[*operation]{Name: "readiness", Run: (*operation).waitReady}
-		reboot    = steps.Step[*operation]{Name: "reboot", When: some(isUp), Run: (*operation).reboot}
-		pause     = steps.Step[*operation]{Name: "pause", When: some(isUp), Run: steps.Quiet((*operation).pause)}
+		readiness = steps.Step[*operation]{Name: "readiness", Title: "Waiting for nodes", Run: (*operation).waitReady}
+		workloads = steps.Step[*operation]{Name: "workloads", Title: "Waiting for pods", When: (*operation).bootedCluster, Run: (*operation).waitWorkloads}
+		reboot    = steps.Step[*operation]{Name: "reboot", Title: "Rebooting " + target, When: some(isUp), Run: (*operation).reboot}
+		pause     = steps.Step[*operation]{Name: "pause", Title: "Pausing " + target, When: some(isUp), Run: steps.Quiet((*operation).pause)}
 	)
 	return map[Verb]verbPlan{
 		Stop:    {"stopping", false, true, plan{resume, down}},
-		Start:   {"starting", false, false, plan{resume, settle, start, expiry, readiness}},
-		Restart: {"restarting", true, true, plan{resume, stop, start, expiry, readiness}},
+		Start:   {"starting", false, false, plan{resume, settle, start, expiry, readiness, workloads}},
+		Restart: {"restarting", true, true, plan{resume, stop, start, expiry, readiness, workloads}},
 		Reboot:  {"rebooting", true, true, plan{resume, reboot, readiness}},
 		Pause:   {"pausing", false, true, plan{pause}},
 		Resume:  {"resuming", false, false, plan{resume, expiry, readiness}},

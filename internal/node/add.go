@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -55,16 +56,20 @@ type addition struct {
 	expectReady bool
 }
 
-func addPlan() []steps.Step[*addition] {
+func (a *addition) plan() []steps.Step[*addition] {
+	var joining string // workers have nothing to do in that step
+	if a.controlPlanesAdded() {
+		joining = "Joining the control plane"
+	}
 	return []steps.Step[*addition]{
-		{Name: "check", Run: steps.Quiet((*addition).check)},
+		{Name: "check", Title: "Running preflight checks", Run: steps.Quiet((*addition).check)},
 		{Name: "files", Limit: (*addition).bounded, Run: steps.Quiet((*addition).collect)},
 		{Name: "leader election", Limit: (*addition).bounded, Run: steps.Quiet((*addition).electLeaders)},
-		{Name: "nodes", Limit: (*addition).bounded, Run: steps.Quiet((*addition).createNodes), Undo: (*addition).removeNodes},
+		{Name: "nodes", Title: "Starting " + status.Count(a.add.Count, "node"), Limit: (*addition).bounded, Run: steps.Quiet((*addition).createNodes), Undo: (*addition).removeNodes},
 		{Name: "pod network", When: (*addition).mayNeedNetwork, Limit: (*addition).bounded, Run: (*addition).loadNetwork},
 		// Join one at a time, because etcd accepts only one learner at a time.
-		{Name: "control plane", Limit: (*addition).bounded, Run: (*addition).joinControlPlanes},
-		{Name: "readiness", Limit: (*addition).bounded, Run: (*addition).waitReady},
+		{Name: "control plane", Title: joining, Limit: (*addition).bounded, Run: (*addition).joinControlPlanes},
+		{Name: "readiness", Title: "Waiting for nodes", Limit: (*addition).bounded, Run: (*addition).waitReady},
 		// Apply the labels that a kubelet may not set on its own node.
 		{Name: "labels", Limit: (*addition).bounded, Run: steps.Quiet((*addition).labelNodes)},
 		// Add the new control planes to the nodes' API proxies and to the load balancer.
@@ -101,7 +106,7 @@ func Add(ctx context.Context, env *cluster.Env, opt AddOptions) (*Added, error) 
 	}
 	a := &addition{Batch: provision.New(env, &clusterconfig.Cluster{Name: opt.Cluster}), env: env, add: opt, change: rand.Text()}
 	whole := env.Reporter.Step(opt.title(), 0)
-	err = steps.Run(ctx, a, whole, rollback, addPlan())
+	err = steps.Run(ctx, a, whole, rollback, a.plan())
 	whole.End(err)
 	if err != nil {
 		return nil, err
@@ -116,13 +121,13 @@ func Add(ctx context.Context, env *cluster.Env, opt AddOptions) (*Added, error) 
 	return added, nil
 }
 
-// title returns the progress title, such as "adding 2 workers".
+// title returns the progress title, such as "Adding 2 workers".
 func (o AddOptions) title() string {
 	what := strings.ReplaceAll(string(o.Role), "-", " ")
 	if o.Count == 1 {
-		return "adding a " + what
+		return "Adding a " + what
 	}
-	return fmt.Sprintf("adding %d %ss", o.Count, what)
+	return fmt.Sprintf("Adding %d %ss", o.Count, what)
 }
 
 func (o AddOptions) validate() error {

@@ -32,7 +32,7 @@ func clearAdded(ctx context.Context, env *cluster.Env, name string) ([]string, e
 		switch err := checkUnused(ctx, env, name, n); {
 		case err == nil:
 			unused = append(unused, n)
-		case errors.As(err, new(*cluster.InputError)):
+		case errors.Is(err, drain.ErrWouldBeLost):
 			env.Reporter.Note("keeping %s, left by an interrupted node add: %v", n.Name, err)
 		default:
 			return nil, err
@@ -45,7 +45,7 @@ func clearAdded(ctx context.Context, env *cluster.Env, name string) ([]string, e
 	return names, removeAdded(ctx, env, name, unused)
 }
 
-// checkUnused returns an InputError if removing a node would lose volumes or pods.
+// checkUnused returns drain.ErrWouldBeLost if removing a node would lose volumes or pods.
 func checkUnused(ctx context.Context, env *cluster.Env, name string, n provider.Node) error {
 	client, _, err := env.ClientsOf(ctx, name)
 	if err != nil {

@@ -62,7 +62,7 @@ func TestUsedNodeOfAKilledAddNeedsForce(t *testing.T) {
 				t.Fatalf("cleared %q, %v", cleared, err)
 			}
 			opt := RemoveOptions{Nodes: []string{halfAdded}}
-			if _, err := g.remove(t.Context(), opt); failure.Code(err) != failure.CodeUsage || !g.has(t, halfAdded) {
+			if _, err := g.remove(t.Context(), opt); failure.Code(err) != failure.CodeHost || !g.has(t, halfAdded) {
 				t.Fatalf("without force: %v", err)
 			}
 			opt.Force = true

@@ -39,7 +39,7 @@ func ensureImage(ctx context.Context, env *cluster.Env, opt *AddOptions, machine
 	if want.OCIRuntime != "" {
 		spec.Extra = []string{want.OCIRuntime}
 	}
-	step := env.Reporter.Step("node image", 0)
+	step := env.Reporter.Step("Preparing the node image", 0)
 	opt.Image, err = nodeimages.Find(ctx, env, spec, "", step)
 	step.End(err)
 	return err

@@ -251,7 +251,7 @@ func TestAddThatFailsLeavesNothing(t *testing.T) {
 
 func TestAddInterruptedAtEveryStepLeavesNothing(t *testing.T) {
 	for _, role := range []nodespec.Role{nodespec.RoleWorker, nodespec.RoleControlPlane} {
-		for _, step := range steps.Names(addPlan()) {
+		for _, step := range steps.Names(new(addition).plan()) {
 			clustertest.InBubble(t, string(role)+" "+step, func(t *testing.T) {
 				t.Helper()
 				g := grow(t, 1)
@@ -276,7 +276,7 @@ func TestAddInterruptedAtEveryStepLeavesNothing(t *testing.T) {
 
 // TestAddStepsEnd: a step whose node or engine hangs ends, and is taken back.
 func TestAddStepsEnd(t *testing.T) {
-	for hangs, step := range map[string]string{"env --null": "nodes", "api-servers": "API servers"} {
+	for hangs, step := range map[string]string{"env --null": "starting 1 node", "api-servers": `step "API servers"`} {
 		clustertest.InBubble(t, step, func(t *testing.T) {
 			t.Helper()
 			g := grow(t, 1)

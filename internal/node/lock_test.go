@@ -15,7 +15,7 @@ import (
 )
 
 func TestStopAgainstNodeAdd(t *testing.T) {
-	for _, step := range steps.Names(addPlan()) {
+	for _, step := range steps.Names(new(addition).plan()) {
 		t.Run("a stop at "+step, func(t *testing.T) {
 			g := grow(t, 1)
 			g.madeFor(t, nodespec.NoNetwork) // which has all steps

@@ -56,9 +56,9 @@ type removal struct {
 
 func removePlan() []steps.Step[*removal] {
 	return []steps.Step[*removal]{
-		{Name: "check", Run: (*removal).check},
+		{Name: "check", Title: "Running preflight checks", Run: (*removal).check},
 		{Name: "cordon", Run: steps.Quiet((*removal).cordon), Undo: (*removal).uncordon},
-		{Name: "drain", Run: (*removal).drain},
+		{Name: "drain", Title: "Draining the node", Run: (*removal).drain},
 		// Remove the node from the other nodes' API proxies and from the load balancer.
 		{Name: "API servers", Run: steps.Quiet((*removal).leaveAPI), Undo: (*removal).returnToAPI},
 		// Stop the API server gracefully, so that its clients reconnect to another one.
@@ -67,7 +67,7 @@ func removePlan() []steps.Step[*removal] {
 		// be undone.
 		{Name: "etcd", Run: (*removal).leaveEtcd, NoReturn: true},
 		{Name: "node", Run: steps.Quiet((*removal).forgetNode)},
-		{Name: "machine", Run: steps.Quiet((*removal).removeMachine)},
+		{Name: "machine", Title: "Deleting the node", Run: steps.Quiet((*removal).removeMachine)},
 		// Delete the node's remaining pods and close the load balancer's connections to it.
 		{Name: "rest", Run: steps.Quiet((*removal).sweep)},
 	}
@@ -162,7 +162,7 @@ func checkRemovable(machines []provider.Node, names []string) error {
 }
 
 func (r *removal) run(ctx context.Context) (err error) {
-	whole := r.env.Reporter.Step("removing "+r.name, 0)
+	whole := r.env.Reporter.Step("Removing "+r.name, 0)
 	defer func() { whole.End(err) }()
 	bounded, cancel := context.WithTimeoutCause(ctx, r.opt.Timeout, cluster.LateChange(r.opt.Timeout))
 	defer cancel()

@@ -11,7 +11,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 
-	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
@@ -187,7 +186,7 @@ func (r *removal) checkData(ctx context.Context) error {
 	return checkVolumes(ctx, r.client, r.name)
 }
 
-// checkVolumes returns an InputError if any PersistentVolumes are stored on a node.
+// checkVolumes returns drain.ErrWouldBeLost if any PersistentVolumes are stored on a node.
 func checkVolumes(ctx context.Context, client kubernetes.Interface, node string) error {
 	var lost []string
 	err := cluster.Persist(ctx, "listing volumes", func(ctx context.Context) error {
@@ -206,8 +205,8 @@ func checkVolumes(ctx context.Context, client kubernetes.Interface, node string)
 	if err != nil || len(lost) == 0 {
 		return err
 	}
-	return &cluster.InputError{Err: failure.With(fmt.Errorf("persistent volumes stored on the node would be lost: %s", strings.Join(lost, ", ")),
-		failure.Hint("delete the PVCs first, or use --force to discard the data"))}
+	return cluster.UnfitError(fmt.Errorf("persistent volumes stored on the node %w: %s", drain.ErrWouldBeLost, strings.Join(lost, ", ")),
+		"delete the PVCs first, or use --force to discard the data")
 }
 
 // livesOn reports whether a volume's node affinity pins it to the given node.

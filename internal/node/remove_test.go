@@ -158,13 +158,13 @@ func TestRemovalsThatAreRefused(t *testing.T) {
 			if err := g.client.Tracker().Add(clustertest.Pod("alone", "c-worker-1", "")); err != nil {
 				t.Fatal(err)
 			}
-		}, failure.CodeUsage, "would be lost: x/alone", true},
+		}, failure.CodeHost, "would be lost: x/alone", true},
 		"volumes that would be lost": {[]string{"c-worker-1"}, func(t *testing.T, g *growing) {
 			t.Helper()
 			if err := g.client.Tracker().Add(volume); err != nil {
 				t.Fatal(err)
 			}
-		}, failure.CodeUsage, "would be lost: x/data", true},
+		}, failure.CodeHost, "would be lost: x/data", true},
 	} {
 		clustertest.InBubble(t, name, func(t *testing.T) {
 			t.Helper()

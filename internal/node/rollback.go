@@ -10,7 +10,7 @@ import (
 const rollbackTimeout = 3 * time.Minute
 
 // rollback configures how Add and Remove roll back.
-var rollback = steps.Back{Title: "rolling back", Time: rollbackTimeout, Untouched: "nothing was changed", Undone: "the changes were rolled back"}
+var rollback = steps.Back{Title: "Rolling back", Time: rollbackTimeout, Untouched: "nothing was changed", Undone: "the changes were rolled back"}
 
 // evenNote returns a warning for an even number of control planes, or "". It is not an error,
 // because scaling and replacing a broken node both pass through an even count.

@@ -40,17 +40,17 @@ func (n *node) due() bool { return n.holds.Kubernetes != n.opt.To || n.from != n
 
 func plan() []steps.Step[*node] {
 	return []steps.Step[*node]{
-		{Name: "check", Run: (*node).check},
+		{Name: "check", Title: "Running preflight checks", Run: (*node).check},
 		{Name: "cordon", Run: steps.Quiet((*node).Cordon), Undo: (*node).undoCordon},
-		{Name: "drain", Run: (*node).Drain},
+		{Name: "drain", Title: "Draining the node", Run: (*node).Drain},
 		{Name: "leave the load balancer", When: (*node).isHAControlPlane, Run: steps.Quiet((*node).leaveBalancer), Undo: (*node).rejoinBalancer},
 		{Name: "API access", When: (*node).isHAControlPlane, Run: steps.Quiet((*node).useAnyAPIServer), Undo: (*node).rollBack},
 		{Name: "programs", Run: steps.Quiet((*node).replace)},
 		// Upgrade the static pods, the kubelet configuration and, on the first node, the
 		// cluster-wide configuration.
-		{Name: "kubeadm", Run: steps.Quiet((*node).upgrade)},
+		{Name: "kubeadm", Title: "Running kubeadm upgrade", Run: steps.Quiet((*node).upgrade)},
 		{Name: "kubelet", Run: steps.Quiet((*node).startNewKubelet)},
-		{Name: "readiness", Run: (*node).await},
+		{Name: "readiness", Title: "Waiting for the node", Run: (*node).await},
 		{Name: "back to the load balancer", When: (*node).isHAControlPlane, Run: steps.Quiet((*node).rejoinBalancer)},
 		{Name: "pin images", Run: steps.Quiet((*node).pinImages)},
 		{Name: "record", Run: steps.Quiet((*node).record), NoReturn: true},
@@ -65,12 +65,12 @@ const rollbackTimeout = 10 * time.Minute
 // later nodes the cluster-wide configuration already has the new version, and with a single control
 // plane kubeadm has no working API to roll back with.
 func (n *node) run(ctx context.Context) (err error) {
-	whole := n.Reporter.Step(n.Machine.Name+" to "+n.opt.To, 0)
+	whole := n.Reporter.Step("Upgrading "+n.Machine.Name+" to "+n.opt.To, 0)
 	defer func() { whole.End(err) }()
 	ctx, cancel := context.WithTimeoutCause(ctx, n.opt.Timeout, cluster.LateChange(n.opt.Timeout))
 	defer cancel()
 	todo, back := plan(), steps.Back{
-		Title: "rolling back to " + n.from, Time: rollbackTimeout,
+		Title: "Rolling back to " + n.from, Time: rollbackTimeout,
 		Untouched: "nothing was changed", Undone: "the node was rolled back to " + n.from + " as before",
 	}
 	if !n.first || !n.isHAControlPlane() {

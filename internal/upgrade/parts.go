@@ -29,7 +29,7 @@ type parts struct {
 // collectParts finds or builds the parts for the target version, using the container runtime of
 // like.
 func collectParts(ctx context.Context, env *cluster.Env, opt Options, like *node) (p *parts, err error) {
-	step := env.Reporter.Step("Kubernetes "+opt.To, 0)
+	step := env.Reporter.Step("Preparing Kubernetes "+opt.To, 0)
 	defer func() { step.End(err) }()
 	catalog, err := nodeimage.LoadCatalog()
 	if err != nil {

@@ -93,9 +93,8 @@ func (p plan) steps(ctx context.Context) []string {
 func (t trial) follow(ctx context.Context, line string, recovers bool) {
 	GinkgoHelper()
 	r := t.Run(ctx, t.args(line)...)
-	exists := strings.Contains(r.Stderr, fmt.Sprintf("cluster %q exists", t.name))
 	if r.Code != 0 {
-		Expect(r.Code == 2 || r.Code == 4 || exists).To(BeTrue(), r.String())
+		Expect(r.Code).To(BeElementOf(2, 4), r.String())
 		Expect(r.Stderr).To(ContainSubstring("hint: "), r.String())
 		AddReportEntry("refused", r.String())
 	}

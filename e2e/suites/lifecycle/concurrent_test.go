@@ -121,7 +121,7 @@ var _ = Describe("Two creates of one name at once", harness.Short, func() {
 		c.MustExec(ctx, name+"-control-plane-1", "true")
 
 		third := k.Run(ctx, create...)
-		Expect(third.Code).To(Equal(1), third.String())
+		Expect(third.Code).To(Equal(4), third.String())
 		Expect(third.Stderr).To(And(ContainSubstring(name), ContainSubstring("kluster delete")))
 		Expect(c.NotReady(ctx)).To(BeEmpty())
 	})

@@ -72,7 +72,7 @@ func refusesSwaps(ctx SpecContext, m *made) {
 	}
 	By("with a pod that nothing brings back")
 	alone := m.RunPod(ctx, m.ns, harness.Pod("alone", first.Node, harness.Idle(m.busybox)))
-	m.refuses(ctx, 2, "pods without a controller would be lost: ", swap...)
+	m.refuses(ctx, 4, "pods without a controller would be lost: ", swap...)
 	Expect(m.Client.CoreV1().Pods(m.ns).Get(ctx, alone.Name, metav1.GetOptions{})).To(HaveField("UID", alone.UID))
 }
 

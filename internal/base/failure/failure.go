@@ -16,7 +16,7 @@ const (
 	CodeFailed      = 1   // kluster failed
 	CodeUsage       = 2   // bad flags or configuration
 	CodeTests       = 3   // tests ran and failed
-	CodeHost        = 4   // the host does not meet the requirements
+	CodeHost        = 4   // the state of the host or the cluster prevents the operation
 	CodeInterrupted = 130 // Ctrl-C
 )
 

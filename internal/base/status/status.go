@@ -41,3 +41,18 @@ func (discard) Note(string, ...any)                     {}
 func (discard) Progress(int64, int64)                   {}
 func (discard) Detail(string)                           {}
 func (discard) End(error)                               {}
+
+// Hidden returns a Step that has no line of its own. Its notes and substeps go to parent, and so do
+// its details if parent is a Step.
+func Hidden(parent Reporter) Step { return hidden{parent} }
+
+type hidden struct{ Reporter }
+
+func (hidden) Progress(int64, int64) {}
+func (h hidden) End(error)           { h.Detail("") }
+
+func (h hidden) Detail(text string) {
+	if parent, ok := h.Reporter.(Step); ok {
+		parent.Detail(text)
+	}
+}

@@ -3,10 +3,13 @@
 package steps
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -18,7 +21,11 @@ import (
 
 // Step is one step of a plan that operates on a T.
 type Step[T any] struct {
+	// Name identifies the step in After, traces and crash tests.
 	Name string
+	// Title is the step's progress line, such as "Starting 3 nodes". A step without a title is shown
+	// only if debug logging is on (-v), or if no step of the plan has a title.
+	Title string
 	// After names the steps that must succeed first. It defaults to the previous step in the plan.
 	// Names that are not in the plan are ignored.
 	After []string
@@ -104,7 +111,7 @@ func OnStep(ctx context.Context, hook func(ctx context.Context, step string)) co
 
 // Run runs each step of a plan as soon as its dependencies have succeeded. If a step fails or ctx
 // is canceled, Run cancels the running steps, starts no more, and undoes all started steps in
-// reverse order. It returns the first error, prefixed with the step's name, or after a timeout the
+// reverse order. It returns the first error, prefixed with its step, or after a timeout the
 // errors of all steps that timed out.
 func Run[T any](ctx context.Context, of T, reporter status.Reporter, back Back, plan []Step[T]) error {
 	r := &run[T]{of: of, reporter: reporter, back: back, plan: plan, ends: map[string]*end{}}
@@ -151,7 +158,7 @@ func (r *run[T]) forward(ctx context.Context) error {
 			if end.well = err == nil; end.well {
 				return nil
 			}
-			errs[i] = fmt.Errorf("%s: %w", s.Name, err)
+			errs[i] = fmt.Errorf("%s: %w", r.errorPrefix(s), err)
 			if s.Optional != nil && s.Optional(r.of) {
 				return nil
 			}
@@ -194,7 +201,7 @@ func (r *run[T]) step(ctx context.Context, s Step[T]) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	part := r.reporter.Step(s.Name, 0)
+	part := r.report(ctx, s)
 	span := trace.Start(ctx, trace.Step, "plan", s.Name)
 	err := WithCause(ctx, s.Run(r.of, trace.Within(ctx, s.Name), part))
 	span.EndWith(err)
@@ -208,6 +215,29 @@ func (r *run[T]) step(ctx context.Context, s Step[T]) error {
 		r.committed = true
 	}
 	return nil
+}
+
+func (r *run[T]) hasTitles() bool {
+	return slices.ContainsFunc(r.plan, func(s Step[T]) bool { return s.Title != "" })
+}
+
+// report starts the progress line of a step.
+func (r *run[T]) report(ctx context.Context, s Step[T]) status.Step {
+	if s.Title == "" && r.hasTitles() && !slog.Default().Enabled(ctx, slog.LevelDebug) {
+		return status.Hidden(r.reporter)
+	}
+	return r.reporter.Step(cmp.Or(s.Title, s.Name), 0)
+}
+
+// errorPrefix returns the words that name a step in an error.
+func (r *run[T]) errorPrefix(s Step[T]) string {
+	switch {
+	case s.Title != "":
+		return strings.ToLower(s.Title[:1]) + s.Title[1:]
+	case r.hasTitles():
+		return fmt.Sprintf("step %q", s.Name)
+	}
+	return s.Name
 }
 
 // begin records that a step has started and returns its context.

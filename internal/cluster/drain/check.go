@@ -2,6 +2,7 @@ package drain
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,7 +12,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
-	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -77,6 +77,9 @@ func (d *Node) checkQuorum(ctx context.Context) error {
 	return nil
 }
 
+// ErrWouldBeLost is wrapped by the errors that refuse to discard pods or volumes without --force.
+var ErrWouldBeLost = errors.New("would be lost")
+
 // LosesPods returns an error if a drain would evict pods that no controller recreates, unless Force
 // is set.
 func (d *Node) LosesPods(ctx context.Context) error {
@@ -96,8 +99,8 @@ func (d *Node) LosesPods(ctx context.Context) error {
 	if len(lost) == 0 {
 		return nil
 	}
-	return &cluster.InputError{Err: failure.With(fmt.Errorf("pods without a controller would be lost: %s", strings.Join(lost, ", ")),
-		failure.Hint("delete the pods first, or use --force to delete them"))}
+	return cluster.UnfitError(fmt.Errorf("pods without a controller %w: %s", ErrWouldBeLost, strings.Join(lost, ", ")),
+		"delete the pods first, or use --force to delete them")
 }
 
 // checkBudgets checks that no PodDisruptionBudget blocks the drain permanently.

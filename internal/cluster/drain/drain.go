@@ -126,7 +126,7 @@ func (d *Node) Await(ctx context.Context, step status.Step, started time.Time, d
 		return why == ""
 	}, nil)
 	if err != nil {
-		return fmt.Errorf("waiting for the node (%s): %w", why, err)
+		return fmt.Errorf("%w: %s", err, why)
 	}
 	if !cluster.IsControlPlane(d.Machine) {
 		return nil

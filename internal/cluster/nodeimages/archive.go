@@ -44,7 +44,7 @@ func PreloadedArchive(ctx context.Context, env *cluster.Env, image nodespec.Mani
 
 // Kubectl returns the path of a cached kubectl binary for the host's OS and architecture.
 func Kubectl(ctx context.Context, env *cluster.Env, kubernetes string) (file string, err error) {
-	step := env.Reporter.Step("kubectl "+kubernetes, 0)
+	step := env.Reporter.Step("Preparing kubectl "+kubernetes, 0)
 	defer func() { step.End(err) }()
 	opts, err := BuildOptions(ctx, env, step)
 	if err != nil {

@@ -46,7 +46,7 @@ func Unpack(ctx context.Context, env *cluster.Env, title string, parts *nodeimag
 func send(ctx context.Context, env *cluster.Env, title string, parts *nodeimages.Parts, to []Target, choose, activate func(*node, context.Context) error) error {
 	var nodes []*node
 	for _, t := range to {
-		nodes = append(nodes, &node{Target: t, env: env, layers: parts.Layers, step: env.Reporter.Step("copying "+title+" to "+t.Node.Name, 0)})
+		nodes = append(nodes, &node{Target: t, env: env, layers: parts.Layers, step: env.Reporter.Step("Copying "+title+" to "+t.Node.Name, 0)})
 	}
 	err := each(ctx, nodes, choose)
 	if err == nil {

@@ -1,6 +1,7 @@
 package provision
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -59,7 +60,7 @@ func (b *Batch) WaitNodes(ctx context.Context, step status.Step, ready bool) err
 		return len(missing) == 0, nil
 	})
 	if err != nil {
-		return fmt.Errorf("waiting for nodes (%s): %w", strings.Join(missing, "; "), err)
+		return fmt.Errorf("%w: %s", err, cmp.Or(strings.Join(missing, "; "), "cannot list nodes"))
 	}
 	return nil
 }

@@ -48,11 +48,11 @@ type renewal struct {
 // plan needs no rollback: old and new certificates work together, and every step can be repeated.
 // Only the last step needs the API.
 var plan = []steps.Step[*renewal]{
-	{Name: "check", Run: steps.Quiet((*renewal).check)},
-	{Name: "control plane certificates", Run: steps.Quiet((*renewal).renewControlPlanes)},
-	{Name: "kubeconfig", Run: steps.Quiet((*renewal).updateKubeconfigs)},
-	{Name: "kubelet certificates", Run: steps.Quiet((*renewal).renewKubelets)},
-	{Name: "control plane restart", Run: steps.Quiet((*renewal).restartControlPlanes)},
+	{Name: "check", Title: "Running preflight checks", Run: steps.Quiet((*renewal).check)},
+	{Name: "control plane certificates", Title: "Renewing control plane certificates", Run: steps.Quiet((*renewal).renewControlPlanes)},
+	{Name: "kubeconfig", Title: "Updating the kubeconfig", Run: steps.Quiet((*renewal).updateKubeconfigs)},
+	{Name: "kubelet certificates", Title: "Renewing kubelet certificates", Run: steps.Quiet((*renewal).renewKubelets)},
+	{Name: "control plane restart", Title: "Restarting the control plane", Run: steps.Quiet((*renewal).restartControlPlanes)},
 }
 
 // Renew issues new certificates from the cluster's CAs and restarts the components that use them.

@@ -49,7 +49,7 @@ func findDonors(ctx context.Context, env *cluster.Env, swaps []*swap) (donors, e
 		if !s.needsInstall() || found[donorOf(s)] != nil {
 			continue
 		}
-		step := env.Reporter.Step("node image", 0)
+		step := env.Reporter.Step("Preparing the node image", 0)
 		parts, err := nodeimages.OpenParts(ctx, env, s.donor(), catalog.FoldersOf(s.to.runtime.Name), step)
 		step.End(err)
 		if err != nil {

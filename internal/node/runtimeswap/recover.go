@@ -23,7 +23,7 @@ func Recover(ctx context.Context, env *cluster.Env, name string, machines []prov
 		if work, err := env.Unfinished(ctx, n); work != cluster.SwapWork.Name || err != nil {
 			continue // the calling command reports unreadable nodes
 		}
-		step := env.Reporter.Step("recovering "+n.Name+" from a killed runtime swap", 0)
+		step := env.Reporter.Step("Recovering "+n.Name+" from a killed runtime swap", 0)
 		err := finishSwap(ctx, env, name, n, machines, step)
 		if step.End(err); err != nil {
 			return fmt.Errorf("recovering %s from a killed runtime swap: %w", n.Name, err)

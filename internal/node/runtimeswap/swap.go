@@ -84,18 +84,18 @@ type swap struct {
 // its old runtime.
 func swapPlan() []steps.Step[*swap] {
 	return []steps.Step[*swap]{
-		{Name: "check", Run: (*swap).check},
+		{Name: "check", Title: "Running preflight checks", Run: (*swap).check},
 		{Name: "cordon", Run: steps.Quiet((*swap).Cordon), Undo: (*swap).Uncordon},
-		{Name: "drain", Run: (*swap).Drain},
+		{Name: "drain", Title: "Draining the node", Run: (*swap).Drain},
 		// Stop the kubelet first, or it would restart the containers that the next step stops.
 		{Name: "kubelet stop", Run: steps.Quiet((*swap).stopKubelet), Undo: (*swap).restore},
 		// This also stops the static and DaemonSet pods that remain after the drain.
-		{Name: "runtime stop", Run: steps.Quiet((*swap).stopRuntime)},
+		{Name: "runtime stop", Title: "Stopping the old runtime", Run: steps.Quiet((*swap).stopRuntime)},
 		{Name: "configuration", Run: steps.Quiet((*swap).configure)},
-		{Name: "runtime start", Run: steps.Quiet((*swap).startRuntime)},
+		{Name: "runtime start", Title: "Starting the new runtime", Run: steps.Quiet((*swap).startRuntime)},
 		{Name: "images", When: (*swap).isUpgraded, Run: (*swap).loadImages},
 		{Name: "kubelet start", Run: steps.Quiet((*swap).startKubelet)},
-		{Name: "readiness", Run: (*swap).waitNew},
+		{Name: "readiness", Title: "Waiting for the node", Run: (*swap).waitNew},
 		// RuntimeClasses select nodes by these labels.
 		{Name: "labels", Run: steps.Quiet((*swap).label), Undo: (*swap).undoLabel},
 		{Name: "record", Run: steps.Quiet((*swap).record), Undo: (*swap).undoRecord},
@@ -244,12 +244,12 @@ func (s *swap) choose(ctx context.Context, runtime cri.Runtime) error {
 
 // run runs the plan, and rolls back on failure.
 func (s *swap) run(ctx context.Context) (err error) {
-	whole := s.Reporter.Step(s.Machine.Name+" to "+s.to.String(), 0)
+	whole := s.Reporter.Step("Switching "+s.Machine.Name+" to "+s.to.String(), 0)
 	defer func() { whole.End(err) }()
 	ctx, cancel := context.WithTimeoutCause(ctx, s.opt.Timeout, cluster.LateChange(s.opt.Timeout))
 	defer cancel()
 	back := steps.Back{
-		Title: "rolling back to " + s.from.String(), Time: rollbackTimeout,
+		Title: "Rolling back to " + s.from.String(), Time: rollbackTimeout,
 		Untouched: "the node was not changed", Undone: fmt.Sprintf("the node was rolled back to %s", s.from),
 	}
 	if err = steps.Run(ctx, s, whole, back, swapPlan()); err == nil {

@@ -260,7 +260,7 @@ func TestSwapsThatAreRefused(t *testing.T) {
 		"no such node":            {clustertest.ThreeControlPlanes, nil, nil, Options{Runtime: "cri-o", Nodes: []string{"c-9"}}, failure.CodeUsage, `node "c-9" not found`},
 		"the load balancer":       {clustertest.ThreeControlPlanes, nil, nil, Options{Runtime: "cri-o", Nodes: []string{"c-lb"}}, failure.CodeUsage, "c-lb is the load balancer"},
 		"the only node":           {map[string]nodespec.Role{"c-1": nodespec.RoleControlPlane}, nil, nil, Options{Runtime: "cri-o"}, failure.CodeUsage, "only node"},
-		"pods that would be lost": {clustertest.ThreeControlPlanes, []runtime.Object{clustertest.Pod("alone", "c-1", "")}, nil, Options{Runtime: "cri-o"}, failure.CodeUsage, "would be lost: x/alone"},
+		"pods that would be lost": {clustertest.ThreeControlPlanes, []runtime.Object{clustertest.Pod("alone", "c-1", "")}, nil, Options{Runtime: "cri-o"}, failure.CodeHost, "would be lost: x/alone"},
 		"an unavailable runtime": {nil, nil, func(t *testing.T, s *swapping) {
 			t.Helper()
 			t.Setenv("PATH", t.TempDir()) // no Go

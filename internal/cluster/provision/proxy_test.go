@@ -1,4 +1,4 @@
-package create
+package provision
 
 import (
 	"fmt"
@@ -9,12 +9,12 @@ import (
 	"testing"
 )
 
-// toldInTurn stands in for the node: each curl prints the next file.
-const toldInTurn = `pgrep() { [ -e 0 ]; }; sleep() { :; }
+// fakeCurl stands in for the node: each curl prints the next file.
+const fakeCurl = `pgrep() { [ -e 0 ]; }; sleep() { :; }
 curl() { n=$(wc -l <asked); echo >>asked; cat "$n"; }; : >asked
 `
 
-func TestRestoreWaitsForKubeProxy(t *testing.T) {
+func TestWaitForKubeProxy(t *testing.T) {
 	metrics := func(pending, queued, synced int) string {
 		return fmt.Sprintf(`# HELP kubeproxy_sync_proxy_rules_endpoint_changes_pending [ALPHA] Pending proxy rules Endpoint changes
 kubeproxy_sync_proxy_rules_endpoint_changes_pending %d
@@ -23,7 +23,7 @@ kubeproxy_sync_proxy_rules_last_timestamp_seconds{ip_family="IPv4"} 1.798223924%
 `, pending, queued, synced)
 	}
 	done := metrics(0, 1, 2)
-	for name, told := range map[string][]string{
+	for name, responses := range map[string][]string{
 		"there is none":          {},
 		"it is done":             {done, done},
 		"it does not listen yet": {"", done, done},
@@ -32,17 +32,17 @@ kubeproxy_sync_proxy_rules_last_timestamp_seconds{ip_family="IPv4"} 1.798223924%
 		"a change on its way":    {done, metrics(1, 3, 2), done, done},
 	} {
 		t.Run(name, func(t *testing.T) {
-			cmd := exec.CommandContext(t.Context(), "bash", "-c", toldInTurn+proxyScript)
+			cmd := exec.CommandContext(t.Context(), "bash", "-c", fakeCurl+proxyScript)
 			cmd.Dir = t.TempDir()
-			for i, text := range told {
+			for i, text := range responses {
 				if err := os.WriteFile(filepath.Join(cmd.Dir, fmt.Sprint(i)), []byte(text), 0o600); err != nil {
 					t.Fatal(err)
 				}
 			}
 			out, err := cmd.CombinedOutput()
 			asked, _ := os.ReadFile(filepath.Join(cmd.Dir, "asked"))
-			if got := strings.Count(string(asked), "\n"); err != nil || got != len(told) {
-				t.Errorf("asked %d times, want %d: %v\n%s", got, len(told), err, out)
+			if got := strings.Count(string(asked), "\n"); err != nil || got != len(responses) {
+				t.Errorf("asked %d times, want %d: %v\n%s", got, len(responses), err, out)
 			}
 		})
 	}

@@ -1,0 +1,94 @@
+package lifecycle
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/testing/clustertest"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// runningPod returns a Ready pod on c-1 whose container started at the given time.
+func runningPod(started time.Time, ip string) *corev1.Pod {
+	p := clustertest.Pod("web", "c-1", "ReplicaSet")
+	p.UID = "web"
+	p.Status.StartTime, p.Status.PodIPs = new(metav1.NewTime(time.Now().Add(-time.Hour))), []corev1.PodIP{{IP: ip}}
+	p.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
+	p.Status.ContainerStatuses = []corev1.ContainerStatus{{State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: metav1.NewTime(started)}}}}
+	return p
+}
+
+func endpointsAt(ip string) *discoveryv1.EndpointSlice {
+	return &discoveryv1.EndpointSlice{
+		ObjectMeta: metav1.ObjectMeta{Name: "web", Namespace: "x"},
+		Endpoints:  []discoveryv1.Endpoint{{Addresses: []string{ip}, TargetRef: &corev1.ObjectReference{Kind: "Pod", UID: "web"}}},
+	}
+}
+
+func TestStartWaitsForPods(t *testing.T) {
+	const never = 24 * time.Hour
+	for name, test := range map[string]struct {
+		opt           Options
+		neverRan      bool
+		pod, endpoint time.Duration // when each is updated
+		waits         time.Duration
+		warning       string
+	}{
+		"pod and endpoint recover": {pod: 10 * time.Second, endpoint: 20 * time.Second, waits: 20 * time.Second},
+		"pod does not recover":     {pod: never, endpoint: never, waits: workloadsTimeout, warning: "x/web: not restarted yet"},
+		"endpoint stays stale":     {pod: 10 * time.Second, endpoint: never, waits: workloadsTimeout, warning: "x/web: not yet an endpoint"},
+		"short timeout":            {opt: Options{Timeout: 30 * time.Second}, pod: never, endpoint: never, waits: 30 * time.Second, warning: "x/web"},
+		"pod never ran":            {neverRan: true, pod: never, endpoint: never},
+		"single node":              {opt: Options{Nodes: []string{"c-1"}}, pod: never, endpoint: never},
+	} {
+		clustertest.InBubble(t, name, func(t *testing.T) {
+			t.Helper()
+			l := newLiving(t, map[string]nodespec.Role{"c-1": nodespec.RoleControlPlane})
+			handle := l.Handle
+			l.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
+				if cmd.Args[0] == "bash" { // the wait for kube-proxy
+					return 0
+				}
+				return handle(ctx, n, cmd)
+			}
+			pod := runningPod(time.Now().Add(-time.Hour), "10.0.0.1")
+			if test.neverRan {
+				pod.Status.Conditions = nil
+				pod.Status.ContainerStatuses[0].State = corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "ErrImagePull"}}
+			}
+			if err := errors.Join(l.Client.Tracker().Add(pod), l.Client.Tracker().Add(endpointsAt("10.0.0.1"))); err != nil {
+				t.Fatal(err)
+			}
+			defer time.AfterFunc(test.pod, func() {
+				_, _ = l.Client.CoreV1().Pods("x").Update(t.Context(), runningPod(time.Now(), "10.0.0.2"), metav1.UpdateOptions{})
+			}).Stop()
+			defer time.AfterFunc(test.endpoint, func() {
+				_, _ = l.Client.DiscoveryV1().EndpointSlices("x").Update(t.Context(), endpointsAt("10.0.0.2"), metav1.UpdateOptions{})
+			}).Stop()
+			var out strings.Builder
+			display := status.New(status.Options{Out: &out})
+			l.Env.Reporter = display
+			opt, began := test.opt, time.Now()
+			opt.Verb, opt.Timeout = Restart, cmp.Or(opt.Timeout, time.Hour)
+			_, err := l.do(t, opt)
+			display.Close()
+			if took := time.Since(began); err != nil || took < test.waits || took > test.waits+5*time.Second {
+				t.Errorf("took %v, want %v; error: %v", took, test.waits, err)
+			}
+			_, warning, warned := strings.Cut(out.String(), "warning: ")
+			if warned != (test.warning != "") || !strings.Contains(warning, test.warning) || !strings.HasPrefix(out.String(), "✓ Stopping c") && len(opt.Nodes) == 0 {
+				t.Errorf("want warning %q, got:\n%s", test.warning, out.String())
+			}
+		})
+	}
+}
