@@ -107,9 +107,9 @@ release-test: ## build a release from HEAD and test it, including on a minimal D
 
 .PHONY: tools
 tools: build engine ## install the test dependencies: a C compiler, Docker and command-line tools
-	hack/need.sh gcc=gcc /usr/include/stdlib.h=libc6-dev jq=jq curl=curl ip=iproute2 pgrep=procps
+	hack/need.sh gcc=gcc /usr/include/stdlib.h=libc6-dev jq=jq curl=curl ip=iproute2 pgrep=procps 'docker=docker-cli|docker.io'
 	hack/need.sh --optional "some unit tests will be skipped" haproxy=haproxy nft=nftables
-	hack/need.sh --optional "e2e's reports are not tried in a browser" 'chromium-headless-shell=chromium-headless-shell|chromium' || echo "note: no browser: tests that need one are skipped" >&2
+	hack/need.sh --optional "e2e reports will not be tested in a browser" 'chromium-headless-shell=chromium-headless-shell|chromium' || echo "note: no browser: tests that need one are skipped" >&2
 
 .PHONY: source-tools
 source-tools: ## install the tools to build node images from source (Debian or Ubuntu)
@@ -161,7 +161,7 @@ integration-all: ## run all integration specs, including the long ones
 	$(MAKE) integration LABELS=
 
 .PHONY: smoke
-smoke: build ## run a dozen Kubernetes conformance specs on a temporary cluster
+smoke: build ## run a few Kubernetes conformance specs on a temporary cluster
 	rm -rf bin/e2e-smoke
 	$(KLUSTER) build node-image --conformance # do not reuse an image from an older checkout
 	$(KLUSTER) e2e run --suite smoke --create --report-dir bin/e2e-smoke
@@ -215,8 +215,8 @@ ecosystem: build engine ## build and test Helm, Kubebuilder, cert-manager, Prome
 	$(call suite,ecosystem)
 
 .PHONY: readme
-readme: build engine ## run the README.md examples on a separate Docker daemon (needs root)
-	hack/need.sh jq=jq curl=curl
+readme: build engine ## run the quick start, and the commands in docs/examples.md on a separate Docker daemon (needs root)
+	hack/need.sh jq=jq curl=curl 'docker=docker-cli|docker.io'
 	$(call suite,readme)
 
 .PHONY: vm
@@ -243,8 +243,13 @@ bench-record: ## save the last benchmark as the bench-check baseline and in docs
 	hack/bench/record.sh
 
 .PHONY: docs
-docs: ## regenerate docs/cli
+docs: ## regenerate docs/cli and the table in docs/states.md
 	go test ./internal/cli -run TestDocs -update
+
+.PHONY: docs-site
+docs-site: ## build the documentation site in bin/site (to browse it: mkdocs serve)
+	hack/need.sh mkdocs=mkdocs /usr/share/mkdocs/themes/material=mkdocs-material
+	mkdocs build
 
 .PHONY: clean
 clean: ## remove build output, but not clusters or the cache

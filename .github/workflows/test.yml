@@ -52,6 +52,14 @@ jobs:
           name: smoke-${{ matrix.runner }}
           path: bin/e2e-upstream
 
+  docs-site:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
+        with: {persist-credentials: false}
+      - run: sudo make docs-site
+
   vulncheck:
     runs-on: ubuntu-24.04
     timeout-minutes: 15

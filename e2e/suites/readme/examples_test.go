@@ -1,24 +1,22 @@
 package readme_test
 
 import (
-	"strings"
-
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// example is a line of the README, and how it is known that it did what is said of it.
+// example is a command in docs/examples.md, with the check of its effect.
 type example struct {
 	line string
-	// given makes what the reader has before; seen succeeds when the line has done its work.
+	// given creates the files that the command needs. seen succeeds if the command worked.
 	given, seen string
 	// long marks an example that takes more than a minute once the node image exists.
 	long bool
 }
 
-// examples are all of them, in the README's order.
+// examples lists every command, in the page's order.
 var examples = []example{
 	{line: "kluster create --nodes 3", seen: `[ "$(kluster get nodes -o name | grep -c control-plane)" = 3 ]`},
 	{line: "kluster kubectl --save ~/kubectl", seen: `~/kubectl version --client; ln -s ~/kubectl "${PATH%%:*}/kubectl"`},
@@ -71,14 +69,14 @@ var examples = []example{
 	{line: "kluster doctor"},
 }
 
-var _ = Describe("README.md", Ordered, ContinueOnFailure, func() {
+var _ = Describe("docs/examples.md", Ordered, ContinueOnFailure, func() {
 	var a *account
 
 	BeforeAll(func(ctx SpecContext) {
 		a = newAccount(ctx)
 		a.must(ctx, "the node image", "kluster build node-image", outside)
 		a.pack(ctx)
-		a.must(ctx, "the reader's configuration", "cat > cluster.yaml <<'END'\n"+block(text(), "```yaml")+"\nEND", inside)
+		a.must(ctx, "the reader's configuration", "cat > cluster.yaml <<'END'\n"+onlyBlock(page("examples.md"), "yaml")+"END", inside)
 	}, NodeTimeout(limit))
 
 	It("has the examples that are run here, in this order", harness.Short, func() {
@@ -86,11 +84,14 @@ var _ = Describe("README.md", Ordered, ContinueOnFailure, func() {
 		for _, e := range examples {
 			lines = append(lines, e.line)
 		}
-		_, section, _ := strings.Cut(text(), "\n## Examples\n")
-		Expect(commands(block(section, "```console"))).To(Equal(lines))
+		var commands []string
+		for _, step := range steps(page("examples.md")) {
+			commands = append(commands, step.command)
+		}
+		Expect(commands).To(Equal(lines))
 	})
 
-	// The engine's network has no way out, and a build beside clusters takes several times as long.
+	// The private engine has no network access, and a build is much slower while clusters run.
 	It("builds what the long examples need", harness.Long, func(ctx SpecContext) {
 		a.must(ctx, "add-ons and specs", "kluster bundle save - --addon metrics-server,traefik > /dev/null", outside)
 	}, NodeTimeout(limit))
@@ -101,9 +102,9 @@ var _ = Describe("README.md", Ordered, ContinueOnFailure, func() {
 			label = harness.Long
 		}
 		It(e.line, label, func(ctx SpecContext) {
-			a.must(ctx, "what the reader has", e.given, inside)
+			a.must(ctx, "setup", e.given, inside)
 			a.must(ctx, "the example", e.line, inside)
-			a.must(ctx, "what is said of it", e.seen, inside)
+			a.must(ctx, "check", e.seen, inside)
 		}, NodeTimeout(limit))
 	}
 })

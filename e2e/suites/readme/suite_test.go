@@ -1,5 +1,6 @@
-// Package readme_test runs the examples in README.md in order, as a new user would: with a private
-// engine and an empty home directory.
+// Package readme_test runs the commands in the manual, as a new user would. The quick start runs on
+// the shared container engine. The examples delete all clusters, so they get a private engine and
+// an empty home directory.
 package readme_test
 
 import (
@@ -18,12 +19,12 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-func TestReadme(t *testing.T) { harness.RunSuite(t, "kluster: the examples of README.md") }
+func TestReadme(t *testing.T) { harness.RunSuite(t, "kluster: the quick start and the examples") }
 
-// limit bounds an example, for one that hangs.
+// limit is the timeout of one example.
 const limit = time.Hour
 
-// account is a user of the room's engine who has nothing but kluster and its cache.
+// account is a new user of the room's engine, who has only kluster and its cache.
 type account struct {
 	*harness.Room
 	env []string
@@ -53,8 +54,8 @@ const (
 	outside = false
 )
 
-// run runs a line of a shell in the account's home.
-func (a *account) run(ctx context.Context, line string, where bool) (said string, err error) {
+// run runs a shell command in the account's home directory.
+func (a *account) run(ctx context.Context, line string, where bool) (output string, err error) {
 	args := slices.Concat([]string{"env"}, a.env, []string{"bash", "-euo", "pipefail", "-c", "cd\n" + line})
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	if where == inside {
@@ -68,14 +69,14 @@ func (a *account) run(ctx context.Context, line string, where bool) (said string
 	return out.String(), err
 }
 
-// must is run for lines that have to succeed.
+// must is like run, but fails the spec if the command fails.
 func (a *account) must(ctx context.Context, about, line string, where bool) {
 	GinkgoHelper()
 	if line == "" {
 		return
 	}
-	said, err := a.run(ctx, line, where)
-	Expect(err).NotTo(HaveOccurred(), "%s: %s\n%s", about, line, said)
+	output, err := a.run(ctx, line, where)
+	Expect(err).NotTo(HaveOccurred(), "%s: %s\n%s", about, line, output)
 }
 
 // web is the reader's own application.
@@ -90,38 +91,11 @@ func main() {
 }
 `
 
-// pack gives the account an image of web in its engine, and an archive of it.
+// pack builds an image of web, loads it into the account's engine and saves it as app.tar.
 func (a *account) pack(ctx context.Context) {
 	GinkgoHelper()
 	archive, err := harness.ProgramImage(ctx, a.Path("empty"), "my/app:dev", web)
 	Expect(err).NotTo(HaveOccurred())
 	Expect(os.Rename(archive, a.Path("home/app.tar"))).To(Succeed())
 	a.must(ctx, "the reader's image", "docker load --input app.tar", inside)
-}
-
-// text is the repository's README.md.
-func text() string {
-	GinkgoHelper()
-	data, err := os.ReadFile("../../../README.md")
-	Expect(err).NotTo(HaveOccurred())
-	return string(data)
-}
-
-// block is what stands between the first line that is begin and the next fence.
-func block(text, begin string) string {
-	_, text, _ = strings.Cut(text, "\n"+begin+"\n")
-	text, _, _ = strings.Cut(text, "\n```")
-	return text
-}
-
-// commands are the lines that begin with a prompt, without their comments.
-func commands(block string) []string {
-	var found []string
-	for line := range strings.Lines(block) {
-		if line, ok := strings.CutPrefix(line, "$ "); ok {
-			line, _, _ = strings.Cut(line, "  #")
-			found = append(found, strings.TrimSpace(line))
-		}
-	}
-	return found
 }
