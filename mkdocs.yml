@@ -5,6 +5,7 @@ site_dir: bin/site
 strict: true
 use_directory_urls: false
 hooks: [hack/docs_site.py]
+extra_css: [site.css]
 
 extra:
   generator: false

@@ -23,7 +23,7 @@ def on_config(config):
 
 
 def on_page_markdown(markdown, page, config, **_):
-    """Points links that leave docs/ at the source repository."""
+    """Points links that leave docs/ at the source repository, and unescapes pipes in tables."""
     directory = posixpath.join("docs", posixpath.dirname(page.file.src_uri))
 
     def rewrite(link):
@@ -32,4 +32,6 @@ def on_page_markdown(markdown, page, config, **_):
             return link[0]
         return f"]({config['extra']['source_url']}{target})"
 
+    # GitHub needs a backslash before a pipe in a table's code span, but MkDocs would print it.
+    markdown = re.sub(r"(?m)^\|.*", lambda row: row[0].replace("\\|", "|"), markdown)
     return re.sub(r"\]\((\.\./[^)]+)\)", rewrite, markdown)
