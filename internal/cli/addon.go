@@ -21,7 +21,6 @@ func newAddonListCmd(a *app) *cobra.Command {
 	var wanted string
 	cmd := &cobra.Command{
 		Use:     "list",
-		Aliases: []string{"ls"},
 		Short:   "List available and installed add-ons",
 		Example: "  kluster addon list\n  kluster addon list --cluster ci -o json",
 	}
@@ -118,7 +117,6 @@ func newAddonUninstallCmd(a *app) *cobra.Command {
 	opts := &addon.Options{}
 	cmd := &cobra.Command{
 		Use:               "uninstall NAME...",
-		Aliases:           []string{"remove"},
 		Short:             "Uninstall add-ons from a cluster",
 		Long:              addonUninstallLong,
 		Example:           "  kluster addon uninstall metrics-server",

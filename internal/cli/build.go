@@ -64,7 +64,6 @@ func newBuildNodeImageCmd(a *app) *cobra.Command {
 	opts := &buildNodeImageOptions{}
 	cmd := &cobra.Command{
 		Use:     "node-image",
-		Aliases: []string{"image"},
 		Short:   "Build a node image",
 		Long:    buildNodeImageLong,
 		Example: buildNodeImageExample,

@@ -78,7 +78,8 @@ func newBundleSaveCmd(a *app) *cobra.Command {
 	f.StringSliceVar(&opts.versions, "kubernetes-version", nil, "Kubernetes versions (default: see kluster get versions)")
 	f.StringSliceVar(&opts.runtimes, "runtime", nil, "container runtimes: "+strings.Join(cri.Names(), ", ")+" (default: "+cri.Default+"); saves an image for each and a combined one")
 	f.StringSliceVar(&opts.addons, "addon", nil, "add-on to include (repeatable)")
-	command.AddChoice(cmd, &opts.arch, "arch", "", "architecture of the target host", "amd64", "arm64")
+	command.AddChoice(cmd, &opts.arch, "arch", "", "architecture of the target host (default: the container engine's)", "amd64", "arm64")
+	opts.arch.Value, cmd.Flag("arch").DefValue = "", ""
 	command.AddForce(cmd, &opts.force, "FILE")
 	f.BoolVar(&opts.noE2E, "no-e2e", false, "omit the e2e test binaries and images")
 	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatText, command.FormatJSON)

@@ -39,7 +39,7 @@ func newCertsCmd(a *app) *cobra.Command {
 			}
 			a.Reporter().Note("the certificates of cluster %q are valid until %s", opts.Cluster, renewed.Expires.Local().Format(time.DateOnly))
 			if len(renewed.Kubeconfigs) == 0 {
-				a.Reporter().Note("no kubeconfig has this cluster's context; get a new one with: kluster get kubeconfig --cluster %s", opts.Cluster)
+				a.Reporter().Note("no kubeconfig has this cluster's context; add it with: kluster export kubeconfig %s", opts.Cluster)
 			}
 			return a.Print(output.Value, renewed, opts.Cluster)
 		},

@@ -30,7 +30,7 @@ type createOptions struct {
 }
 
 const createLong = `Create a cluster, wait until its nodes are Ready and DNS works, and add the context kluster-NAME to
-your kubeconfig. The node image is pulled or built first if needed.
+your kubeconfig. NAME defaults to "kluster". The node image is pulled or built first if needed.
 
 --nodes sets the size of the cluster:
 
@@ -67,7 +67,7 @@ const createExample = `  # Create a highly available cluster
   kluster create --nodes 3
 
   # Create a cluster named "two" with one control plane node and two workers
-  kluster create --name two --control-planes 1 --workers 2
+  kluster create two --control-planes 1 --workers 2
 
   # Choose the runtimes, the pod network or add-ons
   kluster create --runtime cri-o --oci-runtime crun
@@ -92,11 +92,11 @@ func newCreateCmd(a *app, run func(context.Context, *app, *createOptions) error)
 	var nodes, controlPlanes, workers int
 	var build bool
 	cmd := &cobra.Command{
-		Use:     "create",
+		Use:     "create [NAME]",
 		Short:   "Create a cluster",
 		Long:    createLong,
 		Example: createExample,
-		Args:    clusterWord(command.NoArgs),
+		Args:    clusterWord(cobra.MatchAll(notAGroup, clusterArg(&opts.flags.Name))),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := opts.from.Check(cmd, "new-ca"); err != nil {
 				return err
@@ -111,7 +111,8 @@ func newCreateCmd(a *app, run func(context.Context, *app, *createOptions) error)
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&opts.flags.Name, "name", "", "cluster name (default: kluster)")
+	f.StringVar(&opts.flags.Name, "name", "", "cluster name (same as NAME; default: kluster)")
+	command.AliasFlag(cmd, "cluster", "name")
 	f.IntVar(&nodes, "nodes", 0, "total number of nodes (default 1)")
 	f.IntVar(&controlPlanes, "control-planes", 0, "number of control plane nodes: 1, 3, 5 or 7")
 	f.IntVar(&workers, "workers", 0, "number of workers")
@@ -142,19 +143,6 @@ func newCreateCmd(a *app, run func(context.Context, *app, *createOptions) error)
 	command.Complete(cmd, "oci-runtime", a.OciRuntimeNames)
 	command.Complete(cmd, "addon", a.AddonNames)
 	return cmd
-}
-
-// clusterWord accepts an optional leading "cluster" argument, for users who are used to "kind
-// create cluster".
-func clusterWord(args cobra.PositionalArgs) cobra.PositionalArgs {
-	return func(cmd *cobra.Command, words []string) error { return args(cmd, dropClusterWord(words)) }
-}
-
-func dropClusterWord(words []string) []string {
-	if len(words) > 0 && words[0] == "cluster" {
-		return words[1:]
-	}
-	return words
 }
 
 func runCreate(ctx context.Context, a *app, opts *createOptions) error {
@@ -203,6 +191,6 @@ func (a *app) printSummary(s *cluster.Summary, opts *createOptions) error {
 		a.Reporter().Note("%s", note)
 	}
 	a.Reporter().Note("cluster %q with %s is ready after %s; try: %s",
-		s.Name, nodesInWords(countNodes(s.Nodes)), status.Short(s.Took), advice(s, opts.kubeconfig))
+		s.Name, plural(countNodes(s.Nodes), "node"), status.Short(s.Took), advice(s, opts.kubeconfig))
 	return a.Print(opts.output.Value, s, s.Name)
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -8,6 +9,8 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/create"
 )
 
@@ -17,6 +20,7 @@ func (a *app) dryRun(ctx context.Context, env *cluster.Env, opt create.Options, 
 	if err := create.Check(ctx, env, opt); err != nil {
 		return err
 	}
+	a.Reporter().Note("would create %s", describeConfig(opt.Config))
 	if format == command.FormatName {
 		return a.Print(format, nil, opt.Config.Name)
 	}
@@ -33,4 +37,14 @@ func (a *app) dryRun(ctx context.Context, env *cluster.Env, opt create.Options, 
 	}
 	_, err = a.Streams.Out.Write(text)
 	return err
+}
+
+// describeConfig returns a one-line summary of the cluster that cfg describes.
+func describeConfig(cfg *clusterconfig.Cluster) string {
+	roles := map[nodespec.Role]int{}
+	for _, n := range cfg.Nodes {
+		roles[n.Role]++
+	}
+	return fmt.Sprintf("cluster %q with %s and %s (%s, %s)", cfg.Name, plural(roles[nodespec.RoleControlPlane], "control plane node"),
+		plural(roles[nodespec.RoleWorker], "worker"), cmp.Or(cfg.Image, "Kubernetes "+cfg.KubernetesVersion), cfg.Runtime)
 }

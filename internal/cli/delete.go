@@ -34,41 +34,21 @@ func newDeleteCmd(a *app, run func(context.Context, *app, *deleteOptions) error)
 	opts := &deleteOptions{}
 	cmd := &cobra.Command{
 		Use:     "delete [NAME]",
-		Aliases: []string{"rm"},
 		Short:   "Delete a cluster, or all clusters",
 		Long:    deleteLong,
 		Example: "  kluster delete\n  kluster delete two\n  kluster delete --all",
-		Args:    clusterWord(command.AtMost(1)),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := opts.take(cmd, dropClusterWord(args)); err != nil {
-				return err
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if opts.all && opts.name != "" {
+				return command.UsageError(cmd, "cannot combine --all with cluster name %q", opts.name)
 			}
 			return run(cmd.Context(), a, opts)
 		},
-		ValidArgsFunction: a.ClusterNames,
 	}
+	a.addClusterArg(cmd, &opts.name)
+	cmd.Args = clusterWord(cmd.Args)
 	cmd.Flags().BoolVar(&opts.all, "all", false, "delete all clusters")
-	cmd.Flags().StringVar(&opts.kubeconfig, "kubeconfig", "", "kubeconfig `FILE` to update (default: $KUBECONFIG or ~/.kube/config)")
-	for _, name := range []string{"cluster", "name"} {
-		cmd.Flags().StringVar(&opts.name, name, "", "cluster name (same as NAME)")
-		command.Complete(cmd, name, a.ClusterNames)
-	}
-	command.Hide(cmd, "name")
+	command.AddKubeconfig(cmd, &opts.kubeconfig)
 	return cmd
-}
-
-// take stores the NAME argument and checks that it does not conflict with the flags.
-func (o *deleteOptions) take(cmd *cobra.Command, args []string) error {
-	if len(args) == 1 {
-		if o.name != "" && o.name != args[0] {
-			return command.UsageError(cmd, "conflicting cluster names %q and %q", o.name, args[0])
-		}
-		o.name = args[0]
-	}
-	if o.all && o.name != "" {
-		return command.UsageError(cmd, "cannot combine --all with cluster name %q", o.name)
-	}
-	return nil
 }
 
 func runDelete(ctx context.Context, a *app, opts *deleteOptions) error {

@@ -24,7 +24,35 @@ import (
 const formatTar = "tar"
 
 func newExportCmd(a *app) *cobra.Command {
-	return command.NewGroupCmd("export", "Export the logs and state of a cluster", newExportLogsCmd(a))
+	return command.NewGroupCmd("export", "Export the kubeconfig or the logs of a cluster", newExportKubeconfigCmd(a), newExportLogsCmd(a))
+}
+
+const exportKubeconfigLong = `Add a cluster's context and admin credentials to your kubeconfig, and make it the current context.
+Other entries in the file are kept. To print the kubeconfig instead, use "kluster get kubeconfig".`
+
+func newExportKubeconfigCmd(a *app) *cobra.Command {
+	var name, file string
+	var internal bool
+	cmd := &cobra.Command{
+		Use:     "kubeconfig [NAME]",
+		Short:   "Add a cluster to your kubeconfig and switch to its context",
+		Long:    exportKubeconfigLong + clusterArgHelp,
+		Example: "  kluster export kubeconfig\n  kluster export kubeconfig dev --kubeconfig dev.conf",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if _, err := a.Existing(cmd.Context(), &name); err != nil {
+				return err
+			}
+			current, err := a.ExportKubeconfig(cmd.Context(), name, file, internal)
+			if err == nil {
+				a.Reporter().Note("set the kubectl context to %q", current)
+			}
+			return err
+		},
+	}
+	a.addClusterArg(cmd, &name)
+	command.AddKubeconfig(cmd, &file)
+	cmd.Flags().BoolVar(&internal, "internal", false, "use the server address on the cluster's network")
+	return cmd
 }
 
 // exportOptions are the flags and argument of "export logs".

@@ -1,11 +1,8 @@
 package cli
 
 import (
-	"strings"
-
 	"github.com/spf13/cobra"
 
-	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
 )
 
@@ -16,14 +13,12 @@ Commands that need the API server start this in the background automatically. Ru
 keep it in a terminal or a service, or with -v to debug it.`
 
 func newForwardCmd(a *app) *cobra.Command {
-	return &cobra.Command{
-		Use:               cluster.ForwardVerb + " [NAME]",
-		Short:             "Forward a local port to the API server of a cluster that runs as pods",
-		Long:              forwardLong,
-		Args:              command.AtMost(1),
-		ValidArgsFunction: a.ClusterNames,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			name := strings.Join(args, "")
+	var name string
+	cmd := &cobra.Command{
+		Use:   cluster.ForwardVerb + " [NAME]",
+		Short: "Forward a local port to the API server of a cluster that runs as pods",
+		Long:  forwardLong,
+		RunE: func(cmd *cobra.Command, _ []string) error {
 			env, err := a.Existing(cmd.Context(), &name)
 			if err != nil {
 				return err
@@ -31,4 +26,6 @@ func newForwardCmd(a *app) *cobra.Command {
 			return env.Forward(cmd.Context(), name)
 		},
 	}
+	a.addClusterArg(cmd, &name)
+	return cmd
 }

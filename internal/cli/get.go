@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -17,27 +18,43 @@ import (
 
 func newGetCmd(a *app) *cobra.Command {
 	return command.NewGroupCmd("get", "List clusters, nodes, images and versions, and print kubeconfigs",
+		newClusterListCmd(a, "clusters"),
+		newNodeListCmd(a, "nodes"),
 		command.NewListCmd(a.App, &cobra.Command{
-			Use:     "clusters",
-			Aliases: []string{"cluster"},
-			Short:   "List clusters",
-		}, listClusters, clusterTable),
-		command.NewClusterListCmd(a.App, &cobra.Command{
-			Use:     "nodes",
-			Aliases: []string{"node"},
-			Short:   "List the nodes of a cluster and its load balancer",
-		}, listNodes, nodeTable),
-		command.NewListCmd(a.App, &cobra.Command{
-			Use:     "images",
-			Aliases: []string{"image"},
-			Short:   "List node images (-o json includes their components)",
+			Use:   "images",
+			Short: "List node images (-o json includes their components)",
 		}, nodeimages.List, imageTable),
 		newGetVersionsCmd(a),
 		newGetKubeconfigCmd(a))
 }
 
+func newClusterListCmd(a *app, use string) *cobra.Command {
+	return command.NewListCmd(a.App, &cobra.Command{Use: use, Short: "List clusters"},
+		func(ctx context.Context, env *cluster.Env) ([]cluster.Info, error) { return env.List(ctx) }, clusterTable)
+}
+
+func newNodeListCmd(a *app, use string) *cobra.Command {
+	return command.NewClusterListCmd(a.App, &cobra.Command{Use: use, Short: "List the nodes of a cluster and its load balancer"}, listNodes, nodeTable)
+}
+
+func newStatusCmd(a *app) *cobra.Command {
+	var name string
+	cmd := command.NewListCmd(a.App, &cobra.Command{Use: "status [NAME]", Short: "Show the status of one cluster, or of all clusters"},
+		func(ctx context.Context, env *cluster.Env) ([]cluster.Info, error) {
+			if name != "" {
+				if _, err := env.Only(ctx, name); err != nil {
+					return nil, err
+				}
+			}
+			infos, err := env.List(ctx)
+			return slices.DeleteFunc(infos, func(c cluster.Info) bool { return name != "" && c.Name != name }), err
+		}, clusterTable)
+	a.addClusterArg(cmd, &name)
+	return cmd
+}
+
 func clusterTable(infos []cluster.Info) command.Table {
-	t := command.Table{Head: []string{"NAME", "STATUS", "VERSION", "RUNTIME", "NODES", "AGE", "SERVER", "EPHEMERAL"}}
+	t := command.Table{Head: []string{"NAME", "STATUS", "VERSION", "RUNTIME", "NODES", "AGE", "SERVER", "EPHEMERAL"}, Optional: []string{"SERVER", "RUNTIME", "AGE"}}
 	for _, c := range infos {
 		age := "" // unknown if the cluster has no containers left
 		if !c.Created.IsZero() {
@@ -58,30 +75,45 @@ func yesOrDash(yes bool) string {
 	return "-"
 }
 
-func nodeTable(nodes []cluster.NodeInfo) command.Table {
-	t := command.Table{Head: []string{"NAME", "CLUSTER", "ROLE", "STATE", "RUNTIME", "ADDRESSES", "IMAGE", "VERSION"}}
+// nodeStatus is one item of "get nodes".
+type nodeStatus struct {
+	cluster.NodeInfo
+	Faults []string `json:"faults,omitempty"` // kinds of the active faults
+}
+
+func listNodes(ctx context.Context, env *cluster.Env, name string) ([]nodeStatus, error) {
+	infos, err := env.NodesNow(ctx, name)
+	faults := command.FaultsByNode(ctx, env, name)
+	var nodes []nodeStatus
+	for _, n := range infos {
+		nodes = append(nodes, nodeStatus{n, faults[n.Name]})
+	}
+	return nodes, err
+}
+
+func nodeTable(nodes []nodeStatus) command.Table {
+	t := command.Table{
+		Head:     []string{"NAME", "CLUSTER", "ROLE", "STATE", "RUNTIME", "ADDRESSES", "IMAGE", "VERSION", "FAULT"},
+		Optional: []string{"IMAGE", "CLUSTER", "ROLE", "RUNTIME", "ADDRESSES"},
+	}
 	for _, n := range nodes {
 		t.Rows = append(t.Rows, []string{
-			n.Name, n.Cluster, n.Role, n.State, command.OrDash(n.Runtime), command.OrDash(strings.Join(n.Addresses, ",")), n.Image, command.OrDash(n.Kubernetes),
+			n.Name, n.Cluster, n.Role, n.State, command.OrDash(n.Runtime), command.OrDash(strings.Join(n.Addresses, ",")), n.Image,
+			command.OrDash(n.Kubernetes), command.OrDash(strings.Join(n.Faults, ",")),
 		})
+	}
+	if !slices.ContainsFunc(nodes, func(n nodeStatus) bool { return len(n.Faults) > 0 }) {
+		return t.Without("FAULT")
 	}
 	return t
 }
 
 func imageTable(images []nodeimages.Info) command.Table {
-	t := command.Table{Head: []string{"IMAGE", "KUBERNETES", "RUNTIMES", "SIZE"}}
+	t := command.Table{Head: []string{"IMAGE", "KUBERNETES", "RUNTIMES", "SIZE"}, Optional: []string{"RUNTIMES", "KUBERNETES"}}
 	for _, i := range images {
 		t.Rows = append(t.Rows, []string{
 			i.Ref, i.Manifest.Kubernetes, strings.Join(i.Manifest.Runtimes, ","), fmt.Sprintf("%d MB", i.Size/1e6),
 		})
 	}
 	return t
-}
-
-func listClusters(ctx context.Context, env *cluster.Env) ([]cluster.Info, error) {
-	return env.List(ctx)
-}
-
-func listNodes(ctx context.Context, env *cluster.Env, name string) ([]cluster.NodeInfo, error) {
-	return env.NodesNow(ctx, name)
 }

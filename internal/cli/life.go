@@ -60,22 +60,11 @@ func newLifeCmd(a *app, v lifeVerb) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     string(v.verb) + " [NAME]",
 		Short:   v.short,
-		Long:    v.long + "\n\nNAME defaults to the only cluster, or to the cluster of the current kubeconfig context.",
+		Long:    v.long + clusterArgHelp,
 		Example: fmt.Sprintf("  kluster %[1]s\n  kluster %[1]s mine --timeout 10m -o json", v.verb),
-		Args:    command.AtMost(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 1 {
-				if opts.Cluster != "" && opts.Cluster != args[0] {
-					return command.UsageError(cmd, "conflicting cluster names %q and %q", opts.Cluster, args[0])
-				}
-				opts.Cluster = args[0]
-			}
-			return runLife(cmd, a, v, opts)
-		},
-		ValidArgsFunction: a.ClusterNames,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return runLife(cmd, a, v, opts) },
 	}
-	cmd.Flags().StringVar(&opts.Cluster, "cluster", "", "cluster name (same as NAME)")
-	command.Complete(cmd, "cluster", a.ClusterNames)
+	a.addClusterArg(cmd, &opts.Cluster)
 	addLifeFlags(cmd, opts)
 	return cmd
 }

@@ -10,8 +10,8 @@ import (
 )
 
 func newNodeCmd(a *app) *cobra.Command {
-	return command.NewGroupCmd("node", "Add, remove, stop, start and restart nodes",
-		newNodeAddCmd(a), newNodeRemoveCmd(a), newNodeLifeCmd(a, stopNode), newNodeLifeCmd(a, startNode), newNodeLifeCmd(a, restartNode), newNodeLifeCmd(a, rebootNode),
+	return command.NewGroupCmd("node", "List, add, remove, stop, start and restart nodes",
+		newNodeListCmd(a, "list"), newNodeAddCmd(a), newNodeRemoveCmd(a), newNodeLifeCmd(a, stopNode), newNodeLifeCmd(a, startNode), newNodeLifeCmd(a, restartNode), newNodeLifeCmd(a, rebootNode),
 	)
 }
 

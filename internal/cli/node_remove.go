@@ -40,7 +40,6 @@ func newNodeRemoveCmd(a *app) *cobra.Command {
 	opts := &nodeRemoveOptions{}
 	cmd := &cobra.Command{
 		Use:     "remove NODE...",
-		Aliases: []string{"rm"},
 		Short:   "Drain nodes and remove them from a cluster",
 		Long:    nodeRemoveLong + nodesWords,
 		Example: nodeRemoveExample,
@@ -86,7 +85,7 @@ func runNodeRemove(ctx context.Context, a *app, opts *nodeRemoveOptions) error {
 	began := time.Now()
 	removed, err := node.Remove(ctx, env, opts.RemoveOptions)
 	if err == nil {
-		a.Reporter().Note("removed %s from cluster %s in %s", nodesInWords(len(removed)), opts.Cluster, status.Short(time.Since(began)))
+		a.Reporter().Note("removed %s from cluster %s in %s", plural(len(removed), "node"), opts.Cluster, status.Short(time.Since(began)))
 	}
 	names := make([]string, 0, len(removed))
 	for _, n := range removed {

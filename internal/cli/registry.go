@@ -35,7 +35,6 @@ func newRegistryCmd(a *app) *cobra.Command {
 		newRegistryCreateCmd(a), newRegistryListCmd(a), newRegistryConnectCmd(a), newRegistryDisconnectCmd(a),
 		newRegistryDeleteCmd(a), newRegistryCredentialsCmd(a))
 	cmd.Long, cmd.Example = registryLong, registryExample
-	cmd.Aliases = []string{"registries"}
 	return cmd
 }
 
@@ -104,14 +103,13 @@ func runRegistryCreate(ctx context.Context, a *app, opt registry.Options, format
 
 func newRegistryListCmd(a *app) *cobra.Command {
 	return command.NewListCmd(a.App, &cobra.Command{
-		Use:     "list",
-		Aliases: []string{"ls"},
-		Short:   "List registries and the clusters that use them",
+		Use:   "list",
+		Short: "List registries and the clusters that use them",
 	}, registry.List, registryTable)
 }
 
 func registryTable(infos []registryserver.Info) command.Table {
-	t := command.Table{Head: []string{"NAME", "OF", "STATE", "SIZE", "CLUSTERS"}}
+	t := command.Table{Head: []string{"NAME", "OF", "STATE", "SIZE", "CLUSTERS"}, Optional: []string{"SIZE"}}
 	for _, i := range infos {
 		of := i.Address
 		if of == "" {
@@ -184,7 +182,6 @@ func newRegistryDeleteCmd(a *app) *cobra.Command {
 	var all, force bool
 	cmd := &cobra.Command{
 		Use:               "delete NAME... | --all",
-		Aliases:           []string{"rm"},
 		Short:             "Delete registries and their images",
 		Long:              `Delete registries and all images in them. Deleting a registry that a cluster uses requires --force.`,
 		Example:           "  kluster registry delete docker.io\n  kluster registry delete --all",

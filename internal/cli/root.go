@@ -43,12 +43,12 @@ func newRootCmd(a *app) *cobra.Command {
 			}
 			return cmd.Help()
 		},
-		PersistentPreRunE: func(cmd *cobra.Command, args []string) error {
+		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
 			if a.Verbose && a.Quiet {
 				return command.UsageError(cmd, "--verbose and --quiet are mutually exclusive")
 			}
-			if err := refuseEmptyCluster(cmd, args); err != nil {
-				return err
+			if f := cmd.Flags().Lookup("cluster"); f != nil && f.Name == "cluster" && f.Changed && f.Value.String() == "" {
+				return emptyClusterName(cmd)
 			}
 			if offline { // set the variable so that child processes inherit it
 				if err := os.Setenv(download.OfflineVariable, "1"); err != nil {
@@ -71,34 +71,40 @@ func newRootCmd(a *app) *cobra.Command {
 	cmd.Flags().BoolVar(&tellVersion, "version", false, "print the kluster version")
 	cmd.SetFlagErrorFunc(command.FlagError)
 	cmd.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
-	cmd.AddCommand(
-		newBuildCmd(a), newCreateCmd(a, runCreate), newDeleteCmd(a, runDelete), newGetCmd(a), newLoadCmd(a), newExecCmd(a),
-		newLogsCmd(a), newExportCmd(a), newLifeCmd(a, stopLife), newLifeCmd(a, startLife), newLifeCmd(a, restartLife),
-		newLifeCmd(a, pauseLife), newLifeCmd(a, resumeLife),
-		newKubectlCmd(a), newRuntimeCmd(a), newAddonCmd(a), newRegistryCmd(a), e2ecmd.New(a.App), newDoctorCmd(a), newVersionCmd(a),
-		topcmd.New(a.App), newBundleCmd(a), newPruneCmd(a), newNodeCmd(a), faultcmd.New(a.App), newPortCmd(a), newKindCmd(a), newUpgradeCmd(a),
-		newForwardCmd(a), newSnapshotCmd(a), newCertsCmd(a),
-	)
-	cmd.InitDefaultCompletionCmd()
+	cmd.Flags().SetInterspersed(false) // report an unknown command, not the flags after it
+	addCommands(cmd, a)
+	addAliases(cmd)
+	command.WrapHelp(cmd)
+	cmd.SetIn(a.Streams.In)
+	cmd.SetOut(a.Streams.Out)
+	cmd.SetErr(a.Streams.Err)
+	cmd.InitDefaultCompletionCmd() // must follow SetOut, because it captures the writer
 	return cmd
+}
+
+// addCommands adds the top-level commands, grouped as "kluster --help" shows them.
+func addCommands(root *cobra.Command, a *app) {
+	group := func(title string, commands ...*cobra.Command) {
+		root.AddGroup(&cobra.Group{ID: title, Title: title + " Commands:"})
+		for _, cmd := range commands {
+			cmd.GroupID = title
+		}
+		root.AddCommand(commands...)
+	}
+	group("Basic", newCreateCmd(a, runCreate), newDeleteCmd(a, runDelete), newClusterListCmd(a, "list"), newStatusCmd(a),
+		newGetCmd(a), newExportCmd(a), newKubectlCmd(a), newLoadCmd(a))
+	group("Lifecycle", newLifeCmd(a, stopLife), newLifeCmd(a, startLife), newLifeCmd(a, restartLife), newLifeCmd(a, pauseLife),
+		newLifeCmd(a, resumeLife), newUpgradeCmd(a), newSnapshotCmd(a))
+	group("Cluster Management", newNodeCmd(a), newAddonCmd(a), newPortCmd(a), newRegistryCmd(a), newRuntimeCmd(a), newCertsCmd(a), newForwardCmd(a))
+	group("Troubleshooting", newDoctorCmd(a), newExecCmd(a), newLogsCmd(a), topcmd.New(a.App))
+	group("Testing", e2ecmd.New(a.App), faultcmd.New(a.App))
+	group("Node Image", newBuildCmd(a), newBundleCmd(a), newPruneCmd(a))
+	root.AddCommand(newKindCmd(a), newVersionCmd(a))
 }
 
 // isCompletion reports whether cmd is one of cobra's hidden shell completion commands.
 func isCompletion(cmd *cobra.Command) bool {
 	return cmd.Name() == cobra.ShellCompRequestCmd || cmd.Name() == cobra.ShellCompNoDescRequestCmd
-}
-
-// refuseEmptyCluster keeps an unset shell variable from selecting the default cluster.
-func refuseEmptyCluster(cmd *cobra.Command, args []string) error {
-	isEmpty := func(name string) bool {
-		flag := cmd.Flags().Lookup(name)
-		return flag != nil && flag.Changed && flag.Value.String() == ""
-	}
-	takesName := cmd.Parent() == cmd.Root() && strings.HasSuffix(cmd.Use, " [NAME]")
-	if isEmpty("cluster") || takesName && (isEmpty("name") || slices.Contains(args, "")) {
-		return command.UsageError(cmd, "the cluster name must not be empty")
-	}
-	return nil
 }
 
 // ofEngine lists the commands that manage the host's images and registries, and so always use the

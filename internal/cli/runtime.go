@@ -13,7 +13,6 @@ func newRuntimeCmd(a *app) *cobra.Command {
 	return command.NewGroupCmd("runtime", "List and change the container runtimes of nodes",
 		command.NewClusterListCmd(a.App, &cobra.Command{
 			Use:     "list",
-			Aliases: []string{"ls"},
 			Short:   "List each node's current and installed container runtimes",
 			Example: "  kluster runtime list\n  kluster runtime list -o json",
 		}, runtimeswap.List, runtimeTable),
@@ -21,7 +20,7 @@ func newRuntimeCmd(a *app) *cobra.Command {
 }
 
 func runtimeTable(nodes []runtimeswap.NodeRuntime) command.Table {
-	t := command.Table{Head: []string{"NODE", "RUNTIME", "OCI-RUNTIME", "RUNTIMES", "OCI-RUNTIMES"}}
+	t := command.Table{Head: []string{"NODE", "RUNTIME", "OCI-RUNTIME", "RUNTIMES", "OCI-RUNTIMES"}, Optional: []string{"OCI-RUNTIMES", "RUNTIMES"}}
 	for _, n := range nodes {
 		t.Rows = append(t.Rows, []string{
 			n.Node, n.Runtime, n.OCIRuntime, strings.Join(n.Runtimes, ","), command.OrDash(strings.Join(n.OCIRuntimes, ",")),

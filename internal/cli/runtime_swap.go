@@ -97,7 +97,7 @@ func runRuntimeSwap(ctx context.Context, a *app, opts *runtimeSwapOptions) error
 		}
 	}
 	if err == nil {
-		a.Reporter().Note("swapped the runtime of %s in %s", nodesInWords(len(names)), status.Short(time.Since(began)))
+		a.Reporter().Note("swapped the runtime of %s in %s", plural(len(names), "node"), status.Short(time.Since(began)))
 	}
 	return errors.Join(err, a.Print(opts.output.Value, command.ListOf(done), names...))
 }

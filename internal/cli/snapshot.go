@@ -28,7 +28,6 @@ A snapshot contains a cluster's API objects, keys, configuration and container i
 optionally its volume data. Restore it with "kluster create --from" as often as you like, even with
 a different name, node count or container runtime.`
 	cmd.Example = "  kluster snapshot save base --volumes\n  kluster create --from base --name test-1"
-	cmd.Aliases = []string{"snapshots"}
 	return cmd
 }
 
@@ -104,12 +103,12 @@ func runSnapshotSave(ctx context.Context, a *app, opt snapshot.SaveOptions, form
 }
 
 func newSnapshotListCmd(a *app) *cobra.Command {
-	return command.NewListCmd(a.App, &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List stored snapshots"},
+	return command.NewListCmd(a.App, &cobra.Command{Use: "list", Short: "List stored snapshots"},
 		snapshot.List, snapshotTable)
 }
 
 func snapshotTable(infos []snapshot.Info) command.Table {
-	t := command.Table{Head: []string{"NAME", "CLUSTER", "KUBERNETES", "NODES", "REVISION", "SIZE", "SAVED"}}
+	t := command.Table{Head: []string{"NAME", "CLUSTER", "KUBERNETES", "NODES", "REVISION", "SIZE", "SAVED"}, Optional: []string{"REVISION", "NODES", "CLUSTER"}}
 	for _, i := range infos {
 		t.Rows = append(t.Rows, []string{
 			i.Name, i.Cluster, i.Kubernetes, strconv.Itoa(len(i.Nodes)), fmt.Sprint(i.Revision), load.Size(i.Bytes), i.Created.Local().Format(time.DateTime),
@@ -138,7 +137,7 @@ func newSnapshotInspectCmd(a *app) *cobra.Command {
 		},
 	}
 	from.AddIdentity(cmd)
-	command.AddChoice(cmd, &output, "output", "o", "output format", command.FormatTable, command.FormatJSON)
+	command.AddChoice(cmd, &output, "output", "o", "output format", command.FormatTable, command.FormatJSON, command.FormatWide)
 	return cmd
 }
 
@@ -146,6 +145,12 @@ func printSnapshot(w io.Writer, format string, info snapshot.Info) error {
 	if format == command.FormatJSON {
 		return command.PrintJSON(w, info)
 	}
+	err := command.Show(w, format, []snapshot.Info{info}, snapshotTable)
+	fmt.Fprintln(w)
+	return errors.Join(err, command.Show(w, format, info, partsTable))
+}
+
+func partsTable(info snapshot.Info) command.Table {
 	parts := command.Table{Head: []string{"PART", "SIZE", "NAME"}, Rows: [][]string{{"etcd", load.Size(info.Etcd.Size), "-"}}}
 	for _, img := range info.Images {
 		size := img.Config.Size
@@ -161,15 +166,12 @@ func printSnapshot(w io.Writer, format string, info snapshot.Info) error {
 		}
 		parts.Rows = append(parts.Rows, []string{"volume", size, v.Node + ":" + v.Path})
 	}
-	err := snapshotTable([]snapshot.Info{info}).Print(w)
-	fmt.Fprintln(w)
-	return errors.Join(err, parts.Print(w))
+	return parts
 }
 
 func newSnapshotDeleteCmd(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:               "delete NAME...",
-		Aliases:           []string{"rm"},
 		Short:             "Delete stored snapshots; restored clusters keep running",
 		Example:           "  kluster snapshot delete base",
 		Args:              func(cmd *cobra.Command, args []string) error { return oneSnapshot(cmd, args[:min(1, len(args))]) },

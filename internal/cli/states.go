@@ -45,7 +45,7 @@ var accepted = map[string][]cluster.State{
 	"e2e compare": anyState, "e2e matrix": anyState,
 	"e2e run":     allBut(cluster.Creating, cluster.Stopping, cluster.Stopped, cluster.Paused), // its preflight check diagnoses API server problems
 	"exec":        someNode,
-	"export logs": anyState,
+	"export logs": anyState, "export kubeconfig": filesOnly,
 	"fault clear": anyState, "fault guard": anyState, "fault list": anyState,
 	"fault *":      liveNodes,
 	"forward":      anyState,
@@ -53,9 +53,10 @@ var accepted = map[string][]cluster.State{
 	"get kubeconfig": filesOnly,
 	"kind":           anyState, // kind only exits with status 0 or 1
 	"kubectl":        liveNodes,
-	"load":           liveNodes,
-	"logs":           anyState,
-	"node add":       changes, "node remove": repairs,
+	"list":           anyState, "status": anyState, "node list": anyState,
+	"load":     liveNodes,
+	"logs":     anyState,
+	"node add": changes, "node remove": repairs,
 	"node reboot":  powerWhile,
 	"node restart": power, "node start": power, "node stop": power,
 	"pause": power, "resume": powerWhile,
@@ -75,7 +76,7 @@ var accepted = map[string][]cluster.State{
 // acceptedBy returns cmd's entry in accepted, falling back to its group's "GROUP *" entry, or nil
 // if there is neither.
 func acceptedBy(cmd *cobra.Command) []cluster.State {
-	_, path, _ := strings.Cut(cmd.CommandPath(), " ")
+	path := pathOf(cmd)
 	if states, ok := accepted[path]; ok {
 		return states
 	}

@@ -21,11 +21,12 @@ func countNodes(machines []cluster.NodeInfo) int {
 	return n
 }
 
-func nodesInWords(n int) string {
-	if n == 1 {
-		return "1 node"
+// plural returns a count such as "1 node" or "2 nodes".
+func plural(n int, noun string) string {
+	if n != 1 {
+		noun += "s"
 	}
-	return fmt.Sprintf("%d nodes", n)
+	return fmt.Sprintf("%d %s", n, noun)
 }
 
 // advice returns a command that lists the nodes of a new cluster, using the host's kubectl if it

@@ -9,8 +9,6 @@ import (
 	"os"
 	"strings"
 
-	"golang.org/x/term"
-
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/cluster"
@@ -83,14 +81,9 @@ func (a *App) SayThrough(say func(string)) (unsay func()) {
 	return sayThrough(a.ctx, say)
 }
 
-// width returns the terminal width of stderr, or 80 if it is unknown.
 func (a *App) width() int {
-	if f, ok := a.Streams.Err.(*os.File); ok {
-		if columns, _, err := term.GetSize(int(f.Fd())); err == nil && columns > 0 {
-			return columns
-		}
-	}
-	return 80
+	columns, _ := TerminalSize(a.Streams.Err)
+	return columns
 }
 
 // Close stops the progress display, so that it does not overwrite later output.

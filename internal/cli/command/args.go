@@ -32,6 +32,9 @@ func SubcommandNeeded(cmd *cobra.Command, args []string) error {
 	if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
 		return UsageError(cmd, "unknown command %q for %q; did you mean %s?", args[0], cmd.CommandPath(), quoteAll(near))
 	}
+	if cmd.HasParent() {
+		return UsageError(cmd, "unknown command %q for %q; available commands: %s", args[0], cmd.CommandPath(), strings.Join(childNames(cmd), ", "))
+	}
 	return UsageError(cmd, "unknown command %q for %q", args[0], cmd.CommandPath())
 }
 
@@ -167,6 +170,7 @@ func NewGroupCmd(use, short string, children ...*cobra.Command) *cobra.Command {
 			return UsageError(cmd, "%s requires a subcommand: %s", cmd.CommandPath(), strings.Join(childNames(cmd), ", "))
 		},
 	}
+	cmd.Flags().SetInterspersed(false) // report an unknown subcommand, not the flags after it
 	cmd.AddCommand(children...)
 	return cmd
 }
@@ -187,4 +191,23 @@ func Given[T any](cmd *cobra.Command, flag string, value *T) *T {
 		return value
 	}
 	return nil
+}
+
+// AliasFlag makes --alias another spelling of --name. It does nothing if cmd has no flag --name, or
+// already has a flag --alias.
+func AliasFlag(cmd *cobra.Command, alias, name string) {
+	if cmd.Flags().Lookup(name) == nil || cmd.Flags().Lookup(alias) != nil {
+		return
+	}
+	cmd.Flags().SetNormalizeFunc(func(_ *pflag.FlagSet, written string) pflag.NormalizedName {
+		if written == alias {
+			written = name
+		}
+		return pflag.NormalizedName(written)
+	})
+}
+
+// WrapHelp wraps the flag descriptions of root and its subcommands at Width.
+func WrapHelp(root *cobra.Command) {
+	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages", fmt.Sprint(".FlagUsagesWrapped ", Width)))
 }

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
@@ -16,30 +14,27 @@ import (
 // Output formats.
 const (
 	FormatTable = "table"
+	FormatWide  = "wide"
 	FormatJSON  = "json"
 	FormatName  = "name"
 	FormatYAML  = "yaml"
 	FormatText  = "text"
 )
 
-// AddOutput adds the -o flag with the formats table, json and name.
+// AddOutput adds the -o flag with the formats table, json, name and wide.
 func AddOutput(cmd *cobra.Command, c *Choice) {
-	AddChoice(cmd, c, "output", "o", "output format", FormatTable, FormatJSON, FormatName)
+	AddChoice(cmd, c, "output", "o", "output format", FormatTable, FormatJSON, FormatName, FormatWide)
 }
 
-// Table is the output of -o table. -o name prints only its first column.
-type Table struct {
-	Head []string
-	Rows [][]string
-}
-
-// Show prints items in the given format. render builds the table for the table and name formats.
+// Show prints items in the given format. render builds the table for all formats but JSON.
 func Show[T any](w io.Writer, format string, items T, render func(T) Table) error {
 	switch format {
 	case FormatJSON:
 		return PrintJSON(w, items)
 	case FormatName:
 		return printLines(w, render(items).Names())
+	case FormatWide:
+		return printLines(w, render(items).Lines())
 	default:
 		return render(items).Print(w)
 	}
@@ -54,31 +49,6 @@ func PrintJSON(w io.Writer, v any) error {
 		return fmt.Errorf("printing the result: %w", err)
 	}
 	return nil
-}
-
-// Print writes the table to w with aligned columns.
-func (t Table) Print(w io.Writer) error {
-	tw := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
-	for _, row := range append([][]string{t.Head}, t.Rows...) {
-		var cells []string
-		for _, cell := range row {
-			cells = append(cells, encode.TerminalLine(cell))
-		}
-		fmt.Fprintln(tw, strings.TrimRight(strings.Join(cells, "\t"), "\t")) // Flush reports write errors
-	}
-	if err := tw.Flush(); err != nil {
-		return fmt.Errorf("printing the result: %w", err)
-	}
-	return nil
-}
-
-// Names returns the first column.
-func (t Table) Names() []string {
-	names := make([]string, 0, len(t.Rows))
-	for _, row := range t.Rows {
-		names = append(names, row[0])
-	}
-	return names
 }
 
 func printLines(w io.Writer, lines []string) error {

@@ -1,8 +1,10 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"os/signal"
 	"sync"
@@ -81,4 +83,14 @@ func watchSize(ctx context.Context, fd int) (sizes <-chan [2]uint, stop func()) 
 		cancel()
 		watch.Wait()
 	}
+}
+
+// TerminalSize returns the size of the terminal that w writes to, or 80 by 24 if it is unknown.
+func TerminalSize(w io.Writer) (columns, rows int) {
+	if f, ok := w.(*os.File); ok {
+		if columns, rows, err := term.GetSize(int(f.Fd())); err == nil && columns > 0 {
+			return columns, cmp.Or(rows, 24)
+		}
+	}
+	return 80, 24
 }

@@ -15,8 +15,7 @@ import (
 	"github.com/kluster-project/kluster/internal/create"
 )
 
-// createTimeout is the overall timeout for creating a cluster, unless --wait is longer. It is
-// generous because kind has no timeout and slow hosts must still succeed.
+// createTimeout is the timeout for creating a cluster. It is generous because kind has none.
 const createTimeout = 15 * time.Minute
 
 // createOptions holds the flags of "create cluster".
@@ -25,6 +24,10 @@ type createOptions struct {
 	retain                        bool
 	wait                          time.Duration
 }
+
+// timeout returns the time after which the create fails and deletes the cluster. It always exceeds
+// --wait, which keeps the cluster when it expires.
+func (o *createOptions) timeout() time.Duration { return createTimeout + max(0, o.wait) }
 
 func newCreateCmd(a *app) *cobra.Command {
 	opts := &createOptions{}
@@ -42,7 +45,7 @@ server responds; the cluster is kept if that time expires.`,
 		},
 	}
 	a.addName(cmd, &opts.name)
-	addKubeconfig(cmd, &opts.kubeconfig)
+	command.AddKubeconfig(cmd, &opts.kubeconfig)
 	f := cmd.Flags()
 	f.StringVar(&opts.file, "config", "", "kind or kluster config `FILE`, or - for stdin")
 	f.StringVar(&opts.image, "image", "", "node image; kindest/node:VERSION maps to kluster's image")
@@ -72,7 +75,7 @@ func (a *app) create(ctx context.Context, opts *createOptions) error {
 		return err
 	}
 	made, err := create.Run(ctx, env, create.Options{
-		Config: cfg, Wait: max(createTimeout, opts.wait), Patience: opts.wait, Retain: opts.retain, Kubeconfig: a.target(opts.kubeconfig),
+		Config: cfg, Wait: opts.timeout(), Patience: opts.wait, Retain: opts.retain, Kubeconfig: a.target(opts.kubeconfig),
 	})
 	if exists, ok := errors.AsType[*cluster.ExistsError](err); ok {
 		return fmt.Errorf("node(s) already exist for a cluster with the name %q", exists.Name)

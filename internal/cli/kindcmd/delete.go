@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cleanup"
+	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/naming"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -33,7 +34,7 @@ func newDeleteCmd(a *app) *cobra.Command {
 		},
 	}
 	a.addName(cmd, &name)
-	addKubeconfig(cmd, &file)
+	command.AddKubeconfig(cmd, &file)
 	return cmd
 }
 
@@ -70,7 +71,7 @@ func newDeleteManyCmd(a *app) *cobra.Command {
 			return nil
 		},
 	}
-	addKubeconfig(cmd, &file)
+	command.AddKubeconfig(cmd, &file)
 	cmd.Flags().BoolVarP(&all, "all", "A", false, "delete all clusters")
 	return cmd
 }
@@ -97,6 +98,9 @@ func (a *app) delete(ctx context.Context, name, file string) ([]string, error) {
 		if _, err := cleanup.Delete(ctx, env, name, file); err != nil {
 			return nil, err
 		}
+	}
+	if !ours {
+		a.sayNativeHint(ctx, name, "delete")
 	}
 	if slices.ContainsFunc(nodes, isForeign) {
 		if err := a.engine.Remove(ctx, provider.Selector{naming.KindClusterLabel: name}); err != nil {

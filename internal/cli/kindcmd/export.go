@@ -1,15 +1,12 @@
 package kindcmd
 
 import (
-	"context"
 	"os"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
 
-	"github.com/kluster-project/kluster/internal/cluster/naming"
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
-	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
+	"github.com/kluster-project/kluster/internal/cli/command"
 )
 
 func newExportKubeconfigCmd(a *app) *cobra.Command {
@@ -20,17 +17,21 @@ func newExportKubeconfigCmd(a *app) *cobra.Command {
 		Short: "Merge a cluster's kubeconfig into a file",
 		Args:  noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.exportKubeconfig(cmd.Context(), a.clusterName(name), a.target(file), internal)
+			name := a.clusterName(name)
+			if err := a.checkExists(cmd.Context(), name, "export kubeconfig"); err != nil {
+				return err
+			}
+			current, err := a.ExportKubeconfig(cmd.Context(), name, a.target(file), internal)
+			if err == nil {
+				a.say("Set kubectl context to %q", current)
+			}
+			return err
 		},
 	}
 	a.addName(cmd, &name)
-	addKubeconfig(cmd, &file)
+	command.AddKubeconfig(cmd, &file)
 	cmd.Flags().BoolVar(&internal, "internal", false, "use the internal API server address")
 	return cmd
-}
-
-func addKubeconfig(cmd *cobra.Command, file *string) {
-	cmd.Flags().StringVar(file, "kubeconfig", "", "kubeconfig `FILE` (default: $KUBECONFIG or ~/.kube/config)")
 }
 
 // target returns the kubeconfig file to write: flag if set, otherwise the first existing file in
@@ -51,32 +52,4 @@ func (a *app) target(flag string) string {
 		last = f
 	}
 	return last
-}
-
-func (a *app) exportKubeconfig(ctx context.Context, name, file string, internal bool) error {
-	conf, err := a.kubeconfig(ctx, name, internal)
-	if err != nil {
-		return err
-	}
-	nodes, err := a.nodes(ctx, name)
-	if err != nil {
-		return err
-	}
-	for _, n := range nodes { // mark the entry so that delete recognizes it
-		if conf, err = kubeconfig.Mark(conf, n.Labels[nodespec.LabelCreation]); err != nil {
-			return err
-		}
-	}
-	path, err := kubeconfig.Path(file, os.Getenv)
-	if err != nil {
-		return err
-	}
-	warning, err := kubeconfig.Merge(ctx, path, conf)
-	if warning != "" {
-		a.say("WARNING: %s", warning)
-	}
-	if err == nil {
-		a.say("Set kubectl context to %q", naming.Kind.Context(name))
-	}
-	return err
 }

@@ -50,6 +50,9 @@ func newGetNodesCmd(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if len(nodes) == 0 && !all {
+				defer a.sayNativeHint(cmd.Context(), name, "get nodes")
+			}
 			return a.printLines(nodeNames(nodes), none)
 		},
 	}
@@ -66,7 +69,15 @@ func newGetKubeconfigCmd(a *app) *cobra.Command {
 		Short: "Print a cluster's kubeconfig",
 		Args:  noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			conf, err := a.kubeconfig(cmd.Context(), a.clusterName(name), internal)
+			name := a.clusterName(name)
+			if err := a.checkExists(cmd.Context(), name, "get kubeconfig"); err != nil {
+				return err
+			}
+			env, err := a.Env(cmd.Context())
+			if err != nil {
+				return err
+			}
+			conf, err := env.Kubeconfig(cmd.Context(), name, internal)
 			if err != nil {
 				return err
 			}
@@ -78,18 +89,12 @@ func newGetKubeconfigCmd(a *app) *cobra.Command {
 	return cmd
 }
 
-// kubeconfig returns a cluster's kubeconfig, or kind's error if the cluster does not exist.
-func (a *app) kubeconfig(ctx context.Context, name string, internal bool) ([]byte, error) {
+// checkExists returns the error of kind's kubeconfig commands if the cluster does not exist.
+func (a *app) checkExists(ctx context.Context, name, equivalent string) error {
 	nodes, err := a.nodes(ctx, name)
-	if err != nil {
-		return nil, err
+	if err != nil || len(nodes) > 0 {
+		return err
 	}
-	if len(nodes) == 0 {
-		return nil, fmt.Errorf("could not locate any control plane nodes for cluster named '%s'. Use the --name option to select a different cluster", name)
-	}
-	env, err := a.Env(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return env.Kubeconfig(ctx, name, internal)
+	err = fmt.Errorf("could not locate any control plane nodes for cluster named '%s'. Use the --name option to select a different cluster", name)
+	return a.notFound(ctx, err, name, equivalent)
 }

@@ -102,6 +102,7 @@ func newRootCmd(a *app) *cobra.Command {
 		newGroup("build", "Build a node image", newBuildCmd(a)),
 		newVersionCmd(a), newInstallCmd(a),
 	)
+	command.WrapHelp(cmd)
 	cmd.SetIn(a.Streams.In)
 	cmd.SetOut(a.Streams.Out)
 	cmd.SetErr(a.Streams.Err)

@@ -46,7 +46,7 @@ func (a *app) targets(ctx context.Context, opts *loadOptions) (load.Options, err
 		return to, err
 	}
 	if len(nodes) == 0 {
-		return to, fmt.Errorf("no nodes found for cluster %q", to.Cluster)
+		return to, a.notFound(ctx, fmt.Errorf("no nodes found for cluster %q", to.Cluster), to.Cluster, "load IMAGE")
 	}
 	for _, wanted := range opts.nodes {
 		if !slices.Contains(nodeNames(nodes), wanted) {

@@ -30,7 +30,7 @@ func newExportLogsCmd(a *app) *cobra.Command {
 				return err
 			}
 			if len(nodes) == 0 {
-				return fmt.Errorf("unknown cluster %q", name)
+				return a.notFound(cmd.Context(), fmt.Errorf("unknown cluster %q", name), name, "export logs")
 			}
 			dir, err := logDir(args)
 			if err != nil {

@@ -2,9 +2,11 @@ package kindcmd
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cluster/naming"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -47,4 +49,28 @@ func nodeNames(nodes []provider.Node) []string {
 		names = append(names, n.Name)
 	}
 	return names
+}
+
+// nativeHint explains why the kind command does not see a cluster from "kluster create", and
+// suggests the equivalent kluster command. It returns "" if name is not such a cluster.
+func (a *app) nativeHint(ctx context.Context, name, equivalent string) string {
+	if ours, err := a.isOurs(ctx, name); ours || err != nil {
+		return ""
+	}
+	return fmt.Sprintf(`cluster %q was created by "kluster create", and kind commands only see clusters from "kind create cluster"; run: kluster %s --cluster %[1]s`, name, equivalent)
+}
+
+// notFound adds nativeHint to err, which is kind's error for a cluster that does not exist.
+func (a *app) notFound(ctx context.Context, err error, name, equivalent string) error {
+	if hint := a.nativeHint(ctx, name, equivalent); hint != "" {
+		return failure.With(err, failure.Hint("%s", hint))
+	}
+	return err
+}
+
+// sayNativeHint prints nativeHint, for the commands that succeed if the cluster does not exist.
+func (a *app) sayNativeHint(ctx context.Context, name, equivalent string) {
+	if hint := a.nativeHint(ctx, name, equivalent); hint != "" {
+		a.say("hint: %s", hint)
+	}
 }

@@ -2,12 +2,10 @@ package topcmd
 
 import (
 	"io"
-	"os"
 	"strings"
 
-	"golang.org/x/term"
-
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cli/command"
 )
 
 // fullScreen draws on the terminal's alternate screen. Closing it restores the previous contents.
@@ -25,12 +23,7 @@ const (
 // draw displays lines, truncated to the terminal size. To avoid flicker, it overwrites the previous
 // frame in a single write instead of clearing the screen first.
 func (p *fullScreen) draw(lines []string) {
-	columns, rows := 80, 24
-	if f, ok := p.out.(*os.File); ok {
-		if c, r, err := term.GetSize(int(f.Fd())); err == nil && c > 0 && r > 0 {
-			columns, rows = c, r
-		}
-	}
+	columns, rows := command.TerminalSize(p.out)
 	var text strings.Builder
 	if !p.open {
 		text.WriteString(enterPage)

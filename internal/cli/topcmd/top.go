@@ -2,11 +2,13 @@
 package topcmd
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -68,13 +70,16 @@ func New(all *command.App) *cobra.Command {
 	cmd.Flags().BoolVar(&opts.once, "once", false, "print one table and exit")
 	cmd.Flags().BoolVarP(&opts.watch, "watch", "w", false, "keep printing, even without a terminal")
 	cmd.Flags().DurationVar(&opts.every, "every", 2*time.Second, "`TIME` between samples")
-	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatTable, command.FormatJSON)
+	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatTable, command.FormatJSON, command.FormatWide)
 	return cmd
 }
 
 // minInterval limits the load on the container engine, which needs a few milliseconds per node for
 // each sample.
 const minInterval = 500 * time.Millisecond
+
+// sampleFunc takes one sample of a cluster.
+type sampleFunc func(context.Context) (*top.Use, error)
 
 func runTop(ctx context.Context, a *app, opts *topOptions) error {
 	env, err := a.Existing(ctx, &opts.cluster)
@@ -85,42 +90,53 @@ func runTop(ctx context.Context, a *app, opts *topOptions) error {
 	if err != nil {
 		return err
 	}
+	sample := func(ctx context.Context) (*top.Use, error) {
+		use, err := looker.Look(ctx)
+		if err != nil {
+			return nil, err
+		}
+		faults := command.FaultsByNode(ctx, env, opts.cluster)
+		for i, n := range use.Nodes {
+			use.Nodes[i].Faults = faults[n.Name]
+		}
+		return use, nil
+	}
 	a.Close() // top takes over the screen
 	// Ctrl-C is the normal way to quit, so suppress the interrupt message.
 	defer a.SayThrough(func(string) {})()
-	live := opts.output.Value == command.FormatTable && !opts.once && a.PrintsToTerminal()
+	live := opts.output.Value != command.FormatJSON && !opts.once && a.PrintsToTerminal()
 	switch {
 	case live:
-		return a.topLive(ctx, looker, opts.every)
+		return a.topLive(ctx, sample, opts)
 	case opts.watch:
-		return a.topWatch(ctx, looker, opts)
+		return a.topWatch(ctx, sample, opts)
 	}
-	use, err := sampleTwice(ctx, looker)
+	use, err := sampleTwice(ctx, sample)
 	if err != nil {
 		return err
 	}
 	if opts.output.Value == command.FormatJSON {
 		return command.PrintJSON(a.Streams.Out, use)
 	}
-	_, err = fmt.Fprintln(a.Streams.Out, strings.Join(topLines(use), "\n"))
+	_, err = fmt.Fprintln(a.Streams.Out, strings.Join(opts.lines(use, command.Width), "\n"))
 	return err
 }
 
 // sampleTwice returns the second of two samples, because CPU usage is computed from their
 // difference.
-func sampleTwice(ctx context.Context, looker top.Looker) (*top.Use, error) {
-	if _, err := looker.Look(ctx); err != nil {
+func sampleTwice(ctx context.Context, sample sampleFunc) (*top.Use, error) {
+	if _, err := sample(ctx); err != nil {
 		return nil, err
 	}
 	if !wait.For(ctx, top.FirstLook) {
 		return nil, context.Cause(ctx)
 	}
-	return looker.Look(ctx)
+	return sample(ctx)
 }
 
 // topWatch prints a sample at every interval until interrupted.
-func (a *app) topWatch(ctx context.Context, looker top.Looker, opts *topOptions) error {
-	use, err := sampleTwice(ctx, looker)
+func (a *app) topWatch(ctx context.Context, sample sampleFunc, opts *topOptions) error {
+	use, err := sampleTwice(ctx, sample)
 	for {
 		if errors.Is(context.Cause(ctx), failure.ErrInterrupted) {
 			return command.ExitStatus(failure.CodeInterrupted) // normal way to quit; print no error
@@ -131,18 +147,18 @@ func (a *app) topWatch(ctx context.Context, looker top.Looker, opts *topOptions)
 		if opts.output.Value == command.FormatJSON {
 			err = json.NewEncoder(a.Streams.Out).Encode(use)
 		} else {
-			_, err = fmt.Fprintln(a.Streams.Out, strings.Join(topLines(use), "\n")+"\n")
+			_, err = fmt.Fprintln(a.Streams.Out, strings.Join(opts.lines(use, command.Width), "\n")+"\n")
 		}
 		if err != nil {
 			return fmt.Errorf("writing output: %w", err)
 		}
 		wait.For(ctx, opts.every)
-		use, err = looker.Look(ctx)
+		use, err = sample(ctx)
 	}
 }
 
 // topLive refreshes a full-screen table until the user quits.
-func (a *app) topLive(ctx context.Context, looker top.Looker, every time.Duration) error {
+func (a *app) topLive(ctx context.Context, sample sampleFunc, opts *topOptions) error {
 	out, ok := a.Streams.Out.(*os.File)
 	if !ok {
 		return errors.New("stdout is not a terminal")
@@ -153,7 +169,7 @@ func (a *app) topLive(ctx context.Context, looker top.Looker, every time.Duratio
 	defer page.close()
 	next := top.FirstLook // the first sample has no CPU usage
 	for {
-		use, err := looker.Look(ctx)
+		use, err := sample(ctx)
 		var gone *cluster.NotFoundError
 		switch {
 		case errors.Is(context.Cause(ctx), failure.ErrInterrupted):
@@ -163,7 +179,8 @@ func (a *app) topLive(ctx context.Context, looker top.Looker, every time.Duratio
 		case err != nil:
 			page.draw([]string{"cannot get stats from the container engine: " + err.Error()})
 		default:
-			page.draw(append(topLines(use), "", "Press q to quit"))
+			columns, _ := command.TerminalSize(page.out)
+			page.draw(append(opts.lines(use, columns), "", "Press q to quit"))
 		}
 		select {
 		case <-quit:
@@ -172,7 +189,7 @@ func (a *app) topLive(ctx context.Context, looker top.Looker, every time.Duratio
 			return command.ExitStatus(failure.CodeInterrupted)
 		case <-time.After(next):
 		}
-		next = every
+		next = opts.every
 	}
 }
 
@@ -201,30 +218,43 @@ func (a *app) keys() (quit <-chan struct{}, restore func()) {
 	return pressed, func() { _ = term.Restore(int(in.Fd()), state) } // fails only if the terminal is gone
 }
 
-// topLines returns the cluster summary line followed by the node table.
-func topLines(u *top.Use) []string {
-	t := command.Table{Head: []string{"NODE", "STATE", "CPU", "MEMORY", "PODS", "LIMIT", "ROLE", "RUNTIME", "CONDITIONS"}}
-	for _, n := range u.Nodes {
-		row := []string{n.Name, topState(n), "-", "-", "-", "-", n.Role, command.OrDash(n.Runtime), command.OrDash(strings.Join(n.Conditions, ","))}
-		if n.MemoryLimit > 0 {
-			row[2], row[3], row[5] = fmt.Sprintf("%.2f", n.CPU), mebibytes(n.Memory), mebibytes(n.MemoryLimit)
-		}
-		if n.Pods != nil {
-			row[4] = fmt.Sprint(*n.Pods)
-		}
-		if n.Problem != "" {
-			row[8] = n.Problem
-		}
-		t.Rows = append(t.Rows, row)
-	}
-	var text strings.Builder
-	_ = t.Print(&text) // writes to a strings.Builder cannot fail
+// lines returns the cluster summary line followed by the node table, fitted to width unless the
+// format is wide.
+func (o *topOptions) lines(u *top.Use, width int) []string {
 	lines := []string{fmt.Sprintf("%s: %.2f of %d CPUs, %s of %s, at %s", u.Cluster, u.CPU, u.CPUs,
 		mebibytes(u.Memory), mebibytes(u.HostMemory), u.Time.Format(time.TimeOnly))}
 	if u.Problem != "" {
 		lines = append(lines, encode.TerminalLine(u.Problem))
 	}
-	return append(lines, strings.Split(strings.TrimRight(text.String(), "\n"), "\n")...)
+	t := nodeTable(u.Nodes)
+	if o.output.Value != command.FormatWide {
+		t = t.Fit(width)
+	}
+	return append(lines, t.Lines()...)
+}
+
+func nodeTable(nodes []top.NodeUse) command.Table {
+	t := command.Table{
+		Head:     []string{"NODE", "STATE", "CPU", "MEMORY", "PODS", "LIMIT", "ROLE", "RUNTIME", "FAULT", "CONDITIONS"},
+		Optional: []string{"ROLE", "LIMIT", "RUNTIME", "PODS"},
+	}
+	for _, n := range nodes {
+		cpu, memory, limit, pods := "-", "-", "-", "-"
+		if n.MemoryLimit > 0 {
+			cpu, memory, limit = fmt.Sprintf("%.2f", n.CPU), mebibytes(n.Memory), mebibytes(n.MemoryLimit)
+		}
+		if n.Pods != nil {
+			pods = fmt.Sprint(*n.Pods)
+		}
+		t.Rows = append(t.Rows, []string{
+			n.Name, topState(n), cpu, memory, pods, limit, n.Role, command.OrDash(n.Runtime),
+			command.OrDash(strings.Join(n.Faults, ",")), cmp.Or(n.Problem, strings.Join(n.Conditions, ","), "-"),
+		})
+	}
+	if !slices.ContainsFunc(nodes, func(n top.NodeUse) bool { return len(n.Faults) > 0 }) {
+		return t.Without("FAULT")
+	}
+	return t
 }
 
 // topState returns the value of a node's STATE column.

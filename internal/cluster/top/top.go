@@ -37,6 +37,8 @@ type NodeUse struct {
 	// "MemoryPressure", and the reason why the node is not Ready.
 	Ready      string   `json:"ready"`
 	Conditions []string `json:"conditions,omitempty"`
+	// Faults lists the kinds of the active faults. The caller fills it in.
+	Faults []string `json:"faults,omitempty"`
 	// Problem is the error from reading the machine's usage, if any.
 	Problem string `json:"problem,omitempty"`
 }

@@ -1,0 +1,116 @@
+package cli
+
+import (
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kluster-project/kluster/internal/cli/command"
+)
+
+// aliases lists the other names of commands. A key is either a command's path, or a name that
+// applies to every command of that name.
+var aliases = map[string][]string{
+	"list":      {"ls"},
+	"delete":    {"remove", "rm"},
+	"remove":    {"delete", "rm"},
+	"uninstall": {"remove", "delete", "rm"},
+	"clear":     {"remove", "delete", "rm"},
+	"add":       {"create"},
+	"save":      {"create"},
+	"install":   {"add"},
+	"inspect":   {"describe", "show"},
+	"resume":    {"unpause"},
+
+	"registry create":  {"add"},
+	"build node-image": {"image"},
+
+	"addon":    {"addons"},
+	"bundle":   {"bundles"},
+	"fault":    {"faults"},
+	"node":     {"nodes"},
+	"port":     {"ports"},
+	"registry": {"registries"},
+	"runtime":  {"runtimes"},
+	"snapshot": {"snapshots"},
+
+	"clusters": {"cluster"},
+	"images":   {"image"},
+	"nodes":    {"node"},
+	"versions": {"version"},
+}
+
+// addAliases adds the command aliases to cmd and its subcommands, and accepts kind's --name for
+// --cluster wherever --name has no other meaning.
+func addAliases(cmd *cobra.Command) {
+	for _, key := range []string{cmd.Name(), pathOf(cmd)} {
+		if names, ok := aliases[key]; ok {
+			cmd.Aliases = names
+		}
+	}
+	command.AliasFlag(cmd, "name", "cluster")
+	for _, child := range cmd.Commands() {
+		addAliases(child)
+	}
+}
+
+// pathOf returns cmd's path without "kluster", such as "node add".
+func pathOf(cmd *cobra.Command) string {
+	_, path, _ := strings.Cut(cmd.CommandPath(), " ")
+	return path
+}
+
+const clusterArgHelp = "\n\nNAME defaults to the only cluster, or to the cluster of the current kubeconfig context."
+
+// addClusterArg lets cmd select a cluster with either an optional NAME argument or --cluster.
+func (a *app) addClusterArg(cmd *cobra.Command, name *string) {
+	cmd.Args = clusterArg(name)
+	cmd.ValidArgsFunction = a.ClusterNames
+	cmd.Flags().StringVar(name, "cluster", "", "cluster name (same as NAME)")
+	command.AliasFlag(cmd, "name", "cluster")
+	command.Complete(cmd, "cluster", a.ClusterNames)
+}
+
+// clusterArg stores the optional NAME argument in name, unless a flag has set a different name.
+func clusterArg(name *string) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		if err := command.AtMost(1)(cmd, args); err != nil || len(args) == 0 {
+			return err
+		}
+		switch {
+		case args[0] == "":
+			return emptyClusterName(cmd)
+		case *name != "" && *name != args[0]:
+			return command.UsageError(cmd, "conflicting cluster names %q and %q", *name, args[0])
+		}
+		*name = args[0]
+		return nil
+	}
+}
+
+// emptyClusterName keeps an unset shell variable from selecting the default cluster.
+func emptyClusterName(cmd *cobra.Command) error {
+	return command.UsageError(cmd, "the cluster name must not be empty")
+}
+
+// clusterWord drops a leading "cluster" argument, as in "kind create cluster", and passes the other
+// arguments to check.
+func clusterWord(check cobra.PositionalArgs) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		if len(args) > 0 && args[0] == "cluster" {
+			args = args[1:]
+		}
+		return check(cmd, args)
+	}
+}
+
+// notAGroup keeps "kluster create registry" from creating a cluster named "registry".
+func notAGroup(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return nil
+	}
+	if meant, rest, err := cmd.Root().Find([]string{args[0], cmd.Name()}); err == nil && len(rest) == 0 {
+		return command.UsageError(cmd, "%q is a command; did you mean %q? To use it as a cluster name, specify --name %[1]s", args[0], meant.CommandPath())
+	}
+	return nil
+}

@@ -1,0 +1,46 @@
+package command
+
+import (
+	"context"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
+)
+
+// AddKubeconfig adds the --kubeconfig flag.
+func AddKubeconfig(cmd *cobra.Command, file *string) {
+	cmd.Flags().StringVar(file, "kubeconfig", "", "kubeconfig `FILE` to update (default: $KUBECONFIG or ~/.kube/config)")
+}
+
+// ExportKubeconfig merges a cluster's admin credentials into file, or into the user's kubeconfig if
+// file is empty, and switches to the cluster's context. It returns the name of the context.
+func (a *App) ExportKubeconfig(ctx context.Context, name, file string, internal bool) (string, error) {
+	env, err := a.Env(ctx)
+	if err != nil {
+		return "", err
+	}
+	machines, facts, err := env.MachinesOf(ctx, name)
+	if err != nil {
+		return "", err
+	}
+	conf, err := env.Kubeconfig(ctx, name, internal)
+	if err != nil {
+		return "", err
+	}
+	// The creation ID lets "kluster delete" recognize and remove the entry.
+	if conf, err = kubeconfig.Mark(conf, machines[0].Labels[nodespec.LabelCreation]); err != nil {
+		return "", err
+	}
+	path, err := kubeconfig.Path(file, os.Getenv)
+	if err != nil {
+		return "", err
+	}
+	warning, err := kubeconfig.Merge(ctx, path, conf)
+	if warning != "" {
+		a.Reporter().Note("WARNING: %s", warning)
+	}
+	return env.ContextOf(facts.Naming, name), err
+}

@@ -1,0 +1,118 @@
+package command
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/kluster-project/kluster/internal/base/encode"
+)
+
+// Width is the number of terminal columns that tables and help must fit in.
+const Width = 100
+
+const (
+	columnGap = 3
+	// minWrapWidth keeps a wrapped column readable when the other columns leave it no room.
+	minWrapWidth = 18
+)
+
+// Table is the output of -o table and -o wide. -o name prints only its first column.
+type Table struct {
+	Head []string
+	Rows [][]string
+	// Optional lists the headers of the columns that Fit may omit, least important first.
+	Optional []string
+}
+
+// Print writes the table to w, fitted to Width.
+func (t Table) Print(w io.Writer) error { return printLines(w, t.Fit(Width).Lines()) }
+
+// Names returns the first column.
+func (t Table) Names() []string {
+	names := make([]string, 0, len(t.Rows))
+	for _, row := range t.Rows {
+		names = append(names, row[0])
+	}
+	return names
+}
+
+// Lines returns the header and the rows with aligned columns.
+func (t Table) Lines() []string {
+	widths, _ := t.widths()
+	var lines []string
+	for _, row := range append([][]string{t.Head}, t.Rows...) {
+		var line strings.Builder
+		for i, cell := range row {
+			fmt.Fprintf(&line, "%-*s", widths[i]+columnGap, encode.TerminalLine(cell))
+		}
+		lines = append(lines, strings.TrimRight(line.String(), " "))
+	}
+	return lines
+}
+
+// Fit narrows the table to width. It omits optional columns as needed, and then wraps the widest
+// column. It never truncates or splits a word, so very long names can still exceed width.
+func (t Table) Fit(width int) Table {
+	for _, header := range t.Optional {
+		if _, total := t.widths(); total > width {
+			t = t.Without(header)
+		}
+	}
+	widths, total := t.widths()
+	if total <= width {
+		return t
+	}
+	widest := slices.Index(widths, slices.Max(widths))
+	wrapped := Table{Head: t.Head}
+	for _, row := range t.Rows {
+		row = slices.Clone(row)
+		for _, line := range wrap(encode.TerminalLine(row[widest]), max(widths[widest]-(total-width), minWrapWidth)) {
+			row[widest] = line
+			wrapped.Rows = append(wrapped.Rows, row)
+			row = make([]string, len(row))
+		}
+	}
+	return wrapped
+}
+
+// Without returns a copy of the table without the column that has the given header.
+func (t Table) Without(header string) Table {
+	i := slices.Index(t.Head, header)
+	narrow := Table{Head: slices.Concat(t.Head[:i], t.Head[i+1:]), Optional: t.Optional}
+	for _, row := range t.Rows {
+		narrow.Rows = append(narrow.Rows, slices.Concat(row[:i], row[i+1:]))
+	}
+	return narrow
+}
+
+// widths returns the width of each column and of the whole table.
+func (t Table) widths() (widths []int, total int) {
+	for i, header := range t.Head {
+		width := len(header)
+		for _, row := range t.Rows {
+			width = max(width, utf8.RuneCountInString(encode.TerminalLine(row[i])))
+		}
+		widths, total = append(widths, width), total+width+columnGap
+	}
+	return widths, total - columnGap
+}
+
+// wrap splits text into lines of at most width bytes, after a space or comma. It prefers to split
+// after a colon in the second half of a line, to keep a suggested command in one piece.
+func wrap(text string, width int) (lines []string) {
+	for len(text) > width {
+		end := strings.LastIndex(text[:width+1], ": ") + 1
+		if end < width/2 {
+			end = cmp.Or(strings.LastIndexAny(text[:width], " ,")+1, strings.IndexAny(text, " ,")+1)
+		}
+		if end == 0 {
+			break
+		}
+		lines, text = append(lines, strings.TrimSpace(text[:end])), strings.TrimSpace(text[end:])
+	}
+	return append(lines, text)
+}
