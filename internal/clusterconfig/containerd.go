@@ -2,6 +2,7 @@ package clusterconfig
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -79,11 +80,11 @@ func containerdPatches(texts []patchText, p *problems) []string {
 	var list []tomlPatch
 	newest := int64(0)
 	for _, t := range texts {
-		patch, ok := readTOMLPatch(t, p)
-		if ok {
-			list = append(list, patch)
-			newest = max(newest, patch.version)
+		patch, err := readTOMLPatch(t, p)
+		if err != nil {
+			p.add(t.field, "", "%v", err)
 		}
+		list, newest = append(list, patch), max(newest, patch.version)
 	}
 	var out []string
 	for _, patch := range list {
@@ -94,43 +95,40 @@ func containerdPatches(texts []patchText, p *problems) []string {
 	return out
 }
 
-func readTOMLPatch(t patchText, p *problems) (tomlPatch, bool) {
+// readTOMLPatch returns an empty patch if t is invalid. It records problems that have a hint in p,
+// and returns the others.
+func readTOMLPatch(t patchText, p *problems) (tomlPatch, error) {
 	if err := p.spent.checkTOMLText(t.text); err != nil {
-		p.add(t.field, "", "%v", err)
-		return tomlPatch{}, false
+		return tomlPatch{}, err
 	}
 	var doc table
 	if err := toml.Unmarshal([]byte(t.text), &doc); err != nil {
-		var at *toml.DecodeError
-		if errors.As(err, &at) {
+		if at, ok := errors.AsType[*toml.DecodeError](err); ok {
 			row, column := at.Position()
-			p.add(t.field, "", "invalid TOML at line %d, column %d of the patch: %s", row, column, strings.TrimPrefix(err.Error(), "toml: "))
-		} else {
-			p.add(t.field, "", "invalid TOML: %v", err)
+			return tomlPatch{}, fmt.Errorf("invalid TOML at line %d, column %d of the patch: %s", row, column, strings.TrimPrefix(err.Error(), "toml: "))
 		}
-		return tomlPatch{}, false
+		return tomlPatch{}, fmt.Errorf("invalid TOML: %w", err)
 	}
 	if err := p.spent.checkTOML(doc, 0); err != nil {
-		p.add(t.field, "", "%v", err)
-		return tomlPatch{}, false
+		return tomlPatch{}, err
 	}
 	version, _ := doc["version"].(int64)
 	if version > 3 {
 		p.add(t.field, "rewrite the patch for version 3", "containerd configuration version %d is not supported", version)
-		return tomlPatch{}, false
+		return tomlPatch{}, nil
 	}
 	delete(doc, "version")
 	upgradeTOML(doc)
 	plugins, _ := doc["plugins"].(table)
 	images, _ := plugins[criImages].(table)
 	if s, ok := images["snapshotter"].(string); ok && !takesSnapshotter(s, t.field, p) {
-		return tomlPatch{}, false
+		return tomlPatch{}, nil
 	}
 	text, err := toml.Marshal(doc)
 	if err != nil {
-		p.add(t.field, "", "invalid patch: %v", err)
+		return tomlPatch{}, fmt.Errorf("invalid patch: %w", err)
 	}
-	return tomlPatch{version, string(text)}, err == nil
+	return tomlPatch{version, string(text)}, nil
 }
 
 // nodeSnapshotter is the snapshotter for which the preloaded images are unpacked.

@@ -3,6 +3,7 @@ package clusterconfig
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strconv"
@@ -75,9 +76,9 @@ func decodeStruct(n *yaml.Node, v reflect.Value, path string, p *problems) {
 	eachPair(n, path, p, func(key string, at position, value *yaml.Node) {
 		field := child(path, key)
 		p.at[field] = at
-		i, ok := fields.index[key]
+		i, ok := fields[key]
 		if !ok {
-			p.add(field, nearestOrAll(key, fields.names), "unknown field")
+			p.add(field, nearestOrAll(key, slices.Sorted(maps.Keys(fields))), "unknown field")
 			return
 		}
 		decodeValue(value, v.Field(i), field, p)
@@ -170,20 +171,14 @@ func shorten(s string) string {
 	return s
 }
 
-type fieldSet struct {
-	index map[string]int
-	names []string
-}
-
-func fieldsOf(t reflect.Type) fieldSet {
-	f := fieldSet{index: map[string]int{}}
+// fieldsOf maps the JSON name of each field of a struct to its index.
+func fieldsOf(t reflect.Type) map[string]int {
+	fields := map[string]int{}
 	for i := range t.NumField() {
 		name, _, _ := strings.Cut(t.Field(i).Tag.Get("json"), ",")
-		f.index[name] = i
-		f.names = append(f.names, name)
+		fields[name] = i
 	}
-	slices.Sort(f.names)
-	return f
+	return fields
 }
 
 // child returns the path of a field in a mapping.

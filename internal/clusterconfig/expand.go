@@ -139,8 +139,5 @@ func kindName(n *yaml.Node) string {
 	names := map[string]string{
 		"!!str": "string", "!!int": "number", "!!float": "number", "!!bool": "boolean", "!!null": "null",
 	}
-	if name, ok := names[n.ShortTag()]; ok {
-		return name
-	}
-	return n.ShortTag()
+	return cmp.Or(names[n.ShortTag()], n.ShortTag())
 }

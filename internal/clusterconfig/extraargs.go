@@ -27,12 +27,10 @@ func normalise(doc kubePatch, field string, p *problems) bool {
 		return true
 	}
 	for _, path := range obsolete[doc.kind] {
-		parent, key := doc.node, path
-		if head, tail, ok := strings.Cut(path, "."); ok {
-			parent, key = get(doc.node, head), tail
-		}
-		if parent != nil && parent.Kind == yaml.MappingNode {
-			remove(parent, key)
+		if parent, key, nested := strings.Cut(path, "."); nested {
+			remove(get(doc.node, parent), key)
+		} else {
+			remove(doc.node, path)
 		}
 	}
 	return normaliseArgs(doc.node, field, p)

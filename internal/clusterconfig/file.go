@@ -1,6 +1,7 @@
 package clusterconfig
 
 import (
+	"cmp"
 	"errors"
 	"reflect"
 	"slices"
@@ -33,19 +34,12 @@ func (c *Cluster) File() (v1alpha1.Cluster, error) {
 
 // appendNode appends n, or increments the last entry's count if the two are identical.
 func appendNode(nodes []v1alpha1.Node, n v1alpha1.Node) []v1alpha1.Node {
-	if len(nodes) == 0 {
-		return append(nodes, n)
-	}
-	last := &nodes[len(nodes)-1]
-	count := 1
-	if last.Count != nil {
-		count = *last.Count
-	}
-	n.Count = last.Count
-	if reflect.DeepEqual(*last, n) {
-		count++
-		last.Count = &count
-		return nodes
+	if len(nodes) > 0 {
+		last := &nodes[len(nodes)-1]
+		if n.Count = last.Count; reflect.DeepEqual(*last, n) {
+			last.Count = new(*cmp.Or(last.Count, new(1)) + 1)
+			return nodes
+		}
 	}
 	n.Count = nil
 	return append(nodes, n)

@@ -47,14 +47,13 @@ func readOperation(n *yaml.Node) (op operation, complaint string) {
 	if n.Kind != yaml.MappingNode {
 		return op, "must be a mapping, not a " + kindName(n)
 	}
-	name := get(n, "op")
-	if isNull(name) || !slices.Contains(operationNames, name.Value) {
+	op = operation{op: scalar(n, "op"), value: get(n, "value")}
+	if !slices.Contains(operationNames, op.op) {
 		return op, "must set op to " + alternatives(operationNames)
 	}
-	op = operation{op: name.Value, value: get(n, "value")}
-	path, okPath := pointer(get(n, "path"))
-	from, okFrom := pointer(get(n, "from"))
-	op.path, op.from = path, from
+	var okPath, okFrom bool
+	op.path, okPath = pointer(get(n, "path"))
+	op.from, okFrom = pointer(get(n, "from"))
 	switch {
 	case !okPath:
 		return op, `must have a path that starts with "/"`

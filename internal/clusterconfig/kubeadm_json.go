@@ -1,6 +1,7 @@
 package clusterconfig
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 
@@ -49,11 +50,7 @@ func kubeadmJSONPatches(specs []kindJSON6902, field string, p *problems) []JSON6
 func readJSONPatch(spec kindJSON6902, field string, p *problems) (jsonPatch, bool) {
 	apiVersion := ""
 	if spec.Version != "" {
-		group := spec.Group
-		if group == "" {
-			group = patchKinds[spec.Kind].group
-		}
-		apiVersion = group + "/" + spec.Version
+		apiVersion = cmp.Or(spec.Group, patchKinds[spec.Kind].group) + "/" + spec.Version
 	}
 	age, ok := patchTarget(spec.Kind, apiVersion, field, p)
 	if !ok {

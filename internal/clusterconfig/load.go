@@ -50,13 +50,12 @@ func ReadFile(path string, stdin io.Reader) (name string, data []byte, err error
 
 func unreadable(name string, err error) error {
 	message, hint := "cannot be read: "+err.Error(), ""
-	var path *fs.PathError
-	switch {
+	switch path, isPathError := errors.AsType[*fs.PathError](err); {
 	case errors.Is(err, syscall.EISDIR):
 		message, hint = "is a directory, not a configuration file", "pass the path of a file"
 	case errors.Is(err, fs.ErrNotExist):
 		message = "no such file"
-	case errors.As(err, &path):
+	case isPathError:
 		message = "cannot be read: " + path.Err.Error()
 	}
 	return &Invalid{Problems: []Problem{{File: name, Message: message, Hint: hint}}}

@@ -50,16 +50,12 @@ func wrongEndpoint(text string) (complaint, hint string) {
 
 // credentials validates registries.credentials and returns it sorted, without duplicates.
 func credentials(w *wish, p *problems) []string {
-	var all []string
 	for i, name := range w.Registries.Credentials {
-		complaint, hint := wrongCredentials(name)
-		if complaint != "" {
+		if complaint, hint := wrongCredentials(name); complaint != "" {
 			p.add(item("registries.credentials", i), hint, "%s", complaint)
 		}
-		all = append(all, name)
 	}
-	slices.Sort(all)
-	return slices.Compact(all)
+	return slices.Compact(slices.Sorted(slices.Values(w.Registries.Credentials)))
 }
 
 func wrongCredentials(name string) (complaint, hint string) {

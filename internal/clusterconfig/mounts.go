@@ -21,10 +21,8 @@ func mounts(w *wish, specs []v1alpha1.Mount, field string, o Options, p *problem
 		if slices.ContainsFunc(out, func(o Mount) bool { return o.ContainerPath == target }) {
 			p.add(at+".containerPath", "", "duplicate mount path %s", shorten(target))
 		}
-		out = append(out, Mount{
-			HostPath: hostPath(w, m.HostPath, at+".hostPath", o, p), ContainerPath: target,
-			ReadOnly: m.ReadOnly, SELinuxRelabel: m.SELinuxRelabel, Propagation: m.Propagation,
-		})
+		m.HostPath, m.ContainerPath = hostPath(w, m.HostPath, at+".hostPath", o, p), target
+		out = append(out, Mount(m))
 	}
 	return out
 }

@@ -79,11 +79,10 @@ func taints(specs []v1alpha1.Taint, field string, p *problems) []Taint {
 		if !slices.Contains(taintEffects, t.Effect) {
 			p.add(at+".effect", nearestOrAll(t.Effect, taintEffects), "unknown taint effect %q", shorten(t.Effect))
 		}
-		taint := Taint{Key: t.Key, Value: t.Value, Effect: t.Effect}
 		if slices.ContainsFunc(out, func(o Taint) bool { return o.Key == t.Key && o.Effect == t.Effect }) {
 			p.add(at, "", "duplicate taint %s:%s", t.Key, t.Effect)
 		}
-		out = append(out, taint)
+		out = append(out, Taint(t))
 	}
 	return out
 }

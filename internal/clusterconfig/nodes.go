@@ -58,17 +58,13 @@ func checkCounts(controlPlanes, workers int, p *problems) {
 func schedule(nodes []Node, open bool) {
 	for i := range nodes {
 		n := &nodes[i]
-		if n.Role != nodespec.RoleControlPlane {
-			continue
-		}
-		if n.Taints == nil && !open {
+		isControlPlane := n.Role == nodespec.RoleControlPlane
+		if isControlPlane && n.Taints == nil && !open {
 			n.Taints = []Taint{controlPlaneTaint}
 		}
-		n.KeepExcludeLB = slices.Contains(n.Taints, controlPlaneTaint)
-	}
-	for i := range nodes {
-		if len(nodes[i].Taints) == 0 {
-			nodes[i].Taints = nil
+		n.KeepExcludeLB = isControlPlane && slices.Contains(n.Taints, controlPlaneTaint)
+		if len(n.Taints) == 0 {
+			n.Taints = nil
 		}
 	}
 }

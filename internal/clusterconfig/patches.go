@@ -43,14 +43,8 @@ func readKubePatch(n *yaml.Node, field string, p *problems) (kubePatch, bool) {
 		p.add(field, "", "must be a mapping, not a %s", kindName(n))
 		return kubePatch{}, false
 	}
-	kind, apiVersion := "", ""
-	if k := get(n, "kind"); !isNull(k) {
-		kind = k.Value
-	}
-	if v := get(n, "apiVersion"); !isNull(v) {
-		apiVersion = v.Value
-	}
-	age, ok := patchTarget(kind, apiVersion, field, p)
+	kind := scalar(n, "kind")
+	age, ok := patchTarget(kind, scalar(n, "apiVersion"), field, p)
 	return kubePatch{kind: kind, age: age, node: n}, ok
 }
 
@@ -68,10 +62,8 @@ func patchTarget(kind, apiVersion, field string, p *problems) (age int, ok bool)
 	if apiVersion == "" {
 		return -1, true
 	}
-	for i, v := range known.versions {
-		if known.group+"/"+v == apiVersion {
-			return i, true
-		}
+	if i := slices.IndexFunc(known.versions, func(v string) bool { return known.group+"/"+v == apiVersion }); i >= 0 {
+		return i, true
 	}
 	p.add(field, "use "+known.newest()+", or omit it", "%s does not support apiVersion %s", kind, quote(apiVersion))
 	return 0, false

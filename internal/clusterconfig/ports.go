@@ -1,9 +1,9 @@
 package clusterconfig
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
@@ -18,10 +18,7 @@ func ports(w *wish, specs []v1alpha1.PortMapping, field string, p *problems) []P
 		if m.ContainerPort < 1 || m.ContainerPort > 65535 {
 			p.add(at+".containerPort", "", "must be from 1 to 65535, not %d", m.ContainerPort)
 		}
-		protocol := strings.ToUpper(m.Protocol)
-		if protocol == "" {
-			protocol = "TCP"
-		}
+		protocol := cmp.Or(strings.ToUpper(m.Protocol), "TCP")
 		if !slices.Contains(protocols, protocol) {
 			p.add(at+".protocol", nearestOrAll(m.Protocol, protocols), "unknown protocol %q", shorten(m.Protocol))
 		}
@@ -102,7 +99,7 @@ func checkHostPorts(w *wish, c *Cluster, p *problems) {
 		for j, m := range ports(w, spec.ExtraPortMappings, field, &quiet) {
 			take(binding{item(field, j) + ".hostPort", m.ListenAddress, m.HostPort, m.Protocol})
 			if spec.Count != nil && *spec.Count > 1 && m.HostPort != 0 {
-				p.add(item(field, j)+".hostPort", "omit hostPort, or list the nodes separately", "%s nodes cannot share host port %d", strconv.Itoa(*spec.Count), m.HostPort)
+				p.add(item(field, j)+".hostPort", "omit hostPort, or list the nodes separately", "%d nodes cannot share host port %d", *spec.Count, m.HostPort)
 			}
 		}
 	}

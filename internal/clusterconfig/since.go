@@ -59,22 +59,6 @@ func usesV1beta4(c *Cluster) string {
 	return ""
 }
 
-// pastRuntime returns an error if a node's Kubernetes version no longer supports its container
-// runtime.
-func (c *Cluster) pastRuntime() error {
-	for _, n := range c.Nodes {
-		runtime, unknown := cri.Get(n.Runtime)
-		version := cmp.Or(n.KubernetesVersion, c.KubernetesVersion)
-		if unknown != nil || version == "" { // checked elsewhere
-			continue
-		}
-		if err := runtime.Fits(version); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // Lacking returns a problem for each setting that the cluster's Kubernetes version does not
 // support.
 func (c *Cluster) Lacking() []Problem {
@@ -91,8 +75,16 @@ func (c *Cluster) Lacking() []Problem {
 			lacks(s.version, s.field, s.what)
 		}
 	}
-	if err := c.pastRuntime(); err != nil {
-		list = append(list, Problem{Field: "runtime", Message: err.Error()})
+	for _, n := range c.Nodes {
+		runtime, unknown := cri.Get(n.Runtime)
+		version := cmp.Or(n.KubernetesVersion, c.KubernetesVersion)
+		if unknown != nil || version == "" { // checked elsewhere
+			continue
+		}
+		if err := runtime.Fits(version); err != nil {
+			list = append(list, Problem{Field: "runtime", Message: err.Error()})
+			break
+		}
 	}
 	if field := usesV1beta4(c); field != "" {
 		lacks("v1.31", "patches", field)

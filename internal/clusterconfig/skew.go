@@ -2,11 +2,14 @@ package clusterconfig
 
 import (
 	"fmt"
+	"strconv"
+	"strings"
 
-	"k8s.io/apimachinery/pkg/util/version"
+	"golang.org/x/mod/semver"
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/kubeversion"
 )
 
 // maxSkew is the number of minor versions by which a kubelet may lag behind the API server.
@@ -14,21 +17,22 @@ const maxSkew = 3
 
 // CheckSkew checks a kubelet and an API server version against the Kubernetes version skew policy.
 func CheckSkew(kubelet, apiserver string) error {
-	k, err := version.ParseSemantic(kubelet)
-	if err != nil {
-		return fmt.Errorf("invalid Kubernetes version: %w", err)
-	}
-	a, err := version.ParseSemantic(apiserver)
-	if err != nil {
-		return fmt.Errorf("invalid Kubernetes version: %w", err)
-	}
+	k, a := kubeversion.Normalize(kubelet), kubeversion.Normalize(apiserver)
 	switch {
-	case a.LessThan(k):
+	case !semver.IsValid(k) || !semver.IsValid(a):
+		return fmt.Errorf("invalid Kubernetes version: cannot compare kubelet %q with cluster version %q", kubelet, apiserver)
+	case semver.Compare(k, a) > 0:
 		return fmt.Errorf("kubelet %s is newer than the cluster version %s", kubelet, apiserver)
-	case a.Major() != k.Major() || a.Minor() > k.Minor()+maxSkew:
+	case semver.Major(k) != semver.Major(a) || minor(a) > minor(k)+maxSkew:
 		return fmt.Errorf("kubelet %s is more than %d minor versions older than the cluster version %s", kubelet, maxSkew, apiserver)
 	}
 	return nil
+}
+
+// minor returns the minor number of a valid version.
+func minor(version string) int {
+	n, _ := strconv.Atoi(strings.TrimPrefix(semver.MajorMinor(version), semver.Major(version)+"."))
+	return n
 }
 
 // kubeletVersion returns a node's kubelet version, or "" if it is the cluster's version.

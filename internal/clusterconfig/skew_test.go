@@ -8,6 +8,7 @@ import (
 func TestCheckSkew(t *testing.T) {
 	for kubelet, ok := range map[string]bool{
 		"v1.36.3": true, "v1.36.2": true, "v1.33.13": true, "v1.32.13": false, "v1.36.4": false, "v1.37.0": false, "what": false,
+		"v1.36.0-alpha.1.23+0123456789abcd": true, "v1.36.3+kluster": true, "v1.36.3-rc.1": true, "1.36.1": true, "v2.36.0": false,
 	} {
 		if err := CheckSkew(kubelet, "v1.36.3"); (err == nil) != ok {
 			t.Errorf("%s: %v", kubelet, err)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	yaml "go.yaml.in/yaml/v4"
@@ -50,10 +51,8 @@ func (s *spent) parseYAML(data []byte) ([]*yaml.Node, error) {
 }
 
 func syntaxError(err error) error {
-	var load *yaml.LoadError
-	if errors.As(err, &load) {
-		at := position{load.Mark.Line, load.Mark.Column}
-		return &yamlError{at, "not valid YAML: " + load.Message}
+	if load, ok := errors.AsType[*yaml.LoadError](err); ok {
+		return &yamlError{position{load.Mark.Line, load.Mark.Column}, "not valid YAML: " + load.Message}
 	}
 	return &yamlError{message: "not valid " + strings.Replace(err.Error(), "yaml:", "YAML:", 1)}
 }
@@ -63,37 +62,45 @@ func encodeYAML(n *yaml.Node) string {
 	return string(text)
 }
 
+// valueIndex returns the index in n.Content of the value of a mapping's key, or -1.
+func valueIndex(n *yaml.Node, key string) int {
+	for i := 1; n != nil && n.Kind == yaml.MappingNode && i < len(n.Content); i += 2 {
+		if n.Content[i-1].Value == key {
+			return i
+		}
+	}
+	return -1
+}
+
 // get returns the value of a mapping's key, or nil.
 func get(n *yaml.Node, key string) *yaml.Node {
-	if n == nil || n.Kind != yaml.MappingNode {
-		return nil
-	}
-	for i := 0; i+1 < len(n.Content); i += 2 {
-		if n.Content[i].Value == key {
-			return n.Content[i+1]
-		}
+	if i := valueIndex(n, key); i >= 0 {
+		return n.Content[i]
 	}
 	return nil
 }
 
+// scalar returns the text of a key's value, or "" if the value is missing, null or not a scalar.
+func scalar(n *yaml.Node, key string) string {
+	if value := get(n, key); !isNull(value) {
+		return value.Value
+	}
+	return ""
+}
+
 // set sets a key in a mapping. A new key is inserted first.
 func set(n *yaml.Node, key string, value *yaml.Node) {
-	for i := 0; i+1 < len(n.Content); i += 2 {
-		if n.Content[i].Value == key {
-			n.Content[i+1] = value
-			return
-		}
+	if i := valueIndex(n, key); i >= 0 {
+		n.Content[i] = value
+		return
 	}
 	n.Content = append([]*yaml.Node{text(key), value}, n.Content...)
 }
 
-// remove deletes a key from a mapping.
+// remove deletes a key if n is a mapping that has it.
 func remove(n *yaml.Node, key string) {
-	for i := 0; i+1 < len(n.Content); i += 2 {
-		if n.Content[i].Value == key {
-			n.Content = append(n.Content[:i:i], n.Content[i+2:]...)
-			return
-		}
+	if i := valueIndex(n, key); i >= 0 {
+		n.Content = slices.Concat(n.Content[:i-1], n.Content[i+1:])
 	}
 }
 

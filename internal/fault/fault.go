@@ -40,13 +40,6 @@ type injection struct {
 	machines []provider.Node // all machines in the cluster
 }
 
-// injectors maps each undo mechanism to its injection function. Each function returns once the
-// fault is in effect and rolls back on failure.
-var injectors = map[faultspec.Undo]func(*injection, context.Context) error{
-	faultspec.ByNode:  (*injection).inNodes,
-	faultspec.ByGuard: (*injection).underGuard,
-}
-
 // Inject injects a fault and returns once it is in effect. The fault is undone when it expires,
 // even if this process has exited. An unsupported fault is rejected without changing the cluster.
 func Inject(ctx context.Context, env *cluster.Env, name string, spec faultspec.Spec) (*faultspec.Active, error) {
@@ -81,7 +74,11 @@ func inject(ctx context.Context, env *cluster.Env, start guardStarter, name stri
 		ID: newFaultID(), Cluster: name, Kind: spec.Kind, Nodes: cluster.NodeNames(targets), Params: spec.Params,
 		Since: now, Until: now.Add(spec.For), Undo: info.Undo,
 	}}
-	if err := injectors[info.Undo](h, ctx); err != nil {
+	apply := h.inNodes // both return once the fault is in effect, and roll back on failure
+	if info.Undo == faultspec.ByGuard {
+		apply = h.underGuard
+	}
+	if err := apply(ctx); err != nil {
 		return nil, fmt.Errorf("fault %s: %w", h, err)
 	}
 	return &h.Active, nil
@@ -167,7 +164,7 @@ func List(ctx context.Context, env *cluster.Env, cluster string) ([]faultspec.Ac
 		return nil, err
 	}
 	inside, err := faultsInside(ctx, env, cluster)
-	all := append(guarded, uniqueFaults(inside)...)
+	all := append(guarded, inside...)
 	slices.SortStableFunc(all, func(a, b faultspec.Active) int { return a.Since.Compare(b.Since) })
 	return all, err
 }
@@ -198,7 +195,7 @@ func Clear(ctx context.Context, env *cluster.Env, cluster string, ids ...string)
 		return cleared, errors.Join(errs...)
 	}
 	inside, err := faultsInside(ctx, env, cluster)
-	more, failed := clearAll(ctx, env, uniqueFaults(inside), ids)
+	more, failed := clearAll(ctx, env, inside, ids)
 	return append(cleared, more...), errors.Join(slices.Concat(errs, failed, []error{err})...)
 }
 
@@ -210,7 +207,7 @@ func checkIDs(ctx context.Context, env *cluster.Env, name string, guarded []faul
 	}
 	inside, unseen := faultsInside(ctx, env, name)
 	var known []string
-	for _, a := range slices.Concat(guarded, uniqueFaults(inside)) {
+	for _, a := range slices.Concat(guarded, inside) {
 		known = append(known, a.ID)
 	}
 	for _, id := range ids {
@@ -242,19 +239,12 @@ func (e unknownFaultError) Hint() string {
 // onlyGuarded reports whether ids is non-empty and contains only guarded faults.
 func onlyGuarded(guarded []faultspec.Active, ids []string) bool {
 	return len(ids) > 0 && !slices.ContainsFunc(ids, func(id string) bool {
-		return !slices.ContainsFunc(guarded, func(a faultspec.Active) bool { return a.ID == id })
+		return !slices.ContainsFunc(guarded, hasID(id))
 	})
 }
 
-// uniqueFaults returns each fault once, even if several nodes reported it.
-func uniqueFaults(orders []faultspec.Order) []faultspec.Active {
-	var all []faultspec.Active
-	for _, o := range orders {
-		if !slices.ContainsFunc(all, func(a faultspec.Active) bool { return a.ID == o.ID }) {
-			all = append(all, o.Active)
-		}
-	}
-	return all
+func hasID(id string) func(faultspec.Active) bool {
+	return func(a faultspec.Active) bool { return a.ID == id }
 }
 
 // clearAll undoes the faults with the given IDs, or all faults if ids is empty.
@@ -323,7 +313,7 @@ func exists(ctx context.Context, env *cluster.Env, a faultspec.Active) (bool, er
 	// Skip unrelated nodes, which may hang for other reasons.
 	nodes = slices.DeleteFunc(nodes, func(n provider.Node) bool { return !mayHave(n, a) })
 	inside, err := faultsIn(ctx, env, nodes)
-	if slices.ContainsFunc(inside, func(o faultspec.Order) bool { return o.ID == a.ID }) {
+	if slices.ContainsFunc(inside, hasID(a.ID)) {
 		return true, nil
 	}
 	if err != nil {

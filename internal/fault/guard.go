@@ -97,20 +97,14 @@ func checkDuplicate(ctx context.Context, env *cluster.Env, a faultspec.Active) e
 	}
 	own := slices.IndexFunc(all, func(g cluster.GuardedFault) bool { return g.ID == a.ID })
 	for _, g := range all {
-		if g.ID == a.ID || g.Kind != a.Kind || !shareNode(g.Nodes, a.Nodes) {
-			continue
-		}
-		if own >= 0 && g.Later(all[own]) {
+		sharesNode := slices.ContainsFunc(g.Nodes, func(name string) bool { return slices.Contains(a.Nodes, name) })
+		if g.ID == a.ID || g.Kind != a.Kind || !sharesNode || own >= 0 && g.Later(all[own]) {
 			continue
 		}
 		return failure.New(fmt.Sprintf("fault %s (ID %s) is already active until %s; nothing was changed", g, g.ID, g.Until.Local().Format(time.TimeOnly)),
 			failure.Exit(failure.CodeHost), failure.Hint("clear it first: kluster fault clear %s", g.ID))
 	}
 	return nil
-}
-
-func shareNode(a, b []string) bool {
-	return slices.ContainsFunc(a, func(name string) bool { return slices.Contains(b, name) })
 }
 
 // Guard is the main function of a guard process. It reads a fault from order, records it and
@@ -124,10 +118,9 @@ func Guard(ctx context.Context, env *cluster.Env, order io.Reader, answers io.Wr
 		err = beginGuarded(ctx, env, g, answers)
 	}
 	if err != nil {
-		err = errors.Join(err, reply(answers, guardAnswer{Error: err.Error(), Code: failure.Code(err)}))
+		reply(answers, guardAnswer{Error: err.Error(), Code: failure.Code(err)})
 	}
-	err = errors.Join(err, answers.Close())
-	if err != nil {
+	if err := errors.Join(err, answers.Close()); err != nil {
 		return err
 	}
 	return endGuarded(ctx, env, g)
@@ -135,10 +128,7 @@ func Guard(ctx context.Context, env *cluster.Env, order io.Reader, answers io.Wr
 
 // reply sends an answer to the parent process. It ignores write errors because the parent may have
 // exited.
-func reply(answers io.Writer, a guardAnswer) error {
-	_ = json.NewEncoder(answers).Encode(a)
-	return nil
-}
+func reply(answers io.Writer, a guardAnswer) { _ = json.NewEncoder(answers).Encode(a) }
 
 // beginGuarded records a fault and then applies it. On failure it rolls back only the nodes that it
 // changed, because other nodes may be affected by another fault.
@@ -166,7 +156,7 @@ func beginGuarded(ctx context.Context, env *cluster.Env, g cluster.GuardedFault,
 		if err := checkDuplicate(ctx, env, g.Active); err != nil {
 			return err
 		}
-		_ = reply(answers, guardAnswer{State: guardArmed})
+		reply(answers, guardAnswer{State: guardArmed})
 		var errs []error
 		for _, id := range g.Targets {
 			errs = append(errs, apply(id))
@@ -182,7 +172,8 @@ func beginGuarded(ctx context.Context, env *cluster.Env, g cluster.GuardedFault,
 		g.Targets = hit
 		return errors.Join(err, env.UndoFault(undo, g))
 	}
-	return reply(answers, guardAnswer{State: guardHolds})
+	reply(answers, guardAnswer{State: guardHolds})
+	return nil
 }
 
 // endGuarded waits until the fault expires and then undoes it.

@@ -53,7 +53,7 @@ func (h *injection) sendOrders(ctx context.Context, act string, orders []faultsp
 	errs := make([]error, len(orders))
 	var group sync.WaitGroup
 	for i, o := range orders {
-		group.Go(func() { errs[i] = sendOrder(ctx, h.env, h.node(o.Node), act, o) })
+		group.Go(func() { errs[i] = askAgent(ctx, h.env, h.node(o.Node), encode.JSON(o), nil, act) })
 	}
 	group.Wait()
 	return errors.Join(errs...)
@@ -61,10 +61,6 @@ func (h *injection) sendOrders(ctx context.Context, act string, orders []faultsp
 
 func (h *injection) node(name string) provider.Node {
 	return h.machines[slices.IndexFunc(h.machines, func(n provider.Node) bool { return n.Name == name })]
-}
-
-func sendOrder(ctx context.Context, env *cluster.Env, n provider.Node, act string, o faultspec.Order) error {
-	return askAgent(ctx, env, n, encode.JSON(o), nil, act)
 }
 
 // agentUnknown is the exit status of a kluster-node that has no fault command.
@@ -220,7 +216,7 @@ func (h *injection) addrsOf(ctx context.Context, n provider.Node) ([]netip.Addr,
 
 // faultsInside returns the faults that the cluster's nodes manage themselves. If some nodes do not
 // respond, it returns partial results and an error that names them. Paused nodes are skipped.
-func faultsInside(ctx context.Context, env *cluster.Env, cluster string) ([]faultspec.Order, error) {
+func faultsInside(ctx context.Context, env *cluster.Env, cluster string) ([]faultspec.Active, error) {
 	nodes, err := env.Machines(ctx, cluster)
 	if err != nil {
 		return nil, err
@@ -229,13 +225,19 @@ func faultsInside(ctx context.Context, env *cluster.Env, cluster string) ([]faul
 }
 
 // faultsIn is like faultsInside for a subset of the cluster's machines.
-func faultsIn(ctx context.Context, env *cluster.Env, nodes []provider.Node) ([]faultspec.Order, error) {
-	found := make([][]faultspec.Order, len(nodes))
+func faultsIn(ctx context.Context, env *cluster.Env, nodes []provider.Node) ([]faultspec.Active, error) {
+	found := make([][]faultspec.Active, len(nodes))
 	err := inEach(ctx, env, nodes, func(i int, n provider.Node) (err error) {
 		found[i], err = faultsOf(ctx, env, n)
 		return err
 	})
-	return slices.Concat(found...), err
+	var all []faultspec.Active
+	for _, a := range slices.Concat(found...) {
+		if !slices.ContainsFunc(all, hasID(a.ID)) { // several nodes may report the same fault
+			all = append(all, a)
+		}
+	}
+	return all, err
 }
 
 // inEach calls do in parallel for each running machine except load balancers.
@@ -252,10 +254,10 @@ func inEach(ctx context.Context, env *cluster.Env, machines []provider.Node, do 
 }
 
 // faultsOf returns the faults that one node manages itself.
-func faultsOf(ctx context.Context, env *cluster.Env, n provider.Node) ([]faultspec.Order, error) {
+func faultsOf(ctx context.Context, env *cluster.Env, n provider.Node) ([]faultspec.Active, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, listTimeout, fmt.Errorf("timed out after %v", listTimeout))
 	defer cancel()
-	var found []faultspec.Order
+	var found []faultspec.Active
 	err := askAgent(ctx, env, n, nil, &found, "list")
 	if err == nil {
 		return found, nil

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"syscall"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
@@ -22,11 +21,6 @@ type guardProcess struct {
 	// ended is closed when the guard exits.
 	ended <-chan struct{}
 }
-
-// GuardArgs are the kluster arguments that run [Guard], which reads standard input and answers on
-// file descriptor GuardAnswers. The cluster name is appended only to identify the process in ps
-// output.
-var GuardArgs = []string{"fault", "guard"}
 
 // GuardAnswers is the file descriptor for a guard's answers. Standard output is not used because
 // writing to it after the parent exits would kill the guard with SIGPIPE.
@@ -48,7 +42,7 @@ func startGuardProcess(env *cluster.Env, order []byte) (guardProcess, error) {
 		return guardProcess{}, fmt.Errorf("starting the guard process: %w", err)
 	}
 	defer theirs.Close()
-	cmd := env.Background(append(slices.Clone(GuardArgs), guarded.Cluster)...)
+	cmd := env.Background("fault", "guard", guarded.Cluster) // the name identifies the process in ps output
 	cmd.Stdin = bytes.NewReader(order)
 	cmd.ExtraFiles = []*os.File{theirs}
 	if err := cmd.Start(); err != nil {

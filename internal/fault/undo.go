@@ -43,11 +43,11 @@ func undoInside(ctx context.Context, env *cluster.Env, a faultspec.Active) error
 func undoIn(ctx context.Context, env *cluster.Env, n provider.Node, a faultspec.Active) error {
 	if faultspec.UndoesSlowly(a.Kind) && slices.Contains(a.Nodes, n.Name) {
 		err := env.Provider.Exec(ctx, n.ID, provider.Command{Args: []string{"systemctl", "start", "--no-block", faultspec.UndoUnit(a.ID) + ".service"}})
-		if _, none := errors.AsType[*provider.ExecError](err); !none {
-			if err != nil {
-				return err
-			}
+		if err == nil {
 			return awaitUndoIn(ctx, env, n, a)
+		}
+		if _, noUnit := errors.AsType[*provider.ExecError](err); !noUnit {
+			return err
 		}
 		// The unit does not exist: the fault was not armed yet or is already undone.
 	}
@@ -60,7 +60,7 @@ func awaitUndoIn(ctx context.Context, env *cluster.Env, n provider.Node, a fault
 	defer cancel()
 	for {
 		found, err := faultsOf(ctx, env, n)
-		if err == nil && !slices.ContainsFunc(found, func(o faultspec.Order) bool { return o.ID == a.ID }) {
+		if err == nil && !slices.ContainsFunc(found, hasID(a.ID)) {
 			return nil
 		}
 		if errors.Is(err, provider.ErrNotRunning) || errors.Is(err, provider.ErrNotFound) {

@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"sync"
 
@@ -17,12 +18,7 @@ func (l *loader) sendEach(ctx context.Context, targets []*target) error {
 		all.Go(func() { t.err, read[i] = l.sendOne(ctx, t) })
 	}
 	all.Wait()
-	for _, err := range read {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return cmp.Or(read...)
 }
 
 // sendOne sends a node its missing layers. It returns the node's error and the source's error.

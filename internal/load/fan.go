@@ -1,13 +1,12 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
 	"slices"
 	"sync"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/load/imagestream"
@@ -19,15 +18,14 @@ func (l *loader) sendAll(ctx context.Context, targets []*target) error {
 	reading, stop := context.WithCancel(ctx)
 	defer stop()
 	f := &fan{targets: targets, stopReading: stop}
-	var importing errgroup.Group
+	var importing sync.WaitGroup
 	for _, t := range targets {
 		t.err, t.feed = nil, newFeed(t.step)
 		t.feed.total, _ = imagestream.Bytes(all, t.missing)
 		t.stream = imagestream.NewStream(t.feed, all)
-		importing.Go(func() error {
+		importing.Go(func() {
 			t.err = l.run(ctx, t, t.feed)
 			t.feed.leave()
-			return nil
 		})
 	}
 	err := l.src.Read(reading, missing(targets), func(layer imagestream.Layer, r io.Reader) error { return f.layer(reading, layer, r) })
@@ -45,7 +43,7 @@ func (l *loader) sendAll(ctx context.Context, targets []*target) error {
 			t.feed.end(err)
 		}
 	}
-	_ = importing.Wait() // errors are stored per target
+	importing.Wait()
 	return err
 }
 
@@ -107,11 +105,8 @@ type feed struct {
 	chunks chan []byte
 	gone   chan struct{} // closed when the reader is done
 	leave  func()
-
-	mu  sync.Mutex
-	err error // returned to the reader instead of io.EOF
-
-	rest []byte
+	err    error // the reader's final result, set before chunks is closed
+	rest   []byte
 	progress
 }
 
@@ -163,9 +158,7 @@ func (f *feed) Write(p []byte) (int, error) {
 // end closes the stream. The reader gets err, or io.EOF if err is nil. Write must not be called
 // afterwards.
 func (f *feed) end(err error) {
-	f.mu.Lock()
-	f.err = err
-	f.mu.Unlock()
+	f.err = cmp.Or(err, io.EOF)
 	close(f.chunks)
 }
 
@@ -201,14 +194,9 @@ func (f *feed) next() error {
 		return nil
 	}
 	chunk, ok := <-f.chunks
-	if ok {
-		f.rest = chunk
-		return nil
-	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.err != nil {
+	if !ok {
 		return f.err
 	}
-	return io.EOF
+	f.rest = chunk
+	return nil
 }

@@ -381,8 +381,7 @@ func importError(node string, err error) error {
 		return nil
 	}
 	wrapped := fmt.Errorf("importing images into %s: %w", node, err)
-	var failed *provider.ExecError
-	if errors.As(err, &failed) && strings.Contains(failed.Output, "no space left on device") {
+	if failed, ok := errors.AsType[*provider.ExecError](err); ok && strings.Contains(failed.Output, "no space left on device") {
 		return withSpaceHints(fmt.Errorf("%s has no disk space left: %w", node, wrapped), node)
 	}
 	return wrapped

@@ -126,19 +126,14 @@ func Kinds() []Info { return slices.Clone(table) }
 
 // Get returns the Info of a fault kind.
 func Get(kind Kind) (Info, error) {
-	i := slices.IndexFunc(table, func(info Info) bool { return info.Kind == kind })
-	if i < 0 {
-		return Info{}, fmt.Errorf("unknown fault kind %q (known: %s)", kind, strings.Join(names(), ", "))
-	}
-	return table[i], nil
-}
-
-func names() []string {
-	var all []string
+	var known []string
 	for _, info := range table {
-		all = append(all, string(info.Kind))
+		if info.Kind == kind {
+			return info, nil
+		}
+		known = append(known, string(info.Kind))
 	}
-	return all
+	return Info{}, fmt.Errorf("unknown fault kind %q (known: %s)", kind, strings.Join(known, ", "))
 }
 
 // UndoesSlowly reports whether a kind has Info.SlowUndo set.
@@ -152,11 +147,3 @@ func (i Info) AtLeast() time.Duration { return max(i.Shortest, Shortest) }
 
 // TakesRole reports whether the fault can target a node with this role.
 func (i Info) TakesRole(role nodespec.Role) bool { return slices.Contains(i.Takes, role) }
-
-func (i Info) param(name string) (Param, bool) {
-	at := slices.IndexFunc(i.Params, func(p Param) bool { return p.Name == name })
-	if at < 0 {
-		return Param{}, false
-	}
-	return i.Params[at], true
-}

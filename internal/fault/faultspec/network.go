@@ -58,10 +58,7 @@ func Rate(value string) (int64, error) {
 	if parts == nil {
 		return 0, errors.New(`must be a bit rate such as "512kbit", "10mbit" or "1gbit"`)
 	}
-	n, err := strconv.ParseInt(parts[1], 10, 64)
-	if err != nil {
-		return 0, err
-	}
+	n, _ := strconv.ParseInt(parts[1], 10, 64) // rateForm allows at most six digits
 	if n *= rateUnits[parts[2]]; n < leastRate || n > mostRate {
 		return 0, errors.New("must be from 64kbit to 100gbit")
 	}

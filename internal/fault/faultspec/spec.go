@@ -51,9 +51,7 @@ func (s Spec) checkNodes() error {
 	}
 	var errs []error
 	for i, name := range s.Nodes {
-		if err := checkName(name); err != nil {
-			errs = append(errs, err)
-		}
+		errs = append(errs, checkName(name))
 		if slices.Contains(s.Nodes[:i], name) {
 			errs = append(errs, fmt.Errorf("node %q is listed twice", name))
 		}
@@ -75,7 +73,7 @@ func (s Spec) checkFor(info Info) error {
 func (s Spec) completeParams(info Info) error {
 	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(s.Params)) {
-		if _, ok := info.param(name); !ok {
+		if !slices.ContainsFunc(info.Params, func(p Param) bool { return p.Name == name }) {
 			errs = append(errs, fmt.Errorf("fault %s has no parameter %q%s", s.Kind, name, info.didYouMean(name)))
 		}
 	}

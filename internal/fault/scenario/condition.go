@@ -24,7 +24,8 @@ func (r *run) until(ctx context.Context, c Condition, limit time.Duration, shown
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		shown.Detail(firstLine(err))
+		firstLine, _, _ := strings.Cut(err.Error(), "\n")
+		shown.Detail(firstLine)
 		if time.Now().Add(r.timing.Poll).After(end) {
 			if limit == 0 {
 				return err
@@ -35,11 +36,6 @@ func (r *run) until(ctx context.Context, c Condition, limit time.Duration, shown
 			return context.Cause(ctx)
 		}
 	}
-}
-
-func firstLine(err error) string {
-	line, _, _ := strings.Cut(err.Error(), "\n")
-	return line
 }
 
 // goesOn checks that a condition keeps holding for the given duration. Each check may take as long

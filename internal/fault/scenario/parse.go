@@ -29,19 +29,20 @@ const (
 	maxDepth = 8
 )
 
+// builtInNames returns the names of the built-in scenarios.
+func builtInNames() []string {
+	names, _ := fs.Glob(configs.Scenarios(), "*.yaml") // the pattern is valid
+	for i, file := range names {
+		names[i] = strings.TrimSuffix(file, ".yaml")
+	}
+	return names
+}
+
 // Named returns the built-in scenarios.
 func Named() ([]*Scenario, error) {
-	names, err := fs.Glob(configs.Scenarios(), "*.yaml")
-	if err != nil {
-		return nil, err
-	}
 	var all []*Scenario
-	for _, name := range names {
-		data, err := fs.ReadFile(configs.Scenarios(), name)
-		if err != nil {
-			return nil, err
-		}
-		s, err := Parse(name, data)
+	for _, name := range builtInNames() {
+		s, err := Load(name, nil)
 		if err != nil {
 			return nil, err
 		}
@@ -66,42 +67,24 @@ func Source(path string, stdin io.Reader) (name string, data []byte, err error) 
 		return path + ".yaml", data, nil
 	}
 	name, data, err = clusterconfig.ReadFile(path, stdin)
-	return name, data, withNames(path, err)
-}
-
-// withNames adds a hint about the built-in scenarios if path looks like a name.
-func withNames(path string, err error) error {
-	var invalid *clusterconfig.Invalid
-	if !errors.As(err, &invalid) || strings.ContainsAny(path, "./") {
-		return err
-	}
-	files, globErr := fs.Glob(configs.Scenarios(), "*.yaml")
-	if globErr != nil {
-		return err
-	}
-	for i, f := range files {
-		files[i] = strings.TrimSuffix(f, ".yaml")
-	}
-	for i := range invalid.Problems {
-		invalid.Problems[i].Hint = "built-in scenarios: " + strings.Join(files, ", ")
-		if near := suggest.Nearest(path, files); near != "" {
-			invalid.Problems[i].Hint = fmt.Sprintf("did you mean %q?", near)
+	if invalid, ok := errors.AsType[*clusterconfig.Invalid](err); ok && !strings.ContainsAny(path, "./") {
+		invalid.Problems[0].Hint = "built-in scenarios: " + strings.Join(builtInNames(), ", ")
+		if near := suggest.Nearest(path, builtInNames()); near != "" {
+			invalid.Problems[0].Hint = fmt.Sprintf("did you mean %q?", near)
 		}
 	}
-	return invalid
+	return name, data, err
 }
 
 // Parse parses and validates a scenario. name is the file name used in messages. The error is a
 // *clusterconfig.Invalid that lists every problem.
 func Parse(name string, data []byte) (*Scenario, error) {
-	return clusterconfig.Form[Scenario]{
-		Begin: "start the file with name: and steps:", Single: "put each scenario in its own file", Check: check,
-	}.Parse(name, data)
+	return clusterconfig.Decode(name, data, "start the file with name: and steps:", "put each scenario in its own file", check)
 }
 
 // checker validates a scenario.
 type checker struct {
-	wrong func(field, hint, format string, args ...any)
+	wrong clusterconfig.ReportFunc
 	// names holds the "as" names defined by earlier fault steps.
 	names []string
 	steps int
@@ -109,7 +92,7 @@ type checker struct {
 
 var nameForm = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`)
 
-func check(s *Scenario, wrong func(field, hint, format string, args ...any)) {
+func check(s *Scenario, wrong clusterconfig.ReportFunc) {
 	c := &checker{wrong: wrong}
 	if !nameForm.MatchString(s.Name) {
 		wrong("name", "use lower-case letters, digits and hyphens", "must be set to a valid name")
@@ -193,26 +176,20 @@ func (c *checker) fault(path string, f *Fault) {
 		}
 		c.names = append(c.names, f.As)
 	}
-	spec, ok := c.spec(path, f)
-	if !ok {
+	if _, ok := f.Params[faultspec.ParamFrom]; ok {
+		c.wrong(path+".params["+faultspec.ParamFrom+"]", "set from: next to params:, as a list of selectors", "not allowed in params")
 		return
 	}
-	spec.Nodes = []string{"node"} // a placeholder: selectors are resolved when the step starts
+	if !c.time(path+".for", f.For) {
+		return
+	}
+	// The node is a placeholder, because selectors are resolved when the step starts.
+	spec := faultspec.Spec{Kind: info.Kind, Nodes: []string{"node"}, For: duration(f.For), Params: f.Params}
 	if _, err := spec.Complete(); err != nil {
 		for line := range strings.Lines(err.Error()) {
 			c.wrong(path, "", "%s", strings.TrimSpace(line))
 		}
 	}
-}
-
-func (c *checker) spec(path string, f *Fault) (faultspec.Spec, bool) {
-	spec := faultspec.Spec{Kind: faultspec.Kind(f.Kind), Params: f.Params}
-	if _, ok := f.Params[faultspec.ParamFrom]; ok {
-		c.wrong(path+".params["+faultspec.ParamFrom+"]", "set from: next to params:, as a list of selectors", "not allowed in params")
-		return spec, false
-	}
-	spec.For = duration(f.For)
-	return spec, c.time(path+".for", f.For)
 }
 
 // selection is a Condition field that holds selectors, with the format string of its title.
@@ -282,10 +259,7 @@ func (c *checker) time(path, text string) bool {
 
 // duration parses a validated duration. It returns 0 for an empty string.
 func duration(text string) time.Duration {
-	d, err := time.ParseDuration(text)
-	if err != nil {
-		return 0
-	}
+	d, _ := time.ParseDuration(text)
 	return d
 }
 

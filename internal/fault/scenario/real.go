@@ -234,22 +234,14 @@ func (r *Real) PodsReady(ctx context.Context, pods Pods) error {
 	if len(list.Items) == 0 {
 		return errors.New("no matching pods found")
 	}
+	isReady := func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue }
 	var errs []error
 	for _, p := range list.Items {
-		if !podReady(&p) {
+		if !slices.ContainsFunc(p.Status.Conditions, isReady) {
 			errs = append(errs, fmt.Errorf("pod %s on %s is not Ready (%s)", p.Name, p.Spec.NodeName, p.Status.Phase))
 		}
 	}
 	return errors.Join(errs...)
-}
-
-func podReady(p *corev1.Pod) bool {
-	for _, c := range p.Status.Conditions {
-		if c.Type == corev1.PodReady {
-			return c.Status == corev1.ConditionTrue
-		}
-	}
-	return false
 }
 
 // maxOutput is the number of bytes kept from the end of a command's output.

@@ -70,7 +70,7 @@ func Run(ctx context.Context, s *Scenario, c Cluster, t Timing, reporter status.
 	report := &Report{Scenario: s.Name, Cluster: c.Name(), Steps: Plan(s.Steps)}
 	err := r.scenario(ctx, s, report.Steps, reporter)
 	clean := &StepReport{Name: "clean up", State: Skipped}
-	if r.left() {
+	if len(r.begun) > 0 || r.wrote { // all steps have returned, so no lock is needed
 		cleanErr := r.cleanUp(context.WithoutCancel(ctx), clean, reporter)
 		report.Steps = append(report.Steps, clean)
 		err = errors.Join(err, cleanErr)
@@ -90,13 +90,8 @@ func (r *run) scenario(ctx context.Context, s *Scenario, reports []*StepReport, 
 	if err := s.Needs.meets(machines); err != nil {
 		return failure.With(fmt.Errorf("scenario %s: %w", s.Name, err), failure.Exit(failure.CodeUsage))
 	}
-	return r.all(ctx, s.Steps, reports, reporter)
-}
-
-// all runs steps in order and stops at the first failure.
-func (r *run) all(ctx context.Context, steps []Step, reports []*StepReport, reporter status.Reporter) error {
-	for i := range steps {
-		if err := r.step(ctx, &steps[i], reports[i], reporter); err != nil {
+	for i := range s.Steps {
+		if err := r.step(ctx, &s.Steps[i], reports[i], reporter); err != nil {
 			return err
 		}
 	}
@@ -191,12 +186,6 @@ func (r *run) fault(ctx context.Context, f *Fault, report *StepReport) error {
 	return nil
 }
 
-func (r *run) named(name string) []string {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.names[name]
-}
-
 // clear undoes the faults that the scenario has injected.
 func (r *run) clear(ctx context.Context) error {
 	r.mu.Lock()
@@ -212,13 +201,6 @@ func (r *run) clear(ctx context.Context) error {
 	defer r.mu.Unlock()
 	r.begun = slices.DeleteFunc(r.begun, func(id string) bool { return slices.Contains(ids, id) })
 	return nil
-}
-
-// left reports whether any cleanup is needed.
-func (r *run) left() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return len(r.begun) > 0 || r.wrote
 }
 
 // cleanUp undoes the scenario's faults and removes its test writes.

@@ -60,8 +60,9 @@ func (r *run) find(ctx context.Context, selectors []string) ([]Machine, error) {
 
 func (r *run) findOne(ctx context.Context, machines []Machine, text string) ([]Machine, error) {
 	if name, ok := strings.CutPrefix(text, "$"); ok {
-		names := r.named(name)
-		return pick(machines, func(m Machine) bool { return slices.Contains(names, m.Name) }), nil
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		return pick(machines, func(m Machine) bool { return slices.Contains(r.names[name], m.Name) }), nil
 	}
 	role, which, ofRole := strings.Cut(text, "/")
 	switch {
@@ -95,10 +96,7 @@ func ofRoles(machines []Machine, role nodespec.Role, which string) ([]Machine, e
 		}
 		return []Machine{running[rand.IntN(len(running))]}, nil
 	}
-	n, err := strconv.Atoi(which)
-	if err != nil {
-		return nil, err
-	}
+	n, _ := strconv.Atoi(which) // selectorForm allows only a positive number
 	if n > len(all) {
 		return nil, fmt.Errorf("node %s/%d not found: the cluster has %d of that role", role, n, len(all))
 	}

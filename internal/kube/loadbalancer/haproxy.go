@@ -2,6 +2,7 @@ package loadbalancer
 
 import (
 	"bytes"
+	"cmp"
 	_ "embed"
 	"fmt"
 	"net/netip"
@@ -65,12 +66,7 @@ func renderHAProxy(c Config) ([]byte, error) {
 			return nil, fmt.Errorf("load balancer: port %d has no backends", s.Port)
 		}
 	}
-	if c.CAFile == "" {
-		c.CAFile = CAFile
-	}
-	if c.Socket == "" {
-		c.Socket = Socket
-	}
+	c.CAFile, c.Socket = cmp.Or(c.CAFile, CAFile), cmp.Or(c.Socket, Socket)
 	var buf bytes.Buffer
 	if err := config.Execute(&buf, c); err != nil {
 		return nil, fmt.Errorf("rendering haproxy.cfg: %w", err)

@@ -92,11 +92,7 @@ func (l HAProxy) Leave(ctx context.Context, addrs []string) error {
 			up = append(up, "set server "+name+" health up")
 		}
 	}
-	said, err := l.ask(ctx, strings.Join(append(up, down...), ";"))
-	if said = strings.TrimSpace(said); err == nil && said != "" {
-		err = fmt.Errorf("load balancer: %s", said)
-	}
-	return err
+	return l.run(ctx, strings.Join(append(up, down...), ";"))
 }
 
 func (l HAProxy) add(ctx context.Context, b Backend, options string) error {
@@ -129,9 +125,13 @@ func (l HAProxy) remove(ctx context.Context, b Backend) error {
 	}
 }
 
-// do runs a command for one server. Any output from haproxy is an error.
+// do runs a command for one server, whose name replaces the %s.
 func (l HAProxy) do(ctx context.Context, command string, b Backend) error {
-	command = fmt.Sprintf(command, apiBackend+"/"+b.Name)
+	return l.run(ctx, fmt.Sprintf(command, apiBackend+"/"+b.Name))
+}
+
+// run runs a command. Any output from haproxy is an error.
+func (l HAProxy) run(ctx context.Context, command string) error {
 	said, err := l.ask(ctx, command)
 	if said = strings.TrimSpace(said); err == nil && said != "" {
 		err = fmt.Errorf("load balancer: %s: %s", command, said)

@@ -4,6 +4,7 @@ package imagestream
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -71,37 +72,38 @@ func Chain(below string, diffID v1.Hash) string {
 	return digest.FromString(below + " " + diffID.String()).String()
 }
 
-// setConfig sets the image's config and returns its platform. The config must match the image's
-// layers and, if set, its ID.
-func (img *Image) setConfig(text []byte) (platform v1.Platform, err error) {
-	got, err := v1.NewHash(digest.FromBytes(text).String())
-	if err != nil {
-		return platform, err
-	}
-	if img.ID == (v1.Hash{}) {
-		img.ID = got
-	}
-	if got != img.ID {
-		return platform, fmt.Errorf("config has digest %s, expected %s", got, img.ID)
+// setConfig sets the image's config. The config must match the image's layers, its ID if that is
+// set, and the platform want unless that is nil.
+func (img *Image) setConfig(text []byte, want *v1.Platform) error {
+	got := hashOf(text)
+	if img.ID = cmp.Or(img.ID, got); got != img.ID {
+		return fmt.Errorf("config has digest %s, expected %s", got, img.ID)
 	}
 	file, err := v1.ParseConfigFile(bytes.NewReader(text))
 	if err != nil {
-		return platform, fmt.Errorf("parsing config: %w", err)
+		return fmt.Errorf("parsing config: %w", err)
 	}
 	if len(file.RootFS.DiffIDs) != len(img.Layers) {
-		return platform, fmt.Errorf("image has %d layers, but its config lists %d", len(img.Layers), len(file.RootFS.DiffIDs))
+		return fmt.Errorf("image has %d layers, but its config lists %d", len(img.Layers), len(file.RootFS.DiffIDs))
 	}
 	for i, id := range file.RootFS.DiffIDs {
 		if err := digest.Digest(id.String()).Validate(); err != nil {
-			return platform, fmt.Errorf("parsing config: layer %q: %w", id, err)
+			return fmt.Errorf("parsing config: layer %q: %w", id, err)
 		}
 		if img.Layers[i].DiffID != (v1.Hash{}) && img.Layers[i].DiffID != id {
-			return platform, fmt.Errorf("layer %d is %s, but the config lists %s", i+1, img.Layers[i].DiffID, id)
+			return fmt.Errorf("layer %d is %s, but the config lists %s", i+1, img.Layers[i].DiffID, id)
 		}
 		img.Layers[i].DiffID = id
 	}
 	img.Config = text
-	return v1.Platform{OS: file.OS, Architecture: file.Architecture, Variant: file.Variant}, nil
+	if want == nil {
+		return nil
+	}
+	return CheckPlatform(img.label(), v1.Platform{OS: file.OS, Architecture: file.Architecture, Variant: file.Variant}, *want)
+}
+
+func hashOf(text []byte) v1.Hash {
+	return v1.Hash{Algorithm: "sha256", Hex: digest.FromBytes(text).Encoded()}
 }
 
 // PlatformError reports an image that does not match the nodes' platform.
@@ -130,11 +132,7 @@ func CheckPlatform(name string, have, want v1.Platform) error {
 }
 
 func show(p v1.Platform) string {
-	text := p.OS + "/" + p.Architecture
-	if p.Variant != "" {
-		text += "/" + p.Variant
-	}
-	return text
+	return strings.TrimSuffix(p.OS+"/"+p.Architecture+"/"+p.Variant, "/")
 }
 
 // WholeName returns the fully qualified form of an image name ("app" becomes
@@ -216,7 +214,7 @@ func (img *Image) Complete(config []byte, layers []Layer) error {
 	if i := slices.IndexFunc(img.Layers, func(l Layer) bool { return l.Size < 0 }); i >= 0 {
 		return fmt.Errorf("image %s: size of layer %s is unknown", img.label(), img.Layers[i].DiffID)
 	}
-	if _, err := img.setConfig(config); err != nil {
+	if err := img.setConfig(config, nil); err != nil {
 		return fmt.Errorf("image %s: %w", img.label(), err)
 	}
 	return nil

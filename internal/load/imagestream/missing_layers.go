@@ -1,7 +1,6 @@
 package imagestream
 
 import (
-	"bufio"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -46,15 +45,13 @@ const imagesLine = "images"
 // name), then the line "images", then crictl's image list as JSON. Other lines are ignored.
 func ParseHeld(text string) (Held, error) {
 	h := Held{Chains: map[string]bool{}, Blobs: map[string]bool{}, Names: map[string]string{}, Free: -1}
-	lines := bufio.NewScanner(strings.NewReader(text))
-	lines.Buffer(nil, 1<<20)
 	read := 0
-	for lines.Scan() {
-		read += len(lines.Bytes()) + 1
-		key, value, _ := strings.Cut(lines.Text(), " ")
+	for line := range strings.Lines(text) {
+		read += len(line)
+		key, value, _ := strings.Cut(strings.TrimRight(line, "\r\n"), " ")
 		switch {
 		case key == imagesLine:
-			return h, h.parseNames(text[min(read, len(text)):])
+			return h, h.parseNames(text[read:])
 		case key == "chain" && digest.Digest(value).Validate() == nil:
 			h.Chains[value] = true
 		case key == "blob" && digest.Digest(value).Validate() == nil:
@@ -69,10 +66,8 @@ func ParseHeld(text string) (Held, error) {
 			}
 		}
 	}
-	return h, fmt.Errorf("the node's image list is truncated: %q", tail(text))
+	return h, fmt.Errorf("the node's image list is truncated: %q", text[max(0, len(text)-200):])
 }
-
-func tail(text string) string { return text[max(0, len(text)-200):] }
 
 func (h *Held) parseNames(text string) error {
 	var list struct {

@@ -2,6 +2,7 @@ package imagestream
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -28,7 +29,7 @@ func (s *files) readIndex(want v1.Platform) error {
 		if err != nil {
 			return err
 		}
-		picked, err := s.pick(d, want, strings.Join(append(names, d.Digest.String())[:1], ""), maxDepth)
+		picked, err := s.pick(d, want, cmp.Or(cmp.Or(names...), d.Digest.String()), maxDepth)
 		if err != nil {
 			return err
 		}
@@ -108,7 +109,7 @@ func (s *files) blobText(d v1.Descriptor) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if digest.FromBytes(text).String() != d.Digest.String() {
+	if hashOf(text) != d.Digest {
 		return nil, fmt.Errorf("%s: %w", blob(d.Digest), errDigest)
 	}
 	return text, nil
@@ -135,11 +136,7 @@ func (s *files) readManifest(d v1.Descriptor, names []string, want v1.Platform) 
 		return fmt.Errorf("reading config: %w", err)
 	}
 	img := &Image{Names: names, ID: m.Config.Digest, Manifest: text, Media: d.MediaType, Layers: make([]Layer, len(m.Layers))}
-	platform, err := img.setConfig(config)
-	if err == nil {
-		err = CheckPlatform(img.label(), platform, want)
-	}
-	if err != nil {
+	if err := img.setConfig(config, &want); err != nil {
 		return err
 	}
 	for i, l := range m.Layers {
@@ -162,10 +159,7 @@ func (s *files) ociLayer(l *Layer, d v1.Descriptor) error {
 	if size != d.Size {
 		return fmt.Errorf("%s has %d bytes, but the manifest specifies %d", blob(d.Digest), size, d.Size)
 	}
-	l.Digest, l.Size, l.Media = d.Digest, d.Size, d.MediaType
-	if l.Media == "" {
-		l.Media = types.OCILayer
-	}
+	l.Digest, l.Size, l.Media = d.Digest, d.Size, cmp.Or(d.MediaType, types.OCILayer)
 	s.layer[l.Digest] = blob(d.Digest)
 	return nil
 }

@@ -2,6 +2,7 @@ package imagestream
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"encoding/json"
@@ -10,7 +11,6 @@ import (
 	"io"
 	"os"
 	"slices"
-	"strings"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/types"
@@ -144,7 +144,7 @@ func (s *files) readDocker(ctx context.Context, want v1.Platform) error {
 	}
 	for _, e := range entries {
 		if err := s.readEntry(ctx, e, want); err != nil {
-			return fmt.Errorf("image %s: %w", strings.Join(append(e.RepoTags, e.Config)[:1], ""), err)
+			return fmt.Errorf("image %s: %w", cmp.Or(cmp.Or(e.RepoTags...), e.Config), err)
 		}
 	}
 	return nil
@@ -170,11 +170,7 @@ func (s *files) readEntry(ctx context.Context, e entry, want v1.Platform) error 
 	if img.Names, err = wholeNames(e.RepoTags); err != nil {
 		return err
 	}
-	platform, err := img.setConfig(config)
-	if err == nil {
-		err = CheckPlatform(img.label(), platform, want)
-	}
-	if err != nil {
+	if err := img.setConfig(config, &want); err != nil {
 		return err
 	}
 	for i, name := range e.Layers {
@@ -238,7 +234,7 @@ func (s *files) addDockerNames() {
 	for _, img := range s.images {
 		for _, e := range entries {
 			text, err := s.tree.text(e.Config)
-			if err != nil || len(img.Names) > 0 || digest.FromBytes(text).String() != img.ID.String() {
+			if err != nil || len(img.Names) > 0 || hashOf(text) != img.ID {
 				continue
 			}
 			img.Names, _ = wholeNames(e.RepoTags)

@@ -9,7 +9,6 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/types"
-	"github.com/opencontainers/go-digest"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 )
@@ -86,10 +85,7 @@ func (s *Stream) Close(all []*Image) error {
 	var entries []entry
 	for _, img := range all {
 		manifest, media := img.manifest()
-		hash, err := v1.NewHash(digest.FromBytes(manifest).String())
-		if err != nil {
-			return err
-		}
+		hash := hashOf(manifest)
 		for h, text := range map[v1.Hash][]byte{hash: manifest, img.ID: img.Config} {
 			if err := s.once(blob(h), text); err != nil {
 				return err

@@ -281,18 +281,15 @@ func (t folderTree) read(ctx context.Context, names map[string]bool, do func(nam
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if err := t.readOne(name, do); err != nil {
+		f, err := t.open(name)
+		if err != nil {
+			return err
+		}
+		err = do(name, f)
+		f.Close()
+		if err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-func (t folderTree) readOne(name string, do func(name string, r io.Reader) error) error {
-	f, err := t.open(name)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	return do(name, f)
 }

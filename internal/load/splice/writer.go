@@ -70,10 +70,7 @@ func pipeOf(to io.Writer) syscall.RawConn {
 }
 
 func (w *writer) put(p Piece) error {
-	if p.File == nil {
-		return w.text(p.Text)
-	}
-	if w.pipe != nil && p.Size >= minSplice {
+	if p.File != nil && w.pipe != nil && p.Size >= minSplice {
 		if err := w.flush(); err != nil {
 			return err
 		}
@@ -84,23 +81,9 @@ func (w *writer) put(p Piece) error {
 	return w.copy(&p) // copy the part that was not spliced
 }
 
-// text appends text to the buffer, flushing as needed.
-func (w *writer) text(text []byte) error {
-	for len(text) > 0 {
-		if len(w.buf) == cap(w.buf) {
-			if err := w.flush(); err != nil {
-				return err
-			}
-		}
-		n := copy(w.buf[len(w.buf):cap(w.buf)], text)
-		w.buf, text = w.buf[:len(w.buf)+n], text[n:]
-	}
-	return nil
-}
-
-// copy reads a file range into the buffer, flushing as needed.
+// copy reads a piece into the buffer, flushing as needed.
 func (w *writer) copy(p *Piece) error {
-	for p.Size > 0 {
+	for len(p.Text) > 0 || p.Size > 0 {
 		if len(w.buf) == cap(w.buf) {
 			if err := w.flush(); err != nil {
 				return err

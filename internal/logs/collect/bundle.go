@@ -49,9 +49,7 @@ func (f *Folder) Close() error { return f.root.Close() }
 func (f *Folder) Files() []File {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	files := slices.Clone(f.files)
-	slices.SortFunc(files, func(a, b File) int { return strings.Compare(a.Name, b.Name) })
-	return files
+	return slices.SortedFunc(slices.Values(f.files), func(a, b File) int { return strings.Compare(a.Name, b.Name) })
 }
 
 // Share returns a Share with the given quota in bytes.

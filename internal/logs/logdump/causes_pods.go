@@ -20,21 +20,19 @@ var pressures = map[corev1.NodeConditionType]Kind{
 func nodeCauses(nodes []corev1.Node) []Cause {
 	var causes []Cause
 	for _, n := range nodes {
-		ready := false
+		posted := false
 		for _, c := range n.Status.Conditions {
 			what := fmt.Sprintf("%s: %s", c.Reason, oneLine(c.Message))
 			kind, pressure := pressures[c.Type]
+			posted = posted || c.Type == corev1.NodeReady
 			switch {
-			case c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue:
-				ready = true
-			case c.Type == corev1.NodeReady:
-				ready = true // already reported, so skip the check below
+			case c.Type == corev1.NodeReady && c.Status != corev1.ConditionTrue:
 				causes = append(causes, Cause{Kind: KindNotReady, Node: n.Name, Text: "node " + n.Name + " is NotReady: " + what, File: conditions})
 			case pressure && c.Status == corev1.ConditionTrue:
 				causes = append(causes, Cause{Kind: kind, Node: n.Name, Object: string(c.Type), Text: fmt.Sprintf("node %s has %s: %s", n.Name, c.Type, what), File: conditions})
 			}
 		}
-		if !ready {
+		if !posted {
 			causes = append(causes, Cause{Kind: KindNotReady, Node: n.Name, Text: "the kubelet on node " + n.Name + " has never posted node status", File: conditions})
 		}
 	}
@@ -97,10 +95,8 @@ func statusCause(pod *corev1.Pod, s *corev1.ContainerStatus, now time.Time) (Cau
 	loops := kind == KindCrashLoop || !goesOn && s.RestartCount >= restartsOfALoop && ended != nil && ended.ExitCode != 0
 	switch {
 	case ended != nil && ended.Reason == reasonOOM:
-		c.Kind = KindOOM
 		c.killed(int(s.RestartCount), int(ended.ExitCode))
 	case loops && ended != nil:
-		c.Kind = KindCrashLoop
 		c.crashes(int(s.RestartCount), int(ended.ExitCode))
 	case kind == KindCrashLoop:
 		c.Kind, c.Text = kind, fmt.Sprintf("container %s is in CrashLoopBackOff (restart count %d)", c.Object, s.RestartCount)
@@ -123,12 +119,12 @@ func waiting(s *corev1.ContainerStatus) string {
 }
 
 func (c *Cause) killed(restarts, code int) {
-	c.ExitCode = &code
+	c.Kind, c.ExitCode = KindOOM, &code
 	c.Text = fmt.Sprintf("container %s was OOMKilled (exit code %d, restart count %d)", c.Object, code, restarts)
 }
 
 func (c *Cause) crashes(restarts, code int) {
-	c.ExitCode = &code
+	c.Kind, c.ExitCode = KindCrashLoop, &code
 	c.Text = fmt.Sprintf("container %s is in CrashLoopBackOff (exit code %d, restart count %d)", c.Object, code, restarts)
 }
 
@@ -148,10 +144,8 @@ func containerCauses(node, file string, all []container) []Cause {
 		case s.State != exited || s.ExitCode == 0:
 			continue
 		case s.Reason == reasonOOM:
-			c.Kind = KindOOM
 			c.killed(last[s.key()].Life, s.ExitCode)
 		case s.ID == last[s.key()].ID && s.Life > 0:
-			c.Kind = KindCrashLoop
 			c.crashes(s.Life, s.ExitCode)
 		default:
 			continue

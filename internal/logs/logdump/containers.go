@@ -2,6 +2,7 @@ package logdump
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -90,13 +91,9 @@ func parseContainers(text []byte) ([]container, error) {
 
 func containerOf(i inspected) container {
 	s := i.Status
-	image := s.Image.UserSpecifiedName
-	if image == "" {
-		image = s.Image.Image
-	}
 	return container{
 		ID: s.ID, Namespace: s.Labels["io.kubernetes.pod.namespace"], Pod: s.Labels["io.kubernetes.pod.name"], Name: s.Metadata.Name,
 		Life: s.Metadata.Attempt, State: s.State, ExitCode: s.ExitCode, Reason: s.Reason, Message: s.Message,
-		Image: image, Created: s.CreatedAt, Started: s.StartedAt, Finished: s.FinishedAt,
+		Image: cmp.Or(s.Image.UserSpecifiedName, s.Image.Image), Created: s.CreatedAt, Started: s.StartedAt, Finished: s.FinishedAt,
 	}
 }

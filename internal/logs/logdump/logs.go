@@ -7,6 +7,7 @@
 package logdump
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -77,9 +78,6 @@ func Export(ctx context.Context, o Options) (*Summary, error) {
 	if o.Reporter == nil {
 		o.Reporter = status.Discard
 	}
-	if o.MostOfNode == 0 {
-		o.MostOfNode = maxNodeSize
-	}
 	e := &export{Options: o, folder: folder, taken: time.Now(), ended: func() error { return context.Cause(ctx) }}
 	// This placeholder remains if the export is killed.
 	e.folder.Share(0).Must(summaryFile, "This export is still running or was killed. Files may be missing or truncated.\n", 0o600)
@@ -135,7 +133,7 @@ func (e *export) gather(ctx context.Context) {
 	for _, m := range e.Machines {
 		n := &nodeExport{
 			export: e, Machine: m, dir: path.Join("nodes", m.Name),
-			share: e.folder.Share(e.MostOfNode), lastLines: map[string]lastLine{},
+			share: e.folder.Share(cmp.Or(e.MostOfNode, maxNodeSize)), lastLines: map[string]lastLine{},
 		}
 		e.nodes = append(e.nodes, n)
 		all.Go(func() {
@@ -157,10 +155,9 @@ func (e *export) miss(what string, err error) {
 		return
 	}
 	text := oneLine(err.Error())
-	var failed *provider.ExecError
 	if ended := e.ended(); ended != nil && isEnd(err, ended) {
 		text = ended.Error() // the interrupted operation does not matter
-	} else if errors.As(err, &failed) {
+	} else if failed, ok := errors.AsType[*provider.ExecError](err); ok {
 		text = fmt.Sprintf("command exited with status %d: %s", failed.Code, oneLine(failed.Output))
 	}
 	e.mu.Lock()

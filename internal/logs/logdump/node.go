@@ -2,6 +2,7 @@ package logdump
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,11 +36,12 @@ type nodeExport struct {
 }
 
 func (n *nodeExport) gather(ctx context.Context) {
+	// Report the files that exceeded the size limit or could not be written.
+	defer func() { n.miss(n.Name, n.share.Err()) }()
 	n.engine()
 	n.console(ctx)
 	if n.Runtime == nil {
 		n.configuration(ctx, n.Config)
-		n.conclude()
 		return
 	}
 	var beside sync.WaitGroup
@@ -50,14 +52,12 @@ func (n *nodeExport) gather(ctx context.Context) {
 			n.command(ctx, s)
 		}
 	}
-	n.configuration(ctx, n.configPaths())
+	runtimeConfig, err := n.Runtime.ConfigPaths()
+	n.miss(n.file("config"), err)
+	n.configuration(ctx, slices.Concat(config, n.Config, runtimeConfig))
 	n.podLogs(ctx)
 	beside.Wait()
-	n.conclude()
 }
-
-// conclude records the files that exceeded the size limit or could not be written.
-func (n *nodeExport) conclude() { n.miss(n.Name, n.share.Err()) }
 
 func (n *nodeExport) file(name string) string { return path.Join(n.dir, name) }
 
@@ -93,23 +93,10 @@ func (n *nodeExport) run(ctx context.Context, args []string, stdout io.Writer) e
 	return n.Provider.Exec(ctx, n.ID, provider.Command{Args: args, Stdout: stdout})
 }
 
-func (n *nodeExport) configPaths() []string {
-	paths, err := n.Runtime.ConfigPaths()
-	n.miss(n.file("config"), err)
-	return slices.Concat(config, n.Config, paths)
-}
-
 // configuration copies files and directories from the machine, even if it is stopped.
 func (n *nodeExport) configuration(ctx context.Context, paths []string) {
 	for _, file := range paths {
-		stream, err := n.Provider.CopyFrom(ctx, n.ID, file)
-		if errors.Is(err, provider.ErrNotFound) {
-			continue // not every node has every file
-		}
-		if err == nil {
-			err = n.unpack(stream, path.Join("config", path.Dir(file)), anyFile, 0)
-			stream.Close()
-		}
+		err := n.unpackCopy(ctx, file, path.Join("config", path.Dir(file)), anyFile, 0)
 		n.miss(n.file(path.Join("config", file)), err)
 	}
 }
@@ -139,7 +126,7 @@ func (n *nodeExport) podLogs(ctx context.Context) {
 	if n.State == provider.StateRunning {
 		err = n.unpackRun(ctx, "pods", []string{"sh", "-c", podScript})
 	} else {
-		err = n.unpackCopy(ctx)
+		err = n.unpackCopy(ctx, "/var/log/pods", "", logsOnly, maxStreamSize)
 	}
 	n.miss(n.file("pods"), err)
 }
@@ -162,15 +149,13 @@ func (n *nodeExport) unpackRun(ctx context.Context, below string, args []string)
 		_, err = io.Copy(io.Discard, stream) // drain the tar padding
 	}
 	stream.Close()
-	if rerr := <-ended; err == nil {
-		return rerr
-	}
-	return err
+	return cmp.Or(err, <-ended)
 }
 
-// unpackCopy exports the pod logs of a node that is not running.
-func (n *nodeExport) unpackCopy(ctx context.Context) error {
-	stream, err := n.Provider.CopyFrom(ctx, n.ID, "/var/log/pods")
+// unpackCopy is like unpack for a path in the machine, which need not be running. It ignores a
+// missing path.
+func (n *nodeExport) unpackCopy(ctx context.Context, file, below string, take wanted, most int64) error {
+	stream, err := n.Provider.CopyFrom(ctx, n.ID, file)
 	if errors.Is(err, provider.ErrNotFound) {
 		return nil
 	}
@@ -178,7 +163,7 @@ func (n *nodeExport) unpackCopy(ctx context.Context) error {
 		return err
 	}
 	defer stream.Close()
-	return n.unpack(stream, "", logsOnly, maxStreamSize)
+	return n.unpack(stream, below, take, most)
 }
 
 // inspectTries limits the attempts to inspect all containers. An attempt fails if a container is

@@ -1,9 +1,10 @@
 package logdump
 
 import (
-	_ "embed" // of the page's template
+	_ "embed" // for the page template
 	"fmt"
 	"html/template"
+	"slices"
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/logs/collect"
@@ -44,13 +45,7 @@ func (s *Summary) page(e *export) (string, error) {
 }
 
 func below(files []collect.File, dir string) []collect.File {
-	var found []collect.File
-	for _, f := range files {
-		if strings.HasPrefix(f.Name, dir+"/") {
-			found = append(found, f)
-		}
-	}
-	return found
+	return slices.DeleteFunc(slices.Clone(files), func(f collect.File) bool { return !strings.HasPrefix(f.Name, dir+"/") })
 }
 
 // size formats a byte count for display.

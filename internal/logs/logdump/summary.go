@@ -46,11 +46,11 @@ type NodeSummary struct {
 func (e *export) summary(ctx context.Context) *Summary {
 	s := &Summary{
 		Cluster: e.Cluster, Dir: e.Dir, Taken: e.taken.UTC(), Complete: ctx.Err() == nil, API: e.api.answers,
-		Causes: e.causes(), Files: e.files(),
+		Causes: e.causes(),
+		Files:  slices.DeleteFunc(e.folder.Files(), func(f collect.File) bool { return f.Name == summaryFile }),
 	}
 	if !e.Since.IsZero() {
-		since := e.Since.UTC()
-		s.Since = &since
+		s.Since = new(e.Since.UTC())
 	}
 	slices.Sort(e.missing)
 	s.Missing = append([]string{}, slices.Compact(e.missing)...)
@@ -59,11 +59,6 @@ func (e *export) summary(ctx context.Context) *Summary {
 	}
 	s.redact()
 	return s
-}
-
-// files returns the exported files, excluding the summary.
-func (e *export) files() []collect.File {
-	return slices.DeleteFunc(e.folder.Files(), func(f collect.File) bool { return f.Name == summaryFile })
 }
 
 func nodeSummary(n *nodeExport, files []collect.File) NodeSummary {

@@ -142,12 +142,7 @@ func bootstrapTokens(text []byte) []byte {
 }
 
 func alphanumeric(text []byte) bool {
-	for _, c := range text {
-		if (c < 'a' || c > 'z') && (c < '0' || c > '9') {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(text, func(c byte) bool { return (c < 'a' || c > 'z') && (c < '0' || c > '9') })
 }
 
 func wordByte(c byte) bool {

@@ -66,10 +66,8 @@ func (k Kubectl) State(ctx context.Context) (State, error) {
 	switch {
 	case err != nil && strings.Contains(err.Error(), "doesn't have a resource type"):
 		return Incomplete, nil
-	case err != nil:
+	case err != nil || last == "":
 		return Incomplete, err
-	case last == "":
-		return Incomplete, nil
 	}
 	return Complete, nil
 }
