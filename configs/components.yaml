@@ -505,7 +505,7 @@ images:
   - {from: usr/bin/busybox, path: /bin/busybox}
   - {from: usr/bin/bash-static, path: /bin/bash-static}
   files:
-  # Upstream's ash passes on what it cannot use itself. Specs look for such variables
+  # Upstream's ash exports variables whose names it cannot use. Specs look for such variables
   # with "sh -c env"; others know ash's very words, which bash says differently.
   - path: /bin/sh
     mode: 0o755

@@ -56,28 +56,28 @@ var Schema []byte
 var Examples embed.FS
 
 //go:embed addons expectations/*.yaml keys scenarios/*.yaml timings/*.json
-var folders embed.FS
+var dirs embed.FS
 
 // AddonManifests returns kluster's own manifest templates for each add-on, NAME/*.yaml.
-func AddonManifests() fs.FS { return folder("addons") }
+func AddonManifests() fs.FS { return subdir("addons") }
 
 // Expectations returns the lists of e2e specs that are known to fail on each container runtime,
 // RUNTIME-vMAJOR.MINOR.yaml and cri-RUNTIME-vMAJOR.MINOR.yaml. Package expect reads them.
-func Expectations() fs.FS { return folder("expectations") }
+func Expectations() fs.FS { return subdir("expectations") }
 
 // Keys returns the armored OpenPGP public keys that verify the checksum files of upstream releases.
 // Only keys whose fingerprints are listed in components.yaml are trusted.
-func Keys() fs.FS { return folder("keys") }
+func Keys() fs.FS { return subdir("keys") }
 
 // Scenarios returns the built-in fault scenarios, NAME.yaml. Package scenario reads them.
-func Scenarios() fs.FS { return folder("scenarios") }
+func Scenarios() fs.FS { return subdir("scenarios") }
 
 // Timings returns the recorded durations of the Kubernetes e2e specs, VERSION.json. Package timings
 // reads them.
-func Timings() fs.FS { return folder("timings") }
+func Timings() fs.FS { return subdir("timings") }
 
-func folder(name string) fs.FS {
-	sub, err := fs.Sub(folders, name)
+func subdir(name string) fs.FS {
+	sub, err := fs.Sub(dirs, name)
 	if err != nil {
 		panic(err) // the name is a constant
 	}

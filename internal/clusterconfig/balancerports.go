@@ -24,7 +24,7 @@ const maxBalancerPorts = 32
 const balancerFilter = "loadbalancer"
 
 // balancerPorts validates and returns the host ports that forward to LoadBalancer Services.
-func balancerPorts(w *wish, balancer string, p *problems) []PortMapping {
+func balancerPorts(w *rawConfig, balancer string, p *problems) []PortMapping {
 	specs := w.Networking.LoadBalancerPorts
 	if len(specs) > maxBalancerPorts {
 		p.add(item(balancerPortsField, 0), "", "too many ports: got %d, the limit is %d", len(specs), maxBalancerPorts)
@@ -48,7 +48,7 @@ func balancerPorts(w *wish, balancer string, p *problems) []PortMapping {
 }
 
 // portsFromFlags appends the --port flags to the ports from the file.
-func (w *wish) portsFromFlags(flags []string, p *problems) {
+func (w *rawConfig) portsFromFlags(flags []string, p *problems) {
 	for _, text := range flags {
 		if serviceInPort.MatchString(text) {
 			p.add("--port", "create the Service first, then run: kluster port add "+text, "cannot name a Service during cluster creation")
@@ -60,7 +60,7 @@ func (w *wish) portsFromFlags(flags []string, p *problems) {
 
 // addPort parses port and appends it to the load balancer's ports. Problems are reported under
 // field and quote written, the text that the user typed.
-func (w *wish) addPort(field, written, port string, p *problems) {
+func (w *rawConfig) addPort(field, written, port string, p *problems) {
 	m, complaint := parsePort(port)
 	if complaint != "" {
 		p.add(field, "use 8080:80 to forward host port 8080 to port 80 of a LoadBalancer Service", "%q %s", shorten(written), complaint)
@@ -85,7 +85,7 @@ var serviceInPort = regexp.MustCompile(`(?:^|:)(?:svc|services?)/([^:]*)`)
 // existing cluster. namespace applies to Services that have none. An omitted listen address stays
 // empty, because its default depends on the cluster. The error is an *Invalid.
 func CheckPorts(texts []string, namespace string) ([]ServicePort, error) {
-	p, c, w := &problems{}, Cluster{}, wish{}
+	p, c, w := &problems{}, Cluster{}, rawConfig{}
 	out := make([]ServicePort, len(texts))
 	for i, text := range texts {
 		field, port := "port "+text, text

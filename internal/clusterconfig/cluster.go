@@ -65,25 +65,25 @@ type Cluster struct {
 
 // Runtimes returns the container runtimes that the cluster's default node image must contain.
 func (c *Cluster) Runtimes() []string {
-	return c.ofImage(c.Runtime, func(n Node) string { return n.Runtime })
+	return c.defaultImageValues(c.Runtime, func(n Node) string { return n.Runtime })
 }
 
 // OCIRuntimes returns the OCI runtimes that the cluster's default node image must contain.
 func (c *Cluster) OCIRuntimes() []string {
-	return c.ofImage(c.OCIRuntime, func(n Node) string { return n.OCIRuntime })
+	return c.defaultImageValues(c.OCIRuntime, func(n Node) string { return n.OCIRuntime })
 }
 
-// ofImage returns the distinct results of calling of on the nodes that use the default image. If no
-// node uses that image, it returns usual.
-func (c *Cluster) ofImage(usual string, of func(Node) string) []string {
+// defaultImageValues returns the distinct values that get returns for the nodes that use the default
+// image. If no node uses that image, it returns fallback.
+func (c *Cluster) defaultImageValues(fallback string, get func(Node) string) []string {
 	var names []string
 	for _, n := range c.Nodes {
-		if n.Image == "" && !slices.Contains(names, of(n)) {
-			names = append(names, of(n))
+		if n.Image == "" && !slices.Contains(names, get(n)) {
+			names = append(names, get(n))
 		}
 	}
 	if len(names) == 0 {
-		names = []string{usual}
+		names = []string{fallback}
 	}
 	return names
 }

@@ -98,7 +98,7 @@ func containerdPatches(texts []patchText, p *problems) []string {
 // readTOMLPatch returns an empty patch if t is invalid. It records problems that have a hint in p,
 // and returns the others.
 func readTOMLPatch(t patchText, p *problems) (tomlPatch, error) {
-	if err := p.spent.checkTOMLText(t.text); err != nil {
+	if err := p.budget.checkTOMLText(t.text); err != nil {
 		return tomlPatch{}, err
 	}
 	var doc table
@@ -109,7 +109,7 @@ func readTOMLPatch(t patchText, p *problems) (tomlPatch, error) {
 		}
 		return tomlPatch{}, fmt.Errorf("invalid TOML: %w", err)
 	}
-	if err := p.spent.checkTOML(doc, 0); err != nil {
+	if err := p.budget.checkTOML(doc, 0); err != nil {
 		return tomlPatch{}, err
 	}
 	version, _ := doc["version"].(int64)
@@ -121,7 +121,7 @@ func readTOMLPatch(t patchText, p *problems) (tomlPatch, error) {
 	upgradeTOML(doc)
 	plugins, _ := doc["plugins"].(table)
 	images, _ := plugins[criImages].(table)
-	if s, ok := images["snapshotter"].(string); ok && !takesSnapshotter(s, t.field, p) {
+	if s, ok := images["snapshotter"].(string); ok && !checkSnapshotter(s, t.field, p) {
 		return tomlPatch{}, nil
 	}
 	text, err := toml.Marshal(doc)
@@ -134,9 +134,9 @@ func readTOMLPatch(t patchText, p *problems) (tomlPatch, error) {
 // nodeSnapshotter is the snapshotter for which the preloaded images are unpacked.
 const nodeSnapshotter = "overlayfs"
 
-// takesSnapshotter reports whether pods can start with the named snapshotter, and records a problem
+// checkSnapshotter reports whether pods can start with the named snapshotter, and records a problem
 // if not.
-func takesSnapshotter(name, field string, p *problems) bool {
+func checkSnapshotter(name, field string, p *problems) bool {
 	if name != nodeSnapshotter {
 		p.add(field, "remove the snapshotter setting",
 			"snapshotter %q is not supported: the preloaded images are unpacked for %s", shorten(name), nodeSnapshotter)
@@ -221,7 +221,7 @@ func containerdJSONPatches(texts []patchText, p *problems) []string {
 			path, okPath := upgradePointer(op.path)
 			from, okFrom := upgradePointer(op.from)
 			if okPath && okFrom {
-				if op.value != nil && slices.Equal(path, []string{"plugins", criImages, "snapshotter"}) && !takesSnapshotter(op.value.Value, t.field, p) {
+				if op.value != nil && slices.Equal(path, []string{"plugins", criImages, "snapshotter"}) && !checkSnapshotter(op.value.Value, t.field, p) {
 					continue
 				}
 				op.path, op.from = path, from

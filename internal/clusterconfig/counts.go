@@ -10,7 +10,7 @@ const MaxNodes = 32
 
 // nodesFromFlags builds the node list from --nodes, or from --control-planes and --workers. These
 // flags conflict with a node list in the file.
-func (w *wish) nodesFromFlags(f Flags, p *problems) {
+func (w *rawConfig) nodesFromFlags(f Flags, p *problems) {
 	given := givenCounts(f)
 	switch {
 	case len(given) == 0:
@@ -49,20 +49,20 @@ func givenCounts(f Flags) []string {
 	return given
 }
 
-// bounded returns *given, or usual if it is nil. An out-of-range value is reported and replaced by
-// usual, so that a huge count allocates nothing.
-func bounded(field string, given *int, least, most, usual int, p *problems) int {
+// bounded returns *given, or fallback if it is nil. An out-of-range value is reported and replaced by
+// fallback, so that a huge count allocates nothing.
+func bounded(field string, given *int, minimum, maximum, fallback int, p *problems) int {
 	switch {
 	case given == nil:
-		return usual
-	case *given < least || *given > most:
-		p.add(field, "", "must be from %d to %d, not %d", least, most, *given)
-		return usual
+		return fallback
+	case *given < minimum || *given > maximum:
+		p.add(field, "", "must be from %d to %d, not %d", minimum, maximum, *given)
+		return fallback
 	}
 	return *given
 }
 
-func (w *wish) setCounts(controlPlanes, workers int) {
+func (w *rawConfig) setCounts(controlPlanes, workers int) {
 	w.Nodes = []v1alpha1.Node{{Role: string(nodespec.RoleControlPlane), Count: &controlPlanes}}
 	if workers > 0 {
 		w.Nodes = append(w.Nodes, v1alpha1.Node{Role: string(nodespec.RoleWorker), Count: &workers})

@@ -57,9 +57,9 @@ func decodeDocument(n *yaml.Node, v reflect.Value, path string, p *problems) {
 	switch n.Kind {
 	case yaml.MappingNode:
 		// Encoding is much more expensive than parsing, so check the size limits first.
-		trial := p.spent
+		trial := p.budget
 		if _, err := trial.expand(n, 0); err != nil {
-			p.spent = trial
+			p.budget = trial
 			p.add(path, "", "%v", err)
 			return
 		}
@@ -67,7 +67,7 @@ func decodeDocument(n *yaml.Node, v reflect.Value, path string, p *problems) {
 	case yaml.ScalarNode:
 		v.SetString(n.Value)
 	default:
-		wrongForm(n, "mapping", path, p)
+		wrongType(n, "mapping", path, p)
 	}
 }
 
@@ -100,7 +100,7 @@ func decodeMap(n *yaml.Node, v reflect.Value, path string, p *problems) {
 
 func decodeSlice(n *yaml.Node, v reflect.Value, path string, p *problems) {
 	if n.Kind != yaml.SequenceNode {
-		wrongForm(n, "list", path, p)
+		wrongType(n, "list", path, p)
 		return
 	}
 	v.Set(reflect.MakeSlice(v.Type(), len(n.Content), len(n.Content)))
@@ -118,7 +118,7 @@ func decodeSlice(n *yaml.Node, v reflect.Value, path string, p *problems) {
 // eachPair calls f once for each key of a mapping, and reports duplicate keys.
 func eachPair(n *yaml.Node, path string, p *problems, f func(key string, at position, value *yaml.Node)) {
 	if n.Kind != yaml.MappingNode {
-		wrongForm(n, "mapping", path, p)
+		wrongType(n, "mapping", path, p)
 		return
 	}
 	seen := map[string]position{}
@@ -143,17 +143,17 @@ func eachPair(n *yaml.Node, path string, p *problems, f func(key string, at posi
 
 func decodeScalar(n *yaml.Node, v reflect.Value, path string, p *problems) {
 	if n.Kind != yaml.ScalarNode {
-		wrongForm(n, v.Kind().String(), path, p)
+		wrongType(n, v.Kind().String(), path, p)
 		return
 	}
 	if v.Kind() == reflect.String {
 		v.SetString(n.Value) // numbers are accepted as strings
 	} else if n.Decode(v.Addr().Interface()) != nil {
-		wrongForm(n, v.Kind().String(), path, p)
+		wrongType(n, v.Kind().String(), path, p)
 	}
 }
 
-func wrongForm(n *yaml.Node, want, path string, p *problems) {
+func wrongType(n *yaml.Node, want, path string, p *problems) {
 	want = cmp.Or(map[string]string{"bool": "true or false", "int": "an integer"}[want], "a "+want)
 	got := kindName(n)
 	if n.Kind == yaml.ScalarNode {

@@ -18,11 +18,11 @@ const (
 	maxPatchOps  = 1000
 )
 
-// spent tracks usage of each limit. A file and its patches share one budget; otherwise each of a
+// budget tracks usage of each limit. A file and its patches share one budget; otherwise each of a
 // thousand patches could use the full limit.
-type spent struct{ nodes, bytes, tomlKeys, tomlPaths, patchOps int }
+type budget struct{ nodes, bytes, tomlKeys, tomlPaths, patchOps int }
 
-func (s *spent) checkYAML(at position) error {
+func (s *budget) checkYAML(at position) error {
 	switch {
 	case s.nodes > maxNodes:
 		return &yamlError{at, fmt.Sprintf("too large after expanding aliases: more than %d YAML nodes", maxNodes)}
@@ -34,7 +34,7 @@ func (s *spent) checkYAML(at position) error {
 
 // expand returns a copy of a tree with aliases and merge keys ("<<") resolved. It keeps positions
 // and drops comments.
-func (s *spent) expand(n *yaml.Node, depth int) (*yaml.Node, error) {
+func (s *budget) expand(n *yaml.Node, depth int) (*yaml.Node, error) {
 	if n.Kind == yaml.AliasNode {
 		n = n.Alias
 	}
@@ -62,7 +62,7 @@ func (s *spent) expand(n *yaml.Node, depth int) (*yaml.Node, error) {
 
 // checkTOMLText limits the number of keys before parsing, which takes quadratic time. It
 // overestimates by counting every character that can introduce a key.
-func (s *spent) checkTOMLText(text string) error {
+func (s *budget) checkTOMLText(text string) error {
 	for _, mark := range []string{".", "=", "[", "{"} {
 		s.tomlKeys += strings.Count(text, mark)
 	}
@@ -74,7 +74,7 @@ func (s *spent) checkTOMLText(text string) error {
 
 // checkTOML limits the total length of qualified keys before encoding, because the encoder repeats
 // a table's full name for each subtable.
-func (s *spent) checkTOML(value any, path int) error {
+func (s *budget) checkTOML(value any, path int) error {
 	if s.tomlPaths += path; s.tomlPaths > maxTOMLPaths {
 		return fmt.Errorf("too large: the full names of the TOML keys exceed %d MiB", maxTOMLPaths>>20)
 	}

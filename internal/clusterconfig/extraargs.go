@@ -18,8 +18,8 @@ var obsolete = map[string][]string{
 	"JoinConfiguration":    {"discovery.timeout"},
 }
 
-// normalise converts a patch to the newest API version, in place.
-func normalise(doc kubePatch, field string, p *problems) bool {
+// normalize converts a patch to the newest API version, in place.
+func normalize(doc kubePatch, field string, p *problems) bool {
 	known := patchKinds[doc.kind]
 	set(doc.node, "apiVersion", text(known.newest()))
 	remove(doc.node, "metadata") // old kind versions matched patches by metadata.name
@@ -33,17 +33,17 @@ func normalise(doc kubePatch, field string, p *problems) bool {
 			remove(doc.node, path)
 		}
 	}
-	return normaliseArgs(doc.node, field, p)
+	return normalizeArgs(doc.node, field, p)
 }
 
-// normaliseArgs converts every argument map under n to a list. Null values are kept, because they
+// normalizeArgs converts every argument map under n to a list. Null values are kept, because they
 // remove the argument.
-func normaliseArgs(n *yaml.Node, field string, p *problems) bool {
+func normalizeArgs(n *yaml.Node, field string, p *problems) bool {
 	ok := true
 	for i := 0; n.Kind == yaml.MappingNode && i+1 < len(n.Content); i += 2 {
 		key, value := n.Content[i].Value, n.Content[i+1]
 		if !argLists[key] {
-			ok = normaliseArgs(value, field, p) && ok
+			ok = normalizeArgs(value, field, p) && ok
 			continue
 		}
 		list, complaint := argList(value)
@@ -111,7 +111,7 @@ func nodeMask(c *Cluster, v6 bool) (bits int, ok bool) {
 		}
 	}
 	for _, doc := range c.Patches.Kubeadm {
-		roots, err := new(spent).parseYAML([]byte(doc))
+		roots, err := new(budget).parseYAML([]byte(doc))
 		if err != nil || len(roots) != 1 {
 			return 0, false
 		}

@@ -70,11 +70,11 @@ func (c *Cluster) fileNode(n Node) v1alpha1.Node {
 
 // fileTaints returns a node's taints, or nil if they are the defaults.
 func (c *Cluster) fileTaints(n Node) []v1alpha1.Taint {
-	var usual []Taint
+	var fallback []Taint
 	if n.Role == nodespec.RoleControlPlane && slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.Role == nodespec.RoleWorker }) {
-		usual = []Taint{controlPlaneTaint}
+		fallback = []Taint{controlPlaneTaint}
 	}
-	if slices.Equal(n.Taints, usual) {
+	if slices.Equal(n.Taints, fallback) {
 		return nil
 	}
 	taints := []v1alpha1.Taint{}

@@ -14,13 +14,13 @@ import (
 	"github.com/kluster-project/kluster/configs"
 )
 
-// TestFileAsksForTheSame writes each cluster as a file and reads that again.
-func TestFileAsksForTheSame(t *testing.T) {
+// TestFileRoundTrip writes each cluster as a file and reads that again.
+func TestFileRoundTrip(t *testing.T) {
 	for name, f := range map[string]Flags{
 		"nothing": {}, "nodes": {Nodes: number(5)}, "workers": {Workers: number(2)}, "control planes": {ControlPlanes: number(3)},
 		"more": {Name: "x", Runtime: "cri-o", Ports: []string{"8080:80"}, Registry: true, Mirrors: []string{"docker.io=https://mirror.example"}},
 	} {
-		t.Run(name, func(t *testing.T) { asksForTheSame(t, name, "", f) })
+		t.Run(name, func(t *testing.T) { checkRoundTrip(t, name, "", f) })
 	}
 	examples, err := fs.Glob(configs.Examples, "examples/*.yaml")
 	if err != nil {
@@ -31,7 +31,7 @@ func TestFileAsksForTheSame(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		t.Run(name, func(t *testing.T) { asksForTheSame(t, name, string(text), Flags{}) })
+		t.Run(name, func(t *testing.T) { checkRoundTrip(t, name, string(text), Flags{}) })
 	}
 	kind, err := filepath.Glob("testdata/kind/*.yaml")
 	if err != nil || len(kind) == 0 {
@@ -42,11 +42,11 @@ func TestFileAsksForTheSame(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		t.Run(name, func(t *testing.T) { asksForTheSame(t, name, string(text), Flags{}) })
+		t.Run(name, func(t *testing.T) { checkRoundTrip(t, name, string(text), Flags{}) })
 	}
 }
 
-func asksForTheSame(t *testing.T, name, text string, f Flags) {
+func checkRoundTrip(t *testing.T, name, text string, f Flags) {
 	t.Helper()
 	want, err := FromFlags(f, testOptions())
 	if text != "" {

@@ -69,7 +69,7 @@ type Options struct {
 // FromFlags resolves a cluster without a file. The error is an *Invalid.
 func FromFlags(f Flags, o Options) (*Cluster, error) {
 	p := &problems{at: map[string]position{}, broken: map[string]bool{}}
-	w := wish{}
+	w := rawConfig{}
 	w.applyFlags(f, p)
 	return resolve(w, o, p)
 }
@@ -89,7 +89,7 @@ func overlay(to, from reflect.Value) {
 
 // applyFlags overrides the file's settings with the flags. --image and the runtime flags also
 // override per-node settings, and --kubernetes-version overrides kindest/node tags.
-func (w *wish) applyFlags(f Flags, p *problems) {
+func (w *rawConfig) applyFlags(f Flags, p *problems) {
 	override := func(value *string, field, flag, given string) {
 		if given != "" {
 			*value = given

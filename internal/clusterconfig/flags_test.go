@@ -55,7 +55,7 @@ func TestNodeCounts(t *testing.T) {
 	}
 }
 
-func TestMostNodes(t *testing.T) {
+func TestMaxNodes(t *testing.T) {
 	for _, f := range []Flags{{Nodes: number(32)}, {ControlPlanes: number(1), Workers: number(31)}} {
 		c, err := FromFlags(f, testOptions())
 		if err != nil || len(c.Nodes) != 32 {

@@ -19,7 +19,7 @@ var operationNames = []string{"add", "remove", "replace", "move", "copy", "test"
 
 // readOperations parses an RFC 6902 patch, written as JSON or YAML.
 func readOperations(t patchText, p *problems) (ops []operation, ok bool) {
-	roots, err := p.spent.parseYAML([]byte(t.text))
+	roots, err := p.budget.parseYAML([]byte(t.text))
 	switch {
 	case err != nil:
 		p.add(t.field, "", "invalid patch: %v", err)
@@ -28,7 +28,7 @@ func readOperations(t patchText, p *problems) (ops []operation, ok bool) {
 		p.add(t.field, `use the form [{"op": "add", "path": "/a/b", "value": "c"}]`, "the patch must be a single list of operations")
 		return nil, false
 	}
-	if p.spent.patchOps += len(roots[0].Content); p.spent.patchOps > maxPatchOps {
+	if p.budget.patchOps += len(roots[0].Content); p.budget.patchOps > maxPatchOps {
 		p.add(t.field, "", "too large: JSON patches have more than %d operations", maxPatchOps)
 		return nil, false
 	}

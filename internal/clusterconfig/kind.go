@@ -52,8 +52,8 @@ type kindNetworking struct {
 //   - Port -1 means a free port that kluster picks once and keeps.
 //   - A kubeadm patch for an older API version applies unless the list has a newer one.
 //   - A patch for an unknown kind is an error instead of being ignored.
-func fromKind(k kindCluster, p *problems) wish {
-	w := wish{kind: true}
+func fromKind(k kindCluster, p *problems) rawConfig {
+	w := rawConfig{kind: true}
 	w.Name, w.FeatureGates, w.RuntimeConfig = k.Name, k.FeatureGates, k.RuntimeConfig
 	w.Networking = kindNetwork(k.Networking)
 	w.patches = kindPatches(k.Kubeadm, k.KubeadmJSON, "", p)

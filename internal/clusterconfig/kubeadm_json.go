@@ -85,13 +85,13 @@ func mapsArgs(op operation) bool {
 		_, err := strconv.Atoi(op.path[i+1])
 		return err != nil && op.path[i+1] != "-"
 	}
-	return op.value != nil && holdsArgMap(op.value)
+	return op.value != nil && containsArgMap(op.value)
 }
 
-func holdsArgMap(n *yaml.Node) bool {
+func containsArgMap(n *yaml.Node) bool {
 	for i := 0; n.Kind == yaml.MappingNode && i+1 < len(n.Content); i += 2 {
 		key, value := n.Content[i].Value, n.Content[i+1]
-		if argLists[key] && value.Kind == yaml.MappingNode || holdsArgMap(value) {
+		if argLists[key] && value.Kind == yaml.MappingNode || containsArgMap(value) {
 			return true
 		}
 	}

@@ -69,7 +69,7 @@ func Parse(name string, data []byte, f Flags, o Options) (*Cluster, error) {
 	if !ok {
 		return nil, p.err()
 	}
-	w, ok := readWish(root, p)
+	w, ok := decodeRawConfig(root, p)
 	if !ok {
 		return nil, p.err()
 	}
@@ -89,12 +89,12 @@ func readRoot(data []byte, p *problems, begin, single string) (*yaml.Node, bool)
 		p.add("", "", "the file is not UTF-8 text")
 		return nil, false
 	}
-	roots, err := p.spent.parseYAML(data)
+	roots, err := p.budget.parseYAML(data)
 	var syntax *yamlError
 	switch {
 	case errors.As(err, &syntax):
 		p.at[""] = syntax.at
-		p.add("", strangerIn(data, syntax.at.line), "%s", syntax.message)
+		p.add("", pasteHint(data, syntax.at.line), "%s", syntax.message)
 	case len(roots) == 0:
 		p.add("", begin, "the file is empty")
 	case len(roots) > 1:
@@ -109,18 +109,18 @@ func readRoot(data []byte, p *problems, begin, single string) (*yaml.Node, bool)
 	return nil, false
 }
 
-// readWish decodes a document according to its apiVersion. It returns false if the apiVersion or
+// decodeRawConfig decodes a document according to its apiVersion. It returns false if the apiVersion or
 // kind is unknown.
-func readWish(root *yaml.Node, p *problems) (wish, bool) {
+func decodeRawConfig(root *yaml.Node, p *problems) (rawConfig, bool) {
 	if !checkType(root, p) {
-		return wish{}, false
+		return rawConfig{}, false
 	}
 	if get(root, "apiVersion").Value == kindAPIVersion {
 		var k kindCluster
 		decode(root, &k, p)
 		return fromKind(k, p), true
 	}
-	w := wish{}
+	w := rawConfig{}
 	decode(root, &w.Cluster, p)
 	w.patches = filePatches(w.Patches, "patches", p)
 	for i, n := range w.Nodes {

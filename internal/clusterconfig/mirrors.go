@@ -10,17 +10,17 @@ import (
 )
 
 // mirrors validates the requested mirrors and returns them sorted by registry.
-func mirrors(w *wish, p *problems) []nodespec.Mirror {
+func mirrors(w *rawConfig, p *problems) []nodespec.Mirror {
 	var all []nodespec.Mirror
 	for _, of := range slices.Sorted(maps.Keys(w.Registries.Mirrors)) {
 		field := item("registries.mirrors", of)
-		if complaint, hint := wrongRegistry(of, "mirror"); complaint != "" {
+		if complaint, hint := checkRegistry(of, "mirror"); complaint != "" {
 			p.add(field, hint, "%s", complaint)
 			continue
 		}
 		m := nodespec.Mirror{Of: of}
 		for i, text := range w.Registries.Mirrors[of] {
-			if complaint, hint := wrongEndpoint(text); complaint != "" {
+			if complaint, hint := checkEndpoint(text); complaint != "" {
 				p.add(item(field, i), hint, "%s", complaint)
 				continue
 			}
@@ -34,8 +34,8 @@ func mirrors(w *wish, p *problems) []nodespec.Mirror {
 	return all
 }
 
-// wrongEndpoint validates a mirror URL. The complaint never includes the password.
-func wrongEndpoint(text string) (complaint, hint string) {
+// checkEndpoint validates a mirror URL. The complaint never includes the password.
+func checkEndpoint(text string) (complaint, hint string) {
 	e, err := cri.ParseEndpoint(text)
 	switch {
 	case strings.Contains(text, "@"):
@@ -49,16 +49,16 @@ func wrongEndpoint(text string) (complaint, hint string) {
 }
 
 // credentials validates registries.credentials and returns it sorted, without duplicates.
-func credentials(w *wish, p *problems) []string {
+func credentials(w *rawConfig, p *problems) []string {
 	for i, name := range w.Registries.Credentials {
-		if complaint, hint := wrongCredentials(name); complaint != "" {
+		if complaint, hint := checkCredentials(name); complaint != "" {
 			p.add(item("registries.credentials", i), hint, "%s", complaint)
 		}
 	}
 	return slices.Compact(slices.Sorted(slices.Values(w.Registries.Credentials)))
 }
 
-func wrongCredentials(name string) (complaint, hint string) {
+func checkCredentials(name string) (complaint, hint string) {
 	switch {
 	case name == "":
 		return "registry name is required", "use a name such as ghcr.io"
@@ -72,7 +72,7 @@ func wrongCredentials(name string) (complaint, hint string) {
 
 // mirrorsFromFlags applies REGISTRY=URL flags, which replace all of the file's mirrors for that
 // registry.
-func (w *wish) mirrorsFromFlags(texts []string, p *problems) {
+func (w *rawConfig) mirrorsFromFlags(texts []string, p *problems) {
 	all := map[string][]string{}
 	maps.Copy(all, w.Registries.Mirrors)
 	for _, text := range texts {

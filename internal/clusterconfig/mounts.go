@@ -12,7 +12,7 @@ import (
 
 var propagations = []string{"None", "HostToContainer", "Bidirectional"}
 
-func mounts(w *wish, specs []v1alpha1.Mount, field string, o Options, p *problems) []Mount {
+func mounts(w *rawConfig, specs []v1alpha1.Mount, field string, o Options, p *problems) []Mount {
 	var out []Mount
 	for i, m := range specs {
 		at := item(field, i)
@@ -27,15 +27,15 @@ func mounts(w *wish, specs []v1alpha1.Mount, field string, o Options, p *problem
 	return out
 }
 
-// nodesOwn are the system directories that a node needs in order to boot.
-var nodesOwn = []string{
+// systemDirs are the system directories that a node needs in order to boot.
+var systemDirs = []string{
 	"/bin", "/sbin", "/lib", "/lib64", "/usr", "/usr/bin", "/usr/sbin", "/usr/lib", "/usr/local", "/usr/local/bin", "/usr/local/sbin", "/etc", "/opt",
 }
 
 func containerPath(written, field string, p *problems) string {
 	clean := path.Clean(written)
 	switch {
-	case slices.Contains(nodesOwn, clean):
+	case slices.Contains(systemDirs, clean):
 		p.add(field, "mount a file or subdirectory under it instead", "cannot mount over the node's system directory %s", clean)
 	case written == "":
 		p.add(field, "", "is required")
@@ -48,7 +48,7 @@ func containerPath(written, field string, p *problems) string {
 // hostPath resolves a mount's host path, expanding "~/" to the home directory. The path must be
 // absolute and exist, except in a kind file, where it may be relative to the working directory and
 // the container engine creates it if necessary.
-func hostPath(w *wish, written, field string, o Options, p *problems) string {
+func hostPath(w *rawConfig, written, field string, o Options, p *problems) string {
 	if below, ok := strings.CutPrefix(written, "~/"); ok {
 		home, err := os.UserHomeDir()
 		if err != nil {

@@ -17,7 +17,7 @@ func mounting(host, node string) (*Cluster, error) {
 	return Parse("f", []byte(strings.NewReplacer("HOST", host, "NODE", node).Replace(kindMount)), Flags{}, testOptions())
 }
 
-func TestMountsOfAHome(t *testing.T) {
+func TestMountsExpandHome(t *testing.T) {
 	t.Setenv("HOME", "/home/me")
 	c, err := mounting("~/.docker/config.json", "/var/lib/kubelet/config.json")
 	if err != nil {
@@ -28,7 +28,7 @@ func TestMountsOfAHome(t *testing.T) {
 	}
 }
 
-func TestMountsOverTheNodesOwnPrograms(t *testing.T) {
+func TestMountsOverSystemDirectories(t *testing.T) {
 	for _, path := range []string{"/lib", "/usr/", "/etc"} {
 		_, err := mounting("/x", path)
 		if err == nil || !strings.Contains(err.Error(), "cannot mount over the node's system directory") {

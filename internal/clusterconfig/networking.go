@@ -23,7 +23,7 @@ var (
 )
 
 // resolveNetworking fills c.Networking. The nodes must already be resolved.
-func resolveNetworking(w *wish, c *Cluster, o Options, p *problems) {
+func resolveNetworking(w *rawConfig, c *Cluster, o Options, p *problems) {
 	spec, net := w.Networking, &c.Networking
 	net.IPFamily = choice(spec.IPFamily, families, "networking.ipFamily", p)
 	net.CNI = choice(spec.CNI, slices.Concat([]string{nodespec.OwnNetwork, nodespec.NoNetwork}, o.PodNetworks), "networking.cni", p)

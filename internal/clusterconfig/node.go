@@ -13,7 +13,7 @@ import (
 )
 
 // resolveNode validates one entry of the node list. The caller sets its role and name.
-func resolveNode(w *wish, spec v1alpha1.Node, field string, o Options, p *problems) Node {
+func resolveNode(w *rawConfig, spec v1alpha1.Node, field string, o Options, p *problems) Node {
 	checkLabels(spec.Labels, field+".labels", p)
 	checkEnv(w, spec.Env, field+".env", p)
 	return Node{
@@ -46,7 +46,7 @@ func reason(errs []string) string {
 	return first
 }
 
-func checkEnv(w *wish, env map[string]string, field string, p *problems) {
+func checkEnv(w *rawConfig, env map[string]string, field string, p *problems) {
 	for _, key := range slices.Sorted(maps.Keys(env)) {
 		if errs := validation.IsEnvVarName(key); len(errs) > 0 {
 			p.add(item(field, key), "", "%q is not a valid environment variable name", shorten(key))

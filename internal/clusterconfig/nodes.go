@@ -12,7 +12,7 @@ var controlPlaneTaint = Taint{Key: "node-role.kubernetes.io/control-plane", Effe
 var nodeRoles = []string{string(nodespec.RoleControlPlane), string(nodespec.RoleWorker)}
 
 // resolveNodes names and resolves every node, control plane nodes first.
-func resolveNodes(w *wish, c *Cluster, o Options, p *problems) {
+func resolveNodes(w *rawConfig, c *Cluster, o Options, p *problems) {
 	byRole, counts, total := map[nodespec.Role][]Node{}, map[nodespec.Role]int{}, 0
 	for i, spec := range w.Nodes {
 		field := item("nodes", i)

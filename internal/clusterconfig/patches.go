@@ -90,18 +90,18 @@ type patchText struct{ field, text string }
 func kubeadmPatches(texts []patchText, p *problems) []string {
 	var docs []kubePatch
 	for _, t := range texts {
-		roots, err := p.spent.parseYAML([]byte(t.text))
+		roots, err := p.budget.parseYAML([]byte(t.text))
 		if err != nil {
 			p.add(t.field, "", "invalid patch: %v", err)
 			continue
 		}
 		for _, root := range roots {
-			if doc, ok := readKubePatch(root, t.field, p); ok && normalise(doc, t.field, p) {
+			if doc, ok := readKubePatch(root, t.field, p); ok && normalize(doc, t.field, p) {
 				docs = append(docs, doc)
 			}
 		}
 	}
-	if p.spent.checkYAML(position{}) != nil { // skip the expensive encoding
+	if p.budget.checkYAML(position{}) != nil { // skip the expensive encoding
 		return nil
 	}
 	var out []string
@@ -143,7 +143,7 @@ func numbered[S ~string](list []S, field string) []patchText {
 // typedPatch sets the kind implied by the patch's field, unless the patch already sets it. For an
 // invalid patch, it records a problem and returns "".
 func typedPatch(written, kind, field string, p *problems) string {
-	roots, err := p.spent.parseYAML([]byte(written))
+	roots, err := p.budget.parseYAML([]byte(written))
 	switch {
 	case err != nil:
 		p.add(field, "", "invalid patch: %v", err)

@@ -11,7 +11,7 @@ import (
 
 var protocols = []string{"TCP", "UDP", "SCTP"}
 
-func ports(w *wish, specs []v1alpha1.PortMapping, field string, p *problems) []PortMapping {
+func ports(w *rawConfig, specs []v1alpha1.PortMapping, field string, p *problems) []PortMapping {
 	var out []PortMapping
 	for i, m := range specs {
 		at := item(field, i)
@@ -32,7 +32,7 @@ func ports(w *wish, specs []v1alpha1.PortMapping, field string, p *problems) []P
 }
 
 // hostPort validates a host port. 0 means a free port, as does -1 in a kind file.
-func hostPort(w *wish, port int, field string, p *problems) int {
+func hostPort(w *rawConfig, port int, field string, p *problems) int {
 	if w.kind && port == -1 {
 		return 0
 	}
@@ -44,7 +44,7 @@ func hostPort(w *wish, port int, field string, p *problems) int {
 
 // listenAddress validates a listen address. The default is the loopback address, or all addresses
 // in a kind file, as in kind.
-func listenAddress(w *wish, written, field string, p *problems) string {
+func listenAddress(w *rawConfig, written, field string, p *problems) string {
 	if written == "" {
 		defaults := map[bool]string{true: "127.0.0.1", false: "::1"}
 		if w.kind {
@@ -75,14 +75,14 @@ func (b binding) clashes(o binding) bool {
 }
 
 // checkHostPorts reports host ports that are requested more than once.
-func checkHostPorts(w *wish, c *Cluster, p *problems) {
+func checkHostPorts(w *rawConfig, c *Cluster, p *problems) {
 	var taken []binding
 	take := func(b binding) {
 		if b.port == 0 {
 			return
 		}
 		if i := slices.IndexFunc(taken, b.clashes); i >= 0 {
-			p.add(b.field, "", "host port %d/%s is already used by %s", b.port, b.protocol, p.called(taken[i].field))
+			p.add(b.field, "", "host port %d/%s is already used by %s", b.port, b.protocol, p.displayName(taken[i].field))
 			return
 		}
 		taken = append(taken, b)

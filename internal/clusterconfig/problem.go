@@ -68,9 +68,9 @@ type problems struct {
 	// suppressed.
 	broken map[string]bool
 	// flags maps a field to the flag that set it.
-	flags map[string]string
-	list  []Problem
-	spent spent
+	flags  map[string]string
+	list   []Problem
+	budget budget
 	// failed is an error that is not the configuration's fault, such as a failed download.
 	failed error
 }
@@ -83,10 +83,10 @@ func (p *problems) given(field, flag string) {
 	p.flags[field] = flag
 }
 
-// called returns the name to use for a field in messages: the flag that set it or one of its
+// displayName returns the name to use for a field in messages: the flag that set it or one of its
 // parents, or else its path.
-func (p *problems) called(field string) string {
-	for at := field; at != ""; at = around(at) {
+func (p *problems) displayName(field string) string {
+	for at := field; at != ""; at = parentField(at) {
 		if flag := p.flags[at]; flag != "" {
 			return flag
 		}
@@ -94,12 +94,12 @@ func (p *problems) called(field string) string {
 	return field
 }
 
-// around returns the path of a field's parent, or "" for a top-level field.
-func around(field string) string { return field[:max(strings.LastIndexAny(field, ".["), 0)] }
+// parentField returns the path of a field's parent, or "" for a top-level field.
+func parentField(field string) string { return field[:max(strings.LastIndexAny(field, ".["), 0)] }
 
 // add records a problem at the position of a field, or of its nearest parent in the file.
 func (p *problems) add(field, hint, format string, args ...any) {
-	if field = p.called(field); p.broken[field] {
+	if field = p.displayName(field); p.broken[field] {
 		return
 	}
 	at, file := p.find(field), p.file
@@ -118,7 +118,7 @@ func (p *problems) find(field string) position {
 		if at, ok := p.at[field]; ok || field == "" {
 			return at
 		}
-		field = around(field)
+		field = parentField(field)
 	}
 }
 

@@ -29,8 +29,8 @@ type RecordedNode struct {
 	Patches Patches       `json:"patches"`
 }
 
-// Record returns the configuration to store. It sets the defaults that the cluster's API objects
-// depend on explicitly.
+// Record returns the configuration to store. It spells out the defaults that the cluster's API
+// objects depend on, so that a later release with other defaults can still restore it.
 func (c *Cluster) Record() Record {
 	file, _ := c.File() // fails only for JSON patches, which are recorded separately
 	file.Nodes, file.Patches, file.CertificateAuthorities = nil, v1alpha1.Patches{}, nil
@@ -70,7 +70,7 @@ func (r Record) Another(role nodespec.Role) RecordedNode {
 	return n
 }
 
-func (r Record) ofRole(role nodespec.Role) []RecordedNode {
+func (r Record) withRole(role nodespec.Role) []RecordedNode {
 	return slices.DeleteFunc(slices.Clone(r.Nodes), func(n RecordedNode) bool { return n.Spec.Role != string(role) })
 }
 
@@ -81,12 +81,12 @@ func (r Record) Resolve(f Flags, o Options) (*Cluster, error) {
 		return nil, err
 	}
 	p := &problems{file: "the snapshot's configuration", at: map[string]position{}, broken: map[string]bool{}}
-	w := wish{Cluster: own.Cluster, patches: own.Patches}
+	w := rawConfig{Cluster: own.Cluster, patches: own.Patches}
 	for _, n := range own.resized(f, p) {
 		w.Nodes, w.nodePatches = append(w.Nodes, n.Spec), append(w.nodePatches, n.Patches)
 	}
 	if f.Name != "" && f.Name != w.Name {
-		w.leaveRoom()
+		w.clearHostResources()
 	}
 	f.Nodes, f.ControlPlanes, f.Workers = nil, nil, nil
 	w.applyFlags(f, p)
@@ -101,16 +101,16 @@ func (r Record) Resolve(f Flags, o Options) (*Cluster, error) {
 // resized returns the recorded nodes, adjusted to the counts in the flags. A count that is not set
 // is unchanged.
 func (r Record) resized(f Flags, p *problems) []RecordedNode {
-	workers := len(r.ofRole(nodespec.RoleWorker))
+	workers := len(r.withRole(nodespec.RoleWorker))
 	if f.Nodes == nil {
 		f.ControlPlanes, f.Workers = cmp.Or(f.ControlPlanes, new(len(r.Nodes)-workers)), cmp.Or(f.Workers, &workers)
 	}
-	var counts wish
+	var counts rawConfig
 	counts.nodesFromFlags(f, p)
 	var all []RecordedNode
 	for _, group := range counts.Nodes {
 		role := nodespec.Role(group.Role)
-		all = append(all, append(r.ofRole(role), slices.Repeat([]RecordedNode{r.Another(role)}, *group.Count)...)[:*group.Count]...)
+		all = append(all, append(r.withRole(role), slices.Repeat([]RecordedNode{r.Another(role)}, *group.Count)...)[:*group.Count]...)
 	}
 	if lostWorkers := workers > 0 && len(counts.Nodes) == 1; counts.shorthand || lostWorkers {
 		for i, n := range all {
@@ -120,9 +120,9 @@ func (r Record) resized(f Flags, p *problems) []RecordedNode {
 	return all
 }
 
-// leaveRoom clears the host ports and the node subnet, which the original cluster may still be
+// clearHostResources clears the host ports and the node subnet, which the original cluster may still be
 // using.
-func (w *wish) leaveRoom() {
+func (w *rawConfig) clearHostResources() {
 	w.Networking.NodeSubnet, w.Networking.APIServerPort = "", 0
 	lists := [][]v1alpha1.PortMapping{w.Networking.LoadBalancerPorts}
 	for _, n := range w.Nodes {

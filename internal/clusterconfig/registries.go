@@ -35,7 +35,7 @@ type (
 // registryPattern matches the registry part of an image reference.
 var registryPattern = regexp.MustCompile(`^[a-z0-9]([-a-z0-9.]*[a-z0-9])?(:[0-9]{1,5})?$`)
 
-func resolveRegistries(w *wish, c *Cluster, p *problems) {
+func resolveRegistries(w *rawConfig, c *Cluster, p *problems) {
 	c.Registries.Local = w.Registries.Local
 	if local := w.Registries.Local; local != nil && (local.HostPort < 0 || local.HostPort > 65535) {
 		p.add("registries.local.hostPort", "omit it to use the default port", "must be from 1 to 65535, not %d", local.HostPort)
@@ -44,15 +44,15 @@ func resolveRegistries(w *wish, c *Cluster, p *problems) {
 	for i, cache := range w.Registries.Caches {
 		field := item("registries.caches", i)
 		cache.URL = strings.TrimSuffix(cache.URL, "/")
-		complaint, hint := wrongRegistry(cache.Registry, "cache")
+		complaint, hint := checkRegistry(cache.Registry, "cache")
 		if complaint == "" && cache.URL != "" {
-			complaint, hint = wrongURL(cache.URL)
+			complaint, hint = checkURL(cache.URL)
 		}
 		switch was, twice := first[cache.Registry]; {
 		case complaint != "":
 			p.add(field, hint, "%s", complaint)
 		case twice:
-			p.add(field, "remove one of them", "%s already has a cache, set by %s", cache.Registry, p.called(was))
+			p.add(field, "remove one of them", "%s already has a cache, set by %s", cache.Registry, p.displayName(was))
 		}
 		first[cache.Registry] = field
 		c.Registries.Caches = append(c.Registries.Caches, cache)
@@ -61,8 +61,8 @@ func resolveRegistries(w *wish, c *Cluster, p *problems) {
 	c.Registries.Credentials = credentials(w, p)
 }
 
-// wrongRegistry validates the name of a registry to cache or mirror.
-func wrongRegistry(name, what string) (complaint, hint string) {
+// checkRegistry validates the name of a registry to cache or mirror.
+func checkRegistry(name, what string) (complaint, hint string) {
 	const form = "use a name such as docker.io or registry.example:5000"
 	host, _, err := net.SplitHostPort(name)
 	if err != nil {
@@ -82,8 +82,8 @@ func wrongRegistry(name, what string) (complaint, hint string) {
 	return "", ""
 }
 
-// wrongURL validates a registry URL.
-func wrongURL(text string) (complaint, hint string) {
+// checkURL validates a registry URL.
+func checkURL(text string) (complaint, hint string) {
 	u, err := url.Parse(text)
 	switch {
 	case err != nil, u.Scheme != "http" && u.Scheme != "https", u.Host == "":
@@ -97,7 +97,7 @@ func wrongURL(text string) (complaint, hint string) {
 }
 
 // cachesFromFlags replaces the file's caches with flags of the form REGISTRY or REGISTRY=URL.
-func (w *wish) cachesFromFlags(texts []string, p *problems) {
+func (w *rawConfig) cachesFromFlags(texts []string, p *problems) {
 	w.Registries.Caches = nil
 	for i, text := range texts {
 		registry, at, _ := strings.Cut(text, "=")
@@ -108,7 +108,7 @@ func (w *wish) cachesFromFlags(texts []string, p *problems) {
 
 // CheckCaches parses and validates cache flags. The error is an *Invalid.
 func CheckCaches(texts []string) ([]Cache, error) {
-	p, c, w := &problems{}, Cluster{}, wish{}
+	p, c, w := &problems{}, Cluster{}, rawConfig{}
 	w.cachesFromFlags(texts, p)
 	resolveRegistries(&w, &c, p)
 	return c.Registries.Caches, p.err()

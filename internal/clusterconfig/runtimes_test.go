@@ -32,7 +32,7 @@ func runtimesOf(c *Cluster) []string {
 	return all
 }
 
-func TestEachNodeItsRuntime(t *testing.T) {
+func TestPerNodeRuntimes(t *testing.T) {
 	c, err := Parse("f", []byte(mixedRuntimes), Flags{}, runtimeOptions)
 	if err != nil {
 		t.Fatal(err)
@@ -56,7 +56,7 @@ func TestRuntimeFlagsAreForAllNodes(t *testing.T) {
 }
 
 // The error names what gave the OCI runtime: a node, the file or a flag.
-func TestRuntimesThatDoNotGoTogether(t *testing.T) {
+func TestIncompatibleRuntimes(t *testing.T) {
 	const node = "apiVersion: kluster.dev/v1alpha1\nkind: Cluster\nnodes: [{runtime: cri-dockerd, ociRuntime: runsc}]\n"
 	for _, tc := range []struct {
 		file  string
@@ -100,7 +100,7 @@ func TestAddonOfAnOCIRuntime(t *testing.T) {
 	}
 }
 
-func TestWhatIsNotOfferedNamesAWayOut(t *testing.T) {
+func TestUnsupportedValuesHaveHints(t *testing.T) {
 	for set, want := range map[string]string{
 		"networking.cni=calico":          "--cni none",
 		"ociRuntime=firecracker":         "--oci-runtime kata",

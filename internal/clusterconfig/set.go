@@ -12,7 +12,7 @@ import (
 var unsettable = []string{"apiVersion", "kind", "nodes", "patches"}
 
 // set applies "FIELD=VALUE" overrides, where FIELD is a dotted path, as in "networking.cni=none".
-func (w *wish) set(settings []string, p *problems) {
+func (w *rawConfig) set(settings []string, p *problems) {
 	for _, setting := range settings {
 		flag := "--set " + setting
 		path, value, _ := strings.Cut(setting, "=")

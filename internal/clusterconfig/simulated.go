@@ -12,7 +12,7 @@ const maxSimulatedNodes = 10000
 
 // resolveSimulated validates simulatedNodes and enables the kwok add-on. Networking must already be
 // resolved.
-func resolveSimulated(w *wish, c *Cluster, p *problems) {
+func resolveSimulated(w *rawConfig, c *Cluster, p *problems) {
 	const field = "simulatedNodes"
 	if w.SimulatedNodes == nil || *w.SimulatedNodes == 0 {
 		return

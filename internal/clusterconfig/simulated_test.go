@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestSimulatedNodesBringTheirAddon(t *testing.T) {
+func TestSimulatedNodesEnableKwok(t *testing.T) {
 	for set, want := range map[string][]string{
 		"simulatedNodes=0": nil,
 		"simulatedNodes=1000 networking.podSubnet=10.244.0.0/18": {"kwok"},

@@ -41,7 +41,7 @@ func usesV1beta4(c *Cluster) string {
 		docs = append(docs, n.Patches.Kubeadm...)
 	}
 	for _, doc := range docs {
-		roots, err := new(spent).parseYAML([]byte(doc))
+		roots, err := new(budget).parseYAML([]byte(doc))
 		if err != nil || len(roots) != 1 {
 			continue // already reported
 		}
@@ -63,7 +63,7 @@ func usesV1beta4(c *Cluster) string {
 // support.
 func (c *Cluster) Lacking() []Problem {
 	var list []Problem
-	lacks := func(version, field, what string) {
+	requireVersion := func(version, field, what string) {
 		if c.KubernetesVersion != "" && semver.Compare(semver.MajorMinor(c.KubernetesVersion), version) < 0 {
 			list = append(list, Problem{
 				Field: field, Message: fmt.Sprintf("Kubernetes %s does not support %s", c.KubernetesVersion, what), Hint: "use " + version + " or newer",
@@ -72,7 +72,7 @@ func (c *Cluster) Lacking() []Problem {
 	}
 	for _, s := range since {
 		if s.asked(c) {
-			lacks(s.version, s.field, s.what)
+			requireVersion(s.version, s.field, s.what)
 		}
 	}
 	for _, n := range c.Nodes {
@@ -87,7 +87,7 @@ func (c *Cluster) Lacking() []Problem {
 		}
 	}
 	if field := usesV1beta4(c); field != "" {
-		lacks("v1.31", "patches", field)
+		requireVersion("v1.31", "patches", field)
 	}
 	return list
 }

@@ -18,7 +18,7 @@ func TestCheckSkew(t *testing.T) {
 
 // TestKubeletVersions: workers may have older kubelets, in kind's files by older images.
 func TestKubeletVersions(t *testing.T) {
-	ofKind := func(images ...string) string {
+	fromKindImage := func(images ...string) string {
 		file := "apiVersion: kind.x-k8s.io/v1alpha4\nkind: Cluster\nnodes:\n"
 		for i, image := range images {
 			file += "- {role: " + []string{"worker", "control-plane"}[min(i, 1)] + ", image: \"kindest/node:" + image + "\"}\n"
@@ -28,12 +28,12 @@ func TestKubeletVersions(t *testing.T) {
 	for name, tt := range map[string]struct{ file, want string }{
 		"older":         {kluster("nodes: [{role: control-plane}, {role: worker, kubernetesVersion: v1.33}, {role: worker}]"), "v1.36.3: , v1.33.13, "},
 		"the same":      {kluster("nodes: [{kubernetesVersion: v1.36.3}, {role: worker, kubernetesVersion: 1.36.3}]"), "v1.36.3: , "},
-		"kind's":        {ofKind("v1.34.4", "v1.36.3"), "v1.36.3: , v1.34.4"},
+		"kind's":        {fromKindImage("v1.34.4", "v1.36.3"), "v1.36.3: , v1.34.4"},
 		"newer":         {kluster("kubernetesVersion: v1.35\nnodes: [{role: control-plane}, {role: worker, kubernetesVersion: v1.36}]"), "f:4:47: nodes[1].kubernetesVersion: kubelet v1.36.3 is newer than the cluster version v1.35.4"},
 		"unknown":       {kluster("nodes: [{}, {role: worker, kubernetesVersion: v1.20.1}]"), "nodes[1].kubernetesVersion: Kubernetes v1.20.1 is not supported"},
 		"control plane": {kluster("nodes: [{kubernetesVersion: v1.35.4}]"), "control plane nodes must run the cluster version v1.36.3, not v1.35.4 (set older versions on workers only)"},
 		"an image":      {kluster("image: mine\nnodes: [{}, {role: worker, kubernetesVersion: v1.35.4}]"), "(set the top-level kubernetesVersion too)"},
-		"kind's newer":  {ofKind("v1.36.3", "v1.34.4"), "kubelet v1.36.3 is newer than the cluster version v1.34.4"},
+		"kind's newer":  {fromKindImage("v1.36.3", "v1.34.4"), "kubelet v1.36.3 is newer than the cluster version v1.34.4"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, err := Parse("f", []byte(tt.file), Flags{}, testOptions())

@@ -57,13 +57,13 @@ func resolveSubnets(spec v1alpha1.Networking, c *Cluster, p *problems) {
 // or else the first single subnet.
 func startsWithIPv6(uses []subnetUse) bool {
 	var primary netip.Prefix
-	most := 0
+	maximum := 0
 	for _, u := range uses {
-		if n := len(*u.out); n > most {
-			most, primary = n, (*u.out)[0]
+		if n := len(*u.out); n > maximum {
+			maximum, primary = n, (*u.out)[0]
 		}
 	}
-	return most > 0 && primary.Addr().Is6()
+	return maximum > 0 && primary.Addr().Is6()
 }
 
 // readSubnets parses a subnet setting. It returns nil if the setting is empty or invalid.
@@ -80,15 +80,15 @@ func readSubnets(u subnetUse, family string, p *problems) []netip.Prefix {
 		}
 		out = append(out, prefix.Masked())
 	}
-	if complaint, hint := familyComplaint(out, family); complaint != "" {
+	if complaint, hint := checkFamily(out, family); complaint != "" {
 		p.add(u.field, hint, "%s", complaint)
 		return nil
 	}
 	return out
 }
 
-// familyComplaint checks that prefixes match the cluster's IP family.
-func familyComplaint(prefixes []netip.Prefix, family string) (complaint, hint string) {
+// checkFamily checks that prefixes match the cluster's IP family.
+func checkFamily(prefixes []netip.Prefix, family string) (complaint, hint string) {
 	dual := family == familyDual
 	switch first := prefixes[0].Addr(); {
 	case len(prefixes) > 2 || len(prefixes) == 2 && first.Is4() == prefixes[1].Addr().Is4():
@@ -198,8 +198,8 @@ func checkNodeSubnet(s netip.Prefix, c *Cluster) string {
 	}
 	// The container engine allocates from the last quarter, and the virtual IP comes just before
 	// it.
-	if most := 3<<host/4 - 3; loadbalancer.Get(c.Networking.APIBalancer).Virtual && len(c.Nodes) > most {
-		return fmt.Sprintf("is too small: the %s virtual IP leaves room for only %d nodes", c.Networking.APIBalancer, most)
+	if maximum := 3<<host/4 - 3; loadbalancer.Get(c.Networking.APIBalancer).Virtual && len(c.Nodes) > maximum {
+		return fmt.Sprintf("is too small: the %s virtual IP leaves room for only %d nodes", c.Networking.APIBalancer, maximum)
 	}
 	return ""
 }

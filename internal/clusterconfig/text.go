@@ -23,9 +23,9 @@ func PlainText(data []byte) []byte {
 	return text
 }
 
-// strangers detects stray or look-alike characters that are common in text pasted from web pages
+// pasteMistakes detects stray or look-alike characters that are common in text pasted from web pages
 // and chats.
-var strangers = []struct {
+var pasteMistakes = []struct {
 	is   func(line string) bool
 	hint string
 }{
@@ -37,15 +37,15 @@ var strangers = []struct {
 
 func isFullWidth(text string) bool { return width.Fold.String(text) != text }
 
-// strangerIn returns a hint for a YAML syntax error on the given 1-based line, or "". It also
+// pasteHint returns a hint for a YAML syntax error on the given 1-based line, or "". It also
 // checks the previous line, where some errors originate.
-func strangerIn(data []byte, line int) string {
+func pasteHint(data []byte, line int) string {
 	lines := bytes.Split(data, []byte("\n"))
 	if line < 1 || line > len(lines) {
 		return ""
 	}
 	for _, text := range [][]byte{lines[line-1], lines[max(0, line-2)]} {
-		for _, s := range strangers {
+		for _, s := range pasteMistakes {
 			if s.is(string(text)) {
 				return s.hint
 			}
@@ -64,7 +64,7 @@ func nearestOrAll(written string, known []string) string {
 
 // nearest returns a `did you mean "x"?` hint, a workaround for an unsupported value, or "".
 func nearest(written string, known []string) string {
-	if hint := unoffered[written]; hint != "" {
+	if hint := unsupportedHints[written]; hint != "" {
 		return hint
 	}
 	if plain := width.Fold.String(written); plain != written && slices.Contains(known, plain) {

@@ -6,8 +6,8 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-// TestFileOfPowerShell: its ">" writes UTF-16 with a byte-order mark.
-func TestFileOfPowerShell(t *testing.T) {
+// TestUTF16File: its ">" writes UTF-16 with a byte-order mark.
+func TestUTF16File(t *testing.T) {
 	for name, order := range map[string]unicode.Endianness{"little": unicode.LittleEndian, "big": unicode.BigEndian} {
 		data, err := unicode.UTF16(order, unicode.UseBOM).NewEncoder().Bytes([]byte(kluster("name: shell\r\n")))
 		if err != nil {

@@ -24,27 +24,27 @@ var (
 
 func isKindImage(image string) bool { return kindImage.MatchString(image) }
 
-// versionWish is a requested Kubernetes version and the field it came from.
-type versionWish struct {
+// versionRequest is a requested Kubernetes version and the field it came from.
+type versionRequest struct {
 	version, field string
-	// ofKind is true if the version is the tag of a kindest/node image.
-	ofKind bool
+	// fromKindImage is true if the version is the tag of a kindest/node image.
+	fromKindImage bool
 }
 
 // resolveVersion determines the cluster's Kubernetes version. kluster cannot run kindest/node
 // images, so their tags only select the version.
-func resolveVersion(w *wish, c *Cluster, o Options, p *problems) {
-	var wishes []versionWish
+func resolveVersion(w *rawConfig, c *Cluster, o Options, p *problems) {
+	var requests []versionRequest
 	var explicit []string // kubelet versions that are never substituted
 	for _, n := range w.Nodes {
 		explicit = append(explicit, kubeversion.Normalize(n.KubernetesVersion))
 	}
-	add := func(v versionWish) {
+	add := func(v versionRequest) {
 		if v.version != "" {
-			wishes = append(wishes, v)
+			requests = append(requests, v)
 		}
 	}
-	add(versionWish{version: givenVersion(w, o, p), field: "kubernetesVersion"})
+	add(versionRequest{version: givenVersion(w, o, p), field: "kubernetesVersion"})
 	add(w.versionOfImage(&w.Image, "image", o, p))
 	for _, role := range []nodespec.Role{nodespec.RoleControlPlane, nodespec.RoleWorker} {
 		for i := range w.Nodes {
@@ -53,20 +53,20 @@ func resolveVersion(w *wish, c *Cluster, o Options, p *problems) {
 				continue
 			}
 			v := w.versionOfImage(&n.Image, item("nodes", i)+".image", o, p)
-			if v.ofKind && n.KubernetesVersion == "" && role == nodespec.RoleWorker && len(wishes) > 0 {
-				n.KubernetesVersion = w.kindKubelet(v, wishes[0].version, c, o)
+			if v.fromKindImage && n.KubernetesVersion == "" && role == nodespec.RoleWorker && len(requests) > 0 {
+				n.KubernetesVersion = w.kindKubelet(v, requests[0].version, c, o)
 				continue
 			}
 			add(v)
 		}
 	}
-	for _, other := range wishes[min(1, len(wishes)):] {
-		if first := wishes[0]; other.version != first.version && !w.yields(other, first.version) {
-			p.add(other.field, "use the same version in both", "Kubernetes %s conflicts with %s, which requests %s", other.version, p.called(first.field), first.version)
+	for _, other := range requests[min(1, len(requests)):] {
+		if first := requests[0]; other.version != first.version && !w.overridden(other, first.version) {
+			p.add(other.field, "use the same version in both", "Kubernetes %s conflicts with %s, which requests %s", other.version, p.displayName(first.field), first.version)
 		}
 	}
-	if len(wishes) > 0 && !slices.ContainsFunc(wishes, func(v versionWish) bool { return !v.ofKind }) {
-		c.allowSubstitute(wishes[0].version, o)
+	if len(requests) > 0 && !slices.ContainsFunc(requests, func(v versionRequest) bool { return !v.fromKindImage }) {
+		c.allowSubstitute(requests[0].version, o)
 	}
 	for _, version := range explicit {
 		delete(c.Substitutes, version)
@@ -77,8 +77,8 @@ func resolveVersion(w *wish, c *Cluster, o Options, p *problems) {
 		p.add("imageFrom", "use one of: "+strings.Join(o.ImageSources, ", "), "unknown image source %q", w.ImageFrom)
 	}
 	switch {
-	case len(wishes) > 0:
-		c.KubernetesVersion = wishes[0].version
+	case len(requests) > 0:
+		c.KubernetesVersion = requests[0].version
 	case w.Image == "" && len(o.KubernetesVersions) > 0 && slices.ContainsFunc(w.Nodes, func(n v1alpha1.Node) bool { return n.Image == "" }):
 		c.KubernetesVersion = o.KubernetesVersions[0]
 	}
@@ -86,25 +86,25 @@ func resolveVersion(w *wish, c *Cluster, o Options, p *problems) {
 
 // kindKubelet returns the kubelet version of a worker with a kindest/node image, which is how kind
 // users select an older kubelet. It returns "" for the cluster's version.
-func (w *wish) kindKubelet(v versionWish, cluster string, c *Cluster, o Options) string {
-	if v.version == cluster || semver.Compare(v.version, cluster) > 0 && w.yields(v, cluster) {
+func (w *rawConfig) kindKubelet(v versionRequest, cluster string, c *Cluster, o Options) string {
+	if v.version == cluster || semver.Compare(v.version, cluster) > 0 && w.overridden(v, cluster) {
 		return ""
 	}
 	c.allowSubstitute(v.version, o)
 	return v.version
 }
 
-// yields reports whether the cluster's version replaces v, and warns if so. kind configuration
+// overridden reports whether the cluster's version replaces v, and warns if so. kind configuration
 // files may mix patch releases, because kind allows that.
-func (w *wish) yields(v versionWish, cluster string) bool {
-	if !v.ofKind || semver.MajorMinor(v.version) != semver.MajorMinor(cluster) {
+func (w *rawConfig) overridden(v versionRequest, cluster string) bool {
+	if !v.fromKindImage || semver.MajorMinor(v.version) != semver.MajorMinor(cluster) {
 		return false
 	}
 	w.note(kubeversion.Substitution(v.version, cluster, "the cluster runs that version"))
 	return true
 }
 
-func (w *wish) note(text string) {
+func (w *rawConfig) note(text string) {
 	if !slices.Contains(w.notes, text) {
 		w.notes = append(w.notes, text)
 	}
@@ -124,7 +124,7 @@ func (c *Cluster) allowSubstitute(version string, o Options) {
 }
 
 // givenVersion resolves kubernetesVersion. With a custom image, any full version is accepted.
-func givenVersion(w *wish, o Options, p *problems) string {
+func givenVersion(w *rawConfig, o Options, p *problems) string {
 	if w.KubernetesVersion == "" {
 		return ""
 	}
@@ -155,19 +155,19 @@ func (o Options) lookupVersion(label string) (string, error) {
 
 // versionOfImage returns the Kubernetes version in an image's name, if any. It clears a
 // kindest/node image name, unless the container engine has a kluster node image with that name.
-func (w *wish) versionOfImage(image *string, field string, o Options, p *problems) versionWish {
+func (w *rawConfig) versionOfImage(image *string, field string, o Options, p *problems) versionRequest {
 	if m := klusterImage.FindStringSubmatch(*image); m != nil {
-		return versionWish{version: kubeversion.Normalize(m[1]), field: field}
+		return versionRequest{version: kubeversion.Normalize(m[1]), field: field}
 	}
 	m := kindImage.FindStringSubmatch(*image)
 	if m == nil || o.IsNodeImage != nil && o.IsNodeImage(*image) {
-		return versionWish{}
+		return versionRequest{}
 	}
 	*image = ""
-	return versionWish{version: w.versionOfKindTag(m[1], field, o, p), field: field, ofKind: true}
+	return versionRequest{version: w.versionOfKindTag(m[1], field, o, p), field: field, fromKindImage: true}
 }
 
-func (w *wish) versionOfKindTag(tag, field string, o Options, p *problems) string {
+func (w *rawConfig) versionOfKindTag(tag, field string, o Options, p *problems) string {
 	version := kubeversion.Normalize(tag) // the tag may lack the "v", since it is ignored when a digest follows
 	switch row := kubeversion.NewestOfMinor(version, o.KubernetesVersions); {
 	case !semver.IsValid(version):

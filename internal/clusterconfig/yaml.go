@@ -25,7 +25,7 @@ func (e *yamlError) Error() string {
 }
 
 // parseYAML returns the root of each non-empty document, with aliases and merge keys resolved.
-func (s *spent) parseYAML(data []byte) ([]*yaml.Node, error) {
+func (s *budget) parseYAML(data []byte) ([]*yaml.Node, error) {
 	if err := s.checkYAML(position{}); err != nil {
 		return nil, err
 	}

@@ -163,7 +163,7 @@ func List(ctx context.Context, env *cluster.Env, cluster string) ([]faultspec.Ac
 	if err != nil {
 		return nil, err
 	}
-	inside, err := faultsInside(ctx, env, cluster)
+	inside, err := nodeFaults(ctx, env, cluster)
 	all := append(guarded, inside...)
 	slices.SortStableFunc(all, func(a, b faultspec.Active) int { return a.Since.Compare(b.Since) })
 	return all, err
@@ -194,7 +194,7 @@ func Clear(ctx context.Context, env *cluster.Env, cluster string, ids ...string)
 	if onlyGuarded(guarded, ids) {
 		return cleared, errors.Join(errs...)
 	}
-	inside, err := faultsInside(ctx, env, cluster)
+	inside, err := nodeFaults(ctx, env, cluster)
 	more, failed := clearAll(ctx, env, inside, ids)
 	return append(cleared, more...), errors.Join(slices.Concat(errs, failed, []error{err})...)
 }
@@ -205,7 +205,7 @@ func checkIDs(ctx context.Context, env *cluster.Env, name string, guarded []faul
 	if len(ids) == 0 || onlyGuarded(guarded, ids) {
 		return nil
 	}
-	inside, unseen := faultsInside(ctx, env, name)
+	inside, listErr := nodeFaults(ctx, env, name)
 	var known []string
 	for _, a := range slices.Concat(guarded, inside) {
 		known = append(known, a.ID)
@@ -213,8 +213,8 @@ func checkIDs(ctx context.Context, env *cluster.Env, name string, guarded []faul
 	for _, id := range ids {
 		switch {
 		case slices.Contains(known, id):
-		case unseen != nil:
-			return fmt.Errorf("looking up fault %s: %w", id, unseen)
+		case listErr != nil:
+			return fmt.Errorf("looking up fault %s: %w", id, listErr)
 		default:
 			return unknownFaultError{&cluster.NotFoundError{Kind: "fault", Name: id, Known: known}}
 		}
@@ -266,16 +266,16 @@ func clearOne(ctx context.Context, env *cluster.Env, a faultspec.Active) error {
 	if a.Undo == faultspec.ByGuard {
 		return env.UndoGuarded(ctx, a.Cluster, a.ID)
 	}
-	return undoInside(ctx, env, a)
+	return undoInNodes(ctx, env, a)
 }
 
 // Await blocks until a fault is undone, whether it expires or is cleared.
 func Await(ctx context.Context, env *cluster.Env, a faultspec.Active) error {
 	for last := a.Until.Add(gracePeriod); ; {
 		active, err := exists(ctx, env, a)
-		_, unseen := errors.AsType[*listError](err)
+		_, listErr := errors.AsType[*listError](err)
 		switch {
-		case err != nil && (!unseen || ctx.Err() != nil || time.Now().After(last)):
+		case err != nil && (!listErr || ctx.Err() != nil || time.Now().After(last)):
 			return err
 		case err != nil: // keep waiting: a node under a fault may be slow to respond
 		case !active:
@@ -311,7 +311,7 @@ func exists(ctx context.Context, env *cluster.Env, a faultspec.Active) (bool, er
 		return false, err
 	}
 	// Skip unrelated nodes, which may hang for other reasons.
-	nodes = slices.DeleteFunc(nodes, func(n provider.Node) bool { return !mayHave(n, a) })
+	nodes = slices.DeleteFunc(nodes, func(n provider.Node) bool { return !mayHaveFault(n, a) })
 	inside, err := faultsIn(ctx, env, nodes)
 	if slices.ContainsFunc(inside, hasID(a.ID)) {
 		return true, nil
@@ -326,5 +326,5 @@ func exists(ctx context.Context, env *cluster.Env, a faultspec.Active) (bool, er
 // queried nor undo the fault.
 func isPaused(ctx context.Context, env *cluster.Env, a faultspec.Active) (bool, error) {
 	nodes, err := env.Machines(ctx, a.Cluster)
-	return slices.ContainsFunc(nodes, func(n provider.Node) bool { return n.State == provider.StatePaused && mayHave(n, a) }), err
+	return slices.ContainsFunc(nodes, func(n provider.Node) bool { return n.State == provider.StatePaused && mayHaveFault(n, a) }), err
 }

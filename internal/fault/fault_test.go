@@ -133,15 +133,15 @@ func (h *testCluster) systemctl(n provider.Node, args []string) int {
 }
 
 func (h *testCluster) startGuard(_ *cluster.Env, order []byte) (guardProcess, error) {
-	ctx, dismiss := context.WithCancel(context.Background())
-	answers, theirs := io.Pipe()
+	ctx, stop := context.WithCancel(context.Background())
+	answers, writeEnd := io.Pipe()
 	ended := make(chan struct{})
 	h.guards.Go(func() {
 		defer close(ended)
-		defer dismiss()
-		_ = Guard(ctx, h.env, strings.NewReader(string(order)), theirs)
+		defer stop()
+		_ = Guard(ctx, h.env, strings.NewReader(string(order)), writeEnd)
 	})
-	return guardProcess{answers: answers, dismiss: dismiss, ended: ended}, nil
+	return guardProcess{answers: answers, stop: stop, ended: ended}, nil
 }
 
 func (h *testCluster) state(t *testing.T, name string) provider.State {
@@ -251,9 +251,9 @@ func TestOverdueFaultsAreUndone(t *testing.T) {
 	}
 }
 
-// TestOneFaultKeepsNoOther checks that a fault that cannot be undone, or whose record cannot
+// TestBrokenFaultDoesNotBlockOthers checks that a fault that cannot be undone, or whose record cannot
 // be read, leaves no other node frozen.
-func TestOneFaultKeepsNoOther(t *testing.T) {
+func TestBrokenFaultDoesNotBlockOthers(t *testing.T) {
 	for name, test := range map[string]struct {
 		first func(*testCluster) error
 		notes string
@@ -284,7 +284,7 @@ func TestOneFaultKeepsNoOther(t *testing.T) {
 	}
 }
 
-func TestWhatSomebodyChangedIsLeft(t *testing.T) {
+func TestUndoKeepsExternalChanges(t *testing.T) {
 	h := newTestCluster(t)
 	h.killedGuard(t, faultspec.Pause, time.Now().Add(time.Minute))
 	nodes, err := h.Nodes(t.Context(), provider.Selector{nodespec.LabelNode: "c-worker-1"})
@@ -353,7 +353,7 @@ func TestGuardsUndoOnlyTheirOwn(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			h := newTestCluster(t)
 			inner := h.env.Provider
-			h.env.Provider = &meddling{Provider: inner, h: h, before: test.before, answer: test.answer}
+			h.env.Provider = &racingProvider{Provider: inner, h: h, before: test.before, answer: test.answer}
 			_, err := inject(t.Context(), h.env, h.startGuard, "c", faultspec.Spec{Kind: test.kind, Nodes: []string{"control-plane-1", "worker-1"}})
 			if err == nil || !strings.Contains(err.Error(), test.says) {
 				t.Errorf("err = %v", err)
@@ -369,16 +369,16 @@ func TestGuardsUndoOnlyTheirOwn(t *testing.T) {
 	}
 }
 
-// meddling is an engine on which somebody else is at work: before is done just
+// racingProvider is an engine on which somebody else is at work: before is done just
 // before a fault is recorded, and the answer to a pause of worker-1 is another.
-type meddling struct {
+type racingProvider struct {
 	provider.Provider
 	h      *testCluster
 	before func(*testCluster) error
 	answer error
 }
 
-func (p *meddling) CreateNode(ctx context.Context, spec provider.NodeSpec) (provider.Node, error) {
+func (p *racingProvider) CreateNode(ctx context.Context, spec provider.NodeSpec) (provider.Node, error) {
 	if p.before != nil {
 		if err := p.before(p.h); err != nil {
 			return provider.Node{}, err
@@ -387,17 +387,17 @@ func (p *meddling) CreateNode(ctx context.Context, spec provider.NodeSpec) (prov
 	return p.Provider.CreateNode(ctx, spec)
 }
 
-func (p *meddling) Abilities() provider.Abilities {
+func (p *racingProvider) Abilities() provider.Abilities {
 	can := p.Provider.Abilities()
 	can.Pauser = p
 	return can
 }
 
-func (p *meddling) UnpauseNode(ctx context.Context, id string) error {
+func (p *racingProvider) UnpauseNode(ctx context.Context, id string) error {
 	return p.Provider.Abilities().Pauser.UnpauseNode(ctx, id)
 }
 
-func (p *meddling) PauseNode(ctx context.Context, id string) error {
+func (p *racingProvider) PauseNode(ctx context.Context, id string) error {
 	err := p.Provider.Abilities().Pauser.PauseNode(ctx, id)
 	if err == nil && id == p.h.id("c-worker-1") {
 		err = p.answer
@@ -570,7 +570,7 @@ func TestFaultThatFailsInOneNodeIsUndoneInAll(t *testing.T) {
 	}
 }
 
-func TestWhoIsCutOffFromWhom(t *testing.T) {
+func TestPartitionPeers(t *testing.T) {
 	for name, test := range map[string]struct {
 		nodes  []string
 		params map[string]string
@@ -610,9 +610,9 @@ func TestWhoIsCutOffFromWhom(t *testing.T) {
 	}
 }
 
-// TestClearDespiteANode checks that a node that does not answer, or is too old to know
+// TestClearWithUnresponsiveNode checks that a node that does not answer, or is too old to know
 // faults, keeps no fault elsewhere.
-func TestClearDespiteANode(t *testing.T) {
+func TestClearWithUnresponsiveNode(t *testing.T) {
 	for name, test := range map[string]struct {
 		code int
 		want string // of the error; "" for none
@@ -655,8 +655,8 @@ func TestClearDespiteANode(t *testing.T) {
 	}
 }
 
-// TestListDespiteANode checks that what is known is listed and awaited when a node hangs.
-func TestListDespiteANode(t *testing.T) {
+// TestListWithUnresponsiveNode checks that what is known is listed and awaited when a node hangs.
+func TestListWithUnresponsiveNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestCluster(t)
 		inside, err := inject(t.Context(), h.env, h.startGuard, "c", faultspec.Spec{Kind: faultspec.CPU, Nodes: []string{"control-plane-1"}})
@@ -700,8 +700,8 @@ func TestListDespiteANode(t *testing.T) {
 	})
 }
 
-// TestAwaitFaultAsksWhoMayHaveIt: a node that hangs keeps a fault that it may have, and no other.
-func TestAwaitFaultAsksWhoMayHaveIt(t *testing.T) {
+// TestAwaitQueriesOnlyAffectedNodes: a node that hangs keeps a fault that it may have, and no other.
+func TestAwaitQueriesOnlyAffectedNodes(t *testing.T) {
 	const undone, answers = 10 * time.Second, 50 * time.Second
 	cpu := faultspec.Spec{Kind: faultspec.CPU, Nodes: []string{"control-plane-1"}}
 	front := faultspec.Spec{Kind: faultspec.Partition, Nodes: []string{"lb"}, Params: map[string]string{"from": "worker-1"}}
@@ -794,7 +794,7 @@ func TestUndoOfAFullDisk(t *testing.T) {
 	})
 }
 
-func TestInterruptedBeforeItHolds(t *testing.T) {
+func TestInterruptedBeforeFaultTakesEffect(t *testing.T) {
 	h := newTestCluster(t)
 	ctx, interrupt := context.WithCancelCause(t.Context())
 	h.Fail = func(op, _ string) error {
@@ -813,9 +813,9 @@ func TestInterruptedBeforeItHolds(t *testing.T) {
 	h.guards.Wait()
 }
 
-// TestVerbsEndFaults checks that no guard starts again what a user has stopped, and that
+// TestLifecycleCommandsEndFaults checks that no guard starts again what a user has stopped, and that
 // the other nodes of the same fault are given back.
-func TestVerbsEndFaults(t *testing.T) {
+func TestLifecycleCommandsEndFaults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestCluster(t)
 		if _, err := inject(t.Context(), h.env, h.startGuard, "c", faultspec.Spec{Kind: faultspec.Kill, Nodes: []string{"worker-1", "lb"}}); err != nil {

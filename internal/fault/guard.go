@@ -55,7 +55,7 @@ func (h *injection) underGuard(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	stop := context.AfterFunc(ctx, guard.dismiss)
+	stop := context.AfterFunc(ctx, guard.stop)
 	defer stop()
 	err = awaitGuard(guard.answers)
 	if ctx.Err() != nil {

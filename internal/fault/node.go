@@ -36,7 +36,7 @@ func (h *injection) inNodes(ctx context.Context) error {
 	}
 	undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), UndoTime(h.Kind))
 	defer cancel()
-	return errors.Join(err, undoInside(undo, h.env, h.Active))
+	return errors.Join(err, undoInNodes(undo, h.env, h.Active))
 }
 
 // checkExitCode returns failure.CodeHost if a node rejected the fault, and err's own exit code
@@ -53,7 +53,7 @@ func (h *injection) sendOrders(ctx context.Context, act string, orders []faultsp
 	errs := make([]error, len(orders))
 	var group sync.WaitGroup
 	for i, o := range orders {
-		group.Go(func() { errs[i] = askAgent(ctx, h.env, h.node(o.Node), encode.JSON(o), nil, act) })
+		group.Go(func() { errs[i] = runAgent(ctx, h.env, h.node(o.Node), encode.JSON(o), nil, act) })
 	}
 	group.Wait()
 	return errors.Join(errs...)
@@ -68,9 +68,9 @@ const agentUnknown = 2
 
 var errFaultsUnsupported = errors.New("the node image is too old to support faults")
 
-// askAgent runs "kluster-node fault" in a node. If answer is not nil, it decodes the JSON output
+// runAgent runs "kluster-node fault" in a node. If answer is not nil, it decodes the JSON output
 // into answer.
-func askAgent(ctx context.Context, env *cluster.Env, n provider.Node, stdin []byte, answer any, args ...string) error {
+func runAgent(ctx context.Context, env *cluster.Env, n provider.Node, stdin []byte, answer any, args ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, execTimeout)
 	defer cancel()
 	var stdout bytes.Buffer
@@ -144,16 +144,16 @@ func (h *injection) ordersBetween(ctx context.Context) ([]faultspec.Order, error
 	peers := map[string][]faultspec.Peer{}
 	for _, t := range h.targets {
 		for _, o := range others {
-			at, peer, comes, goes := t, o, in, out
+			at, peer, inbound, outbound := t, o, in, out
 			if cluster.IsLoadBalancer(t) {
-				at, peer, comes, goes = o, t, out, in
+				at, peer, inbound, outbound = o, t, out, in
 			}
 			addrs, err := h.addrsOf(ctx, peer)
 			if err != nil {
 				return nil, err
 			}
 			if len(addrs) > 0 {
-				peers[at.Name] = append(peers[at.Name], faultspec.Peer{Name: peer.Name, Addrs: addrs, In: comes, Out: goes})
+				peers[at.Name] = append(peers[at.Name], faultspec.Peer{Name: peer.Name, Addrs: addrs, In: inbound, Out: outbound})
 			}
 		}
 	}
@@ -173,9 +173,9 @@ func (h *injection) ordersBetween(ctx context.Context) ([]faultspec.Order, error
 	return orders, nil
 }
 
-// mayHave reports whether a node may have received an order for the fault, either as a target or on
+// mayHaveFault reports whether a node may have received an order for the fault, either as a target or on
 // behalf of the load balancer.
-func mayHave(n provider.Node, a faultspec.Active) bool {
+func mayHaveFault(n provider.Node, a faultspec.Active) bool {
 	facts, _ := cluster.FactsOf([]provider.Node{n}) // on error, the default naming applies
 	switch info, err := faultspec.Get(a.Kind); {
 	case cluster.IsLoadBalancer(n):
@@ -210,13 +210,13 @@ func (h *injection) addrsOf(ctx context.Context, n provider.Node) ([]netip.Addr,
 		return n.Addrs, nil
 	}
 	var addrs []netip.Addr
-	err := askAgent(ctx, h.env, n, nil, &addrs, "addresses")
+	err := runAgent(ctx, h.env, n, nil, &addrs, "addresses")
 	return addrs, err
 }
 
-// faultsInside returns the faults that the cluster's nodes manage themselves. If some nodes do not
+// nodeFaults returns the faults that the cluster's nodes manage themselves. If some nodes do not
 // respond, it returns partial results and an error that names them. Paused nodes are skipped.
-func faultsInside(ctx context.Context, env *cluster.Env, cluster string) ([]faultspec.Active, error) {
+func nodeFaults(ctx context.Context, env *cluster.Env, cluster string) ([]faultspec.Active, error) {
 	nodes, err := env.Machines(ctx, cluster)
 	if err != nil {
 		return nil, err
@@ -224,7 +224,7 @@ func faultsInside(ctx context.Context, env *cluster.Env, cluster string) ([]faul
 	return faultsIn(ctx, env, nodes)
 }
 
-// faultsIn is like faultsInside for a subset of the cluster's machines.
+// faultsIn is like nodeFaults for a subset of the cluster's machines.
 func faultsIn(ctx context.Context, env *cluster.Env, nodes []provider.Node) ([]faultspec.Active, error) {
 	found := make([][]faultspec.Active, len(nodes))
 	err := inEach(ctx, env, nodes, func(i int, n provider.Node) (err error) {
@@ -258,7 +258,7 @@ func faultsOf(ctx context.Context, env *cluster.Env, n provider.Node) ([]faultsp
 	ctx, cancel := context.WithTimeoutCause(ctx, listTimeout, fmt.Errorf("timed out after %v", listTimeout))
 	defer cancel()
 	var found []faultspec.Active
-	err := askAgent(ctx, env, n, nil, &found, "list")
+	err := runAgent(ctx, env, n, nil, &found, "list")
 	if err == nil {
 		return found, nil
 	}

@@ -16,8 +16,8 @@ import (
 // guardProcess is a handle to a running guard.
 type guardProcess struct {
 	answers io.ReadCloser
-	// dismiss asks the guard to undo its fault and exit.
-	dismiss func()
+	// stop asks the guard to undo its fault and exit.
+	stop func()
 	// ended is closed when the guard exits.
 	ended <-chan struct{}
 }
@@ -37,14 +37,14 @@ func startGuardProcess(env *cluster.Env, order []byte) (guardProcess, error) {
 	if err := json.Unmarshal(order, &guarded); err != nil {
 		return guardProcess{}, fmt.Errorf("decoding the fault: %w", err)
 	}
-	answers, theirs, err := os.Pipe()
+	answers, writeEnd, err := os.Pipe()
 	if err != nil {
 		return guardProcess{}, fmt.Errorf("starting the guard process: %w", err)
 	}
-	defer theirs.Close()
+	defer writeEnd.Close()
 	cmd := env.Background("fault", "guard", guarded.Cluster) // the name identifies the process in ps output
 	cmd.Stdin = bytes.NewReader(order)
-	cmd.ExtraFiles = []*os.File{theirs}
+	cmd.ExtraFiles = []*os.File{writeEnd}
 	if err := cmd.Start(); err != nil {
 		answers.Close()
 		return guardProcess{}, fmt.Errorf("starting the guard process: %w", err)
@@ -55,5 +55,5 @@ func startGuardProcess(env *cluster.Env, order []byte) (guardProcess, error) {
 		defer close(ended)
 		_ = cmd.Wait()
 	}()
-	return guardProcess{answers: answers, dismiss: func() { _ = cmd.Process.Signal(syscall.SIGTERM) }, ended: ended}, nil
+	return guardProcess{answers: answers, stop: func() { _ = cmd.Process.Signal(syscall.SIGTERM) }, ended: ended}, nil
 }

@@ -62,7 +62,7 @@ func TestGuardProcess(t *testing.T) {
 			t.Errorf("%s: %q, want %q", name, got, want)
 		}
 	}
-	guard.dismiss()
+	guard.stop()
 	for last := time.Now().Add(10 * time.Second); read("end") == ""; time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(last) {
 			t.Fatal("it does not end")

@@ -30,8 +30,8 @@ func UndoTime(kind faultspec.Kind) time.Duration {
 	return undoTimeout
 }
 
-// undoInside asks every running node to undo the fault.
-func undoInside(ctx context.Context, env *cluster.Env, a faultspec.Active) error {
+// undoInNodes asks every running node to undo the fault.
+func undoInNodes(ctx context.Context, env *cluster.Env, a faultspec.Active) error {
 	nodes, err := env.Machines(ctx, a.Cluster)
 	if err != nil {
 		return err
@@ -51,7 +51,7 @@ func undoIn(ctx context.Context, env *cluster.Env, n provider.Node, a faultspec.
 		}
 		// The unit does not exist: the fault was not armed yet or is already undone.
 	}
-	return askAgent(ctx, env, n, nil, nil, "undo", a.ID)
+	return runAgent(ctx, env, n, nil, nil, "undo", a.ID)
 }
 
 // awaitUndoIn waits until the node's systemd unit has undone the fault.

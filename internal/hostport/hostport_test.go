@@ -101,7 +101,7 @@ func (l *lab) wantPorts(t *testing.T, want ...Info) {
 
 var published = Info{Address: "127.0.0.1", HostPort: 40080, Port: 80}
 
-func TestPortsComeAndGo(t *testing.T) {
+func TestAddAndRemovePorts(t *testing.T) {
 	l := newLab(t)
 	l.wantPorts(t, published)
 	port := free(t)
@@ -164,7 +164,7 @@ func TestPortsThatCannotBeAdded(t *testing.T) {
 	}
 }
 
-func TestPortsOfAKilledAddAreCleared(t *testing.T) {
+func TestAddCleansUpAfterKilledAdd(t *testing.T) {
 	l := newLab(t)
 	if _, err := l.CreateNode(t.Context(), provider.NodeSpec{Name: "c-port-1", Image: clustertest.Image, Labels: map[string]string{
 		nodespec.LabelCluster: "c", nodespec.LabelRole: string(nodespec.RolePort), nodespec.LabelNode: "c-port-1", cluster.PortLabel: "x",
@@ -194,7 +194,7 @@ func TestPortsThatCannotBeRemoved(t *testing.T) {
 	l.wantPorts(t, published, added[0])
 }
 
-func TestPortsOfAStoppedCluster(t *testing.T) {
+func TestAddToStoppedCluster(t *testing.T) {
 	l := newLab(t)
 	if err := l.StopNode(t.Context(), "c-1", 0); err != nil {
 		t.Fatal(err)

@@ -97,7 +97,7 @@ func (s interrupted) Read(ctx context.Context, wanted map[v1.Hash]bool, put func
 }
 
 // Of what is read once for all nodes nothing is made, either.
-func TestLoadInterruptedBehindTheLastLayer(t *testing.T) {
+func TestLoadInterruptedAfterLastLayer(t *testing.T) {
 	env, p, l := loading(t)
 	src, err := loadSource(t.Context(), env, Options{Archive: l.archive(t, l.image(t, "app:1", 2))})
 	if err != nil {

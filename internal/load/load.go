@@ -92,7 +92,7 @@ func (l *loader) load(ctx context.Context, targets []provider.Node, check bool) 
 		return err
 	}
 	err = l.send(ctx, l.sendByRegistry(ctx))
-	for _, fallback := range []func(*target, *loader){(*target).byImport, (*target).withAll} {
+	for _, fallback := range []func(*target, *loader){(*target).useNativeImport, (*target).useAllLayers} {
 		if again := l.retryTargets(fallback); err == nil && len(again) > 0 {
 			if err = l.open(ctx, again); err == nil {
 				err = l.send(ctx, again)
@@ -340,7 +340,7 @@ func (l *loader) send(ctx context.Context, targets []*target) error {
 	case err != nil:
 		err = fmt.Errorf("reading the images: %w", err)
 	case l.files != nil:
-		return l.findDamage(ctx, targets)
+		return l.findCorruptLayers(ctx, targets)
 	default:
 		return nil
 	}
@@ -355,7 +355,7 @@ func (l *loader) send(ctx context.Context, targets []*target) error {
 // run runs the node's import command on stream. If ctx is canceled, the command gets exitGrace to
 // exit.
 func (l *loader) run(ctx context.Context, t *target, stream io.Reader) error {
-	ending, end := outlive(ctx, exitGrace)
+	ending, end := withGracePeriod(ctx, exitGrace)
 	defer end()
 	err := l.env.Provider.Exec(ending, t.node.ID, provider.Command{Args: t.command(), Stdin: stream, Bulk: true})
 	return importError(t.node.Name, err)
@@ -365,8 +365,8 @@ func (l *loader) run(ctx context.Context, t *target, stream io.Reader) error {
 // short. If the command is killed instead, the next load has to clean up.
 const exitGrace = 10 * time.Second
 
-// outlive returns a context that is canceled the given duration after ctx.
-func outlive(ctx context.Context, by time.Duration) (later context.Context, end func()) {
+// withGracePeriod returns a context that is canceled the given duration after ctx.
+func withGracePeriod(ctx context.Context, by time.Duration) (later context.Context, end func()) {
 	later, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() {
 		timer := time.AfterFunc(by, func() { cancel(context.Cause(ctx)) })
@@ -406,12 +406,12 @@ func (l *loader) retryTargets(fallback func(*target, *loader)) []*target {
 // plan summarizes what is sent to a node and how, for comparison.
 func (t *target) plan() string { return fmt.Sprint(len(t.missing), t.command()) }
 
-// byImport falls back to the runtime's native import, which some layers require.
-func (t *target) byImport(*loader) { t.imports = true }
+// useNativeImport falls back to the runtime's native import, which some layers require.
+func (t *target) useNativeImport(*loader) { t.imports = true }
 
-// withAll falls back to sending every layer, in case a skipped layer was garbage-collected during
+// useAllLayers falls back to sending every layer, in case a skipped layer was garbage-collected during
 // the load.
-func (t *target) withAll(l *loader) { t.missing = imagestream.Held{}.Missing(l.src.Images()) }
+func (t *target) useAllLayers(l *loader) { t.missing = imagestream.Held{}.Missing(l.src.Images()) }
 
 // Verification polls because some runtimes register images asynchronously.
 const (

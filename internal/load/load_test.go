@@ -270,7 +270,7 @@ func loading(t *testing.T) (*cluster.Env, *providertest.Provider, *loadNodes) {
 
 var bothNodes = []string{"a-control-plane-1", "a-worker-1"}
 
-func TestLoadSendsWhatNodesLack(t *testing.T) {
+func TestLoadSendsOnlyMissingLayers(t *testing.T) {
 	env, _, l := loading(t)
 	first := l.image(t, "app:1", 3)
 	second := first.more(t, "app:1")
@@ -333,7 +333,7 @@ func loadsFromTheEngine(t *testing.T, local, manifests bool) {
 	}
 }
 
-func TestLoadAgainWithLayersThatHaveGone(t *testing.T) {
+func TestLoadRetriesWithCollectedLayers(t *testing.T) {
 	env, _, l := loading(t)
 	img := l.image(t, "app:1", 2)
 	gone := img.layers(t)[0]
@@ -354,7 +354,7 @@ func TestLoadAgainWithLayersThatHaveGone(t *testing.T) {
 }
 
 // The fallback to the runtime's native import still skips the layers that the node has.
-func TestLoadByTheRuntimesOwnImport(t *testing.T) {
+func TestLoadFallsBackToNativeImport(t *testing.T) {
 	env, p, l := loading(t)
 	runtime, err := cri.Get("containerd")
 	if err != nil {
@@ -422,7 +422,7 @@ func TestLoadOfADamagedArchive(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	spoil(t, filepath.Join(dir, "blobs", "sha256", strings.TrimPrefix(img.layers(t)[1], "sha256:")), 100)
+	corrupt(t, filepath.Join(dir, "blobs", "sha256", strings.TrimPrefix(img.layers(t)[1], "sha256:")), 100)
 	archive := l.archive(t, img)
 	data, err := os.ReadFile(archive)
 	if err != nil {
@@ -439,7 +439,7 @@ func TestLoadOfADamagedArchive(t *testing.T) {
 		t.Fatal(err)
 	}
 	header := bytes.LastIndex(data, []byte(".tar.gz\x00")) - sha256.Size*2
-	spoil(t, archive, header+512+int(size)-8)
+	corrupt(t, archive, header+512+int(size)-8)
 	for name, tt := range map[string]struct {
 		opt Options
 		err string
@@ -459,8 +459,8 @@ func TestLoadOfADamagedArchive(t *testing.T) {
 	}
 }
 
-// spoil changes a byte of a file.
-func spoil(t *testing.T, file string, at int) {
+// corrupt changes a byte of a file.
+func corrupt(t *testing.T, file string, at int) {
 	t.Helper()
 	data, err := os.ReadFile(file)
 	if err != nil {
@@ -473,7 +473,7 @@ func spoil(t *testing.T, file string, at int) {
 }
 
 // A node that reads nothing before another one has all does not keep that from it.
-func TestLoadWaitsForNoNode(t *testing.T) {
+func TestSlowNodeDoesNotBlockOthers(t *testing.T) {
 	env, p, l := loading(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -540,7 +540,7 @@ func TestLoadRefuses(t *testing.T) {
 	}
 }
 
-func TestLoadWithoutRoom(t *testing.T) {
+func TestLoadWithoutDiskSpace(t *testing.T) {
 	env, _, l := loading(t)
 	l.free = "1500"
 	err := Run(t.Context(), env, Options{Cluster: "a", Archive: l.archive(t, l.image(t, "app:1", 3))})

@@ -26,22 +26,22 @@ const layerRepository = "kluster/layers"
 // through the host cluster's API server once per node. It returns the nodes that still need the
 // images.
 func (l *loader) sendByRegistry(ctx context.Context) []*target {
-	lacking := slices.DeleteFunc(slices.Clone(l.targets), func(t *target) bool { return t.upToDate })
+	outdated := slices.DeleteFunc(slices.Clone(l.targets), func(t *target) bool { return t.upToDate })
 	repository, err := nodeimages.OpenHostRepository(ctx, l.env, layerRepository)
-	if len(lacking) == 0 || repository == nil && err == nil {
-		return lacking
+	if len(outdated) == 0 || repository == nil && err == nil {
+		return outdated
 	}
 	var pull imagestream.Pull
 	if err == nil {
-		pull, err = l.upload(ctx, repository, lacking)
+		pull, err = l.upload(ctx, repository, outdated)
 	}
 	if err == nil {
-		lacking, err = l.pullAll(ctx, pull, lacking)
+		outdated, err = l.pullAll(ctx, pull, outdated)
 	}
 	if err != nil && ctx.Err() == nil {
 		l.reporter.Note("cannot load through the host cluster's registry: %v; sending the images to each node instead", err)
 	}
-	return lacking
+	return outdated
 }
 
 func (l *loader) upload(ctx context.Context, to *nodeimages.HostRepository, targets []*target) (imagestream.Pull, error) {

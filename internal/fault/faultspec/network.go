@@ -48,8 +48,8 @@ var (
 
 // Rate limits in bits per second. At much lower rates, a single packet takes minutes.
 const (
-	leastRate = 64e3
-	mostRate  = 100e9
+	minRate = 64e3
+	maxRate = 100e9
 )
 
 // Rate parses a rate such as "10mbit" into bits per second.
@@ -59,7 +59,7 @@ func Rate(value string) (int64, error) {
 		return 0, errors.New(`must be a bit rate such as "512kbit", "10mbit" or "1gbit"`)
 	}
 	n, _ := strconv.ParseInt(parts[1], 10, 64) // rateForm allows at most six digits
-	if n *= rateUnits[parts[2]]; n < leastRate || n > mostRate {
+	if n *= rateUnits[parts[2]]; n < minRate || n > maxRate {
 		return 0, errors.New("must be from 64kbit to 100gbit")
 	}
 	return n, nil

@@ -31,7 +31,7 @@ type Spec struct {
 func (s Spec) Complete() (Spec, error) {
 	info, err := Get(s.Kind)
 	if err != nil {
-		return s, bad(err)
+		return s, usageError(err)
 	}
 	s.Params = maps.Clone(s.Params)
 	if s.Params == nil {
@@ -40,10 +40,10 @@ func (s Spec) Complete() (Spec, error) {
 	if s.For == 0 && !info.Once {
 		s.For = DefaultFor
 	}
-	return s, bad(errors.Join(s.checkNodes(), s.checkFor(info), s.completeParams(info)))
+	return s, usageError(errors.Join(s.checkNodes(), s.checkFor(info), s.completeParams(info)))
 }
 
-func bad(err error) error { return failure.With(err, failure.Exit(failure.CodeUsage)) }
+func usageError(err error) error { return failure.With(err, failure.Exit(failure.CodeUsage)) }
 
 func (s Spec) checkNodes() error {
 	if len(s.Nodes) == 0 {
@@ -141,11 +141,11 @@ func checkNames(list string) error {
 	return errors.Join(errs...)
 }
 
-// mostCPUs is far more than any host has.
-const mostCPUs = 4096
+// maxCPUs is far more than any host has.
+const maxCPUs = 4096
 
 func checkCount(value string) error {
-	if n, err := strconv.Atoi(value); err != nil || n < 1 || n > mostCPUs {
+	if n, err := strconv.Atoi(value); err != nil || n < 1 || n > maxCPUs {
 		return errors.New("must be an integer from 1 to 4096")
 	}
 	return nil

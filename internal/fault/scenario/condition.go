@@ -14,7 +14,7 @@ import (
 )
 
 // until polls a condition until it holds or limit expires. It checks at least once.
-func (r *run) until(ctx context.Context, c Condition, limit time.Duration, shown status.Step) error {
+func (r *run) until(ctx context.Context, c Condition, limit time.Duration, progress status.Step) error {
 	end := time.Now().Add(limit)
 	for {
 		err := r.holds(ctx, c, time.Until(end))
@@ -25,7 +25,7 @@ func (r *run) until(ctx context.Context, c Condition, limit time.Duration, shown
 			return context.Cause(ctx)
 		}
 		firstLine, _, _ := strings.Cut(err.Error(), "\n")
-		shown.Detail(firstLine)
+		progress.Detail(firstLine)
 		if time.Now().Add(r.timing.Poll).After(end) {
 			if limit == 0 {
 				return err
@@ -38,9 +38,9 @@ func (r *run) until(ctx context.Context, c Condition, limit time.Duration, shown
 	}
 }
 
-// goesOn checks that a condition keeps holding for the given duration. Each check may take as long
+// keepsHolding checks that a condition keeps holding for the given duration. Each check may take as long
 // as the first one was allowed to.
-func (r *run) goesOn(ctx context.Context, c Condition, within, during time.Duration) error {
+func (r *run) keepsHolding(ctx context.Context, c Condition, within, during time.Duration) error {
 	for began := time.Now(); time.Since(began) < during; {
 		if !wait.For(ctx, r.timing.Poll) {
 			return context.Cause(ctx)
@@ -55,11 +55,11 @@ func (r *run) goesOn(ctx context.Context, c Condition, within, during time.Durat
 // holds returns nil if a condition holds, or else the reason. A command may do its own waiting, so
 // it gets the step's remaining time if that is longer than Timing.Ask.
 func (r *run) holds(ctx context.Context, c Condition, left time.Duration) error {
-	most := r.timing.Ask
+	timeout := r.timing.Ask
 	if c.Command != nil {
-		most = max(most, left)
+		timeout = max(timeout, left)
 	}
-	ctx, cancel := context.WithTimeout(ctx, most)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	switch {
 	case c.Ready != nil:
@@ -150,7 +150,7 @@ func (r *run) undone(ctx context.Context) error {
 	defer r.mu.Unlock()
 	var errs []error
 	for _, f := range have {
-		if slices.Contains(r.begun, f.ID) {
+		if slices.Contains(r.injected, f.ID) {
 			errs = append(errs, fmt.Errorf("%s is active until %s", f, f.Until.Local().Format(time.TimeOnly)))
 		}
 	}

@@ -194,8 +194,8 @@ func (c *checker) fault(path string, f *Fault) {
 
 // selection is a Condition field that holds selectors, with the format string of its title.
 type selection struct {
-	field, says string
-	selectors   []string
+	field, titleFormat string
+	selectors          []string
 }
 
 func (c *Condition) selections() []selection {

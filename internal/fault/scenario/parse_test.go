@@ -36,7 +36,7 @@ func TestNamed(t *testing.T) {
 	}
 }
 
-func TestLoadOfNoFile(t *testing.T) {
+func TestLoadMissingFile(t *testing.T) {
 	_, err := Load("lose-leadr", nil)
 	if err == nil || !strings.Contains(err.Error(), `did you mean "lose-leader"?`) {
 		t.Errorf("got %v", err)

@@ -163,8 +163,8 @@ func (r *Real) Unready(ctx context.Context) (map[string]string, error) {
 	return unready, nil
 }
 
-// ownServer is the URL of the API server on the local node.
-var ownServer = "https://127.0.0.1:" + strconv.Itoa(nodespec.APIServerPort)
+// localServer is the URL of the API server on the local node.
+var localServer = "https://127.0.0.1:" + strconv.Itoa(nodespec.APIServerPort)
 
 // Answers implements Cluster.
 func (r *Real) Answers(ctx context.Context, by Machine) error {
@@ -175,7 +175,7 @@ func (r *Real) Answers(ctx context.Context, by Machine) error {
 	if err := hasAPI(by); err != nil {
 		return err
 	}
-	_, err := r.inNode(ctx, by.Name, []string{"curl", "--silent", "--show-error", "--fail", "--insecure", "--max-time", "3", ownServer + "/readyz"})
+	_, err := r.inNode(ctx, by.Name, []string{"curl", "--silent", "--show-error", "--fail", "--insecure", "--max-time", "3", localServer + "/readyz"})
 	return err
 }
 
@@ -205,7 +205,7 @@ func (r *Real) Write(ctx context.Context, by Machine) error {
 		return err
 	}
 	_, err := r.inNode(ctx, by.Name, []string{
-		"kubectl", "--kubeconfig", nodespec.AdminConf, "--server", ownServer, "--request-timeout=4s",
+		"kubectl", "--kubeconfig", nodespec.AdminConf, "--server", localServer, "--request-timeout=4s",
 		"annotate", "--overwrite", "namespace", writeNamespace, writeAnnotation + "=" + value,
 	})
 	return err

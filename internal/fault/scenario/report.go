@@ -82,16 +82,16 @@ func (s *Step) title() string {
 	case s.Wait != nil:
 		return "wait until " + s.Wait.Until.title()
 	case s.Check != nil:
-		return "check that " + s.Check.That.title() + spent(" within ", s.Check.Within) + spent(" for ", s.Check.During)
+		return "check that " + s.Check.That.title() + optional(" within ", s.Check.Within) + optional(" for ", s.Check.During)
 	}
 	return fmt.Sprintf("%d steps in parallel", len(s.Parallel))
 }
 
 func (f *Fault) title() string {
-	return f.Kind + " " + strings.Join(f.Nodes, ", ") + spent(" for ", f.For)
+	return f.Kind + " " + strings.Join(f.Nodes, ", ") + optional(" for ", f.For)
 }
 
-func spent(word, text string) string {
+func optional(word, text string) string {
 	if text == "" {
 		return ""
 	}
@@ -109,7 +109,7 @@ func (c *Condition) title() string {
 	}
 	for _, s := range c.selections() {
 		if s.selectors != nil {
-			return fmt.Sprintf(s.says, strings.Join(s.selectors, ", "))
+			return fmt.Sprintf(s.titleFormat, strings.Join(s.selectors, ", "))
 		}
 	}
 	return "nothing"

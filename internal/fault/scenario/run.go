@@ -56,10 +56,10 @@ type run struct {
 	cluster Cluster
 	timing  Timing
 
-	mu    sync.Mutex
-	begun []string            // IDs of injected faults
-	names map[string][]string // node names by Fault.As
-	wrote bool
+	mu       sync.Mutex
+	injected []string            // IDs of injected faults
+	names    map[string][]string // node names by Fault.As
+	wrote    bool
 }
 
 // Run runs a scenario and returns a report of all its steps, including skipped ones. The error
@@ -70,7 +70,7 @@ func Run(ctx context.Context, s *Scenario, c Cluster, t Timing, reporter status.
 	report := &Report{Scenario: s.Name, Cluster: c.Name(), Steps: Plan(s.Steps)}
 	err := r.scenario(ctx, s, report.Steps, reporter)
 	clean := &StepReport{Name: "clean up", State: Skipped}
-	if len(r.begun) > 0 || r.wrote { // all steps have returned, so no lock is needed
+	if len(r.injected) > 0 || r.wrote { // all steps have returned, so no lock is needed
 		cleanErr := r.cleanUp(context.WithoutCancel(ctx), clean, reporter)
 		report.Steps = append(report.Steps, clean)
 		err = errors.Join(err, cleanErr)
@@ -103,20 +103,20 @@ func (r *run) step(ctx context.Context, s *Step, report *StepReport, reporter st
 		return context.Cause(ctx)
 	}
 	began := time.Now()
-	shown := reporter.Step(report.Name, duration(s.estimate()))
-	err := r.do(ctx, s, report, shown)
+	progress := reporter.Step(report.Name, duration(s.estimate()))
+	err := r.do(ctx, s, report, progress)
 	if ctx.Err() != nil && err != nil {
 		err = context.Cause(ctx)
 	}
 	if err != nil && s.Parallel == nil {
 		err = fmt.Errorf("%s: %w", report.Name, err)
 	}
-	shown.End(err)
+	progress.End(err)
 	report.end(began, err)
 	return err
 }
 
-func (r *run) do(ctx context.Context, s *Step, report *StepReport, shown status.Step) error {
+func (r *run) do(ctx context.Context, s *Step, report *StepReport, progress status.Step) error {
 	switch {
 	case s.Fault != nil:
 		return r.fault(ctx, s.Fault, report)
@@ -128,15 +128,15 @@ func (r *run) do(ctx context.Context, s *Step, report *StepReport, shown status.
 		}
 		return nil
 	case s.Wait != nil:
-		return r.until(ctx, *s.Wait.Until, duration(cmp.Or(s.Wait.Timeout, DefaultWait)), shown)
+		return r.until(ctx, *s.Wait.Until, duration(cmp.Or(s.Wait.Timeout, DefaultWait)), progress)
 	case s.Check != nil:
 		within := duration(s.Check.Within)
-		if err := r.until(ctx, *s.Check.That, within, shown); err != nil {
+		if err := r.until(ctx, *s.Check.That, within, progress); err != nil {
 			return err
 		}
-		return r.goesOn(ctx, *s.Check.That, within, duration(s.Check.During))
+		return r.keepsHolding(ctx, *s.Check.That, within, duration(s.Check.During))
 	}
-	return r.parallel(ctx, s.Parallel, report.Steps, shown)
+	return r.parallel(ctx, s.Parallel, report.Steps, progress)
 }
 
 // parallel runs steps concurrently. A failing step does not cancel the others.
@@ -178,7 +178,7 @@ func (r *run) fault(ctx context.Context, f *Fault, report *StepReport) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if active.Lasts() {
-		r.begun = append(r.begun, active.ID)
+		r.injected = append(r.injected, active.ID)
 	}
 	if f.As != "" {
 		r.names[f.As] = spec.Nodes
@@ -189,7 +189,7 @@ func (r *run) fault(ctx context.Context, f *Fault, report *StepReport) error {
 // clear undoes the faults that the scenario has injected.
 func (r *run) clear(ctx context.Context) error {
 	r.mu.Lock()
-	ids := slices.Clone(r.begun)
+	ids := slices.Clone(r.injected)
 	r.mu.Unlock()
 	if len(ids) == 0 {
 		return nil
@@ -199,7 +199,7 @@ func (r *run) clear(ctx context.Context) error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.begun = slices.DeleteFunc(r.begun, func(id string) bool { return slices.Contains(ids, id) })
+	r.injected = slices.DeleteFunc(r.injected, func(id string) bool { return slices.Contains(ids, id) })
 	return nil
 }
 
@@ -208,7 +208,7 @@ func (r *run) cleanUp(ctx context.Context, report *StepReport, reporter status.R
 	ctx, cancel := context.WithTimeout(ctx, r.timing.CleanUp)
 	defer cancel()
 	began := time.Now()
-	shown := reporter.Step(report.Name, 0)
+	progress := reporter.Step(report.Name, 0)
 	err := r.clear(ctx)
 	if r.wrote {
 		err = errors.Join(err, r.cluster.CleanUp(ctx))
@@ -216,7 +216,7 @@ func (r *run) cleanUp(ctx context.Context, report *StepReport, reporter status.R
 	if err != nil {
 		err = fmt.Errorf("cleaning up: %w", err)
 	}
-	shown.End(err)
+	progress.End(err)
 	report.end(began, err)
 	return err
 }

@@ -32,7 +32,7 @@ type fake struct {
 	refuse   error
 	stuck    error // clearing fails
 	active   []faultspec.Active
-	told     []string
+	calls    []string
 	specs    []faultspec.Spec
 	cleaned  bool
 	onFault  func()
@@ -69,7 +69,7 @@ func (f *fake) Fault(_ context.Context, spec faultspec.Spec) (*faultspec.Active,
 	a := faultspec.Active{ID: fmt.Sprintf("fault%d", len(f.specs)), Kind: spec.Kind, Nodes: spec.Nodes, Since: time.Now(), Until: time.Now().Add(spec.For)}
 	f.specs = append(f.specs, spec)
 	f.active = append(f.active, a)
-	f.told = append(f.told, fmt.Sprintf("%s %s", spec.Kind, strings.Join(spec.Nodes, ",")))
+	f.calls = append(f.calls, fmt.Sprintf("%s %s", spec.Kind, strings.Join(spec.Nodes, ",")))
 	if f.onFault != nil {
 		f.onFault()
 	}
@@ -89,7 +89,7 @@ func (f *fake) Clear(_ context.Context, ids []string) error {
 	if f.stuck != nil {
 		return f.stuck
 	}
-	f.told = append(f.told, "clear "+strings.Join(ids, ","))
+	f.calls = append(f.calls, "clear "+strings.Join(ids, ","))
 	f.active = slices.DeleteFunc(f.active, func(a faultspec.Active) bool { return slices.Contains(ids, a.ID) })
 	return nil
 }
@@ -170,7 +170,7 @@ func TestRunPasses(t *testing.T) {
 		want := []string{
 			"kill c-control-plane-2", "loss c-control-plane-2,c-worker-1,c-lb", "clear fault0,fault1",
 		}
-		if diff := cmp.Diff(want, f.told); diff != "" {
+		if diff := cmp.Diff(want, f.calls); diff != "" {
 			t.Error(diff)
 		}
 		if got := f.specs[1].Params; got["from"] != "c-control-plane-1,c-control-plane-3" || got["percent"] != "5" {
@@ -256,7 +256,7 @@ func TestCommandsThatWait(t *testing.T) {
 	}
 }
 
-func TestRunGoesOn(t *testing.T) {
+func TestCheckDuring(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFake()
 		go func() { time.Sleep(2 * time.Second); f.mu.Lock(); f.down["c-lb"] = true; f.mu.Unlock() }()
@@ -267,7 +267,7 @@ func TestRunGoesOn(t *testing.T) {
 	})
 }
 
-func TestParallelGoesOnWithoutTheFailed(t *testing.T) {
+func TestParallelContinuesAfterFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		report, err := runs(t, newFake(), `
 - parallel:

@@ -67,7 +67,7 @@ func (r *run) findOne(ctx context.Context, machines []Machine, text string) ([]M
 	role, which, ofRole := strings.Cut(text, "/")
 	switch {
 	case ofRole:
-		return ofRoles(machines, nodespec.Role(role), which)
+		return selectByRole(machines, nodespec.Role(role), which)
 	case text == selAll:
 		return pick(machines, func(m Machine) bool { return m.Role != nodespec.RoleLoadBalancer }), nil
 	case text == selLeader, text == selFollowers:
@@ -84,7 +84,7 @@ func (r *run) findOne(ctx context.Context, machines []Machine, text string) ([]M
 	return pick(machines, func(m Machine) bool { return m.Name == text || m.Name == r.cluster.Name()+"-"+text }), nil
 }
 
-func ofRoles(machines []Machine, role nodespec.Role, which string) ([]Machine, error) {
+func selectByRole(machines []Machine, role nodespec.Role, which string) ([]Machine, error) {
 	all := pick(machines, func(m Machine) bool { return m.Role == role })
 	switch which {
 	case selAll:

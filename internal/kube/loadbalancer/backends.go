@@ -55,11 +55,11 @@ func setHAProxyBackends(config []byte, backends []Backend) ([]byte, error) {
 	if err := checkBackends(backends); err != nil {
 		return nil, err
 	}
-	made, _, after, err := split(config)
+	updated, _, after, err := split(config)
 	for _, b := range backends {
-		made += serverLine + b.Name + " " + b.Addr.String()
+		updated += serverLine + b.Name + " " + b.Addr.String()
 	}
-	return []byte(made + after), err
+	return []byte(updated + after), err
 }
 
 // serverOptions returns the default-server options, which haproxy does not apply to servers added

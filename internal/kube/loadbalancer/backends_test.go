@@ -64,7 +64,7 @@ func TestReleasedConfigurations(t *testing.T) {
 	}
 }
 
-func TestConfigurationsOfOthers(t *testing.T) {
+func TestForeignConfigurations(t *testing.T) {
 	good := configs["one"].Backends
 	for name, text := range map[string]string{
 		"no section":          "listen api\n",

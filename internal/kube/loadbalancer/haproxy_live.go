@@ -19,8 +19,8 @@ import (
 const Socket = "/tmp/kluster-haproxy.sock"
 
 const (
-	// answerTime is the timeout for one haproxy command.
-	answerTime = 5 * time.Second
+	// commandTimeout is the timeout for one haproxy command.
+	commandTimeout = 5 * time.Second
 	// retry is the polling interval for connecting to haproxy and for deleting a server with open
 	// sessions.
 	retry = 50 * time.Millisecond
@@ -96,12 +96,12 @@ func (l HAProxy) Leave(ctx context.Context, addrs []string) error {
 }
 
 func (l HAProxy) add(ctx context.Context, b Backend, options string) error {
-	said, err := l.ask(ctx, fmt.Sprintf("add server %s/%s %s %s", apiBackend, b.Name, b.Addr, options))
+	response, err := l.send(ctx, fmt.Sprintf("add server %s/%s %s %s", apiBackend, b.Name, b.Addr, options))
 	if err != nil {
 		return err
 	}
-	if !strings.Contains(said, "registered") {
-		return fmt.Errorf("load balancer: adding backend %s: %s", b.Name, strings.TrimSpace(said))
+	if !strings.Contains(response, "registered") {
+		return fmt.Errorf("load balancer: adding backend %s: %s", b.Name, strings.TrimSpace(response))
 	}
 	return errors.Join(l.do(ctx, "enable health %s", b), l.do(ctx, "enable server %s", b))
 }
@@ -112,15 +112,15 @@ func (l HAProxy) remove(ctx context.Context, b Backend) error {
 		return err
 	}
 	for {
-		said, err := l.ask(ctx, "del server "+apiBackend+"/"+b.Name)
+		response, err := l.send(ctx, "del server "+apiBackend+"/"+b.Name)
 		if err != nil {
 			return err
 		}
-		if strings.Contains(said, "deleted") {
+		if strings.Contains(response, "deleted") {
 			return nil
 		}
 		if !wait.For(ctx, retry) {
-			return fmt.Errorf("load balancer: deleting backend %s: %s", b.Name, strings.TrimSpace(said))
+			return fmt.Errorf("load balancer: deleting backend %s: %s", b.Name, strings.TrimSpace(response))
 		}
 	}
 }
@@ -132,21 +132,21 @@ func (l HAProxy) do(ctx context.Context, command string, b Backend) error {
 
 // run runs a command. Any output from haproxy is an error.
 func (l HAProxy) run(ctx context.Context, command string) error {
-	said, err := l.ask(ctx, command)
-	if said = strings.TrimSpace(said); err == nil && said != "" {
-		err = fmt.Errorf("load balancer: %s: %s", command, said)
+	response, err := l.send(ctx, command)
+	if response = strings.TrimSpace(response); err == nil && response != "" {
+		err = fmt.Errorf("load balancer: %s: %s", command, response)
 	}
 	return err
 }
 
 // servers returns the backends of the running haproxy.
 func (l HAProxy) servers(ctx context.Context) ([]Backend, error) {
-	said, err := l.ask(ctx, "show servers conn "+apiBackend)
+	response, err := l.send(ctx, "show servers conn "+apiBackend)
 	if err != nil {
 		return nil, err
 	}
 	var found []Backend
-	for line := range strings.SplitSeq(said, "\n") {
+	for line := range strings.SplitSeq(response, "\n") {
 		// "apiservers/NAME 3/1 ADDRESS PORT ..."
 		words := strings.Fields(line)
 		if len(words) < 4 || !strings.HasPrefix(words[0], apiBackend+"/") {
@@ -161,11 +161,11 @@ func (l HAProxy) servers(ctx context.Context) ([]Backend, error) {
 	return found, nil
 }
 
-// ask sends a command to haproxy and returns the response.
-func (l HAProxy) ask(ctx context.Context, command string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
+// send sends a command to haproxy and returns the response.
+func (l HAProxy) send(ctx context.Context, command string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
-	conn, err := l.reach(ctx)
+	conn, err := l.connect(ctx)
 	if err != nil {
 		return "", fmt.Errorf("load balancer: connecting to haproxy: %w", err)
 	}
@@ -174,15 +174,15 @@ func (l HAProxy) ask(ctx context.Context, command string) (string, error) {
 	if _, err := io.WriteString(conn, command+"\n"); err != nil {
 		return "", fmt.Errorf("load balancer: sending %q to haproxy: %w", command, err)
 	}
-	said, err := io.ReadAll(conn)
+	response, err := io.ReadAll(conn)
 	if err != nil {
 		return "", fmt.Errorf("load balancer: reading haproxy's response to %q: %w", command, err)
 	}
-	return string(said), nil
+	return string(response), nil
 }
 
-// reach connects to haproxy, retrying in case it is restarting.
-func (l HAProxy) reach(ctx context.Context) (net.Conn, error) {
+// connect connects to haproxy, retrying in case it is restarting.
+func (l HAProxy) connect(ctx context.Context) (net.Conn, error) {
 	for {
 		conn, err := new(net.Dialer).DialContext(ctx, "unix", l.Socket)
 		if err == nil || !wait.For(ctx, retry) {

@@ -31,8 +31,8 @@ type balancer struct {
 	health  chan string // "unknown ready" and the like
 }
 
-// ownFolder runs a kind in a temporary directory, where its configuration is "config".
-var ownFolder = map[string]func(k *Kind, dir string){
+// inTempDir runs a kind in a temporary directory, where its configuration is "config".
+var inTempDir = map[string]func(k *Kind, dir string){
 	"haproxy": func(k *Kind, dir string) {
 		k.Live = HAProxy{Socket: filepath.Join(dir, "s")}
 		k.Command = []string{"haproxy", "-db", "-f", k.File}
@@ -63,7 +63,7 @@ func startBalancer(t *testing.T, kind string, servers int, of ...int) *balancer 
 	cert, ca := serverCertificate(t, "kubernetes")
 	b := &balancer{Kind: Get(kind), ca: ca, config: Config{Port: freePort(t), CAFile: filepath.Join(dir, "ca.crt"), Socket: filepath.Join(dir, "s")}}
 	b.File = filepath.Join(dir, "config")
-	ownFolder[kind](&b.Kind, dir)
+	inTempDir[kind](&b.Kind, dir)
 	if err := os.WriteFile(b.config.CAFile, ca, 0o644); err != nil {
 		t.Fatal(err)
 	}
@@ -250,7 +250,7 @@ func testBackendsChangeWhileItRuns(t *testing.T, kind string) {
 	b.has(t, 0, 1)
 }
 
-func TestBackendThatGoesIsCut(t *testing.T) { eachKind(t, testBackendThatGoesIsCut) }
+func TestRemovedBackendIsDisconnected(t *testing.T) { eachKind(t, testBackendThatGoesIsCut) }
 
 func testBackendThatGoesIsCut(t *testing.T, kind string) {
 	t.Helper()
@@ -265,8 +265,8 @@ func testBackendThatGoesIsCut(t *testing.T, kind string) {
 	b.apply(t, true, 1) // again is nothing
 }
 
-// TestBackendThatCameIsChecked: what is added while haproxy runs is checked as others are.
-func TestBackendThatCameIsChecked(t *testing.T) { eachKind(t, testBackendThatCameIsChecked) }
+// TestAddedBackendIsChecked: what is added while haproxy runs is checked as others are.
+func TestAddedBackendIsChecked(t *testing.T) { eachKind(t, testBackendThatCameIsChecked) }
 
 func testBackendThatCameIsChecked(t *testing.T, kind string) {
 	t.Helper()
@@ -293,7 +293,7 @@ func testBackendWithAnotherAddress(t *testing.T, kind string) {
 	b.has(t, 1)
 }
 
-func TestNoHaproxyToChange(t *testing.T) {
+func TestApplyWithoutHAProxy(t *testing.T) {
 	l := HAProxy{Socket: filepath.Join(t.TempDir(), "none")}
 	ctx, cancel := context.WithTimeout(t.Context(), 2*retry)
 	defer cancel()

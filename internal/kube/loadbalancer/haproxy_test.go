@@ -80,8 +80,8 @@ func installed(t *testing.T, kind string) {
 	}
 }
 
-// TestTheyTakeIt lets each kind check what is rendered for it.
-func TestTheyTakeIt(t *testing.T) { eachKind(t, testTheyTakeIt) }
+// TestRenderedConfigIsValid lets each kind check what is rendered for it.
+func TestRenderedConfigIsValid(t *testing.T) { eachKind(t, testTheyTakeIt) }
 
 func testTheyTakeIt(t *testing.T, name string) {
 	t.Helper()
@@ -108,9 +108,9 @@ func testTheyTakeIt(t *testing.T, name string) {
 	}
 }
 
-// TestNothingElse: haproxy serves what it is for, and tells and does what it may be asked
+// TestHAProxyExposesNoAdminPort: haproxy serves what it is for, and tells and does what it may be asked
 // for by a socket that is its own user's alone, and by no port.
-func TestNothingElse(t *testing.T) {
+func TestHAProxyExposesNoAdminPort(t *testing.T) {
 	for name, c := range configs {
 		got, err := renderHAProxy(c)
 		if err != nil {

@@ -85,7 +85,7 @@ func (n Nginx) change(ctx context.Context, config []byte, left []string, cut boo
 	if err := n.write(text); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
 	if err := n.reload(ctx, cut); err != nil {
 		// Restore the old file, so that the next attempt does not skip the reload.

@@ -128,7 +128,7 @@ func read(t *testing.T, s Source, wanted map[v1.Hash]bool) (map[string]string, e
 
 func all(s Source) map[v1.Hash]bool { return Held{}.Missing(s.Images()) }
 
-func TestArchiveOfAnEngine(t *testing.T) {
+func TestDockerArchive(t *testing.T) {
 	plain := tarOf(t, saved(t))
 	data, err := os.ReadFile(plain)
 	if err != nil {
@@ -221,8 +221,8 @@ func TestLayout(t *testing.T) {
 	}
 }
 
-// TestImagesForNoPlatform: "crane append" without a base writes none.
-func TestImagesForNoPlatform(t *testing.T) {
+// TestImageWithoutPlatform: "crane append" without a base writes none.
+func TestImageWithoutPlatform(t *testing.T) {
 	if err := CheckPlatform("app", v1.Platform{}, amd64); err != nil {
 		t.Error(err)
 	}
@@ -248,7 +248,7 @@ func TestLayoutOfLinks(t *testing.T) {
 	if got, err := read(t, s, all(s)); len(got) != 2 || err != nil {
 		t.Errorf("%d layers, %v", len(got), err)
 	}
-	if size, ok := folderTree(filepath.Join(dir, "blobs")).size("../index.json"); ok {
+	if size, ok := dirTree(filepath.Join(dir, "blobs")).size("../index.json"); ok {
 		t.Errorf("a name leads out of the folder, to %d bytes", size)
 	}
 }
@@ -449,7 +449,7 @@ func layersIn(t *testing.T, text []byte) map[string]string {
 	}
 }
 
-func TestOpenWhatIsReadOnce(t *testing.T) {
+func TestOpenSequentialArchive(t *testing.T) {
 	data, err := os.ReadFile(tarOf(t, saved(t)))
 	if err != nil {
 		t.Fatal(err)
@@ -464,7 +464,7 @@ func TestOpenWhatIsReadOnce(t *testing.T) {
 }
 
 // A layer of the wrong size ends the stream before any manifest is written.
-func TestOpenedLayerOfAnotherSize(t *testing.T) {
+func TestOpenedLayerWithWrongSize(t *testing.T) {
 	dir := layoutOf(t, "amd64")
 	s, err := Layout(t.Context(), dir, "app:dev", amd64)
 	if err != nil {

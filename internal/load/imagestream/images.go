@@ -128,10 +128,10 @@ func CheckPlatform(name string, have, want v1.Platform) error {
 	if have.OS+have.Architecture == "" || have.Satisfies(v1.Platform{OS: want.OS, Architecture: want.Architecture}) {
 		return nil
 	}
-	return &PlatformError{Name: name, Want: show(want), Have: []string{show(have)}}
+	return &PlatformError{Name: name, Want: formatPlatform(want), Have: []string{formatPlatform(have)}}
 }
 
-func show(p v1.Platform) string {
+func formatPlatform(p v1.Platform) string {
 	return strings.TrimSuffix(p.OS+"/"+p.Architecture+"/"+p.Variant, "/")
 }
 
@@ -153,8 +153,8 @@ func WholeName(name string) (string, error) {
 	return tagged.String(), nil
 }
 
-// wholeNames qualifies names and removes duplicates.
-func wholeNames(names []string) ([]string, error) {
+// qualifiedNames qualifies names and removes duplicates.
+func qualifiedNames(names []string) ([]string, error) {
 	var all []string
 	for _, n := range names {
 		whole, err := WholeName(n)

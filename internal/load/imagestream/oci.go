@@ -52,7 +52,7 @@ func namesOf(d v1.Descriptor) ([]string, error) {
 	if name == "" {
 		return nil, nil
 	}
-	return wholeNames([]string{name})
+	return qualifiedNames([]string{name})
 }
 
 // pick returns the manifest for a platform, or nil if d is not an image.
@@ -74,13 +74,13 @@ func (s *files) pick(d v1.Descriptor, want v1.Platform, name string, depth int) 
 	if err != nil {
 		return nil, fmt.Errorf("image %s: parsing index: %w", name, err)
 	}
-	wrong := &PlatformError{Name: name, Want: show(want)}
+	wrong := &PlatformError{Name: name, Want: formatPlatform(want)}
 	for _, m := range index.Manifests {
 		if isAttestation(m) {
 			continue
 		}
 		if m.Platform != nil && CheckPlatform(name, *m.Platform, want) != nil {
-			wrong.Have = append(wrong.Have, show(*m.Platform))
+			wrong.Have = append(wrong.Have, formatPlatform(*m.Platform))
 			continue
 		}
 		if _, ok := s.tree.size(blob(m.Digest)); !ok {

@@ -136,9 +136,9 @@ func (t sharedArchive) content(name string) splice.Seq {
 	}
 }
 
-func (t folderTree) share() (shared, error) { return t, nil }
+func (t dirTree) share() (shared, error) { return t, nil }
 
-func (t folderTree) content(name string) splice.Seq {
+func (t dirTree) content(name string) splice.Seq {
 	return func(yield func(splice.Piece, error) bool) {
 		f, err := t.open(name)
 		if err != nil {
@@ -155,5 +155,5 @@ func (t folderTree) content(name string) splice.Seq {
 	}
 }
 
-// Close does nothing: a folderTree keeps no files open.
-func (t folderTree) Close() error { return nil }
+// Close does nothing: a dirTree keeps no files open.
+func (t dirTree) Close() error { return nil }

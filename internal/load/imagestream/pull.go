@@ -45,17 +45,17 @@ func (p Pull) layer(ctx context.Context, client *http.Client, s *Stream, l Layer
 	if p.Authorization != "" {
 		request.Header.Set("Authorization", p.Authorization)
 	}
-	answer, err := client.Do(request)
+	response, err := client.Do(request)
 	if err != nil {
 		return err
 	}
-	defer answer.Body.Close()
-	if answer.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s returned %s", request.URL.Host, answer.Status)
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return fmt.Errorf("%s returned %s", request.URL.Host, response.Status)
 	}
 	w, err := s.Layer(l)
 	if err == nil {
-		_, err = io.CopyN(w, answer.Body, l.Size)
+		_, err = io.CopyN(w, response.Body, l.Size)
 	}
 	return err
 }

@@ -11,8 +11,8 @@ import (
 // tarBlock is the block size to which tar pads its entries.
 const tarBlock = 512
 
-// filling returns the number of padding bytes after content of the given size.
-func filling(size int64) int64 { return (tarBlock - size%tarBlock) % tarBlock }
+// padding returns the number of padding bytes after content of the given size.
+func padding(size int64) int64 { return (tarBlock - size%tarBlock) % tarBlock }
 
 // Receiver reads the output of a Stream. It never reads ahead, so the caller can take file content
 // directly from the underlying reader with a zero-copy system call.
@@ -47,7 +47,7 @@ func (c *Receiver) Next() (Received, error) {
 	if err != nil {
 		return Received{}, fmt.Errorf("reading the stream: %w", err)
 	}
-	c.rest = filling(h.Size)
+	c.rest = padding(h.Size)
 	return Received{h.Name, h.Size, h.Uname == LayerMark}, nil
 }
 

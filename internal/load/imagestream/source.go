@@ -48,7 +48,7 @@ func Layout(ctx context.Context, dir, name string, want v1.Platform) (Source, er
 	if _, err := os.ReadDir(dir); err != nil {
 		return nil, fmt.Errorf("reading OCI layout %s: %w", dir, err)
 	}
-	t := folderTree(dir)
+	t := dirTree(dir)
 	if _, ok := t.size(indexFile); !ok {
 		return nil, fmt.Errorf("reading OCI layout %s: %s not found", dir, indexFile)
 	}
@@ -167,7 +167,7 @@ func (s *files) readEntry(ctx context.Context, e entry, want v1.Platform) error 
 		return fmt.Errorf("reading config: %w", err)
 	}
 	img := &Image{Layers: make([]Layer, len(e.Layers))}
-	if img.Names, err = wholeNames(e.RepoTags); err != nil {
+	if img.Names, err = qualifiedNames(e.RepoTags); err != nil {
 		return err
 	}
 	if err := img.setConfig(config, &want); err != nil {
@@ -237,7 +237,7 @@ func (s *files) addDockerNames() {
 			if err != nil || len(img.Names) > 0 || hashOf(text) != img.ID {
 				continue
 			}
-			img.Names, _ = wholeNames(e.RepoTags)
+			img.Names, _ = qualifiedNames(e.RepoTags)
 		}
 	}
 }

@@ -157,7 +157,7 @@ func (s *Stream) header(name string, size int64, owner string) error {
 	if err := s.fill(0); err != nil {
 		return err
 	}
-	s.rest = filling(size)
+	s.rest = padding(size)
 	// Use a new tar.Writer for each header, because the content bypasses it.
 	return tar.NewWriter(s.w).WriteHeader(&tar.Header{
 		Typeflag: tar.TypeReg, Name: name, Mode: 0o644, Size: size, ModTime: time.Unix(0, 0), Uname: owner,

@@ -233,16 +233,16 @@ func (t *archiveTree) read(ctx context.Context, names map[string]bool, do func(n
 	})
 }
 
-// folderTree is a directory. It follows symlinks that point outside it, because Bazel writes
+// dirTree is a directory. It follows symlinks that point outside it, because Bazel writes
 // layouts that consist of symlinks. This is safe because the content must match the digests in the
 // layout.
-type folderTree string
+type dirTree string
 
-func (t folderTree) path(name string) string {
+func (t dirTree) path(name string) string {
 	return filepath.Join(string(t), filepath.FromSlash(path.Clean("/"+name)))
 }
 
-func (t folderTree) size(name string) (int64, bool) {
+func (t dirTree) size(name string) (int64, bool) {
 	info, err := os.Stat(t.path(name))
 	if err != nil || !info.Mode().IsRegular() {
 		return 0, false
@@ -250,16 +250,16 @@ func (t folderTree) size(name string) (int64, bool) {
 	return info.Size(), true
 }
 
-func (t folderTree) text(name string) ([]byte, error) {
+func (t dirTree) text(name string) ([]byte, error) {
 	if size, _ := t.size(name); size > maxText {
 		return nil, fmt.Errorf("%s is too large (%d bytes)", name, size)
 	}
 	return t.first(name, maxText)
 }
 
-func (t folderTree) head(name string) ([]byte, error) { return t.first(name, headSize) }
+func (t dirTree) head(name string) ([]byte, error) { return t.first(name, headSize) }
 
-func (t folderTree) first(name string, n int64) ([]byte, error) {
+func (t dirTree) first(name string, n int64) ([]byte, error) {
 	f, err := t.open(name)
 	if err != nil {
 		return nil, err
@@ -268,7 +268,7 @@ func (t folderTree) first(name string, n int64) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(f, n))
 }
 
-func (t folderTree) open(name string) (*os.File, error) {
+func (t dirTree) open(name string) (*os.File, error) {
 	f, err := os.Open(t.path(name))
 	if errors.Is(err, fs.ErrNotExist) {
 		err = fmt.Errorf("%s: %w", name, errNoFile)
@@ -276,7 +276,7 @@ func (t folderTree) open(name string) (*os.File, error) {
 	return f, err
 }
 
-func (t folderTree) read(ctx context.Context, names map[string]bool, do func(name string, r io.Reader) error) error {
+func (t dirTree) read(ctx context.Context, names map[string]bool, do func(name string, r io.Reader) error) error {
 	for name := range names {
 		if err := ctx.Err(); err != nil {
 			return err

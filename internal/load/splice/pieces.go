@@ -40,8 +40,8 @@ type Reader struct {
 	ctx context.Context
 	end context.CancelCauseFunc // cancels ctx
 	seq Seq
-	// note is called with the size of each read or write.
-	note func(n int64)
+	// onProgress is called with the size of each read or write.
+	onProgress func(n int64)
 
 	mu  sync.Mutex // held during Read and WriteTo
 	err error
@@ -51,14 +51,14 @@ type Reader struct {
 	now  Piece
 }
 
-// NewReader returns a Reader that reads seq until ctx is canceled. note, if not nil, is called with
-// the size of each read or write.
-func NewReader(ctx context.Context, seq Seq, note func(n int64)) *Reader {
-	if note == nil {
-		note = func(int64) {}
+// NewReader returns a Reader that reads seq until ctx is canceled. onProgress, if not nil, is
+// called with the size of each read or write.
+func NewReader(ctx context.Context, seq Seq, onProgress func(n int64)) *Reader {
+	if onProgress == nil {
+		onProgress = func(int64) {}
 	}
 	ctx, end := context.WithCancelCause(ctx)
-	return &Reader{ctx: ctx, end: end, seq: seq, note: note, stop: func() {}}
+	return &Reader{ctx: ctx, end: end, seq: seq, onProgress: onProgress, stop: func() {}}
 }
 
 // Err returns the error from reading the stream, if any. It excludes errors from writing to the
@@ -82,10 +82,10 @@ func (r *Reader) Close() error {
 func (r *Reader) WriteTo(w io.Writer) (int64, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if err := r.over(); err != nil {
+	if err := r.checkAborted(); err != nil {
 		return 0, err
 	}
-	to := newWriter(w, r.over, r.note)
+	to := newWriter(w, r.checkAborted, r.onProgress)
 	for p, err := range r.seq {
 		if err == nil {
 			err = to.put(p)
@@ -98,8 +98,8 @@ func (r *Reader) WriteTo(w io.Writer) (int64, error) {
 	return to.sum, r.failed(err, to.failed)
 }
 
-// over returns an error if the stream has failed or was canceled.
-func (r *Reader) over() error {
+// checkAborted returns an error if the stream has failed or was canceled.
+func (r *Reader) checkAborted() error {
 	if r.err != nil {
 		return r.err
 	}
@@ -118,7 +118,7 @@ func (r *Reader) failed(err, written error) error {
 func (r *Reader) Read(p []byte) (int, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if err := r.over(); err != nil {
+	if err := r.checkAborted(); err != nil {
 		return 0, err
 	}
 	if r.next == nil {
@@ -135,7 +135,7 @@ func (r *Reader) Read(p []byte) (int, error) {
 		r.now = now
 	}
 	n, err := r.now.take(p)
-	r.note(int64(n))
+	r.onProgress(int64(n))
 	return n, r.failed(err, nil)
 }
 

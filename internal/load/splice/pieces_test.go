@@ -125,7 +125,7 @@ func pipedBy(t *testing.T, r *Reader, pipe func() (from, to *os.File, err error)
 }
 
 // A file error is a stream error, however the stream is read.
-func TestFileThatIsShort(t *testing.T) {
+func TestTruncatedFile(t *testing.T) {
 	for name, size := range map[string]int64{"long": 1 << 20, "small": 10} {
 		seq := of(Piece{File: fileOf(t, make([]byte, size)), Size: size + 1}, Piece{Text: []byte("never")})
 		for way, read := range map[string]func(r *Reader) ([]byte, error){
@@ -141,7 +141,7 @@ func TestFileThatIsShort(t *testing.T) {
 	}
 }
 
-func TestErrorOfTheStream(t *testing.T) {
+func TestStreamError(t *testing.T) {
 	broken := errors.New("broken")
 	r := NewReader(t.Context(), Fail(broken), nil)
 	if _, err := piped(t, r); !errors.Is(err, broken) || !errors.Is(r.Err(), broken) {
@@ -150,7 +150,7 @@ func TestErrorOfTheStream(t *testing.T) {
 }
 
 // A write error is not a stream error.
-func TestReaderOfAPipeGoes(t *testing.T) {
+func TestPipeReaderExits(t *testing.T) {
 	seq, _ := stream(t)
 	from, to, err := os.Pipe()
 	if err != nil {
@@ -240,7 +240,7 @@ func TestClosedReadsNothing(t *testing.T) {
 }
 
 // A failed stream never reports EOF.
-func TestErrorStays(t *testing.T) {
+func TestErrorIsSticky(t *testing.T) {
 	broken := errors.New("broken")
 	for name, tt := range map[string]struct {
 		seq  Seq

@@ -36,7 +36,7 @@ func splice(pipe syscall.RawConn, p *Piece) (n int64, err error) {
 	return max(n, 0), errors.Join(err, held)
 }
 
-// unfit reports whether err means that the file or the kernel does not support splice.
-func unfit(err error) bool {
+// unsupported reports whether err means that the file or the kernel does not support splice.
+func unsupported(err error) bool {
 	return errors.Is(err, unix.EINVAL) || errors.Is(err, unix.ENOSYS) || errors.Is(err, unix.EPERM)
 }

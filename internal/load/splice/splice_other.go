@@ -10,4 +10,4 @@ import (
 // splice is supported only on Linux.
 func splice(syscall.RawConn, *Piece) (int64, error) { return 0, errors.ErrUnsupported }
 
-func unfit(err error) bool { return errors.Is(err, errors.ErrUnsupported) }
+func unsupported(err error) bool { return errors.Is(err, errors.ErrUnsupported) }

@@ -35,18 +35,18 @@ type writer struct {
 	to io.Writer
 	// pipe is the destination's raw connection, or nil if it does not support splice.
 	pipe syscall.RawConn
-	// over is called before each write and aborts it by returning an error. note is called after
-	// each write with its size.
-	over func() error
-	note func(n int64)
+	// checkAborted is called before each write and aborts it by returning an error. onProgress is
+	// called after each write with its size.
+	checkAborted func() error
+	onProgress   func(n int64)
 
 	buf    []byte
 	sum    int64
-	failed error // error from to or over
+	failed error // error from to or checkAborted
 }
 
-func newWriter(to io.Writer, over func() error, note func(n int64)) *writer {
-	return &writer{to: to, pipe: pipeOf(to), over: over, note: note, buf: make([]byte, 0, bufferSize)}
+func newWriter(to io.Writer, checkAborted func() error, onProgress func(n int64)) *writer {
+	return &writer{to: to, pipe: pipeOf(to), checkAborted: checkAborted, onProgress: onProgress, buf: make([]byte, 0, bufferSize)}
 }
 
 // pipeOf returns the raw connection of a non-blocking pipe, or nil for any other writer.
@@ -102,7 +102,7 @@ func (w *writer) flush() error {
 	if len(w.buf) == 0 {
 		return nil
 	}
-	if w.failed = w.over(); w.failed != nil {
+	if w.failed = w.checkAborted(); w.failed != nil {
 		return w.failed
 	}
 	n, err := w.to.Write(w.buf)
@@ -113,7 +113,7 @@ func (w *writer) flush() error {
 // wrote records the result of a write and returns err.
 func (w *writer) wrote(n int64, err error) error {
 	w.sum += n
-	w.note(n)
+	w.onProgress(n)
 	w.failed = err
 	return err
 }
@@ -121,7 +121,7 @@ func (w *writer) wrote(n int64, err error) error {
 // splice moves a piece into the pipe. If splicing is unsupported, it leaves the remainder in p.
 func (w *writer) splice(p *Piece) error {
 	for p.Size > 0 {
-		if w.failed = w.over(); w.failed != nil {
+		if w.failed = w.checkAborted(); w.failed != nil {
 			return w.failed
 		}
 		n, err := splice(w.pipe, p)
@@ -129,7 +129,7 @@ func (w *writer) splice(p *Piece) error {
 		case errors.Is(err, errFull):
 			time.Sleep(fullPause)
 			continue
-		case unfit(err):
+		case unsupported(err):
 			w.pipe = nil
 			return nil
 		case errors.Is(err, errPipe):

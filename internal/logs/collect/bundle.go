@@ -15,8 +15,8 @@ import (
 	"github.com/kluster-project/kluster/internal/logs/redact"
 )
 
-// Folder is an open output directory. A Folder and its Shares are safe for concurrent use.
-type Folder struct {
+// Dir is an open output directory. A Dir and its Shares are safe for concurrent use.
+type Dir struct {
 	root *os.Root
 	mode os.FileMode
 
@@ -34,28 +34,28 @@ type File struct {
 
 // Open opens the existing directory dir. New files get mode, such as 0600, and new subdirectories
 // get mode plus the matching execute bits.
-func Open(dir string, mode os.FileMode) (*Folder, error) {
+func Open(dir string, mode os.FileMode) (*Dir, error) {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return nil, fmt.Errorf("opening output directory: %w", err)
 	}
-	return &Folder{root: root, mode: mode}, nil
+	return &Dir{root: root, mode: mode}, nil
 }
 
 // Close closes the directory.
-func (f *Folder) Close() error { return f.root.Close() }
+func (f *Dir) Close() error { return f.root.Close() }
 
 // Files returns the files written so far, sorted by name.
-func (f *Folder) Files() []File {
+func (f *Dir) Files() []File {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return slices.SortedFunc(slices.Values(f.files), func(a, b File) int { return strings.Compare(a.Name, b.Name) })
 }
 
 // Share returns a Share with the given quota in bytes.
-func (f *Folder) Share(most int) *Share { return &Share{folder: f, left: most} }
+func (f *Dir) Share(limit int) *Share { return &Share{out: f, left: limit} }
 
-func (f *Folder) write(name string, data []byte, mode os.FileMode, cut bool) error {
+func (f *Dir) write(name string, data []byte, mode os.FileMode, cut bool) error {
 	if !filepath.IsLocal(filepath.FromSlash(name)) {
 		return fmt.Errorf("%q is outside the output directory", name)
 	}
@@ -73,9 +73,9 @@ func (f *Folder) write(name string, data []byte, mode os.FileMode, cut bool) err
 	return nil
 }
 
-// Share writes files to a Folder within a size quota.
+// Share writes files to a Dir within a size quota.
 type Share struct {
-	folder *Folder
+	out *Dir
 
 	mu   sync.Mutex
 	left int
@@ -85,7 +85,7 @@ type Share struct {
 
 // Put redacts data, truncates it to the given size or the remaining quota, writes it and returns
 // the written content. It skips empty files.
-func (s *Share) Put(name string, data []byte, most int, keep Part) []byte {
+func (s *Share) Put(name string, data []byte, limit int, keep Part) []byte {
 	data = redact.Text(data)
 	if len(data) == 0 {
 		return nil
@@ -93,13 +93,13 @@ func (s *Share) Put(name string, data []byte, most int, keep Part) []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	whole := len(data)
-	data = Cut(data, min(most, s.left), keep)
+	data = Cut(data, min(limit, s.left), keep)
 	if len(data) == 0 {
 		s.full = append(s.full, name)
 		return nil
 	}
 	s.left -= len(data)
-	if err := s.folder.write(name, data, s.folder.mode, len(data) < whole); err != nil {
+	if err := s.out.write(name, data, s.out.mode, len(data) < whole); err != nil {
 		s.errs = append(s.errs, err)
 	}
 	return data
@@ -113,7 +113,7 @@ func (s *Share) Must(name, text string, mode os.FileMode) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	data := Cut(redact.Text([]byte(text)), maxRequiredFileSize, Head)
-	if err := s.folder.write(name, data, mode, false); err != nil {
+	if err := s.out.write(name, data, mode, false); err != nil {
 		s.errs = append(s.errs, err)
 	}
 }

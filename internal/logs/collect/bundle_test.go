@@ -15,10 +15,10 @@ func TestCut(t *testing.T) {
 	text := []byte("one\ntwo\nthree\n")
 	long := bytes.Repeat([]byte("line\n"), 20)
 	for name, test := range map[string]struct {
-		data []byte
-		most int
-		keep Part
-		want string
+		data  []byte
+		limit int
+		keep  Part
+		want  string
 	}{
 		"short":        {text, 14, Tail, string(text)},
 		"end":          {long, 45, Tail, "(earlier output was truncated)\nline\nline\n"},
@@ -28,7 +28,7 @@ func TestCut(t *testing.T) {
 		"no room":      {long, 10, Head, ""},
 		"a full place": {long, 0, Tail, ""},
 	} {
-		if got := string(Cut(test.data, test.most, test.keep)); got != test.want {
+		if got := string(Cut(test.data, test.limit, test.keep)); got != test.want {
 			t.Errorf("%s: %q, want %q", name, got, test.want)
 		}
 	}
@@ -39,13 +39,13 @@ func TestEnd(t *testing.T) {
 	for i := range 10000 {
 		fmt.Fprintf(e, "line %d\n", i)
 	}
-	if !strings.HasSuffix(string(e.Bytes()), "line 9999\n") || len(e.kept) < 10+wholeKey || len(e.kept) > 2*(10+wholeKey) {
+	if !strings.HasSuffix(string(e.Bytes()), "line 9999\n") || len(e.kept) < 10+maxKeySize || len(e.kept) > 2*(10+maxKeySize) {
 		t.Errorf("%d bytes", len(e.kept))
 	}
 }
 
-// folder opens a new temporary directory.
-func folder(t *testing.T) (*Folder, string) {
+// openTemp opens a new temporary directory.
+func openTemp(t *testing.T) (*Dir, string) {
 	t.Helper()
 	dir := t.TempDir()
 	f, err := Open(dir, 0o600)
@@ -56,8 +56,8 @@ func folder(t *testing.T) (*Folder, string) {
 	return f, dir
 }
 
-func TestShareIsNoLargerThanItMayBe(t *testing.T) {
-	f, dir := folder(t)
+func TestShareQuota(t *testing.T) {
+	f, dir := openTemp(t)
 	s := f.Share(100)
 	s.Put("a", bytes.Repeat([]byte("line\n"), 30), 60, Tail)
 	s.Put("b", bytes.Repeat([]byte("line\n"), 30), 60, Tail)
@@ -89,8 +89,8 @@ func TestShareIsNoLargerThanItMayBe(t *testing.T) {
 	}
 }
 
-func TestNothingIsSeenThatMustNotBe(t *testing.T) {
-	f, dir := folder(t)
+func TestSecretsAreRedacted(t *testing.T) {
+	f, dir := openTemp(t)
 	got := f.Share(1000).Put("a", []byte("PASSWORD=hunter2\n"), 100, Tail)
 	data, err := os.ReadFile(filepath.Join(dir, "a"))
 	if err != nil || string(data) != "PASSWORD=(redacted)\n" || !bytes.Equal(got, data) {
@@ -99,8 +99,8 @@ func TestNothingIsSeenThatMustNotBe(t *testing.T) {
 }
 
 // Neither a path nor a symlink can escape the directory.
-func TestNothingIsWrittenElsewhere(t *testing.T) {
-	f, dir := folder(t)
+func TestWritesStayInDirectory(t *testing.T) {
+	f, dir := openTemp(t)
 	outside := filepath.Join(t.TempDir(), "outside")
 	if err := os.Mkdir(outside, 0o700); err != nil {
 		t.Fatal(err)

@@ -16,40 +16,40 @@ const (
 
 // Markers that replace truncated content.
 const (
-	restLeftOut   = "(output was truncated)\n"
-	beforeLeftOut = "(earlier output was truncated)\n"
+	tailTruncated = "(output was truncated)\n"
+	headTruncated = "(earlier output was truncated)\n"
 )
 
 // Cut truncates data to the given size in bytes, including a truncation marker. It keeps the given
 // end and cuts at a line boundary if possible.
-func Cut(data []byte, most int, keep Part) []byte {
-	if len(data) <= most {
+func Cut(data []byte, limit int, keep Part) []byte {
+	if len(data) <= limit {
 		return data
 	}
-	note := []byte(restLeftOut)
+	note := []byte(tailTruncated)
 	if keep == Tail {
-		note = []byte(beforeLeftOut)
+		note = []byte(headTruncated)
 	}
-	most -= len(note)
-	if most <= 0 {
+	limit -= len(note)
+	if limit <= 0 {
 		return nil
 	}
 	if keep == Tail {
-		kept := data[len(data)-most:]
+		kept := data[len(data)-limit:]
 		if _, lines, ok := bytes.Cut(kept, []byte("\n")); ok && len(lines) > 0 {
 			kept = lines
 		}
 		return slices.Concat(note, kept)
 	}
-	kept := data[:most]
+	kept := data[:limit]
 	if i := bytes.LastIndexByte(kept, '\n'); i > 0 {
 		kept = kept[:i+1]
 	}
 	return slices.Concat(kept, note)
 }
 
-// wholeKey exceeds the size of any private key.
-const wholeKey = 16 << 10
+// maxKeySize exceeds the size of any private key.
+const maxKeySize = 16 << 10
 
 // End is a writer that keeps the last Most bytes, plus a margin so that a secret that spans the cut
 // can still be redacted.
@@ -61,8 +61,8 @@ type End struct {
 func (e *End) Write(p []byte) (int, error) {
 	e.kept = append(e.kept, p...)
 	// Let the buffer grow to twice the size, so that not every write has to shift it.
-	if least := e.Most + wholeKey; len(e.kept) > 2*least {
-		e.kept = append(e.kept[:0], e.kept[len(e.kept)-least:]...)
+	if keep := e.Most + maxKeySize; len(e.kept) > 2*keep {
+		e.kept = append(e.kept[:0], e.kept[len(e.kept)-keep:]...)
 	}
 	return len(p), nil
 }

@@ -101,13 +101,13 @@ func kindsOf(g apidiscoveryv2.APIGroupDiscovery) []Kind {
 	return kinds
 }
 
-// mostObjects limits the number of objects listed per resource.
-const mostObjects = 200
+// maxObjects limits the number of objects listed per resource.
+const maxObjects = 200
 
 // Objects returns a resource's objects as redacted YAML, or nil if there are none. An empty
 // namespace means all namespaces. If the list is truncated, it returns both the YAML and an error.
 func (a *API) Objects(ctx context.Context, k Kind, namespace string) ([]byte, error) {
-	list, err := a.Dynamic.Resource(k.Resource).Namespace(namespace).List(ctx, metav1.ListOptions{Limit: mostObjects})
+	list, err := a.Dynamic.Resource(k.Resource).Namespace(namespace).List(ctx, metav1.ListOptions{Limit: maxObjects})
 	if apierrors.IsNotFound(err) || apierrors.IsMethodNotSupported(err) {
 		return nil, nil // the resource was removed or cannot be listed
 	}
@@ -122,7 +122,7 @@ func (a *API) Objects(ctx context.Context, k Kind, namespace string) ([]byte, er
 		return nil, err
 	}
 	if left := list.GetRemainingItemCount(); left != nil && *left > 0 {
-		return text, fmt.Errorf("%d objects omitted (the limit is %d)", *left, mostObjects)
+		return text, fmt.Errorf("%d objects omitted (the limit is %d)", *left, maxObjects)
 	}
 	return text, nil
 }

@@ -16,8 +16,8 @@ import (
 
 // Timeout and concurrency limit for API requests.
 const (
-	requestTime    = 15 * time.Second
-	requestsAtOnce = 8
+	requestTimeout        = 15 * time.Second
+	maxConcurrentRequests = 8
 )
 
 const (
@@ -32,13 +32,13 @@ const (
 func (e *export) objects(ctx context.Context) {
 	if e.API == nil {
 		if e.APIError != nil {
-			e.apiAway(e.APIError)
+			e.apiUnavailable(e.APIError)
 		}
 		return
 	}
 	done := e.Reporter.Start("API objects", 0)
 	defer done(nil)
-	share := e.folder.Share(maxAPISize)
+	share := e.out.Share(maxAPISize)
 	var nodes *corev1.NodeList
 	err := bounded(ctx, func(ctx context.Context) (err error) {
 		nodes, err = e.API.Client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
@@ -49,7 +49,7 @@ func (e *export) objects(ctx context.Context) {
 		return
 	}
 	if err != nil {
-		e.apiAway(err)
+		e.apiUnavailable(err)
 		return
 	}
 	e.api.answers, e.api.nodes = true, nodes.Items
@@ -72,7 +72,7 @@ func (e *export) objects(ctx context.Context) {
 	e.miss("API objects", share.Err())
 }
 
-func (e *export) apiAway(err error) {
+func (e *export) apiUnavailable(err error) {
 	e.find(Cause{Kind: KindAPI, Text: "the API server is unavailable: " + oneLine(err.Error())})
 	e.miss("API objects", err)
 }
@@ -84,7 +84,7 @@ func (e *export) allKinds(ctx context.Context, share *collect.Share) {
 		kinds, err = e.API.Kinds(ctx)
 		return err
 	}))
-	slots := make(chan struct{}, requestsAtOnce)
+	slots := make(chan struct{}, maxConcurrentRequests)
 	var all sync.WaitGroup
 	for _, k := range kinds {
 		all.Go(func() {
@@ -100,9 +100,9 @@ func (e *export) allKinds(ctx context.Context, share *collect.Share) {
 	all.Wait()
 }
 
-// bounded runs request with the requestTime timeout.
+// bounded runs request with the requestTimeout timeout.
 func bounded(ctx context.Context, request func(context.Context) error) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, requestTime, fmt.Errorf("timed out after %s", requestTime))
+	ctx, cancel := context.WithTimeoutCause(ctx, requestTimeout, fmt.Errorf("timed out after %s", requestTimeout))
 	defer cancel()
 	err := request(ctx)
 	if err != nil && ctx.Err() != nil {

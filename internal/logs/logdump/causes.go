@@ -50,9 +50,9 @@ type Cause struct {
 	// File is the exported file that has the details.
 	File string `json:"file,omitempty"`
 
-	// asAPI drops the cause if the API server is available. kernel drops it if another OOM kill is
+	// redundantWithAPI drops the cause if the API server is available. kernel drops it if another OOM kill is
 	// reported for the node.
-	asAPI, kernel bool
+	redundantWithAPI, kernel bool
 }
 
 // causes returns the causes found, most likely first.
@@ -76,7 +76,7 @@ func (e *export) causes() []Cause {
 		stopped[c.Node] = stopped[c.Node] || c.Kind == KindNodeStopped
 	}
 	all = slices.DeleteFunc(all, func(c Cause) bool {
-		return c.asAPI && e.api.answers || c.kernel && oomIn[c.Node] || c.Kind == KindNotReady && stopped[c.Node]
+		return c.redundantWithAPI && e.api.answers || c.kernel && oomIn[c.Node] || c.Kind == KindNotReady && stopped[c.Node]
 	})
 	for i := range all {
 		e.addLine(&all[i])
@@ -102,7 +102,7 @@ func (e *export) addLine(c *Cause) {
 func inOrder(all []Cause) []Cause {
 	slices.SortStableFunc(all, func(a, b Cause) int {
 		return cmp.Or(
-			cmp.Compare(slices.Index(kinds, a.Kind), slices.Index(kinds, b.Kind)), ofSystem(b)-ofSystem(a),
+			cmp.Compare(slices.Index(kinds, a.Kind), slices.Index(kinds, b.Kind)), inKubeSystem(b)-inKubeSystem(a),
 			strings.Compare(a.Node, b.Node), strings.Compare(a.Object, b.Object), strings.Compare(a.Text, b.Text),
 		)
 	})
@@ -111,8 +111,8 @@ func inOrder(all []Cause) []Cause {
 	})
 }
 
-// ofSystem returns 1 for a cause in kube-system and 0 otherwise.
-func ofSystem(c Cause) int {
+// inKubeSystem returns 1 for a cause in kube-system and 0 otherwise.
+func inKubeSystem(c Cause) int {
 	if strings.HasPrefix(c.Object, "kube-system/") {
 		return 1
 	}

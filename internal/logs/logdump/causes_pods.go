@@ -48,9 +48,9 @@ var waits = map[string]Kind{
 	"CrashLoopBackOff": KindCrashLoop,
 }
 
-// restartsOfALoop is the restart count at which an unready container is considered to be crash
+// crashLoopRestarts is the restart count at which an unready container is considered to be crash
 // looping.
-const restartsOfALoop = 2
+const crashLoopRestarts = 2
 
 // justStarted is how long a container must run before its readiness is trusted. A crash-looping
 // container is briefly ready after each restart.
@@ -91,8 +91,8 @@ func statusCause(pod *corev1.Pod, s *corev1.ContainerStatus, now time.Time) (Cau
 	if s.State.Waiting != nil {
 		kind = waits[s.State.Waiting.Reason]
 	}
-	goesOn := s.Ready && (s.State.Running == nil || now.Sub(s.State.Running.StartedAt.Time) > justStarted)
-	loops := kind == KindCrashLoop || !goesOn && s.RestartCount >= restartsOfALoop && ended != nil && ended.ExitCode != 0
+	stable := s.Ready && (s.State.Running == nil || now.Sub(s.State.Running.StartedAt.Time) > justStarted)
+	loops := kind == KindCrashLoop || !stable && s.RestartCount >= crashLoopRestarts && ended != nil && ended.ExitCode != 0
 	switch {
 	case ended != nil && ended.Reason == reasonOOM:
 		c.killed(int(s.RestartCount), int(ended.ExitCode))
@@ -133,7 +133,7 @@ func (c *Cause) crashes(restarts, code int) {
 func containerCauses(node, file string, all []container) []Cause {
 	last := map[string]container{}
 	for _, c := range all {
-		if before, ok := last[c.key()]; !ok || before.Life < c.Life {
+		if before, ok := last[c.key()]; !ok || before.Attempt < c.Attempt {
 			last[c.key()] = c
 		}
 	}
@@ -144,9 +144,9 @@ func containerCauses(node, file string, all []container) []Cause {
 		case s.State != exited || s.ExitCode == 0:
 			continue
 		case s.Reason == reasonOOM:
-			c.killed(last[s.key()].Life, s.ExitCode)
-		case s.ID == last[s.key()].ID && s.Life > 0:
-			c.crashes(s.Life, s.ExitCode)
+			c.killed(last[s.key()].Attempt, s.ExitCode)
+		case s.ID == last[s.key()].ID && s.Attempt > 0:
+			c.crashes(s.Attempt, s.ExitCode)
 		default:
 			continue
 		}

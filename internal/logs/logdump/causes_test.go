@@ -18,22 +18,22 @@ func podWith(text string) string {
 }
 
 // inspect returns the crictl output for a container of pod x/p.
-func inspect(name string, life int, state, reason string, code int) string {
+func inspect(name string, attempt int, state, reason string, code int) string {
 	return fmt.Sprintf(`{"status":{"id":"%s%d","metadata":{"name":%q,"attempt":%d},"state":%q,"reason":%q,"exitCode":%d,
 		"labels":{"io.kubernetes.pod.name":"p","io.kubernetes.pod.namespace":"x"}},"info":{"config":{"envs":[{"key":"PW","value":"planted-variable"}]}}}`,
-		name, life, name, life, state, reason, code)
+		name, attempt, name, attempt, state, reason, code)
 }
 
 func TestCauses(t *testing.T) {
 	for name, test := range map[string]struct {
-		say said
+		say output
 		// pods and nodes are API responses; if both are "", the API server is unavailable.
 		pods, nodes string
 		want        []string
 		line        string // of the first cause
 	}{
 		"a crash loop": {
-			say:  said{"a: cd /var/log/pods": podTar(t, plain("./x_p_uid/c/3.log", ""), plain("./x_p_uid/c/2.log", "2026-01-02T03:04:05Z stderr F panic: boom\n"), plain("./x_p_uid/c/1.log", "older\n"))},
+			say:  output{"a: cd /var/log/pods": podTar(t, plain("./x_p_uid/c/3.log", ""), plain("./x_p_uid/c/2.log", "2026-01-02T03:04:05Z stderr F panic: boom\n"), plain("./x_p_uid/c/1.log", "older\n"))},
 			pods: podWith(`{"name":"c","restartCount":3,"state":{"waiting":{"reason":"CrashLoopBackOff"}},"lastState":{"terminated":{"exitCode":7,"reason":"Error"}}}`),
 			want: []string{"crash-loop a: container x/p/c is in CrashLoopBackOff (exit code 7, restart count 3)"}, line: "panic: boom",
 		},
@@ -48,17 +48,17 @@ func TestCauses(t *testing.T) {
 		"a container that once ended": {pods: podWith(`{"name":"c","ready":true,"restartCount":9,"state":{"running":{}},"lastState":{"terminated":{"exitCode":7}}}`)},
 		"a job that is done":          {pods: podWith(`{"name":"c","restartCount":0,"state":{"terminated":{"exitCode":0,"reason":"Completed"}}}`)},
 		"killed for lack of memory": {
-			say:  said{"a: dmesg": "[1] oom-kill:constraint=CONSTRAINT_MEMCG,task_memcg=/docker/ID-OF-a/kubelet/pod,task=hog,pid=1,uid=0\n"},
+			say:  output{"a: dmesg": "[1] oom-kill:constraint=CONSTRAINT_MEMCG,task_memcg=/docker/ID-OF-a/kubelet/pod,task=hog,pid=1,uid=0\n"},
 			pods: podWith(`{"name":"c","restartCount":2,"state":{"waiting":{"reason":"CrashLoopBackOff"}},"lastState":{"terminated":{"exitCode":137,"reason":"OOMKilled"}}}`),
 			want: []string{"oom a: container x/p/c was OOMKilled (exit code 137, restart count 2)"},
 		},
 		"killed beside the API": {
-			say:   said{"a: dmesg": "[1] oom-kill:constraint=CONSTRAINT_MEMCG,task_memcg=/docker/ID-OF-a/system.slice,task=hog,pid=1,uid=0\n[2] oom-kill:x,task_memcg=/docker/other,task=alien,pid=2\n"},
+			say:   output{"a: dmesg": "[1] oom-kill:constraint=CONSTRAINT_MEMCG,task_memcg=/docker/ID-OF-a/system.slice,task=hog,pid=1,uid=0\n[2] oom-kill:x,task_memcg=/docker/other,task=alien,pid=2\n"},
 			nodes: `{"items":[]}`,
 			want:  []string{"oom a: the kernel OOM-killed process hog"},
 		},
 		"an image that cannot be pulled": {
-			say:  said{"a: --unit=kubelet": `E Failed to pull image" err="not found" image="example.com/none:1"` + "\n"},
+			say:  output{"a: --unit=kubelet": `E Failed to pull image" err="not found" image="example.com/none:1"` + "\n"},
 			pods: podWith(`{"name":"c","image":"example.com/none:1","state":{"waiting":{"reason":"ImagePullBackOff","message":"Back-off pulling"}}}`),
 			want: []string{"image-pull a: cannot pull image example.com/none:1 for container x/p/c: ImagePullBackOff: Back-off pulling"},
 		},
@@ -83,7 +83,7 @@ func TestCauses(t *testing.T) {
 			want:  []string{"node-not-ready the kubelet on node a has never posted node status"},
 		},
 		"a disk that is full": {
-			say: said{
+			say: output{
 				"a: df -P":             "Filesystem 1024-blocks Used Available Capacity Mounted on\n/dev/sda1 100 99 1 99% /\n/dev/sda1 100 99 1 99% /var\n/dev/sdb 100 99 1 99% /mnt/x\n",
 				"a: --unit=containerd": "one: no space left on device\ntwo: no space left on device\n",
 			},
@@ -91,7 +91,7 @@ func TestCauses(t *testing.T) {
 			want:  []string{"disk-pressure a: no space left on device (logged 2 times)", "disk-pressure a: the filesystem at / is 99% full"}, line: "two: no space left on device",
 		},
 		"a stopped runtime and a kubelet that cannot start": {
-			say: said{"a: systemctl show": "Id=kubelet.service\nLoadState=loaded\nActiveState=activating\nSubState=auto-restart\nResult=exit-code\nExecMainStatus=1\nNRestarts=12\n\n" +
+			say: output{"a: systemctl show": "Id=kubelet.service\nLoadState=loaded\nActiveState=activating\nSubState=auto-restart\nResult=exit-code\nExecMainStatus=1\nNRestarts=12\n\n" +
 				"Id=containerd.service\nLoadState=loaded\nActiveState=inactive\nSubState=dead\nResult=success\nStateChangeTimestamp=Sat 2026\n"},
 			nodes: `{"items":[]}`,
 			want: []string{
@@ -100,7 +100,7 @@ func TestCauses(t *testing.T) {
 			},
 		},
 		"the runtime tells where the API is away": {
-			say: said{
+			say: output{
 				"a: ps --all --quiet": "c2\n", "a: inspect": "[" + inspect("c", 1, exited, "Error", 1) + "," + inspect("c", 2, exited, "Error", 3) + "]\n" +
 					inspect("d", 0, exited, "OOMKilled", 137) + inspect("e", 4, "CONTAINER_RUNNING", "", 0) + inspect("e", 3, exited, "Error", 1) + inspect("f", 0, exited, "Completed", 0),
 				"a: --unit=kubelet":   `E Failed to pull image" err="x" image="example.com/none:1"` + "\n",
@@ -144,12 +144,12 @@ func TestCauses(t *testing.T) {
 					t.Errorf("summary.txt lacks %q, or there is no file %q", c.Text, c.File)
 				}
 			}
-			seeNothing(t, got)
+			checkNoSecrets(t, got)
 		})
 	}
 }
 
-func TestEveryKindHasItsPlace(t *testing.T) {
+func TestEveryKindIsOrdered(t *testing.T) {
 	for _, p := range patterns {
 		if !slices.Contains(kinds, p.kind) {
 			t.Errorf("%v", p)

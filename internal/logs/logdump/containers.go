@@ -9,8 +9,8 @@ import (
 	"io"
 )
 
-// mostContainers limits the number of containers inspected per node.
-const mostContainers = 400
+// maxContainers limits the number of containers inspected per node.
+const maxContainers = 400
 
 // container is the CRI status of a Kubernetes container, without its configuration.
 type container struct {
@@ -18,8 +18,8 @@ type container struct {
 	Namespace string `json:"namespace"`
 	Pod       string `json:"pod"`
 	Name      string `json:"name"`
-	// Life is the restart count (the CRI attempt number).
-	Life     int    `json:"life"`
+	// Attempt is the restart count (the CRI attempt number).
+	Attempt  int    `json:"life"`
 	State    string `json:"state"` // "CONTAINER_EXITED"
 	ExitCode int    `json:"exitCode"`
 	Reason   string `json:"reason,omitempty"` // "OOMKilled"
@@ -93,7 +93,7 @@ func containerOf(i inspected) container {
 	s := i.Status
 	return container{
 		ID: s.ID, Namespace: s.Labels["io.kubernetes.pod.namespace"], Pod: s.Labels["io.kubernetes.pod.name"], Name: s.Metadata.Name,
-		Life: s.Metadata.Attempt, State: s.State, ExitCode: s.ExitCode, Reason: s.Reason, Message: s.Message,
+		Attempt: s.Metadata.Attempt, State: s.State, ExitCode: s.ExitCode, Reason: s.Reason, Message: s.Message,
 		Image: cmp.Or(s.Image.UserSpecifiedName, s.Image.Image), Created: s.CreatedAt, Started: s.StartedAt, Finished: s.FinishedAt,
 	}
 }

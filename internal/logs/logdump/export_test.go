@@ -47,11 +47,11 @@ type lab struct {
 	dir      string
 }
 
-// said maps "NODE: part of a command" to its output. The longest match wins.
-type said map[string]string
+// output maps "NODE: part of a command" to its output. The longest match wins.
+type output map[string]string
 
 // newLab returns a lab whose commands print the given outputs.
-func newLab(t *testing.T, say said) *lab {
+func newLab(t *testing.T, say output) *lab {
 	t.Helper()
 	p := providertest.New()
 	p.Handle = func(_ context.Context, n provider.Node, cmd provider.Command) int {
@@ -209,7 +209,7 @@ const crashLog = "./x_p_uid/c/2.log"
 
 // A healthy cluster exports all files and has no causes.
 func TestExport(t *testing.T) {
-	l := newLab(t, said{
+	l := newLab(t, output{
 		"a: systemctl show":       "Id=kubelet.service\nLoadState=loaded\nActiveState=active\nNRestarts=0\n",
 		"a: --unit=kubelet":       "Jan 01 kubelet says: " + secrets,
 		"a: --unit=containerd":    "the runtime says\n",
@@ -240,7 +240,7 @@ func TestExport(t *testing.T) {
 			t.Errorf("%s lacks %q: %q", name, want, got[name])
 		}
 	}
-	seeNothing(t, got)
+	checkNoSecrets(t, got)
 	if len(s.Causes) > 0 || len(s.Missing) > 0 || !s.Complete || !s.API {
 		t.Errorf("causes %q, missing %q", texts(s), s.Missing)
 	}
@@ -253,8 +253,8 @@ func TestExport(t *testing.T) {
 	}
 }
 
-// seeNothing checks that no planted secret was exported.
-func seeNothing(t *testing.T, files map[string]string) {
+// checkNoSecrets checks that no planted secret was exported.
+func checkNoSecrets(t *testing.T, files map[string]string) {
 	t.Helper()
 	for name, text := range files {
 		for _, secret := range planted {
@@ -299,8 +299,8 @@ func cluster() answers {
 
 // An unavailable API server, a stopped node and failing commands are all reported, and the rest is
 // still exported.
-func TestWhatIsAwayIsNamed(t *testing.T) {
-	l := newLab(t, said{"a: systemctl show": "Id=kubelet.service\nActiveState=inactive\nSubState=dead\n", "a: --unit=kubelet": "kubelet says\n"})
+func TestUnavailableSourcesAreReported(t *testing.T) {
+	l := newLab(t, output{"a: systemctl show": "Id=kubelet.service\nActiveState=inactive\nSubState=dead\n", "a: --unit=kubelet": "kubelet says\n"})
 	handle := l.Handle
 	l.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
 		if cmd.Args[0] == "crictl" {
@@ -335,8 +335,8 @@ func TestWhatIsAwayIsNamed(t *testing.T) {
 }
 
 // A container that is removed after being listed does not cause a missing file.
-func TestContainerGoesMeanwhile(t *testing.T) {
-	l := newLab(t, said{"a: ps --all --quiet": "c1\n", "a: inspect": inspect("c", 1, exited, "Error", 3)})
+func TestContainerRemovedDuringExport(t *testing.T) {
+	l := newLab(t, output{"a: ps --all --quiet": "c1\n", "a: inspect": inspect("c", 1, exited, "Error", 3)})
 	handle, asked := l.Handle, new(atomic.Int32)
 	l.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
 		if cmd.Args[0] == "crictl" && slices.Contains(cmd.Args, "inspect") && asked.Add(1) == 1 {
@@ -355,7 +355,7 @@ func TestContainerGoesMeanwhile(t *testing.T) {
 // A node's files are written inside its directory or not at all.
 func TestHostileTar(t *testing.T) {
 	outside := filepath.Join(t.TempDir(), "outside")
-	l := newLab(t, said{"a: cd /var/log/pods": podTar(t,
+	l := newLab(t, output{"a: cd /var/log/pods": podTar(t,
 		link(tar.TypeSymlink, "x_p_uid/c/0.log", outside), plain("x_p_uid/c/0.log", "through a link\n"),
 		link(tar.TypeSymlink, "up", "../../../.."), plain("up/evil.log", "through a folder\n"),
 		link(tar.TypeLink, "x_p_uid/c/1.log", "/etc/passwd"),
@@ -388,7 +388,7 @@ func TestHostileTar(t *testing.T) {
 // A truncated tar archive yields the files before the cut.
 func TestBrokenTar(t *testing.T) {
 	whole := podTar(t, plain("x_p_uid/c/0.log", "good\n"), plain("x_p_uid/c/1.log", strings.Repeat("line\n", 1000)))
-	l := newLab(t, said{"a: cd /var/log/pods": whole[:2000], "b: cd /var/log/pods": "this is no tar"})
+	l := newLab(t, output{"a: cd /var/log/pods": whole[:2000], "b: cd /var/log/pods": "this is no tar"})
 	s, got := l.export(t)
 	if got["nodes/a/pods/x_p_uid/c/0.log"] != "good\n" || !strings.HasPrefix(got["nodes/a/pods/x_p_uid/c/1.log"], "line\n") {
 		t.Errorf("%q", got["nodes/a/pods/x_p_uid/c/0.log"])
@@ -401,11 +401,11 @@ func TestBrokenTar(t *testing.T) {
 // A node has a size limit, and the summary lists the truncated and skipped files.
 func TestSizeCap(t *testing.T) {
 	long := strings.Repeat("a line of the kubelet\n", 2000)
-	l := newLab(t, said{
+	l := newLab(t, output{
 		"a: --unit=kubelet":   long,
 		"a: cd /var/log/pods": podTar(t, plain("x_p_uid/c/0.log", long), plain("x_p_uid/d/0.log", long)),
 	})
-	s, got := l.export(t, func(o *Options) { o.MostOfNode = 30_000 })
+	s, got := l.export(t, func(o *Options) { o.MaxNodeSize = 30_000 })
 	sum := 0
 	for name, text := range got {
 		if strings.HasPrefix(name, "nodes/a/") {
@@ -427,7 +427,7 @@ func TestSince(t *testing.T) {
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	cri := "2026-01-02T03:04:04Z stdout F old\n2026-01-02T03:04:05Z stdout F new\nof many lines\n"
 	docker := `{"log":"old\n","time":"2026-01-02T03:04:04Z"}` + "\n" + `{"log":"new\n","time":"2026-01-02T03:04:06Z"}` + "\n"
-	l := newLab(t, said{
+	l := newLab(t, output{
 		"a: cd /var/log/pods": podTar(t, plain("x_p_uid/c/0.log", cri), plain("x_p_uid/d/0.log", docker)),
 		fmt.Sprintf("a: --since=@%d --unit=kubelet", at.Unix()): "asked since\n",
 	})
@@ -443,8 +443,8 @@ func TestSince(t *testing.T) {
 	}
 }
 
-func TestFolderThatIsNotEmpty(t *testing.T) {
-	l := newLab(t, said{})
+func TestNonEmptyDirectory(t *testing.T) {
+	l := newLab(t, output{})
 	if err := os.MkdirAll(filepath.Join(l.dir, "mine"), 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -459,7 +459,7 @@ func TestFolderThatIsNotEmpty(t *testing.T) {
 
 // An interrupted export leaves a summary that is marked as interrupted.
 func TestInterrupted(t *testing.T) {
-	l := newLab(t, said{})
+	l := newLab(t, output{})
 	ctx, cancel := context.WithCancelCause(t.Context())
 	l.Handle = func(ctx context.Context, _ provider.Node, _ provider.Command) int {
 		cancel(failure.ErrInterrupted)
@@ -476,7 +476,7 @@ func TestInterrupted(t *testing.T) {
 }
 
 func TestPack(t *testing.T) {
-	l := newLab(t, said{"a: --unit=kubelet": "kubelet says\n"})
+	l := newLab(t, output{"a: --unit=kubelet": "kubelet says\n"})
 	_, want := l.export(t)
 	var packed bytes.Buffer
 	if err := Pack(&packed, l.dir, "name"); err != nil {

@@ -16,8 +16,8 @@ type pattern struct {
 	// same object are merged into one cause.
 	line *regexp.Regexp
 	text string // "%s" is replaced with the object
-	// asAPI is set if the API server, when available, reports this cause in more detail.
-	asAPI bool
+	// redundantWithAPI is set if the API server, when available, reports this cause in more detail.
+	redundantWithAPI bool
 }
 
 var patterns = []pattern{
@@ -48,7 +48,7 @@ func (n *nodeExport) findLines(file string, text []byte) {
 			i := slices.IndexFunc(found, func(c Cause) bool { return c.Object == about })
 			if i < 0 {
 				i = len(found)
-				found = append(found, Cause{Kind: p.kind, Object: about, Text: strings.Replace(p.text, "%s", about, 1), File: n.file(file), asAPI: p.asAPI})
+				found = append(found, Cause{Kind: p.kind, Object: about, Text: strings.Replace(p.text, "%s", about, 1), File: n.file(file), redundantWithAPI: p.redundantWithAPI})
 			}
 			found[i].Times++
 			found[i].Line = clip(strings.TrimSpace(string(line)), 300)

@@ -59,31 +59,31 @@ type Options struct {
 	Dir string
 	// Reporter, if not nil, receives a step for each machine.
 	Reporter status.Reporter
-	// MostOfNode is the size limit per machine, in bytes. The default is 64 MiB.
-	MostOfNode int
+	// MaxNodeSize is the size limit per machine, in bytes. The default is 64 MiB.
+	MaxNodeSize int
 }
 
 // Export writes the cluster's diagnostics to o.Dir. Items that cannot be collected are listed in
 // the summary. It returns an error if the directory cannot be written or ctx is canceled; after a
 // cancellation it still returns a summary, marked as incomplete.
 func Export(ctx context.Context, o Options) (*Summary, error) {
-	if err := makeFolder(o.Dir); err != nil {
+	if err := createOutputDir(o.Dir); err != nil {
 		return nil, err
 	}
-	folder, err := collect.Open(o.Dir, 0o600)
+	out, err := collect.Open(o.Dir, 0o600)
 	if err != nil {
 		return nil, err
 	}
-	defer folder.Close()
+	defer out.Close()
 	if o.Reporter == nil {
 		o.Reporter = status.Discard
 	}
-	e := &export{Options: o, folder: folder, taken: time.Now(), ended: func() error { return context.Cause(ctx) }}
+	e := &export{Options: o, out: out, taken: time.Now(), ended: func() error { return context.Cause(ctx) }}
 	// This placeholder remains if the export is killed.
-	e.folder.Share(0).Must(summaryFile, "This export is still running or was killed. Files may be missing or truncated.\n", 0o600)
+	e.out.Share(0).Must(summaryFile, "This export is still running or was killed. Files may be missing or truncated.\n", 0o600)
 	e.gather(ctx)
 	s := e.summary(ctx)
-	if err := e.conclude(s); err != nil {
+	if err := e.writeSummary(s); err != nil {
 		return s, err
 	}
 	if ctx.Err() != nil {
@@ -92,8 +92,8 @@ func Export(ctx context.Context, o Options) (*Summary, error) {
 	return s, nil
 }
 
-// makeFolder creates the output directory. An existing directory must be empty.
-func makeFolder(dir string) error {
+// createOutputDir creates the output directory. An existing directory must be empty.
+func createOutputDir(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return failure.With(fmt.Errorf("creating log directory: %w", err), failure.Exit(failure.CodeUsage))
 	}
@@ -111,8 +111,8 @@ func makeFolder(dir string) error {
 // export is the state of a running export.
 type export struct {
 	Options
-	folder *collect.Folder
-	taken  time.Time
+	out   *collect.Dir
+	taken time.Time
 	// ended returns the reason why the export was canceled, or nil.
 	ended func() error
 
@@ -133,7 +133,7 @@ func (e *export) gather(ctx context.Context) {
 	for _, m := range e.Machines {
 		n := &nodeExport{
 			export: e, Machine: m, dir: path.Join("nodes", m.Name),
-			share: e.folder.Share(cmp.Or(e.MostOfNode, maxNodeSize)), lastLines: map[string]lastLine{},
+			share: e.out.Share(cmp.Or(e.MaxNodeSize, maxNodeSize)), lastLines: map[string]lastLine{},
 		}
 		e.nodes = append(e.nodes, n)
 		all.Go(func() {
@@ -146,8 +146,8 @@ func (e *export) gather(ctx context.Context) {
 	all.Wait()
 }
 
-// longestReason limits the length of an error message in Summary.Missing.
-const longestReason = 500
+// maxReasonLength limits the length of an error message in Summary.Missing.
+const maxReasonLength = 500
 
 // miss records that an item could not be collected. It does nothing if err is nil.
 func (e *export) miss(what string, err error) {
@@ -155,18 +155,18 @@ func (e *export) miss(what string, err error) {
 		return
 	}
 	text := oneLine(err.Error())
-	if ended := e.ended(); ended != nil && isEnd(err, ended) {
+	if ended := e.ended(); ended != nil && isCancellation(err, ended) {
 		text = ended.Error() // the interrupted operation does not matter
 	} else if failed, ok := errors.AsType[*provider.ExecError](err); ok {
 		text = fmt.Sprintf("command exited with status %d: %s", failed.Code, oneLine(failed.Output))
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.missing = append(e.missing, what+": "+clip(text, longestReason))
+	e.missing = append(e.missing, what+": "+clip(text, maxReasonLength))
 }
 
-// isEnd reports whether err was caused by a canceled context.
-func isEnd(err, cause error) bool {
+// isCancellation reports whether err was caused by a canceled context.
+func isCancellation(err, cause error) bool {
 	return errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || strings.HasSuffix(err.Error(), cause.Error())
 }
 

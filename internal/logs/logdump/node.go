@@ -16,9 +16,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// commandTime is the timeout for a command in a node, so that a hung container runtime does not
+// commandTimeout is the timeout for a command in a node, so that a hung container runtime does not
 // block the rest of the export.
-const commandTime = 20 * time.Second
+const commandTimeout = 20 * time.Second
 
 // nodeExport is the state of one machine's export.
 type nodeExport struct {
@@ -44,10 +44,10 @@ func (n *nodeExport) gather(ctx context.Context) {
 		n.configuration(ctx, n.Config)
 		return
 	}
-	var beside sync.WaitGroup
+	var background sync.WaitGroup
 	if n.State == provider.StateRunning {
 		// Run this concurrently, because the container runtime may hang.
-		beside.Go(func() { n.containerStates(ctx) })
+		background.Go(func() { n.containerStates(ctx) })
 		for _, s := range sources(n.ID, *n.Runtime, n.Since) {
 			n.command(ctx, s)
 		}
@@ -56,7 +56,7 @@ func (n *nodeExport) gather(ctx context.Context) {
 	n.miss(n.file("config"), err)
 	n.configuration(ctx, slices.Concat(config, n.Config, runtimeConfig))
 	n.podLogs(ctx)
-	beside.Wait()
+	background.Wait()
 }
 
 func (n *nodeExport) file(name string) string { return path.Join(n.dir, name) }
@@ -77,18 +77,18 @@ func (n *nodeExport) console(ctx context.Context) {
 
 // command runs a command in the node and saves its output.
 func (n *nodeExport) command(ctx context.Context, s source) {
-	text := &collect.End{Most: s.most}
+	text := &collect.End{Most: s.limit}
 	err := n.run(ctx, s.args, text)
-	kept := n.share.Put(n.file(s.file), text.Bytes(), s.most, collect.Tail)
+	kept := n.share.Put(n.file(s.file), text.Bytes(), s.limit, collect.Tail)
 	n.miss(n.file(s.file), err)
 	if s.read != nil && len(kept) > 0 {
 		s.read(n, kept)
 	}
 }
 
-// run runs a command in the node with the commandTime timeout.
+// run runs a command in the node with the commandTimeout timeout.
 func (n *nodeExport) run(ctx context.Context, args []string, stdout io.Writer) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, commandTime, fmt.Errorf("%s timed out after %s", args[0], commandTime))
+	ctx, cancel := context.WithTimeoutCause(ctx, commandTimeout, fmt.Errorf("%s timed out after %s", args[0], commandTimeout))
 	defer cancel()
 	return n.Provider.Exec(ctx, n.ID, provider.Command{Args: args, Stdout: stdout})
 }
@@ -115,12 +115,12 @@ done | tar --create --dereference --ignore-failed-read --warning=none --null --n
 // maxStreamSize limits the bytes of pod logs read from a node.
 const maxStreamSize = 512 << 20
 
-// podTime is the timeout for copying a node's pod logs.
-const podTime = 2 * time.Minute
+// podLogsTimeout is the timeout for copying a node's pod logs.
+const podLogsTimeout = 2 * time.Minute
 
 // podLogs exports the tail of each container log.
 func (n *nodeExport) podLogs(ctx context.Context) {
-	ctx, cancel := context.WithTimeoutCause(ctx, podTime, fmt.Errorf("timed out after %s", podTime))
+	ctx, cancel := context.WithTimeoutCause(ctx, podLogsTimeout, fmt.Errorf("timed out after %s", podLogsTimeout))
 	defer cancel()
 	var err error
 	if n.State == provider.StateRunning {
@@ -154,7 +154,7 @@ func (n *nodeExport) unpackRun(ctx context.Context, below string, args []string)
 
 // unpackCopy is like unpack for a path in the machine, which need not be running. It ignores a
 // missing path.
-func (n *nodeExport) unpackCopy(ctx context.Context, file, below string, take wanted, most int64) error {
+func (n *nodeExport) unpackCopy(ctx context.Context, file, below string, take wanted, limit int64) error {
 	stream, err := n.Provider.CopyFrom(ctx, n.ID, file)
 	if errors.Is(err, provider.ErrNotFound) {
 		return nil
@@ -163,19 +163,19 @@ func (n *nodeExport) unpackCopy(ctx context.Context, file, below string, take wa
 		return err
 	}
 	defer stream.Close()
-	return n.unpack(stream, below, take, most)
+	return n.unpack(stream, below, take, limit)
 }
 
-// inspectTries limits the attempts to inspect all containers. An attempt fails if a container is
+// inspectAttempts limits the attempts to inspect all containers. An attempt fails if a container is
 // removed between listing and inspection.
-const inspectTries = 3
+const inspectAttempts = 3
 
 // containerStates exports the runtime's container statuses. It omits container configuration, which
 // includes environment variables.
 func (n *nodeExport) containerStates(ctx context.Context) {
 	var states bytes.Buffer
 	err := n.inspectAll(ctx, &states)
-	for try := 1; err != nil && try < inspectTries && ctx.Err() == nil; try++ {
+	for try := 1; err != nil && try < inspectAttempts && ctx.Err() == nil; try++ {
 		states.Reset()
 		err = n.inspectAll(ctx, &states)
 	}
@@ -199,7 +199,7 @@ func (n *nodeExport) inspectAll(ctx context.Context, states *bytes.Buffer) error
 		return nil
 	}
 	args := slices.Concat(n.Runtime.Debug, []string{"inspect", "--output", "json"})
-	for _, id := range list[:min(len(list), mostContainers)] {
+	for _, id := range list[:min(len(list), maxContainers)] {
 		args = append(args, string(id))
 	}
 	return n.run(ctx, args, states)

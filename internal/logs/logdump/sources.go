@@ -34,9 +34,9 @@ const (
 
 // source is an exported file and the command that produces it on a running node.
 type source struct {
-	file string
-	args []string
-	most int
+	file  string
+	args  []string
+	limit int
 	// read, if not nil, scans the file's content for causes.
 	read func(n *nodeExport, text []byte)
 }

@@ -47,7 +47,7 @@ func (e *export) summary(ctx context.Context) *Summary {
 	s := &Summary{
 		Cluster: e.Cluster, Dir: e.Dir, Taken: e.taken.UTC(), Complete: ctx.Err() == nil, API: e.api.answers,
 		Causes: e.causes(),
-		Files:  slices.DeleteFunc(e.folder.Files(), func(f collect.File) bool { return f.Name == summaryFile }),
+		Files:  slices.DeleteFunc(e.out.Files(), func(f collect.File) bool { return f.Name == summaryFile }),
 	}
 	if !e.Since.IsZero() {
 		s.Since = new(e.Since.UTC())
@@ -75,13 +75,13 @@ func nodeSummary(n *nodeExport, files []collect.File) NodeSummary {
 	return s
 }
 
-// conclude writes summary.txt, summary.json and index.html.
-func (e *export) conclude(s *Summary) error {
+// writeSummary writes summary.txt, summary.json and index.html.
+func (e *export) writeSummary(s *Summary) error {
 	page, err := s.page(e)
 	if err != nil {
 		return err
 	}
-	share := e.folder.Share(0)
+	share := e.out.Share(0)
 	share.Must(summaryFile, s.Text(), 0o600)
 	share.Must("summary.json", string(indented(s)), 0o600)
 	share.Must("index.html", page, 0o600)

@@ -12,14 +12,14 @@ func oneLine(text string) string { return strings.Join(strings.Fields(text), " "
 
 // clip truncates text to the given length in bytes, at a rune boundary, and marks the cut with
 // "...".
-func clip(text string, most int) string {
-	if len(text) <= most {
+func clip(text string, limit int) string {
+	if len(text) <= limit {
 		return text
 	}
-	for most > 0 && !utf8.RuneStart(text[most]) {
-		most--
+	for limit > 0 && !utf8.RuneStart(text[limit]) {
+		limit--
 	}
-	return text[:most] + "..."
+	return text[:limit] + "..."
 }
 
 // redact removes secrets from the summary before it is encoded, because JSON or HTML escaping could

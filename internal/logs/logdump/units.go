@@ -14,8 +14,8 @@ const manyRestarts = 5
 // readStates records a cause for each unhealthy kubelet or runtime unit.
 func (n *nodeExport) readStates(text []byte) {
 	for _, unit := range parseUnits(string(text)) {
-		if said := unit.trouble(); said != "" {
-			n.find(Cause{Kind: KindUnit, Object: unit["Id"], Text: said, File: n.file(statesFile)})
+		if output := unit.problem(); output != "" {
+			n.find(Cause{Kind: KindUnit, Object: unit["Id"], Text: output, File: n.file(statesFile)})
 		}
 	}
 }
@@ -40,8 +40,8 @@ func parseUnits(text string) []unit {
 	return units
 }
 
-// trouble describes the problem with a unit that should be running, or returns "" if it is healthy.
-func (u unit) trouble() string {
+// problem describes the problem with a unit that should be running, or returns "" if it is healthy.
+func (u unit) problem() string {
 	var restarts int
 	_, _ = fmt.Sscan(u["NRestarts"], &restarts) // 0 if the property is missing
 	switch {
@@ -52,15 +52,15 @@ func (u unit) trouble() string {
 	case u["ActiveState"] == "active":
 		return fmt.Sprintf("unit %s is active but has restarted %d times", u["Id"], restarts)
 	}
-	said := fmt.Sprintf("unit %s is %s (%s)", u["Id"], u["ActiveState"], u["SubState"])
+	output := fmt.Sprintf("unit %s is %s (%s)", u["Id"], u["ActiveState"], u["SubState"])
 	if since := u["StateChangeTimestamp"]; since != "" {
-		said += " since " + since
+		output += " since " + since
 	}
 	if u["Result"] != "" && u["Result"] != "success" {
-		said += fmt.Sprintf(": %s, exit status %s", u["Result"], u["ExecMainStatus"])
+		output += fmt.Sprintf(": %s, exit status %s", u["Result"], u["ExecMainStatus"])
 	}
 	if restarts > 0 {
-		said += fmt.Sprintf(", restarted %d times", restarts)
+		output += fmt.Sprintf(", restarted %d times", restarts)
 	}
-	return said
+	return output
 }

@@ -29,16 +29,16 @@ func logsOnly(name string) bool {
 
 // unpack extracts a tar archive from a machine into a subdirectory (below) of the machine's
 // directory. The archive is untrusted, so unpack skips links, devices and paths that escape the
-// directory. most limits the bytes read; 0 means no limit.
-func (n *nodeExport) unpack(stream io.Reader, below string, take wanted, most int64) error {
-	limited := &io.LimitedReader{R: stream, N: cmp.Or(most, 1<<62)}
+// directory. limit is the maximum number of bytes to read; 0 means no limit.
+func (n *nodeExport) unpack(stream io.Reader, below string, take wanted, limit int64) error {
+	limited := &io.LimitedReader{R: stream, N: cmp.Or(limit, 1<<62)}
 	for archive := tar.NewReader(limited); ; {
 		header, err := archive.Next()
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
 		if limited.N <= 0 {
-			return fmt.Errorf("exceeds %d MiB; the remaining files were skipped", most>>20)
+			return fmt.Errorf("exceeds %d MiB; the remaining files were skipped", limit>>20)
 		}
 		if err != nil {
 			return err
@@ -81,10 +81,10 @@ func isPodLog(name string) bool {
 // podKey returns the key that identifies a container in a pod.
 func podKey(namespace, pod, container string) string { return namespace + "/" + pod + "/" + container }
 
-// lastLine is the last line of a container's log. life is the restart count that the log file
+// lastLine is the last line of a container's log. attempt is the restart count that the log file
 // belongs to.
 type lastLine struct {
-	life       int
+	attempt    int
 	file, text string
 }
 
@@ -92,37 +92,37 @@ type lastLine struct {
 func (n *nodeExport) remember(name string, text []byte) {
 	parts := strings.Split(name, "/")
 	who := strings.Split(parts[1], "_")
-	line := lastSaid(text)
+	line := lastMessage(text)
 	if len(who) != 3 || line == "" {
 		return
 	}
 	number, _, _ := strings.Cut(parts[3], ".")
-	life, err := strconv.Atoi(number)
+	attempt, err := strconv.Atoi(number)
 	if err != nil {
 		return
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	key := podKey(who[0], who[1], parts[2])
-	if before, ok := n.lastLines[key]; !ok || before.life < life {
-		n.lastLines[key] = lastLine{life, n.file(name), line}
+	if before, ok := n.lastLines[key]; !ok || before.attempt < attempt {
+		n.lastLines[key] = lastLine{attempt, n.file(name), line}
 	}
 }
 
-// lastSaid returns the last non-empty message in a container log.
-func lastSaid(text []byte) string {
+// lastMessage returns the last non-empty message in a container log.
+func lastMessage(text []byte) string {
 	lines := bytes.Split(text, []byte("\n"))
 	for i := len(lines) - 1; i >= 0; i-- {
-		if said := strings.TrimSpace(saidIn(lines[i])); said != "" {
-			return clip(said, 300)
+		if output := strings.TrimSpace(lineMessage(lines[i])); output != "" {
+			return clip(output, 300)
 		}
 	}
 	return ""
 }
 
-// saidIn returns the message of a log line in CRI format ("TIME stdout F TEXT") or Docker's JSON
+// lineMessage returns the message of a log line in CRI format ("TIME stdout F TEXT") or Docker's JSON
 // format.
-func saidIn(line []byte) string {
+func lineMessage(line []byte) string {
 	if _, ok := lineTime(line); !ok {
 		return string(line)
 	}
@@ -162,15 +162,15 @@ type sinceWriter struct {
 	line  []byte // incomplete line
 }
 
-// longestLine exceeds the longest log line that a runtime writes.
-const longestLine = 64 << 10
+// maxLineLength exceeds the longest log line that a runtime writes.
+const maxLineLength = 64 << 10
 
 func (s *sinceWriter) Write(p []byte) (int, error) {
 	all := len(p)
 	for !s.open && len(p) > 0 {
 		end := bytes.IndexByte(p, '\n')
 		if end < 0 {
-			if len(s.line) < longestLine {
+			if len(s.line) < maxLineLength {
 				s.line = append(s.line, p...)
 			}
 			return all, nil

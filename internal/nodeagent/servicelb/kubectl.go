@@ -22,9 +22,9 @@ const (
 	manager   = "kluster"
 	// poolName is the name of the IPAddressPool and L2Advertisement, which are applied last.
 	poolName = "kluster"
-	// established is how long to retry until the API serves MetalLB's CRDs.
-	established = 30 * time.Second
-	again       = 250 * time.Millisecond
+	// crdTimeout is how long to retry until the API serves MetalLB's CRDs.
+	crdTimeout    = 30 * time.Second
+	retryInterval = 250 * time.Millisecond
 )
 
 // Kubectl implements Cluster by running kubectl.
@@ -39,27 +39,27 @@ var _ Cluster = Kubectl{}
 // owned is the output format that prints an object's name and managed-by label.
 const owned = `jsonpath={.metadata.name} {.metadata.labels.app\.kubernetes\.io/managed-by}`
 
-// marks are the objects that identify a MetalLB installation. The CRD detects installations in
+// markers are the objects that identify a MetalLB installation. The CRD detects installations in
 // other namespaces. Installations that kluster does not manage are left alone.
-var marks = [][]string{{"namespace", namespace}, {"customresourcedefinition", "ipaddresspools.metallb.io"}}
+var markers = [][]string{{"namespace", namespace}, {"customresourcedefinition", "ipaddresspools.metallb.io"}}
 
 // State checks who manages MetalLB's marker objects, and whether the last object that Apply creates
 // exists.
 func (k Kubectl) State(ctx context.Context) (State, error) {
-	whole := true
-	for _, mark := range marks {
+	complete := true
+	for _, mark := range markers {
 		by, err := k.run(ctx, nil, append([]string{"get", "--ignore-not-found", "-o", owned}, mark...)...)
 		if err != nil {
 			return Incomplete, err
 		}
 		switch fields := strings.Fields(by); {
 		case len(fields) == 0:
-			whole = false
+			complete = false
 		case len(fields) == 1 || fields[1] != manager:
 			return Foreign, nil
 		}
 	}
-	if !whole {
+	if !complete {
 		return Incomplete, nil
 	}
 	last, err := k.run(ctx, nil, "get", "l2advertisements.metallb.io", poolName, "-n", namespace, "--ignore-not-found", "-o", "name")
@@ -77,22 +77,22 @@ func (k Kubectl) Apply(ctx context.Context, addrs []nodespec.AddrRange) error {
 	if _, err := k.run(ctx, nil, "apply", "--server-side", "--field-manager", manager, "--force-conflicts", "-k", k.Manifests); err != nil {
 		return err
 	}
-	if err := k.makeSecret(ctx); err != nil {
+	if err := k.createSecret(ctx); err != nil {
 		return err
 	}
 	objects := pool(addrs)
-	end := time.Now().Add(established)
+	end := time.Now().Add(crdTimeout)
 	for {
 		_, err := k.run(ctx, objects, "apply", "--server-side", "--field-manager", manager, "--force-conflicts", "-f", "-")
-		if err == nil || time.Now().After(end) || !wait.For(ctx, again) {
+		if err == nil || time.Now().After(end) || !wait.For(ctx, retryInterval) {
 			return err
 		}
 	}
 }
 
-// makeSecret creates the speakers' memberlist Secret. MetalLB's controller would create it later,
+// createSecret creates the speakers' memberlist Secret. MetalLB's controller would create it later,
 // but kubelets take seconds to retry a missing Secret.
-func (k Kubectl) makeSecret(ctx context.Context) error {
+func (k Kubectl) createSecret(ctx context.Context) error {
 	secret := encode.JSON(map[string]any{
 		"apiVersion": "v1", "kind": "Secret", "metadata": map[string]any{"name": "memberlist", "namespace": namespace},
 		"stringData": map[string]any{"secretkey": rand.Text()},
@@ -131,11 +131,11 @@ func (k Kubectl) run(ctx context.Context, stdin []byte, args ...string) (string,
 		return "", err
 	}
 	defer os.RemoveAll(dir)
-	var out, said bytes.Buffer
+	var out, stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, "kubectl", append([]string{"--kubeconfig", k.Kubeconfig, "--cache-dir", dir}, args...)...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(stdin), &out, &said
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(stdin), &out, &stderr
 	if err := cmd.Run(); err != nil {
-		if text := strings.TrimSpace(said.String()); text != "" {
+		if text := strings.TrimSpace(stderr.String()); text != "" {
 			err = errors.New(text)
 		}
 		return "", fmt.Errorf("kubectl %s: %w", args[0], err)

@@ -95,13 +95,13 @@ func (s *Service) firstService(ctx context.Context) error {
 	// API servers before v1.31 reject a field selector on spec.type, so filter on the client.
 	list := cache.NewListWatchFromClient(client, "services", corev1.NamespaceAll, fields.Everything())
 	_, err = watchtools.UntilWithSync(ctx, list, &corev1.Service{}, nil, func(e watch.Event) (bool, error) {
-		return e.Type != watch.Deleted && ours(e.Object), nil
+		return e.Type != watch.Deleted && needsMetalLB(e.Object), nil
 	})
 	return err
 }
 
-// ours reports whether o is a LoadBalancer Service without a loadBalancerClass.
-func ours(o any) bool {
+// needsMetalLB reports whether o is a LoadBalancer Service without a loadBalancerClass.
+func needsMetalLB(o any) bool {
 	service, ok := o.(*corev1.Service)
 	return ok && service.Spec.Type == corev1.ServiceTypeLoadBalancer && service.Spec.LoadBalancerClass == nil
 }
@@ -111,15 +111,15 @@ var errForeign = errors.New("MetalLB was not installed by kluster; leaving it un
 
 // serve retries until MetalLB is installed or ctx is done.
 func (s *Service) serve(ctx context.Context) {
-	told := ""
+	lastWarning := ""
 	for {
 		err := s.ensure(ctx)
 		if err == nil || ctx.Err() != nil {
 			return
 		}
-		if err.Error() != told {
+		if err.Error() != lastWarning {
 			s.Log.Warn("cannot set up MetalLB for LoadBalancer Services", "error", err)
-			told = err.Error()
+			lastWarning = err.Error()
 		}
 		if errors.Is(err, errForeign) || !wait.For(ctx, retry) {
 			return

@@ -2,8 +2,8 @@ package clusterconfig
 
 const noFirecracker = "Firecracker is not supported, see docs/limits.md; use --oci-runtime kata to run pods in microVMs"
 
-// unoffered holds hints for well-known values that kluster does not support.
-var unoffered = map[string]string{
+// unsupportedHints holds hints for well-known values that kluster does not support.
+var unsupportedHints = map[string]string{
 	"calico":                 "Calico is not bundled, see docs/limits.md; create the cluster with --cni none and install it yourself",
 	"firecracker":            noFirecracker,
 	"firecracker-containerd": noFirecracker,

@@ -11,8 +11,8 @@ import (
 	"github.com/kluster-project/kluster/configs/v1alpha1"
 )
 
-// wish is the requested configuration from any source, before defaults are applied.
-type wish struct {
+// rawConfig is the requested configuration from any source, before defaults are applied.
+type rawConfig struct {
 	v1alpha1.Cluster
 	// kind is true for a kind file, where kind's defaults and rules apply.
 	kind bool
@@ -27,7 +27,7 @@ type wish struct {
 
 // resolve defaults and validates a configuration. The error is an *Invalid that includes the
 // problems already in p.
-func resolve(w wish, o Options, p *problems) (*Cluster, error) {
+func resolve(w rawConfig, o Options, p *problems) (*Cluster, error) {
 	c := &Cluster{
 		Naming:       o.Naming,
 		Ephemeral:    w.Ephemeral != nil && *w.Ephemeral,
@@ -45,7 +45,7 @@ func resolve(w wish, o Options, p *problems) (*Cluster, error) {
 	resolveAddons(&w, c, o, p)
 	resolveSimulated(&w, c, p)
 	resolveRegistries(&w, c, p)
-	c.CertificateAuthorities = authorities(&w, o, p)
+	c.CertificateAuthorities = readCAs(&w, o, p)
 	checkProxy(w.Proxy, p)
 	checkName(c, p)
 	checkGates(&w, p)
@@ -61,7 +61,7 @@ func resolve(w wish, o Options, p *problems) (*Cluster, error) {
 }
 
 // resolveAddons validates the add-ons and removes duplicates.
-func resolveAddons(w *wish, c *Cluster, o Options, p *problems) {
+func resolveAddons(w *rawConfig, c *Cluster, o Options, p *problems) {
 	for i, name := range w.Addons {
 		oci := o.AddonOCIRuntimes[name]
 		switch {
@@ -80,7 +80,7 @@ func resolveAddons(w *wish, c *Cluster, o Options, p *problems) {
 var gateName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9]*$`)
 
 // checkGates validates the syntax of featureGates and runtimeConfig.
-func checkGates(w *wish, p *problems) {
+func checkGates(w *rawConfig, p *problems) {
 	for _, name := range slices.Sorted(maps.Keys(w.FeatureGates)) {
 		if !gateName.MatchString(name) {
 			p.add(item("featureGates", name), "", "%q is not a valid feature gate name", shorten(name))

@@ -17,7 +17,7 @@ func (l *loader) sendAll(ctx context.Context, targets []*target) error {
 	all := l.src.Images()
 	reading, stop := context.WithCancel(ctx)
 	defer stop()
-	f := &fan{targets: targets, stopReading: stop}
+	f := &fanOut{targets: targets, stopReading: stop}
 	var importing sync.WaitGroup
 	for _, t := range targets {
 		t.err, t.feed = nil, newFeed(t.step)
@@ -29,7 +29,7 @@ func (l *loader) sendAll(ctx context.Context, targets []*target) error {
 		})
 	}
 	err := l.src.Read(reading, missing(targets), func(layer imagestream.Layer, r io.Reader) error { return f.layer(reading, layer, r) })
-	if f.allGone() {
+	if f.allExited() {
 		err = nil // every node has failed with its own error
 	}
 	if err == nil {
@@ -47,14 +47,14 @@ func (l *loader) sendAll(ctx context.Context, targets []*target) error {
 	return err
 }
 
-// fan copies each layer to all nodes that need it, at the speed of the slowest node.
-type fan struct {
+// fanOut copies each layer to all nodes that need it, at the speed of the slowest node.
+type fanOut struct {
 	targets     []*target
 	stopReading context.CancelFunc // called when all nodes have stopped reading
 }
 
 // layer copies one layer to the nodes, stopping if ctx is canceled.
-func (f *fan) layer(ctx context.Context, l imagestream.Layer, r io.Reader) error {
+func (f *fanOut) layer(ctx context.Context, l imagestream.Layer, r io.Reader) error {
 	var to []io.Writer
 	for _, t := range f.targets {
 		if t.feed.left() || !t.missing[l.Digest] && !t.missing[l.DiffID] {
@@ -77,17 +77,17 @@ func (f *fan) layer(ctx context.Context, l imagestream.Layer, r io.Reader) error
 			return nil
 		case err != nil:
 			return err
-		case f.allGone():
+		case f.allExited():
 			f.stopReading()
-			return errGone
+			return errImportExited
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		}
 	}
 }
 
-// allGone reports whether every node has stopped reading.
-func (f *fan) allGone() bool {
+// allExited reports whether every node has stopped reading.
+func (f *fanOut) allExited() bool {
 	return !slices.ContainsFunc(f.targets, func(t *target) bool { return !t.feed.left() })
 }
 
@@ -97,8 +97,8 @@ const (
 	feedChunks = 16
 )
 
-// errGone is returned when writing to a node that has stopped reading.
-var errGone = errors.New("the node's import command has exited")
+// errImportExited is returned when writing to a node that has stopped reading.
+var errImportExited = errors.New("the node's import command has exited")
 
 // feed is a buffered pipe, so that nodes need not read in lockstep.
 type feed struct {
@@ -149,7 +149,7 @@ func (f *feed) Write(p []byte) (int, error) {
 	select {
 	case f.chunks <- chunk:
 	case <-f.gone:
-		return 0, errGone
+		return 0, errImportExited
 	}
 	f.add(int64(len(p)))
 	return len(p), nil

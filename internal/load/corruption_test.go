@@ -41,7 +41,7 @@ func (s *readHere) Read(ctx context.Context, wanted map[v1.Hash]bool, put func(i
 
 // Layers are verified on the host only if a node fails for no clear reason. Each layer sent to
 // that node is read once, regardless of retries.
-func TestLoadLooksForDamage(t *testing.T) {
+func TestLoadFindsCorruptLayers(t *testing.T) {
 	lost, broken := errors.New("the engine is gone"), errors.New("broken disk")
 	// The worker has the first layer of three, until all are sent to it.
 	for name, tt := range map[string]struct {

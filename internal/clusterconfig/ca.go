@@ -14,8 +14,8 @@ type Authority struct {
 	PEM  []byte // the certificates only
 }
 
-// authorities reads and validates the files listed in certificateAuthorities.
-func authorities(w *wish, o Options, p *problems) []Authority {
+// readCAs reads and validates the files listed in certificateAuthorities.
+func readCAs(w *rawConfig, o Options, p *problems) []Authority {
 	var all []Authority
 	for i, path := range w.CertificateAuthorities {
 		field := item("certificateAuthorities", i)

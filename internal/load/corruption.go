@@ -15,10 +15,10 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// findDamage verifies the digests of the layers sent to nodes that failed for no clear reason,
+// findCorruptLayers verifies the digests of the layers sent to nodes that failed for no clear reason,
 // since a runtime's error may not identify a corrupt layer. Each layer is checked at most once per
 // load. If reading the source fails, that error is joined with the nodes' errors.
-func (l *loader) findDamage(ctx context.Context, targets []*target) error {
+func (l *loader) findCorruptLayers(ctx context.Context, targets []*target) error {
 	suspect := missing(slices.DeleteFunc(slices.Clone(targets), (*target).hasClearResult))
 	maps.DeleteFunc(suspect, func(h v1.Hash, _ bool) bool { return l.checked[h] })
 	if len(suspect) == 0 {
