@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"syscall"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
@@ -22,6 +23,11 @@ type guardProcess struct {
 	ended <-chan struct{}
 }
 
+// GuardArgs are the kluster arguments that run [Guard], which reads standard input and answers on
+// file descriptor GuardAnswers. The cluster name is appended only to identify the process in ps
+// output.
+var GuardArgs = []string{"fault", "guard"}
+
 // GuardAnswers is the file descriptor for a guard's answers. Standard output is not used because
 // writing to it after the parent exits would kill the guard with SIGPIPE.
 const GuardAnswers = 3
@@ -37,14 +43,14 @@ func startGuardProcess(env *cluster.Env, order []byte) (guardProcess, error) {
 	if err := json.Unmarshal(order, &guarded); err != nil {
 		return guardProcess{}, fmt.Errorf("decoding the fault: %w", err)
 	}
-	answers, writeEnd, err := os.Pipe()
+	answers, theirs, err := os.Pipe()
 	if err != nil {
 		return guardProcess{}, fmt.Errorf("starting the guard process: %w", err)
 	}
-	defer writeEnd.Close()
-	cmd := env.Background("fault", "guard", guarded.Cluster) // the name identifies the process in ps output
+	defer theirs.Close()
+	cmd := env.Background(append(slices.Clone(GuardArgs), guarded.Cluster)...)
 	cmd.Stdin = bytes.NewReader(order)
-	cmd.ExtraFiles = []*os.File{writeEnd}
+	cmd.ExtraFiles = []*os.File{theirs}
 	if err := cmd.Start(); err != nil {
 		answers.Close()
 		return guardProcess{}, fmt.Errorf("starting the guard process: %w", err)
