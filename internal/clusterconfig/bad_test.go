@@ -10,7 +10,7 @@ import (
 	"github.com/kluster-project/kluster/internal/testing/golden"
 )
 
-// TestBadFiles compares everything that is said about files full of mistakes.
+// TestBadFiles compares the errors for invalid files with golden files.
 func TestBadFiles(t *testing.T) {
 	files, err := filepath.Glob("testdata/bad/*.yaml")
 	if err != nil || len(files) == 0 {
@@ -27,12 +27,12 @@ func TestBadFiles(t *testing.T) {
 	}
 }
 
-// kluster is a file with a part of its own.
+// kluster returns a kluster configuration file with the given fields.
 func kluster(rest string) string {
 	return "apiVersion: kluster.dev/v1alpha1\nkind: Cluster\n" + rest
 }
 
-// TestBadContent is one problem each, among them files that are none at all.
+// TestBadContent checks one problem per file, including content that is not a configuration.
 func TestBadContent(t *testing.T) {
 	deep := strings.Repeat("[", 500) + strings.Repeat("]", 500)
 	bomb := "a: &a [x,x,x,x,x,x,x,x,x]\n"

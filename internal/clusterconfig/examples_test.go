@@ -12,7 +12,7 @@ import (
 	"github.com/kluster-project/kluster/configs"
 )
 
-// TestExamples resolves every example and holds it against the schema.
+// TestExamples resolves every example and validates it against the schema.
 func TestExamples(t *testing.T) {
 	files, err := fs.Glob(configs.Examples, "examples/*.yaml")
 	if err != nil || len(files) < 3 {
@@ -41,8 +41,8 @@ func TestExamples(t *testing.T) {
 	}
 }
 
-// TestSchemaRefuses holds mistakes against the schema, so that TestExamples
-// cannot pass with a schema that allows everything.
+// TestSchemaRefuses checks that the schema rejects mistakes, so that TestExamples cannot pass with
+// a schema that allows everything.
 func TestSchemaRefuses(t *testing.T) {
 	root := readSchema(t)
 	for _, spec := range []string{

@@ -11,8 +11,8 @@ import (
 
 func number(n int) *int { return &n }
 
-// shape writes nodes as names, with "!" for a taint that keeps pods off, and
-// "x" where load balancers are kept off.
+// shape formats nodes by name, with "!" for a tainted node and "x" for one that is excluded from
+// load balancers.
 func shape(c *Cluster) string {
 	var out []string
 	for _, n := range c.Nodes {
@@ -118,7 +118,7 @@ func TestFlagsOverFile(t *testing.T) {
 	}
 }
 
-// TestSwitches: what a file turns on or off a flag can turn back.
+// TestSwitches checks that a flag can override a boolean in the file.
 func TestSwitches(t *testing.T) {
 	for field, of := range map[string]struct {
 		flag func(*bool) Flags

@@ -15,8 +15,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// FuzzParse: whatever a file holds, the answer is a sound cluster or an error
-// with places that are in the file.
+// FuzzParse checks that any input yields a valid cluster or problems with valid positions.
 func FuzzParse(f *testing.F) {
 	for _, pattern := range []string{"testdata/kind/*.yaml", "testdata/bad/*.yaml"} {
 		files, _ := filepath.Glob(pattern)
@@ -59,7 +58,7 @@ func checkInvalid(t *testing.T, err error, lines int) {
 	}
 }
 
-// checkSound holds a resolved cluster against the rules.
+// checkSound checks the invariants of a resolved cluster.
 func checkSound(t *testing.T, c *Cluster) {
 	t.Helper()
 	names := map[string]bool{}
@@ -99,7 +98,7 @@ func checkDisjoint(t *testing.T, n Networking) {
 	}
 }
 
-// checkPatches: patches that were accepted are accepted again, as they are.
+// checkPatches checks that accepted patches are accepted again unchanged.
 func checkPatches(t *testing.T, patches Patches) {
 	t.Helper()
 	p := &problems{}
@@ -123,7 +122,7 @@ func checkPatches(t *testing.T, patches Patches) {
 	}
 }
 
-// FuzzPatches: texts of patches are refused, or accepted in a form that stays.
+// FuzzPatches checks that a patch is either rejected or converted to a stable form.
 func FuzzPatches(f *testing.F) {
 	f.Add("kind: ClusterConfiguration\napiServer: {extraArgs: {v: 4, w: null}}\n---\nkind: KubeletConfiguration\n",
 		`[{"op": "add", "path": "/apiServer/extraArgs/v", "value": "2"}]`, "[plugins.cri.containerd]\nsnapshotter = 'native'\n")

@@ -9,7 +9,7 @@ import (
 	"github.com/kluster-project/kluster/internal/testing/golden"
 )
 
-// testOptions are a world that is the same on every machine.
+// testOptions returns options that do not depend on the host.
 func testOptions() Options {
 	return Options{
 		KubernetesVersions: []string{"v1.36.3", "v1.35.4", "v1.34.4", "v1.33.13"},

@@ -75,7 +75,7 @@ func TestBadNetworking(t *testing.T) {
 	}
 }
 
-// TestSubnetHasRoomForVirtualIP: the last node that fits has no part in it.
+// TestSubnetHasRoomForVirtualIP checks that no node gets the virtual IP.
 func TestSubnetHasRoomForVirtualIP(t *testing.T) {
 	for nodes, want := range map[int]string{3: "", 4: "172.30.0.0/29 is too small: the keepalived virtual IP leaves room for only 3 nodes"} {
 		text := networking("apiBalancer: keepalived\nnodeSubnet: 172.30.0.0/29") + fmt.Sprintf("nodes: [{}, {role: worker, count: %d}]\n", nodes-1)
@@ -125,7 +125,7 @@ func TestPodNetworkOfFileAndFlag(t *testing.T) {
 	}
 }
 
-// TestPodNetworkIsRejectedAsAddon: nodes need it to get ready, and add-ons come after that.
+// Nodes need the pod network to become Ready, and add-ons are installed only after that.
 func TestPodNetworkIsRejectedAsAddon(t *testing.T) {
 	_, err := Parse("f", []byte(kluster("addons: [figures, overlay]\n")), Flags{}, testOptions())
 	if err == nil || !strings.Contains(err.Error(), "addons[1]: overlay is a pod network (set networking.cni instead, or pass --cni overlay)") {

@@ -55,7 +55,7 @@ func TestRuntimeFlagsAreForAllNodes(t *testing.T) {
 	}
 }
 
-// The error names what gave the OCI runtime: a node, the file or a flag.
+// The error names the source of the OCI runtime: a node, the file or a flag.
 func TestIncompatibleRuntimes(t *testing.T) {
 	const node = "apiVersion: kluster.dev/v1alpha1\nkind: Cluster\nnodes: [{runtime: cri-dockerd, ociRuntime: runsc}]\n"
 	for _, tc := range []struct {

@@ -31,7 +31,7 @@ type rootSchema struct {
 	Defs map[string]schema `json:"$defs"`
 }
 
-// complaints says how a value, as encoding/json decodes it, breaks the schema.
+// complaints returns the schema violations of a value decoded by encoding/json.
 func (r rootSchema) complaints(value any) []string { return r.check(r.schema, value, "") }
 
 func (r rootSchema) check(s schema, value any, path string) (out []string) {

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestLacking: what a version of Kubernetes does not have is refused, whoever asks for it.
+// TestLacking checks that settings are rejected if the Kubernetes version does not support them.
 func TestLacking(t *testing.T) {
 	o := testOptions()
 	o.KubernetesVersions = []string{"v1.36.3", "v1.35.4", "v1.25.0", "v1.23.17"}

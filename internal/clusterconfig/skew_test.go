@@ -16,7 +16,8 @@ func TestCheckSkew(t *testing.T) {
 	}
 }
 
-// TestKubeletVersions: workers may have older kubelets, in kind's files by older images.
+// TestKubeletVersions checks that workers may have older kubelets, which kind files select by
+// image.
 func TestKubeletVersions(t *testing.T) {
 	fromKindImage := func(images ...string) string {
 		file := "apiVersion: kind.x-k8s.io/v1alpha4\nkind: Cluster\nnodes:\n"

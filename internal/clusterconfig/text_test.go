@@ -6,7 +6,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-// TestUTF16File: its ">" writes UTF-16 with a byte-order mark.
+// TestUTF16File checks UTF-16 with a byte-order mark, which PowerShell's ">" writes.
 func TestUTF16File(t *testing.T) {
 	for name, order := range map[string]unicode.Endianness{"little": unicode.LittleEndian, "big": unicode.BigEndian} {
 		data, err := unicode.UTF16(order, unicode.UseBOM).NewEncoder().Bytes([]byte(kluster("name: shell\r\n")))

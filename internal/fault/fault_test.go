@@ -213,7 +213,7 @@ func TestGuardedFaults(t *testing.T) {
 	}
 }
 
-// killedGuard is a guard that was killed when its fault held: what it leaves.
+// killedGuard creates the state that a guard leaves if it is killed during its fault.
 func (h *testCluster) killedGuard(t *testing.T, kind faultspec.Kind, until time.Time) string {
 	t.Helper()
 	const id = "orphan"
@@ -325,8 +325,8 @@ func TestGuardedFaultThatFails(t *testing.T) {
 	}
 }
 
-// TestGuardsUndoOnlyTheirOwn checks that a guard that fails leaves alone what it has not
-// done, although it looks as if it had.
+// TestGuardsUndoOnlyTheirOwn checks that a failing guard does not undo identical changes made by
+// others.
 func TestGuardsUndoOnlyTheirOwn(t *testing.T) {
 	for name, test := range map[string]struct {
 		kind   faultspec.Kind
@@ -369,8 +369,8 @@ func TestGuardsUndoOnlyTheirOwn(t *testing.T) {
 	}
 }
 
-// racingProvider is an engine on which somebody else is at work: before is done just
-// before a fault is recorded, and the answer to a pause of worker-1 is another.
+// racingProvider simulates concurrent changes: it calls before just before a fault is recorded, and
+// overrides the result of pausing worker-1.
 type racingProvider struct {
 	provider.Provider
 	h      *testCluster
@@ -410,7 +410,7 @@ func (h *testCluster) id(name string) string {
 	return nodes[0].ID
 }
 
-// record writes down a fault of worker-1 whose guard is dead.
+// record records a fault on worker-1 whose guard has died.
 func (h *testCluster) record(id string, kind faultspec.Kind, until time.Time) error {
 	text, err := json.Marshal(cluster.GuardedFault{Image: clustertest.Image, Creation: "made", Targets: []string{h.id("c-worker-1")}, Active: faultspec.Active{
 		ID: id, Cluster: "c", Kind: kind, Nodes: []string{"c-worker-1"}, Since: time.Now(), Until: until, Undo: faultspec.ByGuard,
@@ -495,8 +495,7 @@ func TestFaultsInNodes(t *testing.T) {
 	}
 }
 
-// TestPausedNodeKeepsItsFaults checks that a fault inside a node that nobody can ask is not
-// taken for one that is undone.
+// TestPausedNodeKeepsItsFaults checks that a fault in a paused node is not considered undone.
 func TestPausedNodeKeepsItsFaults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestCluster(t)
@@ -610,8 +609,8 @@ func TestPartitionPeers(t *testing.T) {
 	}
 }
 
-// TestClearWithUnresponsiveNode checks that a node that does not answer, or is too old to know
-// faults, keeps no fault elsewhere.
+// TestClearWithUnresponsiveNode checks that an unresponsive or outdated node does not prevent
+// clearing other faults.
 func TestClearWithUnresponsiveNode(t *testing.T) {
 	for name, test := range map[string]struct {
 		code int
@@ -655,7 +654,8 @@ func TestClearWithUnresponsiveNode(t *testing.T) {
 	}
 }
 
-// TestListWithUnresponsiveNode checks that what is known is listed and awaited when a node hangs.
+// TestListWithUnresponsiveNode checks that the other faults are listed and awaited when a node
+// hangs.
 func TestListWithUnresponsiveNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestCluster(t)
@@ -700,7 +700,8 @@ func TestListWithUnresponsiveNode(t *testing.T) {
 	})
 }
 
-// TestAwaitQueriesOnlyAffectedNodes: a node that hangs keeps a fault that it may have, and no other.
+// TestAwaitQueriesOnlyAffectedNodes checks that a hung node delays only the faults that it may
+// have.
 func TestAwaitQueriesOnlyAffectedNodes(t *testing.T) {
 	const undone, answers = 10 * time.Second, 50 * time.Second
 	cpu := faultspec.Spec{Kind: faultspec.CPU, Nodes: []string{"control-plane-1"}}
@@ -745,7 +746,7 @@ func TestAwaitQueriesOnlyAffectedNodes(t *testing.T) {
 	}
 }
 
-// TestUndoOfAFullDisk is done by the node, however long it takes.
+// TestUndoOfAFullDisk checks that the node runs the undo, however long it takes.
 func TestUndoOfAFullDisk(t *testing.T) {
 	for name, test := range map[string]struct {
 		slow time.Duration
@@ -813,8 +814,8 @@ func TestInterruptedBeforeFaultTakesEffect(t *testing.T) {
 	h.guards.Wait()
 }
 
-// TestLifecycleCommandsEndFaults checks that no guard starts again what a user has stopped, and that
-// the other nodes of the same fault are given back.
+// TestLifecycleCommandsEndFaults checks that a guard does not restart a node that the user stopped,
+// and that the fault's other nodes are restored.
 func TestLifecycleCommandsEndFaults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestCluster(t)

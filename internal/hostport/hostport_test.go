@@ -24,8 +24,7 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest"
 )
 
-// lab is a cluster "c" whose Services have addresses, and whose create has published port
-// 40080 for port 80 of them.
+// lab is a cluster "c" with a LoadBalancer address pool, created with --port 40080:80.
 type lab struct {
 	*providertest.Provider
 	env *cluster.Env
@@ -62,7 +61,7 @@ func newLab(t *testing.T) *lab {
 	return l
 }
 
-// add starts a machine of the cluster that holds files.
+// add starts a container of the cluster with the given files.
 func (l *lab) add(t *testing.T, name string, role nodespec.Role, files map[string][]byte, ports ...provider.Port) {
 	t.Helper()
 	n, err := l.CreateNode(t.Context(), provider.NodeSpec{Name: name, Image: clustertest.Image, Restart: true, Ports: ports, Labels: map[string]string{
@@ -76,7 +75,7 @@ func (l *lab) add(t *testing.T, name string, role nodespec.Role, files map[strin
 	}
 }
 
-// free is a port of this host that nobody has.
+// free returns a free host port.
 func free(t *testing.T) int {
 	t.Helper()
 	port, err := cluster.ListenablePort(t.Context(), netip.MustParseAddr("127.0.0.1"))

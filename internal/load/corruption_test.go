@@ -16,7 +16,7 @@ import (
 	"github.com/kluster-project/kluster/internal/load/imagestream"
 )
 
-// readHere is a source that notes the layers which are read here, not for nodes.
+// readHere is a source that records the layers that are read for verification on the host.
 type readHere struct {
 	imagestream.Source
 	opened bool

@@ -16,12 +16,11 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// atOnce is more than what is on its way to a node, and much less than a big layer.
+// atOnce is larger than the data in flight to a node, and much smaller than a big layer.
 const atOnce = 4 << 20
 
-// A load that is interrupted ends at once, in the middle of a layer, too. What reads the
-// stream in a node is not killed: it checks that the stream has ended, and takes back what it
-// has made.
+// An interrupted load stops immediately, even within a layer. The node's import command is not
+// killed, so that it can clean up.
 func TestLoadInterrupted(t *testing.T) {
 	for name, give := range map[string]giver{"read": asItIs, "by a pipe": byPipe} {
 		for when, after := range map[string]int64{"before anything is read": 0, "in the last layer": 1 << 20} {
@@ -83,8 +82,7 @@ func byPipe(t *testing.T, stdin io.Reader) (io.Reader, func() error) {
 	return from, func() error { return <-written }
 }
 
-// interrupted is a source, not for several at once, behind whose last layer a load is
-// interrupted.
+// interrupted is a sequential source that interrupts the load after its last layer.
 type interrupted struct {
 	imagestream.Source
 	interrupt context.CancelCauseFunc
@@ -96,7 +94,7 @@ func (s interrupted) Read(ctx context.Context, wanted map[v1.Hash]bool, put func
 	return err
 }
 
-// Of what is read once for all nodes nothing is made, either.
+// An interrupted load from a sequential source creates no images either.
 func TestLoadInterruptedAfterLastLayer(t *testing.T) {
 	env, p, l := loading(t)
 	src, err := loadSource(t.Context(), env, Options{Archive: l.archive(t, l.image(t, "app:1", 2))})

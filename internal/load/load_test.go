@@ -39,18 +39,17 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest"
 )
 
-// loadNodes is nodes whose runtime imports what it is given.
+// loadNodes simulates the image import of nodes.
 type loadNodes struct {
 	arch string
 	mu   sync.Mutex
-	// got are the files of layers that a node was given, by node.
+	// got holds the layers that each node received.
 	got map[string][]string
-	// blobs, names and free are what nodes have: of layers, of images with their IDs,
-	// of disk.
+	// blobs, names and free are each node's layers, image IDs by name, and free disk space.
 	blobs map[string]map[string]bool
 	names map[string]map[string]string
 	free  string
-	// fail, if not nil, ends the import of a node with words.
+	// fail, if not nil, returns an error message for a node's import.
 	fail func(node string, files map[string][]byte) string
 }
 
@@ -65,7 +64,7 @@ func newLoads(t *testing.T, p *providertest.Provider) *loadNodes {
 	return l
 }
 
-// nodes are those that were given something.
+// nodes returns the nodes that received a stream.
 func (l *loadNodes) nodes() []string { return slices.Sorted(maps.Keys(l.got)) }
 
 func (l *loadNodes) handle(_ context.Context, n provider.Node, cmd provider.Command) int {
@@ -83,7 +82,7 @@ func (l *loadNodes) handle(_ context.Context, n provider.Node, cmd provider.Comm
 	return 127
 }
 
-// readsStream reports whether a command reads a stream of images, in either way.
+// readsStream reports whether a command is one of the two import commands.
 func readsStream(cmd provider.Command) bool {
 	runtime, err := cri.Get("containerd")
 	return err == nil && (slices.Equal(cmd.Args, runtime.Load) || slices.Equal(cmd.Args, runtime.Import))
@@ -130,7 +129,7 @@ func (l *loadNodes) load(node string, cmd provider.Command) int {
 	return l.take(node, files, cmd.Stderr)
 }
 
-// take makes images of the files: of those that there are, as runtimes do.
+// take imports images from the files, reusing existing layers as runtimes do.
 func (l *loadNodes) take(node string, files map[string][]byte, stderr io.Writer) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -168,7 +167,7 @@ func (l *loadNodes) take(node string, files map[string][]byte, stderr io.Writer)
 	return 0
 }
 
-// image is one of random layers.
+// image returns an image with random layers.
 func (l *loadNodes) image(t *testing.T, ref string, layers int64) tagged {
 	t.Helper()
 	img, err := random.Image(1000, layers)
@@ -197,7 +196,7 @@ type tagged struct {
 	v1.Image
 }
 
-// more is an image with a further layer.
+// more returns the image with one more layer.
 func (i tagged) more(t *testing.T, ref string) tagged {
 	t.Helper()
 	layer, err := random.Layer(500, types.DockerLayer)
@@ -211,7 +210,7 @@ func (i tagged) more(t *testing.T, ref string) tagged {
 	return tagged{ref, img}
 }
 
-// big is an image with a layer of more than is read ahead.
+// big returns an image with a layer that exceeds the read-ahead buffer.
 func (i tagged) big(t *testing.T) tagged {
 	t.Helper()
 	layer, err := random.Layer(4*feedChunks*chunkSize, types.DockerLayer)
@@ -299,7 +298,7 @@ func TestLoadSendsOnlyMissingLayers(t *testing.T) {
 	}
 }
 
-// From files that each node reads by itself, and read once for all.
+// Images are loaded both from shared files and from a single stream.
 func TestLoadFromTheEngine(t *testing.T) {
 	for _, local := range []bool{true, false} {
 		for _, manifests := range []bool{true, false} {
@@ -378,7 +377,7 @@ func TestLoadFallsBackToNativeImport(t *testing.T) {
 	}
 }
 
-// One node that fails does not keep the other from getting all.
+// A failing node does not affect the other one.
 func TestLoadFailsInOneNode(t *testing.T) {
 	env, _, l := loading(t)
 	l.fail = func(node string, _ map[string][]byte) string {
@@ -410,7 +409,7 @@ func TestLoadFailsInAllNodesAtOnce(t *testing.T) {
 	}
 }
 
-// Of what is damaged no runtime makes an image, wherever that is seen.
+// A corrupt archive never results in an image, wherever the corruption is detected.
 func TestLoadOfADamagedArchive(t *testing.T) {
 	env, _, l := loading(t)
 	img := l.image(t, "app:1", 3)
@@ -428,8 +427,8 @@ func TestLoadOfADamagedArchive(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// In the checksum at the end of the last layer: a bit elsewhere may be one that gzip does
-	// not heed, and an archive has digests of unpacked layers alone.
+	// Corrupt the checksum at the end of the last layer. gzip may ignore a bit elsewhere, and the
+	// archive only has digests of uncompressed layers.
 	layers, err := img.Layers()
 	if err != nil {
 		t.Fatal(err)
@@ -472,7 +471,7 @@ func corrupt(t *testing.T, file string, at int) {
 	}
 }
 
-// A node that reads nothing before another one has all does not keep that from it.
+// A node that waits for another node to finish does not block it.
 func TestSlowNodeDoesNotBlockOthers(t *testing.T) {
 	env, p, l := loading(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

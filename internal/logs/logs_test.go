@@ -27,7 +27,7 @@ func TestExportLogs(t *testing.T) {
 		_, _ = io.WriteString(cmd.Stdout, strings.Join(cmd.Args, " ")+"\n")
 		return 0
 	}
-	// What a node has now counts, not what it was made with.
+	// The node's current runtime counts, not the one it was created with.
 	if err := p.WriteFile("c-worker-1", nodespec.NodeFile, []byte(`{"runtime":"cri-o"}`)); err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +48,7 @@ func TestExportLogs(t *testing.T) {
 			t.Errorf("%s: %q, %v", name, data, err)
 		}
 	}
-	// There is no kubeconfig in these nodes, and so no API.
+	// These nodes have no kubeconfig, so the API is unavailable.
 	if s.API || len(s.Causes) == 0 || s.Causes[0].Kind != logdump.KindAPI {
 		t.Errorf("causes %+v", s.Causes)
 	}

@@ -12,15 +12,15 @@ type Beats struct {
 	at []time.Duration
 }
 
-// Add notes one. Moments must not go backwards.
+// Add records a success. Times must not decrease.
 func (b *Beats) Add(at time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.at = append(b.at, at)
 }
 
-// Between counts those of a window, and gives the longest time in it without one. In a window
-// without any that is all of it.
+// Between returns the number of successes in a window and the longest gap between them. If there
+// are none, the gap is the whole window.
 func (b *Beats) Between(from, to time.Duration) (count int, pause time.Duration) {
 	b.mu.Lock()
 	list := slices.Clone(b.at)

@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// Meter names a number of a Row that must not be too big.
+// Meter names a measurement of a Row that has an upper limit.
 type Meter string
 
 // The meters.
@@ -27,7 +27,7 @@ const (
 	Outside       Meter = "outside"
 )
 
-// meters say what each is, and read it.
+// meters holds the description, unit and reader of each meter.
 var meters = map[Meter]struct {
 	what string
 	unit string
@@ -50,13 +50,12 @@ var meters = map[Meter]struct {
 	Outside:       {"change outside the cluster", "", func(r Row) float64 { return float64(len(r.Outside)) }},
 }
 
-// blind are the meters that have nothing to read in some rows: what nobody has looked at keeps
-// to no budget.
+// blind reports, by meter, whether a row has no data for it. A budget without data is unmet.
 var blind = map[Meter]func(Row) bool{
 	Paused: func(r Row) bool { return len(r.Pods) == 0 },
 }
 
-// longestPause is that of the pod that was silent for longest.
+// longestPause returns the longest time that any pod did not respond.
 func longestPause(r Row) float64 {
 	var longest Seconds
 	for _, p := range r.Pods {
@@ -72,7 +71,7 @@ func count(is bool) int {
 	return 0
 }
 
-// Budget is the most that a meter may show.
+// Budget is the upper limit for a meter.
 type Budget struct {
 	Meter Meter   `json:"meter"`
 	Most  float64 `json:"most"`
@@ -82,10 +81,10 @@ type Budget struct {
 	Met   bool `json:"met"`
 }
 
-// everyRow is what every row must keep to.
+// everyRow holds the budgets that apply to all rows.
 var everyRow = []Budget{{Meter: Lost}, {Meter: Leaders, Most: 1}, {Meter: Restarts}, {Meter: Leaks}, {Meter: Outside}}
 
-// Judge reads the meters for a row's own budgets, and those that all rows have.
+// Judge evaluates a row's own budgets and the common ones.
 func (r Row) Judge(own ...Budget) Row {
 	r.Budgets = nil
 	for _, list := range [][]Budget{own, everyRow} {
@@ -100,7 +99,7 @@ func (r Row) Judge(own ...Budget) Row {
 	return r
 }
 
-// Must is the budget for people: "all nodes Ready ≤ 30 s".
+// Must formats the limit, such as "all nodes Ready ≤ 30 s".
 func (b Budget) Must() string {
 	m := meters[b.Meter]
 	if b.Most == 0 {
@@ -109,7 +108,7 @@ func (b Budget) Must() string {
 	return fmt.Sprintf("%s ≤ %s%s", m.what, number(b.Most), m.unit)
 }
 
-// Measured is what came of it: "12.3 s".
+// Measured formats the measured value, such as "12.3 s".
 func (b Budget) Measured() string {
 	if b.Blind {
 		return "nothing to measure"
@@ -125,7 +124,7 @@ func (b Budget) Verdict() string {
 	return "**unmet**"
 }
 
-// number has at most two digits after the point.
+// number formats f with at most two decimals.
 func number(f float64) string {
 	return strconv.FormatFloat(float64(int(f*100+0.5))/100, 'f', -1, 64)
 }

@@ -12,7 +12,7 @@ import (
 // c is the cluster of the current or previous row. Its name is empty if no cluster exists.
 var c = &harness.Cluster{}
 
-// kluster makes the suite's clusters.
+// kluster creates the suite's clusters.
 var kluster *harness.Kluster
 
 var _ = BeforeSuite(func(ctx SpecContext) {

@@ -15,7 +15,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// etcdStatus is what a member of etcd says of itself, as its JSON gateway writes it.
+// etcdStatus is an etcd member's status, as returned by its JSON gateway.
 type etcdStatus struct {
 	Header struct {
 		MemberID uint64 `json:"member_id,string"`
@@ -26,7 +26,7 @@ type etcdStatus struct {
 	Errors  []string `json:"errors"` // alarms
 }
 
-// leads reports whether the member takes itself for the leader.
+// leads reports whether the member considers itself the leader.
 func (s etcdStatus) leads() bool { return s.Leader != 0 && s.Leader == s.Header.MemberID }
 
 // etcdClient queries etcd members directly from the host, so it works while the API server is down.
@@ -34,10 +34,10 @@ type etcdClient struct {
 	http *http.Client
 }
 
-// etcdTimeout bounds a question to a member, which may be paused.
+// etcdTimeout limits a request to a member, which may be paused.
 const etcdTimeout = time.Second
 
-// newEtcdClient makes a client with the credentials of a control plane's member.
+// newEtcdClient returns a client that uses the etcd credentials of a control plane node.
 func newEtcdClient(ctx context.Context, e *harness.Engine, node string) (*etcdClient, error) {
 	var pem [3][]byte
 	for i, file := range []string{"ca.crt", "server.crt", "server.key"} {
@@ -62,15 +62,14 @@ func newEtcdClient(ctx context.Context, e *harness.Engine, node string) (*etcdCl
 	}}}, nil
 }
 
-// status asks the member at an address.
+// status returns the status of the member at an address.
 func (c *etcdClient) status(ctx context.Context, address string) (etcdStatus, error) {
 	var s etcdStatus
 	err := c.ask(ctx, address, "maintenance/status", &s)
 	return s, err
 }
 
-// voters counts the members that vote, and learners those that do not yet, as the
-// member at an address knows them.
+// voters returns the numbers of voting members and learners that the member at an address reports.
 func (c *etcdClient) voters(ctx context.Context, address string) (voters, learners int, err error) {
 	var list struct {
 		Members []struct {

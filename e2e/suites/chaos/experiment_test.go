@@ -22,7 +22,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/shellquote"
 )
 
-// experiment is a row that runs.
+// experiment is the state of a running row.
 type experiment struct {
 	*Recorder
 	row     row
@@ -42,8 +42,8 @@ type experiment struct {
 	begun, holds, undone, last, whole, ended time.Duration
 }
 
-// run is the procedure of every row: a whole cluster, clients in peace, the fault, its
-// undo, a whole cluster, clients in peace, and then what came of it.
+// run runs a row: it starts clients on a healthy cluster, injects and undoes the fault, waits for
+// recovery, and evaluates the results.
 func (r row) run(ctx SpecContext) {
 	r.claim(ctx)
 	x := r.prepare(ctx)
@@ -74,14 +74,14 @@ func (r row) run(ctx SpecContext) {
 	x.judge(ctx, verdict, result)
 }
 
-// lookAround looks at what is outside the cluster while the fault holds.
+// lookAround checks the host and the neighbour cluster while the fault is active.
 func (x *experiment) lookAround(ctx context.Context) *sync.WaitGroup {
 	looked := &sync.WaitGroup{}
 	looked.Go(func() { x.outside.check(ctx) })
 	return looked
 }
 
-// await passes the time of the fault, and ends it if kluster does not by itself.
+// await waits for the fault's duration, and ends the fault unless kluster does.
 func (x *experiment) await(ctx context.Context) {
 	GinkgoHelper()
 	switch {
@@ -99,14 +99,14 @@ func (x *experiment) await(ctx context.Context) {
 	}
 }
 
-// spared reports whether a pod has nothing to do with the fault. Those of earlier rows may be on
-// their way out.
+// spared reports whether the fault must not affect a pod. Pods of earlier rows may still be
+// terminating.
 func (x *experiment) spared(p pod) bool {
 	ns, _, _ := strings.Cut(p.name, "/")
 	return x.row.spares(x.targets, p) && (ns == x.ns || !strings.HasPrefix(ns, "it-"))
 }
 
-// prepare ensures that the cluster is whole, and runs what is to run on, and what is to watch.
+// prepare checks that the cluster is healthy, and starts the workload and the watchers.
 func (r row) prepare(ctx SpecContext) *experiment {
 	GinkgoHelper()
 	x := &experiment{row: r, engine: harness.SpecEngine(ctx)}
@@ -131,7 +131,7 @@ func (r row) prepare(ctx SpecContext) *experiment {
 	return x
 }
 
-// addresses are those of the control planes.
+// addresses returns the IP addresses of the control plane nodes.
 func (x *experiment) addresses(ctx context.Context) map[string]string {
 	GinkgoHelper()
 	found := map[string]string{}
@@ -156,7 +156,7 @@ func (x *experiment) routes() []route {
 	return all
 }
 
-// start starts clients and watches; all of them end with what it returns.
+// start starts the clients and watchers, and returns a function that stops them.
 func (x *experiment) start(ctx context.Context) (stop func()) {
 	GinkgoHelper()
 	recorder, end := startTraffic(ctx, x.routes())
@@ -214,7 +214,7 @@ func renewed(lease *coordinationv1.Lease, since time.Time) bool {
 	return lease.Spec.RenewTime != nil && lease.Spec.RenewTime.After(since)
 }
 
-// awaitWhole waits until everything works again, and notes when what did.
+// awaitWhole waits until the cluster has fully recovered, and records the recovery times.
 func (x *experiment) awaitWhole(ctx context.Context, result *Row) {
 	GinkgoHelper()
 	since := time.Now().Add(x.last - x.Now())
@@ -235,7 +235,7 @@ func (x *experiment) awaitWhole(ctx context.Context, result *Row) {
 	}
 }
 
-// silent are the ways that have led to no acknowledged write since the undo.
+// silent returns the routes with no acknowledged write since the undo.
 func (x *experiment) silent(ctx context.Context) (none []string) {
 	ops := x.Ops()
 	for _, name := range everyone(ctx, x) {
@@ -246,7 +246,7 @@ func (x *experiment) silent(ctx context.Context) (none []string) {
 	return none
 }
 
-// complaint is what a target's etcd wrote of its trouble.
+// complaint returns the expected error from the etcd log of a target.
 func (x *experiment) complaint(ctx context.Context) string {
 	GinkgoHelper()
 	if x.row.complains == "" {
@@ -257,7 +257,7 @@ func (x *experiment) complaint(ctx context.Context) string {
 	return strings.TrimSpace(r.Stdout)
 }
 
-// measure reads the history.
+// measure computes the row's measurements from the history.
 func (x *experiment) measure(ctx context.Context, result *Row) Verdict {
 	ops, all := x.Ops(), Window{To: x.ended}
 	for _, name := range everyone(ctx, x) {
@@ -290,7 +290,7 @@ func (x *experiment) measure(ctx context.Context, result *Row) Verdict {
 	return verdict
 }
 
-// checkLimit bounds the check of a history, which takes about a second.
+// checkLimit limits the linearizability check, which takes about a second.
 const checkLimit = 2 * time.Minute
 
 func (x *experiment) measureNodes(result *Row) {
@@ -304,7 +304,7 @@ func (x *experiment) measureNodes(result *Row) {
 	slices.Sort(result.NodesNotReady)
 }
 
-// sparedNodes are those whose pods have nothing to do with the fault.
+// sparedNodes returns the nodes whose pods the fault must not affect.
 func (x *experiment) sparedNodes() []string {
 	return slices.DeleteFunc(controlPlanes(), func(name string) bool { return !x.row.spares(x.targets, pod{node: name}) })
 }
@@ -314,8 +314,8 @@ func since(at, begun time.Duration) *Seconds {
 	return &s
 }
 
-// judge fails the spec for what is wrong. What took too long is in the report, and fails it if
-// that is asked for.
+// judge fails the spec for incorrect results. Exceeded time budgets are reported, and fail the spec
+// only in strict mode.
 func (x *experiment) judge(ctx context.Context, verdict Verdict, result Row) {
 	GinkgoHelper()
 	fmt.Fprintln(GinkgoWriter, Findings{Rows: []Row{result}}.Markdown())
@@ -364,7 +364,7 @@ func broken(result Row, strict bool) []string {
 	return all
 }
 
-// keep writes a history that is wrong, as it is and as a page, and returns where.
+// keep saves a non-linearizable history as raw data and as HTML, and returns its location.
 func (x *experiment) keep(verdict Verdict) string {
 	GinkgoHelper()
 	dir, err := harness.EvidenceDir("history " + x.row.name)

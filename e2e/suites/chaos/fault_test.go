@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// fault is something that is done to machines: nearly always kluster does it.
+// fault is a disruption of some nodes, usually injected by kluster.
 type fault struct {
 	// words come after "kluster fault".
 	words []string
@@ -19,7 +19,7 @@ type fault struct {
 	say string
 }
 
-// The faults. A process is killed once, and comes back by itself.
+// The faults. A killed process is restarted by its supervisor.
 var (
 	killed    = fault{words: []string{"kill"}}
 	paused    = fault{words: []string{"pause"}}
@@ -44,7 +44,7 @@ func (f fault) String() string {
 	return "kluster fault " + strings.Join(f.words, " ")
 }
 
-// restart is what a restart of the engine's containers is, of all targets at once.
+// restart restarts the containers of all targets at once, directly in the container engine.
 func restart(ctx context.Context, x *experiment) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, machine := range x.targets {
@@ -53,7 +53,7 @@ func restart(ctx context.Context, x *experiment) error {
 	return g.Wait()
 }
 
-// begin begins the fault, and returns when it holds.
+// begin injects the fault and returns once it is in effect.
 func (x *experiment) begin(ctx context.Context) {
 	GinkgoHelper()
 	f := x.row.fault
@@ -77,8 +77,8 @@ func (x *experiment) begin(ctx context.Context) {
 // unfitHost is the exit status for a fault that the host or its kernel does not support.
 const unfitHost = 4
 
-// order has kluster begin the fault of some machines, and notes when it will be undone.
-// What undoes it then is kluster's too: nobody asks kluster anything until the cluster is whole.
+// order runs kluster to inject the fault, and records when it expires. The suite does not run
+// kluster again until the cluster has recovered, so the fault must be undone automatically.
 func (x *experiment) order(ctx context.Context, lasts time.Duration, machines ...string) {
 	GinkgoHelper()
 	words := append([]string{"fault"}, x.row.fault.words...)

@@ -13,7 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
-// Findings is a run of the suite, or several of parts of it.
+// Findings holds the results of one or more runs of the suite.
 type Findings struct {
 	Machine string `json:"machine"`
 	Rows    []Row  `json:"rows"`
@@ -35,7 +35,7 @@ func Read(path string) (Findings, error) {
 	return r, nil
 }
 
-// Put takes in a row: in place of the one of its name, runtime and load balancer, or as the last.
+// Put replaces the row with the same name, runtime and load balancer, or appends the row.
 func (r *Findings) Put(row Row) {
 	at := slices.IndexFunc(r.Rows, func(o Row) bool { return o.Name == row.Name && o.Runtime == row.Runtime && o.Balancer == row.Balancer })
 	if at < 0 {
@@ -45,7 +45,7 @@ func (r *Findings) Put(row Row) {
 	r.Rows[at] = row
 }
 
-// Sort puts rows into the order of a list of names; others keep theirs, at the end.
+// Sort orders the rows by a list of names. Other rows come last, in their current order.
 func (r *Findings) Sort(names []string) {
 	rank := func(row Row) int {
 		if i := slices.Index(names, row.Name); i >= 0 {
@@ -71,13 +71,13 @@ func (r Findings) Write(base string) error {
 	)
 }
 
-// column is one of a table: its head and what a row has there.
+// column is a table column: its heading and a function that formats a row's cell.
 type column struct {
 	head string
 	cell func(Row) string
 }
 
-// figures are the columns of the table of what was measured.
+// figures are the columns of the measurements table.
 var figures = []column{
 	{"fault", Row.title},
 	{"first failure through the load balancer", func(r Row) string { return orNever(r.Detected) }},
@@ -95,7 +95,7 @@ var figures = []column{
 	{"ops, failed, unknown", Row.ops},
 }
 
-// Markdown is the report for people: first whether each must is met, then the figures.
+// Markdown formats the report: first the budgets, then the measurements.
 func (r Findings) Markdown() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n\n", r.Machine)
@@ -114,8 +114,8 @@ func (r Findings) Markdown() string {
 	return b.String()
 }
 
-// Unmet is the end of the report, for who has watched the suite: which budgets are unmet. A
-// report without rows has none.
+// Unmet lists the unmet budgets, for printing at the end of the suite. It is empty for a report
+// without rows.
 func (r Findings) Unmet() string {
 	all, unmet := 0, []string{}
 	for _, row := range r.Rows {
@@ -154,7 +154,8 @@ func line(b *strings.Builder, cells ...string) {
 	fmt.Fprintf(b, "| %s |\n", strings.Join(cells, " | "))
 }
 
-// remarks are what does not fit into tables: what was wrong, restarted or left, and said.
+// remarks lists consistency violations, restarts, leftovers and log messages, which do not fit in
+// the tables.
 func (r Findings) remarks() string {
 	var b strings.Builder
 	for _, row := range r.Rows {
@@ -180,8 +181,7 @@ func (r Findings) remarks() string {
 	return "\n" + b.String()
 }
 
-// title names the runtime and the load balancer too where they are not those of clusters that
-// ask for none.
+// title returns the row's name, with the runtime and load balancer if they are not the defaults.
 func (r Row) title() string {
 	title := r.Name
 	for _, chosen := range []string{r.Runtime, r.Balancer} {
@@ -199,7 +199,7 @@ func (r Row) lasted() string {
 	return r.Lasted.String()
 }
 
-// gaps are those of the ways through the control planes.
+// gaps formats the write gaps of the direct routes to the control plane nodes.
 func (r Row) gaps() string {
 	var list []string
 	for _, w := range r.Ways {

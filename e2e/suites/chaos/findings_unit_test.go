@@ -38,8 +38,7 @@ func TestMarkdown(t *testing.T) {
 	golden.Check(t, filepath.Join("testdata", "report.golden"), sample().Markdown())
 }
 
-// TestJudge checks that every meter reads what it is named for: a row that has too much of that
-// alone is unmet by it, and met without.
+// TestJudge checks that exceeding one measurement fails exactly that meter's budget.
 func TestJudge(t *testing.T) {
 	bad := map[Meter]Row{
 		Lost:          {Wrong: []string{"x"}},
@@ -115,7 +114,7 @@ func TestUnmet(t *testing.T) {
 	}
 }
 
-// TestMerge: a row that runs again takes its own place.
+// TestMerge checks that a rerun row replaces its earlier result.
 func TestMerge(t *testing.T) {
 	base := filepath.Join(t.TempDir(), "new", "chaos")
 	none, err := Read(base + ".json")

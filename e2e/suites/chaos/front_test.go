@@ -17,8 +17,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// frontPort is where the pods of the nodes' own network answer. Each row has another one: pods
-// of the row before may still be on their way out.
+// frontPort returns the port of the host-network pods. Each row uses its own, because the previous
+// row's pods may still be terminating.
 func frontPort(row int) int { return 18080 + row }
 
 // workload runs two pods on every node: a web server on the pod network, and a host-network pod
@@ -42,7 +42,7 @@ func workload(ctx context.Context, ns string, port int) map[string]string {
 	return asks
 }
 
-// question is the URL that has one pod ask another for its name.
+// question returns the URL that makes one pod request the name of another.
 func question(front corev1.Pod, port int, back corev1.Pod) string {
 	ask := url.Values{
 		"host": {back.Status.PodIP}, "port": {fmt.Sprint(harness.WebPort)},
@@ -51,7 +51,7 @@ func question(front corev1.Pod, port int, back corev1.Pod) string {
 	return "http://" + net.JoinHostPort(front.Status.HostIP, fmt.Sprint(port)) + "/dial?" + ask.Encode()
 }
 
-// podWatch asks the pods of each node ten times a second.
+// podWatch probes the pods of each node ten times a second.
 type podWatch struct {
 	asks  map[string]string // of nodes
 	beats map[string]*Beats
@@ -87,11 +87,11 @@ func (w *podWatch) run(ctx context.Context) {
 	all.Wait()
 }
 
-// answered reports whether a pod has given the name of the one that it asked.
+// answered reports whether a front pod's response contains the name of its back pod.
 func answered(text string) bool { return strings.Contains(text, `"responses":["back-`) }
 
-// spared are the pods of some nodes between the fault and the time when all works again. Their
-// answers count while the fault holds, where it does for a time.
+// spared returns the results for the pods of some nodes, from the start of the fault until
+// recovery. For a fault with a duration, responses are counted only while it is active.
 func (w *podWatch) spared(nodes []string, begun, holds, undone, whole time.Duration) []Pod {
 	out := []Pod{}
 	for _, node := range slices.Sorted(slices.Values(nodes)) {

@@ -24,7 +24,7 @@ func TestQuestion(t *testing.T) {
 	}
 }
 
-// TestPodWatch: a front that answers counts only while the pod behind it does.
+// TestPodWatch checks that a front pod's response counts only if its back pod responds.
 func TestPodWatch(t *testing.T) {
 	asked := make(chan int, 100)
 	count := 0
@@ -53,7 +53,7 @@ func TestPodWatch(t *testing.T) {
 	}
 }
 
-// TestSpared: answers are counted while the fault holds, and pauses as long as not all works.
+// TestSpared checks that responses are counted during the fault, and pauses until recovery.
 func TestSpared(t *testing.T) {
 	w := watchPods(map[string]string{"c-1": "", "c-2": "", "c-3": ""})
 	for i := range 30 {

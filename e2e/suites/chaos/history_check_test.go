@@ -10,7 +10,7 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// Verdict reports whether a history is one that registers could have.
+// Verdict reports whether a history is linearizable.
 type Verdict struct {
 	// Right is a history that they could have, and Undecided one whose check took too
 	// long.
@@ -21,7 +21,7 @@ type Verdict struct {
 	info porcupine.LinearizationInfo
 }
 
-// Check holds a history against the registers, for at most some time.
+// Check checks a history for linearizability within a time limit.
 func Check(ops []Op, within time.Duration) Verdict {
 	result, info := porcupine.CheckOperationsVerbose(model, operations(settle(ops)), within)
 	v := Verdict{Right: result == porcupine.Ok, Undecided: result == porcupine.Unknown, info: info}
@@ -31,8 +31,7 @@ func Check(ops []Op, within time.Duration) Verdict {
 	return v
 }
 
-// Visualize writes the history as a page for a browser, with the longest orders of
-// operations that are possible.
+// Visualize writes the history as HTML, with the longest linearizable sequences.
 func (v Verdict) Visualize(out io.Writer) error {
 	return porcupine.Visualize(model, v.info, out)
 }
@@ -65,7 +64,7 @@ func settle(ops []Op) []Op {
 // of is a value of a key.
 type of struct{ key, value string }
 
-// sightings are when each value was first seen by somebody who was answered.
+// sightings returns when a successful operation first observed each value.
 func sightings(ops []Op) map[of]time.Duration {
 	seen := map[of]time.Duration{}
 	for _, op := range ops {
@@ -90,8 +89,7 @@ func operations(ops []Op) []porcupine.Operation {
 	return out
 }
 
-// model is a register that is written only in place of a value that is named, for
-// each key. Its state is its value.
+// model is one compare-and-swap register per key. Its state is the register's value.
 var model = porcupine.Model{
 	Partition: byKey,
 	Init:      func() any { return Initial },

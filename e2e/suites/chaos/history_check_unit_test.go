@@ -23,7 +23,7 @@ func becoming(op Op, o Outcome) Op {
 	return op
 }
 
-// TestCheck holds small histories, good ones and planted bad ones, against the registers.
+// TestCheck checks small valid and invalid histories.
 func TestCheck(t *testing.T) {
 	for name, c := range map[string]struct {
 		ops   []Op
@@ -77,8 +77,8 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// simulate is what some clients of real registers record in the time of a row of the
-// chaos suite, when a part of the writes is not answered.
+// simulate returns a valid history of the size that a row produces, in which some writes get no
+// response.
 func simulate(random *rand.Rand, clients, rounds, keys int) []Op {
 	stored := map[string]string{}
 	var ops []Op
@@ -121,7 +121,7 @@ func TestCheckDecides(t *testing.T) {
 	}
 }
 
-// spoil has a late read of a key give what an early one gave.
+// spoil makes a late read of a key return an early value.
 func spoil(ops []Op) {
 	early := map[string]string{}
 	last := 0
@@ -139,7 +139,8 @@ func spoil(ops []Op) {
 	ops[last].Value = early[ops[last].Key]
 }
 
-// TestCheckIsBounded gives the check a puzzle: values that come back, all at once.
+// TestCheckIsBounded checks the time limit with a hard history: concurrent writes of repeated
+// values.
 func TestCheckIsBounded(t *testing.T) {
 	var ops []Op
 	for i := range 40 {

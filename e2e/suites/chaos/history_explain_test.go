@@ -7,12 +7,11 @@ import (
 	"time"
 )
 
-// mostReasons bounds what is said of a wrong history: after the first wrong thing
-// everything may be.
+// mostReasons limits the violations that are listed, because one violation can cause many more.
 const mostReasons = 10
 
-// explain says in words what is wrong, as far as one operation or two show it. The
-// check itself is porcupine's.
+// explain describes the violations that one or two operations demonstrate. Porcupine does the
+// actual check.
 func explain(ops []Op) []string {
 	kept := settle(ops)
 	slices.SortStableFunc(kept, func(a, b Op) int { return cmp.Compare(a.Return, b.Return) })
@@ -29,7 +28,7 @@ func explain(ops []Op) []string {
 	return said
 }
 
-// forks are two writes that took the place of the same value: one of them is lost.
+// forks finds pairs of writes that replaced the same value, which means that one was lost.
 func forks(ops []Op) (said []string) {
 	next := map[of]Op{}
 	for _, op := range ops {
@@ -45,7 +44,7 @@ func forks(ops []Op) (said []string) {
 	return said
 }
 
-// inventions are values that were seen and never written.
+// inventions finds values that were read but never written.
 func inventions(ops []Op) (said []string) {
 	written := map[of]bool{}
 	for _, op := range ops {
@@ -61,8 +60,7 @@ func inventions(ops []Op) (said []string) {
 	return said
 }
 
-// staleReads are values that were read though a later one had been acknowledged, or
-// read, before the read began.
+// staleReads finds reads of a value after a newer value had been acknowledged or read.
 func staleReads(ops []Op) (said []string) {
 	age := ages(ops)
 	newest := map[string][]Op{} // of each key, each newer than the one before, by when they were answered
@@ -88,7 +86,7 @@ func staleReads(ops []Op) (said []string) {
 	return said
 }
 
-// ages number the values of each key in the order in which they took each other's place.
+// ages numbers the values of each key in the order in which they were written.
 func ages(ops []Op) map[of]int {
 	next, first := map[of]string{}, map[string]bool{}
 	for _, op := range ops {

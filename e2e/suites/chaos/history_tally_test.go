@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Tally counts what became of operations.
+// Tally counts operations by outcome.
 type Tally struct {
 	Ops       int `json:"ops"`
 	Conflicts int `json:"conflicts"`
@@ -18,15 +18,15 @@ type Tally struct {
 	Gap time.Duration `json:"gap"`
 }
 
-// Window is a part of a history; To belongs to it.
+// Window is a time range in a history, including To.
 type Window struct{ From, To time.Duration }
 
-// Within are the operations that began in a window.
+// Within returns the operations that began in a window.
 func Within(ops []Op, w Window) []Op {
 	return filter(ops, func(op Op) bool { return op.Call >= w.From && op.Call <= w.To })
 }
 
-// Via are the operations that went one way.
+// Via returns the operations that used a route.
 func Via(ops []Op, way string) []Op {
 	return filter(ops, func(op Op) bool { return op.Via == way })
 }
@@ -80,12 +80,12 @@ func gapOf(ops []Op, w Window) time.Duration {
 	return max(longest, w.To-last)
 }
 
-// FirstFailure is when the first operation since a time came to nothing.
+// FirstFailure returns the time of the first failed operation after since.
 func FirstFailure(ops []Op, since time.Duration) (time.Duration, bool) {
 	return first(ops, func(op Op) bool { return (op.Outcome == Failed || op.Outcome == Unknown) && op.Return >= since })
 }
 
-// FirstWrite is when the first write that began since a time was acknowledged.
+// FirstWrite returns when the first write that began after since was acknowledged.
 func FirstWrite(ops []Op, since time.Duration) (time.Duration, bool) {
 	return first(ops, func(op Op) bool { return op.Write && op.Outcome == Answered && op.Call >= since })
 }

@@ -38,7 +38,7 @@ func TestCount(t *testing.T) {
 	}
 }
 
-// TestGapToTheEnd: a client that is never answered again has a gap too.
+// TestGapToTheEnd checks that a gap is counted even if the client never gets another response.
 func TestGapToTheEnd(t *testing.T) {
 	ops := []Op{writeOp(1, "0", "a", 100*ms, 110*ms), becoming(writeOp(1, "a", "b", 200*ms, 300*ms), Unknown)}
 	if got := Count(ops, Window{To: time.Second}).Gap; got != 890*ms {

@@ -20,7 +20,7 @@ import (
 // Initial is the value of every key before the first write.
 const Initial = "0"
 
-// Outcome is what a client knows of its operation.
+// Outcome is the result of an operation as seen by the client.
 type Outcome string
 
 // The outcomes.
@@ -63,10 +63,10 @@ type Recorder struct {
 // NewRecorder starts the clock.
 func NewRecorder() *Recorder { return &Recorder{began: time.Now()} }
 
-// Now is the time since the Recorder was made.
+// Now returns the time since the Recorder was created.
 func (r *Recorder) Now() time.Duration { return time.Since(r.began) }
 
-// At is when something was, by the Recorder's clock.
+// At converts t to the Recorder's clock.
 func (r *Recorder) At(t time.Time) time.Duration { return t.Sub(r.began) }
 
 // Add records an operation that has returned now.
@@ -77,7 +77,7 @@ func (r *Recorder) Add(op Op) {
 	r.ops = append(r.ops, op)
 }
 
-// Ops are the operations so far.
+// Ops returns the operations so far.
 func (r *Recorder) Ops() []Op {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// probe is a program that shows a part of a host's network, and what of a line of its output
-// is to be compared: nothing, for what an engine writes for its own networks.
+// probe is a command that prints part of the host's network configuration, with a filter that drops
+// the container engine's own entries.
 type probe struct {
 	name string
 	cmd  []string
@@ -32,7 +32,7 @@ var probes = []probe{
 	{"ip link", []string{"ip", "-o", "link", "show"}, links},
 }
 
-// Runner runs a program of a host, and gives what it prints.
+// Runner runs a command on the host and returns its output.
 type Runner func(ctx context.Context, cmd ...string) (string, error)
 
 // HostNetwork returns the parts of the host's network configuration that neither the engine nor
@@ -57,7 +57,7 @@ func HostNetwork(ctx context.Context, run Runner) ([]string, error) {
 	return all, nil
 }
 
-// read runs the program, and once more if it fails: what another changes meanwhile disturbs it.
+// read runs the command, retrying once because concurrent network changes can make it fail.
 func (p probe) read(ctx context.Context, run Runner) (string, error) {
 	text, err := run(ctx, p.cmd...)
 	if err != nil {
@@ -66,8 +66,7 @@ func (p probe) read(ctx context.Context, run Runner) (string, error) {
 	return text, err
 }
 
-// Changes are the lines that one list has more of than the other: "+" those that came, "-"
-// those that went.
+// Changes returns the added lines prefixed with "+" and the removed lines prefixed with "-".
 func Changes(before, after []string) []string {
 	count := map[string]int{}
 	for _, line := range after {
@@ -89,15 +88,16 @@ func Changes(before, after []string) []string {
 	return out
 }
 
-// What an engine names its bridges and the links of containers, and what varies by itself.
+// Patterns for the container engine's bridge and veth names, and for values that change on their
+// own.
 var (
 	device   = `(docker0|docker_gwbridge|br-[0-9a-f]{12}|veth[0-9a-f]+)`
 	onDevice = regexp.MustCompile(`\bdev ` + device + `\b`)
 	varies   = regexp.MustCompile(`\[\d+:\d+\]| refcnt \d+| expires \d+sec| linkdown`)
 )
 
-// enginesRules are rules of iptables that an engine writes: all in chains of its own but the
-// user's, and for its bridges and published ports in chains of the kernel.
+// enginesRules match the iptables rules that the container engine writes: its own chains except the
+// user chain, and the rules for its bridges and published ports in the built-in chains.
 var enginesRules = []*regexp.Regexp{
 	regexp.MustCompile(`^nat: -A DOCKER `),
 	regexp.MustCompile(`^filter: -A DOCKER(-ISOLATION-STAGE-[12]|-FORWARD|-CT|-BRIDGE|-INTERNAL)? `),
@@ -109,7 +109,7 @@ var enginesRules = []*regexp.Regexp{
 	regexp.MustCompile(`^\w+: :(PREROUTING|INPUT|FORWARD|OUTPUT|POSTROUTING) ACCEPT$`),
 }
 
-// packetRules are lines of iptables-save, each with its table.
+// packetRules returns the lines of iptables-save, each with its table.
 func packetRules(lines []string) []string {
 	var out []string
 	table := ""
@@ -129,10 +129,11 @@ func packetRules(lines []string) []string {
 	return out
 }
 
-// sharedTable is one that iptables keeps in nftables, and shows itself.
+// sharedTable matches the nftables tables that belong to iptables, which iptables-save already
+// shows.
 var sharedTable = regexp.MustCompile(`^table ip6? (nat|filter|raw|mangle|security) \{`)
 
-// ownTables are the lines of nftables' tables that are not those of iptables.
+// ownTables returns the lines of the nftables tables that do not belong to iptables.
 func ownTables(lines []string) []string {
 	var out []string
 	table, shared := "", false
@@ -150,7 +151,7 @@ func ownTables(lines []string) []string {
 // linkName is the name of a link in a line of ip.
 var linkName = regexp.MustCompile(`^\d+: ([^:@ ]+)`)
 
-// links are the names of links that are not an engine's.
+// links returns the names of the links that do not belong to the container engine.
 func links(lines []string) []string {
 	var out []string
 	for _, line := range lines {
@@ -161,7 +162,7 @@ func links(lines []string) []string {
 	return out
 }
 
-// each keeps the lines that some are not left out of.
+// each returns a filter that drops the lines that leaves matches.
 func each(leaves func(line string) bool) func([]string) []string {
 	return func(lines []string) []string {
 		var out []string
@@ -178,7 +179,7 @@ func nothing(string) bool { return false }
 
 func enginesDevice(line string) bool { return onDevice.MatchString(line) }
 
-// enginesQueue is the one that every link of containers has; any other is somebody's doing.
+// enginesQueue reports whether a line is the default qdisc of a container's link.
 func enginesQueue(line string) bool {
 	return enginesDevice(line) && strings.HasPrefix(line, "qdisc noqueue ")
 }

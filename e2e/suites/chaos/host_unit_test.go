@@ -146,7 +146,7 @@ func TestHostNetwork(t *testing.T) {
 	}
 }
 
-// TestChanges: what went counts as well as what came, and how often.
+// TestChanges checks that added, removed and repeated lines are all reported.
 func TestChanges(t *testing.T) {
 	got := Changes([]string{"a", "b", "b"}, []string{"b", "c"})
 	if diff := cmp.Diff([]string{"+ c", "- a", "- b"}, got); diff != "" {

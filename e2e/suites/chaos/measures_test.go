@@ -5,15 +5,15 @@ import (
 	"time"
 )
 
-// Seconds are a time to report; none if it did not come to that.
+// Seconds is a duration in the report.
 type Seconds float64
 
-// In gives a duration in Seconds, to the hundredth.
+// In converts a duration to Seconds, rounded to two decimals.
 func In(d time.Duration) Seconds { return Seconds(d.Round(10 * time.Millisecond).Seconds()) }
 
 func (s Seconds) String() string { return fmt.Sprintf("%.2f s", float64(s)) }
 
-// Row is what one fault did.
+// Row holds the results of one fault.
 type Row struct {
 	// Name identifies the row. Fault is the command line that was run on the nodes in Targets.
 	Name    string   `json:"name"`
@@ -23,55 +23,55 @@ type Row struct {
 	// Balancer is the load balancer of the API.
 	Balancer string    `json:"balancer"`
 	At       time.Time `json:"at"`
-	// Lasted is how long until it was undone; 0 for what heals by itself.
+	// Lasted is the fault's duration, or 0 for a fault that needs no undo.
 	Lasted Seconds `json:"lastedSeconds"`
 
-	// Detected is when the first operation through the load balancer came to nothing, and
-	// NotReady when a node was first said to be so, both since the fault; nil: never.
+	// Detected is the time from the fault to the first failed operation through the load balancer,
+	// and NotReady the time to the first NotReady node. Each is nil if it never happened.
 	Detected *Seconds `json:"detectedSeconds"`
 	NotReady *Seconds `json:"notReadySeconds"`
-	// NodesNotReady are the nodes that were.
+	// NodesNotReady are the nodes that became NotReady.
 	NodesNotReady []string `json:"nodesNotReady"`
-	// Written is when a write was acknowledged again, and Whole when all nodes were Ready,
-	// all members of etcd voted, and every way led to acknowledged writes; both since
-	// the undo, or the fault if it heals by itself.
+	// Written is the time until a write was acknowledged again. Whole is the time until all nodes
+	// were Ready, all etcd members voted, and writes succeeded on every route. Both count from the
+	// undo, or from the fault if it needs no undo.
 	Written Seconds `json:"writtenSeconds"`
 	Whole   Seconds `json:"wholeSeconds"`
 	// Ready is the part of Whole until all nodes were Ready.
 	Ready Seconds `json:"readySeconds"`
 
-	// Before is the longest gap of any way before the fault: what the machine does by itself.
+	// Before is the baseline: the longest write gap on any route before the fault.
 	Before Seconds `json:"gapBeforeSeconds"`
-	// Ways are the ways to the API: the load balancer first.
+	// Ways are the routes to the API, starting with the load balancer.
 	Ways []Way `json:"ways"`
-	// CutOff are the writes acknowledged by the nodes that had no quorum while they had
-	// none.
+	// CutOff is the number of writes that nodes acknowledged while they had no quorum.
 	CutOff int `json:"writesCutOff"`
-	// Wrong is what the history has that registers could not have done.
+	// Wrong lists the linearizability violations.
 	Wrong []string `json:"wrong"`
 
-	// LeaderChanges of etcd, and the most members that led in one term.
+	// LeaderChanges counts etcd's leader changes. MostLeaders is the largest number of leaders in
+	// one term.
 	LeaderChanges int `json:"leaderChanges"`
 	MostLeaders   int `json:"mostLeadersOfATerm"`
-	// Restarted are the pods that restarted and had no part in the fault.
+	// Restarted lists the unaffected pods that restarted.
 	Restarted []string `json:"restarted"`
 	// Left is what the fault left behind.
 	Left []string `json:"left"`
-	// Pods answered all the time, on nodes that the fault has nothing to do with.
+	// Pods holds the probe results of the pods on unaffected nodes.
 	Pods []Pod `json:"pods"`
-	// Outside is what changed outside the cluster: on the host, and in the neighbour, a cluster
-	// beside it. Neighbour is the longest time that its API was without an answer.
+	// Outside lists the changes on the host and in the neighbour cluster. Neighbour is the longest
+	// time that the neighbour's API did not respond.
 	Outside   []string `json:"outside"`
 	Neighbour Seconds  `json:"neighbourGapSeconds"`
 	// Started is how long "kluster node start" took, if that ended the fault.
 	Started *Seconds `json:"startedSeconds,omitempty"`
-	// Said is what the cluster said of the fault, where it has to.
+	// Said is the log message about the fault, for rows that expect one.
 	Said string `json:"said,omitempty"`
 
 	Budgets []Budget `json:"budgets"`
 }
 
-// Way is what became of operations that went one way.
+// Way holds the results of the operations on one route.
 type Way struct {
 	Name      string `json:"name"`
 	Ops       int    `json:"ops"`
@@ -83,7 +83,7 @@ type Way struct {
 	Gap Seconds `json:"gapSeconds"`
 }
 
-// Pod is what became of a pod that was asked again and again.
+// Pod holds the probe results of a pod.
 type Pod struct {
 	Node string `json:"node"`
 	// Answers are those while the fault held, or until all worked again if it heals by itself.
@@ -92,10 +92,10 @@ type Pod struct {
 	Pause Seconds `json:"pauseSeconds"`
 }
 
-// LoadBalancer is the name of the way through it.
+// LoadBalancer is the name of the route through the load balancer.
 const LoadBalancer = "load balancer"
 
-// way finds one by name.
+// way returns the results of the named route.
 func (r Row) way(name string) Way {
 	for _, w := range r.Ways {
 		if w.Name == name {

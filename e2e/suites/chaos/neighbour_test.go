@@ -19,7 +19,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// neighbour is a cluster of one node that no fault is for.
+// neighbour is a single-node cluster that no fault targets.
 var neighbour *harness.Cluster
 
 // outside watches the host and the neighbour cluster, which a fault must not affect.
@@ -36,7 +36,7 @@ type outside struct {
 	seen map[string]bool
 }
 
-// lookOutside takes the state before a fault.
+// lookOutside records the state before a fault.
 func lookOutside(ctx context.Context, e *harness.Engine) *outside {
 	GinkgoHelper()
 	cfg := rest.CopyConfig(neighbour.Config)
@@ -50,7 +50,7 @@ func lookOutside(ctx context.Context, e *harness.Engine) *outside {
 	return o
 }
 
-// state is what the host, the engine and the node say of what is not the cluster's.
+// state returns the state of the host, the container engine and the neighbour's node.
 func (o *outside) state(ctx context.Context) ([]string, error) {
 	all, err := HostNetwork(ctx, onHost)
 	if err != nil {
@@ -66,7 +66,7 @@ func (o *outside) state(ctx context.Context) ([]string, error) {
 	return all, nil
 }
 
-// machine is whether and since when a container runs, and what is in it that faults leave.
+// machine returns a container's state, its start time, and any fault leftovers in it.
 func (o *outside) machine(ctx context.Context, name string) []string {
 	i, err := o.engine.API.ContainerInspect(ctx, name)
 	if err != nil {
@@ -83,13 +83,13 @@ func (o *outside) machine(ctx context.Context, name string) []string {
 	return all
 }
 
-// onHost runs a program where the suite runs, which is where the engine is.
+// onHost runs a command on the host, where the container engine also runs.
 func onHost(ctx context.Context, cmd ...string) (string, error) {
 	out, err := exec.CommandContext(ctx, cmd[0], cmd[1:]...).Output() //nolint:gosec // a program of the suite's own table
 	return string(out), err
 }
 
-// check notes what has changed since the start.
+// check records the changes since the start.
 func (o *outside) check(ctx context.Context) {
 	now, err := o.state(ctx)
 	if err != nil {
@@ -101,7 +101,7 @@ func (o *outside) check(ctx context.Context) {
 	}
 }
 
-// last is check, and also says all that was seen, pods of the neighbour that restarted included.
+// last runs a final check and returns all changes, including restarts of the neighbour's pods.
 func (o *outside) last(ctx context.Context) []string {
 	GinkgoHelper()
 	o.check(ctx)
@@ -119,13 +119,13 @@ func (o *outside) saw(what string) {
 	o.seen[what] = true
 }
 
-// The neighbour's API is asked once a second, and has answered if it did so within the limit.
+// The polling interval and the timeout for the neighbour's API.
 const (
 	neighbourEvery = time.Second
 	neighbourLimit = 5 * time.Second
 )
 
-// run asks the neighbour's API, and hears what the engine does to its containers.
+// run polls the neighbour's API and watches the container engine's events for its containers.
 func (o *outside) run(ctx context.Context) {
 	var all sync.WaitGroup
 	all.Go(func() { harness.Repeat(ctx, neighbourEvery, o.ask) })
@@ -143,7 +143,7 @@ func (o *outside) ask(ctx context.Context) {
 	}
 }
 
-// felt are the events of a container that something was done to it.
+// felt lists the container events that indicate a disruption.
 var felt = []string{"create", "destroy", "die", "kill", "oom", "pause", "restart", "start", "stop", "unpause", "update"}
 
 func (o *outside) hear(ctx context.Context) {

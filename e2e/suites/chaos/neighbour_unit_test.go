@@ -15,7 +15,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// TestNeighbourAnswers: an API that answers is a beat, and one that does not is seen once.
+// TestNeighbourAnswers checks that a response counts as a beat, and that a failure is reported
+// once.
 func TestNeighbourAnswers(t *testing.T) {
 	old := neighbour
 	defer func() { neighbour = old }()

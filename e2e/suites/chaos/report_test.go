@@ -11,7 +11,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// ran are the rows of this run.
+// ran holds the rows of this run.
 var ran Findings
 
 // publish adds a row to the report next to the binary under test, bin/chaos.json and bin/chaos.md.
@@ -31,7 +31,7 @@ func publish(ctx context.Context, e *harness.Engine, row Row) {
 	AddReportEntry("chaos: "+row.Name, fmt.Sprintf("%+v", row.Budgets))
 }
 
-// machine says on what it was measured.
+// machine describes the host for the report.
 func machine(ctx context.Context, e *harness.Engine) string {
 	GinkgoHelper()
 	info, err := e.API.Info(ctx)

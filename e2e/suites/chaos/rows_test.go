@@ -4,29 +4,29 @@ import (
 	"time"
 )
 
-// row is a fault, what it is done to, and what must be.
+// row is a fault with its targets and expectations.
 type row struct {
 	name  string
 	on    target
 	fault fault
-	// lasts is how long until it is undone; 0 for what heals by itself.
+	// lasts is the fault's duration, or 0 for a fault that needs no undo.
 	lasts time.Duration
-	// refuses names the ways that may acknowledge no write while it lasts.
+	// refuses selects the routes that must not acknowledge writes during the fault.
 	refuses target
-	// spares are the pods whose restarts have nothing to do with the fault.
+	// spares selects the pods that must not restart.
 	spares func(targets []string, p pod) bool
-	// fresh: it wants a cluster of its own, that nothing was done to before.
+	// fresh requires a new cluster.
 	fresh bool
-	// starts: "kluster node start" ends it, not kluster when its time is up.
+	// starts ends the fault with "kluster node start" instead of letting it expire.
 	starts bool
-	// stagger is how much longer it lasts on the second machine; 0: all are undone at once.
+	// stagger extends the fault on the second target. With 0, it ends on all targets at once.
 	stagger time.Duration
-	// complains is what a target's own log must say while it lasts.
+	// complains is a message that a target must log during the fault.
 	complains string
 	within    []Budget
 }
 
-// Budgets that several rows have.
+// Budgets shared by several rows.
 var (
 	gap      = Budget{Meter: Gap, Most: 5}
 	ready    = Budget{Meter: Ready, Most: 30}
@@ -43,8 +43,7 @@ var (
 
 const short = 20 * time.Second
 
-// rows are the suite. Those that want a cluster of their own come last, so that the others have
-// one.
+// rows is the suite. Rows that need a new cluster come last, so that the others can share one.
 var rows = []row{
 	{
 		name: "kill -9 a control plane", on: follower, fault: killed, lasts: short, starts: true, spares: elsewhere,
@@ -112,7 +111,7 @@ var rows = []row{
 	},
 }
 
-// names are those of the rows, in their order.
+// names returns the names of the rows in order.
 func names() []string {
 	var list []string
 	for _, r := range rows {

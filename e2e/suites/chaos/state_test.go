@@ -17,14 +17,14 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// pod is one with how often its containers have restarted.
+// pod is a pod with the restart count of its containers.
 type pod struct {
 	name, node string // NAMESPACE/NAME
 	uid        string
 	restarts   int32
 }
 
-// podsOf are those of a cluster, by name.
+// podsOf returns a cluster's pods by name.
 func podsOf(ctx context.Context, in *harness.Cluster) map[string]pod {
 	GinkgoHelper()
 	list, err := in.Client.CoreV1().Pods("").List(ctx, metav1.ListOptions{})
@@ -40,8 +40,8 @@ func podsOf(ctx context.Context, in *harness.Cluster) map[string]pod {
 	return all
 }
 
-// restartedPods names the pods that restarted, or are gone, though they had nothing to do
-// with the fault.
+// restartedPods returns the pods that restarted or disappeared although the fault should not affect
+// them.
 func restartedPods(before, after map[string]pod, spares func(pod) bool) []string {
 	out := []string{}
 	for name, was := range before {
@@ -90,7 +90,7 @@ systemctl list-units --all --plain --no-legend 'kluster-fault*' 'kluster-undo*' 
 pgrep -a -f '[k]luster-node fault'
 true`
 
-// activeFaults are those that kluster knows of.
+// activeFaults returns the faults that kluster lists.
 func activeFaults(ctx context.Context) []string {
 	GinkgoHelper()
 	var list []json.RawMessage
@@ -102,7 +102,7 @@ func activeFaults(ctx context.Context) []string {
 	return out
 }
 
-// processes are those of the host that are kluster and know the cluster's name.
+// processes returns the kluster processes on the host whose arguments include the cluster's name.
 func processes() []string {
 	found := map[string]bool{}
 	files, _ := filepath.Glob("/proc/[0-9]*/cmdline") // never a bad pattern
@@ -121,13 +121,12 @@ func processes() []string {
 
 func sortedKeys(set map[string]bool) []string { return slices.Sorted(maps.Keys(set)) }
 
-// knows reports whether words are a command line of a program that has a cluster's name. The
-// program may have been found by another path.
+// knows reports whether a command line runs the binary, at any path, with the cluster's name.
 func knows(words []string, program, cluster string) bool {
 	return filepath.Base(words[0]) == filepath.Base(program) && slices.ContainsFunc(words[1:], func(w string) bool { return strings.Contains(w, cluster) })
 }
 
-// beyond is what is in after and not in before.
+// beyond returns the elements of after that are not in before.
 func beyond(before, after []string) []string {
 	return slices.DeleteFunc(slices.Clone(after), func(s string) bool { return slices.Contains(before, s) })
 }

@@ -30,7 +30,7 @@ func TestChaos(t *testing.T) {
 	fmt.Print(ran.Unmet()) // the last that a person sees
 }
 
-// nodes are control planes, all of them.
+// nodes is the number of nodes, all of which are control planes.
 const nodes = 3
 
 var (
@@ -39,14 +39,13 @@ var (
 	apiBalancer = cmp.Or(os.Getenv("KLUSTER_CHAOS_BALANCER"), balancers[0])
 )
 
-// recovery bounds the time until the cluster is whole again, generously: what was
-// measured is in the report.
+// recovery is a generous limit for the cluster to recover. The report has the actual time.
 const recovery = 4 * time.Minute
 
-// deleteLimit bounds the delete of a cluster.
+// deleteLimit limits deleting a cluster.
 const deleteLimit = 2 * time.Minute
 
-// strict reports whether budgets of time fail a row.
+// strict makes exceeded time budgets fail a row.
 var strict = os.Getenv("KLUSTER_CHAOS_STRICT") == "1"
 
 // steady is how long clients run before and after a fault.
@@ -76,5 +75,5 @@ var _ = Describe("A cluster under faults", Serial, harness.Long, func() {
 	}
 })
 
-// rowLimit bounds a row with everything around it.
+// rowLimit limits a row, including setup and cleanup.
 const rowLimit = 10 * time.Minute

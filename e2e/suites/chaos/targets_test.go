@@ -12,10 +12,10 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
 )
 
-// target picks the machines of a fault, or the ways that it cuts off.
+// target selects the nodes of a fault, or the routes that it cuts off.
 type target func(ctx context.Context, x *experiment) []string
 
-// leader is the control plane whose member leads etcd.
+// leader selects the node of the etcd leader.
 func leader(ctx context.Context, x *experiment) []string {
 	GinkgoHelper()
 	var name string
@@ -24,8 +24,7 @@ func leader(ctx context.Context, x *experiment) []string {
 	return []string{name}
 }
 
-// follower is a control plane whose member does not: the one with the virtual address, if it is among
-// them.
+// follower selects the node of an etcd follower, preferring the one with the virtual IP.
 func follower(ctx context.Context, x *experiment) []string {
 	others := followers(ctx, x)
 	if has := holder(ctx, x); slices.Contains(others, has) {
@@ -34,7 +33,7 @@ func follower(ctx context.Context, x *experiment) []string {
 	return others[:1]
 }
 
-// two are the leader's and another.
+// two selects the node of the etcd leader and one other.
 func two(ctx context.Context, x *experiment) []string {
 	return append(leader(ctx, x), follower(ctx, x)...)
 }
@@ -44,7 +43,7 @@ func followers(ctx context.Context, x *experiment) []string {
 	return slices.DeleteFunc(controlPlanes(), func(name string) bool { return name == first })
 }
 
-// balancer is where the program runs that leads to the API.
+// balancer selects the container that runs the API load balancer.
 func balancer(ctx context.Context, x *experiment) []string {
 	return []string{cmp.Or(holder(ctx, x), loadBalancer())}
 }
@@ -69,19 +68,18 @@ func holder(ctx context.Context, x *experiment) (name string) {
 
 func everyNode(context.Context, *experiment) []string { return controlPlanes() }
 
-// themselves are the ways through the machines of the fault, everyone all ways.
+// themselves selects the routes through the fault's targets.
 func themselves(_ context.Context, x *experiment) []string { return x.targets }
 
 func everyone(context.Context, *experiment) []string {
 	return append([]string{LoadBalancer}, controlPlanes()...)
 }
 
-// Pods that have nothing to do with a fault: those of other nodes, all of those but leaders, all
-// of them, none, or all but a static pod of the targets.
+// elsewhere selects the pods on nodes that the fault does not target.
 func elsewhere(targets []string, p pod) bool { return !slices.Contains(targets, p.node) }
 
-// elsewhereButLed leaves out what works only while it is the leader among its like: without a quorum
-// it cannot stay so, and ends, as it is made to.
+// elsewhereButLed is like elsewhere, but excludes components with leader election, which exit by
+// design when etcd loses quorum.
 func elsewhereButLed(targets []string, p pod) bool {
 	led := strings.HasPrefix(p.name, "kube-system/kube-scheduler-") || strings.HasPrefix(p.name, "kube-system/kube-controller-manager-")
 	return elsewhere(targets, p) && !led

@@ -32,7 +32,7 @@ const (
 	valueKey = "n"
 )
 
-// route is a way to the cluster's API that a client of the traffic goes.
+// route is a client's path to the cluster's API.
 type route struct {
 	name   string
 	config *rest.Config
@@ -42,7 +42,7 @@ type route struct {
 	reconnects bool
 }
 
-// direct is the way to the API server of a control plane, past everything else.
+// direct returns a route that bypasses the load balancer.
 func direct(name, address string) route {
 	cfg := rest.CopyConfig(c.Config)
 	cfg.Host = "https://" + net.JoinHostPort(address, "6443")
@@ -84,7 +84,7 @@ func createRegister(ctx context.Context, client kubernetes.Interface, ns, key st
 	return err
 }
 
-// connect makes a client with a connection of its own, that asks each thing once.
+// connect returns a client that has its own connection and never retries.
 func (r route) connect() (kubernetes.Interface, func(), error) {
 	cfg := rest.CopyConfig(r.config)
 	cfg.Timeout = callTimeout
@@ -104,8 +104,8 @@ func (r route) connect() (kubernetes.Interface, func(), error) {
 	return client, reconnect, err
 }
 
-// once keeps client-go from asking again when a server says when to: a write that was
-// done the first time would be refused the second.
+// once stops client-go from retrying on Retry-After, because a write that succeeded the first time
+// would be rejected the second time.
 type once struct{ http.RoundTripper }
 
 func (o once) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -134,8 +134,7 @@ type trafficClient struct {
 
 func (c *trafficClient) run(ctx context.Context) { harness.Repeat(ctx, callEvery, c.step) }
 
-// step reads a key, or writes the one that it read before. Clients take their turns at
-// each key.
+// step reads a key, or writes the key that it last read. Clients cycle through the keys.
 func (c *trafficClient) step(ctx context.Context) {
 	key := c.keys[(c.number+c.turn/2)%len(c.keys)]
 	op := Op{Client: c.number, Via: c.via, Key: key, Call: c.Now()}
@@ -157,16 +156,15 @@ func (c *trafficClient) step(ctx context.Context) {
 	}
 }
 
-// stepAside leaves a client that was a moment too late somewhere else in the round of keys. Two that
-// go round as fast as each other, as all do on a slow network, would else meet at every key, and
-// one of them would be too late each time.
+// stepAside moves a client that lost a write conflict to another key. Otherwise two clients with
+// the same speed, as on a slow network, would conflict on every key.
 func (c *trafficClient) stepAside() {
 	if n := len(c.keys); n > 1 {
 		c.turn += 2 * (1 + rand.N(n-1))
 	}
 }
 
-// read asks a quorum, as a read without a resourceVersion does.
+// read does a quorum read, which is the default without a resourceVersion.
 func (c *trafficClient) read(ctx context.Context, op *Op) error {
 	cm, err := c.client.CoreV1().ConfigMaps(c.ns).Get(ctx, op.Key, metav1.GetOptions{})
 	if err != nil {
@@ -177,7 +175,7 @@ func (c *trafficClient) read(ctx context.Context, op *Op) error {
 	return nil
 }
 
-// write stores a value that nobody else writes in place of the one that it knows.
+// write replaces the last known value with a unique one.
 func (c *trafficClient) write(ctx context.Context, op *Op) error {
 	cm := c.known[op.Key].DeepCopy()
 	op.Write, op.From, op.Value = true, cm.Data[valueKey], fmt.Sprintf("%d.%d", c.number, c.turn)
@@ -189,8 +187,8 @@ func (c *trafficClient) write(ctx context.Context, op *Op) error {
 	return err
 }
 
-// outcome is what a client knows when it gets an error: a read gave nothing, and a
-// write is open unless it was refused or never sent.
+// outcome classifies an error. A read has no result, and a write is undecided unless it was
+// rejected or never sent.
 func outcome(err error, write bool) Outcome {
 	dial := new(net.OpError)
 	switch {

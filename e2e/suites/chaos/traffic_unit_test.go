@@ -17,8 +17,8 @@ import (
 	ktesting "k8s.io/client-go/testing"
 )
 
-// TestTraffic runs clients on an API that does every third write without saying so, and
-// then on one that forgets.
+// TestTraffic runs clients against an API that drops the response to every third write, and then
+// against one that loses writes.
 func TestTraffic(t *testing.T) {
 	for _, forgets := range []bool{false, true} {
 		t.Run(fmt.Sprint("forgets ", forgets), func(t *testing.T) {
@@ -60,7 +60,8 @@ func TestTraffic(t *testing.T) {
 	}
 }
 
-// TestStepAside: who was too late at a key does not go to the next one, where the other goes.
+// TestStepAside checks that a client that lost a conflict does not follow the winner to the next
+// key.
 func TestStepAside(t *testing.T) {
 	api := fake.NewClientset()
 	if err := createRegister(t.Context(), api, "x", "a"); err != nil {

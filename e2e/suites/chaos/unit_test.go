@@ -89,7 +89,7 @@ func TestBroken(t *testing.T) {
 	}
 }
 
-// TestTraces: the script finds what faults leave, by the names that they give it.
+// TestTraces checks that the script finds each kind of fault leftover by name.
 func TestTraces(t *testing.T) {
 	bin := t.TempDir()
 	for name, script := range map[string]string{
@@ -123,7 +123,7 @@ func TestTraces(t *testing.T) {
 	}
 }
 
-// TestKnows: a guard of the cluster is its process, wherever its program was found.
+// TestKnows checks that a cluster's guard is recognized at any binary path.
 func TestKnows(t *testing.T) {
 	for line, want := range map[string]bool{
 		"/bin/kluster fault guard it-chaos": true, "kluster create --name=it-chaos": true,
@@ -135,7 +135,7 @@ func TestKnows(t *testing.T) {
 	}
 }
 
-// TestEtcdWatch: a term has the leaders that were seen in it.
+// TestEtcdWatch checks that leaders are counted per term.
 func TestEtcdWatch(t *testing.T) {
 	w := &etcdWatch{leaders: map[uint64]map[string]bool{}}
 	for _, led := range []struct {

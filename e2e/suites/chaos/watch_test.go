@@ -12,13 +12,13 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// watchEvery is how often members and nodes are looked at.
+// watchEvery is the polling interval for etcd members and nodes.
 const watchEvery = 250 * time.Millisecond
 
-// repeat does something again and again until ctx ends.
+// repeat calls do periodically until ctx is done.
 func repeat(ctx context.Context, do func(context.Context)) { harness.Repeat(ctx, watchEvery, do) }
 
-// etcdWatch asks every member of etcd whom it takes for the leader.
+// etcdWatch polls every etcd member for its leader.
 type etcdWatch struct {
 	client    *etcdClient
 	addresses map[string]string // of the control planes
@@ -28,9 +28,8 @@ type etcdWatch struct {
 	leaders map[uint64]map[string]bool
 }
 
-// run asks all of them until ctx ends. A member that has just been elected gives the term
-// of the last entry that it applied, which is still the one before: what it says
-// counts when it says it twice.
+// run polls all members until ctx is done. A newly elected leader still reports the term of its
+// last applied entry, so a status counts only when it is seen twice.
 func (w *etcdWatch) run(ctx context.Context) {
 	var all sync.WaitGroup
 	for name, address := range w.addresses {
@@ -57,7 +56,8 @@ func (w *etcdWatch) led(term uint64, name string) {
 	w.leaders[term][name] = true
 }
 
-// terms are how many there were with a leader, and the most leaders that one had.
+// terms returns the number of terms that had a leader, and the largest number of leaders in one
+// term.
 func (w *etcdWatch) terms() (terms, most int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -67,7 +67,7 @@ func (w *etcdWatch) terms() (terms, most int) {
 	return len(w.leaders), most
 }
 
-// leader is the control plane whose member leads; "" if none does.
+// leader returns the node of the etcd leader, or "".
 func (w *etcdWatch) leader(ctx context.Context) string {
 	for name, address := range w.addresses {
 		if s, err := w.client.status(ctx, address); err == nil && s.leads() {
@@ -104,7 +104,7 @@ func (w *etcdWatch) unfit(ctx context.Context) string {
 	return ""
 }
 
-// nodeWatch looks when nodes are said to be not Ready.
+// nodeWatch records when nodes become NotReady.
 type nodeWatch struct {
 	apis []kubernetes.Interface // asked in turn until one answers
 

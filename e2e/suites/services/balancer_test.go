@@ -13,7 +13,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// addresses is how many a /24 has for Services of type LoadBalancer.
+// addresses is the size of the LoadBalancer address pool in a /24.
 const addresses = 64
 
 var _ = Describe("Services of type LoadBalancer", Ordered, harness.Long, func() {

@@ -74,14 +74,14 @@ var _ = Describe("Traefik", Ordered, harness.Long, func() {
 	})
 })
 
-// balanced are all Services of type LoadBalancer.
+// balanced returns all Services of type LoadBalancer.
 func balanced(ctx context.Context) ([]corev1.Service, error) {
 	list, err := c.Client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "spec.type=LoadBalancer"})
 	return list.Items, err
 }
 
-// servesFor waits until the web server answers requests for a host at an address, and
-// checks that it does not for another.
+// servesFor waits until the address serves the given Host header, and checks that it does not serve
+// another.
 func servesFor(ctx context.Context, address, host string) {
 	GinkgoHelper()
 	Eventually(ctx, func(ctx context.Context) (int, error) { return status(ctx, address, host) }).
@@ -89,7 +89,7 @@ func servesFor(ctx context.Context, address, host string) {
 	Expect(status(ctx, address, "other.test")).To(Equal(http.StatusNotFound))
 }
 
-// status is what a request for a host is answered at an address.
+// status returns the HTTP status of a request to an address with the given Host header.
 func status(ctx context.Context, address, host string) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()

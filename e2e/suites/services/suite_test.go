@@ -18,7 +18,7 @@ func TestServices(t *testing.T) { harness.RunSuite(t, "kluster: Services, from t
 // c has a free host port that forwards to port 80 of LoadBalancer Services.
 var c = harness.Shared("services", "--nodes", "1", "--port", "0:80")
 
-// hostPort is that port, with its address.
+// hostPort returns the address of that port.
 func hostPort(ctx SpecContext) string {
 	GinkgoHelper()
 	lb, err := harness.SpecEngine(ctx).Inspect(ctx, c.Name+"-lb")

@@ -19,8 +19,7 @@ import (
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
 )
 
-// fake is a cluster of three control planes, a worker and a load balancer, all of which
-// are well unless a test says otherwise.
+// fake is a cluster of three control planes, a worker and a load balancer, all healthy by default.
 type fake struct {
 	mu       sync.Mutex
 	leader   string
@@ -185,8 +184,8 @@ func TestRunPasses(t *testing.T) {
 	})
 }
 
-// TestRunFails: a step that fails ends the scenario, the report says which and why, and
-// the faults are undone.
+// TestRunFails checks that a failing step ends the scenario, is reported, and that the faults are
+// undone.
 func TestRunFails(t *testing.T) {
 	for _, tc := range []struct {
 		name, step, want string

@@ -30,7 +30,7 @@ func TestBackendsAreReadBack(t *testing.T) {
 	}
 }
 
-// TestBackendsAreSet: a configuration with other backends is the one that renderHAProxy makes.
+// TestBackendsAreSet checks that replacing the backends gives the same result as rendering them.
 func TestBackendsAreSet(t *testing.T) {
 	for name, c := range configs {
 		for other, o := range configs {

@@ -23,8 +23,8 @@ import (
 	"time"
 )
 
-// TestFailover: when the apiserver that serves a session fails its check, though it still
-// accepts connections, the session is cut and new ones reach the other.
+// TestFailover checks that sessions to an API server that fails its check are closed, even if it
+// accepts connections, and that new sessions reach the other one.
 func TestFailover(t *testing.T) { eachKind(t, testFailover) }
 
 func testFailover(t *testing.T, kind string) {
@@ -38,7 +38,8 @@ func testFailover(t *testing.T, kind string) {
 	b.serve(t, 1-by)
 }
 
-// TestLastBackendKeepsItsSessions: there is nothing better for them. nginx has cut all by then.
+// The last backend keeps its sessions, because there is no alternative. nginx has already closed
+// them.
 func TestLastBackendKeepsItsSessions(t *testing.T) {
 	b := startBalancer(t, "haproxy", 2, 0, 1)
 	var sessions [2]*tls.Conn
@@ -58,8 +59,7 @@ func TestLastBackendKeepsItsSessions(t *testing.T) {
 	}
 }
 
-// TestSlowHandshakes: on a busy machine a TLS handshake may take long, and nothing is
-// wrong.
+// TestSlowHandshakes checks that a slow TLS handshake on a busy host does not fail the check.
 func TestSlowHandshakes(t *testing.T) {
 	for _, takes := range []time.Duration{700 * time.Millisecond, 2500 * time.Millisecond} {
 		t.Run(takes.String(), func(t *testing.T) {
@@ -111,11 +111,11 @@ type apiserver struct {
 	name   string
 	ready  atomic.Bool
 	server *httptest.Server
-	// handshake is how long it takes to begin with TLS.
+	// handshake is the delay before the TLS handshake.
 	handshake atomic.Int64
 }
 
-// slowListener gives connections whose first word comes late.
+// slowListener delays the first data of each connection.
 type slowListener struct {
 	net.Listener
 	s *apiserver
@@ -156,8 +156,8 @@ func newAPIServer(t *testing.T, name string, cert tls.Certificate) *apiserver {
 	return s
 }
 
-// open makes a session through the load balancer, as soon as it listens, and asks
-// which backend serves it. The session stays open.
+// open opens a session once the load balancer listens, and returns its backend. The session stays
+// open.
 func open(ctx context.Context, t *testing.T, addr string, ca []byte) (*tls.Conn, int) {
 	t.Helper()
 	var conn *tls.Conn

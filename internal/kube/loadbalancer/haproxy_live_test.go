@@ -18,8 +18,7 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/apiproxy"
 )
 
-// balancer is one that runs before apiservers of the test's own, and is told which to
-// leave.
+// balancer is a running load balancer in front of fake API servers.
 type balancer struct {
 	Kind
 	ctx     context.Context //nolint:containedctx // the test's
@@ -44,8 +43,8 @@ var inTempDir = map[string]func(k *Kind, dir string){
 	},
 }
 
-// eachKind tests all kinds that are installed. A virtual address has haproxy before it, as the first
-// kind does.
+// eachKind tests all installed kinds. keepalived is covered by haproxy, which runs in front of its
+// virtual IP.
 func eachKind(t *testing.T, test func(t *testing.T, kind string)) {
 	t.Helper()
 	for _, name := range Names() {
@@ -83,7 +82,7 @@ func startBalancer(t *testing.T, kind string, servers int, of ...int) *balancer 
 	return b
 }
 
-// watch runs what checks the apiservers, as in a cluster but quicker.
+// watch runs the API server health checks, with shorter intervals than in a cluster.
 func (b *balancer) watch(t *testing.T) {
 	t.Helper()
 	timing := apiproxy.DefaultTiming
@@ -107,7 +106,7 @@ func (b *balancer) watch(t *testing.T) {
 	<-told // from now on haproxy's own checks have no say
 }
 
-// write gives it a configuration, which it does not read by itself.
+// write writes a configuration without applying it.
 func (b *balancer) write(t *testing.T, c Config) []byte {
 	t.Helper()
 	text, err := b.Render(c)
@@ -128,7 +127,7 @@ func addresses(backends []Backend) []string {
 	return all
 }
 
-// healthLog tells how the health of apiservers changes.
+// healthLog reports changes in the health of the API servers.
 type healthLog struct {
 	slog.Handler
 	seen chan string
@@ -183,13 +182,13 @@ func (b *balancer) apply(t *testing.T, cut bool, of ...int) {
 	b.changes <- addresses(c.Backends)
 }
 
-// open makes a session, and says who serves it.
+// open opens a session and returns its backend.
 func (b *balancer) open(t *testing.T) (*tls.Conn, int) {
 	t.Helper()
 	return open(b.ctx, t, b.at, b.ca)
 }
 
-// serve checks who serves new sessions: these, all of them.
+// serve checks that exactly these backends serve new sessions.
 func (b *balancer) serve(t *testing.T, want ...int) {
 	t.Helper()
 	var got []int
@@ -203,7 +202,7 @@ func (b *balancer) serve(t *testing.T, want ...int) {
 	}
 }
 
-// has checks which backends it has, those on their way out among them.
+// has checks the load balancer's backends, including draining ones.
 func (b *balancer) has(t *testing.T, want ...int) {
 	t.Helper()
 	var got []Backend
@@ -265,7 +264,7 @@ func testBackendThatGoesIsCut(t *testing.T, kind string) {
 	b.apply(t, true, 1) // again is nothing
 }
 
-// TestAddedBackendIsChecked: what is added while haproxy runs is checked as others are.
+// TestAddedBackendIsChecked checks that a backend added at runtime gets health checks.
 func TestAddedBackendIsChecked(t *testing.T) { eachKind(t, testBackendThatCameIsChecked) }
 
 func testBackendThatCameIsChecked(t *testing.T, kind string) {

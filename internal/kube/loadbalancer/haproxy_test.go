@@ -80,7 +80,7 @@ func installed(t *testing.T, kind string) {
 	}
 }
 
-// TestRenderedConfigIsValid lets each kind check what is rendered for it.
+// TestRenderedConfigIsValid runs each load balancer's own check on its configuration.
 func TestRenderedConfigIsValid(t *testing.T) { eachKind(t, testTheyTakeIt) }
 
 func testTheyTakeIt(t *testing.T, name string) {
@@ -108,8 +108,8 @@ func testTheyTakeIt(t *testing.T, name string) {
 	}
 }
 
-// TestHAProxyExposesNoAdminPort: haproxy serves what it is for, and tells and does what it may be asked
-// for by a socket that is its own user's alone, and by no port.
+// TestHAProxyExposesNoAdminPort checks that haproxy's admin interface is a private socket, not a
+// port.
 func TestHAProxyExposesNoAdminPort(t *testing.T) {
 	for name, c := range configs {
 		got, err := renderHAProxy(c)

@@ -21,7 +21,8 @@ func TestNginxGolden(t *testing.T) {
 	}
 }
 
-// TestNginxBackendsAreSet: with other backends a configuration is the one that is rendered of them.
+// TestNginxBackendsAreSet checks that replacing the backends gives the same result as rendering
+// them.
 func TestNginxBackendsAreSet(t *testing.T) {
 	three, err := renderNginx(configs["three"])
 	if err != nil {

@@ -19,7 +19,7 @@ import (
 
 var addrs = []nodespec.AddrRange{{First: netip.MustParseAddr("172.28.0.128"), Last: netip.MustParseAddr("172.28.0.191")}}
 
-// served is a list of Services and, as a watch, one more.
+// served serves a list of Services, and one more through a watch.
 func served(t *testing.T, list, later string) (kubeconfig string) {
 	t.Helper()
 	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -60,7 +60,7 @@ func made(context.Context) error { return nil }
 
 const ofAnother = `,"loadBalancerClass":"example.com/other"`
 
-// fakeCluster counts what is asked of it.
+// fakeCluster counts its calls.
 type fakeCluster struct {
 	state   State
 	fails   int // how many times Apply fails
