@@ -9,13 +9,13 @@ import (
 	"testing"
 )
 
-// TestNodeSourceIsWhole: what is left out of it is missing where a node image is built.
-func TestNodeSourceIsWhole(t *testing.T) {
+// TestNodeSourceIsComplete checks that every kluster package that the agent imports is embedded.
+func TestNodeSourceIsComplete(t *testing.T) {
 	const module = "github.com/kluster-project/kluster/"
 	files := NodeSource()
-	folders := map[string]bool{}
+	dirs := map[string]bool{}
 	for name := range files {
-		folders[path.Dir(name)] = true
+		dirs[path.Dir(name)] = true
 	}
 	for name, text := range files {
 		if !strings.HasSuffix(name, ".go") {
@@ -30,8 +30,8 @@ func TestNodeSourceIsWhole(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if own, ok := strings.CutPrefix(imported, module); ok && !folders[own] {
-				t.Errorf("%s imports %s, which is not there", name, own)
+			if own, ok := strings.CutPrefix(imported, module); ok && !dirs[own] {
+				t.Errorf("%s imports %s, which is not embedded", name, own)
 			}
 		}
 	}

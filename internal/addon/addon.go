@@ -9,8 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"k8s.io/client-go/dynamic"
-
 	"github.com/kluster-project/kluster/internal/addon/addonspec"
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/steps"
@@ -48,7 +46,7 @@ func List(ctx context.Context, env *cluster.Env, cluster string) ([]Info, error)
 	}
 	var have []record
 	if cluster != "" {
-		client, err := dynamicClient(ctx, env, cluster)
+		_, client, err := env.ClientsOf(ctx, cluster)
 		if err != nil {
 			return nil, err
 		}
@@ -80,11 +78,6 @@ func (r record) state() string {
 		return "installed"
 	}
 	return "incomplete"
-}
-
-func dynamicClient(ctx context.Context, env *cluster.Env, cluster string) (dynamic.Interface, error) {
-	_, client, err := env.ClientsOf(ctx, cluster)
-	return client, err
 }
 
 // Install installs add-ons and their dependencies and returns their names. It builds and loads
@@ -162,7 +155,7 @@ func connectJob(ctx context.Context, env *cluster.Env, j *Job, opt Options, node
 // user's custom resources. Images stay on the nodes. Uninstall fails without changes if an add-on
 // is not installed, is required by another or is the pod network.
 func Uninstall(ctx context.Context, env *cluster.Env, opt Options) (err error) {
-	client, err := dynamicClient(ctx, env, opt.Cluster)
+	_, client, err := env.ClientsOf(ctx, opt.Cluster)
 	if err != nil {
 		return err
 	}

@@ -161,39 +161,38 @@ const waitPoll = 200 * time.Millisecond
 // waitFor waits until every object that has a readiness check is ready.
 func waitFor(ctx context.Context, client dynamic.Interface, objects []*unstructured.Unstructured, step status.Step) error {
 	for _, o := range objects {
-		check := readinessChecks[o.GetKind()]
-		if check == nil {
-			continue
-		}
-		if err := waitForOne(ctx, client, o, check, step); err != nil {
+		if err := waitForOne(ctx, client, o, step); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func waitForOne(ctx context.Context, client dynamic.Interface, o *unstructured.Unstructured, check func(*unstructured.Unstructured) string, step status.Step) error {
-	name := o.GetKind() + " " + o.GetName()
+func waitForOne(ctx context.Context, client dynamic.Interface, o *unstructured.Unstructured, step status.Step) error {
+	name, check := o.GetKind()+" "+o.GetName(), readinessChecks[o.GetKind()]
+	if check == nil {
+		return nil
+	}
 	for {
 		var why string
-		bounded, cancel := context.WithTimeout(ctx, cluster.RequestTime)
-		now, err := resource(client, reference(o)).Get(bounded, o.GetName(), metav1.GetOptions{})
-		if err != nil {
+		if now, err := get(ctx, client, reference(o)); err != nil {
 			why = err.Error()
-		} else {
-			why = check(now)
-		}
-		cancel()
-		if why == "" {
+		} else if why = check(now); why == "" {
 			return nil
 		}
 		step.Detail(name + ": " + why)
-		if wait.For(ctx, waitPoll) {
-			continue
+		if !wait.For(ctx, waitPoll) {
+			why = strings.Join(append([]string{why}, unreadyPods(ctx, client, o)...), "; ")
+			return fmt.Errorf("waiting for %s (%s): %w", name, why, context.Cause(ctx))
 		}
-		why = strings.Join(append([]string{why}, unreadyPods(ctx, client, o)...), "; ")
-		return fmt.Errorf("waiting for %s (%s): %w", name, why, context.Cause(ctx))
 	}
+}
+
+// get reads an object once, with the timeout for a single request.
+func get(ctx context.Context, client dynamic.Interface, r objectReference) (*unstructured.Unstructured, error) {
+	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTime)
+	defer cancel()
+	return resource(client, r).Get(ctx, r.Name, metav1.GetOptions{})
 }
 
 // unreadyPods describes the unready pods of o's add-on, on a best-effort basis. The rollback is
@@ -226,8 +225,8 @@ func readyOrSucceeded(pod *corev1.Pod) bool {
 var readinessChecks = map[string]func(*unstructured.Unstructured) string{
 	crdKind:       conditionCheck("Established"),
 	"APIService":  conditionCheck("Available"),
-	"Deployment":  replicasCheck("replicas", "updatedReplicas", "availableReplicas"),
-	"StatefulSet": replicasCheck("replicas", "updatedReplicas", "readyReplicas"),
+	"Deployment":  replicasCheck("updatedReplicas", "availableReplicas"),
+	"StatefulSet": replicasCheck("updatedReplicas", "readyReplicas"),
 	"DaemonSet":   checkDaemonSet,
 }
 
@@ -248,15 +247,9 @@ func conditionCheck(kind string) func(*unstructured.Unstructured) string {
 	}
 }
 
-// observed reports whether the object's controller has observed its latest generation.
-func observed(o *unstructured.Unstructured) bool {
-	at, _, _ := unstructured.NestedInt64(o.Object, "status", "observedGeneration")
-	return at >= o.GetGeneration()
-}
-
-func replicasCheck(wanted string, fields ...string) func(*unstructured.Unstructured) string {
+func replicasCheck(fields ...string) func(*unstructured.Unstructured) string {
 	return func(o *unstructured.Unstructured) string {
-		want, set, _ := unstructured.NestedInt64(o.Object, "spec", wanted)
+		want, set, _ := unstructured.NestedInt64(o.Object, "spec", "replicas")
 		if !set {
 			want = 1
 		}
@@ -270,7 +263,7 @@ func checkDaemonSet(o *unstructured.Unstructured) string {
 }
 
 func checkCounts(o *unstructured.Unstructured, want int64, fields ...string) string {
-	if !observed(o) {
+	if observed, _, _ := unstructured.NestedInt64(o.Object, "status", "observedGeneration"); observed < o.GetGeneration() {
 		return "not observed by its controller yet"
 	}
 	for _, f := range fields {
@@ -283,9 +276,5 @@ func checkCounts(o *unstructured.Unstructured, want int64, fields ...string) str
 
 // resource returns the dynamic client for r's kind and namespace.
 func resource(client dynamic.Interface, r objectReference) dynamic.ResourceInterface {
-	kind := cluster.ResourceOf(r.groupVersionKind())
-	if r.Namespace == "" {
-		return client.Resource(kind)
-	}
-	return client.Resource(kind).Namespace(r.Namespace)
+	return client.Resource(cluster.ResourceOf(r.groupVersionKind())).Namespace(r.Namespace)
 }

@@ -43,7 +43,7 @@ func TestStagesOfAnAddon(t *testing.T) {
 	}
 }
 
-func TestWhatObjectsLack(t *testing.T) {
+func TestReadinessChecks(t *testing.T) {
 	for name, test := range map[string]struct {
 		kind, want   string
 		spec, status map[string]any
@@ -81,7 +81,7 @@ func conditions(kind, is string) map[string]any {
 	}}
 }
 
-func TestObjectsThatANewVersionLacks(t *testing.T) {
+func TestObsoleteObjects(t *testing.T) {
 	ref := func(version, kind, name string) objectReference {
 		return objectReference{APIVersion: version, Kind: kind, Name: name}
 	}
@@ -117,9 +117,9 @@ func TestUninstallOrder(t *testing.T) {
 	}
 }
 
-// TestAddonsFit holds the table of add-ons to that of components: every image is one
+// TestAddonsAreCompatible holds the table of add-ons to that of components: every image is one
 // that nodes have or that can be brought, every file is of a module graph.
-func TestAddonsFit(t *testing.T) {
+func TestAddonsAreCompatible(t *testing.T) {
 	table, err := addonspec.Load()
 	if err != nil {
 		t.Fatal(err)
@@ -156,8 +156,8 @@ func TestAddonsFit(t *testing.T) {
 	}
 }
 
-// TestOthersObjectsAreLeftAlone refuses an add-on whose objects somebody else has made.
-func TestOthersObjectsAreLeftAlone(t *testing.T) {
+// TestForeignObjectsAreNotOverwritten refuses an add-on whose objects somebody else has made.
+func TestForeignObjectsAreNotOverwritten(t *testing.T) {
 	own, others := object("v1", "Namespace", "own"), object("v1", "Namespace", "others")
 	own.SetLabels(map[string]string{addonLabel: "a"})
 	client := dynamicfake.NewSimpleDynamicClient(runtime.NewScheme(), own.DeepCopy(), others.DeepCopy())

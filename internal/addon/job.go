@@ -11,6 +11,7 @@ import (
 	"github.com/kluster-project/kluster/internal/addon/addonspec"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/load"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/build"
@@ -59,6 +60,14 @@ func (j *Job) ModuleFiles() []build.ModuleFile {
 	return moduleFilesOf(addonspec.ArtifactsOf(j.All).Files)
 }
 
+func moduleFilesOf(files []addonspec.File) []build.ModuleFile {
+	var out []build.ModuleFile
+	for _, f := range files {
+		out = append(out, build.ModuleFile(f))
+	}
+	return out
+}
+
 // Close releases the build cache.
 func (j *Job) Close() {
 	if j != nil {
@@ -67,13 +76,21 @@ func (j *Job) Close() {
 }
 
 // Prepare fetches the manifests and the images in refs. It does not modify the cluster.
-func (j *Job) Prepare(ctx context.Context, refs []string, step status.Step) (err error) {
-	if j.release, err = cache.UseCache(ctx, j.env.CacheDir); err != nil {
-		j.release = func() {}
+func (j *Job) Prepare(ctx context.Context, refs []string, step status.Step) error {
+	release, err := cache.UseCache(ctx, j.env.CacheDir)
+	if err != nil {
+		return err
+	}
+	j.release = release
+	if len(j.All) == 0 {
+		return nil
+	}
+	opts, err := nodeimages.BuildOptions(ctx, j.env, step)
+	if err != nil {
 		return err
 	}
 	for _, a := range j.All {
-		texts, err := addonFiles(ctx, j.env, a.Files, step)
+		texts, err := build.ModuleFiles(ctx, moduleFilesOf(a.Files), opts)
 		if err != nil {
 			return fmt.Errorf("fetching manifests for %s: %w", a.Name, err)
 		}
@@ -82,7 +99,7 @@ func (j *Job) Prepare(ctx context.Context, refs []string, step status.Step) (err
 	if len(refs) == 0 {
 		return nil
 	}
-	if j.images, err = addonImages(ctx, j.env, refs, step); err != nil {
+	if j.images, err = build.OnDemand(ctx, refs, opts); err != nil {
 		return fmt.Errorf("preparing add-on images: %w", err)
 	}
 	for _, img := range j.images.Images() { // a substitute image has a different tag
@@ -93,10 +110,8 @@ func (j *Job) Prepare(ctx context.Context, refs []string, step status.Step) (err
 
 // render returns the objects of the i-th add-on, labeled with its name.
 func (j *Job) render(i int, v addonspec.Values) ([]*unstructured.Unstructured, error) {
-	images := maps.Clone(v.Images)
-	if images == nil {
-		images = map[string]string{}
-	}
+	images := map[string]string{}
+	maps.Copy(images, v.Images)
 	maps.Copy(images, j.named)
 	v.Images = images
 	objects, err := j.All[i].Render(v, j.files[i])

@@ -99,7 +99,7 @@ func pendingPod(name, addon string) *unstructured.Unstructured {
 	return o
 }
 
-func TestPodsKnowTheirAddon(t *testing.T) {
+func TestPodsHaveTheAddonLabel(t *testing.T) {
 	o := object("apps/v1", "Deployment", "d")
 	o.Object["spec"] = map[string]any{"template": map[string]any{"metadata": map[string]any{"labels": map[string]any{"app": "d"}}, "spec": map[string]any{}}}
 	if err := setAddonLabel(o, "x"); err != nil {
@@ -111,7 +111,7 @@ func TestPodsKnowTheirAddon(t *testing.T) {
 	}
 }
 
-func TestFailedInstallIsTakenBack(t *testing.T) {
+func TestFailedInstallIsRolledBack(t *testing.T) {
 	client := clustertest.Applying(t, "api")
 	for name, of := range map[string]string{"stuck": "x", "another": "y"} {
 		if err := client.Tracker().Create(cluster.Pods, pendingPod(name, of), "ns"); err != nil {
@@ -130,8 +130,8 @@ func TestFailedInstallIsTakenBack(t *testing.T) {
 	}
 }
 
-// TestFailedUpgradeStays checks that a failed reinstall keeps the existing add-on.
-func TestFailedUpgradeStays(t *testing.T) {
+// TestFailedUpgradeIsNotRolledBack checks that a failed reinstall keeps the existing add-on.
+func TestFailedUpgradeIsNotRolledBack(t *testing.T) {
 	client := clustertest.Applying(t, "api")
 	if err := jobOf(t, client, "Secret a").Install(t.Context(), addonspec.Values{}, status.Discard); err != nil {
 		t.Fatal(err)

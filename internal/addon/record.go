@@ -184,9 +184,7 @@ func remove(ctx context.Context, client dynamic.Interface, stages [][]objectRefe
 
 func waitGone(ctx context.Context, client dynamic.Interface, o objectReference, step status.Step) error {
 	for {
-		bounded, cancel := context.WithTimeout(ctx, cluster.RequestTime)
-		_, err := resource(client, o).Get(bounded, o.Name, metav1.GetOptions{})
-		cancel()
+		_, err := get(ctx, client, o)
 		if apierrors.IsNotFound(err) {
 			return nil
 		}

@@ -11,8 +11,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// TestAddonOfARuntime checks that an add-on is rejected if its RuntimeClass is missing.
-func TestAddonOfARuntime(t *testing.T) {
+// TestAddonRequiresOCIRuntime checks that an add-on is rejected if its RuntimeClass is missing.
+func TestAddonRequiresOCIRuntime(t *testing.T) {
 	class := &nodev1.RuntimeClass{ObjectMeta: metav1.ObjectMeta{Name: "gvisor"}, Handler: "runsc"}
 	j := &Job{All: []addonspec.Addon{{Name: "traefik"}, {Name: "gvisor", OCIRuntime: "runsc"}}}
 	if err := j.checkRuntime(t.Context(), fake.NewClientset(class)); err != nil {

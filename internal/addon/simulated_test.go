@@ -13,7 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 )
 
-func TestWaitCountsSimulatedNodesThatTakePods(t *testing.T) {
+func TestWaitCountsSchedulableSimulatedNodes(t *testing.T) {
 	node := func(name, kind string, ready corev1.ConditionStatus, taints ...corev1.Taint) *corev1.Node {
 		return &corev1.Node{
 			ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"type": kind}},

@@ -46,7 +46,7 @@ func (r *registry) held(t *testing.T) []provider.Node {
 	return nodes
 }
 
-func TestRegistryIsMadeOnce(t *testing.T) {
+func TestRegistryIsCreatedOnce(t *testing.T) {
 	p, r := withRegistry(t, "sha256:1")
 	if err := r.ensure(t.Context()); err != nil {
 		t.Fatal(err)
@@ -145,7 +145,7 @@ func TestRegistryThatIsInterrupted(t *testing.T) {
 	}
 }
 
-func TestNodesAskTheRegistry(t *testing.T) {
+func TestNodesUseTheRegistryAsMirror(t *testing.T) {
 	p, r := withRegistry(t, "sha256:1")
 	const file = nodespec.MirrorsDir + "/10-cluster.json"
 	commands := map[string]string{}
@@ -214,7 +214,7 @@ func TestRegistryAddresses(t *testing.T) {
 	}
 }
 
-func TestEnsureRegistryOfNoCluster(t *testing.T) {
+func TestEnsureRegistryWithMissingCluster(t *testing.T) {
 	err := EnsureRegistry(t.Context(), clustertest.Env(t, clustertest.Engine(t)), "none")
 	var missing *cluster.NotFoundError
 	if !errors.As(err, &missing) {

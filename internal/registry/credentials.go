@@ -98,11 +98,11 @@ func SetCredentials(ctx context.Context, env *cluster.Env, name string, registri
 		return nil, err
 	}
 	for key, auth := range given {
-		if auths[key], err = json.Marshal(auth); err != nil {
-			return nil, fmt.Errorf("encoding the credentials for %s: %w", key, err)
-		}
+		auths[key] = encode.JSON(auth)
 	}
-	return registries, writeSecrets(ctx, env, nodes, had, auths)
+	return registries, eachNode(ctx, nodes, func(ctx context.Context, n provider.Node) error {
+		return env.PutFiles(ctx, n, had[n.Name].with(auths))
+	})
 }
 
 // secretsFile is a node's credentials file. It preserves any fields that the user added.
@@ -137,27 +137,11 @@ func parseSecretsFile(text []byte) (s secretsFile, err error) {
 }
 
 // with returns the file with auths replaced and all other fields unchanged.
-func (s secretsFile) with(auths map[string]json.RawMessage) (nodespec.File, error) {
-	fields := maps.Clone(s.fields)
-	if fields == nil {
-		fields = map[string]json.RawMessage{}
-	}
-	var err error
-	if fields["auths"], err = json.Marshal(auths); err != nil {
-		return nodespec.File{}, err
-	}
-	text, err := json.Marshal(fields)
-	return nodespec.File{Path: cluster.PullSecrets, Mode: 0o600, Data: text}, err
-}
-
-func writeSecrets(ctx context.Context, env *cluster.Env, nodes []provider.Node, had map[string]secretsFile, auths map[string]json.RawMessage) error {
-	return eachNode(ctx, nodes, func(ctx context.Context, n provider.Node) error {
-		file, err := had[n.Name].with(auths)
-		if err != nil {
-			return fmt.Errorf("encoding the credentials for %s: %w", n.Name, err)
-		}
-		return env.PutFiles(ctx, n, file)
-	})
+func (s secretsFile) with(auths map[string]json.RawMessage) nodespec.File {
+	fields := map[string]json.RawMessage{}
+	maps.Copy(fields, s.fields)
+	fields["auths"] = encode.JSON(auths)
+	return nodespec.File{Path: cluster.PullSecrets, Mode: 0o600, Data: encode.JSON(fields)}
 }
 
 // whyUnusable returns the reason the kubelet cannot use c, or "" if it can.

@@ -16,9 +16,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// TestCredentialsOfAClusterThatThereIs: named ones are added, and all that there are
+// TestCredentialsOfExistingCluster: named ones are added, and all that there are
 // renewed.
-func TestCredentialsOfAClusterThatThereIs(t *testing.T) {
+func TestCredentialsOfExistingCluster(t *testing.T) {
 	p := clustertest.EngineWith(t, "var/lib/kubelet/none")
 	clustertest.Running(t, p, "c")
 	env := clustertest.Env(t, p)

@@ -1,4 +1,5 @@
-// Package registry connects clusters to the local registry, to pull-through caches and to private registries.
+// Package registry connects clusters to the local registry, to pull-through caches and to private
+// registries.
 package registry
 
 import (
@@ -155,7 +156,7 @@ func Disconnect(ctx context.Context, env *cluster.Env, cluster string, names []s
 // be retried. On a shared network the registry stays attached for the other clusters.
 func disconnectRegistry(ctx context.Context, env *cluster.Env, name string, s registryserver.Spec, nodes []provider.Node) error {
 	if !s.IsCache() {
-		if err := unannounceRegistry(ctx, env, name); err != nil {
+		if err := deleteHostingConfigMap(ctx, env, name); err != nil {
 			return err
 		}
 		if err := closeRegistrySockets(ctx, env, s, nodes); err != nil {
@@ -168,7 +169,7 @@ func disconnectRegistry(ctx context.Context, env *cluster.Env, name string, s re
 	return Servers(env).Disconnect(ctx, s, name)
 }
 
-func unannounceRegistry(ctx context.Context, env *cluster.Env, name string) error {
+func deleteHostingConfigMap(ctx context.Context, env *cluster.Env, name string) error {
 	_, client, err := env.ClientsOf(ctx, name)
 	if err != nil {
 		return err
@@ -235,7 +236,8 @@ func Servers(env *cluster.Env) *registryserver.Manager {
 }
 
 // ServerImage returns a function that finds a node image containing the registry binary, trying
-// prefer first. If no such image exists, it builds one like prefer so that the two share layers.
+// the image prefer first. If there is none, it builds one with the same Kubernetes version and
+// runtimes as prefer, so that the two share layers.
 func ServerImage(env *cluster.Env, prefer string, to status.Reporter) func(context.Context) (string, error) {
 	return func(ctx context.Context) (ref string, err error) {
 		held, err := nodeimages.List(ctx, env)

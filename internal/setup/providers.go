@@ -40,9 +40,9 @@ func (t Target) InHostCluster() (bool, error) {
 	return chosen == kubernetes.Name || t.HostContext != "", nil
 }
 
-// builderTime is the timeout for connecting to the local container engine when the target is a host
-// cluster. It is short because most commands do not need the engine.
-const builderTime = 5 * time.Second
+// builderTimeout is the timeout for connecting to the local container engine when the target is a
+// host cluster. It is short because most commands do not need the engine.
+const builderTimeout = 5 * time.Second
 
 // Connect returns the provider for the target. engine connects to the local container engine.
 func (t Target) Connect(ctx context.Context, to status.Reporter, engine func(context.Context) (provider.Provider, error)) (provider.Provider, error) {
@@ -54,7 +54,7 @@ func (t Target) Connect(ctx context.Context, to status.Reporter, engine func(con
 		return engine(ctx)
 	}
 	opt := kubernetes.Options{Context: t.HostContext, Credentials: docker.Credentials, Published: Images(), Reporter: to}
-	brief, cancel := context.WithTimeout(ctx, builderTime)
+	brief, cancel := context.WithTimeout(ctx, builderTimeout)
 	defer cancel()
 	opt.Builder, _ = engine(brief) // commands that need the builder report that it is missing
 	return connect(ctx, func(ctx context.Context) (provider.Provider, error) { return kubernetes.New(ctx, opt) })

@@ -22,9 +22,9 @@ import (
 	"github.com/kluster-project/kluster/provider/docker"
 )
 
-// connectTime is the timeout for the first request to the provider. A container engine that is
+// connectTimeout is the timeout for the first request to the provider. A container engine that is
 // starting or hung accepts connections but does not respond.
-const connectTime = 20 * time.Second
+const connectTimeout = 20 * time.Second
 
 // Connect connects to the container engine. It returns provider.ErrUnavailable if the engine does
 // not respond in time.
@@ -33,8 +33,8 @@ func Connect(ctx context.Context) (provider.Provider, error) {
 }
 
 func connect(ctx context.Context, to func(context.Context) (provider.Provider, error)) (provider.Provider, error) {
-	timedOut := fmt.Errorf("%w: no response within %v", provider.ErrUnavailable, connectTime)
-	ctx, cancel := context.WithTimeoutCause(ctx, connectTime, timedOut)
+	timedOut := fmt.Errorf("%w: no response within %v", provider.ErrUnavailable, connectTimeout)
+	ctx, cancel := context.WithTimeoutCause(ctx, connectTimeout, timedOut)
 	defer cancel()
 	p, err := to(ctx)
 	switch {

@@ -27,8 +27,8 @@ func TestConnectGivesUpOnASilentEngine(t *testing.T) {
 	})
 }
 
-// TestProgramOfOthers checks that users of the Go API find the kluster binary in PATH.
-func TestProgramOfOthers(t *testing.T) {
+// TestBinaryLookupFromAnotherProcess checks that users of the Go API find the kluster binary in PATH.
+func TestBinaryLookupFromAnotherProcess(t *testing.T) {
 	dir := t.TempDir()
 	want := filepath.Join(dir, "kluster")
 	if err := os.WriteFile(want, []byte("#!/bin/sh\n"), 0o700); err != nil {

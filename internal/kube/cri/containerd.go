@@ -1,7 +1,6 @@
 package cri
 
 import (
-	_ "embed" // of scripts
 	"maps"
 	"slices"
 
@@ -9,15 +8,6 @@ import (
 )
 
 const containerdSocket = "unix:///run/containerd/containerd.sock"
-
-//go:embed fill/containerd.sh
-var fillContainerd string
-
-//go:embed read/containerd.sh
-var readContainerd string
-
-//go:embed load/containerd.sh
-var holdsContainerd string
 
 var containerd = Runtime{
 	Name:         "containerd",
@@ -28,17 +18,17 @@ var containerd = Runtime{
 	Configure:    configureContainerd,
 	TakesPatches: true,
 	DefaultSpec:  []string{"ctr", "oci", "spec"},
-	Holds:        script(holdsContainerd),
+	Holds:        script("load/containerd.sh"),
 	Load:         []string{"kluster-containerd"},
 	Import:       []string{"ctr", "-n", "k8s.io", "images", "import", "-"},
 	Pin:          []string{"sh", "-ec", `for image; do ctr -n k8s.io images label "$image" io.cri-containerd.pinned=pinned; done`, "sh"},
-	Read:         readContainerd,
+	Read:         scriptText("read/containerd.sh"),
 	Debug:        []string{"crictl", "--runtime-endpoint", containerdSocket},
 	Mirrors:      Mirrors{Files: containerdMirrors, Glob: containerdHosts + "/*/hosts.toml"},
 	StateDir:     "/var/lib/containerd",
 	Volumes:      []string{"/var/lib/containerd"},
 	Store: Store{
-		Fill: fillContainerd,
+		Fill: scriptText("fill/containerd.sh"),
 		Parts: []string{
 			"io.containerd.metadata.v1.bolt", "io.containerd.content.v1.content", "io.containerd.snapshotter.v1.overlayfs",
 		},
@@ -102,8 +92,8 @@ func handlers(s Settings) tomlTree {
 			return o.Sandbox.handler()
 		}
 		options := tomlTree{"SystemdCgroup": s.CgroupVersion == 2}
-		if called := s.calledByContainerd(o); called != runc.Program {
-			options["BinaryName"] = called
+		if binary := o.binary(s.LacksCaps); binary != runc.Binary { // containerd has settings for the other restrictions
+			options["BinaryName"] = binary
 		}
 		h := tomlTree{"runtime_type": "io.containerd.runc.v2", "options": options}
 		if s.BaseSpec != "" {

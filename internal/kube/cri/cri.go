@@ -4,6 +4,8 @@
 package cri
 
 import (
+	"cmp"
+	"embed"
 	"fmt"
 	"slices"
 	"strings"
@@ -148,16 +150,14 @@ var drivers = map[int]string{1: "cgroupfs", 2: "systemd"}
 
 var table = []Runtime{containerd, dockerd, crio}
 
-// past are the runtimes that only older Kubernetes versions support.
-var past = []Runtime{dockershim}
+// legacy are the runtimes that only older Kubernetes versions support.
+var legacy = []Runtime{dockershim}
 
-func known() []Runtime { return slices.Concat(table, past) }
+func known() []Runtime { return slices.Concat(table, legacy) }
 
 // Get returns the runtime with the given name, or the default runtime for "".
 func Get(name string) (Runtime, error) {
-	if name == "" {
-		name = Default
-	}
+	name = cmp.Or(name, Default)
 	all := known()
 	i := slices.IndexFunc(all, func(r Runtime) bool { return r.Name == name })
 	if i < 0 {
@@ -218,7 +218,7 @@ type Settings struct {
 	// LacksCaps is true if the node lacks some of the kernel's capabilities. Runtimes request all
 	// of them for privileged containers, so they need the OCI shim.
 	LacksCaps bool
-	// Untuned leaves the runtime's defaults wherever the node works with them.
+	// Untuned keeps the runtime's default settings, except for those that a node cannot work with.
 	Untuned bool
 	// BaseSpec is the path of the base OCI spec for containers, or "" for the runtime's default.
 	// Hook is an optional command to run after a container is created. Each runtime supports only
@@ -237,8 +237,20 @@ type Settings struct {
 // request.
 func (s Settings) restricted() bool { return s.RestrictOOM || s.NoHugetlb || s.LacksCaps }
 
-// script returns the command line that runs a shell script.
-func script(text string) []string { return []string{"sh", "-c", text} }
+//go:embed fill load read
+var scripts embed.FS
+
+// scriptText returns an embedded shell script. A wrong name panics when the package is initialized.
+func scriptText(name string) string {
+	text, err := scripts.ReadFile(name)
+	if err != nil {
+		panic(err)
+	}
+	return string(text)
+}
+
+// script returns the command line that runs an embedded shell script.
+func script(name string) []string { return []string{"sh", "-c", scriptText(name)} }
 
 // crictlFile returns the crictl configuration for a CRI socket.
 func crictlFile(socket string) nodespec.File {

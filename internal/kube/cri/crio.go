@@ -1,7 +1,6 @@
 package cri
 
 import (
-	_ "embed" // of scripts
 	"path"
 	"slices"
 
@@ -11,18 +10,6 @@ import (
 
 const crioSocket = "unix:///var/run/crio/crio.sock"
 
-//go:embed fill/crio.sh
-var fillCRIO string
-
-//go:embed read/crio.sh
-var readCRIO string
-
-//go:embed load/crio.sh
-var holdsCRIO string
-
-//go:embed load/crio-import.sh
-var loadCRIO string
-
 var crio = Runtime{
 	Name:      "cri-o",
 	Reports:   "cri-o",
@@ -30,16 +17,16 @@ var crio = Runtime{
 	Units:     []string{"crio.service"},
 	LogUnits:  []string{"crio.service"},
 	Configure: configureCRIO,
-	Holds:     script(holdsCRIO),
-	Load:      script(loadCRIO),
-	Read:      readCRIO,
+	Holds:     script("load/crio.sh"),
+	Load:      script("load/crio-import.sh"),
+	Read:      scriptText("read/crio.sh"),
 	Debug:     []string{"crictl", "--runtime-endpoint", crioSocket},
 	Mirrors:   Mirrors{Files: crioMirrors},
 	StateDir:  crioStorage,
 	Volumes:   []string{"/var/lib/containers"},
 	StateAt:   crioStateAt,
 	Store: Store{
-		Fill:    fillCRIO,
+		Fill:    scriptText("fill/crio.sh"),
 		Parts:   []string{"overlay", "overlay-images", "overlay-layers", "storage.lock"},
 		Copied:  []string{"overlay", "overlay-layers", "overlay-images"},
 		InPlace: true,
@@ -57,7 +44,7 @@ const (
 )
 
 func configureCRIO(s Settings) ([]nodespec.File, error) {
-	conf, err := patchedText(tomlTree{"crio": tomlTree{
+	conf, err := encodeTOML(tomlTree{"crio": tomlTree{
 		"root": crioStorage, "runroot": crioRun, "storage_driver": "overlay",
 		"log_dir": "/var/log/crio/pods",
 		// Stop CRI-O from wiping images. Killing a node loses no data in the page cache, and a new
@@ -67,11 +54,11 @@ func configureCRIO(s Settings) ([]nodespec.File, error) {
 		"runtime": crioRuntime(s),
 		"image":   crioImage(s),
 		"network": tomlTree{"network_dir": "/etc/cni/net.d", "plugin_dirs": []any{"/opt/cni/bin"}},
-	}}, s.Patches, s.JSONPatches)
+	}})
 	if err != nil {
 		return nil, err
 	}
-	storage, err := patchedText(crioStores(s), nil, nil)
+	storage, err := encodeTOML(crioStores(s))
 	if err != nil {
 		return nil, err
 	}
@@ -110,7 +97,7 @@ func crioRuntime(s Settings) tomlTree {
 	handler := func(o OCI) tomlTree {
 		// Run conmon in the pod's cgroup, since systemd may not be available to create another one.
 		return tomlTree{
-			"runtime_path": s.program(o), "runtime_type": "oci", "runtime_root": "/run/" + o.Name,
+			"runtime_path": o.binary(s.restricted()), "runtime_type": "oci", "runtime_root": "/run/" + o.Name,
 			"monitor_path": "/usr/bin/conmon", "monitor_cgroup": "pod",
 		}
 	}

@@ -1,25 +1,11 @@
 package cri
 
 import (
-	_ "embed" // of scripts
-
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
 const dockerdSocket = "unix:///run/cri-dockerd.sock"
-
-//go:embed fill/dockerd.sh
-var fillDockerd string
-
-//go:embed read/dockerd.sh
-var readDockerd string
-
-//go:embed load/dockerd.sh
-var holdsDockerd string
-
-//go:embed load/dockerd-import.sh
-var loadDockerd string
 
 // mirrorsUnit runs the proxy that forwards pulls to registry mirrors; see nodeagent/mirrors.
 const mirrorsUnit = "kluster-mirrors.service"
@@ -33,16 +19,16 @@ var dockerd = Runtime{
 	Units:     []string{"containerd.service", mirrorsUnit, "docker.service", "cri-docker.service"},
 	LogUnits:  []string{mirrorsUnit, "docker.service", "cri-docker.service"},
 	Configure: configureDockerd,
-	Holds:     script(holdsDockerd),
+	Holds:     script("load/dockerd.sh"),
 	Load:      []string{"kluster-node", "docker-load"},
-	Import:    script(loadDockerd),
-	Read:      readDockerd,
+	Import:    script("load/dockerd-import.sh"),
+	Read:      scriptText("read/dockerd.sh"),
 	Debug:     []string{"crictl", "--runtime-endpoint", dockerdSocket},
 	StateDir:  "/var/lib/docker",
 	// containerd keeps the state of Docker's containers.
 	Volumes: []string{"/var/lib/docker", "/var/lib/containerd"},
 	Store: Store{
-		Fill:   fillDockerd,
+		Fill:   scriptText("fill/dockerd.sh"),
 		Parts:  []string{"overlay2", "image/overlay2"},
 		Layers: "overlay2",
 		Inner:  "diff",
@@ -71,7 +57,7 @@ func configureDockerd(s Settings) ([]nodespec.File, error) {
 func engineFiles(s Settings) []nodespec.File {
 	runtimes := map[string]any{}
 	for _, o := range s.allOCI() {
-		runtimes[dockerRuntime(o)] = map[string]string{"path": s.program(o)}
+		runtimes[dockerRuntime(o)] = map[string]string{"path": o.binary(s.restricted())}
 	}
 	text := encode.Indented(map[string]any{
 		"data-root": "/var/lib/docker", "storage-driver": "overlay2", "log-driver": "json-file",

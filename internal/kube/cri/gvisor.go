@@ -2,12 +2,12 @@ package cri
 
 import "strconv"
 
-const runscProgram = "/usr/local/sbin/runsc"
+const runscBinary = "/usr/local/sbin/runsc"
 
-var runsc = OCI{Name: "runsc", Program: runscProgram, Sandbox: &Sandbox{
+var runsc = OCI{Name: "runsc", Binary: runscBinary, Sandbox: &Sandbox{
 	Class: "gvisor", Type: "io.containerd.runsc.v1", File: "/etc/containerd/runsc.toml",
 	Config: func(s Settings) tomlTree {
 		systemd := strconv.FormatBool(s.CgroupVersion == 2)
-		return tomlTree{"binary_name": runscProgram, "runsc_config": tomlTree{"systemd-cgroup": systemd}}
+		return tomlTree{"binary_name": runscBinary, "runsc_config": tomlTree{"systemd-cgroup": systemd}}
 	},
 }}

@@ -8,8 +8,8 @@ import (
 
 const registryV1 = "[plugins.'" + pluginImages + "'.registry"
 
-// TestRegistriesAsContainerd1HadThem: what people copy from guides works with containerd 2.
-func TestRegistriesAsContainerd1HadThem(t *testing.T) {
+// TestContainerd1RegistrySettings: what people copy from guides works with containerd 2.
+func TestContainerd1RegistrySettings(t *testing.T) {
 	for name, tt := range map[string]struct {
 		patch string
 		want  map[string]string

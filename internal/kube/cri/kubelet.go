@@ -1,10 +1,6 @@
 package cri
 
-import (
-	"fmt"
-
-	"sigs.k8s.io/yaml"
-)
+import "sigs.k8s.io/yaml"
 
 // KubeletDropIn returns a kubelet drop-in with the feature gates that the runtime requires in a
 // Kubernetes version ("v1.36.3"), or nil if it requires none.
@@ -13,11 +9,7 @@ func (r Runtime) KubeletDropIn(kubernetes string) ([]byte, error) {
 	if len(gates) == 0 {
 		return nil, nil
 	}
-	text, err := yaml.Marshal(map[string]any{
+	return yaml.Marshal(map[string]any{
 		"apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration", "featureGates": gates,
 	})
-	if err != nil {
-		return nil, fmt.Errorf("encoding the kubelet's feature gates for %s: %w", r.Name, err)
-	}
-	return text, nil
 }

@@ -54,7 +54,8 @@ func ParseEndpoint(text string) (Endpoint, error) {
 	}, nil
 }
 
-func endpoints(m nodespec.Mirror) ([]Endpoint, error) {
+// Endpoints parses the URLs of a mirror.
+func Endpoints(m nodespec.Mirror) ([]Endpoint, error) {
 	var all []Endpoint
 	for _, text := range m.Endpoints {
 		e, err := ParseEndpoint(text)
@@ -74,7 +75,7 @@ const containerdHosts = "/etc/containerd/certs.d"
 func containerdMirrors(list []nodespec.Mirror) ([]nodespec.File, error) {
 	var files []nodespec.File
 	for _, m := range list {
-		all, err := endpoints(m)
+		all, err := Endpoints(m)
 		if err != nil {
 			return nil, err
 		}
@@ -95,7 +96,7 @@ func containerdMirrors(list []nodespec.Mirror) ([]nodespec.File, error) {
 func crioMirrors(list []nodespec.Mirror) ([]nodespec.File, error) {
 	text := Mark
 	for _, m := range list {
-		all, err := endpoints(m)
+		all, err := Endpoints(m)
 		if err != nil {
 			return nil, err
 		}

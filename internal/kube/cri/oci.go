@@ -8,9 +8,9 @@ import (
 
 // OCI describes an OCI runtime, such as runc.
 type OCI struct {
-	// Name identifies the runtime in configuration files. Program is the path of its binary on a
+	// Name identifies the runtime in configuration files. Binary is the path of its executable on a
 	// node.
-	Name, Program string
+	Name, Binary string
 	// Shim is the path of a wrapper that drops settings that the node cannot apply, for container
 	// runtimes that cannot be configured to omit them. It is empty for a Sandbox.
 	Shim string
@@ -35,16 +35,16 @@ type Sandbox struct {
 	KVM bool
 }
 
-var runc = OCI{Name: "runc", Program: "/usr/local/sbin/runc", Shim: "/usr/local/sbin/kluster-oci"}
+var runc = OCI{Name: "runc", Binary: "/usr/local/sbin/runc", Shim: "/usr/local/sbin/kluster-oci"}
 
 // ociTable lists the OCI runtimes, the default first.
 var ociTable = []OCI{
 	runc,
 	// Debian 12's crun only accepts spec version 1.0. Newer versions only add fields.
-	{Name: "crun", Program: "/usr/bin/crun", Shim: "/usr/local/sbin/kluster-oci-crun", Spec: "1.0.2"},
+	{Name: "crun", Binary: "/usr/bin/crun", Shim: "/usr/local/sbin/kluster-oci-crun", Spec: "1.0.2"},
 	runsc,
 	// Kata uses Cloud Hypervisor, which unlike QEMU does not need the host's vhost devices.
-	{Name: "kata", Program: "/usr/local/bin/containerd-shim-kata-v2", Sandbox: &Sandbox{
+	{Name: "kata", Binary: "/usr/local/bin/containerd-shim-kata-v2", Sandbox: &Sandbox{
 		Class: "kata", Type: "io.containerd.kata.v2", File: "/etc/kata-containers/configuration.toml", KVM: true,
 	}},
 }
@@ -92,13 +92,13 @@ func Together(runtime, oci string) error {
 	if unknown != nil || unknownOCI != nil || r.Runs(o) {
 		return nil
 	}
-	var fitting []string
+	var supported []string
 	for _, other := range table {
 		if other.Runs(o) {
-			fitting = append(fitting, other.Name)
+			supported = append(supported, other.Name)
 		}
 	}
-	return fmt.Errorf("OCI runtime %s requires %s and does not work with %s", o.Name, strings.Join(fitting, ", "), r.Name)
+	return fmt.Errorf("OCI runtime %s requires %s and does not work with %s", o.Name, strings.Join(supported, ", "), r.Name)
 }
 
 // allOCI returns the node's OCI runtimes, defaulting to runc.
@@ -111,28 +111,11 @@ func (s Settings) allOCI() []OCI {
 
 func (s Settings) defaultOCI() OCI { return s.allOCI()[0] }
 
-// program returns the binary for a container runtime that cannot be configured for the node's
-// restrictions.
-func (s Settings) program(o OCI) string {
-	if s.restricted() {
+// binary returns the path that a container runtime must execute. restricted is true if the node has
+// restrictions that the container runtime cannot be configured for, so that the shim must apply them.
+func (o OCI) binary(restricted bool) string {
+	if restricted || o.Spec != "" {
 		return o.Shim
 	}
-	return o.called()
-}
-
-// calledByContainerd returns the binary for containerd, which can be configured for every
-// restriction except missing capabilities.
-func (s Settings) calledByContainerd(o OCI) string {
-	if s.LacksCaps {
-		return o.Shim
-	}
-	return o.called()
-}
-
-// called returns the binary to use when no node restriction requires the shim.
-func (o OCI) called() string {
-	if o.Spec != "" {
-		return o.Shim
-	}
-	return o.Program
+	return o.Binary
 }

@@ -33,20 +33,9 @@ func patched(base tomlTree, merges, jsonPatches []string) (tomlTree, error) {
 	return base, nil
 }
 
-// patchedText is like patched, but returns encoded TOML.
-func patchedText(base tomlTree, merges, jsonPatches []string) ([]byte, error) {
-	tree, err := patched(base, merges, jsonPatches)
-	if err != nil {
-		return nil, err
-	}
-	return encodeTOML(tree)
-}
-
 func encodeTOML(tree tomlTree) ([]byte, error) {
 	var out bytes.Buffer
-	enc := toml.NewEncoder(&out)
-	enc.SetIndentTables(true)
-	if err := enc.Encode(tree); err != nil {
+	if err := toml.NewEncoder(&out).SetIndentTables(true).Encode(tree); err != nil {
 		return nil, fmt.Errorf("encoding runtime configuration: %w", err)
 	}
 	return out.Bytes(), nil

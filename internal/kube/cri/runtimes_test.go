@@ -22,7 +22,7 @@ func files(t *testing.T, r Runtime, s Settings) map[string]string {
 	return all
 }
 
-func TestEveryRuntimeTellsCrictl(t *testing.T) {
+func TestEveryRuntimeConfiguresCrictl(t *testing.T) {
 	for _, r := range known() {
 		if text := files(t, r, Settings{CgroupVersion: 2})["/etc/crictl.yaml"]; !strings.Contains(text, "runtime-endpoint: "+r.Socket+"\n") {
 			t.Errorf("%s: crictl.yaml is %q", r.Name, text)
@@ -148,7 +148,7 @@ func TestCRIOHook(t *testing.T) {
 	}
 }
 
-func TestVolumesOfSeveral(t *testing.T) {
+func TestVolumesOfSeveralRuntimes(t *testing.T) {
 	if diff := cmp.Diff([]string{"/var/lib/containerd", "/var/lib/docker"}, Volumes("containerd", "cri-dockerd")); diff != "" {
 		t.Error(diff)
 	}
@@ -156,7 +156,7 @@ func TestVolumesOfSeveral(t *testing.T) {
 
 func TestGetOCI(t *testing.T) {
 	for _, name := range append(OCINames(), "") {
-		if o, err := GetOCI(name); err != nil || o.Program == "" || (o.Shim == "") != (o.Sandbox != nil) {
+		if o, err := GetOCI(name); err != nil || o.Binary == "" || (o.Shim == "") != (o.Sandbox != nil) {
 			t.Errorf("%q: %v, %v", name, o, err)
 		}
 	}

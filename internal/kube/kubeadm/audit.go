@@ -45,31 +45,25 @@ var auditPolicy = object{
 	},
 }
 
-// hostFolder is a node directory that is mounted into kube-apiserver at the same path.
-type hostFolder struct {
-	name, path string
-	readOnly   bool
-	pathType   string
+// apiServerVolumes mount the node directories that kluster's kube-apiserver flags refer to.
+var apiServerVolumes = []object{
+	{"name": "kluster-policies", "hostPath": PolicyDir, "mountPath": PolicyDir, "readOnly": true, "pathType": "Directory"},
+	{"name": "kluster-audit", "hostPath": AuditDir, "mountPath": AuditDir, "readOnly": false, "pathType": "DirectoryOrCreate"},
 }
 
-// apiServerFolders are the directories that kluster's kube-apiserver flags refer to.
-var apiServerFolders = []hostFolder{
-	{"kluster-policies", PolicyDir, true, "Directory"},
-	{"kluster-audit", AuditDir, false, "DirectoryOrCreate"},
-}
-
-// mountFolders mounts the apiServerFolders that kube-apiserver's flags refer to. It runs after
+// addAPIServerVolumes adds the apiServerVolumes that kube-apiserver's flags refer to. It runs after
 // patching, because a patch may replace extraVolumes or use its own audit policy.
-func mountFolders(api object) {
+func addAPIServerVolumes(api object) {
 	args, ok := argsOf(api["extraArgs"])
 	if !ok {
 		return
 	}
 	volumes, _ := api["extraVolumes"].([]any)
-	for _, f := range apiServerFolders {
-		used := slices.ContainsFunc(args, func(a arg) bool { return strings.HasPrefix(a.value, f.path+"/") })
-		if used && !mounted(volumes, f.path) {
-			volumes = append(volumes, object{"name": f.name, "hostPath": f.path, "mountPath": f.path, "readOnly": f.readOnly, "pathType": f.pathType})
+	for _, v := range apiServerVolumes {
+		dir := str(v, "mountPath")
+		used := slices.ContainsFunc(args, func(a arg) bool { return strings.HasPrefix(a.value, dir+"/") })
+		if used && !mounted(volumes, dir) {
+			volumes = append(volumes, clone(v))
 		}
 	}
 	if len(volumes) > 0 {

@@ -68,7 +68,7 @@ func (r *renderer) controlPlane(out *Node, reg object, first bool) {
 	if r.in.Restored {
 		skip = append(skip, "addon") // the snapshot has the add-ons, including the user's changes
 	}
-	alone := len(r.controls) == 1 && r.tuned()
+	alone := len(r.controlPlanes) == 1 && r.tuned()
 	if alone || r.in.Restored {
 		// Upload the regular configuration, which later joins and upgrades use.
 		phases = append([][]string{{"upload-config", "all"}}, phases...)
@@ -88,7 +88,7 @@ func (r *renderer) controlPlane(out *Node, reg object, first bool) {
 	}
 	out.Files = append(append(out.Files, r.configFile(ConfigFile, conf, r.cluster)), r.policyFiles()...)
 	etcd := ConfigFile
-	if len(r.controls) > 1 {
+	if len(r.controlPlanes) > 1 {
 		etcd = EtcdConfigFile
 		out.Files = append(out.Files, r.configFile(EtcdConfigFile, conf, r.withEtcdMembers()))
 	}
@@ -100,7 +100,7 @@ func (r *renderer) controlPlane(out *Node, reg object, first bool) {
 	all := []string{
 		"kubeadm", "init", "--config", config, "--skip-token-print", "--skip-phases=" + strings.Join(slices.Compact(skip), ","),
 	}
-	out.Commands = append(r.starts(child(conf, "localAPIEndpoint"), etcd, kubelet), all)
+	out.Commands = append(r.startCommands(child(conf, "localAPIEndpoint"), etcd, kubelet), all)
 	out.Commands = append(out.Commands, last...)
 	if !first {
 		// Every control plane node may need this file during startup, but a real join does not
@@ -109,11 +109,11 @@ func (r *renderer) controlPlane(out *Node, reg object, first bool) {
 	}
 }
 
-// starts returns the commands that run before the main "kubeadm init". If the kubelet is already
-// running, they start etcd and then kube-apiserver, each just before it is needed, so that
+// startCommands returns the commands that run before the main "kubeadm init". If the kubelet is
+// already running, they start etcd and then kube-apiserver, each just before it is needed, so that
 // components do not compete for CPU. An API server that cannot reach etcd waits a second to retry,
 // and the controller manager is idle until the API is up.
-func (r *renderer) starts(endpoint object, etcdConfig string, kubelet bool) [][]string {
+func (r *renderer) startCommands(endpoint object, etcdConfig string, kubelet bool) [][]string {
 	commands := [][]string{phaseCommand(ConfigFile, "certs", "all")}
 	if child(r.cluster, "etcd")["external"] == nil {
 		commands = append(commands, phaseCommand(etcdConfig, "etcd", "local"))
@@ -170,7 +170,7 @@ func (r *renderer) withEtcdMembers() object {
 
 func (r *renderer) etcdMembers() string {
 	var members []string
-	for _, n := range r.controls {
+	for _, n := range r.controlPlanes {
 		members = append(members, n.Name+"="+r.etcdPeer(n.Name))
 	}
 	return strings.Join(members, ",")

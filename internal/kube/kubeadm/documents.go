@@ -73,9 +73,9 @@ func (r *renderer) clusterConfiguration() object {
 	return doc
 }
 
-// settle restores required ClusterConfiguration settings that a patch may have removed, and drops
-// empty fields.
-func (r *renderer) settle(doc object) {
+// restoreRequired restores required ClusterConfiguration settings that a patch may have removed,
+// and drops empty fields.
+func (r *renderer) restoreRequired(doc object) {
 	api := ensure(doc, "apiServer")
 	sans, _ := api["certSANs"].([]any)
 	for _, s := range r.sans() {
@@ -85,10 +85,10 @@ func (r *renderer) settle(doc object) {
 	}
 	api["certSANs"] = sans
 	if r.release.authentication != "" {
-		settleAuthentication(api)
-		r.turnOnGate(api)
+		resolveAuthentication(api)
+		r.enableAnonymousGate(api)
 	}
-	mountFolders(api)
+	addAPIServerVolumes(api)
 	if etcd := child(doc, "etcd"); r.in.Cluster.Ephemeral && etcd["external"] != nil {
 		// kubeadm rejects local together with external, and the fsync flag only applies to local
 		// etcd.

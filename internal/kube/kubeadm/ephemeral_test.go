@@ -11,9 +11,9 @@ const noFsyncTrue = "- name: unsafe-no-fsync\n      value: \"true\"\n"
 
 // ephemeralConfig is kubeadm's configuration, as the first control plane gets it,
 // of an ephemeral cluster with a patch.
-func ephemeralConfig(t *testing.T, path string, controls int, patch string) string {
+func ephemeralConfig(t *testing.T, path string, controlPlanes int, patch string) string {
 	t.Helper()
-	in := input("v1.33.13", controls, 0)
+	in := input("v1.33.13", controlPlanes, 0)
 	ephemeral(&in)
 	in.Cluster.Patches.Kubeadm = []string{patch}
 	nodes, err := Render(in)

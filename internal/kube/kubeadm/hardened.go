@@ -52,7 +52,7 @@ var hardenedKubelet = object{
 	// Use the RuntimeDefault seccomp profile for pods that do not set one.
 	"seccompDefault":         true,
 	"enableProfilingHandler": false,
-	"tlsCipherSuites":        anyList(strongCiphers),
+	"tlsCipherSuites":        strongCiphers,
 	"tlsMinVersion":          "VersionTLS12",
 }
 
@@ -72,7 +72,7 @@ var admission = object{
 				"warn": "baseline", "warn-version": "latest",
 				"audit": "restricted", "audit-version": "latest",
 			},
-			"exemptions": object{"namespaces": anyList(exempt)},
+			"exemptions": object{"namespaces": exempt},
 		},
 	}},
 }
@@ -106,23 +106,23 @@ func encryption(key []byte) object {
 	}
 }
 
-// settleAuthentication resolves conflicts between the user's flags and kluster's authentication
+// resolveAuthentication resolves conflicts between the user's flags and kluster's authentication
 // file, which kube-apiserver rejects in combination. It replaces --anonymous-auth=false with the
 // file, which still allows healthPaths. The flag would also reject the API server's own probes, and
 // the kubelet would keep restarting it.
-func settleAuthentication(api object) {
+func resolveAuthentication(api object) {
 	args, ok := argsOf(api["extraArgs"])
 	if !ok {
 		return
 	}
 	file, named := valueOf(args, "authentication-config")
-	rival := slices.ContainsFunc(args, func(a arg) bool { return strings.HasPrefix(a.name, "oidc-") })
-	switch anonymous, said := valueOf(args, "anonymous-auth"); {
+	usesOIDC := slices.ContainsFunc(args, func(a arg) bool { return strings.HasPrefix(a.name, "oidc-") })
+	switch anonymous, set := valueOf(args, "anonymous-auth"); {
 	case named && file != authenticationFile:
 		return
-	case said && anonymous == "false" && !rival:
+	case set && anonymous == "false" && !usesOIDC:
 		args = append(without(args, map[string]bool{"anonymous-auth": true, "authentication-config": true}), arg{"authentication-config", authenticationFile})
-	case named && (said || rival):
+	case named && (set || usesOIDC):
 		args = without(args, map[string]bool{"authentication-config": true})
 	default:
 		return
@@ -130,20 +130,13 @@ func settleAuthentication(api object) {
 	api["extraArgs"] = argList(args)
 }
 
-// turnOnGate adds the feature gate that kluster's authentication file requires to the user's gates.
-func (r *renderer) turnOnGate(api object) {
+// enableAnonymousGate adds the feature gate that kluster's authentication file requires to the
+// user's gates.
+func (r *renderer) enableAnonymousGate(api object) {
 	args, _ := argsOf(api["extraArgs"])
 	if file, _ := valueOf(args, "authentication-config"); file != authenticationFile || r.release.anonymousGate == "" {
 		return
 	}
 	gates, _ := valueOf(args, featureGates)
 	setArg(api, featureGates, strings.TrimPrefix(gates+","+r.release.anonymousGate+"=true", ","))
-}
-
-func anyList(words []string) []any {
-	var list []any
-	for _, w := range words {
-		list = append(list, w)
-	}
-	return list
 }

@@ -106,9 +106,9 @@ func TestNoProfiles(t *testing.T) {
 	}
 }
 
-// TestRivalsOfAuthentication: kube-apiserver does not start with a file of authentication
+// TestConflictingAuthenticationFlags: kube-apiserver does not start with a file of authentication
 // and flags that say the same.
-func TestRivalsOfAuthentication(t *testing.T) {
+func TestConflictingAuthenticationFlags(t *testing.T) {
 	for patch, want := range map[string]string{
 		"": authenticationFile,
 		"kind: ClusterConfiguration\napiServer: {extraArgs: {oidc-issuer-url: https://x}}":             "",
@@ -123,9 +123,9 @@ func TestRivalsOfAuthentication(t *testing.T) {
 	}
 }
 
-// TestNobodyMayAsk: who turns anonymous requests off still has a server that can be asked
+// TestAnonymousAuthDisabled: who turns anonymous requests off still has a server that can be asked
 // whether it is well.
-func TestNobodyMayAsk(t *testing.T) {
+func TestAnonymousAuthDisabled(t *testing.T) {
 	in := input("v1.36.3", 1, 0)
 	in.Cluster.Patches.Kubeadm = []string{"kind: ClusterConfiguration\napiServer: {extraArgs: {anonymous-auth: 'false'}}"}
 	nodes, err := Render(in)

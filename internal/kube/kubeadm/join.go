@@ -34,8 +34,8 @@ type JoinInput struct {
 // Joining holds the files and commands for a node that joins a cluster.
 type Joining struct {
 	Node
-	// Join is nodespec.JoinFile for a control plane node. It is written when it is the node's turn
-	// to join.
+	// Join is nodespec.JoinFile for a control plane node. Control plane nodes join one at a time,
+	// and the file is written just before this node joins.
 	Join nodespec.File
 }
 
@@ -66,7 +66,7 @@ func RenderJoin(in JoinInput) (Joining, error) {
 	if r, err = r.forNode(in.Node, patches{}); err != nil {
 		return Joining{}, err
 	}
-	node, reg, err := r.anyNode(in.Node, false, patches{})
+	node, reg, err := r.commonParts(in.Node, false, patches{})
 	if err != nil {
 		return Joining{}, err
 	}

@@ -42,9 +42,9 @@ func mountedIn(t *testing.T, in Input, path string) bool {
 	return slices.ContainsFunc(f.Mounted, func(at string) bool { return path == at || strings.HasPrefix(path, at+"/") })
 }
 
-// TestJoinIsWhatCreateMakes: a node that is added later has the files that it would have
+// TestJoinMatchesCreate: a node that is added later has the files that it would have
 // had from the create, for every version and with every patch of the whole cluster.
-func TestJoinIsWhatCreateMakes(t *testing.T) {
+func TestJoinMatchesCreate(t *testing.T) {
 	for name, tt := range map[string]struct {
 		in   Input
 		with func(*Input)
@@ -127,7 +127,7 @@ func TestJoinOfAControlPlane(t *testing.T) {
 	}
 }
 
-func TestJoinOfWhatIsNoCluster(t *testing.T) {
+func TestJoinRejectsInvalidConfiguration(t *testing.T) {
 	in := input("v1.36.3", 1, 1)
 	for name, spoil := range map[string]func(*JoinInput){
 		"another kind":   func(j *JoinInput) { j.Cluster = j.Kubelet },

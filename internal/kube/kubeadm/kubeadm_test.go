@@ -16,7 +16,7 @@ import (
 var controlPlaneTaint = []clusterconfig.Taint{{Key: "node-role.kubernetes.io/control-plane", Effect: "NoSchedule"}}
 
 // input is a cluster of so many control planes and workers on IPv4.
-func input(version string, controls, workers int) Input {
+func input(version string, controlPlanes, workers int) Input {
 	c := &clusterconfig.Cluster{
 		Name: "demo", KubernetesVersion: version, Runtime: "containerd",
 		Networking: clusterconfig.Networking{
@@ -31,10 +31,10 @@ func input(version string, controls, workers int) Input {
 		Runtimes: map[string]Runtime{}, CgroupVersion: 2,
 		HostCPUs: 8, HostMemory: 32 << 30, CA: []byte("CA\n"), EtcdToken: "token",
 	}
-	for i := range controls + workers {
+	for i := range controlPlanes + workers {
 		n := clusterconfig.Node{Name: fmt.Sprintf("demo-control-plane-%d", i+1), Role: nodespec.RoleControlPlane}
-		if i >= controls {
-			n = clusterconfig.Node{Name: fmt.Sprintf("demo-worker-%d", i-controls+1), Role: nodespec.RoleWorker}
+		if i >= controlPlanes {
+			n = clusterconfig.Node{Name: fmt.Sprintf("demo-worker-%d", i-controlPlanes+1), Role: nodespec.RoleWorker}
 		} else if workers > 0 {
 			n.Taints = controlPlaneTaint
 		}

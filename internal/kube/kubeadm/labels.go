@@ -5,13 +5,11 @@ import (
 	"strings"
 )
 
-// takeForeignLabels merges wanted into the --node-labels flag of a node's registration. It leaves
+// takeRestrictedLabels merges wanted into the --node-labels flag of a node's registration. It leaves
 // out and returns the labels that a kubelet cannot set on its own Node.
-func takeForeignLabels(registration object, wanted map[string]string) map[string]string {
-	all := maps.Clone(wanted)
-	if all == nil {
-		all = map[string]string{}
-	}
+func takeRestrictedLabels(registration object, wanted map[string]string) map[string]string {
+	all := map[string]string{}
+	maps.Copy(all, wanted)
 	args, ok := argsOf(registration["kubeletExtraArgs"])
 	if !ok {
 		return all
@@ -24,10 +22,10 @@ func takeForeignLabels(registration object, wanted map[string]string) map[string
 		}
 		args = without(args, map[string]bool{"node-labels": true})
 	}
-	foreign := map[string]string{}
+	restricted := map[string]string{}
 	for k, v := range all {
 		if !kubeletMaySet(k) {
-			foreign[k] = v
+			restricted[k] = v
 			delete(all, k)
 		}
 	}
@@ -35,7 +33,7 @@ func takeForeignLabels(registration object, wanted map[string]string) map[string
 		args = append(args, arg{"node-labels", joinPairs(all)})
 	}
 	registration["kubeletExtraArgs"] = argList(args)
-	return foreign
+	return restricted
 }
 
 // kubeletLabels are the labels with reserved prefixes that a kubelet may set

@@ -63,14 +63,11 @@ func checkKind(k kind) error {
 	if _, ok := apiVersions[k]; ok {
 		return nil
 	}
-	var known []string
-	for _, k := range []kind{initKind, joinKind, clusterKind, kubeletKind, proxyKind} {
-		known = append(known, string(k))
-	}
+	const known = initKind + ", " + joinKind + ", " + clusterKind + ", " + kubeletKind + ", " + proxyKind
 	if k == "" {
-		return fmt.Errorf("missing kind: must be one of %s", strings.Join(known, ", "))
+		return fmt.Errorf("missing kind: must be one of %s", known)
 	}
-	return fmt.Errorf("unknown kind %s: must be one of %s", k, strings.Join(known, ", "))
+	return fmt.Errorf("unknown kind %s: must be one of %s", k, known)
 }
 
 // apply returns a copy of doc with the patches for kind k applied, merge patches first.

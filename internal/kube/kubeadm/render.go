@@ -10,15 +10,15 @@ import (
 
 // renderer holds the configuration that all nodes share.
 type renderer struct {
-	in       Input
-	release  release
-	patches  patches
-	cluster  object // ClusterConfiguration, patched
-	kubelet  object // KubeletConfiguration, patched
-	expanded object // KubeletConfiguration with kubeadm's defaults
-	proxy    object // KubeProxyConfiguration, patched; nil without kube-proxy
-	controls []clusterconfig.Node
-	dropIns  []nodespec.File // one node's kubelet drop-ins; see forNode
+	in            Input
+	release       release
+	patches       patches
+	cluster       object // ClusterConfiguration, patched
+	kubelet       object // KubeletConfiguration, patched
+	expanded      object // KubeletConfiguration with kubeadm's defaults
+	proxy         object // KubeProxyConfiguration, patched; nil without kube-proxy
+	controlPlanes []clusterconfig.Node
+	dropIns       []nodespec.File // one node's kubelet drop-ins; see forNode
 }
 
 // newRenderer renders the cluster-wide documents. As with a real kubeadm join, they come from the
@@ -37,10 +37,10 @@ func newRenderer(in Input) (*renderer, error) {
 			return nil, fmt.Errorf("node %s has no container runtime", n.Name)
 		}
 		if n.Role == nodespec.RoleControlPlane {
-			r.controls = append(r.controls, n)
+			r.controlPlanes = append(r.controlPlanes, n)
 		}
 	}
-	if len(r.controls) == 0 || in.Cluster.Nodes[0].Role != nodespec.RoleControlPlane {
+	if len(r.controlPlanes) == 0 || in.Cluster.Nodes[0].Role != nodespec.RoleControlPlane {
 		return nil, fmt.Errorf("the first node of cluster %s is not a control plane", in.Cluster.Name)
 	}
 	if n := len(in.EncryptionKey); in.Cluster.Hardened && n != EncryptionKeySize {
@@ -53,14 +53,14 @@ func newRenderer(in Input) (*renderer, error) {
 }
 
 func (r *renderer) renderShared() (err error) {
-	first, err := parsePatches(r.controls[0].Patches)
+	first, err := parsePatches(r.controlPlanes[0].Patches)
 	if err != nil {
-		return fmt.Errorf("node %s: %w", r.controls[0].Name, err)
+		return fmt.Errorf("node %s: %w", r.controlPlanes[0].Name, err)
 	}
 	if r.cluster, err = r.patched(clusterKind, r.clusterConfiguration(), first); err != nil {
 		return err
 	}
-	r.settle(r.cluster)
+	r.restoreRequired(r.cluster)
 	if r.kubelet, err = r.patched(kubeletKind, r.kubeletConfiguration(), first); err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func (r *renderer) node(n clusterconfig.Node, first bool) (Node, error) {
 	if r, err = r.forNode(n, own); err != nil {
 		return Node{}, err
 	}
-	out, reg, err := r.anyNode(n, first, own)
+	out, reg, err := r.commonParts(n, first, own)
 	if err != nil {
 		return Node{}, err
 	}
@@ -111,14 +111,14 @@ func (r *renderer) node(n clusterconfig.Node, first bool) (Node, error) {
 	return out, nil
 }
 
-// anyNode renders the parts that are common to all nodes, whether they are created with the cluster
-// or added later. reg is the node's InitConfiguration or JoinConfiguration.
-func (r *renderer) anyNode(n clusterconfig.Node, first bool, own patches) (out Node, reg object, err error) {
+// commonParts renders the parts that are common to all nodes, whether they are created with the
+// cluster or added later. reg is the node's InitConfiguration or JoinConfiguration.
+func (r *renderer) commonParts(n clusterconfig.Node, first bool, own patches) (out Node, reg object, err error) {
 	out.Files = slices.Clone(r.dropIns)
 	if reg, err = r.registration(n, first, own); err != nil {
 		return out, nil, err
 	}
-	out.Labels = takeForeignLabels(child(reg, "nodeRegistration"), n.Labels)
+	out.Labels = takeRestrictedLabels(child(reg, "nodeRegistration"), n.Labels)
 	if !first && !r.instanceConfig() {
 		out.Annotations = map[string]string{criSocketAnnotation: str(child(reg, "nodeRegistration"), "criSocket")}
 	}

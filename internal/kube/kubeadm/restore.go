@@ -37,8 +37,8 @@ func (r *renderer) restoreEtcd(node string) [][]string {
 	}
 	// A member with data checks it against every peer before serving. Members that start together
 	// would wait 7 s for each other, so start them one at a time.
-	if i := slices.IndexFunc(r.controls, func(n clusterconfig.Node) bool { return n.Name == node }); i > 0 {
-		commands = append(commands, []string{"kluster-node", "await", "tls", strings.TrimPrefix(r.etcdPeer(r.controls[i-1].Name), "https://")})
+	if i := slices.IndexFunc(r.controlPlanes, func(n clusterconfig.Node) bool { return n.Name == node }); i > 0 {
+		commands = append(commands, []string{"kluster-node", "await", "tls", strings.TrimPrefix(r.etcdPeer(r.controlPlanes[i-1].Name), "https://")})
 	}
 	return commands
 }

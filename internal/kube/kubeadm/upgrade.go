@@ -9,9 +9,9 @@ import (
 
 // UpgradeCommand returns the kubeadm command that upgrades a node to the given version, whose
 // kubeadm binary must already be installed. The first control plane node also upgrades the
-// cluster's configuration. back allows a downgrade. config is the content of the node's ConfigFile,
-// or nil.
-func UpgradeCommand(to string, first, back bool, config []byte) ([]string, error) {
+// cluster's configuration. downgrade allows an older version. config is the content of the node's
+// ConfigFile, or nil.
+func UpgradeCommand(to string, first, downgrade bool, config []byte) ([]string, error) {
 	command := []string{"kubeadm", "upgrade", "node"}
 	if first {
 		command = []string{"kubeadm", "upgrade", "apply", to, "--yes"}
@@ -19,7 +19,7 @@ func UpgradeCommand(to string, first, back bool, config []byte) ([]string, error
 			command = append(command, "--allow-experimental-upgrades") // includes release candidates
 		}
 	}
-	if back {
+	if downgrade {
 		command = append(command, "--force", "--ignore-preflight-errors=all")
 	} else {
 		// This check needs the kernel configuration, which nodes do not have.
@@ -29,8 +29,8 @@ func UpgradeCommand(to string, first, back bool, config []byte) ([]string, error
 	if err := yaml.Unmarshal(config, &doc); err != nil {
 		return nil, fmt.Errorf("reading %s: %w", ConfigFile, err)
 	}
-	if folder := str(child(doc, "patches"), "directory"); folder != "" {
-		command = append(command, "--patches="+folder)
+	if dir := str(child(doc, "patches"), "directory"); dir != "" {
+		command = append(command, "--patches="+dir)
 	}
 	return command, nil
 }

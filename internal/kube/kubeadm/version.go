@@ -64,8 +64,8 @@ var releases = map[string]release{
 
 var (
 	phasesUpToV130 = map[string]string{"etcd-join": "control-plane-join/etcd", "kubelet-wait-bootstrap": ""}
-	phasesUpToV129 = alsoLacking(phasesUpToV130, "wait-control-plane") // a phase of "kubeadm join"
-	phasesUpToV125 = alsoLacking(phasesUpToV129, "show-join-command")
+	phasesUpToV129 = withoutPhase(phasesUpToV130, "wait-control-plane") // a phase of "kubeadm join"
+	phasesUpToV125 = withoutPhase(phasesUpToV129, "show-join-command")
 
 	unknownUpToV130 = []string{"crashLoopBackOff", "failCgroupV1"}
 	unknownUpToV129 = append([]string{"logging.options.text"}, unknownUpToV130...)
@@ -73,7 +73,7 @@ var (
 	unknownUpToV126 = append([]string{"containerRuntimeEndpoint"}, unknownUpToV128...)
 )
 
-func alsoLacking(phases map[string]string, phase string) map[string]string {
+func withoutPhase(phases map[string]string, phase string) map[string]string {
 	phases = maps.Clone(phases)
 	phases[phase] = ""
 	return phases

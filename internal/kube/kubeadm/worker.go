@@ -1,6 +1,7 @@
 package kubeadm
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -52,7 +53,8 @@ func (r *renderer) flags(node object, taints bool) []byte {
 		base = append(base, arg{"container-runtime-endpoint", str(node, "criSocket")})
 	}
 	if r.release.pause != "" {
-		base = append(base, arg{"pod-infra-container-image", r.imageRepository() + "/pause:" + r.release.pause})
+		repository := cmp.Or(str(r.cluster, "imageRepository"), "registry.k8s.io")
+		base = append(base, arg{"pod-infra-container-image", repository + "/pause:" + r.release.pause})
 	}
 	if text := taintFlag(node["taints"]); taints && text != "" {
 		base = append(base, arg{"register-with-taints", text})
@@ -63,13 +65,6 @@ func (r *renderer) flags(node object, taints bool) []byte {
 		words = append(words, "--"+a.name+"="+a.value)
 	}
 	return fmt.Appendf(nil, "KUBELET_KUBEADM_ARGS=%q\n", strings.Join(words, " "))
-}
-
-func (r *renderer) imageRepository() string {
-	if s := str(r.cluster, "imageRepository"); s != "" {
-		return s
-	}
-	return "registry.k8s.io"
 }
 
 // taintFlag formats taints as "key=value:effect,...".
@@ -95,10 +90,7 @@ func (r *renderer) expandKubelet() error {
 	if err != nil {
 		return err
 	}
-	pki := str(r.cluster, "certificatesDir")
-	if pki == "" {
-		pki = "/etc/kubernetes/pki"
-	}
+	pki := cmp.Or(str(r.cluster, "certificatesDir"), "/etc/kubernetes/pki")
 	doc := r.release.known(clone(kubeletZero))
 	merge(doc, object{
 		"authentication": object{

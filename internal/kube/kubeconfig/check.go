@@ -33,18 +33,18 @@ func check(path, name string) error {
 	}
 	// Lock files are created in both directories, and the new file in the target's directory.
 	for _, p := range []string{path, target} {
-		if err := checkFolder(filepath.Dir(p)); err != nil {
+		if err := checkDir(filepath.Dir(p)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// checkFolder checks that dir, or its nearest existing ancestor, is a writable directory.
-func checkFolder(dir string) error {
+// checkDir checks that dir, or its nearest existing ancestor, is a writable directory.
+func checkDir(dir string) error {
 	info, err := os.Stat(dir)
 	if errors.Is(err, fs.ErrNotExist) && dir != filepath.Dir(dir) {
-		return checkFolder(filepath.Dir(dir))
+		return checkDir(filepath.Dir(dir))
 	}
 	if err != nil {
 		return err

@@ -25,7 +25,7 @@ func Merge(ctx context.Context, path string, conf []byte) (warning string, err e
 	if err != nil {
 		return "", err
 	}
-	if err = makeFolders(path); err == nil {
+	if err = createDirs(path); err == nil {
 		warning, err = change(ctx, path, func(old []byte) ([]byte, error) { return withEntry(old, e) })
 	}
 	if err != nil {
@@ -67,8 +67,8 @@ func CreationIn(conf []byte, name string) string {
 	return creationOf(c.Contexts[name])
 }
 
-// makeFolders creates the parent directories of path and of its symlink target.
-func makeFolders(path string) error {
+// createDirs creates the parent directories of path and of its symlink target.
+func createDirs(path string) error {
 	path, target, err := locate(path)
 	if err != nil {
 		return err

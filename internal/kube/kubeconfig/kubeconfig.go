@@ -60,12 +60,8 @@ func (e Entry) extensions() map[string]runtime.Object {
 
 // creationOf returns the creation ID of a context, or "".
 func creationOf(c *api.Context) string {
-	raw, ok := c.Extensions[markName].(*runtime.Unknown)
-	if !ok {
-		return ""
-	}
 	var m mark
-	if json.Unmarshal(raw.Raw, &m) != nil {
+	if raw, ok := c.Extensions[markName].(*runtime.Unknown); !ok || json.Unmarshal(raw.Raw, &m) != nil {
 		return "" // not written by kluster
 	}
 	return m.Creation
@@ -110,11 +106,7 @@ func WithAlias(conf []byte, name string) ([]byte, error) {
 	if current := c.Contexts[c.CurrentContext]; current != nil {
 		c.Clusters[name] = c.Clusters[current.Cluster]
 	}
-	b, err := clientcmd.Write(*c)
-	if err != nil {
-		return nil, fmt.Errorf("encoding kubeconfig: %w", err)
-	}
-	return b, nil
+	return clientcmd.Write(*c)
 }
 
 // Mark returns a kubeconfig with only the current context of conf, tagged with a creation ID.

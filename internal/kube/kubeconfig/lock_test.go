@@ -49,7 +49,7 @@ func heldByAnother(t *testing.T, path string) (kill func()) {
 	return func() { _ = cmd.Process.Kill(); _ = cmd.Wait() }
 }
 
-func TestLockOfAKlusterThatWasKilledIsBrokenAtOnce(t *testing.T) {
+func TestLockOfKilledProcessIsRemovedImmediately(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "config")
 	kill := heldByAnother(t, path)
 	ctx, cancel := context.WithTimeout(t.Context(), staleAfter/3)
@@ -62,7 +62,7 @@ func TestLockOfAKlusterThatWasKilledIsBrokenAtOnce(t *testing.T) {
 	checkTidy(t, path)
 }
 
-func TestLockOfAKlusterThatLivesIsNeverStale(t *testing.T) {
+func TestLockOfLiveProcessIsNeverStale(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "config")
 	kill := heldByAnother(t, path)
 	defer kill()
@@ -100,8 +100,8 @@ func TestLockIsWaitedFor(t *testing.T) {
 	}
 }
 
-// TestLeftOfAWrite: what a process that was killed has left of the new file goes.
-func TestLeftOfAWrite(t *testing.T) {
+// TestLeftoverTemporaryFile: what a process that was killed has left of the new file goes.
+func TestLeftoverTemporaryFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "config")
 	if err := os.WriteFile(filepath.Join(filepath.Dir(path), ".config.kluster"), []byte("half"), 0o600); err != nil {
 		t.Fatal(err)
@@ -110,7 +110,7 @@ func TestLeftOfAWrite(t *testing.T) {
 	checkTidy(t, path)
 }
 
-func TestRemoveSparesTheEntryOfAnotherCreate(t *testing.T) {
+func TestRemoveKeepsEntryWithOtherCreationID(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "config")
 	conf, err := Mark(rendered(t, "kluster-a"), "second")
 	if err != nil {

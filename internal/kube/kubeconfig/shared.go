@@ -12,15 +12,8 @@ import (
 // given context's cluster. Entries named USER@CONTEXT count as part of that cluster.
 func HasOthers(path, context string) bool {
 	names, ok := entryNames(path)
-	if !ok {
-		return false
-	}
-	for _, name := range names {
-		if clusterOf(name) != clusterOf(context) {
-			return true
-		}
-	}
-	return len(names) > len(lists)
+	other := func(name string) bool { return clusterOf(name) != clusterOf(context) }
+	return ok && (len(names) > len(lists) || slices.ContainsFunc(names, other))
 }
 
 // Is reports whether the file at path is a kubeconfig.

@@ -79,12 +79,12 @@ func (a *Authority) leaf(user, group string, usage x509.ExtKeyUsage, c *x509.Cer
 	c.Subject = pkix.Name{CommonName: user, Organization: []string{group}}
 	c.KeyUsage, c.ExtKeyUsage = x509.KeyUsageKeyEncipherment|x509.KeyUsageDigitalSignature, []x509.ExtKeyUsage{usage}
 	c.NotAfter = a.now.Add(leafValidity)
-	made, err := sign(a.cluster, ECDSA, c, a.now)
+	signed, err := sign(a.cluster, ECDSA, c, a.now)
 	if err != nil {
 		return Credentials{}, err
 	}
-	key, err := keyPEM(made.key)
-	return Credentials{Certificate: certPEM(made.cert), Key: key}, err
+	key, err := keyPEM(signed.key)
+	return Credentials{Certificate: certPEM(signed.cert), Key: key}, err
 }
 
 // NewRequest generates a key and a CSR for a client certificate with the given user and groups,

@@ -55,8 +55,8 @@ func New(now time.Time, given map[string][]byte, caKeys KeyType) (*Authority, er
 		{"front-proxy-ca", "front-proxy-ca", &a.frontProxy},
 	} {
 		var err error
-		if *ca.to, err = givenAuthority(given, ca.file); *ca.to == nil && err == nil {
-			*ca.to, err = newAuthority(ca.name, caKeys, a.now)
+		if *ca.to, err = providedCA(given, ca.file); *ca.to == nil && err == nil {
+			*ca.to, err = newCA(ca.name, caKeys, a.now)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("creating CA %s: %w", ca.name, err)
@@ -69,8 +69,8 @@ func New(now time.Time, given map[string][]byte, caKeys KeyType) (*Authority, er
 	return a, nil
 }
 
-// givenAuthority returns the CA that the user supplied, or nil.
-func givenAuthority(given map[string][]byte, file string) (*pair, error) {
+// providedCA returns the CA that the user supplied, or nil.
+func providedCA(given map[string][]byte, file string) (*pair, error) {
 	certificate, key := given[file+".crt"], given[file+".key"]
 	switch {
 	case certificate == nil && key == nil:
@@ -78,7 +78,7 @@ func givenAuthority(given map[string][]byte, file string) (*pair, error) {
 	case certificate == nil || key == nil:
 		return nil, fmt.Errorf("%s/%s.crt and .key must be provided together", Dir, file)
 	}
-	ca, err := readAuthority(certificate, key)
+	ca, err := readCA(certificate, key)
 	if err != nil {
 		return nil, fmt.Errorf("loading %s/%s.crt and .key: %w", Dir, file, err)
 	}

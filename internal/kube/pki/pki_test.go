@@ -195,7 +195,7 @@ func TestWorkerFilesHoldNoKey(t *testing.T) {
 	}
 }
 
-func TestEveryKeyIsItsOwn(t *testing.T) {
+func TestKeysAreUnique(t *testing.T) {
 	a := authorityOf(t)
 	files, err := a.ControlPlaneFiles()
 	if err != nil {

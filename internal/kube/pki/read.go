@@ -14,7 +14,7 @@ import (
 // Read loads an existing cluster's CA from its PEM-encoded certificate and key. The result can sign
 // certificates, but lacks the other CAs and the service account key.
 func Read(certificate, key []byte, now time.Time) (*Authority, error) {
-	ca, err := readAuthority(certificate, key)
+	ca, err := readCA(certificate, key)
 	if err != nil {
 		return nil, fmt.Errorf("loading cluster CA: %w", err)
 	}
@@ -24,7 +24,7 @@ func Read(certificate, key []byte, now time.Time) (*Authority, error) {
 // NotAfter returns the expiry time of the cluster CA.
 func (a *Authority) NotAfter() time.Time { return a.cluster.cert.NotAfter }
 
-func readAuthority(certificate, key []byte) (*pair, error) {
+func readCA(certificate, key []byte) (*pair, error) {
 	block, _ := pem.Decode(certificate)
 	if block == nil {
 		return nil, errors.New("the certificate is not PEM-encoded")

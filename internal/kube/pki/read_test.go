@@ -31,7 +31,7 @@ func kept(t *testing.T) (a *Authority, certificate, key []byte) {
 	return a, certificate, key
 }
 
-func TestReadSignsAsTheCreateDid(t *testing.T) {
+func TestLoadedCASignsLikeTheOriginal(t *testing.T) {
 	a, certificate, key := kept(t)
 	pkcs8, err := x509.MarshalPKCS8PrivateKey(a.cluster.key)
 	if err != nil {
@@ -62,7 +62,7 @@ func TestReadSignsAsTheCreateDid(t *testing.T) {
 	}
 }
 
-func TestReadOfWhatIsNone(t *testing.T) {
+func TestReadRejectsInvalidCA(t *testing.T) {
 	_, certificate, key := kept(t)
 	_, _, other := kept(t)
 	for name, tt := range map[string][2][]byte{

@@ -15,7 +15,7 @@ type Servers struct{ ca *pair }
 
 // NewServers generates a CA that is backdated by an hour and valid for ten years.
 func NewServers(name string, now time.Time) (*Servers, error) {
-	ca, err := newAuthority(name, ECDSA, now.UTC().Truncate(time.Second))
+	ca, err := newCA(name, ECDSA, now.UTC().Truncate(time.Second))
 	if err != nil {
 		return nil, fmt.Errorf("creating CA %s: %w", name, err)
 	}
@@ -39,11 +39,11 @@ func (s *Servers) For(host string, now time.Time) (*tls.Certificate, error) {
 	} else {
 		template.DNSNames = []string{host}
 	}
-	made, err := sign(s.ca, ECDSA, template, now)
+	signed, err := sign(s.ca, ECDSA, template, now)
 	if err != nil {
 		return nil, fmt.Errorf("signing certificate for %s: %w", host, err)
 	}
-	return &tls.Certificate{Certificate: [][]byte{made.cert.Raw}, PrivateKey: made.key, Leaf: made.cert}, nil
+	return &tls.Certificate{Certificate: [][]byte{signed.cert.Raw}, PrivateKey: signed.key, Leaf: signed.cert}, nil
 }
 
 // Encode returns the CA certificate and key in the format that ReadServers expects.

@@ -8,11 +8,11 @@ import (
 
 func TestServers(t *testing.T) {
 	now := time.Now()
-	made, err := NewServers("s", now)
+	signed, err := NewServers("s", now)
 	if err != nil {
 		t.Fatal(err)
 	}
-	text, err := made.Encode()
+	text, err := signed.Encode()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -21,7 +21,7 @@ func TestServers(t *testing.T) {
 		t.Fatal(err)
 	}
 	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM(made.Certificate()) {
+	if !roots.AppendCertsFromPEM(signed.Certificate()) {
 		t.Fatal("no certificate")
 	}
 	for _, host := range []string{"registry.example", "10.0.0.1", "fd00::1"} {
@@ -39,20 +39,20 @@ func TestServers(t *testing.T) {
 }
 
 func TestReadServersRefuses(t *testing.T) {
-	made, err := NewServers("s", time.Now())
+	signed, err := NewServers("s", time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
-	leaf, err := made.For("a", time.Now())
+	leaf, err := signed.For("a", time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
-	key, err := keyPEM(made.ca.key)
+	key, err := keyPEM(signed.ca.key)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for name, text := range map[string][]byte{
-		"nothing": nil, "no key": made.Certificate(), "no authority": append(certPEM(leaf.Leaf), key...),
+		"nothing": nil, "no key": signed.Certificate(), "no authority": append(certPEM(leaf.Leaf), key...),
 	} {
 		if _, err := ReadServers(text); err == nil {
 			t.Errorf("%s: no error", name)

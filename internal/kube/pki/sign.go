@@ -20,8 +20,8 @@ type pair struct {
 	key  crypto.Signer
 }
 
-// newAuthority creates a self-signed CA, as kubeadm does.
-func newAuthority(name string, newKey KeyType, now time.Time) (*pair, error) {
+// newCA creates a self-signed CA, as kubeadm does.
+func newCA(name string, newKey KeyType, now time.Time) (*pair, error) {
 	return sign(nil, newKey, &x509.Certificate{
 		Subject:  pkix.Name{CommonName: name},
 		DNSNames: []string{name},
@@ -31,18 +31,18 @@ func newAuthority(name string, newKey KeyType, now time.Time) (*pair, error) {
 	}, now)
 }
 
-// sign generates a key and issues a certificate for it from the template c. If authority is nil,
+// sign generates a key and issues a certificate for it from the template c. If ca is nil,
 // the certificate is self-signed.
-func sign(authority *pair, newKey KeyType, c *x509.Certificate, now time.Time) (*pair, error) {
+func sign(ca *pair, newKey KeyType, c *x509.Certificate, now time.Time) (*pair, error) {
 	key, err := newKey()
 	if err != nil {
 		return nil, err
 	}
-	if authority == nil {
-		authority = &pair{c, key}
+	if ca == nil {
+		ca = &pair{c, key}
 	}
 	c.NotBefore, c.BasicConstraintsValid = now.Add(-backdate), true
-	der, err := x509.CreateCertificate(rand.Reader, c, authority.cert, key.Public(), authority.key)
+	der, err := x509.CreateCertificate(rand.Reader, c, ca.cert, key.Public(), ca.key)
 	if err != nil {
 		return nil, err
 	}

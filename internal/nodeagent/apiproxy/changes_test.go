@@ -50,7 +50,7 @@ func TestServersChange(t *testing.T) {
 	}
 }
 
-func TestServerThatGoesIsForgotten(t *testing.T) {
+func TestRetiredServerIsRemoved(t *testing.T) {
 	pool := newPool(Config{Servers: []string{"a", "b"}, Own: "a", Timing: timing})
 	gone := pool.servers[0]
 	talk := &session{}
@@ -59,14 +59,14 @@ func TestServerThatGoesIsForgotten(t *testing.T) {
 	if added := pool.set([]string{"b", "c"}); len(added) != 1 || added[0].addr != "c" {
 		t.Errorf("added %v", added)
 	}
-	if pool.forget(gone) || pool.forget(pool.servers[1]) {
+	if pool.removeRetired(gone) || pool.removeRetired(pool.servers[1]) {
 		t.Error("forgotten too early")
 	}
 	if pool.join(gone, &session{}) {
 		t.Error("it got a new session")
 	}
 	pool.leave(gone, talk)
-	if !pool.forget(gone) || len(pool.servers) != 2 {
+	if !pool.removeRetired(gone) || len(pool.servers) != 2 {
 		t.Errorf("not forgotten: %v", pool.servers)
 	}
 	for range 4 { // round-robin continues for any number of servers
@@ -76,7 +76,7 @@ func TestServerThatGoesIsForgotten(t *testing.T) {
 	}
 }
 
-func TestNoServersAreNoChange(t *testing.T) {
+func TestEmptyServerListIsIgnored(t *testing.T) {
 	a := startServer(t, "a")
 	p, changes := changing(t, "", a.addr)
 	p.until(t, ready, a)
@@ -89,13 +89,13 @@ func TestNoServersAreNoChange(t *testing.T) {
 	p.wantName(t, "a")
 }
 
-// TestDoubt: on a slow machine clients try in vain again and again before there is a server.
-func TestDoubt(t *testing.T) {
+// On a slow host, clients fail to connect many times before a server is up.
+func TestFailedDialTriggersCheck(t *testing.T) {
 	pool := newPool(Config{Servers: []string{"a"}, Timing: timing})
 	s := pool.servers[0]
 	for is, checks := range map[health]int{unknown: 0, dead: 0, ready: 1} {
 		s.health = is
-		pool.doubt(s)
+		pool.recheck(s)
 		if len(s.nudge) != checks {
 			t.Errorf("%s: %d checks, not %d", is, len(s.nudge), checks)
 		}
@@ -105,21 +105,21 @@ func TestDoubt(t *testing.T) {
 	}
 }
 
-func TestSpareServersRestUntilTheOwnOneFails(t *testing.T) {
+func TestSpareServersAreCheckedRarelyUntilLocalServerFails(t *testing.T) {
 	pool := newPool(Config{Servers: []string{"a", "b"}, Own: "a", Timing: timing, Log: slog.New(slog.DiscardHandler)})
 	own, other := pool.servers[0], pool.servers[1]
 	pool.report(own, true)
 	pool.report(other, true)
-	if a, b := pool.rest(own, true), pool.rest(other, true); a != timing.Interval || b <= a {
+	if a, b := pool.checkDelay(own, true), pool.checkDelay(other, true); a != timing.Interval || b <= a {
 		t.Errorf("the own server rests for %v, the other for %v", a, b)
 	}
 	pool.report(own, false)
 	pool.report(own, false)
-	if len(other.nudge) == 0 || len(pool.left()) > 0 {
-		t.Errorf("an old check counts: %d new ones are asked for, and %v are left", len(other.nudge), pool.left())
+	if len(other.nudge) == 0 || len(pool.excluded()) > 0 {
+		t.Errorf("an old check counts: %d new ones are asked for, and %v are left", len(other.nudge), pool.excluded())
 	}
 	pool.report(other, true)
-	if rest := pool.rest(other, true); rest != timing.Interval || len(pool.left()) != 1 {
-		t.Errorf("the only server rests for %v, and %v are left", rest, pool.left())
+	if checkDelay := pool.checkDelay(other, true); checkDelay != timing.Interval || len(pool.excluded()) != 1 {
+		t.Errorf("the only server rests for %v, and %v are left", checkDelay, pool.excluded())
 	}
 }

@@ -16,13 +16,13 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-// errNoCA means that the server cannot be verified because the CA file is not there yet.
+// errNoCA means that the server cannot be verified because the CA file does not exist yet.
 var errNoCA = errors.New("CA certificate is not available yet")
 
 // watch health-checks a server until ctx is done or the server is removed.
 func (p *pool) watch(ctx context.Context, s *server, c *checker) {
 	defer c.client.CloseIdleConnections()
-	for pace := wait.Every(p.timing.Retry); !p.forget(s); {
+	for pace := wait.Every(p.timing.Retry); !p.removeRetired(s); {
 		err := c.check(ctx)
 		if ctx.Err() != nil {
 			return
@@ -30,7 +30,7 @@ func (p *pool) watch(ctx context.Context, s *server, c *checker) {
 		if !errors.Is(err, errNoCA) {
 			p.report(s, err == nil)
 		}
-		if pause := p.rest(s, err == nil); pause > 0 {
+		if pause := p.checkDelay(s, err == nil); pause > 0 {
 			wait.ForOr(ctx, pause, s.nudge)
 			pace = wait.Every(p.timing.Retry)
 		} else {
@@ -42,15 +42,15 @@ func (p *pool) watch(ctx context.Context, s *server, c *checker) {
 // spareIntervals is the number of intervals between checks of a spare server.
 const spareIntervals = 10
 
-// rest returns the delay before the next check, or 0 to retry quickly. Checks are kept infrequent
+// checkDelay returns the delay before the next check, or 0 to retry quickly. Checks are infrequent
 // because each costs the API server and etcd a request, and every node checks every server.
-func (p *pool) rest(s *server, passed bool) time.Duration {
+func (p *pool) checkDelay(s *server, passed bool) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
-	case s.spare() && slices.ContainsFunc(p.servers, func(s *server) bool { return s.own && s.sound() }):
+	case s.spare() && slices.ContainsFunc(p.servers, func(s *server) bool { return s.own && s.healthy() }):
 		return spareIntervals * p.timing.Interval
-	case passed, s.spare() && p.own != "" && !p.hasBegun():
+	case passed, s.spare() && p.own != "" && !p.hasBeenReady():
 		return p.timing.Interval
 	}
 	return 0
@@ -59,9 +59,9 @@ func (p *pool) rest(s *server, passed bool) time.Duration {
 // spare reports whether s is on another node and has no sessions from this one.
 func (s *server) spare() bool { return !s.own && len(s.sessions) == 0 }
 
-// doubtSpares triggers a check of all spare servers. Their last results may be stale, so none
-// counts as sound until it passes again. The caller must hold mu.
-func (p *pool) doubtSpares() {
+// recheckSpares triggers a check of all spare servers. Their last results may be stale, so none
+// counts as healthy until it passes again. The caller must hold mu.
+func (p *pool) recheckSpares() {
 	for _, s := range p.servers {
 		if s.spare() {
 			s.fails = max(s.fails, 1)
@@ -89,7 +89,7 @@ func newChecker(addr string, config Config) *checker {
 // check returns nil if the server is ready, and errNoCA if the CA is not available yet. A 401
 // counts as ready, since anonymous access may be disabled.
 func (c *checker) check(ctx context.Context) error {
-	if err := c.trust(); err != nil {
+	if err := c.reloadCA(); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.timing.Timeout)
@@ -113,8 +113,8 @@ func (c *checker) check(ctx context.Context) error {
 	return nil
 }
 
-// trust reloads the CA certificate, which may be created late or rotated.
-func (c *checker) trust() error {
+// reloadCA reloads the CA certificate, which may be created late or rotated.
+func (c *checker) reloadCA() error {
 	pem, err := os.ReadFile(c.caFile)
 	if errors.Is(err, os.ErrNotExist) {
 		return errNoCA

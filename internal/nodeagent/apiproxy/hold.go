@@ -32,7 +32,7 @@ const (
 // directly. Only their SYN packets are queued in the kernel, so later traffic does not pass through
 // this process.
 func Hold(ctx context.Context, own netip.AddrPort) (release func(context.Context) error, err error) {
-	holding, letGo := context.WithCancel(ctx)
+	holding, cancel := context.WithCancel(ctx)
 	bound, failed := make(chan struct{}), make(chan error, 1)
 	go func() {
 		failed <- delay.Run(holding, delay.Config{Queue: holdQueue, Delay: delay.MaxDelay}, func() { close(bound) })
@@ -43,14 +43,14 @@ func Hold(ctx context.Context, own netip.AddrPort) (release func(context.Context
 		err = holdRule(ctx, "-I", own)
 	}
 	if err != nil {
-		letGo()
+		cancel()
 		return nil, err
 	}
 	var once sync.Once
 	return func(ctx context.Context) (err error) {
 		once.Do(func() {
 			err = holdRule(ctx, "-D", own) // remove the rule first: packets entering a closing queue are lost
-			letGo()
+			cancel()
 			err = errors.Join(err, <-failed)
 		})
 		return err

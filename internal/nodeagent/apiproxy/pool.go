@@ -43,9 +43,9 @@ type pool struct {
 	log    *slog.Logger
 	dialer *net.Dialer
 	own    string
-	// begun is closed when any server first becomes ready, and here when the node's own server
-	// does.
-	begun, here chan struct{}
+	// firstReady is closed when any server first becomes ready, and ownReady when the node's own
+	// server does.
+	firstReady, ownReady chan struct{}
 	// changed is signaled when a server's health changes.
 	changed chan struct{}
 
@@ -57,7 +57,7 @@ type pool struct {
 
 func newPool(config Config) *pool {
 	p := &pool{
-		timing: config.Timing, log: config.Log, begun: make(chan struct{}), here: make(chan struct{}), changed: make(chan struct{}, 1),
+		timing: config.Timing, log: config.Log, firstReady: make(chan struct{}), ownReady: make(chan struct{}), changed: make(chan struct{}, 1),
 		dialer: Dialer(config.Timing.Timeout), own: config.Own,
 	}
 	p.set(config.Servers)
@@ -84,8 +84,8 @@ func (p *pool) set(addrs []string) (added []*server) {
 	return added
 }
 
-// forget removes s if it is retired and has no sessions, and reports whether it did.
-func (p *pool) forget(s *server) bool {
+// removeRetired removes s if it is retired and has no sessions, and reports whether it did.
+func (p *pool) removeRetired(s *server) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !s.retired || len(s.sessions) > 0 {
@@ -128,11 +128,11 @@ func (p *pool) anyReady() bool {
 func (p *pool) serve(ctx context.Context, client net.Conn) {
 	defer client.Close()
 	// Until a check has passed, there is no way to pick a working server.
-	wait.ForOr(ctx, p.timing.Hold, p.begun)
+	wait.ForOr(ctx, p.timing.Hold, p.firstReady)
 	for _, s := range p.candidates() {
 		upstream, err := p.dialer.DialContext(ctx, "tcp", s.addr)
 		if err != nil {
-			p.doubt(s)
+			p.recheck(s)
 			continue
 		}
 		session := &session{client, upstream}
@@ -146,8 +146,8 @@ func (p *pool) serve(ctx context.Context, client net.Conn) {
 	}
 }
 
-// doubt triggers a check of a ready server after a failed dial.
-func (p *pool) doubt(s *server) {
+// recheck triggers a check of a ready server after a failed dial.
+func (p *pool) recheck(s *server) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if s.health == ready {
@@ -179,9 +179,9 @@ func (p *pool) leave(s *server, session *session) {
 // whenReady calls f once the node's own server is ready, or any server if the node has none. It
 // does not call f if ctx is done first.
 func (p *pool) whenReady(ctx context.Context, f func(context.Context)) {
-	ready := p.begun
+	ready := p.firstReady
 	if p.own != "" {
-		ready = p.here
+		ready = p.ownReady
 	}
 	select {
 	case <-ctx.Done():
@@ -190,17 +190,17 @@ func (p *pool) whenReady(ctx context.Context, f func(context.Context)) {
 	}
 }
 
-// begin signals that s is ready. The caller must hold mu.
-func (p *pool) begin(s *server) {
-	closeOnce(p.begun)
+// markReady signals that s is ready. The caller must hold mu.
+func (p *pool) markReady(s *server) {
+	closeOnce(p.firstReady)
 	if s.own {
-		closeOnce(p.here)
+		closeOnce(p.ownReady)
 	}
 }
 
-func (p *pool) hasBegun() bool {
+func (p *pool) hasBeenReady() bool {
 	select {
-	case <-p.begun:
+	case <-p.firstReady:
 		return true
 	default:
 		return false
@@ -215,32 +215,33 @@ func closeOnce(c chan struct{}) {
 	}
 }
 
-// report records the result of a check and closes the sessions of the servers that leaving returns.
+// report records the result of a check, and closes the sessions of the servers that unusable
+// returns.
 func (p *pool) report(s *server, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	before, sound := s.health, s.sound()
+	before, healthy := s.health, s.healthy()
 	if ok {
 		s.health, s.fails = ready, 0
-		p.begin(s)
+		p.markReady(s)
 	} else if s.fails++; s.fails >= p.timing.Fails {
 		s.health = dead
 	}
-	if s.own && sound && !ok {
-		p.doubtSpares()
+	if s.own && healthy && !ok {
+		p.recheckSpares()
 	}
 	if s.health != before {
 		p.log.Info("API server health changed", "server", s.addr, "from", before, "to", s.health)
-	} else if s.sound() == sound {
+	} else if s.healthy() == healthy {
 		return
 	}
 	wait.Nudge(p.changed)
-	for _, other := range p.leaving() {
-		other.cut()
+	for _, other := range p.unusable() {
+		other.closeSessions()
 	}
 }
 
-func (s *server) cut() {
+func (s *server) closeSessions() {
 	for session := range s.sessions {
 		session.close()
 	}
@@ -252,6 +253,6 @@ func (p *pool) close() {
 	defer p.mu.Unlock()
 	p.closed = true
 	for _, s := range p.servers {
-		s.cut()
+		s.closeSessions()
 	}
 }

@@ -1,6 +1,6 @@
 // Package apiproxy implements the node-local API server proxy. It is a TCP proxy on the loopback
 // address that forwards each connection to a ready API server, preferring the node's own, so that
-// API access depends on no intermediate machine.
+// API access does not depend on a load balancer.
 //
 // Readiness is checked over TLS with a timeout, because the kernel of a frozen machine still
 // accepts TCP connections. Sessions with a dead API server are closed immediately, since their
@@ -104,7 +104,7 @@ func Serve(ctx context.Context, config Config, listeners []net.Listener) error {
 	}
 	pool := newPool(config)
 	group, ctx := errgroup.WithContext(ctx)
-	pool.watchAll(ctx, group, config)
+	group.Go(func() error { pool.watchAll(ctx, config); return nil })
 	if config.Ready != nil {
 		group.Go(func() error { pool.whenReady(ctx, config.Ready); return nil })
 	}
@@ -122,29 +122,25 @@ func Serve(ctx context.Context, config Config, listeners []net.Listener) error {
 	return err
 }
 
-// watchAll health-checks all current and future servers until ctx is done.
-func (p *pool) watchAll(ctx context.Context, group *errgroup.Group, config Config) {
-	watch := func(servers []*server) {
+// watchAll health-checks all current and future servers. It returns when ctx is done.
+func (p *pool) watchAll(ctx context.Context, config Config) {
+	var checks sync.WaitGroup
+	defer checks.Wait()
+	start := func(servers []*server) {
 		for _, s := range servers {
-			group.Go(func() error { p.watch(ctx, s, newChecker(s.addr, config)); return nil })
+			checks.Go(func() { p.watch(ctx, s, newChecker(s.addr, config)) })
 		}
 	}
-	watch(slices.Clone(p.servers))
-	group.Go(func() error { p.follow(ctx, config.Changes, watch); return nil })
-}
-
-// follow applies updates to the server list until ctx is done.
-func (p *pool) follow(ctx context.Context, changes <-chan []string, watch func([]*server)) {
+	start(slices.Clone(p.servers))
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case servers := <-changes:
-			if len(servers) == 0 {
-				continue
+		case servers := <-config.Changes:
+			if len(servers) > 0 {
+				p.log.Info("API server list changed", "servers", servers)
+				start(p.set(servers))
 			}
-			p.log.Info("API server list changed", "servers", servers)
-			watch(p.set(servers))
 		}
 	}
 }

@@ -150,7 +150,7 @@ func startWith(t *testing.T, config Config, trusted bool) *proxy {
 		caFile: filepath.Join(t.TempDir(), "ca.crt"),
 	}
 	if trusted {
-		p.trust(t)
+		p.reloadCA(t)
 	}
 	listeners, err := Listen(t.Context(), []string{"127.0.0.1:0"})
 	if err != nil {
@@ -190,7 +190,7 @@ func testCA(t *testing.T) *x509.CertPool {
 	return pool
 }
 
-func (p *proxy) trust(t *testing.T) {
+func (p *proxy) reloadCA(t *testing.T) {
 	t.Helper()
 	text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: testCert(t).Raw})
 	if err := os.WriteFile(p.caFile, text, 0o644); err != nil {
@@ -282,7 +282,7 @@ func TestOwnServerIsPreferred(t *testing.T) {
 	}
 }
 
-func TestOthersTakeTurns(t *testing.T) {
+func TestRemoteServersAreUsedRoundRobin(t *testing.T) {
 	a, b := startServer(t, "a"), startServer(t, "b")
 	p := start(t, "", true, a.addr, b.addr)
 	p.until(t, ready, a, b)
@@ -352,7 +352,7 @@ func TestWithoutCAServersAreTriedInOrder(t *testing.T) {
 	p.wantName(t, "b") // the own one first
 	b.Listener.Close()
 	p.wantName(t, "a")
-	p.trust(t)
+	p.reloadCA(t)
 	p.until(t, ready, a)
 	p.wantName(t, "a")
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestAPIServersAreRecordedAndTold(t *testing.T) {
+func TestAPIServersAreRecordedAndReloaded(t *testing.T) {
 	for _, network := range []bool{false, true} {
 		m, kernel, _ := swappable(t, "containerd")
 		m.Node.APIServers = []string{"10.0.0.2:6443"}
@@ -20,7 +20,7 @@ func TestAPIServersAreRecordedAndTold(t *testing.T) {
 		if diff := cmp.Diff(want, got.APIServers); err != nil || diff != "" || got.Name != "n" {
 			t.Errorf("%+v, %v: %s", got, err, diff)
 		}
-		if err := TellAPIServers(t.Context(), m, network); err != nil {
+		if err := ReloadAPIServers(t.Context(), m, network); err != nil {
 			t.Fatal(err)
 		}
 		calls := kernel.calls[before:]

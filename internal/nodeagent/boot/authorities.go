@@ -3,6 +3,7 @@ package boot
 import (
 	"context"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -12,28 +13,21 @@ import (
 // nodespec.AuthoritiesDir.
 const systemCertificates = "/etc/ssl/certs"
 
-// hasNewAuthorities reports whether the node has CA certificates that it does not trust yet. A
+// hasNewCAs reports whether the node has CA certificates that it does not trust yet. A
 // system bundle mounted by the user takes precedence.
-func (m *Machine) hasNewAuthorities() bool {
+func (m *Machine) hasNewCAs() bool {
 	if m.isMounted(systemCertificates + "/ca-certificates.crt") {
 		return false
 	}
-	found, err := filepath.Glob(m.path(nodespec.AuthoritiesDir + "/*.crt"))
-	if err != nil {
-		return false
-	}
-	for _, file := range found {
-		name := strings.TrimSuffix(filepath.Base(file), ".crt") + ".pem"
-		if !m.exists(filepath.Join(systemCertificates, name)) {
-			return true
-		}
-	}
-	return false
+	found, _ := filepath.Glob(m.path(nodespec.AuthoritiesDir + "/*.crt")) // the pattern is valid
+	return slices.ContainsFunc(found, func(file string) bool {
+		return !m.exists(filepath.Join(systemCertificates, strings.TrimSuffix(filepath.Base(file), ".crt")+".pem"))
+	})
 }
 
-// trustAuthorities updates the system trust store. This takes a second or two, so it only runs when
+// trustCAs updates the system trust store. This takes a second or two, so it only runs when
 // needed.
-func trustAuthorities(ctx context.Context, m *Machine) error {
+func trustCAs(ctx context.Context, m *Machine) error {
 	_, err := m.Kernel.Output(ctx, "", "update-ca-certificates")
 	return err
 }

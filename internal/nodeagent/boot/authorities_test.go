@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestAuthoritiesAreTrustedOnce(t *testing.T) {
+func TestCAsAreTrustedOnce(t *testing.T) {
 	m, kernel := newMachine(t, dockerV1)
 	updates := func() int {
 		kernel.calls = nil

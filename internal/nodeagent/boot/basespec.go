@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -17,14 +19,9 @@ const baseSpecPath = "/etc/containerd/cri-base.json"
 // container mounts a fresh /sys, which would expose them.
 var productHook = []string{nodespec.NodeBinary, "hide-product"}
 
-// showsProduct reports whether sysfs has any DMI product files.
-func (m *Machine) showsProduct() bool {
-	for target := range ProductFiles {
-		if m.exists(target) {
-			return true
-		}
-	}
-	return false
+// hasProductFiles reports whether sysfs has any DMI product files.
+func (m *Machine) hasProductFiles() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Keys(ProductFiles)), m.exists)
 }
 
 // baseSpec writes the base OCI spec for containers and returns its path. command prints the

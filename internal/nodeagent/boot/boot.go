@@ -8,6 +8,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -19,9 +20,9 @@ type Step struct {
 	Name string
 	// Why describes what goes wrong without the step.
 	Why string
-	// Needed steps abort the boot when they fail. Other failures are only logged, since the node
+	// Required steps abort the boot when they fail. Other failures are only logged, since the node
 	// still works for most uses.
-	Needed bool
+	Required bool
 	// When, if not nil, reports whether this machine needs the step.
 	When func(*Machine) bool
 	Run  func(context.Context, *Machine) error
@@ -54,14 +55,14 @@ type Kernel interface {
 // stepTimeout aborts a step whose command hangs. Steps normally take under a second.
 const stepTimeout = 20 * time.Second
 
-// Run runs the steps in order. It stops at the first Needed step that fails.
+// Run runs the steps in order. It stops at the first required step that fails.
 func Run(ctx context.Context, m *Machine, steps []Step) error {
 	for _, step := range steps {
 		if step.When != nil && !step.When(m) {
 			continue
 		}
 		if err := runStep(ctx, m, step); err != nil {
-			if step.Needed {
+			if step.Required {
 				return fmt.Errorf("preparing the node: %s: %w", step.Name, err)
 			}
 			m.Log.Warn("optional boot step failed", "step", step.Name, "consequence", step.Why, "error", err)
@@ -81,3 +82,9 @@ func runStep(ctx context.Context, m *Machine, step Step) error {
 
 // path returns p under m.Root.
 func (m *Machine) path(p string) string { return filepath.Join("/", m.Root, p) }
+
+// readOrEmpty returns the content of a file, or "" if it cannot be read.
+func (m *Machine) readOrEmpty(path string) string {
+	data, _ := os.ReadFile(m.path(path))
+	return string(data)
+}

@@ -41,7 +41,7 @@ func TestRun(t *testing.T) {
 	skipped := ok("skipped")
 	skipped.When = func(*Machine) bool { return false }
 	err := Run(t.Context(), m, []Step{
-		ok("first"), {Name: "optional", Run: fail}, skipped, ok("second"), {Name: "needed", Needed: true, Run: fail}, ok("third"),
+		ok("first"), {Name: "optional", Run: fail}, skipped, ok("second"), {Name: "needed", Required: true, Run: fail}, ok("third"),
 	})
 	if !errors.Is(err, errBroken) {
 		t.Errorf("got %v", err)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"golang.org/x/sys/unix"
 )
 
 // dockerV1 is a container of Docker on cgroup v1, not privileged, with a cgroup
@@ -137,7 +138,7 @@ func TestMiscIsDropped(t *testing.T) {
 		t.Errorf("table is %q", got)
 	}
 	kernel.calls = nil
-	if err := Settle(m); err != nil {
+	if err := FinishCgroups(m); err != nil {
 		t.Fatal(err)
 	}
 	wantCalls(t, kernel, "umount /proc/cgroups")
@@ -172,7 +173,7 @@ func TestSettleV2(t *testing.T) {
 		"/sys/fs/cgroup/cgroup.procs":                     "0\n",
 	}
 	m, _ := newMachine(t, files)
-	if err := Settle(m); err != nil {
+	if err := FinishCgroups(m); err != nil {
 		t.Fatal(err)
 	}
 	for group, want := range map[string]string{"": "+cpuset +cpu +memory +hugetlb +pids", "kubelet": "+cpuset +cpu +memory +hugetlb +pids", "kubelet.slice": "+cpu"} {
@@ -181,15 +182,25 @@ func TestSettleV2(t *testing.T) {
 		}
 	}
 	m, _ = newMachine(t, with(files, "/sys/fs/cgroup/cgroup.procs", "1\n"))
-	if err := Settle(m); err == nil {
+	if err := FinishCgroups(m); err == nil {
 		t.Error("settled while processes were in the root cgroup")
 	}
 }
 
 func TestMountInfo(t *testing.T) {
-	got := parseMountInfo("1 0 0:1 /a\\040b /c\\134d rw,nodev shared:5 master:2 - ext4 /dev/x rw\nnonsense\n")
-	want := []mountPoint{{Root: "/a b", Target: `/c\d`, Options: []string{"rw", "nodev"}, FSType: "ext4"}}
-	if diff := cmp.Diff(want, got); diff != "" {
+	const table = "1 0 0:1 /a\\040b /c\\134d rw,nodev shared:5 master:2 - ext4 /dev/x rw\n"
+	m, _ := newMachine(t, map[string]string{"/proc/self/mountinfo": table})
+	mounts, err := m.mounts()
+	if err != nil || len(mounts) != 1 {
+		t.Fatalf("mounts() = %v, %v; want one mount", mounts, err)
+	}
+	mp := mounts[0]
+	want := []any{"/a b", `/c\d`, "ext4", uintptr(unix.MS_NODEV)}
+	if diff := cmp.Diff(want, []any{mp.Root, mp.Mountpoint, mp.FSType, flagsOf(mp)}); diff != "" {
 		t.Error(diff)
+	}
+	put(t, m.Root, "/proc/self/mountinfo", table+"nonsense\n")
+	if _, err := m.mounts(); err == nil {
+		t.Error("a malformed mount table was accepted")
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
 
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
@@ -16,7 +17,7 @@ import (
 
 // cgroupVersion returns 1 or 2.
 func (m *Machine) cgroupVersion() int {
-	if _, err := os.Stat(m.path(cgroupDir + "/cgroup.controllers")); err == nil {
+	if m.exists(cgroupDir + "/cgroup.controllers") {
 		return 2
 	}
 	return 1
@@ -27,11 +28,7 @@ func (m *Machine) cgroupV1() bool { return m.cgroupVersion() == 1 }
 // ownCgroup returns this process's cgroup in the cpu controller, which is "/" in a private cgroup
 // namespace.
 func (m *Machine) ownCgroup() string {
-	data, err := os.ReadFile(m.path("/proc/self/cgroup"))
-	if err != nil {
-		return "/"
-	}
-	for line := range strings.Lines(string(data)) {
+	for line := range strings.Lines(m.readOrEmpty("/proc/self/cgroup")) {
 		fields := strings.SplitN(strings.TrimSpace(line), ":", 3)
 		if len(fields) == 3 && slices.Contains(strings.Split(fields[1], ","), "cpu") {
 			return fields[2]
@@ -43,14 +40,11 @@ func (m *Machine) ownCgroup() string {
 func (m *Machine) sharesCgroupNamespace() bool { return m.cgroupV1() && m.ownCgroup() != "/" }
 
 // controllers returns the mount points of the cgroup v1 controllers.
-func (m *Machine) controllers() ([]mountPoint, error) {
+func (m *Machine) controllers() ([]*mountinfo.Info, error) {
 	mounts, err := m.mounts()
-	if err != nil {
-		return nil, err
-	}
-	return slices.DeleteFunc(mounts, func(mp mountPoint) bool {
-		return mp.FSType != "cgroup" || path.Dir(mp.Target) != cgroupDir
-	}), nil
+	return slices.DeleteFunc(mounts, func(mp *mountinfo.Info) bool {
+		return mp.FSType != "cgroup" || path.Dir(mp.Mountpoint) != cgroupDir
+	}), err
 }
 
 // scopeCgroups fixes up a node that has no cgroup namespace. It unmounts controllers that expose
@@ -66,27 +60,23 @@ func scopeCgroups(_ context.Context, m *Machine) error {
 	var problems []error
 	for _, mp := range controllers {
 		if !strings.Contains(mp.Root, own) {
-			problems = append(problems, m.dropMount(mp.Target))
+			problems = append(problems, m.dropMount(mp.Mountpoint))
 			continue
 		}
-		inner := mp.Target + mp.Root
+		inner := mp.Mountpoint + mp.Root
 		if err := os.MkdirAll(m.path(inner), 0o755); err != nil {
 			problems = append(problems, fmt.Errorf("creating cgroup %s: %w", inner, err))
 			continue
 		}
-		problems = append(problems, m.bind(mp.Target, inner, false))
+		problems = append(problems, m.bind(mp.Mountpoint, inner, false))
 	}
 	return errors.Join(problems...)
 }
 
 // dropMount unmounts target and removes the directory, if target is a mount point.
 func (m *Machine) dropMount(target string) error {
-	mounts, err := m.mounts()
-	if err != nil {
+	if mounts, err := m.mounts(); err != nil || !mounted(mounts, target) {
 		return err
-	}
-	if !mounted(mounts, target) {
-		return nil
 	}
 	if err := m.Kernel.Unmount(m.path(target)); err != nil {
 		return err
@@ -100,7 +90,7 @@ func dropUnified(_ context.Context, m *Machine) error { return m.dropMount(cgrou
 const fakeCgroups = "/etc/kluster/proc-cgroups"
 
 // dropMisc unmounts the misc controller. It also hides the controller in /proc/cgroups until
-// systemd has started (see Settle), or systemd would mount it again.
+// systemd has started (see FinishCgroups), or systemd would mount it again.
 func dropMisc(_ context.Context, m *Machine) error {
 	misc := cgroupDir + "/misc"
 	if _, err := os.Stat(m.path(misc)); os.IsNotExist(err) {
@@ -129,9 +119,9 @@ func withoutController(table, name string) string {
 	return out.String()
 }
 
-// makeKubeletCgroup creates the kubelet's root cgroup in every controller and bind-mounts it onto
+// createKubeletCgroup creates the kubelet's root cgroup in every controller and bind-mounts it onto
 // itself, so that systemd cannot remove it while it is empty. gVisor cannot handle two such mounts.
-func makeKubeletCgroup(_ context.Context, m *Machine) error {
+func createKubeletCgroup(_ context.Context, m *Machine) error {
 	if err := m.Kernel.Mount("", m.path(cgroupDir), "", unix.MS_PRIVATE|unix.MS_REC, ""); err != nil {
 		return err
 	}
@@ -143,14 +133,14 @@ func makeKubeletCgroup(_ context.Context, m *Machine) error {
 		return errors.New("no cgroup v1 controller is mounted under " + cgroupDir)
 	}
 	for _, mp := range controllers {
-		if err := m.makeCgroup(mp.Target, "kubelet"); err != nil {
+		if err := m.createCgroup(mp.Mountpoint, "kubelet"); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (m *Machine) makeCgroup(controller, name string) error {
+func (m *Machine) createCgroup(controller, name string) error {
 	dir := controller + "/" + name
 	if err := os.MkdirAll(m.path(dir), 0o755); err != nil {
 		return fmt.Errorf("creating cgroup %s: %w", dir, err)
@@ -171,10 +161,7 @@ func (m *Machine) copyCgroupFile(from, to string) error {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("reading %s: %w", from, err)
+		return err
 	}
-	if err := os.WriteFile(m.path(to), value, 0o644); err != nil {
-		return fmt.Errorf("writing %s: %w", to, err)
-	}
-	return nil
+	return os.WriteFile(m.path(to), value, 0o644)
 }

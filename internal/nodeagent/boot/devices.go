@@ -28,7 +28,7 @@ func provideKmsg(_ context.Context, m *Machine) error {
 
 // devices lists the devices that pods commonly need, by the sysfs file that holds their device
 // numbers. The node gets the loop devices that exist on the host at boot.
-var devices = []struct{ numbers, folder string }{
+var devices = []struct{ numbers, dir string }{
 	{"/sys/class/misc/fuse/dev", "/dev"},
 	{"/sys/class/misc/tun/dev", "/dev/net"},
 	{"/sys/class/misc/kvm/dev", "/dev"},
@@ -43,42 +43,37 @@ func provideDevices(_ context.Context, m *Machine) error {
 		return nil
 	}
 	for _, d := range devices {
-		found, err := filepath.Glob(m.path(d.numbers))
-		if err != nil {
-			return err
-		}
+		found, _ := filepath.Glob(m.path(d.numbers)) // the patterns are valid
 		for _, numbers := range found {
-			if err := m.makeDevice(numbers, d.folder); err != nil {
-				return err
+			device := filepath.Join(d.dir, filepath.Base(filepath.Dir(numbers)))
+			if err := m.createDevice(device, numbers); err != nil {
+				return fmt.Errorf("creating %s: %w", device, err)
 			}
 		}
 	}
 	return nil
 }
 
-// makeDevice creates a device node in the given directory, under its kernel name.
-func (m *Machine) makeDevice(numbers, folder string) error {
-	device := filepath.Join(folder, filepath.Base(filepath.Dir(numbers)))
+// createDevice creates a device node if it is missing. numbers is the sysfs file with its major and
+// minor numbers.
+func (m *Machine) createDevice(device, numbers string) error {
 	if m.exists(device) {
 		return nil
 	}
 	text, err := os.ReadFile(numbers)
 	if err != nil {
-		return fmt.Errorf("creating %s: %w", device, err)
+		return err
 	}
 	var major, minor uint32
 	if _, err := fmt.Sscanf(string(text), "%d:%d", &major, &minor); err != nil {
-		return fmt.Errorf("creating %s: invalid device numbers %q: %w", device, text, err)
+		return fmt.Errorf("invalid device numbers %q: %w", text, err)
 	}
 	kind := uint32(unix.S_IFCHR)
 	if strings.Contains(numbers, "/sys/block/") {
 		kind = unix.S_IFBLK
 	}
-	if err := os.MkdirAll(m.path(folder), 0o755); err != nil {
-		return fmt.Errorf("creating %s: %w", device, err)
+	if err := os.MkdirAll(m.path(filepath.Dir(device)), 0o755); err != nil {
+		return err
 	}
-	if err := unix.Mknod(m.path(device), kind|0o600, int(unix.Mkdev(major, minor))); err != nil {
-		return fmt.Errorf("creating %s: %w", device, err)
-	}
-	return nil
+	return unix.Mknod(m.path(device), kind|0o600, int(unix.Mkdev(major, minor)))
 }

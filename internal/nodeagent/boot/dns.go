@@ -41,14 +41,11 @@ func exposeDNS(ctx context.Context, m *Machine) error {
 		}
 	}
 	rewritten := rewriteResolvConf(string(text), server, m.Node.DNSSearch, m.Node.KeepDNSSearch || m.Node.Name == "")
-	if rewritten == string(text) || m.isUsers(resolvConf) {
+	if rewritten == string(text) || m.isUserFile(resolvConf) {
 		return nil
 	}
 	// The container engine bind-mounts this file, so it must be written in place.
-	if err := os.WriteFile(m.path(resolvConf), []byte(rewritten), 0o644); err != nil {
-		return fmt.Errorf("writing resolv.conf: %w", err)
-	}
-	return nil
+	return os.WriteFile(m.path(resolvConf), []byte(rewritten), 0o644)
 }
 
 // dnsAddress returns the address to advertise as the DNS server. DNS queries to it never leave the

@@ -10,7 +10,7 @@ func (m *Machine) etcdDisk() etcddisk.Disk {
 	return etcddisk.Disk{Root: m.Root, Output: m.Kernel.Output}
 }
 
-// hasEtcdElsewhere reports whether a disk-full fault left etcd's data outside its volume.
-func (m *Machine) hasEtcdElsewhere() bool { return m.etcdDisk().Given() }
+// etcdDataMoved reports whether a disk-full fault left etcd's data outside its volume.
+func (m *Machine) etcdDataMoved() bool { return m.etcdDisk().Moved() }
 
-func takeEtcdBack(ctx context.Context, m *Machine) error { return m.etcdDisk().TakeBack(ctx) }
+func restoreEtcdData(ctx context.Context, m *Machine) error { return m.etcdDisk().MoveBack(ctx) }

@@ -47,8 +47,8 @@ func randomUUID() (string, error) {
 	return string(text), err
 }
 
-// renewMachineID generates a unique machine-id on first boot and reuses it afterwards.
-func renewMachineID(_ context.Context, m *Machine) error {
+// setMachineID generates a unique machine-id on first boot and reuses it afterwards.
+func setMachineID(_ context.Context, m *Machine) error {
 	id, err := m.once(machineIDFile, func() (string, error) {
 		uuid, err := randomUUID()
 		return strings.ReplaceAll(uuid, "-", ""), err
@@ -92,7 +92,7 @@ func (m *Machine) exists(path string) bool {
 	return err == nil
 }
 
-// forgetBoot removes the previous boot's marker file.
-func forgetBoot(_ context.Context, m *Machine) error {
+// removeBootMarker removes the previous boot's marker file.
+func removeBootMarker(_ context.Context, m *Machine) error {
 	return m.remove(nodespec.BootedFile)
 }

@@ -93,11 +93,11 @@ func TestBaseSpecHasTheHook(t *testing.T) {
 	if path, err := m.baseSpec(t.Context(), nil, nil); err != nil || path != "" {
 		t.Errorf("without a command: %q, %v", path, err)
 	}
-	if m.showsProduct() {
+	if m.hasProductFiles() {
 		t.Error("a machine without DMI shows product files")
 	}
 	dmi(t, m.Root)
-	if !m.showsProduct() {
+	if !m.hasProductFiles() {
 		t.Error("a machine with DMI shows no product files")
 	}
 	kernel.outputs["ctr oci spec"] = `{"ociVersion":"1.2.0","process":{"args":["sh"],"rlimits":[{"type":"RLIMIT_NOFILE","hard":1024}]}}`
@@ -168,7 +168,7 @@ func TestDevices(t *testing.T) {
 	}
 }
 
-func TestMountPrograms(t *testing.T) {
+func TestMountBinaries(t *testing.T) {
 	m, _ := newMachine(t, map[string]string{"/usr/bin/mount": "", "/usr/bin/umount": ""})
 	if os.Getuid() != 0 {
 		t.Skip("only root may give a file away")
@@ -264,7 +264,7 @@ func TestLacksCapabilities(t *testing.T) {
 	}
 }
 
-func TestBootedMarkGoesAtEveryStart(t *testing.T) {
+func TestBootMarkerIsRemovedOnEveryStart(t *testing.T) {
 	m, _ := newMachine(t, map[string]string{nodespec.BootedFile: ""})
 	mustStep(t, m, "booted-mark")
 	if _, err := os.Stat(m.path(nodespec.BootedFile)); !os.IsNotExist(err) {

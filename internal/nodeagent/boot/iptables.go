@@ -14,12 +14,12 @@ func chooseIptables(ctx context.Context, m *Machine) error {
 	if m.countRules(ctx, "legacy") > m.countRules(ctx, "nft") {
 		kind = "legacy"
 	}
-	for _, program := range []string{"iptables", "ip6tables"} {
-		target := "/usr/sbin/" + program + "-" + kind
-		if link, err := os.Readlink(m.path("/etc/alternatives/" + program)); err == nil && link == target {
+	for _, binary := range []string{"iptables", "ip6tables"} {
+		target := "/usr/sbin/" + binary + "-" + kind
+		if link, err := os.Readlink(m.path("/etc/alternatives/" + binary)); err == nil && link == target {
 			continue
 		}
-		if _, err := m.Kernel.Output(ctx, "", "update-alternatives", "--set", program, target); err != nil {
+		if _, err := m.Kernel.Output(ctx, "", "update-alternatives", "--set", binary, target); err != nil {
 			return fmt.Errorf("selecting %s: %w", target, err)
 		}
 	}
@@ -30,23 +30,17 @@ func chooseIptables(ctx context.Context, m *Machine) error {
 // backend is only queried if it has tables, because a query would load its kernel modules.
 func (m *Machine) countRules(ctx context.Context, kind string) int {
 	count := 0
-	for program, tables := range map[string]string{
+	for binary, tables := range map[string]string{
 		"iptables": "/proc/net/ip_tables_names", "ip6tables": "/proc/net/ip6_tables_names",
 	} {
-		if kind == "legacy" {
-			if names, err := os.ReadFile(m.path(tables)); err != nil || len(names) == 0 {
-				continue
-			}
+		if kind == "legacy" && m.readOrEmpty(tables) == "" {
+			continue
 		}
-		rules, err := m.Kernel.Output(ctx, "", program+"-"+kind+"-save")
+		rules, err := m.Kernel.Output(ctx, "", binary+"-"+kind+"-save")
 		if err != nil {
 			continue
 		}
-		for line := range strings.Lines(rules) {
-			if strings.HasPrefix(line, "-") {
-				count++
-			}
-		}
+		count += strings.Count("\n"+rules, "\n-") // each rule is a line that starts with "-"
 	}
 	return count
 }

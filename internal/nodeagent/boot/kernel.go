@@ -13,8 +13,6 @@ import (
 // Linux is the Kernel of a real node.
 type Linux struct{}
 
-var _ Kernel = Linux{}
-
 // Mount calls mount(2).
 func (Linux) Mount(source, target, fstype string, flags uintptr, data string) error {
 	if err := unix.Mount(source, target, fstype, flags, data); err != nil {

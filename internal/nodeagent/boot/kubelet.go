@@ -20,16 +20,16 @@ var kubeletFiles = []string{
 // kubeletFlags is the env file that holds the kubelet's flags in one quoted variable.
 const kubeletFlags = "/var/lib/kubelet/kubeadm-flags.env"
 
-// pointKubelet configures the kubelet to use the node's container runtime. It does nothing if the
-// kubelet already does, or if kubeadm has not configured it yet.
-func pointKubelet(ctx context.Context, m *Machine) error {
+// setKubeletRuntime configures the kubelet to use the node's container runtime. It does nothing if
+// the kubelet already does, or if kubeadm has not configured it yet.
+func setKubeletRuntime(ctx context.Context, m *Machine) error {
 	runtime, err := cri.Get(m.Node.Runtime)
 	if err != nil {
 		return err
 	}
 	configured := false
 	for _, file := range kubeletFiles {
-		have, err := m.pointFile(file, runtime)
+		have, err := m.replaceSocket(file, runtime)
 		if err != nil {
 			return err
 		}
@@ -38,12 +38,12 @@ func pointKubelet(ctx context.Context, m *Machine) error {
 	if !configured {
 		return nil
 	}
-	return m.dropKubeletGates(ctx, runtime)
+	return m.writeKubeletGates(ctx, runtime)
 }
 
-// pointFile replaces any other runtime's socket in file with runtime's socket. It reports whether
+// replaceSocket replaces any other runtime's socket in file with runtime's socket. It reports whether
 // the file exists.
-func (m *Machine) pointFile(file string, runtime cri.Runtime) (bool, error) {
+func (m *Machine) replaceSocket(file string, runtime cri.Runtime) (bool, error) {
 	text, err := os.ReadFile(m.path(file))
 	if errors.Is(err, os.ErrNotExist) {
 		return false, nil
@@ -55,22 +55,22 @@ func (m *Machine) pointFile(file string, runtime cri.Runtime) (bool, error) {
 	for _, other := range cri.All() {
 		pairs = append(pairs, other.Socket, runtime.Socket)
 	}
-	pointed := strings.NewReplacer(pairs...).Replace(string(text))
-	if pointed == string(text) {
+	replaced := strings.NewReplacer(pairs...).Replace(string(text))
+	if replaced == string(text) {
 		return true, nil
 	}
-	return true, m.write(file, pointed, 0o644)
+	return true, m.write(file, replaced, 0o644)
 }
 
-// dropKubeletGates writes the drop-in with the kubelet feature gates that runtime needs, or removes
+// writeKubeletGates writes the drop-in with the kubelet feature gates that runtime needs, or removes
 // it if runtime needs none. An existing drop-in is assumed to be correct, which avoids running
 // "kubelet --version".
-func (m *Machine) dropKubeletGates(ctx context.Context, runtime cri.Runtime) error {
+func (m *Machine) writeKubeletGates(ctx context.Context, runtime cri.Runtime) error {
 	if len(runtime.Gates) == 0 {
 		return m.remove(nodespec.RuntimeDropIn)
 	}
 	if m.exists(nodespec.RuntimeDropIn) {
-		return m.passDropIns()
+		return m.enableDropIns()
 	}
 	version, err := m.Kernel.Output(ctx, "", "kubelet", "--version") // "Kubernetes v1.36.3"
 	if err != nil {
@@ -83,12 +83,12 @@ func (m *Machine) dropKubeletGates(ctx context.Context, runtime cri.Runtime) err
 	if err := m.write(nodespec.RuntimeDropIn, string(text), 0o644); err != nil {
 		return err
 	}
-	return m.passDropIns()
+	return m.enableDropIns()
 }
 
-// passDropIns adds --config-dir to the kubelet's flags. A kubelet that was set up without drop-ins
+// enableDropIns adds --config-dir to the kubelet's flags. A kubelet that was set up without drop-ins
 // lacks the flag.
-func (m *Machine) passDropIns() error {
+func (m *Machine) enableDropIns() error {
 	text, err := os.ReadFile(m.path(kubeletFlags))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil

@@ -11,17 +11,17 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/mirrors"
 )
 
-// TellMirrors writes the node's registry mirrors to the container runtime's config. The change
+// ConfigureMirrors writes the node's registry mirrors to the container runtime's config. The change
 // takes effect on the next pull.
-func TellMirrors(m *Machine) error {
+func ConfigureMirrors(m *Machine) error {
 	runtime, err := cri.Get(m.Node.Runtime)
 	if err != nil {
 		return err
 	}
-	return m.tellMirrors(runtime)
+	return m.configureMirrors(runtime)
 }
 
-func (m *Machine) tellMirrors(runtime cri.Runtime) error {
+func (m *Machine) configureMirrors(runtime cri.Runtime) error {
 	if runtime.Mirrors.Files == nil {
 		return nil // this runtime uses the mirror proxy, which reads the list itself
 	}
@@ -40,18 +40,15 @@ func (m *Machine) tellMirrors(runtime cri.Runtime) error {
 		}
 		written = append(written, m.path(f.Path))
 	}
-	return m.forgetMirrors(runtime.Mirrors.Glob, written)
+	return m.removeStaleMirrors(runtime.Mirrors.Glob, written)
 }
 
-// forgetMirrors removes the mirror config files that kluster wrote earlier and no longer needs.
-func (m *Machine) forgetMirrors(glob string, written []string) error {
+// removeStaleMirrors removes the mirror config files that kluster wrote earlier and no longer needs.
+func (m *Machine) removeStaleMirrors(glob string, written []string) error {
 	if glob == "" {
 		return nil
 	}
-	found, err := filepath.Glob(m.path(glob))
-	if err != nil {
-		return fmt.Errorf("listing old mirror configs: %w", err)
-	}
+	found, _ := filepath.Glob(m.path(glob)) // the runtimes' patterns are valid
 	for _, file := range found {
 		if slices.Contains(written, file) {
 			continue
@@ -60,7 +57,7 @@ func (m *Machine) forgetMirrors(glob string, written []string) error {
 		if err != nil {
 			return fmt.Errorf("reading an old mirror config: %w", err)
 		}
-		if !strings.HasPrefix(string(text), cri.Mark) || m.isUsers(strings.TrimPrefix(file, m.Root)) {
+		if !strings.HasPrefix(string(text), cri.Mark) || m.isUserFile(strings.TrimPrefix(file, m.Root)) {
 			continue
 		}
 		if err := os.Remove(file); err != nil {

@@ -28,7 +28,7 @@ func TestMirrorsFollowTheNode(t *testing.T) {
 	}
 	// On a node that runs, without a boot.
 	put(t, m.Root, source, `[]`)
-	if err := TellMirrors(m); err != nil {
+	if err := ConfigureMirrors(m); err != nil {
 		t.Fatal(err)
 	}
 	if m.exists(of("quay.io")) {
@@ -57,7 +57,7 @@ func TestDamagedMirrors(t *testing.T) {
 	for _, text := range []string{"{", `[{"of":"docker.io","endpoints":["ftp://a"]}]`} {
 		m, _ := newMachine(t, map[string]string{"/etc/kluster/mirrors.d/20-user.json": text})
 		m.Node.Runtime = "containerd"
-		if err := TellMirrors(m); err == nil {
+		if err := ConfigureMirrors(m); err == nil {
 			t.Errorf("%s: no error", text)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
 
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -25,11 +26,11 @@ func makeCgroupsWritable(_ context.Context, m *Machine) error {
 		return err
 	}
 	for _, mp := range mounts {
-		if !mp.below(cgroupDir) || mp.flags()&unix.MS_RDONLY == 0 {
+		if !within(mp.Mountpoint, cgroupDir) || flagsOf(mp)&unix.MS_RDONLY == 0 {
 			continue
 		}
-		flags := unix.MS_REMOUNT | unix.MS_BIND | mp.flags()&^unix.MS_RDONLY
-		if err := m.Kernel.Mount("", m.path(mp.Target), "", flags, ""); err != nil {
+		flags := unix.MS_REMOUNT | unix.MS_BIND | flagsOf(mp)&^unix.MS_RDONLY
+		if err := m.Kernel.Mount("", m.path(mp.Mountpoint), "", flags, ""); err != nil {
 			return err
 		}
 	}
@@ -38,12 +39,12 @@ func makeCgroupsWritable(_ context.Context, m *Machine) error {
 
 // remountSys remounts /sys read-only or read-write. It ignores errors in a user namespace, where
 // the remount is neither permitted nor needed.
-func (m *Machine) remountSys(mounts []mountPoint, readOnly bool) error {
+func (m *Machine) remountSys(mounts []*mountinfo.Info, readOnly bool) error {
 	for _, mp := range mounts {
-		if mp.Target != "/sys" {
+		if mp.Mountpoint != "/sys" {
 			continue
 		}
-		flags := unix.MS_REMOUNT | mp.flags()&^unix.MS_RDONLY
+		flags := unix.MS_REMOUNT | flagsOf(mp)&^unix.MS_RDONLY
 		if readOnly {
 			flags |= unix.MS_RDONLY
 		}
@@ -57,23 +58,23 @@ func (m *Machine) remountSys(mounts []mountPoint, readOnly bool) error {
 // aufsMagic is the file system type of aufs.
 const aufsMagic = 0x61756673
 
-// fixMountPrograms changes the owner of mount and umount to root and clears their setuid bits. On
+// fixMountBinaries changes the owner of mount and umount to root and clears their setuid bits. On
 // aufs, running a modified binary fails with "text file busy" until a sync.
-func fixMountPrograms(_ context.Context, m *Machine) error {
-	for _, program := range []string{"/usr/bin/mount", "/usr/bin/umount"} {
-		path := m.path(program)
+func fixMountBinaries(_ context.Context, m *Machine) error {
+	for _, binary := range []string{"/usr/bin/mount", "/usr/bin/umount"} {
+		path := m.path(binary)
 		info, err := os.Stat(path)
 		if os.IsNotExist(err) {
 			continue
 		}
 		if err != nil {
-			return fmt.Errorf("checking %s: %w", program, err)
+			return fmt.Errorf("checking %s: %w", binary, err)
 		}
 		if err := os.Chown(path, 0, 0); err != nil {
-			return fmt.Errorf("taking ownership of %s: %w", program, err)
+			return fmt.Errorf("taking ownership of %s: %w", binary, err)
 		}
 		if err := os.Chmod(path, info.Mode().Perm()); err != nil {
-			return fmt.Errorf("clearing the setuid bit of %s: %w", program, err)
+			return fmt.Errorf("clearing the setuid bit of %s: %w", binary, err)
 		}
 		if kind, err := m.Kernel.FilesystemType(path); err == nil && kind == aufsMagic {
 			unix.Sync()
@@ -103,12 +104,8 @@ func shareMounts(_ context.Context, m *Machine) error {
 
 // bind bind-mounts source on target, unless target is already a mount point.
 func (m *Machine) bind(source, target string, readOnly bool) error {
-	mounts, err := m.mounts()
-	if err != nil {
+	if mounts, err := m.mounts(); err != nil || mounted(mounts, target) {
 		return err
-	}
-	if mounted(mounts, target) {
-		return nil
 	}
 	if err := m.Kernel.Mount(m.path(source), m.path(target), "", unix.MS_BIND, ""); err != nil || !readOnly {
 		return err

@@ -1,28 +1,26 @@
 package boot
 
 import (
-	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/nodeagent/files"
 )
 
 // ReadNode reads the node's config under root. If there is none, it returns a zero Node, and the
 // machine boots without joining a cluster.
 func ReadNode(root string) (nodespec.Node, error) {
-	data, err := os.ReadFile(filepath.Join("/", root, nodespec.NodeFile))
-	if os.IsNotExist(err) {
+	var node nodespec.Node
+	err := files.ReadJSON(filepath.Join("/", root, nodespec.NodeFile), &node)
+	if errors.Is(err, os.ErrNotExist) {
 		return nodespec.Node{}, nil
 	}
 	if err != nil {
 		return nodespec.Node{}, fmt.Errorf("reading the node config: %w", err)
-	}
-	var node nodespec.Node
-	if err := json.Unmarshal(data, &node); err != nil {
-		return nodespec.Node{}, fmt.Errorf("reading %s: %w", nodespec.NodeFile, err)
 	}
 	if node.Protocol != nodespec.Protocol {
 		return nodespec.Node{}, fmt.Errorf("%s uses protocol %d, but kluster-node in this image uses protocol %d; use a node image that matches your kluster version",

@@ -2,16 +2,15 @@ package boot
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"runtime"
 	"strings"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/nodeagent/files"
 )
 
 // kubeletDefaults holds extra kubelet flags. It works with all Kubernetes versions and survives
@@ -22,16 +21,12 @@ var cgroupDrivers = map[int]string{1: "cgroupfs", 2: "systemd"}
 
 func (m *Machine) inPod() bool { return m.exists(nodespec.PodFile) }
 
-// fitKubelet sets the kubelet flags that depend on the host node that the pod was scheduled to,
-// which is unknown at create time.
-func fitKubelet(_ context.Context, m *Machine) error {
-	text, err := os.ReadFile(m.path(nodespec.PodFile))
-	if err != nil {
-		return err
-	}
+// configureKubeletInPod sets the kubelet flags that depend on the host node that the pod was
+// scheduled to, which is unknown at create time.
+func configureKubeletInPod(_ context.Context, m *Machine) error {
 	var pod nodespec.Pod
 	var all unix.Sysinfo_t
-	if err := errors.Join(json.Unmarshal(text, &pod), unix.Sysinfo(&all)); err != nil {
+	if err := errors.Join(files.ReadJSON(m.path(nodespec.PodFile), &pod), unix.Sysinfo(&all)); err != nil {
 		return err
 	}
 	flags := "--runtime-cgroups=/runtime.slice --cgroup-driver=" + cgroupDrivers[m.cgroupVersion()]

@@ -1,6 +1,7 @@
 package boot
 
 import (
+	"cmp"
 	"context"
 	"strings"
 
@@ -28,11 +29,7 @@ func proxyConfig(getenv func(string) string) string {
 	var words []string
 	for _, upper := range proxyVariables {
 		lower := strings.ToLower(upper)
-		value := getenv(upper)
-		if value == "" {
-			value = getenv(lower)
-		}
-		if value != "" {
+		if value := cmp.Or(getenv(upper), getenv(lower)); value != "" {
 			words = append(words, encode.Systemd(upper+"="+value), encode.Systemd(lower+"="+value))
 		}
 	}

@@ -24,16 +24,12 @@ func (m *Machine) record(step string, start time.Time, err error) {
 	if err != nil {
 		r.Error = err.Error()
 	}
-	line, jerr := json.Marshal(r)
 	file := m.path(nodespec.BootRecord)
-	if jerr != nil || os.MkdirAll(filepath.Dir(file), 0o755) != nil {
+	if os.MkdirAll(filepath.Dir(file), 0o755) != nil {
 		return
 	}
-	f, oerr := os.OpenFile(file, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
-	if oerr != nil {
-		return
+	if f, err := os.OpenFile(file, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644); err == nil {
+		defer f.Close()
+		_ = json.NewEncoder(f).Encode(r) // a failed write only leaves a gap in the trace
 	}
-	defer f.Close()
-	// A failed write only leaves a gap in the trace.
-	_, _ = f.Write(append(line, '\n'))
 }

@@ -37,7 +37,7 @@ func TestStepsAreRecorded(t *testing.T) {
 func TestANodeThatCannotKeepTheRecordBoots(t *testing.T) {
 	m, _ := newMachine(t, map[string]string{"/run": "no folder"})
 	ran := false
-	err := Run(t.Context(), m, []Step{{Name: "one", Needed: true, Run: func(context.Context, *Machine) error { ran = true; return nil }}})
+	err := Run(t.Context(), m, []Step{{Name: "one", Required: true, Run: func(context.Context, *Machine) error { ran = true; return nil }}})
 	if err != nil || !ran {
 		t.Errorf("ran %v, %v", ran, err)
 	}

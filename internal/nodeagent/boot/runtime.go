@@ -33,7 +33,7 @@ func configureRuntime(ctx context.Context, m *Machine) error {
 			return err
 		}
 	}
-	if err := m.tellMirrors(runtime); err != nil {
+	if err := m.configureMirrors(runtime); err != nil {
 		return err
 	}
 	return m.enableUnits(runtime)
@@ -62,7 +62,7 @@ func (m *Machine) runtimeSettings(ctx context.Context, runtime cri.Runtime) (cri
 	if settings.Store, err = m.storeInPlace(runtime); err != nil {
 		return settings, err
 	}
-	if m.showsProduct() {
+	if m.hasProductFiles() {
 		settings.Hook = productHook
 	}
 	settings.BaseSpec, err = m.baseSpec(ctx, runtime.DefaultSpec, settings.Hook)
@@ -76,17 +76,15 @@ func (m *Machine) ociRuntimes(runtime cri.Runtime) ([]cri.OCI, error) {
 	if err != nil {
 		return nil, err
 	}
-	if m.Node.OCIRuntime != "" && !m.exists(first.Program) {
-		return nil, fmt.Errorf("this node image has no %s (%s)", first.Name, first.Program)
+	if m.Node.OCIRuntime != "" && !m.exists(first.Binary) {
+		return nil, fmt.Errorf("OCI runtime %s is not installed in the node image (%s not found)", first.Name, first.Binary)
 	}
 	if first.Sandbox != nil {
-		if first, err = cri.GetOCI(""); err != nil {
-			return nil, err
-		}
+		first = cri.AllOCI()[0]
 	}
 	all := []cri.OCI{first}
 	for _, o := range cri.AllOCI() {
-		if o != first && runtime.Runs(o) && m.exists(o.Program) {
+		if o != first && runtime.Runs(o) && m.exists(o.Binary) {
 			all = append(all, o)
 		}
 	}

@@ -101,7 +101,7 @@ func TestOCIRuntimesOfTheNode(t *testing.T) {
 
 // Pods that ask for no sandbox get none, whatever the node's choice is, and there is none on
 // container runtimes that know no sandboxes.
-func TestSandboxIsForThoseWhoAsk(t *testing.T) {
+func TestSandboxIsNeverTheDefault(t *testing.T) {
 	m, _ := newMachine(t, map[string]string{"/usr/local/sbin/runsc": "", "/usr/local/sbin/runc": ""})
 	for _, choice := range []string{"runc", "runsc"} {
 		m.Node.OCIRuntime = choice

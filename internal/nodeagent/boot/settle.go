@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 )
 
@@ -11,12 +12,12 @@ import (
 // On cgroup v1, the kubelet always uses cgroupfs.
 var kubeletCgroups = []string{"kubelet", "kubelet.slice"}
 
-// Settle finishes the cgroup setup after systemd has started, and before the container runtime and
-// the kubelet start. On cgroup v2 it creates the kubelet's root cgroups with all controllers. On v1
-// it unhides the misc controller. It is idempotent.
-func Settle(m *Machine) error {
+// FinishCgroups finishes the cgroup setup after systemd has started, and before the container
+// runtime and the kubelet start. On cgroup v2 it creates the kubelet's root cgroups with all
+// controllers. On v1 it unhides the misc controller. It is idempotent.
+func FinishCgroups(m *Machine) error {
 	if m.cgroupVersion() == 2 {
-		return settleV2(m)
+		return finishCgroupV2(m)
 	}
 	mounts, err := m.mounts()
 	if err != nil {
@@ -27,30 +28,24 @@ func Settle(m *Machine) error {
 			return err
 		}
 	}
-	dir := cgroupDir + "/systemd/kubelet"
-	if err := os.MkdirAll(m.path(dir), 0o755); err != nil {
-		return fmt.Errorf("creating cgroup %s: %w", dir, err)
-	}
-	return nil
+	return os.MkdirAll(m.path(cgroupDir+"/systemd/kubelet"), 0o755)
 }
 
-// settleV2 enables every controller in the root cgroup and the kubelet's cgroups. It must run after
-// systemd has moved PID 1 out of the root, because a cgroup that contains processes cannot delegate
-// controllers.
-func settleV2(m *Machine) error {
+// finishCgroupV2 enables every controller in the root cgroup and the kubelet's cgroups. It must run
+// after systemd has moved PID 1 out of the root, because a cgroup that contains processes cannot
+// delegate controllers.
+func finishCgroupV2(m *Machine) error {
 	procs, err := os.ReadFile(m.path(cgroupDir + "/cgroup.procs"))
 	if err != nil {
 		return fmt.Errorf("reading the root cgroup's processes: %w", err)
 	}
 	// PID 0 is a process in another PID namespace, such as an exec into the node.
-	for _, pid := range strings.Fields(string(procs)) {
-		if pid != "0" {
-			return errors.New("the root cgroup still contains processes: systemd has not moved them")
-		}
+	if slices.ContainsFunc(strings.Fields(string(procs)), func(pid string) bool { return pid != "0" }) {
+		return errors.New("the root cgroup still contains processes: systemd has not moved them")
 	}
 	for _, group := range append([]string{""}, kubeletCgroups...) {
 		if err := m.delegateAll(cgroupDir + "/" + group); err != nil {
-			return err
+			return fmt.Errorf("delegating cgroup controllers: %w", err)
 		}
 	}
 	return nil
@@ -58,19 +53,15 @@ func settleV2(m *Machine) error {
 
 func (m *Machine) delegateAll(group string) error {
 	if err := os.MkdirAll(m.path(group), 0o755); err != nil {
-		return fmt.Errorf("creating cgroup %s: %w", group, err)
+		return err
 	}
 	have, err := os.ReadFile(m.path(group + "/cgroup.controllers"))
 	if err != nil {
-		return fmt.Errorf("reading controllers of %s: %w", group, err)
+		return err
 	}
 	var enable []string
 	for _, controller := range strings.Fields(string(have)) {
 		enable = append(enable, "+"+controller)
 	}
-	err = os.WriteFile(m.path(group+"/cgroup.subtree_control"), []byte(strings.Join(enable, " ")), 0o644)
-	if err != nil {
-		return fmt.Errorf("enabling controllers of %s: %w", group, err)
-	}
-	return nil
+	return os.WriteFile(m.path(group+"/cgroup.subtree_control"), []byte(strings.Join(enable, " ")), 0o644)
 }

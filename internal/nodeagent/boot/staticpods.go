@@ -2,7 +2,6 @@ package boot
 
 import (
 	"context"
-	"fmt"
 	"os"
 
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -13,11 +12,8 @@ const manifestsDir = "/etc/kubernetes/manifests"
 
 func (m *Machine) isControlPlane() bool { return m.Node.Role == nodespec.RoleControlPlane }
 
-// makeManifestsFolder creates manifestsDir with the mode that kubeadm uses, since the kubelet may
+// createManifestsDir creates manifestsDir with the mode that kubeadm uses, since the kubelet may
 // start before kubeadm.
-func makeManifestsFolder(_ context.Context, m *Machine) error {
-	if err := os.MkdirAll(m.path(manifestsDir), 0o700); err != nil {
-		return fmt.Errorf("creating the static pod directory: %w", err)
-	}
-	return nil
+func createManifestsDir(_ context.Context, m *Machine) error {
+	return os.MkdirAll(m.path(manifestsDir), 0o700)
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-func TestManifestsFolder(t *testing.T) {
+func TestManifestsDir(t *testing.T) {
 	for role, want := range map[nodespec.Role]bool{nodespec.RoleControlPlane: true, nodespec.RoleWorker: false} {
 		m, _ := newMachine(t, dockerV1)
 		m.Node.Role = role

@@ -3,22 +3,22 @@ package boot
 // Steps lists all boot steps in the order in which they must run.
 var Steps = []Step{
 	{
-		Name: "user-namespace", Needed: true, When: (*Machine).inUserNamespace,
+		Name: "user-namespace", Required: true, When: (*Machine).inUserNamespace,
 		Why: "a rootless node is restricted to the open file limit and cgroup controllers delegated to it",
-		Run: settleUserNamespace,
+		Run: setUpUserNamespace,
 	},
 	{
-		Name: "cgroup-mounts-writable", Needed: true,
+		Name: "cgroup-mounts-writable", Required: true,
 		Why: "without --privileged, cgroups are mounted read-only, so systemd and the container runtime cannot create cgroups",
 		Run: makeCgroupsWritable,
 	},
 	{
 		Name: "mount-setuid",
 		Why:  "with userns-remap on the host, the mount binary is owned by another user and fails",
-		Run:  fixMountPrograms,
+		Run:  fixMountBinaries,
 	},
 	{
-		Name: "shared-mounts", Needed: true,
+		Name: "shared-mounts", Required: true,
 		Why: "mount propagation does not work for pod volumes",
 		Run: shareMounts,
 	},
@@ -38,19 +38,19 @@ var Steps = []Step{
 		Run: dropUnified,
 	},
 	{
-		Name: "cgroup-v1-kubelet", Needed: true, When: (*Machine).cgroupV1,
+		Name: "cgroup-v1-kubelet", Required: true, When: (*Machine).cgroupV1,
 		Why: "the kubelet does not start without its root cgroup, and systemd removes an empty one",
-		Run: makeKubeletCgroup,
+		Run: createKubeletCgroup,
 	},
 	{
-		Name: "booted-mark", Needed: true,
+		Name: "booted-mark", Required: true,
 		Why: "after a restart, the previous boot's marker file makes the node appear booted too early",
-		Run: forgetBoot,
+		Run: removeBootMarker,
 	},
 	{
-		Name: "machine-id", Needed: true,
+		Name: "machine-id", Required: true,
 		Why: "all nodes from one image share a machine-id, which the kubelet and network add-ons use to identify nodes",
-		Run: renewMachineID,
+		Run: setMachineID,
 	},
 	{
 		Name: "product-files",
@@ -68,7 +68,7 @@ var Steps = []Step{
 		Run:  provideDevices,
 	},
 	{
-		Name: "kernel-parameters", Needed: true,
+		Name: "kernel-parameters", Required: true,
 		Why: "pod traffic is not forwarded, and pods cannot reach the container engine's DNS server on the loopback address",
 		Run: setKernelParameters,
 	},
@@ -78,7 +78,7 @@ var Steps = []Step{
 		Run:  keepAddresses,
 	},
 	{
-		Name: "iptables-alternative", Needed: true,
+		Name: "iptables-alternative", Required: true,
 		Why: "legacy and nft iptables rules get mixed, and neither backend sees the other's rules",
 		Run: chooseIptables,
 	},
@@ -93,42 +93,42 @@ var Steps = []Step{
 		Run:  passProxy,
 	},
 	{
-		Name: "authorities", Needed: true, When: (*Machine).hasNewAuthorities,
+		Name: "authorities", Required: true, When: (*Machine).hasNewCAs,
 		Why: "the node does not trust the extra CA certificates, so image pulls fail",
-		Run: trustAuthorities,
+		Run: trustCAs,
 	},
 	{
-		Name: "etcd-data", Needed: true, When: (*Machine).hasEtcdElsewhere,
+		Name: "etcd-data", Required: true, When: (*Machine).etcdDataMoved,
 		Why: "after a restart during a disk-full fault, etcd starts without writes that it has acknowledged",
-		Run: takeEtcdBack,
+		Run: restoreEtcdData,
 	},
 	{
-		Name: "static-pods", Needed: true, When: (*Machine).isControlPlane,
+		Name: "static-pods", Required: true, When: (*Machine).isControlPlane,
 		Why: "the kubelet checks only every 20 seconds whether the static pod directory has been created",
-		Run: makeManifestsFolder,
+		Run: createManifestsDir,
 	},
 	{
-		Name: "virtual-address", Needed: true, When: (*Machine).sharesAddress,
+		Name: "virtual-address", Required: true, When: (*Machine).sharesAddress,
 		Why: "the API's virtual address does not fail over when a control plane dies",
 		Run: shareAddress,
 	},
 	{
-		Name: "runtime-configuration", Needed: true,
+		Name: "runtime-configuration", Required: true,
 		Why: "the container runtime's config does not match the cgroup version, capabilities and user patches",
 		Run: configureRuntime,
 	},
 	{
-		Name: "kubelet-runtime", Needed: true,
+		Name: "kubelet-runtime", Required: true,
 		Why: "after an interrupted runtime swap, the kubelet uses the wrong container runtime",
-		Run: pointKubelet,
+		Run: setKubeletRuntime,
 	},
 	{
-		Name: "host-node", Needed: true, When: (*Machine).inPod,
+		Name: "host-node", Required: true, When: (*Machine).inPod,
 		Why: "the kubelet uses the wrong cgroup driver for the host node and allocates more than the pod's limits",
-		Run: fitKubelet,
+		Run: configureKubeletInPod,
 	},
 	{
-		Name: "pod-network-configuration", Needed: true,
+		Name: "pod-network-configuration", Required: true,
 		Why: "the kubelet finds no CNI config at startup, so the node becomes Ready seconds later",
 		Run: configurePodNetwork,
 	},

@@ -34,19 +34,13 @@ func StopRuntime(ctx context.Context, m *Machine, runtime cri.Runtime) error {
 			return fmt.Errorf("removing %s pods: %w", runtime.Name, err)
 		}
 	}
-	if err := m.systemctl(ctx, append([]string{"stop"}, runtime.Units...)...); err != nil {
-		return fmt.Errorf("stopping %s: %w", runtime.Name, err)
-	}
-	return nil
+	return m.controlRuntime(ctx, "stop", runtime)
 }
 
 // removePods stops containers gracefully, then removes the pod sandboxes with their networks,
 // mounts and processes.
 func (m *Machine) removePods(ctx context.Context, runtime cri.Runtime) error {
-	crictl := func(args ...string) (string, error) {
-		args = append(slices.Clone(runtime.Debug), args...)
-		return m.Kernel.Output(ctx, "", args[0], args[1:]...)
-	}
+	crictl := func(args ...string) (string, error) { return m.crictl(ctx, runtime, args...) }
 	for _, which := range [][]string{{"--name", apiServer}, nil} {
 		out, err := crictl(append([]string{"ps", "--quiet"}, which...)...)
 		if err != nil {
@@ -75,7 +69,7 @@ func UseRuntime(ctx context.Context, m *Machine, runtime cri.Runtime, oci string
 	if err := m.remove(nodespec.RuntimeDropIn); err != nil {
 		return err
 	}
-	if err := pointKubelet(ctx, &next); err != nil {
+	if err := setKubeletRuntime(ctx, &next); err != nil {
 		return err
 	}
 	if err := m.fillStore(ctx, runtime); err != nil {
@@ -103,11 +97,10 @@ func sharesState(runtime cri.Runtime) bool {
 
 // StartRuntime starts a runtime and checks that its socket responds.
 func StartRuntime(ctx context.Context, m *Machine, runtime cri.Runtime) error {
-	if err := m.systemctl(ctx, append([]string{"start"}, runtime.Units...)...); err != nil {
-		return fmt.Errorf("starting %s: %w", runtime.Name, err)
+	if err := m.controlRuntime(ctx, "start", runtime); err != nil {
+		return err
 	}
-	args := append(slices.Clone(runtime.Debug), "version")
-	if _, err := m.Kernel.Output(ctx, "", args[0], args[1:]...); err != nil {
+	if _, err := m.crictl(ctx, runtime, "version"); err != nil {
 		return fmt.Errorf("getting the %s version: %w", runtime.Name, err)
 	}
 	return nil
@@ -135,16 +128,17 @@ func RestoreRuntime(ctx context.Context, m *Machine) error {
 			continue
 		}
 		if err := StopRuntime(ctx, m, other); err != nil {
-			// Leftovers from its pods are harmless.
-			m.Log.Warn("cannot stop an unused container runtime cleanly", "error", errors.Join(err, m.systemctl(ctx, append([]string{"stop"}, other.Units...)...)))
+			// Stop it anyway: leftovers from its pods are harmless.
+			err = errors.Join(err, m.controlRuntime(ctx, "stop", other))
+			m.Log.Warn("cannot stop an unused container runtime cleanly", "error", err)
 		}
 	}
 	if err := UseRuntime(ctx, m, recorded, m.Node.OCIRuntime); err != nil {
 		return err
 	}
 	// Restart, because the runtime may be running with a different config.
-	if err := m.systemctl(ctx, append([]string{"restart"}, recorded.Units...)...); err != nil {
-		return fmt.Errorf("starting %s: %w", recorded.Name, err)
+	if err := m.controlRuntime(ctx, "restart", recorded); err != nil {
+		return err
 	}
 	if err := m.systemctl(ctx, "start", kubeletUnit); err != nil {
 		return fmt.Errorf("starting the kubelet: %w", err)
@@ -155,6 +149,18 @@ func RestoreRuntime(ctx context.Context, m *Machine) error {
 // hasUnits reports whether a runtime is installed in the node image.
 func (m *Machine) hasUnits(runtime cri.Runtime) bool {
 	return !slices.ContainsFunc(runtime.Units, func(unit string) bool { return !m.exists(unitDir + unit) })
+}
+
+// controlRuntime applies a systemctl command, such as "start", to all of a runtime's units.
+func (m *Machine) controlRuntime(ctx context.Context, verb string, runtime cri.Runtime) error {
+	if err := m.systemctl(ctx, append([]string{verb}, runtime.Units...)...); err != nil {
+		return fmt.Errorf("cannot %s %s: %w", verb, runtime.Name, err)
+	}
+	return nil
+}
+
+func (m *Machine) crictl(ctx context.Context, runtime cri.Runtime, args ...string) (string, error) {
+	return m.Kernel.Output(ctx, "", runtime.Debug[0], slices.Concat(runtime.Debug[1:], args)...)
 }
 
 func (m *Machine) systemctl(ctx context.Context, args ...string) error {

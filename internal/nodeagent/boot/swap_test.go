@@ -134,7 +134,7 @@ func TestPatchesWaitForTheRuntimeThatTakesThem(t *testing.T) {
 	}
 }
 
-func TestImagesForARuntimeWhoseFolderIsShared(t *testing.T) {
+func TestImagesForRuntimeWithSharedStateDir(t *testing.T) {
 	m, _, _ := swappable(t, "cri-dockerd")
 	containerd := mustGet(t, "containerd")
 	put(t, m.Root, "/var/lib/containerd/"+bolt, "Docker's")
@@ -180,7 +180,7 @@ func TestPodsEndBeforeTheirRuntime(t *testing.T) {
 	}
 }
 
-func TestRestoreAfterASwapCutShort(t *testing.T) {
+func TestRestoreAfterInterruptedSwap(t *testing.T) {
 	m, kernel, former := swappable(t, "containerd")
 	next := mustGet(t, "cri-o")
 	if err := UseRuntime(t.Context(), m, next, ""); err != nil {

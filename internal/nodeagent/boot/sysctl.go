@@ -38,10 +38,9 @@ func setKernelParameters(_ context.Context, m *Machine) error {
 	ipv6 := slices.ContainsFunc(m.Node.Addrs, netip.Addr.Is6)
 	var problems []error
 	for _, p := range kernelParameters {
-		if p.ipv6Only && !ipv6 {
-			continue
+		if ipv6 || !p.ipv6Only {
+			problems = append(problems, m.setKernelParameter(p))
 		}
-		problems = append(problems, m.setKernelParameter(p))
 	}
 	return errors.Join(problems...)
 }

@@ -14,17 +14,14 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/ocishim"
 )
 
-// enoughFiles is the recommended open file limit for a node and its pods.
-const enoughFiles = 64000
+// minOpenFiles is the recommended open file limit for a node and its pods.
+const minOpenFiles = 64000
 
 // inUserNamespace reports whether the node runs in a user namespace. It returns false if uid_map
 // cannot be read.
 func (m *Machine) inUserNamespace() bool {
 	data, err := os.ReadFile(m.path("/proc/self/uid_map"))
-	if err != nil {
-		return false
-	}
-	return !slices.Equal(strings.Fields(string(data)), []string{"0", "0", "4294967295"})
+	return err == nil && !slices.Equal(strings.Fields(string(data)), []string{"0", "0", "4294967295"})
 }
 
 // usernsDropIn makes the kubelet tolerate errors from setting host sysctls and opening the kernel
@@ -34,15 +31,15 @@ kind: KubeletConfiguration
 featureGates: {KubeletInUserNamespace: true}
 `
 
-// settleUserNamespace configures the kubelet for a user namespace and warns about a low open file
+// setUpUserNamespace configures the kubelet for a user namespace and warns about a low open file
 // limit. It fails if a required cgroup controller is not delegated.
-func settleUserNamespace(_ context.Context, m *Machine) error {
+func setUpUserNamespace(_ context.Context, m *Machine) error {
 	if err := m.write(nodespec.KubeletDropIns+"/04-user-namespace.conf", usernsDropIn, 0o644); err != nil {
 		return err
 	}
 	m.Log.Info("running in a user namespace")
-	if n, err := m.Kernel.MaxOpenFiles(); err == nil && n < enoughFiles {
-		m.Log.Warn("open file limit is low", "limit", n, "wanted", enoughFiles)
+	if n, err := m.Kernel.MaxOpenFiles(); err == nil && n < minOpenFiles {
+		m.Log.Warn("open file limit is low", "limit", n, "wanted", minOpenFiles)
 	}
 	data, err := os.ReadFile(m.path("/sys/fs/cgroup/cgroup.controllers"))
 	if os.IsNotExist(err) {
@@ -63,25 +60,18 @@ func settleUserNamespace(_ context.Context, m *Machine) error {
 // restricted reports whether processes are unable to lower oom_score_adj or raise rlimits. Both
 // require CAP_SYS_RESOURCE in the host's user namespace.
 func (m *Machine) restricted() bool {
-	if m.inUserNamespace() || slices.Contains(m.Node.MissingCaps, "CAP_SYS_RESOURCE") {
-		return true
-	}
-	data, err := os.ReadFile(m.path("/proc/self/status"))
-	return err == nil && ocishim.Bounding(string(data))&(1<<unix.CAP_SYS_RESOURCE) == 0
+	return m.inUserNamespace() || slices.Contains(m.Node.MissingCaps, "CAP_SYS_RESOURCE") || m.boundingSet()&(1<<unix.CAP_SYS_RESOURCE) == 0
+}
+
+// boundingSet returns the capability bounding set. All bits are set if it cannot be read.
+func (m *Machine) boundingSet() uint64 {
+	return ocishim.Bounding(m.readOrEmpty("/proc/self/status"))
 }
 
 // lacksCapabilities reports whether any capability that the kernel supports is missing from the
 // bounding set.
 func (m *Machine) lacksCapabilities() bool {
-	status, err := os.ReadFile(m.path("/proc/self/status"))
-	if err != nil {
-		return false
-	}
-	text, err := os.ReadFile(m.path("/proc/sys/kernel/cap_last_cap"))
-	if err != nil {
-		return false
-	}
-	last, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 6)
+	last, err := strconv.ParseUint(strings.TrimSpace(m.readOrEmpty("/proc/sys/kernel/cap_last_cap")), 10, 6)
 	all := uint64(2)<<last - 1
-	return err == nil && ocishim.Bounding(string(status))&all != all
+	return err == nil && m.boundingSet()&all != all
 }

@@ -15,13 +15,13 @@ import (
 // writtenDir holds kluster's last written version of each file that users may edit or mount.
 const writtenDir = stateDir + "/written"
 
-// checkedDirs hold files written by kluster create. It rejects mounts that would shadow those
-// files, so they always belong to kluster.
+// checkedDirs hold files that "kluster create" writes. That command rejects mounts that would
+// shadow these files, so the files always belong to kluster.
 var checkedDirs = []string{stateDir, "/etc/kubernetes", "/var/lib/kubelet"}
 
 // write creates or replaces a file atomically, unless the user mounted it.
 func (m *Machine) write(path, text string, mode os.FileMode) error {
-	if m.isUsers(path) {
+	if m.isUserFile(path) {
 		m.Log.Info("using the mounted file", "path", path)
 		return nil
 	}
@@ -65,7 +65,7 @@ func (m *Machine) writeChanged(path, text string, mode os.FileMode) error {
 
 // remove removes a file if it exists, unless the user mounted it.
 func (m *Machine) remove(path string) error {
-	if m.isUsers(path) {
+	if m.isUserFile(path) {
 		return nil
 	}
 	if _, err := os.Lstat(m.path(path)); errors.Is(err, os.ErrNotExist) {
@@ -74,8 +74,8 @@ func (m *Machine) remove(path string) error {
 	return files.Remove(m.path(path))
 }
 
-// isUsers reports whether the user mounted a file, directly or as part of a directory.
-func (m *Machine) isUsers(path string) bool {
+// isUserFile reports whether the user mounted a file, directly or as part of a directory.
+func (m *Machine) isUserFile(path string) bool {
 	if slices.Contains(m.Node.Mounts, path) {
 		return true
 	}

@@ -15,7 +15,7 @@ func TestBootLeavesMountedFiles(t *testing.T) {
 	m.Node.Mounts = []string{"/etc/machine-id", "/etc/resolv.conf", "/etc/containerd", "/etc/cni", "/etc/systemd/system.conf.d"}
 	put(t, m.Root, "/proc/net/udp", "")
 	put(t, m.Root, "/proc/net/tcp", "")
-	steps := []Step{{Run: renewMachineID}, {Run: configureRuntime}, {Run: configurePodNetwork}, {Run: passProxy}, {Run: exposeDNS}}
+	steps := []Step{{Run: setMachineID}, {Run: configureRuntime}, {Run: configurePodNetwork}, {Run: passProxy}, {Run: exposeDNS}}
 	for range 2 {
 		for i, step := range steps {
 			if err := step.Run(t.Context(), m); err != nil {
@@ -56,7 +56,7 @@ func TestMountedSystemCertificatesAreNotUpdated(t *testing.T) {
 	m, _ := newMachine(t, map[string]string{"/usr/local/share/ca-certificates/new.crt": "new"})
 	for _, at := range []string{"/etc/ssl", "/etc/ssl/certs/ca-certificates.crt", "/data"} {
 		m.Node.Mounts = []string{at}
-		if got := m.hasNewAuthorities(); got != (at == "/data") {
+		if got := m.hasNewCAs(); got != (at == "/data") {
 			t.Errorf("with %s mounted, updates the certificates: %v", at, got)
 		}
 	}

@@ -6,7 +6,6 @@ package bootstrap
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -14,8 +13,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
@@ -51,25 +52,27 @@ func Run(ctx context.Context, root string, out io.Writer) error {
 	if err != nil {
 		r.Error = err.Error()
 	}
-	return errors.Join(err, write(result, r))
+	if failed := files.Write(result, encode.JSON(r), 0o644); failed != nil {
+		return errors.Join(err, fmt.Errorf("recording the bootstrap result: %w", failed))
+	}
+	return err
 }
 
 // runWatched is like runAll, but fails early if a component is crash-looping.
 func runWatched(ctx context.Context, root string, commands [][]string, out io.Writer) error {
 	ctx, stop := context.WithCancelCause(ctx)
-	watched := make(chan struct{})
-	go func() {
-		defer close(watched)
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer stop(nil)
+	watching.Go(func() {
 		if err := watch(ctx, root); err != nil {
 			stop(err)
 		}
-	}()
+	})
 	err := runAll(ctx, commands, out)
 	if err != nil && ctx.Err() != nil {
-		err = context.Cause(ctx)
+		return context.Cause(ctx)
 	}
-	stop(nil)
-	<-watched
 	return err
 }
 
@@ -83,17 +86,10 @@ func Pending(root string) bool {
 	return errors.Is(err, os.ErrNotExist)
 }
 
-func read(root string) ([][]string, error) {
-	text, err := os.ReadFile(filepath.Join("/", root, nodespec.BootstrapFile))
-	if errors.Is(err, os.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
+func read(root string) (commands [][]string, err error) {
+	err = files.ReadJSON(filepath.Join("/", root, nodespec.BootstrapFile), &commands)
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("reading bootstrap commands: %w", err)
-	}
-	var commands [][]string
-	if err := json.Unmarshal(text, &commands); err != nil {
-		return nil, fmt.Errorf("parsing bootstrap commands in %s: %w", nodespec.BootstrapFile, err)
 	}
 	return commands, nil
 }
@@ -103,12 +99,12 @@ const tail = 4 << 10
 
 func runAll(ctx context.Context, commands [][]string, out io.Writer) error {
 	for _, args := range commands {
-		var said bytes.Buffer
+		var output bytes.Buffer
 		cmd := exec.CommandContext(ctx, args[0], args[1:]...)
-		cmd.Stdout = io.MultiWriter(out, &said)
+		cmd.Stdout = io.MultiWriter(out, &output)
 		cmd.Stderr = cmd.Stdout
 		if err := cmd.Run(); err != nil {
-			return fmt.Errorf("%s: %w\n%s", strings.Join(args, " "), err, last(said.Bytes(), tail))
+			return fmt.Errorf("%s: %w\n%s", strings.Join(args, " "), err, last(output.Bytes(), tail))
 		}
 	}
 	return nil
@@ -119,36 +115,19 @@ func last(text []byte, limit int) []byte {
 	return bytes.TrimSpace(text[max(0, len(text)-limit):])
 }
 
-func write(file string, r Result) error {
-	text, err := json.Marshal(r)
-	if err == nil {
-		err = files.Write(file, text, 0o644)
-	}
-	if err != nil {
-		return fmt.Errorf("recording the bootstrap result: %w", err)
-	}
-	return nil
-}
-
 // Wait blocks until a result exists under root. It returns the bootstrap's error, or ctx.Err() if
 // ctx is done first.
 func Wait(ctx context.Context, root string) error {
 	for pace := wait.Every(poll); ; {
-		text, err := os.ReadFile(filepath.Join("/", root, nodespec.BootstrapResult))
-		if err == nil {
-			var r Result
-			if err := json.Unmarshal(text, &r); err != nil {
-				return fmt.Errorf("reading the bootstrap result: %w", err)
-			}
-			if r.Error != "" {
-				return errors.New(r.Error)
-			}
+		var r Result
+		switch err := files.ReadJSON(filepath.Join("/", root, nodespec.BootstrapResult), &r); {
+		case err == nil && r.Error != "":
+			return errors.New(r.Error)
+		case err == nil:
 			return nil
-		}
-		if !errors.Is(err, os.ErrNotExist) {
+		case !errors.Is(err, os.ErrNotExist):
 			return fmt.Errorf("reading the bootstrap result: %w", err)
-		}
-		if !pace.For(ctx) {
+		case !pace.For(ctx):
 			return ctx.Err()
 		}
 	}

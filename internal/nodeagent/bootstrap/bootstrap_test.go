@@ -69,7 +69,7 @@ func TestFailureIsTheResult(t *testing.T) {
 	}
 }
 
-func TestABootstrapCutShortHasNoResult(t *testing.T) {
+func TestInterruptedBootstrapHasNoResult(t *testing.T) {
 	root := node(t, []string{"sleep", "60"})
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -130,8 +130,8 @@ func TestAComponentThatCannotStart(t *testing.T) {
 	}
 }
 
-// TestABootstrapEndsWithItsComponent: nobody waits for what cannot come.
-func TestABootstrapEndsWithItsComponent(t *testing.T) {
+// TestBootstrapFailsOnCrashLoop: nobody waits for what cannot come.
+func TestBootstrapFailsOnCrashLoop(t *testing.T) {
 	root := node(t, []string{"sleep", "600"})
 	line := "2026-01-01T00:00:01Z stderr F unknown flag\n"
 	logs(t, root, "etcd", 1, line, line)

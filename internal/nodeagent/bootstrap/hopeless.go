@@ -19,15 +19,15 @@ import (
 // Detecting this reports the cause without waiting for the create to time out.
 
 const (
-	lookEvery = time.Second
-	// soon is the longest run that counts as a crash on startup. A component that times out waiting
+	checkInterval = time.Second
+	// crashWindow is the longest run that counts as a crash on startup. A component that times out waiting
 	// for another runs longer.
-	soon = 3 * time.Second
+	crashWindow = 3 * time.Second
 	// restarts is the kubelet restart count that indicates a crash loop. A slow container runtime
 	// causes fewer restarts.
 	restarts = 10
-	// words is the number of log lines to include in the error.
-	words = 5
+	// logLines is the number of log lines to include in the error.
+	logLines = 5
 	// kubeletRun is systemd's symlink to the kubelet's current invocation ID.
 	kubeletRun = "/run/systemd/units/invocation:kubelet.service"
 )
@@ -35,7 +35,7 @@ const (
 // watch returns an error when a component is crash-looping, or nil when ctx is done.
 func watch(ctx context.Context, root string) error {
 	last := ""
-	for pace := wait.Every(lookEvery); pace.For(ctx); {
+	for pace := wait.Every(checkInterval); pace.For(ctx); {
 		if err := staticPod(root); err != nil {
 			return err
 		}
@@ -53,16 +53,10 @@ func watch(ctx context.Context, root string) error {
 // staticPod returns an error if a control plane container has been restarted at least twice and its
 // last two runs exited quickly with the same message. The kubelet keeps the logs of those two runs.
 func staticPod(root string) error {
-	containers, err := filepath.Glob(filepath.Join("/", root, "var/log/pods/kube-system_*/*"))
-	if err != nil {
-		return err
-	}
+	containers, _ := filepath.Glob(filepath.Join("/", root, "var/log/pods/kube-system_*/*")) // the pattern is valid
 	for _, dir := range containers {
 		n := 0
-		logs, err := filepath.Glob(filepath.Join(dir, "*.log"))
-		if err != nil {
-			return err
-		}
+		logs, _ := filepath.Glob(filepath.Join(dir, "*.log"))
 		for _, file := range logs {
 			if i, err := strconv.Atoi(strings.TrimSuffix(filepath.Base(file), ".log")); err == nil {
 				n = max(n, i)
@@ -72,8 +66,8 @@ func staticPod(root string) error {
 			continue
 		}
 		before, last := readRun(dir, n-1), readRun(dir, n)
-		if before.ended != "" && before.ended == last.ended && before.took < soon && last.took < soon {
-			return fmt.Errorf("%s cannot start; last log lines:\n%s", filepath.Base(dir), strings.Join(last.said, "\n"))
+		if before.ended != "" && before.ended == last.ended && before.took < crashWindow && last.took < crashWindow {
+			return fmt.Errorf("%s cannot start; last log lines:\n%s", filepath.Base(dir), strings.Join(last.output, "\n"))
 		}
 	}
 	return nil
@@ -81,9 +75,9 @@ func staticPod(root string) error {
 
 // run summarizes the log of one container run.
 type run struct {
-	said  []string      // last lines
-	ended string        // final line without digits, since timestamps and addresses vary
-	took  time.Duration // time from the first line to the last
+	output []string      // last lines
+	ended  string        // final line without digits, since timestamps and addresses vary
+	took   time.Duration // time from the first line to the last
 }
 
 var numbers = regexp.MustCompile(`[0-9]+`)
@@ -106,10 +100,10 @@ func readRun(dir string, n int) run {
 			first = at
 		}
 		last = at
-		r.said = append(r.said[max(0, len(r.said)-words+1):], parts[3])
+		r.output = append(r.output[max(0, len(r.output)-logLines+1):], parts[3])
 	}
-	if len(r.said) > 0 {
-		r.ended, r.took = numbers.ReplaceAllString(r.said[len(r.said)-1], ""), last.Sub(first)
+	if len(r.output) > 0 {
+		r.ended, r.took = numbers.ReplaceAllString(r.output[len(r.output)-1], ""), last.Sub(first)
 	}
 	return r
 }
@@ -123,11 +117,11 @@ func kubelet(ctx context.Context) error {
 	if n, err := strconv.Atoi(strings.TrimSpace(string(out))); err != nil || n < restarts {
 		return nil
 	}
-	said, err := exec.CommandContext(ctx, "journalctl", "--unit=kubelet.service", "--lines=200", "--output=cat", "--identifier=kubelet").Output()
+	output, err := exec.CommandContext(ctx, "journalctl", "--unit=kubelet.service", "--lines=200", "--output=cat", "--identifier=kubelet").Output()
 	if err != nil {
 		return nil
 	}
-	return fmt.Errorf("the kubelet cannot start; last error:\n%s", lastError(string(said)))
+	return fmt.Errorf("the kubelet cannot start; last error:\n%s", lastError(string(output)))
 }
 
 // lastError returns the last line that looks like an error, or else the last line.

@@ -28,22 +28,22 @@ func runAPIServers(ctx context.Context, log *slog.Logger, args []string) error {
 	if err := boot.RecordAPIServers(machine, args); err != nil {
 		return err
 	}
-	return boot.TellAPIServers(ctx, machine, near.IsValid() && !slices.Contains(args, near.String()))
+	return boot.ReloadAPIServers(ctx, machine, near.IsValid() && !slices.Contains(args, near.String()))
 }
 
 // apiServerChanges rereads the API server list on each SIGHUP and sends it on the returned channel,
 // until ctx is done.
 func apiServerChanges(ctx context.Context, log *slog.Logger, read func() ([]string, error)) <-chan []string {
-	told := make(chan os.Signal, 1)
-	signal.Notify(told, unix.SIGHUP)
+	hangup := make(chan os.Signal, 1)
+	signal.Notify(hangup, unix.SIGHUP)
 	changes := make(chan []string)
 	go func() {
-		defer signal.Stop(told)
+		defer signal.Stop(hangup)
 		for {
 			select {
 			case <-ctx.Done():
 				return
-			case <-told:
+			case <-hangup:
 			}
 			servers, err := read()
 			if err != nil {
@@ -75,10 +75,10 @@ func runBalancer(ctx context.Context, log *slog.Logger, args []string) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, balancerTime)
+	ctx, cancel := context.WithTimeout(ctx, balancerTimeout)
 	defer cancel()
 	if err := kind.Live.Apply(ctx, config, cut); err != nil {
 		return err
 	}
-	return unix.Kill(firstProcess, unix.SIGHUP) // update the health checker's backend list
+	return unix.Kill(initPID, unix.SIGHUP) // update the health checker's backend list
 }

@@ -43,14 +43,14 @@ func runAwait(ctx context.Context, _ *slog.Logger, args []string) error {
 	case len(args) == 2 && args[0] == "file":
 		return await(ctx, args[1], func() error { return exists(args[1]) })
 	case len(args) == 2 && args[0] == "tls":
-		return await(ctx, args[1], func() error { return shakesHands(ctx, args[1]) })
+		return await(ctx, args[1], func() error { return tlsHandshake(ctx, args[1]) })
 	}
 	return errors.New("usage: kluster-node await file PATTERN | tls ADDRESS | bootstrap")
 }
 
-func await(ctx context.Context, what string, there func() error) error {
+func await(ctx context.Context, what string, check func() error) error {
 	for pace := wait.Every(awaitPoll); ; {
-		err := there()
+		err := check()
 		if err == nil {
 			return nil
 		}
@@ -62,19 +62,16 @@ func await(ctx context.Context, what string, there func() error) error {
 
 func exists(pattern string) error {
 	found, err := filepath.Glob(pattern)
-	if err != nil {
-		return err
-	}
-	if len(found) == 0 {
+	if err == nil && len(found) == 0 {
 		return os.ErrNotExist
 	}
-	return nil
+	return err
 }
 
-// shakesHands returns nil if a TLS handshake with addr succeeds. A TCP connect is not enough,
+// tlsHandshake returns nil if a TLS handshake with addr succeeds. A TCP connect is not enough,
 // because an API server accepts connections long before it serves them. The dial bypasses
 // apiproxy.Hold, and the server's identity is not verified.
-func shakesHands(ctx context.Context, addr string) error {
+func tlsHandshake(ctx context.Context, addr string) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	dialer := tls.Dialer{NetDialer: apiproxy.Dialer(time.Second), Config: &tls.Config{InsecureSkipVerify: true}}

@@ -30,15 +30,12 @@ func runInit(ctx context.Context, log *slog.Logger, args []string) error {
 		return err
 	}
 	if bootstrap.Pending("") && !machine.Node.KubeadmDefaults { // runBootstrap restores the timer slack
-		if err := timerslack.Node.Lend(); err != nil {
+		if err := timerslack.Node.Raise(); err != nil {
 			log.Warn("cannot raise timer slack; the control plane will start more slowly", "error", err)
 		}
 	}
 	log.Info("node is prepared, starting systemd")
-	if err := syscall.Exec(systemd, append([]string{systemd}, args...), os.Environ()); err != nil {
-		return fmt.Errorf("starting %s: %w", systemd, err)
-	}
-	return nil
+	return fmt.Errorf("starting %s: %w", systemd, syscall.Exec(systemd, append([]string{systemd}, args...), os.Environ()))
 }
 
 func newMachine(log *slog.Logger) (*boot.Machine, error) {
@@ -54,7 +51,7 @@ func runCgroups(_ context.Context, log *slog.Logger) error {
 	if err != nil {
 		return err
 	}
-	return boot.Settle(machine)
+	return boot.FinishCgroups(machine)
 }
 
 func runVersion(_ context.Context, _ *slog.Logger) error {

@@ -17,16 +17,16 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/supervise"
 )
 
-// balancerTime is the timeout for updating the load balancer's backends.
-const balancerTime = 15 * time.Second
+// balancerTimeout is the timeout for updating the load balancer's backends.
+const balancerTimeout = 15 * time.Second
 
 // engineStop is SIGRTMIN+3, which halts systemd and is therefore the stop signal of node images.
 // Load balancers do not handle it.
 const engineStop = unix.Signal(37)
 
-// firstProcess is the PID of the process that health-checks the API servers in the load balancer
+// initPID is the PID of the process that health-checks the API servers in the load balancer
 // container. SIGHUP makes it reread the server list.
-const firstProcess = 1
+const initPID = 1
 
 // balancerSignals maps received signals to the signals sent to the load balancer. TERM stops it
 // immediately, USR1 stops it gracefully, and USR2 reloads its config.
@@ -37,7 +37,7 @@ func balancerSignals(kind loadbalancer.Kind) map[os.Signal]unix.Signal {
 	}
 }
 
-var balancerLast = map[os.Signal]bool{unix.SIGTERM: true, unix.SIGINT: true, engineStop: true, unix.SIGUSR1: true}
+var balancerStopSignals = map[os.Signal]bool{unix.SIGTERM: true, unix.SIGINT: true, engineStop: true, unix.SIGUSR1: true}
 
 // runLoadBalancer is PID 1 of the load balancer container. It supervises the load balancer (such as
 // haproxy) and takes dead API servers out of rotation. It does not exec the load balancer, because
@@ -60,13 +60,13 @@ func runLoadBalancer(log *slog.Logger, kind loadbalancer.Kind) error {
 	if err := watchBackends(ctx, log, kind); err != nil {
 		return err
 	}
-	program := &supervise.Program{
+	process := &supervise.Process{
 		Args:    append([]string{path}, kind.Command[1:]...),
-		Signals: balancerSignals(kind), Last: balancerLast,
+		Signals: balancerSignals(kind), StopSignals: balancerStopSignals,
 		Pause: 200 * time.Millisecond, Log: log,
 	}
 	// Don't use main's signal context: signals are forwarded to the child instead.
-	code, err := program.Run(ctx, signals)
+	code, err := process.Run(ctx, signals)
 	if err != nil {
 		return err
 	}

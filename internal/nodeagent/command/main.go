@@ -30,24 +30,24 @@ type command struct {
 func commands() []command {
 	return []command{
 		{"init", "prepare the node, then exec systemd (or run the load balancer)", runInit},
-		{"cgroups", "create the kubelet's cgroups; run before the runtime and the kubelet start", alone(runCgroups)},
+		{"cgroups", "create the kubelet's cgroups; run before the runtime and the kubelet start", noArgs(runCgroups)},
 		{"store", "link the preloaded container images; run before the runtime starts: [RUNTIME]", runStore},
 		{"runtime", "change the container runtime: stop R | use R [OCI] | start R | record R [OCI] | restore", runRuntime},
 		{"fault", "inject and undo faults: check | start (request on stdin) | undo ID | work ID | list | addresses", runFault},
 		{"api-proxy", "run the node-local API server proxy", onNode(runAPIProxy)},
 		{"api-servers", "update the node's API server addresses: ADDRESS...", runAPIServers},
 		{"balancer", "apply the load balancer's config file: [cut] (also close connections to removed backends)", runBalancer},
-		{"bootstrap", "bootstrap the control plane on the node's first boot", alone(runBootstrap)},
+		{"bootstrap", "bootstrap the control plane on the node's first boot", noArgs(runBootstrap)},
 		{"await", "wait for: file PATTERN | tls ADDRESS | bootstrap", runAwait},
 		{"network", "run the default pod network and serve LoadBalancer Services", onNode(runNetwork)},
 		{"registry", "serve container images from an OCI layout: DIR ADDRESS", runRegistry},
-		{"hide-product", "OCI hook: hide the host's DMI product files in a container", alone(runHideProduct)},
+		{"hide-product", "OCI hook: hide the host's DMI product files in a container", noArgs(runHideProduct)},
 		{"kluster-ipam", "CNI IPAM plugin for the default pod network", runIPAM},
 		{"mirrors", "configure the runtime's registry mirrors: [serve] (run a proxy for runtimes without mirror support)", runMirrors},
-		{"docker-load", "stream images from stdin into Docker Engine, layer by layer", alone(runDockerLoad)},
+		{"docker-load", "stream images from stdin into Docker Engine, layer by layer", noArgs(runDockerLoad)},
 		{"pull", "pull the images listed on stdin and pipe them to a command: COMMAND", runPull},
 		{"pod", "act as the container engine for a node that runs as a pod", runPod},
-		{"version", "print the protocol version", alone(runVersion)},
+		{"version", "print the protocol version", noArgs(runVersion)},
 	}
 }
 
@@ -107,8 +107,8 @@ func dropTime(groups []string, a slog.Attr) slog.Attr {
 	return a
 }
 
-// alone adapts a subcommand that takes no arguments.
-func alone(run func(context.Context, *slog.Logger) error) func(context.Context, *slog.Logger, []string) error {
+// noArgs adapts a subcommand that takes no arguments.
+func noArgs(run func(context.Context, *slog.Logger) error) func(context.Context, *slog.Logger, []string) error {
 	return func(ctx context.Context, log *slog.Logger, args []string) error {
 		if len(args) > 0 {
 			return fmt.Errorf("unexpected arguments: %s", strings.Join(args, " "))
@@ -119,7 +119,7 @@ func alone(run func(context.Context, *slog.Logger) error) func(context.Context, 
 
 // onNode adapts a subcommand that takes no arguments and needs the node's config.
 func onNode(run func(context.Context, *slog.Logger, nodespec.Node) error) func(context.Context, *slog.Logger, []string) error {
-	return alone(func(ctx context.Context, log *slog.Logger) error {
+	return noArgs(func(ctx context.Context, log *slog.Logger) error {
 		node, err := boot.ReadNode("")
 		if err != nil {
 			return err

@@ -34,11 +34,11 @@ func runMirrors(ctx context.Context, log *slog.Logger, args []string) error {
 	if err != nil {
 		return err
 	}
-	return boot.TellMirrors(machine)
+	return boot.ConfigureMirrors(machine)
 }
 
 func serveMirrors(ctx context.Context, log *slog.Logger) error {
-	authority, err := mirrorsAuthority()
+	ca, err := mirrorsCA()
 	if err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func serveMirrors(ctx context.Context, log *slog.Logger) error {
 	notifyReady(ctx, log)
 	return mirrors.Serve(ctx, mirrors.Config{
 		Mirrors:     func() ([]nodespec.Mirror, error) { return mirrors.Read("") },
-		Certificate: cachedCertificates(authority),
+		Certificate: cachedCertificates(ca),
 		Proxy:       http.ProxyFromEnvironment, Timing: mirrors.DefaultTiming, Log: log,
 	}, l)
 }
@@ -58,8 +58,8 @@ func serveMirrors(ctx context.Context, log *slog.Logger) error {
 // while the node is up, because the runtime keeps trusting it.
 var mirrorsKey = filepath.Join(filepath.Dir(nodespec.MirrorsTrusted), "authority.pem")
 
-// mirrorsAuthority loads the mirror proxy's CA, creating it if necessary.
-func mirrorsAuthority() (*pki.Servers, error) {
+// mirrorsCA loads the mirror proxy's CA, creating it if necessary.
+func mirrorsCA() (*pki.Servers, error) {
 	text, err := os.ReadFile(mirrorsKey)
 	if err == nil {
 		return pki.ReadServers(text)
@@ -67,36 +67,36 @@ func mirrorsAuthority() (*pki.Servers, error) {
 	if !errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("reading the mirror proxy's CA: %w", err)
 	}
-	made, err := pki.NewServers("kluster-mirrors", time.Now())
+	created, err := pki.NewServers("kluster-mirrors", time.Now())
 	if err != nil {
 		return nil, err
 	}
-	if text, err = made.Encode(); err != nil {
+	if text, err = created.Encode(); err != nil {
 		return nil, err
 	}
 	// Write the key last, so that its presence implies that the certificate exists.
-	if err := files.Write(nodespec.MirrorsAuthority, made.Certificate(), 0o644); err != nil {
+	if err := files.Write(nodespec.MirrorsAuthority, created.Certificate(), 0o644); err != nil {
 		return nil, fmt.Errorf("writing the mirror proxy's CA certificate: %w", err)
 	}
 	if err := files.Write(mirrorsKey, text, 0o600); err != nil {
 		return nil, fmt.Errorf("writing the mirror proxy's CA key: %w", err)
 	}
-	return made, nil
+	return created, nil
 }
 
 // cachedCertificates returns a function that issues and caches one certificate per host.
-func cachedCertificates(authority *pki.Servers) func(host string) (*tls.Certificate, error) {
+func cachedCertificates(ca *pki.Servers) func(host string) (*tls.Certificate, error) {
 	var mu sync.Mutex
-	made := map[string]*tls.Certificate{}
+	created := map[string]*tls.Certificate{}
 	return func(host string) (*tls.Certificate, error) {
 		mu.Lock()
 		defer mu.Unlock()
-		if cert := made[host]; cert != nil {
+		if cert := created[host]; cert != nil {
 			return cert, nil
 		}
-		cert, err := authority.For(host, time.Now())
+		cert, err := ca.For(host, time.Now())
 		if err == nil {
-			made[host] = cert
+			created[host] = cert
 		}
 		return cert, err
 	}

@@ -14,12 +14,11 @@ func notifyReady(ctx context.Context, log *slog.Logger) {
 		return
 	}
 	conn, err := new(net.Dialer).DialContext(ctx, "unixgram", path)
-	if err != nil {
-		log.Warn("cannot notify systemd that the service is ready", "error", err)
-		return
+	if err == nil {
+		defer conn.Close()
+		_, err = conn.Write([]byte("READY=1"))
 	}
-	defer conn.Close()
-	if _, err := conn.Write([]byte("READY=1")); err != nil {
+	if err != nil {
 		log.Warn("cannot notify systemd that the service is ready", "error", err)
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/nodeagent/boot"
+	"github.com/kluster-project/kluster/internal/nodeagent/files"
 	"github.com/kluster-project/kluster/internal/nodeagent/ipam"
 	"github.com/kluster-project/kluster/internal/nodeagent/netpol"
 )
@@ -27,10 +28,10 @@ const rangesTimeout = 60 * time.Second
 // runIPAM is the CNI plugin kluster-ipam.
 func runIPAM(ctx context.Context, _ *slog.Logger, _ []string) error {
 	err := delegateIPAM(ctx)
-	if err == nil {
-		return nil
+	if err != nil {
+		return errors.Join(err, cniError(os.Stdout, err))
 	}
-	return errors.Join(err, cniError(os.Stdout, err))
+	return nil
 }
 
 func delegateIPAM(ctx context.Context) error {
@@ -108,16 +109,12 @@ func runHideProduct(_ context.Context, log *slog.Logger) error {
 
 // rootOf returns the path of an OCI bundle's root file system.
 func rootOf(bundle string) (string, error) {
-	text, err := os.ReadFile(filepath.Join(bundle, "config.json"))
-	if err != nil {
-		return "", fmt.Errorf("reading the container's configuration: %w", err)
-	}
 	var config struct {
 		Root struct {
 			Path string `json:"path"`
 		} `json:"root"`
 	}
-	if err := json.Unmarshal(text, &config); err != nil {
+	if err := files.ReadJSON(filepath.Join(bundle, "config.json"), &config); err != nil {
 		return "", fmt.Errorf("reading the container's configuration: %w", err)
 	}
 	if filepath.IsAbs(config.Root.Path) {

@@ -4,26 +4,11 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/nodeagent/boot"
 )
-
-var errRuntimeUsage = errors.New("usage: kluster-node runtime stop R | use R [OCI] | start R | record R [OCI] | restore")
-
-// runtimeActs are the phases of a container runtime swap.
-var runtimeActs = map[string]func(ctx context.Context, m *boot.Machine, runtime cri.Runtime, oci string) error{
-	"stop": func(ctx context.Context, m *boot.Machine, runtime cri.Runtime, _ string) error {
-		return boot.StopRuntime(ctx, m, runtime)
-	},
-	"use": boot.UseRuntime,
-	"start": func(ctx context.Context, m *boot.Machine, runtime cri.Runtime, _ string) error {
-		return boot.StartRuntime(ctx, m, runtime)
-	},
-	"record": func(_ context.Context, m *boot.Machine, runtime cri.Runtime, oci string) error {
-		return boot.RecordRuntime(m, runtime, oci)
-	},
-}
 
 // runRuntime runs one phase of a swap. "restore" rolls back all phases, unless "record" has run.
 func runRuntime(ctx context.Context, log *slog.Logger, args []string) error {
@@ -34,8 +19,8 @@ func runRuntime(ctx context.Context, log *slog.Logger, args []string) error {
 	if len(args) == 1 && args[0] == "restore" {
 		return boot.RestoreRuntime(ctx, machine)
 	}
-	if len(args) < 2 || len(args) > 3 || runtimeActs[args[0]] == nil {
-		return errRuntimeUsage
+	if len(args) < 2 || len(args) > 3 || !slices.Contains([]string{"stop", "use", "start", "record"}, args[0]) {
+		return errors.New("usage: kluster-node runtime stop R | use R [OCI] | start R | record R [OCI] | restore")
 	}
 	runtime, err := cri.Get(args[1])
 	if err != nil {
@@ -45,5 +30,13 @@ func runRuntime(ctx context.Context, log *slog.Logger, args []string) error {
 	if len(args) == 3 {
 		oci = args[2]
 	}
-	return runtimeActs[args[0]](ctx, machine, runtime, oci)
+	switch args[0] {
+	case "stop":
+		return boot.StopRuntime(ctx, machine, runtime)
+	case "use":
+		return boot.UseRuntime(ctx, machine, runtime, oci)
+	case "start":
+		return boot.StartRuntime(ctx, machine, runtime)
+	}
+	return boot.RecordRuntime(machine, runtime, oci)
 }

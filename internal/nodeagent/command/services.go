@@ -68,8 +68,8 @@ func runAPIProxy(ctx context.Context, log *slog.Logger, node nodespec.Node) erro
 	if err != nil {
 		return err
 	}
-	// These share the proxy's process, which runs on every node, to save memory.
-	go warnOfCapabilities(ctx, log, node)
+	// These tasks run in the proxy's process, which exists on every node, to save memory.
+	go warnAboutCapabilities(ctx, log, node)
 	go keepTimerSlack(ctx, log, node)
 	release := holdAPIClients(ctx, node, log)
 	defer release(context.WithoutCancel(ctx))
@@ -89,8 +89,8 @@ func keepTimerSlack(ctx context.Context, log *slog.Logger, node nodespec.Node) {
 	}
 }
 
-// warnOfCapabilities runs the capwarn.Warner until ctx is done.
-func warnOfCapabilities(ctx context.Context, log *slog.Logger, node nodespec.Node) {
+// warnAboutCapabilities runs the capwarn.Warner until ctx is done.
+func warnAboutCapabilities(ctx context.Context, log *slog.Logger, node nodespec.Node) {
 	client, err := kube.Client(ctx, nodespec.KubeletConf, corev1.SchemeGroupVersion, log)
 	if err != nil {
 		return
@@ -116,13 +116,13 @@ func holdAPIClients(ctx context.Context, node nodespec.Node, log *slog.Logger) (
 	if err != nil || node.KubeadmDefaults || !bootstrap.Pending("") {
 		return func(context.Context) {}
 	}
-	letGo, err := apiproxy.Hold(ctx, addr)
+	stopHolding, err := apiproxy.Hold(ctx, addr)
 	if err != nil {
 		log.Error("cannot hold client connections until the API server is ready", "error", err)
 		return func(context.Context) {}
 	}
 	return func(ctx context.Context) {
-		if err := letGo(ctx); err != nil {
+		if err := stopHolding(ctx); err != nil {
 			log.Error("cannot remove the iptables rule that held API clients; the leftover rule is harmless", "error", err)
 		}
 	}
@@ -131,11 +131,7 @@ func holdAPIClients(ctx context.Context, node nodespec.Node, log *slog.Logger) (
 // ownServer returns the address of the API server on this node, or "".
 func ownServer(node nodespec.Node) string {
 	for _, server := range node.APIServers {
-		host, _, err := net.SplitHostPort(server)
-		if err != nil {
-			continue
-		}
-		if addr, err := netip.ParseAddr(host); err == nil && slices.Contains(node.Addrs, addr) {
+		if addr, err := netip.ParseAddrPort(server); err == nil && slices.Contains(node.Addrs, addr.Addr()) {
 			return server
 		}
 	}
@@ -149,10 +145,7 @@ func nearServer(node nodespec.Node) netip.AddrPort {
 	if n := len(node.APIServers); server == "" && n > 0 {
 		server = node.APIServers[crc32.ChecksumIEEE([]byte(node.Name))%uint32(n)]
 	}
-	addr, err := netip.ParseAddrPort(server)
-	if err != nil {
-		return netip.AddrPort{}
-	}
+	addr, _ := netip.ParseAddrPort(server)
 	return addr
 }
 

@@ -61,7 +61,7 @@ func Run(ctx context.Context, c Config, ready func()) error {
 func run(ctx context.Context, c Config, q kernelQueue) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	waiting := make(chan held, maxPackets)
-	go func() { stop(hear(ctx, c, q, waiting)) }()
+	go func() { stop(receive(ctx, c, q, waiting)) }()
 	last, err := release(ctx, q, waiting)
 	if err != nil {
 		return err
@@ -77,8 +77,8 @@ func run(ctx context.Context, c Config, q kernelQueue) error {
 	return nil
 }
 
-// hear assigns each packet a release time that is never earlier than its predecessor's.
-func hear(ctx context.Context, c Config, q kernelQueue, waiting chan<- held) error {
+// receive assigns each packet a release time that is never earlier than its predecessor's.
+func receive(ctx context.Context, c Config, q kernelQueue, waiting chan<- held) error {
 	var latest time.Time
 	for {
 		ids, err := q.packets()
@@ -100,11 +100,8 @@ func hear(ctx context.Context, c Config, q kernelQueue, waiting chan<- held) err
 }
 
 // jitter returns a random duration between -most and most.
-func jitter(most time.Duration) time.Duration {
-	if most == 0 {
-		return 0
-	}
-	return rand.N(2*most+1) - most
+func jitter(limit time.Duration) time.Duration {
+	return rand.N(2*limit+1) - limit
 }
 
 // release accepts packets when they are due, batching them into one verdict. It returns the packet
@@ -128,24 +125,18 @@ func release(ctx context.Context, q kernelQueue, waiting <-chan held) (*held, er
 		case <-ctx.Done():
 			return next, nil
 		}
-		last, after := next.id, (*held)(nil)
-		for now := time.Now(); after == nil; {
-			select {
-			case p := <-waiting:
-				if p.due.After(now) {
-					after = &p
-				} else {
-					last = p.id
-				}
-				continue
-			default:
+		last := next.id
+		next = nil
+		for now := time.Now(); next == nil && len(waiting) > 0; { // there is no other receiver
+			if p := <-waiting; p.due.After(now) {
+				next = &p
+			} else {
+				last = p.id
 			}
-			break
 		}
 		if err := q.accept(last); err != nil {
 			return nil, err
 		}
-		next = after
 	}
 }
 
@@ -154,12 +145,8 @@ func drain(waiting <-chan held, next *held) (last uint32, waits bool) {
 	if next != nil {
 		last, waits = next.id, true
 	}
-	for {
-		select {
-		case p := <-waiting:
-			last, waits = p.id, true
-		default:
-			return last, waits
-		}
+	for len(waiting) > 0 {
+		last, waits = (<-waiting).id, true
 	}
+	return last, waits
 }

@@ -50,7 +50,7 @@ func (a *arrivals) accept(last uint32) error {
 	return a.err
 }
 
-func TestPacketsGoWhenTheyAreDue(t *testing.T) {
+func TestPacketsAreReleasedWhenDue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := newArrivals()
 		ctx, cancel := context.WithCancel(t.Context())

@@ -120,8 +120,8 @@ func (q *queue) packets() ([]uint32, error) {
 }
 
 // packetIDs appends the packet IDs in a netlink datagram to ids. It ignores other messages.
-func packetIDs(ids []uint32, said []byte) []uint32 {
-	messages, err := syscall.ParseNetlinkMessage(said)
+func packetIDs(ids []uint32, datagram []byte) []uint32 {
+	messages, err := syscall.ParseNetlinkMessage(datagram)
 	if err != nil {
 		return ids
 	}

@@ -22,28 +22,29 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/kluster-project/kluster/internal/load/imagestream"
 )
 
-// maxTexts limits the total size of the non-layer files.
-const maxTexts = 64 << 20
+// maxMetadataSize limits the total size of the non-layer files.
+const maxMetadataSize = 64 << 20
 
-var errEarly = errors.New("reading the stream: unexpected end of input")
+var errTruncated = errors.New("reading the stream: unexpected end of input")
 
 // Load loads the images in a stream into Docker. The stream may omit layers that Docker already
 // has. Either all images are created or none.
 func (e Engine) Load(ctx context.Context, stream *os.File) error {
 	l := &load{
 		engine: e, in: stream, stream: imagestream.NewReceiver(stream),
-		texts: map[string][]byte{}, kept: map[string]string{}, demands: make(chan *demand),
+		texts: map[string][]byte{}, saved: map[string]string{}, requests: make(chan *layerRequest),
 	}
 	e.sweep()
 	defer l.end()
 	if err := l.read(ctx); err != nil {
 		return err
 	}
-	archive, err := l.archive()
+	archive, err := tarOf(l.entries)
 	if err != nil {
 		return err
 	}
@@ -55,20 +56,20 @@ type load struct {
 	engine Engine
 	in     *os.File
 	stream *imagestream.Receiver
-	// names lists the keys of texts in stream order.
-	names []string
-	texts map[string][]byte
+	// entries holds the stream's non-layer files in stream order. texts indexes them by name.
+	entries []entry
+	texts   map[string][]byte
 
 	// places lists the layers of all images in the order in which Docker reads them.
 	places []place
-	// demands delivers Docker's layer requests. It is closed after the last request, or after an
+	// requests delivers Docker's layer requests. It is closed after the last request, or after an
 	// error is stored in failed.
-	demands chan *demand
-	failed  error
-	asking  func() // stops the ask goroutine
-	now     *demand
-	// kept maps layer names to the temporary files of layers that Docker has not requested yet.
-	kept map[string]string
+	requests     chan *layerRequest
+	failed       error
+	stopSessions func() // stops the ask goroutine
+	now          *layerRequest
+	// saved maps layer names to the temporary files of layers that Docker has not requested yet.
+	saved map[string]string
 }
 
 // place is one occurrence of a layer in an image.
@@ -104,7 +105,7 @@ func (l *load) read(ctx context.Context) error {
 
 // text buffers a non-layer file in memory.
 func (l *load) text(f imagestream.Received) error {
-	left := int64(maxTexts) - f.Size
+	left := int64(maxMetadataSize) - f.Size
 	for _, t := range l.texts {
 		left -= int64(len(t))
 	}
@@ -113,9 +114,10 @@ func (l *load) text(f imagestream.Received) error {
 	}
 	text := make([]byte, f.Size)
 	if _, err := io.ReadFull(l.in, text); err != nil {
-		return errEarly
+		return errTruncated
 	}
-	l.names, l.texts[f.Name] = append(l.names, f.Name), text
+	l.texts[f.Name] = text
+	l.entries = append(l.entries, entry{tar.Header{Name: f.Name, Mode: 0o644}, text})
 	return nil
 }
 
@@ -139,17 +141,17 @@ func (l *load) begin(ctx context.Context, f imagestream.Received) error {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	ended := make(chan struct{})
-	l.asking = func() { cancel(); <-ended }
+	l.stopSessions = func() { cancel(); <-ended }
 	go func() {
 		defer close(ended)
-		l.ask(ctx, plan)
+		l.runSessions(ctx, plan)
 	}()
 	return nil
 }
 
 // layer passes a layer from the stream to Docker, or saves it until Docker requests it.
 func (l *load) layer(f imagestream.Received) error {
-	if l.asking == nil {
+	if l.stopSessions == nil {
 		return errors.New("reading the stream: found a layer before the load plan")
 	}
 	want, err := l.feed()
@@ -161,26 +163,26 @@ func (l *load) layer(f imagestream.Received) error {
 		_, err = io.CopyN(io.Discard, l.in, f.Size) // Docker got it from another source in the meantime
 		return err
 	case want.file == f.Name && !l.needed(f.Name, want.place+1):
-		return l.pour(l.in, f.Size)
+		return l.sendLayer(l.in, f.Size)
 	}
-	return l.keep(f)
+	return l.save(f)
 }
 
 // feed serves Docker's requests from saved layers. It returns the first request that it cannot
 // serve, or nil if there are no more.
-func (l *load) feed() (*demand, error) {
+func (l *load) feed() (*layerRequest, error) {
 	for {
 		if l.now == nil {
-			l.now = <-l.demands
+			l.now = <-l.requests
 		}
 		if l.now == nil {
 			return nil, l.failed
 		}
-		file, ok := l.kept[l.now.file]
+		file, ok := l.saved[l.now.file]
 		if !ok {
 			return l.now, nil
 		}
-		if err := l.pourKept(file); err != nil {
+		if err := l.sendSaved(file); err != nil {
 			return nil, err
 		}
 	}
@@ -188,16 +190,11 @@ func (l *load) feed() (*demand, error) {
 
 // needed reports whether Docker may still request file at index at or later.
 func (l *load) needed(file string, at int) bool {
-	for _, p := range l.places[at:] {
-		if p.file == file && !p.again {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(l.places[at:], place{file: file, again: false})
 }
 
-// keep saves a layer to a file in Docker's import directory.
-func (l *load) keep(f imagestream.Received) error {
+// save saves a layer to a file in Docker's import directory.
+func (l *load) save(f imagestream.Received) error {
 	file := filepath.Join(l.now.dir, "kept-"+filepath.Base(f.Name))
 	w, err := os.Create(file)
 	if err != nil {
@@ -206,11 +203,11 @@ func (l *load) keep(f imagestream.Received) error {
 	if _, err := io.CopyN(w, l.in, f.Size); err != nil {
 		return errors.Join(fmt.Errorf("saving a layer to a temporary file: %w", err), w.Close())
 	}
-	l.kept[f.Name] = file
+	l.saved[f.Name] = file
 	return w.Close()
 }
 
-func (l *load) pourKept(file string) error {
+func (l *load) sendSaved(file string) error {
 	f, err := os.Open(file)
 	if err != nil {
 		return fmt.Errorf("opening a saved layer: %w", err)
@@ -220,19 +217,19 @@ func (l *load) pourKept(file string) error {
 	if err != nil {
 		return err
 	}
-	return l.pour(f, info.Size())
+	return l.sendLayer(f, info.Size())
 }
 
-// pour writes a layer to the pipe that Docker is waiting on.
-func (l *load) pour(from *os.File, size int64) error {
+// sendLayer writes a layer to the pipe that Docker is waiting on.
+func (l *load) sendLayer(from *os.File, size int64) error {
 	to := l.now.pipe
 	l.now = nil
-	err := errors.Join(pour(to, from, size), to.Close())
-	if !errors.Is(err, errTaker) {
+	err := errors.Join(sendLayer(to, from, size), to.Close())
+	if !errors.Is(err, errReaderClosed) {
 		return err
 	}
 	// Wait for Docker's error, which explains why it stopped reading.
-	for d := range l.demands {
+	for d := range l.requests {
 		d.pipe.Close()
 	}
 	return errors.Join(l.failed, err)
@@ -241,9 +238,9 @@ func (l *load) pour(from *os.File, size int64) error {
 // complete checks that Docker received every layer that it requested.
 func (l *load) complete() error {
 	if l.texts[imagestream.ManifestFile] == nil {
-		return errEarly
+		return errTruncated
 	}
-	if l.asking == nil {
+	if l.stopSessions == nil {
 		return nil // the stream has no layers
 	}
 	want, err := l.feed()
@@ -253,19 +250,26 @@ func (l *load) complete() error {
 	return err
 }
 
-// archive returns a tar archive of the stream's non-layer files.
-func (l *load) archive() ([]byte, error) {
-	var text bytes.Buffer
-	w := tar.NewWriter(&text)
-	for _, name := range l.names {
-		if err := w.WriteHeader(&tar.Header{Name: name, Mode: 0o644, Size: int64(len(l.texts[name]))}); err != nil {
+// entry is a file in a tar archive.
+type entry struct {
+	header tar.Header
+	data   []byte
+}
+
+func tarOf(entries []entry) ([]byte, error) {
+	var archive bytes.Buffer
+	w := tar.NewWriter(&archive)
+	for _, e := range entries {
+		e.header.Size = int64(len(e.data))
+		if err := w.WriteHeader(&e.header); err != nil {
 			return nil, err
 		}
-		if _, err := w.Write(l.texts[name]); err != nil {
+		if _, err := w.Write(e.data); err != nil {
 			return nil, err
 		}
 	}
-	return text.Bytes(), w.Close()
+	err := w.Close()
+	return archive.Bytes(), err
 }
 
 // end aborts the blocked loads.
@@ -273,7 +277,7 @@ func (l *load) end() {
 	if l.now != nil {
 		l.now.pipe.Close()
 	}
-	if l.asking != nil {
-		l.asking()
+	if l.stopSessions != nil {
+		l.stopSessions()
 	}
 }

@@ -255,17 +255,17 @@ func TestSweep(t *testing.T) {
 	}
 	e.sweep()
 	select {
-	case err := <-s.said:
+	case err := <-s.result:
 		t.Fatalf("a living load ends: %v", err)
 	default:
 	}
 	s.lock.Close()
-	for deadline := time.Now().Add(endTime); ; {
+	for deadline := time.Now().Add(abortTimeout); ; {
 		// Again, since the engine may have written the mark after it appeared. It goes with the load.
 		_ = os.Chtimes(filepath.Join(s.dir, s.mark), old, old)
 		e.sweep()
 		select {
-		case err := <-s.said:
+		case err := <-s.result:
 			if err == nil {
 				t.Error("a load of nothing is good")
 			}

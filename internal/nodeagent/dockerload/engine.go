@@ -35,22 +35,23 @@ func (e Engine) post(ctx context.Context, archive []byte) error {
 		return fmt.Errorf("sending the load request to Docker: %w", err)
 	}
 	defer resp.Body.Close()
-	return answer(resp)
+	return responseError(resp)
 }
 
-// answer returns the error in Docker's response stream, if any. An error can follow a 200 status.
-func answer(resp *http.Response) error {
+// responseError returns the error in Docker's response stream, if any. An error can follow a 200
+// status.
+func responseError(resp *http.Response) error {
 	for decoder := json.NewDecoder(resp.Body); ; {
-		var said struct{ Error, Message string }
-		switch err := decoder.Decode(&said); {
+		var result struct{ Error, Message string }
+		switch err := decoder.Decode(&result); {
 		case errors.Is(err, io.EOF) && resp.StatusCode == http.StatusOK:
 			return nil
 		case err != nil:
 			return fmt.Errorf("reading Docker's response (%s): %w", resp.Status, err)
-		case said.Error != "":
-			return errors.New(said.Error)
+		case result.Error != "":
+			return errors.New(result.Error)
 		case resp.StatusCode != http.StatusOK:
-			return errors.New(said.Message)
+			return errors.New(result.Message)
 		}
 	}
 }

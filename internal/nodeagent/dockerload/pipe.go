@@ -17,8 +17,8 @@ const pipeSize = 1 << 20
 // writer for every page read. Docker reads 100 to 500 kB in this time.
 const pipePause = 2 * time.Millisecond
 
-// errTaker is returned when the read end of a pipe is closed.
-var errTaker = errors.New("the Docker daemon stopped reading the layer")
+// errReaderClosed is returned when the read end of a pipe is closed.
+var errReaderClosed = errors.New("the Docker daemon stopped reading the layer")
 
 // openPipe opens a named pipe for writing. It fails with ENXIO if the pipe has no reader.
 func openPipe(path string) (*os.File, error) {
@@ -34,8 +34,8 @@ func openPipe(path string) (*os.File, error) {
 	return os.NewFile(uintptr(fd), path), nil
 }
 
-// pour moves size bytes into a pipe, using splice(2) if possible.
-func pour(to, from *os.File, size int64) error {
+// sendLayer moves size bytes into a pipe, using splice(2) if possible.
+func sendLayer(to, from *os.File, size int64) error {
 	left := size
 	for left > 0 {
 		n, err := unix.Splice(int(from.Fd()), nil, int(to.Fd()), nil, int(min(left, 1<<30)), unix.SPLICE_F_MOVE|unix.SPLICE_F_NONBLOCK)
@@ -44,9 +44,9 @@ func pour(to, from *os.File, size int64) error {
 		case errors.Is(err, unix.EAGAIN):
 			time.Sleep(pipePause)
 		case errors.Is(err, unix.EINVAL) && left == size:
-			return pourCopied(to, from, size) // the source does not support splice
+			return copyLayer(to, from, size) // the source does not support splice
 		case errors.Is(err, unix.EPIPE):
-			return errTaker
+			return errReaderClosed
 		case err != nil:
 			return fmt.Errorf("sending a layer to Docker: %w", err)
 		case n == 0:
@@ -57,11 +57,11 @@ func pour(to, from *os.File, size int64) error {
 	return nil
 }
 
-func pourCopied(to, from *os.File, size int64) error {
+func copyLayer(to, from *os.File, size int64) error {
 	n, err := io.CopyBuffer(struct{ io.Writer }{to}, io.LimitReader(from, size), make([]byte, pipeSize))
 	switch {
 	case errors.Is(err, unix.EPIPE):
-		return errTaker
+		return errReaderClosed
 	case err != nil:
 		return fmt.Errorf("sending a layer to Docker: %w", err)
 	case n < size:

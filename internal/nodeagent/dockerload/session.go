@@ -2,7 +2,6 @@ package dockerload
 
 import (
 	"archive/tar"
-	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -27,16 +26,16 @@ const (
 	// checked once every allPolls polls.
 	poll     = 4 * time.Millisecond
 	allPolls = 8
-	// endTime is how long to wait for an aborted load to finish.
-	endTime = 5 * time.Second
+	// abortTimeout is how long to wait for an aborted load to finish.
+	abortTimeout = 5 * time.Second
 	// markPrefix is the name prefix of a session's marker file. An unlocked marker older than
 	// orphanAge belongs to a killed process.
 	markPrefix = "kluster-load-"
 	orphanAge  = time.Minute
 )
 
-// noGzip is a truncated gzip header.
-var noGzip = []byte{0x1f, 0x8b, 0x08}
+// badGzip is a truncated gzip header.
+var badGzip = []byte{0x1f, 0x8b, 0x08}
 
 // session is one Docker load of an archive whose layers are named pipes. The archive holds one
 // image plus a dummy top layer. Docker blocks on the dummy's pipe until the session ends, and then
@@ -49,25 +48,25 @@ type session struct {
 	lock *os.File
 	// pipes lists the pipes that Docker has not opened yet, in layer order. The last one is the
 	// dummy layer.
-	pipes []string
-	first int // layer index of pipes[0]
-	top   *os.File
-	said  <-chan error
+	pipes  []string
+	first  int // layer index of pipes[0]
+	top    *os.File
+	result <-chan error
 }
 
-// demand is a layer that Docker is waiting for.
-type demand struct {
+// layerRequest is a layer that Docker is waiting for.
+type layerRequest struct {
 	place int
 	file  string
 	dir   string
 	pipe  *os.File
 }
 
-// ask starts a session for each image in turn and forwards Docker's layer requests.
-func (l *load) ask(ctx context.Context, plan [][]imagestream.Planned) {
+// runSessions starts a session for each image in turn and forwards Docker's layer requests.
+func (l *load) runSessions(ctx context.Context, plan [][]imagestream.Planned) {
 	var all []*session
 	defer func() {
-		close(l.demands)
+		close(l.requests)
 		<-ctx.Done()
 		for _, s := range all {
 			s.end()
@@ -101,7 +100,7 @@ func (l *load) serve(ctx context.Context, s *session, at int) error {
 			return nil
 		}
 		select {
-		case l.demands <- &demand{at + i, l.places[at+i].file, s.dir, pipe}:
+		case l.requests <- &layerRequest{at + i, l.places[at+i].file, s.dir, pipe}:
 		case <-ctx.Done():
 			pipe.Close()
 			return context.Cause(ctx)
@@ -119,9 +118,9 @@ func (e Engine) begin(ctx context.Context, layers []imagestream.Planned) (*sessi
 	if err != nil {
 		return nil, err
 	}
-	said := make(chan error, 1)
-	s.said = said
-	go func() { said <- e.post(ctx, archive) }()
+	result := make(chan error, 1)
+	s.result = result
+	go func() { result <- e.post(ctx, archive) }()
 	return s, nil
 }
 
@@ -137,33 +136,22 @@ func (s *session) archive(layers []imagestream.Planned) ([]byte, error) {
 		"rootfs": map[string]any{"type": "layers", "diff_ids": append(ids, digest.FromString(s.mark).String())},
 	})
 	manifest := encode.JSON([]map[string]any{{"Config": "config.json", "Layers": s.pipes}})
-	var text bytes.Buffer
-	w := tar.NewWriter(&text)
+	var entries []entry
 	for _, name := range s.pipes {
-		if err := w.WriteHeader(&tar.Header{Typeflag: tar.TypeFifo, Name: name, Mode: 0o600}); err != nil {
-			return nil, err
-		}
+		entries = append(entries, entry{header: tar.Header{Typeflag: tar.TypeFifo, Name: name, Mode: 0o600}})
 	}
-	for _, f := range []struct {
-		name string
-		text []byte
-	}{{"config.json", config}, {imagestream.ManifestFile, manifest}, {s.mark, nil}} {
-		if err := w.WriteHeader(&tar.Header{Name: f.name, Mode: 0o600, Size: int64(len(f.text)), ModTime: time.Now()}); err != nil {
-			return nil, err
-		}
-		if _, err := w.Write(f.text); err != nil {
-			return nil, err
-		}
+	file := func(name string, data []byte) entry {
+		return entry{tar.Header{Name: name, Mode: 0o600, ModTime: time.Now()}, data}
 	}
-	return text.Bytes(), w.Close()
+	return tarOf(append(entries, file("config.json", config), file(imagestream.ManifestFile, manifest), file(s.mark, nil)))
 }
 
 // next waits until Docker opens a pipe, and returns the layer's index and the write end.
 func (s *session) next(ctx context.Context) (int, *os.File, error) {
 	for round := 0; ; round++ {
 		select {
-		case err := <-s.said:
-			s.said = nil
+		case err := <-s.result:
+			s.result = nil
 			return 0, nil, errors.Join(errors.New("the Docker daemon ended the load before reading all layers"), err)
 		default:
 		}
@@ -183,11 +171,11 @@ func (s *session) open(all bool) (int, *os.File, error) {
 	if !s.found() {
 		return 0, nil, nil
 	}
-	look := s.pipes
+	candidates := s.pipes
 	if !all {
-		look = look[:1]
+		candidates = candidates[:1]
 	}
-	for i, name := range look {
+	for i, name := range candidates {
 		pipe, err := openPipe(filepath.Join(s.dir, name))
 		if errors.Is(err, unix.ENXIO) || errors.Is(err, fs.ErrNotExist) {
 			continue // no reader yet, or the load has ended
@@ -225,19 +213,18 @@ func (s *session) found() bool {
 func (s *session) end() {
 	if s.top != nil {
 		// A bad header makes Docker reject the layer before it allocates storage.
-		_, _ = s.top.Write(noGzip)
+		_, _ = s.top.Write(badGzip)
 		s.top.Close()
 	}
 	if s.lock != nil {
 		defer s.lock.Close()
 	}
-	if s.said == nil {
+	if s.result == nil {
 		return
 	}
-	for deadline := time.Now().Add(endTime); time.Now().Before(deadline); {
+	for deadline := time.Now().Add(abortTimeout); time.Now().Before(deadline); {
 		select {
-		case failure := <-s.said:
-			_ = failure // expected
+		case <-s.result: // the load is expected to fail
 			return
 		case <-time.After(poll):
 		}
@@ -253,10 +240,7 @@ func (s *session) end() {
 // sweep aborts sessions whose process was killed just before Docker opened a pipe. Docker would
 // otherwise block on that pipe forever.
 func (e Engine) sweep() {
-	marks, err := filepath.Glob(filepath.Join(e.Temp, "docker-import-*", markPrefix+"*"))
-	if err != nil {
-		return
-	}
+	marks, _ := filepath.Glob(filepath.Join(e.Temp, "docker-import-*", markPrefix+"*")) // the pattern is valid
 	for _, mark := range marks {
 		if info, err := os.Stat(mark); err == nil && time.Since(info.ModTime()) > orphanAge {
 			endOrphan(mark)

@@ -34,24 +34,24 @@ const (
 	// it.
 	DataDir = "/var/lib/etcd"
 	member  = "member"
-	// Dir is a directory in the volume. It exists from the start of Give until TakeBack completes.
+	// Dir is a directory in the volume. It exists from the start of MoveToImage until MoveBack completes.
 	Dir = ".kluster"
 	// File names in Dir.
 	newImage, image, oldImage = "new-image", "image", "old-image"
 	newMember                 = "new-member"
 
-	// volume is where the volume stays accessible while the image is mounted over it. side is where
-	// the image is mounted for copying.
-	volume = "/run/kluster/etcd-volume"
-	side   = "/run/kluster/etcd-image"
+	// volume is where the volume stays accessible while the image is mounted over it. copyMount is
+	// where the image is mounted for copying.
+	volume    = "/run/kluster/etcd-volume"
+	copyMount = "/run/kluster/etcd-image"
 	// Filler is the file that uses up the image's free space.
 	Filler = "kluster-filler"
 )
 
 const (
-	// room is the image's size in excess of the data. etcd preallocates a 64 MiB WAL segment when
+	// headroom is the image's size in excess of the data. etcd preallocates a 64 MiB WAL segment when
 	// it starts. The image is sparse, so unused space costs the host nothing.
-	room = 256 << 20
+	headroom = 256 << 20
 	// HostReserve is the space that must remain free on the volume's file system.
 	HostReserve = 2 << 30
 )
@@ -78,9 +78,9 @@ func (d Disk) volume() string {
 
 func (d Disk) in(name string) string { return filepath.Join(d.volume(), Dir, name) }
 
-// Given reports whether Give has left anything for TakeBack to undo.
-func (d Disk) Given() bool {
-	return exists(filepath.Join(d.volume(), Dir)) || isMountPoint(d.path(volume))
+// Moved reports whether MoveToImage has left anything for MoveBack to undo.
+func (d Disk) Moved() bool {
+	return files.Exists(filepath.Join(d.volume(), Dir)) || isMountPoint(d.path(volume))
 }
 
 // covered reports whether the image is mounted over the volume.
@@ -88,7 +88,7 @@ func (d Disk) covered() bool {
 	return isMountPoint(d.path(volume)) && device(d.path(volume)) != device(d.path(DataDir))
 }
 
-// Check verifies the preconditions of Give without moving any data.
+// Check verifies the preconditions of MoveToImage without moving any data.
 func (d Disk) Check() error {
 	size, err := treeSize(d.path(DataDir, member))
 	if err != nil {
@@ -104,20 +104,20 @@ func (d Disk) Check() error {
 	return checkLoop()
 }
 
-// Give moves the data into an image and mounts the image over the volume. Just before the image
-// becomes authoritative it calls still, which must return an error if etcd is running. After an
-// error or interruption, TakeBack restores the original state.
-func (d Disk) Give(ctx context.Context, still func() error) error {
-	if d.Given() {
+// MoveToImage moves the data into an image and mounts the image over the volume. Just before the
+// image becomes authoritative it calls checkStopped, which must return an error if etcd is running.
+// After an error or interruption, MoveBack restores the original state.
+func (d Disk) MoveToImage(ctx context.Context, checkStopped func() error) error {
+	if d.Moved() {
 		return errors.New("etcd's data is already on a temporary file system")
 	}
 	if err := os.Mkdir(d.path(DataDir, Dir), 0o700); err != nil {
 		return fmt.Errorf("creating the disk image directory: %w", err)
 	}
 	for _, step := range []func(context.Context) error{
-		d.makeImage,
+		d.createImage,
 		d.fillImage,
-		func(context.Context) error { return still() },
+		func(context.Context) error { return checkStopped() },
 		func(context.Context) error { return files.Rename(d.in(newImage), d.in(image)) },
 		d.cover,
 		func(context.Context) error { return os.RemoveAll(filepath.Join(d.volume(), member)) },
@@ -129,7 +129,7 @@ func (d Disk) Give(ctx context.Context, still func() error) error {
 	return nil
 }
 
-func (d Disk) makeImage(ctx context.Context) error {
+func (d Disk) createImage(ctx context.Context) error {
 	size, err := treeSize(d.path(DataDir, member))
 	if err != nil {
 		return fmt.Errorf("measuring etcd's data: %w", err)
@@ -139,7 +139,7 @@ func (d Disk) makeImage(ctx context.Context) error {
 		return fmt.Errorf("creating the disk image: %w", err)
 	}
 	defer file.Close()
-	if err := file.Truncate(size + room); err != nil {
+	if err := file.Truncate(size + headroom); err != nil {
 		return fmt.Errorf("creating the disk image: %w", err)
 	}
 	_, err = d.Output(ctx, "", "mke2fs", "-q", "-F", "-t", "ext4", "-m", "0", d.in(newImage))
@@ -148,11 +148,11 @@ func (d Disk) makeImage(ctx context.Context) error {
 
 // fillImage copies the data into the image and syncs it to disk.
 func (d Disk) fillImage(ctx context.Context) error {
-	if err := attach(d.in(newImage), d.path(side)); err != nil {
+	if err := attach(d.in(newImage), d.path(copyMount)); err != nil {
 		return err
 	}
-	err := d.copy(ctx, d.path(DataDir, member), d.path(side, member))
-	if err := errors.Join(err, d.detach(ctx, d.path(side))); err != nil {
+	err := d.copy(ctx, d.path(DataDir, member), d.path(copyMount, member))
+	if err := errors.Join(err, d.detach(ctx, d.path(copyMount))); err != nil {
 		return err
 	}
 	return files.Sync(d.in(newImage))
@@ -173,19 +173,19 @@ func (d Disk) cover(ctx context.Context) error {
 	return attach(d.in(image), d.path(DataDir))
 }
 
-// TakeBack moves the data back into the volume. It recovers from a Give or TakeBack that was
+// MoveBack moves the data back into the volume. It recovers from a MoveToImage or MoveBack that was
 // interrupted at any point, even by a node restart.
-func (d Disk) TakeBack(ctx context.Context) error {
-	if !d.Given() {
+func (d Disk) MoveBack(ctx context.Context) error {
+	if !d.Moved() {
 		return nil
 	}
 	for _, step := range []struct {
 		when func() bool
 		do   func(context.Context) error
 	}{
-		{func() bool { return isMountPoint(d.path(side)) }, func(ctx context.Context) error { return d.detach(ctx, d.path(side)) }},
-		{func() bool { return exists(d.in(image)) }, d.copyBack},
-		{func() bool { return exists(d.in(oldImage)) && exists(d.in(newMember)) }, d.putBack},
+		{func() bool { return isMountPoint(d.path(copyMount)) }, func(ctx context.Context) error { return d.detach(ctx, d.path(copyMount)) }},
+		{func() bool { return files.Exists(d.in(image)) }, d.copyBack},
+		{func() bool { return files.Exists(d.in(oldImage)) && files.Exists(d.in(newMember)) }, d.putBack},
 		{d.covered, func(ctx context.Context) error { return d.detach(ctx, d.path(DataDir)) }},
 		{func() bool { return isMountPoint(d.path(volume)) }, func(ctx context.Context) error { return d.detach(ctx, d.path(volume)) }},
 		{func() bool { return true }, func(context.Context) error { return os.RemoveAll(d.path(DataDir, Dir)) }},
@@ -205,7 +205,7 @@ func (d Disk) TakeBack(ctx context.Context) error {
 func (d Disk) copyBack(ctx context.Context) error {
 	from := d.path(DataDir)
 	if !d.covered() {
-		from = d.path(side)
+		from = d.path(copyMount)
 		if err := attach(d.in(image), from); err != nil {
 			return err
 		}
@@ -216,7 +216,7 @@ func (d Disk) copyBack(ctx context.Context) error {
 		}
 	}
 	err := d.copy(ctx, filepath.Join(from, member), d.in(newMember))
-	if from == d.path(side) {
+	if from == d.path(copyMount) {
 		err = errors.Join(err, d.detach(ctx, from))
 	}
 	if err != nil {
@@ -239,16 +239,16 @@ func (d Disk) copy(ctx context.Context, from, to string) error {
 	return err
 }
 
-// Other processes release a mount soon after etcd exits. busyFor is how long to wait for them.
+// Other processes release a mount soon after etcd exits. busyTimeout is how long to wait for them.
 const (
-	busyFor  = 5 * time.Second
-	busyPoll = 50 * time.Millisecond
+	busyTimeout = 5 * time.Second
+	busyPoll    = 50 * time.Millisecond
 )
 
 // detach unmounts target. If it stays busy, it is unmounted lazily, which is safe because nothing
 // writes to it any more.
 func (d Disk) detach(ctx context.Context, target string) error {
-	for end := time.Now().Add(busyFor); time.Now().Before(end); {
+	for end := time.Now().Add(busyTimeout); time.Now().Before(end); {
 		err := unix.Unmount(target, 0)
 		if err == nil {
 			return nil
@@ -261,11 +261,6 @@ func (d Disk) detach(ctx context.Context, target string) error {
 		return fmt.Errorf("unmounting %s: %w", target, err)
 	}
 	return nil
-}
-
-func exists(path string) bool {
-	_, err := os.Lstat(path)
-	return err == nil
 }
 
 // isMountPoint reports whether path is on a different mount than its parent directory.

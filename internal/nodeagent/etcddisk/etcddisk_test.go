@@ -14,6 +14,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/kluster-project/kluster/internal/nodeagent/files"
 )
 
 var errCut = errors.New("cut short")
@@ -86,7 +88,7 @@ func reboot(d Disk) {
 	if d.covered() {
 		_ = unix.Unmount(d.path(DataDir), unix.MNT_DETACH)
 	}
-	for _, m := range []string{volume, side} {
+	for _, m := range []string{volume, copyMount} {
 		for isMountPoint(d.path(m)) {
 			_ = unix.Unmount(d.path(m), unix.MNT_DETACH)
 		}
@@ -108,7 +110,7 @@ func has(t *testing.T, d Disk, changed map[string][]byte) {
 
 func isBack(t *testing.T, d Disk) {
 	t.Helper()
-	if d.Given() || d.covered() || isMountPoint(d.path(side)) {
+	if d.Moved() || d.covered() || isMountPoint(d.path(copyMount)) {
 		t.Error("something of it is left")
 	}
 	entries, err := os.ReadDir(d.path(DataDir))
@@ -125,14 +127,14 @@ func TestFullAndBack(t *testing.T) {
 	if err := d.Check(); err != nil {
 		t.Skip(err)
 	}
-	if err := d.Give(t.Context(), fine); err != nil {
+	if err := d.MoveToImage(t.Context(), fine); err != nil {
 		t.Fatal(err)
 	}
 	has(t, d, nil)
-	if exists(filepath.Join(d.volume(), member)) {
+	if files.Exists(filepath.Join(d.volume(), member)) {
 		t.Error("the volume has a member, too")
 	}
-	if err := d.Give(t.Context(), fine); err == nil {
+	if err := d.MoveToImage(t.Context(), fine); err == nil {
 		t.Error("given twice")
 	}
 	if err := d.Fill(); err != nil {
@@ -163,7 +165,7 @@ func TestFullAndBack(t *testing.T) {
 	if used := image.Blocks * 512; used > 64<<20 {
 		t.Errorf("the host's disk lost %d MiB", used>>20)
 	}
-	if err := d.TakeBack(t.Context()); err != nil {
+	if err := d.MoveBack(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	isBack(t, d)
@@ -173,10 +175,10 @@ func TestFullAndBack(t *testing.T) {
 // imageName is image, which a variable hides.
 const imageName = image
 
-// TestCutShort cuts a fault short before each of its commands and at the check before the
+// TestInterrupted cuts a fault short before each of its commands and at the check before the
 // image counts, with and without a reboot then, and the way back before each of its own,
 // too: the data is there, and what was written in between is never lost.
-func TestCutShort(t *testing.T) {
+func TestInterrupted(t *testing.T) {
 	inOwnMounts(t)
 	for give := 0; ; give++ {
 		ended := false
@@ -197,7 +199,7 @@ func TestCutShort(t *testing.T) {
 // gaveAll says that the last Give was not cut short.
 var gaveAll bool
 
-// cutShort cuts Give before its give-th command, and the first TakeBack before its
+// cutShort cuts Give before its give-th command, and the first MoveBack before its
 // back-th; ended says that it was not.
 func cutShort(t *testing.T, give, back int, boots bool) (ended bool) {
 	t.Helper()
@@ -210,7 +212,7 @@ func cutShort(t *testing.T, give, back int, boots bool) (ended bool) {
 			return output(ctx, stdin, name, args...)
 		}}
 	}
-	err := limited(give).Give(t.Context(), fine)
+	err := limited(give).MoveToImage(t.Context(), fine)
 	if err != nil && !errors.Is(err, errCut) {
 		t.Fatal(err)
 	}
@@ -226,14 +228,14 @@ func cutShort(t *testing.T, give, back int, boots bool) (ended bool) {
 	if boots {
 		reboot(d)
 	}
-	if err = limited(back).TakeBack(t.Context()); err != nil && !errors.Is(err, errCut) {
+	if err = limited(back).MoveBack(t.Context()); err != nil && !errors.Is(err, errCut) {
 		t.Fatal(err)
 	}
 	if ended = err == nil; !ended {
 		if boots {
 			reboot(d)
 		}
-		if err := d.TakeBack(t.Context()); err != nil {
+		if err := d.MoveBack(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -242,8 +244,8 @@ func cutShort(t *testing.T, give, back int, boots bool) (ended bool) {
 	return ended
 }
 
-// TestEveryNameAlone begins the way back from each state that a kill can leave behind.
-func TestEveryNameAlone(t *testing.T) {
+// TestRecoveryFromEachImageName begins the way back from each state that a kill can leave behind.
+func TestRecoveryFromEachImageName(t *testing.T) {
 	inOwnMounts(t)
 	for _, tc := range []struct {
 		name string
@@ -251,13 +253,13 @@ func TestEveryNameAlone(t *testing.T) {
 	}{
 		{"an image that does not count yet", func(d Disk) error { return os.WriteFile(d.in(newImage), []byte("half"), 0o600) }},
 		{"a copy that does not count yet, besides an image that does", func(d Disk) error {
-			if err := d.Give(t.Context(), fine); err != nil {
+			if err := d.MoveToImage(t.Context(), fine); err != nil {
 				return err
 			}
 			return os.MkdirAll(d.in(newMember)+"/wal", 0o700)
 		}},
 		{"a member left from before", func(d Disk) error {
-			if err := d.Give(t.Context(), fine); err != nil {
+			if err := d.MoveToImage(t.Context(), fine); err != nil {
 				return err
 			}
 			return os.MkdirAll(filepath.Join(d.volume(), member, "wal"), 0o700)
@@ -283,7 +285,7 @@ func TestEveryNameAlone(t *testing.T) {
 			if boots {
 				reboot(d)
 			}
-			if err := d.TakeBack(t.Context()); err != nil {
+			if err := d.MoveBack(t.Context()); err != nil {
 				t.Fatal(tc.name, err)
 			}
 			isBack(t, d)
@@ -295,16 +297,16 @@ func TestEveryNameAlone(t *testing.T) {
 	}
 }
 
-func TestStillIsAsked(t *testing.T) {
+func TestMoveChecksThatEtcdIsStopped(t *testing.T) {
 	inOwnMounts(t)
 	d := node(t)
-	if err := d.Give(t.Context(), func() error { return errCut }); !errors.Is(err, errCut) {
+	if err := d.MoveToImage(t.Context(), func() error { return errCut }); !errors.Is(err, errCut) {
 		t.Fatal(err)
 	}
-	if exists(d.in(image)) {
+	if files.Exists(d.in(image)) {
 		t.Error("the image counts")
 	}
-	if err := d.TakeBack(t.Context()); err != nil {
+	if err := d.MoveBack(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	isBack(t, d)

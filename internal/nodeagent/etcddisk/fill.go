@@ -20,10 +20,7 @@ func (d Disk) Fill() error {
 	if !d.covered() {
 		return errors.New("etcd's data is not on a temporary file system")
 	}
-	segments, err := filepath.Glob(d.path(DataDir, member, "wal", "*"))
-	if err != nil {
-		return err
-	}
+	segments, _ := filepath.Glob(d.path(DataDir, member, "wal", "*")) // the pattern is valid
 	for _, segment := range segments {
 		if err := release(segment); err != nil {
 			return fmt.Errorf("deallocating unused etcd WAL space: %w", err)
@@ -76,7 +73,7 @@ func (d Disk) fillUp() error {
 	}
 	defer file.Close()
 	at := int64(0)
-	for piece := int64(room); piece >= block; {
+	for piece := int64(headroom); piece >= block; {
 		switch err := unix.Fallocate(int(file.Fd()), 0, at, piece); {
 		case err == nil:
 			at += piece

@@ -1,13 +1,33 @@
-// Package files changes files atomically, so that neither concurrent readers nor a crash of this
-// process can expose a partial change.
+// Package files holds the node agent's file helpers. Its writes are atomic, so that neither
+// concurrent readers nor a crash of this process can expose a partial change.
 package files
 
 import (
+	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 )
+
+// Exists reports whether path exists. It does not follow a final symlink.
+func Exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
+}
+
+// ReadJSON decodes a JSON file into v.
+func ReadJSON(path string, v any) error {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(data, v); err != nil {
+		return fmt.Errorf("parsing %s: %w", path, err)
+	}
+	return nil
+}
 
 // Write atomically creates or replaces a file, creating parent directories as needed.
 func Write(path string, text []byte, mode fs.FileMode) error {

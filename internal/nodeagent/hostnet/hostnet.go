@@ -67,10 +67,7 @@ func defaultIPv4(root string) (Route, error) {
 		// Iface Destination Gateway Flags RefCnt Use Metric Mask
 		if len(f) >= 8 && f[1] == "00000000" && f[7] == "00000000" {
 			addr, err := hexAddr(f[2])
-			if err != nil {
-				return Route{}, err
-			}
-			return Route{Interface: f[0], Gateway: addr}, nil
+			return Route{Interface: f[0], Gateway: addr}, err
 		}
 	}
 	return Route{}, ErrNoDefaultRoute

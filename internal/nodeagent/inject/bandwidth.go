@@ -20,9 +20,9 @@ const (
 	rateQueue, rateClass = "1f:", "1f:1"
 	// burst is the burst size in bytes. Packets between containers can be up to 64 KiB.
 	burst = 64 << 10
-	// The queue holds 1/queued seconds of traffic, but at least queuedLeast bytes.
-	queued      = 4
-	queuedLeast = 2 * burst
+	// The queue holds 1/queueDivisor seconds of traffic, but at least minQueueBytes.
+	queueDivisor  = 4
+	minQueueBytes = 2 * burst
 )
 
 func bandwidthRules(o faultspec.Order) (string, error) {
@@ -30,7 +30,7 @@ func bandwidthRules(o faultspec.Order) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return filtering(o, fmt.Sprintf("limit rate over %d bytes/second burst %d bytes counter drop", rate/8, burst), "meta priority set "+rateClass)
+	return filterRules(o, fmt.Sprintf("limit rate over %d bytes/second burst %d bytes counter drop", rate/8, burst), "meta priority set "+rateClass)
 }
 
 // checkBandwidth validates the nftables rules and tests HTB support on a temporary link.
@@ -39,7 +39,7 @@ func checkBandwidth(ctx context.Context, m *Machine, o faultspec.Order) error {
 	if err != nil {
 		return err
 	}
-	if err := m.checkRules(ctx, text); err != nil || !leaves(o) {
+	if err := m.checkRules(ctx, text); err != nil || !affectsEgress(o) {
 		return err
 	}
 	probe := "kl-" + short(o.ID)
@@ -53,16 +53,16 @@ func checkBandwidth(ctx context.Context, m *Machine, o faultspec.Order) error {
 	return errors.Join(err, removeLink(probe))
 }
 
-func leaves(o faultspec.Order) bool {
+func affectsEgress(o faultspec.Order) bool {
 	return slices.ContainsFunc(o.Peers, func(p faultspec.Peer) bool { return p.Out })
 }
 
-func slow(ctx context.Context, m *Machine, o faultspec.Order) error {
+func applyBandwidth(ctx context.Context, m *Machine, o faultspec.Order) error {
 	text, err := bandwidthRules(o)
 	if err != nil {
 		return err
 	}
-	if leaves(o) {
+	if affectsEgress(o) {
 		if err := m.addQueues(ctx, o); err != nil {
 			return err
 		}
@@ -80,7 +80,7 @@ func (m *Machine) addQueues(ctx context.Context, o faultspec.Order) error {
 		return err
 	}
 	bits, bytes := strconv.FormatInt(rate, 10)+"bit", strconv.Itoa(burst)
-	limit := strconv.FormatInt(max(queuedLeast, rate/8/queued), 10)
+	limit := strconv.FormatInt(max(minQueueBytes, rate/8/queueDivisor), 10)
 	for _, link := range links {
 		for _, args := range [][]string{
 			{"qdisc", "add", "dev", link, "root", "handle", rateQueue, "htb"},
@@ -95,8 +95,8 @@ func (m *Machine) addQueues(ctx context.Context, o faultspec.Order) error {
 	return nil
 }
 
-func fast(ctx context.Context, m *Machine, o faultspec.Order) error {
-	if err := reunite(ctx, m, o); err != nil {
+func undoBandwidth(ctx context.Context, m *Machine, o faultspec.Order) error {
+	if err := removeFaultTable(ctx, m, o); err != nil {
 		return err
 	}
 	have, err := m.Output(ctx, "", "tc", "qdisc", "show")
@@ -111,7 +111,7 @@ func fast(ctx context.Context, m *Machine, o faultspec.Order) error {
 	return nil
 }
 
-// withQueue returns the links that have our qdisc in the output of "tc qdisc show".
+// withQueue returns the links that have the fault's qdisc in the output of "tc qdisc show".
 func withQueue(text string) []string {
 	var links []string
 	for line := range strings.Lines(text) {

@@ -24,15 +24,15 @@ const (
 	// etcdHealth is etcd's node-local health endpoint.
 	etcdHealth = "http://127.0.0.1:2381/health"
 
-	etcdPoll   = 50 * time.Millisecond
-	etcdGrace  = 8 * time.Second
-	etcdServes = 40 * time.Second
+	etcdPoll         = 50 * time.Millisecond
+	etcdGrace        = 8 * time.Second
+	etcdStartTimeout = 40 * time.Second
 )
 
-// etcd returns the kill-process definition of etcd.
-func etcd() faultspec.Process {
-	p, _ := faultspec.GetProcess("etcd")
-	return p
+// pidsOf returns the PIDs of a control plane component, by its name in faultspec.
+func (m *Machine) pidsOf(name string) ([]int, error) {
+	p, _ := faultspec.GetProcess(name)
+	return m.findProcesses(p)
 }
 
 func (m *Machine) disk() etcddisk.Disk { return etcddisk.Disk{Root: m.Root, Output: m.Output} }
@@ -44,7 +44,7 @@ func checkDisk(ctx context.Context, m *Machine, _ faultspec.Order) error {
 	if err := m.disk().Check(); err != nil {
 		return refuse("%v", err)
 	}
-	pids, err := m.programs(etcd())
+	pids, err := m.pidsOf("etcd")
 	if err == nil && len(pids) == 0 {
 		return refuse("etcd is not running")
 	}
@@ -52,19 +52,19 @@ func checkDisk(ctx context.Context, m *Machine, _ faultspec.Order) error {
 }
 
 func fillDisk(ctx context.Context, m *Machine, _ faultspec.Order) error {
-	if err := m.withoutEtcd(ctx, func() error { return m.disk().Give(ctx, m.noEtcd) }); err != nil {
+	if err := m.withoutEtcd(ctx, func() error { return m.disk().MoveToImage(ctx, m.checkEtcdStopped) }); err != nil {
 		return err
 	}
 	if err := m.awaitEtcd(ctx); err != nil {
 		return err
 	}
-	return m.frozen(ctx, m.disk().Fill)
+	return m.whileEtcdPaused(ctx, m.disk().Fill)
 }
 
 // emptyDisk moves etcd's data back. The kubelet, and therefore etcd, stays stopped until that
 // succeeds. Restarting the kubelet also resets etcd's CrashLoopBackOff.
 func emptyDisk(ctx context.Context, m *Machine, _ faultspec.Order) error {
-	return m.withoutEtcd(ctx, func() error { return m.disk().TakeBack(ctx) })
+	return m.withoutEtcd(ctx, func() error { return m.disk().MoveBack(ctx) })
 }
 
 // withoutEtcd calls do while the kubelet and etcd are stopped.
@@ -72,7 +72,7 @@ func (m *Machine) withoutEtcd(ctx context.Context, do func() error) error {
 	if err := m.run(ctx, "systemctl", "stop", kubelet); err != nil {
 		return err
 	}
-	if err := m.endAPIServer(); err != nil {
+	if err := m.killAPIServer(); err != nil {
 		return err
 	}
 	if err := m.stopEtcd(ctx); err != nil {
@@ -84,22 +84,16 @@ func (m *Machine) withoutEtcd(ctx context.Context, do func() error) error {
 	return m.run(ctx, "systemctl", "start", kubelet)
 }
 
-// endAPIServer kills the node's API server, which is useless without the local etcd. Otherwise
+// killAPIServer kills the node's API server, which is useless without the local etcd. Otherwise
 // etcd's shutdown would wait for its connections, and the restarted kubelet would hang on its Node
 // request instead of starting etcd.
-func (m *Machine) endAPIServer() error {
-	p, _ := faultspec.GetProcess("apiserver")
-	pids, err := m.programs(p)
-	for _, pid := range pids {
-		if err := m.Kill(pid); err != nil && !errors.Is(err, unix.ESRCH) {
-			return fmt.Errorf("killing the API server: %w", err)
-		}
-	}
-	return err
+func (m *Machine) killAPIServer() error {
+	pids, err := m.pidsOf("apiserver")
+	return errors.Join(err, m.killAll(pids))
 }
 
-func (m *Machine) noEtcd() error {
-	pids, err := m.programs(etcd())
+func (m *Machine) checkEtcdStopped() error {
+	pids, err := m.pidsOf("etcd")
 	if err == nil && len(pids) > 0 {
 		err = errors.New("etcd is still running after being stopped")
 	}
@@ -110,7 +104,7 @@ func (m *Machine) noEtcd() error {
 func (m *Machine) stopEtcd(ctx context.Context) error {
 	kill := time.Now().Add(etcdGrace)
 	for asked := false; ; asked = true {
-		pids, err := m.programs(etcd())
+		pids, err := m.pidsOf("etcd")
 		if err != nil || len(pids) == 0 {
 			return err
 		}
@@ -121,7 +115,7 @@ func (m *Machine) stopEtcd(ctx context.Context) error {
 			case time.Now().After(kill):
 				err = m.Kill(pid)
 			}
-			if err != nil && !errors.Is(err, unix.ESRCH) && m.noEtcd() != nil {
+			if err != nil && !errors.Is(err, unix.ESRCH) && m.checkEtcdStopped() != nil {
 				return fmt.Errorf("stopping etcd: %w", err)
 			}
 		}
@@ -137,7 +131,7 @@ func (m *Machine) signal(ctx context.Context, signal string, pid int) error {
 
 // awaitEtcd waits until etcd is healthy.
 func (m *Machine) awaitEtcd(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, etcdServes)
+	ctx, cancel := context.WithTimeout(ctx, etcdStartTimeout)
 	defer cancel()
 	for {
 		err := m.run(ctx, "curl", "--silent", "--show-error", "--fail", "--max-time", "2", etcdHealth)
@@ -145,14 +139,14 @@ func (m *Machine) awaitEtcd(ctx context.Context) error {
 			return nil
 		}
 		if !wait.For(ctx, etcdPoll) {
-			return fmt.Errorf("etcd is not healthy %v after restarting on a temporary file system: %w", etcdServes, err)
+			return fmt.Errorf("etcd is not healthy %v after restarting on a temporary file system: %w", etcdStartTimeout, err)
 		}
 	}
 }
 
-// frozen calls do while all of etcd's threads are paused with SIGSTOP.
-func (m *Machine) frozen(ctx context.Context, do func() error) error {
-	pids, err := m.programs(etcd())
+// whileEtcdPaused calls do while all of etcd's threads are paused with SIGSTOP.
+func (m *Machine) whileEtcdPaused(ctx context.Context, do func() error) error {
+	pids, err := m.pidsOf("etcd")
 	if err != nil {
 		return err
 	}

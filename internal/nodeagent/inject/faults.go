@@ -62,14 +62,14 @@ type kind struct {
 
 // kinds lists the faults that are injected from inside a node.
 var kinds = map[faultspec.Kind]kind{
-	faultspec.Partition:   {check: checkPartition, apply: cutOff, undo: reunite},
-	faultspec.Latency:     {check: checkLatency, apply: lateBy, work: keepBack, undo: onTime},
-	faultspec.Loss:        {check: checkLoss, apply: lose, undo: loseNoMore},
-	faultspec.Bandwidth:   {check: checkBandwidth, apply: slow, undo: fast},
+	faultspec.Partition:   {check: checkPartition, apply: applyPartition, undo: removeFaultTable},
+	faultspec.Latency:     {check: checkLatency, apply: applyLatency, work: delayPackets, undo: undoLatency},
+	faultspec.Loss:        {check: checkLoss, apply: applyLoss, undo: undoLoss},
+	faultspec.Bandwidth:   {check: checkBandwidth, apply: applyBandwidth, undo: undoBandwidth},
 	faultspec.DiskFull:    {check: checkDisk, apply: fillDisk, undo: emptyDisk},
 	faultspec.KillProcess: {check: checkKill, apply: killOnce, work: killAgain, undo: restart},
-	faultspec.CPU:         {work: burn},
-	faultspec.Memory:      {check: checkMemory, work: fill},
+	faultspec.CPU:         {work: burnCPU},
+	faultspec.Memory:      {check: checkMemory, work: fillMemory},
 }
 
 func kindOf(o faultspec.Order) (kind, error) {
@@ -117,21 +117,21 @@ func (m *Machine) Start(ctx context.Context, o faultspec.Order) error {
 		if err := m.Check(ctx, o); err != nil {
 			return err
 		}
-		for _, step := range []func() error{
-			func() error { return m.record(o) },
-			func() error { return m.arm(ctx, o) },
-			func() error { return m.do(ctx, kinds[o.Kind], o) },
-		} {
-			if err := step(); err != nil {
-				return errors.Join(err, m.undo(context.WithoutCancel(ctx), o))
-			}
+		if err := m.do(ctx, kinds[o.Kind], o); err != nil {
+			return errors.Join(err, m.undo(context.WithoutCancel(ctx), o))
 		}
 		return nil
 	})
 }
 
-// do injects a fault whose undo is already scheduled.
+// do records a fault, schedules its undo and then injects it.
 func (m *Machine) do(ctx context.Context, k kind, o faultspec.Order) error {
+	if err := m.record(o); err != nil {
+		return err
+	}
+	if err := m.arm(ctx, o); err != nil {
+		return err
+	}
 	if k.apply != nil {
 		if err := k.apply(ctx, m, o); err != nil {
 			return err
@@ -174,7 +174,7 @@ func (m *Machine) undo(ctx context.Context, o faultspec.Order) error {
 		}
 	}
 	m.disarm(ctx, o)
-	return m.forget(o.ID)
+	return m.removeRecord(o.ID)
 }
 
 // Work is the body of the worker process that startWork launches. It returns when the fault

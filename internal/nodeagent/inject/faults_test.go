@@ -180,7 +180,7 @@ func TestTimes(t *testing.T) {
 	})
 }
 
-func TestWhatFailsIsUndoneAtOnce(t *testing.T) {
+func TestFailedFaultIsRolledBack(t *testing.T) {
 	for _, broken := range []string{"--on-active", "nft --file - < rules"} {
 		t.Run(broken, func(t *testing.T) {
 			f := newNode(t)
@@ -198,7 +198,7 @@ func TestWhatFailsIsUndoneAtOnce(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeUndoneStays(t *testing.T) {
+func TestFailedUndoKeepsTheRecord(t *testing.T) {
 	f := newNode(t)
 	if err := f.Start(t.Context(), order(faultspec.Partition, nil)); err != nil {
 		t.Fatal(err)
@@ -261,7 +261,7 @@ func (f *fakeNode) processes(t *testing.T, all map[int][2]string) {
 	}
 }
 
-func TestVictims(t *testing.T) {
+func TestPIDsToKill(t *testing.T) {
 	const static, ofAPI = "0::/kubelet/kubepods/burstable/pod0123456789abcdef0123456789abcdef/x", "0::/kubelet/kubepods/pod01234567-89ab-cdef-0123-456789abcdef/x"
 	f := newNode(t)
 	f.write(t, nodespec.NodeFile, fmt.Sprintf(`{"protocol": %d, "runtime": "cri-dockerd"}`, nodespec.Protocol))
@@ -398,7 +398,7 @@ table inet kluster_fault_abcd2345 {
 	if err != nil || os.Geteuid() != 0 {
 		t.Skip("needs nft and root for a network namespace")
 	}
-	for name, text := range map[string]string{"cut off": rules, "reunited": nft.Without("inet " + partitionTable(o.ID))} {
+	for name, text := range map[string]string{"cut off": rules, "reunited": nft.Without("inet " + faultTable(o.ID))} {
 		cmd := exec.CommandContext(t.Context(), program, "--check", "--file", "-")
 		cmd.Stdin = strings.NewReader(text)
 		cmd.SysProcAttr = &unix.SysProcAttr{Cloneflags: unix.CLONE_NEWNET}
@@ -408,8 +408,8 @@ table inet kluster_fault_abcd2345 {
 	}
 }
 
-// TestEveryKindIsDone checks that the table's kinds that nodes undo are all here.
-func TestEveryKindIsDone(t *testing.T) {
+// TestEveryKindIsImplemented checks that the table's kinds that nodes undo are all here.
+func TestEveryKindIsImplemented(t *testing.T) {
 	var want []faultspec.Kind
 	for _, info := range faultspec.Kinds() {
 		if info.Undo == faultspec.ByNode {

@@ -40,16 +40,16 @@ func checkLatency(ctx context.Context, m *Machine, o faultspec.Order) error {
 	} else if c.Jitter > c.Delay {
 		return refuse("jitter %v must not exceed delay %v", c.Jitter, c.Delay)
 	}
-	if err := lateBy(ctx, m, o); err != nil {
-		_ = onTime(ctx, m, o)
+	if err := applyLatency(ctx, m, o); err != nil {
+		_ = undoLatency(ctx, m, o)
 		return refuse("latency faults require a kernel with CONFIG_NETFILTER_XT_TARGET_NFQUEUE"+
 			" (CONFIG_NET_SCH_NETEM is not needed): %v", err)
 	}
-	return onTime(ctx, m, o)
+	return undoLatency(ctx, m, o)
 }
 
-func lateBy(ctx context.Context, m *Machine, o faultspec.Order) error {
-	from, _, err := sides(o)
+func applyLatency(ctx context.Context, m *Machine, o faultspec.Order) error {
+	from, _, err := peerPrefixes(o)
 	if err != nil {
 		return err
 	}
@@ -80,8 +80,8 @@ func delayRules(id string, from []netip.Prefix, v4 bool) string {
 	return fmt.Sprintf("*raw\n:%[1]s - [0:0]\n-A PREROUTING -j %[1]s\n%[2]sCOMMIT\n", delayChain(id), b.String())
 }
 
-// onTime removes the latency rules from each IP family that has them.
-func onTime(ctx context.Context, m *Machine, o faultspec.Order) error {
+// undoLatency removes the latency rules from each IP family that has them.
+func undoLatency(ctx context.Context, m *Machine, o faultspec.Order) error {
 	chain := delayChain(o.ID)
 	for _, f := range families {
 		rule := []string{"--wait", "-t", "raw", "-D", "PREROUTING", "-j", chain}
@@ -114,8 +114,8 @@ func delayOf(o faultspec.Order) (delay.Config, error) {
 	return c, nil
 }
 
-// keepBack is the worker that delays packets.
-func keepBack(ctx context.Context, m *Machine, o faultspec.Order) error {
+// delayPackets is the worker that delays packets.
+func delayPackets(ctx context.Context, m *Machine, o faultspec.Order) error {
 	c, err := delayOf(o)
 	if err != nil {
 		return err

@@ -23,15 +23,10 @@ const (
 	sinkEnd = "kluster-sink-e" // the sink's veth peer
 )
 
-// lossTables returns a loss fault's tables: inet for ingress and netdev for egress.
-func lossTables(id string) []string {
-	return []string{"inet " + partitionTable(id), "netdev " + partitionTable(id)}
-}
-
-// noTables returns nft input that deletes a loss fault's tables.
-func noTables(id string) string {
-	tables := lossTables(id)
-	return nft.Without(tables[0]) + nft.Without(tables[1])
+// deleteLossTables returns nft input that deletes a loss fault's tables: inet for ingress and
+// netdev for egress.
+func deleteLossTables(id string) string {
+	return nft.Without("inet "+faultTable(id)) + nft.Without("netdev "+faultTable(id))
 }
 
 // lossParts is the range of the random number, for a resolution of 0.01%.
@@ -39,22 +34,21 @@ const lossParts = 10_000
 
 // lossRules returns nft input that drops a percentage of the traffic to and from the peers. away is
 // the link that discards outgoing packets.
-func lossRules(o faultspec.Order, away string) (string, error) {
+func lossRules(o faultspec.Order, sinkLink string) (string, error) {
 	percent, err := strconv.ParseFloat(o.Params[faultspec.ParamPercent], 64)
 	if err != nil {
 		return "", err
 	}
-	from, to, err := sides(o)
+	from, to, err := peerPrefixes(o)
 	if err != nil {
 		return "", err
 	}
 	chance := fmt.Sprintf("numgen random mod %d < %d counter", lossParts, int(math.Round(percent*lossParts/100)))
-	tables := lossTables(o.ID)
 	var b strings.Builder
-	b.WriteString(noTables(o.ID))
+	b.WriteString(deleteLossTables(o.ID))
 	if len(from) > 0 {
-		fmt.Fprintf(&b, "table %s {\n", tables[0])
-		rules(&b, "arrival", fmt.Sprintf("prerouting priority %d", onArrival), among("saddr", from), chance+" drop")
+		fmt.Fprintf(&b, "table inet %s {\n", faultTable(o.ID))
+		rules(&b, "arrival", fmt.Sprintf("prerouting priority %d", onArrival), matchPrefixes("saddr", from), chance+" drop")
 		b.WriteString("}\n")
 	}
 	if len(to) == 0 {
@@ -64,10 +58,10 @@ func lossRules(o faultspec.Order, away string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	fmt.Fprintf(&b, "table %s {\n", tables[1])
+	fmt.Fprintf(&b, "table netdev %s {\n", faultTable(o.ID))
 	for i, link := range links {
 		hook := fmt.Sprintf("egress device %q priority 0", link)
-		rules(&b, fmt.Sprintf("leaving-%d", i), hook, among("daddr", to), fmt.Sprintf("%s fwd to %q", chance, away))
+		rules(&b, fmt.Sprintf("leaving-%d", i), hook, matchPrefixes("daddr", to), fmt.Sprintf("%s fwd to %q", chance, sinkLink))
 	}
 	b.WriteString("}\n")
 	return b.String(), nil
@@ -86,7 +80,7 @@ func checkLoss(ctx context.Context, m *Machine, o faultspec.Order) error {
 	return nil
 }
 
-func lose(ctx context.Context, m *Machine, o faultspec.Order) error {
+func applyLoss(ctx context.Context, m *Machine, o faultspec.Order) error {
 	if err := addLink(sink, sinkEnd); err != nil {
 		return err
 	}
@@ -97,8 +91,8 @@ func lose(ctx context.Context, m *Machine, o faultspec.Order) error {
 	return m.setRules(ctx, text)
 }
 
-func loseNoMore(ctx context.Context, m *Machine, o faultspec.Order) error {
-	if err := m.setRules(ctx, noTables(o.ID)); err != nil {
+func undoLoss(ctx context.Context, m *Machine, o faultspec.Order) error {
+	if err := m.setRules(ctx, deleteLossTables(o.ID)); err != nil {
 		return err
 	}
 	return removeLink(sink)

@@ -13,9 +13,9 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/nft"
 )
 
-// sides returns the source and destination prefixes that a fault affects: the peers' addresses and
-// pod CIDRs.
-func sides(o faultspec.Order) (from, to []netip.Prefix, err error) {
+// peerPrefixes returns the source and destination prefixes that a fault affects: the peers'
+// addresses and pod CIDRs.
+func peerPrefixes(o faultspec.Order) (from, to []netip.Prefix, err error) {
 	for _, p := range o.Peers {
 		all, err := routesVia(p.Addrs)
 		if err != nil {
@@ -34,9 +34,9 @@ func sides(o faultspec.Order) (from, to []netip.Prefix, err error) {
 	return from, to, nil
 }
 
-// among returns nftables expressions that match field against prefixes, one per IP family in
+// matchPrefixes returns nftables expressions that match field against prefixes, one per IP family in
 // prefixes.
-func among(field string, prefixes []netip.Prefix) []string {
+func matchPrefixes(field string, prefixes []netip.Prefix) []string {
 	var matches []string
 	for _, family := range []string{nft.IPv4, nft.IPv6} {
 		if set := nft.Set(family, prefixes); set != "" {

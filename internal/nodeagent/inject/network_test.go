@@ -281,11 +281,11 @@ func TestLatencyWithoutItsProcess(t *testing.T) {
 	if err := checkLatency(t.Context(), m, o); err != nil {
 		t.Skip(err)
 	}
-	must(t, lateBy(t.Context(), m, o))
+	must(t, applyLatency(t.Context(), m, o))
 	if took := pings(t, 5, time.Second); len(took) != 5 {
 		t.Errorf("%d of 5 came back", len(took))
 	}
-	must(t, onTime(t.Context(), m, o))
+	must(t, undoLatency(t.Context(), m, o))
 }
 
 func TestLoss(t *testing.T) {

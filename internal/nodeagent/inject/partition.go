@@ -13,8 +13,8 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/nft"
 )
 
-// partitionTable returns the name of a fault's dedicated nftables table.
-func partitionTable(id string) string { return "kluster_fault_" + id }
+// faultTable returns the name of a fault's dedicated nftables table.
+func faultTable(id string) string { return "kluster_fault_" + id }
 
 const (
 	// Hook priorities. onArrival runs before conntrack and NAT, so it sees packets as the peer sent
@@ -52,7 +52,7 @@ func checkPartition(ctx context.Context, m *Machine, o faultspec.Order) error {
 	return m.checkRules(ctx, rules)
 }
 
-func cutOff(ctx context.Context, m *Machine, o faultspec.Order) error {
+func applyPartition(ctx context.Context, m *Machine, o faultspec.Order) error {
 	rules, err := partitionRules(o)
 	if err != nil {
 		return err
@@ -60,26 +60,26 @@ func cutOff(ctx context.Context, m *Machine, o faultspec.Order) error {
 	return m.setRules(ctx, rules)
 }
 
-func reunite(ctx context.Context, m *Machine, o faultspec.Order) error {
-	return m.setRules(ctx, nft.Without("inet "+partitionTable(o.ID)))
+func removeFaultTable(ctx context.Context, m *Machine, o faultspec.Order) error {
+	return m.setRules(ctx, nft.Without("inet "+faultTable(o.ID)))
 }
 
 func partitionRules(o faultspec.Order) (string, error) {
-	return filtering(o, "counter drop", "counter drop")
+	return filterRules(o, "counter drop", "counter drop")
 }
 
-// filtering returns nft input that applies the arrival statement to traffic from the peers and
+// filterRules returns nft input that applies the arrival statement to traffic from the peers and
 // their pods, and the leaving statement to traffic to them.
-func filtering(o faultspec.Order, arrival, leaving string) (string, error) {
-	from, to, err := sides(o)
+func filterRules(o faultspec.Order, arrival, leaving string) (string, error) {
+	from, to, err := peerPrefixes(o)
 	if err != nil {
 		return "", err
 	}
-	table := "inet " + partitionTable(o.ID)
+	table := "inet " + faultTable(o.ID)
 	var b strings.Builder
 	fmt.Fprintf(&b, "%stable %s {\n", nft.Without(table), table)
-	rules(&b, "arrival", fmt.Sprintf("prerouting priority %d", onArrival), among("saddr", from), arrival)
-	rules(&b, "leaving", fmt.Sprintf("postrouting priority %d", onLeaving), among("daddr", to), leaving)
+	rules(&b, "arrival", fmt.Sprintf("prerouting priority %d", onArrival), matchPrefixes("saddr", from), arrival)
+	rules(&b, "leaving", fmt.Sprintf("postrouting priority %d", onLeaving), matchPrefixes("daddr", to), leaving)
 	b.WriteString("}\n")
 	return b.String(), nil
 }

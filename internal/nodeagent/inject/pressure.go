@@ -2,6 +2,7 @@ package inject
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"os"
@@ -15,8 +16,8 @@ import (
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
 )
 
-// burn keeps CPUs busy.
-func burn(ctx context.Context, m *Machine, o faultspec.Order) error {
+// burnCPU keeps CPUs busy.
+func burnCPU(ctx context.Context, m *Machine, o faultspec.Order) error {
 	n := runtime.NumCPU()
 	if text := o.Params[faultspec.ParamCPUs]; text != "" {
 		var err error
@@ -40,8 +41,8 @@ func burn(ctx context.Context, m *Machine, o faultspec.Order) error {
 }
 
 const (
-	// left is the fraction of the node's free memory to use when no size is given.
-	left = 0.9
+	// defaultShare is the fraction of the node's free memory to use when no size is given.
+	defaultShare = 0.9
 	// hostReserve is how much memory must stay available on the host.
 	hostReserve = 1 << 30
 )
@@ -69,7 +70,7 @@ func (m *Machine) sizeOf(o faultspec.Order) (int64, error) {
 	case !limited && wanted == 0:
 		return 0, refuse("--%s is required because the node has no limit of its own on memory", faultspec.ParamSize)
 	case wanted == 0:
-		return int64(left * float64(free)), nil
+		return int64(defaultShare * float64(free)), nil
 	case wanted > free:
 		return 0, refuse("not enough free memory: %d MiB available, %d MiB requested", free>>20, wanted>>20)
 	}
@@ -102,14 +103,8 @@ func (m *Machine) freeMemory() (free int64, limited bool, err error) {
 
 // number returns the integer in a file, or 0 on error.
 func (m *Machine) number(file string) int64 {
-	text, err := os.ReadFile(m.path(file))
-	if err != nil {
-		return 0
-	}
-	n, err := strconv.ParseInt(trimmed(string(text)), 10, 64)
-	if err != nil {
-		return 0
-	}
+	text, _ := os.ReadFile(m.path(file))
+	n, _ := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
 	return n
 }
 
@@ -125,11 +120,11 @@ func (m *Machine) available() (int64, error) {
 			return kib << 10, err
 		}
 	}
-	return 0, fmt.Errorf("reading available memory: /proc/meminfo has no MemAvailable line")
+	return 0, errors.New("reading available memory: /proc/meminfo has no MemAvailable line")
 }
 
-// fill allocates memory and holds it until ctx is done.
-func fill(ctx context.Context, m *Machine, o faultspec.Order) error {
+// fillMemory allocates memory and holds it until ctx is done.
+func fillMemory(ctx context.Context, m *Machine, o faultspec.Order) error {
 	size, err := m.sizeOf(o)
 	if err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"os"
 	"regexp"
 	"strconv"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -25,7 +26,7 @@ const killPause = 200 * time.Millisecond
 var staticPod = regexp.MustCompile(`pod[0-9a-f]{32}\b`)
 
 func checkKill(ctx context.Context, m *Machine, o faultspec.Order) error {
-	pids, err := m.victims(ctx, o)
+	pids, err := m.pidsToKill(ctx, o)
 	if err == nil && len(pids) == 0 {
 		return refuse("%s is not running", o.Params[faultspec.ParamProcess])
 	}
@@ -33,10 +34,12 @@ func checkKill(ctx context.Context, m *Machine, o faultspec.Order) error {
 }
 
 func killOnce(ctx context.Context, m *Machine, o faultspec.Order) error {
-	pids, err := m.victims(ctx, o)
-	if err != nil {
-		return err
-	}
+	pids, err := m.pidsToKill(ctx, o)
+	return errors.Join(err, m.killAll(pids))
+}
+
+// killAll kills processes, ignoring those that have already exited.
+func (m *Machine) killAll(pids []int) error {
 	var errs []error
 	for _, pid := range pids {
 		if err := m.Kill(pid); err != nil && !errors.Is(err, unix.ESRCH) {
@@ -95,15 +98,15 @@ func (m *Machine) unitsOf(p faultspec.Process) ([]string, error) {
 	return runtime.Units, err
 }
 
-// victims returns the PIDs to kill. Each node has its own PID namespace, so other nodes' processes
+// pidsToKill returns the PIDs to kill. Each node has its own PID namespace, so other nodes' processes
 // are never included.
-func (m *Machine) victims(ctx context.Context, o faultspec.Order) ([]int, error) {
+func (m *Machine) pidsToKill(ctx context.Context, o faultspec.Order) ([]int, error) {
 	p, ok := faultspec.GetProcess(o.Params[faultspec.ParamProcess])
 	if !ok {
 		return nil, refuse("process %q is not supported by this node", o.Params[faultspec.ParamProcess])
 	}
 	if p.Program != "" {
-		return m.programs(p)
+		return m.findProcesses(p)
 	}
 	units, err := m.unitsOf(p)
 	if err != nil {
@@ -115,16 +118,16 @@ func (m *Machine) victims(ctx context.Context, o faultspec.Order) ([]int, error)
 		if err != nil {
 			return nil, err
 		}
-		if pid, err := strconv.Atoi(trimmed(text)); err == nil && pid > 1 {
+		if pid, err := strconv.Atoi(strings.TrimSpace(text)); err == nil && pid > 1 {
 			pids = append(pids, pid)
 		}
 	}
 	return pids, nil
 }
 
-// programs returns the PIDs whose comm matches p's executable. If p runs as a static pod, only
+// findProcesses returns the PIDs whose comm matches p's executable. If p runs as a static pod, only
 // processes in static pods match.
-func (m *Machine) programs(p faultspec.Process) ([]int, error) {
+func (m *Machine) findProcesses(p faultspec.Process) ([]int, error) {
 	entries, err := os.ReadDir(m.path("/proc"))
 	if err != nil {
 		return nil, fmt.Errorf("looking for %s: %w", p.Name, err)
@@ -137,7 +140,7 @@ func (m *Machine) programs(p faultspec.Process) ([]int, error) {
 		}
 		// A process may exit during the scan.
 		comm, err := os.ReadFile(m.path("/proc/" + e.Name() + "/comm"))
-		if err != nil || trimmed(string(comm)) != p.Program[:min(len(p.Program), commLength)] {
+		if err != nil || strings.TrimSpace(string(comm)) != p.Program[:min(len(p.Program), commLength)] {
 			continue
 		}
 		groups, err := os.ReadFile(m.path("/proc/" + e.Name() + "/cgroup"))

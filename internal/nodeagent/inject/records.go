@@ -1,7 +1,6 @@
 package inject
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -48,12 +47,9 @@ func (m *Machine) record(o faultspec.Order) error {
 
 // read returns a fault's record.
 func (m *Machine) read(id string) (o faultspec.Order, found bool, err error) {
-	text, err := os.ReadFile(m.file(id))
+	err = files.ReadJSON(m.file(id), &o)
 	if errors.Is(err, os.ErrNotExist) {
 		return o, false, nil
-	}
-	if err == nil {
-		err = json.Unmarshal(text, &o)
 	}
 	if err != nil {
 		return o, false, fmt.Errorf("reading the record of fault %s: %w", id, err)
@@ -61,7 +57,7 @@ func (m *Machine) read(id string) (o faultspec.Order, found bool, err error) {
 	return o, true, nil
 }
 
-func (m *Machine) forget(id string) error { return files.Remove(m.file(id)) }
+func (m *Machine) removeRecord(id string) error { return files.Remove(m.file(id)) }
 
 // List returns the node's active faults.
 func (m *Machine) List() ([]faultspec.Order, error) {
@@ -85,5 +81,3 @@ func (m *Machine) List() ([]faultspec.Order, error) {
 	}
 	return all, nil
 }
-
-func trimmed(s string) string { return strings.TrimSpace(s) }

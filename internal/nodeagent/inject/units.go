@@ -2,6 +2,7 @@ package inject
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
@@ -14,10 +15,10 @@ const (
 	// undoRetry is the delay before a failed undo is retried. It stays under systemd's limit of
 	// five starts in ten seconds.
 	undoRetry = 3 * time.Second
-	// workLonger is how long after a fault expires systemd kills its worker, if the undo has not.
-	workLonger = 5 * time.Second
-	// workBegins is the timeout for the worker to report readiness.
-	workBegins = "20s"
+	// workerGrace is how long after a fault expires systemd kills its worker, if the undo has not.
+	workerGrace = 5 * time.Second
+	// workerStartTimeout is the timeout for the worker to report readiness.
+	workerStartTimeout = "20s"
 )
 
 // arm creates a systemd timer that undoes the fault when it expires and retries until the undo
@@ -38,9 +39,9 @@ func (m *Machine) disarm(ctx context.Context, o faultspec.Order) {
 // startWork starts a fault's worker and waits until it is ready. The worker is the OOM killer's
 // first choice.
 func (m *Machine) startWork(ctx context.Context, o faultspec.Order) error {
-	longest := time.Until(o.Until) + workLonger
+	longest := time.Until(o.Until) + workerGrace
 	return m.run(ctx, "systemd-run", "--quiet", "--collect", "--unit="+workUnit(o.ID),
-		"--property=Type=notify", "--property=TimeoutStartSec="+workBegins,
+		"--property=Type=notify", "--property=TimeoutStartSec="+workerStartTimeout,
 		"--property=RuntimeMaxSec="+longest.Round(time.Second).String(),
 		"--property=KillSignal=SIGKILL", "--property=OOMScoreAdjust=1000",
 		"--", m.Self, "fault", "work", o.ID)
@@ -49,7 +50,7 @@ func (m *Machine) startWork(ctx context.Context, o faultspec.Order) error {
 // endWork stops a fault's worker, if it exists.
 func (m *Machine) endWork(ctx context.Context, o faultspec.Order) error {
 	state, err := m.Output(ctx, "", "systemctl", "show", "--property=LoadState", "--value", workUnit(o.ID))
-	if err != nil || trimmed(state) != "loaded" {
+	if err != nil || strings.TrimSpace(state) != "loaded" {
 		return err
 	}
 	return m.run(ctx, "systemctl", "stop", workUnit(o.ID))

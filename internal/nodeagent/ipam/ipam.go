@@ -15,6 +15,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/nodeagent/files"
 )
 
 // dataDir holds host-local's leases. It is on tmpfs because no pod survives a node restart.
@@ -56,31 +57,17 @@ func Delegate(ctx context.Context, r Request) (config []byte, ok bool, err error
 // other commands get nil.
 func ranges(ctx context.Context, r Request) ([]netip.Prefix, error) {
 	for {
-		ranges, err := readRanges(r.NetworkFile)
+		var published nodespec.PodRanges
+		err := files.ReadJSON(r.NetworkFile, &published)
 		switch {
-		case err == nil || !os.IsNotExist(err):
-			return ranges, err
-		case r.Command == "CHECK":
-			return nil, err
+		case !errors.Is(err, os.ErrNotExist) || r.Command == "CHECK":
+			return published.Ranges, err
 		case r.Command != "ADD":
 			return nil, nil
-		}
-		if !wait.For(ctx, poll) {
+		case !wait.For(ctx, poll):
 			return nil, err
 		}
 	}
-}
-
-func readRanges(path string) ([]netip.Prefix, error) {
-	data, err := os.ReadFile(path)
-	if err != nil {
-		return nil, err
-	}
-	var file nodespec.PodRanges
-	if err := json.Unmarshal(data, &file); err != nil {
-		return nil, fmt.Errorf("reading %s: %w", path, err)
-	}
-	return file.Ranges, nil
 }
 
 // rewrite replaces the config's "ipam" section with one for host-local and preserves all other

@@ -15,12 +15,12 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-// again and seldom are the initial and maximum backoff between list attempts. A node's RBAC
-// permissions are granted seconds after a new cluster's API comes up, and client-go's default
-// backoff would wait up to 30 seconds.
+// minBackoff and maxBackoff bound the delay between list attempts. A node's RBAC permissions are
+// granted seconds after a new cluster's API comes up, and client-go's default backoff would wait up
+// to 30 seconds.
 const (
-	again  = 250 * time.Millisecond
-	seldom = 2 * time.Second
+	minBackoff = 250 * time.Millisecond
+	maxBackoff = 2 * time.Second
 )
 
 // Objects is an up-to-date cache of one resource type. It is the store of a cache.Reflector.
@@ -29,8 +29,8 @@ type Objects[T runtime.Object] struct {
 	keep   cache.TransformFunc
 	wake   chan<- struct{}
 	listed atomic.Bool
-	// heard is true if a list has succeeded since the last attempt began.
-	heard atomic.Bool
+	// relisted is true if a list has succeeded since the last attempt began.
+	relisted atomic.Bool
 	// Stop stops the watch and waits for it to exit.
 	Stop func()
 }
@@ -49,18 +49,18 @@ func Follow[T runtime.Object](ctx context.Context, source cache.ListerWatcher, k
 func (o *Objects[T]) follow(ctx context.Context, source cache.ListerWatcher, log *slog.Logger) {
 	var kind T
 	reflector := cache.NewReflectorWithOptions(source, kind, o, cache.ReflectorOptions{
-		Backoff: &apiwait.Backoff{Duration: again, Factor: 2, Steps: 4, Cap: seldom},
+		Backoff: &apiwait.Backoff{Duration: minBackoff, Factor: 2, Steps: 4, Cap: maxBackoff},
 	})
-	pace, told := wait.Every(again), ""
+	pace, lastError := wait.Every(minBackoff), ""
 	for {
 		began := time.Now()
 		err := reflector.ListAndWatchWithContext(ctx)
-		if o.heard.Swap(false) && time.Since(began) > time.Second { // healthy for a while: reset the backoff
-			pace, told = wait.Every(again), ""
+		if o.relisted.Swap(false) && time.Since(began) > time.Second { // healthy for a while: reset the backoff
+			pace, lastError = wait.Every(minBackoff), ""
 		}
-		if err != nil && err.Error() != told && ctx.Err() == nil {
+		if err != nil && err.Error() != lastError && ctx.Err() == nil {
 			log.Warn("list or watch failed; retrying", "error", err)
-			told = err.Error()
+			lastError = err.Error()
 		}
 		if !pace.For(ctx) {
 			return
@@ -115,6 +115,6 @@ func (o *Objects[T]) Replace(all []any, version string) error {
 	}
 	defer wait.Nudge(o.wake) // even if the list is empty
 	defer o.listed.Store(true)
-	o.heard.Store(true)
+	o.relisted.Store(true)
 	return o.Store.Replace(kept, version)
 }

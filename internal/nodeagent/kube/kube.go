@@ -28,15 +28,15 @@ var groups = runtime.NewSchemeBuilder(corev1.AddToScheme, networkingv1.AddToSche
 // Client returns a REST client for an API group. It waits for the node's bootstrap to write the
 // kubeconfig and the certificates that it references. It only fails if ctx is done.
 func Client(ctx context.Context, kubeconfig string, version schema.GroupVersion, log *slog.Logger) (*rest.RESTClient, error) {
-	told := ""
+	lastError := ""
 	for pace := wait.Every(poll); ; {
 		client, err := newClient(kubeconfig, version)
 		if err == nil {
 			return client, nil
 		}
-		if err.Error() != told {
+		if err.Error() != lastError {
 			log.Info("waiting for API credentials", "reason", err)
-			told = err.Error()
+			lastError = err.Error()
 		}
 		if !pace.For(ctx) {
 			return nil, ctx.Err()

@@ -154,8 +154,8 @@ func TestClientWaitsAsLongAsItsContext(t *testing.T) {
 	}
 }
 
-// TestFollowAsksLessOften: on a slow machine an API that tells nothing takes long to say so.
-func TestFollowAsksLessOften(t *testing.T) {
+// TestFollowBacksOff: on a slow machine an API that tells nothing takes long to say so.
+func TestFollowBacksOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var tries atomic.Int32
 		source := &cache.ListWatch{

@@ -2,7 +2,6 @@ package mirrors
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
@@ -51,43 +51,35 @@ func (p *proxy) target(scheme, host string) (target, error) {
 	if err != nil {
 		return t, err
 	}
-	i := slices.IndexFunc(list, func(m nodespec.Mirror) bool { return m.Of == t.of })
-	if i < 0 {
-		return t, nil
+	if i := slices.IndexFunc(list, func(m nodespec.Mirror) bool { return m.Of == t.of }); i >= 0 {
+		t.endpoints, err = cri.Endpoints(list[i])
 	}
-	for _, text := range list[i].Endpoints {
-		e, err := cri.ParseEndpoint(text)
-		if err != nil {
-			return t, fmt.Errorf("mirror of %s: %w", t.of, err)
-		}
-		t.endpoints = append(t.endpoints, e)
-	}
-	return t, nil
+	return t, err
 }
 
 // api is the root of the registry API. Clients ping it to detect a registry and its authentication
 // scheme.
 const api = "/v2/"
 
-// ask serves a registry request from the mirrors, falling back to the registry. Writes go only to
-// the registry, and pings try the registry first.
-func (p *proxy) ask(w http.ResponseWriter, r *http.Request, t target) {
-	var asked []string
+// serveRegistry serves a registry request from the mirrors, falling back to the registry. Writes go
+// only to the registry, and pings try the registry first.
+func (p *proxy) serveRegistry(w http.ResponseWriter, r *http.Request, t target) {
+	var failures []string
 	try := func(ctx context.Context, e *cri.Endpoint, good func(code int) bool) bool {
 		resp, err := p.send(ctx, r, t, e)
 		if err != nil {
-			asked = append(asked, err.Error())
+			failures = append(failures, err.Error())
 			return false
 		}
 		defer resp.Body.Close()
 		if !good(resp.StatusCode) {
-			asked = append(asked, fmt.Sprintf("%s returned %s", resp.Request.URL.Host, resp.Status))
+			failures = append(failures, fmt.Sprintf("%s returned %s", resp.Request.URL.Host, resp.Status))
 			return false
 		}
-		answer(w, resp)
+		copyResponse(w, resp)
 		return true
 	}
-	whatever := func(int) bool { return true }
+	anyStatus := func(int) bool { return true }
 	isPing, reads := strings.TrimSuffix(r.URL.Path, "/") == strings.TrimSuffix(api, "/"), r.Method == http.MethodGet || r.Method == http.MethodHead
 	if isPing {
 		ctx, cancel := context.WithTimeoutCause(r.Context(), p.Timing.Probe, errors.New("timed out"))
@@ -103,11 +95,11 @@ func (p *proxy) ask(w http.ResponseWriter, r *http.Request, t target) {
 			}
 		}
 	}
-	if !isPing && try(r.Context(), nil, whatever) {
+	if !isPing && try(r.Context(), nil, anyStatus) {
 		return
 	}
-	p.Log.Warn("registry and mirrors are unavailable", "registry", t.of, "path", r.URL.Path, "asked", strings.Join(asked, "; "))
-	fail(w, http.StatusBadGateway, fmt.Errorf("%s and its mirrors are unavailable: %s", t.of, strings.Join(asked, "; ")))
+	p.Log.Warn("registry and mirrors are unavailable", "registry", t.of, "path", r.URL.Path, "asked", strings.Join(failures, "; "))
+	fail(w, http.StatusBadGateway, fmt.Errorf("%s and its mirrors are unavailable: %s", t.of, strings.Join(failures, "; ")))
 }
 
 // send sends the request to mirror e, or to the registry if e is nil. The client's credentials are
@@ -144,8 +136,8 @@ func (p *proxy) send(ctx context.Context, r *http.Request, t target, e *cri.Endp
 // hopByHop lists the headers that a proxy must not forward.
 var hopByHop = []string{"Connection", "Proxy-Connection", "Proxy-Authorization", "Keep-Alive", "Te", "Trailer", "Transfer-Encoding", "Upgrade"}
 
-// answer copies resp to w.
-func answer(w http.ResponseWriter, resp *http.Response) {
+// copyResponse copies resp to w.
+func copyResponse(w http.ResponseWriter, resp *http.Response) {
 	for name, values := range resp.Header {
 		if !slices.Contains(hopByHop, name) {
 			w.Header()[name] = values
@@ -160,10 +152,7 @@ func answer(w http.ResponseWriter, resp *http.Response) {
 
 // fail writes err in the registry error format, which clients print.
 func fail(w http.ResponseWriter, code int, err error) {
-	text, merr := json.Marshal(map[string]any{"errors": []map[string]string{{"code": "UNAVAILABLE", "message": err.Error()}}})
-	if merr != nil {
-		text = []byte("{}")
-	}
+	text := encode.JSON(map[string]any{"errors": []map[string]string{{"code": "UNAVAILABLE", "message": err.Error()}}})
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
 	_, _ = w.Write(text) // fails only if the client has disconnected

@@ -21,11 +21,6 @@ func withTarget(ctx context.Context, c net.Conn) context.Context {
 	return context.WithValue(ctx, targetKey{}, c.(*targetConn).target)
 }
 
-func targetOf(ctx context.Context) target {
-	t, _ := ctx.Value(targetKey{}).(target)
-	return t
-}
-
 // intercepted is a net.Listener that yields hijacked connections.
 type intercepted struct {
 	conns  chan net.Conn

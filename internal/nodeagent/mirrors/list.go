@@ -8,32 +8,23 @@
 package mirrors
 
 import (
-	"encoding/json"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/nodeagent/files"
 )
 
 // Read returns the mirrors configured under root ("" on a node). It merges all sources into one
 // entry per registry.
 func Read(root string) ([]nodespec.Mirror, error) {
-	files, err := filepath.Glob(filepath.Join("/", root, nodespec.MirrorsDir, "*.json"))
-	if err != nil {
-		return nil, fmt.Errorf("listing mirror configs: %w", err)
-	}
-	slices.Sort(files)
+	found, _ := filepath.Glob(filepath.Join("/", root, nodespec.MirrorsDir, "*.json")) // the pattern is valid; the result is sorted
 	var all []nodespec.Mirror
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			return nil, fmt.Errorf("reading a mirror config: %w", err)
-		}
+	for _, file := range found {
 		var list []nodespec.Mirror
-		if err := json.Unmarshal(text, &list); err != nil {
-			return nil, fmt.Errorf("reading %s: %w", file, err)
+		if err := files.ReadJSON(file, &list); err != nil {
+			return nil, fmt.Errorf("reading a mirror config: %w", err)
 		}
 		for _, m := range list {
 			all = join(all, m)

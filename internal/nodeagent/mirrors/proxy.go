@@ -20,14 +20,14 @@ import (
 
 // Timing holds the proxy's timeouts.
 type Timing struct {
-	// Dial limits connection setup. Answer limits the wait for response headers from a mirror,
+	// Dial limits connection setup. Response limits the wait for response headers from a mirror,
 	// which may have to fetch the content first. Probe limits the ping to the registry, after which
 	// the mirrors answer the ping instead.
-	Dial, Answer, Probe time.Duration
+	Dial, Response, Probe time.Duration
 }
 
 // DefaultTiming suits nearby mirrors and possibly distant registries.
-var DefaultTiming = Timing{Dial: 5 * time.Second, Answer: time.Minute, Probe: 4 * time.Second}
+var DefaultTiming = Timing{Dial: 5 * time.Second, Response: time.Minute, Probe: 4 * time.Second}
 
 // Config configures the proxy.
 type Config struct {
@@ -56,14 +56,14 @@ func newProxy(c Config) *proxy {
 		Config: c, dialer: dialer, inner: newIntercepted(),
 		transport: &http.Transport{
 			Proxy: c.Proxy, DialContext: dialer.DialContext, TLSHandshakeTimeout: c.Timing.Dial,
-			ResponseHeaderTimeout: c.Timing.Answer, DisableCompression: true, ForceAttemptHTTP2: true,
+			ResponseHeaderTimeout: c.Timing.Response, DisableCompression: true, ForceAttemptHTTP2: true,
 			MaxIdleConnsPerHost: 8, IdleConnTimeout: 30 * time.Second,
 		},
 	}
 }
 
-// headerTime is the timeout for reading request headers.
-const headerTime = 30 * time.Second
+// headerTimeout is the timeout for reading request headers.
+const headerTimeout = 30 * time.Second
 
 // Serve runs the proxy until ctx is done, which is not an error.
 func Serve(ctx context.Context, config Config, l net.Listener) error {
@@ -72,8 +72,8 @@ func Serve(ctx context.Context, config Config, l net.Listener) error {
 
 func (p *proxy) serve(ctx context.Context, l net.Listener) error {
 	defer p.transport.CloseIdleConnections()
-	outer := &http.Server{Handler: p, ReadHeaderTimeout: headerTime}
-	inner := &http.Server{Handler: http.HandlerFunc(p.asRegistry), ReadHeaderTimeout: headerTime, ConnContext: withTarget}
+	outer := &http.Server{Handler: p, ReadHeaderTimeout: headerTimeout}
+	inner := &http.Server{Handler: http.HandlerFunc(p.asRegistry), ReadHeaderTimeout: headerTimeout, ConnContext: withTarget}
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return run(outer, l) })
 	group.Go(func() error { return run(inner, p.inner) })
@@ -166,7 +166,7 @@ func (p *proxy) forward(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if len(t.endpoints) > 0 {
-		p.ask(w, r, t)
+		p.serveRegistry(w, r, t)
 		return
 	}
 	forward := &httputil.ReverseProxy{
@@ -177,5 +177,6 @@ func (p *proxy) forward(w http.ResponseWriter, r *http.Request) {
 
 // asRegistry serves a request on an intercepted connection.
 func (p *proxy) asRegistry(w http.ResponseWriter, r *http.Request) {
-	p.ask(w, r, targetOf(r.Context()))
+	t, _ := r.Context().Value(targetKey{}).(target)
+	p.serveRegistry(w, r, t)
 }

@@ -53,7 +53,7 @@ func newServer(t *testing.T, name string, secure bool) *server {
 	return s
 }
 
-func (s *server) asked() []string {
+func (s *server) failures() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Clone(s.seen)
@@ -79,7 +79,7 @@ func proxied(t *testing.T, upstream string, mirrors ...string) *http.Client {
 		},
 		Certificate: func(host string) (*tls.Certificate, error) { return authority.For(host, time.Now()) },
 		Proxy:       func(*http.Request) (*url.URL, error) { return nil, nil },
-		Timing:      Timing{Dial: time.Second, Answer: 5 * time.Second, Probe: 300 * time.Millisecond},
+		Timing:      Timing{Dial: time.Second, Response: 5 * time.Second, Probe: 300 * time.Millisecond},
 		Log:         slog.New(slog.DiscardHandler),
 	})
 	roots := x509.NewCertPool()
@@ -145,7 +145,7 @@ func host(s *server) string {
 	return strings.TrimPrefix(strings.TrimPrefix(s.URL, "https://"), "http://")
 }
 
-func TestMirrorsAreAskedInOrder(t *testing.T) {
+func TestMirrorsAreTriedInOrder(t *testing.T) {
 	upstream, first, second := newServer(t, "upstream", true), newServer(t, "first", false), newServer(t, "second", true)
 	c := proxied(t, host(upstream), first.URL, second.URL+"/hub")
 	for _, step := range []struct {
@@ -158,20 +158,20 @@ func TestMirrorsAreAskedInOrder(t *testing.T) {
 			t.Errorf("%+v: %d %s", step, code, text)
 		}
 	}
-	if diff := cmp.Diff("GET /v2/hub/app/manifests/1", second.asked()[0]); diff != "" {
+	if diff := cmp.Diff("GET /v2/hub/app/manifests/1", second.failures()[0]); diff != "" {
 		t.Error("a mirror with a prefix:", diff)
 	}
-	for _, asked := range append(first.asked(), second.asked()...) {
-		if strings.Contains(asked, "Basic") {
-			t.Errorf("a mirror was told who asks: %s", asked)
+	for _, failures := range append(first.failures(), second.failures()...) {
+		if strings.Contains(failures, "Basic") {
+			t.Errorf("a mirror was told who asks: %s", failures)
 		}
 	}
-	if asked := upstream.asked(); len(asked) != 2 || !strings.HasSuffix(asked[0], "Basic c2VjcmV0") {
-		t.Errorf("the registry was asked %q", asked)
+	if failures := upstream.failures(); len(failures) != 2 || !strings.HasSuffix(failures[0], "Basic c2VjcmV0") {
+		t.Errorf("the registry was asked %q", failures)
 	}
 }
 
-func TestMirrorsThatAreGone(t *testing.T) {
+func TestUnreachableMirrors(t *testing.T) {
 	upstream, first := newServer(t, "upstream", true), newServer(t, "first", false)
 	c := proxied(t, host(upstream), first.URL)
 	first.Close()
@@ -220,8 +220,8 @@ func TestSilentRegistry(t *testing.T) {
 func TestPushesGoToTheRegistry(t *testing.T) {
 	upstream, first := newServer(t, "upstream", true), newServer(t, "first", false)
 	c := proxied(t, host(upstream), first.URL)
-	if code, text := get(t, c, http.MethodPut, image); code != 200 || text != "upstream" || len(first.asked()) > 0 {
-		t.Errorf("%d %s, the mirror was asked %q", code, text, first.asked())
+	if code, text := get(t, c, http.MethodPut, image); code != 200 || text != "upstream" || len(first.failures()) > 0 {
+		t.Errorf("%d %s, the mirror was asked %q", code, text, first.failures())
 	}
 }
 
@@ -233,9 +233,9 @@ func TestDockerHub(t *testing.T) {
 	}
 }
 
-// TestOthersArePassedOn: end to end, so that only a client that trusts the server's own
+// TestOtherHostsAreForwarded: end to end, so that only a client that trusts the server's own
 // certificate is content.
-func TestOthersArePassedOn(t *testing.T) {
+func TestOtherHostsAreForwarded(t *testing.T) {
 	other, plain := newServer(t, "other", true), newServer(t, "plain", false)
 	p := newProxy(Config{
 		Mirrors: func() ([]nodespec.Mirror, error) { return nil, nil },
@@ -248,7 +248,7 @@ func TestOthersArePassedOn(t *testing.T) {
 		if code, text := get(t, c, http.MethodPost, s.URL+"/x"); code != 200 || text != s.name {
 			t.Errorf("%d %s", code, text)
 		}
-		if diff := cmp.Diff([]string{"POST /x Basic c2VjcmV0"}, s.asked()); diff != "" {
+		if diff := cmp.Diff([]string{"POST /x Basic c2VjcmV0"}, s.failures()); diff != "" {
 			t.Error(diff)
 		}
 	}
@@ -262,10 +262,10 @@ func TestThroughTheNodesProxy(t *testing.T) {
 		Proxy:   func(*http.Request) (*url.URL, error) { return nil, nil }, Timing: DefaultTiming, Log: slog.New(slog.DiscardHandler),
 	})
 	var mu sync.Mutex
-	var asked []string
+	var failures []string
 	users := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		mu.Lock()
-		asked = append(asked, r.Method+" "+r.Host+" "+r.Header.Get("Proxy-Authorization"))
+		failures = append(failures, r.Method+" "+r.Host+" "+r.Header.Get("Proxy-Authorization"))
 		mu.Unlock()
 		direct.ServeHTTP(w, r)
 	}))
@@ -285,7 +285,7 @@ func TestThroughTheNodesProxy(t *testing.T) {
 	if code, text := get(t, c, http.MethodGet, other.URL+"/x"); code != 200 || text != "other" {
 		t.Errorf("%d %s", code, text)
 	}
-	if diff := cmp.Diff([]string{"CONNECT " + host(other) + " Basic bWU6cGFzcw=="}, asked); diff != "" {
+	if diff := cmp.Diff([]string{"CONNECT " + host(other) + " Basic bWU6cGFzcw=="}, failures); diff != "" {
 		t.Error(diff)
 	}
 	users.CloseClientConnections()

@@ -2,6 +2,7 @@ package mirrors
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/base64"
@@ -57,7 +58,7 @@ func (p *proxy) dialVia(ctx context.Context, via *url.URL, host string) (net.Con
 	if err != nil {
 		return nil, err
 	}
-	if err := askProxy(conn, via.User, host, p.Timing.Answer); err != nil {
+	if err := sendConnect(conn, via.User, host, p.Timing.Response); err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
 	return conn, nil
@@ -67,11 +68,7 @@ func (p *proxy) dialVia(ctx context.Context, via *url.URL, host string) (net.Con
 var defaultPorts = map[string]string{"http": "80", "https": "443"}
 
 func (p *proxy) dialProxy(ctx context.Context, via *url.URL) (net.Conn, error) {
-	port := via.Port()
-	if port == "" {
-		port = defaultPorts[via.Scheme]
-	}
-	addr := net.JoinHostPort(via.Hostname(), port)
+	addr := net.JoinHostPort(via.Hostname(), cmp.Or(via.Port(), defaultPorts[via.Scheme]))
 	switch via.Scheme {
 	case "http":
 		return p.dialer.DialContext(ctx, "tcp", addr)
@@ -82,21 +79,21 @@ func (p *proxy) dialProxy(ctx context.Context, via *url.URL) (net.Conn, error) {
 	return nil, fmt.Errorf("unsupported proxy scheme %s", via.Scheme)
 }
 
-// askProxy sends a CONNECT request for host on a proxy connection.
-func askProxy(conn net.Conn, user *url.Userinfo, host string, within time.Duration) error {
+// sendConnect sends a CONNECT request for host on a proxy connection.
+func sendConnect(conn net.Conn, user *url.Userinfo, host string, within time.Duration) error {
 	if err := conn.SetDeadline(time.Now().Add(within)); err != nil {
 		return err
 	}
-	ask := &http.Request{Method: http.MethodConnect, URL: &url.URL{Opaque: host}, Host: host, Header: http.Header{}}
+	serveRegistry := &http.Request{Method: http.MethodConnect, URL: &url.URL{Opaque: host}, Host: host, Header: http.Header{}}
 	if user != nil {
 		password, _ := user.Password()
-		ask.Header.Set("Proxy-Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(user.Username()+":"+password)))
+		serveRegistry.Header.Set("Proxy-Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(user.Username()+":"+password)))
 	}
-	if err := ask.Write(conn); err != nil {
+	if err := serveRegistry.Write(conn); err != nil {
 		return err
 	}
 	// The client speaks first in the tunnel, so the reader buffers no tunnel data.
-	resp, err := http.ReadResponse(bufio.NewReader(conn), ask)
+	resp, err := http.ReadResponse(bufio.NewReader(conn), serveRegistry)
 	if err != nil {
 		return err
 	}

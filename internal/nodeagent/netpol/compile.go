@@ -1,6 +1,7 @@
 package netpol
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -14,8 +15,8 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
-// World is the cluster state from which a node's policies are compiled.
-type World struct {
+// State is the cluster state from which a node's policies are compiled.
+type State struct {
 	// Node is the node's name.
 	Node       string
 	Pods       []*corev1.Pod
@@ -31,8 +32,8 @@ type Plan struct {
 	// Peers holds named sets of pod addresses. Ports holds named sets of address and port pairs.
 	Peers map[string][]netip.Addr
 	Ports map[string][]netip.AddrPort
-	// Faults describes the invalid parts of policies. Those parts allow no traffic.
-	Faults []string
+	// Problems describes the invalid parts of policies. Those parts allow no traffic.
+	Problems []string
 }
 
 // Group represents the pods that are selected by the same policies in one direction.
@@ -63,7 +64,7 @@ type PortRange struct{ First, Last uint16 }
 // Compile computes the plan for the node's pods. It follows the networking.k8s.io/v1 semantics: a
 // pod selected by a policy is isolated in that policy's directions, and traffic is allowed if any
 // of the pod's policies allows it. Host-network pods are ignored, both as targets and as peers.
-func Compile(w World) Plan {
+func Compile(w State) Plan {
 	c := &compiler{
 		plan: Plan{
 			Ingress: map[netip.Addr]string{}, Egress: map[netip.Addr]string{},
@@ -87,7 +88,7 @@ func Compile(w World) Plan {
 		c.isolate(p, networkingv1.PolicyTypeIngress, c.plan.Ingress)
 		c.isolate(p, networkingv1.PolicyTypeEgress, c.plan.Egress)
 	}
-	slices.Sort(c.plan.Faults)
+	slices.Sort(c.plan.Problems)
 	return c.plan
 }
 
@@ -132,8 +133,8 @@ func addresses(p *corev1.Pod) []netip.Addr {
 	return addrs
 }
 
-func (c *compiler) fault(format string, args ...any) {
-	c.plan.Faults = append(c.plan.Faults, fmt.Sprintf(format, args...))
+func (c *compiler) addProblem(format string, args ...any) {
+	c.plan.Problems = append(c.plan.Problems, fmt.Sprintf(format, args...))
 }
 
 // readPolicies parses the policies' pod selectors and sorts the policies by namespace and name.
@@ -143,7 +144,7 @@ func (c *compiler) readPolicies(all []*networkingv1.NetworkPolicy) {
 		if err != nil {
 			// The selected pods are unknown, so skip the policy. API validation rejects such
 			// policies.
-			c.fault("policy %s/%s: podSelector: %v", p.Namespace, p.Name, err)
+			c.addProblem("policy %s/%s: podSelector: %v", p.Namespace, p.Name, err)
 			continue
 		}
 		c.policies = append(c.policies, policy{p, selects})
@@ -251,7 +252,7 @@ func (c *compiler) peers(p policy, peers []networkingv1.NetworkPolicyPeer) []Rul
 		}
 		set, err := c.peerSet(p.Namespace, peer)
 		if err != nil {
-			c.fault("policy %s: %v", p.key(), err)
+			c.addProblem("policy %s: %v", p.key(), err)
 			continue
 		}
 		rules = append(rules, Rule{Peers: set})
@@ -262,14 +263,14 @@ func (c *compiler) peers(p policy, peers []networkingv1.NetworkPolicyPeer) []Rul
 func (c *compiler) block(p policy, b *networkingv1.IPBlock) (Rule, bool) {
 	block, err := netip.ParsePrefix(b.CIDR)
 	if err != nil {
-		c.fault("policy %s: ipBlock: %v", p.key(), err)
+		c.addProblem("policy %s: ipBlock: %v", p.key(), err)
 		return Rule{}, false
 	}
 	rule := Rule{Block: block.Masked()}
 	for _, text := range b.Except {
 		except, err := netip.ParsePrefix(text)
 		if err != nil {
-			c.fault("policy %s: ipBlock: except: %v", p.key(), err)
+			c.addProblem("policy %s: ipBlock: except: %v", p.key(), err)
 			return Rule{}, false // the excluded range is unknown, so allow nothing
 		}
 		switch {
@@ -332,7 +333,7 @@ func (c *compiler) ports(p policy, ports []networkingv1.NetworkPolicyPort) []Rul
 		}
 		switch {
 		case !slices.Contains(protocols, protocol):
-			c.fault("policy %s: unsupported protocol %q", p.key(), protocol)
+			c.addProblem("policy %s: unsupported protocol %q", p.key(), protocol)
 		case port.Port == nil:
 			rules = append(rules, Rule{Protocol: protocol})
 		case port.Port.StrVal != "":
@@ -343,7 +344,7 @@ func (c *compiler) ports(p policy, ports []networkingv1.NetworkPolicyPort) []Rul
 				last = *port.EndPort
 			}
 			if first := port.Port.IntVal; first < 1 || last < first || last > 65535 {
-				c.fault("policy %s: invalid port range %d-%d", p.key(), first, last)
+				c.addProblem("policy %s: invalid port range %d-%d", p.key(), first, last)
 				continue
 			}
 			numbers[protocol] = append(numbers[protocol], PortRange{uint16(port.Port.IntVal), uint16(last)})
@@ -400,16 +401,10 @@ func (c *compiler) portSet(protocol corev1.Protocol, port string) string {
 // ports.
 func numbers(p *corev1.Pod, protocol corev1.Protocol, port string) []uint16 {
 	var found []uint16
-	for _, containers := range [][]corev1.Container{p.Spec.Containers, p.Spec.InitContainers} {
-		for _, c := range containers {
-			for _, have := range c.Ports {
-				is := have.Protocol
-				if is == "" {
-					is = corev1.ProtocolTCP
-				}
-				if have.Name == port && is == protocol && have.ContainerPort > 0 && have.ContainerPort <= 65535 {
-					found = append(found, uint16(have.ContainerPort))
-				}
+	for _, c := range slices.Concat(p.Spec.Containers, p.Spec.InitContainers) {
+		for _, have := range c.Ports {
+			if have.Name == port && cmp.Or(have.Protocol, corev1.ProtocolTCP) == protocol && have.ContainerPort > 0 && have.ContainerPort <= 65535 {
+				found = append(found, uint16(have.ContainerPort))
 			}
 		}
 	}

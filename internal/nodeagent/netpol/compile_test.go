@@ -48,14 +48,14 @@ func podOf(path, node string, ips []string, labels ...string) *corev1.Pod {
 func ips(words ...string) []string { return words }
 
 // town is three namespaces with pods on two nodes, of which "here" is compiled for.
-func town() World {
+func town() State {
 	host := podOf("x/host", "here", ips("172.18.0.2"), "app=web")
 	host.Spec.HostNetwork = true
 	ended := podOf("x/ended", "here", ips("10.244.0.4"), "app=web")
 	ended.Status.Phase = corev1.PodSucceeded
 	other := podOf("y/web", "there", ips("10.244.1.3", "fd00:1::3"), "app=web")
 	other.Spec.Containers[0].Ports[0].ContainerPort = 8080
-	return World{
+	return State{
 		Node:       "here",
 		Namespaces: []*corev1.Namespace{ns("x", "team=red"), ns("y", "team=blue"), ns("z")},
 		Pods: []*corev1.Pod{
@@ -199,8 +199,8 @@ func TestCompile(t *testing.T) {
 			w := town()
 			w.Policies = policies(t, c.policies)
 			plan := Compile(w)
-			if len(plan.Faults) > 0 {
-				t.Errorf("faults: %q", plan.Faults)
+			if len(plan.Problems) > 0 {
+				t.Errorf("faults: %q", plan.Problems)
 			}
 			for want, flows := range map[bool][]string{true: c.pass, false: c.drop} {
 				for _, text := range flows {
@@ -230,8 +230,8 @@ func TestCompileFaults(t *testing.T) {
 		w := town()
 		w.Policies = policies(t, spec)
 		plan := Compile(w)
-		if len(plan.Faults) != 1 || !strings.Contains(plan.Faults[0], "x/p0") {
-			t.Errorf("%s: faults %q", spec, plan.Faults)
+		if len(plan.Problems) != 1 || !strings.Contains(plan.Problems[0], "x/p0") {
+			t.Errorf("%s: faults %q", spec, plan.Problems)
 		}
 		if plan.passes(flow(t, "x/web > x/db tcp 80")) {
 			t.Errorf("%s: passes", spec)
@@ -284,8 +284,8 @@ func (m maker) selector() metav1.LabelSelector {
 
 var someAddrs = []string{"10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.1.1", "10.0.1.2", "192.0.2.1", "fd00::1", "fd00::2", "fd00:1::1", "2001:db8::1"}
 
-func (m maker) world() World {
-	w := World{Node: "here"}
+func (m maker) state() State {
+	w := State{Node: "here"}
 	for _, name := range []string{"x", "y", "z"} {
 		w.Namespaces = append(w.Namespaces, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: m.labels()}})
 	}
@@ -377,7 +377,7 @@ func FuzzCompile(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, seed uint64) {
-		w := maker{rand.New(rand.NewPCG(seed, 0))}.world()
+		w := maker{rand.New(rand.NewPCG(seed, 0))}.state()
 		plan := Compile(w)
 		for _, from := range someAddrs {
 			for _, to := range someAddrs {

@@ -9,20 +9,20 @@ import (
 )
 
 const (
-	// strangerTime is how long to wait for a starting pod to appear in the watch before querying
+	// lookupAfter is how long to wait for a starting pod to appear in the watch before querying
 	// the API directly.
-	strangerTime = 5 * time.Second
-	// forgetTime is when such a pod is dropped, because its CNI call has timed out.
-	forgetTime = time.Minute
+	lookupAfter = 5 * time.Second
+	// abandonAfter is when such a pod is dropped, because its CNI call has timed out.
+	abandonAfter = time.Minute
 	// hashKey is the mirror pod annotation that holds the static pod's UID on the node.
 	hashKey = "kubernetes.io/config.hash"
 )
 
-// early holds the pods that have reached the gate but whose IPs are not in the API yet, keyed by
-// namespace/name.
-type early map[string]*arrival
+// startingPods holds the pods that have reached the gate but whose IPs are not in the API yet,
+// keyed by namespace/name.
+type startingPods map[string]*startingPod
 
-func (e early) add(a *arrival) {
+func (e startingPods) add(a *startingPod) {
 	key := a.Namespace + "/" + a.Pod
 	if old := e[key]; old != nil {
 		old.answer() // the pod's sandbox was recreated
@@ -31,9 +31,9 @@ func (e early) add(a *arrival) {
 }
 
 // waiting reports whether any pod is still blocked at the gate.
-func (e early) waiting() bool {
+func (e startingPods) waiting() bool {
 	for _, a := range e {
-		if !a.answered {
+		if !a.released {
 			return true
 		}
 	}
@@ -42,11 +42,11 @@ func (e early) waiting() bool {
 
 // join adds the IPs that the API does not report yet to pods. It drops entries once the API has
 // caught up or the pod is deleted.
-func (e early) join(pods []*corev1.Pod) []*corev1.Pod {
+func (e startingPods) join(pods []*corev1.Pod) []*corev1.Pod {
 	if len(e) == 0 {
 		return pods
 	}
-	pods = e.introduce(pods)
+	pods = e.addLookedUp(pods)
 	here := map[string]bool{}
 	for i, p := range pods {
 		key := p.Namespace + "/" + p.Name
@@ -59,7 +59,7 @@ func (e early) join(pods []*corev1.Pod) []*corev1.Pod {
 			p = p.DeepCopy()
 			p.Status.PodIPs = append(p.Status.PodIPs, missing...)
 			pods[i] = p
-		} else if a.answered {
+		} else if a.released {
 			delete(e, key)
 		}
 	}
@@ -69,21 +69,21 @@ func (e early) join(pods []*corev1.Pod) []*corev1.Pod {
 		case a.seen:
 			a.answer()
 			delete(e, key)
-		case time.Since(a.since) > forgetTime:
+		case time.Since(a.since) > abandonAfter:
 			delete(e, key) // don't release the pod: its policies are not enforced
 		}
 	}
 	return pods
 }
 
-// introduce appends the pods that were fetched directly but are not in the watch cache yet.
-func (e early) introduce(pods []*corev1.Pod) []*corev1.Pod {
-	told := map[string]bool{}
+// addLookedUp appends the pods that were fetched directly but are not in the watch cache yet.
+func (e startingPods) addLookedUp(pods []*corev1.Pod) []*corev1.Pod {
+	cached := map[string]bool{}
 	for _, p := range pods {
-		told[p.Namespace+"/"+p.Name] = true
+		cached[p.Namespace+"/"+p.Name] = true
 	}
 	for key, a := range e {
-		if a.pod != nil && !told[key] && time.Since(a.since) < forgetTime {
+		if a.pod != nil && !cached[key] && time.Since(a.since) < abandonAfter {
 			pods = append(pods, a.pod)
 		}
 	}
@@ -91,12 +91,12 @@ func (e early) introduce(pods []*corev1.Pod) []*corev1.Pod {
 }
 
 // is reports whether p is the starting pod.
-func (a *arrival) is(p *corev1.Pod) bool {
+func (a *startingPod) is(p *corev1.Pod) bool {
 	return a.UID == "" || a.UID == string(p.UID) || a.UID == p.Annotations[hashKey]
 }
 
 // missing returns the addresses that are not in p's status.
-func (a *arrival) missing(p *corev1.Pod) []corev1.PodIP {
+func (a *startingPod) missing(p *corev1.Pod) []corev1.PodIP {
 	var all []corev1.PodIP
 	for _, addr := range a.Addrs {
 		known := slices.ContainsFunc(p.Status.PodIPs, func(ip corev1.PodIP) bool {
@@ -112,7 +112,7 @@ func (a *arrival) missing(p *corev1.Pod) []corev1.PodIP {
 
 // settle releases the pods whose policies are now enforced. If none is true, there are no policies,
 // and all pods are released.
-func (e early) settle(none bool) {
+func (e startingPods) settle(none bool) {
 	for _, a := range e {
 		if none || a.seen {
 			a.answer()
@@ -123,32 +123,32 @@ func (e early) settle(none bool) {
 	}
 }
 
-// strangers returns the pods that are due for a direct API lookup.
-func (e early) strangers() (all []*arrival) {
+// dueForLookup returns the pods that are due for a direct API lookup.
+func (e startingPods) dueForLookup() (all []*startingPod) {
 	for _, a := range e {
-		if !a.answered && !a.seen && !a.asked && time.Since(a.since) > strangerTime {
+		if !a.released && !a.seen && !a.lookingUp && time.Since(a.since) > lookupAfter {
 			all = append(all, a)
 		}
 	}
 	return all
 }
 
-// told is the result of a direct pod lookup. pod is nil if the pod does not exist.
-type told struct {
-	*arrival
+// lookupResult is the result of a direct pod lookup. pod is nil if the pod does not exist.
+type lookupResult struct {
+	*startingPod
 	pod *corev1.Pod
 	err error
 }
 
-// hear handles the result of a lookup. A pod that is not in the API has no policies and is
+// handleLookup handles the result of a lookup. A pod that is not in the API has no policies and is
 // released. After an error the pod stays blocked, because its policies are unknown.
-func (e early) hear(t told) {
-	t.asked = false
+func (e startingPods) handleLookup(t lookupResult) {
+	t.lookingUp = false
 	switch {
 	case t.err != nil:
 	case t.pod == nil || !t.is(t.pod):
 		t.answer()
 	default:
-		t.arrival.pod = t.pod
+		t.startingPod.pod = t.pod
 	}
 }

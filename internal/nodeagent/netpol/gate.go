@@ -30,7 +30,7 @@ type Gate struct {
 	Socket, Mark string
 	Log          *slog.Logger
 
-	arrivals chan *arrival
+	arrivals chan *startingPod
 	listener *net.UnixListener
 }
 
@@ -42,37 +42,37 @@ type Start struct {
 	Addrs     []netip.Addr `json:"addrs"`
 }
 
-// arrival is a pod that is blocked at the gate.
-type arrival struct {
+// startingPod is a pod that is blocked at the gate.
+type startingPod struct {
 	Start
 	since time.Time
-	// held is closed when the pod's policies are enforced.
-	held     chan struct{}
-	answered bool
-	// seen is true once the pod is known from the API. asked is true while a direct lookup is in
-	// flight, and pod is its result.
-	seen, asked bool
-	pod         *corev1.Pod
+	// enforced is closed when the pod's policies are enforced.
+	enforced chan struct{}
+	released bool
+	// seen is true once the pod is known from the API. lookingUp is true while a direct lookup is
+	// in flight, and pod is its result.
+	seen, lookingUp bool
+	pod             *corev1.Pod
 }
 
-func (a *arrival) answer() {
-	if !a.answered {
-		a.answered = true
-		close(a.held)
+func (a *startingPod) answer() {
+	if !a.released {
+		a.released = true
+		close(a.enforced)
 	}
 }
 
-// NewGate returns a Gate. It starts out shut if policies existed when the node last ran.
+// NewGate returns a Gate. It starts out blocking pods if policies existed when the node last ran.
 func NewGate(socket, mark string, log *slog.Logger) (*Gate, error) {
-	g := &Gate{Socket: socket, Mark: mark, Log: log, arrivals: make(chan *arrival)}
+	g := &Gate{Socket: socket, Mark: mark, Log: log, arrivals: make(chan *startingPod)}
 	if _, err := os.Stat(mark); errors.Is(err, fs.ErrNotExist) {
 		return g, nil
 	}
-	return g, g.Shut()
+	return g, g.Enable()
 }
 
-// Shut starts blocking new pods.
-func (g *Gate) Shut() error {
+// Enable starts blocking new pods.
+func (g *Gate) Enable() error {
 	if g.listener != nil {
 		return nil
 	}
@@ -101,8 +101,8 @@ func (g *Gate) Shut() error {
 	return nil
 }
 
-// Lift stops blocking pods.
-func (g *Gate) Lift() error {
+// Disable stops blocking pods.
+func (g *Gate) Disable() error {
 	g.close()
 	return errors.Join(files.Remove(g.Socket), files.Remove(g.Mark))
 }
@@ -116,8 +116,8 @@ func (g *Gate) close() {
 	}
 }
 
-// askTime is the timeout for reading a request.
-const askTime = time.Second
+// requestTimeout is the timeout for reading a request.
+const requestTimeout = time.Second
 
 // serve accepts connections until the listener is closed.
 func (g *Gate) serve(listener *net.UnixListener) {
@@ -139,8 +139,8 @@ func (g *Gate) serve(listener *net.UnixListener) {
 // client disconnects.
 func (g *Gate) answer(conn net.Conn, closed <-chan struct{}) {
 	defer conn.Close()
-	a := &arrival{since: time.Now(), held: make(chan struct{})}
-	if err := conn.SetReadDeadline(time.Now().Add(askTime)); err != nil {
+	a := &startingPod{since: time.Now(), enforced: make(chan struct{})}
+	if err := conn.SetReadDeadline(time.Now().Add(requestTimeout)); err != nil {
 		return
 	}
 	if err := json.NewDecoder(conn).Decode(&a.Start); err != nil {
@@ -162,8 +162,8 @@ func (g *Gate) answer(conn net.Conn, closed <-chan struct{}) {
 		return
 	}
 	select {
-	case <-a.held:
-		if _, err := conn.Write([]byte(held)); err != nil {
+	case <-a.enforced:
+		if _, err := conn.Write([]byte(enforcedReply)); err != nil {
 			g.Log.Warn("cannot notify the IPAM plugin that the pod's policies are enforced", "pod", a.Pod, "error", err)
 		}
 	case <-closed:
@@ -171,8 +171,8 @@ func (g *Gate) answer(conn net.Conn, closed <-chan struct{}) {
 	}
 }
 
-// held is the reply that releases a pod.
-const held = "held\n"
+// enforcedReply is the reply that releases a pod.
+const enforcedReply = "held\n"
 
 // askPoll is the retry interval while the gate is not responding.
 const askPoll = 50 * time.Millisecond
@@ -202,7 +202,7 @@ func ask(ctx context.Context, socket string, s Start) error {
 	if err := json.NewEncoder(conn).Encode(s); err != nil {
 		return err
 	}
-	answer := make([]byte, len(held))
+	answer := make([]byte, len(enforcedReply))
 	if _, err := io.ReadFull(conn, answer); err != nil {
 		return fmt.Errorf("no reply from the pod network service: %w", err)
 	}

@@ -155,7 +155,7 @@ func TestPackets(t *testing.T) {
 	for _, port := range []int{80, 81} {
 		echo(t, db, port)
 	}
-	hold := func(text string) {
+	enforce := func(text string) {
 		t.Helper()
 		w := town()
 		w.Policies = policies(t, text)
@@ -196,7 +196,7 @@ func TestPackets(t *testing.T) {
 			{`{podSelector: {}, ingress: [{ports: [{port: web}]}]}`, "tcp", web, 80, true},
 			{`{podSelector: {}, ingress: [{ports: [{port: web}]}]}`, "tcp", web, 81, false},
 		} {
-			hold(c.policies)
+			enforce(c.policies)
 			within := heard
 			if c.want {
 				within = patience
@@ -207,16 +207,16 @@ func TestPackets(t *testing.T) {
 			}
 		}
 		// An established connection is interrupted and then resumes.
-		hold(allow)
+		enforce(allow)
 		conn := dial(web, patience, "tcp", to, 80)
 		if conn == nil || !say(conn, patience) {
 			t.Fatalf("no connection to %s", to)
 		}
-		if hold(deny); say(conn, heard) {
+		if enforce(deny); say(conn, heard) {
 			t.Errorf("%s: goes on without leave", to)
 		}
 		// What was said meanwhile is sent again, after a second or so.
-		if hold(allow); !say(conn, patience) {
+		if enforce(allow); !say(conn, patience) {
 			t.Errorf("%s: does not go on", to)
 		}
 	}

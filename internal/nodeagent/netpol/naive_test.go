@@ -21,7 +21,7 @@ type packet struct {
 // naive says what the API's text says of a packet that passes the node of w, one
 // sentence after the other, without any thought of rules. It shares no code with
 // the compiler.
-func naive(w World, p packet) bool {
+func naive(w State, p packet) bool {
 	if p.from == p.to {
 		return true // "a Pod cannot block access to itself"
 	}
@@ -29,7 +29,7 @@ func naive(w World, p packet) bool {
 }
 
 // naivePod is the pod that has an address, nil if there is none on the pod network.
-func naivePod(w World, addr netip.Addr) *corev1.Pod {
+func naivePod(w State, addr netip.Addr) *corev1.Pod {
 	for _, p := range w.Pods {
 		if p.Spec.HostNetwork || p.Status.Phase == corev1.PodSucceeded || p.Status.Phase == corev1.PodFailed {
 			continue
@@ -43,7 +43,7 @@ func naivePod(w World, addr netip.Addr) *corev1.Pod {
 	return nil
 }
 
-func naiveSide(w World, p packet, direction networkingv1.PolicyType) bool {
+func naiveSide(w State, p packet, direction networkingv1.PolicyType) bool {
 	own, other := p.to, p.from
 	if direction == networkingv1.PolicyTypeEgress {
 		own, other = p.from, p.to
@@ -90,7 +90,7 @@ func naiveMatch(s *metav1.LabelSelector, of map[string]string) bool {
 	return err == nil && selector.Matches(labels.Set(of))
 }
 
-func naivePeers(w World, namespace string, peers []networkingv1.NetworkPolicyPeer, other netip.Addr) bool {
+func naivePeers(w State, namespace string, peers []networkingv1.NetworkPolicyPeer, other netip.Addr) bool {
 	if len(peers) == 0 {
 		return true
 	}
@@ -131,7 +131,7 @@ func naivePeers(w World, namespace string, peers []networkingv1.NetworkPolicyPee
 	return false
 }
 
-func naivePorts(w World, ports []networkingv1.NetworkPolicyPort, p packet) bool {
+func naivePorts(w State, ports []networkingv1.NetworkPolicyPort, p packet) bool {
 	if len(ports) == 0 {
 		return true
 	}

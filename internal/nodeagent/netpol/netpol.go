@@ -45,12 +45,12 @@ type Service struct {
 	Gate *Gate
 	Log  *slog.Logger
 
-	early early
-	told  chan told
+	startingPods startingPods
+	lookupResult chan lookupResult
 	// set is the table's current content, or nil if unknown.
 	set *Rules
-	// faults holds the policy errors that were last logged.
-	faults string
+	// problems holds the policy errors that were last logged.
+	problems string
 }
 
 // Run enforces policies until ctx is done. It leaves the table in place for running pods, and the
@@ -58,55 +58,52 @@ type Service struct {
 func (s *Service) Run(ctx context.Context) {
 	wake := make(chan struct{}, 1)
 	defer s.Gate.close()
-	s.early, s.told = early{}, make(chan told)
+	s.startingPods, s.lookupResult = startingPods{}, make(chan lookupResult)
 	ctx, stop := context.WithCancel(ctx)
-	var asking sync.WaitGroup
-	defer asking.Wait()
+	var lookups sync.WaitGroup
+	defer lookups.Wait()
 	defer stop()
 	view := &view{policies: kube.Follow[*networkingv1.NetworkPolicy](ctx, s.Policies, strip, wake, s.Log)}
 	defer view.stop()
 	for {
 		pause := resync
-		world, known := s.look(ctx, view, wake)
-		if held := !known || s.hold(ctx, world); !held || s.early.waiting() {
+		state, known := s.currentState(ctx, view, wake)
+		if ok := !known || s.enforce(ctx, state); !ok || s.startingPods.waiting() {
 			pause = retry
 		}
-		for _, a := range s.early.strangers() {
-			a.asked = true
-			asking.Go(func() { s.ask(ctx, a) })
+		for _, a := range s.startingPods.dueForLookup() {
+			a.lookingUp = true
+			lookups.Go(func() { s.ask(ctx, a) })
 		}
-		timer := time.NewTimer(pause)
 		select {
 		case <-ctx.Done():
-			timer.Stop()
 			return
 		case <-wake:
 		case a := <-s.Gate.arrivals:
-			s.early.add(a)
-		case t := <-s.told:
-			s.early.hear(t)
-		case <-timer.C:
+			s.startingPods.add(a)
+		case t := <-s.lookupResult:
+			s.startingPods.handleLookup(t)
+		case <-time.After(pause):
 			s.forget()
 		}
-		timer.Stop()
 	}
 }
 
-// findTime is the timeout for a direct pod lookup.
-const findTime = 5 * time.Second
+// lookupTimeout is the timeout for a direct pod lookup.
+const lookupTimeout = 5 * time.Second
 
 // ask looks up a pod that has not appeared in the watch, which can lag after an API outage. The pod
 // is released without policies only if the API does not have it, as with a static pod.
-func (s *Service) ask(ctx context.Context, a *arrival) {
-	asking, cancel := context.WithTimeout(ctx, findTime)
+func (s *Service) ask(ctx context.Context, a *startingPod) {
+	lookups, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	t := told{arrival: a}
-	if t.pod, t.err = s.Find(asking, a.Namespace, a.Pod); t.err != nil {
+	t := lookupResult{startingPod: a}
+	if t.pod, t.err = s.Find(lookups, a.Namespace, a.Pod); t.err != nil {
 		s.Log.Warn("delaying pod start: cannot get the pod from the API to determine its network policies", "pod", a.Namespace+"/"+a.Pod, "error", t.err)
-		wait.For(asking, retry)
+		wait.For(lookups, retry)
 	}
 	select {
-	case s.told <- t:
+	case s.lookupResult <- t:
 	case <-ctx.Done():
 	}
 }
@@ -120,16 +117,16 @@ type view struct {
 	unused time.Time
 }
 
-// look returns the cluster state that the policies depend on. known is false until all of it has
-// been listed.
-func (s *Service) look(ctx context.Context, v *view, wake chan<- struct{}) (w World, known bool) {
+// currentState returns the cluster state that the policies depend on. known is false until all of
+// it has been listed.
+func (s *Service) currentState(ctx context.Context, v *view, wake chan<- struct{}) (w State, known bool) {
 	policies, listed := v.policies.All()
-	w = World{Node: s.Node, Policies: policies}
+	w = State{Node: s.Node, Policies: policies}
 	if !listed {
 		return w, false
 	}
 	if len(policies) == 0 {
-		v.rest()
+		v.stopIdleWatches()
 		return w, true
 	}
 	if v.unused = (time.Time{}); v.pods == nil {
@@ -142,12 +139,12 @@ func (s *Service) look(ctx context.Context, v *view, wake chan<- struct{}) (w Wo
 	if !pods || !namespaces {
 		return w, false
 	}
-	w.Pods = s.early.join(w.Pods)
+	w.Pods = s.startingPods.join(w.Pods)
 	return w, true
 }
 
-// rest stops the pod and namespace watches once they have been unused for linger.
-func (v *view) rest() {
+// stopIdleWatches stops the pod and namespace watches once they have been unused for linger.
+func (v *view) stopIdleWatches() {
 	switch {
 	case v.pods == nil:
 	case v.unused.IsZero():
@@ -170,12 +167,12 @@ func (v *view) stop() {
 	v.stopPods()
 }
 
-// hold enforces w's policies on the node and reports whether it succeeded.
-func (s *Service) hold(ctx context.Context, w World) bool {
+// enforce enforces w's policies on the node and reports whether it succeeded.
+func (s *Service) enforce(ctx context.Context, w State) bool {
 	none := len(w.Policies) == 0
-	gate := s.Gate.Shut
+	gate := s.Gate.Enable
 	if none {
-		gate = s.Gate.Lift
+		gate = s.Gate.Disable
 	}
 	if err := gate(); err != nil {
 		s.Log.Error("pods may start before their network policies are enforced", "error", err)
@@ -183,17 +180,17 @@ func (s *Service) hold(ctx context.Context, w World) bool {
 	if !s.setRules(ctx, w) {
 		return false
 	}
-	s.early.settle(none)
+	s.startingPods.settle(none)
 	return true
 }
 
-func (s *Service) setRules(ctx context.Context, w World) bool {
+func (s *Service) setRules(ctx context.Context, w State) bool {
 	plan := Compile(w)
-	s.tell(plan.Faults)
+	s.logProblems(plan.Problems)
 	rules := Render(plan)
-	anew := s.set == nil || s.set.Empty() != rules.Empty()
+	replace := s.set == nil || s.set.Empty() != rules.Empty()
 	text := rules.Replace()
-	if !anew {
+	if !replace {
 		text = rules.Update(*s.set)
 	}
 	if text == "" {
@@ -204,7 +201,7 @@ func (s *Service) setRules(ctx context.Context, w World) bool {
 		s.Log.Error("cannot apply network policy rules", "error", err)
 		return false
 	}
-	if anew {
+	if replace {
 		s.Log.Info("applied network policies", "policies", len(w.Policies), "isolated addresses", plan.addressCount())
 	}
 	s.set = &rules
@@ -218,11 +215,11 @@ func (s *Service) forget() {
 	}
 }
 
-// tell logs invalid policy parts, unless they are the same as last time.
-func (s *Service) tell(faults []string) {
-	text := strings.Join(faults, "; ")
-	if text != s.faults && text != "" {
+// logProblems logs invalid policy parts, unless they are the same as last time.
+func (s *Service) logProblems(problems []string) {
+	text := strings.Join(problems, "; ")
+	if text != s.problems && text != "" {
 		s.Log.Warn("parts of network policies are invalid and allow no traffic", "faults", text)
 	}
-	s.faults = text
+	s.problems = text
 }

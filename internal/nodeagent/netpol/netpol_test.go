@@ -234,59 +234,59 @@ func TestGateAtStart(t *testing.T) {
 	if err := <-answer; err != nil {
 		t.Error(err)
 	}
-	if err := g.Lift(); err != nil {
+	if err := g.Disable(); err != nil {
 		t.Error(err)
 	}
 }
 
 // A pod that the watch does not tell of is asked for. It waits as long as the API does not
 // answer, and starts when there is no such pod.
-func TestStranger(t *testing.T) {
+func TestUnwatchedPod(t *testing.T) {
 	static := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "x", Name: "db", UID: "mirror", Annotations: map[string]string{hashKey: "1"}}}
 	for name, tc := range map[string]struct {
 		pod      *corev1.Pod
 		err      error
-		answered bool
+		released bool
 	}{
 		"the API is away":               {err: errors.New("away")},
 		"the API knows it":              {pod: &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "x", Name: "db", UID: "1"}}},
 		"it is a static one":            {pod: static},
-		"there is no such pod":          {answered: true},
-		"there is one of the same name": {pod: &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "x", Name: "db", UID: "2"}}, answered: true},
+		"there is no such pod":          {released: true},
+		"there is one of the same name": {pod: &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "x", Name: "db", UID: "2"}}, released: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			e := early{}
-			a := &arrival{Start: Start{Namespace: "x", Pod: "db", UID: "1", Addrs: []netip.Addr{netip.MustParseAddr("10.244.0.3")}}, since: time.Now(), held: make(chan struct{})}
+			e := startingPods{}
+			a := &startingPod{Start: Start{Namespace: "x", Pod: "db", UID: "1", Addrs: []netip.Addr{netip.MustParseAddr("10.244.0.3")}}, since: time.Now(), enforced: make(chan struct{})}
 			e.add(a)
 			e.join(nil)
-			if e.settle(false); a.answered || len(e.strangers()) > 0 {
+			if e.settle(false); a.released || len(e.dueForLookup()) > 0 {
 				t.Error("asked for or answered at once")
 			}
-			a.since = time.Now().Add(-strangerTime)
-			if e.settle(false); a.answered || len(e.strangers()) != 1 {
+			a.since = time.Now().Add(-lookupAfter)
+			if e.settle(false); a.released || len(e.dueForLookup()) != 1 {
 				t.Error("answered, or not asked for")
 			}
-			e.hear(told{a, tc.pod, tc.err})
-			if a.answered != tc.answered {
-				t.Errorf("answered: %v", a.answered)
+			e.handleLookup(lookupResult{a, tc.pod, tc.err})
+			if a.released != tc.released {
+				t.Errorf("answered: %v", a.released)
 			}
 			pods := e.join(nil)
-			if known := tc.pod != nil && !tc.answered; len(pods) != 0 != known || a.seen != known {
+			if known := tc.pod != nil && !tc.released; len(pods) != 0 != known || a.seen != known {
 				t.Errorf("pods: %v", pods)
 			} else if known && pods[0].Status.PodIPs[0].IP != "10.244.0.3" {
 				t.Errorf("its address is not known: %v", pods[0].Status)
 			}
-			before := a.answered || a.seen
-			a.since = time.Now().Add(-2 * forgetTime)
-			if e.join(nil); len(e) != 0 || a.answered != before {
-				t.Errorf("not forgotten, or let through: %v", a.answered)
+			before := a.released || a.seen
+			a.since = time.Now().Add(-2 * abandonAfter)
+			if e.join(nil); len(e) != 0 || a.released != before {
+				t.Errorf("not forgotten, or let through: %v", a.released)
 			}
 		})
 	}
 }
 
 // A pod of which the watch does not tell, since the API was away, starts with its rules.
-func TestStrangerWithPolicies(t *testing.T) {
+func TestUnwatchedPodWithPolicies(t *testing.T) {
 	r := start(t)
 	r.want(fresh)
 	r.policies.Add(policies(t, "podSelector: {}")[0])
@@ -331,7 +331,7 @@ func TestStrip(t *testing.T) {
 	if got.Annotations != nil || len(got.Spec.Containers) != 1 || got.Spec.Containers[0].Image != "" {
 		t.Errorf("too much is kept: %+v", got)
 	}
-	w := World{Node: "here", Namespaces: town().Namespaces, Pods: []*corev1.Pod{got}, Policies: policies(t, "{podSelector: {}, ingress: [{ports: [{port: web}]}]}")}
+	w := State{Node: "here", Namespaces: town().Namespaces, Pods: []*corev1.Pod{got}, Policies: policies(t, "{podSelector: {}, ingress: [{ports: [{port: web}]}]}")}
 	if !Compile(w).passes(flow(t, "world > x/web tcp 80")) {
 		t.Error("a named port is lost")
 	}

@@ -1,6 +1,7 @@
 package netpol
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -56,20 +57,16 @@ func Render(p Plan) Rules {
 	main := []string{"ct direction reply accept", "ct state related accept"}
 	for _, f := range families {
 		self := r.set("self"+f.suffix, "set", f.typ+" . "+f.typ)
-		out := r.set("egress"+f.suffix, "map", f.typ+" : verdict")
-		in := r.set("ingress"+f.suffix, "map", f.typ+" : verdict")
-		for addr, group := range p.Egress {
-			if addr.Is4() == f.v4 {
-				out[addr.String()] = "jump " + group
-				self[addr.String()+" . "+addr.String()] = ""
+		isolate := func(verdicts map[string]string, groups map[netip.Addr]string) {
+			for addr, group := range groups {
+				if addr.Is4() == f.v4 {
+					verdicts[addr.String()] = "jump " + group
+					self[addr.String()+" . "+addr.String()] = ""
+				}
 			}
 		}
-		for addr, group := range p.Ingress {
-			if addr.Is4() == f.v4 {
-				in[addr.String()] = "jump " + group
-				self[addr.String()+" . "+addr.String()] = ""
-			}
-		}
+		isolate(r.set("egress"+f.suffix, "map", f.typ+" : verdict"), p.Egress)
+		isolate(r.set("ingress"+f.suffix, "map", f.typ+" : verdict"), p.Ingress)
 		main = append(main,
 			// A pod can always reach itself through a Service.
 			fmt.Sprintf("%[1]s saddr . %[1]s daddr @self%[2]s accept", f.name, f.suffix),
@@ -219,12 +216,10 @@ func (r Rules) Replace() string {
 func (r Rules) Update(before Rules) string {
 	var b strings.Builder
 	say := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
-	added, removed := keyDiff(before.sets, r.sets)
-	for _, name := range added {
+	for _, name := range onlyIn(r.sets, before.sets) {
 		say("add %s inet %s %s { type %s; }", r.sets[name].kind, Table, name, r.sets[name].typ)
 	}
-	addedChains, removedChains := keyDiff(before.chains, r.chains)
-	for _, name := range addedChains {
+	for _, name := range onlyIn(r.chains, before.chains) {
 		hook := ""
 		if name == entry {
 			hook = " " + entryHook
@@ -252,28 +247,21 @@ func (r Rules) Update(before Rules) string {
 			say("add element inet %s %s { %s }", Table, name, strings.Join(come, ", "))
 		}
 	}
-	for _, name := range removedChains {
+	for _, name := range onlyIn(before.chains, r.chains) {
 		say("flush chain inet %[1]s %[2]s\ndelete chain inet %[1]s %[2]s", Table, name)
 	}
-	for _, name := range removed {
+	for _, name := range onlyIn(before.sets, r.sets) {
 		say("delete %s inet %s %s", before.sets[name].kind, Table, name)
 	}
 	return b.String()
 }
 
-// keyDiff returns the keys that are only in after and the keys that are only in before.
-func keyDiff[V any](before, after map[string]V) (added, removed []string) {
-	for _, k := range slices.Sorted(maps.Keys(after)) {
-		if _, had := before[k]; !had {
-			added = append(added, k)
-		}
-	}
-	for _, k := range slices.Sorted(maps.Keys(before)) {
-		if _, has := after[k]; !has {
-			removed = append(removed, k)
-		}
-	}
-	return added, removed
+// onlyIn returns the sorted keys of a that are not in b.
+func onlyIn[K cmp.Ordered, V any](a, b map[K]V) []K {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(a)), func(k K) bool {
+		_, shared := b[k]
+		return shared
+	})
 }
 
 // elementDiff returns the elements to remove and to add. An element whose value changed is in both.
@@ -298,12 +286,7 @@ func elementDiff(before, after map[string]string) (gone, come []string) {
 
 // addressCount returns the number of isolated pod addresses.
 func (p Plan) addressCount() int {
-	all := map[netip.Addr]bool{}
-	for addr := range p.Ingress {
-		all[addr] = true
-	}
-	for addr := range p.Egress {
-		all[addr] = true
-	}
+	all := maps.Clone(p.Ingress)
+	maps.Copy(all, p.Egress)
 	return len(all)
 }

@@ -114,14 +114,14 @@ func table(t *testing.T) string {
 // step holds what one made at once does.
 func TestKernel(t *testing.T) {
 	inNamespace(t)
-	var worlds []World
+	var worlds []State
 	for _, c := range cases {
 		w := town()
 		w.Policies = policies(t, c.policies)
 		worlds = append(worlds, w)
 	}
 	for seed := range uint64(30) {
-		worlds = append(worlds, maker{rand.New(rand.NewPCG(seed, 1))}.world())
+		worlds = append(worlds, maker{rand.New(rand.NewPCG(seed, 1))}.state())
 	}
 	now := Rules{}
 	for _, w := range worlds {

@@ -41,10 +41,7 @@ func bounding(status string) func(name string) bool {
 }
 
 func ownCapabilities() func(name string) bool {
-	status, err := os.ReadFile("/proc/self/status")
-	if err != nil {
-		return func(string) bool { return true }
-	}
+	status, _ := os.ReadFile("/proc/self/status") // if unreadable, all capabilities are assumed
 	return bounding(string(status))
 }
 
@@ -56,11 +53,11 @@ func MissingCapabilities() []string {
 
 // dropCapabilities removes the capabilities that this node lacks from every set, so a privileged
 // container gets all that are available.
-func dropCapabilities(process object, may func(string) bool) {
+func dropCapabilities(process object, allowed func(string) bool) {
 	sets, _ := process["capabilities"].(object)
 	for name, set := range sets {
 		if wanted, ok := set.([]any); ok {
-			sets[name] = slices.DeleteFunc(wanted, func(c any) bool { return !may(fmt.Sprint(c)) })
+			sets[name] = slices.DeleteFunc(wanted, func(c any) bool { return !allowed(fmt.Sprint(c)) })
 		}
 	}
 }

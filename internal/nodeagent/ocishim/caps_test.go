@@ -9,11 +9,11 @@ import (
 )
 
 func TestBounding(t *testing.T) {
-	may := bounding("Name:\tx\nCapBnd:\t000001fffeffffff\n") // all but SYS_RESOURCE
+	allowed := bounding("Name:\tx\nCapBnd:\t000001fffeffffff\n") // all but SYS_RESOURCE
 	for name, want := range map[string]bool{
 		"CAP_CHOWN": true, "CAP_SYS_RESOURCE": false, "CAP_CHECKPOINT_RESTORE": true, "CAP_OF_TOMORROW": true,
 	} {
-		if may(name) != want {
+		if allowed(name) != want {
 			t.Errorf("%s: %t", name, !want)
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Here detects this node's Limits.
-func Here() Limits {
+// NodeLimits detects this node's Limits.
+func NodeLimits() Limits {
 	return Limits{
 		NoSysResource: !mayLowerOOMScore(),
 		NoHugetlb:     !HasHugetlb(""),
@@ -55,11 +55,8 @@ var rlimits = map[string]int{
 
 func hardLimit(name string) (uint64, bool) {
 	id, known := rlimits[name]
-	if !known {
-		return 0, false
-	}
 	var limit unix.Rlimit
-	if err := unix.Getrlimit(id, &limit); err != nil {
+	if !known || unix.Getrlimit(id, &limit) != nil {
 		return 0, false
 	}
 	return limit.Max, true

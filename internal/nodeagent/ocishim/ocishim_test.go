@@ -113,8 +113,8 @@ func decode(t *testing.T, text string) any {
 	return v
 }
 
-func TestHereKnowsTheFileLimit(t *testing.T) {
-	if hard, ok := Here().Rlimit("RLIMIT_NOFILE"); !ok || hard == 0 {
+func TestNodeLimitsIncludeTheFileLimit(t *testing.T) {
+	if hard, ok := NodeLimits().Rlimit("RLIMIT_NOFILE"); !ok || hard == 0 {
 		t.Errorf("got %d %v", hard, ok)
 	}
 }

@@ -21,10 +21,7 @@ func Run(args []string) error {
 	if err := adaptFiles(args[1:], all[i].Spec); err != nil {
 		return err
 	}
-	if err := syscall.Exec(all[i].Program, append([]string{all[i].Name}, args[1:]...), os.Environ()); err != nil {
-		return fmt.Errorf("running %s: %w", all[i].Program, err)
-	}
-	return nil
+	return fmt.Errorf("running %s: %w", all[i].Binary, syscall.Exec(all[i].Binary, append([]string{all[i].Name}, args[1:]...), os.Environ()))
 }
 
 // adaptFiles adapts the bundle or process file that args refers to. Most commands have neither.
@@ -34,7 +31,7 @@ func adaptFiles(args []string, spec string) error {
 	if !creates && !starts {
 		return nil
 	}
-	limits := Here()
+	limits := NodeLimits()
 	limits.Spec = spec
 	if creates {
 		return Adapt(bundle, limits)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/nodeagent/files"
 )
 
 const cgroupDir = "/sys/fs/cgroup"
@@ -26,7 +27,7 @@ func ownCgroups() error {
 	if err := unix.Unshare(unix.CLONE_NEWCGROUP); err != nil {
 		return err
 	}
-	if !exists(cgroupDir + "/cgroup.controllers") {
+	if !files.Exists(cgroupDir + "/cgroup.controllers") {
 		return nil // cgroup v1 mounts are already scoped to the container
 	}
 	if err := unix.Unmount(cgroupDir, unix.MNT_DETACH); err != nil {
@@ -53,7 +54,7 @@ func leaveRootCgroup() (err error) {
 		if err = os.WriteFile(cgroupDir+"/cgroup.subtree_control", []byte("+memory"), 0); !errors.Is(err, unix.EBUSY) {
 			break
 		}
-		time.Sleep(look) // an exec is starting in the root cgroup
+		time.Sleep(pollInterval) // an exec is starting in the root cgroup
 	}
 	return err
 }
@@ -68,14 +69,14 @@ func joinCgroups() error {
 	return unix.Setns(int(ns.Fd()), unix.CLONE_NEWCGROUP)
 }
 
-func printUse(w io.Writer) error {
-	_, err := w.Write(encode.JSON(useOf("/")))
+func printUsage(w io.Writer) error {
+	_, err := w.Write(encode.JSON(usageOf("/")))
 	return err
 }
 
-// useOf returns the resource usage under root. It reads both cgroup v1 and v2 files; missing ones
+// usageOf returns the resource usage under root. It reads both cgroup v1 and v2 files; missing ones
 // count as zero.
-func useOf(root string) nodespec.PodUse {
+func usageOf(root string) nodespec.PodUse {
 	read := func(file, key string) int64 { return number(filepath.Join(root, cgroupDir, file), key) }
 	all := number(filepath.Join(root, "/proc/meminfo"), "MemTotal:") << 10
 	return nodespec.PodUse{

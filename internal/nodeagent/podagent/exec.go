@@ -27,9 +27,9 @@ const idVariable = "KLUSTER_EXEC="
 // notFound is the shell's exit status for "command not found".
 const notFound = 127
 
-// become execs "[NAME=VALUE...] -- COMMAND..." in dir. The Kubernetes exec API cannot set the
+// execIn execs "[NAME=VALUE...] -- COMMAND..." in dir. The Kubernetes exec API cannot set the
 // environment or working directory.
-func become(id, dir string, args []string) error {
+func execIn(id, dir string, args []string) error {
 	i := slices.Index(args[:len(args)-1], "--")
 	if i < 0 {
 		return errors.New("usage: kluster-node pod exec ID DIR [NAME=VALUE ...] -- COMMAND")
@@ -47,21 +47,21 @@ func become(id, dir string, args []string) error {
 
 // execute execs a command, without the environment variables that point to the host cluster's API.
 func execute(args []string) error {
-	program, err := exec.LookPath(args[0])
+	binary, err := exec.LookPath(args[0])
 	if err != nil {
 		return failure.With(err, failure.Exit(notFound))
 	}
 	env := slices.DeleteFunc(os.Environ(), func(pair string) bool {
 		return strings.HasPrefix(pair, "KUBERNETES_SERVICE_") || strings.HasPrefix(pair, "KUBERNETES_PORT")
 	})
-	return fmt.Errorf("starting %s: %w", program, syscall.Exec(program, args, env))
+	return fmt.Errorf("starting %s: %w", binary, syscall.Exec(binary, args, env))
 }
 
 // cancel kills a command and waits for it to exit. Kubernetes leaves an exec running when its
 // client disconnects.
 func cancel(ctx context.Context, id string) error {
 	for killMarked(id) > 0 {
-		if !wait.For(ctx, look) {
+		if !wait.For(ctx, pollInterval) {
 			return context.Cause(ctx)
 		}
 	}

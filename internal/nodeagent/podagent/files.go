@@ -23,16 +23,16 @@ import (
 // serialFile holds the highest nodespec.PodSerial that has been restored to the disk.
 const serialFile = "/.kluster/serial"
 
-// errEmptied prevents control planes that have all lost their disks from forming a new, empty
+// errDiskLost prevents control planes that have all lost their disks from forming a new, empty
 // cluster.
-var errEmptied = errors.New("this control plane has lost its disk and cannot rejoin etcd; replace it with \"kluster node remove\" and \"kluster node add\"")
+var errDiskLost = errors.New("this control plane has lost its disk and cannot rejoin etcd; replace it with \"kluster node remove\" and \"kluster node add\"")
 
 // restore extracts the files from the pod's Secret that the disk at root has not received yet.
 func restore(root string, archive []byte, voted bool) error {
 	mark := filepath.Join(root, serialFile)
-	empty, had := !exists(mark), number(mark, "")
+	empty, had := !files.Exists(mark), number(mark, "")
 	if empty && voted {
-		return errEmptied
+		return errDiskLost
 	}
 	last := had
 	err := unpack(bytes.NewReader(archive), root, func(h *tar.Header) bool {
@@ -52,7 +52,7 @@ func missing(path string) error {
 
 // unpack extracts the wanted files of a tar stream into dir, or all files if wanted is nil.
 func unpack(stream io.Reader, dir string, wanted func(*tar.Header) bool) error {
-	if !exists(dir) {
+	if !files.Exists(dir) {
 		return missing(dir)
 	}
 	for r := tar.NewReader(stream); ; {
@@ -78,20 +78,20 @@ func put(path string, h *tar.Header, content io.Reader) error {
 		return cmp.Or(os.MkdirAll(path, 0o700), own(path))
 	}
 	err := os.MkdirAll(filepath.Dir(path), 0o755)
-	draft := filepath.Join(filepath.Dir(path), "."+rand.Text())
-	defer os.Remove(draft)
+	temp := filepath.Join(filepath.Dir(path), "."+rand.Text())
+	defer os.Remove(temp)
 	switch h.Typeflag {
 	case tar.TypeSymlink:
-		err = cmp.Or(err, os.Symlink(h.Linkname, draft))
+		err = cmp.Or(err, os.Symlink(h.Linkname, temp))
 	case tar.TypeReg:
-		err = cmp.Or(err, writeNew(draft, content), own(draft))
+		err = cmp.Or(err, writeNew(temp, content), own(temp))
 	default:
 		err = errors.New("not a regular file, directory or symlink")
 	}
 	if err != nil {
 		return fmt.Errorf("writing %s: %w", path, err)
 	}
-	return os.Rename(draft, path)
+	return os.Rename(temp, path)
 }
 
 func writeNew(path string, content io.Reader) error {
@@ -106,7 +106,7 @@ func writeNew(path string, content io.Reader) error {
 // pack writes the named files and directories in dir as a tar stream. At least one of them must
 // exist.
 func pack(stream io.Writer, dir string, names []string) error {
-	found := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !exists(filepath.Join(dir, name)) })
+	found := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !files.Exists(filepath.Join(dir, name)) })
 	if len(found) == 0 {
 		return missing(filepath.Join(dir, names[0]))
 	}

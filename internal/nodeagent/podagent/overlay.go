@@ -34,7 +34,7 @@ const (
 	forgetAfter = 30
 
 	// Nodes poll for peers frequently during boot, and less often afterwards.
-	bootTime, bootLook, laterLook = 20 * time.Second, 250 * time.Millisecond, 3 * time.Second
+	bootTime, bootPoll, steadyPoll = 20 * time.Second, 250 * time.Millisecond, 3 * time.Second
 )
 
 // joinOverlay creates the VXLAN interface, or reuses it after a container restart.
@@ -85,7 +85,7 @@ func followPeers(ctx context.Context, service string) error {
 		wait.For(ctx, math.MaxInt64) // stay alive only to hold the disk lock
 		return nil
 	}
-	for began, pause := time.Now(), bootLook; ; {
+	for began, pause := time.Now(), bootPoll; ; {
 		asking, cancel := context.WithTimeout(ctx, time.Second)
 		// If the host cluster's DNS is down, connected nodes keep their current peers.
 		named, _ := net.DefaultResolver.LookupNetIP(asking, "ip4", service)
@@ -94,7 +94,7 @@ func followPeers(ctx context.Context, service string) error {
 			fmt.Fprintln(os.Stderr, "updating overlay peers:", err)
 		}
 		if time.Since(began) > bootTime {
-			pause = laterLook
+			pause = steadyPoll
 		}
 		if !wait.For(ctx, pause) {
 			return nil
@@ -102,8 +102,8 @@ func followPeers(ctx context.Context, service string) error {
 	}
 }
 
-// everybody is the all-zeros MAC, whose FDB entries are the broadcast destinations.
-var everybody = make(net.HardwareAddr, 6)
+// floodMAC is the all-zeros MAC, whose FDB entries are the broadcast destinations.
+var floodMAC = make(net.HardwareAddr, 6)
 
 func setPeers(named []netip.Addr) error {
 	link, err := net.InterfaceByName(nodespec.OverlayLink)
@@ -125,7 +125,7 @@ func setPeers(named []netip.Addr) error {
 			change = netlink.NeighAppend
 		}
 		errs = append(errs, change(&netlink.Neigh{
-			LinkIndex: link.Index, Family: unix.AF_BRIDGE, Flags: netlink.NTF_SELF, State: netlink.NUD_PERMANENT, IP: addr.AsSlice(), HardwareAddr: everybody,
+			LinkIndex: link.Index, Family: unix.AF_BRIDGE, Flags: netlink.NTF_SELF, State: netlink.NUD_PERMANENT, IP: addr.AsSlice(), HardwareAddr: floodMAC,
 		}))
 	}
 	return errors.Join(append(errs, announce(link.Index))...)
@@ -140,7 +140,7 @@ func peerChanges(table []netlink.Neigh, named, own []netip.Addr) map[netip.Addr]
 	}
 	for _, entry := range table {
 		addr, _ := netip.AddrFromSlice(entry.IP.To4())
-		if bytes.Equal(entry.HardwareAddr, everybody) {
+		if bytes.Equal(entry.HardwareAddr, floodMAC) {
 			have[addr] = true
 		} else {
 			want[addr] = true

@@ -17,6 +17,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/nodeagent/files"
 )
 
 // commands maps each subcommand to its minimum argument count and implementation.
@@ -27,12 +28,12 @@ var commands = map[string]struct {
 	"init":   {0, func(context.Context, []string) error { return start() }},
 	"peers":  {1, func(ctx context.Context, a []string) error { return followPeers(ctx, a[0]) }},
 	"ready":  {0, func(context.Context, []string) error { return nil }},
-	"exec":   {4, func(_ context.Context, a []string) error { return become(a[0], a[1], a[2:]) }},
+	"exec":   {4, func(_ context.Context, a []string) error { return execIn(a[0], a[1], a[2:]) }},
 	"cancel": {1, func(ctx context.Context, a []string) error { return cancel(ctx, a[0]) }},
 	"crash":  {0, func(context.Context, []string) error { return crash() }},
 	"pack":   {2, func(_ context.Context, a []string) error { return pack(os.Stdout, a[0], a[1:]) }},
 	"unpack": {1, func(_ context.Context, a []string) error { return unpack(os.Stdin, a[0], nil) }},
-	"use":    {0, func(context.Context, []string) error { return printUse(os.Stdout) }},
+	"use":    {0, func(context.Context, []string) error { return printUsage(os.Stdout) }},
 }
 
 // Main runs a subcommand and returns its exit status.
@@ -53,18 +54,13 @@ func run(ctx context.Context, args []string) error {
 	runtime.LockOSThread()
 	// Kubernetes allows execs as soon as the container starts, so wait until init has switched the
 	// root.
-	for args[0] != "init" && !exists(nodespec.PodFile) {
-		if !wait.For(ctx, look) {
+	for args[0] != "init" && !files.Exists(nodespec.PodFile) {
+		if !wait.For(ctx, pollInterval) {
 			return context.Cause(ctx)
 		}
 	}
 	return commands[args[0]].run(ctx, args[1:])
 }
 
-// look is the poll interval for short waits.
-const look = 20 * time.Millisecond
-
-func exists(path string) bool {
-	_, err := os.Lstat(path)
-	return err == nil
-}
+// pollInterval is the poll interval for short waits.
+const pollInterval = 20 * time.Millisecond

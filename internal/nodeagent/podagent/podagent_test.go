@@ -62,10 +62,10 @@ func TestRestoreWritesEachFileOnce(t *testing.T) {
 	wantFile(t, root+"/etc/b", "second")
 }
 
-func TestEmptiedVoterStaysDown(t *testing.T) {
+func TestEtcdMemberWithLostDiskDoesNotStart(t *testing.T) {
 	root := t.TempDir()
 	for range 2 { // its container is started again
-		if err := restore(root, archiveOf(t, "a=text=1"), true); !errors.Is(err, errEmptied) || exists(root+"/a") {
+		if err := restore(root, archiveOf(t, "a=text=1"), true); !errors.Is(err, errDiskLost) || files.Exists(root+"/a") {
 			t.Fatalf("got %v", err)
 		}
 	}
@@ -89,7 +89,7 @@ func TestPackAndUnpack(t *testing.T) {
 	}
 }
 
-func TestCutStreamLeavesTheOldFile(t *testing.T) {
+func TestTruncatedStreamKeepsTheOldFile(t *testing.T) {
 	dir := t.TempDir()
 	must(t, os.WriteFile(dir+"/a", []byte("old"), 0o600))
 	cut, _, _ := bytes.Cut(archiveOf(t, "a=new text=0"), []byte("text"))
@@ -103,7 +103,7 @@ func TestPeerChanges(t *testing.T) {
 	at := func(last byte) netip.Addr { return netip.AddrFrom4([4]byte{192, 0, 2, last}) }
 	own, stays, gone, named, heard := at(1), at(2), at(3), at(4), at(5)
 	table := []netlink.Neigh{
-		{IP: stays.AsSlice(), HardwareAddr: everybody}, {IP: gone.AsSlice(), HardwareAddr: everybody}, {IP: heard.AsSlice(), HardwareAddr: hardwareAddr(heard)},
+		{IP: stays.AsSlice(), HardwareAddr: floodMAC}, {IP: gone.AsSlice(), HardwareAddr: floodMAC}, {IP: heard.AsSlice(), HardwareAddr: hardwareAddr(heard)},
 	}
 	if got := peerChanges(table, []netip.Addr{own, stays, named}, []netip.Addr{own}); !maps.Equal(got, map[netip.Addr]bool{gone: false, named: true, heard: true}) {
 		t.Errorf("got %v", got)
@@ -119,7 +119,7 @@ func TestFullName(t *testing.T) {
 	}
 }
 
-func TestUseOfBothCgroupVersions(t *testing.T) {
+func TestUsageOnBothCgroupVersions(t *testing.T) {
 	for limit, cgroup := range map[int64]map[string]string{
 		4096: {"cpu.stat": "usage_usec 2000\nuser_usec 1", "memory.current": "900", "memory.stat": "anon 1\ninactive_file 200", "memory.max": "max"},
 		1000: {
@@ -132,7 +132,7 @@ func TestUseOfBothCgroupVersions(t *testing.T) {
 		for file, text := range cgroup {
 			must(t, files.Write(filepath.Join(root, cgroupDir, file), []byte(text), 0o644))
 		}
-		if got := useOf(root); got != (nodespec.PodUse{CPU: 2 * time.Millisecond, Memory: 700, MemoryLimit: limit}) {
+		if got := usageOf(root); got != (nodespec.PodUse{CPU: 2 * time.Millisecond, Memory: 700, MemoryLimit: limit}) {
 			t.Errorf("got %+v of %v", got, cgroup)
 		}
 	}

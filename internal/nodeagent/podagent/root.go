@@ -30,7 +30,7 @@ func (m *machine) mountRoot() error {
 	if err := mount("overlay", "/", "overlay", 0, options); err != nil {
 		return fmt.Errorf("the node's volume must support overlayfs (ext4 and XFS do, NFS and FUSE do not): %w", err)
 	}
-	if err := m.mountFolders(); err != nil {
+	if err := m.mountDirs(); err != nil {
 		return err
 	}
 	// Unlike chroot, pivot_root also applies to later execs into the pod.
@@ -43,7 +43,7 @@ func (m *machine) mountRoot() error {
 	return errors.Join(unix.Unmount(".", unix.MNT_DETACH), os.Chdir("/"))
 }
 
-func (m *machine) mountFolders() error {
+func (m *machine) mountDirs() error {
 	var errs []error
 	for _, dir := range []string{"/proc", "/sys", "/dev"} {
 		errs = append(errs, mount(dir, dir, "", unix.MS_BIND|unix.MS_REC, ""))

@@ -65,7 +65,7 @@ func (m *machine) read() error {
 		errs = append(errs, err)
 		return text
 	}
-	m.files, m.voted = read(nodespec.PodSecret, nodespec.PodFilesKey), exists(filepath.Join(nodespec.PodSecret, nodespec.PodVotedKey))
+	m.files, m.voted = read(nodespec.PodSecret, nodespec.PodFilesKey), files.Exists(filepath.Join(nodespec.PodSecret, nodespec.PodVotedKey))
 	m.resolver, m.hosts = string(read("/etc/resolv.conf")), string(read("/etc/hosts"))
 	err := json.Unmarshal(read(nodespec.PodSecret, nodespec.PodKey), &m.Pod)
 	return cmp.Or(errors.Join(errs...), err)

@@ -28,8 +28,6 @@ type LinuxHost struct {
 	MTU         int
 }
 
-var _ Host = LinuxHost{}
-
 // Publish writes the pod CIDRs to NetworkFile, unless it is already up to date.
 func (h LinuxHost) Publish(ranges []netip.Prefix) error {
 	text := encode.JSON(nodespec.PodRanges{Ranges: ranges, MTU: h.MTU})

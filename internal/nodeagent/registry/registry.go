@@ -42,14 +42,14 @@ func Handler(dir string, log *slog.Logger) (http.Handler, error) {
 
 // Server timeouts. They are short because images are local files and clients are nearby.
 const (
-	headerTime = 10 * time.Second
-	stopTime   = 2 * time.Second
+	headerTimeout   = 10 * time.Second
+	shutdownTimeout = 2 * time.Second
 )
 
 // Serve serves requests until ctx is done, then gives active transfers a short grace period. It
 // closes the listener.
 func Serve(ctx context.Context, listener net.Listener, handler http.Handler) error {
-	server := &http.Server{Handler: handler, ReadHeaderTimeout: headerTime}
+	server := &http.Server{Handler: handler, ReadHeaderTimeout: headerTimeout}
 	failed := make(chan error, 1)
 	go func() { failed <- server.Serve(listener) }()
 	select {
@@ -57,7 +57,7 @@ func Serve(ctx context.Context, listener net.Listener, handler http.Handler) err
 		return fmt.Errorf("serving images: %w", err)
 	case <-ctx.Done():
 	}
-	stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTime)
+	stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
 	defer cancel()
 	err := server.Shutdown(stop)
 	if errors.Is(err, context.DeadlineExceeded) {

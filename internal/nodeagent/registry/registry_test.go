@@ -136,7 +136,7 @@ func TestNothingCanBePushed(t *testing.T) {
 	}
 }
 
-func TestFoldersThatAreRefused(t *testing.T) {
+func TestInvalidLayouts(t *testing.T) {
 	for says, spoil := range map[string]func(t *testing.T, dir string){
 		"index.json: no such file": func(t *testing.T, dir string) {
 			t.Helper()
@@ -195,7 +195,7 @@ func write(t *testing.T, path, text string) {
 	}
 }
 
-func TestServeUntilToldToStop(t *testing.T) {
+func TestServeUntilCanceled(t *testing.T) {
 	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -111,14 +111,14 @@ func (s *filler) fill(ctx context.Context) error {
 	if err != nil || !preloaded {
 		return err
 	}
-	if err := s.bringLayers(ctx); err != nil {
+	if err := s.addLayers(ctx); err != nil {
 		return fmt.Errorf("linking or copying preloaded image layers: %w", err)
 	}
 	if err := s.linkEntries(s.form.Blobs, linkEntry); err != nil {
 		return fmt.Errorf("linking preloaded images: %w", err)
 	}
 	for _, name := range s.form.Copied {
-		if err := s.copied(ctx, name); err != nil {
+		if err := s.copyEntry(ctx, name); err != nil {
 			return fmt.Errorf("copying the preloaded image database: %w", err)
 		}
 	}
@@ -128,7 +128,7 @@ func (s *filler) fill(ctx context.Context) error {
 	return nil
 }
 
-func (s *filler) bringLayers(ctx context.Context) error {
+func (s *filler) addLayers(ctx context.Context) error {
 	switch {
 	case s.fuse && s.form.Layers != "":
 		return copyTree(ctx, filepath.Join(s.src, s.form.Layers), filepath.Join(s.dst, s.form.Layers))
@@ -139,19 +139,19 @@ func (s *filler) bringLayers(ctx context.Context) error {
 }
 
 // linkEntries calls link for each entry of a directory, except those in form.Copied.
-func (s *filler) linkEntries(folder string, link func(from, to string) error) error {
-	entries, err := os.ReadDir(filepath.Join(s.src, folder))
-	if folder == "" || errors.Is(err, os.ErrNotExist) {
+func (s *filler) linkEntries(dir string, link func(from, to string) error) error {
+	entries, err := os.ReadDir(filepath.Join(s.src, dir))
+	if dir == "" || errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(filepath.Join(s.dst, folder), 0o710); err != nil {
+	if err := os.MkdirAll(filepath.Join(s.dst, dir), 0o710); err != nil {
 		return err
 	}
 	for _, e := range entries {
-		name := filepath.Join(folder, e.Name())
+		name := filepath.Join(dir, e.Name())
 		if slices.Contains(s.form.Copied, name) {
 			continue
 		}
@@ -197,8 +197,8 @@ func (s *filler) linkInner(from, to string) error {
 	return nil
 }
 
-// copied copies a file or directory from the store, if it exists.
-func (s *filler) copied(ctx context.Context, name string) error {
+// copyEntry copies a file or directory from the store, if it exists.
+func (s *filler) copyEntry(ctx context.Context, name string) error {
 	src, dst := filepath.Join(s.src, name), filepath.Join(s.dst, name)
 	info, err := os.Stat(src)
 	if errors.Is(err, os.ErrNotExist) {

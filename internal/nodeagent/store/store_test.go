@@ -144,7 +144,7 @@ func TestStoreThatIsReadInPlace(t *testing.T) {
 
 // Writes to a directory among the linked layers must not reach the
 // image.
-func TestCopiedFolderAmongTheLayers(t *testing.T) {
+func TestCopiedDirAmongTheLayers(t *testing.T) {
 	src, dst := preload(t), t.TempDir()
 	link(t, src, dst)
 	put(t, dst, "layers/l/NEW", "of a layer of the node's own")
@@ -157,7 +157,7 @@ func TestCopiedFolderAmongTheLayers(t *testing.T) {
 }
 
 // A runtime that writes beside a layer's files writes into the node.
-func TestInnerFolderOfALayer(t *testing.T) {
+func TestInnerDirOfALayer(t *testing.T) {
 	src, dst, inner := preload(t), t.TempDir(), form
 	inner.Inner = "fs"
 	put(t, src, layer+"/link", "SHORT")

@@ -14,22 +14,22 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-// Program is a command to keep running.
-type Program struct {
+// Process is a command to keep running.
+type Process struct {
 	Args []string
 	// Signals maps each received signal to the signal that is forwarded. Other signals are not
 	// forwarded.
 	Signals map[os.Signal]unix.Signal
-	// Last lists the signals after which the process is not restarted.
-	Last map[os.Signal]bool
+	// StopSignals lists the signals after which the process is not restarted.
+	StopSignals map[os.Signal]bool
 	// Pause is the delay before a restart.
 	Pause time.Duration
 	Log   *slog.Logger
 }
 
-// Run keeps the process running until it exits after a Last signal, and returns its exit status.
-// signals must deliver this process's signals, including SIGCHLD.
-func (p *Program) Run(ctx context.Context, signals <-chan os.Signal) (int, error) {
+// Run keeps the process running until it exits after a StopSignals signal, and returns its exit
+// status. signals must deliver this process's signals, including SIGCHLD.
+func (p *Process) Run(ctx context.Context, signals <-chan os.Signal) (int, error) {
 	for {
 		pid, err := p.start()
 		if err != nil {
@@ -46,7 +46,7 @@ func (p *Program) Run(ctx context.Context, signals <-chan os.Signal) (int, error
 	}
 }
 
-func (p *Program) start() (int, error) {
+func (p *Process) start() (int, error) {
 	process, err := os.StartProcess(p.Args[0], p.Args, &os.ProcAttr{
 		Env: os.Environ(), Files: []*os.File{nil, os.Stdout, os.Stderr},
 	})
@@ -59,7 +59,7 @@ func (p *Program) start() (int, error) {
 }
 
 // wait forwards signals until pid exits.
-func (p *Program) wait(ctx context.Context, pid int, signals <-chan os.Signal) (code int, last bool) {
+func (p *Process) wait(ctx context.Context, pid int, signals <-chan os.Signal) (code int, last bool) {
 	done := ctx.Done()
 	for {
 		var got os.Signal
@@ -69,7 +69,7 @@ func (p *Program) wait(ctx context.Context, pid int, signals <-chan os.Signal) (
 			got, done = unix.SIGTERM, nil
 		}
 		if signal, ok := p.Signals[got]; ok {
-			last = last || p.Last[got]
+			last = last || p.StopSignals[got]
 			// The process may already have exited, which reap detects below.
 			_ = unix.Kill(pid, signal)
 		}

@@ -28,11 +28,11 @@ func startShell(t *testing.T, script string) (lines io.Reader, signals chan os.S
 	signals = make(chan os.Signal, 16)
 	signal.Notify(signals, unix.SIGCHLD)
 	t.Cleanup(func() { signal.Stop(signals) })
-	p := &Program{
-		Args:    []string{"/bin/sh", "-c", script, "sh", fifo},
-		Signals: map[os.Signal]unix.Signal{unix.SIGTERM: unix.SIGTERM, unix.Signal(37): unix.SIGTERM, unix.SIGUSR1: unix.SIGUSR1},
-		Last:    map[os.Signal]bool{unix.SIGTERM: true, unix.Signal(37): true},
-		Pause:   time.Millisecond, Log: slog.New(slog.DiscardHandler),
+	p := &Process{
+		Args:        []string{"/bin/sh", "-c", script, "sh", fifo},
+		Signals:     map[os.Signal]unix.Signal{unix.SIGTERM: unix.SIGTERM, unix.Signal(37): unix.SIGTERM, unix.SIGUSR1: unix.SIGUSR1},
+		StopSignals: map[os.Signal]bool{unix.SIGTERM: true, unix.Signal(37): true},
+		Pause:       time.Millisecond, Log: slog.New(slog.DiscardHandler),
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	t.Cleanup(cancel)
@@ -77,7 +77,7 @@ func TestSignals(t *testing.T) {
 	}
 }
 
-func TestProgramIsStartedAgain(t *testing.T) {
+func TestProcessIsRestarted(t *testing.T) {
 	lines, signals, done := startShell(t, `echo up >$1; kill -9 $$`)
 	readLine(t, lines)
 	readLine(t, lines)
@@ -87,8 +87,8 @@ func TestProgramIsStartedAgain(t *testing.T) {
 	}
 }
 
-func TestMissingProgram(t *testing.T) {
-	p := &Program{Args: []string{"/nonexistent"}, Log: slog.New(slog.DiscardHandler)}
+func TestMissingBinary(t *testing.T) {
+	p := &Process{Args: []string{"/nonexistent"}, Log: slog.New(slog.DiscardHandler)}
 	if _, err := p.Run(t.Context(), nil); err == nil {
 		t.Error("runs what is not there")
 	}

@@ -23,17 +23,17 @@ import (
 
 // Timer slack values, in nanoseconds.
 const (
-	usual = "50000" // the kernel's default
-	kept  = "10000000"
-	lent  = "10000001" // distinct, so that Restore can find the threads that inherited it
+	defaultSlack   = "50000" // the kernel's default
+	componentSlack = "10000000"
+	bootSlack      = "10000001" // distinct, so that Restore can find the threads that inherited it
 )
 
-// programs lists the processes that keep the higher slack, by name truncated to 15 characters.
+// components lists the processes that keep the higher slack, by name truncated to 15 characters.
 // Container runtimes are excluded because pods would inherit their slack.
-var programs = []string{"etcd", "kube-apiserver", "kube-controller", "kube-scheduler", "kubelet"}
+var components = []string{"etcd", "kube-apiserver", "kube-controller", "kube-scheduler", "kubelet"}
 
-// lookEvery is the interval between scans for new processes.
-const lookEvery = 10 * time.Second
+// scanInterval is the interval between scans for new processes.
+const scanInterval = 10 * time.Second
 
 const everyProcess = "[0-9]*"
 
@@ -43,47 +43,47 @@ type Proc string
 // Node is the node's own procfs.
 const Node Proc = "/proc"
 
-// Lend raises the slack of all current and future processes until Restore is called.
-func (p Proc) Lend() error {
-	if err := p.replace(everyProcess, usual, lent); err != nil {
+// Raise raises the slack of all current and future processes until Restore is called.
+func (p Proc) Raise() error {
+	if err := p.replace(everyProcess, defaultSlack, bootSlack); err != nil {
 		_ = p.Restore() // partial success is possible: a thread may always change its own slack
 		return err
 	}
 	return nil
 }
 
-// Restore undoes Lend.
-func (p Proc) Restore() error { return p.replace(everyProcess, lent, usual) }
+// Restore undoes Raise.
+func (p Proc) Restore() error { return p.replace(everyProcess, bootSlack, defaultSlack) }
 
 // Keep raises the slack of the kubelet and control plane components, including after they restart,
 // until ctx is done.
 func (p Proc) Keep(ctx context.Context) error {
 	for {
 		for _, pid := range p.ids(everyProcess) {
-			if !p.isOwn(pid) {
+			if !p.isComponent(pid) {
 				continue
 			}
-			if err := p.replace(pid, usual, kept); err != nil {
+			if err := p.replace(pid, defaultSlack, componentSlack); err != nil {
 				return err
 			}
 		}
-		if !wait.For(ctx, lookEvery) {
+		if !wait.For(ctx, scanInterval) {
 			return nil
 		}
 	}
 }
 
-// isOwn reports whether pid is one of the node's components rather than a workload with the same
-// name. Components use the node's network namespace and have kubeadm paths in their arguments.
-func (p Proc) isOwn(pid string) bool {
+// isComponent reports whether pid is one of the node's components rather than a workload with the
+// same name. Components use the node's network namespace and have kubeadm paths in their arguments.
+func (p Proc) isComponent(pid string) bool {
 	name, _ := os.ReadFile(p.path(pid, "comm")) // empty if the process has exited
-	if !slices.Contains(programs, strings.TrimSpace(string(name))) {
+	if !slices.Contains(components, strings.TrimSpace(string(name))) {
 		return false
 	}
-	its, err := os.Readlink(p.path(pid, "ns/net"))
-	nodes, _ := os.Readlink(p.path("1", "ns/net"))
+	netns, err := os.Readlink(p.path(pid, "ns/net"))
+	nodeNetns, _ := os.Readlink(p.path("1", "ns/net"))
 	args, _ := os.ReadFile(p.path(pid, "cmdline"))
-	return err == nil && its == nodes && strings.Contains(string(args), "/etc/kubernetes/")
+	return err == nil && netns == nodeNetns && strings.Contains(string(args), "/etc/kubernetes/")
 }
 
 func (p Proc) path(id, file string) string { return filepath.Join(string(p), id, file) }

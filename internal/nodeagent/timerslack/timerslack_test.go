@@ -33,34 +33,34 @@ func (p Proc) has(t *testing.T, err error, slacks ...string) {
 	}
 }
 
-func TestLendAndRestore(t *testing.T) {
+func TestRaiseAndRestore(t *testing.T) {
 	p := Proc(t.TempDir())
-	p.start(t, "1", "systemd", "node", usual+"\n")
-	p.start(t, "2", "chooser", "node", kept)
-	p.has(t, p.Lend(), lent, kept)
-	p.start(t, "3", "heir", "pod", lent)
-	p.has(t, p.Restore(), usual, kept, usual)
+	p.start(t, "1", "systemd", "node", defaultSlack+"\n")
+	p.start(t, "2", "chooser", "node", componentSlack)
+	p.has(t, p.Raise(), bootSlack, componentSlack)
+	p.start(t, "3", "heir", "pod", bootSlack)
+	p.has(t, p.Restore(), defaultSlack, componentSlack, defaultSlack)
 }
 
-func TestNothingIsLentThatCannotBeRestored(t *testing.T) {
+func TestFailedRaiseIsUndone(t *testing.T) {
 	p := Proc(t.TempDir())
-	p.start(t, "1", "systemd", "node", usual)
+	p.start(t, "1", "systemd", "node", defaultSlack)
 	p.has(t, os.MkdirAll(p.path("999", "timerslack_ns"), 0o755))
-	if p.Lend() == nil {
+	if p.Raise() == nil {
 		t.Error("no error")
 	}
-	p.has(t, nil, usual)
+	p.has(t, nil, defaultSlack)
 }
 
 func TestKeep(t *testing.T) {
 	p := Proc(t.TempDir())
-	p.start(t, "1", "containerd", "node", usual)
-	p.start(t, "2", "etcd", "node", usual)
-	p.start(t, "3", "etcd", "pod", usual)
+	p.start(t, "1", "containerd", "node", defaultSlack)
+	p.start(t, "2", "etcd", "node", defaultSlack)
+	p.start(t, "3", "etcd", "pod", defaultSlack)
 	p.start(t, "4", "kubelet", "node", "49000")
-	p.start(t, "5", "etcd", "node", usual) // a workload on the node's network
+	p.start(t, "5", "etcd", "node", defaultSlack) // a workload on the node's network
 	p.has(t, os.WriteFile(p.path("5", "cmdline"), []byte("etcd\x00--data-dir=/data"), 0o644))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	p.has(t, p.Keep(ctx), usual, kept, usual, "49000", usual)
+	p.has(t, p.Keep(ctx), defaultSlack, componentSlack, defaultSlack, "49000", defaultSlack)
 }

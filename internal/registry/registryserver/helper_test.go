@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestHelperTellsOnlyTheUpstream runs the credential helper as distribution does.
-func TestHelperTellsOnlyTheUpstream(t *testing.T) {
+// TestHelperPrintsCredentialsOnlyForTheUpstream runs the credential helper as distribution does.
+func TestHelperPrintsCredentialsOnlyForTheUpstream(t *testing.T) {
 	secret := filepath.Join(t.TempDir(), "credentials.json")
 	if err := os.WriteFile(secret, []byte("the user's"), 0o600); err != nil {
 		t.Fatal(err)

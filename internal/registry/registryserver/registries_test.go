@@ -44,11 +44,11 @@ func engine(t *testing.T) *providertest.Provider {
 // notes keeps what is told besides the steps.
 type notes struct {
 	status.Reporter
-	said []string
+	output []string
 }
 
 func (n *notes) Note(format string, args ...any) {
-	n.said = append(n.said, fmt.Sprintf(format, args...))
+	n.output = append(n.output, fmt.Sprintf(format, args...))
 }
 
 func manager(p provider.Provider) (*Manager, *notes) {
@@ -58,8 +58,8 @@ func manager(p provider.Provider) (*Manager, *notes) {
 
 func TestSpecs(t *testing.T) {
 	for _, test := range []struct {
-		spec                          Spec
-		name, address, endpoint, asks string
+		spec                                     Spec
+		name, address, endpoint, credentialsHost string
 	}{
 		{Local(0), "kluster-registry", "localhost:5001", "http://registry.kluster.internal:5000", ""},
 		{Local(5005), "kluster-registry", "localhost:5005", "http://registry.kluster.internal:5000", ""},
@@ -68,7 +68,7 @@ func TestSpecs(t *testing.T) {
 		{Cache("r.example", "http://10.0.0.1"), "kluster-cache-r.example", "", "http://r.example.cache.kluster.internal:5000", "http://10.0.0.1"},
 	} {
 		got := []string{test.spec.Name(), test.spec.Address(), test.spec.Endpoint(), test.spec.URL}
-		if diff := cmp.Diff([]string{test.name, test.address, test.endpoint, test.asks}, got); diff != "" {
+		if diff := cmp.Diff([]string{test.name, test.address, test.endpoint, test.credentialsHost}, got); diff != "" {
 			t.Errorf("%s: %s", test.spec, diff)
 		}
 	}
@@ -168,14 +168,14 @@ func TestCredentials(t *testing.T) {
 		if got.Username != user || got.Secret != c.Password {
 			t.Errorf("the cache has %+v, the user %+v", got, c)
 		}
-		for _, other := range [][]byte{read(t, p, s.Name(), configFile), read(t, p, s.Name(), helperFile), []byte(strings.Join(n.said, "\n")), []byte(fmt.Sprint(p.Calls()))} {
+		for _, other := range [][]byte{read(t, p, s.Name(), configFile), read(t, p, s.Name(), helperFile), []byte(strings.Join(n.output, "\n")), []byte(fmt.Sprint(p.Calls()))} {
 			if bytes.Contains(other, []byte("secret")) {
 				t.Errorf("a secret is told: %s", other)
 			}
 		}
 	}
-	if len(n.said) != 1 || !strings.Contains(n.said[0], "identity token") {
-		t.Errorf("said %q", n.said)
+	if len(n.output) != 1 || !strings.Contains(n.output[0], "identity token") {
+		t.Errorf("said %q", n.output)
 	}
 	proxy, _ := config(t, p, s.Name())["proxy"].(tree)
 	if proxy["ttl"] != "0s" || proxy["username"] != nil || proxy["exec"] == nil || proxy["remoteurl"] != "https://r.example" {
@@ -242,12 +242,12 @@ func TestEnsureInterrupted(t *testing.T) {
 	}
 }
 
-func TestEnsureOfAnother(t *testing.T) {
+func TestEnsureWithConcurrentCreator(t *testing.T) {
 	p := engine(t)
 	m, _ := manager(p)
-	made := func() {
+	created := func() {
 		t.Helper()
-		spec, err := m.machine(t.Context(), Local(0), image)
+		spec, err := m.containerSpec(t.Context(), Local(0), image)
 		if err == nil {
 			_, err = p.CreateNode(t.Context(), spec)
 		}
@@ -263,7 +263,7 @@ func TestEnsureOfAnother(t *testing.T) {
 		}
 		return nil
 	}
-	made()
+	created()
 	if err := m.Ensure(t.Context(), Local(0), imageOf); err != nil {
 		t.Errorf("it went meanwhile: %v", err)
 	}
@@ -272,7 +272,7 @@ func TestEnsureOfAnother(t *testing.T) {
 	}
 	// Another process makes it while the image is looked for, and it cannot be started.
 	p.Fail = failing("StartNode", provider.ErrPortTaken)
-	err := m.Ensure(t.Context(), Local(0), func(context.Context) (string, error) { made(); return image, nil })
+	err := m.Ensure(t.Context(), Local(0), func(context.Context) (string, error) { created(); return image, nil })
 	nodes, nerr := p.Nodes(t.Context(), nil)
 	if !errors.Is(err, provider.ErrPortTaken) || nerr != nil || len(nodes) != 1 {
 		t.Errorf("got %v; left are %v, %v", err, nodes, nerr)
@@ -334,8 +334,8 @@ func failing(op string, err error) func(string, string) error {
 	}
 }
 
-// TestUpstreamThatDoesNotAnswer checks that an unreachable upstream is only a warning.
-func TestUpstreamThatDoesNotAnswer(t *testing.T) {
+// TestUnreachableUpstream checks that an unreachable upstream is only a warning.
+func TestUnreachableUpstream(t *testing.T) {
 	p := engine(t)
 	p.Handle = func(_ context.Context, _ provider.Node, c provider.Command) int {
 		if slices.Contains(c.Args, "https://r.example/v2/") {
@@ -350,8 +350,8 @@ func TestUpstreamThatDoesNotAnswer(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if len(n.said) != 1 || !strings.Contains(n.said[0], "https://r.example is unreachable (curl: (6) no such host)") {
-		t.Errorf("said %q", n.said)
+	if len(n.output) != 1 || !strings.Contains(n.output[0], "https://r.example is unreachable (curl: (6) no such host)") {
+		t.Errorf("said %q", n.output)
 	}
 }
 
@@ -398,9 +398,9 @@ func TestClustersComeAndGo(t *testing.T) {
 	}
 }
 
-// TestClusterMadeAnew starts a registry that was stopped while a cluster of it was deleted
+// TestRecreatedCluster starts a registry that was stopped while a cluster of it was deleted
 // and one of the same name made.
-func TestClusterMadeAnew(t *testing.T) {
+func TestRecreatedCluster(t *testing.T) {
 	p := engine(t)
 	m, _ := manager(p)
 	network := provider.NetworkSpec{Name: "one", Labels: map[string]string{nodespec.LabelCluster: "one"}}

@@ -28,7 +28,8 @@ type Manager struct {
 // New returns a Manager.
 func New(p provider.Provider, r status.Reporter) *Manager { return &Manager{provider: p, reporter: r} }
 
-// ensureTries limits the attempts when another process removes the registry that it was creating.
+// ensureTries limits Ensure's attempts. It retries if another process creates the registry and then
+// removes it again.
 const ensureTries = 3
 
 // Ensure creates and starts a registry if needed, and waits until it responds. image returns the
@@ -36,9 +37,9 @@ const ensureTries = 3
 // a registry that it created, unless other processes may already be using it.
 func (m *Manager) Ensure(ctx context.Context, s Spec, image func(context.Context) (string, error)) error {
 	for try := 1; ; try++ {
-		made, err := m.ensure(ctx, s, image)
+		created, err := m.ensure(ctx, s, image)
 		// The process that was creating the registry failed or was interrupted, and removed it.
-		taken := !made && errors.Is(err, provider.ErrNotFound)
+		taken := !created && errors.Is(err, provider.ErrNotFound)
 		if !taken || try == ensureTries || ctx.Err() != nil {
 			return err
 		}
@@ -46,24 +47,24 @@ func (m *Manager) Ensure(ctx context.Context, s Spec, image func(context.Context
 }
 
 // ensure makes one attempt, and reports whether it created the container.
-func (m *Manager) ensure(ctx context.Context, s Spec, image func(context.Context) (string, error)) (made bool, err error) {
+func (m *Manager) ensure(ctx context.Context, s Spec, image func(context.Context) (string, error)) (created bool, err error) {
 	node, err := m.find(ctx, s)
 	if err != nil {
 		return false, fmt.Errorf("%s: %w", s, err)
 	}
 	if node == nil {
-		if node, made, err = m.create(ctx, s, image); err != nil {
+		if node, created, err = m.create(ctx, s, image); err != nil {
 			return true, fmt.Errorf("creating the %s: %w", s, err)
 		}
 	}
 	if err = m.start(ctx, *node, s); err == nil {
-		if made {
-			m.tellUpstream(ctx, *node, s)
+		if created {
+			m.checkUpstream(ctx, *node, s)
 		}
-		return made, nil
+		return created, nil
 	}
 	err = fmt.Errorf("starting the %s: %w", s, portHint(err))
-	if !made {
+	if !created {
 		return false, err
 	}
 	return true, errors.Join(err, m.rollBack(ctx, *node))
@@ -72,7 +73,7 @@ func (m *Manager) ensure(ctx context.Context, s Spec, image func(context.Context
 // rollBack removes a container that failed to start. After an interrupt, a running container is
 // kept, because it is probably still starting and other processes may have found it.
 func (m *Manager) rollBack(ctx context.Context, node provider.Node) error {
-	clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTime)
+	clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
 	defer cancel()
 	if ctx.Err() != nil {
 		now, err := m.provider.Nodes(clean, provider.Selector{Label: "", nodespec.LabelNode: node.Name})
@@ -115,12 +116,12 @@ func (m *Manager) find(ctx context.Context, s Spec) (*provider.Node, error) {
 
 // create creates the container. The name acts as a lock: if another process created the container
 // first, that process owns it, and both may start it.
-func (m *Manager) create(ctx context.Context, s Spec, image func(context.Context) (string, error)) (node *provider.Node, made bool, err error) {
+func (m *Manager) create(ctx context.Context, s Spec, image func(context.Context) (string, error)) (node *provider.Node, created bool, err error) {
 	ref, err := image(ctx)
 	if err != nil {
 		return nil, false, err
 	}
-	spec, err := m.machine(ctx, s, ref)
+	spec, err := m.containerSpec(ctx, s, ref)
 	if err != nil {
 		return nil, false, err
 	}
@@ -137,9 +138,9 @@ func (m *Manager) create(ctx context.Context, s Spec, image func(context.Context
 	return nil, false, err
 }
 
-// machine returns the spec of a registry's container. It uses the engine's default network to reach
-// the upstream, because cluster networks come and go.
-func (m *Manager) machine(ctx context.Context, s Spec, image string) (provider.NodeSpec, error) {
+// containerSpec returns the spec of a registry's container. It reaches the upstream through the
+// container engine's default network, because cluster networks are deleted with their clusters.
+func (m *Manager) containerSpec(ctx context.Context, s Spec, image string) (provider.NodeSpec, error) {
 	host, err := m.provider.Host(ctx)
 	if err != nil {
 		return provider.NodeSpec{}, err
@@ -147,7 +148,7 @@ func (m *Manager) machine(ctx context.Context, s Spec, image string) (provider.N
 	spec := provider.NodeSpec{
 		Name: s.Name(), Image: image, Restart: true, StopSignal: "SIGTERM", Confined: true,
 		Labels:  map[string]string{Label: string(encode.JSON(s)), nodespec.LabelNode: s.Name()},
-		Command: []string{program, "serve", configFile}, Volumes: []string{dataFolder},
+		Command: []string{binary, "serve", configFile}, Volumes: []string{dataDir},
 		Env: map[string]string{"OTEL_TRACES_EXPORTER": "none"}, // by default the registry exports traces to a collector
 	}
 	if s.IsCache() {
@@ -255,7 +256,7 @@ func (m *Manager) List(ctx context.Context) ([]Info, error) {
 			info.Kind = "cache"
 		}
 		for _, u := range used {
-			if slices.ContainsFunc(n.Networks, func(name string) bool { return isOn(n, u.network, name) }) {
+			if isAttached(n, u.network) {
 				info.Clusters = append(info.Clusters, u.cluster)
 			}
 		}
@@ -290,7 +291,7 @@ func (m *Manager) usedNetworks(ctx context.Context) ([]usedNetwork, error) {
 			continue
 		}
 		for _, n := range machines {
-			if slices.ContainsFunc(n.Networks, func(name string) bool { return isOn(n, network, name) }) {
+			if isAttached(n, network) {
 				used = append(used, usedNetwork{network, n.Labels[nodespec.LabelCluster]})
 			}
 		}

@@ -1,6 +1,7 @@
 package registryserver
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net"
@@ -43,30 +44,19 @@ type Spec struct {
 }
 
 // Local returns the Spec of the local registry. Port 0 selects DefaultPort.
-func Local(port int) Spec {
-	if port == 0 {
-		port = DefaultPort
-	}
-	return Spec{HostPort: port}
-}
+func Local(port int) Spec { return Spec{HostPort: cmp.Or(port, DefaultPort)} }
 
 // upstreams holds the URLs of registries whose API host differs from the host in image names.
 var upstreams = map[string]string{"docker.io": "https://registry-1.docker.io"}
 
 // Cache returns the Spec of a cache for upstream. An empty url selects the upstream's default URL.
 func Cache(upstream, url string) Spec {
-	if url == "" {
-		url = upstreams[upstream]
-	}
-	if url == "" {
-		url = "https://" + upstream
-	}
-	return Spec{Upstream: upstream, URL: url}
+	return Spec{Upstream: upstream, URL: cmp.Or(url, upstreams[upstream], "https://"+upstream)}
 }
 
-// asks returns the registry whose credentials a cache uses: its upstream, or the host of a custom
-// URL.
-func (s Spec) asks() string {
+// credentialsHost returns the registry whose credentials a cache uses: its upstream, or the host of
+// a custom URL.
+func (s Spec) credentialsHost() string {
 	if u, err := url.Parse(s.URL); err == nil && s != Cache(s.Upstream, "") {
 		return u.Host
 	}

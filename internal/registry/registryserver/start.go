@@ -9,43 +9,42 @@ import (
 	"io"
 	"net/netip"
 	"net/url"
-	"path"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"golang.org/x/net/publicsuffix"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/yaml"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/provider"
-	"golang.org/x/net/publicsuffix"
 )
 
 // Paths in a registry's container.
 const (
-	program    = "/usr/local/bin/registry"
-	dataFolder = "/var/lib/registry"
+	binary  = "/usr/local/bin/registry"
+	dataDir = "/var/lib/registry"
 	// This directory and its files are readable only by root.
-	folder     = "/etc/registry"
-	configFile = folder + "/config.yml"
+	configDir  = "/etc/registry"
+	configFile = configDir + "/config.yml"
 	// helperFile is a Docker credential helper that prints credentialsFile. See helperOf.
-	helperFile      = folder + "/credential-helper"
-	credentialsFile = folder + "/credentials.json"
+	helperFile      = configDir + "/credential-helper"
+	credentialsFile = configDir + "/credentials.json"
 )
 
 var loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 
 const (
-	// startTime is the startup timeout, and pollTime the readiness poll interval.
-	startTime = 30 * time.Second
-	pollTime  = 100 * time.Millisecond
-	// rollbackTime is the timeout for removing a registry that failed to start.
-	rollbackTime = time.Minute
-	// upstreamTime is the timeout for probing an upstream.
-	upstreamTime = 5 * time.Second
+	// startTimeout is the startup timeout, and pollInterval the readiness poll interval.
+	startTimeout = 30 * time.Second
+	pollInterval = 100 * time.Millisecond
+	// rollbackTimeout is the timeout for removing a registry that failed to start.
+	rollbackTimeout = time.Minute
+	// upstreamTimeout is the timeout for probing an upstream.
+	upstreamTimeout = 5 * time.Second
 )
 
 // start starts a registry if it is not running, and gives a cache the user's current upstream
@@ -63,19 +62,19 @@ func (m *Manager) start(ctx context.Context, n provider.Node, s Spec) error {
 		return err
 	}
 	if n.State != provider.StateRunning {
-		if err := m.leaveGone(ctx, n); err != nil {
+		if err := m.leaveDeletedNetworks(ctx, n); err != nil {
 			return err
 		}
 		if err := m.provider.StartNode(ctx, n.ID); err != nil {
 			return err
 		}
 	}
-	return m.answers(ctx, n)
+	return m.waitReady(ctx, n)
 }
 
-// leaveGone detaches a registry from networks that were deleted while it was stopped. It could not
-// start otherwise.
-func (m *Manager) leaveGone(ctx context.Context, n provider.Node) error {
+// leaveDeletedNetworks detaches a registry from networks that were deleted while it was stopped. It
+// could not start otherwise.
+func (m *Manager) leaveDeletedNetworks(ctx context.Context, n provider.Node) error {
 	if len(n.Networks) == 0 {
 		return nil
 	}
@@ -84,7 +83,7 @@ func (m *Manager) leaveGone(ctx context.Context, n provider.Node) error {
 		return err
 	}
 	for _, name := range n.Networks {
-		if !slices.ContainsFunc(networks, func(network provider.Network) bool { return isOn(n, network, name) }) {
+		if !slices.ContainsFunc(networks, func(network provider.Network) bool { return network.Name == name && isAttached(n, network) }) {
 			if err := m.provider.Abilities().Connector.Disconnect(ctx, n.ID, name); err != nil {
 				return err
 			}
@@ -93,19 +92,19 @@ func (m *Manager) leaveGone(ctx context.Context, n provider.Node) error {
 	return nil
 }
 
-// isOn reports whether the container's network with the given name is network, and not an earlier
-// network with the same name.
-func isOn(n provider.Node, network provider.Network, name string) bool {
-	id := n.NetworkIDs[name]
-	return network.Name == name && (id == "" || id == network.ID)
+// isAttached reports whether a container is attached to network, and not to a deleted network with
+// the same name.
+func isAttached(n provider.Node, network provider.Network) bool {
+	id := n.NetworkIDs[network.Name]
+	return slices.Contains(n.Networks, network.Name) && (id == "" || id == network.ID)
 }
 
-// answers waits until a registry responds, or its container is removed.
-func (m *Manager) answers(ctx context.Context, n provider.Node) error {
-	ask := []string{"curl", "--silent", "--show-error", "--fail", "--max-time", "2", "--noproxy", "*", fmt.Sprintf("http://127.0.0.1:%d/v2/", port)}
+// waitReady waits until a registry responds, or its container is removed.
+func (m *Manager) waitReady(ctx context.Context, n provider.Node) error {
+	probe := []string{"curl", "--silent", "--show-error", "--fail", "--max-time", "2", "--noproxy", "*", fmt.Sprintf("http://127.0.0.1:%d/v2/", port)}
 	var last error
-	err := wait.PollUntilContextTimeout(ctx, pollTime, startTime, true, func(ctx context.Context) (bool, error) {
-		if last = m.provider.Exec(ctx, n.ID, provider.Command{Args: ask}); errors.Is(last, provider.ErrNotFound) {
+	err := wait.PollUntilContextTimeout(ctx, pollInterval, startTimeout, true, func(ctx context.Context) (bool, error) {
+		if last = m.provider.Exec(ctx, n.ID, provider.Command{Args: probe}); errors.Is(last, provider.ErrNotFound) {
 			return false, last // the container was removed
 		}
 		return last == nil, nil
@@ -116,25 +115,25 @@ func (m *Manager) answers(ctx context.Context, n provider.Node) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	err = fmt.Errorf("no response after %s: %w", startTime, last)
-	var said strings.Builder
-	if m.provider.Logs(ctx, n.ID, provider.LogOptions{}, &said) == nil && said.Len() > 0 {
-		err = failure.With(err, failure.Output(said.String()))
+	err = fmt.Errorf("no response after %s: %w", startTimeout, last)
+	var output strings.Builder
+	if m.provider.Logs(ctx, n.ID, provider.LogOptions{}, &output) == nil && output.Len() > 0 {
+		err = failure.With(err, failure.Output(output.String()))
 	}
 	return err
 }
 
-// tellUpstream warns if a cache's upstream is unreachable. This is not an error, because a cache
+// checkUpstream warns if a cache's upstream is unreachable. This is not an error, because a cache
 // can serve stored images without its upstream.
-func (m *Manager) tellUpstream(ctx context.Context, n provider.Node, s Spec) {
+func (m *Manager) checkUpstream(ctx context.Context, n provider.Node, s Spec) {
 	if !s.IsCache() {
 		return
 	}
-	ask := []string{"curl", "--silent", "--show-error", "--output", "/dev/null", "--max-time", strconv.Itoa(int(upstreamTime.Seconds())), s.URL + "/v2/"}
-	var said bytes.Buffer
-	err := m.provider.Exec(ctx, n.ID, provider.Command{Args: ask, Stderr: &said})
+	probe := []string{"curl", "--silent", "--show-error", "--output", "/dev/null", "--max-time", strconv.Itoa(int(upstreamTimeout.Seconds())), s.URL + "/v2/"}
+	var output bytes.Buffer
+	err := m.provider.Exec(ctx, n.ID, provider.Command{Args: probe, Stderr: &output})
 	if failed := (*provider.ExecError)(nil); errors.As(err, &failed) {
-		m.reporter.Note("%s: upstream %s is unreachable (%s); pulls through this empty cache will fail until it is reachable", n.Name, s.URL, strings.TrimSpace(said.String()))
+		m.reporter.Note("%s: upstream %s is unreachable (%s); pulls through this empty cache will fail until it is reachable", n.Name, s.URL, strings.TrimSpace(output.String()))
 	}
 }
 
@@ -144,14 +143,11 @@ func (m *Manager) size(ctx context.Context, n provider.Node) int64 {
 		return 0
 	}
 	var out bytes.Buffer
-	if m.provider.Exec(ctx, n.ID, provider.Command{Args: []string{"du", "-sk", dataFolder}, Stdout: &out}) != nil {
+	if m.provider.Exec(ctx, n.ID, provider.Command{Args: []string{"du", "-sk", dataDir}, Stdout: &out}) != nil {
 		return 0
 	}
 	first, _, _ := strings.Cut(out.String(), "\t")
-	kib, err := strconv.ParseInt(first, 10, 64)
-	if err != nil {
-		return 0
-	}
+	kib, _ := strconv.ParseInt(first, 10, 64) // 0 if du printed no number
 	return kib << 10
 }
 
@@ -207,7 +203,7 @@ echo '{"ServerURL": "", "Username": "", "Secret": ""}'
 // credentials returns the helper's output: the user's upstream credentials, or an empty username
 // and password for anonymous pulls.
 func (m *Manager) credentials(ctx context.Context, s Spec) ([]byte, error) {
-	registry := s.asks()
+	registry := s.credentialsHost()
 	c, err := m.provider.Abilities().Credentials(ctx, registry)
 	if err != nil {
 		return nil, err
@@ -228,7 +224,7 @@ func configOf(s Spec) ([]byte, error) {
 	config := tree{
 		"version": "0.1",
 		"log":     tree{"level": "warn", "accesslog": tree{"disabled": true}},
-		"storage": tree{"filesystem": tree{"rootdirectory": dataFolder}, "delete": tree{"enabled": true}},
+		"storage": tree{"filesystem": tree{"rootdirectory": dataDir}, "delete": tree{"enabled": true}},
 		"http":    tree{"addr": fmt.Sprintf(":%d", port)},
 	}
 	if s.IsCache() {
@@ -238,11 +234,7 @@ func configOf(s Spec) ([]byte, error) {
 			"exec": tree{"command": helperFile, "lifetime": "0s"},
 		}
 	}
-	text, err := yaml.Marshal(config)
-	if err != nil {
-		return nil, fmt.Errorf("encoding the registry config: %w", err)
-	}
-	return text, nil
+	return yaml.Marshal(config)
 }
 
 // pack returns a tar archive of files and their directory.
@@ -250,23 +242,16 @@ func pack(files []file) (io.Reader, error) {
 	var buf bytes.Buffer
 	w := tar.NewWriter(&buf)
 	now := time.Now()
-	headers := []*tar.Header{{Name: strings.TrimPrefix(folder, "/") + "/", Mode: 0o700, ModTime: now, Typeflag: tar.TypeDir}}
-	for _, f := range files {
-		headers = append(headers, &tar.Header{Name: strings.TrimPrefix(path.Clean(f.path), "/"), Mode: f.mode, ModTime: now, Typeflag: tar.TypeReg, Size: int64(len(f.text))})
-	}
-	for i, h := range headers {
-		if err := w.WriteHeader(h); err != nil {
-			return nil, err
-		}
-		if i == 0 {
-			continue
-		}
-		if _, err := w.Write(files[i-1].text); err != nil {
-			return nil, err
-		}
-	}
-	if err := w.Close(); err != nil {
+	if err := w.WriteHeader(&tar.Header{Name: configDir[1:] + "/", Mode: 0o700, ModTime: now, Typeflag: tar.TypeDir}); err != nil {
 		return nil, err
 	}
-	return &buf, nil
+	for _, f := range files {
+		if err := w.WriteHeader(&tar.Header{Name: f.path[1:], Mode: f.mode, ModTime: now, Typeflag: tar.TypeReg, Size: int64(len(f.text))}); err != nil {
+			return nil, err
+		}
+		if _, err := w.Write(f.text); err != nil {
+			return nil, err
+		}
+	}
+	return &buf, w.Close()
 }

@@ -54,8 +54,8 @@ type Host struct {
 	// FreeSubnets returns some of the subnets available to a new cluster, given the container
 	// engine's address pools and the subnets in use.
 	FreeSubnets func(pools, taken []netip.Prefix) ([]netip.Prefix, error)
-	// Ordinary is set if the user is not root.
-	Ordinary bool
+	// NonRoot is true if the user is not root.
+	NonRoot bool
 }
 
 // ThisHost returns the Host that kluster is running on. connect and free become its Connect and
@@ -71,18 +71,18 @@ func ThisHost(connect func(context.Context) (provider.Provider, error), free fun
 		},
 		Carries:     build.Carries,
 		FreeSubnets: free,
-		Ordinary:    os.Geteuid() != 0,
+		NonRoot:     os.Geteuid() != 0,
 	}
 }
 
-// checks lists all checks in display order. Those marked ofEngine need a reachable container
-// engine.
+// checks lists all checks in display order. Those with needsEngine set are skipped if the container
+// engine is unreachable.
 var checks = []struct {
-	name     string
-	ofEngine bool
-	look     func(e *examination, ctx context.Context) finding
+	name        string
+	needsEngine bool
+	run         func(e *examination, ctx context.Context) finding
 }{
-	{"engine", false, (*examination).reach},
+	{"engine", false, (*examination).connection},
 	{"engine location", true, (*examination).location},
 	{"capabilities", true, (*examination).capabilities},
 	{"cgroups", true, (*examination).cgroups},
@@ -90,8 +90,8 @@ var checks = []struct {
 	{"disk", true, (*examination).disk},
 	{"memory", true, (*examination).memory},
 	{"cpus", true, (*examination).cpus},
-	{"inotify instances", true, instances.look},
-	{"inotify watches", true, watches.look},
+	{"inotify instances", true, instances.run},
+	{"inotify watches", true, watches.run},
 	{"subnets", true, (*examination).subnets},
 	{"downloads", false, (*examination).downloadSettings},
 	{"proxy", false, (*examination).proxy},
@@ -136,8 +136,8 @@ func Examine(ctx context.Context, host Host) ([]Check, error) {
 			return nil, fmt.Errorf("checking the host: %w", err)
 		}
 		f := unknown
-		if e.err == nil || !c.ofEngine {
-			f = c.look(e, ctx)
+		if e.err == nil || !c.needsEngine {
+			f = c.run(e, ctx)
 		}
 		found = append(found, f.named(c.name))
 	}

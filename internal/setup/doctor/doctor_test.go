@@ -83,7 +83,7 @@ func (m *machine) host() doctor.Host {
 		},
 		Carries:     func(arch string) bool { return m.release && arch == "arm64" },
 		FreeSubnets: func(_, _ []netip.Prefix) ([]netip.Prefix, error) { return m.free, m.freeErr },
-		Ordinary:    m.ordinary,
+		NonRoot:     m.ordinary,
 	}
 }
 

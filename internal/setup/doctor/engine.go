@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/netip"
@@ -19,12 +20,9 @@ const (
 	memoryFail, memoryWarn = 2 * gib, 4 * gib
 )
 
-func (e *examination) reach(context.Context) finding {
+func (e *examination) connection(context.Context) finding {
 	if e.err != nil {
-		advice := strings.Join(failure.Hints(e.err), "; ")
-		if advice == "" {
-			advice = "install and start a container engine"
-		}
+		advice := cmp.Or(strings.Join(failure.Hints(e.err), "; "), "install and start a container engine")
 		return finding{Fail, firstLine(e.err.Error()), advice}
 	}
 	return ok("%s, API %s", e.info.Engine, e.info.APIVersion)

@@ -11,7 +11,7 @@ import (
 func ExamineHostCluster(ctx context.Context, host Host) ([]Check, error) {
 	e := examine(ctx, host)
 	if e.engine == nil { // ignore e.err: after a permission error, the other checks are still useful
-		return []Check{e.reach(ctx).named("host cluster")}, context.Cause(ctx)
+		return []Check{e.connection(ctx).named("host cluster")}, context.Cause(ctx)
 	}
 	h := e.engine.Abilities().HostCluster
 	found := []Check{ok("%s at %s, context %s", e.info.Engine, e.info.Endpoint, h.Name()).named("host cluster")}

@@ -12,11 +12,11 @@ import (
 	"strings"
 )
 
-// limit is a host-wide inotify sysctl that all nodes share. Below least, the kubelet and systemd
+// limit is a host-wide inotify sysctl that all nodes share. Below minimum, the kubelet and systemd
 // fail with "too many open files" once a few nodes are running.
 type limit struct {
 	name        string // file name in proc/sys/fs/inotify
-	least       int64
+	minimum     int64
 	recommended int64
 }
 
@@ -41,7 +41,7 @@ func (l limit) read(root fs.FS) (int64, error) {
 	return n, nil
 }
 
-func (l limit) look(e *examination, _ context.Context) finding { //nolint:revive // must match the signature in the checks table
+func (l limit) run(e *examination, _ context.Context) finding { //nolint:revive // must match the signature in the checks table
 	if !e.info.SharesKernel {
 		return ok("not checked: the container engine does not share the host's kernel")
 	}
@@ -50,7 +50,7 @@ func (l limit) look(e *examination, _ context.Context) finding { //nolint:revive
 	switch {
 	case err != nil:
 		return finding{Warn, firstLine(err.Error()), advice}
-	case n < l.least:
+	case n < l.minimum:
 		return finding{Warn, fmt.Sprint(n), advice}
 	}
 	return ok("%d", n)
@@ -71,7 +71,7 @@ func raiseInotify(w io.Writer, root string) error {
 
 func (l limit) raise(w io.Writer, root string) error {
 	n, err := l.read(os.DirFS(root))
-	if errors.Is(err, fs.ErrNotExist) || (err == nil && n >= l.least) {
+	if errors.Is(err, fs.ErrNotExist) || (err == nil && n >= l.minimum) {
 		return nil // not Linux, or already high enough
 	}
 	if err != nil {

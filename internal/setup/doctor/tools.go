@@ -42,7 +42,7 @@ func (e *examination) mmdebstrap(context.Context) finding {
 	path, err := e.host.LookPath("mmdebstrap")
 	problem, pkg := "not found", "mmdebstrap"
 	if err == nil {
-		if _, err := e.host.LookPath("newuidmap"); err == nil || !e.host.Ordinary {
+		if _, err := e.host.LookPath("newuidmap"); err == nil || !e.host.NonRoot {
 			return ok("%s", path)
 		}
 		problem, pkg = "cannot run without root", "uidmap"
