@@ -41,10 +41,14 @@ package cli
 //	sim containers                 print "NAME STATE" for all containers
 //	sim write NODE PATH FILE       copy FILE into a node
 //	sim read NODE PATH             print a file of a node
+//	sim container NAME LABEL=VALUE...   create a container with labels, such as a killed command's record
 //	sim cert NODE PATH DURATION    write a certificate that expires after DURATION
 //	sim host JSON                  set fields of provider.Host, such as {"Arch": "s390x"}
 //	sim image REF [VERSION]        add an image; with VERSION, a node image
 //	sim archive REF FILE           save an image as "docker save" does
+//	sim layout DIR                 save an untagged image as an OCI layout
+//	sim login REGISTRY             give the host credentials for a registry
+//	sim certinfo KUBECONFIG        print the subject and lifetime of the client certificate
 //	sim api CLUSTER METHOD PATH [FILE]   send a request with a JSON or YAML body and print the response
 //
 // A script's kluster commands run inside one server process (sim_server_test.go). A signal therefore
@@ -78,7 +82,7 @@ func TestScripts(t *testing.T) {
 		t.Fatal(err)
 	}
 	testscript.Run(t, testscript.Params{
-		Dir: "testdata/script",
+		Dir:             "testdata/script",
 		Setup: func(env *testscript.Env) error {
 			// $BIN and $OLDPATH are for scripts that change $PATH.
 			bin, _, _ := strings.Cut(env.Getenv("PATH"), string(os.PathListSeparator))

@@ -3,6 +3,8 @@
 package cli
 
 import (
+	"archive/tar"
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,6 +16,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/google/go-containerregistry/pkg/v1/tarball"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/cluster"
@@ -33,6 +37,8 @@ type simNode struct {
 	registered bool   // the kubelet has created its Node object
 	etcdID     string // empty unless the node is an etcd member
 	faults     map[string]faultspec.Order
+	images     []object // imported images, as crictl lists them
+	blobs      string   // a "blob DIGEST" line for each imported blob
 }
 
 // node returns the state of a container. The caller must hold s.mu.
@@ -93,9 +99,33 @@ func (s *simulation) run(container provider.Node, cmd provider.Command) error {
 	case cmd.Args[0] == "readlink":
 		fmt.Fprintln(cmd.Stdout, cmd.Args[len(cmd.Args)-1])
 	case listsImages(cmd.Args):
-		fmt.Fprintln(cmd.Stdout, "images\n{}")
+		fmt.Fprintf(cmd.Stdout, "%simages\n%s\n", n.blobs, encode.JSON(object{"images": n.images}))
+	case line == "kluster-containerd":
+		return n.importImages(input)
 	}
 	return nil
+}
+
+// importImages records the blobs and images of an archive.
+func (n *simNode) importImages(archive []byte) error {
+	for r := tar.NewReader(bytes.NewReader(archive)); ; {
+		header, err := r.Next()
+		if err != nil {
+			return cluster.Ignore(err, func(err error) bool { return errors.Is(err, io.EOF) })
+		}
+		if hex, ok := strings.CutPrefix(header.Name, "blobs/sha256/"); ok {
+			n.blobs += "blob sha256:" + hex + "\n"
+		}
+		var manifest tarball.Manifest
+		if header.Name == "manifest.json" {
+			if err := json.NewDecoder(r).Decode(&manifest); err != nil {
+				return err
+			}
+		}
+		for _, img := range manifest {
+			n.images = append(n.images, object{"id": path.Base(img.Config), "repoTags": img.RepoTags})
+		}
+	}
 }
 
 func listsImages(args []string) bool {
@@ -155,10 +185,9 @@ func (s *simulation) changeNodeConf(n *simNode, change func(*nodespec.Node)) err
 // admin.conf.
 func (s *simulation) bootstrap(n *simNode) error {
 	n.etcdID = strings.TrimPrefix(n.ID, "node-")
-	config, err := s.engine.ReadFile(n.ID, "/etc/kluster/kubeadm.yaml")
-	if err != nil {
-		return err
-	}
+	// A node that joins later has neither file.
+	config, _ := s.engine.ReadFile(n.ID, "/etc/kluster/kubeadm.yaml")
+	ca, _ := s.engine.ReadFile(n.ID, pki.Dir+"/ca.crt")
 	for doc := range strings.SplitSeq(string(config), "---\n") {
 		switch api := s.api(n.Node); {
 		case strings.Contains(doc, "kind: ClusterConfiguration"):
@@ -167,7 +196,6 @@ func (s *simulation) bootstrap(n *simNode) error {
 			api.addConfigMap("kubelet-config", "kubelet", doc)
 		}
 	}
-	ca, _ := s.engine.ReadFile(n.ID, pki.Dir+"/ca.crt") // a joining node downloads it instead
 	conf, err := kubeconfig.Render(kubeconfig.Entry{Name: "admin", Server: "https://" + n.Name, CA: ca})
 	if err != nil {
 		return err

@@ -28,8 +28,11 @@ import (
 
 	"github.com/google/go-containerregistry/pkg/name"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/empty"
+	"github.com/google/go-containerregistry/pkg/v1/layout"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
+	"k8s.io/client-go/util/cert"
 	"sigs.k8s.io/yaml"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
@@ -38,6 +41,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 	"github.com/kluster-project/kluster/provider"
 	"github.com/kluster-project/kluster/provider/providertest"
@@ -58,7 +62,9 @@ type simulation struct {
 func newSimulation(binary string) *simulation {
 	s := &simulation{engine: providertest.New(), rules: newRules(), binary: binary, nodes: map[string]*simNode{}, apis: map[string]simAPI{}}
 	s.engine.HostInfo.Arch, s.engine.HostInfo.SharesKernel = runtime.GOARCH, true
+	s.engine.Auth = map[string]provider.Credentials{}
 	s.engine.Fail, s.engine.Handle = s.engineCall, s.exec
+	s.engine.Boot = func(provider.Node) string { return "booted\n" }
 	return s
 }
 
@@ -125,7 +131,7 @@ func simImage(ref, version, arch string) (v1.Image, error) {
 		return providertest.Image([]byte(ref), nil)
 	}
 	m := nodespec.Manifest{Kubernetes: version, Arch: arch, Runtimes: cri.Names(), KubeadmDefaults: true}
-	for _, component := range []string{"runc", "crun"} {
+	for _, component := range []string{"runc", "crun", "runsc"} {
 		m.Components = append(m.Components, nodespec.ComponentRecord{Name: component})
 	}
 	for _, preloaded := range []string{"pause", "agnhost", "busybox", "local-path-provisioner"} {
@@ -157,6 +163,7 @@ func (s *simulation) containers(sel provider.Selector) []provider.Node {
 var simArguments = map[string]int{
 	"calls": 0, "answer": 2, "echo": 1, "fail": 1, "interrupt": 1, "hang": 1, "await": 0, "reset": 0, "stop": 1, "start": 1, "pause": 1,
 	"rm": 1, "containers": 0, "write": 3, "read": 2, "cert": 3, "host": 1, "image": 1, "archive": 2, "api": 3,
+	"container": 1, "layout": 1, "login": 1, "certinfo": 1,
 }
 
 // control runs a sim command. File names are relative to dir.
@@ -198,6 +205,14 @@ func (s *simulation) control(ctx context.Context, dir string, args []string, out
 		return s.addImage(ctx, args[0], strings.Join(args[1:], ""))
 	case "archive":
 		return saveImage(args[0], filepath.Join(dir, args[1]))
+	case "layout":
+		return saveLayout(filepath.Join(dir, args[0]))
+	case "login":
+		s.engine.Auth[args[0]] = provider.Credentials{Username: "user", Password: "secret"}
+	case "certinfo":
+		return printCertificate(filepath.Join(dir, args[0]), out)
+	case "container":
+		return s.addContainer(ctx, args[0], args[1:])
 	case "api":
 		return s.sendRequest(dir, args, out)
 	default:
@@ -221,6 +236,44 @@ func (s *simulation) changeContainers(ctx context.Context, verb string, names []
 		}
 	}
 	return errors.Join(errs...)
+}
+
+func (s *simulation) addContainer(ctx context.Context, name string, labels []string) error {
+	spec := provider.NodeSpec{Name: name, Image: "plain:1", Labels: map[string]string{nodespec.LabelNode: name}}
+	for _, pair := range labels {
+		key, value, _ := strings.Cut(pair, "=")
+		spec.Labels[key] = value
+	}
+	if err := s.addImage(ctx, spec.Image, ""); err != nil {
+		return err
+	}
+	_, err := s.engine.CreateNode(ctx, spec)
+	return err
+}
+
+func saveLayout(dir string) error {
+	img, err := simImage(dir, "", "")
+	if err == nil {
+		_, err = layout.Write(dir, mutate.AppendManifests(empty.Index, mutate.IndexAddendum{Add: img}))
+	}
+	return err
+}
+
+// printCertificate implements "sim certinfo".
+func printCertificate(file string, out io.Writer) error {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	entry, err := kubeconfig.Parse(text)
+	if err != nil {
+		return err
+	}
+	certs, err := cert.ParseCertsPEM(entry.ClientCertificate)
+	if err == nil {
+		fmt.Fprintln(out, certs[0].Subject, certs[0].NotAfter.Sub(certs[0].NotBefore))
+	}
+	return err
 }
 
 func saveImage(ref, file string) error {

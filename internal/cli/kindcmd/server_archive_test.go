@@ -10,10 +10,12 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
 	"github.com/kluster-project/kluster/internal/base/download"
+	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
 // serverArchive returns an archive in upstream's layout, omitting the named binaries.
@@ -46,9 +48,8 @@ func serverArchive(t *testing.T, version string, without ...string) []byte {
 	return b.Bytes()
 }
 
-// TestBuildOfAnArchive: the image uses the binaries from a local or remote archive. A corrupt
-// archive is rejected.
-func TestBuildOfAnArchive(t *testing.T) {
+// The image uses the binaries from a local or remote archive. A corrupt archive is rejected.
+func TestBuildFromArchive(t *testing.T) {
 	good := serverArchive(t, "v1.37.9-rc.1_1234")
 	published := map[string][]byte{
 		"/server.tar.gz": good, "/server.tar.gz.sha512": fmt.Appendf(nil, "%x", sha512.Sum512(good)),
@@ -71,7 +72,15 @@ func TestBuildOfAnArchive(t *testing.T) {
 		}
 		return path
 	}
-	for _, test := range []struct{ source, says string }{
+	binaries := map[string]string{}
+	for _, name := range serverBinaries {
+		binaries[name] = file(name, []byte("the binary "+name))
+	}
+	recipe, err := nodeimage.Resolve(t.Context(), nodeimage.Spec{Kubernetes: "v1.37.3", Source: nodeimage.SourceAuto, Arch: runtime.GOARCH, Overrides: binaries}, nodeimage.Env{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, test := range []struct{ source, want string }{
 		{file("server.tar.gz", good), ""},
 		{server.URL + "/server.tar.gz", ""},
 		{server.URL + "/unsigned.tar.gz", "WARNING: no checksum is published"},
@@ -83,17 +92,17 @@ func TestBuildOfAnArchive(t *testing.T) {
 		{file("old.tar.gz", serverArchive(t, "v1.20.0")), "Kubernetes v1.20.0 is not supported"},
 	} {
 		k := newKind(t)
-		code, _, talk := k.run("build", "node-image", test.source)
-		if fails := strings.Contains(talk, "ERROR"); fails != (code != 0) || !strings.Contains(talk, test.says) {
-			t.Errorf("%s: code %d, said %q", test.source, code, talk)
+		code, _, stderr := k.run("build", "node-image", test.source)
+		if fails := strings.Contains(stderr, "ERROR"); fails != (code != 0) || !strings.Contains(stderr, test.want) {
+			t.Errorf("%s: code %d, stderr %q", test.source, code, stderr)
 		}
-		if built := k.clusters.built; code == 0 && (built.Kubernetes != "v1.37.3" || k.clusters.programs["kubelet"] != "the binary kubelet" || len(k.clusters.programs) != len(serverBinaries)) {
-			t.Errorf("%s: built of %+v, %v", test.source, built, k.clusters.programs)
+		if code == 0 && k.built != recipe.Ref() {
+			t.Errorf("%s: built %s, want %s", test.source, k.built, recipe.Ref())
 		}
 	}
 }
 
-func TestBuildOfALabel(t *testing.T) {
+func TestBuildFromVersionLabel(t *testing.T) {
 	const version = "v1.36.9-12+0123456789abcd"
 	mux := http.NewServeMux()
 	mux.HandleFunc("/ci/latest-1.36.txt", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, version) })
@@ -101,11 +110,11 @@ func TestBuildOfALabel(t *testing.T) {
 	defer server.Close()
 	t.Setenv(download.UpstreamVariable, "dl.k8s.io="+server.URL)
 	k := newKind(t)
-	if code, _, talk := k.run("build", "node-image", "ci/latest-1.36"); code != 0 || k.clusters.built.Kubernetes != version {
-		t.Errorf("code %d, built %+v, said %q", code, k.clusters.built, talk)
+	if code, _, stderr := k.run("build", "node-image", "ci/latest-1.36"); code != 0 || !strings.Contains(k.built, ":v1.36.9-12_0123456789abcd-") {
+		t.Errorf("code %d, built %+v, stderr %q", code, k.built, stderr)
 	}
 	k.env[download.OfflineVariable] = "1"
-	if code, _, talk := k.run("build", "node-image", server.URL+"/server.tar.gz"); code == 0 || !strings.Contains(talk, "cannot download") {
-		t.Errorf("offline: code %d, said %q", code, talk)
+	if code, _, stderr := k.run("build", "node-image", server.URL+"/server.tar.gz"); code == 0 || !strings.Contains(stderr, "cannot download") {
+		t.Errorf("offline: code %d, stderr %q", code, stderr)
 	}
 }

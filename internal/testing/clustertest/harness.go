@@ -91,13 +91,18 @@ func EngineWith(t *testing.T, file string) *providertest.Provider {
 	t.Helper()
 	p := providertest.New()
 	p.Handle = func(context.Context, provider.Node, provider.Command) int { return 1 }
-	Hold(t, p, Image, file, nodespec.Manifest{Kubernetes: "v1.36.3", Runtimes: []string{"containerd"}, Images: []nodespec.ImageRecord{
+	Hold(t, p, Image, file, Manifest("v1.36.3"))
+	return p
+}
+
+// Manifest returns the manifest of a node image that has everything a create needs.
+func Manifest(kubernetes string) nodespec.Manifest {
+	return nodespec.Manifest{Kubernetes: kubernetes, Runtimes: []string{"containerd"}, Images: []nodespec.ImageRecord{
 		{Ref: "registry.k8s.io/pause:3.10.2"},
 		{Ref: "example.com/agnhost:1"},
 		{Ref: "example.com/busybox:1"},
 		{Ref: "docker.io/rancher/local-path-provisioner:v0.0.30"},
-	}})
-	return p
+	}}
 }
 
 // HoldAlso adds a component to the manifest of the lab's node image.

@@ -97,7 +97,7 @@ func (l *Lab) API(kubeContext string) kubernetes.Interface {
 	var nodes []runtime.Object
 	all, _ := l.Nodes(context.Background(), nil) // empty if the provider fails
 	for _, n := range all {
-		if naming.Kluster.Context(n.Labels[nodespec.LabelCluster]) == kubeContext {
+		if name := n.Labels[nodespec.LabelCluster]; kubeContext == naming.Kluster.Context(name) || kubeContext == naming.Kind.Context(name) {
 			nodes = append(nodes, &corev1.Node{
 				ObjectMeta: metav1.ObjectMeta{Name: n.Name},
 				Status: corev1.NodeStatus{Conditions: []corev1.NodeCondition{{
