@@ -15,12 +15,12 @@ import (
 	"github.com/kluster-project/kluster/internal/cli/command"
 )
 
-// Whatever becomes of a create, its trace is a file that others may read.
+// The trace file is written and world-readable, whether or not the create succeeds.
 func TestTraceFile(t *testing.T) {
 	broken := errors.New("broken")
 	for _, want := range []error{nil, broken} {
-		var talk bytes.Buffer
-		a := newApp(command.Streams{Out: io.Discard, Err: &talk}, command.Deps{})
+		var stderr bytes.Buffer
+		a := newApp(command.Streams{Out: io.Discard, Err: &stderr}, command.Deps{})
 		file := filepath.Join(t.TempDir(), "trace.json")
 		err := a.traced(t.Context(), command.OutFile{Path: file}, func(ctx context.Context) error {
 			trace.Start(ctx, trace.Step, "plan", "host").EndWith(want)
@@ -36,8 +36,8 @@ func TestTraceFile(t *testing.T) {
 		if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o644 {
 			t.Errorf("%v, mode %v", err, info.Mode())
 		}
-		if !strings.Contains(talk.String(), file) {
-			t.Errorf("the file is not named: %s", &talk)
+		if !strings.Contains(stderr.String(), file) {
+			t.Errorf("stderr does not name the file: %s", &stderr)
 		}
 	}
 }

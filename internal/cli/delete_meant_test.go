@@ -4,7 +4,7 @@ import (
 	"testing"
 )
 
-func TestDeleteWithoutAName(t *testing.T) {
+func TestDeleteWithoutName(t *testing.T) {
 	for _, test := range []struct {
 		current    string
 		pods, want bool

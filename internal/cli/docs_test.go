@@ -12,12 +12,12 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// update writes docs/cli anew instead of comparing: make docs.
+// update makes the tests rewrite the generated docs instead of checking them; see "make docs".
 var update = flag.Bool("update", false, "write docs/cli")
 
 const docsDir = "../../docs/cli"
 
-// TestDocs checks that docs/cli is what the commands' own help says.
+// TestDocs checks that docs/cli matches the commands' help.
 func TestDocs(t *testing.T) {
 	pages := map[string]string{}
 	eachCommand(newRootCmd(quietApp()), func(cmd *cobra.Command) {
@@ -31,7 +31,7 @@ func TestDocs(t *testing.T) {
 		writePages(t, pages)
 	}
 	if diff := cmp.Diff(pages, readPages(t)); diff != "" {
-		t.Errorf("docs/cli is not what the help says; run: make docs (-want +got):\n%s", diff)
+		t.Errorf("docs/cli is out of date; run: make docs (-want +got):\n%s", diff)
 	}
 }
 
@@ -39,7 +39,7 @@ func pageName(cmd *cobra.Command) string {
 	return strings.ReplaceAll(cmd.CommandPath(), " ", "_") + ".md"
 }
 
-// page is a command's help in Markdown.
+// page renders a command's help as Markdown.
 func page(cmd *cobra.Command) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# %s\n\n%s\n", cmd.CommandPath(), cmd.Short)
@@ -65,7 +65,7 @@ func block(b *strings.Builder, title, text string) {
 	}
 }
 
-// links lead to the commands above and below.
+// links writes links to a command's parent and subcommands.
 func links(b *strings.Builder, cmd *cobra.Command) {
 	var near []*cobra.Command
 	if cmd.HasParent() {

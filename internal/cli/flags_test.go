@@ -76,12 +76,12 @@ func TestDeleteFlags(t *testing.T) {
 		args []string
 		want deleteOptions
 	}{
-		"nothing":      {nil, deleteOptions{}},
-		"a name":       {[]string{"x"}, deleteOptions{name: "x"}},
-		"kind's words": {[]string{"cluster", "--name", "x"}, deleteOptions{name: "x"}},
-		"--cluster":    {[]string{"--cluster", "x", "--kubeconfig", "k"}, deleteOptions{name: "x", kubeconfig: "k"}},
-		"twice alike":  {[]string{"--cluster", "x", "x"}, deleteOptions{name: "x"}},
-		"all":          {[]string{"--all"}, deleteOptions{all: true}},
+		"nothing":       {nil, deleteOptions{}},
+		"a name":        {[]string{"x"}, deleteOptions{name: "x"}},
+		"kind's syntax": {[]string{"cluster", "--name", "x"}, deleteOptions{name: "x"}},
+		"--cluster":     {[]string{"--cluster", "x", "--kubeconfig", "k"}, deleteOptions{name: "x", kubeconfig: "k"}},
+		"same twice":    {[]string{"--cluster", "x", "x"}, deleteOptions{name: "x"}},
+		"all":           {[]string{"--all"}, deleteOptions{all: true}},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -28,7 +28,7 @@ package cli
 //	sim answer RE TEXT [N]     a node command prints TEXT and exits with status N (default 0)
 //	sim echo RE                a node command prints its line, then copies its standard input
 //	sim fail RE [MESSAGE]      a call fails; the messages "unavailable", "port" and "subnet" stand for
-//	                           the provider's errors, and an API request fails with 403
+//	                           the provider's errors, and an API request fails with 403 (429 for "budget")
 //	sim interrupt RE           the first matching call sends SIGINT to kluster and waits for it
 //	sim hang RE                a call blocks until it is canceled or the rules are reset
 //	sim await                  wait until a call hangs, such as one of "kluster ... &"

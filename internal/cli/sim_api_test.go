@@ -80,10 +80,15 @@ func (s *simulation) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	var code int
 	var body []byte
-	if err != nil {
-		code, body = http.StatusForbidden, encode.JSON(apiStatus(http.StatusForbidden, metav1.StatusReasonForbidden, err.Error()))
-	} else {
+	switch {
+	case err == nil:
 		code, body = s.serveAPI(all[i], req)
+	case err.Error() == "budget":
+		code = http.StatusTooManyRequests
+		body = encode.JSON(apiStatus(code, metav1.StatusReasonTooManyRequests, "the eviction would violate the pod's disruption budget"))
+	default:
+		code = http.StatusForbidden
+		body = encode.JSON(apiStatus(code, metav1.StatusReasonForbidden, err.Error()))
 	}
 	return &http.Response{
 		StatusCode: code, Header: http.Header{"Content-Type": {"application/json"}}, Body: io.NopCloser(bytes.NewReader(body)), Request: req,

@@ -100,6 +100,8 @@ func (s *simulation) run(container provider.Node, cmd provider.Command) error {
 		fmt.Fprintln(cmd.Stdout, cmd.Args[len(cmd.Args)-1])
 	case listsImages(cmd.Args):
 		fmt.Fprintf(cmd.Stdout, "%simages\n%s\n", n.blobs, encode.JSON(object{"images": n.images}))
+	case strings.HasSuffix(line, " images --output json"):
+		return json.NewEncoder(cmd.Stdout).Encode(object{"images": n.images})
 	case line == "kluster-containerd":
 		return n.importImages(input)
 	}

@@ -8,11 +8,11 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// TestTree holds every verb and flag to the same form.
+// TestTree checks that the help of every command and flag has the same format.
 func TestTree(t *testing.T) {
 	eachCommand(newRootCmd(quietApp()), func(cmd *cobra.Command) {
 		if cmd.Short == "" || strings.HasSuffix(cmd.Short, ".") {
-			t.Errorf("%s: short help %q is empty or ends with a full stop", cmd.CommandPath(), cmd.Short)
+			t.Errorf("%s: short help %q is empty or ends with a period", cmd.CommandPath(), cmd.Short)
 		}
 		if cmd.Example != "" && !strings.HasPrefix(cmd.Example, "  ") {
 			t.Errorf("%s: the examples are not indented", cmd.CommandPath())
@@ -24,13 +24,13 @@ func TestTree(t *testing.T) {
 		}
 		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
 			if f.Usage == "" || strings.HasSuffix(f.Usage, ".") {
-				t.Errorf("%s --%s: usage %q is empty or ends with a full stop", cmd.CommandPath(), f.Name, f.Usage)
+				t.Errorf("%s --%s: usage %q is empty or ends with a period", cmd.CommandPath(), f.Name, f.Usage)
 			}
 		})
 	})
 }
 
-// eachCommand visits a command and those below it that are kluster's own.
+// eachCommand visits a command and its descendants, except cobra's completion commands.
 func eachCommand(cmd *cobra.Command, visit func(*cobra.Command)) {
 	visit(cmd)
 	for _, child := range cmd.Commands() {

@@ -18,16 +18,16 @@ func TestVerbosity(t *testing.T) {
 		"verbose": {verbose: true, want: "✓ step (0.0s)\nlevel=DEBUG msg=asking\nlevel=WARN msg=careful\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var told bytes.Buffer
-			a := NewApp(Streams{Err: &told}, Deps{})
+			var stderr bytes.Buffer
+			a := NewApp(Streams{Err: &stderr}, Deps{})
 			a.Verbose, a.Quiet = test.verbose, test.quiet
 			a.Begin(t.Context())
 			a.Reporter().Start("step", 0)(nil)
 			slog.Debug("asking")
 			slog.Warn("careful")
 			a.Close()
-			if told.String() != test.want {
-				t.Errorf("told %q, want %q", told.String(), test.want)
+			if stderr.String() != test.want {
+				t.Errorf("got %q, want %q", stderr.String(), test.want)
 			}
 		})
 	}

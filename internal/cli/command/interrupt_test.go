@@ -8,14 +8,14 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestInterruptionIsToldByTheDisplay checks that interrupt messages go through the active display,
+// TestInterruptUsesDisplay checks that interrupt messages go through the active display,
 // which would otherwise overwrite them.
-func TestInterruptionIsToldByTheDisplay(t *testing.T) {
+func TestInterruptUsesDisplay(t *testing.T) {
 	var plain bytes.Buffer
 	l := &lastCall{}
 	ctx := context.WithValue(t.Context(), lastCallKey{}, l)
-	var told []string
-	say := func(who string) func(string) { return func(text string) { told = append(told, who+": "+text) } }
+	var messages []string
+	say := func(display string) func(string) { return func(text string) { messages = append(messages, display+": "+text) } }
 	outer := sayThrough(ctx, say("steps"))
 	inner := sayThrough(ctx, say("specs"))
 	l.tell(&plain, "one")
@@ -23,7 +23,7 @@ func TestInterruptionIsToldByTheDisplay(t *testing.T) {
 	l.tell(&plain, "two")
 	outer()
 	l.tell(&plain, "three")
-	if diff := cmp.Diff([]string{"specs: one", "steps: two"}, told); diff != "" || plain.String() != "\nthree\n" {
-		t.Errorf("told %q, and %q", told, plain.String())
+	if diff := cmp.Diff([]string{"specs: one", "steps: two"}, messages); diff != "" || plain.String() != "\nthree\n" {
+		t.Errorf("displays got %q, stderr got %q", messages, plain.String())
 	}
 }

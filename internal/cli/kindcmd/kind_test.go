@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kluster-project/kluster/internal/base/download"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
@@ -76,6 +77,12 @@ func (k *kind) run(args ...string) (code int, stdout, stderr string) {
 		Env: func(p provider.Provider, r status.Reporter) (*cluster.Env, error) {
 			env := k.engine.Env(k.t, p)
 			env.Reporter = r
+			env.LookupEnv = func(name string) (string, bool) {
+				if name == download.OfflineVariable {
+					return "1", true
+				}
+				return "", false
+			}
 			return env, nil
 		},
 		Config: func() (clusterconfig.Options, error) {
@@ -148,7 +155,7 @@ func TestCommands(t *testing.T) {
 		{args: "load docker-image app:1 --nodes x", code: 1, stderr: `ERROR: unknown node: "x"\n`},
 		{args: "load image-archive /none/such", code: 1, stderr: `ERROR: .*/none/such.*\n`},
 		{args: "build node-image v1.36.1", stderr: `Image "kindest/node:latest" build completed\.\n`},
-		{args: "build node-image " + unavailable, stderr: `WARNING: using Kubernetes v1\.36\.8 instead of v1\.36\.2: not available from upstream\nImage .*\n`},
+		{args: "build node-image " + unavailable, stderr: `WARNING: using Kubernetes v1\.36\.8 instead of v1\.36\.2: .+\nImage .*\n`},
 		{args: "build node-image v1.37.3 --image my/node:1 --base-image x --type release", stderr: `Image "my/node:1" build completed\.\n`},
 		{args: "build node-image v1.20.0", code: 1, stderr: `(?s)ERROR: error building node image: Kubernetes v1\.20\.0 is not supported.*`},
 		{args: "build node-image /none/such.tar.gz", code: 1, stderr: `(?s)ERROR: error building node image: .*`},

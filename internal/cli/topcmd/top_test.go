@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// A frame is one write that clears nothing before it draws: that would flicker.
-func TestAFrameOverwritesTheOneBefore(t *testing.T) {
+// A frame is a single write and does not clear the screen first, which would flicker.
+func TestFrameOverwritesPreviousFrame(t *testing.T) {
 	var out writes
 	p := &fullScreen{out: &out}
 	p.draw([]string{strings.Repeat("long ", 40), "two"})
@@ -27,11 +27,11 @@ func TestAFrameOverwritesTheOneBefore(t *testing.T) {
 		t.Errorf("%q", second)
 	}
 	if strings.Contains(first, "\x1b[2J") || strings.Index(first, "\x1b[J") != len(first)-len("\x1b[J") {
-		t.Errorf("it clears before it draws: %q", first)
+		t.Errorf("the frame clears the screen before drawing: %q", first)
 	}
 }
 
-func TestAFrameEndsWhereTheTerminalDoes(t *testing.T) {
+func TestFrameFitsTerminalHeight(t *testing.T) {
 	var out writes
 	(&fullScreen{out: &out}).draw(strings.Split(strings.Repeat("x\n", 100), "\n"))
 	if n := strings.Count(out[0], "\r\n"); n != 23 {
@@ -39,7 +39,7 @@ func TestAFrameEndsWhereTheTerminalDoes(t *testing.T) {
 	}
 }
 
-// writes keeps what was written, write by write.
+// writes records each write separately.
 type writes []string
 
 func (w *writes) Write(p []byte) (int, error) {
