@@ -82,7 +82,7 @@ func TestScripts(t *testing.T) {
 		t.Fatal(err)
 	}
 	testscript.Run(t, testscript.Params{
-		Dir:             "testdata/script",
+		Dir: "testdata/script",
 		Setup: func(env *testscript.Env) error {
 			// $BIN and $OLDPATH are for scripts that change $PATH.
 			bin, _, _ := strings.Cut(env.Getenv("PATH"), string(os.PathListSeparator))

@@ -15,7 +15,9 @@ func TestInterruptUsesDisplay(t *testing.T) {
 	l := &lastCall{}
 	ctx := context.WithValue(t.Context(), lastCallKey{}, l)
 	var messages []string
-	say := func(display string) func(string) { return func(text string) { messages = append(messages, display+": "+text) } }
+	say := func(display string) func(string) {
+		return func(text string) { messages = append(messages, display+": "+text) }
+	}
 	outer := sayThrough(ctx, say("steps"))
 	inner := sayThrough(ctx, say("specs"))
 	l.tell(&plain, "one")
