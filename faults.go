@@ -58,20 +58,28 @@ func (c *Cluster) Fault(ctx context.Context, spec FaultSpec) (*Fault, error) {
 	return &Fault{cluster: c, active: *active}, nil
 }
 
-// Faults returns the cluster's active faults, oldest first.
+// Faults returns the cluster's active faults, oldest first. It returns [ErrNotFound] if the cluster
+// does not exist.
 func (c *Cluster) Faults(ctx context.Context) ([]*Fault, error) {
 	all, err := fault.List(ctx, c.engine.env, c.name)
+	if err == nil && len(all) == 0 {
+		_, err = c.engine.Open(ctx, c.name)
+	}
 	faults := make([]*Fault, 0, len(all))
 	for _, a := range all {
 		faults = append(faults, &Fault{cluster: c, active: a})
 	}
-	return faults, err
+	return faults, markNotFound(err)
 }
 
-// ClearFaults immediately undoes all of the cluster's faults.
+// ClearFaults immediately undoes all of the cluster's faults. It returns [ErrNotFound] if the
+// cluster does not exist.
 func (c *Cluster) ClearFaults(ctx context.Context) error {
-	_, err := fault.Clear(ctx, c.engine.env, c.name)
-	return err
+	cleared, err := fault.Clear(ctx, c.engine.env, c.name)
+	if err == nil && len(cleared) == 0 {
+		_, err = c.engine.Open(ctx, c.name)
+	}
+	return markNotFound(err)
 }
 
 // ID returns the fault's ID, as accepted by "kluster fault clear".

@@ -35,7 +35,7 @@ func TestOverdueFaultsAreBounded(t *testing.T) {
 	})
 }
 
-func TestWhatDoesNotExist(t *testing.T) {
+func TestNotFound(t *testing.T) {
 	e, ctx := fakeEngine(t), t.Context()
 	c := &Cluster{engine: e, name: "none"}
 	for name, call := range map[string]func() error{
@@ -53,6 +53,8 @@ func TestWhatDoesNotExist(t *testing.T) {
 			_, err := c.Fault(ctx, FaultSpec{Kind: FaultPause, Nodes: []string{"none-worker-1"}})
 			return err
 		},
+		"Faults":        func() error { _, err := c.Faults(ctx); return err },
+		"ClearFaults":   func() error { return c.ClearFaults(ctx) },
 		"WaitReady":     func() error { return c.WaitReady(ctx) },
 		"WaitNodeReady": func() error { return c.WaitNodeReady(ctx, "none-worker-1") },
 		"Exec":          func() error { _, err := c.Exec(ctx, "none-worker-1", "true"); return err },
@@ -109,7 +111,7 @@ func TestConfigurations(t *testing.T) {
 	}
 }
 
-func TestConfigurationsThatAreBad(t *testing.T) {
+func TestInvalidConfigurations(t *testing.T) {
 	for want, opt := range map[string]CreateOptions{
 		"only one of Config and ConfigFile may be set": {Config: &v1alpha1.Cluster{}, ConfigFile: "x"},
 		"no such file": {ConfigFile: "/none/such.yaml"},
