@@ -14,6 +14,7 @@
 // All methods are safe for concurrent use. When their context is canceled, they finish any
 // necessary cleanup and return.
 //
-// The kluster binaries must be installed, because they are used to build cluster components; see
-// Options.Program. For a complete example test suite, see docs/go-api.md.
+// The kluster binary must be installed, because the package runs it to undo expired faults and to
+// forward ports; see the Program field of [Options]. For a complete example test suite, see
+// docs/go-api.md.
 package kluster

@@ -82,8 +82,9 @@ func Connect(ctx context.Context, opt Options) (*Engine, error) {
 	return e, nil
 }
 
-// undoOverdue undoes expired faults whose guard process has died, as every CLI command does. Errors
-// and timeouts are only logged, because they may be unrelated to the caller's work.
+// undoOverdue undoes expired faults whose guard (the background process that undoes a fault) has
+// died, as every CLI command does. Errors and timeouts are only logged, because they may be
+// unrelated to the caller's work.
 func undoOverdue(ctx context.Context, undo func(context.Context) error, log io.Writer) {
 	ctx, cancel := context.WithTimeoutCause(ctx, faultspec.OverdueTime, fmt.Errorf("timed out after %v", faultspec.OverdueTime))
 	defer cancel()

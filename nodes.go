@@ -143,11 +143,8 @@ type AddOptions struct {
 // it fails or ctx is canceled, it removes the new nodes.
 func (c *Cluster) AddNodes(ctx context.Context, opt AddOptions) ([]string, error) {
 	add := node.AddOptions{
-		Cluster: c.name, Role: nodespec.Role(opt.Role), Count: max(1, opt.Count),
+		Cluster: c.name, Role: nodespec.Role(cmp.Or(opt.Role, Worker)), Count: max(1, opt.Count),
 		Runtime: opt.Runtime, OCIRuntime: opt.OCIRuntime, Image: opt.Image, Wait: cmp.Or(opt.Timeout, defaultTimeout),
-	}
-	if add.Role == "" {
-		add.Role = nodespec.RoleWorker
 	}
 	added, err := node.Add(ctx, c.engine.env, add)
 	if err != nil {

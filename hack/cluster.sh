@@ -8,7 +8,7 @@ clusters=$("$kluster" get clusters)
 status=$(awk '$1 == "kluster" {print $2}' <<<"$clusters")
 case $status in
 '' | creating | incomplete)
-	"$kluster" build node-image # with this checkout's in-node binaries, even if the engine has an older image
+	"$kluster" build node-image # rebuild, because Docker may have an image with older in-node binaries
 	"$kluster" create --name kluster --nodes "$1"
 	;;
 *)

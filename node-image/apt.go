@@ -25,8 +25,8 @@ func (e Env) Mirrors(ctx context.Context, suite string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	// A source has no origin until apt has read it. It is assumed to be Debian's only on a
-	// Debian host where apt has not read any of Debian's sources yet.
+	// apt knows a source's origin only after "apt-get update". On a Debian host where no source is
+	// known to be Debian's yet, assume that the sources without an origin are.
 	origin := debian
 	if e.isDebian() && !slices.ContainsFunc(sources, func(s AptSource) bool { return s.Origin == debian }) {
 		origin = ""
@@ -44,10 +44,7 @@ func (e Env) Mirrors(ctx context.Context, suite string) ([]string, error) {
 		if !slices.Contains(debianReleases, release) || !slices.Contains([]string{"", "updates", "security"}, pocket) {
 			continue
 		}
-		name := suite
-		if pocket != "" {
-			name += "-" + pocket
-		}
+		name := strings.TrimSuffix(suite+"-"+pocket, "-")
 		if line := fmt.Sprintf("deb %s%s %s main", signedBy, s.URI, name); !slices.Contains(out, line) {
 			out = append(out, line)
 		}
@@ -115,8 +112,7 @@ func TransportOptions(dump string) []string {
 	opts := []string{`APT::Install-Recommends "false"`}
 	for _, line := range strings.Split(dump, "\n") {
 		key, value, ok := strings.Cut(strings.TrimSuffix(strings.TrimSpace(line), ";"), " ")
-		lower := strings.ToLower(key)
-		if ok && value != `""` && (strings.HasPrefix(lower, "acquire::http") || strings.HasPrefix(lower, "acquire::https")) {
+		if ok && value != `""` && strings.HasPrefix(strings.ToLower(key), "acquire::http") {
 			opts = append(opts, key+" "+value)
 		}
 	}

@@ -17,12 +17,8 @@ const (
 // key blocks.
 func Dearmor(text string) ([]byte, error) {
 	var out []byte
-	for {
-		_, rest, found := strings.Cut(text, ArmorBegin)
-		if !found {
-			break
-		}
-		block, after, found := strings.Cut(rest, ArmorEnd)
+	for _, rest := range strings.Split(text, ArmorBegin)[1:] {
+		block, _, found := strings.Cut(rest, ArmorEnd)
 		if !found {
 			return nil, errors.New("unterminated public key block")
 		}
@@ -30,7 +26,7 @@ func Dearmor(text string) ([]byte, error) {
 		if err != nil {
 			return nil, fmt.Errorf("decoding public key block: %w", err)
 		}
-		out, text = append(out, data...), after
+		out = append(out, data...)
 	}
 	if len(out) == 0 {
 		return nil, errors.New("no public key block found")

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/kluster-project/kluster/configs"
 )
@@ -29,11 +29,9 @@ func parseCatalog(data []byte) (*Catalog, error) {
 // VersionOf returns the version of a graph or version table entry for Kubernetes version k.
 func (c *Catalog) VersionOf(name string, k KubernetesVersion) string {
 	switch g := c.Graph(name); {
-	case g == nil:
-		return k.Versions[name]
-	case g.Staging:
+	case g != nil && g.Staging:
 		return k.Version
-	case g.Version != "":
+	case g != nil && g.Version != "":
 		return g.Version
 	}
 	return k.Versions[name]

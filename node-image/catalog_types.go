@@ -46,7 +46,7 @@ type Graph struct {
 	Differs string `yaml:"differs"`
 	// OldLinknames are the versions that must be linked with -checklinkname=0.
 	OldLinknames []string `yaml:"oldLinknames"`
-	// EarlierSums are the digests of its go.sum in earlier releases of kluster.
+	// EarlierSums are the digests of the graph's go.sum in earlier kluster releases.
 	EarlierSums []string `yaml:"earlierSums"`
 	// Apart is unused.
 	//
@@ -123,7 +123,7 @@ type Component struct {
 // Release describes where upstream publishes binaries.
 type Release struct {
 	Name string `yaml:"name"`
-	// Version overrides the components' version, for when that version has no pinned checksum yet.
+	// Version overrides the components' version while that version has no pinned checksum.
 	Version string `yaml:"version"`
 	// URL is the download URL; {name} expands to the component's name.
 	URL string `yaml:"url"`
@@ -174,8 +174,8 @@ type ContainerImage struct {
 	Ref string `yaml:"ref"`
 	// Own marks kluster's own images, which have no upstream.
 	Own bool `yaml:"own" json:"-"`
-	// Upstream is set in a recipe when the image is pulled instead of assembled. It is the
-	// reference to pull, and Digest its pin, if there is one.
+	// Upstream is the reference to pull. A recipe sets it if the image is pulled instead of built.
+	// Digest is the pinned digest of that image, if any.
 	Upstream string `yaml:"-" json:",omitempty"`
 	Digest   string `yaml:"-" json:",omitempty"`
 	// OnDemand images are never preloaded; they are loaded into a cluster with the add-on that

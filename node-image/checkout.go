@@ -35,7 +35,7 @@ func openCheckout(ctx context.Context, dir string) (*checkout, error) {
 		return nil, &SpecError{"source", fmt.Sprintf("%s is not a Kubernetes checkout: %v", dir, err)}
 	}
 	c := &checkout{Dir: dir, mod: mod}
-	if err := c.isTop(ctx); err != nil {
+	if err := c.checkTopLevel(ctx); err != nil {
 		return nil, err
 	}
 	if err := c.read(ctx); err != nil {
@@ -44,13 +44,12 @@ func openCheckout(ctx context.Context, dir string) (*checkout, error) {
 	return c, c.describe(ctx)
 }
 
-// isTop checks that the directory is the top level of a git work tree. If it were an ignored
-// subdirectory of another work tree, git would never report changes in it.
-func (c *checkout) isTop(ctx context.Context) error {
+// checkTopLevel checks that the directory is the top level of a git work tree. If it were an
+// ignored subdirectory of another work tree, git would never report changes in it.
+func (c *checkout) checkTopLevel(ctx context.Context) error {
 	var out strings.Builder
 	err := git(ctx, c.Dir, &out, "rev-parse", "--show-toplevel")
-	var host *HostError
-	if ctx.Err() != nil || errors.As(err, &host) {
+	if ctx.Err() != nil || errors.As(err, new(*HostError)) {
 		return err
 	}
 	if err != nil {
@@ -79,11 +78,8 @@ func (c *checkout) read(ctx context.Context) error {
 		return err
 	}
 	c.changed = diff.N > 0 || list.Len() > 0
-	for _, name := range strings.Split(strings.Trim(list.String(), "\x00"), "\x00") {
-		if name == "" {
-			continue
-		}
-		if err := hashNew(h, c.Dir, name); err != nil {
+	for name := range strings.FieldsFuncSeq(list.String(), func(r rune) bool { return r == 0 }) {
+		if err := hashUntracked(h, c.Dir, name); err != nil {
 			return err
 		}
 	}
@@ -91,8 +87,8 @@ func (c *checkout) read(ctx context.Context) error {
 	return nil
 }
 
-// hashNew adds an untracked file to h.
-func hashNew(h hash.Hash, dir, name string) error {
+// hashUntracked adds an untracked file to h.
+func hashUntracked(h hash.Hash, dir, name string) error {
 	path := filepath.Join(dir, name)
 	info, err := os.Lstat(path)
 	if err != nil {

@@ -15,8 +15,7 @@ import (
 func (c *checkout) describe(ctx context.Context) error {
 	var out strings.Builder
 	err := git(ctx, c.Dir, &out, "describe", "--tags", "--match=v*", "--abbrev=14", "HEAD")
-	var host *HostError
-	if ctx.Err() != nil || errors.As(err, &host) {
+	if ctx.Err() != nil || errors.As(err, new(*HostError)) {
 		return err
 	}
 	if err == nil {

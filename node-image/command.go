@@ -37,7 +37,7 @@ type (
 // RunCommand runs cmd, and kills it and its child processes when ctx is done. network names the
 // server that the command contacts, for use in errors.
 func RunCommand(ctx context.Context, cmd *exec.Cmd, network string) error {
-	out, ok := cmd.Stderr.(said)
+	out, ok := cmd.Stderr.(outputBuffer)
 	if !ok {
 		out = &Tail{}
 	}
@@ -49,17 +49,17 @@ func RunCommand(ctx context.Context, cmd *exec.Cmd, network string) error {
 	if err == nil || ctx.Err() != nil {
 		return ctx.Err()
 	}
-	return classify(&CommandError{Command: cmd.Args[0], Err: err, Output: distinct(out.String())}, network)
+	return classify(&CommandError{Command: cmd.Args[0], Err: err, Output: uniqueLines(out.String())}, network)
 }
 
-// said captures a command's output for error messages.
-type said interface {
+// outputBuffer captures a command's output for error messages.
+type outputBuffer interface {
 	io.Writer
 	String() string
 }
 
-// distinct removes duplicate lines, which commands print when they retry.
-func distinct(text string) string {
+// uniqueLines removes duplicate lines, which commands print when they retry.
+func uniqueLines(text string) string {
 	seen := map[string]bool{}
 	var lines []string
 	for _, line := range strings.Split(text, "\n") {
@@ -73,20 +73,15 @@ func distinct(text string) string {
 
 // classify returns a more specific error if the command's output shows a known cause.
 func classify(err *CommandError, network string) error {
-	for _, c := range []struct {
-		words []string
-		wrap  func(error) error
-	}{
-		{diskWords, func(err error) error { return &DiskFullError{Err: err} }},
-		{checksumWords, func(err error) error { return &ChecksumError{What: "a download from " + network, Err: err} }},
-		{networkWords, func(err error) error { return &NetworkError{What: network, Err: err} }},
-		{[]string{"unable to pick chroot mode"}, func(error) error {
-			return &HostError{Reason: "mmdebstrap cannot run without root privileges", Remedy: "install the uidmap package"}
-		}},
-	} {
-		if hasOne(err.Output, c.words) {
-			return c.wrap(err)
-		}
+	switch {
+	case SaysDiskFull(err.Output):
+		return &DiskFullError{Err: err}
+	case containsAny(err.Output, checksumWords):
+		return &ChecksumError{What: "a download from " + network, Err: err}
+	case containsAny(err.Output, networkWords):
+		return &NetworkError{What: network, Err: err}
+	case strings.Contains(err.Output, "unable to pick chroot mode"):
+		return &HostError{Reason: "mmdebstrap cannot run without root privileges", Remedy: "install the uidmap package"}
 	}
 	return err
 }
@@ -98,9 +93,9 @@ var (
 )
 
 // SaysDiskFull reports whether command output mentions a full disk or an exceeded quota.
-func SaysDiskFull(s string) bool { return hasOne(s, diskWords) }
+func SaysDiskFull(s string) bool { return containsAny(s, diskWords) }
 
-func hasOne(text string, words []string) bool {
+func containsAny(text string, words []string) bool {
 	return slices.ContainsFunc(words, func(w string) bool { return strings.Contains(text, w) })
 }
 
@@ -118,11 +113,7 @@ func (t *Tail) Write(p []byte) (int, error) {
 }
 
 func (t *Tail) String() string {
-	b := t.buf
-	if len(b) > tailSize {
-		b = b[len(b)-tailSize:]
-	}
-	return strings.TrimSpace(string(b))
+	return strings.TrimSpace(string(t.buf[max(0, len(t.buf)-tailSize):]))
 }
 
 // HostError reports a requirement that the host does not meet.

@@ -14,31 +14,30 @@ import (
 	"github.com/kluster-project/kluster/internal/base/encode"
 )
 
-// ownFiles holds the source of kluster's in-node binaries, which need modules that kluster itself
-// does not depend on. The leading underscore hides the directory from the go tool.
+// ownFiles holds the source of the kluster binaries that run in nodes. They need modules that
+// kluster itself does not depend on. The leading underscore hides the directory from the go tool.
 //
 //go:embed all:_own
 var ownFiles embed.FS
 
-// nodeProgram is the in-node agent. It is built from kluster's internal packages.
-const nodeProgram = "kluster-node"
+// agentBinary is the in-node agent. It is built from kluster's internal packages.
+const agentBinary = "kluster-node"
 
-// OwnSource returns the non-test source files of one of kluster's in-node binaries, keyed by their
-// path in the module that builds it.
+// OwnSource returns the non-test source files of a kluster binary that runs in nodes, keyed by
+// their path in the module that builds it.
 func OwnSource(name string) (map[string][]byte, error) {
-	source, err := ownFolder(name, func(file string) bool { return !strings.HasSuffix(file, testSuffix) })
-	if err == nil && name == nodeProgram {
+	source, err := readOwn(name, false)
+	if err == nil && name == agentBinary {
 		maps.Copy(source, internal.NodeSource())
 	}
 	return source, err
 }
 
 // OwnTests is like OwnSource, but returns the test files.
-func OwnTests(name string) (map[string][]byte, error) {
-	return ownFolder(name, func(file string) bool { return strings.HasSuffix(file, testSuffix) })
-}
+func OwnTests(name string) (map[string][]byte, error) { return readOwn(name, true) }
 
-func ownFolder(name string, wanted func(file string) bool) (map[string][]byte, error) {
+// readOwn returns either the test files or the other files in a directory of _own.
+func readOwn(name string, tests bool) (map[string][]byte, error) {
 	dir := path.Join("_own", name)
 	entries, err := ownFiles.ReadDir(dir)
 	if err != nil {
@@ -46,7 +45,7 @@ func ownFolder(name string, wanted func(file string) bool) (map[string][]byte, e
 	}
 	files := map[string][]byte{}
 	for _, e := range entries {
-		if !wanted(e.Name()) {
+		if strings.HasSuffix(e.Name(), "_test.go") != tests {
 			continue
 		}
 		if files[path.Join(name, e.Name())], err = ownFiles.ReadFile(path.Join(dir, e.Name())); err != nil {
@@ -55,8 +54,6 @@ func ownFolder(name string, wanted func(file string) bool) (map[string][]byte, e
 	}
 	return files, nil
 }
-
-const testSuffix = "_test.go"
 
 // addOwn adds the named kluster binaries as packages of the graph's main module.
 func (g *GraphInput) addOwn(names []string) error {
@@ -75,7 +72,7 @@ func (g *GraphInput) addOwn(names []string) error {
 	return nil
 }
 
-// WriteModule writes the graph's main module to dir: go.mod, go.sum and the source of kluster's own
+// WriteModule writes the graph's main module to dir: go.mod, go.sum and the source of any kluster
 // binaries.
 func (g *GraphInput) WriteModule(dir string) error {
 	return errors.Join(WriteFiles(dir, map[string][]byte{"go.mod": g.ModFile, "go.sum": g.SumFile}), WriteFiles(dir, g.ownFile))

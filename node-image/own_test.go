@@ -11,10 +11,10 @@ import (
 	"github.com/kluster-project/kluster/internal/base/quickgo"
 )
 
-// TestOwnPrograms runs the tests of kluster's in-node binaries, each in the module graph
+// TestOwnBinaries runs the tests of kluster's in-node binaries, each in the module graph
 // that builds it, because kluster itself does not depend on those modules. Go downloads
 // missing modules, as in a build.
-func TestOwnPrograms(t *testing.T) {
+func TestOwnBinaries(t *testing.T) {
 	c, err := LoadCatalog()
 	if err != nil {
 		t.Fatal(err)
@@ -22,7 +22,7 @@ func TestOwnPrograms(t *testing.T) {
 	tested := 0
 	for _, g := range c.Graphs {
 		for _, name := range g.Own {
-			tests, err := filepath.Glob(filepath.Join("_own", name, "*"+testSuffix))
+			tests, err := filepath.Glob(filepath.Join("_own", name, "*_test.go"))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -34,7 +34,7 @@ func TestOwnPrograms(t *testing.T) {
 		}
 	}
 	if tested == 0 {
-		t.Error("no program of kluster's own has tests")
+		t.Error("no kluster binary has tests")
 	}
 }
 
@@ -56,8 +56,8 @@ func runOwnTests(t *testing.T, c *Catalog, g Graph, name string) {
 	}
 	cmd := exec.CommandContext(t.Context(), "go", "test", "-trimpath", quickgo.NoDebugInfo, "-mod=readonly", "./"+name) // as builds compile
 	cmd.Dir, cmd.Env = dir, GoEnv("CGO_ENABLED=0")
-	if said, err := cmd.CombinedOutput(); err != nil {
-		t.Errorf("%v\n%s", err, said)
+	if output, err := cmd.CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, output)
 	}
 }
 
@@ -67,7 +67,7 @@ func TestOwnSourceHasNoTests(t *testing.T) {
 		t.Fatal(source, err)
 	}
 	for name := range source {
-		if strings.HasSuffix(name, testSuffix) {
+		if strings.HasSuffix(name, "_test.go") {
 			t.Errorf("%s would make another node image", name)
 		}
 	}

@@ -41,7 +41,8 @@ type Spec struct {
 const (
 	SourceModules = "modules"
 	SourceRelease = "release"
-	// SourceAuto resolves like SourceRelease. A build then compiles what cannot be downloaded.
+	// SourceAuto resolves like SourceRelease, but the build compiles any file that it cannot
+	// download.
 	SourceAuto = "auto"
 )
 
@@ -99,7 +100,7 @@ type GraphInput struct {
 	Tags          []string
 	LDFlags       string
 	Packages      []string
-	Own           map[string]string `json:",omitempty"` // source digests of kluster's binaries
+	Own           map[string]string `json:",omitempty"` // source digests of the kluster binaries, by name
 	// Schema is the generator of the OpenAPI schema, if the module lacks one; see
 	// KubernetesVersion.
 	Schema string `json:",omitempty"`

@@ -10,7 +10,6 @@ import (
 	"regexp"
 	"runtime"
 	"slices"
-	"sort"
 	"strings"
 	"time"
 
@@ -40,8 +39,12 @@ func ResolveFrom(ctx context.Context, c *Catalog, spec Spec, env Env) (*Recipe, 
 	for _, name := range x.R.Runtimes {
 		x.R.Steps[StoreStep(name)] = storeEstimate
 	}
-	if err := x.wanted(); err != nil {
-		return nil, err
+	x.PickPreloaded()
+	x.use(x.onNode)
+	if x.Spec.Conformance {
+		if err := c.HasConformance(x.K); err != nil {
+			return nil, err
+		}
 	}
 	if err := x.Pin("node"); err != nil {
 		return nil, err
@@ -54,14 +57,9 @@ func ResolveFrom(ctx context.Context, c *Catalog, spec Spec, env Env) (*Recipe, 
 
 // check fills in the defaults of spec and returns *SpecError if it is invalid.
 func (c *Catalog) check(spec *Spec) error {
-	if spec.Arch == "" {
-		spec.Arch = runtime.GOARCH
-	}
+	spec.Arch, spec.Source = cmp.Or(spec.Arch, runtime.GOARCH), cmp.Or(spec.Source, SourceModules)
 	if triplets[spec.Arch] == "" {
 		return &SpecError{"arch", fmt.Sprintf("%q is not supported: must be amd64 or arm64", spec.Arch)}
-	}
-	if spec.Source == "" {
-		spec.Source = SourceModules
 	}
 	if spec.OS == "linux" {
 		spec.OS = ""
@@ -151,24 +149,18 @@ func (c *Catalog) Begin(ctx context.Context, spec Spec, env Env) (*Resolver, err
 
 // Pin pins the inputs of the selected components and images, and of the named roots.
 func (x *Resolver) Pin(roots ...string) error {
-	if err := x.programs(); err != nil {
-		return err
+	for _, comp := range x.Components {
+		p, err := x.program(comp)
+		if err != nil {
+			return err
+		}
+		x.R.Programs = append(x.R.Programs, p)
 	}
 	if err := x.graphs(); err != nil {
 		return err
 	}
 	x.roots(roots)
 	x.images()
-	return nil
-}
-
-// wanted selects the preloaded images, and the components that the node or those images need.
-func (x *Resolver) wanted() error {
-	x.PickPreloaded()
-	x.use(x.onNode)
-	if x.Spec.Conformance {
-		return x.C.HasConformance(x.K)
-	}
 	return nil
 }
 
@@ -181,7 +173,7 @@ func (x *Resolver) onNode(comp Component) bool {
 	return comp.Target != "" && (len(comp.Runtimes) == 0 || slices.ContainsFunc(comp.Runtimes, wanted))
 }
 
-// use selects the components of the selected images, plus those for which also returns true.
+// use selects the components of the selected images, and those that the function also accepts.
 func (x *Resolver) use(also func(Component) bool) {
 	used := map[string]bool{}
 	for _, img := range x.Containers {
@@ -241,18 +233,6 @@ var triplets = map[string]string{"amd64": "x86_64-linux-gnu", "arm64": "aarch64-
 // versionOf matches a placeholder that names a graph or version table entry. It expands to that
 // version without the "v".
 var versionOf = regexp.MustCompile(`\{[a-z-]+\}`)
-
-// programs resolves the source of each selected component.
-func (x *Resolver) programs() error {
-	for _, comp := range x.Components {
-		p, err := x.program(comp)
-		if err != nil {
-			return err
-		}
-		x.R.Programs = append(x.R.Programs, p)
-	}
-	return nil
-}
 
 func (x *Resolver) program(comp Component) (Program, error) {
 	p := Program{Name: comp.Name, Version: x.versionOf(comp), Target: comp.Target, Layer: comp.Layer, Shared: comp.Shared, runtimes: comp.Runtimes}
@@ -434,7 +414,7 @@ func (x *Resolver) ldflags(g Graph, version string) string {
 	for name, value := range stamp {
 		flags = append(flags, "-X="+name+"="+x.Expand(value, "", version))
 	}
-	sort.Strings(flags[fixed:])
+	slices.Sort(flags[fixed:])
 	return strings.Join(flags, " ")
 }
 

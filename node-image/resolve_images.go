@@ -29,12 +29,12 @@ func (x *Resolver) PickPreloaded() {
 // Pick adds catalog images to the recipe.
 func (x *Resolver) Pick(images ...ContainerImage) {
 	for _, img := range images {
-		x.Containers = append(x.Containers, x.sourced(img))
+		x.Containers = append(x.Containers, x.pulledOrBuilt(img))
 	}
 }
 
-// PickImages selects the images named by refs, and their base images. Each ref must match an image
-// for which among returns true. kind describes those images in errors.
+// PickImages selects the images named by refs, and their base images. Only images for which among
+// returns true can be named. kind describes those images in errors, such as "add-on images".
 func (x *Resolver) PickImages(refs []string, kind string, among func(ContainerImage) bool) error {
 	wanted := map[string]bool{}
 	var known []string
@@ -44,7 +44,7 @@ func (x *Resolver) PickImages(refs []string, kind string, among func(ContainerIm
 			known = append(known, ref)
 		}
 		if wanted[ref] || (among(img) && slices.Contains(refs, ref)) {
-			img = x.sourced(img)
+			img = x.pulledOrBuilt(img)
 			wanted[x.Expand(img.From, "", x.K.Version)] = true
 			x.Containers = append(x.Containers, img)
 		}
@@ -58,9 +58,9 @@ func (x *Resolver) PickImages(refs []string, kind string, among func(ContainerIm
 	return nil
 }
 
-// sourced returns upstream's image in place of the catalog's stand-in, unless the image must
-// be built.
-func (x *Resolver) sourced(img ContainerImage) ContainerImage {
+// pulledOrBuilt returns an entry that pulls img from upstream, or img itself if it must be built
+// from source.
+func (x *Resolver) pulledOrBuilt(img ContainerImage) ContainerImage {
 	ref := x.Expand(img.Ref, "", x.K.Version)
 	if channel(x.K.Version) == ciChannel && strings.Contains(img.Ref, "{kubernetes}") {
 		ref = path.Join(ciRegistry, path.Base(ref))

@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// TestServicesAreStartedAgainForEver: by default systemd gives up on a service that ends five
+// TestServicesAlwaysRestart: by default systemd gives up on a service that ends five
 // times in ten seconds, as one does that is killed again and again.
-func TestServicesAreStartedAgainForEver(t *testing.T) {
+func TestServicesAlwaysRestart(t *testing.T) {
 	found := 0
 	err := fs.WalkDir(rootFiles, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || path.Ext(name) != ".service" {

@@ -5,20 +5,20 @@ import (
 	"sync"
 )
 
-// Once returns a function that calls ask and caches its first successful result. Errors are not
+// Once returns a function that calls fetch and caches its first successful result. Errors are not
 // cached.
-func Once[T any](ask func(context.Context) (T, error)) func(context.Context) (T, error) {
+func Once[T any](fetch func(context.Context) (T, error)) func(context.Context) (T, error) {
 	var mu sync.Mutex
-	var answer T
+	var result T
 	known := false
 	return func(ctx context.Context) (T, error) {
 		mu.Lock()
 		defer mu.Unlock()
 		var err error
 		if !known {
-			answer, err = ask(ctx)
+			result, err = fetch(ctx)
 			known = err == nil
 		}
-		return answer, err
+		return result, err
 	}
 }

@@ -103,8 +103,8 @@ type Access struct {
 	Machine string
 	// Host is the hostname or IP address of a remote engine. It is empty for a local engine.
 	Host string
-	// Apart is true if this process cannot reach ports published on the engine's loopback address
-	// and no workaround is known.
+	// Apart is true if this process is in a different network namespace from a local engine, so it
+	// cannot reach ports published on the engine's loopback address.
 	Apart bool
 	// Inside is true if this process runs in the host cluster and can therefore reach Node.Service.
 	Inside bool

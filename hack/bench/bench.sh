@@ -10,7 +10,7 @@ cd "$(dirname "$0")/../.."
 source hack/bench/meters.sh
 rounds=${ROUNDS:-3} shapes=${SHAPES:-1 1+2 3 3+3} idle=${IDLE:-30} out=bin/bench.json
 work=$(mktemp -d) run=bench-$$ clusters=0
-declare -A program=([kluster]=${KLUSTER:-bin/kluster} [before]=${BEFORE:-} [kind]=${KIND:-})
+declare -A binary=([kluster]=${KLUSTER:-bin/kluster} [before]=${BEFORE:-} [kind]=${KIND:-})
 declare -A label=([kluster]=io.kluster.cluster [before]=io.kluster.cluster [kind]=io.x-k8s.kind.cluster)
 
 # finish cleans up, also after an interrupted run.
@@ -47,14 +47,14 @@ create() {
 	local flags=(--name "$name" --kubeconfig "$work/$name" --wait 10m)
 	case $tool in
 	kind) kind_config "$1" "$2" | "$KIND" create cluster "${flags[@]}" --image "$KIND_IMAGE" --config - ;;
-	*) "${program[$tool]}" create "${flags[@]}" --control-planes "$1" --workers "$2" ;;
+	*) "${binary[$tool]}" create "${flags[@]}" --control-planes "$1" --workers "$2" ;;
 	esac && usable
 }
 
 delete() {
 	case $tool in
 	kind) "$KIND" delete cluster --name "$name" --kubeconfig "$work/$name" ;;
-	*) "${program[$tool]}" delete "$name" --kubeconfig "$work/$name" ;;
+	*) "${binary[$tool]}" delete "$name" --kubeconfig "$work/$name" ;;
 	esac
 }
 
@@ -99,13 +99,13 @@ measure() {
 }
 
 [[ -z ${BEFORE:-} ]] || "$BEFORE" build node-image >&2
-image=$("${program[kluster]}" build node-image)
+image=$("${binary[kluster]}" build node-image)
 : >"$out"
 for ((round = 0; round < rounds; round++)); do
 	docker run --rm --name "$run-floor" --interactive --volume /var/lib/etcd --entrypoint bash "$image" -s 3 <hack/bench/floor.sh 2>"$work/log" |
 		jq -c '{tool: "floor", usable: (. / 1000)}' | tee -a "$out" >&2
 	for shape in $shapes; do
-		for tool in kluster before kind; do [[ -z ${program[$tool]} ]] || measure "$shape"; done
+		for tool in kluster before kind; do [[ -z ${binary[$tool]} ]] || measure "$shape"; done
 	done
 done
 jq -rs -f hack/bench/report.jq "$out"

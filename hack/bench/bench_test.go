@@ -30,7 +30,7 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-func TestDocsShowWhatIsRecorded(t *testing.T) {
+func TestDocsShowRecordedResults(t *testing.T) {
 	table, err := jq(t, "", "-rsf", "report.jq", "recorded.json")
 	if err != nil {
 		t.Fatal(table, err)

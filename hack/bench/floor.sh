@@ -3,8 +3,8 @@
 # kubeadm's flags and certificates, from the start of etcd until /readyz succeeds.
 set -euo pipefail
 
-# program NAME prints the path of a control-plane binary in the image.
-program() { find /opt/kluster/store -type f -path "*/usr/local/bin/$1" -print -quit; }
+# binary NAME prints the path of a control-plane binary in the image.
+binary() { find /opt/kluster/store -type f -path "*/usr/local/bin/$1" -print -quit; }
 
 # flags NAME prints the flags in a static pod's manifest.
 flags() { sed -n '/^  - command:/,/^    image:/s/^    - \(--.*\)/\1/p' "/etc/kubernetes/manifests/$1.yaml"; }
@@ -26,8 +26,8 @@ for phase in "certs all" "etcd local" "control-plane apiserver"; do
 	# shellcheck disable=SC2086 # two words each
 	kubeadm init phase $phase --config /tmp/kubeadm.yaml >&2
 done
-mapfile -t etcd < <(program etcd; flags etcd)
-mapfile -t apiserver < <(program kube-apiserver; flags kube-apiserver)
+mapfile -t etcd < <(binary etcd; flags etcd)
+mapfile -t apiserver < <(binary kube-apiserver; flags kube-apiserver)
 cat "${etcd[0]}" "${apiserver[0]}" >/dev/null # warm the page cache
 
 for ((round = 0; round < $1; round++)); do

@@ -40,9 +40,9 @@ run_pods() {
 use() {
 	# shellcheck disable=SC2016 # for the node's shell
 	"$kluster" exec --cluster "$name" control-plane-1 -- sh -c '
-		for program in etcd kube-apiserver kube-controller kube-scheduler kwok; do
-			pid=$(pgrep -ox $program)
-			echo $program $(cut -d" " -f14,15 /proc/$pid/stat) $(ps -o rss= $pid)
+		for component in etcd kube-apiserver kube-controller kube-scheduler kwok; do
+			pid=$(pgrep -ox $component)
+			echo $component $(cut -d" " -f14,15 /proc/$pid/stat) $(ps -o rss= $pid)
 		done' | jq -Rn '[inputs | split(" ") | {(.[0]): (.[1:] | map(tonumber) | {at: now, ticks: (.[0] + .[1]), KiB: .[2]})}] | add'
 }
 

@@ -1,4 +1,5 @@
-// Command testbed fills a test bed from the source build and serves it until it is interrupted:
+// Command testbed serves a local stand-in for upstream's download servers until it is interrupted.
+// The files and images come from the source build:
 //
 //	go run ./hack/testbed [-listen ADDRESS] [-fault KIND:COUNT:REGEXP]... [PART...]
 //

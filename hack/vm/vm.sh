@@ -33,8 +33,8 @@ pack() {
 	rm -r "$vm/tools"
 }
 
-# there USER COMMAND... runs a command in the VM.
-there() {
+# in_vm USER COMMAND... runs a command in the VM.
+in_vm() {
 	ssh -q -i "$vm/key" -p 2222 -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -o ConnectTimeout=60 "$1@127.0.0.1" "${@:2}"
 }
 
@@ -45,21 +45,21 @@ boot() {
 	ICOUNT=$icount hack/vm/run.sh "$vm" "$vm/tools.raw" &
 	machine=$!
 	trap 'kill "$machine" 2>/dev/null || true' EXIT
-	until there root true; do
+	until in_vm root true; do
 		kill -0 "$machine" 2>/dev/null || { echo "error: the VM exited; see $vm/console.log" >&2; exit 1; }
 		sleep 2
 	done
 	echo "vm: boot: $((SECONDS - began)) s"
-	there root 'cat >/usr/local/bin/kluster && chmod 755 /usr/local/bin/kluster' <"$kluster"
-	[[ $1 == pods ]] || there root kluster delete --all # a failed run's cluster would slow down rootless Docker too
+	in_vm root 'cat >/usr/local/bin/kluster && chmod 755 /usr/local/bin/kluster' <"$kluster"
+	[[ $1 == pods ]] || in_vm root kluster delete --all # a failed run's cluster would slow down rootless Docker too
 }
 
 # engine KIND configures and starts Docker.
 engine() {
 	case $1 in
-	userns) there root 'mkdir -p /etc/docker && echo "{\"userns-remap\": \"default\"}" >/etc/docker/daemon.json && systemctl restart docker' ;;
-	rootless) there root bash -s <hack/vm/rootless.sh ;;
-	*) there root '! rm /etc/docker/daemon.json 2>/dev/null || systemctl restart docker' ;;
+	userns) in_vm root 'mkdir -p /etc/docker && echo "{\"userns-remap\": \"default\"}" >/etc/docker/daemon.json && systemctl restart docker' ;;
+	rootless) in_vm root bash -s <hack/vm/rootless.sh ;;
+	*) in_vm root '! rm /etc/docker/daemon.json 2>/dev/null || systemctl restart docker' ;;
 	esac
 }
 
@@ -73,8 +73,8 @@ for kind in "$@"; do
 	boot "$kind"
 	engine "$kind"
 	# Read the whole script first, so that none of its commands can consume the rest from stdin.
-	there "$user" "DOCKER_HOST=$host IMAGE=$image NODES=${NODES:-1}" 'bash -c "$(cat)"' < <(cat hack/vm/lib.sh "hack/vm/$script.sh")
-	there root systemctl poweroff || true
+	in_vm "$user" "DOCKER_HOST=$host IMAGE=$image NODES=${NODES:-1}" 'bash -c "$(cat)"' < <(cat hack/vm/lib.sh "hack/vm/$script.sh")
+	in_vm root systemctl poweroff || true
 	wait "$machine"
 	echo "vm: $kind passed in $((SECONDS - began)) s"
 done

@@ -33,14 +33,24 @@ func OnDemandImages() (map[string]string, error) {
 // ModifiedTag is the tag suffix of a source-built image whose binary differs from upstream's.
 const ModifiedTag = "-kluster"
 
-// OnDemand builds the images from OnDemandImages that refs name in full, using the cache if
-// possible. Some get the ModifiedTag suffix. It returns the same errors as Resolve and Build.
+// OnDemand builds add-on images, using the cache if possible. refs are full references from
+// OnDemandImages. An image that differs from upstream's gets the ModifiedTag suffix. It returns the
+// same errors as Resolve and Build.
 func OnDemand(ctx context.Context, refs []string, opts Options) (*Archive, error) {
 	c, err := nodeimage.LoadCatalog()
 	if err != nil {
 		return nil, err
 	}
-	a, err := onDemand(ctx, refs, opts)
+	a, err := withFallback(nodeimage.Spec{}, opts, func(spec nodeimage.Spec, opts Options) (*Archive, error) {
+		if cached, err := cachedOnDemand(ctx, spec, refs, opts); err != nil || cached != nil {
+			return cached, err
+		}
+		s, err := onDemandSet(ctx, spec, opts, refs...)
+		if err != nil {
+			return nil, err
+		}
+		return s.build(ctx, opts)
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -54,20 +64,6 @@ func OnDemand(ctx context.Context, refs []string, opts Options) (*Archive, error
 	return a, nil
 }
 
-func onDemand(ctx context.Context, refs []string, opts Options) (*Archive, error) {
-	return withFallback(nodeimage.Spec{}, opts, func(spec nodeimage.Spec, opts Options) (*Archive, error) {
-		kept, err := keptOnDemand(ctx, spec, refs, opts)
-		if err != nil || kept != nil {
-			return kept, err
-		}
-		s, err := onDemandSet(ctx, spec, opts, refs...)
-		if err != nil {
-			return nil, err
-		}
-		return s.build(ctx, opts)
-	})
-}
-
 // onDemandSet resolves the named add-on images.
 func onDemandSet(ctx context.Context, spec nodeimage.Spec, opts Options, refs ...string) (imageSet, error) {
 	x, err := nodeimage.Begin(ctx, spec, opts.env)
@@ -77,9 +73,9 @@ func onDemandSet(ctx context.Context, spec nodeimage.Spec, opts Options, refs ..
 	return pick(x, refs, "add-on images", func(img nodeimage.ContainerImage) bool { return img.OnDemand })
 }
 
-// keptOnDemand returns add-on images from their cache directories, one per image. It returns nil if
-// any is missing.
-func keptOnDemand(ctx context.Context, spec nodeimage.Spec, refs []string, opts Options) (*Archive, error) {
+// cachedOnDemand returns add-on images from their cache directories, one per image. It returns nil
+// if any is missing.
+func cachedOnDemand(ctx context.Context, spec nodeimage.Spec, refs []string, opts Options) (*Archive, error) {
 	var all []*Archive
 	for _, ref := range refs {
 		s, err := onDemandSet(ctx, spec, opts, ref)
@@ -92,11 +88,10 @@ func keptOnDemand(ctx context.Context, spec nodeimage.Spec, refs []string, opts 
 		}
 		all = append(all, a)
 	}
-	return joined(all)
+	return mergeArchives(all)
 }
 
-// joined merges several archives into one.
-func joined(all []*Archive) (*Archive, error) {
+func mergeArchives(all []*Archive) (*Archive, error) {
 	out := &Archive{}
 	index := v1.IndexManifest{SchemaVersion: 2, MediaType: types.OCIImageIndex}
 	for _, a := range all {
@@ -112,9 +107,8 @@ func joined(all []*Archive) (*Archive, error) {
 	return out, nil
 }
 
-// KeepAddons caches everything that add-ons need besides a node image: the images from
-// OnDemandImages that refs name in full, and module files. It returns the same errors as Resolve
-// and Build.
+// KeepAddons caches everything that add-ons need besides a node image: images and module files.
+// refs are full references from OnDemandImages. It returns the same errors as Resolve and Build.
 func KeepAddons(ctx context.Context, refs []string, files []ModuleFile, opts Options) ([]Kept, error) {
 	var out []Kept
 	for _, ref := range refs {
@@ -130,7 +124,7 @@ func KeepAddons(ctx context.Context, refs []string, files []ModuleFile, opts Opt
 		}
 		out = append(out, kept)
 	}
-	dirs, err := moduleFolders(ctx, files, opts)
+	dirs, err := moduleFileDirs(ctx, files, opts)
 	for _, dir := range dirs {
 		out = append(out, keptIn(dir))
 	}

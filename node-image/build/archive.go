@@ -28,23 +28,20 @@ type Archive struct {
 // MakeArchive builds the conformance images named by refs (see ConformanceImages) for spec's
 // version, using the cache if possible. It returns the same errors as Resolve and Build.
 func MakeArchive(ctx context.Context, spec nodeimage.Spec, refs []string, opts Options) (*Archive, error) {
-	return withFallback(spec, opts, func(spec nodeimage.Spec, opts Options) (*Archive, error) { return makeArchive(ctx, spec, refs, opts) })
-}
-
-func makeArchive(ctx context.Context, spec nodeimage.Spec, refs []string, opts Options) (*Archive, error) {
-	all, err := conformanceSet(ctx, spec, nil, opts)
-	if err != nil {
-		return nil, err
-	}
-	kept, err := all.kept(ctx, refs, opts)
-	if err != nil || kept != nil {
-		return kept, err
-	}
-	s, err := conformanceSet(ctx, spec, refs, opts)
-	if err != nil {
-		return nil, err
-	}
-	return s.build(ctx, opts)
+	return withFallback(spec, opts, func(spec nodeimage.Spec, opts Options) (*Archive, error) {
+		all, err := conformanceSet(ctx, spec, nil, opts)
+		if err != nil {
+			return nil, err
+		}
+		if cached, err := all.kept(ctx, refs, opts); err != nil || cached != nil {
+			return cached, err
+		}
+		s, err := conformanceSet(ctx, spec, refs, opts)
+		if err != nil {
+			return nil, err
+		}
+		return s.build(ctx, opts)
+	})
 }
 
 // Preloaded returns the container images that are preloaded into spec's node image. It returns the
@@ -69,12 +66,12 @@ func PreloadedAs(ctx context.Context, spec nodeimage.Spec, refs []string, opts O
 		if x.K.Like != "" {
 			r = r.WithImages(refs)
 		}
-		return wholeSet(r).build(ctx, opts)
+		return allImages(r).build(ctx, opts)
 	})
 }
 
-// wholeSet returns the set of all images in a recipe.
-func wholeSet(r *nodeimage.Recipe) imageSet {
+// allImages returns the set of all images in a recipe.
+func allImages(r *nodeimage.Recipe) imageSet {
 	s := imageSet{recipe: r}
 	for _, img := range r.Images {
 		s.refs = append(s.refs, img.Ref)
@@ -107,7 +104,7 @@ func (s imageSet) build(ctx context.Context, opts Options) (*Archive, error) {
 // Images returns the images in the archive.
 func (a *Archive) Images() []nodespec.ImageRecord { return a.records }
 
-// Rename renames the image that has the same short name as ref to ref, if the archive has one.
+// Rename sets the reference of the image whose short name matches ref's, if the archive has one.
 func (a *Archive) Rename(ref string) error {
 	index, err := v1.ParseIndexManifest(bytes.NewReader(a.layout.index))
 	if err != nil {

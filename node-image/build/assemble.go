@@ -29,28 +29,32 @@ func (b *builder) assemble(ctx context.Context, p *parts) (v1.Image, nodespec.Ma
 	}
 	s := newStack()
 	s.add(p.roots[nodeRoot].layer, "")
-	if err := b.addPrograms(ctx, p, s, nodeimage.RuntimeLayers); err != nil {
+	if err := b.addBinaries(ctx, p, s, nodeimage.RuntimeLayers); err != nil {
 		return nil, none, err
 	}
 	if err := b.addStores(ctx, p, s, images); err != nil {
 		return nil, none, err
 	}
-	if err := b.addPrograms(ctx, p, s, slices.Concat(nodeimage.HelperLayers, nodeimage.ProgramLayers)); err != nil {
+	if err := b.addBinaries(ctx, p, s, slices.Concat(nodeimage.HelperLayers, nodeimage.ProgramLayers)); err != nil {
 		return nil, none, err
 	}
-	files, err := b.rootfsLayer(ctx)
+	files, err := b.layer(ctx, "layer-rootfs", []string{b.r.RootFS}, writeRootEntries)
 	if err != nil {
 		return nil, none, err
 	}
 	s.add(files, "")
-	if err := b.addPrograms(ctx, p, s, []string{nodeimage.NodeLayer}); err != nil {
+	if err := b.addBinaries(ctx, p, s, []string{nodeimage.NodeLayer}); err != nil {
 		return nil, none, err
 	}
 	manifest, err := b.manifest(ctx, p, images)
 	if err != nil {
 		return nil, none, err
 	}
-	licenses, err := b.noticesLayer(ctx, manifest)
+	text, err := notices(manifest)
+	if err != nil {
+		return nil, none, err
+	}
+	licenses, err := b.layer(ctx, "layer-notices", text, func(w *layerWriter) { w.text("usr/share/doc/kluster/THIRD_PARTY_NOTICES", 0o644, text) })
 	if err != nil {
 		return nil, none, err
 	}
@@ -69,7 +73,7 @@ func (b *builder) addStores(ctx context.Context, p *parts, s *stack, images []cl
 		}
 		own := newStack()
 		own.add(p.roots[nodeRoot].layer, "")
-		if err := b.addPrograms(ctx, p, own, b.r.LayersOf(name)); err != nil {
+		if err := b.addBinaries(ctx, p, own, b.r.LayersOf(name)); err != nil {
 			return err
 		}
 		under, err := plainImage(own.layers...)
@@ -85,8 +89,8 @@ func (b *builder) addStores(ctx context.Context, p *parts, s *stack, images []cl
 	return nil
 }
 
-// addPrograms adds one layer per name, with the components that belong in it.
-func (b *builder) addPrograms(ctx context.Context, p *parts, s *stack, names []string) error {
+// addBinaries adds one layer per name, with the components that belong in it.
+func (b *builder) addBinaries(ctx context.Context, p *parts, s *stack, names []string) error {
 	for _, name := range names {
 		var files []placedFile
 		own := ""
@@ -94,7 +98,7 @@ func (b *builder) addPrograms(ctx context.Context, p *parts, s *stack, names []s
 			if prog.Layer != name {
 				continue
 			}
-			from, digest, err := b.program(ctx, p, prog.Name)
+			from, digest, err := b.binary(ctx, p, prog.Name)
 			if err != nil {
 				return err
 			}
@@ -106,7 +110,7 @@ func (b *builder) addPrograms(ctx context.Context, p *parts, s *stack, names []s
 		if len(files) == 0 {
 			continue // the layer is not part of this image
 		}
-		layer, err := b.programLayer(ctx, name, files)
+		layer, err := b.layer(ctx, "layer-"+name, files, func(w *layerWriter) { writeBinaries(w, files) })
 		if err != nil {
 			return err
 		}
@@ -122,7 +126,7 @@ func (b *builder) manifest(ctx context.Context, p *parts, images []clusterImage)
 		if prog.Kind == nodeimage.KindDebian {
 			continue // addPackages records its package
 		}
-		_, digest, err := b.program(ctx, p, prog.Name)
+		_, digest, err := b.binary(ctx, p, prog.Name)
 		if err != nil {
 			return m, err
 		}
@@ -195,35 +199,12 @@ func (b *builder) finish(s *stack, m nodespec.Manifest) (v1.Image, error) {
 	})
 }
 
-func (b *builder) rootfsLayer(ctx context.Context) (*fileLayer, error) {
-	dir, err := b.step(ctx, "layer-rootfs", []string{b.r.RootFS}, func(dir string) error {
-		return writeLayer(dir, func(w *layerWriter) { writeEntries(w, nodeimage.RootEntries()) })
-	})
-	if err != nil {
-		return nil, err
-	}
-	return openLayer(dir)
-}
-
-func (b *builder) noticesLayer(ctx context.Context, m nodespec.Manifest) (*fileLayer, error) {
-	text, err := notices(m)
-	if err != nil {
-		return nil, err
-	}
-	dir, err := b.step(ctx, "layer-notices", text, func(dir string) error {
-		return writeLayer(dir, func(w *layerWriter) { w.text("usr/share/doc/kluster/THIRD_PARTY_NOTICES", 0o644, text) })
-	})
-	if err != nil {
-		return nil, err
-	}
-	return openLayer(dir)
-}
-
-func writeEntries(w *layerWriter, entries []nodeimage.RootEntry) {
+// writeRootEntries writes the directories, files and symlinks that kluster adds to a node.
+func writeRootEntries(w *layerWriter) {
 	for _, d := range nodeimage.AllDirs() {
 		w.dir(d, 0o755)
 	}
-	for _, e := range entries {
+	for _, e := range nodeimage.RootEntries() {
 		if e.Link != "" {
 			w.link(e.Name, e.Link)
 		} else {

@@ -57,7 +57,7 @@ type builder struct {
 	opts      Options
 	cache     *cache.Store
 	jobs      *semaphore.Weighted // limits concurrent steps
-	clock     *clock
+	stepTimer *stepTimer
 	transfers *transfers
 	carried   map[string][]string // names of embedded binaries, by graph
 	// noToolchain is the error from looking for Go. It is reported only after a download succeeds,
@@ -85,7 +85,7 @@ func Build(ctx context.Context, r *nodeimage.Recipe, opts Options) (v1.Image, no
 	if err != nil {
 		return nil, nodespec.Manifest{}, err
 	}
-	if err := b.askKubeadm(ctx); err != nil {
+	if err := b.applyKubeadmImages(ctx); err != nil {
 		return nil, nodespec.Manifest{}, err
 	}
 	p, err := b.parts(ctx)
@@ -105,8 +105,8 @@ func newBuilder(ctx context.Context, r *nodeimage.Recipe, opts Options) (*builde
 	}
 	opts.Reporter = cmp.Or(opts.Reporter, status.Reporter(status.Discard))
 	b := &builder{opts: opts, cache: c, jobs: semaphore.NewWeighted(int64(runtime.NumCPU())), transfers: &transfers{to: opts.Reporter}}
-	b.r, b.carried = withoutCarried(r, opts.carriedFiles())
-	b.clock = newClock(c, opts.Progress, estimatesOf(b.r))
+	b.r, b.carried = withoutEmbedded(r, opts.embeddedFiles())
+	b.stepTimer = newStepTimer(c, opts.Progress, estimatesOf(b.r))
 	if b.noToolchain = findToolchain(ctx, b.r); len(r.Downloads()) == 0 {
 		return b, b.noToolchain
 	}
@@ -115,37 +115,27 @@ func newBuilder(ctx context.Context, r *nodeimage.Recipe, opts Options) (*builde
 
 // parts holds the build outputs that layers are assembled from.
 type parts struct {
-	outputs map[string]string // output directories, by graph name or singly key
+	outputs map[string]string // output directories, by graph name or binaryKey
 	roots   map[string]root
 	pulled  map[string]clusterImage // by reference
 
 	mu sync.Mutex
 }
 
-// singly returns the parts.outputs key of a separately built binary. The prefix avoids a collision
-// with a graph of the same name.
-func singly(prog *nodeimage.Program) string { return "program " + prog.Name }
+// binaryKey returns the parts.outputs key of a separately built binary. The prefix avoids a
+// collision with a graph of the same name.
+func binaryKey(prog *nodeimage.Program) string { return "binary " + prog.Name }
 
-func (p *parts) setOutput(name, dir string) {
+// setPart sets an entry in one of p's maps while holding p.mu.
+func setPart[T any](p *parts, m map[string]T, key string, value T) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.outputs[name] = dir
-}
-
-func (p *parts) setRoot(name string, r root) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.roots[name] = r
-}
-
-func (p *parts) setPulled(img clusterImage) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.pulled[img.spec.Ref] = img
+	m[key] = value
 }
 
 // parts downloads and builds the contents of all layers. Compilation waits for all downloads,
-// because a missing one changes what is compiled. Roots start after the first successful download.
+// because a missing one changes what is compiled. Root file systems are built once the first
+// download succeeds.
 func (b *builder) parts(ctx context.Context) (*parts, error) {
 	p := &parts{outputs: map[string]string{}, roots: map[string]root{}, pulled: map[string]clusterImage{}}
 	g, ctx := errgroup.WithContext(ctx)
@@ -166,27 +156,29 @@ func (b *builder) parts(ctx context.Context) (*parts, error) {
 		b.announceGraphs()
 		close(fetched)
 		startRoots()
-		if err := b.unpackCarried(ctx, p); err != nil {
+		if err := b.unpackEmbedded(ctx, p); err != nil {
 			return err
 		}
-		return b.makeGraphs(ctx, p)
+		// Compiling is the slowest part of a build, so it does not share the job limit with other
+		// steps, which often wait for the network.
+		compiler := *b
+		compiler.jobs = semaphore.NewWeighted(1)
+		return compiler.compileGraphs(ctx, p, nil)
 	})
 	return p, g.Wait()
 }
 
-// makeGraphs builds the graphs sequentially, because each uses all CPUs and reuses packages
-// compiled by earlier ones. Compiling is the slowest part of a build, so it does not share the job
-// limit with other steps, which often wait for the network.
-func (b *builder) makeGraphs(ctx context.Context, p *parts) error {
-	compiler := *b
-	compiler.jobs = semaphore.NewWeighted(1)
+// compileGraphs compiles the graphs that need cgo in the builder image or, if builder is nil, the
+// other graphs on the host. It works sequentially, because each build uses all CPUs and reuses
+// packages compiled by earlier ones.
+func (b *builder) compileGraphs(ctx context.Context, p *parts, builder v1.Image) error {
 	for i := range b.r.Graphs {
-		if graph := &b.r.Graphs[i]; !graph.CGO && len(graph.Packages) > 0 {
-			dir, err := compiler.goBuild(ctx, graph, nil)
+		if graph := &b.r.Graphs[i]; graph.CGO == (builder != nil) && len(graph.Packages) > 0 {
+			dir, err := b.goBuild(ctx, graph, builder)
 			if err != nil {
 				return err
 			}
-			p.setOutput(graph.Name, dir)
+			setPart(p, p.outputs, graph.Name, dir)
 		}
 	}
 	return nil
@@ -199,7 +191,7 @@ func (b *builder) makeRoot(ctx context.Context, p *parts, r nodeimage.Root, fetc
 	if err != nil {
 		return err
 	}
-	p.setRoot(r.Name, made)
+	setPart(p, p.roots, r.Name, made)
 	if r.Name != nodeimage.BuilderRoot {
 		return nil
 	}

@@ -256,7 +256,7 @@ func TestBuildFailures(t *testing.T) {
 	}
 }
 
-func TestBuildOnAnUnfitHost(t *testing.T) {
+func TestBuildOnUnsupportedHost(t *testing.T) {
 	for name, change := range map[string]func(*nodeimage.Env){
 		"no mmdebstrap": func(e *nodeimage.Env) { e.Mmdebstrap = "/nowhere/mmdebstrap" },
 		"no uidmap": func(e *nodeimage.Env) {
@@ -336,9 +336,9 @@ func layerFiles(t *testing.T, img v1.Image, diffID string) []string {
 	}
 }
 
-// TestFoldersOfOneLayer: what the label says one layer makes up is in that
+// TestSingleLayerDirectories: what the label says one layer makes up is in that
 // layer, and in no other.
-func TestFoldersOfOneLayer(t *testing.T) {
+func TestSingleLayerDirectories(t *testing.T) {
 	m := newMachine(t)
 	img, _, _, _ := m.build(m.spec(), t.TempDir())
 	config, err := img.ConfigFile()
@@ -366,14 +366,14 @@ func TestFoldersOfOneLayer(t *testing.T) {
 		},
 	}
 	got := map[string][]string{}
-	for folder, diffID := range label {
-		got[folder] = layerFiles(t, img, diffID)
+	for dir, diffID := range label {
+		got[dir] = layerFiles(t, img, diffID)
 		for _, other := range diffIDs(t, img) {
 			if other == diffID {
 				continue
 			}
 			for _, name := range layerFiles(t, img, other) {
-				if strings.HasPrefix("/"+name, folder+"/") {
+				if strings.HasPrefix("/"+name, dir+"/") {
 					t.Errorf("%s is in layer %s too", name, other)
 				}
 			}

@@ -2,6 +2,7 @@ package build
 
 import (
 	"archive/tar"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,14 +28,8 @@ func (b *builder) inSandbox(ctx context.Context, p *parts, builder root) error {
 	if err != nil {
 		return err
 	}
-	for i := range b.r.Graphs {
-		if g := &b.r.Graphs[i]; g.CGO && len(g.Packages) > 0 {
-			dir, err := b.goBuild(ctx, g, image)
-			if err != nil {
-				return err
-			}
-			p.setOutput(g.Name, dir)
-		}
+	if err := b.compileGraphs(ctx, p, image); err != nil {
+		return err
 	}
 	for i := range b.r.Programs {
 		if prog := &b.r.Programs[i]; prog.Kind == nodeimage.KindC {
@@ -42,7 +37,7 @@ func (b *builder) inSandbox(ctx context.Context, p *parts, builder root) error {
 			if err != nil {
 				return err
 			}
-			p.setOutput(singly(prog), dir)
+			setPart(p, p.outputs, binaryKey(prog), dir)
 		}
 	}
 	return nil
@@ -77,7 +72,7 @@ func (b *builder) sandboxBuild(ctx context.Context, g *nodeimage.GraphInput, ima
 	if err := b.goRun(ctx, work, nil, "mod", "download"); err != nil {
 		return err
 	}
-	dirs, err := b.goFolders(ctx)
+	dirs, err := b.goDirs(ctx)
 	if err != nil {
 		return err
 	}
@@ -172,13 +167,20 @@ func cFiles(file string) string {
 
 // compileInSandbox runs a command in the builder container and copies the files in /out to dir.
 func (b *builder) compileInSandbox(ctx context.Context, dir string, run SandboxRun) error {
-	return b.sandboxRun(ctx, run, "/out", func(r io.Reader) error { return unpackFiles(r, dir) })
+	return b.sandboxRun(ctx, run, "/out", func(r io.Reader) error {
+		return eachMember(r, func(h *tar.Header, r io.Reader) error {
+			if h.Typeflag != tar.TypeReg {
+				return nil
+			}
+			return writeFile(filepath.Join(dir, path.Base(h.Name)), r)
+		})
+	})
 }
 
 // sandboxRun runs a command in the sandbox and passes the contents of path to take as a tar stream.
 func (b *builder) sandboxRun(ctx context.Context, run SandboxRun, path string, take func(io.Reader) error) error {
 	if b.opts.Sandbox == nil {
-		return errors.New("no build sandbox is configured")
+		return errNoSandbox
 	}
 	r, w := io.Pipe()
 	run.Outputs = map[string]io.Writer{path: w}
@@ -190,20 +192,7 @@ func (b *builder) sandboxRun(ctx context.Context, run SandboxRun, path string, t
 	}()
 	err := b.opts.Sandbox.Run(ctx, run)
 	w.CloseWithError(err)
-	if takeErr := <-taken; err == nil {
-		err = takeErr
-	}
-	return err
-}
-
-// unpackFiles extracts the regular files of a tar stream directly into dir, flattening their paths.
-func unpackFiles(r io.Reader, dir string) error {
-	return eachMember(r, func(h *tar.Header, r io.Reader) error {
-		if h.Typeflag != tar.TypeReg {
-			return nil
-		}
-		return writeFile(filepath.Join(dir, path.Base(h.Name)), r)
-	})
+	return cmp.Or(err, <-taken)
 }
 
 func writeFile(name string, r io.Reader) (err error) {

@@ -10,19 +10,19 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// manyPackages is the number of uncompiled packages at which building the patched compiler pays
-// off. Building it takes as long as compiling 100 Kubernetes packages.
+// manyPackages is the number of uncompiled packages above which it is faster to build the patched
+// compiler (see package quickgo) first. That takes as long as compiling 100 Kubernetes packages.
 const manyPackages = 500
 
-// quickerTools returns the go flags that select the patched compiler. It returns nil if that
-// compiler would not pay off or cannot be built; the stock compiler is slower but equivalent.
-func (b *builder) quickerTools(ctx context.Context, packages int) []string {
+// patchedCompilerFlags returns the go flags that select the patched compiler. It returns nil if
+// that compiler would not pay off or cannot be built; the stock compiler is slower but equivalent.
+func (b *builder) patchedCompilerFlags(ctx context.Context, packages int) []string {
 	if packages < manyPackages || quickgo.Disabled() || !b.r.Env.HugePages() {
 		return nil
 	}
 	// This is not a separate step, because it runs within the graph's step.
 	dir, err := b.cache.Get(ctx, quickgo.Output(b.r.Toolchain), func(dir string) error {
-		dirs, err := b.goFolders(ctx)
+		dirs, err := b.goDirs(ctx)
 		if err != nil {
 			return err
 		}
@@ -54,7 +54,7 @@ func (b *builder) toCompile(ctx context.Context, g *nodeimage.GraphInput, work s
 type packageLog struct {
 	nodeimage.Tail
 	missing, done int
-	tell          func(done float64)
+	progress      func(done float64)
 	rest          []byte // incomplete last line
 }
 
@@ -67,7 +67,7 @@ func (l *packageLog) Write(p []byte) (int, error) {
 			continue
 		}
 		if l.done++; l.missing > 0 {
-			l.tell(float64(l.done) / float64(l.missing))
+			l.progress(float64(l.done) / float64(l.missing))
 		}
 	}
 	return len(p), nil

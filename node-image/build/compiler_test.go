@@ -12,7 +12,7 @@ import (
 
 func TestPackagesAreCounted(t *testing.T) {
 	var told []float64
-	l := &packageLog{missing: 4, tell: func(done float64) { told = append(told, done) }}
+	l := &packageLog{missing: 4, progress: func(done float64) { told = append(told, done) }}
 	for _, text := range []string{"k8s.io/a", "pi\ngolang.org/x/sys\nx.go:1:2: un", "defined: y\nk8s.io/b\n", "exit"} {
 		if _, err := l.Write([]byte(text)); err != nil {
 			t.Fatal(err)
@@ -31,13 +31,13 @@ func TestDownloadedCompilerIsNotPatched(t *testing.T) {
 	m.env.HugePages = func() bool { return true }
 	b := m.builder(Options{})
 	m.write("modules/"+b.r.Toolchain+"/"+quickgo.RuntimeFile, quickgo.Mapped)
-	if got := b.quickerTools(t.Context(), manyPackages); got != nil || m.calls("go", "build") > 0 {
+	if got := b.patchedCompilerFlags(t.Context(), manyPackages); got != nil || m.calls("go", "build") > 0 {
 		t.Errorf("the compiler was rebuilt: %q", got)
 	}
 }
 
-// TestQuickerCompiler is about when the compiler is compiled once more: only where it pays.
-func TestQuickerCompiler(t *testing.T) {
+// TestPatchedCompiler is about when the compiler is compiled once more: only where it pays.
+func TestPatchedCompiler(t *testing.T) {
 	for name, c := range map[string]struct {
 		packages  int
 		hugePages bool
@@ -57,7 +57,7 @@ func TestQuickerCompiler(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := b.quickerTools(t.Context(), c.packages)
+		got := b.patchedCompilerFlags(t.Context(), c.packages)
 		if (len(got) > 0) != c.want {
 			t.Errorf("%s: %q", name, got)
 		}

@@ -25,26 +25,23 @@ type CRIImage struct {
 // MakeCRIImages builds the container images for cri-tools' specs, using the cache if possible. They
 // are the same for every Kubernetes version. It returns the same errors as Resolve and Build.
 func MakeCRIImages(ctx context.Context, opts Options) (*CRIImages, error) {
-	return withFallback(nodeimage.Spec{}, opts, func(spec nodeimage.Spec, opts Options) (*CRIImages, error) { return makeCRIImages(ctx, spec, opts) })
-}
-
-func makeCRIImages(ctx context.Context, spec nodeimage.Spec, opts Options) (*CRIImages, error) {
-	x, err := nodeimage.Begin(ctx, spec, opts.env)
-	if err != nil {
-		return nil, err
-	}
-	x.Pick(x.C.CRI.Images...)
-	r, err := x.ContainersOnly()
-	if err != nil {
-		return nil, err
-	}
-	s := wholeSet(r)
-	out := &CRIImages{Registries: x.C.CRI.Registries}
-	if out.Archive, err = s.build(ctx, opts); err != nil {
-		return nil, err
-	}
-	for i, made := range out.Images() { // same order as the recipe
-		out.Placed = append(out.Placed, CRIImage{Ref: made.Ref, StandIn: s.recipe.Images[i].StandIn, Digest: made.Digest})
-	}
-	return out, nil
+	return withFallback(nodeimage.Spec{}, opts, func(spec nodeimage.Spec, opts Options) (*CRIImages, error) {
+		x, err := nodeimage.Begin(ctx, spec, opts.env)
+		if err != nil {
+			return nil, err
+		}
+		x.Pick(x.C.CRI.Images...)
+		r, err := x.ContainersOnly()
+		if err != nil {
+			return nil, err
+		}
+		out := &CRIImages{Registries: x.C.CRI.Registries}
+		if out.Archive, err = allImages(r).build(ctx, opts); err != nil {
+			return nil, err
+		}
+		for i, built := range out.Images() { // same order as the recipe
+			out.Placed = append(out.Placed, CRIImage{Ref: built.Ref, StandIn: r.Images[i].StandIn, Digest: built.Digest})
+		}
+		return out, nil
+	})
 }

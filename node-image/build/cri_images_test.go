@@ -91,9 +91,9 @@ func TestCRIImagesHaveTheNamesThatCritestAsksFor(t *testing.T) {
 	}
 }
 
-// TestOnlySameCRIImagesAreOne: specs count the tags of an image and remove images by
+// TestOnlyIdenticalCRIImagesShareADigest: specs count the tags of an image and remove images by
 // their digests, so that no other may have the same, and no image of a node.
-func TestOnlySameCRIImagesAreOne(t *testing.T) {
+func TestOnlyIdenticalCRIImagesShareADigest(t *testing.T) {
 	m := newMachine(t)
 	names := map[string][]string{}
 	for _, img := range m.criImages().Placed {
@@ -169,7 +169,7 @@ func TestCRIShell(t *testing.T) {
 	}
 }
 
-func TestHardLinkOfNothing(t *testing.T) {
+func TestHardLinkWithoutTarget(t *testing.T) {
 	err := writeLayer(t.TempDir(), func(w *layerWriter) { w.hardLink("/bin/sh", "bin/busybox") })
 	if err == nil || !strings.Contains(err.Error(), "bin/busybox is not in this layer") {
 		t.Errorf("err = %v", err)

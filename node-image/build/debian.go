@@ -2,7 +2,6 @@ package build
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
@@ -19,7 +18,6 @@ const debianArchive = "the Debian archive"
 type root struct {
 	layer    *fileLayer
 	packages []nodespec.PackageRecord
-	dir      string
 }
 
 // nodeRoot is the root file system of a node.
@@ -46,8 +44,15 @@ func (b *builder) debianRoot(ctx context.Context, r nodeimage.Root) (root, error
 	if err != nil {
 		return root{}, err
 	}
-	return openRoot(dir)
+	var built root
+	if built.layer, err = openLayer(dir); err == nil {
+		err = readJSON(filepath.Join(dir, packagesFile), &built.packages)
+	}
+	return built, err
 }
+
+// packagesFile lists a root's packages. It is stored next to the layer.
+const packagesFile = "packages.json"
 
 // install writes a root file system as a tar archive. It runs apt in a container or, if the Debian
 // image is not available, mmdebstrap on the host.
@@ -60,19 +65,6 @@ func (b *builder) install(ctx context.Context, r nodeimage.Root, packages []stri
 		err = nil // the user disabled downloads, so there is nothing to explain
 	}
 	return explainFallback(err, b.mmdebstrap(ctx, r, packages, out))
-}
-
-func openRoot(dir string) (root, error) {
-	layer, err := openLayer(dir)
-	if err != nil {
-		return root{}, err
-	}
-	out := root{layer: layer, dir: dir}
-	data, err := os.ReadFile(filepath.Join(dir, "packages.json"))
-	if err != nil {
-		return out, err
-	}
-	return out, json.Unmarshal(data, &out.packages)
 }
 
 func (b *builder) packagesOf(r nodeimage.Root) []string {

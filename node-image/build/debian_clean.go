@@ -14,7 +14,6 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
@@ -55,7 +54,7 @@ func cleanRoot(ctx context.Context, raw, dir, without string) error {
 	if len(packages) == 0 {
 		return fmt.Errorf("no package metadata found in %s", filepath.Base(raw))
 	}
-	return os.WriteFile(filepath.Join(dir, "packages.json"), encode.JSON(packages), 0o644)
+	return writeJSON(filepath.Join(dir, packagesFile), packages)
 }
 
 // copyCleaned copies one entry unless it is excluded, and returns any package records in its

@@ -26,12 +26,13 @@ var aptScript string
 
 const debianHost = "https://deb.debian.org/"
 
-// pockets are the suites of a Debian release. All but the first disappear at its end of life.
+// pockets are the apt suites of a Debian release: the release itself, updates and security. The
+// last two disappear at its end of life.
 var pockets = []struct{ archive, suffix string }{{"debian", ""}, {"debian", "-updates"}, {"debian-security", "-security"}}
 
-// installInEngine writes a root as a tar archive, by running apt in a container of Debian's
-// image. The container has no network: kluster downloads the packages, so that they get the
-// same proxy, CAs, retries and cache as every other download.
+// installInEngine writes a root file system as a tar archive, by running apt in a Debian container.
+// The container has no network: kluster downloads the packages itself, with the same proxy, CAs,
+// retries and cache as every other download.
 func (b *builder) installInEngine(ctx context.Context, r nodeimage.Root, packages []string, out string) error {
 	base, err := b.pull(ctx, b.r.Base)
 	if err != nil {

@@ -270,13 +270,13 @@ func TestModuleFilesAreDownloadedAndVerified(t *testing.T) {
 	n.add(url, good)
 	dir, err := b.moduleFiles(t.Context(), g, "", "deploy/*.yaml")
 	n.must(err)
-	if texts, err := readFolder(dir); err != nil || len(texts) != 1 || string(texts[0]) != "a" {
+	if texts, err := readFiles(dir); err != nil || len(texts) != 1 || string(texts[0]) != "a" {
 		t.Errorf("got %q, %v", texts, err)
 	}
 }
 
-// TestEverythingOfUpstreamsIsADownload checks that a release of kluster compiles nothing.
-func TestEverythingOfUpstreamsIsADownload(t *testing.T) {
+// TestEveryUpstreamComponentIsDownloadable checks that a release of kluster compiles nothing.
+func TestEveryUpstreamComponentIsDownloadable(t *testing.T) {
 	c, err := nodeimage.LoadCatalog()
 	if err != nil {
 		t.Fatal(err)

@@ -2,35 +2,32 @@ package build
 
 import (
 	"archive/tar"
-	"errors"
+	"cmp"
 	"fmt"
 	"io"
-	"os"
+	"io/fs"
 	"path"
+
+	"github.com/kluster-project/kluster/internal/base/tarstream"
 )
 
 // readMember returns the content and mode of a file in a tar archive, following relative symlinks.
-func readMember(archive, name string) ([]byte, int64, error) {
-	f, err := os.Open(archive)
-	if err != nil {
-		return nil, 0, err
+func readMember(archive, name string) (data []byte, mode int64, err error) {
+	found := false
+	err = tarstream.EachInFile(archive, func(h *tar.Header, r io.Reader) (err error) {
+		switch found = h.Name == name; {
+		case !found:
+			return nil
+		case h.Typeflag == tar.TypeSymlink && !path.IsAbs(h.Linkname):
+			data, mode, err = readMember(archive, path.Join(path.Dir(name), h.Linkname))
+		default:
+			mode = h.Mode
+			data, err = io.ReadAll(r)
+		}
+		return cmp.Or(err, fs.SkipAll)
+	})
+	if err == nil && !found {
+		err = fmt.Errorf("archive %s does not contain %s", archive, name)
 	}
-	defer f.Close()
-	tr := tar.NewReader(f)
-	for {
-		h, err := tr.Next()
-		if errors.Is(err, io.EOF) {
-			return nil, 0, fmt.Errorf("archive %s does not contain %s", archive, name)
-		}
-		if err != nil {
-			return nil, 0, fmt.Errorf("%s: %w", archive, err)
-		}
-		if h.Name == name && h.Typeflag == tar.TypeSymlink && !path.IsAbs(h.Linkname) {
-			return readMember(archive, path.Join(path.Dir(name), h.Linkname))
-		}
-		if h.Name == name {
-			data, err := io.ReadAll(tr)
-			return data, h.Mode, err
-		}
-	}
+	return data, mode, err
 }

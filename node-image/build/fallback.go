@@ -23,15 +23,15 @@ import (
 type missingError struct {
 	refs  []string // URLs and image references
 	cause error    // error of the first ref
-	// cutOff is set when upstream could not be reached at all.
-	cutOff bool
+	// unreachable is set when upstream could not be reached at all.
+	unreachable bool
 }
 
 func (e *missingError) Error() string { return e.cause.Error() }
 func (e *missingError) Unwrap() error { return e.cause }
 
-// withFallback calls try until it no longer fails on a missing download, each time with a spec
-// that builds the missing ones from source. Only nodeimage.SourceAuto falls back.
+// withFallback calls try until it no longer fails on a missing download. Each retry gets a spec
+// that builds the missing files from source. Only nodeimage.SourceAuto falls back.
 func withFallback[T any](spec nodeimage.Spec, opts Options, try func(nodeimage.Spec, Options) (T, error)) (T, error) {
 	spec = opts.complete(spec)
 	for {
@@ -45,15 +45,15 @@ func withFallback[T any](spec nodeimage.Spec, opts Options, try func(nodeimage.S
 		if spec.Source != nodeimage.SourceAuto || len(spec.Unavailable) == known {
 			return out, err
 		}
-		if missing.cutOff {
+		if missing.unreachable {
 			spec.Source, spec.Unavailable = nodeimage.SourceModules, nil
 		}
 		opts.missing = cmp.Or(opts.missing, missing.cause)
 	}
 }
 
-// explainFallback prefixes err, the reason that a source build is impossible, with the failed
-// download that made it necessary.
+// explainFallback combines the error of a source build with missing, the download error that made
+// the source build necessary.
 func explainFallback(missing, err error) error {
 	var refused interface{ ExitCode() int }
 	if missing == nil || !errors.As(err, &refused) || errors.Is(err, download.ErrUnavailable) {
@@ -107,7 +107,7 @@ func (b *builder) fetch(ctx context.Context, p *parts, reached func()) (err erro
 		if prog := &b.r.Programs[i]; prog.Kind == nodeimage.KindRelease {
 			get(prog.URL, func() error {
 				dir, err := b.published(ctx, prog)
-				p.setOutput(singly(prog), dir)
+				setPart(p, p.outputs, binaryKey(prog), dir)
 				return err
 			})
 		}
@@ -116,7 +116,7 @@ func (b *builder) fetch(ctx context.Context, p *parts, reached func()) (err erro
 		if spec.Upstream != "" {
 			get(spec.Upstream, func() error {
 				img, err := b.pull(ctx, spec)
-				p.setPulled(img)
+				setPart(p, p.pulled, spec.Ref, img)
 				return err
 			})
 		}
@@ -128,13 +128,13 @@ func (b *builder) fetch(ctx context.Context, p *parts, reached func()) (err erro
 }
 
 func missingOf(all []string, failed map[string]error) *missingError {
-	e := &missingError{cutOff: true}
+	e := &missingError{unreachable: true}
 	for _, ref := range all {
 		err := failed[ref]
 		if err != nil {
 			e.refs, e.cause = append(e.refs, ref), cmp.Or(e.cause, err)
 		}
-		e.cutOff = e.cutOff && err != nil && !errors.Is(err, download.ErrNotFound)
+		e.unreachable = e.unreachable && err != nil && !errors.Is(err, download.ErrNotFound)
 	}
 	return e
 }
@@ -144,18 +144,14 @@ func (b *builder) announceGraphs() {
 	var names []string
 	var estimate time.Duration
 	for _, g := range b.r.Graphs {
-		if len(g.Packages) > 0 && !b.isCompiled("build-"+g.Name, b.inputsOf(g)) {
-			names, estimate = append(names, g.Name), estimate+b.clock.estimate("build-"+g.Name)
+		if len(g.Packages) > 0 && !cache.IsMade(b.cache.Path(cache.OutputName("build-"+g.Name, b.inputsOf(g)))) {
+			names, estimate = append(names, g.Name), estimate+b.stepTimer.estimate("build-"+g.Name)
 		}
 	}
 	b.announce(names, estimate)
 }
 
-func (b *builder) isCompiled(step string, inputs any) bool {
-	return cache.IsMade(b.cache.Path(cache.OutputName(step, inputs)))
-}
-
-// announce reports what will be compiled, why, and how long it should take.
+// announce reports the names that are about to be compiled, the reason and the expected duration.
 func (b *builder) announce(names []string, estimate time.Duration) {
 	if len(names) == 0 {
 		return

@@ -62,10 +62,10 @@ func (b *builder) goCompile(ctx context.Context, step string, g *nodeimage.Graph
 	missing := b.toCompile(ctx, g, work, env)
 	compile := func(tools []string) error {
 		cmd := b.goCommand(ctx, g, work, env, slices.Concat(args, []string{"-v"}, tools, g.BuildFlags()))
-		cmd.Stderr = &packageLog{missing: missing, tell: func(done float64) { b.clock.part(step, done) }}
+		cmd.Stderr = &packageLog{missing: missing, progress: func(done float64) { b.stepTimer.part(step, done) }}
 		return b.runGo(ctx, cmd)
 	}
-	tools := b.quickerTools(ctx, missing)
+	tools := b.patchedCompilerFlags(ctx, missing)
 	if err = compile(tools); err != nil && len(tools) > 0 && ctx.Err() == nil {
 		err = compile(nil) // the patched compiler may be the cause
 	}
@@ -150,22 +150,22 @@ func (b *builder) runGo(ctx context.Context, cmd *exec.Cmd) error {
 	err := nodeimage.RunCommand(ctx, cmd, moduleProxy)
 	if network, ok := errors.AsType[*nodeimage.NetworkError](err); ok && b.opts.Offline {
 		return failure.With(fmt.Errorf("offline mode forbids downloading the missing Go modules: %w", network.Err),
-			failure.Exit(nodeimage.ExitUnfit), failure.Hint(goOnline))
+			failure.Exit(nodeimage.ExitUnfit), failure.Hint(offlineHint))
 	}
 	return err
 }
 
-// goOnline is the hint for a build that failed because of offline mode.
-const goOnline = "run again without --offline and KLUSTER_OFFLINE, or run 'kluster bundle load FILE'"
+// offlineHint is the hint for a build that failed because of offline mode.
+const offlineHint = "run again without --offline and KLUSTER_OFFLINE, or run 'kluster bundle load FILE'"
 
-// goFolders holds the paths of the Go toolchain, module cache and build cache.
-type goFolders struct {
+// goDirs holds the paths of the Go toolchain, module cache and build cache.
+type goDirs struct {
 	Root    string `json:"GOROOT"`
 	Modules string `json:"GOMODCACHE"`
 	Cache   string `json:"GOCACHE"`
 }
 
-func (b *builder) goFolders(ctx context.Context) (f goFolders, err error) {
+func (b *builder) goDirs(ctx context.Context) (f goDirs, err error) {
 	var out nodeimage.Tail
 	if err := b.goRun(ctx, os.TempDir(), &out, "env", "-json", "GOROOT", "GOMODCACHE", "GOCACHE"); err != nil {
 		return f, err

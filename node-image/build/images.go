@@ -139,13 +139,7 @@ func (b *builder) imageLayer(ctx context.Context, p *parts, spec nodeimage.Conta
 			inputs.Spec.Extract[i].Root = p.roots[e.Root].layer.meta.DiffID.String()
 		}
 	}
-	dir, err := b.step(ctx, "image-"+spec.LayerName(), inputs, func(dir string) error {
-		return writeLayer(dir, func(w *layerWriter) { fillImage(w, p, spec, inputs.Files) })
-	})
-	if err != nil {
-		return nil, err
-	}
-	return openLayer(dir)
+	return b.layer(ctx, "image-"+spec.LayerName(), inputs, func(w *layerWriter) { fillImage(w, p, spec, inputs.Files) })
 }
 
 func (b *builder) imageFile(ctx context.Context, p *parts, f nodeimage.ImageFile) (imageFile, error) {
@@ -153,7 +147,7 @@ func (b *builder) imageFile(ctx context.Context, p *parts, f nodeimage.ImageFile
 		return imageFile{Path: f.Path, Digest: nodeimage.DigestOf([]byte(f.Text)), Mode: cmp.Or(f.Mode, 0o644), text: f.Text}, nil
 	}
 	if f.Component != "" {
-		from, digest, err := b.program(ctx, p, f.Component)
+		from, digest, err := b.binary(ctx, p, f.Component)
 		return imageFile{Path: f.Path, Digest: digest, Mode: cmp.Or(f.Mode, 0o755), from: from}, err
 	}
 	g := b.r.Graph(f.Graph)
@@ -194,9 +188,9 @@ func fillImage(w *layerWriter, p *parts, spec nodeimage.ContainerImage, files []
 		case f.text != "":
 			w.text(f.Path, f.Mode, f.text)
 		case spec.Files[i].NetBindService:
-			w.hostFileAs(f.Path, tar.Header{Mode: f.Mode, PAXRecords: netBindService()}, f.from)
+			w.hostFile(f.Path, tar.Header{Mode: f.Mode, PAXRecords: netBindService()}, f.from)
 		default:
-			w.hostFile(f.Path, f.Mode, f.from)
+			w.hostFile(f.Path, tar.Header{Mode: f.Mode}, f.from)
 		}
 	}
 	for _, a := range spec.Append { // rewrites the root's file in this layer

@@ -106,7 +106,7 @@ func (n *internet) publish(r *nodeimage.Recipe) {
 
 func (n *internet) publishImage(ref string, pinned bool) {
 	n.t.Helper()
-	img, err := random.Image(worthShowing, 2)
+	img, err := random.Image(minProgressSize, 2)
 	n.must(err)
 	config, err := img.ConfigFile()
 	n.must(err)

@@ -98,7 +98,7 @@ func TestImageWithKata(t *testing.T) {
 	}
 }
 
-func TestLinksThatLeadNowhere(t *testing.T) {
+func TestDanglingLinks(t *testing.T) {
 	archive := filepath.Join(t.TempDir(), "archive")
 	if err := writeFile(archive, strings.NewReader(zstdArchive(t, "circle -> circle", "outside -> "+archive))); err != nil {
 		t.Fatal(err)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -46,10 +45,10 @@ func KeepE2E(ctx context.Context, spec SuiteSpec, opts Options) ([]Kept, error) 
 	return []Kept{keptIn(suite.Dir), images}, err
 }
 
-// NoteImage records in the cache in dir ("" for the default) that an image in the container engine
-// was imported rather than built; see cache.Store.Brought.
+// NoteImage marks an image in the container engine as imported rather than built; see
+// cache.Store.Brought. dir is the cache directory, or "" for the default.
 func NoteImage(dir, ref string) error {
-	note, err := noteOf(dir, ref)
+	note, err := importMarker(dir, ref)
 	if err == nil {
 		err = os.WriteFile(note, nil, 0o644)
 	}
@@ -59,7 +58,7 @@ func NoteImage(dir, ref string) error {
 // Brought reports whether an image in the container engine was imported, in which case the host may
 // be unable to rebuild it.
 func Brought(dir, ref string) (bool, error) {
-	note, err := noteOf(dir, ref)
+	note, err := importMarker(dir, ref)
 	if err == nil {
 		_, err = os.Stat(note)
 	}
@@ -71,7 +70,7 @@ func Brought(dir, ref string) (bool, error) {
 
 // ForgetImage removes the import marker of a deleted image, if it has one.
 func ForgetImage(dir, ref string) error {
-	note, err := noteOf(dir, ref)
+	note, err := importMarker(dir, ref)
 	if err == nil {
 		err = os.Remove(note)
 	}
@@ -81,8 +80,9 @@ func ForgetImage(dir, ref string) error {
 	return nil
 }
 
-// noteOf returns the path of an image's import marker. The name cannot collide with an output's.
-func noteOf(dir, ref string) (string, error) {
+// importMarker returns the path of an image's import marker. The name cannot collide with an
+// output's.
+func importMarker(dir, ref string) (string, error) {
 	c, err := cache.Open(dir)
 	if err != nil {
 		return "", err
@@ -175,13 +175,13 @@ func (s imageSet) keep(ctx context.Context, opts Options) (Kept, error) {
 		if err := a.layout.save(dir); err != nil {
 			return err
 		}
-		return os.WriteFile(filepath.Join(dir, recordsFile), encode.JSON(a.records), 0o644)
+		return writeJSON(filepath.Join(dir, recordsFile), a.records)
 	})
 	return keptIn(dir), err
 }
 
-// kept returns the images named by refs from a directory written by keep, or nil if none has them
-// all.
+// kept returns the images named by refs from a cache directory written by keep. It returns nil if
+// no directory has all of them.
 func (s imageSet) kept(ctx context.Context, refs []string, opts Options) (*Archive, error) {
 	outputs, name, err := s.output(opts)
 	if err != nil {
@@ -208,8 +208,7 @@ func (s imageSet) kept(ctx context.Context, refs []string, opts Options) (*Archi
 // recordsOf returns the records in dir of the images named by refs.
 func recordsOf(dir string, refs []string) []nodespec.ImageRecord {
 	var all []nodespec.ImageRecord
-	data, err := os.ReadFile(filepath.Join(dir, recordsFile))
-	if err != nil || json.Unmarshal(data, &all) != nil {
+	if readJSON(filepath.Join(dir, recordsFile), &all) != nil {
 		return nil
 	}
 	return slices.DeleteFunc(all, func(r nodespec.ImageRecord) bool { return !slices.Contains(refs, r.Ref) })
@@ -227,12 +226,11 @@ func openLayout(dir string, refs []string) (l ociLayout, err error) {
 	}
 	index.Manifests = slices.DeleteFunc(index.Manifests, func(d v1.Descriptor) bool { return !slices.Contains(refs, d.Annotations[imageName]) })
 	for _, d := range index.Manifests {
-		f, err := os.Open(filepath.Join(dir, blobName(d.Digest.String())))
+		data, err := os.ReadFile(filepath.Join(dir, blobName(d.Digest.String())))
 		if err != nil {
 			return l, err
 		}
-		m, err := v1.ParseManifest(f)
-		f.Close()
+		m, err := v1.ParseManifest(bytes.NewReader(data))
 		if err != nil {
 			return l, err
 		}

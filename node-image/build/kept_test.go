@@ -43,7 +43,7 @@ func (m *machine) withoutGo(kept []Kept) Options {
 	return there
 }
 
-func TestAMachineWithoutGoFindsWhatWasKept(t *testing.T) {
+func TestImportedOutputsNeedNoGo(t *testing.T) {
 	m := newMachine(t)
 	made := t.TempDir()
 	kept := m.keep(made)
@@ -103,7 +103,7 @@ func archiveText(t *testing.T, a *Archive) []string {
 	return names
 }
 
-func TestWhatWasNotKeptNeedsGo(t *testing.T) {
+func TestMissingOutputsNeedGo(t *testing.T) {
 	m := newMachine(t)
 	there := m.withoutGo(nil)
 	spec := m.suiteSpec()
@@ -117,9 +117,9 @@ func TestWhatWasNotKeptNeedsGo(t *testing.T) {
 	}
 }
 
-// TestWhatAnotherReleaseMade: outputs of a bundle that another release of kluster has
+// TestOutputsOfAnotherRelease: outputs of a bundle that another release of kluster has
 // written have other names, and are what they are.
-func TestWhatAnotherReleaseMade(t *testing.T) {
+func TestOutputsOfAnotherRelease(t *testing.T) {
 	m := newMachine(t)
 	kept := m.keep(t.TempDir())
 	for i := range kept {

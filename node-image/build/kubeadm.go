@@ -11,9 +11,9 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// askKubeadm replaces the etcd, CoreDNS and pause images with the defaults of the recipe's kubeadm,
-// if the version is not in the version table.
-func (b *builder) askKubeadm(ctx context.Context) error {
+// applyKubeadmImages replaces the etcd, CoreDNS and pause images with the defaults of the recipe's
+// kubeadm, if the version is not in the version table.
+func (b *builder) applyKubeadmImages(ctx context.Context) error {
 	kubeadm := b.r.Program("kubeadm")
 	if !b.r.AskKubeadm || kubeadm.Kind != nodeimage.KindRelease {
 		return nil
@@ -33,7 +33,7 @@ func (b *builder) askKubeadm(ctx context.Context) error {
 		var list bytes.Buffer
 		err := b.runOn(ctx, []*fileLayer{p.roots[nodeRoot].layer}, SandboxRun{
 			Name: "kubeadm", Args: []string{inputDir + "/kubeadm", "config", "images", "list", "--kubernetes-version", b.r.Kubernetes},
-			Inputs: inputFiles(map[string]string{"kubeadm": filepath.Join(p.outputs[singly(kubeadm)], kubeadm.Name)}), Stdout: &list,
+			Inputs: inputFiles(map[string]string{"kubeadm": filepath.Join(p.outputs[binaryKey(kubeadm)], kubeadm.Name)}), Stdout: &list,
 		})
 		if err != nil {
 			return err

@@ -17,24 +17,23 @@ func Kubectl(ctx context.Context, spec nodeimage.Spec, opts Options) (string, er
 		kubectl := *x.C.Component("kubectl")
 		kubectl.Own = "" // build it without the kubelet, which is Linux-only
 		x.Components = []nodeimage.Component{kubectl}
-		f, err := onlyPart(ctx, x, opts)
-		return f.from, err
+		files, err := buildSelected(ctx, x, opts)
+		if err != nil {
+			return "", err
+		}
+		return files[0].from, nil
 	})
 }
 
-// onlyPart builds or downloads the single component that x has selected.
-func onlyPart(ctx context.Context, x *nodeimage.Resolver, opts Options) (suiteFile, error) {
+// buildSelected builds or downloads the components that x has selected.
+func buildSelected(ctx context.Context, x *nodeimage.Resolver, opts Options) ([]suiteFile, error) {
 	x.Compiled = x.Components
 	if err := x.Pin(); err != nil {
-		return suiteFile{}, err
+		return nil, err
 	}
 	b, err := newBuilder(ctx, x.R, opts)
 	if err != nil {
-		return suiteFile{}, err
+		return nil, err
 	}
-	files, err := (&suiteBuild{builder: b}).programs(ctx)
-	if err != nil {
-		return suiteFile{}, err
-	}
-	return files[0], nil
+	return b.components(ctx)
 }

@@ -3,13 +3,16 @@ package build
 import (
 	"archive/tar"
 	"bufio"
+	"cmp"
+	"context"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -19,7 +22,6 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/types"
 
-	"github.com/kluster-project/kluster/internal/base/encode"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
@@ -48,15 +50,20 @@ const (
 	metaFile  = "layer.json"
 )
 
-// openLayer opens the layer that writeLayer stored in dir.
-func openLayer(dir string) (*fileLayer, error) {
-	data, err := os.ReadFile(filepath.Join(dir, metaFile))
+// layer returns the cached layer of a step, calling fill to write its entries if it is not cached.
+func (b *builder) layer(ctx context.Context, step string, inputs any, fill func(*layerWriter)) (*fileLayer, error) {
+	dir, err := b.step(ctx, step, inputs, func(dir string) error { return writeLayer(dir, fill) })
 	if err != nil {
 		return nil, err
 	}
+	return openLayer(dir)
+}
+
+// openLayer opens the layer that writeLayer stored in dir.
+func openLayer(dir string) (*fileLayer, error) {
 	l := &fileLayer{path: filepath.Join(dir, layerFile)}
-	if err := json.Unmarshal(data, &l.meta); err != nil {
-		return nil, fmt.Errorf("%s: %w", dir, err)
+	if err := readJSON(filepath.Join(dir, metaFile), &l.meta); err != nil {
+		return nil, err
 	}
 	info, err := os.Stat(l.path)
 	if err == nil && info.Size() != l.meta.Size {
@@ -74,9 +81,11 @@ func writeLayer(dir string, fill func(*layerWriter)) error {
 // tarOf returns a function that writes the entries that fill adds as a tar stream.
 func tarOf(fill func(*layerWriter)) func(io.Writer) error {
 	return func(to io.Writer) error {
-		w := newLayerWriter(to)
-		fill(w)
-		return w.close()
+		w := &layerWriter{tar: tar.NewWriter(to), seen: map[string]bool{}}
+		if fill(w); w.err != nil {
+			return w.err
+		}
+		return w.tar.Close()
 	}
 }
 
@@ -93,7 +102,7 @@ func storeLayerFile(dir string, write func(io.Writer) error) (diffID v1.Hash, er
 		return diffID, err
 	}
 	meta := layerMeta{DiffID: v1.Hash{Algorithm: "sha256", Hex: hex.EncodeToString(h.Sum(nil))}, Size: count.N}
-	return meta.DiffID, os.WriteFile(filepath.Join(dir, metaFile), encode.JSON(meta), 0o644)
+	return meta.DiffID, writeJSON(filepath.Join(dir, metaFile), meta)
 }
 
 // layerWriter writes a reproducible tar archive: new entries are owned by root, all entries have
@@ -104,24 +113,8 @@ type layerWriter struct {
 	err  error // first error; later writes are skipped
 }
 
-func newLayerWriter(w io.Writer) *layerWriter {
-	return &layerWriter{tar: tar.NewWriter(w), seen: map[string]bool{}}
-}
-
 // fail records err if it is the first error.
-func (w *layerWriter) fail(err error) {
-	if w.err == nil {
-		w.err = err
-	}
-}
-
-// close finishes the archive and returns the first error.
-func (w *layerWriter) close() error {
-	if w.err == nil {
-		w.err = w.tar.Close()
-	}
-	return w.err
-}
+func (w *layerWriter) fail(err error) { w.err = cmp.Or(w.err, err) }
 
 // entry copies an entry of another archive under name, with its owner, mode
 // and extended attributes.
@@ -136,11 +129,7 @@ func (w *layerWriter) entry(h *tar.Header, name string, r io.Reader) {
 	}
 	out.ModTime, out.AccessTime, out.ChangeTime = time.Unix(sourceDate, 0), time.Time{}, time.Time{}
 	out.Uname, out.Gname, out.Format = "", "", tar.FormatPAX
-	for k := range out.PAXRecords {
-		if !strings.HasPrefix(k, "SCHILY.xattr.") {
-			delete(out.PAXRecords, k)
-		}
-	}
+	maps.DeleteFunc(out.PAXRecords, func(key, _ string) bool { return !strings.HasPrefix(key, "SCHILY.xattr.") })
 	w.seen[name] = true
 	if err := w.tar.WriteHeader(&out); err != nil {
 		w.err = fmt.Errorf("%s: %w", name, err)
@@ -178,11 +167,6 @@ func (w *layerWriter) hardLink(name, target string) {
 	w.add(name, &tar.Header{Typeflag: tar.TypeLink, Mode: 0o755, Linkname: target}, nil)
 }
 
-// hostFile adds a file from the host.
-func (w *layerWriter) hostFile(name string, mode int64, from string) {
-	w.hostFileAs(name, tar.Header{Mode: mode}, from)
-}
-
 // netBindService returns the extended attribute that "setcap cap_net_bind_service=+ep" writes.
 func netBindService() map[string]string {
 	const revision2Effective, bit = 0x02000001, 10
@@ -192,15 +176,14 @@ func netBindService() map[string]string {
 	return map[string]string{"SCHILY.xattr.security.capability": string(data)}
 }
 
-// hostFileAs is like hostFile, but takes the mode and extended attributes from h.
-func (w *layerWriter) hostFileAs(name string, h tar.Header, from string) {
+// hostFile adds a file from the host, with the mode and extended attributes in h.
+func (w *layerWriter) hostFile(name string, h tar.Header, from string) {
 	f, err := os.Open(from)
-	if err != nil {
-		w.fail(err)
-		return
+	var info fs.FileInfo
+	if err == nil {
+		defer f.Close()
+		info, err = f.Stat()
 	}
-	defer f.Close()
-	info, err := f.Stat()
 	if err != nil {
 		w.fail(err)
 		return

@@ -1,6 +1,7 @@
 package build
 
 import (
+	"archive/tar"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -120,7 +121,7 @@ func (l ociLayout) write(w *layerWriter) {
 		if name := blobName("sha256:" + b.hex); b.path == "" {
 			w.text(name, 0o644, string(b.data))
 		} else {
-			w.hostFile(name, 0o644, b.path)
+			w.hostFile(name, tar.Header{Mode: 0o644}, b.path)
 		}
 	}
 }

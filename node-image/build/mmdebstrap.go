@@ -64,13 +64,13 @@ func (b *builder) mmdebstrap(ctx context.Context, r nodeimage.Root, packages []s
 func (b *builder) checkMmdebstrap(ctx context.Context) error {
 	const action = "installing Debian packages without the Debian base image"
 	if b.opts.Offline {
-		return &nodeimage.HostError{Reason: "offline mode forbids " + action, Remedy: goOnline}
+		return &nodeimage.HostError{Reason: "offline mode forbids " + action, Remedy: offlineHint}
 	}
 	if err := requireLinux(action); err != nil {
 		return err
 	}
 	if _, err := exec.LookPath(b.r.Env.Mmdebstrap); err != nil {
-		return &nodeimage.HostError{Reason: action + " requires mmdebstrap", Remedy: "install the mmdebstrap package, or use a prebuilt image: " + getPrebuilt}
+		return &nodeimage.HostError{Reason: action + " requires mmdebstrap", Remedy: "install the mmdebstrap package, or use a prebuilt image: " + prebuiltHint}
 	}
 	// Packages run their own binaries while they are installed.
 	if b.r.Arch != runtime.GOARCH && exec.CommandContext(ctx, "arch-test", b.r.Arch).Run() != nil {

@@ -40,7 +40,7 @@ func TestStandInHasItsOwnTag(t *testing.T) {
 	expect(flannel, metricsServer)
 }
 
-func TestModifiedBuildsSaySo(t *testing.T) {
+func TestModifiedBuildsAreMarked(t *testing.T) {
 	m := newMachine(t)
 	for _, tt := range []struct{ kubernetes, component, version, differs string }{
 		{"v1.36.3", "kubelet", "v1.36.3", ""},

@@ -1,6 +1,7 @@
 package build
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,7 +9,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/download"
@@ -35,13 +35,13 @@ func ModuleFiles(ctx context.Context, wanted []ModuleFile, opts Options) ([][][]
 	if len(wanted) == 0 {
 		return nil, nil
 	}
-	dirs, err := moduleFolders(ctx, wanted, opts)
+	dirs, err := moduleFileDirs(ctx, wanted, opts)
 	if err != nil {
 		return nil, err
 	}
 	var out [][][]byte
 	for _, dir := range dirs {
-		texts, err := readFolder(dir)
+		texts, err := readFiles(dir)
 		if err != nil {
 			return nil, err
 		}
@@ -50,8 +50,8 @@ func ModuleFiles(ctx context.Context, wanted []ModuleFile, opts Options) ([][][]
 	return out, nil
 }
 
-// readFolder returns the contents of the non-hidden files in dir.
-func readFolder(dir string) ([][]byte, error) {
+// readFiles returns the contents of the non-hidden files in dir.
+func readFiles(dir string) ([][]byte, error) {
 	entries, err := os.ReadDir(dir)
 	var texts [][]byte
 	for _, e := range entries { // sorted by name
@@ -67,8 +67,8 @@ func readFolder(dir string) ([][]byte, error) {
 	return texts, err
 }
 
-// moduleFolders returns one cache directory of matching files for each element of wanted.
-func moduleFolders(ctx context.Context, wanted []ModuleFile, opts Options) ([]string, error) {
+// moduleFileDirs returns one cache directory of matching files for each element of wanted.
+func moduleFileDirs(ctx context.Context, wanted []ModuleFile, opts Options) ([]string, error) {
 	x, err := nodeimage.Begin(ctx, nodeimage.Spec{}, opts.env)
 	if err != nil {
 		return nil, err
@@ -97,18 +97,16 @@ func moduleFolders(ctx context.Context, wanted []ModuleFile, opts Options) ([]st
 }
 
 // moduleFiles returns a cache directory with the files that match pattern in one of g's modules.
-// The of argument names the module; "" means the first.
-func (b *builder) moduleFiles(ctx context.Context, g *nodeimage.GraphInput, of, pattern string) (string, error) {
-	name, inputs, err := filesStep(g, of, pattern)
+// An empty module selects the first.
+func (b *builder) moduleFiles(ctx context.Context, g *nodeimage.GraphInput, module, pattern string) (string, error) {
+	name, inputs, err := filesStep(g, module, pattern)
 	if err != nil {
 		return "", err
 	}
-	if of == "" {
-		of = g.Modules[0]
-	}
+	module = cmp.Or(module, g.Modules[0])
 	step := cache.OutputName(name, inputs)
 	if !cache.IsMade(b.cache.Path(step)) {
-		if dir := b.earlierFiles(*g, of, pattern); dir != "" {
+		if dir := b.earlierFiles(*g, module, pattern); dir != "" {
 			return dir, nil
 		}
 		if dir, err := publishedOutput(ctx, b.cache, step, b.opts); dir != "" || err != nil {
@@ -116,15 +114,15 @@ func (b *builder) moduleFiles(ctx context.Context, g *nodeimage.GraphInput, of, 
 		}
 	}
 	return b.step(ctx, name, inputs, func(dir string) error {
-		return b.copyFromModule(ctx, g, of, pattern, dir)
+		return b.copyFromModule(ctx, g, module, pattern, dir)
 	})
 }
 
 // earlierFiles returns the directory in which an earlier kluster release cached the same files, or
 // "".
-func (b *builder) earlierFiles(g nodeimage.GraphInput, of, pattern string) string {
+func (b *builder) earlierFiles(g nodeimage.GraphInput, module, pattern string) string {
 	for _, g.Sum = range g.EarlierSums {
-		name, inputs, err := filesStep(&g, of, pattern)
+		name, inputs, err := filesStep(&g, module, pattern)
 		if dir := b.cache.Path(cache.OutputName(name, inputs)); err == nil && cache.IsMade(dir) {
 			return dir
 		}
@@ -152,19 +150,18 @@ func (b *builder) copyFromModule(ctx context.Context, g *nodeimage.GraphInput, m
 }
 
 // filesStep returns the step name and cache inputs for moduleFiles.
-func filesStep(g *nodeimage.GraphInput, of, pattern string) (name string, inputs []string, err error) {
+func filesStep(g *nodeimage.GraphInput, module, pattern string) (name string, inputs []string, err error) {
 	key, err := g.FileKey(pattern)
 	inputs = []string{pattern, key}
-	if of != "" && of != g.Modules[0] {
-		inputs = append(inputs, of)
+	if module != "" && module != g.Modules[0] {
+		inputs = append(inputs, module)
 	}
 	return "file-" + stepName(pattern), inputs, err
 }
 
 // stepName returns the last element of pattern without glob characters.
 func stepName(pattern string) string {
-	name := []rune(path.Base(pattern))
-	return string(slices.DeleteFunc(name, func(r rune) bool { return r == '*' || r == '?' || r == '[' || r == ']' }))
+	return strings.NewReplacer("*", "", "?", "", "[", "", "]", "").Replace(path.Base(pattern))
 }
 
 // copyMatching copies the files that match pattern. It fails if none match.
@@ -177,18 +174,13 @@ func copyMatching(from fs.FS, pattern, to string) error {
 		return fmt.Errorf("the module has no file %s", pattern)
 	}
 	for _, name := range names {
-		if err := copyOf(from, name, filepath.Join(to, path.Base(name))); err != nil {
+		data, err := fs.ReadFile(from, name)
+		if err == nil {
+			err = os.WriteFile(filepath.Join(to, path.Base(name)), data, 0o755)
+		}
+		if err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-func copyOf(from fs.FS, name, to string) error {
-	f, err := from.Open(name)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	return writeFile(to, f)
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/kluster-project/kluster/configs"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -15,19 +15,19 @@ import (
 )
 
 const (
-	noticesOfComponents = `Third-party software in this kluster node image
+	componentsHeader = `Third-party software in this kluster node image
 
 Licenses are SPDX expressions; their texts are at https://spdx.org/licenses/.
 A binary also contains the libraries that its source code names, under their own licenses.
 
 COMPONENT	VERSION	LICENSE	SOURCE
 `
-	noticesOfImages = `
+	imagesHeader = `
 A preloaded image can also contain packages of its base distribution, under their own licenses.
 
 IMAGE	VERSION	LICENSE	SOURCE
 `
-	noticesOfPackages = `
+	packagesHeader = `
 The license of a Debian package is in /usr/share/doc/PACKAGE/copyright of the node or the
 image in which it is installed. The source code of every version, with its license, is
 linked from https://snapshot.debian.org/binary/PACKAGE/.
@@ -50,7 +50,7 @@ func notices(m nodespec.Manifest) (string, error) {
 	var text strings.Builder
 	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	var packages []string
-	fmt.Fprint(w, noticesOfComponents)
+	fmt.Fprint(w, componentsHeader)
 	for _, c := range m.Components {
 		if c.Source == "debian" {
 			packages = append(packages, c.Name+"\t"+c.Version)
@@ -63,7 +63,7 @@ func notices(m nodespec.Manifest) (string, error) {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", c.Name, c.Version, l.License, l.Source)
 	}
 
-	fmt.Fprint(w, noticesOfImages)
+	fmt.Fprint(w, imagesHeader)
 	for _, img := range m.Images {
 		repository, tag, _ := strings.Cut(img.Ref, ":")
 		l, ok := table.ofImage(repository)
@@ -77,7 +77,7 @@ func notices(m nodespec.Manifest) (string, error) {
 		packages = append(packages, p.Name+"\t"+p.Version)
 	}
 	slices.Sort(packages)
-	fmt.Fprintln(w, noticesOfPackages+strings.Join(slices.Compact(packages), "\n"))
+	fmt.Fprintln(w, packagesHeader+strings.Join(slices.Compact(packages), "\n"))
 	err = w.Flush()
 	return text.String(), err
 }
@@ -96,10 +96,8 @@ func (t licenses) ofComponent(catalog *nodeimage.Catalog, name string) (license,
 		names = append(names, c.Graph, c.Release)
 	}
 	for _, name := range names {
-		for _, l := range t {
-			if slices.Contains(l.Names, name) {
-				return l, true
-			}
+		if i := slices.IndexFunc(t, func(l license) bool { return slices.Contains(l.Names, name) }); i >= 0 {
+			return t[i], true
 		}
 	}
 	return license{}, false

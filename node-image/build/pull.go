@@ -1,10 +1,8 @@
 package build
 
 import (
-	"bufio"
 	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -67,19 +65,16 @@ func (b *builder) describe(ctx context.Context, spec nodeimage.ContainerImage) (
 		if err != nil {
 			return err
 		}
-		return os.WriteFile(filepath.Join(dir, file), encode.JSON(img), 0o644)
+		return writeJSON(filepath.Join(dir, file), img)
 	})
-	if err != nil {
-		return img, err
+	if err == nil {
+		err = readJSON(filepath.Join(dir, file), &img)
 	}
-	data, err := os.ReadFile(filepath.Join(dir, file))
-	if err != nil {
-		return img, err
-	}
-	return img, json.Unmarshal(data, &img)
+	return img, err
 }
 
-// pullLayer caches layers by diff ID, so that images share the ones they have in common.
+// pullLayer downloads and decompresses a layer. It is cached by diff ID, so that images share their
+// common layers.
 func (b *builder) pullLayer(ctx context.Context, ref string, layer v1.Descriptor, diffID v1.Hash) (*fileLayer, error) {
 	output := cache.OutputName("blob", diffID)
 	dir, err := b.cache.Get(ctx, output, func(dir string) error {
@@ -130,21 +125,15 @@ func Blobs(ctx context.Context, ref string, blobs []v1.Descriptor, opts Options)
 }
 
 // unpackLayer stores a compressed layer in dir, and returns its diff ID.
-func unpackLayer(packed, dir string) (v1.Hash, error) {
-	f, err := os.Open(packed)
-	if err != nil {
-		return v1.Hash{}, err
-	}
-	defer f.Close()
-	plain, err := decompress(bufio.NewReaderSize(f, 1<<20))
-	if err != nil {
-		return v1.Hash{}, err
-	}
-	defer plain.Close()
-	return storeLayerFile(dir, func(w io.Writer) error {
-		_, err := io.Copy(w, plain)
+func unpackLayer(packed, dir string) (diffID v1.Hash, err error) {
+	err = readDecompressed(os.Open, packed, func(r io.Reader) (err error) {
+		diffID, err = storeLayerFile(dir, func(w io.Writer) error {
+			_, err := io.Copy(w, r)
+			return err
+		})
 		return err
 	})
+	return diffID, err
 }
 
 // pulledImage is upstream's configuration with uncompressed layers.

@@ -65,9 +65,9 @@ func checkFolders(t *testing.T, img v1.Image) {
 		t.Fatal(err)
 	}
 	for _, name := range cri.Names() {
-		for _, folder := range catalog.FoldersOf(name) {
-			if own[folder] == "" {
-				t.Errorf("%s: no layer makes up %s alone", name, folder)
+		for _, dir := range catalog.FoldersOf(name) {
+			if own[dir] == "" {
+				t.Errorf("%s: no layer makes up %s alone", name, dir)
 			}
 		}
 	}
@@ -143,7 +143,7 @@ func TestUnknownRuntime(t *testing.T) {
 	}
 }
 
-func TestGraphWithProgramsOfOurOwn(t *testing.T) {
+func TestGraphWithKlusterBinaries(t *testing.T) {
 	m := newMachine(t)
 	spec := m.spec()
 	spec.Runtimes = []string{"cri-o", "cri-dockerd"}

@@ -1,6 +1,7 @@
 package build
 
 import (
+	"archive/tar"
 	"context"
 	"errors"
 	"io"
@@ -49,15 +50,17 @@ const inputDir = "/kluster-input"
 func inputFiles(files map[string]string) map[string]func(io.Writer) error {
 	return map[string]func(io.Writer) error{inputDir: tarOf(func(w *layerWriter) {
 		for _, name := range slices.Sorted(maps.Keys(files)) {
-			w.hostFile(name, 0o755, files[name])
+			w.hostFile(name, tar.Header{Mode: 0o755}, files[name])
 		}
 	})}
 }
 
+var errNoSandbox = errors.New("no build sandbox is configured")
+
 // runOn runs a command in a sandbox whose root file system consists of layers.
 func (b *builder) runOn(ctx context.Context, layers []*fileLayer, run SandboxRun) error {
 	if b.opts.Sandbox == nil {
-		return errors.New("no build sandbox is configured")
+		return errNoSandbox
 	}
 	img, err := plainImage(layers...)
 	if err != nil {

@@ -9,10 +9,10 @@ type stack struct {
 
 func newStack() *stack { return &stack{own: map[string]string{}} }
 
-// add appends a layer. If folder is not empty, it is a directory that only this layer provides.
-func (s *stack) add(l *fileLayer, folder string) {
+// add appends a layer. If dir is not empty, it is a directory that only this layer provides.
+func (s *stack) add(l *fileLayer, dir string) {
 	s.layers = append(s.layers, l)
-	if folder != "" {
-		s.own[folder] = l.meta.DiffID.String()
+	if dir != "" {
+		s.own[dir] = l.meta.DiffID.String()
 	}
 }

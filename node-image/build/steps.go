@@ -2,11 +2,14 @@ package build
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
+	"os"
 	"strings"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/base/encode"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/cache"
 )
@@ -19,7 +22,7 @@ func (b *builder) step(ctx context.Context, name string, inputs any, fill func(d
 			return err
 		}
 		defer b.jobs.Release(1)
-		done := b.clock.start(name)
+		done := b.stepTimer.start(name)
 		err := fill(dir)
 		done(err)
 		return err
@@ -27,9 +30,23 @@ func (b *builder) step(ctx context.Context, name string, inputs any, fill func(d
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", title(name), err)
 	}
-	b.clock.end(name, 0)
+	b.stepTimer.end(name, 0)
 	return dir, nil
 }
+
+// readJSON decodes a JSON file into v.
+func readJSON(file string, v any) error {
+	data, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(data, v); err != nil {
+		return fmt.Errorf("parsing %s: %w", file, err)
+	}
+	return nil
+}
+
+func writeJSON(file string, v any) error { return os.WriteFile(file, encode.JSON(v), 0o644) }
 
 // titles maps step name prefixes to the text shown to users.
 var titles = []struct{ prefix, text string }{

@@ -75,7 +75,11 @@ func (b *builder) fillStore(ctx context.Context, dir string, runtime cri.Runtime
 // storeLayer copies a runtime's state from a tar stream to its directory under StoreDir, preserving
 // owners, modes and extended attributes.
 func storeLayer(w *layerWriter, runtime cri.Runtime, r io.Reader) error {
-	inStore := func(name string) (string, bool) { return inStore(runtime.Store.Parts, name) }
+	inStore := func(name string) (string, bool) {
+		_, rest, _ := strings.Cut(strings.Trim(strings.TrimPrefix(name, "./"), "/"), "/")
+		listed := slices.ContainsFunc(runtime.Store.Parts, func(part string) bool { return strings.HasPrefix(rest+"/", part+"/") })
+		return rest, listed && !strings.Contains(rest, "/ingest/")
+	}
 	prefix := strings.Trim(nodeimage.StoreFolder(runtime.Name), "/")
 	w.dir(prefix, 0o755)
 	return eachMember(r, func(h *tar.Header, r io.Reader) error {
@@ -93,14 +97,4 @@ func storeLayer(w *layerWriter, runtime cri.Runtime, r io.Reader) error {
 		w.entry(h, prefix+"/"+rest, r)
 		return w.err
 	})
-}
-
-func inStore(parts []string, name string) (string, bool) {
-	_, rest, _ := strings.Cut(strings.Trim(strings.TrimPrefix(name, "./"), "/"), "/")
-	for _, p := range parts {
-		if rest == p || strings.HasPrefix(rest, p+"/") {
-			return rest, !strings.Contains(rest, "/ingest/")
-		}
-	}
-	return "", false
 }

@@ -35,8 +35,8 @@ func TestAStoreThatIsReadInPlaceHasNoImagesThatTestsMount(t *testing.T) {
 	}
 }
 
-// TestRecordsSayWhoLacksAnImage: what is listed of a node image is in its nodes.
-func TestRecordsSayWhoLacksAnImage(t *testing.T) {
+// TestRecordsListRuntimesWithoutImage: what is listed of a node image is in its nodes.
+func TestRecordsListRuntimesWithoutImage(t *testing.T) {
 	images := []clusterImage{
 		{spec: nodeimage.ContainerImage{}, record: nodespec.ImageRecord{Ref: "plain"}}, {spec: nodeimage.ContainerImage{Mounted: true}, record: nodespec.ImageRecord{Ref: "mounted"}},
 	}

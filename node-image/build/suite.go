@@ -3,7 +3,6 @@ package build
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -12,7 +11,6 @@ import (
 
 	"golang.org/x/mod/modfile"
 
-	"github.com/kluster-project/kluster/internal/base/encode"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/cache"
 )
@@ -26,8 +24,8 @@ type SuiteSpec struct {
 	Checkout string
 	Arch     string // GOARCH; "" for the host's
 	OS       string // GOOS; "" for linux
-	// Main holds the source files, by name, of kluster's test binary that wraps the Kubernetes test
-	// packages. The binary is omitted if Main is nil or the suite is downloaded.
+	// Main holds the source files, by name, of the kluster test binary that wraps the Kubernetes
+	// test packages. The binary is omitted if Main is nil or the suite is downloaded.
 	Main map[string][]byte
 }
 
@@ -134,13 +132,9 @@ const suiteFileName = ".suite.json"
 
 // openSuite reads a cached suite.
 func openSuite(dir string) (Suite, error) {
-	data, err := os.ReadFile(filepath.Join(dir, suiteFileName))
-	if err != nil {
-		return Suite{}, fmt.Errorf("reading the e2e suite: %w", err)
-	}
 	s := Suite{Dir: dir}
-	if err := json.Unmarshal(data, &s); err != nil {
-		return Suite{}, fmt.Errorf("reading the e2e suite in %s: %w", dir, err)
+	if err := readJSON(filepath.Join(dir, suiteFileName), &s); err != nil {
+		return Suite{}, fmt.Errorf("reading the e2e suite: %w", err)
 	}
 	return s, nil
 }
@@ -170,12 +164,12 @@ func resolveSuite(ctx context.Context, spec nodeimage.Spec, main map[string][]by
 	if err := x.Pin(); err != nil {
 		return nil, err
 	}
-	return x, versionsOfRequired(x.R)
+	return x, setDependencyVersions(x.R)
 }
 
-// versionsOfRequired sets the version and source of binaries that come from a dependency of the
+// setDependencyVersions sets the version and source of binaries that come from a dependency of the
 // suite's module, such as ginkgo.
-func versionsOfRequired(r *nodeimage.Recipe) error {
+func setDependencyVersions(r *nodeimage.Recipe) error {
 	for i := range r.Programs {
 		p := &r.Programs[i]
 		if p.Kind != nodeimage.KindModule || strings.HasPrefix(p.Pkg, r.Graph(p.Graph).Modules[0]+"/") {
@@ -214,7 +208,7 @@ type suiteFile struct {
 // build builds the parts and links them into dir. They are built sequentially, so that later ones
 // reuse the Go build cache.
 func (s *suiteBuild) build(ctx context.Context, dir string) error {
-	files, err := s.programs(ctx)
+	files, err := s.components(ctx)
 	if err != nil {
 		return err
 	}
@@ -235,33 +229,38 @@ func (s *suiteBuild) build(ctx context.Context, dir string) error {
 			return err
 		}
 	}
-	return os.WriteFile(filepath.Join(dir, suiteFileName), encode.JSON(out), 0o644)
+	return writeJSON(filepath.Join(dir, suiteFileName), out)
 }
 
 // compile builds the parts that are not downloaded.
 func (s *suiteBuild) compile(ctx context.Context) ([]suiteFile, error) {
-	var files []suiteFile
-	for _, part := range []func(context.Context) (suiteFile, error){s.tests, s.ownMain, s.specs} {
-		f, err := part(ctx)
+	tests, err := s.testBinary(ctx, PartTests, s.table.Test, nil)
+	if err != nil {
+		return nil, err
+	}
+	files := []suiteFile{tests}
+	if len(s.main) > 0 {
+		main, err := s.testBinary(ctx, PartMain, "./"+mainDir, s.main)
 		if err != nil {
 			return nil, err
 		}
-		if f.Name != "" {
-			files = append(files, f)
-		}
+		main.StandIn = mainStandIn
+		files = append(files, main)
 	}
-	return files, nil
+	specs, err := s.imageFile(ctx, nil, nodeimage.ImageFile{Graph: s.graph.Name, File: s.table.Specs})
+	part := SuitePart{Name: PartSpecs, Version: s.graph.Version, Source: s.testSource(), Digest: specs.Digest}
+	return append(files, suiteFile{part, specs.from}), err
 }
 
-// programs builds or downloads the recipe's components.
-func (s *suiteBuild) programs(ctx context.Context) ([]suiteFile, error) {
-	p, err := s.parts(ctx)
+// components builds or downloads the recipe's components.
+func (b *builder) components(ctx context.Context) ([]suiteFile, error) {
+	p, err := b.parts(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var out []suiteFile
-	for _, prog := range s.r.Programs {
-		from, digest, err := s.program(ctx, p, prog.Name)
+	for _, prog := range b.r.Programs {
+		from, digest, err := b.binary(ctx, p, prog.Name)
 		if err != nil {
 			return nil, err
 		}
@@ -270,26 +269,11 @@ func (s *suiteBuild) programs(ctx context.Context) ([]suiteFile, error) {
 	return out, nil
 }
 
-// tests compiles upstream's e2e test binary.
-func (s *suiteBuild) tests(ctx context.Context) (suiteFile, error) {
-	return s.testProgram(ctx, PartTests, s.table.Test, nil)
-}
-
-// ownMain compiles PartMain. It returns a zero suiteFile if no source was given.
-func (s *suiteBuild) ownMain(ctx context.Context) (suiteFile, error) {
-	if len(s.main) == 0 {
-		return suiteFile{}, nil
-	}
-	f, err := s.testProgram(ctx, PartMain, "./"+mainDir, s.main)
-	f.StandIn = mainStandIn
-	return f, err
-}
-
 func testStep(name string) string { return "test-" + name }
 
-// testProgram compiles a package's test binary. source holds the package's files if it is not part
+// testBinary compiles a package's test binary. source holds the package's files if it is not part
 // of the graph.
-func (s *suiteBuild) testProgram(ctx context.Context, name, pkg string, source map[string][]byte) (suiteFile, error) {
+func (s *suiteBuild) testBinary(ctx context.Context, name, pkg string, source map[string][]byte) (suiteFile, error) {
 	graph := *s.graph
 	graph.Packages = []string{pkg}
 	inputs := struct {
@@ -297,14 +281,14 @@ func (s *suiteBuild) testProgram(ctx context.Context, name, pkg string, source m
 		Source map[string][]byte `json:",omitempty"`
 	}{s.inputsOf(graph), source}
 	dir, err := s.step(ctx, testStep(name), inputs, func(dir string) error {
-		s.announce([]string{name}, s.clock.estimate(testStep(name)))
+		s.announce([]string{name}, s.stepTimer.estimate(testStep(name)))
 		return s.compileTests(ctx, &graph, filepath.Join(dir, name), source)
 	})
 	if err != nil {
 		return suiteFile{}, err
 	}
 	part := SuitePart{Name: name, Version: s.graph.Version, Source: s.testSource()}
-	part.Digest, err = keptDigest(filepath.Join(dir, name))
+	part.Digest, err = cachedDigest(filepath.Join(dir, name))
 	return suiteFile{part, filepath.Join(dir, name)}, err
 }
 
@@ -313,13 +297,4 @@ func (s *suiteBuild) testSource() string {
 		return s.graph.Tree.Source()
 	}
 	return fmt.Sprintf("module %s@%s", s.graph.Modules[0], s.graph.Version)
-}
-
-// specs returns the list of conformance specs.
-func (s *suiteBuild) specs(ctx context.Context) (suiteFile, error) {
-	f, err := s.imageFile(ctx, nil, nodeimage.ImageFile{Graph: s.graph.Name, File: s.table.Specs})
-	if err != nil {
-		return suiteFile{}, err
-	}
-	return suiteFile{SuitePart{Name: PartSpecs, Version: s.graph.Version, Source: s.testSource(), Digest: f.Digest}, f.from}, nil
 }

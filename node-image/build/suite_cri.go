@@ -28,7 +28,11 @@ func criTests(ctx context.Context, x *nodeimage.Resolver, opts Options) (suiteFi
 	table := x.C.CRI
 	if comp := (nodeimage.Component{Name: PartCRI, Graph: table.Graph, Release: table.Release}); x.Published(comp) {
 		x.Components = []nodeimage.Component{comp}
-		return onlyPart(ctx, x, opts)
+		files, err := buildSelected(ctx, x, opts)
+		if err != nil {
+			return suiteFile{}, err
+		}
+		return files[0], nil
 	}
 	graph, err := x.Graph(*x.C.Graph(table.Graph))
 	if err != nil {
@@ -41,5 +45,5 @@ func criTests(ctx context.Context, x *nodeimage.Resolver, opts Options) (suiteFi
 		return suiteFile{}, err
 	}
 	s := suiteBuild{builder: b, graph: &graph}
-	return s.testProgram(ctx, PartCRI, table.Test, nil)
+	return s.testBinary(ctx, PartCRI, table.Test, nil)
 }

@@ -29,11 +29,11 @@ func (e *ToolchainError) ExitCode() int { return nodeimage.ExitUnfit }
 
 // Hint suggests installing Go or using prebuilt binaries.
 func (e *ToolchainError) Hint() string {
-	return "install the latest Go (https://go.dev/dl), or use prebuilt binaries: " + getPrebuilt
+	return "install the latest Go (https://go.dev/dl), or use prebuilt binaries: " + prebuiltHint
 }
 
-// getPrebuilt is the hint for a host that cannot build something locally.
-const getPrebuilt = "kluster normally downloads this, so check the network and KLUSTER_UPSTREAM, or run 'kluster bundle load FILE'"
+// prebuiltHint is the hint for a host that cannot build something locally.
+const prebuiltHint = "kluster normally downloads this, so check the network and KLUSTER_UPSTREAM, or run 'kluster bundle load FILE'"
 
 // hostOS is replaced in tests.
 var hostOS = runtime.GOOS
@@ -43,7 +43,7 @@ func requireLinux(action string) error {
 	if hostOS == "linux" {
 		return nil
 	}
-	return &nodeimage.HostError{Reason: action + " requires a Linux host", Remedy: getPrebuilt}
+	return &nodeimage.HostError{Reason: action + " requires a Linux host", Remedy: prebuiltHint}
 }
 
 // Toolchain is the Go version that a build uses.

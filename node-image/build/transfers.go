@@ -53,12 +53,12 @@ func (t *transfers) run(size int64, transfer func(download.Progress) error) erro
 	return err
 }
 
-// worthShowing is the minimum size in bytes for showing the step, so that manifests and other small
-// files do not trigger it.
-const worthShowing = 16 << 10
+// minProgressSize is the minimum size in bytes for showing the step, so that manifests and other
+// small files do not trigger it.
+const minProgressSize = 16 << 10
 
 func (t *transfers) show() {
-	if t.done == 0 || t.step == nil && t.total < worthShowing {
+	if t.done == 0 || t.step == nil && t.total < minProgressSize {
 		return
 	}
 	if t.step == nil {

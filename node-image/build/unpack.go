@@ -3,9 +3,10 @@ package build
 import (
 	"archive/tar"
 	"bufio"
-	"errors"
+	"cmp"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path"
 	"strings"
@@ -14,33 +15,23 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/kluster-project/kluster/internal/base/limit"
+	"github.com/kluster-project/kluster/internal/base/tarstream"
 )
 
-// eachMember calls do with every entry of a tar stream, and reads the stream to its end.
+// eachMember calls do with every entry of a tar stream. It then drains the stream, so that the
+// writer of a pipe does not block.
 func eachMember(r io.Reader, do func(h *tar.Header, r io.Reader) error) error {
-	for tr := tar.NewReader(r); ; {
-		h, err := tr.Next()
-		if errors.Is(err, io.EOF) {
-			_, err = io.Copy(io.Discard, r)
-			return err
-		}
-		if err != nil {
-			return fmt.Errorf("reading a tar stream: %w", err)
-		}
-		if err := do(h, tr); err != nil {
-			return err
-		}
+	if err := tarstream.Each(r, do); err != nil {
+		return err
 	}
+	_, err := io.Copy(io.Discard, r)
+	return err
 }
-
-// errNoMember reports that an archive does not contain the requested file.
-var errNoMember = errors.New("not in the archive")
 
 // maxLinks limits link resolution, to stop at cycles.
 const maxLinks = 8
 
-// unpackMember extracts one file from a .tar.gz or .tar.zst, following links within the archive. It
-// returns errNoMember if the file is missing.
+// unpackMember extracts one file from a .tar.gz or .tar.zst, following links within the archive.
 func unpackMember(archive, member, file string) error {
 	for range maxLinks {
 		target, err := copyMember(archive, member, file)
@@ -58,31 +49,42 @@ func unpackMember(archive, member, file string) error {
 // copyMember extracts a regular file. For a link it returns the target instead, because the target
 // may be earlier in the stream.
 func copyMember(archive, member, file string) (target string, err error) {
-	f, err := os.Open(archive)
+	found := false
+	err = readDecompressed(os.Open, archive, func(r io.Reader) error {
+		return tarstream.Each(r, func(h *tar.Header, r io.Reader) (err error) {
+			switch {
+			case path.Join("/", h.Name) != path.Join("/", member), h.Typeflag != tar.TypeReg && h.Linkname == "":
+				return nil
+			case h.Typeflag == tar.TypeReg:
+				err = writeFile(file, r)
+			case h.Typeflag == tar.TypeSymlink && !path.IsAbs(h.Linkname):
+				target = path.Join(path.Dir(member), h.Linkname)
+			default:
+				target = h.Linkname
+			}
+			found = true
+			return cmp.Or(err, fs.SkipAll)
+		})
+	})
+	if err == nil && !found {
+		err = fmt.Errorf("%s is not in the archive", member)
+	}
+	return target, err
+}
+
+// readDecompressed opens a gzip, zstd or uncompressed file and passes its content to read.
+func readDecompressed[F fs.File](open func(string) (F, error), name string, read func(io.Reader) error) error {
+	f, err := open(name)
 	if err != nil {
-		return "", err
+		return err
 	}
 	defer f.Close()
-	plain, err := decompress(bufio.NewReader(f))
+	plain, err := decompress(bufio.NewReaderSize(f, 1<<20))
 	if err != nil {
-		return "", err
+		return err
 	}
 	defer plain.Close()
-	for tr := tar.NewReader(plain); ; {
-		switch h, err := tr.Next(); {
-		case errors.Is(err, io.EOF):
-			return "", fmt.Errorf("%s is %w", member, errNoMember)
-		case err != nil:
-			return "", err
-		case path.Join("/", h.Name) != path.Join("/", member):
-		case h.Typeflag == tar.TypeReg:
-			return "", writeFile(file, tr)
-		case h.Typeflag == tar.TypeSymlink && !path.IsAbs(h.Linkname):
-			return path.Join(path.Dir(member), h.Linkname), nil
-		case h.Linkname != "":
-			return h.Linkname, nil
-		}
-	}
+	return read(plain)
 }
 
 const (

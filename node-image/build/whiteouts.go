@@ -3,9 +3,7 @@ package build
 import (
 	"archive/tar"
 	"context"
-	"errors"
 	"io"
-	"os"
 	"path"
 	"slices"
 	"strings"
@@ -13,6 +11,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/partial"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/tarstream"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
@@ -29,7 +28,11 @@ func (b *builder) applyDeletions(ctx context.Context, img clusterImage) (cluster
 	layers := slices.Clone(img.layers)
 	var above []string // the whiteouts of higher layers
 	for i, layer := range slices.Backward(img.layers) {
-		names, err := entryNames(layer.path)
+		var names []string
+		err := tarstream.EachInFile(layer.path, func(h *tar.Header, _ io.Reader) error {
+			names = append(names, path.Join("/", h.Name))
+			return nil
+		})
 		if err != nil {
 			return img, err
 		}
@@ -71,50 +74,19 @@ func isDeleted(name string, whiteouts []string) bool {
 	})
 }
 
-// entryNames returns the paths in a layer without reading file contents.
-func entryNames(layer string) ([]string, error) {
-	f, err := os.Open(layer)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	var names []string
-	for r := tar.NewReader(f); ; {
-		h, err := r.Next()
-		if errors.Is(err, io.EOF) {
-			return names, nil
-		}
-		if err != nil {
-			return nil, err
-		}
-		names = append(names, path.Join("/", h.Name))
-	}
-}
-
 // withoutDeleted copies a layer, omitting its own whiteouts and the files hidden by the whiteouts
 // in above.
 func (b *builder) withoutDeleted(ctx context.Context, layer *fileLayer, above []string) (*fileLayer, error) {
-	dir, err := b.step(ctx, "layer-deletions", append([]string{layer.meta.DiffID.String()}, above...), func(dir string) error {
-		f, err := os.Open(layer.path)
-		if err != nil {
-			return err
-		}
-		defer f.Close()
-		return writeLayer(dir, func(w *layerWriter) {
-			w.fail(eachMember(f, func(h *tar.Header, r io.Reader) error {
-				switch name := path.Join("/", h.Name); {
-				case name == "/" || isWhiteout(name) || isDeleted(name, above):
-				case h.Typeflag == tar.TypeLink && isDeleted(path.Join("/", h.Linkname), above):
-					w.member(name, layer.path, h.Linkname)
-				default:
-					w.entry(h, name[1:], r)
-				}
-				return w.err
-			}))
-		})
+	return b.layer(ctx, "layer-deletions", append([]string{layer.meta.DiffID.String()}, above...), func(w *layerWriter) {
+		w.fail(tarstream.EachInFile(layer.path, func(h *tar.Header, r io.Reader) error {
+			switch name := path.Join("/", h.Name); {
+			case name == "/" || isWhiteout(name) || isDeleted(name, above):
+			case h.Typeflag == tar.TypeLink && isDeleted(path.Join("/", h.Linkname), above):
+				w.member(name, layer.path, h.Linkname)
+			default:
+				w.entry(h, name[1:], r)
+			}
+			return w.err
+		}))
 	})
-	if err != nil {
-		return nil, err
-	}
-	return openLayer(dir)
 }

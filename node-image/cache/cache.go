@@ -36,7 +36,7 @@ func Open(dir string) (*Store, error) {
 		}
 	}
 	c := &Store{Dir: dir}
-	return c, c.sweep(time.Now().Add(-unfinishedTime))
+	return c, c.sweep(time.Now().Add(-abandonedAge))
 }
 
 // TempDir returns the temporary directory of the cache in dir ("" for the default). Files left
@@ -49,8 +49,8 @@ func TempDir(dir string) (string, error) {
 	return filepath.Join(c.Dir, "tmp"), nil
 }
 
-// unfinishedTime is the age at which temporary files count as abandoned. No step takes that long.
-const unfinishedTime = 24 * time.Hour
+// abandonedAge is the age at which temporary files count as abandoned. No step takes that long.
+const abandonedAge = 24 * time.Hour
 
 // sweep removes temporary files of killed builds that are older than before.
 func (c *Store) sweep(before time.Time) error {
@@ -131,8 +131,7 @@ func markUsed(dir string) {
 
 // DiskError wraps err in a *nodeimage.DiskFullError if it was caused by a full disk.
 func DiskError(err error) error {
-	var full *nodeimage.DiskFullError
-	if err == nil || errors.As(err, &full) {
+	if err == nil || errors.As(err, new(*nodeimage.DiskFullError)) {
 		return err
 	}
 	if host.DiskFull(err) || nodeimage.SaysDiskFull(err.Error()) {

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-func TestCacheSweepsWhatKilledBuildsLeft(t *testing.T) {
+func TestCacheSweepsStaleFiles(t *testing.T) {
 	dir := t.TempDir()
 	old, fresh := filepath.Join(dir, "tmp", "old"), filepath.Join(dir, "tmp", "fresh")
 	for _, d := range []string{filepath.Join(old, "deep"), fresh} {
@@ -18,7 +18,7 @@ func TestCacheSweepsWhatKilledBuildsLeft(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	long := time.Now().Add(-2 * unfinishedTime)
+	long := time.Now().Add(-2 * abandonedAge)
 	if err := os.Chtimes(old, long, long); err != nil {
 		t.Fatal(err)
 	}
@@ -61,7 +61,7 @@ func TestCacheMakesAStepOnce(t *testing.T) {
 	}
 }
 
-func TestCacheKeepsNothingOfAFailure(t *testing.T) {
+func TestCacheDiscardsFailedStep(t *testing.T) {
 	c, err := Open(t.TempDir())
 	if err != nil {
 		t.Fatal(err)

@@ -30,7 +30,7 @@ func mount(t *testing.T, path string, own bool) {
 	}
 }
 
-func TestMountsGoWithTheirProgram(t *testing.T) {
+func TestMountsEndWithTheirProcess(t *testing.T) {
 	dir := t.TempDir()
 	mount(t, dir, true)
 	if mounted(t, dir) {
@@ -39,9 +39,9 @@ func TestMountsGoWithTheirProgram(t *testing.T) {
 	}
 }
 
-// TestWhatAKilledBuildHasMounted: an older kluster left Debian's /proc behind, which nobody
+// TestMountsOfKilledBuild: an older kluster left Debian's /proc behind, which nobody
 // can remove.
-func TestWhatAKilledBuildHasMounted(t *testing.T) {
+func TestMountsOfKilledBuild(t *testing.T) {
 	c, err := Open(filepath.Join(t.TempDir(), "a cache"))
 	if err != nil {
 		t.Fatal(err)

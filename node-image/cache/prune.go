@@ -78,7 +78,7 @@ func Prune(ctx context.Context, dir string, opt PruneOptions) (Pruned, error) {
 		return Pruned{}, err
 	}
 	var pruned Pruned
-	links := diskUse{names: map[uint64]uint64{}}
+	links := diskUsage{names: map[uint64]uint64{}}
 	for _, out := range stale {
 		if ctx.Err() != nil {
 			return pruned, context.Cause(ctx)
@@ -144,16 +144,16 @@ func (c *Store) remove(path string, out PrunedOutput) error {
 	return os.RemoveAll(gone)
 }
 
-// diskUse totals the disk space that removals free. Outputs share files through hard links, so a
+// diskUsage totals the disk space that removals free. Outputs share files through hard links, so a
 // file counts only when its last link is removed.
-type diskUse struct {
+type diskUsage struct {
 	names map[uint64]uint64 // links seen, by inode
 	gone  map[uint64]uint64 // links already removed, by inode
 	freed int64
 }
 
 // add records the files at or under path and returns their total size.
-func (d *diskUse) add(path string) (bytes int64, err error) {
+func (d *diskUsage) add(path string) (bytes int64, err error) {
 	err = filepath.WalkDir(path, func(_ string, e fs.DirEntry, err error) error {
 		if err != nil || !e.Type().IsRegular() {
 			return err
@@ -178,5 +178,5 @@ func (d *diskUse) add(path string) (bytes int64, err error) {
 
 // SizeOf returns the total size of the files under dir.
 func SizeOf(dir string) (bytes int64, err error) {
-	return (&diskUse{names: map[uint64]uint64{}}).add(dir)
+	return (&diskUsage{names: map[uint64]uint64{}}).add(dir)
 }

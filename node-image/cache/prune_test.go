@@ -104,7 +104,7 @@ func outputs(p Pruned) []string {
 	return names
 }
 
-func TestPruneKeepsWhatWasBrought(t *testing.T) {
+func TestPruneKeepsImportedOutputs(t *testing.T) {
 	dir := t.TempDir()
 	if err := Put(t.Context(), dir, "suite-k", func(string) error { return nil }); err != nil {
 		t.Fatal(err)
@@ -122,7 +122,7 @@ func TestPruneKeepsWhatWasBrought(t *testing.T) {
 }
 
 // Outputs are links to each other's files: what still has a name frees nothing.
-func TestPruneCountsWhatIsFreed(t *testing.T) {
+func TestPruneCountsFreedBytes(t *testing.T) {
 	c := twoSteps(t)
 	_, err := c.Get(t.Context(), "both-k", func(dir string) error {
 		return errors.Join(os.Link(filepath.Join(c.Path("old-k"), "d", "f"), filepath.Join(dir, "a")), os.Link(filepath.Join(c.Path("new-k"), "d", "f"), filepath.Join(dir, "b")))
@@ -145,7 +145,7 @@ func TestPruneCountsWhatIsFreed(t *testing.T) {
 }
 
 // A step that a build takes from the cache is as good as new.
-func TestPruneKeepsWhatIsUsed(t *testing.T) {
+func TestPruneKeepsUsedOutputs(t *testing.T) {
 	c := twoSteps(t)
 	if _, err := c.Get(t.Context(), "old-k", func(string) error { return errors.New("made again") }); err != nil {
 		t.Fatal(err)
@@ -155,7 +155,7 @@ func TestPruneKeepsWhatIsUsed(t *testing.T) {
 	}
 }
 
-func TestAloneWaitsForNobody(t *testing.T) {
+func TestAloneDoesNotBlock(t *testing.T) {
 	c := twoSteps(t)
 	var release []func()
 	for range 2 { // builds do not wait for each other

@@ -18,8 +18,8 @@ type Turns struct {
 	// Of names the shared resource, such as a container engine.
 	Of     string
 	AtOnce int
-	// Patience guards against hung holders: if no slot has been acquired for this long, all waiters
-	// proceed.
+	// Patience is a timeout that guards against hung holders: if no slot has been acquired for this
+	// long, all waiters proceed.
 	Patience time.Duration
 }
 
@@ -30,7 +30,7 @@ func (t Turns) Take() (end func()) {
 	if err != nil {
 		return func() {}
 	}
-	moving := false
+	progressing := false
 	for i := range t.AtOnce {
 		file := filepath.Join(c.Dir, "locks", OutputName(fmt.Sprint("turn-", i), t.Of))
 		switch end, err := tryLock(file, host.Lock{}); {
@@ -41,10 +41,10 @@ func (t Turns) Take() (end func()) {
 			return func() {}
 		}
 		if info, err := os.Stat(file); err == nil && time.Since(info.ModTime()).Abs() < t.Patience {
-			moving = true
+			progressing = true
 		}
 	}
-	if moving {
+	if progressing {
 		return nil
 	}
 	return func() {}

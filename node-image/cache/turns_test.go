@@ -37,7 +37,7 @@ func TestTurns(t *testing.T) {
 	})
 }
 
-func TestNobodyWaitsWithoutACache(t *testing.T) {
+func TestTurnsWithoutACacheDoNotBlock(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)

@@ -3,7 +3,9 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	goversion "go/version"
 	"maps"
 	"os"
 	"os/exec"
@@ -31,11 +33,10 @@ func jobs(c *nodeimage.Catalog) []job {
 	for _, k := range c.Kubernetes {
 		for _, g := range c.Graphs {
 			if g.Staging && len(k.Staging) > 0 {
-				g.Replace = maps.Clone(g.Replace)
-				if g.Replace == nil {
-					g.Replace = map[string]string{}
-				}
-				maps.Copy(g.Replace, k.Staging)
+				replace := map[string]string{}
+				maps.Copy(replace, g.Replace)
+				maps.Copy(replace, k.Staging)
+				g.Replace = replace
 			}
 			j := job{graph: g, version: c.VersionOf(g.Name, k)}
 			key := g.Name + j.version
@@ -169,8 +170,11 @@ func (j job) module(ctx context.Context) ([]byte, error) {
 		for _, x := range upstream.Exclude {
 			steps = append(steps, f.AddExclude(x.Mod.Path, x.Mod.Version))
 		}
-		if j.graph.Staging {
-			steps = append(steps, addStaging(f, upstream, j.version))
+		for _, r := range upstream.Require {
+			// Replace in-tree staging modules with their published versions: v0.36.3 for v1.36.3.
+			if j.graph.Staging && strings.HasPrefix(r.Mod.Path, "k8s.io/") && r.Mod.Version == "v0.0.0" {
+				steps = append(steps, f.AddReplace(r.Mod.Path, "", r.Mod.Path, "v0."+strings.TrimPrefix(j.version, "v1.")))
+			}
 		}
 	}
 	for _, m := range slices.Sorted(maps.Keys(j.graph.Replace)) {
@@ -179,34 +183,18 @@ func (j job) module(ctx context.Context) ([]byte, error) {
 	for _, p := range slices.Concat(j.packages, j.tests) {
 		steps = append(steps, f.AddTool(p))
 	}
-	for _, err := range steps {
-		if err != nil {
-			return nil, err
-		}
+	if err := errors.Join(steps...); err != nil {
+		return nil, err
 	}
 	return f.Format()
 }
 
 // newer returns the later go directive of the two files.
 func newer(f, upstream *modfile.File) string {
-	if f.Go != nil && f.Go.Version > upstream.Go.Version {
+	if f.Go != nil && goversion.Compare("go"+f.Go.Version, "go"+upstream.Go.Version) > 0 {
 		return f.Go.Version
 	}
 	return upstream.Go.Version
-}
-
-// addStaging replaces Kubernetes' in-tree staging modules with their published versions, such as
-// v0.36.3 for v1.36.3.
-func addStaging(f, upstream *modfile.File, version string) error {
-	published := "v0." + strings.TrimPrefix(version, "v1.")
-	for _, r := range upstream.Require {
-		if strings.HasPrefix(r.Mod.Path, "k8s.io/") && r.Mod.Version == "v0.0.0" {
-			if err := f.AddReplace(r.Mod.Path, "", r.Mod.Path, published); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }
 
 // downloaded holds a module's paths in the module cache.

@@ -39,13 +39,7 @@ func (p *Provider) Access(ctx context.Context) (provider.Access, error) {
 }
 
 // ownContainer returns the ID of the container that this process runs in, or "".
-func ownContainer() string {
-	mounts, err := os.ReadFile(filepath.Join(procDir, "self/mountinfo"))
-	if err != nil { // not Linux, so not in a container
-		return ""
-	}
-	return containerOf(string(mounts))
-}
+func ownContainer() string { return containerOf(string(readProc("self/mountinfo"))) }
 
 // ownFile matches the mountinfo entry of a file that Docker mounts into every container. The source
 // path contains the container ID.

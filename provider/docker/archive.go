@@ -11,6 +11,7 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/partial"
 	"github.com/google/go-containerregistry/pkg/v1/types"
+	"github.com/opencontainers/go-digest"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 )
@@ -46,10 +47,6 @@ func newArchive(ref string, img v1.Image) (*archive, error) {
 	if err != nil {
 		return nil, err
 	}
-	name, err := img.ConfigName()
-	if err != nil {
-		return nil, err
-	}
 	file, err := img.ConfigFile()
 	if err != nil {
 		return nil, err
@@ -58,7 +55,7 @@ func newArchive(ref string, img v1.Image) (*archive, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &archive{ref: reference.FamiliarString(tag), config: config, configName: name.Hex + ".json", layers: layers}
+	a := &archive{ref: reference.FamiliarString(tag), config: config, configName: digest.FromBytes(config).Encoded() + ".json", layers: layers}
 	for _, id := range file.RootFS.DiffIDs {
 		a.diffIDs = append(a.diffIDs, id.String())
 	}
@@ -107,9 +104,7 @@ func (plan archivePlan) size() (bytes int64) {
 	return bytes
 }
 
-func layerFile(diffID string) string {
-	return strings.TrimPrefix(diffID, "sha256:") + ".tar"
-}
+func layerFile(diffID string) string { return strings.TrimPrefix(diffID, digestPrefix) + ".tar" }
 
 // layerEntry returns the archive entry for a layer. The layer stays compressed, so its size is
 // known without reading it. The exception is zstd, which older Docker versions cannot decompress.
@@ -134,7 +129,7 @@ func bytesEntry(name string, data []byte) entry {
 
 // write streams the files as a tar archive and reports the bytes written to progress.
 func (plan archivePlan) write(w io.Writer, progress func(done, total int64)) error {
-	count := &counter{tell: progress, total: plan.size()}
+	count := &counter{progress: progress, total: plan.size()}
 	tw := tar.NewWriter(w)
 	for _, e := range plan {
 		if err := e.write(tw, count); err != nil {
@@ -160,13 +155,13 @@ func (e entry) write(tw *tar.Writer, count *counter) error {
 // counter is a writer that counts bytes and reports progress.
 type counter struct {
 	done, total int64
-	tell        func(done, total int64)
+	progress    func(done, total int64)
 }
 
 func (c *counter) Write(b []byte) (int, error) {
 	c.done += int64(len(b))
-	if c.tell != nil {
-		c.tell(c.done, c.total)
+	if c.progress != nil {
+		c.progress(c.done, c.total)
 	}
 	return len(b), nil
 }

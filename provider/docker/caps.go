@@ -17,13 +17,24 @@ import (
 
 const procDir = "/proc"
 
-// lackedCaps returns the capabilities that the Docker daemon lacks. It reads them from /proc if the
-// daemon is visible there. Otherwise it probes by starting containers, which fails if Docker has no
-// image yet. From API 1.42 on no probe is needed, because Docker grants only the capabilities it
-// has.
-func (p *Provider) lackedCaps(ctx context.Context) ([]string, error) {
+// readProc returns the content of a file in /proc, or nil if it is unreadable, as on macOS and
+// Windows or after a process has exited.
+func readProc(name string) []byte {
+	data, _ := os.ReadFile(filepath.Join(procDir, name))
+	return data
+}
+
+// processFile is like readProc for the file /proc/PID/name.
+func processFile(pid int, name string) []byte { return readProc(strconv.Itoa(pid) + "/" + name) }
+
+// findMissingCaps returns the capabilities that the Docker daemon lacks. It reads them from /proc
+// if the daemon is visible there. Otherwise it probes by starting containers, which fails if Docker
+// has no image yet. From API 1.42 on no probe is needed, because Docker grants only the
+// capabilities it has.
+func (p *Provider) findMissingCaps(ctx context.Context) ([]string, error) {
 	if pid := p.daemonPID(ctx); pid != 0 {
-		return missingCaps(pid), nil
+		missing, _ := parseMissing(processFile(pid, "status"), readProc("sys/kernel/cap_last_cap")) // on error, assume none
+		return missing, nil
 	}
 	if !p.apiBefore("1.42") {
 		return nil, nil
@@ -35,69 +46,52 @@ func (p *Provider) lackedCaps(ctx context.Context) ([]string, error) {
 	if len(images) == 0 {
 		return nil, errors.New("no image available to probe Docker's capabilities")
 	}
-	wanted := []string{oftenLacked}
+	wanted := []string{oftenMissing}
 	for _, c := range capabilities[:oldCaps] {
-		if !c.withheld && "CAP_"+c.name != oftenLacked {
+		if !c.withheld && "CAP_"+c.name != oftenMissing {
 			wanted = append(wanted, "CAP_"+c.name)
 		}
 	}
-	return refusedCaps(wanted, func(caps []string) bool { return p.givesCaps(ctx, images[0].ID, caps) }), nil
+	return refusedCaps(wanted, func(caps []string) bool { return p.canGrantCaps(ctx, images[0].ID, caps) }), nil
 }
 
 // oldCaps is the number of capabilities that Docker knows by name before API 1.42.
 const oldCaps = 38
 
-// oftenLacked is usually the only capability that Docker-in-Docker lacks. It is probed separately
+// oftenMissing is usually the only capability that Docker-in-Docker lacks. It is probed separately
 // because each probe takes up to a second.
-const oftenLacked = "CAP_SYS_RESOURCE"
+const oftenMissing = "CAP_SYS_RESOURCE"
 
 // refusedCaps bisects caps to find the ones that prevent a container from starting. Usually there
 // are none.
-func refusedCaps(caps []string, gives func([]string) bool) []string {
+func refusedCaps(caps []string, canGrant func([]string) bool) []string {
 	switch {
-	case gives(caps):
+	case canGrant(caps):
 		return nil
 	case len(caps) == 1:
 		return caps
 	}
 	half := len(caps) / 2
-	if caps[0] == oftenLacked {
+	if caps[0] == oftenMissing {
 		half = 1
 	}
-	return append(refusedCaps(caps[:half], gives), refusedCaps(caps[half:], gives)...)
+	return append(refusedCaps(caps[:half], canGrant), refusedCaps(caps[half:], canGrant)...)
 }
 
-// givesCaps reports whether Docker can grant caps. It starts a container with a nonexistent
+// canGrantCaps reports whether Docker can grant caps. It starts a container with a nonexistent
 // entrypoint, because runc applies capabilities before it looks for the binary.
-func (p *Provider) givesCaps(ctx context.Context, id string, caps []string) bool {
-	made, err := p.api.ContainerCreate(ctx, &container.Config{Image: id, Entrypoint: []string{"/none"}},
+func (p *Provider) canGrantCaps(ctx context.Context, id string, caps []string) bool {
+	created, err := p.api.ContainerCreate(ctx, &container.Config{Image: id, Entrypoint: []string{"/none"}},
 		&container.HostConfig{NetworkMode: network.NetworkNone, CapDrop: []string{"ALL"}, CapAdd: caps}, nil, nil, "")
 	if err != nil {
 		return true
 	}
-	err = p.api.ContainerStart(ctx, made.ID, container.StartOptions{})
-	clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTime)
+	err = p.api.ContainerStart(ctx, created.ID, container.StartOptions{})
+	clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
 	// A leftover container is harmless, since it is not running.
-	_ = p.api.ContainerRemove(clean, made.ID, container.RemoveOptions{Force: true, RemoveVolumes: true})
+	_ = p.api.ContainerRemove(clean, created.ID, container.RemoveOptions{Force: true, RemoveVolumes: true})
 	return err == nil || !strings.Contains(err.Error(), "unable to apply caps")
-}
-
-// missingCaps returns the capabilities that a process lacks.
-func missingCaps(pid int) []string {
-	status, err := os.ReadFile(filepath.Join(procDir, strconv.Itoa(pid), "status"))
-	if err != nil {
-		return nil
-	}
-	last, err := os.ReadFile(filepath.Join(procDir, "sys/kernel/cap_last_cap"))
-	if err != nil {
-		return nil
-	}
-	missing, err := parseMissing(status, last)
-	if err != nil {
-		return nil
-	}
-	return missing
 }
 
 // parseMissing returns the capabilities up to lastCap that are missing from the bounding set in a
@@ -161,10 +155,7 @@ func enginePID(host string) int {
 // findProcess returns the lowest PID with the given process name and UID, or 0 if none matches. An
 // empty user matches any UID.
 func findProcess(name, user string) int {
-	entries, err := os.ReadDir(procDir)
-	if err != nil {
-		return 0
-	}
+	entries, _ := os.ReadDir(procDir) // on error, no process matches
 	lowest := 0
 	for _, entry := range entries {
 		pid, err := strconv.Atoi(entry.Name())
@@ -177,19 +168,9 @@ func findProcess(name, user string) int {
 
 // processUser returns the UID of a process, or "" if unknown.
 func processUser(pid int) string {
-	status, err := os.ReadFile(filepath.Join(procDir, strconv.Itoa(pid), "status"))
-	if err != nil {
-		return ""
-	}
-	users, _ := statusField(status, "Uid")
+	users, _ := statusField(processFile(pid, "status"), "Uid")
 	user, _, _ := strings.Cut(users, "\t")
 	return user
 }
 
-func processName(pid int) string {
-	comm, err := os.ReadFile(filepath.Join(procDir, strconv.Itoa(pid), "comm"))
-	if err != nil {
-		return ""
-	}
-	return strings.TrimSpace(string(comm))
-}
+func processName(pid int) string { return strings.TrimSpace(string(processFile(pid, "comm"))) }

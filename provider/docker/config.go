@@ -20,10 +20,7 @@ func configDir() string {
 	if dir := os.Getenv("DOCKER_CONFIG"); dir != "" {
 		return dir
 	}
-	home, err := os.UserHomeDir()
-	if err != nil {
-		return ".docker"
-	}
+	home, _ := os.UserHomeDir() // without a home directory, use the working directory
 	return filepath.Join(home, ".docker")
 }
 

@@ -38,9 +38,9 @@ func TestContract(t *testing.T) {
 	providertest.Contract(t, p, providertest.Options{Prefix: testPrefix, Image: providertest.BuildImage(t)})
 }
 
-// TestLoadSendsWhatIsMissing loads an image, and then one with a layer more. The
+// TestLoadSendsOnlyMissingLayers loads an image, and then one with a layer more. The
 // containerd store must be sent both as a whole.
-func TestLoadSendsWhatIsMissing(t *testing.T) {
+func TestLoadSendsOnlyMissingLayers(t *testing.T) {
 	p := newProvider(t)
 	base := providertest.BuildImage(t)
 	// A layer of its own, so that no other image holds what is sent first.

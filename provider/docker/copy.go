@@ -13,13 +13,13 @@ import (
 // files copied there end up hidden under the mount.
 func (p *Provider) CopyTo(ctx context.Context, id, dir string, tar io.Reader) error {
 	err := p.api.CopyToContainer(ctx, id, dir, tar, container.CopyToContainerOptions{})
-	return p.about(ctx, id, fmt.Sprintf("copying to %q in", dir), explain(err))
+	return p.nodeError(ctx, id, fmt.Sprintf("copying to %q in", dir), explain(err))
 }
 
 // CopyFrom implements provider.Provider.
 func (p *Provider) CopyFrom(ctx context.Context, id, path string) (io.ReadCloser, error) {
 	stream, _, err := p.api.CopyFromContainer(ctx, id, path)
-	return stream, p.about(ctx, id, fmt.Sprintf("copying %q from", path), explain(err))
+	return stream, p.nodeError(ctx, id, fmt.Sprintf("copying %q from", path), explain(err))
 }
 
 // Stat implements provider.Provider. It is cheaper than CopyFrom, for which older Docker versions
@@ -32,5 +32,5 @@ func (p *Provider) Stat(ctx context.Context, id, path string) error {
 			return stream.Close()
 		}
 	}
-	return p.about(ctx, id, fmt.Sprintf("looking for %q in", path), explain(err))
+	return p.nodeError(ctx, id, fmt.Sprintf("looking for %q in", path), explain(err))
 }

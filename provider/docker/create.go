@@ -46,10 +46,10 @@ func (p *Provider) CreateNode(ctx context.Context, spec provider.NodeSpec) (prov
 // host directory, create retries without it.
 func (p *Provider) create(ctx context.Context, name string, req *request) (id string, err error) {
 	for h := req.host; ; {
-		made, err := p.api.ContainerCreate(ctx, req.config, h, req.network, nil, name)
+		created, err := p.api.ContainerCreate(ctx, req.config, h, req.network, nil, name)
 		caps, mounts := knownCaps(h.CapDrop, err), validMounts(h.Mounts, err)
 		if len(caps) == len(h.CapDrop) && len(mounts) == len(h.Mounts) {
-			return made.ID, err
+			return created.ID, err
 		}
 		h.CapDrop, h.Mounts = caps, mounts
 	}
@@ -93,23 +93,24 @@ func newRequest(spec provider.NodeSpec) (*request, error) {
 	if err != nil {
 		return nil, err
 	}
-	withoutInit := false
 	req := &request{
 		config: &container.Config{
 			Hostname: spec.Name, Image: spec.Image, Labels: spec.Labels,
-			Env: envList(spec.Env), ExposedPorts: exposed, Entrypoint: spec.Command,
+			Env: sortedPairs(spec.Env, "="), ExposedPorts: exposed, Entrypoint: spec.Command,
 			StopSignal: spec.StopSignal, User: spec.User,
 		},
 		host: &container.HostConfig{
 			NetworkMode: container.NetworkMode(spec.Network), PortBindings: bindings,
 			Binds: binds, Mounts: volumes(spec), Tmpfs: tmpfs(spec.Tmpfs),
-			ExtraHosts: hostList(spec.Hosts), Init: &withoutInit,
-			Resources: limits(spec),
+			ExtraHosts: sortedPairs(spec.Hosts, ":"), Init: new(false),
+			// Swap counts toward the memory limit.
+			Resources: container.Resources{NanoCPUs: int64(spec.CPUs * 1e9), Memory: spec.Memory, MemorySwap: spec.Memory},
 		},
 		network: &network.NetworkingConfig{},
 	}
 	if spec.Restart {
-		req.restart()
+		req.addLabel(restartLabel, "")
+		req.host.RestartPolicy.Name = policyUp
 	}
 	if len(spec.Mounts) > 0 {
 		// SELinux blocks containers from reading home directories, and kluster must not relabel the
@@ -128,11 +129,11 @@ func newRequest(spec provider.NodeSpec) (*request, error) {
 	return req, nil
 }
 
-// restart makes Docker restart the container when it exits or when the daemon restarts.
-func (r *request) restart() {
-	labels := map[string]string{restartLabel: ""}
+// addLabel adds a label without modifying the caller's map. An existing label takes precedence.
+func (r *request) addLabel(name, value string) {
+	labels := map[string]string{name: value}
 	maps.Copy(labels, r.config.Labels)
-	r.config.Labels, r.host.RestartPolicy.Name = labels, policyUp
+	r.config.Labels = labels
 }
 
 // endpointOf returns endpoint settings that request addrs as fixed addresses.
@@ -149,11 +150,6 @@ func endpointOf(addrs []netip.Addr) *network.EndpointSettings {
 		}
 	}
 	return &network.EndpointSettings{IPAMConfig: ipam}
-}
-
-// limits returns hard resource limits. Swap counts toward the memory limit.
-func limits(spec provider.NodeSpec) container.Resources {
-	return container.Resources{NanoCPUs: int64(spec.CPUs * 1e9), Memory: spec.Memory, MemorySwap: spec.Memory}
 }
 
 // volumes returns the volume mounts for spec. A node's own volumes are anonymous, so Docker removes
@@ -221,29 +217,19 @@ func portBindings(ports []provider.Port) (nat.PortSet, nat.PortMap, error) {
 		if err != nil {
 			return nil, nil, fmt.Errorf("port %d: %w", p.NodePort, err)
 		}
-		addr := p.HostAddr
-		if !addr.IsValid() {
-			addr = netip.AddrFrom4([4]byte{127, 0, 0, 1})
-		}
+		addr := cmp.Or(p.HostAddr, netip.AddrFrom4([4]byte{127, 0, 0, 1}))
 		exposed[port] = struct{}{}
 		bindings[port] = append(bindings[port], nat.PortBinding{HostIP: addr.String(), HostPort: strconv.Itoa(p.HostPort)})
 	}
 	return exposed, bindings, nil
 }
 
-// envList and hostList sort their results, so that the same spec always yields the same request.
-func envList(env map[string]string) []string {
+// sortedPairs joins each key and value with sep. The result is sorted by key, so that the same spec
+// always yields the same request.
+func sortedPairs[V any](m map[string]V, sep string) []string {
 	var list []string
-	for _, name := range slices.Sorted(maps.Keys(env)) {
-		list = append(list, name+"="+env[name])
-	}
-	return list
-}
-
-func hostList(hosts map[string]netip.Addr) []string {
-	var list []string
-	for _, name := range slices.Sorted(maps.Keys(hosts)) {
-		list = append(list, name+":"+hosts[name].String())
+	for _, name := range slices.Sorted(maps.Keys(m)) {
+		list = append(list, name+sep+fmt.Sprint(m[name]))
 	}
 	return list
 }

@@ -66,7 +66,7 @@ func openDisk(info system.Info, held image.InspectResponse, wanted map[string]bo
 		if l.dir, err = layerDir(held, diffID); err != nil {
 			return nil, err
 		}
-		if err := l.look(wanted[diffID]); err != nil {
+		if err := l.scan(wanted[diffID]); err != nil {
 			return nil, fmt.Errorf("layer %s: %w", diffID, err)
 		}
 		d.layers = append(d.layers, l)
@@ -76,9 +76,9 @@ func openDisk(info system.Info, held image.InspectResponse, wanted map[string]bo
 
 const digestPrefix = "sha256:"
 
-// look computes the layer's tar size from the recipe. For a wanted layer it also collects the parts
+// scan computes the layer's tar size from the recipe. For a wanted layer it also collects the parts
 // and checks that every file exists with the recorded size.
-func (l *diskLayer) look(wanted bool) error {
+func (l *diskLayer) scan(wanted bool) error {
 	err := l.withRecipe(func(entry *storage.Entry) {
 		if l.Size += entry.Size; entry.Type == storage.SegmentType {
 			l.Size += int64(len(entry.Payload))
@@ -90,21 +90,21 @@ func (l *diskLayer) look(wanted bool) error {
 	if err != nil {
 		return err
 	}
-	folder, err := os.OpenRoot(l.dir)
+	dir, err := os.OpenRoot(l.dir)
 	if err != nil {
 		return err
 	}
-	defer folder.Close()
+	defer dir.Close()
 	for _, p := range l.parts {
 		if p.file == "" {
 			continue
 		}
-		info, err := folder.Lstat(p.file)
+		info, err := dir.Lstat(p.file)
 		if err == nil {
 			err = p.check(info)
 		}
 		if err == nil && os.Geteuid() != 0 { // a non-root user may be able to stat a file but not read it
-			err = readable(folder, p.file)
+			err = readable(dir, p.file)
 		}
 		if err != nil {
 			return err
@@ -113,8 +113,8 @@ func (l *diskLayer) look(wanted bool) error {
 	return nil
 }
 
-func readable(folder *os.Root, name string) error {
-	f, err := folder.Open(name)
+func readable(dir *os.Root, name string) error {
+	f, err := dir.Open(name)
 	if err != nil {
 		return err
 	}
@@ -144,11 +144,6 @@ func (l *diskLayer) withRecipe(do func(entry *storage.Entry)) error {
 	}
 }
 
-// relative cleans a tar entry name into a path relative to the layer's root.
-func relative(name string) string {
-	return strings.TrimPrefix(filepath.Clean("/"+name), "/")
-}
-
 // read passes the wanted layers to put, base layer first, so that the caller can apply each one as
 // it arrives.
 func (d *diskImage) read(ctx context.Context, wanted map[string]bool, put func(provider.ImageLayer, io.Reader) error) error {
@@ -166,9 +161,9 @@ func (d *diskImage) read(ctx context.Context, wanted map[string]bool, put func(p
 }
 
 func (l *diskLayer) read(ctx context.Context, put func(provider.ImageLayer, io.Reader) error) error {
-	made := splice.NewReader(ctx, l.pieces(ctx), nil)
-	defer made.Close()
-	return put(l.ImageLayer, checkLayer(made, l.ImageLayer))
+	r := splice.NewReader(ctx, l.pieces(ctx), nil)
+	defer r.Close()
+	return put(l.ImageLayer, checkLayer(r, l.ImageLayer))
 }
 
 // Layer implements provider.ImageFiles.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
+	"strings"
 
 	"github.com/vbatts/tar-split/tar/storage"
 
@@ -23,7 +25,7 @@ type diskPart struct {
 func (l *diskLayer) add(entry *storage.Entry) {
 	if entry.Type != storage.SegmentType {
 		if entry.Size > 0 {
-			l.parts = append(l.parts, diskPart{file: relative(entry.GetName()), size: entry.Size})
+			l.parts = append(l.parts, diskPart{file: strings.TrimPrefix(filepath.Clean("/"+entry.GetName()), "/"), size: entry.Size})
 		}
 		return
 	}
@@ -37,18 +39,18 @@ func (l *diskLayer) add(entry *storage.Entry) {
 // pieces streams the layer's tar file, rebuilding it from the layer's directory.
 func (l *diskLayer) pieces(ctx context.Context) splice.Seq {
 	return func(yield func(splice.Piece, error) bool) {
-		folder, err := os.OpenRoot(l.dir) // symlinks cannot escape the directory
+		dir, err := os.OpenRoot(l.dir) // symlinks cannot escape the directory
 		if err != nil {
 			yield(splice.Piece{}, err)
 			return
 		}
-		defer folder.Close()
+		defer dir.Close()
 		for _, p := range l.parts {
 			switch {
 			case ctx.Err() != nil:
 				yield(splice.Piece{}, context.Cause(ctx))
 				return
-			case p.file != "" && !p.open(folder, yield), p.file == "" && !yield(splice.Piece{Text: p.text}, nil):
+			case p.file != "" && !p.open(dir, yield), p.file == "" && !yield(splice.Piece{Text: p.text}, nil):
 				return
 			}
 		}
@@ -56,8 +58,8 @@ func (l *diskLayer) pieces(ctx context.Context) splice.Seq {
 }
 
 // open yields the part's file after checking its type and size.
-func (p diskPart) open(folder *os.Root, yield func(splice.Piece, error) bool) bool {
-	f, err := folder.Open(p.file)
+func (p diskPart) open(dir *os.Root, yield func(splice.Piece, error) bool) bool {
+	f, err := dir.Open(p.file)
 	if err != nil {
 		yield(splice.Piece{}, err)
 		return false

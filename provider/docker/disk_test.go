@@ -143,9 +143,9 @@ func TestDiskImage(t *testing.T) {
 	}
 }
 
-// TestDiskImageNotThere checks that an image is not opened whose store is not whole:
+// TestDiskImageMissing checks that an image is not opened whose store is not whole:
 // nothing of it has been given out by then.
-func TestDiskImageNotThere(t *testing.T) {
+func TestDiskImageMissing(t *testing.T) {
 	for name, spoil := range map[string]func(s *diskStore){
 		"no root":       func(s *diskStore) { s.info.DockerRootDir = filepath.Join(s.info.DockerRootDir, "x") },
 		"no folders":    func(s *diskStore) { s.held.GraphDriver.Data = nil },

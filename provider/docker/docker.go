@@ -50,7 +50,7 @@ func New(ctx context.Context) (*Provider, error) {
 		return nil, fmt.Errorf("creating Docker client for %s: %w", end.address(), err)
 	}
 	p := &Provider{api: api, endpoint: end, proxies: proxyEnv(file, end.host)}
-	p.info, p.version, p.missing = provider.Once(api.Info), provider.Once(api.ServerVersion), provider.Once(p.lackedCaps)
+	p.info, p.version, p.missing = provider.Once(api.Info), provider.Once(api.ServerVersion), provider.Once(p.findMissingCaps)
 	p.shared = provider.Once(p.findSharing)
 	if err := p.negotiate(ctx); err != nil {
 		api.Close()

@@ -6,7 +6,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -79,9 +78,7 @@ func tlsFromEnv() (*tls.Config, error) {
 	if dir == "" && !verify {
 		return nil, nil
 	}
-	if dir == "" {
-		dir = configDir()
-	}
+	dir = cmp.Or(dir, configDir())
 	data, err := dockercontext.TLSDataFromFiles(
 		filepath.Join(dir, "ca.pem"), filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem"))
 	if err != nil {
@@ -119,12 +116,12 @@ func tlsConfig(data *dockercontext.TLSData, skipVerify bool) (*tls.Config, error
 func (e endpoint) connect() (*client.Client, error) {
 	opts := []client.Opt{client.WithAPIVersionNegotiation(), client.WithVersionFromEnv()}
 	// For ssh:// hosts, the helper runs "docker system dial-stdio" on the remote machine.
-	far, err := connhelper.GetConnectionHelper(e.host)
+	helper, err := connhelper.GetConnectionHelper(e.host)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", provider.ErrUnavailable, err)
 	}
-	if far != nil {
-		return client.NewClientWithOpts(append(opts, client.WithHost(far.Host), client.WithDialContext(far.Dialer))...)
+	if helper != nil {
+		return client.NewClientWithOpts(append(opts, client.WithHost(helper.Host), client.WithDialContext(helper.Dialer))...)
 	}
 	if e.tls != nil && !e.isSocket() {
 		opts = append(opts, client.WithHTTPClient(&http.Client{
@@ -174,9 +171,4 @@ func (e endpoint) address() string {
 // socketPath returns the path of a unix:// host and reports whether host has that scheme.
 func socketPath(host string) (string, bool) {
 	return strings.CutPrefix(host, "unix://")
-}
-
-// dialSocket connects to a Unix socket so that the caller can identify the listening process.
-func dialSocket(path string) (*net.UnixConn, error) {
-	return net.DialUnix("unix", nil, &net.UnixAddr{Name: path, Net: "unix"})
 }

@@ -86,12 +86,12 @@ func TestResolveEndpoint(t *testing.T) {
 // writeContext writes a docker context as the docker command does.
 func writeContext(t *testing.T, dir, name, host string) {
 	t.Helper()
-	folder := filepath.Join(dir, "contexts", "meta", contextHash(name))
-	if err := os.MkdirAll(folder, 0o700); err != nil {
+	dir = filepath.Join(dir, "contexts", "meta", contextHash(name))
+	if err := os.MkdirAll(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
 	text := fmt.Sprintf(`{"Name":%q,"Metadata":{},"Endpoints":{"docker":{"Host":%q,"SkipTLSVerify":false}}}`, name, host)
-	if err := os.WriteFile(filepath.Join(folder, "meta.json"), []byte(text), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "meta.json"), []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
 }

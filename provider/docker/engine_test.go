@@ -211,8 +211,8 @@ func TestPodman(t *testing.T) {
 	}
 }
 
-// TestHostAsksOnce: the daemon spawns processes for these requests, so they are cached.
-func TestHostAsksOnce(t *testing.T) {
+// TestHostIsCached: the daemon spawns processes for these requests, so they are cached.
+func TestHostIsCached(t *testing.T) {
 	asked := make(chan string, 16)
 	fakeEngine(t, "1.47", "linux", func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/info" || r.URL.Path == "/version" {

@@ -17,17 +17,17 @@ import (
 // engineError wraps a Docker error together with the matching provider sentinel error, if there is
 // one.
 type engineError struct {
-	kind  error
-	words string
-	hint  string // suggested fix; may be empty
-	err   error
+	kind    error
+	message string
+	hint    string // suggested fix; may be empty
+	err     error
 }
 
 func (e *engineError) Error() string {
 	if e.kind == nil {
-		return e.words
+		return e.message
 	}
-	return e.kind.Error() + ": " + e.words
+	return e.kind.Error() + ": " + e.message
 }
 
 // Hint returns the suggested fix, if any.
@@ -43,8 +43,8 @@ func (e *engineError) Unwrap() []error {
 // phrases distinguishes errors that Docker reports with the same status code. Matching is
 // case-sensitive: "Address already in use" refers to an IP address, not a host port.
 var phrases = []struct {
-	words *regexp.Regexp
-	kind  error
+	message *regexp.Regexp
+	kind    error
 }{
 	{regexp.MustCompile("Pool overlaps with other one|networks have overlapping"), provider.ErrSubnetTaken},
 	{regexp.MustCompile("is already in use by container|(network|endpoint) with name .* already exists"), provider.ErrNameTaken},
@@ -62,8 +62,8 @@ func explain(err error) error {
 	case client.IsErrConnectionFailed(err):
 		return unreachable(err)
 	}
-	words := strings.TrimPrefix(err.Error(), "Error response from daemon: ")
-	return &engineError{kind: kindOf(err, words), words: words, err: err}
+	message := strings.TrimPrefix(err.Error(), "Error response from daemon: ")
+	return &engineError{kind: kindOf(err, message), message: message, err: err}
 }
 
 // isCanceled reports whether a request failed because its context was done. net/http returns the
@@ -72,8 +72,8 @@ func isCanceled(err error) bool {
 	return errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, failure.ErrInterrupted)
 }
 
-// about wraps err with the operation and the node's name. It returns nil if err is nil.
-func (p *Provider) about(ctx context.Context, id, doing string, err error) error {
+// nodeError wraps err with the operation and the node's name. It returns nil if err is nil.
+func (p *Provider) nodeError(ctx context.Context, id, doing string, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -81,9 +81,9 @@ func (p *Provider) about(ctx context.Context, id, doing string, err error) error
 }
 
 // kindOf returns the provider sentinel error for a Docker error, or nil.
-func kindOf(err error, words string) error {
+func kindOf(err error, message string) error {
 	for _, p := range phrases {
-		if p.words.MatchString(words) {
+		if p.message.MatchString(message) {
 			return p.kind
 		}
 	}
@@ -108,5 +108,5 @@ func unreachable(err error) error {
 	if strings.Contains(err.Error(), "permission denied") {
 		hint = hintGroup
 	}
-	return &engineError{kind: provider.ErrUnavailable, words: err.Error(), hint: hint, err: err}
+	return &engineError{kind: provider.ErrUnavailable, message: err.Error(), hint: hint, err: err}
 }

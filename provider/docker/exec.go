@@ -23,20 +23,20 @@ const detachKeys = "ctrl-^,ctrl-_,ctrl-^,ctrl-@"
 // cmd.Stdin blocks, the goroutine that reads it exits only after that read returns.
 func (p *Provider) Exec(ctx context.Context, id string, cmd provider.Command) error {
 	doing := fmt.Sprintf("running %q in", cmd.Args)
-	made, err := p.api.ContainerExecCreate(ctx, id, execOptions(cmd))
+	created, err := p.api.ContainerExecCreate(ctx, id, execOptions(cmd))
 	if err != nil {
-		return p.about(ctx, id, doing, explain(err))
+		return p.nodeError(ctx, id, doing, explain(err))
 	}
 	out := newOutputs(cmd)
-	code, err := p.runExec(ctx, made.ID, cmd, out)
+	code, err := p.runExec(ctx, created.ID, cmd, out)
 	switch {
 	case ctx.Err() != nil:
-		p.killExec(ctx, made.ID)
-		return p.about(ctx, id, doing, context.Cause(ctx))
+		p.killExec(ctx, created.ID)
+		return p.nodeError(ctx, id, doing, context.Cause(ctx))
 	case err == nil && code != 0:
 		return &provider.ExecError{Node: p.nodeName(ctx, id), Args: cmd.Args, Code: code, Output: out.tail(cmd)}
 	}
-	return p.about(ctx, id, doing, explain(err))
+	return p.nodeError(ctx, id, doing, explain(err))
 }
 
 func execOptions(cmd provider.Command) container.ExecOptions {
@@ -113,19 +113,23 @@ func (o *outputs) receive(r io.Reader, tty bool) error {
 	return err
 }
 
-// exitCode polls until Docker reports that the exec has exited, which may be shortly after the
+// exitCode waits until Docker reports that the exec has exited, which may be shortly after the
 // streams close.
 func (p *Provider) exitCode(ctx context.Context, execID string) (int, error) {
-	for pause := 2 * time.Millisecond; ; pause = min(2*pause, 200*time.Millisecond) {
+	state, err := p.pollExec(ctx, execID, 200*time.Millisecond, func(container.ExecInspect) bool { return false })
+	return state.ExitCode, err
+}
+
+// pollExec inspects an exec until it has exited or done returns true. The interval doubles up to
+// maxPause.
+func (p *Provider) pollExec(ctx context.Context, execID string, maxPause time.Duration, done func(container.ExecInspect) bool) (container.ExecInspect, error) {
+	for pause := 2 * time.Millisecond; ; pause = min(2*pause, maxPause) {
 		state, err := p.api.ContainerExecInspect(ctx, execID)
-		if err != nil {
-			return 0, err
-		}
-		if !state.Running {
-			return state.ExitCode, nil
+		if err != nil || !state.Running || done(state) {
+			return state, err
 		}
 		if !wait.For(ctx, pause) {
-			return 0, ctx.Err()
+			return state, ctx.Err()
 		}
 	}
 }

@@ -3,25 +3,21 @@ package docker
 import (
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/docker/docker/api/types/container"
-
-	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-// cleanupTime is the timeout for cleanup after an interrupt.
-const cleanupTime = 5 * time.Second
+// cleanupTimeout is the timeout for cleanup after an interrupt.
+const cleanupTimeout = 5 * time.Second
 
 // killExec kills an abandoned command, because Docker leaves it running when the client
 // disconnects. This is best effort: if the container's processes are not visible, as with Docker in
 // a VM, the command only loses its streams.
 func (p *Provider) killExec(ctx context.Context, execID string) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTime)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
 	state, err := p.startedExec(ctx, execID)
 	if err != nil || !state.Running {
@@ -33,11 +29,11 @@ func (p *Provider) killExec(ctx context.Context, execID string) {
 	}
 	// runc makes every exec the leader of its own session and process group.
 	kill := []string{"sh", "-c", fmt.Sprintf("kill -s KILL -- -%d || kill -s KILL %d", pid, pid)}
-	made, err := p.api.ContainerExecCreate(ctx, state.ContainerID, container.ExecOptions{Cmd: kill})
+	created, err := p.api.ContainerExecCreate(ctx, state.ContainerID, container.ExecOptions{Cmd: kill})
 	if err != nil {
 		return
 	}
-	if err := p.api.ContainerExecStart(ctx, made.ID, container.ExecStartOptions{Detach: true}); err != nil {
+	if err := p.api.ContainerExecStart(ctx, created.ID, container.ExecStartOptions{Detach: true}); err != nil {
 		return
 	}
 	_, _ = p.exitCode(ctx, execID)
@@ -45,33 +41,16 @@ func (p *Provider) killExec(ctx context.Context, execID string) {
 
 // startedExec waits until an exec has a PID or has exited.
 func (p *Provider) startedExec(ctx context.Context, execID string) (container.ExecInspect, error) {
-	for {
-		state, err := p.api.ContainerExecInspect(ctx, execID)
-		if err != nil || state.Pid != 0 || !state.Running {
-			return state, err
-		}
-		if !wait.For(ctx, 20*time.Millisecond) {
-			return state, ctx.Err()
-		}
-	}
+	return p.pollExec(ctx, execID, 20*time.Millisecond, func(state container.ExecInspect) bool { return state.Pid != 0 })
 }
 
 // innerPID translates pid to the container's PID namespace. It fails if the process is not in that
 // container, which happens when Docker reports PIDs from another machine.
 func innerPID(pid int, containerID string) (int, error) {
-	dir := filepath.Join(procDir, strconv.Itoa(pid))
-	groups, err := os.ReadFile(filepath.Join(dir, "cgroup"))
-	if err != nil {
-		return 0, err
-	}
-	if containerID == "" || !strings.Contains(string(groups), containerID) {
+	if containerID == "" || !strings.Contains(string(processFile(pid, "cgroup")), containerID) {
 		return 0, fmt.Errorf("process %d does not belong to container %s", pid, containerID)
 	}
-	status, err := os.ReadFile(filepath.Join(dir, "status"))
-	if err != nil {
-		return 0, err
-	}
-	return parseInnerPID(status)
+	return parseInnerPID(processFile(pid, "status"))
 }
 
 // parseInnerPID returns the innermost PID in a /proc/PID/status file.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -26,14 +25,14 @@ func (p *Provider) fixAddrs(ctx context.Context, spec provider.NodeSpec, req *re
 	if len(spec.Addrs) == 0 || spec.Network == "" {
 		return nil
 	}
-	there, err := p.api.NetworkInspect(ctx, spec.Network, network.InspectOptions{})
+	existing, err := p.api.NetworkInspect(ctx, spec.Network, network.InspectOptions{})
 	if err = explain(err); errors.Is(err, provider.ErrNotFound) {
 		return nil // the network may be created before the node starts
 	}
 	if err != nil {
 		return fmt.Errorf("looking up network %q: %w", spec.Network, err)
 	}
-	if takesFixed(there) {
+	if allowsFixedAddrs(existing) {
 		return nil
 	}
 	req.network.EndpointsConfig[spec.Network] = &network.EndpointSettings{}
@@ -41,16 +40,14 @@ func (p *Provider) fixAddrs(ctx context.Context, spec provider.NodeSpec, req *re
 	for _, a := range spec.Addrs {
 		texts = append(texts, a.String())
 	}
-	labels := map[string]string{addrsLabel: strings.Join(texts, " ")}
-	maps.Copy(labels, req.config.Labels)
-	req.config.Labels = labels
+	req.addLabel(addrsLabel, strings.Join(texts, " "))
 	return nil
 }
 
-// takesFixed reports whether a network is known to have a user-configured subnet. A subnet chosen
-// by Docker always has a gateway and no IP range. A user's subnet can look the same; nodes then
-// configure their addresses themselves.
-func takesFixed(n network.Inspect) bool {
+// allowsFixedAddrs reports whether a network is known to have a user-configured subnet. A subnet
+// chosen by Docker always has a gateway and no IP range. A user's subnet can look the same; nodes
+// then configure their addresses themselves.
+func allowsFixedAddrs(n network.Inspect) bool {
 	return slices.ContainsFunc(n.IPAM.Config, func(pool network.IPAMConfig) bool {
 		subnet, err := netip.ParsePrefix(pool.Subnet)
 		return err == nil && subnet.Addr().Is4() && (pool.IPRange != "" || pool.Gateway == "")

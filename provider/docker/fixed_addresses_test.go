@@ -13,18 +13,18 @@ import (
 func TestFixedAddressWithoutASubnet(t *testing.T) {
 	p, spec := withImage(t, "addresses")
 	spec.Network = spec.Name + "-net"
-	made, err := p.api.NetworkCreate(t.Context(), spec.Network, network.CreateOptions{Labels: spec.Labels})
+	created, err := p.api.NetworkCreate(t.Context(), spec.Network, network.CreateOptions{Labels: spec.Labels})
 	if err != nil {
 		t.Fatal(err)
 	}
-	there, err := p.api.NetworkInspect(t.Context(), made.ID, network.InspectOptions{})
+	existing, err := p.api.NetworkInspect(t.Context(), created.ID, network.InspectOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if takesFixed(there) {
-		t.Errorf("somebody seems to have chosen %+v", there.IPAM.Config)
+	if allowsFixedAddrs(existing) {
+		t.Errorf("somebody seems to have chosen %+v", existing.IPAM.Config)
 	}
-	subnet := netip.MustParsePrefix(there.IPAM.Config[0].Subnet)
+	subnet := netip.MustParsePrefix(existing.IPAM.Config[0].Subnet)
 	spec.Addrs = []netip.Addr{subnet.Addr().Next().Next().Next().Next()}
 	node, err := p.CreateNode(t.Context(), spec)
 	if err != nil {
@@ -38,7 +38,7 @@ func TestFixedAddressWithoutASubnet(t *testing.T) {
 	}
 }
 
-func TestTakesFixed(t *testing.T) {
+func TestAllowsFixedAddrs(t *testing.T) {
 	for name, test := range map[string]struct {
 		pool network.IPAMConfig
 		want bool
@@ -48,7 +48,7 @@ func TestTakesFixed(t *testing.T) {
 		"with a range":                {network.IPAMConfig{Subnet: "172.18.0.0/16", Gateway: "172.18.0.1", IPRange: "172.18.0.0/17"}, true},
 		"IPv6, which always is given": {network.IPAMConfig{Subnet: "fc00::/64"}, false},
 	} {
-		if got := takesFixed(network.Inspect{IPAM: network.IPAM{Config: []network.IPAMConfig{test.pool}}}); got != test.want {
+		if got := allowsFixedAddrs(network.Inspect{IPAM: network.IPAM{Config: []network.IPAMConfig{test.pool}}}); got != test.want {
 			t.Errorf("%s: %v", name, got)
 		}
 	}

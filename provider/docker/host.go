@@ -117,11 +117,5 @@ func isRootless(info system.Info) bool {
 
 // goArch converts a uname architecture to its GOARCH name.
 func goArch(arch string) string {
-	switch arch {
-	case "x86_64":
-		return "amd64"
-	case "aarch64":
-		return "arm64"
-	}
-	return arch
+	return cmp.Or(map[string]string{"x86_64": "amd64", "aarch64": "arm64"}[arch], arch)
 }

@@ -1,6 +1,7 @@
 package docker
 
 import (
+	"net"
 	"os"
 
 	"golang.org/x/sys/unix"
@@ -17,7 +18,7 @@ func growPipe(pipe *os.File) {
 
 // listenerPID returns the PID of the process that listens on a Unix socket, or 0 if unknown.
 func listenerPID(path string) int {
-	conn, err := dialSocket(path)
+	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: path, Net: "unix"})
 	if err != nil {
 		return 0
 	}

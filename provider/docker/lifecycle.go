@@ -19,7 +19,7 @@ func (p *Provider) StartNode(ctx context.Context, id string) error {
 	if err == nil {
 		err = explain(p.api.ContainerStart(ctx, id, container.StartOptions{}))
 	}
-	return p.about(ctx, id, "starting", err)
+	return p.nodeError(ctx, id, "starting", err)
 }
 
 // StopNode implements provider.Stopper. It rounds grace up to whole seconds, as Docker requires.
@@ -27,20 +27,20 @@ func (p *Provider) StopNode(ctx context.Context, id string, grace time.Duration)
 	seconds := max(0, int(math.Ceil(grace.Seconds())))
 	err := explain(p.api.ContainerStop(ctx, id, container.StopOptions{Timeout: &seconds}))
 	if err == nil {
-		err = p.keepDown(ctx, id)
+		err = p.disableRestart(ctx, id)
 	}
-	return p.about(ctx, id, "stopping", err)
+	return p.nodeError(ctx, id, "stopping", err)
 }
 
 // KillNode implements provider.Stopper.
 func (p *Provider) KillNode(ctx context.Context, id, signal string) error {
 	err := p.api.ContainerKill(ctx, id, signal)
-	return p.about(ctx, id, "sending "+signal+" to", p.explainState(ctx, id, err))
+	return p.nodeError(ctx, id, "sending "+signal+" to", p.explainState(ctx, id, err))
 }
 
 // Logs implements provider.Provider.
 func (p *Provider) Logs(ctx context.Context, id string, opt provider.LogOptions, w io.Writer) error {
-	return p.about(ctx, id, "reading logs of", p.logs(ctx, id, opt, w))
+	return p.nodeError(ctx, id, "reading logs of", p.logs(ctx, id, opt, w))
 }
 
 func (p *Provider) logs(ctx context.Context, id string, opt provider.LogOptions, w io.Writer) error {

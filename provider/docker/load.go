@@ -25,7 +25,7 @@ func (p *Provider) LoadImage(ctx context.Context, ref string, img v1.Image, prog
 	if err != nil {
 		return fmt.Errorf("reading image %q: %w", ref, err)
 	}
-	held, err := p.heldLayers(ctx, a.diffIDs)
+	held, err := p.existingLayers(ctx, a.diffIDs)
 	if err != nil {
 		return fmt.Errorf("loading image %q: %w", ref, err)
 	}
@@ -35,7 +35,7 @@ func (p *Provider) LoadImage(ctx context.Context, ref string, img v1.Image, prog
 		err = p.send(ctx, a, 0, progress)
 	}
 	if errors.Is(err, provider.ErrNoSpace) {
-		err = p.needing(ctx, err, a, held)
+		err = p.withSpaceHint(ctx, err, a, held)
 	}
 	if err != nil {
 		return fmt.Errorf("loading image %q: %w", ref, err)
@@ -43,9 +43,9 @@ func (p *Provider) LoadImage(ctx context.Context, ref string, img v1.Image, prog
 	return nil
 }
 
-// needing adds the required disk space to an ErrNoSpace error. The estimate is twice the archive
-// size, because Docker keeps the archive until it is unpacked.
-func (p *Provider) needing(ctx context.Context, err error, a *archive, held int) error {
+// withSpaceHint adds the required disk space to an ErrNoSpace error. The estimate is twice the
+// archive size, because Docker keeps the archive until it is unpacked.
+func (p *Provider) withSpaceHint(ctx context.Context, err error, a *archive, held int) error {
 	host, herr := p.Host(ctx)
 	plan, perr := a.plan(held)
 	if herr != nil || perr != nil {
@@ -57,10 +57,10 @@ func (p *Provider) needing(ctx context.Context, err error, a *archive, held int)
 		2*float64(plan.size())/gb, host.DataRoot, float64(host.DataFree)/gb, host.Prune))
 }
 
-// heldLayers returns how many of an image's base layers can be skipped because Docker already has
-// them. The classic store looks layers up by chain ID and never opens the file of a known layer.
-// The containerd store needs every file.
-func (p *Provider) heldLayers(ctx context.Context, diffIDs []string) (int, error) {
+// existingLayers returns how many of an image's base layers can be skipped because Docker already
+// has them. The classic store looks layers up by chain ID and never opens the file of a known
+// layer. The containerd store needs every file.
+func (p *Provider) existingLayers(ctx context.Context, diffIDs []string) (int, error) {
 	info, err := p.info(ctx)
 	if err != nil {
 		return 0, explain(err)
@@ -111,7 +111,7 @@ func (p *Provider) send(ctx context.Context, a *archive, skip int, progress func
 		pw.CloseWithError(err)
 		written <- err
 	}()
-	err = p.load(ctx, until{ctx, pr})
+	err = p.load(ctx, contextReader{ctx, pr})
 	// Unblock the writer in case Docker stopped reading early.
 	pr.CloseWithError(io.ErrClosedPipe)
 	if writeErr := <-written; writeErr != nil && !errors.Is(writeErr, io.ErrClosedPipe) {
@@ -120,14 +120,14 @@ func (p *Provider) send(ctx context.Context, a *archive, skip int, progress func
 	return err
 }
 
-// until is a reader that fails once its context is done. A cancelled request keeps sending briefly,
-// which could be enough to finish loading a small image.
-type until struct {
+// contextReader is a reader that fails once its context is done. A cancelled request keeps sending
+// briefly, which could be enough to finish loading a small image.
+type contextReader struct {
 	ctx context.Context
 	r   io.Reader
 }
 
-func (u until) Read(b []byte) (int, error) {
+func (u contextReader) Read(b []byte) (int, error) {
 	if u.ctx.Err() != nil {
 		return 0, context.Cause(u.ctx)
 	}

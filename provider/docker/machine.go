@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 
 	"github.com/containerd/errdefs"
@@ -48,9 +47,8 @@ func (p *Provider) findSharing(ctx context.Context) (sharing, error) {
 		return sharing{}, fmt.Errorf("getting Docker system info: %w", explain(err))
 	}
 	// On error these values stay empty and match no daemon.
-	release, _ := os.ReadFile(filepath.Join(procDir, "sys/kernel/osrelease"))
 	hostname, _ := os.Hostname()
-	c := clientFacts{kernel: strings.TrimSpace(string(release)), hostname: hostname, seesDataRoot: exists(info.DockerRootDir)}
+	c := clientFacts{kernel: strings.TrimSpace(string(readProc("sys/kernel/osrelease"))), hostname: hostname, seesDataRoot: exists(info.DockerRootDir)}
 	if path, ok := socketPath(p.endpoint.host); ok {
 		c.seesDaemon = processName(listenerPID(path)) == "dockerd"
 	}

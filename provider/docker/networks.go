@@ -1,6 +1,7 @@
 package docker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -62,14 +63,14 @@ func (p *Provider) CreateNetwork(ctx context.Context, spec provider.NetworkSpec)
 	if err != nil {
 		return none, fmt.Errorf("creating network %q: %w", spec.Name, err)
 	}
-	made, err := p.api.NetworkCreate(ctx, spec.Name, options)
+	created, err := p.api.NetworkCreate(ctx, spec.Name, options)
 	if err != nil {
 		return none, fmt.Errorf("creating network %q: %w", spec.Name, explain(err))
 	}
-	if err := p.keepOneOfName(ctx, spec.Name, made.ID); err != nil {
+	if err := p.removeIfDuplicate(ctx, spec.Name, created.ID); err != nil {
 		return none, fmt.Errorf("creating network %q: %w", spec.Name, err)
 	}
-	n, err := p.api.NetworkInspect(ctx, made.ID, network.InspectOptions{})
+	n, err := p.api.NetworkInspect(ctx, created.ID, network.InspectOptions{})
 	if err != nil {
 		return none, fmt.Errorf("looking up network %q: %w", spec.Name, explain(err))
 	}
@@ -83,11 +84,11 @@ func (p *Provider) Connect(ctx context.Context, id, name string, names []string)
 		return err
 	}
 	// Check that the network exists: for a stopped node, Docker only records the name.
-	there, err := p.api.NetworkInspect(ctx, name, network.InspectOptions{})
+	existing, err := p.api.NetworkInspect(ctx, name, network.InspectOptions{})
 	if err != nil {
 		return fmt.Errorf("connecting node %q to network %q: %w", node.Name, name, explain(err))
 	}
-	if isOn(node, there) {
+	if isOn(node, existing) {
 		return nil
 	}
 	if err := p.Disconnect(ctx, id, name); err != nil { // drop a stale attachment with the same name
@@ -102,9 +103,9 @@ func (p *Provider) Connect(ctx context.Context, id, name string, names []string)
 
 // isOn reports whether a node is attached to this network, as opposed to a deleted network with the
 // same name.
-func isOn(node provider.Node, there network.Inspect) bool {
-	id := node.NetworkIDs[there.Name]
-	return slices.Contains(node.Networks, there.Name) && (id == "" || id == there.ID)
+func isOn(node provider.Node, existing network.Inspect) bool {
+	id := node.NetworkIDs[existing.Name]
+	return slices.Contains(node.Networks, existing.Name) && (id == "" || id == existing.ID)
 }
 
 // Disconnect implements provider.Connector.
@@ -176,9 +177,9 @@ func (p *Provider) defaultMTU(ctx context.Context) (string, error) {
 	return n.Options[optionMTU], nil
 }
 
-// keepOneOfName removes the new network if an older one has the same name. Before API 1.44,
+// removeIfDuplicate removes the new network if an older one has the same name. Before API 1.44,
 // Docker's check for duplicate names is not atomic.
-func (p *Provider) keepOneOfName(ctx context.Context, name, id string) error {
+func (p *Provider) removeIfDuplicate(ctx context.Context, name, id string) error {
 	if !p.apiBefore("1.44") {
 		return nil
 	}
@@ -195,22 +196,16 @@ func (p *Provider) keepOneOfName(ctx context.Context, name, id string) error {
 // oldestOfName returns the ID of the oldest network with the given name, breaking ties by the
 // smaller ID. It compares names itself because Docker's filter also matches substrings.
 func oldestOfName(list []network.Inspect, name string) string {
-	var oldest network.Inspect
-	for _, n := range list {
-		if n.Name != name {
-			continue
-		}
-		if oldest.ID == "" || n.Created.Before(oldest.Created) ||
-			n.Created.Equal(oldest.Created) && n.ID < oldest.ID {
-			oldest = n
-		}
+	named := slices.DeleteFunc(slices.Clone(list), func(n network.Inspect) bool { return n.Name != name })
+	if len(named) == 0 {
+		return ""
 	}
-	return oldest.ID
+	return slices.MinFunc(named, func(a, b network.Inspect) int { return cmp.Or(a.Created.Compare(b.Created), cmp.Compare(a.ID, b.ID)) }).ID
 }
 
 // dropNetwork removes a newly created network, even if ctx is cancelled.
 func (p *Provider) dropNetwork(ctx context.Context, id string) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTime)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
 	return explain(p.api.NetworkRemove(ctx, id))
 }

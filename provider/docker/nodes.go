@@ -1,6 +1,7 @@
 package docker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,28 +27,21 @@ func (p *Provider) Nodes(ctx context.Context, sel provider.Selector) ([]provider
 	if err != nil {
 		return nil, fmt.Errorf("listing nodes: %w", explain(err))
 	}
-	found := make([]*provider.Node, len(list))
+	nodes := make([]provider.Node, len(list))
 	group, groupCtx := errgroup.WithContext(ctx)
 	group.SetLimit(parallel)
 	for i, c := range list {
-		group.Go(func() error {
-			node, err := p.node(groupCtx, c.ID)
-			if errors.Is(err, provider.ErrNotFound) {
+		group.Go(func() (err error) {
+			if nodes[i], err = p.node(groupCtx, c.ID); errors.Is(err, provider.ErrNotFound) {
 				return nil
 			}
-			found[i] = &node
 			return err
 		})
 	}
 	if err := group.Wait(); err != nil {
 		return nil, err
 	}
-	nodes := make([]provider.Node, 0, len(found))
-	for _, node := range found {
-		if node != nil {
-			nodes = append(nodes, *node)
-		}
-	}
+	nodes = slices.DeleteFunc(nodes, func(n provider.Node) bool { return n.ID == "" })
 	slices.SortFunc(nodes, func(a, b provider.Node) int { return strings.Compare(a.Name, b.Name) })
 	return nodes, nil
 }
@@ -121,11 +115,6 @@ func portsOf(host *container.HostConfig) []provider.Port {
 			})
 		}
 	}
-	slices.SortFunc(ports, func(a, b provider.Port) int {
-		if a.NodePort != b.NodePort {
-			return a.NodePort - b.NodePort
-		}
-		return a.HostPort - b.HostPort
-	})
+	slices.SortFunc(ports, func(a, b provider.Port) int { return cmp.Or(a.NodePort-b.NodePort, a.HostPort-b.HostPort) })
 	return ports
 }

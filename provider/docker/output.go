@@ -1,6 +1,7 @@
 package docker
 
 import (
+	"cmp"
 	"io"
 
 	"github.com/kluster-project/kluster/provider"
@@ -17,12 +18,12 @@ type outputs struct {
 
 func newOutputs(cmd provider.Command) *outputs {
 	o := &outputs{}
-	o.stdout = alsoTo(&o.stdoutTail, cmd.Stdout)
-	o.stderr = alsoTo(&o.stderrTail, cmd.Stderr)
+	o.stdout = tee(&o.stdoutTail, cmd.Stdout)
+	o.stderr = tee(&o.stderrTail, cmd.Stderr)
 	return o
 }
 
-func alsoTo(t *tail, w io.Writer) io.Writer {
+func tee(t *tail, w io.Writer) io.Writer {
 	if w == nil {
 		return t
 	}
@@ -32,13 +33,10 @@ func alsoTo(t *tail, w io.Writer) io.Writer {
 // tail returns the end of stderr, or of stdout if stderr is empty. It returns "" if the caller
 // captured stderr.
 func (o *outputs) tail(cmd provider.Command) string {
-	switch {
-	case cmd.Stderr != nil:
+	if cmd.Stderr != nil {
 		return ""
-	case len(o.stderrTail) > 0:
-		return string(o.stderrTail)
 	}
-	return string(o.stdoutTail)
+	return cmp.Or(string(o.stderrTail), string(o.stdoutTail))
 }
 
 // tail is a writer that keeps the last tailSize bytes.
@@ -46,8 +44,6 @@ type tail []byte
 
 func (t *tail) Write(b []byte) (int, error) {
 	*t = append(*t, b...)
-	if extra := len(*t) - tailSize; extra > 0 {
-		*t = append((*t)[:0], (*t)[extra:]...)
-	}
+	*t = (*t)[max(0, len(*t)-tailSize):]
 	return len(b), nil
 }

@@ -14,22 +14,22 @@ const (
 	// noFreeze is runc's error when it cannot freeze a v1 cgroup. Freezing races with newly forked
 	// processes. After 1000 attempts runc thaws the cgroup and leaves it to the caller to retry.
 	noFreeze = "unable to freeze"
-	// freezeTime is how long to retry, and freezePause is the delay between attempts. One attempt
-	// can take a second on a heavily loaded host.
-	freezeTime  = 20 * time.Second
-	freezePause = 100 * time.Millisecond
+	// freezeTimeout is how long to retry, and freezePause is the delay between attempts. One
+	// attempt can take a second on a heavily loaded host.
+	freezeTimeout = 20 * time.Second
+	freezePause   = 100 * time.Millisecond
 )
 
 // PauseNode implements provider.Pauser.
 func (p *Provider) PauseNode(ctx context.Context, id string) error {
-	for deadline := time.Now().Add(freezeTime); ; {
+	for deadline := time.Now().Add(freezeTimeout); ; {
 		err := p.api.ContainerPause(ctx, id)
 		if err == nil || p.isIn(ctx, id, provider.StatePaused) {
 			return nil
 		}
 		again := strings.Contains(err.Error(), noFreeze) && time.Now().Before(deadline)
 		if !again || !wait.For(ctx, freezePause) {
-			return p.about(ctx, id, "pausing", p.explainState(ctx, id, err))
+			return p.nodeError(ctx, id, "pausing", p.explainState(ctx, id, err))
 		}
 	}
 }
@@ -40,7 +40,7 @@ func (p *Provider) UnpauseNode(ctx context.Context, id string) error {
 	if err == nil || p.isIn(ctx, id, provider.StateRunning, provider.StateStopped, provider.StateCreated) {
 		return nil
 	}
-	return p.about(ctx, id, "unpausing", explain(err))
+	return p.nodeError(ctx, id, "unpausing", explain(err))
 }
 
 // isIn reports whether a node is in one of the given states. Callers use it to recognize "already
@@ -53,7 +53,7 @@ func (p *Provider) isIn(ctx context.Context, id string, states ...provider.State
 // explainState is like explain, but returns ErrNotRunning if the node is not running.
 func (p *Provider) explainState(ctx context.Context, id string, err error) error {
 	if err != nil && p.isIn(ctx, id, provider.StateStopped, provider.StateCreated) {
-		return &engineError{kind: provider.ErrNotRunning, words: explain(err).Error(), err: err}
+		return &engineError{kind: provider.ErrNotRunning, message: explain(err).Error(), err: err}
 	}
 	return explain(err)
 }

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestPauseAgain: a cgroup that could not be frozen is tried again, anything else is not.
-func TestPauseAgain(t *testing.T) {
+// TestPauseRetries: a cgroup that could not be frozen is tried again, anything else is not.
+func TestPauseRetries(t *testing.T) {
 	for name, test := range map[string]struct {
 		says  []string // of the first tries; then it works
 		tries int32

@@ -24,11 +24,9 @@ var errEmptySelector = errors.New("refusing an empty selector: it would match ev
 
 // object is a removable Docker container, volume or network.
 type object struct {
-	kind, name string
-	remove     func(ctx context.Context) error
+	name   string // with the kind, such as "volume x"
+	remove func(ctx context.Context) error
 }
-
-func (o object) String() string { return o.kind + " " + o.name }
 
 // Remove implements provider.Provider.
 func (p *Provider) Remove(ctx context.Context, sel provider.Selector) error {
@@ -79,7 +77,7 @@ func removeAll(ctx context.Context, objects []object) error {
 	for i, o := range objects {
 		group.Go(func() error {
 			if err := o.remove(ctx); err != nil && !errdefs.IsNotFound(err) {
-				errs[i] = fmt.Errorf("removing %s: %w", o, explain(err))
+				errs[i] = fmt.Errorf("removing %s: %w", o.name, explain(err))
 			}
 			return nil
 		})
@@ -100,7 +98,7 @@ func (p *Provider) Leftovers(ctx context.Context, sel provider.Selector) ([]stri
 			return nil, err
 		}
 		for _, o := range objects {
-			names = append(names, o.String())
+			names = append(names, o.name)
 		}
 	}
 	return names, nil
@@ -120,7 +118,7 @@ func (p *Provider) nodeObjects(ctx context.Context, sel provider.Selector) ([]ob
 	}
 	var objects []object
 	for _, c := range list {
-		objects = append(objects, object{"node", containerName(c), func(ctx context.Context) error {
+		objects = append(objects, object{"node " + containerName(c), func(ctx context.Context) error {
 			return p.api.ContainerRemove(ctx, c.ID, container.RemoveOptions{Force: true, RemoveVolumes: true})
 		}})
 	}
@@ -137,40 +135,34 @@ func containerName(c container.Summary) string {
 
 func (p *Provider) volumeObjects(ctx context.Context, sel provider.Selector) ([]object, error) {
 	list, err := p.Volumes(ctx, sel)
-	if err != nil {
-		return nil, err
-	}
 	var objects []object
 	for _, v := range list {
-		objects = append(objects, object{"volume", v.Name, func(ctx context.Context) error {
+		objects = append(objects, object{"volume " + v.Name, func(ctx context.Context) error {
 			return p.api.VolumeRemove(ctx, v.Name, true)
 		}})
 	}
-	return objects, nil
+	return objects, err
 }
 
 func (p *Provider) networkObjects(ctx context.Context, sel provider.Selector) ([]object, error) {
-	list, err := p.api.NetworkList(ctx, network.ListOptions{Filters: labelFilter(sel)})
-	if err != nil {
-		return nil, fmt.Errorf("listing networks: %w", explain(err))
-	}
+	list, err := p.Networks(ctx, sel)
 	var objects []object
 	for _, n := range list {
-		objects = append(objects, object{"network", n.Name, func(ctx context.Context) error {
+		objects = append(objects, object{"network " + n.Name, func(ctx context.Context) error {
 			return p.removeNetwork(ctx, n.ID, n.Name)
 		}})
 	}
-	return objects, nil
+	return objects, err
 }
 
 // removeNetwork disconnects any remaining containers and then removes the network. Docker refuses
 // to remove a network with running containers, and a stopped container could never start again.
 func (p *Provider) removeNetwork(ctx context.Context, id, name string) error {
-	guests, err := p.api.ContainerList(ctx, container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("network", id), filters.Arg("network", name))})
+	attached, err := p.api.ContainerList(ctx, container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("network", id), filters.Arg("network", name))})
 	if err != nil {
 		return err
 	}
-	for _, c := range guests {
+	for _, c := range attached {
 		if c.NetworkSettings == nil {
 			continue
 		}

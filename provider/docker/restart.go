@@ -27,9 +27,9 @@ const (
 	policyDown = container.RestartPolicyUnlessStopped
 )
 
-// policyTime is the timeout for updating a stopped container's policy. The update runs even if the
-// caller's context is cancelled.
-const policyTime = 10 * time.Second
+// policyTimeout is the timeout for updating a stopped container's policy. The update runs even if
+// the caller's context is cancelled.
+const policyTimeout = 10 * time.Second
 
 // setPolicy sets the restart policy of a stopped container. It skips running containers, because an
 // update would also rewrite their cgroup limits.
@@ -38,28 +38,28 @@ func (p *Provider) setPolicy(ctx context.Context, id string, policy container.Re
 	if err != nil {
 		return explain(err)
 	}
-	if !lacksPolicy(c, policy) {
+	if !needsPolicyUpdate(c, policy) {
 		return nil
 	}
 	_, err = p.api.ContainerUpdate(ctx, c.ID, container.UpdateConfig{RestartPolicy: container.RestartPolicy{Name: policy}})
 	return explain(err)
 }
 
-// lacksPolicy reports whether a container's restart policy should and can be changed to policy. A
-// policy other than policyUp or policyDown was set by the user and is kept.
-func lacksPolicy(c container.InspectResponse, policy container.RestartPolicyMode) bool {
+// needsPolicyUpdate reports whether a container's restart policy should and can be changed to
+// policy. A policy other than policyUp or policyDown was set by the user and is kept.
+func needsPolicyUpdate(c container.InspectResponse, policy container.RestartPolicyMode) bool {
 	if c.Config == nil || c.HostConfig == nil || c.State == nil {
 		return false
 	}
-	has, going := c.HostConfig.RestartPolicy.Name, c.State.Status == container.StateRemoving || c.State.Dead
+	has, removing := c.HostConfig.RestartPolicy.Name, c.State.Status == container.StateRemoving || c.State.Dead
 	_, ours := c.Config.Labels[restartLabel]
-	return ours && has != policy && (has == policyUp || has == policyDown) && !c.State.Running && !going
+	return ours && has != policy && (has == policyUp || has == policyDown) && !c.State.Running && !removing
 }
 
-// keepDown prevents Docker from restarting a stopped container. It runs after the stop, so that an
-// interruption never leaves a running container without policyUp.
-func (p *Provider) keepDown(ctx context.Context, id string) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), policyTime)
+// disableRestart prevents Docker from restarting a stopped container. It runs after the stop, so
+// that an interruption never leaves a running container without policyUp.
+func (p *Provider) disableRestart(ctx context.Context, id string) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), policyTimeout)
 	defer cancel()
 	err := p.setPolicy(ctx, id, policyDown)
 	if err == nil || errors.Is(err, provider.ErrNotFound) {

@@ -173,7 +173,7 @@ func TestPolicyOutlivesItsCaller(t *testing.T) {
 	defer p.Close()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := p.keepDown(ctx, "a"); err != nil {
+	if err := p.disableRestart(ctx, "a"); err != nil {
 		t.Fatal(err)
 	}
 	if want := []string{"policy unless-stopped"}; !slices.Equal(e.calls, want) {

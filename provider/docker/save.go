@@ -2,6 +2,7 @@ package docker
 
 import (
 	"archive/tar"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,11 +18,12 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/tarstream"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// maxText is the size of the largest archive file that is read into memory.
-const maxText = 4 << 20
+// maxMetadataSize is the size of the largest metadata file that is read into memory.
+const maxMetadataSize = 4 << 20
 
 // ReadImage implements provider.ImageStore. It reads layers directly from Docker's data root if it
 // has access. Otherwise it exports the whole image and discards the unwanted layers.
@@ -32,34 +34,34 @@ func (p *Provider) ReadImage(
 	if err != nil {
 		return provider.ImageContent{}, err
 	}
+	content, err := p.readImage(ctx, ref, info, held, wanted, put)
+	if err != nil {
+		return provider.ImageContent{}, fmt.Errorf("reading image %q: %w", ref, err)
+	}
+	return content, nil
+}
+
+func (p *Provider) readImage(
+	ctx context.Context, ref string, info system.Info, held image.InspectResponse, wanted map[string]bool, put func(provider.ImageLayer, io.Reader) error,
+) (provider.ImageContent, error) {
 	if disk, err := p.disk(info, held, wanted); err == nil {
-		if err := disk.read(ctx, wanted, put); err != nil {
-			return provider.ImageContent{}, fmt.Errorf("reading image %q: %w", ref, err)
-		}
-		return disk.Content(), nil
+		return disk.Content(), disk.read(ctx, wanted, put)
 	}
 	s := &saved{
 		id: held.ID, diffIDs: held.RootFS.Layers, wanted: wanted, put: put,
 		files: map[string]provider.ImageLayer{}, read: map[string]provider.ImageLayer{},
 	}
+	// The containerd store names blobs by compressed digest, so a first pass must find the
+	// manifest.
 	if containerdStore(info) {
-		// The containerd store names blobs by compressed digest, so a first pass must find the
-		// manifest.
-		if err = p.save(ctx, ref, s.learn); err == nil {
-			err = s.learned()
+		if err := cmp.Or(p.save(ctx, ref, s.collectMetadata), s.findManifest()); err != nil {
+			return provider.ImageContent{}, err
 		}
 	}
-	if err == nil {
-		err = p.save(ctx, ref, s.file)
+	if err := p.save(ctx, ref, s.file); err != nil {
+		return provider.ImageContent{}, err
 	}
-	if err != nil {
-		return provider.ImageContent{}, fmt.Errorf("reading image %q: %w", ref, err)
-	}
-	content, err := s.content()
-	if err != nil {
-		return provider.ImageContent{}, fmt.Errorf("reading image %q: %w", ref, err)
-	}
-	return content, nil
+	return s.content()
 }
 
 // inspect returns the daemon's system info and the details of an image.
@@ -95,22 +97,13 @@ func (p *Provider) save(ctx context.Context, ref string, do func(h *tar.Header, 
 		return explain(err)
 	}
 	defer stream.Close()
-	for tr := tar.NewReader(stream); ; {
-		h, err := tr.Next()
-		if errors.Is(err, io.EOF) {
+	return tarstream.Each(stream, func(h *tar.Header, r io.Reader) error {
+		if h.Typeflag != tar.TypeReg {
 			return nil
 		}
-		if err != nil {
-			return fmt.Errorf("reading saved image: %w", err)
-		}
-		if h.Typeflag != tar.TypeReg {
-			continue
-		}
 		h.Name = path.Clean(h.Name)
-		if err := do(h, tr); err != nil {
-			return err
-		}
-	}
+		return do(h, r)
+	})
 }
 
 // saved holds the state for parsing a "docker save" archive.
@@ -123,7 +116,7 @@ type saved struct {
 	files  map[string]provider.ImageLayer // layers identified so far, by file name
 	read   map[string]provider.ImageLayer // by diff ID
 	config []byte
-	texts  map[string][]byte // small files collected by learn
+	texts  map[string][]byte // small files read by collectMetadata
 }
 
 // file processes one file in the archive.
@@ -131,15 +124,15 @@ func (s *saved) file(h *tar.Header, r io.Reader) error {
 	if l, ok := s.layerOf(h.Name); ok {
 		return s.layer(l, h.Size, r)
 	}
-	if h.Size > maxText {
+	if h.Size > maxMetadataSize {
 		return nil
 	}
 	var err error
-	switch folder, base := path.Split(h.Name); {
-	case base == legacyText && folder != "":
+	switch dir, base := path.Split(h.Name); {
+	case base == legacyMetadata && dir != "":
 		var text []byte
 		if text, err = io.ReadAll(r); err == nil {
-			s.files[folder+legacyLayer], err = s.legacy(path.Clean(folder), text)
+			s.files[dir+legacyLayer], err = s.legacy(path.Clean(dir), text)
 		}
 	case s.config == nil && strings.TrimSuffix(base, ".json") == strings.TrimPrefix(s.id, "sha256:"):
 		s.config, err = io.ReadAll(r)
@@ -173,17 +166,17 @@ func (s *saved) layerOf(name string) (provider.ImageLayer, bool) {
 
 // File names in a layer's directory, in archives from Docker before 25.
 const (
-	legacyText  = "json"
-	legacyLayer = "layer.tar"
+	legacyMetadata = "json"
+	legacyLayer    = "layer.tar"
 )
 
 // legacy identifies the layer in a directory from its "json" metadata file. The directory name is a
 // digest of that metadata, the layer's chain ID and the parent directory's name. The top layer's
 // name also covers the whole image config, so that layer is identified by elimination.
-func (s *saved) legacy(folder string, text []byte) (provider.ImageLayer, error) {
+func (s *saved) legacy(dir string, text []byte) (provider.ImageLayer, error) {
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal(text, &fields); err != nil {
-		return provider.ImageLayer{}, fmt.Errorf("parsing metadata of saved layer %s: %w", folder, err)
+		return provider.ImageLayer{}, fmt.Errorf("parsing metadata of saved layer %s: %w", dir, err)
 	}
 	for _, later := range []string{"id", "parent", "os"} { // added after the digest was computed
 		delete(fields, later)
@@ -197,7 +190,7 @@ func (s *saved) legacy(folder string, text []byte) (provider.ImageLayer, error) 
 		if below != "" {
 			fields["parent"] = json.RawMessage(strconv.Quote(below))
 		}
-		if below = digest.FromBytes(encode.JSON(fields)).String(); below == "sha256:"+folder {
+		if below = digest.FromBytes(encode.JSON(fields)).String(); below == "sha256:"+dir {
 			return plainLayer(id), nil
 		}
 	}
@@ -216,9 +209,9 @@ func plainLayer(diffID string) provider.ImageLayer {
 	return provider.ImageLayer{DiffID: diffID, Digest: diffID}
 }
 
-// learn collects the small files in an archive.
-func (s *saved) learn(h *tar.Header, r io.Reader) error {
-	if h.Size > maxText || len(s.texts) > 1000 {
+// collectMetadata collects the small files in an archive.
+func (s *saved) collectMetadata(h *tar.Header, r io.Reader) error {
+	if h.Size > maxMetadataSize || len(s.texts) > 1000 {
 		return nil
 	}
 	if s.texts == nil {
@@ -229,8 +222,8 @@ func (s *saved) learn(h *tar.Header, r io.Reader) error {
 	return err
 }
 
-// learned finds the image's manifest among the files that learn collected.
-func (s *saved) learned() error {
+// findManifest finds the image's manifest among the files from collectMetadata.
+func (s *saved) findManifest() error {
 	for _, text := range s.texts {
 		var m struct {
 			Config struct{ Digest string }

@@ -130,11 +130,11 @@ func TestReadImageOfTheContainerdStore(t *testing.T) {
 	}
 	s, got := reading("one")
 	for _, f := range files {
-		if err := s.learn(&tar.Header{Name: f[0], Size: int64(len(f[1]))}, strings.NewReader(f[1])); err != nil {
+		if err := s.collectMetadata(&tar.Header{Name: f[0], Size: int64(len(f[1]))}, strings.NewReader(f[1])); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := errors.Join(s.learned(), s.take(t, files)); err != nil {
+	if err := errors.Join(s.findManifest(), s.take(t, files)); err != nil {
 		t.Fatal(err)
 	}
 	content, err := s.content()
@@ -148,12 +148,12 @@ func TestReadImageOfTheContainerdStore(t *testing.T) {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 	empty, _ := reading()
-	if err := empty.learned(); err == nil {
+	if err := empty.findManifest(); err == nil {
 		t.Error("found a manifest in nothing")
 	}
 }
 
-func TestReadImageThatIsNotAsSaid(t *testing.T) {
+func TestReadInconsistentImage(t *testing.T) {
 	s, _ := reading("one")
 	if err := s.take(t, [][2]string{{"x/json", "{}"}, {"x/layer.tar", "not three"}}); err != nil {
 		t.Fatal(err) // the uppermost one, which is not wanted

@@ -43,14 +43,14 @@ func grantTable() string {
 		{"security option", securityOptions},
 		{"device rule", deviceRules},
 		{"device", devices},
-		{"read-only host mount", hostFolders},
-		{"tmpfs mount", memoryFolders},
+		{"read-only host mount", hostDirs},
+		{"tmpfs mount", tmpfsDirs},
 	} {
 		for _, g := range group.grants {
 			fmt.Fprintf(&b, "| `%s` | %s | %s |\n", g.what, group.kind, g.why)
 		}
 	}
-	for _, s := range sysctlsOfIPv6 {
+	for _, s := range ipv6Sysctls {
 		fmt.Fprintf(&b, "| `%s=%s` | sysctl, with IPv6 | %s |\n", s.name, s.value, s.why)
 	}
 	return b.String()

@@ -17,8 +17,8 @@ const (
 	// pipeSize is the requested pipe capacity and the size of each write. It is Linux's default
 	// limit for unprivileged users (/proc/sys/fs/pipe-max-size).
 	pipeSize = 1 << 20
-	// pipeTime is the timeout for finding a command's stdin pipe.
-	pipeTime = 2 * time.Second
+	// pipeTimeout is the timeout for finding a command's stdin pipe.
+	pipeTimeout = 2 * time.Second
 )
 
 // pipeOf opens a started command's stdin through /proc. Writing to it directly is about three times
@@ -28,7 +28,7 @@ func (p *Provider) pipeOf(ctx context.Context, execID string, cmd provider.Comma
 	if !cmd.Bulk || cmd.TTY || !p.endpoint.isSocket() {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, pipeTime)
+	ctx, cancel := context.WithTimeout(ctx, pipeTimeout)
 	defer cancel()
 	state, err := p.startedExec(ctx, execID)
 	if err != nil || !state.Running {

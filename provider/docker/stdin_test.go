@@ -46,21 +46,21 @@ func TestPipeOf(t *testing.T) {
 	if !p.endpoint.isSocket() || os.Geteuid() != 0 {
 		t.Skip("the engine's processes are not root's here, or not behind a socket")
 	}
-	made, err := p.api.ContainerExecCreate(t.Context(), node.ID, container.ExecOptions{
+	created, err := p.api.ContainerExecCreate(t.Context(), node.ID, container.ExecOptions{
 		Cmd: []string{program.Path, "cat"}, AttachStdin: true, AttachStdout: true,
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	conn, err := p.api.ContainerExecAttach(t.Context(), made.ID, container.ExecAttachOptions{Tty: true})
+	conn, err := p.api.ContainerExecAttach(t.Context(), created.ID, container.ExecAttachOptions{Tty: true})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	if pipe := p.pipeOf(t.Context(), made.ID, provider.Command{}); pipe != nil {
+	if pipe := p.pipeOf(t.Context(), created.ID, provider.Command{}); pipe != nil {
 		t.Error("a pipe for little")
 	}
-	pipe := p.pipeOf(t.Context(), made.ID, provider.Command{Bulk: true})
+	pipe := p.pipeOf(t.Context(), created.ID, provider.Command{Bulk: true})
 	if pipe == nil {
 		t.Fatal("no pipe")
 	}
@@ -76,7 +76,7 @@ func TestPipeOf(t *testing.T) {
 	}
 }
 
-func TestOpenPipeTakesNothingElse(t *testing.T) {
+func TestOpenPipeRejectsOtherFiles(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(path, nil, 0o600); err != nil {
 		t.Fatal(err)

@@ -32,7 +32,7 @@ func (p *Provider) systemFacts(ctx context.Context) facts {
 	f := facts{dropCaps: withheldCaps()}
 	shared, _ := p.shared(ctx) // on error, assume nothing is shared
 	if shared.files {
-		f.devices = slices.DeleteFunc(whats(devices), func(device string) bool { return !exists(device) })
+		f.devices = slices.DeleteFunc(grantValues(devices), func(device string) bool { return !exists(device) })
 	}
 	f.noCgroupNS = shared.kernel && !exists(path.Join(procDir, "self/ns/cgroup"))
 	if info, err := p.info(ctx); err == nil { // on error, ContainerCreate fails with a better message
@@ -48,9 +48,7 @@ func (p *Provider) systemFacts(ctx context.Context) facts {
 }
 
 func union(a, b []string) []string {
-	all := slices.Concat(a, b)
-	slices.Sort(all)
-	return slices.Compact(all)
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
 }
 
 // grant is a privilege or resource, other than a capability, that a system node gets.
@@ -82,26 +80,26 @@ var devices = []grant{
 	{"/dev/kvm", "virtual machines in pods"},
 }
 
-// hostFolders are mounted read-only if the host has them.
-var hostFolders = []grant{
+// hostDirs are mounted read-only if the host has them.
+var hostDirs = []grant{
 	{"/lib/modules", "lets modprobe in nodes and pods find the host's kernel modules"},
 }
 
-// memoryFolders are tmpfs mounts, so they are empty on every start.
-var memoryFolders = []grant{
+// tmpfsDirs are tmpfs mounts, so they are empty on every start.
+var tmpfsDirs = []grant{
 	{"/run", "systemd state, sockets and locks must not survive a restart"},
 	{"/tmp", "temporary files, as on a regular machine"},
 }
 
-// sysctlsOfIPv6 affect only the node's network namespace.
-var sysctlsOfIPv6 = []struct {
+// ipv6Sysctls affect only the node's network namespace.
+var ipv6Sysctls = []struct {
 	name, value, why string
 }{
 	{"net.ipv6.conf.all.disable_ipv6", "0", "some Docker versions disable IPv6 in containers"},
 	{"net.ipv6.conf.all.forwarding", "1", "the node forwards pod traffic, and /proc/sys may be read-only until the node remounts it"},
 }
 
-func whats(grants []grant) []string {
+func grantValues(grants []grant) []string {
 	var all []string
 	for _, g := range grants {
 		all = append(all, g.what)
@@ -115,26 +113,26 @@ func whats(grants []grant) []string {
 func (r *request) system(spec provider.NodeSpec, f facts) {
 	h := r.host
 	h.UsernsMode = "host" // userns-remap would leave the node without root privileges
-	h.SecurityOpt = whats(securityOptions)
+	h.SecurityOpt = grantValues(securityOptions)
 	if h.Privileged = spec.Privileged || f.rootless; !h.Privileged {
 		h.CapAdd, h.CapDrop = []string{"ALL"}, slices.Clone(f.dropCaps)
 	}
 	// These must be empty rather than nil, which selects Docker's defaults.
 	h.MaskedPaths, h.ReadonlyPaths = []string{}, []string{}
-	h.DeviceCgroupRules = whats(deviceRules)
+	h.DeviceCgroupRules = grantValues(deviceRules)
 	for _, device := range f.devices {
 		h.Devices = append(h.Devices, container.DeviceMapping{PathOnHost: device, PathInContainer: device, CgroupPermissions: "rwm"})
 	}
 	if !f.noCgroupNS {
 		h.CgroupnsMode = container.CgroupnsModePrivate
 	}
-	for _, dir := range whats(hostFolders) {
+	for _, dir := range grantValues(hostDirs) {
 		if !slices.ContainsFunc(spec.Mounts, func(m provider.Mount) bool { return path.Clean(m.Path) == dir }) {
 			// Unlike Binds, Mounts makes Docker reject a missing source; see Provider.create.
 			h.Mounts = append(h.Mounts, mount.Mount{Type: mount.TypeBind, Source: dir, Target: dir, ReadOnly: true})
 		}
 	}
-	for _, dir := range whats(memoryFolders) {
+	for _, dir := range grantValues(tmpfsDirs) {
 		if _, ok := h.Tmpfs[dir]; !ok {
 			h.Tmpfs[dir] = ""
 		}
@@ -142,12 +140,10 @@ func (r *request) system(spec provider.NodeSpec, f facts) {
 	if _, ok := spec.Env["container"]; !ok {
 		r.config.Env = append(r.config.Env, "container=docker")
 	}
-	if slices.ContainsFunc(spec.Addrs, isIPv6) {
+	if slices.ContainsFunc(spec.Addrs, netip.Addr.Is6) {
 		h.Sysctls = map[string]string{}
-		for _, s := range sysctlsOfIPv6 {
+		for _, s := range ipv6Sysctls {
 			h.Sysctls[s.name] = s.value
 		}
 	}
 }
-
-func isIPv6(addr netip.Addr) bool { return addr.Is6() }

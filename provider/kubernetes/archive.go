@@ -4,7 +4,6 @@ import (
 	"archive/tar"
 	"bytes"
 	"cmp"
-	"errors"
 	"io"
 	"maps"
 	"path"
@@ -12,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/kluster-project/kluster/internal/base/tarstream"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -26,20 +26,12 @@ type entry struct {
 
 func readTree(archive []byte, dir string) (tree, error) {
 	t := tree{}
-	for r := tar.NewReader(bytes.NewReader(archive)); ; {
-		h, err := r.Next()
-		if errors.Is(err, io.EOF) {
-			return t, nil
-		}
-		if err != nil {
-			return nil, err
-		}
+	err := tarstream.Each(bytes.NewReader(archive), func(h *tar.Header, r io.Reader) error {
 		data, err := io.ReadAll(r)
-		if err != nil {
-			return nil, err
-		}
 		t[path.Join(dir, h.Name)] = entry{h, data}
-	}
+		return err
+	})
+	return t, err
 }
 
 // archive returns the tree as a tar archive, with names relative to the parent directory from.
@@ -59,11 +51,11 @@ func (t tree) archive(from string) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// merge adds the files in archive, under dir, to the kept archive. Pending files, which are not yet
-// on the node's disk, get the next serial number. Other files keep their serial, so serials never
-// decrease.
-func merge(kept []byte, dir string, archive []byte, pending bool) ([]byte, error) {
-	all, err := readTree(kept, "/")
+// merge adds the files in archive, under dir, to stored, the archive in a node's Secret. Pending
+// files, which are not yet on the node's disk, get the next serial number. Other files keep their
+// serial, so serials never decrease.
+func merge(stored []byte, dir string, archive []byte, pending bool) ([]byte, error) {
+	all, err := readTree(stored, "/")
 	if err != nil {
 		return nil, err
 	}
@@ -87,9 +79,9 @@ func merge(kept []byte, dir string, archive []byte, pending bool) ([]byte, error
 	return all.archive("/")
 }
 
-// extract returns a file or directory from the kept archive, in CopyFrom's format.
-func extract(kept []byte, file string) ([]byte, error) {
-	all, err := readTree(kept, "/")
+// extract returns a file or directory from the archive in a node's Secret, in CopyFrom's format.
+func extract(stored []byte, file string) ([]byte, error) {
+	all, err := readTree(stored, "/")
 	if err != nil {
 		return nil, err
 	}

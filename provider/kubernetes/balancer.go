@@ -23,7 +23,7 @@ func (p *Provider) startBalancer(ctx context.Context, r *record) error {
 	if _, err := p.api.CoreV1().Services(r.at.Namespace).Create(ctx, service, metav1.CreateOptions{}); ignore(err, apierrors.IsAlreadyExists) != nil {
 		return err
 	}
-	return p.change(ctx, r.id(), wantRunning)
+	return p.change(ctx, r.id(), markRunning)
 }
 
 // ShareKubeconfig implements provider.HostCluster.

@@ -16,13 +16,13 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// maxKept is the size of the largest archive stored in a node's Secret. Secrets are limited to 1
-// MiB.
-const maxKept = 512 << 10
+// maxStoredSize is the size of the largest archive stored in a node's Secret. Secrets are limited
+// to 1 MiB.
+const maxStoredSize = 512 << 10
 
-// current lists the files that a node modifies itself and that kluster reads while the node is
+// mutableFiles lists the files that a node modifies itself and that kluster reads while the node is
 // stopped.
-var current = []string{nodespec.NodeFile, nodespec.ManifestFile, nodespec.AdminConf}
+var mutableFiles = []string{nodespec.NodeFile, nodespec.ManifestFile, nodespec.AdminConf}
 
 // CopyTo implements provider.Provider. It also stores small archives in the node's Secret. A
 // stopped node applies them on its next start, and CopyFrom reads them from the Secret until then.
@@ -31,17 +31,17 @@ func (p *Provider) CopyTo(ctx context.Context, id, dir string, archive io.Reader
 	if err != nil {
 		return err
 	}
-	head, err := io.ReadAll(io.LimitReader(archive, maxKept+1))
-	small := len(head) <= maxKept
+	head, err := io.ReadAll(io.LimitReader(archive, maxStoredSize+1))
+	small := len(head) <= maxStoredSize
 	switch {
 	case err != nil:
-	case runs(pod):
+	case isRunning(pod):
 		err = pathError(p.stream(ctx, r, agent("unpack", dir), provider.Command{Stdin: io.MultiReader(bytes.NewReader(head), archive)}))
 	case !small:
-		err = fmt.Errorf("%w: a stopped node accepts at most %d KiB", provider.ErrNotRunning, maxKept>>10)
+		err = fmt.Errorf("%w: a stopped node accepts at most %d KiB", provider.ErrNotRunning, maxStoredSize>>10)
 	}
 	if err == nil && small {
-		err = p.keepFiles(ctx, r, dir, head, !runs(pod))
+		err = p.storeFiles(ctx, r, dir, head, !isRunning(pod))
 	}
 	return explain(err, "copying to %s in node %q", dir, r.Name)
 }
@@ -53,8 +53,8 @@ func (p *Provider) CopyFrom(ctx context.Context, id, file string) (io.ReadCloser
 	if err != nil {
 		return nil, err
 	}
-	read := p.readKept
-	if runs(pod) {
+	read := p.readStored
+	if isRunning(pod) {
 		read = p.readLive
 	}
 	archive, err := read(ctx, r, path.Clean(file))
@@ -85,7 +85,7 @@ func (p *Provider) readLive(ctx context.Context, r *record, file string) (io.Rea
 	}{buffered, from}, nil
 }
 
-func (p *Provider) readKept(ctx context.Context, r *record, file string) (io.ReadCloser, error) {
+func (p *Provider) readStored(ctx context.Context, r *record, file string) (io.ReadCloser, error) {
 	secret, err := p.api.CoreV1().Secrets(r.at.Namespace).Get(ctx, r.at.Name, metav1.GetOptions{})
 	if err != nil {
 		return nil, err
@@ -102,16 +102,16 @@ func pathError(err error) error {
 	return err
 }
 
-// keepCurrent copies the files listed in current from a running node to its Secret.
-func (p *Provider) keepCurrent(ctx context.Context, r *record) error {
+// storeMutableFiles copies mutableFiles from a running node to its Secret.
+func (p *Provider) storeMutableFiles(ctx context.Context, r *record) error {
 	var archive bytes.Buffer
-	if err := p.stream(ctx, r, append(agent("pack", "/"), current...), provider.Command{Stdout: &archive}); err != nil {
+	if err := p.stream(ctx, r, append(agent("pack", "/"), mutableFiles...), provider.Command{Stdout: &archive}); err != nil {
 		return err
 	}
-	return p.keepFiles(ctx, r, "/", archive.Bytes(), false)
+	return p.storeFiles(ctx, r, "/", archive.Bytes(), false)
 }
 
-func (p *Provider) keepFiles(ctx context.Context, r *record, dir string, archive []byte, pending bool) error {
+func (p *Provider) storeFiles(ctx context.Context, r *record, dir string, archive []byte, pending bool) error {
 	secrets := p.api.CoreV1().Secrets(r.at.Namespace)
 	return retry.RetryOnConflict(retry.DefaultBackoff, func() error {
 		secret, err := secrets.Get(ctx, r.at.Name, metav1.GetOptions{})

@@ -7,15 +7,16 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
+	"golang.org/x/mod/semver"
 	authorizationv1 "k8s.io/api/authorization/v1"
 	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/version"
 	"sigs.k8s.io/yaml"
 
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -31,12 +32,12 @@ var Role []byte
 // error means that the check failed, and the advice in this table applies.
 var checks = []struct {
 	name   string
-	look   func(*Provider, context.Context) (found, warning string, err error)
+	run    func(*Provider, context.Context) (found, warning string, err error)
 	advice string
 }{
-	{"rights", (*Provider).checkRights, "ask your cluster administrator for the ClusterRole in docs/host-cluster.md"},
+	{"rights", (*Provider).checkPermissions, "ask your cluster administrator for the ClusterRole in docs/host-cluster.md"},
 	{"pod security", (*Provider).checkAdmission, "exempt the " + namespacePrefix + "* namespaces from that policy, because nodes run as privileged pods"},
-	{"kernel", (*Provider).checkKernels, "use host nodes with Linux " + oldestKernel.String() + " or newer"},
+	{"kernel", (*Provider).checkKernels, "use host nodes with Linux " + oldestKernel + " or newer"},
 	{"registry", (*Provider).checkRegistry, "log in to the registry, or set " + registryVariable + " to a different one"},
 	{"storage", (*Provider).checkStorage, "set " + classVariable + " to a class listed by kubectl get storageclasses"},
 	{"free capacity", (*Provider).checkCapacity, "fix the failed checks above first"},
@@ -46,7 +47,7 @@ var checks = []struct {
 func (p *Provider) Examine(ctx context.Context) []provider.Finding {
 	var all []provider.Finding
 	for _, c := range checks {
-		found, advice, err := c.look(p, ctx)
+		found, advice, err := c.run(p, ctx)
 		if err != nil {
 			found, advice = err.Error(), c.advice
 		}
@@ -55,7 +56,7 @@ func (p *Provider) Examine(ctx context.Context) []provider.Finding {
 	return all
 }
 
-func (p *Provider) checkRights(ctx context.Context) (found, warning string, err error) {
+func (p *Provider) checkPermissions(ctx context.Context) (found, warning string, err error) {
 	var role rbacv1.ClusterRole
 	if err := yaml.UnmarshalStrict(Role, &role); err != nil {
 		return "", "", err
@@ -112,14 +113,17 @@ func (p *Provider) checkAdmission(ctx context.Context) (found, warning string, e
 
 // oldestKernel is the first version that supports the overlayfs options used for a node's root file
 // system.
-var oldestKernel = version.MajorMinor(4, 19)
+const oldestKernel = "4.19"
+
+// kernelRelease matches the major and minor version of a kernel, as in "3.10.0-1160.el7.x86_64".
+var kernelRelease = regexp.MustCompile(`^\d+\.\d+`)
 
 func (p *Provider) checkKernels(ctx context.Context) (found, warning string, err error) {
 	all, err := p.machines(ctx)
 	kernels := map[string]bool{}
-	for _, n := range takingPods(all) {
+	for _, n := range schedulable(all) {
 		info := n.Status.NodeInfo
-		if v, err := version.ParseGeneric(info.KernelVersion); err == nil && v.LessThan(oldestKernel) {
+		if v := "v" + kernelRelease.FindString(info.KernelVersion); semver.IsValid(v) && semver.Compare(v, "v"+oldestKernel) < 0 {
 			return "", "", fmt.Errorf("host node %s runs kernel %s", n.Name, info.KernelVersion)
 		}
 		kernels[info.KernelVersion+" on "+info.Architecture] = true
@@ -130,9 +134,9 @@ func (p *Provider) checkKernels(ctx context.Context) (found, warning string, err
 func (p *Provider) checkRegistry(ctx context.Context) (found, warning string, err error) {
 	own, err := p.registry(ctx)
 	if own.Here == "" {
-		return "no registry configured", "set " + registryVariable + " to a registry that you can push to and the host nodes can pull from, unless they get the node image another way", err
+		return "no registry configured", "unless the node image is preloaded on the host nodes, set " + registryVariable + " to a registry that you can push to and they can pull from", err
 	}
-	if _, err = p.pulled(ctx, place{Registry: own.Below(nodespec.ImageRepository), own: true}); errors.Is(err, provider.ErrNotFound) {
+	if _, err = p.pulled(ctx, location{Registry: own.Below(nodespec.ImageRepository), own: true}); errors.Is(err, provider.ErrNotFound) {
 		err = nil
 	}
 	return own.Here + " is reachable", "", err
@@ -156,16 +160,16 @@ func (p *Provider) checkCapacity(ctx context.Context) (found, warning string, er
 	if err != nil {
 		return "", "", err
 	}
-	usable := takingPods(all)
-	fit := room(usable, pods.Items, controlPlaneRequests)
+	usable := schedulable(all)
+	fit := freeCapacity(usable, pods.Items, controlPlaneRequests)
 	if fit < 3 {
 		warning = "additional nodes will stay Pending until the host cluster has free capacity"
 	}
-	return fmt.Sprintf("%d control planes or %d workers on %d host nodes", fit, room(usable, pods.Items, otherRequests), len(usable)), warning, nil
+	return fmt.Sprintf("%d control planes or %d workers on %d host nodes", fit, freeCapacity(usable, pods.Items, otherRequests), len(usable)), warning, nil
 }
 
-// room returns how many more pods with the given requests fit on the host nodes.
-func room(machines []corev1.Node, pods []corev1.Pod, each corev1.ResourceList) (all int64) {
+// freeCapacity returns how many more pods with the given requests fit on the host nodes.
+func freeCapacity(machines []corev1.Node, pods []corev1.Pod, each corev1.ResourceList) (all int64) {
 	cpu, memory, count := map[string]int64{}, map[string]int64{}, map[string]int64{}
 	for _, pod := range pods {
 		on := pod.Spec.NodeName

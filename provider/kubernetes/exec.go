@@ -24,8 +24,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// keptOutput is the number of bytes of stderr to keep in a failed command's error.
-const keptOutput = 4 << 10
+// maxOutputSize is the number of bytes of stderr to keep in a failed command's error.
+const maxOutputSize = 4 << 10
 
 // agent returns a command line that runs internal/nodeagent/podagent.
 func agent(args ...string) []string { return append([]string{nodespec.NodeBinary, "pod"}, args...) }
@@ -38,7 +38,7 @@ func (p *Provider) Exec(ctx context.Context, id string, cmd provider.Command) er
 		return err
 	case r.Pod == nil:
 		return provider.Unable(r.Name + " is a Service in the host cluster and cannot run commands")
-	case !runs(pod):
+	case !isRunning(pod):
 		return fmt.Errorf("running %s in %q: %w", cmd.Args[0], r.Name, provider.ErrNotRunning)
 	}
 	mark := rand.Text()
@@ -48,7 +48,7 @@ func (p *Provider) Exec(ctx context.Context, id string, cmd provider.Command) er
 		return failed
 	}
 	if err != nil && ctx.Err() != nil {
-		ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), answerTime/2)
+		ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout/2)
 		defer cancel()
 		_ = p.stream(ending, r, agent("cancel", mark), provider.Command{}) // best effort; on failure the command keeps running
 		err = context.Cause(ctx)
@@ -71,7 +71,7 @@ func (p *Provider) stream(ctx context.Context, r *record, args []string, cmd pro
 	if err != nil {
 		return err
 	}
-	tail := &collect.End{Most: keptOutput}
+	tail := &collect.End{Most: maxOutputSize}
 	streams := remotecommand.StreamOptions{Stdin: cmd.Stdin, Stdout: cmp.Or(cmd.Stdout, io.Discard), Tty: cmd.TTY}
 	if cmd.TTY {
 		streams.TerminalSizeQueue = &sizes{first: [2]uint{cmd.Cols, cmd.Rows}, later: cmd.Resize, done: ctx.Done()}
@@ -112,12 +112,12 @@ func (s *session) CreateStream(headers http.Header) (httpstream.Stream, error) {
 
 type statusStream struct {
 	httpstream.Stream
-	heard *atomic.Bool
+	received *atomic.Bool
 }
 
 func (s statusStream) Read(to []byte) (int, error) {
 	n, err := s.Stream.Read(to)
-	s.heard.CompareAndSwap(false, n > 0)
+	s.received.CompareAndSwap(false, n > 0)
 	return n, err
 }
 

@@ -26,11 +26,11 @@ import (
 )
 
 const (
-	// forwardLook is the interval between checks that the cluster still exists.
-	forwardLook = 2 * time.Second
-	// forwardPatience is how long the host cluster may be unreachable before forwarding stops. The
+	// forwardCheckInterval is the interval between checks that the cluster still exists.
+	forwardCheckInterval = 2 * time.Second
+	// forwardTimeout is how long the host cluster may be unreachable before forwarding stops. The
 	// next kluster command restarts forwarding.
-	forwardPatience = 10 * time.Minute
+	forwardTimeout = 10 * time.Minute
 	// headStart is how long to wait for one control plane before also dialing the next. A pod on a
 	// dead host node stays Ready for almost a minute.
 	headStart = time.Second
@@ -74,7 +74,7 @@ func (p *Provider) Forward(ctx context.Context, balancerID string, from net.List
 }
 
 func (p *Provider) awaitRemoval(ctx context.Context, id string) {
-	for seen := time.Now(); time.Since(seen) < forwardPatience && wait.For(ctx, forwardLook); {
+	for seen := time.Now(); time.Since(seen) < forwardTimeout && wait.For(ctx, forwardCheckInterval); {
 		if _, err := p.find(ctx, id); err == nil {
 			seen = time.Now()
 		} else if errors.Is(err, provider.ErrNotFound) {
@@ -106,14 +106,14 @@ func (f *forwarder) serve(ctx context.Context, client net.Conn) error {
 // Ready but an earlier connection succeeded, it returns all running pods, because on a busy host
 // all probes can fail at once.
 func (f *forwarder) ready(ctx context.Context) ([]string, error) {
-	list, err := f.p.api.CoreV1().Pods(f.namespace).List(ctx, listing(controlPlanes))
+	list, err := f.p.api.CoreV1().Pods(f.namespace).List(ctx, listOptions(controlPlanes))
 	if err != nil {
 		return nil, err
 	}
 	var pods, slow []string
 	for _, pod := range list.Items {
 		switch {
-		case !runs(&pod):
+		case !isRunning(&pod):
 		case !has(&pod, corev1.PodReady):
 			slow = append(slow, pod.Name)
 		case f.last.Load() == pod.Name:

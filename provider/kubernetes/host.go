@@ -22,7 +22,7 @@ import (
 func (p *Provider) Host(ctx context.Context) (provider.Host, error) {
 	all, err := p.machines(ctx)
 	h := provider.Host{Engine: "Kubernetes " + p.version, APIVersion: "v1", Endpoint: p.config.Host, Arch: runtime.GOARCH}
-	for i, n := range takingPods(all) {
+	for i, n := range schedulable(all) {
 		// In a mixed cluster, prefer the local architecture, which images are built for.
 		if info := n.Status.NodeInfo; i == 0 || info.Architecture == runtime.GOARCH {
 			h.Kernel, h.Arch = info.KernelVersion, info.Architecture
@@ -41,17 +41,18 @@ func (p *Provider) listMachines(ctx context.Context) ([]corev1.Node, error) {
 	return list.Items, nil
 }
 
-// takingPods returns the schedulable Linux host nodes. Checking taints also excludes nodes that are
-// NotReady or cordoned.
-func takingPods(all []corev1.Node) []corev1.Node {
+// schedulable returns the schedulable Linux host nodes. Checking taints also excludes nodes that
+// are NotReady or cordoned.
+func schedulable(all []corev1.Node) []corev1.Node {
 	return slices.DeleteFunc(slices.Clone(all), func(n corev1.Node) bool {
 		return n.Status.NodeInfo.OperatingSystem != "linux" ||
 			slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Effect != corev1.TaintEffectPreferNoSchedule })
 	})
 }
 
-// usualBits is the prefix length assumed for a range of which only some addresses are known.
-const usualBits = 16
+// assumedPrefixBits is the prefix length assumed for a range of which only some addresses are
+// known.
+const assumedPrefixBits = 16
 
 // Ranges implements provider.HostCluster. No API lists all ranges, so it infers them from the
 // nodes, the pods and Services in kube-system, and any ServiceCIDRs.
@@ -92,7 +93,7 @@ func rangesAround(seen []string) []netip.Prefix {
 			text += "/32"
 		}
 		if r, err := netip.ParsePrefix(text); err == nil && r.Addr().Is4() {
-			ranges = append(ranges, netip.PrefixFrom(r.Addr(), min(r.Bits(), usualBits)).Masked())
+			ranges = append(ranges, netip.PrefixFrom(r.Addr(), min(r.Bits(), assumedPrefixBits)).Masked())
 		}
 	}
 	slices.SortFunc(ranges, netip.Prefix.Compare)

@@ -41,12 +41,12 @@ func (p *Provider) resolve(ctx context.Context, ref string) (image, error) {
 	if known, ok := p.images.Load(ref); ok {
 		return known.(image), ctx.Err()
 	}
-	places, err := p.placesOf(ctx, ref)
+	locations, err := p.locationsOf(ctx, ref)
 	if err != nil {
 		return image{}, err
 	}
 	var unreachable error
-	for _, at := range places {
+	for _, at := range locations {
 		img, err := p.pulled(ctx, at)
 		if err == nil {
 			p.images.Store(ref, img)
@@ -66,34 +66,34 @@ func (p *Provider) resolve(ctx context.Context, ref string) (image, error) {
 	return img, nil
 }
 
-// place is a candidate location of an image. Neither own nor published is set if the user gave a
+// location is a candidate location of an image. Neither own nor published is set if the user gave a
 // fully qualified reference.
-type place struct {
+type location struct {
 	provider.Registry
 	own       bool // in the host cluster's registry, which the user pushes to
 	published bool // in Options.Published
 }
 
-// placesOf returns the fully qualified references to try for ref, in order.
-func (p *Provider) placesOf(ctx context.Context, ref string) ([]place, error) {
+// locationsOf returns the fully qualified references to try for ref, in order.
+func (p *Provider) locationsOf(ctx context.Context, ref string) ([]location, error) {
 	if provider.NamesRegistry(ref) {
-		return []place{{Registry: provider.Registry{Here: ref, OnMachines: ref}}}, nil
+		return []location{{Registry: provider.Registry{Here: ref, OnMachines: ref}}}, nil
 	}
-	var places []place
+	var locations []location
 	own, err := p.registry(ctx)
 	if own.Here != "" {
-		places = append(places, place{Registry: own.Below(ref), own: true})
+		locations = append(locations, location{Registry: own.Below(ref), own: true})
 	}
 	if tag, ok := strings.CutPrefix(ref, nodespec.ImageRepository+":"); ok && p.opt.Published != "" {
 		at := p.opt.Published + ":" + tag
-		places = append(places, place{Registry: provider.Registry{Here: at, OnMachines: at}, published: true})
+		locations = append(locations, location{Registry: provider.Registry{Here: at, OnMachines: at}, published: true})
 	}
-	return places, err
+	return locations, err
 }
 
 // pulled looks an image up in a registry. The result is pinned by digest, because a node's disk
 // holds an overlay on that exact image.
-func (p *Provider) pulled(ctx context.Context, at place) (image, error) {
+func (p *Provider) pulled(ctx context.Context, at location) (image, error) {
 	h, err := p.Host(ctx)
 	if err != nil {
 		return image{}, err

@@ -50,8 +50,8 @@ const (
 	Name = "kubernetes"
 	// inCluster is the context name used when this process runs inside the host cluster.
 	inCluster = "in-cluster"
-	// look is the interval for polling the host cluster.
-	look = 250 * time.Millisecond
+	// pollInterval is the interval for polling the host cluster.
+	pollInterval = 250 * time.Millisecond
 )
 
 // Options selects the host cluster and configures the provider.
@@ -104,9 +104,7 @@ func New(ctx context.Context, opt Options) (*Provider, error) {
 
 func configure(opt Options) (*Provider, error) {
 	opt.Context, opt.ClusterLabel = cmp.Or(opt.Context, os.Getenv(ContextVariable)), cmp.Or(opt.ClusterLabel, nodespec.LabelCluster)
-	if opt.Reporter == nil {
-		opt.Reporter = status.Discard
-	}
+	opt.Reporter = cmp.Or(opt.Reporter, status.Reporter(status.Discard))
 	size, err := limit.Quantity(cmp.Or(os.Getenv(sizeVariable), "20Gi"))
 	if err != nil || size.Sign() <= 0 {
 		return nil, failure.New(fmt.Sprintf("invalid %s=%s: must be a positive size such as 20Gi", sizeVariable, os.Getenv(sizeVariable)), failure.Exit(failure.CodeUsage))
@@ -135,8 +133,8 @@ func (p *Provider) connect(ctx context.Context) (err error) {
 }
 
 // loadConfig selects the kubeconfig context and loads its client config. Creating a cluster
-// switches the current context to that cluster, so a current context that kluster wrote resolves to
-// its host cluster.
+// switches the current context to the new cluster. If the current context is such a cluster,
+// loadConfig therefore uses the context of its host cluster.
 func (p *Provider) loadConfig() (*rest.Config, error) {
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()
 	if list := os.Getenv(kubeconfigVariable); list != "" {
@@ -219,10 +217,10 @@ func ignore(err error, kind func(error) bool) error {
 	return err
 }
 
-// until polls a condition until it returns true or an error, or ctx is done.
-func until(ctx context.Context, so func() (bool, error)) error {
-	for pace := wait.EveryAsked(look); ; {
-		if yes, err := so(); yes || err != nil {
+// pollUntil polls a condition until it returns true or an error, or ctx is done.
+func pollUntil(ctx context.Context, done func() (bool, error)) error {
+	for pace := wait.EveryAsked(pollInterval); ; {
+		if yes, err := done(); yes || err != nil {
 			return err
 		}
 		if !pace.For(ctx) {

@@ -63,7 +63,15 @@ func specOf(role nodespec.Role) provider.NodeSpec {
 
 var ofC = provider.Selector{nodespec.LabelCluster: "c"}
 
-func TestNamespaceOfOthersIsLeftAlone(t *testing.T) {
+func TestLeftoversRefusesEmptySelector(t *testing.T) {
+	p := on(t)
+	must(t, errorOf(p.CreateNode(t.Context(), specOf(nodespec.RoleWorker))))
+	if left, err := p.Leftovers(t.Context(), nil); !errors.Is(err, errEmptySelector) || len(left) > 0 {
+		t.Errorf("got %q, %v; want %v", left, err, errEmptySelector)
+	}
+}
+
+func TestUnmanagedNamespaceIsUntouched(t *testing.T) {
 	p := on(t, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "kluster-c"}})
 	if _, err := p.CreateNode(t.Context(), specOf(nodespec.RoleWorker)); failure.Code(err) != failure.CodeHost {
 		t.Errorf("got %v", err)
@@ -72,7 +80,7 @@ func TestNamespaceOfOthersIsLeftAlone(t *testing.T) {
 	must(t, errorOf(p.api.CoreV1().Namespaces().Get(t.Context(), "kluster-c", metav1.GetOptions{})))
 }
 
-func TestPodPullsNoStrangersImageAndShowsNoPassword(t *testing.T) {
+func TestPodNeverPullsLocalImageAndHidesPasswords(t *testing.T) {
 	p, spec := on(t), specOf(nodespec.RoleWorker)
 	spec.Env = map[string]string{"HTTP_PROXY": "http://me:hidden@proxy.example"}
 	must(t, errorOf(p.CreateNode(t.Context(), spec)))
@@ -95,12 +103,12 @@ func TestLockIsRenewedUntilItIsRemoved(t *testing.T) {
 		if _, err := p.CreateNode(t.Context(), specOf(nodespec.RoleLock)); !errors.Is(err, provider.ErrNameTaken) {
 			t.Errorf("a second lock: %v", err)
 		}
-		wait.For(t.Context(), 3*holdTime)
+		wait.For(t.Context(), 3*leaseDuration)
 		if nodes, err := p.Nodes(t.Context(), ofC); err != nil || !nodes[0].HeldUntil.After(time.Now()) {
 			t.Errorf("got %+v, %v", nodes, err)
 		}
 		must(t, p.Remove(t.Context(), ofC))
-		wait.For(t.Context(), holdTime)
+		wait.For(t.Context(), leaseDuration)
 	})
 }
 
@@ -120,11 +128,11 @@ func TestRecordOfVersion1(t *testing.T) {
 
 func TestPodOfDeadHostNodeDoesNotRun(t *testing.T) {
 	pod := &corev1.Pod{Status: corev1.PodStatus{ContainerStatuses: []corev1.ContainerStatus{{Name: container, Started: new(true), State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}}}}
-	if !runs(pod) {
+	if !isRunning(pod) {
 		t.Error("one whose API server is not ready yet does not run")
 	}
 	pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.ContainersReady, Status: corev1.ConditionTrue}, {Type: corev1.PodReady, Status: corev1.ConditionFalse}}
-	if runs(pod) {
+	if isRunning(pod) {
 		t.Error("it runs")
 	}
 }
@@ -148,8 +156,8 @@ func TestHostContext(t *testing.T) {
 	}
 }
 
-func TestSerialsNeverFall(t *testing.T) {
-	var kept []byte
+func TestSerialsNeverDecrease(t *testing.T) {
+	var stored []byte
 	for i, step := range []struct {
 		file    string
 		pending bool
@@ -157,21 +165,21 @@ func TestSerialsNeverFall(t *testing.T) {
 	}{{"a", true, "1"}, {"a", false, "1"}, {"ab", false, ""}, {"ab", true, "2"}} {
 		more, err := providertest.Tar(providertest.File{Header: tar.Header{Name: step.file}, Data: []byte{byte(i)}})
 		must(t, err)
-		kept, err = merge(kept, "/etc", more, step.pending)
+		stored, err = merge(stored, "/etc", more, step.pending)
 		must(t, err)
-		one, err := extract(kept, "/etc/"+step.file)
+		one, err := extract(stored, "/etc/"+step.file)
 		must(t, err)
 		got, err := readTree(one, "")
 		if e := got[step.file]; err != nil || len(got) != 1 || e.PAXRecords[nodespec.PodSerial] != step.want || e.data[0] != byte(i) {
 			t.Errorf("%+v: got %v, %v", step, got, err)
 		}
 	}
-	if _, err := extract(kept, "/et"); !errors.Is(err, provider.ErrNotFound) {
+	if _, err := extract(stored, "/et"); !errors.Is(err, provider.ErrNotFound) {
 		t.Errorf("got %v", err)
 	}
 }
 
-func TestForwardPassesPodsThatHangOrFail(t *testing.T) {
+func TestForwardSkipsPodsThatHangOrFail(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		want := &bytes.Buffer{}
 		dial := func(pod string) (io.ReadWriter, error) {
@@ -192,7 +200,7 @@ func TestForwardPassesPodsThatHangOrFail(t *testing.T) {
 	})
 }
 
-func TestExamineAnUnfitHost(t *testing.T) {
+func TestExamineUnsupportedHost(t *testing.T) {
 	machine := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "old"}, Status: corev1.NodeStatus{
 		NodeInfo:    corev1.NodeSystemInfo{OperatingSystem: "linux", KernelVersion: "3.10.0-1160.el7.x86_64"},
 		Allocatable: corev1.ResourceList{"pods": resource.MustParse("110"), "cpu": resource.MustParse("2"), "memory": resource.MustParse("1Gi")},
@@ -245,7 +253,7 @@ func TestPodThatCannotStartIsNotWaitedFor(t *testing.T) {
 		{ExitCode: 129}:                                                "<nil>",
 	} {
 		statuses := []corev1.ContainerStatus{{Name: container, LastTerminationState: corev1.ContainerState{Terminated: &end}}}
-		if got := fmt.Sprint(hopeless(&corev1.Pod{Status: corev1.PodStatus{ContainerStatuses: statuses}})); !strings.Contains(got, want) {
+		if got := fmt.Sprint(permanentFailure(&corev1.Pod{Status: corev1.PodStatus{ContainerStatuses: statuses}})); !strings.Contains(got, want) {
 			t.Errorf("%+v: got %s", end, got)
 		}
 	}

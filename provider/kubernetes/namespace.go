@@ -32,7 +32,7 @@ func (p *Provider) namespaceOf(labels map[string]string) string {
 	return objectName(namespacePrefix + cluster)
 }
 
-var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
+var invalidNameChars = regexp.MustCompile(`[^a-z0-9]+`)
 
 // objectName returns text if it is a valid DNS label. Otherwise it returns a sanitized form with a
 // checksum suffix to avoid collisions.
@@ -40,7 +40,7 @@ func objectName(text string) string {
 	if len(validation.IsDNS1123Label(text)) == 0 {
 		return text
 	}
-	return fmt.Sprintf("%.54s-%08x", notInNames.ReplaceAllString(text, "-"), crc32.ChecksumIEEE([]byte(text)))
+	return fmt.Sprintf("%.54s-%08x", invalidNameChars.ReplaceAllString(text, "-"), crc32.ChecksumIEEE([]byte(text)))
 }
 
 func newNamespace(name string) *corev1.Namespace {
@@ -57,7 +57,7 @@ func (p *Provider) ensureNamespace(ctx context.Context, r *record) error {
 	// These annotations identify the namespace if kluster is killed before it writes the first
 	// record.
 	want.Annotations = map[string]string{p.opt.ClusterLabel: r.Labels[p.opt.ClusterLabel], nodespec.LabelCreation: r.Labels[nodespec.LabelCreation]}
-	return until(ctx, func() (bool, error) {
+	return pollUntil(ctx, func() (bool, error) {
 		have, err := p.api.CoreV1().Namespaces().Get(ctx, want.Name, metav1.GetOptions{})
 		if apierrors.IsNotFound(err) {
 			have, err = p.api.CoreV1().Namespaces().Create(ctx, want, metav1.CreateOptions{})

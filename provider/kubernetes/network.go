@@ -40,7 +40,7 @@ func (r *record) network() provider.Network {
 // conflict. A random VNI keeps out packets from another cluster when a pod IP is reused.
 func (p *Provider) CreateNetwork(ctx context.Context, spec provider.NetworkSpec) (provider.Network, error) {
 	r := &record{Name: spec.Name, Labels: spec.Labels, Subnets: spec.Subnets, VNI: 1 + rand.IntN(1<<24-1)}
-	err := p.keep(ctx, r, peersService)
+	err := p.createRecord(ctx, r, peersService)
 	if ns, create := r.at.Namespace, (metav1.CreateOptions{}); err == nil {
 		err = cmp.Or(
 			errorOf(p.api.CoreV1().Services(ns).Create(ctx, r.peers(), create)),

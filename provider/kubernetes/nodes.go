@@ -28,20 +28,20 @@ func (p *Provider) CreateNode(ctx context.Context, spec provider.NodeSpec) (prov
 	part := objectName(strings.TrimLeft(strings.TrimPrefix(spec.Name, spec.Labels[p.opt.ClusterLabel]), "-"))
 	var err error
 	if slices.Contains(withoutPod, r.role()) {
-		err = p.createHeld(ctx, r, part)
+		err = p.createLeased(ctx, r, part)
 	} else {
 		err = p.createWithPod(ctx, r, part, spec)
 	}
 	return r.node(nil), explain(err, "creating node %q", spec.Name)
 }
 
-// createHeld creates a record with a lease that this process renews.
-func (p *Provider) createHeld(ctx context.Context, r *record, part string) error {
-	r.HeldUntil = time.Now().Add(holdTime)
-	if err := p.keep(ctx, r, part); err != nil {
+// createLeased creates a record with a lease that this process renews.
+func (p *Provider) createLeased(ctx context.Context, r *record, part string) error {
+	r.HeldUntil = time.Now().Add(leaseDuration)
+	if err := p.createRecord(ctx, r, part); err != nil {
 		return err
 	}
-	go p.hold(context.WithoutCancel(ctx), r.id())
+	go p.renewLease(context.WithoutCancel(ctx), r.id())
 	return nil
 }
 
@@ -60,7 +60,7 @@ func (p *Provider) createWithPod(ctx context.Context, r *record, part string, sp
 		}
 	}
 	r.Pod, r.Claim, r.Labels = podOf(spec, img.Command), class != "", labels.Merge(img.Labels, spec.Labels)
-	if err := p.keep(ctx, r, part); err != nil {
+	if err := p.createRecord(ctx, r, part); err != nil {
 		return err
 	}
 	set, ns, create := r.statefulSet(spec, img), r.at.Namespace, metav1.CreateOptions{}
@@ -81,7 +81,7 @@ func (p *Provider) createWithPod(ctx context.Context, r *record, part string, sp
 // account.
 func (p *Provider) admits(ctx context.Context, ns string, spec corev1.PodSpec) error {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{GenerateName: "kluster-"}, Spec: spec}
-	return until(ctx, func() (bool, error) {
+	return pollUntil(ctx, func() (bool, error) {
 		_, err := p.api.CoreV1().Pods(ns).Create(ctx, pod, metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
 		if apierrors.IsForbidden(err) && strings.Contains(err.Error(), "error looking up service account") {
 			return false, nil
@@ -96,7 +96,7 @@ func (p *Provider) Nodes(ctx context.Context, sel provider.Selector) ([]provider
 	if err != nil || len(all) == 0 {
 		return nil, explain(err, "listing nodes")
 	}
-	list, err := p.api.CoreV1().Pods(p.namespaceOf(sel)).List(ctx, listing(sel))
+	list, err := p.api.CoreV1().Pods(p.namespaceOf(sel)).List(ctx, listOptions(sel))
 	if err != nil {
 		return nil, explain(err, "listing nodes")
 	}
@@ -122,9 +122,9 @@ func (r *record) node(pod *corev1.Pod) provider.Node {
 	if r.role() == nodespec.RoleLoadBalancer {
 		n.Service = apiService + "." + r.at.Namespace + ".svc"
 	}
-	if r.Pod != nil && n.State == provider.StateRunning && !runs(pod) {
+	if r.Pod != nil && n.State == provider.StateRunning && !isRunning(pod) {
 		n.State = provider.StateStopped
-		if end := lastEnd(pod); end != nil {
+		if end := lastTermination(pod); end != nil {
 			n.ExitCode = int(end.ExitCode)
 		}
 	}
@@ -144,9 +144,9 @@ func (p *Provider) lookUp(ctx context.Context, id string) (*record, *corev1.Pod,
 	return r, pod, nil
 }
 
-// runs reports whether commands can run in a pod. When a host node dies, the node controller clears
-// only the pod's Ready condition, and the rest of the status goes stale.
-func runs(pod *corev1.Pod) bool {
+// isRunning reports whether commands can run in a pod. When a host node dies, the node controller
+// clears only the pod's Ready condition, and the rest of the status goes stale.
+func isRunning(pod *corev1.Pod) bool {
 	if c := containerOf(pod); c.State.Running == nil || c.Started == nil || !*c.Started || pod.DeletionTimestamp != nil {
 		return false
 	}
@@ -169,8 +169,8 @@ func containerOf(pod *corev1.Pod) corev1.ContainerStatus {
 	return corev1.ContainerStatus{}
 }
 
-// lastEnd returns the most recent termination state of the node's container, or nil.
-func lastEnd(pod *corev1.Pod) *corev1.ContainerStateTerminated {
+// lastTermination returns the most recent termination state of the node's container, or nil.
+func lastTermination(pod *corev1.Pod) *corev1.ContainerStateTerminated {
 	c := containerOf(pod)
 	return cmp.Or(c.State.Terminated, c.LastTerminationState.Terminated)
 }

@@ -28,7 +28,7 @@ func (p *Provider) Logs(ctx context.Context, id string, opt provider.LogOptions,
 	} else if r.Log != "" {
 		_, err = io.WriteString(w, r.Log)
 	}
-	if err != nil || containerOf(pod).State.Running == nil && lastEnd(pod) == nil {
+	if err != nil || containerOf(pod).State.Running == nil && lastTermination(pod) == nil {
 		return err
 	}
 	log, err := p.api.CoreV1().Pods(pod.Namespace).GetLogs(pod.Name, options).Stream(ctx)
@@ -43,7 +43,7 @@ func (p *Provider) Logs(ctx context.Context, id string, opt provider.LogOptions,
 // has a metrics API.
 func (p *Provider) Use(ctx context.Context, id string) (provider.Use, error) {
 	r, pod, err := p.lookUp(ctx, id)
-	if err != nil || !runs(pod) {
+	if err != nil || !isRunning(pod) {
 		return provider.Use{}, err
 	}
 	var out bytes.Buffer

@@ -92,15 +92,15 @@ func recordOf(c *corev1.ConfigMap) (*record, error) {
 	return r, nil
 }
 
-// keep stores a new record under the name part in its cluster's namespace.
-func (p *Provider) keep(ctx context.Context, r *record, part string) error {
+// createRecord stores a new record under the name part in its cluster's namespace.
+func (p *Provider) createRecord(ctx context.Context, r *record, part string) error {
 	r.at = metav1.ObjectMeta{Namespace: p.namespaceOf(r.Labels), Name: part}
 	if err := p.ensureNamespace(ctx, r); err != nil {
 		return err
 	}
-	made, err := p.api.CoreV1().ConfigMaps(r.at.Namespace).Create(ctx, r.configMap(r.meta()), metav1.CreateOptions{})
+	created, err := p.api.CoreV1().ConfigMaps(r.at.Namespace).Create(ctx, r.configMap(r.meta()), metav1.CreateOptions{})
 	if err == nil {
-		r.at = made.ObjectMeta
+		r.at = created.ObjectMeta
 	}
 	return err
 }
@@ -136,7 +136,7 @@ func (p *Provider) change(ctx context.Context, id string, edit func(*record)) er
 
 // records returns the records whose labels match sel, sorted by name.
 func (p *Provider) records(ctx context.Context, sel provider.Selector) ([]*record, error) {
-	list, err := p.api.CoreV1().ConfigMaps(p.namespaceOf(sel)).List(ctx, listing(sel))
+	list, err := p.api.CoreV1().ConfigMaps(p.namespaceOf(sel)).List(ctx, listOptions(sel))
 	if err != nil {
 		return nil, err
 	}
@@ -158,8 +158,8 @@ func (p *Provider) records(ctx context.Context, sel provider.Selector) ([]*recor
 	return found, nil
 }
 
-// listing returns list options for the part of sel that the API server can evaluate.
-func listing(sel provider.Selector) metav1.ListOptions {
+// listOptions returns list options for the part of sel that the API server can evaluate.
+func listOptions(sel provider.Selector) metav1.ListOptions {
 	terms := managed
 	for _, key := range indexed {
 		if value := sel[key]; value != "" && len(validation.IsValidLabelValue(value)) == 0 {
@@ -170,14 +170,14 @@ func listing(sel provider.Selector) metav1.ListOptions {
 }
 
 // The lease duration allows for clock skew and a failed renewal or two.
-const holdTime, renewTime = time.Minute, 15 * time.Second
+const leaseDuration, renewInterval = time.Minute, 15 * time.Second
 
-// hold renews a record's lease until the record is removed or this process exits. The lease shows
-// other machines that this process is alive.
-func (p *Provider) hold(ctx context.Context, id string) {
-	for wait.For(ctx, renewTime) {
-		try, cancel := context.WithTimeout(ctx, renewTime)
-		err := p.change(try, id, func(r *record) { r.HeldUntil = time.Now().Add(holdTime) })
+// renewLease renews a record's lease until the record is removed or this process exits. The lease
+// shows other machines that this process is alive.
+func (p *Provider) renewLease(ctx context.Context, id string) {
+	for wait.For(ctx, renewInterval) {
+		try, cancel := context.WithTimeout(ctx, renewInterval)
+		err := p.change(try, id, func(r *record) { r.HeldUntil = time.Now().Add(leaseDuration) })
 		cancel()
 		if errors.Is(err, provider.ErrNotFound) {
 			return

@@ -13,18 +13,24 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// removeTime is the timeout for Remove. A stuck finalizer can block a namespace's deletion forever.
-const removeTime = 5 * time.Minute
+// removeTimeout is the timeout for Remove. A stuck finalizer can block a namespace's deletion
+// forever.
+const removeTimeout = 5 * time.Minute
 
-// share holds the records that a selector matches in one namespace.
-type share struct {
+var errEmptySelector = errors.New("refusing an empty selector: it would match everything")
+
+// namespaceRecords holds the records that a selector matches in one namespace.
+type namespaceRecords struct {
 	namespace string
 	records   []*record
 	// whole is true if the namespace has no other records.
 	whole bool
 }
 
-func (p *Provider) shares(ctx context.Context, sel provider.Selector) ([]share, error) {
+func (p *Provider) recordsByNamespace(ctx context.Context, sel provider.Selector) ([]namespaceRecords, error) {
+	if len(sel) == 0 {
+		return nil, errEmptySelector
+	}
 	// List namespaces first, so that one created between the two calls does not look empty.
 	list, err := p.api.CoreV1().Namespaces().List(ctx, metav1.ListOptions{LabelSelector: managed})
 	if err != nil {
@@ -34,9 +40,9 @@ func (p *Provider) shares(ctx context.Context, sel provider.Selector) ([]share, 
 	if err != nil {
 		return nil, err
 	}
-	var found []share
+	var found []namespaceRecords
 	for _, ns := range list.Items {
-		s := share{namespace: ns.Name, whole: true}
+		s := namespaceRecords{namespace: ns.Name, whole: true}
 		for _, r := range all {
 			if r.at.Namespace == ns.Name && sel.Matches(r.Labels) {
 				s.records = append(s.records, r)
@@ -53,9 +59,9 @@ func (p *Provider) shares(ctx context.Context, sel provider.Selector) ([]share, 
 
 // Leftovers implements provider.Provider.
 func (p *Provider) Leftovers(ctx context.Context, sel provider.Selector) ([]string, error) {
-	shares, err := p.shares(ctx, sel)
+	groups, err := p.recordsByNamespace(ctx, sel)
 	var left []string
-	for _, s := range shares {
+	for _, s := range groups {
 		if s.whole {
 			left = append(left, "namespace "+s.namespace)
 		}
@@ -78,17 +84,14 @@ func (r *record) holds() []string {
 
 // Remove implements provider.Provider. It deletes a namespace together with its last record.
 func (p *Provider) Remove(ctx context.Context, sel provider.Selector) error {
-	if len(sel) == 0 {
-		return errors.New("refusing an empty selector: it would match everything")
-	}
-	ctx, cancel := context.WithTimeoutCause(ctx, removeTime, fmt.Errorf("timed out after %v waiting for deletion; check for stuck finalizers with kubectl describe", removeTime))
+	ctx, cancel := context.WithTimeoutCause(ctx, removeTimeout, fmt.Errorf("timed out after %v waiting for deletion; check for stuck finalizers with kubectl describe", removeTimeout))
 	defer cancel()
-	shares, err := p.shares(ctx, sel)
+	groups, err := p.recordsByNamespace(ctx, sel)
 	if err != nil {
 		return explain(err, "listing resources to remove")
 	}
 	var group errgroup.Group
-	for _, s := range shares {
+	for _, s := range groups {
 		if s.whole {
 			group.Go(func() error { return explain(p.removeNamespace(ctx, s), "removing namespace %s", s.namespace) })
 			continue
@@ -103,20 +106,20 @@ func (p *Provider) Remove(ctx context.Context, sel provider.Selector) error {
 // removeNamespace deletes the namespace and then kills its pods, to skip their graceful shutdown.
 // Deleting the namespace first stops controllers from recreating pods, and lets the host cluster
 // finish the job if this process exits.
-func (p *Provider) removeNamespace(ctx context.Context, s share) error {
+func (p *Provider) removeNamespace(ctx context.Context, s namespaceRecords) error {
 	namespaces := p.api.CoreV1().Namespaces()
 	if err := namespaces.Delete(ctx, s.namespace, metav1.DeleteOptions{}); err != nil {
 		return ignore(err, apierrors.IsNotFound)
 	}
 	for _, r := range s.records {
-		if err := p.forget(ctx, r); err != nil {
+		if err := p.deleteRecord(ctx, r); err != nil {
 			return err
 		}
 	}
-	if err := p.endPods(ctx, s.namespace, managed, 0); err != nil {
+	if err := p.deletePods(ctx, s.namespace, managed, 0); err != nil {
 		return err
 	}
-	return until(ctx, func() (bool, error) {
+	return pollUntil(ctx, func() (bool, error) {
 		ns, err := namespaces.Get(ctx, s.namespace, metav1.GetOptions{})
 		return err != nil || ns.DeletionTimestamp == nil, ignore(err, apierrors.IsNotFound)
 	})
@@ -138,21 +141,21 @@ func (p *Provider) removeRecord(ctx context.Context, r *record) error {
 			return err
 		}
 	}
-	if err := p.endPods(ctx, ns, partLabel+"="+r.at.Name, 0); err != nil {
+	if err := p.deletePods(ctx, ns, partLabel+"="+r.at.Name, 0); err != nil {
 		return err
 	}
-	err := until(ctx, func() (bool, error) { // a new node with this name would reuse the PVC name
+	err := pollUntil(ctx, func() (bool, error) { // a new node with this name would reuse the PVC name
 		_, err := claims.Get(ctx, r.at.Name, metav1.GetOptions{})
 		return err != nil, ignore(err, apierrors.IsNotFound)
 	})
 	if err != nil {
 		return err
 	}
-	return p.forget(ctx, r)
+	return p.deleteRecord(ctx, r)
 }
 
-// forget deletes a record. A UID precondition protects a newer record with the same name.
-func (p *Provider) forget(ctx context.Context, r *record) error {
+// deleteRecord deletes a record. A UID precondition protects a newer record with the same name.
+func (p *Provider) deleteRecord(ctx context.Context, r *record) error {
 	err := p.api.CoreV1().ConfigMaps(r.at.Namespace).Delete(ctx, r.at.Name, *metav1.NewPreconditionDeleteOptions(string(r.at.UID)))
 	return ignore(ignore(err, apierrors.IsNotFound), apierrors.IsConflict)
 }

@@ -37,7 +37,7 @@ func (p *Provider) startPod(ctx context.Context, r *record) error {
 	if err := p.setKey(ctx, r, nodespec.PodKey, encode.JSON(pod)); err != nil {
 		return err
 	}
-	if err := p.change(ctx, r.id(), wantRunning); err != nil {
+	if err := p.change(ctx, r.id(), markRunning); err != nil {
 		return err
 	}
 	if err := p.scale(ctx, r, 1); err != nil {
@@ -49,7 +49,7 @@ func (p *Provider) startPod(ctx context.Context, r *record) error {
 	return p.setKey(ctx, r, nodespec.PodVotedKey, []byte("true"))
 }
 
-func wantRunning(r *record) { r.Wanted, r.ExitCode = provider.StateRunning, 0 }
+func markRunning(r *record) { r.Wanted, r.ExitCode = provider.StateRunning, 0 }
 
 // setKey sets one key of a node's Secret.
 func (p *Provider) setKey(ctx context.Context, r *record, key string, value []byte) error {
@@ -62,23 +62,23 @@ func (p *Provider) scale(ctx context.Context, r *record, pods int) error {
 	return errorOf(p.api.AppsV1().StatefulSets(r.at.Namespace).Patch(ctx, r.at.Name, types.MergePatchType, patch, metav1.PatchOptions{}))
 }
 
-// patience is how long to wait for a pod before reporting the reason to the user.
-const patience = 20 * time.Second
+// slowStartTime is how long to wait for a pod before reporting the reason to the user.
+const slowStartTime = 20 * time.Second
 
 // awaitPod waits until a node's pod is running. It keeps waiting for an unschedulable pod, because
 // the host cluster may scale up.
 func (p *Provider) awaitPod(ctx context.Context, r *record) error {
-	began, why, told := time.Now(), "", ""
-	err := until(ctx, func() (bool, error) {
+	began, why, reported := time.Now(), "", ""
+	err := pollUntil(ctx, func() (bool, error) {
 		_, pod, err := p.lookUp(ctx, r.id())
-		if err != nil || runs(pod) {
+		if err != nil || isRunning(pod) {
 			return true, err
 		}
-		if why = waitsFor(pod); why != told && time.Since(began) > patience {
-			told = why
+		if why = pendingReason(pod); why != reported && time.Since(began) > slowStartTime {
+			reported = why
 			p.opt.Reporter.Note("waiting for %s: %s", r.Name, why)
 		}
-		return false, hopeless(pod)
+		return false, permanentFailure(pod)
 	})
 	if err != nil && ctx.Err() != nil {
 		return fmt.Errorf("waiting for the pod (%s): %w", why, err)
@@ -86,8 +86,8 @@ func (p *Provider) awaitPod(ctx context.Context, r *record) error {
 	return err
 }
 
-// waitsFor returns the reason why a pod is not running yet.
-func waitsFor(pod *corev1.Pod) string {
+// pendingReason returns the reason why a pod is not running yet.
+func pendingReason(pod *corev1.Pod) string {
 	if pod == nil {
 		return "the StatefulSet has not created a pod yet"
 	}
@@ -108,9 +108,9 @@ var noImage = []string{"ImagePullBackOff", "ErrImageNeverPull", "InvalidImageNam
 // rebooted lists the exit codes of a node that has rebooted or halted.
 var rebooted = []int32{0, 129, 130, 133}
 
-// hopeless returns an error if a pod has failed in a way that waiting will not fix.
-func hopeless(pod *corev1.Pod) error {
-	c, end := containerOf(pod), lastEnd(pod)
+// permanentFailure returns an error if a pod has failed in a way that waiting will not fix.
+func permanentFailure(pod *corev1.Pod) error {
+	c, end := containerOf(pod), lastTermination(pod)
 	switch {
 	case c.State.Waiting != nil && slices.Contains(noImage, c.State.Waiting.Reason):
 		return failure.New(fmt.Sprintf("host node %s cannot pull the image: %s", pod.Spec.NodeName, c.State.Waiting.Message), failure.Exit(failure.CodeHost),

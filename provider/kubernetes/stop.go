@@ -18,11 +18,11 @@ import (
 const (
 	// killed is the exit code of a process killed by SIGKILL.
 	killed = 137
-	// keptLog is the number of bytes of a node's log to save when its pod is deleted.
-	keptLog = 16 << 10
-	// answerTime is the timeout for requests to a pod that is about to be deleted, since its host
-	// node may be dead.
-	answerTime = 10 * time.Second
+	// maxSavedLog is the number of bytes of a node's log to save when its pod is deleted.
+	maxSavedLog = 16 << 10
+	// requestTimeout is the timeout for requests to a pod that is about to be deleted, since its
+	// host node may be dead.
+	requestTimeout = 10 * time.Second
 )
 
 // StopNode implements provider.Stopper.
@@ -42,7 +42,7 @@ func (p *Provider) KillNode(ctx context.Context, id, signal string) error {
 		return err
 	case signal != "KILL" || r.Pod == nil:
 		err = provider.Unable("a host cluster supports only the KILL signal, and only for nodes that run as pods")
-	case !runs(pod):
+	case !isRunning(pod):
 		err = provider.ErrNotRunning
 	default:
 		err = p.stop(ctx, r, pod, 0, killed)
@@ -55,8 +55,8 @@ func (p *Provider) stop(ctx context.Context, r *record, pod *corev1.Pod, grace t
 		return err
 	}
 	log := r.Log
-	if runs(pod) {
-		log = cmp.Or(p.lastLook(ctx, r, code == killed), log)
+	if isRunning(pod) {
+		log = cmp.Or(p.saveState(ctx, r, code == killed), log)
 	}
 	err := p.change(ctx, r.id(), func(r *record) { r.Wanted, r.ExitCode, r.Log = provider.StateStopped, code, log })
 	if err != nil || r.Pod == nil {
@@ -65,30 +65,30 @@ func (p *Provider) stop(ctx context.Context, r *record, pod *corev1.Pod, grace t
 	if err := p.scale(ctx, r, 0); err != nil {
 		return err
 	}
-	return p.endPods(ctx, r.at.Namespace, partLabel+"="+r.at.Name, grace)
+	return p.deletePods(ctx, r.at.Namespace, partLabel+"="+r.at.Name, grace)
 }
 
-// lastLook saves the files that kluster reads while a node is stopped, and returns the tail of its
+// saveState saves the files that kluster reads while a node is stopped, and returns the tail of its
 // log. Errors are only logged, so that an unresponsive node can still be stopped.
-func (p *Provider) lastLook(ctx context.Context, r *record, crash bool) string {
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
+func (p *Provider) saveState(ctx context.Context, r *record, crash bool) string {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	var log bytes.Buffer
-	err := errors.Join(p.keepCurrent(ctx, r), p.Logs(ctx, r.id(), provider.LogOptions{}, &log))
+	err := errors.Join(p.storeMutableFiles(ctx, r), p.Logs(ctx, r.id(), provider.LogOptions{}, &log))
 	if crash {
 		err = errors.Join(err, p.stream(ctx, r, agent("crash"), provider.Command{}))
 	}
 	if err != nil {
 		slog.DebugContext(ctx, "stopping an unresponsive node", "node", r.Name, "error", err)
 	}
-	return log.String()[max(0, log.Len()-keptLog):]
+	return log.String()[max(0, log.Len()-maxSavedLog):]
 }
 
-// endPods deletes the matching pods and waits until they are gone. Their StatefulSets must already
-// be scaled down or deleted. It force-deletes pods whose kubelet does not respond.
-func (p *Provider) endPods(ctx context.Context, ns, selector string, grace time.Duration) error {
-	pods, late := p.api.CoreV1().Pods(ns), time.Now().Add(grace+3*answerTime)
-	return until(ctx, func() (bool, error) {
+// deletePods deletes the matching pods and waits until they are gone. Their StatefulSets must
+// already be scaled down or deleted. It force-deletes pods whose kubelet does not respond.
+func (p *Provider) deletePods(ctx context.Context, ns, selector string, grace time.Duration) error {
+	pods, late := p.api.CoreV1().Pods(ns), time.Now().Add(grace+3*requestTimeout)
+	return pollUntil(ctx, func() (bool, error) {
 		list, err := pods.List(ctx, metav1.ListOptions{LabelSelector: selector})
 		if err != nil {
 			return false, err

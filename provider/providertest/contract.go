@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
-	"encoding/hex"
 	"errors"
 	"net/netip"
 	"slices"
@@ -38,22 +37,18 @@ func Contract(t *testing.T, p provider.Provider, opts Options) {
 	t.Helper()
 	s := &suite{p: p, image: opts.Image, prefix: opts.Prefix + randomText() + "-"}
 	s.ref = s.prefix + "image:1"
-	if err := p.Abilities().Images.LoadImage(t.Context(), s.ref, opts.Image, nil); err != nil {
-		t.Fatal(err)
-	}
+	s.do(t, p.Abilities().Images.LoadImage(t.Context(), s.ref, opts.Image, nil))
 	t.Cleanup(func() {
-		if err := p.Abilities().Images.RemoveImage(context.WithoutCancel(t.Context()), s.ref); err != nil {
-			t.Error(err)
-		}
+		wantIs(t, p.Abilities().Images.RemoveImage(context.WithoutCancel(t.Context()), s.ref), nil)
 	})
 	if opts.Offer != nil {
 		s.do(t, opts.Offer(s.ref))
 	}
-	own := ofHostClusters
+	own := hostClusterTests
 	if s.isEngine() {
-		own = ofEngines
+		own = engineTests
 	}
-	for _, test := range slices.Concat(ofAll, own) {
+	for _, test := range slices.Concat(commonTests, own) {
 		t.Run(test.name, func(t *testing.T) { test.run(s.fresh(t, test.name), t) })
 	}
 }
@@ -63,7 +58,7 @@ type test struct {
 	run  func(s *suite, t *testing.T)
 }
 
-var ofAll = []test{
+var commonTests = []test{
 	{"Host", (*suite).TestHost},
 	{"Networks", (*suite).TestNetworks},
 	{"NodeLife", (*suite).TestNodeLife},
@@ -82,8 +77,8 @@ var ofAll = []test{
 	{"Cancelled", (*suite).TestCancelled},
 }
 
-// ofEngines lists the tests for container engines, which support all abilities.
-var ofEngines = []test{
+// engineTests lists the tests for container engines, which support all abilities.
+var engineTests = []test{
 	{"Images", (*suite).TestImages},
 	{"ReadImage", (*suite).TestReadImage},
 	{"NetworkClashes", (*suite).TestNetworkClashes},
@@ -93,7 +88,7 @@ var ofEngines = []test{
 	{"Ports", (*suite).TestPorts},
 }
 
-var ofHostClusters = []test{
+var hostClusterTests = []test{
 	{"Refusals", (*suite).TestRefusals},
 }
 
@@ -132,9 +127,7 @@ func (s *suite) spec(name string) provider.NodeSpec {
 func (s *suite) create(t *testing.T, spec provider.NodeSpec) provider.Node {
 	t.Helper()
 	node, err := s.p.CreateNode(t.Context(), spec)
-	if err != nil {
-		t.Fatal(err)
-	}
+	s.do(t, err)
 	return node
 }
 
@@ -150,9 +143,7 @@ func (s *suite) start(t *testing.T, name string) provider.Node {
 func (s *suite) node(t *testing.T, name string) provider.Node {
 	t.Helper()
 	nodes, err := s.p.Nodes(t.Context(), s.selector())
-	if err != nil {
-		t.Fatal(err)
-	}
+	s.do(t, err)
 	for _, node := range nodes {
 		if node.Name == s.prefix+name {
 			return node
@@ -180,9 +171,7 @@ func (s *suite) network(t *testing.T, name string) (provider.Network, provider.N
 		if errors.Is(err, provider.ErrSubnetTaken) {
 			continue
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		s.do(t, err)
 		return n, spec
 	}
 	t.Fatal("no free subnet")
@@ -205,10 +194,6 @@ func wantIs(t *testing.T, err, kind error) {
 	}
 }
 
-func randomText() string {
-	b := make([]byte, 4)
-	rand.Read(b)
-	return hex.EncodeToString(b)
-}
+func randomText() string { return strings.ToLower(rand.Text()[:8]) }
 
 func (s *suite) isEngine() bool { return s.p.Abilities().HostCluster == nil }

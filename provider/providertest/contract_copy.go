@@ -3,7 +3,6 @@ package providertest
 import (
 	"archive/tar"
 	"bytes"
-	"errors"
 	"io"
 	"strings"
 	"testing"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/kluster-project/kluster/internal/base/tarstream"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -28,9 +28,7 @@ func (s *suite) TestCopy(t *testing.T) {
 		File{tar.Header{Name: "data/in/", Mode: 0o750, Uid: 7, Gid: 8, Typeflag: tar.TypeDir}, nil},
 		File{tar.Header{Name: "data/in/secret", Mode: 0o600, Uid: 1234, Gid: 5678, Typeflag: tar.TypeReg}, []byte("text")},
 	)
-	if err != nil {
-		t.Fatal(err)
-	}
+	s.do(t, err)
 	s.do(t, s.p.CopyTo(t.Context(), node.ID, "/", bytes.NewReader(stream)))
 	want := map[string]copied{
 		"in/":       {0o750, 7, 8, ""},
@@ -57,25 +55,15 @@ func (s *suite) TestCopy(t *testing.T) {
 func (s *suite) read(t *testing.T, id, path string) map[string]copied {
 	t.Helper()
 	stream, err := s.p.CopyFrom(t.Context(), id, path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	s.do(t, err)
 	defer stream.Close()
 	files := map[string]copied{}
-	for tr := tar.NewReader(stream); ; {
-		header, err := tr.Next()
-		if errors.Is(err, io.EOF) {
-			return files
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		data, err := io.ReadAll(tr)
-		if err != nil {
-			t.Fatal(err)
-		}
+	s.do(t, tarstream.Each(stream, func(header *tar.Header, r io.Reader) error {
+		data, err := io.ReadAll(r)
 		files[header.Name] = copied{header.Mode & 0o7777, header.Uid, header.Gid, string(data)}
-	}
+		return err
+	}))
+	return files
 }
 
 // TestFilesOutliveStop checks that files written to a running or stopped node survive a restart,

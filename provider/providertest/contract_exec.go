@@ -99,12 +99,7 @@ func (s *suite) TestExecCancel(t *testing.T) {
 		t.Errorf("got %d processes before cancel, want 1", got)
 	}
 	cancel()
-	select {
-	case err := <-ended:
-		wantIs(t, err, context.Canceled)
-	case <-time.After(30 * time.Second):
-		t.Fatal("Exec did not return")
-	}
+	wantIs(t, await(t, ended), context.Canceled)
 	if got := s.held(t, id, word); got != 0 {
 		t.Errorf("got %d processes after cancel, want 0", got)
 	}
@@ -114,8 +109,6 @@ func (s *suite) TestExecCancel(t *testing.T) {
 func (s *suite) held(t *testing.T, id, word string) int {
 	t.Helper()
 	count, err := strconv.Atoi(strings.TrimSpace(s.output(t, id, "ps", word)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	s.do(t, err)
 	return count
 }

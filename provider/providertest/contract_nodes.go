@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/provider"
 	"github.com/kluster-project/kluster/provider/providertest/program"
 )
@@ -81,18 +82,14 @@ func (s *suite) waitForGreetings(t *testing.T, id string, want int) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
 	for {
 		var log bytes.Buffer
 		s.do(t, s.p.Logs(ctx, id, provider.LogOptions{}, &log))
 		if strings.Count(log.String(), program.Greeting) == want {
 			return
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.For(ctx, 20*time.Millisecond) {
 			t.Fatalf("timed out waiting for %d greetings in the log: %q", want, log.String())
-		case <-tick.C:
 		}
 	}
 }
@@ -102,9 +99,7 @@ func (s *suite) wantNode(t *testing.T, spec provider.NodeSpec, state provider.St
 	t.Helper()
 	got := s.node(t, "a")
 	img, err := s.p.Image(t.Context(), spec.Image)
-	if err != nil {
-		t.Fatal(err)
-	}
+	s.do(t, err)
 	labels := joinLabels(img.Labels, spec.Labels)
 	want := provider.Node{Name: spec.Name, Image: spec.Image, Labels: labels, State: state, Addrs: spec.Addrs}
 	ignore := cmpopts.IgnoreFields(provider.Node{}, "ID", "Created", "ExitCode", "Networks", "NetworkIDs")

@@ -15,9 +15,7 @@ import (
 
 func (s *suite) TestHost(t *testing.T) {
 	host, err := s.p.Host(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	s.do(t, err)
 	for name, missing := range map[string]bool{
 		"Engine":        host.Engine == "",
 		"APIVersion":    host.APIVersion == "",
@@ -40,13 +38,9 @@ func (s *suite) TestHost(t *testing.T) {
 func (s *suite) TestImages(t *testing.T) {
 	ref := s.prefix + "other:2"
 	layer, err := Layer(File{tar.Header{Name: "data/extra", Mode: 0o600, Typeflag: tar.TypeReg}, []byte(s.prefix)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	s.do(t, err)
 	img, err := mutate.AppendLayers(s.image, layer)
-	if err != nil {
-		t.Fatal(err)
-	}
+	s.do(t, err)
 	_, err = s.p.Image(t.Context(), ref)
 	wantIs(t, err, provider.ErrNotFound)
 
@@ -56,13 +50,9 @@ func (s *suite) TestImages(t *testing.T) {
 		t.Errorf("progress ended at %d of %d bytes", done, total)
 	}
 	held, err := s.p.Image(t.Context(), ref)
-	if err != nil {
-		t.Fatal(err)
-	}
+	s.do(t, err)
 	config, err := img.ConfigFile()
-	if err != nil {
-		t.Fatal(err)
-	}
+	s.do(t, err)
 	if diff := cmp.Diff(config.Config.Labels, held.Labels, cmpopts.EquateEmpty()); diff != "" {
 		t.Errorf("labels (-want +got):\n%s", diff)
 	}
@@ -73,20 +63,14 @@ func (s *suite) TestImages(t *testing.T) {
 		testImageSelectors(t, s, ref, name, value)
 	}
 	other := ref + "-too"
-	if err := s.p.Abilities().Images.TagImage(t.Context(), ref, other); err != nil {
-		t.Error(err)
-	}
+	wantIs(t, s.p.Abilities().Images.TagImage(t.Context(), ref, other), nil)
 	if again, err := s.p.Image(t.Context(), other); err != nil || again.ID != held.ID {
 		t.Errorf("Image with the new tag = %+v, %v; want the same image", again, err)
 	}
-	if err := s.p.Abilities().Images.RemoveImage(t.Context(), other); err != nil {
-		t.Error(err)
-	}
+	wantIs(t, s.p.Abilities().Images.RemoveImage(t.Context(), other), nil)
 	wantIs(t, s.p.Abilities().Images.TagImage(t.Context(), ref+"-none", other), provider.ErrNotFound)
 	for range 2 { // removing twice is not an error
-		if err := s.p.Abilities().Images.RemoveImage(t.Context(), ref); err != nil {
-			t.Error(err)
-		}
+		wantIs(t, s.p.Abilities().Images.RemoveImage(t.Context(), ref), nil)
 	}
 	_, err = s.p.Image(t.Context(), ref)
 	wantIs(t, err, provider.ErrNotFound)
@@ -104,9 +88,7 @@ func testImageSelectors(t *testing.T, s *suite, ref, name, value string) {
 		{provider.Selector{name: value, name + "x": ""}, false},
 	} {
 		images, err := s.p.Abilities().Images.Images(t.Context(), test.sel)
-		if err != nil {
-			t.Fatal(err)
-		}
+		s.do(t, err)
 		got := slices.ContainsFunc(images, func(i provider.Image) bool { return slices.Contains(i.Refs, ref) })
 		if got != test.want {
 			t.Errorf("selector %v finds the image: %t, want %t", test.sel, got, test.want)
@@ -125,9 +107,7 @@ func (s *suite) TestNetworks(t *testing.T) {
 	}
 	for _, sel := range []provider.Selector{nil, s.selector(), {Label: ""}} {
 		list, err := s.p.Networks(t.Context(), sel)
-		if err != nil {
-			t.Fatal(err)
-		}
+		s.do(t, err)
 		if !slices.ContainsFunc(list, func(n provider.Network) bool { return n.ID == made.ID }) {
 			t.Errorf("selector %v does not find the network", sel)
 		}

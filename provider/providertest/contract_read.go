@@ -24,25 +24,17 @@ func (s *suite) TestReadImage(t *testing.T) {
 		if err == nil {
 			img, err = mutate.AppendLayers(img, layer)
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		s.do(t, err)
 	}
 	ref := s.prefix + "read:1"
 	s.do(t, s.p.Abilities().Images.LoadImage(t.Context(), ref, img, nil))
 	t.Cleanup(func() {
-		if err := s.p.Abilities().Images.RemoveImage(context.WithoutCancel(t.Context()), ref); err != nil {
-			t.Error(err)
-		}
+		wantIs(t, s.p.Abilities().Images.RemoveImage(context.WithoutCancel(t.Context()), ref), nil)
 	})
 	held, err := s.p.Image(t.Context(), ref)
-	if err != nil {
-		t.Fatal(err)
-	}
+	s.do(t, err)
 	config, err := img.ConfigFile()
-	if err != nil {
-		t.Fatal(err)
-	}
+	s.do(t, err)
 	if held.OS != config.OS || held.Arch != config.Architecture || len(held.DiffIDs) != 4 || held.DiffIDs[1] != held.DiffIDs[3] {
 		t.Errorf("got %+v", held)
 	}
@@ -57,9 +49,7 @@ func (s *suite) TestReadImage(t *testing.T) {
 		}
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	s.do(t, err)
 	if len(got) != 2 || !wanted[got[0]] || !wanted[got[1]] || got[0] == got[1] {
 		t.Errorf("read layers %q of %q", got, held.DiffIDs)
 	}
@@ -85,9 +75,7 @@ func (s *suite) openImage(t *testing.T, ref string, want provider.ImageContent, 
 	if errors.Is(err, errors.ErrUnsupported) {
 		return
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	s.do(t, err)
 	if diff := cmp.Diff(want, opened.Content()); diff != "" {
 		t.Errorf("content (-read +opened):\n%s", diff)
 	}

@@ -29,9 +29,7 @@ func (s *suite) TestRemove(t *testing.T) {
 	s.do(t, s.p.StartNode(t.Context(), other.create(t, guest).ID))
 
 	left, err := s.p.Leftovers(t.Context(), s.selector())
-	if err != nil {
-		t.Fatal(err)
-	}
+	s.do(t, err)
 	for _, want := range []string{"node " + spec.Name, "node " + s.prefix + "b", "network " + n.Name} {
 		if !slices.Contains(left, want) {
 			t.Errorf("leftovers are %q, want %q among them", left, want)
@@ -55,6 +53,9 @@ func (s *suite) TestRemove(t *testing.T) {
 	for _, sel := range []provider.Selector{nil, {}} {
 		if err := s.p.Remove(t.Context(), sel); err == nil {
 			t.Error("Remove accepted an empty selector")
+		}
+		if _, err := s.p.Leftovers(t.Context(), sel); err == nil {
+			t.Error("Leftovers accepted an empty selector")
 		}
 	}
 }

@@ -14,9 +14,7 @@ func (s *suite) TestUse(t *testing.T) {
 	s.do(t, s.p.StartNode(t.Context(), node.ID))
 	s.waitForGreetings(t, node.ID, 1)
 	first, err := s.p.Abilities().Meter.Use(t.Context(), node.ID)
-	if err != nil {
-		t.Fatal(err)
-	}
+	s.do(t, err)
 	if first.Memory <= 0 || first.MemoryLimit < first.Memory || first.CPU < 0 || time.Since(first.At).Abs() > time.Minute {
 		t.Errorf("implausible usage for a running node: %+v", first)
 	}

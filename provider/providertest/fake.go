@@ -58,14 +58,15 @@ type fakeNode struct {
 	provider.Node
 	spec    provider.NodeSpec
 	files   fileTree
-	log     []printed
+	log     []logEntry
 	volumes []string
-	running chan struct{} // closed when the node stops
-	stopped bool          // StopNode was called since the last start
+	running context.Context // canceled when the node stops
+	stop    context.CancelFunc
+	stopped bool // StopNode was called since the last start
 }
 
-// printed is a timestamped log entry.
-type printed struct {
+// logEntry is a timestamped log entry.
+type logEntry struct {
 	at   time.Time
 	text string
 }

@@ -2,6 +2,7 @@ package providertest
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,12 +15,12 @@ import (
 // stops.
 func (p *Provider) Exec(ctx context.Context, id string, cmd provider.Command) error {
 	var node provider.Node
-	var stopped <-chan struct{}
+	var running context.Context
 	err := p.on(ctx, "Exec", id, func(n *fakeNode) error {
 		if n.State != provider.StateRunning {
 			return errors.New("node is not running")
 		}
-		node, stopped = n.Node, n.running
+		node, running = n.Node, n.running
 		return nil
 	})
 	if err != nil || p.Handle == nil {
@@ -31,7 +32,10 @@ func (p *Provider) Exec(ctx context.Context, id string, cmd provider.Command) er
 	if cmd.Stdin == nil {
 		cmd.Stdin = bytes.NewReader(nil)
 	}
-	code := p.handle(ctx, stopped, node, cmd)
+	handleCtx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(running, cancel)()
+	code := p.Handle(handleCtx, node, cmd)
 	switch {
 	case ctx.Err() != nil:
 		return fmt.Errorf("running %q in node %q: %w", cmd.Args, node.Name, context.Cause(ctx))
@@ -40,25 +44,10 @@ func (p *Provider) Exec(ctx context.Context, id string, cmd provider.Command) er
 	}
 	failed := &provider.ExecError{Node: node.Name, Args: cmd.Args, Code: code}
 	if given == nil {
-		failed.Output = lastBytes(stderr.Bytes(), stdout.Bytes())
+		output := cmp.Or(stderr.String(), stdout.String())
+		failed.Output = output[max(0, len(output)-4096):]
 	}
 	return failed
-}
-
-// handle calls Handle with a context that is also cancelled when the node stops.
-func (p *Provider) handle(ctx context.Context, stopped <-chan struct{}, node provider.Node, cmd provider.Command) int {
-	ctx, cancel := context.WithCancel(ctx)
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		select {
-		case <-stopped:
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
-	defer func() { cancel(); <-done }()
-	return p.Handle(ctx, node, cmd)
 }
 
 func teeTo(buf *bytes.Buffer, w io.Writer) io.Writer {
@@ -66,14 +55,4 @@ func teeTo(buf *bytes.Buffer, w io.Writer) io.Writer {
 		return buf
 	}
 	return io.MultiWriter(buf, w)
-}
-
-// lastBytes returns the tail of the first non-empty output.
-func lastBytes(outputs ...[]byte) string {
-	for _, out := range outputs {
-		if len(out) > 0 {
-			return string(out[max(0, len(out)-4096):])
-		}
-	}
-	return ""
 }

@@ -4,7 +4,6 @@ import (
 	"archive/tar"
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -15,6 +14,7 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 
+	"github.com/kluster-project/kluster/internal/base/tarstream"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -31,27 +31,20 @@ func treeOf(img v1.Image) (fileTree, error) {
 
 // unpack extracts a tar stream into dir.
 func (t fileTree) unpack(dir string, stream io.Reader) error {
-	tr := tar.NewReader(stream)
-	for {
-		header, err := tr.Next()
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		data, err := io.ReadAll(tr)
+	return tarstream.Each(stream, func(header *tar.Header, r io.Reader) error {
+		data, err := io.ReadAll(r)
 		if err != nil {
 			return err
 		}
 		name := path.Join(dir, header.Name)
-		t.addFolders(path.Dir(name))
+		t.addDirs(path.Dir(name))
 		t[name] = File{Header: *header, Data: data}
-	}
+		return nil
+	})
 }
 
-// addFolders creates dir and any missing parents.
-func (t fileTree) addFolders(dir string) {
+// addDirs creates dir and any missing parents.
+func (t fileTree) addDirs(dir string) {
 	for ; ; dir = path.Dir(dir) {
 		if _, ok := t[dir]; ok {
 			return
@@ -130,7 +123,7 @@ func (p *Provider) WriteFile(id, name string, data []byte) error {
 	if err != nil {
 		return err
 	}
-	node.files.addFolders(path.Dir(path.Clean(name)))
+	node.files.addDirs(path.Dir(path.Clean(name)))
 	node.files[path.Clean(name)] = File{
 		Header: tar.Header{Typeflag: tar.TypeReg, Mode: 0o644}, Data: slices.Clone(data),
 	}

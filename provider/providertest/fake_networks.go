@@ -92,10 +92,8 @@ func (p *Provider) clash(spec provider.NetworkSpec) error {
 			return provider.ErrNameTaken
 		}
 		for _, taken := range n.Subnets {
-			for _, wanted := range spec.Subnets {
-				if taken.Overlaps(wanted) {
-					return fmt.Errorf("%w: %s and %s of %q", provider.ErrSubnetTaken, wanted, taken, n.Name)
-				}
+			if i := slices.IndexFunc(spec.Subnets, taken.Overlaps); i >= 0 {
+				return fmt.Errorf("%w: %s and %s of %q", provider.ErrSubnetTaken, spec.Subnets[i], taken, n.Name)
 			}
 		}
 	}

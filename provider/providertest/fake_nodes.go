@@ -105,9 +105,10 @@ func (p *Provider) start(node *fakeNode) error {
 	if err := p.canStart(node); err != nil {
 		return err
 	}
-	node.State, node.ExitCode, node.running, node.stopped = provider.StateRunning, 0, make(chan struct{}), false
+	node.State, node.ExitCode, node.stopped = provider.StateRunning, 0, false
+	node.running, node.stop = context.WithCancel(context.Background())
 	if p.Boot != nil {
-		node.log = append(node.log, printed{time.Now(), p.Boot(node.Node)})
+		node.log = append(node.log, logEntry{time.Now(), p.Boot(node.Node)})
 	}
 	return nil
 }
@@ -138,7 +139,7 @@ func (p *Provider) canStart(node *fakeNode) error {
 		}
 	}
 	for _, other := range p.nodes {
-		if other == node || !other.lives() {
+		if other == node || !other.isAlive() {
 			continue
 		}
 		for _, port := range node.Ports {
@@ -181,7 +182,7 @@ func (p *Provider) KillNode(ctx context.Context, id, signal string) error {
 // PauseNode implements provider.Pauser.
 func (p *Provider) PauseNode(ctx context.Context, id string) error {
 	return p.on(ctx, "PauseNode", id, func(node *fakeNode) error {
-		if !node.lives() {
+		if !node.isAlive() {
 			return provider.ErrNotRunning
 		}
 		node.State = provider.StatePaused
@@ -199,29 +200,29 @@ func (p *Provider) UnpauseNode(ctx context.Context, id string) error {
 	})
 }
 
-// lives reports whether a node is running or paused.
-func (n *fakeNode) lives() bool {
+// isAlive reports whether a node is running or paused.
+func (n *fakeNode) isAlive() bool {
 	return n.State == provider.StateRunning || n.State == provider.StatePaused
 }
 
 // halt stops a running or paused node and reports whether it did.
 func (n *fakeNode) halt(code int) bool {
-	if !n.lives() {
+	if !n.isAlive() {
 		return false
 	}
 	n.State, n.ExitCode = provider.StateStopped, code
-	close(n.running)
+	n.stop()
 	return true
 }
 
 // Logs implements provider.Provider.
 func (p *Provider) Logs(ctx context.Context, id string, opt provider.LogOptions, w io.Writer) error {
-	var log []printed
+	var log []logEntry
 	var running <-chan struct{} // nil unless following
 	err := p.on(ctx, "Logs", id, func(node *fakeNode) error {
 		log = slices.Clone(node.log)
-		if opt.Follow && node.lives() {
-			running = node.running
+		if opt.Follow && node.isAlive() {
+			running = node.running.Done()
 		}
 		return nil
 	})

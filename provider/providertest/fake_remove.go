@@ -29,7 +29,7 @@ func (p *Provider) Remove(ctx context.Context, sel provider.Selector) error {
 		return true
 	})
 	for _, node := range p.nodes { // disconnect the remaining nodes from the removed networks
-		if node.lives() {
+		if node.isAlive() {
 			node.Networks = slices.DeleteFunc(slices.Clone(node.Networks), func(name string) bool {
 				return slices.ContainsFunc(p.networks, func(n provider.Network) bool { return n.Name == name && sel.Matches(n.Labels) })
 			})

@@ -1,5 +1,5 @@
-// Package upstream fills a test bed with the files and images that the catalog expects from
-// upstream. Their content comes from the source build.
+// Package upstream fills a test bed (a local stand-in for upstream's download servers) with the
+// files and images that the catalog lists. Their content comes from the source build.
 package upstream
 
 import (
@@ -26,7 +26,7 @@ import (
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
-// Bed is a filled test bed.
+// Bed is a test bed server together with the content that it serves.
 type Bed struct {
 	*testbed.Server
 	// Patch is the Kubernetes version added by the "patch" part. It is not in the version table.

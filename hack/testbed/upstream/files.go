@@ -2,10 +2,11 @@ package upstream
 
 import (
 	"archive/tar"
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/opencontainers/go-digest"
 
+	"github.com/kluster-project/kluster/internal/base/tarstream"
 	"github.com/kluster-project/kluster/internal/testing/testbed"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
@@ -24,15 +26,15 @@ type binary struct {
 	read   func() ([]byte, error)
 }
 
-// addPrograms publishes the files that hold a recipe's downloaded binaries.
-func (b *Bed) addPrograms(ctx context.Context, programs []nodeimage.Program, binaries map[string]binary, version stamp) error {
-	for _, p := range programs {
+// addBinaries publishes the files that hold a recipe's downloaded binaries.
+func (b *Bed) addBinaries(ctx context.Context, components []nodeimage.Program, binaries map[string]binary, version stamp) error {
+	for _, p := range components {
 		if p.Kind != nodeimage.KindRelease || b.served[p.URL] {
 			continue
 		}
 		b.served[p.URL] = true
 		members, digests := map[string]binary{}, map[string]string{}
-		for _, other := range programs {
+		for _, other := range components {
 			if other.URL != p.URL {
 				continue
 			}
@@ -48,7 +50,7 @@ func (b *Bed) addPrograms(ctx context.Context, programs []nodeimage.Program, bin
 		if err != nil {
 			return err
 		}
-		if err := b.vouch(p); err != nil {
+		if err := b.addChecksum(p); err != nil {
 			return err
 		}
 	}
@@ -73,9 +75,9 @@ func addFile(store testbed.Store, url string, members map[string]binary, version
 	return err
 }
 
-// vouch publishes the checksum that the catalog expects for a file, or pins the file if upstream's
-// is pinned or signed.
-func (b *Bed) vouch(p nodeimage.Program) error {
+// addChecksum publishes the checksum that the catalog expects for a file, or pins the file if
+// upstream's is pinned or signed.
+func (b *Bed) addChecksum(p nodeimage.Program) error {
 	pinned, algorithm := p.Sums == nil || p.Sums.Signature != "", digest.SHA256
 	if !pinned && strings.HasSuffix(p.Sums.URL, ".sha512") {
 		algorithm = digest.SHA512
@@ -105,8 +107,8 @@ func (b *Bed) vouch(p nodeimage.Program) error {
 	return err
 }
 
-// readProgram reads a binary from the layers of a node image.
-func readProgram(image v1.Image, p *nodeimage.Program) ([]byte, error) {
+// readBinary reads a binary from the layers of a node image.
+func readBinary(image v1.Image, p *nodeimage.Program) ([]byte, error) {
 	file := p.Target
 	if p.Shared {
 		file = path.Join(nodeimage.ProgramFolder(p.Layer), p.Name)
@@ -116,29 +118,30 @@ func readProgram(image v1.Image, p *nodeimage.Program) ([]byte, error) {
 		return nil, err
 	}
 	for _, layer := range slices.Backward(layers) {
-		if data, err := readMember(layer, file); !errors.Is(err, io.EOF) {
+		if data, err := readMember(layer, file); data != nil || err != nil {
 			return data, err
 		}
 	}
 	return nil, fmt.Errorf("the node image has no %s", file)
 }
 
-// readMember returns io.EOF if the layer does not have the file.
-func readMember(layer v1.Layer, file string) ([]byte, error) {
-	r, err := layer.Uncompressed()
+// readMember returns the content of a file in a layer, or nil if the layer does not have it.
+func readMember(layer v1.Layer, file string) (data []byte, err error) {
+	stream, err := layer.Uncompressed()
 	if err != nil {
 		return nil, err
 	}
-	defer r.Close()
-	for archive := tar.NewReader(r); ; {
-		switch h, err := archive.Next(); {
-		case err != nil:
-			return nil, err
+	defer stream.Close()
+	err = tarstream.Each(stream, func(h *tar.Header, r io.Reader) (err error) {
+		switch {
 		case path.Join("/", h.Name) != path.Join("/", file):
+			return nil
 		case h.Typeflag == tar.TypeLink:
-			return readMember(layer, h.Linkname)
+			data, err = readMember(layer, h.Linkname)
 		default:
-			return io.ReadAll(archive)
+			data, err = io.ReadAll(r)
 		}
-	}
+		return cmp.Or(err, fs.SkipAll)
+	})
+	return data, err
 }

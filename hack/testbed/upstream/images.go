@@ -18,6 +18,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 	"github.com/klauspost/compress/gzip"
 
+	"github.com/kluster-project/kluster/internal/base/tarstream"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/testing/testbed"
@@ -25,7 +26,8 @@ import (
 	"github.com/kluster-project/kluster/node-image/build"
 )
 
-// addImages publishes the images that a recipe pulls, using the stand-ins in archive.
+// addImages publishes the images that a recipe pulls. Source-built images from archive stand in for
+// upstream's.
 func (b *Bed) addImages(ctx context.Context, wanted []nodeimage.ContainerImage, archive *build.Archive, version stamp) error {
 	standIns := map[string]string{} // manifest digests by upstream's reference
 	var first string
@@ -145,23 +147,14 @@ func compress(file string, version stamp) (v1.Layer, error) {
 func unpack(archive *build.Archive, dir string) error {
 	stream := nodeimages.StreamOf(archive)
 	defer stream.Close()
-	for r := tar.NewReader(stream); ; {
-		h, err := r.Next()
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
+	return tarstream.Each(stream, func(h *tar.Header, r io.Reader) error {
 		if h.Typeflag != tar.TypeReg {
-			continue
+			return nil
 		}
 		data := make([]byte, h.Size)
 		if _, err := io.ReadFull(r, data); err != nil {
 			return err
 		}
-		if err := nodeimage.WriteFiles(dir, map[string][]byte{h.Name: data}); err != nil {
-			return err
-		}
-	}
+		return nodeimage.WriteFiles(dir, map[string][]byte{h.Name: data})
+	})
 }

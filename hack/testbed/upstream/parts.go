@@ -1,6 +1,7 @@
 package upstream
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -18,8 +19,8 @@ import (
 // part adds a set of files or images to a bed.
 type part func(*Bed, context.Context) error
 
-// Parts lists what Open can add to the default node image: container runtimes, the images
-// of add-ons, "registry", "e2e" and "patch".
+// Parts lists the optional content that Open can serve besides the default node image: container
+// runtimes, add-on images, "registry", "e2e" and "patch".
 func Parts() ([]string, error) {
 	table, err := parts()
 	return slices.Sorted(maps.Keys(table)), err
@@ -41,7 +42,7 @@ func parts() (map[string]part, error) {
 			if err != nil {
 				return err
 			}
-			return b.addPicked(ctx, archive, []string{ref})
+			return b.addSelected(ctx, archive, []string{ref})
 		}
 	}
 	return table, err
@@ -69,8 +70,8 @@ func (b *Bed) addNode(ctx context.Context, spec nodeimage.Spec, version stamp) e
 	}
 	binaries := map[string]binary{}
 	for _, component := range manifest.Components {
-		if program := source.Program(component.Name); program != nil {
-			binaries[component.Name] = binary{component.Digest, func() ([]byte, error) { return readProgram(image, program) }}
+		if p := source.Program(component.Name); p != nil {
+			binaries[component.Name] = binary{component.Digest, func() ([]byte, error) { return readBinary(image, p) }}
 		}
 	}
 	spec.Source, spec.Kubernetes = nodeimage.SourceRelease, version.New
@@ -78,7 +79,7 @@ func (b *Bed) addNode(ctx context.Context, spec nodeimage.Spec, version stamp) e
 	if err != nil {
 		return err
 	}
-	if err := b.addPrograms(ctx, release.Programs, binaries, version); err != nil {
+	if err := b.addBinaries(ctx, release.Programs, binaries, version); err != nil {
 		return err
 	}
 	return b.addImages(ctx, release.Images, preloaded, version)
@@ -103,7 +104,7 @@ func (b *Bed) addSuite(ctx context.Context) error {
 	if err := x.Pin(); err != nil {
 		return err
 	}
-	if err := b.addPrograms(ctx, x.R.Programs, binaries, stamp{}); err != nil {
+	if err := b.addBinaries(ctx, x.R.Programs, binaries, stamp{}); err != nil {
 		return err
 	}
 	images, err := x.C.ConformanceImages(x.K)
@@ -118,11 +119,11 @@ func (b *Bed) addSuite(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return b.addPicked(ctx, archive, refs)
+	return b.addSelected(ctx, archive, refs)
 }
 
-// addPicked publishes the images in archive that are listed in refs.
-func (b *Bed) addPicked(ctx context.Context, archive *build.Archive, refs []string) error {
+// addSelected publishes the images in archive that are listed in refs.
+func (b *Bed) addSelected(ctx context.Context, archive *build.Archive, refs []string) error {
 	x, err := beginRelease(ctx)
 	if err != nil {
 		return err
@@ -158,14 +159,11 @@ func (b *Bed) addPatch(ctx context.Context) error {
 
 // addMarkers points Kubernetes' version markers at the patch release, or else the default version.
 func (b *Bed) addMarkers(context.Context) error {
-	version := b.Patch
-	if version == "" {
-		catalog, err := nodeimage.LoadCatalog()
-		if err != nil {
-			return err
-		}
-		version = catalog.Versions()[0]
+	catalog, err := nodeimage.LoadCatalog()
+	if err != nil {
+		return err
 	}
+	version := cmp.Or(b.Patch, catalog.Versions()[0])
 	minor := semver.MajorMinor(version)[1:]
 	for _, marker := range []string{"release/stable", "release/stable-" + minor, "release/latest", "release/latest-" + minor, "ci/latest"} {
 		if _, err := b.AddFile("https://dl.k8s.io/"+marker+".txt", []byte(version)); err != nil {

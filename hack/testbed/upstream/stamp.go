@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// stamp changes the Kubernetes version that the linker wrote into binaries. Both versions
-// have the same length, so nothing has to be linked again. The zero value changes nothing.
+// stamp rewrites the Kubernetes version that the linker wrote into binaries. Old and New have the
+// same length, so the binaries need no relinking. The zero value changes nothing.
 type stamp struct{ Old, New string }
 
 // unlisted returns the stamp that turns the first of versions into a patch release that is

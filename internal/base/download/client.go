@@ -75,7 +75,8 @@ func (c *Client) Disabled() string {
 	return ""
 }
 
-// begin initializes the Client on first use and returns an error if downloads are disabled.
+// begin initializes the Client on first use. If downloads are disabled, it returns an error about
+// the file or image named by what.
 func (c *Client) begin(what string) error {
 	c.once.Do(func() {
 		c.slots = make(chan struct{}, parallel)

@@ -33,8 +33,7 @@ type NetworkError struct {
 }
 
 func (e *NetworkError) Error() string {
-	var status StatusError
-	if errors.As(e.Err, &status) {
+	if status, ok := errors.AsType[StatusError](e.Err); ok {
 		return fmt.Sprintf("cannot download from %s: the server returned %s", e.What, status)
 	}
 	return fmt.Sprintf("cannot download from %s: %v", e.What, e.Err)

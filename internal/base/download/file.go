@@ -70,10 +70,7 @@ func (c *Client) read(ctx context.Context, from source, limit int64, want digest
 		if int64(len(data)) > limit {
 			return fmt.Errorf("the response is larger than %d MiB", limit>>20)
 		}
-		expected := want
-		if expected == "" {
-			expected = digest.Digest(resp.Header.Get("Docker-Content-Digest"))
-		}
+		expected := cmp.Or(want, digest.Digest(resp.Header.Get("Docker-Content-Digest")))
 		if err := expected.Validate(); err != nil {
 			if want == "" {
 				return nil
@@ -115,8 +112,7 @@ func (c *Client) save(ctx context.Context, from source, want digest.Digest, size
 	if err == nil {
 		return os.Rename(file.Name(), path)
 	}
-	var mismatch *ChecksumError
-	if want == "" || t.done == 0 || errors.As(err, &mismatch) {
+	if want == "" || t.done == 0 || errors.As(err, new(*ChecksumError)) {
 		os.Remove(file.Name())
 	}
 	return err

@@ -30,7 +30,7 @@ var (
 	content = bytes.Repeat([]byte("0123456789"), 10_000)
 	sum     = digest.FromBytes(content)
 	// quick retries without pauses. Stalls are tested with the real timing on a fake clock.
-	quick = timing{stall: time.Hour, backoff: time.Nanosecond, maxPause: time.Nanosecond, patience: 24 * time.Hour}
+	quick = timing{stall: time.Hour, backoff: time.Nanosecond, maxPause: time.Nanosecond, timeout: 24 * time.Hour}
 )
 
 func must[T any](value T, err error) T {
@@ -144,7 +144,7 @@ func TestLeftoverPartialFile(t *testing.T) {
 	}
 }
 
-func TestProgressRenewsTheRetries(t *testing.T) {
+func TestProgressResetsRetries(t *testing.T) {
 	address := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var start int
 		_, _ = fmt.Sscanf(r.Header.Get("Range"), "bytes=%d-", &start)
@@ -174,7 +174,7 @@ func TestCancelKeepsThePartialFile(t *testing.T) {
 	must(os.Stat(path + ".partial"))
 }
 
-func TestDiskErrorIsReturnedAsItIs(t *testing.T) {
+func TestDiskErrorIsNotWrapped(t *testing.T) {
 	bed, path := startWithFile(t)
 	err := client(bed.URL).File(t.Context(), fileURL, sum, filepath.Join(path, "missing"), nil)
 	if _, ok := err.(*fs.PathError); !ok { //nolint:errorlint // it must not be wrapped

@@ -13,7 +13,8 @@ import (
 	"github.com/opencontainers/go-digest"
 )
 
-// manifestLimit is the size up to which registries must accept manifests.
+// manifestLimit is the manifest size that the OCI distribution spec expects registries to
+// accept.
 const manifestLimit = 4 << 20
 
 var manifestTypes = strings.Join([]string{

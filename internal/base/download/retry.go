@@ -21,10 +21,10 @@ type timing struct {
 	stall    time.Duration // a request fails after this long without data
 	backoff  time.Duration // initial delay, doubled on each retry
 	maxPause time.Duration // caps Retry-After
-	patience time.Duration // maximum time without progress, including retries
+	timeout  time.Duration // maximum time without progress, including retries
 }
 
-var defaultTiming = timing{stall: 15 * time.Second, backoff: 500 * time.Millisecond, maxPause: 15 * time.Second, patience: 50 * time.Second}
+var defaultTiming = timing{stall: 15 * time.Second, backoff: 500 * time.Millisecond, maxPause: 15 * time.Second, timeout: 50 * time.Second}
 
 // maxRetries is the number of retries without progress.
 const maxRetries = 5
@@ -57,7 +57,8 @@ type source struct {
 }
 
 // retry runs attempt until it succeeds, fails permanently or stops making progress.
-// attempt calls advanced whenever it gets further than all attempts before it.
+// attempt calls advanced whenever it has downloaded more than any earlier attempt, which resets the
+// retry count.
 func (c *Client) retry(ctx context.Context, from source, attempt func(advanced func()) error) error {
 	since, retries := time.Now(), 0
 	for {
@@ -68,12 +69,12 @@ func (c *Client) retry(ctx context.Context, from source, attempt func(advanced f
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		var t *transient
-		if !errors.As(err, &t) || retries == maxRetries || from.noRetries {
+		t, ok := errors.AsType[*transient](err)
+		if !ok || retries == maxRetries || from.noRetries {
 			return from.describe(err)
 		}
 		pause := min(max(c.timing.backoff<<retries, t.after), c.timing.maxPause)
-		if time.Since(since)+pause+c.timing.stall > c.timing.patience {
+		if time.Since(since)+pause+c.timing.stall > c.timing.timeout {
 			return from.describe(err)
 		}
 		if !wait.For(ctx, pause) {
@@ -86,15 +87,13 @@ func (c *Client) retry(ctx context.Context, from source, attempt func(advanced f
 // describe turns the error of the last attempt into one line with a hint.
 func (s source) describe(err error) error {
 	var (
-		checksum *ChecksumError
-		disk     *fs.PathError
 		t        *transient
 		missing  unavailable
 		registry *transport.Error
 		request  *url.Error
 	)
 	switch {
-	case errors.As(err, &checksum):
+	case errors.As(err, new(*ChecksumError)):
 		return failure.With(err, failure.Hint("try again; if the error persists, check your proxy or mirror"))
 	case errors.As(err, &t):
 		if err = t.error; t.status == http.StatusTooManyRequests && s.dockerHub {
@@ -102,7 +101,7 @@ func (s source) describe(err error) error {
 		}
 	case errors.As(err, &missing):
 		err = missing
-	case errors.As(err, &disk):
+	case errors.As(err, new(*fs.PathError)):
 		return err
 	case errors.As(err, &registry):
 		err = statusError(registry.StatusCode)

@@ -1,6 +1,7 @@
 package download
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -66,13 +67,10 @@ func (g guard) RoundTrip(req *http.Request) (*http.Response, error) {
 }
 
 func (g guard) inner() http.RoundTripper {
-	switch {
-	case g.c.HTTP == nil:
+	if g.c.HTTP == nil {
 		return defaultTransport
-	case g.c.HTTP.Transport == nil:
-		return http.DefaultTransport
 	}
-	return g.c.HTTP.Transport
+	return cmp.Or(g.c.HTTP.Transport, http.DefaultTransport)
 }
 
 func checkRedirect(req *http.Request) error {

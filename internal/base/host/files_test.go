@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestWriteWholeRemovesWhatAKilledWriteLeft(t *testing.T) {
+func TestWriteWholeRemovesStaleFiles(t *testing.T) {
 	target := filepath.Join(t.TempDir(), "out")
 	const noSuchPID = 1<<31 - 2
 	stale, live := fmt.Sprint(tempPrefix(target), noSuchPID, "-a"), fmt.Sprint(tempPrefix(target), os.Getpid(), "-b")

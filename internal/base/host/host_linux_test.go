@@ -18,7 +18,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-func TestStartOfAProcessThatNobodyAskedHowItEnded(t *testing.T) {
+func TestStartedOfZombie(t *testing.T) {
 	cmd := exec.CommandContext(t.Context(), "true")
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -35,7 +35,7 @@ func TestStartOfAProcessThatNobodyAskedHowItEnded(t *testing.T) {
 	}
 }
 
-func TestStartOfAnEndedProcess(t *testing.T) {
+func TestStartedOfExitedProcess(t *testing.T) {
 	cmd := exec.CommandContext(t.Context(), "true")
 	if err := cmd.Run(); err != nil {
 		t.Fatal(err)

@@ -9,8 +9,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/shellquote"
 )
 
-// TestAShellReadsTheWords checks the quoting against a real shell.
-func TestAShellReadsTheWords(t *testing.T) {
+// TestQuotingRoundTripsThroughShell checks the quoting against a real shell.
+func TestQuotingRoundTripsThroughShell(t *testing.T) {
 	words := []string{"plain", "--flag=value", "", "two words", "it's", `\[sig-node\] Pods $`, "a\nb", "*", "ö"}
 	out, err := exec.CommandContext(t.Context(), "/bin/sh", "-c", `printf '%s\0' `+shellquote.Join(words)).Output()
 	if err != nil {

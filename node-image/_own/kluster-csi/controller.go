@@ -40,11 +40,11 @@ func (c *controller) CreateVolume(ctx context.Context, req *csi.CreateVolumeRequ
 	if req.GetName() == "" {
 		return nil, status.Error(codes.InvalidArgument, "volume name is required")
 	}
-	if err := refuse(req.GetVolumeCapabilities()...); err != nil {
+	if err := checkCapabilities(req.GetVolumeCapabilities()...); err != nil {
 		return nil, err
 	}
 	id := c.store.idOf(req.GetName())
-	release, err := c.store.hold(volumes, id)
+	release, err := c.store.lock(volumes, id)
 	if err != nil {
 		return nil, err
 	}
@@ -97,14 +97,14 @@ func fits(bytes int64, r *csi.CapacityRange) bool {
 	return bytes >= r.GetRequiredBytes() && (r.GetLimitBytes() == 0 || bytes <= r.GetLimitBytes())
 }
 
-var ofManyNodes = []csi.VolumeCapability_AccessMode_Mode{
+var multiNodeModes = []csi.VolumeCapability_AccessMode_Mode{
 	csi.VolumeCapability_AccessMode_MULTI_NODE_READER_ONLY,
 	csi.VolumeCapability_AccessMode_MULTI_NODE_SINGLE_WRITER,
 	csi.VolumeCapability_AccessMode_MULTI_NODE_MULTI_WRITER,
 }
 
-// refuse returns an error if any of the capabilities is unsupported.
-func refuse(all ...*csi.VolumeCapability) error {
+// checkCapabilities returns an error if any of the capabilities is unsupported.
+func checkCapabilities(all ...*csi.VolumeCapability) error {
 	if len(all) == 0 {
 		return status.Error(codes.InvalidArgument, "volume capabilities are required")
 	}
@@ -114,7 +114,7 @@ func refuse(all ...*csi.VolumeCapability) error {
 			return status.Error(codes.InvalidArgument, "block volumes are not supported")
 		case one.GetMount().GetFsType() != "" || len(one.GetMount().GetMountFlags()) > 0:
 			return status.Error(codes.InvalidArgument, "fsType and mount options are not supported: volumes are directories on the node's disk")
-		case slices.Contains(ofManyNodes, one.GetAccessMode().GetMode()):
+		case slices.Contains(multiNodeModes, one.GetAccessMode().GetMode()):
 			return status.Error(codes.InvalidArgument, "multi-node access modes are not supported: volumes are local to one node")
 		}
 	}
@@ -125,7 +125,7 @@ func (c *controller) DeleteVolume(_ context.Context, req *csi.DeleteVolumeReques
 	if req.GetVolumeId() == "" {
 		return nil, status.Error(codes.InvalidArgument, "volume ID is required")
 	}
-	release, err := c.store.hold(volumes, req.GetVolumeId())
+	release, err := c.store.lock(volumes, req.GetVolumeId())
 	if err != nil {
 		return nil, err
 	}
@@ -147,7 +147,7 @@ func (c *controller) ValidateVolumeCapabilities(_ context.Context, req *csi.Vali
 	if _, err := c.store.find(volumes, req.GetVolumeId()); err != nil {
 		return nil, err
 	}
-	if err := refuse(req.GetVolumeCapabilities()...); err != nil {
+	if err := checkCapabilities(req.GetVolumeCapabilities()...); err != nil {
 		return &csi.ValidateVolumeCapabilitiesResponse{Message: status.Convert(err).Message()}, nil
 	}
 	return &csi.ValidateVolumeCapabilitiesResponse{Confirmed: &csi.ValidateVolumeCapabilitiesResponse_Confirmed{
@@ -160,7 +160,7 @@ func (c *controller) CreateSnapshot(ctx context.Context, req *csi.CreateSnapshot
 		return nil, status.Error(codes.InvalidArgument, "snapshot name and source volume ID are required")
 	}
 	id := c.store.idOf(req.GetName())
-	release, err := c.store.hold(snapshots, id)
+	release, err := c.store.lock(snapshots, id)
 	if err != nil {
 		return nil, err
 	}
@@ -194,7 +194,7 @@ func (c *controller) DeleteSnapshot(_ context.Context, req *csi.DeleteSnapshotRe
 	if req.GetSnapshotId() == "" {
 		return nil, status.Error(codes.InvalidArgument, "snapshot ID is required")
 	}
-	release, err := c.store.hold(snapshots, req.GetSnapshotId())
+	release, err := c.store.lock(snapshots, req.GetSnapshotId())
 	if err != nil {
 		return nil, err
 	}

@@ -36,7 +36,7 @@ func main() {
 	var o options
 	flag.StringVar(&o.endpoint, "endpoint", "/csi/csi.sock", "`PATH` of the CSI socket for the kubelet and sidecars")
 	flag.StringVar(&o.registration, "registration", "", "`PATH` of the kubelet plugin registration socket; omit if this instance mounts no volumes")
-	flag.StringVar(&o.dir, "dir", "/var/lib/csi-local", "`FOLDER` in which to store volumes and snapshots")
+	flag.StringVar(&o.dir, "dir", "/var/lib/csi-local", "`DIR` in which to store volumes and snapshots")
 	flag.StringVar(&o.node, "node", "", "`NAME` of the node")
 	flag.BoolVar(&o.place, "place", false, "assign clones, restores and snapshots to the node that holds their source data")
 	flag.Parse()

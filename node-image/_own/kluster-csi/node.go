@@ -47,7 +47,7 @@ func (n *node) NodeGetCapabilities(context.Context, *csi.NodeGetCapabilitiesRequ
 
 // mounts returns the paths at which a volume is mounted.
 func (s *store) mounts(id string) (at []string, err error) {
-	dir, err := s.folder(volumes, id)
+	dir, err := s.dirOf(volumes, id)
 	if status.Code(err) == codes.NotFound {
 		return nil, nil
 	}
@@ -69,7 +69,7 @@ func (n *node) NodePublishVolume(_ context.Context, req *csi.NodePublishVolumeRe
 	if id == "" || target == "" {
 		return nil, status.Error(codes.InvalidArgument, "volume ID and target path are required")
 	}
-	if err := refuse(req.GetVolumeCapability()); err != nil {
+	if err := checkCapabilities(req.GetVolumeCapability()); err != nil {
 		return nil, err
 	}
 	volume, err := n.store.find(volumes, id)
@@ -126,7 +126,7 @@ func (n *node) NodeExpandVolume(_ context.Context, req *csi.NodeExpandVolumeRequ
 	if req.GetVolumeId() == "" || req.GetVolumePath() == "" {
 		return nil, status.Error(codes.InvalidArgument, "volume ID and volume path are required")
 	}
-	release, err := n.store.hold(volumes, req.GetVolumeId())
+	release, err := n.store.lock(volumes, req.GetVolumeId())
 	if err != nil {
 		return nil, err
 	}

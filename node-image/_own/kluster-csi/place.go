@@ -32,8 +32,8 @@ const (
 	selectedNode = "volume.kubernetes.io/selected-node"
 	// managedBy is the label that assigns a VolumeSnapshotContent to one node's snapshotter.
 	managedBy = "snapshot.storage.kubernetes.io/managed-by"
-	// lookAgain is the informer resync period, after which failed patches are retried.
-	lookAgain = 10 * time.Second
+	// resyncPeriod is the informer resync period, after which failed patches are retried.
+	resyncPeriod = 10 * time.Second
 )
 
 // placer assigns PVCs and snapshots to the node that holds their source data. Otherwise the
@@ -46,12 +46,12 @@ type placer struct {
 }
 
 func newPlacer(client dynamic.Interface) *placer {
-	return &placer{client, dynamicinformer.NewDynamicSharedInformerFactory(client, lookAgain), make(chan struct{}, 1)}
+	return &placer{client, dynamicinformer.NewDynamicSharedInformerFactory(client, resyncPeriod), make(chan struct{}, 1)}
 }
 
 // run reconciles all objects on every change, until ctx is done.
 func (p *placer) run(ctx context.Context) error {
-	look := func() {
+	notify := func() {
 		select {
 		case p.changed <- struct{}{}:
 		default:
@@ -59,7 +59,7 @@ func (p *placer) run(ctx context.Context) error {
 	}
 	for _, r := range []schema.GroupVersionResource{claims, pvs, classes, snaps, contents} {
 		if _, err := p.informers.ForResource(r).Informer().AddEventHandler(cache.ResourceEventHandlerFuncs{
-			AddFunc: func(any) { look() }, UpdateFunc: func(any, any) { look() },
+			AddFunc: func(any) { notify() }, UpdateFunc: func(any, any) { notify() },
 		}); err != nil {
 			return err
 		}

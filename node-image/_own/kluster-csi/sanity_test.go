@@ -61,7 +61,7 @@ func TestSanity(t *testing.T) {
 	config.Address = "unix:" + socket
 	config.TargetPath, config.StagingPath = filepath.Join(dir, "target"), filepath.Join(dir, "staging")
 	sanity.Test(t, config)
-	for _, k := range []kind{volumes, snapshots, unnamed} {
+	for _, k := range []kind{volumes, snapshots, staging} {
 		left, err := os.ReadDir(filepath.Join(s.dir, string(k)))
 		if err != nil || len(left) > 0 {
 			t.Errorf("left in %s: %v, err = %v", k, left, err)

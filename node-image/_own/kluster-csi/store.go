@@ -39,7 +39,7 @@ type kind string
 const (
 	volumes   kind = "volumes"
 	snapshots kind = "snapshots"
-	unnamed   kind = "tmp"
+	staging   kind = "tmp"
 )
 
 const recordFile = "record.json"
@@ -53,10 +53,10 @@ type record struct {
 
 // openStore opens the store in dir and removes temporary files that a killed driver has left.
 func openStore(dir, node string) (*store, error) {
-	if err := os.RemoveAll(filepath.Join(dir, string(unnamed))); err != nil {
+	if err := os.RemoveAll(filepath.Join(dir, string(staging))); err != nil {
 		return nil, err
 	}
-	for _, k := range []kind{volumes, snapshots, unnamed} {
+	for _, k := range []kind{volumes, snapshots, staging} {
 		if err := os.MkdirAll(filepath.Join(dir, string(k)), 0o700); err != nil {
 			return nil, err
 		}
@@ -77,15 +77,9 @@ func (s *store) idOf(name string) string {
 	return s.node + "/" + name
 }
 
-// nodeOf returns the node name in an ID.
-func nodeOf(id string) string {
-	node, _, _ := strings.Cut(id, "/")
-	return node
-}
-
-// folder returns the directory of an ID. It returns codes.ResourceExhausted for another node's ID,
+// dirOf returns the directory of an ID. It returns codes.ResourceExhausted for another node's ID,
 // which makes Kubernetes try other nodes, and codes.NotFound for a malformed ID.
-func (s *store) folder(k kind, id string) (string, error) {
+func (s *store) dirOf(k kind, id string) (string, error) {
 	node, name, ok := strings.Cut(id, "/")
 	switch {
 	case !ok || !fileName.MatchString(name):
@@ -108,10 +102,10 @@ type entry struct {
 
 func (e entry) data() string { return filepath.Join(e.dir, "data") }
 
-// find returns the entry for an ID. It fails like store.folder, and with codes.NotFound if the
+// find returns the entry for an ID. It fails like store.dirOf, and with codes.NotFound if the
 // entry does not exist.
 func (s *store) find(k kind, id string) (e entry, err error) {
-	if e.dir, err = s.folder(k, id); err != nil {
+	if e.dir, err = s.dirOf(k, id); err != nil {
 		return e, err
 	}
 	text, err := os.ReadFile(filepath.Join(e.dir, recordFile))
@@ -124,8 +118,8 @@ func (s *store) find(k kind, id string) (e entry, err error) {
 	return e, err
 }
 
-// hold locks an ID until release is called. It returns codes.Aborted if the ID is already locked.
-func (s *store) hold(k kind, id string) (release func(), err error) {
+// lock locks an ID until release is called. It returns codes.Aborted if the ID is already locked.
+func (s *store) lock(k kind, id string) (release func(), err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	key := string(k) + "/" + id
@@ -143,18 +137,18 @@ func (s *store) hold(k kind, id string) (release func(), err error) {
 // create creates a volume or snapshot. If from is not empty, the data is copied from that
 // directory.
 func (s *store) create(ctx context.Context, k kind, id string, r record, from string) error {
-	dir, err := s.folder(k, id)
+	dir, err := s.dirOf(k, id)
 	if err != nil {
 		return err
 	}
-	tmp, err := os.MkdirTemp(filepath.Join(s.dir, string(unnamed)), "")
+	tmp, err := os.MkdirTemp(filepath.Join(s.dir, string(staging)), "")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(tmp)
 	data := entry{dir: tmp}.data()
 	if from != "" {
-		err = copyFolder(ctx, from, data)
+		err = copyDir(ctx, from, data)
 	} else if err = os.Mkdir(data, 0o777); err == nil {
 		err = os.Chmod(data, 0o777) // override the umask, so that any user in a pod can write
 	}
@@ -167,9 +161,9 @@ func (s *store) create(ctx context.Context, k kind, id string, r record, from st
 	return err
 }
 
-// copyFolder copies a directory with all file attributes, using reflinks if the file system
+// copyDir copies a directory with all file attributes, using reflinks if the file system
 // supports them.
-func copyFolder(ctx context.Context, from, to string) error {
+func copyDir(ctx context.Context, from, to string) error {
 	if out, err := exec.CommandContext(ctx, "cp", "--archive", "--reflink=auto", from, to).CombinedOutput(); err != nil {
 		return fmt.Errorf("copying %s: %w: %s", from, err, out)
 	}
@@ -191,14 +185,14 @@ func (r record) write(dir string) error {
 
 // remove deletes a volume or snapshot if it exists.
 func (s *store) remove(k kind, id string) error {
-	dir, err := s.folder(k, id)
+	dir, err := s.dirOf(k, id)
 	if status.Code(err) == codes.NotFound {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	tmp, err := os.MkdirTemp(filepath.Join(s.dir, string(unnamed)), "")
+	tmp, err := os.MkdirTemp(filepath.Join(s.dir, string(staging)), "")
 	if err != nil {
 		return err
 	}

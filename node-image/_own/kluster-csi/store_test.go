@@ -50,9 +50,9 @@ func read(t *testing.T, file string) string {
 	return string(text)
 }
 
-// TestSnapshotOutlivesAll: what a snapshot has is what its volume had, also when the
+// TestSnapshotOutlivesVolume: what a snapshot has is what its volume had, also when the
 // driver was killed and the volume has changed and gone.
-func TestSnapshotOutlivesAll(t *testing.T) {
+func TestSnapshotOutlivesVolume(t *testing.T) {
 	dir := t.TempDir()
 	c := opened(t, dir)
 	id, data := made(t, c, "pvc-1", nil)
@@ -70,7 +70,7 @@ func TestSnapshotOutlivesAll(t *testing.T) {
 	if err := os.WriteFile(file, []byte("after"), 0o640); err != nil {
 		t.Fatal(err)
 	}
-	half := filepath.Join(dir, string(unnamed), "half")
+	half := filepath.Join(dir, string(staging), "half")
 	if err := os.MkdirAll(filepath.Join(half, "data"), 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -131,7 +131,7 @@ func TestIDsStayInTheStore(t *testing.T) {
 	}
 }
 
-func TestRefusedUses(t *testing.T) {
+func TestUnsupportedCapabilities(t *testing.T) {
 	c := opened(t, t.TempDir())
 	mode := func(m csi.VolumeCapability_AccessMode_Mode, with *csi.VolumeCapability_MountVolume) *csi.VolumeCapability {
 		return &csi.VolumeCapability{AccessType: &csi.VolumeCapability_Mount{Mount: with}, AccessMode: &csi.VolumeCapability_AccessMode{Mode: m}}

@@ -7,15 +7,15 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// programsDir has one subdirectory for each layer with shared binaries.
+// binariesDir has one subdirectory for each layer with shared binaries.
 //
 // Some storage drivers give each node its own file system, so each node keeps its own copy of every
 // running binary in memory. A directory that comes from a single layer can instead be mounted from
 // the container engine's layer storage, so that all nodes share one copy.
-const programsDir = "/opt/kluster/programs"
+const binariesDir = "/opt/kluster/programs"
 
 // ProgramFolder returns the directory that holds a layer's shared binaries.
-func ProgramFolder(layer string) string { return path.Join(programsDir, layer) }
+func ProgramFolder(layer string) string { return path.Join(binariesDir, layer) }
 
 // StoreFolder returns the directory that holds a container runtime's preloaded images.
 func StoreFolder(runtime string) string { return path.Join(nodespec.StoreDir, runtime) }
@@ -23,27 +23,27 @@ func StoreFolder(runtime string) string { return path.Join(nodespec.StoreDir, ru
 // FoldersOf returns the node directories that are specific to a container runtime. Each comes from
 // a single layer.
 func (c *Catalog) FoldersOf(runtime string) []string {
-	folders := c.foldersWith(func(comp Component) bool { return slices.Contains(comp.Runtimes, runtime) })
-	return append(folders, StoreFolder(runtime))
+	dirs := c.dirsWith(func(comp Component) bool { return slices.Contains(comp.Runtimes, runtime) })
+	return append(dirs, StoreFolder(runtime))
 }
 
 // KubernetesFolders returns the node directories that hold the Kubernetes binaries.
 func (c *Catalog) KubernetesFolders() []string {
-	return c.foldersWith(func(comp Component) bool { return comp.Target != "" && c.ofKubernetes(comp) })
+	return c.dirsWith(func(comp Component) bool { return comp.Target != "" && c.isKubernetes(comp) })
 }
 
-// ofKubernetes reports whether a component is versioned with Kubernetes.
-func (c *Catalog) ofKubernetes(comp Component) bool {
+// isKubernetes reports whether a component is versioned with Kubernetes.
+func (c *Catalog) isKubernetes(comp Component) bool {
 	g := c.Graph(comp.Graph)
 	return g != nil && g.Staging
 }
 
-func (c *Catalog) foldersWith(wanted func(Component) bool) []string {
-	var folders []string
+func (c *Catalog) dirsWith(wanted func(Component) bool) []string {
+	var dirs []string
 	for _, comp := range c.Components {
-		if folder := ProgramFolder(comp.Layer); wanted(comp) && !slices.Contains(folders, folder) {
-			folders = append(folders, folder)
+		if dir := ProgramFolder(comp.Layer); wanted(comp) && !slices.Contains(dirs, dir) {
+			dirs = append(dirs, dir)
 		}
 	}
-	return folders
+	return dirs
 }

@@ -1,9 +1,9 @@
 package build
 
 import (
-	"bufio"
 	"context"
 	"embed"
+	"io"
 	"io/fs"
 	"path"
 	"path/filepath"
@@ -29,16 +29,16 @@ func Carries(arch string) bool {
 	return err == nil
 }
 
-func (o Options) carriedFiles() fs.FS {
+func (o Options) embeddedFiles() fs.FS {
 	if o.carried != nil {
 		return o.carried
 	}
 	return embedded
 }
 
-// withoutCarried returns a copy of r that skips compiling graphs whose binaries are all embedded,
+// withoutEmbedded returns a copy of r that skips compiling graphs whose binaries are all embedded,
 // and the names of those binaries by graph.
-func withoutCarried(r *nodeimage.Recipe, files fs.FS) (*nodeimage.Recipe, map[string][]string) {
+func withoutEmbedded(r *nodeimage.Recipe, files fs.FS) (*nodeimage.Recipe, map[string][]string) {
 	out, carried := *r, map[string][]string{}
 	out.Graphs = slices.Clone(r.Graphs)
 	for i, g := range out.Graphs {
@@ -56,12 +56,13 @@ func withoutCarried(r *nodeimage.Recipe, files fs.FS) (*nodeimage.Recipe, map[st
 	return &out, carried
 }
 
-// unpackCarried unpacks the embedded binaries as the outputs of their graphs.
-func (b *builder) unpackCarried(ctx context.Context, p *parts) error {
+// unpackEmbedded unpacks the embedded binaries as the outputs of their graphs.
+func (b *builder) unpackEmbedded(ctx context.Context, p *parts) error {
 	for graph, names := range b.carried {
 		dir, err := b.step(ctx, "carried-"+graph, goBuildInputs{Graph: *b.r.Graph(graph), Arch: b.r.Arch}, func(dir string) error {
 			for _, name := range names {
-				if err := unpackFile(b.opts.carriedFiles(), CarriedFile(b.r.Arch, name), filepath.Join(dir, name)); err != nil {
+				to := filepath.Join(dir, name)
+				if err := readDecompressed(b.opts.embeddedFiles().Open, CarriedFile(b.r.Arch, name), func(r io.Reader) error { return writeFile(to, r) }); err != nil {
 					return err
 				}
 			}
@@ -70,23 +71,9 @@ func (b *builder) unpackCarried(ctx context.Context, p *parts) error {
 		if err != nil {
 			return err
 		}
-		p.setOutput(graph, dir)
+		setPart(p, p.outputs, graph, dir)
 	}
 	return nil
-}
-
-func unpackFile(files fs.FS, name, to string) error {
-	f, err := files.Open(name)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	plain, err := decompress(bufio.NewReader(f))
-	if err != nil {
-		return err
-	}
-	defer plain.Close()
-	return writeFile(to, plain)
 }
 
 // CompileOwn compiles the named in-node binaries for embedding in a release, or all of them if
@@ -104,23 +91,10 @@ func CompileOwn(ctx context.Context, names []string, opts Options) (map[string]s
 	if len(x.Components) < len(names) {
 		return nil, &nodeimage.SpecError{Field: "component", Reason: "at least one of these is not a kluster binary: " + strings.Join(names, ", ")}
 	}
-	x.Compiled = x.Components
-	if err := x.Pin(); err != nil {
-		return nil, err
-	}
-	b, err := newBuilder(ctx, x.R, opts)
-	if err != nil {
-		return nil, err
-	}
-	p, err := b.parts(ctx)
-	if err != nil {
-		return nil, err
-	}
+	built, err := buildSelected(ctx, x, opts)
 	files := map[string]string{}
-	for _, prog := range b.r.Programs {
-		if files[prog.Name], err = b.programFile(p, &prog); err != nil {
-			return nil, err
-		}
+	for _, f := range built {
+		files[f.Name] = f.from
 	}
-	return files, nil
+	return files, err
 }
