@@ -68,7 +68,7 @@ func TestResolveRefuses(t *testing.T) {
 		"unknown component": {func(_ *machine, s *nodeimage.Spec) { s.Overrides = map[string]string{"kublet": "x"} }, new(*nodeimage.SpecError), "kubelet"},
 		"unknown source":    {func(_ *machine, s *nodeimage.Spec) { s.Source = "pigeon" }, new(*nodeimage.SpecError), "pigeon"},
 		"unknown runtime":   {func(_ *machine, s *nodeimage.Spec) { s.Runtimes = []string{"rkt"} }, new(*nodeimage.SpecError), "containerd"},
-		"a past runtime":    {func(_ *machine, s *nodeimage.Spec) { s.Runtimes = []string{"dockershim"} }, new(*nodeimage.SpecError), "v1.23 was the last"},
+		"removed runtime":   {func(_ *machine, s *nodeimage.Spec) { s.Runtimes = []string{"dockershim"} }, new(*nodeimage.SpecError), "it was removed after v1.23"},
 		"not a checkout":    {func(m *machine, s *nodeimage.Spec) { s.Checkout = m.dir }, new(*nodeimage.SpecError), "not a Kubernetes checkout"},
 		"no git": {func(m *machine, s *nodeimage.Spec) {
 			m.write("tree/go.mod", "module k8s.io/kubernetes\n")
