@@ -11,10 +11,11 @@ import (
 	"text/template"
 
 	"github.com/moby/sys/atomicwriter"
-	"go.yaml.in/yaml/v3"
+	yaml "go.yaml.in/yaml/v4"
 
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/lists"
 )
 
 // Bundle holds the inputs of a certification bundle.
@@ -65,7 +66,7 @@ func (b Bundle) Write(dir string) (Submission, error) {
 	if err := r.err(); err != nil {
 		return s, err
 	}
-	if names := strangers(dir); len(names) > 0 {
+	if names := unrelatedFiles(dir); len(names) > 0 {
 		return s, failure.New(fmt.Sprintf("cannot write certification bundle: %s contains other files (%s)", dir, strings.Join(names, ", ")),
 			failure.Exit(failure.CodeUsage), failure.Hint("use a new or empty directory"))
 	}
@@ -80,19 +81,10 @@ func (b Bundle) Write(dir string) (Submission, error) {
 	return s, nil
 }
 
-// strangers returns the entries in dir that are not bundle files.
-func strangers(dir string) []string {
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return nil
-	}
-	var names []string
-	for _, e := range entries {
-		if !slices.Contains(files, e.Name()) {
-			names = append(names, e.Name())
-		}
-	}
-	return names
+// unrelatedFiles returns the entries in dir that are not bundle files.
+func unrelatedFiles(dir string) []string {
+	entries, _ := os.ReadDir(dir) // creating or writing the directory reports the error
+	return lists.Filter(lists.Map(entries, os.DirEntry.Name), func(name string) bool { return !slices.Contains(files, name) })
 }
 
 func (b Bundle) submission() Submission {
@@ -100,7 +92,7 @@ func (b Bundle) submission() Submission {
 	if v := b.Report.Versions(); len(v) > 0 {
 		s.Release = release(v[0])
 	}
-	s.Folder = s.Release + "/" + b.Product.folder()
+	s.Folder = s.Release + "/" + b.Product.dirName()
 	s.Title = "Conformance results for " + s.Folder
 	return s
 }
@@ -120,7 +112,7 @@ func (b Bundle) content(s Submission) (map[string][]byte, error) {
 		return nil, err
 	}
 	var text bytes.Buffer
-	if err := readme.Execute(&text, b.readme(s)); err != nil {
+	if err := readme.Execute(&text, readmeData{b, s, b.Report.Summarize(), b.Report.Clusters[0], int(b.Report.Wall().Minutes() + .5)}); err != nil {
 		return nil, err
 	}
 	return map[string][]byte{ReadmeFile: text.Bytes(), ProductFile: product, LogFile: log, JUnitFile: junit}, nil
@@ -133,8 +125,4 @@ type readmeData struct {
 	Summary report.Summary
 	Cluster report.Cluster
 	Minutes int
-}
-
-func (b Bundle) readme(s Submission) readmeData {
-	return readmeData{b, s, b.Report.Summarize(), b.Report.Clusters[0], int(b.Report.Wall().Minutes() + .5)}
 }

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"go.yaml.in/yaml/v3"
+	yaml "go.yaml.in/yaml/v4"
 
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/internal/base/failure"
@@ -256,7 +256,7 @@ func TestLoadProductErrors(t *testing.T) {
 	dir := t.TempDir()
 	for text, want := range map[string]string{
 		"vendor: a\nwebsite: b\n": "line 2: field website not found",
-		"vendor: [a]\n":           "cannot unmarshal !!seq into string",
+		"vendor: [a]\n":           "cannot construct !!seq into string",
 	} {
 		_, err := LoadProduct(write(t, dir, "p.yaml", text))
 		if err == nil || !strings.Contains(err.Error(), want) {

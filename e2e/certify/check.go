@@ -9,10 +9,12 @@ import (
 	"strings"
 
 	"github.com/onsi/ginkgo/v2/reporters"
+
+	"github.com/kluster-project/kluster/internal/base/lists"
 )
 
-// mayBe lists the allowed values of the Ginkgo settings recorded as JUnit properties.
-var mayBe = map[string][]string{
+// allowedSettings lists the allowed values of the Ginkgo settings recorded as JUnit properties.
+var allowedSettings = map[string][]string{
 	"FocusStrings":  {"", conformanceFocus},
 	"LabelFilter":   {"", conformanceLabel},
 	"SkipStrings":   {""},
@@ -33,7 +35,7 @@ func checkJUnit(r *reasons, data []byte, required []string) {
 	var failed []string
 	for _, s := range suites.TestSuites {
 		for _, p := range s.Properties.Properties {
-			if values, ok := mayBe[p.Name]; ok && !slices.Contains(values, p.Value) {
+			if values, ok := allowedSettings[p.Name]; ok && !slices.Contains(values, p.Value) {
 				r.add("%s: the suite ran with %s %q", JUnitFile, p.Name, p.Value)
 			}
 		}
@@ -47,7 +49,7 @@ func checkJUnit(r *reasons, data []byte, required []string) {
 			}
 		}
 	}
-	missing := slices.DeleteFunc(slices.Clone(required), func(name string) bool { return passed[name] })
+	missing := lists.Filter(required, func(name string) bool { return !passed[name] })
 	if len(missing) > 0 {
 		r.add("%s: missing, skipped or failed: %s", JUnitFile, specs(missing))
 	}
@@ -57,7 +59,7 @@ func checkJUnit(r *reasons, data []byte, required []string) {
 }
 
 var (
-	colours = regexp.MustCompile("\x1b\\[[0-9;]*m")
+	colors = regexp.MustCompile("\x1b\\[[0-9;]*m")
 	// outcome matches Ginkgo's final summary line.
 	outcome = regexp.MustCompile(`(?m)^(SUCCESS|FAIL)! -- (\d+) Passed \| (\d+) Failed(?: \| (\d+) Flaked)?(?: \| (\d+) Repeated)? \| (\d+) Pending`)
 )
@@ -65,7 +67,7 @@ var (
 // checkLog checks that the log contains exactly one run, which succeeded with at least the required
 // number of specs.
 func checkLog(r *reasons, log string, required int) {
-	ends := outcome.FindAllStringSubmatch(colours.ReplaceAllString(log, ""), -1)
+	ends := outcome.FindAllStringSubmatch(colors.ReplaceAllString(log, ""), -1)
 	if len(ends) != 1 {
 		r.add("%s contains the results of %d runs, expected 1", LogFile, len(ends))
 		return

@@ -43,14 +43,14 @@ func (r reasons) err() error {
 	return &Refusal{r}
 }
 
-// namesMost is the maximum number of specs named in one reason.
-const namesMost = 5
+// maxNames is the maximum number of specs named in one reason.
+const maxNames = 5
 
 // specs formats the number of specs, followed by the first few names.
 func specs(names []string) string {
 	count, more := status.Count(len(names), "spec"), ""
-	if len(names) > namesMost {
-		names, more = names[:namesMost], " ..."
+	if len(names) > maxNames {
+		names, more = names[:maxNames], " ..."
 	}
 	return fmt.Sprintf("%s (%s%s)", count, strings.Join(names, "; "), more)
 }

@@ -2,6 +2,7 @@ package certify
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"net/mail"
 	"net/url"
@@ -10,9 +11,10 @@ import (
 	"slices"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
+	yaml "go.yaml.in/yaml/v4"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/lists"
 )
 
 // Product describes the product being certified, in the format of PRODUCT.yaml.
@@ -48,12 +50,8 @@ func LoadProduct(file string) (Product, error) {
 }
 
 func productHint() failure.Option {
-	var names []string
-	for _, f := range (Product{}).fields() {
-		if f.required {
-			names = append(names, f.name)
-		}
-	}
+	required := lists.Filter(Product{}.fields(), func(f field) bool { return f.required })
+	names := lists.Map(required, func(f field) string { return f.name })
 	return failure.Hint("provide a PRODUCT.yaml with the fields %s", strings.Join(names, ", "))
 }
 
@@ -108,7 +106,7 @@ func checkURL(value string) error {
 		return err
 	}
 	if u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-		return fmt.Errorf("must be an http or https URL")
+		return errors.New("must be an http or https URL")
 	}
 	return nil
 }
@@ -118,9 +116,9 @@ func checkEmail(value string) error {
 	return err
 }
 
-var notFolder = regexp.MustCompile(`[^a-z0-9]+`)
+var nonAlphanumeric = regexp.MustCompile(`[^a-z0-9]+`)
 
-// folder returns the product's directory name in a submission.
-func (p Product) folder() string {
-	return strings.Trim(notFolder.ReplaceAllString(strings.ToLower(p.Name), "-"), "-")
+// dirName returns the product's directory name in a submission.
+func (p Product) dirName() string {
+	return strings.Trim(nonAlphanumeric.ReplaceAllString(strings.ToLower(p.Name), "-"), "-")
 }

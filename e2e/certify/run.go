@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/e2e/report"
+	"github.com/kluster-project/kluster/internal/base/lists"
 )
 
 // The only suite and filters allowed in a certified run. Each selects exactly the conformance
@@ -19,13 +20,14 @@ const (
 // checkRun adds the reasons why the report disqualifies the run, regardless of the log and JUnit
 // files.
 func checkRun(r *reasons, run *report.Report, required []string) {
-	checkAsked(r, run)
+	checkSelection(r, run)
 	checkResults(r, run, required)
-	checkCourse(r, run)
+	checkSingleRun(r, run)
 	checkParts(r, run)
 }
 
-func checkAsked(r *reasons, run *report.Report) {
+// checkSelection checks that the run selected exactly the conformance specs.
+func checkSelection(r *reasons, run *report.Report) {
 	f := run.Filter
 	if run.Suite != conformanceSuite {
 		r.add("the suite was %q, not %q", run.Suite, conformanceSuite)
@@ -54,12 +56,7 @@ func checkResults(r *reasons, run *report.Report, required []string) {
 			again = append(again, s.Name)
 		}
 	}
-	var absent []string
-	for _, name := range required {
-		if !planned[name] {
-			absent = append(absent, name)
-		}
-	}
+	absent := lists.Filter(required, func(name string) bool { return !planned[name] })
 	for _, list := range []struct {
 		names []string
 		what  string
@@ -81,8 +78,8 @@ func checkResults(r *reasons, run *report.Report, required []string) {
 	}
 }
 
-// checkCourse checks that the report covers one uninterrupted run on one cluster.
-func checkCourse(r *reasons, run *report.Report) {
+// checkSingleRun checks that the report covers one uninterrupted run on one cluster.
+func checkSingleRun(r *reasons, run *report.Report) {
 	if run.Interrupted != "" {
 		r.add("the run was interrupted: %s", run.Interrupted)
 	}

@@ -25,13 +25,14 @@ import (
 	"github.com/kluster-project/kluster/internal/logs/inventory"
 )
 
-// Collection limits. The suite waits only a minute, and other failed specs may be queued.
+// Limits for collecting the evidence of one spec. A failed spec waits only a minute before it cleans
+// up, and other failed specs may be queued.
 const (
-	allTime     = 25 * time.Second
-	requestTime = 10 * time.Second
-	// atOnce limits concurrent API requests per collection, and concurrent node commands across all
-	// collections.
-	atOnce = 8
+	collectTimeout = 25 * time.Second
+	requestTimeout = 10 * time.Second
+	// maxConcurrent limits concurrent API requests per collection, and concurrent node commands
+	// across all collections.
+	maxConcurrent = 8
 )
 
 // Options configures a Collector.
@@ -61,13 +62,13 @@ type Collector struct {
 func New(o Options) (*Collector, error) {
 	cfg := rest.CopyConfig(o.Config)
 	cfg.QPS = -1
-	cfg.Timeout = requestTime
+	cfg.Timeout = requestTimeout
 	cfg.WarningHandler = rest.NoWarnings{}
 	api, err := inventory.New(cfg)
 	if err != nil {
 		return nil, err
 	}
-	return &Collector{Options: o, api: api, execs: make(chan struct{}, atOnce)}, nil
+	return &Collector{Options: o, api: api, execs: make(chan struct{}, maxConcurrent)}, nil
 }
 
 // Collect writes the evidence for a failed spec to a new directory and returns its path relative to
@@ -75,21 +76,21 @@ func New(o Options) (*Collector, error) {
 // collected are listed in summary.txt. Collect returns an error only if it cannot create the
 // directory.
 func (c *Collector) Collect(ctx context.Context, e event.Event, start time.Time) (string, error) {
-	dir, err := makeFolder(c.Dir, e.Spec)
+	dir, err := createDir(c.Dir, e.Spec)
 	if err != nil {
 		return "", fmt.Errorf("creating evidence directory: %w", err)
 	}
-	folder, err := collect.Open(filepath.Join(c.Dir, dir), 0o644)
+	out, err := collect.Open(filepath.Join(c.Dir, dir), 0o644)
 	if err != nil {
 		return "", err
 	}
-	defer folder.Close()
-	ctx, cancel := context.WithTimeoutCause(ctx, allTime, fmt.Errorf("timed out after %s", allTime))
+	defer out.Close()
+	ctx, cancel := context.WithTimeoutCause(ctx, collectTimeout, fmt.Errorf("timed out after %s", collectTimeout))
 	defer cancel()
-	s := &scene{
+	s := &collection{
 		Collector: c, event: e, start: start, now: time.Now(),
-		files:    folder.Share(maxFolderSize),
-		requests: make(chan struct{}, atOnce),
+		files:    out.Share(maxDirSize),
+		requests: make(chan struct{}, maxConcurrent),
 	}
 	s.files.Must("again.sh", c.again(e.Spec), 0o755)
 	s.gather(ctx)
@@ -97,8 +98,8 @@ func (c *Collector) Collect(ctx context.Context, e event.Event, start time.Time)
 	return dir, nil
 }
 
-// scene holds the state of one collection.
-type scene struct {
+// collection holds the state of one Collect call.
+type collection struct {
 	*Collector
 	event      event.Event
 	start, now time.Time
@@ -112,41 +113,41 @@ type scene struct {
 	spaces []string // the spec's namespaces
 }
 
-// unknownStart is how far back logs are collected when the spec's start time is unknown.
-const unknownStart = 5 * time.Minute
+// defaultLogAge is how far back logs are collected when the spec's start time is unknown.
+const defaultLogAge = 5 * time.Minute
 
 // since returns the start of the time range for journals and logs.
-func (s *scene) since() time.Time {
+func (s *collection) since() time.Time {
 	if s.start.IsZero() {
-		return s.now.Add(-unknownStart)
+		return s.now.Add(-defaultLogAge)
 	}
 	return s.start
 }
 
 // gather collects all evidence. It starts with the journals, which do not depend on the API server.
-func (s *scene) gather(ctx context.Context) {
+func (s *collection) gather(ctx context.Context) {
 	if s.Exec != nil {
 		for _, node := range s.Nodes {
 			s.try(ctx, s.execs, "journal of "+node.Name, func(ctx context.Context) error { return s.journal(ctx, node.Name) })
 		}
 	}
-	s.ask(ctx, "node conditions", s.conditions)
-	s.ask(ctx, "node events", s.nodeEvents)
-	s.ask(ctx, "spec namespaces", s.namespaces)
-	s.ask(ctx, "pods in "+metav1.NamespaceSystem, func(ctx context.Context) error {
+	s.tryAPI(ctx, "node conditions", s.conditions)
+	s.tryAPI(ctx, "node events", s.nodeEvents)
+	s.tryAPI(ctx, "spec namespaces", s.namespaces)
+	s.tryAPI(ctx, "pods in "+metav1.NamespaceSystem, func(ctx context.Context) error {
 		since := metav1.NewTime(s.since())
 		return s.pods(ctx, metav1.NamespaceSystem, &since)
 	})
 	s.group.Wait()
 }
 
-// ask is like try for a step that calls the API server.
-func (s *scene) ask(ctx context.Context, what string, part func(context.Context) error) {
+// tryAPI is like try for a step that calls the API server.
+func (s *collection) tryAPI(ctx context.Context, what string, part func(context.Context) error) {
 	s.try(ctx, s.requests, what, part)
 }
 
 // try runs part in a goroutine once a slot is free. If part fails, try records the item as missing.
-func (s *scene) try(ctx context.Context, slots chan struct{}, what string, part func(context.Context) error) {
+func (s *collection) try(ctx context.Context, slots chan struct{}, what string, part func(context.Context) error) {
 	s.group.Go(func() {
 		select {
 		case slots <- struct{}{}:
@@ -161,26 +162,26 @@ func (s *scene) try(ctx context.Context, slots chan struct{}, what string, part 
 	})
 }
 
-func (s *scene) miss(what string, err error) {
+func (s *collection) miss(what string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.missing = append(s.missing, fmt.Sprintf("%s: %v", what, err))
 }
 
-// makeFolder creates a directory for one attempt of a spec and returns its path relative to the
+// createDir creates a directory for one attempt of a spec and returns its path relative to the
 // report directory.
-func makeFolder(report, spec string) (string, error) {
+func createDir(report, spec string) (string, error) {
 	if err := os.MkdirAll(filepath.Join(report, "evidence"), 0o755); err != nil {
 		return "", err
 	}
-	name := "evidence/" + folderName(spec)
+	name := "evidence/" + dirName(spec)
 	for attempt := 1; ; attempt++ {
 		dir := name
 		if attempt > 1 {
 			dir = fmt.Sprintf("%s-%d", name, attempt)
 		}
 		err := os.Mkdir(filepath.Join(report, filepath.FromSlash(dir)), 0o755)
-		if err == nil || !os.IsExist(err) {
+		if !os.IsExist(err) {
 			return dir, err
 		}
 	}

@@ -319,7 +319,7 @@ func TestEndsWithItsContext(t *testing.T) {
 	}
 }
 
-func TestNoFolder(t *testing.T) {
+func TestUnwritableDirectory(t *testing.T) {
 	c := collector(t, broken())
 	if err := os.WriteFile(filepath.Join(c.Dir, "evidence"), nil, 0o644); err != nil {
 		t.Fatal(err)
@@ -371,7 +371,7 @@ func FuzzFolderName(f *testing.F) {
 		f.Add(spec)
 	}
 	f.Fuzz(func(t *testing.T, spec string) {
-		name := folderName(spec)
+		name := dirName(spec)
 		if name == "" || len(name) > 80 || path.Base(name) != name || !fs.ValidPath(name) || strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-") != "" || name[0] == '-' {
 			t.Errorf("%q makes %q", spec, name)
 		}

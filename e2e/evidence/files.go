@@ -9,19 +9,19 @@ import (
 
 // Evidence size limits, in bytes.
 const (
-	maxFolderSize = 24 << 20
-	maxFileSize   = 2 << 20
-	maxLogSize    = 256 << 10
+	maxDirSize  = 24 << 20
+	maxFileSize = 2 << 20
+	maxLogSize  = 256 << 10
 )
 
 var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
 
-// folderName returns a portable directory name for a spec: a readable prefix plus a hash that makes
+// dirName returns a portable directory name for a spec: a readable prefix plus a hash that makes
 // it unique.
-func folderName(spec string) string {
-	const most = 60
+func dirName(spec string) string {
+	const maxLen = 60
 	words := strings.Trim(notInNames.ReplaceAllString(strings.ToLower(spec), "-"), "-")
-	words = strings.TrimSuffix(words[:min(len(words), most)], "-")
+	words = strings.TrimSuffix(words[:min(len(words), maxLen)], "-")
 	sum := sha256.Sum256([]byte(spec))
 	return strings.TrimPrefix(fmt.Sprintf("%s-%x", words, sum[:4]), "-")
 }

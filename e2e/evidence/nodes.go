@@ -11,18 +11,18 @@ import (
 )
 
 // journal saves a node's journal entries since the spec started.
-func (s *scene) journal(ctx context.Context, node string) error {
+func (s *collection) journal(ctx context.Context, node string) error {
 	text := &collect.End{Most: maxFileSize}
 	err := s.Exec(ctx, node, journal.Query{Units: s.Units, Since: s.since(), Until: s.now}.Args(), text)
-	said := text.Bytes()
-	if err == nil && len(said) == 0 {
-		said = []byte("(no entries)\n")
+	entries := text.Bytes()
+	if err == nil && len(entries) == 0 {
+		entries = []byte("(no entries)\n")
 	}
-	s.files.Put("nodes/"+node+".log", said, maxFileSize, collect.Tail)
+	s.files.Put("nodes/"+node+".log", entries, maxFileSize, collect.Tail)
 	return err
 }
 
-func (s *scene) conditions(ctx context.Context) error {
+func (s *collection) conditions(ctx context.Context) error {
 	list, err := s.api.Client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return err

@@ -17,15 +17,15 @@ import (
 const runLabel = "e2e-run"
 
 // namespaces finds the spec's namespaces and collects their contents.
-func (s *scene) namespaces(ctx context.Context) error {
+func (s *collection) namespaces(ctx context.Context) error {
 	list, err := s.api.Client.CoreV1().Namespaces().List(ctx, metav1.ListOptions{LabelSelector: s.selector()})
 	if err != nil {
 		return err
 	}
-	s.spaces = s.ours(list.Items)
+	s.spaces = s.specNamespaces(list.Items)
 	for _, ns := range s.spaces {
-		s.ask(ctx, "events in "+ns, func(ctx context.Context) error { return s.events(ctx, ns) })
-		s.ask(ctx, "pods in "+ns, func(ctx context.Context) error { return s.pods(ctx, ns, nil) })
+		s.tryAPI(ctx, "events in "+ns, func(ctx context.Context) error { return s.events(ctx, ns) })
+		s.tryAPI(ctx, "pods in "+ns, func(ctx context.Context) error { return s.pods(ctx, ns, nil) })
 	}
 	if len(s.spaces) == 0 {
 		return nil
@@ -36,46 +36,46 @@ func (s *scene) namespaces(ctx context.Context) error {
 			continue
 		}
 		for _, ns := range s.spaces {
-			s.ask(ctx, k.Name+" in "+ns, func(ctx context.Context) error { return s.objects(ctx, k, ns) })
+			s.tryAPI(ctx, k.Name+" in "+ns, func(ctx context.Context) error { return s.objects(ctx, k, ns) })
 		}
 	}
 	return err
 }
 
-func (s *scene) selector() string {
+func (s *collection) selector() string {
 	if s.event.RunID == "" {
 		return ""
 	}
 	return runLabel + "=" + s.event.RunID
 }
 
-// ours returns the namespaces created since the spec started, which excludes namespaces of earlier
-// specs that are still terminating. If there are none (unknown start time or clock skew), it
-// returns the process's namespaces that are not terminating.
-func (s *scene) ours(list []corev1.Namespace) []string {
-	var since, staying []string
+// specNamespaces returns the namespaces created since the spec started, which excludes terminating
+// namespaces of earlier specs. If there are none, because the start time is unknown or the clocks
+// differ, it returns the namespaces of the suite process that are not terminating.
+func (s *collection) specNamespaces(list []corev1.Namespace) []string {
+	var since, active []string
 	for _, ns := range list {
 		// API timestamps have one-second resolution.
 		if !s.start.IsZero() && !ns.CreationTimestamp.Time.Before(s.start.Truncate(time.Second)) {
 			since = append(since, ns.Name)
 		}
 		if s.event.RunID != "" && ns.DeletionTimestamp == nil {
-			staying = append(staying, ns.Name)
+			active = append(active, ns.Name)
 		}
 	}
 	if len(since) > 0 {
 		return since
 	}
-	return staying
+	return active
 }
 
-func (s *scene) objects(ctx context.Context, k inventory.Kind, ns string) error {
+func (s *collection) objects(ctx context.Context, k inventory.Kind, ns string) error {
 	text, err := s.api.Objects(ctx, k, ns)
 	s.files.Put(ns+"/"+k.Name+".yaml", text, maxFileSize, collect.Head)
 	return err
 }
 
-func (s *scene) events(ctx context.Context, ns string) error {
+func (s *collection) events(ctx context.Context, ns string) error {
 	list, err := s.api.Client.CoreV1().Events(ns).List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return err
@@ -85,7 +85,7 @@ func (s *scene) events(ctx context.Context, ns string) error {
 }
 
 // nodeEvents saves the node events recorded since the spec started.
-func (s *scene) nodeEvents(ctx context.Context) error {
+func (s *collection) nodeEvents(ctx context.Context) error {
 	list, err := s.api.Client.CoreV1().Events(metav1.NamespaceDefault).List(ctx, metav1.ListOptions{FieldSelector: "involvedObject.kind=Node"})
 	if err != nil {
 		return err

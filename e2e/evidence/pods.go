@@ -9,24 +9,25 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/logs/collect"
 )
 
-// mostLogs is the maximum number of container logs saved per namespace. Unready pods come first.
-const mostLogs = 60
+// maxLogs is the maximum number of container logs saved per namespace. Unready pods come first.
+const maxLogs = 60
 
 // pods saves the pod logs in a namespace. If since is nil, logs are not limited by time.
-func (s *scene) pods(ctx context.Context, ns string, since *metav1.Time) error {
+func (s *collection) pods(ctx context.Context, ns string, since *metav1.Time) error {
 	list, err := s.api.Client.CoreV1().Pods(ns).List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return err
 	}
 	logs := logsOf(list.Items)
-	for _, l := range logs[:min(len(logs), mostLogs)] {
-		s.ask(ctx, "log "+l.file(ns), func(ctx context.Context) error { return s.log(ctx, ns, l, since) })
+	for _, l := range logs[:min(len(logs), maxLogs)] {
+		s.tryAPI(ctx, "log "+l.file(ns), func(ctx context.Context) error { return s.log(ctx, ns, l, since) })
 	}
-	if len(logs) > mostLogs {
-		return fmt.Errorf("%d container logs omitted", len(logs)-mostLogs)
+	if len(logs) > maxLogs {
+		return fmt.Errorf("%d container logs omitted", len(logs)-maxLogs)
 	}
 	return nil
 }
@@ -47,17 +48,9 @@ func (l podLog) file(ns string) string {
 
 // logsOf returns the available container logs, with unready pods first.
 func logsOf(pods []corev1.Pod) []podLog {
-	slices.SortStableFunc(pods, func(a, b corev1.Pod) int {
-		if ready(&a) == ready(&b) {
-			return 0
-		}
-		if ready(&b) {
-			return -1
-		}
-		return 1
-	})
+	unready := lists.Filter(pods, func(pod corev1.Pod) bool { return !ready(pod) })
 	var logs []podLog
-	for _, pod := range pods {
+	for _, pod := range append(unready, lists.Filter(pods, ready)...) {
 		for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses, pod.Status.EphemeralContainerStatuses) {
 			if c.ContainerID != "" {
 				logs = append(logs, podLog{pod.Name, c.Name, false})
@@ -70,18 +63,18 @@ func logsOf(pods []corev1.Pod) []podLog {
 	return logs
 }
 
-func ready(pod *corev1.Pod) bool {
+func ready(pod corev1.Pod) bool {
 	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
 	})
 }
 
-// mostLines is the maximum number of lines requested per log.
-const mostLines int64 = 2000
+// maxLines is the maximum number of lines requested per log.
+const maxLines int64 = 2000
 
-func (s *scene) log(ctx context.Context, ns string, l podLog, since *metav1.Time) error {
+func (s *collection) log(ctx context.Context, ns string, l podLog, since *metav1.Time) error {
 	stream, err := s.api.Client.CoreV1().Pods(ns).GetLogs(l.pod, &corev1.PodLogOptions{
-		Container: l.container, Previous: l.previous, Timestamps: true, TailLines: new(mostLines), SinceTime: since,
+		Container: l.container, Previous: l.previous, Timestamps: true, TailLines: new(maxLines), SinceTime: since,
 	}).Stream(ctx)
 	if err != nil {
 		return err

@@ -8,11 +8,11 @@ import (
 	"github.com/kluster-project/kluster/internal/base/shellquote"
 )
 
-// clock is the timestamp layout. Times are written in UTC to match the node journals.
-const clock = "2006-01-02 15:04:05.000"
+// timeLayout is the timestamp layout. Times are written in UTC to match the node journals.
+const timeLayout = "2006-01-02 15:04:05.000"
 
 // summary describes the failure and lists the evidence that could not be collected.
-func (s *scene) summary() string {
+func (s *collection) summary() string {
 	var b strings.Builder
 	line := func(name, value string) {
 		if value != "" {
@@ -21,9 +21,9 @@ func (s *scene) summary() string {
 	}
 	line("spec", oneLine(s.event.Spec))
 	if !s.start.IsZero() {
-		line("started", s.start.UTC().Format(clock))
+		line("started", s.start.UTC().Format(timeLayout))
 	}
-	line("failed", s.event.Time.UTC().Format(clock))
+	line("failed", s.event.Time.UTC().Format(timeLayout))
 	line("at", s.event.Location)
 	line("process", fmt.Sprint(s.event.Proc))
 	slices.Sort(s.spaces)

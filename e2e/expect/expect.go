@@ -12,7 +12,7 @@ import (
 	"regexp"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
+	yaml "go.yaml.in/yaml/v4"
 
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
@@ -53,7 +53,7 @@ func Parse(source string, data []byte) (*List, error) {
 	case errors.Is(err, io.EOF):
 		return nil, fmt.Errorf("expectations file %s is empty", source)
 	case err != nil:
-		return nil, fmt.Errorf("expectations file %s: %w", source, plain(err))
+		return nil, fmt.Errorf("expectations file %s: %w", source, withoutGoTypes(err))
 	}
 	if err := dec.Decode(&yaml.Node{}); !errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("expectations file %s must contain only one YAML document", source)
@@ -67,51 +67,51 @@ func Parse(source string, data []byte) (*List, error) {
 // goType matches the Go type name at the end of a YAML decoder error.
 var goType = regexp.MustCompile(` in type expect\.\w+`)
 
-// plain removes Go type names from a YAML decoder error.
-func plain(err error) error {
-	wrong, ok := errors.AsType[*yaml.TypeError](err)
+// withoutGoTypes removes Go type names from a YAML decoder error.
+func withoutGoTypes(err error) error {
+	invalid, ok := errors.AsType[*yaml.LoadErrors](err)
 	if !ok {
 		return err
 	}
-	return errors.New(goType.ReplaceAllString(strings.Join(wrong.Errors, "; "), ""))
+	return errors.New(goType.ReplaceAllString(strings.TrimPrefix(invalid.Error(), "yaml: construct errors: "), ""))
 }
 
 func (l *List) validate() error {
 	var errs []error
-	wrong := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
+	invalid := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	if l.Runtime == "" {
-		wrong("runtime is required: set it to the container runtime that the specs fail on")
+		invalid("runtime is required: set it to the container runtime that the specs fail on")
 	} else if _, err := cri.Get(l.Runtime); err != nil {
 		errs = append(errs, err)
 	}
 	if l.Suite != "" && l.Suite != SuiteCRI {
-		wrong("invalid suite %q: must be %s, or omitted for the Kubernetes e2e specs", l.Suite, SuiteCRI)
+		invalid("invalid suite %q: must be %s, or omitted for the Kubernetes e2e specs", l.Suite, SuiteCRI)
 	}
 	if !minorVersion.MatchString(l.Kubernetes) {
-		wrong("invalid kubernetes version %q: must be a minor version such as v1.36", l.Kubernetes)
+		invalid("invalid kubernetes version %q: must be a minor version such as v1.36", l.Kubernetes)
 	}
 	seen := map[string]bool{}
 	for i, f := range l.Failures {
 		name := fmt.Sprintf("%q", f.Spec)
 		if strings.TrimSpace(f.Spec) == "" {
 			name = fmt.Sprintf("failures[%d]", i)
-			wrong("%s has no spec", name)
+			invalid("%s has no spec", name)
 		} else if seen[f.Spec] {
-			wrong("%s is listed twice", name)
+			invalid("%s is listed twice", name)
 		}
 		seen[f.Spec] = true
 		if strings.TrimSpace(f.Reason) == "" {
-			wrong("%s has no reason", name)
+			invalid("%s has no reason", name)
 		}
 		if u, err := url.Parse(f.Issue); err != nil || u.Scheme != "https" || u.Host == "" {
-			wrong("%s: invalid issue %q: must be an https:// URL", name, f.Issue)
+			invalid("%s: invalid issue %q: must be an https:// URL", name, f.Issue)
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// of describes the suite, runtime and version that the list applies to.
-func (l *List) of() string {
+// target describes the suite, runtime and version that the list applies to.
+func (l *List) target() string {
 	if l.Suite != "" {
 		return "suite " + l.Suite + " on " + l.Runtime + " with Kubernetes " + l.Kubernetes
 	}

@@ -54,7 +54,7 @@ func TestParseRefuses(t *testing.T) {
 	}
 }
 
-func TestOwnListsAreGood(t *testing.T) {
+func TestBuiltInListsAreValid(t *testing.T) {
 	table, err := Load(BuiltIn)
 	if err != nil || len(table) == 0 {
 		t.Fatalf("%v, %v", table, err)
@@ -73,7 +73,7 @@ func write(t *testing.T, text string) string {
 	return file
 }
 
-// ofKubernetes is what is chosen, of Kubernetes' own specs.
+// ofKubernetes loads the lists that apply to the Kubernetes suites.
 func ofKubernetes(t *testing.T, chosen string) Table {
 	t.Helper()
 	table, err := Load(chosen)
@@ -86,7 +86,7 @@ func ofKubernetes(t *testing.T, chosen string) Table {
 	return table
 }
 
-func TestAFileTakesThePlaceOfOurs(t *testing.T) {
+func TestFileReplacesBuiltInList(t *testing.T) {
 	file := write(t, good)
 	table := ofKubernetes(t, file)
 	if l := table.For("cri-dockerd", "v1.36"); len(l) != 1 || l[0].Source != file {

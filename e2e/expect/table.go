@@ -9,10 +9,12 @@ import (
 	"strings"
 
 	"golang.org/x/mod/semver"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/configs"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/suggest"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
@@ -50,21 +52,16 @@ func Load(chosen ...string) (Table, error) {
 			return nil, usage(err)
 		}
 		l.chosen = true
-		if other := t.same(l); other != nil {
-			return nil, usage(fmt.Errorf("expectations files %s and %s both apply to %s", other.Source, file, l.of()))
+		if i := slices.IndexFunc(t, l.sameTarget); i >= 0 {
+			return nil, usage(fmt.Errorf("expectations files %s and %s both apply to %s", t[i].Source, file, l.target()))
 		}
 		t = append(t, l)
 	}
-	own, err := parseAll(configs.Expectations())
+	builtIn, err := parseAll(configs.Expectations())
 	if err != nil {
 		return nil, err
 	}
-	for _, l := range own {
-		if t.same(l) == nil {
-			t = append(t, l)
-		}
-	}
-	return t, nil
+	return append(t, lists.Filter(builtIn, func(l *List) bool { return !slices.ContainsFunc(t, l.sameTarget) })...), nil
 }
 
 func usage(err error) error {
@@ -86,29 +83,22 @@ func parseAll(files fs.FS) ([]*List, error) {
 			return nil, err
 		}
 		if name != l.fileName() {
-			return nil, fmt.Errorf("expectations file %s applies to %s, so its name must be %s", name, l.of(), l.fileName())
+			return nil, fmt.Errorf("expectations file %s applies to %s, so its name must be %s", name, l.target(), l.fileName())
 		}
 		all = append(all, l)
 	}
 	return all, nil
 }
 
-// same returns the list with the same suite, runtime and version as other, or nil.
-func (t Table) same(other *List) *List {
-	for _, l := range t {
-		if l.of() == other.of() {
-			return l
-		}
-	}
-	return nil
-}
+// sameTarget reports whether two lists apply to the same suite, runtime and version.
+func (l *List) sameTarget(other *List) bool { return l.target() == other.target() }
 
 // ForSuite returns the lists for one suite: SuiteCRI, or "" for the Kubernetes suites. It returns
 // an error if a user-supplied list is for a different suite.
 func (t Table) ForSuite(suite string) (Table, error) {
 	for _, l := range t {
 		if l.chosen && l.Suite != suite {
-			return nil, usage(fmt.Errorf("expectations file %s applies to %s, not to the selected suite", l.Source, l.of()))
+			return nil, usage(fmt.Errorf("expectations file %s applies to %s, not to the selected suite", l.Source, l.target()))
 		}
 	}
 	return t.without(func(l *List) bool { return l.Suite != suite }), nil
@@ -129,17 +119,14 @@ func (t Table) without(others func(*List) bool) Table {
 // Check verifies that every spec in the lists for version exists. specs must hold all specs in the
 // test binary, not only the selected ones, because suites share a list.
 func (t Table) Check(version string, specs []string) error {
-	known := map[string]bool{}
-	for _, name := range specs {
-		known[name] = true
-	}
+	known := sets.New(specs...)
 	var errs []error
 	for _, l := range t {
 		if l.Kubernetes != semver.MajorMinor(version) {
 			continue
 		}
 		for _, f := range l.Failures {
-			if known[f.Spec] {
+			if known.Has(f.Spec) {
 				continue
 			}
 			what := fmt.Sprintf("expectations file %s: the test binary has no spec %q", l.Source, f.Spec)
@@ -156,14 +143,11 @@ func (t Table) Check(version string, specs []string) error {
 // CheckUse verifies that each user-supplied list matches one of the versions and one of the
 // runtimes.
 func (t Table) CheckUse(versions, runtimes []string) error {
-	var minors []string
-	for _, version := range versions {
-		minors = append(minors, semver.MajorMinor(version))
-	}
+	minors := lists.Map(versions, semver.MajorMinor)
 	for _, l := range t {
 		if l.chosen && (!slices.Contains(minors, l.Kubernetes) || !slices.Contains(runtimes, l.Runtime)) {
 			return usage(fmt.Errorf("expectations file %s applies to %s, but the run uses %s with Kubernetes %s",
-				l.Source, l.of(), strings.Join(runtimes, " and "), strings.Join(minors, " and ")))
+				l.Source, l.target(), strings.Join(runtimes, " and "), strings.Join(minors, " and ")))
 		}
 	}
 	return nil
@@ -195,10 +179,8 @@ func Runtimes(clusters []report.Cluster) []string {
 			if known, ok := cri.Reported(n.Runtime); ok {
 				name = known.Name
 			}
-			if name != "" && !slices.Contains(names, name) {
-				names = append(names, name)
-			}
+			names = append(names, name)
 		}
 	}
-	return names
+	return lists.Distinct(names)
 }

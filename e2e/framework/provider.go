@@ -240,11 +240,11 @@ func (c *Cluster) ListNode(ctx context.Context, args ...string) ([]support.Node,
 func (c *Cluster) run(ctx context.Context, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, c.path, args...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // let kluster clean up
-	var talk bytes.Buffer
-	cmd.Stderr = &talk
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {
-		return "", fmt.Errorf("%s %s: %w: %s", c.path, strings.Join(args, " "), err, strings.TrimSpace(talk.String()))
+		return "", fmt.Errorf("%s %s: %w: %s", c.path, strings.Join(args, " "), err, strings.TrimSpace(stderr.String()))
 	}
 	return string(out), nil
 }

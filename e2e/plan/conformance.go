@@ -1,10 +1,12 @@
 package plan
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
-	"go.yaml.in/yaml/v3"
+	yaml "go.yaml.in/yaml/v4"
+	"k8s.io/apimachinery/pkg/util/sets"
 )
 
 // ParseConformance returns the spec names in conformance.yaml, which each Kubernetes version ships
@@ -17,36 +19,20 @@ func ParseConformance(data []byte) ([]string, error) {
 		return nil, fmt.Errorf("reading the Kubernetes conformance list: %w", err)
 	}
 	if len(list) == 0 {
-		return nil, fmt.Errorf("reading the Kubernetes conformance list: the list is empty")
+		return nil, errors.New("reading the Kubernetes conformance list: the list is empty")
 	}
 	var names []string
-	seen := map[string]bool{}
 	for i, c := range list {
 		if c.Name == "" {
 			return nil, fmt.Errorf("reading the Kubernetes conformance list: entry %d has no codename", i+1)
 		}
-		if seen[c.Name] {
+		if slices.Contains(names, c.Name) {
 			return nil, fmt.Errorf("reading the Kubernetes conformance list: %q is listed twice", c.Name)
 		}
-		seen[c.Name] = true
 		names = append(names, c.Name)
 	}
 	return names, nil
 }
 
 // without returns the sorted, distinct elements of a that are not in b.
-func without(a, b []string) []string {
-	in := map[string]bool{}
-	for _, name := range b {
-		in[name] = true
-	}
-	var out []string
-	for _, name := range a {
-		if !in[name] {
-			in[name] = true
-			out = append(out, name)
-		}
-	}
-	slices.Sort(out)
-	return out
-}
+func without(a, b []string) []string { return sets.List(sets.New(a...).Delete(b...)) }

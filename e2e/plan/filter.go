@@ -10,6 +10,7 @@ import (
 
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/lists"
 )
 
 // Filter combines the suite's own selection with the user's flags and returns the filter for the
@@ -18,14 +19,14 @@ func (s Suite) Filter(flags report.Filter) (report.Filter, error) {
 	if err := checkFlags(flags); err != nil {
 		return report.Filter{}, err
 	}
-	out := report.Filter{Labels: both(s.Labels, flags.Labels), Focus: flags.Focus, Skip: flags.Skip}
+	out := report.Filter{Labels: andLabels(s.Labels, flags.Labels), Focus: flags.Focus, Skip: flags.Skip}
 	if len(s.Specs) == 0 {
 		return out, nil
 	}
 	// Ginkgo ORs focus expressions, so apply the user's filter to the suite's spec names here.
 	names := matching(s.Specs, flags)
 	if len(names) == 0 {
-		return report.Filter{}, s.noSpec(flags, s.Specs)
+		return report.Filter{}, s.noMatchError(flags, s.Specs)
 	}
 	out.Focus, out.Skip = nil, nil
 	for _, name := range names {
@@ -48,10 +49,7 @@ func (s Suite) WhyLeftOut(spec string) string {
 
 // Runnable returns f extended to skip the specs in s.LeftOut.
 func (s Suite) Runnable(f report.Filter) report.Filter {
-	f.Skip = slices.Clone(f.Skip)
-	for _, l := range s.LeftOut {
-		f.Skip = append(f.Skip, l.Match)
-	}
+	f.Skip = slices.Concat(f.Skip, lists.Map(s.LeftOut, func(l LeftOut) string { return l.Match }))
 	return f
 }
 
@@ -78,8 +76,8 @@ func badFlag(flag, value, why, hint string) error {
 	return failure.New(fmt.Sprintf("%s %q: %s", flag, value, why), failure.Exit(failure.CodeUsage), failure.Hint("%s", hint))
 }
 
-// both returns the logical AND of two label filters.
-func both(a, b string) string {
+// andLabels returns the logical AND of two label filters.
+func andLabels(a, b string) string {
 	switch {
 	case a == "":
 		return b
@@ -92,13 +90,9 @@ func both(a, b string) string {
 // matching returns the names that pass the filter's focus and skip expressions, following Ginkgo's
 // rules. The expressions must already be validated.
 func matching(names []string, f report.Filter) []string {
-	var out []string
-	for _, name := range names {
-		if (len(f.Focus) == 0 || anyMatch(f.Focus, name)) && !anyMatch(f.Skip, name) {
-			out = append(out, name)
-		}
-	}
-	return out
+	return lists.Filter(names, func(name string) bool {
+		return (len(f.Focus) == 0 || anyMatch(f.Focus, name)) && !anyMatch(f.Skip, name)
+	})
 }
 
 func anyMatch(expressions []string, name string) bool {

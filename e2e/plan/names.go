@@ -17,11 +17,3 @@ func Renamed(name string) string {
 	}
 	return name + last
 }
-
-func renamed(names []string) []string {
-	var out []string
-	for _, name := range names {
-		out = append(out, Renamed(name))
-	}
-	return out
-}

@@ -48,7 +48,7 @@ func TestFindUnknown(t *testing.T) {
 	}
 }
 
-func TestFindFolder(t *testing.T) {
+func TestFindDirectory(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "[a]", "x_test.go")
 	for _, sub := range []string{"[a]", "empty"} {
@@ -114,7 +114,7 @@ func TestFilterRefuses(t *testing.T) {
 func TestCheck(t *testing.T) {
 	all := []string{"[sig-apps] StatefulSet a", "[sig-apps] StatefulSet b", "[sig-node] Pods c"}
 	complete := Suite{Name: "conformance", Labels: "Conformance", Complete: true}
-	some := Suite{Name: "smoke", Labels: "Conformance", Specs: all[1:]}
+	smoke := Suite{Name: "smoke", Labels: "Conformance", Specs: all[1:]}
 	only := Suite{Name: "sig-apps", Labels: "sig-apps"}
 	for name, test := range map[string]struct {
 		suite   Suite
@@ -132,9 +132,9 @@ func TestCheck(t *testing.T) {
 		"nothing by labels":       {suite: only, flags: report.Filter{Labels: "x"}, want: `no spec in suite sig-apps matches label filter "(sig-apps) && (x)"`},
 		"nothing but skip":        {suite: Suite{Name: "./x"}, flags: report.Filter{Skip: []string{"."}}, want: `no spec in suite ./x matches --skip "."`},
 		"a package without specs": {suite: Suite{Name: "./x"}, want: "suite ./x has no specs"},
-		"of names":                {suite: some, planned: all[1:]},
-		"of names, one lacks":     {suite: some, planned: all[2:], want: "suite smoke does not match its definition: 1 spec is missing from the test binary: [sig-apps] StatefulSet b"},
-		"of names, none is there": {suite: some, want: `no spec in suite smoke matches label filter "Conformance"`},
+		"of names":                {suite: smoke, planned: all[1:]},
+		"of names, one lacks":     {suite: smoke, planned: all[2:], want: "suite smoke does not match its definition: 1 spec is missing from the test binary: [sig-apps] StatefulSet b"},
+		"of names, none is there": {suite: smoke, want: `no spec in suite smoke matches label filter "Conformance"`},
 		"of a group":              {suite: only, planned: []string{"anything"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -161,8 +161,8 @@ func TestRenamed(t *testing.T) {
 	}
 }
 
-func TestSomeNamesAFew(t *testing.T) {
-	if got := some([]string{"1", "2", "3", "4", "5", "6", "7"}); got != "1; 2; 3; 4; 5; and 2 more" {
+func TestFirstFew(t *testing.T) {
+	if got := firstFew([]string{"1", "2", "3", "4", "5", "6", "7"}); got != "1; 2; 3; 4; 5; and 2 more" {
 		t.Error(got)
 	}
 }
@@ -174,11 +174,11 @@ func TestParseConformance(t *testing.T) {
 	}
 	for data, want := range map[string]string{
 		"":                              "the list is empty",
-		"a: b":                          "cannot unmarshal",
+		"a: b":                          "cannot construct",
 		"- testname: A":                 "entry 1 has no codename",
 		"- codename: A\n- codename: A":  `"A" is listed twice`,
-		"- codename: [a]":               "cannot unmarshal",
-		"<html>not a list of specs</a>": "cannot unmarshal",
+		"- codename: [a]":               "cannot construct",
+		"<html>not a list of specs</a>": "cannot construct",
 	} {
 		if _, err := ParseConformance([]byte(data)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v", data, err)

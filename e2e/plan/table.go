@@ -10,10 +10,11 @@ import (
 	"strings"
 	"time"
 
-	"go.yaml.in/yaml/v3"
+	yaml "go.yaml.in/yaml/v4"
 
 	"github.com/kluster-project/kluster/configs"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/suggest"
 )
 
@@ -51,8 +52,8 @@ type Suite struct {
 	MakesClusters bool `yaml:"makesClusters"`
 	// OneNode is true if the specs need a dedicated node in a cluster created for the run.
 	OneNode bool `yaml:"oneNode"`
-	// Cluster holds default "kluster e2e run" flags for a cluster that is created for the run when
-	// the user names none. If it is empty, the suite runs on an existing cluster.
+	// Cluster holds the default "kluster e2e run" flags for the suite's temporary cluster, which is
+	// created unless the user names a cluster. If it is empty, the suite uses an existing cluster.
 	Cluster map[string]string `yaml:"cluster"`
 	// LeftOut lists the excluded specs and the reasons.
 	LeftOut []LeftOut `yaml:"leftOut"`
@@ -98,40 +99,34 @@ func parse(data []byte) (*Table, error) {
 	return t, dec.Decode(t)
 }
 
-// ofSIG replaces the "{sig}" placeholder with label.
-func (s Suite) ofSIG(label string) Suite {
+// forSIG replaces the "{sig}" placeholder with label.
+func (s Suite) forSIG(label string) Suite {
 	for _, text := range []*string{&s.Name, &s.Description, &s.Labels} {
 		*text = strings.ReplaceAll(*text, "{sig}", label)
 	}
 	return s
 }
 
-// ofDrivers is the placeholder for storage driver names in a suite's label filter.
-const ofDrivers = "{drivers}"
+// driversPlaceholder is the placeholder for storage driver names in a suite's label filter.
+const driversPlaceholder = "{drivers}"
 
 // OfDrivers reports whether the suite tests storage drivers, which the user must name.
-func (s Suite) OfDrivers() bool { return strings.Contains(s.Labels, ofDrivers) }
+func (s Suite) OfDrivers() bool { return strings.Contains(s.Labels, driversPlaceholder) }
 
 // ForDrivers returns the suite with the driver names filled in.
 func (s Suite) ForDrivers(names []string) Suite {
-	s.Labels = strings.ReplaceAll(s.Labels, ofDrivers, "{"+strings.Join(names, ", ")+"}")
+	s.Labels = strings.ReplaceAll(s.Labels, driversPlaceholder, "{"+strings.Join(names, ", ")+"}")
 	return s
 }
 
-// OfKluster reports whether the suite consists of kluster's own specs, which live in its source
-// tree and test the running kluster binary.
+// OfKluster reports whether the suite consists of the specs in the kluster source tree, which test
+// the running kluster binary.
 func (s Suite) OfKluster() bool { return s.Program == Package && s.Packages[0] != s.Name }
 
 // Names returns all suite names, with the SIG suites last.
 func (t *Table) Names() []string {
-	var names []string
-	for _, s := range t.Suites {
-		names = append(names, s.Name)
-	}
-	for _, sig := range t.SIGs {
-		names = append(names, "sig-"+sig)
-	}
-	return names
+	names := lists.Map(t.Suites, func(s Suite) string { return s.Name })
+	return append(names, lists.Map(t.SIGs, func(sig string) string { return "sig-" + sig })...)
 }
 
 // Find returns the named suite. A name that is "." or contains a slash is treated as a package
@@ -144,26 +139,18 @@ func (t *Table) Find(name string) (Suite, error) {
 		return t.Suites[i], nil
 	}
 	if sig, ok := strings.CutPrefix(name, "sig-"); ok && slices.Contains(t.SIGs, sig) {
-		return t.SIG.ofSIG(name), nil
+		return t.SIG.forSIG(name), nil
 	}
-	return Suite{}, t.unknown(name)
-}
-
-func (t *Table) unknown(name string) error {
 	what := fmt.Sprintf("unknown suite %q", name)
 	if near := suggest.Nearest(name, t.Names()); near != "" {
 		what += fmt.Sprintf(" (did you mean %q?)", near)
 	}
-	return failure.New(what, failure.Exit(failure.CodeUsage),
+	return Suite{}, failure.New(what, failure.Exit(failure.CodeUsage),
 		failure.Hint("choose one of %s, or pass a directory of your own Ginkgo specs as ./path", strings.Join(t.Names(), ", ")))
 }
 
 // firstLine returns the first non-blank line of a multi-line error.
 func firstLine(err error) string {
-	for line := range strings.Lines(err.Error()) {
-		if line = strings.TrimSpace(line); line != "" {
-			return line
-		}
-	}
-	return err.Error()
+	line, _, _ := strings.Cut(strings.TrimSpace(err.Error()), "\n")
+	return strings.TrimSpace(line)
 }

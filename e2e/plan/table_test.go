@@ -13,7 +13,7 @@ import (
 	"github.com/kluster-project/kluster/configs"
 )
 
-// problemsIn are those of a table, all at once.
+// problemsIn returns all validation errors of a table.
 func problemsIn(text string) error {
 	table, err := parse([]byte(text))
 	if err != nil {
@@ -28,7 +28,7 @@ func TestEmbeddedTableIsValid(t *testing.T) {
 	}
 }
 
-func TestValidateTellsAllProblems(t *testing.T) {
+func TestValidateReportsAllProblems(t *testing.T) {
 	err := problemsIn(`
 suites:
 - {name: a, description: x, program: own, labels: "a &&"}
@@ -86,7 +86,7 @@ func (s Suite) validate() error {
 	default:
 		wrong("unknown program %q", s.Program)
 	}
-	if _, err := types.ParseLabelFilter(s.ofSIG("sig-x").Labels); err != nil {
+	if _, err := types.ParseLabelFilter(s.forSIG("sig-x").Labels); err != nil {
 		wrong("label filter %q: %s", s.Labels, firstLine(err))
 	}
 	for _, l := range s.LeftOut {

@@ -11,13 +11,16 @@ import (
 	"sync"
 
 	"github.com/distribution/reference"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/kluster-project/kluster/internal/base/lists"
 )
 
-// Free disk space thresholds per node. Specs fail below leastDisk and may fail below wantedDisk.
+// Free disk space thresholds per node. Specs fail below minDisk and may fail below recommendedDisk.
 const (
-	gib        = 1 << 30
-	leastDisk  = 1 * gib
-	wantedDisk = 5 * gib
+	gib             = 1 << 30
+	minDisk         = 1 * gib
+	recommendedDisk = 5 * gib
 )
 
 // inotify lists the required inotify limits, which all containers on a host share.
@@ -29,19 +32,18 @@ var inotify = []struct {
 	{"fs.inotify.max_user_watches", 65536},
 }
 
-// inspections lists the per-node checks in reporting order. Their messages are prefixed with the
-// node names.
+// inspections lists the per-node checks in reporting order.
 var inspections = []struct {
-	what string
-	look func(e *examination, ctx context.Context, node string) ([]Problem, error)
+	what  string
+	check func(e *checker, ctx context.Context, node string) ([]Problem, error)
 }{
-	{"images", (*examination).images},
-	{"inotify limits", (*examination).inotify},
-	{"disk", (*examination).disk},
+	{"images", (*checker).images},
+	{"inotify limits", (*checker).inotify},
+	{"disk", (*checker).disk},
 }
 
 // inNodes inspects all ready nodes concurrently and merges identical problems into one.
-func (e *examination) inNodes(ctx context.Context) []Problem {
+func (e *checker) inNodes(ctx context.Context) []Problem {
 	if e.Exec == nil {
 		return nil
 	}
@@ -54,28 +56,22 @@ func (e *examination) inNodes(ctx context.Context) []Problem {
 	}
 	group.Wait()
 	nodes := map[Problem][]string{}
-	var order []Problem
 	for i, n := range e.nodes {
 		for _, f := range found[i] {
-			if nodes[f] == nil {
-				order = append(order, f)
-			}
 			nodes[f] = append(nodes[f], n.Name)
 		}
 	}
-	var problems []Problem
-	for _, f := range order {
-		problems = append(problems, Problem{f.Level, strings.Join(nodes[f], ", ") + ": " + f.What, f.Cause, f.Next})
-	}
-	return problems
+	return lists.Map(lists.Distinct(slices.Concat(found...)), func(p Problem) Problem {
+		return Problem{p.Level, strings.Join(nodes[p], ", ") + ": " + p.What, p.Cause, p.Next}
+	})
 }
 
-func (e *examination) inspect(ctx context.Context, node string) []Problem {
-	asking, cancel := context.WithTimeoutCause(ctx, patience, fmt.Errorf("no response within %s", patience))
+func (e *checker) inspect(ctx context.Context, node string) []Problem {
+	limited, cancel := context.WithTimeoutCause(ctx, requestTimeout, fmt.Errorf("no response within %s", requestTimeout))
 	defer cancel()
 	var all []Problem
 	for _, i := range inspections {
-		found, err := i.look(e, asking, node)
+		found, err := i.check(e, limited, node)
 		if err != nil && ctx.Err() == nil {
 			found = []Problem{{Warning, i.what + " could not be checked", oneLine(err), "check that the node responds: kluster exec NODE -- true"}}
 		}
@@ -84,7 +80,7 @@ func (e *examination) inspect(ctx context.Context, node string) []Problem {
 	return all
 }
 
-func (e *examination) output(ctx context.Context, node string, argv ...string) ([]byte, error) {
+func (e *checker) output(ctx context.Context, node string, argv ...string) ([]byte, error) {
 	var out bytes.Buffer
 	if err := e.Exec(ctx, node, argv, &out); err != nil {
 		return nil, fmt.Errorf("running %s: %w", argv[0], err)
@@ -94,7 +90,7 @@ func (e *examination) output(ctx context.Context, node string, argv ...string) (
 
 // images queries the container runtime directly, because the image list in the node status is
 // truncated.
-func (e *examination) images(ctx context.Context, node string) ([]Problem, error) {
+func (e *checker) images(ctx context.Context, node string) ([]Problem, error) {
 	if len(e.Images) == 0 {
 		return nil, nil
 	}
@@ -106,7 +102,7 @@ func (e *examination) images(ctx context.Context, node string) ([]Problem, error
 	if err != nil {
 		return nil, err
 	}
-	missing := lacking(e.Images, held)
+	missing := missingImages(e.Images, held)
 	if len(missing) == 0 {
 		return nil, nil
 	}
@@ -118,39 +114,29 @@ func (e *examination) images(ctx context.Context, node string) ([]Problem, error
 
 // parseImages returns the image references in the JSON output of "crictl images".
 func parseImages(data []byte) ([]string, error) {
-	var answer struct {
+	var response struct {
 		Images []struct {
 			RepoTags, RepoDigests []string
 		} `json:"images"`
 	}
-	if err := json.Unmarshal(data, &answer); err != nil {
+	if err := json.Unmarshal(data, &response); err != nil {
 		return nil, fmt.Errorf("parsing crictl output: %w", err)
 	}
 	var held []string
-	for _, i := range answer.Images {
+	for _, i := range response.Images {
 		held = append(append(held, i.RepoTags...), i.RepoDigests...)
 	}
 	return held, nil
 }
 
-// lacking returns the wanted references that are not in held, comparing normalized names.
-func lacking(wanted, held []string) []string {
-	in := map[string]bool{}
-	for _, ref := range held {
-		in[full(ref)] = true
-	}
-	var missing []string
-	for _, ref := range wanted {
-		if !in[full(ref)] {
-			missing = append(missing, ref)
-		}
-	}
-	slices.Sort(missing)
-	return slices.Compact(missing)
+// missingImages returns the wanted references that are not in held, comparing normalized names.
+func missingImages(wanted, held []string) []string {
+	present := sets.New(lists.Map(held, normalize)...)
+	return lists.Filter(sets.List(sets.New(wanted...)), func(ref string) bool { return !present.Has(normalize(ref)) })
 }
 
-// full normalizes a reference to include the registry and tag.
-func full(ref string) string {
+// normalize normalizes a reference to include the registry and tag.
+func normalize(ref string) string {
 	named, err := reference.ParseNormalizedNamed(ref)
 	if err != nil {
 		return ref
@@ -158,7 +144,7 @@ func full(ref string) string {
 	return reference.TagNameOnly(named).String()
 }
 
-func (e *examination) inotify(ctx context.Context, node string) ([]Problem, error) {
+func (e *checker) inotify(ctx context.Context, node string) ([]Problem, error) {
 	argv := []string{"sysctl", "--values"}
 	for _, limit := range inotify {
 		argv = append(argv, limit.sysctl)
@@ -187,7 +173,7 @@ func (e *examination) inotify(ctx context.Context, node string) ([]Problem, erro
 	return found, nil
 }
 
-func (e *examination) disk(ctx context.Context, node string) ([]Problem, error) {
+func (e *checker) disk(ctx context.Context, node string) ([]Problem, error) {
 	if len(e.Folders) == 0 {
 		return nil, nil
 	}
@@ -201,19 +187,19 @@ func (e *examination) disk(ctx context.Context, node string) ([]Problem, error) 
 		return nil, fmt.Errorf("unexpected df output %q", out)
 	}
 	var found []Problem
-	for i, folder := range e.Folders {
+	for i, dir := range e.Folders {
 		free, err := strconv.ParseInt(lines[i+1], 10, 64)
 		if err != nil {
-			return nil, fmt.Errorf("reading free space in %s: %w", folder, err)
+			return nil, fmt.Errorf("reading free space in %s: %w", dir, err)
 		}
-		if free >= wantedDisk {
+		if free >= recommendedDisk {
 			continue
 		}
 		f := Problem{
-			Warning, fmt.Sprintf("only %.1f GiB free in %s", float64(free)/gib, folder),
-			fmt.Sprintf("a full run needs up to %d GiB for images, logs and volumes", wantedDisk/gib), "free up disk space on the host that runs the nodes",
+			Warning, fmt.Sprintf("only %.1f GiB free in %s", float64(free)/gib, dir),
+			fmt.Sprintf("a full run needs up to %d GiB for images, logs and volumes", recommendedDisk/gib), "free up disk space on the host that runs the nodes",
 		}
-		if free < leastDisk {
+		if free < minDisk {
 			f.Level = Error
 		}
 		found = append(found, f)

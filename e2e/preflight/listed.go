@@ -3,34 +3,34 @@ package preflight
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
+
+	"github.com/kluster-project/kluster/internal/base/lists"
 )
 
-// mostListed is the default limit on the number of images in a node's status.
-const mostListed = 50
+// maxListed is the default limit on the number of images in a node's status.
+const maxListed = 50
 
 // listedImages checks the images in each node's status when the container runtime cannot be
 // queried. It only warns, because the list may be truncated and a missing image can be pulled.
-func (e *examination) listedImages(context.Context) []Problem {
+func (e *checker) listedImages(context.Context) []Problem {
 	if e.Exec != nil || len(e.Images) == 0 {
 		return nil
 	}
 	var problems []Problem
 	for _, n := range e.nodes {
-		var held []string
-		for _, i := range n.Status.Images {
-			held = append(held, i.Names...)
-		}
-		missing := lacking(e.Images, held)
+		missing := missingImages(e.Images, slices.Concat(imageNames(n)...))
 		if len(missing) == 0 {
 			continue
 		}
 		cause := "the nodes need registry access to pull them: "
-		if len(n.Status.Images) >= mostListed {
-			cause = fmt.Sprintf("the node status lists at most %d images; any that are missing will be pulled: ", mostListed)
+		if len(n.Status.Images) >= maxListed {
+			cause = fmt.Sprintf("the node status lists at most %d images; any that are missing will be pulled: ", maxListed)
 		}
 		problems = append(problems, Problem{
 			Warning, fmt.Sprintf("%s: %d of %d suite images are not in the node status", n.Name, len(missing), len(e.Images)), cause + strings.Join(missing, ", "),
@@ -47,11 +47,9 @@ func Listed(ctx context.Context, client kubernetes.Interface) ([][]string, error
 	if err != nil {
 		return nil, err
 	}
-	var names [][]string
-	for _, n := range nodes.Items {
-		for _, image := range n.Status.Images {
-			names = append(names, image.Names)
-		}
-	}
-	return names, nil
+	return lists.FlatMap(nodes.Items, imageNames), nil
+}
+
+func imageNames(n corev1.Node) [][]string {
+	return lists.Map(n.Status.Images, func(image corev1.ContainerImage) []string { return image.Names })
 }

@@ -3,6 +3,7 @@ package preflight
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -10,12 +11,12 @@ import (
 	"github.com/kluster-project/kluster/internal/logs/inventory"
 )
 
-// controlPlaneTaint is the taint that the Kubernetes suite allows. The suite does not count nodes
-// that have it and does not wait for its removal.
+// controlPlaneTaint is the only taint that the Kubernetes suite accepts at startup. The suite does
+// not count nodes with this taint as schedulable.
 const controlPlaneTaint = "node-role.kubernetes.io/control-plane"
 
 // ready checks that all uncordoned nodes are Ready.
-func (e *examination) ready(context.Context) []Problem {
+func (e *checker) ready(context.Context) []Problem {
 	var names, why []string
 	for _, n := range e.nodes {
 		if reason := notReady(n); reason != "" && !n.Spec.Unschedulable {
@@ -27,7 +28,7 @@ func (e *examination) ready(context.Context) []Problem {
 		return nil
 	}
 	return []Problem{{
-		e.severe(), fmt.Sprintf("%d of %d nodes are not Ready", len(names), len(e.nodes)), strings.Join(why, "; "),
+		e.startupLevel(), fmt.Sprintf("%d of %d nodes are not Ready", len(names), len(e.nodes)), strings.Join(why, "; "),
 		"inspect the node: kubectl describe node " + names[0],
 	}}
 }
@@ -41,17 +42,15 @@ func notReady(n corev1.Node) string {
 	return why
 }
 
-// room checks that enough nodes accept a pod without tolerations.
-func (e *examination) room(context.Context) []Problem {
-	free := 0
+// schedulable checks that enough nodes accept a pod without tolerations.
+func (e *checker) schedulable(context.Context) []Problem {
 	var others []string
 	for _, n := range e.nodes {
-		if why := closed(n); why != "" {
+		if why := whyUnschedulable(n); why != "" {
 			others = append(others, n.Name+" "+why)
-		} else {
-			free++
 		}
 	}
+	free := len(e.nodes) - len(others)
 	if free >= e.Suite.Nodes {
 		return nil
 	}
@@ -61,30 +60,28 @@ func (e *examination) room(context.Context) []Problem {
 	}}
 }
 
-// closed returns the reason why a pod without tolerations cannot be scheduled on a node, or "" if
-// it can.
-func closed(n corev1.Node) string {
+// whyUnschedulable returns the reason why a pod without tolerations cannot be scheduled on a node,
+// or "" if it can.
+func whyUnschedulable(n corev1.Node) string {
 	switch {
 	case n.Spec.Unschedulable:
 		return "is cordoned"
 	case notReady(n) != "":
 		return "is not Ready"
 	}
-	for _, taint := range n.Spec.Taints {
-		if forbids(taint) {
-			return "has the taint " + taint.ToString()
-		}
+	if i := slices.IndexFunc(n.Spec.Taints, repelsPods); i >= 0 {
+		return "has the taint " + n.Spec.Taints[i].ToString()
 	}
 	return ""
 }
 
-func forbids(t corev1.Taint) bool {
+func repelsPods(t corev1.Taint) bool {
 	return t.Effect == corev1.TaintEffectNoSchedule || t.Effect == corev1.TaintEffectNoExecute
 }
 
-// blocked checks for taints that stop the Kubernetes suite from starting. It skips nodes that are
+// taints checks for taints that stop the Kubernetes suite from starting. It skips nodes that are
 // not Ready, whose taints are only a symptom.
-func (e *examination) blocked(context.Context) []Problem {
+func (e *checker) taints(context.Context) []Problem {
 	if !e.upstream() {
 		return nil
 	}
@@ -94,7 +91,7 @@ func (e *examination) blocked(context.Context) []Problem {
 			continue
 		}
 		for _, taint := range n.Spec.Taints {
-			if forbids(taint) && taint.Key != controlPlaneTaint {
+			if repelsPods(taint) && taint.Key != controlPlaneTaint {
 				problems = append(problems, Problem{
 					Error, fmt.Sprintf("node %s has the taint %s", n.Name, taint.ToString()),
 					"the Kubernetes suite does not start while a node has an unexpected taint",
@@ -108,7 +105,7 @@ func (e *examination) blocked(context.Context) []Problem {
 
 // kubelets checks that the kubelets match the API server version. Specs that need a newer kubelet
 // are skipped, and a skipped spec does not count as passed.
-func (e *examination) kubelets(context.Context) []Problem {
+func (e *checker) kubelets(context.Context) []Problem {
 	if !e.upstream() {
 		return nil
 	}

@@ -24,8 +24,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// patience is the timeout for each API request and each node inspection.
-const patience = 10 * time.Second
+// requestTimeout is the timeout for each API request and each node inspection.
+const requestTimeout = 10 * time.Second
 
 // Target describes a cluster and the run's requirements for it.
 type Target struct {
@@ -90,27 +90,27 @@ func Err(problems []Problem) error {
 func Check(ctx context.Context, t Target) (report.Cluster, []Problem, error) {
 	cfg := rest.CopyConfig(t.Config)
 	cfg.QPS = -1
-	cfg.Timeout = patience
+	cfg.Timeout = requestTimeout
 	client, err := kubernetes.NewForConfig(cfg)
 	if err != nil {
 		return report.Cluster{}, nil, fmt.Errorf("creating Kubernetes client: %w", err)
 	}
-	return (&examination{Target: t, client: client}).run(ctx)
+	return (&checker{Target: t, client: client}).run(ctx)
 }
 
-// examination holds the state of one Check call.
-type examination struct {
+// checker holds the state of one Check call.
+type checker struct {
 	Target
 	client kubernetes.Interface
 
 	server    string        // the API server's version
 	nodes     []corev1.Node // excludes simulated nodes
 	simulated int
-	unfit     bool // a check has already failed, so do not wait for pods
+	failed    bool // a check has already failed, so do not wait for pods
 }
 
-func (e *examination) run(ctx context.Context) (report.Cluster, []Problem, error) {
-	problems := e.reach(ctx)
+func (e *checker) run(ctx context.Context) (report.Cluster, []Problem, error) {
+	problems := e.connect(ctx)
 	if len(problems) == 0 {
 		problems = e.all(ctx)
 	}
@@ -121,9 +121,9 @@ func (e *examination) run(ctx context.Context) (report.Cluster, []Problem, error
 	return e.cluster(), problems, nil
 }
 
-// reach fetches the server version and the nodes, which the other checks need.
-func (e *examination) reach(ctx context.Context) []Problem {
-	ctx, cancel := context.WithTimeoutCause(ctx, patience, fmt.Errorf("no response within %s", patience))
+// connect fetches the server version and the nodes, which the other checks need.
+func (e *checker) connect(ctx context.Context) []Problem {
+	ctx, cancel := context.WithTimeoutCause(ctx, requestTimeout, fmt.Errorf("no response within %s", requestTimeout))
 	defer cancel()
 	var err error
 	if e.server, err = Version(ctx, e.client); err != nil {
@@ -140,14 +140,14 @@ func (e *examination) reach(ctx context.Context) []Problem {
 
 // Version returns the API server's version. Unlike discovery's ServerVersion, it takes a context.
 func Version(ctx context.Context, client kubernetes.Interface) (string, error) {
-	question := client.Discovery().RESTClient().Get().AbsPath("/version")
-	data, err := question.Do(ctx).Raw()
+	request := client.Discovery().RESTClient().Get().AbsPath("/version")
+	data, err := request.Do(ctx).Raw()
 	if err != nil {
 		return "", err
 	}
 	var info version.Info
 	if err := json.Unmarshal(data, &info); err != nil || info.GitVersion == "" {
-		at := question.URL()
+		at := request.URL()
 		at.RawQuery = "" // drop the timeout parameter
 		return "", fmt.Errorf("%s did not return a Kubernetes version: %.80q", at, data)
 	}
@@ -156,20 +156,20 @@ func Version(ctx context.Context, client kubernetes.Interface) (string, error) {
 
 // checks lists, in reporting order, the checks that run once the API server responds. systemPods
 // runs after them because it may have to wait.
-var checks = []func(e *examination, ctx context.Context) []Problem{
-	(*examination).rights,
-	(*examination).allReal,
-	(*examination).ready,
-	(*examination).room,
-	(*examination).blocked,
-	(*examination).kubelets,
-	(*examination).inNodes,
-	(*examination).listedImages,
-	(*examination).leftovers,
+var checks = []func(e *checker, ctx context.Context) []Problem{
+	(*checker).permissions,
+	(*checker).simulatedNodes,
+	(*checker).ready,
+	(*checker).schedulable,
+	(*checker).taints,
+	(*checker).kubelets,
+	(*checker).inNodes,
+	(*checker).listedImages,
+	(*checker).leftovers,
 }
 
 // all runs the checks concurrently, then checks the system pods.
-func (e *examination) all(ctx context.Context) []Problem {
+func (e *checker) all(ctx context.Context) []Problem {
 	found := make([][]Problem, len(checks))
 	var group sync.WaitGroup
 	for i, check := range checks {
@@ -177,16 +177,16 @@ func (e *examination) all(ctx context.Context) []Problem {
 	}
 	group.Wait()
 	problems := slices.Concat(found...)
-	e.unfit = Err(problems) != nil
+	e.failed = Err(problems) != nil
 	return append(problems, e.systemPods(ctx)...)
 }
 
 // upstream reports whether the suite runs upstream specs. At startup, the Kubernetes suite waits up
 // to 30 minutes for unready nodes and pods.
-func (e *examination) upstream() bool { return e.Suite.Program != plan.Package }
+func (e *checker) upstream() bool { return e.Suite.Program != plan.Package }
 
 // cluster returns the cluster's description for the report.
-func (e *examination) cluster() report.Cluster {
+func (e *checker) cluster() report.Cluster {
 	c := report.Cluster{Name: e.Name, Kubernetes: e.server}
 	for _, n := range e.nodes {
 		info := n.Status.NodeInfo
@@ -205,8 +205,8 @@ func role(n corev1.Node) string {
 	return "worker"
 }
 
-// notKnown returns a warning for a check that could not be completed.
-func notKnown(what string, err error) []Problem {
+// checkFailed returns a warning for a check that could not be completed.
+func checkFailed(what string, err error) []Problem {
 	if errors.Is(err, context.Canceled) {
 		return nil // the whole preflight was canceled
 	}

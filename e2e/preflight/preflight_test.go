@@ -29,7 +29,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// world is a cluster with nothing to complain about, until a test changes it.
+// world is a fake healthy cluster that tests modify.
 type world struct {
 	version    string
 	admin      bool
@@ -38,7 +38,7 @@ type world struct {
 	namespaces []corev1.Namespace
 	// refuse answers requests for a path with a status.
 	refuse map[string]int
-	// say is what a node's commands print, by their name.
+	// say maps command names to their output on a node.
 	say map[string]string
 	// mute is the node whose commands fail.
 	mute string
@@ -91,7 +91,7 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 		http.Error(out, "no", code)
 		return
 	}
-	answer := map[string]any{
+	response := map[string]any{
 		"/version":                            map[string]string{"gitVersion": w.version},
 		"/api/v1/nodes":                       corev1.NodeList{Items: w.nodes},
 		"/api/v1/namespaces/kube-system/pods": corev1.PodList{Items: w.pods},
@@ -101,7 +101,7 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 		},
 	}[r.URL.Path]
 	out.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(out).Encode(answer)
+	_ = json.NewEncoder(out).Encode(response)
 }
 
 // TestYoungPodsAreWaitedFor: pods in a new cluster are not ready yet.
@@ -118,7 +118,7 @@ func TestYoungPodsAreWaitedFor(t *testing.T) {
 		young.CreationTimestamp = metav1.Now()
 		return true, &corev1.PodList{Items: []corev1.Pod{young}}, nil
 	})
-	e := &examination{client: client}
+	e := &checker{client: client}
 	if problems := e.systemPods(t.Context()); len(problems) > 0 || asked != 2 {
 		t.Errorf("asked %d times: %v", asked, problems)
 	}
@@ -126,17 +126,18 @@ func TestYoungPodsAreWaitedFor(t *testing.T) {
 
 func TestRestartedPodsAreWaitedFor(t *testing.T) {
 	old := pod("etcd", corev1.PodRunning, corev1.ConditionFalse)
-	if !isGrownUp(old) {
+	if !isOverdue(old) {
 		t.Error("a pod that has long been unready is waited for")
 	}
 	old.Status.Conditions[0].LastTransitionTime = metav1.Now()
-	if isGrownUp(old) {
+	if isOverdue(old) {
 		t.Error("a pod that was ready a moment ago is not waited for")
 	}
 }
 
-// TestNothingIsWaitedForInVain: a cluster that fails a check is rejected without waiting for pods.
-func TestNothingIsWaitedForInVain(t *testing.T) {
+// TestFailedCheckSkipsWaitingForPods: a cluster that fails a check is rejected without waiting for
+// pods.
+func TestFailedCheckSkipsWaitingForPods(t *testing.T) {
 	w := good(t)
 	w.target.Exec = w.exec
 	w.nodes = w.nodes[1:2]
@@ -145,7 +146,7 @@ func TestNothingIsWaitedForInVain(t *testing.T) {
 	w.pods = []corev1.Pod{young}
 	began := time.Now()
 	_, got := w.check(t)
-	if took := time.Since(began); took > patience || len(got) != 2 {
+	if took := time.Since(began); took > requestTimeout || len(got) != 2 {
 		t.Errorf("after %s: %q", took, got)
 	}
 }
@@ -286,7 +287,7 @@ func TestCheck(t *testing.T) {
 			func(w *world) {
 				w.target.Exec, w.target.Images = nil, w.target.Images[:1]
 				w.nodes = w.nodes[1:]
-				w.nodes[1].Status.Images = slices.Repeat([]corev1.ContainerImage{{Names: []string{"x"}}}, mostListed)
+				w.nodes[1].Status.Images = slices.Repeat([]corev1.ContainerImage{{Names: []string{"x"}}}, maxListed)
 			},
 			[]string{
 				"warning w1: 1 of 1 suite images are not in the node status: the nodes need registry access to pull them: registry.k8s.io/pause:3.10.2",
@@ -398,10 +399,10 @@ func TestCheckEndsWithItsContext(t *testing.T) {
 	}
 }
 
-// A node that never answers costs no more than its patience.
-func TestPatience(t *testing.T) {
+// An unresponsive node delays the check by at most requestTimeout.
+func TestNodeTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := &examination{nodes: []corev1.Node{node("w")}}
+		e := &checker{nodes: []corev1.Node{node("w")}}
 		e.Images = []string{"x"}
 		e.Folders = []string{"/"}
 		e.Exec = func(ctx context.Context, _ string, _ []string, _ io.Writer) error {
@@ -410,7 +411,7 @@ func TestPatience(t *testing.T) {
 		}
 		began := time.Now()
 		problems := e.inNodes(t.Context())
-		if took := time.Since(began); took != patience || len(problems) != 3 || !strings.Contains(problems[0].Cause, "no response within 10s") {
+		if took := time.Since(began); took != requestTimeout || len(problems) != 3 || !strings.Contains(problems[0].Cause, "no response within 10s") {
 			t.Errorf("%v after %s", problems, took)
 		}
 	})
@@ -432,8 +433,8 @@ func FuzzImages(f *testing.F) {
 	f.Add([]byte(`{"images": null}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		held, err := parseImages(bytes.Clone(data))
-		if err == nil && len(lacking(held, held)) > 0 {
-			t.Errorf("what is held is lacking: %q", lacking(held, held))
+		if err == nil && len(missingImages(held, held)) > 0 {
+			t.Errorf("what is held is lacking: %q", missingImages(held, held))
 		}
 	})
 }

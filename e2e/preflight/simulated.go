@@ -13,8 +13,8 @@ func isSimulated(n corev1.Node) bool {
 	return n.Labels[nodespec.SimulatedLabel] == nodespec.SimulatedValue
 }
 
-// allReal reports simulated nodes as a single problem. The other checks ignore them.
-func (e *examination) allReal(context.Context) []Problem {
+// simulatedNodes reports simulated nodes as a single problem. The other checks ignore them.
+func (e *checker) simulatedNodes(context.Context) []Problem {
 	if e.simulated == 0 || !e.upstream() {
 		return nil
 	}

@@ -135,16 +135,16 @@ func (d *Display) refresh() {
 func (d *Display) summary(now time.Time) string {
 	c := d.state.counts()
 	age := status.Short(now.Sub(d.state.started))
-	if !d.state.heard {
+	if !d.state.hasEvents {
 		return fmt.Sprintf("e2e %s: %s, no progress reported yet", age, status.Count(c.total, "spec"))
 	}
 	parts := []string{fmt.Sprintf("%d of %d done", c.done, c.total)}
 	for _, p := range []struct {
-		n            int
-		word, colour string
+		n           int
+		word, color string
 	}{{c.failed, "failed", "31"}, {c.flaky, "flaky", "33"}, {c.skipped, "skipped", "2"}, {c.lost, "lost", "31"}, {c.running, "running", ""}} {
 		if p.n > 0 {
-			parts = append(parts, d.screen.Paint(fmt.Sprintf("%d %s", p.n, p.word), p.colour))
+			parts = append(parts, d.screen.Paint(fmt.Sprintf("%d %s", p.n, p.word), p.color))
 		}
 	}
 	if left := d.state.left(now); left > 0 {

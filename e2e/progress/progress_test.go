@@ -18,7 +18,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 )
 
-// play shows a run in a bubble of fake time and gives what was printed.
+// play displays a run with a fake clock and returns the output.
 func play(t *testing.T, seconds map[string]float64, run func(d *progress.Display)) string {
 	t.Helper()
 	var out bytes.Buffer
@@ -47,7 +47,7 @@ func end(d *progress.Display, spec, state string, seconds float64, message strin
 	d.Event("one", event.Event{Kind: event.End, Spec: spec, State: state, Seconds: seconds, Message: message})
 }
 
-// aRun has every kind of end.
+// aRun includes every spec result.
 func aRun(d *progress.Display) {
 	d.Begin(runner.Begin{Cluster: "one", Procs: 2, Specs: plan("a", "b", "c", "d", "serial e")})
 	start(d, "a")

@@ -2,6 +2,7 @@ package progress
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -10,15 +11,16 @@ import (
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/e2e/timings"
 	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/lists"
 )
 
 // state tracks the progress of a run.
 type state struct {
-	started time.Time
-	known   map[string]float64 // expected seconds, by spec name
-	specs   map[string]*spec
-	procs   map[string]int // by cluster
-	heard   bool           // at least one event has arrived
+	started   time.Time
+	known     map[string]float64 // expected seconds, by spec name
+	specs     map[string]*spec
+	procs     map[string]int // by cluster
+	hasEvents bool           // at least one event has arrived
 
 	// Total actual and expected seconds of the passed specs that have a known duration.
 	took, expected float64
@@ -62,7 +64,7 @@ func (s *state) begin(b runner.Begin) {
 
 // event applies e and returns the affected spec.
 func (s *state) event(cluster string, e event.Event) *spec {
-	s.heard = true
+	s.hasEvents = true
 	sp := s.specs[e.Spec]
 	if sp == nil {
 		sp = &spec{name: encode.TerminalLine(e.Spec)}
@@ -115,12 +117,7 @@ func (s *state) counts() counts {
 
 // running returns the running specs, longest-running first.
 func (s *state) running() []*spec {
-	var out []*spec
-	for _, sp := range s.specs {
-		if sp.phase == running || sp.phase == failing {
-			out = append(out, sp)
-		}
-	}
+	out := lists.Filter(slices.Collect(maps.Values(s.specs)), func(sp *spec) bool { return sp.phase == running || sp.phase == failing })
 	slices.SortFunc(out, func(a, b *spec) int {
 		return cmp.Or(a.since.Compare(b.since), strings.Compare(a.name, b.name))
 	})

@@ -2,7 +2,6 @@ package report
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -11,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/lists"
 )
 
 // ComparisonKind is the kind field of a JSON comparison.
@@ -106,16 +106,16 @@ func LoadAll(paths ...string) ([]Named, error) {
 	var all []Named
 	taken := map[string]int{}
 	for _, path := range paths {
-		r, folder, err := Load(path)
+		r, dir, err := Load(path)
 		if err != nil {
 			return nil, err
 		}
-		folder, err = filepath.Abs(folder)
+		dir, err = filepath.Abs(dir)
 		if err != nil {
 			return nil, fmt.Errorf("reading report: %w", err)
 		}
-		all = append(all, Named{Name: filepath.Base(folder), Report: r})
-		taken[filepath.Base(folder)]++
+		all = append(all, Named{Name: filepath.Base(dir), Report: r})
+		taken[filepath.Base(dir)]++
 	}
 	for i, n := range all {
 		if taken[n.Name] > 1 {
@@ -150,14 +150,7 @@ func CompareRuns(notRun []NotRun, reports ...Named) (*Comparison, error) {
 }
 
 func (n Named) summary() Compared {
-	var runtimes []string
-	for _, cluster := range n.Report.Clusters {
-		for _, node := range cluster.Nodes {
-			if !slices.Contains(runtimes, node.Runtime) {
-				runtimes = append(runtimes, node.Runtime)
-			}
-		}
-	}
+	runtimes := lists.Distinct(lists.Map(n.Report.nodes(), func(node Node) string { return node.Runtime }))
 	r := n.Report
 	return Compared{Name: n.Name, Suite: r.Suite, Kubernetes: r.Versions(), Runtimes: runtimes, Procs: r.Procs, Summary: r.Summarize()}
 }
@@ -185,7 +178,7 @@ func (c *Comparison) specs(reports []Named) {
 	keys := slices.SortedFunc(maps.Keys(results), func(a, b occurrence) int {
 		return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.n, b.n))
 	})
-	fields := varied(reports)
+	fields := variedFields(reports)
 	for _, key := range keys {
 		all := results[key]
 		for i := range all {
@@ -207,17 +200,17 @@ func (c *Comparison) specs(reports []Named) {
 }
 
 func difference(all []Result) Difference {
-	absent, passed, not, known := false, false, false, true
+	absent, passed, notPassed, known := false, false, false, true
 	for _, r := range all {
 		absent = absent || r.State == ""
-		passed = passed || r.State.passedAtOnce()
-		not = not || r.State != "" && !r.State.passedAtOnce()
+		passed = passed || r.State.passedFirstTry()
+		notPassed = notPassed || r.State != "" && !r.State.passedFirstTry()
 		known = known && (r.State == "" || r.State == Passed || r.State == ExpectedFailure)
 	}
 	switch {
-	case passed && not && known:
+	case passed && notPassed && known:
 		return DiffersAsExpected
-	case passed && not:
+	case passed && notPassed:
 		return StateDiffers
 	case absent:
 		return Absent
@@ -275,7 +268,7 @@ func round(f float64) float64 { return math.Round(f*1000) / 1000 }
 
 // remarks records differences in the run settings that could also explain different results.
 func (c *Comparison) remarks(reports []Named) {
-	wanted := varied(reports)
+	wanted := variedFields(reports)
 	for _, a := range []struct {
 		what  string
 		field string // matrix field that varies this setting on purpose
@@ -286,28 +279,19 @@ func (c *Comparison) remarks(reports []Named) {
 		{"process counts", "", func(r *Report) string { return fmt.Sprint(r.Procs) }},
 		{"filters", "", func(r *Report) string { return r.Filter.text() }},
 	} {
-		var values []string
-		differ := false
-		for _, n := range reports {
-			value := a.of(n.Report)
-			values = append(values, n.Name+": "+cmp.Or(value, "none"))
-			differ = differ || value != a.of(reports[0].Report)
-		}
+		differ := slices.ContainsFunc(reports, func(n Named) bool { return a.of(n.Report) != a.of(reports[0].Report) })
 		if differ && !slices.Contains(wanted, a.field) {
+			values := lists.Map(reports, func(n Named) string { return n.Name + ": " + cmp.Or(a.of(n.Report), "none") })
 			c.Remarks = append(c.Remarks, fmt.Sprintf("the %s differ (%s)", a.what, strings.Join(values, "; ")))
 		}
 	}
 }
 
 // Count returns the number of specs with difference d.
-func (c *Comparison) Count(d Difference) int {
-	n := 0
-	for _, s := range c.Specs {
-		if s.Difference == d {
-			n++
-		}
-	}
-	return n
+func (c *Comparison) Count(d Difference) int { return len(c.specsWith(d)) }
+
+func (c *Comparison) specsWith(d Difference) []ComparedSpec {
+	return lists.Filter(c.Specs, func(s ComparedSpec) bool { return s.Difference == d })
 }
 
 // Headline returns a one-line summary of the comparison.
@@ -336,5 +320,5 @@ func (c *Comparison) Err() error {
 	if c.Count(StateDiffers) == 0 {
 		return nil
 	}
-	return failure.With(errors.New(c.Headline()), failure.Exit(failure.CodeTests))
+	return failure.New(c.Headline(), failure.Exit(failure.CodeTests))
 }

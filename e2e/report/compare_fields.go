@@ -1,27 +1,21 @@
 package report
 
 import (
+	"maps"
 	"math/bits"
 	"slices"
 	"strings"
+
+	"github.com/kluster-project/kluster/internal/base/lists"
 )
 
-// varied returns the sorted matrix fields whose values differ between the reports.
-func varied(reports []Named) []string {
-	seen := map[string]bool{}
-	for _, n := range reports {
-		for field := range n.Fields {
-			seen[field] = true
-		}
-	}
-	var fields []string
-	for field := range seen {
-		if slices.ContainsFunc(reports, func(n Named) bool { return n.Fields[field] != reports[0].Fields[field] }) {
-			fields = append(fields, field)
-		}
-	}
+// variedFields returns the sorted matrix fields whose values differ between the reports.
+func variedFields(reports []Named) []string {
+	fields := lists.FlatMap(reports, func(n Named) []string { return slices.Collect(maps.Keys(n.Fields)) })
 	slices.Sort(fields)
-	return fields
+	return lists.Filter(slices.Compact(fields), func(field string) bool {
+		return slices.ContainsFunc(reports, func(n Named) bool { return n.Fields[field] != reports[0].Fields[field] })
+	})
 }
 
 // dependsOn returns the smallest set of fields that explains a spec's results, meaning that reports
@@ -53,15 +47,11 @@ func explains(fields []string, reports []Named, results []Result) bool {
 		if results[i].State == "" {
 			continue
 		}
-		var values []string
-		for _, field := range fields {
-			values = append(values, n.Fields[field])
-		}
-		key := strings.Join(values, "\n")
-		if before, ok := passed[key]; ok && before != results[i].State.passedAtOnce() {
+		key := strings.Join(lists.Map(fields, func(field string) string { return n.Fields[field] }), "\n")
+		if before, ok := passed[key]; ok && before != results[i].State.passedFirstTry() {
 			return false
 		}
-		passed[key] = results[i].State.passedAtOnce()
+		passed[key] = results[i].State.passedFirstTry()
 	}
 	return true
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestWhatADifferenceDependsOn: each spec passes on the combinations that it names.
-func TestWhatADifferenceDependsOn(t *testing.T) {
+// TestDependsOn: each spec passes on the combinations that it names.
+func TestDependsOn(t *testing.T) {
 	var reports []Named
 	passes := map[string]func(runtime, cni string) bool{
 		"by runtime": func(runtime, _ string) bool { return runtime == "a" },
@@ -41,8 +41,8 @@ func TestWhatADifferenceDependsOn(t *testing.T) {
 	}
 }
 
-// TestChanceDependsOnNothing: equal clusters, and one run fails.
-func TestChanceDependsOnNothing(t *testing.T) {
+// TestFlakeDependsOnNoField uses identical clusters, of which only one fails.
+func TestFlakeDependsOnNoField(t *testing.T) {
 	var reports []Named
 	for i, of := range []struct {
 		name  string

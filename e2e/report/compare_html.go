@@ -3,6 +3,8 @@ package report
 import (
 	"io"
 	"slices"
+
+	"github.com/kluster-project/kluster/internal/base/lists"
 )
 
 // comparePage is the input of the comparison template.
@@ -20,14 +22,10 @@ type compareTally struct {
 }
 
 type compareRow struct {
-	ID         int
-	Rank       int
-	Difference Difference
-	SIG        string
-	Full       string
-	Name       []word
-	DependsOn  []string
-	Results    []Result
+	ComparedSpec
+	ID, Rank  int
+	SIG, Full string
+	Name      []word
 }
 
 // differenceText maps each difference to its label on the page.
@@ -43,13 +41,9 @@ func (c *Comparison) WriteHTML(w io.Writer) error {
 			p.Tallies = append(p.Tallies, compareTally{d, n, differenceText[d]})
 		}
 	}
-	var specs []Spec
-	for _, s := range c.Specs {
-		specs = append(specs, Spec{Name: s.Name})
-	}
-	common := commonTags(specs)
+	common := commonTags(lists.Map(c.Specs, func(s ComparedSpec) Spec { return Spec{Name: s.Name} }))
 	for i, s := range c.Specs {
-		p.Rows = append(p.Rows, compareRow{i, slices.Index(differences, s.Difference), s.Difference, sig(s.Name), s.Name, words(s.Name, common), s.DependsOn, s.Results})
+		p.Rows = append(p.Rows, compareRow{s, i, slices.Index(differences, s.Difference), sig(s.Name), s.Name, words(s.Name, common)})
 	}
 	return writePage(w, "compare.html.tmpl", p)
 }

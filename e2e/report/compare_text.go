@@ -7,10 +7,12 @@ import (
 	"strconv"
 	"strings"
 	"text/tabwriter"
+
+	"github.com/kluster-project/kluster/internal/base/lists"
 )
 
-// timeMost is the maximum number of specs listed under "Durations differ".
-const timeMost = 15
+// maxSlowSpecs is the maximum number of specs listed under "Durations differ".
+const maxSlowSpecs = 15
 
 // Text formats the comparison for a terminal. It lists the reports, the specs whose results differ
 // and the specs whose durations differ most.
@@ -18,17 +20,9 @@ func (c *Comparison) Text() string {
 	var out strings.Builder
 	t := tabwriter.NewWriter(&out, 0, 0, 2, ' ', 0) // a line without tabs ends a table
 	columns := c.columns()
-	var head []string
-	for _, col := range columns {
-		head = append(head, col.head)
-	}
-	tableRow(t, head...)
+	tableRow(t, lists.Map(columns, func(col column) string { return col.head })...)
 	for _, r := range c.Reports {
-		var cells []string
-		for _, col := range columns {
-			cells = append(cells, col.of(r))
-		}
-		tableRow(t, cells...)
+		tableRow(t, lists.Map(columns, func(col column) string { return col.of(r) })...)
 	}
 	for _, n := range c.NotRun {
 		fmt.Fprintf(t, "not run: %s: %s\n", n.Name, oneLine(plain(n.Reason), 500))
@@ -38,7 +32,7 @@ func (c *Comparison) Text() string {
 	}
 	c.textSpecs(t, StateDiffers, "Results differ:", len(c.Specs))
 	c.textSpecs(t, DiffersAsExpected, "Results differ as expected:", len(c.Specs))
-	c.textSpecs(t, TimeDiffers, "Durations differ:", timeMost)
+	c.textSpecs(t, TimeDiffers, "Durations differ:", maxSlowSpecs)
 	if n := c.Count(Absent); n > 0 {
 		fmt.Fprintf(t, "\n%s not in every report\n", plural(n, "spec is", "specs are"))
 	}
@@ -80,26 +74,17 @@ func (c *Comparison) columns() []column {
 }
 
 func (c *Comparison) textSpecs(t io.Writer, d Difference, title string, most int) {
-	n := c.Count(d)
-	if n == 0 {
+	specs := c.specsWith(d)
+	if len(specs) == 0 {
 		return
 	}
 	fmt.Fprintf(t, "\n%s\n", title)
-	var head []string
-	for _, r := range c.Reports {
-		head = append(head, r.Name)
-	}
-	tableRow(t, append(head, "SPEC")...)
-	for _, s := range c.Specs {
-		if s.Difference != d {
-			continue
-		}
-		if most == 0 {
-			fmt.Fprintf(t, "and %d more\n", n)
+	tableRow(t, append(lists.Map(c.Reports, func(r Compared) string { return r.Name }), "SPEC")...)
+	for n, s := range specs {
+		if n == most {
+			fmt.Fprintf(t, "and %d more\n", len(specs)-n)
 			return
 		}
-		most--
-		n--
 		var cells []string
 		for i, r := range s.Results {
 			cells = append(cells, r.text(i > 0))

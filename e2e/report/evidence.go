@@ -8,6 +8,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/kluster-project/kluster/internal/base/lists"
 )
 
 // evidenceFiles is the maximum number of files listed per evidence directory.
@@ -32,28 +34,28 @@ type evidenceFile struct {
 	Open   bool // expanded by default
 }
 
-// first ranks the files that are listed before all others.
-var first = map[string]int{"again.sh": -2, "summary.txt": -1}
+// fileRank ranks the files that are listed before all others.
+var fileRank = map[string]int{"again.sh": -2, "summary.txt": -1}
 
 // readEvidence lists an evidence directory and inlines its small files. It returns nil if the
 // attempt has no evidence.
-func readEvidence(root fs.FS, folder string, budget *int64) *evidence {
-	if folder == "" {
+func readEvidence(root fs.FS, dir string, budget *int64) *evidence {
+	if dir == "" {
 		return nil
 	}
-	e := &evidence{Folder: folder}
+	e := &evidence{Folder: dir}
 	// The report is untrusted input, so never read or link to files outside its directory.
-	if !fs.ValidPath(path.Clean(folder)) {
+	if !fs.ValidPath(path.Clean(dir)) {
 		e.Problem = "outside the report directory"
 		return e
 	}
-	folder = path.Clean(folder)
-	e.Link = link(folder + "/")
+	dir = path.Clean(dir)
+	e.Link = link(dir + "/")
 	if root == nil {
 		return e
 	}
 	var files []string
-	err := fs.WalkDir(root, folder, func(name string, d fs.DirEntry, err error) error {
+	err := fs.WalkDir(root, dir, func(name string, d fs.DirEntry, err error) error {
 		if err == nil && d.Type().IsRegular() {
 			files = append(files, name)
 		}
@@ -64,19 +66,14 @@ func readEvidence(root fs.FS, folder string, budget *int64) *evidence {
 	} else if len(files) == 0 {
 		e.Problem = "the directory is empty"
 	}
-	slices.SortStableFunc(files, func(a, b string) int { return cmp.Compare(first[path.Base(a)], first[path.Base(b)]) })
-	for i, name := range files {
-		if i == evidenceFiles {
-			e.More = len(files) - i
-			break
-		}
-		e.Files = append(e.Files, readFile(root, folder, name, budget))
-	}
+	slices.SortStableFunc(files, func(a, b string) int { return cmp.Compare(fileRank[path.Base(a)], fileRank[path.Base(b)]) })
+	e.More = max(0, len(files)-evidenceFiles)
+	e.Files = lists.Map(files[:len(files)-e.More], func(name string) evidenceFile { return readFile(root, dir, name, budget) })
 	return e
 }
 
-func readFile(root fs.FS, folder, name string, budget *int64) evidenceFile {
-	f := evidenceFile{Name: strings.TrimPrefix(name, folder+"/"), Link: link(name), Size: "?"}
+func readFile(root fs.FS, dir, name string, budget *int64) evidenceFile {
+	f := evidenceFile{Name: strings.TrimPrefix(name, dir+"/"), Link: link(name), Size: "?"}
 	info, err := fs.Stat(root, name)
 	if err != nil {
 		return f
@@ -89,7 +86,7 @@ func readFile(root fs.FS, folder, name string, budget *int64) evidenceFile {
 	if err != nil || bytes.IndexByte(data, 0) >= 0 {
 		return f
 	}
-	f.Text, f.Inline, f.Open = plain(string(data)), true, first[path.Base(name)] < 0
+	f.Text, f.Inline, f.Open = plain(string(data)), true, fileRank[path.Base(name)] < 0
 	*budget -= int64(len(data))
 	return f
 }

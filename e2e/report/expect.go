@@ -22,9 +22,9 @@ func (r *Report) Expect(list string, known map[string]Expectation) {
 	}
 }
 
-// passedAtOnce reports whether the spec passed without failing first, whether or not that was
+// passedFirstTry reports whether the spec passed without failing first, whether or not that was
 // expected.
-func (s State) passedAtOnce() bool { return s == Passed || s == UnexpectedPass }
+func (s State) passedFirstTry() bool { return s == Passed || s == UnexpectedPass }
 
 // Words returns the state as a phrase that can follow a count, as in "2 failed as expected".
 func (s State) Words() string {

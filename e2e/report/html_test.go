@@ -25,7 +25,7 @@ func TestHTML(t *testing.T) {
 		"<title>conformance: 2 of 7 specs passed, 1 failed, 1 flaky, 2 missing, 1 skipped</title>",
 		"The run ended early: interrupted by a signal.",
 		"3 conformance specs were skipped or missing",
-		`<a href="#made-with">1 part is</a> not from upstream`,
+		`<a href="#made-with">1 test artifact is</a> not from upstream`,
 		"node demo-worker was NotReady for 20s",
 		`<a href="evidence/dns%201/kubelet%20worker.log">kubelet worker.log</a> <span class="dim">300 KiB</span>`,
 		`<a href="evidence/dns%201/core.bin">core.bin</a>`,
@@ -60,7 +60,7 @@ func TestHTMLNamesPartsOnce(t *testing.T) {
 	other.Digest = "sha256:33"
 	r.Parts = append(r.Parts, other)
 	page := html(t, r, nil)
-	if !strings.Contains(page, `>1 part is</a> not from upstream`) {
+	if !strings.Contains(page, `>1 test artifact is</a> not from upstream`) {
 		t.Error("the page counts an image twice")
 	}
 	row := regexp.MustCompile(`<tr>.*` + regexp.QuoteMeta(other.Name) + `.*</tr>`).FindString(page)
@@ -76,8 +76,8 @@ func TestHTMLNamesPartsOnce(t *testing.T) {
 
 var outside = regexp.MustCompile(`(?i)(src|srcset|action|data|poster)\s*=|@import|url\(|href="(https?:|//|file:|/)`)
 
-// TestHTMLIsAlone checks that the page asks for nothing beside it.
-func TestHTMLIsAlone(t *testing.T) {
+// TestHTMLIsSelfContained checks that the page loads no other resources.
+func TestHTMLIsSelfContained(t *testing.T) {
 	page := html(t, many(20, 2, 10), nil)
 	if found := outside.FindString(page); found != "" {
 		t.Errorf("the page holds %s", found)
@@ -87,7 +87,7 @@ func TestHTMLIsAlone(t *testing.T) {
 	}
 }
 
-// TestHTMLIsSmall checks that no run makes a page that a browser chokes on.
+// TestHTMLIsSmall checks that the page size is limited, even for huge runs.
 func TestHTMLIsSmall(t *testing.T) {
 	page := html(t, many(1000, 1, 64<<10), nil)
 	if len(page) > pageBudget+4<<20 {
@@ -104,11 +104,11 @@ func TestEvidence(t *testing.T) {
 		crowd["e/"+strings.Repeat("x", i+1)] = &fstest.MapFile{Data: []byte("1")}
 	}
 	for _, test := range []struct {
-		name, folder string
-		root         fs.FS
-		problem      string
-		link         string
-		files, more  int
+		name, dir   string
+		root        fs.FS
+		problem     string
+		link        string
+		files, more int
 	}{
 		{"outside", "../other", crowd, "outside the report directory", "", 0, 0},
 		{"absolute", "/etc", crowd, "outside the report directory", "", 0, 0},
@@ -119,7 +119,7 @@ func TestEvidence(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			budget := int64(50)
-			e := readEvidence(test.root, test.folder, &budget)
+			e := readEvidence(test.root, test.dir, &budget)
 			if !strings.HasPrefix(e.Problem, test.problem) || (e.Problem != "") != (test.problem != "") {
 				t.Errorf("problem %q, not %q", e.Problem, test.problem)
 			}

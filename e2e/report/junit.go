@@ -1,11 +1,14 @@
 package report
 
 import (
+	"cmp"
 	"encoding/xml"
 	"regexp"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/kluster-project/kluster/internal/base/lists"
 )
 
 // junitOutput is the maximum number of output bytes per attempt in the JUnit file.
@@ -83,9 +86,7 @@ func (r *Report) JUnit() string {
 		junitCounts: counts,
 		Timestamp:   r.Started.UTC().Format(time.RFC3339),
 		Properties:  r.junitProperties(s),
-	}
-	for _, spec := range r.Specs {
-		suite.Cases = append(suite.Cases, r.junitCase(spec))
+		Cases:       lists.Map(r.Specs, r.junitCase),
 	}
 	text, err := xml.MarshalIndent(junitSuites{junitCounts: counts, Suites: []junitSuite{suite}}, "", "  ")
 	if err != nil {
@@ -110,13 +111,7 @@ func (r *Report) junitProperties(s Summary) []junitProperty {
 	for _, p := range r.StandIns() {
 		all = append(all, junitProperty{"standIn " + p.Name, p.StandIn})
 	}
-	var set []junitProperty
-	for _, p := range all {
-		if p.Value != "" {
-			set = append(set, p)
-		}
-	}
-	return set
+	return lists.Filter(all, func(p junitProperty) bool { return p.Value != "" })
 }
 
 func (r *Report) junitCase(s Spec) junitCase {
@@ -159,30 +154,21 @@ func (a Attempt) place() (file, line string) {
 
 // junitReruns converts the attempts that did not pass.
 func junitReruns(attempts []Attempt) []junitRerun {
-	var all []junitRerun
-	for _, a := range attempts {
-		if a.State == "passed" {
-			continue
-		}
+	failed := lists.Filter(attempts, func(a Attempt) bool { return a.State != "passed" })
+	return lists.Map(failed, func(a Attempt) junitRerun {
 		message := Spec{State: Failed, Attempts: []Attempt{a}}.Message()
-		all = append(all, junitRerun{
+		return junitRerun{
 			Message: oneLine(message, 300),
 			Type:    a.word(),
 			Time:    seconds(a.Seconds),
 			Text:    strings.TrimSpace(clip(message, junitOutput) + "\n" + a.Location),
 			Output:  clip(plain(a.Output), junitOutput),
-		})
-	}
-	return all
+		}
+	})
 }
 
 // word returns the Ginkgo state, or "unfinished" if none was reported.
-func (a Attempt) word() string {
-	if a.State == "" {
-		return "unfinished"
-	}
-	return a.State
-}
+func (a Attempt) word() string { return cmp.Or(a.State, "unfinished") }
 
 var sigTag = regexp.MustCompile(`^\[(sig-[^\]]+)\]`)
 

@@ -21,7 +21,7 @@ const FileName = "report.json"
 
 // Load reads a report from a JSON file or from the directory that contains it. It also returns that
 // directory, which evidence paths are relative to.
-func Load(path string) (r *Report, folder string, err error) {
+func Load(path string) (r *Report, dir string, err error) {
 	file := path
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
 		file = filepath.Join(path, FileName)
@@ -122,12 +122,12 @@ func marshal(v any) ([]byte, error) {
 }
 
 // Write atomically writes the JSON report to a directory.
-func (r *Report) Write(folder string) error {
+func (r *Report) Write(dir string) error {
 	data, err := r.JSON()
 	if err != nil {
 		return err
 	}
-	if err := atomicwriter.WriteFile(filepath.Join(folder, FileName), append(data, '\n'), 0o644); err != nil {
+	if err := atomicwriter.WriteFile(filepath.Join(dir, FileName), append(data, '\n'), 0o644); err != nil {
 		return fmt.Errorf("writing report: %w", err)
 	}
 	return nil

@@ -39,11 +39,7 @@ func (r *Report) facts() []string {
 	if v := r.Versions(); len(v) > 0 {
 		facts = append(facts, "Kubernetes "+strings.Join(v, ", "))
 	}
-	nodes := 0
-	for _, c := range r.Clusters {
-		nodes += len(c.Nodes)
-	}
-	if nodes > 0 {
+	if nodes := len(r.nodes()); nodes > 0 {
 		facts = append(facts, plural(len(r.Clusters), "cluster", "clusters"), plural(nodes, "node", "nodes"))
 	}
 	return append(facts,
@@ -72,7 +68,7 @@ func (r *Report) markdownSpecs(b *strings.Builder, state State, most int) int {
 		b.WriteString("\n")
 		message := clip(strings.TrimSpace(s.Message()), markdownMessage)
 		fence := fenceFor(message)
-		fmt.Fprintf(b, "%s", indent(fence+"text\n"+message+"\n"+fence, "  "))
+		b.WriteString(indent(fence+"text\n"+message+"\n"+fence, "  "))
 	}
 	return len(specs)
 }

@@ -20,8 +20,8 @@ type page struct {
 	Facts     []string
 	Tallies   []tally
 	Notices   []string
-	StandIns  string // such as "3 parts are"; empty if there are none
-	Parts     []partOnce
+	StandIns  string // such as "3 test artifacts are"; empty if there are none
+	Parts     []mergedPart
 	Incidents []pageIncident
 	Cards     []card
 	Timelines []timeline
@@ -84,7 +84,7 @@ type pageAttempt struct {
 	Evidence      *evidence
 }
 
-func newPage(r *Report, folder fs.FS) *page {
+func newPage(r *Report, dir fs.FS) *page {
 	sorted := *r
 	sorted.Specs = slices.Clone(r.Specs)
 	slices.SortStableFunc(sorted.Specs, func(a, b Spec) int { return strings.Compare(a.Name, b.Name) })
@@ -97,7 +97,7 @@ func newPage(r *Report, folder fs.FS) *page {
 		Headline:  s.passed(),
 		Facts:     r.facts(),
 		StandIns:  r.standIns(),
-		Parts:     once(r.Parts),
+		Parts:     mergeParts(r.Parts),
 		Timelines: timelines(r),
 		Filter:    oneLine(r.Filter.text(), 400),
 	}
@@ -111,7 +111,7 @@ func newPage(r *Report, folder fs.FS) *page {
 		clock, offset := r.when(i.Time)
 		p.Incidents = append(p.Incidents, pageIncident{clock, offset, plain(i.Text)})
 	}
-	p.specs(folder)
+	p.specs(dir)
 	return p
 }
 
@@ -121,29 +121,24 @@ func (p *page) notices() {
 	if p.Report.Interrupted != "" {
 		add("The run ended early: %s.", strings.TrimSuffix(plain(p.Report.Interrupted), "."))
 	}
-	if p.Summary.Missing > 0 {
-		add("%s planned but did not finish, so the outcome is unknown.", plural(p.Summary.Missing, "spec was", "specs were"))
+	s, list := p.Summary, plain(p.Report.Expectations)
+	count := func(n int, one, many, rest string) {
+		if n > 0 {
+			add("%s %s", plural(n, one, many), rest)
+		}
 	}
-	if p.Summary.Unproven > 0 {
-		add("%s skipped or missing, so this run does not demonstrate conformance.",
-			plural(p.Summary.Unproven, "conformance spec was", "conformance specs were"))
-	}
-	if p.Summary.Flaky > 0 {
-		add("%s failed and then passed on rerun. Flaky specs do not count as passed.", plural(p.Summary.Flaky, "spec", "specs"))
-	}
-	if p.Summary.ExpectedFailures > 0 {
-		add("%s as expected according to %s. Known failures do not count as passed.", plural(p.Summary.ExpectedFailures, "spec failed", "specs failed"), plain(p.Report.Expectations))
-	}
-	if p.Summary.UnexpectedPasses > 0 {
-		add("%s despite being on the list of known failures. Update %s.", plural(p.Summary.UnexpectedPasses, "spec passed", "specs passed"), plain(p.Report.Expectations))
-	}
+	count(s.Missing, "spec was", "specs were", "planned but did not finish, so the outcome is unknown.")
+	count(s.Unproven, "conformance spec was", "conformance specs were", "skipped or missing, so this run does not demonstrate conformance.")
+	count(s.Flaky, "spec", "specs", "failed and then passed on rerun. Flaky specs do not count as passed.")
+	count(s.ExpectedFailures, "spec", "specs", "failed as expected according to "+list+". Known failures do not count as passed.")
+	count(s.UnexpectedPasses, "spec", "specs", "passed despite being on the list of known failures. Update "+list+".")
 	if p.Report.Resumed > 0 {
 		add("The run was resumed %s after an interruption.", times(p.Report.Resumed))
 	}
 }
 
 // specs builds the table rows and cards, ordered by severity and then by name.
-func (p *page) specs(folder fs.FS) {
+func (p *page) specs(dir fs.FS) {
 	longest := 0.0
 	for _, s := range p.Report.Specs {
 		longest = max(longest, s.Seconds())
@@ -159,7 +154,7 @@ func (p *page) specs(folder fs.FS) {
 			r.Rank = rank
 			if state == Failed || state == UnexpectedPass || state == Flaky || state == ExpectedFailure || state == Missing && len(s.Attempts) > 0 {
 				r.Card = true
-				p.Cards = append(p.Cards, p.card(r, s, folder, &budget))
+				p.Cards = append(p.Cards, p.card(r, s, dir, &budget))
 			}
 			p.Rows = append(p.Rows, r)
 		}
@@ -184,7 +179,7 @@ func (p *page) row(id int, s Spec, longest float64, common []string) row {
 	return r
 }
 
-func (p *page) card(r row, s Spec, folder fs.FS, budget *int64) card {
+func (p *page) card(r row, s Spec, dir fs.FS, budget *int64) card {
 	c := card{row: r}
 	for i, a := range s.Attempts {
 		clock, offset := p.Report.when(a.Started)
@@ -193,11 +188,11 @@ func (p *page) card(r row, s Spec, folder fs.FS, budget *int64) card {
 			Number: i + 1, Of: len(s.Attempts),
 			State: a.word(), Good: a.State == "passed",
 			Seconds: a.Seconds, Where: p.Report.where(a), Clock: clock, Offset: offset,
-			Message:    spend(message(s.Attempts, i), pageMessage, budget),
+			Message:    clipToBudget(message(s.Attempts, i), pageMessage, budget),
 			Location:   a.Location,
-			Output:     spend(output, pageOutput, budget),
+			Output:     clipToBudget(output, pageOutput, budget),
 			OutputSize: size(int64(len(output))),
-			Evidence:   readEvidence(folder, a.Evidence, budget),
+			Evidence:   readEvidence(dir, a.Evidence, budget),
 		})
 	}
 	switch f := s.Failure(); {
@@ -219,8 +214,8 @@ func message(attempts []Attempt, i int) string {
 	return strings.TrimSpace(plain(text))
 }
 
-// spend clips text to most bytes and subtracts its length from the page budget.
-func spend(text string, most int, budget *int64) string {
+// clipToBudget clips text to most bytes and subtracts its length from the page budget.
+func clipToBudget(text string, most int, budget *int64) string {
 	if len(text) == 0 {
 		return ""
 	}

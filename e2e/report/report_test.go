@@ -52,12 +52,12 @@ func TestLoad(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, path := range []string{dir, filepath.Join(dir, FileName)} {
-		got, folder, err := Load(path)
+		got, gotDir, err := Load(path)
 		if diff := cmp.Diff(r, must(t, got, err)); diff != "" {
 			t.Errorf("%s: (-written +read)\n%s", path, diff)
 		}
-		if folder != dir {
-			t.Errorf("%s: the folder is %s", path, folder)
+		if gotDir != dir {
+			t.Errorf("%s: the directory is %s", path, gotDir)
 		}
 	}
 	names, err := filepath.Glob(filepath.Join(dir, "*"))

@@ -93,7 +93,7 @@ func many(n, failing, bytes int) *Report {
 	return r
 }
 
-// spec is one of a name and state that took some seconds.
+// spec returns a spec with the given name, state and duration.
 func spec(name string, state State, seconds float64) Spec {
 	word := map[State]string{Passed: "passed", Failed: "failed", Skipped: "skipped", Flaky: "passed"}[state]
 	return Spec{Name: name, State: state, Attempts: []Attempt{{State: word, Seconds: seconds, Message: "because"}}}

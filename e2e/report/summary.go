@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/kluster-project/kluster/internal/base/lists"
 )
 
 // states lists the spec states in display order.
@@ -105,12 +107,7 @@ func (s Summary) passed() string {
 }
 
 // Wall returns the wall-clock duration of the run.
-func (r *Report) Wall() time.Duration {
-	if r.Ended.Before(r.Started) {
-		return 0
-	}
-	return r.Ended.Sub(r.Started)
-}
+func (r *Report) Wall() time.Duration { return max(0, r.Ended.Sub(r.Started)) }
 
 // Conformance reports whether s is a conformance spec.
 func (s Spec) Conformance() bool {
@@ -162,50 +159,38 @@ func (s Spec) Message() string {
 
 // InState returns the specs in the given state, in report order.
 func (r *Report) InState(state State) []Spec {
-	var found []Spec
-	for _, s := range r.Specs {
-		if s.State == state {
-			found = append(found, s)
-		}
-	}
-	return found
+	return lists.Filter(r.Specs, func(s Spec) bool { return s.State == state })
 }
 
 // StandIns returns the parts that differ from the upstream artifacts.
 func (r *Report) StandIns() []Part {
-	var found []Part
-	for _, p := range r.Parts {
-		if p.StandIn != "" {
-			found = append(found, p)
-		}
-	}
-	return found
+	return lists.Filter(r.Parts, func(p Part) bool { return p.StandIn != "" })
 }
 
-// standIns returns a phrase such as "3 parts are" for the number of stand-ins, or "" if there are
-// none.
+// standIns returns a phrase such as "3 test artifacts are" for the number of stand-ins, or "" if
+// there are none.
 func (r *Report) standIns() string {
-	n := len(once(r.StandIns()))
+	n := len(mergeParts(r.StandIns()))
 	if n == 0 {
 		return ""
 	}
-	return plural(n, "part is", "parts are")
+	return plural(n, "test artifact is", "test artifacts are")
 }
 
-// partOnce is a part with all of its digests. Container runtimes report different digests for the
+// mergedPart is a part with all of its digests. Container runtimes report different digests for the
 // same image.
-type partOnce struct {
+type mergedPart struct {
 	Part
 	Digests []string
 }
 
-// once merges parts that differ only in their digest.
-func once(parts []Part) []partOnce {
-	var all []partOnce
+// mergeParts merges parts that differ only in their digest.
+func mergeParts(parts []Part) []mergedPart {
+	var all []mergedPart
 	for _, p := range parts {
-		at := slices.IndexFunc(all, func(o partOnce) bool { return o.Name == p.Name && o.Version == p.Version && o.StandIn == p.StandIn })
+		at := slices.IndexFunc(all, func(o mergedPart) bool { return o.Name == p.Name && o.Version == p.Version && o.StandIn == p.StandIn })
 		if at < 0 {
-			at, all = len(all), append(all, partOnce{Part: p})
+			at, all = len(all), append(all, mergedPart{Part: p})
 		}
 		all[at].Digests = append(all[at].Digests, p.Digest)
 	}
@@ -214,11 +199,9 @@ func once(parts []Part) []partOnce {
 
 // Versions returns the distinct Kubernetes versions of the clusters.
 func (r *Report) Versions() []string {
-	var found []string
-	for _, c := range r.Clusters {
-		if c.Kubernetes != "" && !slices.Contains(found, c.Kubernetes) {
-			found = append(found, c.Kubernetes)
-		}
-	}
-	return found
+	return lists.Distinct(lists.Map(r.Clusters, func(c Cluster) string { return c.Kubernetes }))
+}
+
+func (r *Report) nodes() []Node {
+	return lists.FlatMap(r.Clusters, func(c Cluster) []Node { return c.Nodes })
 }

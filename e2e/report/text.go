@@ -44,14 +44,14 @@ func (r *Report) Text() string {
 	return b.String()
 }
 
-// missingMost is the maximum number of missing specs listed by name.
-const missingMost = 10
+// maxMissingSpecs is the maximum number of missing specs listed by name.
+const maxMissingSpecs = 10
 
 // missingText lists the first missing specs and counts the rest.
 func (r *Report) missingText(b *strings.Builder) {
 	missing := r.InState(Missing)
 	for i, s := range missing {
-		if i == missingMost {
+		if i == maxMissingSpecs {
 			fmt.Fprintf(b, "%s and %d more that did not finish\n", mark[Missing], len(missing)-i)
 			return
 		}
@@ -98,6 +98,8 @@ func plural(n int, one, many string) string {
 }
 
 // indent prefixes each non-empty line and appends a newline.
-func indent(text, prefix string) string { return filledLine.ReplaceAllString(text, prefix+"$0") + "\n" }
+func indent(text, prefix string) string {
+	return nonEmptyLine.ReplaceAllString(text, prefix+"$0") + "\n"
+}
 
-var filledLine = regexp.MustCompile(`(?m)^.+`)
+var nonEmptyLine = regexp.MustCompile(`(?m)^.+`)

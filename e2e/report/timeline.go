@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/status"
 )
 
@@ -60,7 +61,7 @@ func timelines(r *Report) []timeline {
 		t := timeline{Cluster: name, Ticks: ticks(to.Sub(from))}
 		t.lanes(r, name)
 		busy := 0.0
-		for id, a := range r.begun() {
+		for id, a := range r.startedAttempts() {
 			if a.Cluster != name {
 				continue
 			}
@@ -91,8 +92,8 @@ func timelines(r *Report) []timeline {
 	return all
 }
 
-// begun yields each started attempt with the index of its spec.
-func (r *Report) begun() iter.Seq2[int, Attempt] {
+// startedAttempts yields each started attempt with the index of its spec.
+func (r *Report) startedAttempts() iter.Seq2[int, Attempt] {
 	return func(yield func(int, Attempt) bool) {
 		for id, s := range r.Specs {
 			for _, a := range s.Attempts {
@@ -121,7 +122,7 @@ func (a Attempt) state() State {
 // span returns the time range that covers the run and all of its attempts.
 func (r *Report) span() (from, to time.Time) {
 	from, to = r.Started, r.Ended
-	for _, a := range r.begun() {
+	for _, a := range r.startedAttempts() {
 		if from.IsZero() || a.Started.Before(from) {
 			from = a.Started
 		}
@@ -134,12 +135,9 @@ func (r *Report) span() (from, to time.Time) {
 
 // clusterNames returns the clusters that ran at least one attempt, in report order.
 func (r *Report) clusterNames() []string {
-	var names []string
-	for _, c := range r.Clusters {
-		names = append(names, c.Name)
-	}
+	names := lists.Map(r.Clusters, func(c Cluster) string { return c.Name })
 	ran := map[string]bool{}
-	for _, a := range r.begun() {
+	for _, a := range r.startedAttempts() {
 		ran[a.Cluster] = true
 		if !slices.Contains(names, a.Cluster) {
 			names = append(names, a.Cluster)
@@ -151,7 +149,7 @@ func (r *Report) clusterNames() []string {
 // lanes adds a lane for each process that ran a spec on the cluster.
 func (t *timeline) lanes(r *Report, cluster string) {
 	var procs []int
-	for _, a := range r.begun() {
+	for _, a := range r.startedAttempts() {
 		if a.Cluster == cluster && !slices.Contains(procs, a.Proc) {
 			procs = append(procs, a.Proc)
 		}
@@ -178,11 +176,8 @@ var tickSteps = []time.Duration{
 // enough interval.
 func ticks(length time.Duration) []tick {
 	step := tickSteps[len(tickSteps)-1]
-	for _, s := range tickSteps {
-		if length/s <= 10 {
-			step = s
-			break
-		}
+	if i := slices.IndexFunc(tickSteps, func(s time.Duration) bool { return length/s <= 10 }); i >= 0 {
+		step = tickSteps[i]
 	}
 	step *= 1 + length/step/20
 	var all []tick

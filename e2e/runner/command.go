@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -15,28 +14,29 @@ import (
 	"github.com/kluster-project/kluster/e2e/event"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/suite"
+	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/shellquote"
 )
 
 // command returns the command that runs the test binary for one round.
-func (r *run) command(dir string, what round) (*exec.Cmd, error) {
+func (r *run) command(dir string, rnd round) (*exec.Cmd, error) {
 	filter := r.Filter
-	if what.exact {
+	if rnd.exact {
 		var err error
-		if filter, err = what.exactly(what.Names()); err != nil {
+		if filter, err = rnd.filterFor(rnd.Names()); err != nil {
 			return nil, err
 		}
 	}
 	flags := append(filterFlags(filter), "--no-color", "--v", "--silence-skips",
 		"--seed="+strconv.FormatInt(r.Seed, 10), "--timeout="+time.Until(r.Deadline).Round(time.Millisecond).String())
 	var cmd *exec.Cmd
-	if what.procs > 1 {
-		path, err := r.wrapped(dir)
+	if rnd.procs > 1 {
+		path, err := r.ginkgoTarget(dir)
 		if err != nil {
 			return nil, err
 		}
 		// The Ginkgo CLI resolves the report name relative to the output directory.
-		flags = append(flags, "--procs="+strconv.Itoa(what.procs), "--output-dir="+dir, "--json-report=report.json", path, "--")
+		flags = append(flags, "--procs="+strconv.Itoa(rnd.procs), "--output-dir="+dir, "--json-report=report.json", path, "--")
 		cmd = exec.Command(r.Ginkgo, append(append([]string{"run"}, flags...), r.Args...)...) //nolint:noctx // cancellation must interrupt the suite, not kill it
 	} else {
 		flags = append(flags, "--json-report="+filepath.Join(dir, "report.json"))
@@ -45,7 +45,7 @@ func (r *run) command(dir string, what round) (*exec.Cmd, error) {
 	cmd.Dir = cmp.Or(r.WorkDir, dir)
 	cmd.Env = append(append(os.Environ(), r.Env...), event.SocketEnv+"="+filepath.Join(dir, "socket"))
 	file := filepath.Join(dir, "timings.json")
-	data, err := json.Marshal(what.seconds(r.Timings))
+	data, err := json.Marshal(rnd.seconds(r.Timings))
 	if err == nil {
 		err = os.WriteFile(file, data, 0o644)
 	}
@@ -56,9 +56,9 @@ func (r *run) command(dir string, what round) (*exec.Cmd, error) {
 	return cmd, nil
 }
 
-// wrapped returns the path to pass to the Ginkgo CLI. The CLI runs a binary in the binary's own
+// ginkgoTarget returns the path to pass to the Ginkgo CLI. The CLI runs a binary in the binary's own
 // directory, so if WorkDir is set, wrapped writes a script that changes to it first.
-func (p Program) wrapped(dir string) (string, error) {
+func (p Program) ginkgoTarget(dir string) (string, error) {
 	if p.WorkDir == "" {
 		return p.Path, nil
 	}
@@ -87,9 +87,5 @@ func filterFlags(f report.Filter) []string {
 
 // prefixed converts Ginkgo CLI flags to test binary flags.
 func prefixed(flags []string) []string {
-	out := slices.Clone(flags)
-	for i, f := range out {
-		out[i] = "--ginkgo." + strings.TrimPrefix(f, "--")
-	}
-	return out
+	return lists.Map(flags, func(f string) string { return "--ginkgo." + strings.TrimPrefix(f, "--") })
 }

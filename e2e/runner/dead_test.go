@@ -23,14 +23,14 @@ import (
 // the run, which uses $SUITE_DIR.
 const helperEnv = "RUNNER_TEST_HELPER"
 
-// helped is what such a runner runs.
+// helped configures the run of a helper process.
 type helped struct {
 	Path, Ginkgo, Labels string
 	Procs                int
 	Grace                time.Duration
 }
 
-// What it runs beside the specs, on and with.
+// The monitor, clusters and artifacts of the run.
 var (
 	incident = report.Incident{Time: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), Text: "a node was away"}
 	facts    = report.Cluster{Name: "one", Kubernetes: "v1.36.3"}
@@ -58,17 +58,17 @@ func helper() {
 }
 
 // killRunner runs specs in a separate runner process, and kills the runner once a spec
-// hangs and the journal contains told.
-func killRunner(t *testing.T, p runner.Program, h helped, told string) {
+// hangs and the journal contains the given text.
+func killRunner(t *testing.T, p runner.Program, h helped, reported string) {
 	t.Helper()
 	h.Path, h.Ginkgo = p.Path, p.Ginkgo
-	what, err := json.Marshal(h)
+	data, err := json.Marshal(h)
 	if err != nil {
 		t.Fatal(err)
 	}
 	cmd := exec.CommandContext(t.Context(), os.Args[0])
 	// The killed runner's temporary files are removed with the built binaries.
-	cmd.Env = append(os.Environ(), helperEnv+"="+string(what), p.Env[0], "TMPDIR="+built)
+	cmd.Env = append(os.Environ(), helperEnv+"="+string(data), p.Env[0], "TMPDIR="+built)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -76,7 +76,7 @@ func killRunner(t *testing.T, p runner.Program, h helped, told string) {
 	whenHanging(t, p, func() {
 		for wait.For(t.Context(), 10*time.Millisecond) {
 			data, err := os.ReadFile(journal)
-			if err == nil && strings.Contains(string(data), `"incident"`) && strings.Contains(string(data), told) {
+			if err == nil && strings.Contains(string(data), `"incident"`) && strings.Contains(string(data), reported) {
 				break
 			}
 		}
@@ -120,10 +120,10 @@ func awaitNone(t *testing.T, p runner.Program) {
 // that what it did is not lost.
 func TestDeadRunner(t *testing.T) {
 	for name, test := range map[string]struct {
-		suite func() (string, error)
-		procs int
-		told  string // the last of the journal before the kill
-		want  string
+		suite    func() (string, error)
+		procs    int
+		reported string // the last of the journal before the kill
+		want     string
 	}{
 		"streaming":          {streaming, 1, `"start"`, "passed: none passed"},
 		"streaming, several": {streaming, 2, `"start"`, "passed: none passed"},
@@ -133,7 +133,7 @@ func TestDeadRunner(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			p := program(t, test.suite)
-			killRunner(t, p, helped{Labels: "hang || odd", Procs: test.procs, Grace: time.Minute}, test.told)
+			killRunner(t, p, helped{Labels: "hang || odd", Procs: test.procs, Grace: time.Minute}, test.reported)
 			awaitNone(t, p)
 			if _, err := os.Stat(filepath.Join(dirOf(p), "cleaned")); err != nil {
 				t.Errorf("the suite did not clean up: %v", err)
@@ -167,8 +167,8 @@ func TestDeadRunner(t *testing.T) {
 	}
 }
 
-// TestDeafWithoutRunner checks that a suite that does not end by itself is ended.
-func TestDeafWithoutRunner(t *testing.T) {
+// TestHungSuiteIsKilledWithoutRunner checks that a hung suite is killed.
+func TestHungSuiteIsKilledWithoutRunner(t *testing.T) {
 	for _, suite := range []func() (string, error){streaming, stock} {
 		p := program(t, suite)
 		killRunner(t, p, helped{Labels: "deaf", Procs: 1, Grace: time.Second}, `"begin"`)
@@ -188,8 +188,8 @@ func TestGuardEnds(t *testing.T) {
 	}
 }
 
-// TestResumeBeginsWhatHadNotBegun: a part of a run may have no journal yet.
-func TestResumeBeginsWhatHadNotBegun(t *testing.T) {
+// TestResumeStartsShardWithoutJournal: a part of a run may have no journal yet.
+func TestResumeStartsShardWithoutJournal(t *testing.T) {
 	o := options(t, program(t, streaming), "timed")
 	o.Plan.Specs, o.Exact, o.Resume = o.Plan.Specs[:2], true, true
 	r, err := runner.Run(t.Context(), o)
@@ -201,8 +201,8 @@ func TestResumeBeginsWhatHadNotBegun(t *testing.T) {
 	}
 }
 
-// TestWatchedWhileItCleansUp: Options.Beside keeps running until the specs have finished.
-func TestWatchedWhileItCleansUp(t *testing.T) {
+// TestMonitorRunsDuringCleanup: Options.Beside keeps running until the specs have finished.
+func TestMonitorRunsDuringCleanup(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	o := options(t, program(t, streaming), "hang")
 	o.Procs = 1

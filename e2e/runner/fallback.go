@@ -8,6 +8,7 @@ import (
 	"github.com/onsi/ginkgo/v2/types"
 
 	"github.com/kluster-project/kluster/e2e/event"
+	"github.com/kluster-project/kluster/internal/base/lists"
 )
 
 const (
@@ -25,10 +26,10 @@ func (r *run) fill(file string, from int) error {
 	if err != nil {
 		return err
 	}
-	told := map[string]bool{}
+	streamed := map[string]bool{}
 	for _, e := range r.journal.history()[from:] {
 		if e.Kind == event.End {
-			told[e.Spec] = true
+			streamed[e.Spec] = true
 		}
 	}
 	var errs []error
@@ -39,7 +40,7 @@ func (r *run) fill(file string, from int) error {
 			}
 			continue
 		}
-		if !ended(s) || told[s.FullText()] {
+		if !ended(s) || streamed[s.FullText()] {
 			continue
 		}
 		for _, e := range endsOf(s) {
@@ -52,10 +53,7 @@ func (r *run) fill(file string, from int) error {
 			}
 		}
 	}
-	for _, reason := range g.SpecialSuiteFailureReasons {
-		errs = append(errs, errors.New(reason))
-	}
-	return errors.Join(errs...)
+	return errors.Join(append(errs, lists.Map(g.SpecialSuiteFailureReasons, errors.New)...)...)
 }
 
 // ended reports whether a spec started and ended, or was skipped with a reason.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/e2e/report"
+	"github.com/kluster-project/kluster/internal/base/lists"
 )
 
 // Linux allows 128 KiB per argument, and 2 MiB (a quarter of the default stack size) for all
@@ -15,28 +16,19 @@ const (
 	maxArgs  = 1536 << 10
 )
 
-// exactly returns a filter that selects only the named specs.
-func (p Plan) exactly(names []string) (report.Filter, error) {
+// filterFor returns a filter that selects only the named specs.
+func (p Plan) filterFor(names []string) (report.Filter, error) {
 	var f report.Filter
 	total := 0
-	for rest := names; len(rest) > 0; {
-		re := strings.Builder{}
-		re.WriteString("^" + regexp.QuoteMeta(p.Description+" ") + "(?:")
-		n := 0
-		for ; n < len(rest); n++ {
-			quoted := regexp.QuoteMeta(rest[n])
-			if n > 0 && re.Len()+len(quoted) > maxFocus {
-				break
-			}
-			if n > 0 {
-				re.WriteByte('|')
-			}
-			re.WriteString(quoted)
+	for rest := lists.Map(names, regexp.QuoteMeta); len(rest) > 0; {
+		var re strings.Builder
+		re.WriteString("^" + regexp.QuoteMeta(p.Description+" ") + "(?:" + rest[0])
+		for rest = rest[1:]; len(rest) > 0 && re.Len()+len(rest[0]) <= maxFocus; rest = rest[1:] {
+			re.WriteString("|" + rest[0])
 		}
 		re.WriteString(")$")
 		f.Focus = append(f.Focus, re.String())
 		total += re.Len()
-		rest = rest[n:]
 	}
 	if total > maxArgs {
 		return f, fmt.Errorf("cannot select %d specs by name: the arguments need %d KiB, but the limit is %d KiB", len(names), total>>10, maxArgs>>10)
@@ -52,11 +44,5 @@ func (p Plan) only(wanted map[string]bool) Plan {
 			groups[s.Group] = true
 		}
 	}
-	part := Plan{Description: p.Description}
-	for _, s := range p.Specs {
-		if groups[s.Group] || wanted[s.Name] {
-			part.Specs = append(part.Specs, s)
-		}
-	}
-	return part
+	return Plan{Description: p.Description, Specs: lists.Filter(p.Specs, func(s Spec) bool { return groups[s.Group] || wanted[s.Name] })}
 }

@@ -2,24 +2,26 @@ package runner
 
 import (
 	"bytes"
-	"context"
+	"cmp"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/kluster-project/kluster/e2e/event"
-	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/base/status"
 )
 
 // follower parses the Ginkgo output of a suite that does not stream events, and reports progress to
 // the Watch. It is for display only; the results come from Ginkgo's final report.
 type follower struct {
-	planned map[string]bool
+	planned sets.Set[string]
 	serial  bool // with one process, Ginkgo prints each name when the spec starts
 	tell    func(event.Event)
 
@@ -33,10 +35,10 @@ const followTick = time.Second
 
 // followLog tails the suite's log from the given offset until stop is called. It reports nothing
 // once the suite streams its own events.
-func (r *run) followLog(what round, from int64) (stop func()) {
+func (r *run) followLog(rnd round, from int64) (stop func()) {
 	r.followed = map[string]bool{}
-	f := follower{planned: map[string]bool{}, serial: what.procs == 1, tell: func(e event.Event) {
-		if r.heard.Load() {
+	f := follower{planned: sets.New(rnd.Names()...), serial: rnd.procs == 1, tell: func(e event.Event) {
+		if r.streaming.Load() {
 			return
 		}
 		if e.Kind == event.End {
@@ -44,30 +46,15 @@ func (r *run) followLog(what round, from int64) (stop func()) {
 		}
 		r.Watch.Event(r.Cluster, e)
 	}}
-	for _, name := range what.Names() {
-		f.planned[name] = true
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	var group sync.WaitGroup
-	group.Go(func() { f.follow(ctx, filepath.Join(r.Dir, LogFile), from) })
-	return func() {
-		cancel()
-		group.Wait()
-	}
-}
-
-// follow tails the log from the given offset until ctx is done.
-func (f *follower) follow(ctx context.Context, path string, from int64) {
-	file, err := os.Open(path)
+	log, err := os.Open(filepath.Join(r.Dir, LogFile))
 	if err != nil {
-		return // no log to follow
+		return func() {} // only the progress display depends on the log
 	}
-	defer file.Close()
-	if _, err := file.Seek(from, io.SeekStart); err != nil {
-		return
-	}
-	for wait.For(ctx, followTick) {
-		_, _ = io.Copy(f, file) // read the new output
+	unread := io.NewSectionReader(log, from, math.MaxInt64-from)
+	stopPolling := status.Every(followTick, func() { _, _ = io.Copy(&f, unread) })
+	return func() {
+		stopPolling()
+		log.Close()
 	}
 }
 
@@ -89,10 +76,7 @@ var endLine = regexp.MustCompile(`^(?:•|S) (?:\[([A-Z]+)\] )?\[([0-9.]+) secon
 
 func (f *follower) line(line string) {
 	if m := endLine.FindStringSubmatch(line); m != nil {
-		state := strings.ToLower(m[1])
-		if state == "" {
-			state = "passed"
-		}
+		state := cmp.Or(strings.ToLower(m[1]), "passed")
 		seconds, _ := strconv.ParseFloat(m[2], 64)
 		f.ended = &event.Event{Time: time.Now(), Kind: event.End, State: state, Seconds: seconds}
 		if state != "passed" {
@@ -104,9 +88,7 @@ func (f *follower) line(line string) {
 	switch {
 	case f.ended != nil:
 		// In a serial run, Ginkgo prints the name of a passing spec only at its start.
-		if f.ended.Spec = name; name == "" {
-			f.ended.Spec = f.begun
-		}
+		f.ended.Spec = cmp.Or(name, f.begun)
 		if f.ended.Spec != "" {
 			f.tell(*f.ended)
 		}
@@ -121,7 +103,7 @@ func (f *follower) line(line string) {
 // "".
 func (f *follower) name(line string) string {
 	line = strings.Replace(line, " [It] ", " ", 1)
-	for line != "" && !f.planned[line] {
+	for line != "" && !f.planned.Has(line) {
 		line = line[:max(0, strings.LastIndex(line, " ["))]
 	}
 	return line

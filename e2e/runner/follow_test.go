@@ -5,11 +5,12 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/e2e/event"
 )
 
-// What ginkgo prints of a suite in one process, and in several.
+// Ginkgo output for a serial and a parallel run.
 const (
 	inOne = `Will run 3 of 3 specs
 ------------------------------
@@ -64,7 +65,7 @@ func TestFollow(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var got []string
 			f := follower{
-				planned: map[string]bool{"tiny passes [Slow]": true, "tiny fails": true, "tiny skips itself": true},
+				planned: sets.New("tiny passes [Slow]", "tiny fails", "tiny skips itself"),
 				serial:  test.log == inOne,
 				tell: func(e event.Event) {
 					got = append(got, fmt.Sprintf("%s %s %s %g", e.Kind, e.Spec, e.State, e.Seconds))

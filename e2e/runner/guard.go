@@ -65,7 +65,7 @@ func newGuard(grace time.Duration, lock *os.File) (*guard, error) {
 		return nil, fmt.Errorf("starting the suite's watchdog: %w", err)
 	}
 	if err := cmd.Start(); errors.Is(err, fs.ErrNotExist) {
-		// A host without a shell is a container, whose processes exit with kluster.
+		// Only a container image has no shell, and there all processes exit with kluster.
 		return &guard{in: io.Discard}, nil
 	} else if err != nil {
 		return nil, fmt.Errorf("starting the suite's watchdog: %w", err)

@@ -6,8 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/kluster-project/kluster/e2e/event"
 	"github.com/kluster-project/kluster/e2e/report"
+	"github.com/kluster-project/kluster/internal/base/lists"
 )
 
 // history holds the entries of a journal.
@@ -58,7 +61,7 @@ var errLost = errors.New("the runner was killed")
 // Recorded builds a report from the journal in dir. It returns nil if the run never started.
 func Recorded(dir string) (*report.Report, error) {
 	h, err := readJournal(dir)
-	if errors.Is(err, os.ErrNotExist) || errors.Is(err, errNotBegun) {
+	if errors.Is(err, os.ErrNotExist) || errors.Is(err, errNotStarted) {
 		return nil, nil //nolint:nilnil // a run that never started is not an error
 	}
 	if err != nil {
@@ -141,19 +144,16 @@ func Failed(state string) bool { return slices.Contains(failedStates, state) }
 
 // stateOf derives a spec's state from its attempts.
 func stateOf(attempts []report.Attempt) report.State {
-	has := map[string]bool{}
-	for _, a := range attempts {
-		has[a.State] = true
-	}
-	failed := slices.ContainsFunc(failedStates, func(state string) bool { return has[state] })
+	states := sets.New(lists.Map(attempts, func(a report.Attempt) string { return a.State })...)
+	failed := states.HasAny(failedStates...)
 	switch {
-	case failed && has["passed"]:
+	case failed && states.Has("passed"):
 		return report.Flaky
 	case failed:
 		return report.Failed
-	case has["passed"]:
+	case states.Has("passed"):
 		return report.Passed
-	case has["skipped"]:
+	case states.Has("skipped"):
 		return report.Skipped
 	default:
 		return report.Missing

@@ -61,8 +61,8 @@ type journal struct {
 // maxLine is the maximum line length in bytes.
 const maxLine = 8 << 20
 
-// errNotBegun means that the journal's first line is missing or truncated.
-var errNotBegun = errors.New("no specs ran")
+// errNotStarted means that the journal's first line is missing or truncated.
+var errNotStarted = errors.New("no specs ran")
 
 // openJournal opens the journal in dir for appending, and creates dir if necessary. Without resume,
 // the journal must not exist. With resume, a missing or empty journal starts from scratch.
@@ -87,7 +87,7 @@ func openJournal(dir string, resume bool) (*journal, error) {
 		return j, nil
 	}
 	j.log, err = readJournal(dir)
-	if errors.Is(err, errNotBegun) {
+	if errors.Is(err, errNotStarted) {
 		err = file.Truncate(0)
 	}
 	if err == nil {
@@ -171,10 +171,10 @@ func parseJournal(r io.Reader) (history, error) {
 		var e entry
 		if err := json.Unmarshal(lines.Bytes(), &e); err != nil {
 			switch {
-			case !cutOff(err):
+			case !isTruncated(err):
 				return nil, fmt.Errorf("line %d: %w", n, err)
 			case n == 1:
-				return nil, fmt.Errorf("line 1: %w: %w", err, errNotBegun)
+				return nil, fmt.Errorf("line 1: %w: %w", err, errNotStarted)
 			}
 			continue
 		}
@@ -187,7 +187,7 @@ func parseJournal(r io.Reader) (history, error) {
 		return nil, err
 	}
 	if len(log) == 0 {
-		return nil, fmt.Errorf("missing initial plan: %w", errNotBegun)
+		return nil, fmt.Errorf("missing initial plan: %w", errNotStarted)
 	}
 	if log[0].Begin == nil || log[0].Begin.Plan == nil {
 		return nil, errors.New("missing initial plan")
@@ -195,8 +195,8 @@ func parseJournal(r io.Reader) (history, error) {
 	return log, nil
 }
 
-// cutOff reports whether err indicates truncated JSON.
-func cutOff(err error) bool {
-	var syntax *json.SyntaxError
-	return errors.As(err, &syntax) && syntax.Error() == "unexpected end of JSON input"
+// isTruncated reports whether err indicates truncated JSON.
+func isTruncated(err error) bool {
+	syntax, ok := errors.AsType[*json.SyntaxError](err)
+	return ok && syntax.Error() == "unexpected end of JSON input"
 }

@@ -138,9 +138,9 @@ func TestLost(t *testing.T) {
 	}
 }
 
-// TestHollowPass checks that a spec that did not begin is not taken for one that
+// TestPassWithoutStartIsIgnored checks that a spec that did not begin is not taken for one that
 // passed, whatever a suite tells.
-func TestHollowPass(t *testing.T) {
+func TestPassWithoutStartIsIgnored(t *testing.T) {
 	h := history{
 		beginning("a", "b"),
 		{Event: event.Event{Kind: event.End, Spec: "a", State: "passed"}},
@@ -224,7 +224,7 @@ func TestExactly(t *testing.T) {
 	for i := range 2000 {
 		names = append(names, strings.Repeat("x", i%300)+" [odd] (a|b) $1 \\d spec")
 	}
-	f, err := plan.exactly(names)
+	f, err := plan.filterFor(names)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -247,7 +247,7 @@ func TestExactly(t *testing.T) {
 			t.Errorf("%q is picked", name)
 		}
 	}
-	if _, err := plan.exactly(slices.Repeat([]string{strings.Repeat("x", 1000)}, 3000)); err == nil {
+	if _, err := plan.filterFor(slices.Repeat([]string{strings.Repeat("x", 1000)}, 3000)); err == nil {
 		t.Error("3 MB of arguments were let through")
 	}
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 )
 
-// evidenceTimeout limits evidence collection. It is just below the minute that a failed spec waits.
+// evidenceTimeout limits evidence collection. A failed spec waits one minute for the Ack.
 const evidenceTimeout = 55 * time.Second
 
 // listener receives events from the suite's processes.
@@ -57,9 +57,9 @@ func (l *listener) accept(ctx context.Context) {
 			conn.Close()
 			return
 		}
-		l.heard.Store(true)
+		l.streaming.Store(true)
 		l.guard.watches()
-		l.group.Go(func() { l.hear(ctx, conn) })
+		l.group.Go(func() { l.serve(ctx, conn) })
 	}
 }
 
@@ -87,8 +87,8 @@ func (l *listener) fail(err error) {
 	l.errs = append(l.errs, err)
 }
 
-// hear reads events from one suite process until it disconnects.
-func (l *listener) hear(ctx context.Context, conn net.Conn) {
+// serve reads events from one suite process until it disconnects.
+func (l *listener) serve(ctx context.Context, conn net.Conn) {
 	defer conn.Close()
 	var running event.Event // Spec is empty between specs
 	var began time.Time     // start time of the running spec
@@ -107,7 +107,7 @@ func (l *listener) hear(ctx context.Context, conn net.Conn) {
 		if e.Kind == event.End {
 			running.Spec = ""
 		}
-		if err := l.take(ctx, e, began, conn); err != nil {
+		if err := l.handle(ctx, e, began, conn); err != nil {
 			l.fail(err)
 			return
 		}
@@ -117,19 +117,19 @@ func (l *listener) hear(ctx context.Context, conn net.Conn) {
 	}
 	if running.Spec != "" && !l.killed.Load() {
 		l.Watch.Event(l.Cluster, event.Event{Time: time.Now(), Kind: event.End, Proc: running.Proc, Spec: running.Spec})
-		if err := l.went(running.Proc, "suite process %d died while running %q", running.Proc, running.Spec); err != nil {
-			l.fail(err)
-		}
+		l.recordIncident(running.Proc, "suite process %d died while running %q", running.Proc, running.Spec)
 	}
 }
 
-// went records an incident at the current time.
-func (l *listener) went(proc int, format string, args ...any) error {
-	return l.incident(proc, report.Incident{Time: time.Now(), Text: fmt.Sprintf(format, args...)})
+// recordIncident records an incident at the current time.
+func (l *listener) recordIncident(proc int, format string, args ...any) {
+	if err := l.incident(proc, report.Incident{Time: time.Now(), Text: fmt.Sprintf(format, args...)}); err != nil {
+		l.fail(err)
+	}
 }
 
-// take records an event. For a Failing event, it also collects evidence and sends the Ack.
-func (l *listener) take(ctx context.Context, e event.Event, began time.Time, w io.Writer) error {
+// handle records an event. For a Failing event, it also collects evidence and sends the Ack.
+func (l *listener) handle(ctx context.Context, e event.Event, began time.Time, w io.Writer) error {
 	l.Watch.Event(l.Cluster, e)
 	if e.Kind != event.Failing {
 		return l.write(entry{Event: e})
@@ -152,9 +152,7 @@ func (l *listener) evidence(ctx context.Context, e event.Event, began time.Time)
 	defer cancel()
 	dir, err := l.Evidence(ctx, e, began)
 	if err != nil {
-		if err := l.went(0, "collecting evidence for %q: %v", e.Spec, err); err != nil {
-			l.fail(err)
-		}
+		l.recordIncident(0, "collecting evidence for %q: %v", e.Spec, err)
 	}
 	return filepath.ToSlash(dir)
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/e2e/report"
+	"github.com/kluster-project/kluster/internal/base/lists"
 )
 
 // RunAll runs the shards of a suite concurrently, each on its own cluster, and returns a merged
@@ -48,13 +49,17 @@ func RunAll(ctx context.Context, dir string, parts []Options) (*report.Report, e
 }
 
 // NotRun returns the report for a run that did not start, with every planned spec marked as
-// missing.
+// missing. cause is nil for a shard without specs.
 func NotRun(o Options, cause error) *report.Report {
 	now := time.Now()
-	return &report.Report{
+	r := &report.Report{
 		APIVersion: report.APIVersion, Kind: report.Kind, Suite: o.Suite, Seed: o.Seed, Filter: o.Filter,
-		Started: now, Ended: now, Interrupted: cause.Error(), Specs: newSpecs(o.Plan).all(),
+		Started: now, Ended: now, Specs: newSpecs(o.Plan).all(),
 	}
+	if cause != nil {
+		r.Interrupted = cause.Error()
+	}
+	return r
 }
 
 // Part is a report to be merged.
@@ -89,27 +94,25 @@ func Merge(parts []Part) *report.Report {
 			}
 			merged.Incidents = append(merged.Incidents, i)
 		}
-		if r.Interrupted != "" && !slices.Contains(interrupted, r.Interrupted) {
-			interrupted = append(interrupted, r.Interrupted)
-		}
+		interrupted = append(interrupted, r.Interrupted)
 		merged.Clusters = addNew(merged.Clusters, r.Clusters)
 		merged.Parts = addNew(merged.Parts, r.Parts)
 		for _, s := range r.Specs {
 			into := specs.spec(s.Name, s.Labels)
-			into.Attempts = append(into.Attempts, moved(s.Attempts, part.Dir)...)
+			into.Attempts = append(into.Attempts, rebaseEvidence(s.Attempts, part.Dir)...)
 		}
 	}
 	for _, s := range specs.list {
 		slices.SortStableFunc(s.Attempts, func(a, b report.Attempt) int { return a.Started.Compare(b.Started) })
 	}
-	merged.Interrupted = strings.Join(interrupted, "; ")
+	merged.Interrupted = strings.Join(lists.Distinct(interrupted), "; ")
 	merged.Specs = specs.all()
 	merged.Sort()
 	return &merged
 }
 
-// moved returns a copy of attempts with dir prepended to the evidence paths.
-func moved(attempts []report.Attempt, dir string) []report.Attempt {
+// rebaseEvidence returns a copy of attempts with dir prepended to the evidence paths.
+func rebaseEvidence(attempts []report.Attempt, dir string) []report.Attempt {
 	out := slices.Clone(attempts)
 	for i, a := range out {
 		if a.Evidence != "" {

@@ -122,9 +122,9 @@ func TestRunAll(t *testing.T) {
 	}
 }
 
-// TestAPartThatCannotStartIsMissing: its specs are not forgotten, which would make
+// TestUnstartedShardIsMissing: its specs are not forgotten, which would make
 // a good run of what is left.
-func TestAPartThatCannotStartIsMissing(t *testing.T) {
+func TestUnstartedShardIsMissing(t *testing.T) {
 	p := program(t, streaming)
 	filter := report.Filter{Labels: "timed"}
 	plan, err := runner.MakePlan(t.Context(), p, filter)
@@ -153,5 +153,11 @@ func TestAPartThatCannotStartIsMissing(t *testing.T) {
 	s := r.Summarize()
 	if s.Planned != len(plan.Specs) || s.Missing != len(occupied.Plan.Specs) || s.Missing == 0 || s.Verdict != report.VerdictIncomplete {
 		t.Errorf("of %d specs: %+v", len(plan.Specs), s)
+	}
+}
+
+func TestNotRunWithoutCause(t *testing.T) {
+	if r := runner.NotRun(runner.Options{Suite: "s"}, nil); r.Interrupted != "" || len(r.Specs) > 0 {
+		t.Errorf("report of an empty shard: %+v", r)
 	}
 }

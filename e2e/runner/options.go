@@ -78,25 +78,25 @@ type Begin struct {
 	Specs   []Spec
 }
 
-type deaf struct{}
+type nopWatch struct{}
 
-func (deaf) Begin(Begin)               {}
-func (deaf) Event(string, event.Event) {}
-func (deaf) Incident(string, string)   {}
+func (nopWatch) Begin(Begin)               {}
+func (nopWatch) Event(string, event.Event) {}
+func (nopWatch) Incident(string, string)   {}
 
 const (
-	defaultTime  = 24 * time.Hour
-	defaultGrace = 3 * time.Minute
+	defaultTimeout = 24 * time.Hour
+	defaultGrace   = 3 * time.Minute
 )
 
-// filled returns o with defaults applied.
-func (o Options) filled() Options {
+// withDefaults returns o with defaults applied.
+func (o Options) withDefaults() Options {
 	if o.Deadline.IsZero() {
-		o.Deadline = time.Now().Add(defaultTime)
+		o.Deadline = time.Now().Add(defaultTimeout)
 	}
 	o.Grace = cmp.Or(o.Grace, defaultGrace)
 	if o.Watch == nil {
-		o.Watch = deaf{}
+		o.Watch = nopWatch{}
 	}
 	return o
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/host"
+	"github.com/kluster-project/kluster/internal/base/lists"
 )
 
 // Program is a compiled Ginkgo suite.
@@ -54,22 +55,13 @@ type Spec struct {
 
 // Names returns the spec names in order.
 func (p Plan) Names() []string {
-	names := make([]string, len(p.Specs))
-	for i, s := range p.Specs {
-		names[i] = s.Name
-	}
-	return names
+	return lists.Map(p.Specs, func(s Spec) string { return s.Name })
 }
 
-// useful caps procs at the number of parallel specs. It returns at least 1.
-func (p Plan) useful(procs int) int {
-	parallel := 0
-	for _, s := range p.Specs {
-		if !s.Serial {
-			parallel++
-		}
-	}
-	return max(1, min(procs, parallel))
+// usefulProcs caps procs at the number of parallel specs. It returns at least 1.
+func (p Plan) usefulProcs(procs int) int {
+	parallel := lists.Filter(p.Specs, func(s Spec) bool { return !s.Serial })
+	return max(1, min(procs, len(parallel)))
 }
 
 // MakePlan dry-runs the suite to list the specs that f selects. It needs no cluster.

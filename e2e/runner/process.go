@@ -12,8 +12,8 @@ import (
 var (
 	// errKilled means that the run was stopped through Options.Kill.
 	errKilled = errors.New("killed")
-	// errOutOfTime means that the run reached its deadline.
-	errOutOfTime = errors.New("the run timed out")
+	// errTimedOut means that the run reached its deadline.
+	errTimedOut = errors.New("the run timed out")
 )
 
 // wait waits for the suite to exit, and stops it on cancellation, Options.Kill or timeout. exit is
@@ -35,7 +35,7 @@ func (r *run) wait(ctx context.Context, cmd *exec.Cmd) (exit, ended error) {
 	case <-r.Kill:
 		return kill(errKilled)
 	case <-overdue.C:
-		return kill(fmt.Errorf("%w; killed the suite because it did not exit within %s", errOutOfTime, r.Grace))
+		return kill(fmt.Errorf("%w; killed the suite because it did not exit within %s", errTimedOut, r.Grace))
 	case <-ctx.Done():
 	}
 	cause := context.Cause(ctx)

@@ -8,12 +8,14 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/kluster-project/kluster/e2e/event"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/lists"
 )
 
 // round is one invocation of the test binary.
@@ -25,19 +27,19 @@ type round struct {
 }
 
 // round runs the test binary once. It returns an error if the round ended abnormally.
-func (r *run) round(ctx context.Context, what round) error {
+func (r *run) round(ctx context.Context, rnd round) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 	if !time.Now().Before(r.Deadline) {
-		return errOutOfTime
+		return errTimedOut
 	}
 	dir, err := tempDir()
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	cmd, err := r.command(dir, what)
+	cmd, err := r.command(dir, rnd)
 	if err != nil {
 		return err
 	}
@@ -51,10 +53,10 @@ func (r *run) round(ctx context.Context, what round) error {
 	if err != nil {
 		return fmt.Errorf("opening the suite's log: %w", err)
 	}
-	if err := r.begin(what); err != nil {
+	if err := r.begin(rnd); err != nil {
 		return err
 	}
-	err = r.execute(ctx, cmd, dir, what, r.followLog(what, size))
+	err = r.execute(ctx, cmd, dir, rnd, r.followLog(rnd, size))
 	over := entry{Event: event.Event{Kind: kindOver}}
 	if err != nil {
 		over.Message = err.Error()
@@ -63,24 +65,24 @@ func (r *run) round(ctx context.Context, what round) error {
 }
 
 // begin announces the round to the Watch and records it in the journal.
-func (r *run) begin(what round) error {
+func (r *run) begin(rnd round) error {
 	b := &begin{
-		Suite: r.Suite, Round: what.number, Procs: what.procs, Seed: r.Seed, Filter: r.Filter,
+		Suite: r.Suite, Round: rnd.number, Procs: rnd.procs, Seed: r.Seed, Filter: r.Filter,
 		Clusters: r.Clusters, Parts: r.Parts,
 	}
 	if len(r.journal.history()) == 0 {
 		b.Plan = &r.Plan
 	}
-	r.Watch.Begin(Begin{Cluster: r.Cluster, Round: what.number, Procs: what.procs, Specs: what.Specs})
+	r.Watch.Begin(Begin{Cluster: r.Cluster, Round: rnd.number, Procs: rnd.procs, Specs: rnd.Specs})
 	if err := r.write(entry{Event: event.Event{Kind: kindBegin}, Begin: b}); err != nil {
 		return err
 	}
-	r.beside.begin()
+	r.startMonitor()
 	return nil
 }
 
 // execute runs the test binary and records its events. unfollow stops tailing the log.
-func (r *run) execute(ctx context.Context, cmd *exec.Cmd, dir string, what round, unfollow func()) error {
+func (r *run) execute(ctx context.Context, cmd *exec.Cmd, dir string, rnd round, unfollow func()) error {
 	defer unfollow()
 	var err error
 	if r.guard, err = newGuard(r.Grace, r.Lock); err != nil {
@@ -103,7 +105,7 @@ func (r *run) execute(ctx context.Context, cmd *exec.Cmd, dir string, what round
 	switch {
 	case ended == nil:
 		ended = r.explain(exit, reportErr, from)
-	case r.allEnded(what.Plan, from):
+	case r.allEnded(rnd.Plan, from):
 		ended = nil // all specs finished before the interrupt took effect
 	}
 	return errors.Join(ended, streamErr)
@@ -117,24 +119,15 @@ func (r *run) allEnded(p Plan, from int) bool {
 			ended[e.Spec] = true
 		}
 	}
-	for _, s := range p.Specs {
-		if !ended[s.Name] {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(p.Specs, func(s Spec) bool { return !ended[s.Name] })
 }
 
 // explain returns the reason why the test binary exited abnormally, or nil if the only problems
 // were failed specs. from is the journal index at which the round started.
 func (r *run) explain(exit, reportErr error, from int) error {
-	deaths, failed := 0, false
-	for _, e := range r.journal.history()[from:] {
-		failed = failed || e.Kind == event.End && Failed(e.State)
-		if e.Kind == kindIncident && e.Proc > 0 {
-			deaths++
-		}
-	}
+	entries := r.journal.history()[from:]
+	deaths := len(lists.Filter(entries, func(e entry) bool { return e.Kind == kindIncident && e.Proc > 0 }))
+	failed := slices.ContainsFunc(entries, func(e entry) bool { return e.Kind == event.End && Failed(e.State) })
 	switch {
 	case deaths > 0:
 		return fmt.Errorf("%d of the suite's processes died; see %s", deaths, LogFile)

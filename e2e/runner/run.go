@@ -38,10 +38,11 @@ func Run(ctx context.Context, o Options) (*report.Report, error) {
 	defer j.close()
 	ctx, lose := context.WithCancelCause(ctx)
 	defer lose(nil)
-	r := &run{Options: o.filled(), journal: j}
-	r.beside = r.newBeside(ctx, lose)
+	r := &run{Options: o.withDefaults(), journal: j}
+	var stopMonitor func() error
+	r.startMonitor, stopMonitor = r.newMonitor(ctx, lose)
 	err = r.all(ctx)
-	err = errors.Join(err, r.beside.end())
+	err = errors.Join(err, stopMonitor())
 	if len(j.history()) == 0 {
 		return nil, err
 	}
@@ -65,11 +66,11 @@ func incomplete(r *report.Report, cause error) error {
 // run holds the state of a run in progress.
 type run struct {
 	Options
-	journal *journal
-	beside  *beside
-	guard   *guard      // guard of the current round
-	killed  atomic.Bool // the runner has killed the suite's processes
-	heard   atomic.Bool // the suite streams events
+	journal      *journal
+	startMonitor func()
+	guard        *guard      // guard of the current round
+	killed       atomic.Bool // the runner has killed the suite's processes
+	streaming    atomic.Bool // the suite streams events
 	// followed holds the specs whose End event the follower already sent to the Watch.
 	followed map[string]bool
 }
@@ -81,7 +82,7 @@ func (r *run) all(ctx context.Context) error {
 		todo, exact = r.inState(report.Missing), true // resume with the unfinished specs
 	}
 	if len(todo.Specs) > 0 {
-		if err := r.round(ctx, round{Plan: todo, exact: exact, procs: todo.useful(r.Procs)}); err != nil {
+		if err := r.round(ctx, round{Plan: todo, exact: exact, procs: todo.usefulProcs(r.Procs)}); err != nil {
 			return err
 		}
 	}

@@ -91,8 +91,8 @@ func TestRun(t *testing.T) {
 				}
 				for _, s := range r.Specs {
 					line := fmt.Sprintf("end %s %s", strings.TrimPrefix(s.Name, "tiny "), s.Attempts[0].State)
-					if told := slices.DeleteFunc(rec.all(), func(l string) bool { return l != line }); len(told) != 1 {
-						t.Errorf("%q was told %d times", line, len(told))
+					if reported := slices.DeleteFunc(rec.all(), func(l string) bool { return l != line }); len(reported) != 1 {
+						t.Errorf("%q was told %d times", line, len(reported))
 					}
 				}
 				a := spec(t, r, "fails").Attempts[0]
@@ -113,7 +113,7 @@ func TestRun(t *testing.T) {
 	}
 }
 
-// recorder is a Watch that writes down what it hears.
+// recorder is a Watch that records all calls.
 type recorder struct {
 	mu     sync.Mutex
 	lines  []string
@@ -175,7 +175,7 @@ func TestRerun(t *testing.T) {
 	}
 }
 
-// whenHanging does something as soon as the spec that hangs does.
+// whenHanging calls a function once the hanging spec has started.
 func whenHanging(t *testing.T, p runner.Program, do func()) {
 	t.Helper()
 	path := filepath.Join(dirOf(p), "hanging")
@@ -223,7 +223,7 @@ func TestInterrupt(t *testing.T) {
 	}
 }
 
-// resume takes up an interrupted run, in which the spec that hangs will end.
+// resume continues an interrupted run and lets the hanging spec finish.
 func resume(t *testing.T, o runner.Options, ran int) {
 	t.Helper()
 	if err := os.WriteFile(filepath.Join(dirOf(o.Program), "never"), nil, 0o644); err != nil {
@@ -270,8 +270,8 @@ func TestFollowed(t *testing.T) {
 	if got := outcome(r)["hangs"]; got != "passed: passed" {
 		t.Errorf("the spec that waits for others' ends: %s", got)
 	}
-	if told := slices.DeleteFunc(rec.all(), func(l string) bool { return !strings.HasPrefix(l, "end ") }); len(told) != 6 {
-		t.Errorf("told: %q", told)
+	if reported := slices.DeleteFunc(rec.all(), func(l string) bool { return !strings.HasPrefix(l, "end ") }); len(reported) != 6 {
+		t.Errorf("told: %q", reported)
 	}
 }
 
@@ -417,8 +417,8 @@ func TestSuiteThatCannotStart(t *testing.T) {
 	}
 }
 
-// TestMuch checks that a spec that says very much cannot fill the runner's memory.
-func TestMuch(t *testing.T) {
+// TestLargeOutput checks that a spec with huge output cannot fill the runner's memory.
+func TestLargeOutput(t *testing.T) {
 	for _, suite := range []func() (string, error){streaming, stock} {
 		r, err := runner.Run(t.Context(), options(t, program(t, suite), "much"))
 		if err != nil {
@@ -459,8 +459,8 @@ func TestDeadline(t *testing.T) {
 	}
 }
 
-// TestDeadlineIsThatOfTheWholeRun: what failed is not run again after it.
-func TestDeadlineIsThatOfTheWholeRun(t *testing.T) {
+// TestDeadlineCoversReruns: failed specs are not rerun after the deadline.
+func TestDeadlineCoversReruns(t *testing.T) {
 	o := options(t, program(t, streaming), "hang")
 	o.Deadline, o.RerunFailed = time.Now().Add(time.Second), 3
 	r, err := runner.Run(t.Context(), o)
@@ -472,13 +472,13 @@ func TestDeadlineIsThatOfTheWholeRun(t *testing.T) {
 	if _, err := runner.Run(t.Context(), o); err == nil || !strings.Contains(err.Error(), "the run timed out") {
 		t.Errorf("error: %v", err)
 	}
-	if told := rec.all(); len(told) > 0 {
-		t.Errorf("told %q", told)
+	if reported := rec.all(); len(reported) > 0 {
+		t.Errorf("told %q", reported)
 	}
 }
 
-// TestDeafAtTheDeadline checks that a suite that does not end by itself is ended.
-func TestDeafAtTheDeadline(t *testing.T) {
+// TestHungSuiteIsKilledAtDeadline checks that a hung suite is killed.
+func TestHungSuiteIsKilledAtDeadline(t *testing.T) {
 	o := options(t, program(t, stock), "deaf")
 	o.Deadline, o.Grace, o.Procs = time.Now().Add(time.Second), time.Second, 1
 	_, err := runner.Run(t.Context(), o)
@@ -510,9 +510,9 @@ func TestLongestFirst(t *testing.T) {
 	}
 }
 
-// TestOthersAreNotMade checks that containers without a spec that is to run are left
+// TestUnselectedContainersAreSkipped checks that containers without a spec that is to run are left
 // out: a plan has their specs, a run does not.
-func TestOthersAreNotMade(t *testing.T) {
+func TestUnselectedContainersAreSkipped(t *testing.T) {
 	o := options(t, program(t, streaming), "timed")
 	plan := o.Plan
 	if _, err := runner.Run(t.Context(), o); err != nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/kluster-project/kluster/e2e/timings"
+	"github.com/kluster-project/kluster/internal/base/lists"
 )
 
 // unit is a single spec or a group of specs that must run together.
@@ -15,33 +16,23 @@ type unit struct {
 }
 
 // Shards splits a plan across clusters. procs holds the number of parallel processes for each
-// cluster. The last cluster gets all Serial specs, which mostly wait. The other specs are assigned
+// cluster. The last cluster gets all Serial specs. The other specs are assigned
 // longest first to the least loaded cluster. A shard may be empty.
 func (p Plan) Shards(procs []int, seconds map[string]float64) []Plan {
-	shards := make([]Plan, len(procs))
+	shards := slices.Repeat([]Plan{{Description: p.Description}}, len(procs))
 	load := make([]float64, len(procs))
 	last := len(procs) - 1
-	add := func(u unit, to int) {
+	add := func(u unit, to, parallelism int) {
 		shards[to].Specs = append(shards[to].Specs, u.specs...)
-		if u.serial {
-			load[to] += u.seconds
-		} else {
-			load[to] += u.seconds / float64(max(1, procs[to]))
-		}
+		load[to] += u.seconds / float64(parallelism)
 	}
 	units := p.units(seconds)
-	for _, u := range units {
-		if u.serial {
-			add(u, last)
-		}
+	for _, u := range lists.Filter(units, func(u unit) bool { return u.serial }) {
+		add(u, last, 1)
 	}
-	for _, u := range units {
-		if !u.serial {
-			add(u, slices.Index(load, slices.Min(load)))
-		}
-	}
-	for i := range shards {
-		shards[i].Description = p.Description
+	for _, u := range lists.Filter(units, func(u unit) bool { return !u.serial }) {
+		to := slices.Index(load, slices.Min(load))
+		add(u, to, max(1, procs[to]))
 	}
 	return shards
 }

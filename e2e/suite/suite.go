@@ -1,4 +1,4 @@
-// Package suite embeds the source of kluster's TestMain for the Kubernetes e2e test packages. The
+// Package suite embeds the source of a TestMain function for the Kubernetes e2e test packages. The
 // resulting binary runs the same unmodified specs as upstream's e2e.test. It also notifies the
 // runner when each spec starts, fails and ends (package event), and starts the longest specs first.
 //
@@ -18,8 +18,8 @@ import (
 // most unselected specs.
 const TimingsEnv = "KLUSTER_E2E_TIMINGS"
 
-// folder is the embedded source directory.
-const folder = "_kubernetes"
+// sourceDir is the embedded source directory.
+const sourceDir = "_kubernetes"
 
 //go:embed _kubernetes/*.go
 var files embed.FS
@@ -40,20 +40,12 @@ var (
 // keyed by name.
 func SourceFor(kubernetes string) map[string][]byte {
 	source := map[string][]byte{}
-	entries, err := files.ReadDir(folder)
+	entries, _ := files.ReadDir(sourceDir) // reading embedded files cannot fail
 	for _, e := range entries {
-		if first, some := since[e.Name()]; some && semver.Compare(kubernetes, first) < 0 {
-			continue
+		first, end := since[e.Name()], before[e.Name()]
+		if (first == "" || semver.Compare(kubernetes, first) >= 0) && (end == "" || semver.Compare(kubernetes, end) < 0) {
+			source[e.Name()], _ = files.ReadFile(path.Join(sourceDir, e.Name()))
 		}
-		if end, some := before[e.Name()]; some && semver.Compare(kubernetes, end) >= 0 {
-			continue
-		}
-		if err == nil {
-			source[e.Name()], err = files.ReadFile(path.Join(folder, e.Name()))
-		}
-	}
-	if err != nil {
-		panic(err) // the files are embedded
 	}
 	return source
 }

@@ -47,7 +47,7 @@ func TestSource(t *testing.T) {
 	}
 }
 
-// TestEvents holds the events that the suite tells to those that are heard.
+// TestEvents checks that the suite and the runner define the same events.
 func TestEvents(t *testing.T) {
 	want := map[string]string{}
 	for field := range reflect.TypeFor[event.Event]().Fields() {
@@ -90,7 +90,7 @@ func typeText(e ast.Expr) string {
 	}
 }
 
-// TestConstants holds names that both sides use to each other.
+// TestConstants checks that the suite and the runner use the same constants.
 func TestConstants(t *testing.T) {
 	constants := map[string]string{}
 	kinds := map[string]bool{}
@@ -180,7 +180,7 @@ func imports(file *ast.File, path string) bool {
 	return slices.ContainsFunc(file.Imports, func(i *ast.ImportSpec) bool { return literal(i.Path) == path })
 }
 
-// blank are the packages that a file imports for what they do at their start.
+// blank returns the packages that a file imports for their side effects.
 func blank(file *ast.File) []string {
 	var paths []string
 	for _, i := range file.Imports {

@@ -21,6 +21,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/lists"
 )
 
 // Table maps spec names to their durations in seconds in recent runs.
@@ -36,7 +37,7 @@ func For(dir, kubernetes string) (Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	own, err := load(os.DirFS(dir), kubernetes+".json")
+	local, err := load(os.DirFS(dir), kubernetes+".json")
 	if err != nil {
 		return base, failure.With(fmt.Errorf("reading timings from %s: %w", dir, err),
 			failure.Hint("delete the file; the next run recreates it"))
@@ -44,22 +45,22 @@ func For(dir, kubernetes string) (Table, error) {
 	for name, times := range maps.Clone(base) {
 		base[plan.Renamed(name)] = times // the cluster may be newer than the built-in table
 	}
-	maps.Copy(base, own)
+	maps.Copy(base, local)
 	return base, nil
 }
 
 // Update adds a run's durations to the timings stored in dir.
 func Update(dir, kubernetes string, r *report.Report) error {
 	name := kubernetes + ".json"
-	own, err := load(os.DirFS(dir), name)
+	local, err := load(os.DirFS(dir), name)
 	if err != nil {
-		own = Table{} // replace an unreadable file
+		local = Table{} // replace an unreadable file
 	}
-	own.Add(r)
-	if len(own) == 0 {
+	local.Add(r)
+	if len(local) == 0 {
 		return nil
 	}
-	if err := own.write(filepath.Join(dir, name)); err != nil {
+	if err := local.write(filepath.Join(dir, name)); err != nil {
 		return fmt.Errorf("writing timings: %w", err)
 	}
 	return nil
@@ -145,10 +146,7 @@ func parse(name string, data []byte) (Table, error) {
 // then to the oldest one. Most specs are the same across versions.
 func builtin(files fs.FS, kubernetes string) (Table, error) {
 	names, _ := fs.Glob(files, "v*.json") // the pattern is valid
-	versions := make([]string, len(names))
-	for i, name := range names {
-		versions[i] = strings.TrimSuffix(name, ".json")
-	}
+	versions := lists.Map(names, func(name string) string { return strings.TrimSuffix(name, ".json") })
 	semver.Sort(versions)
 	best := ""
 	for _, v := range versions {

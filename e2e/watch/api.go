@@ -18,68 +18,69 @@ import (
 // api polls the API server's readiness. It reports outages and calls Lost if one lasts too long.
 type api struct {
 	Options
-	*teller
+	*reporter
 
 	since time.Time // start of the current outage; zero while ready
 	why   error
 
-	mu    sync.Mutex
-	broke time.Time // when a connection dropped; zero if none did
+	mu        sync.Mutex
+	droppedAt time.Time // when a connection dropped; zero if none did
 }
 
-// brokeOff records that a connection to the API server dropped. A load balancer can hold a request
-// until the server has restarted, so polling alone may miss the outage.
-func (a *api) brokeOff(at time.Time) {
+// connectionDropped records that a connection to the API server dropped. A load balancer can hold a
+// request until the server has restarted, so polling alone may miss the outage.
+func (a *api) connectionDropped(at time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.broke.IsZero() {
-		a.broke = at
+	if a.droppedAt.IsZero() {
+		a.droppedAt = at
 	}
 }
 
-// suspect treats a dropped connection as the start of an outage.
-func (a *api) suspect() {
+// applyDroppedConnection treats a dropped connection as the start of an outage.
+func (a *api) applyDroppedConnection() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if !a.broke.IsZero() && a.since.IsZero() {
-		a.since, a.why = a.broke, errors.New("connections were dropped")
+	if !a.droppedAt.IsZero() && a.since.IsZero() {
+		a.since, a.why = a.droppedAt, errors.New("connections were dropped")
 	}
-	a.broke = time.Time{}
+	a.droppedAt = time.Time{}
 }
 
 func (a *api) follow(ctx context.Context, client kubernetes.Interface) {
 	for {
-		asked := time.Now()
+		sent := time.Now()
 		err := readyz(ctx, client)
 		switch {
 		case ctx.Err() != nil:
-			a.told(asked, false)
+			a.reportCurrent(sent, false)
 			return
 		case err == nil:
-			a.suspect()
-			a.told(time.Now(), true)
+			a.applyDroppedConnection()
+			a.reportCurrent(time.Now(), true)
 			a.since = time.Time{}
 		default:
-			a.away(asked, err)
+			a.recordFailure(sent, err)
 		}
 		// The next iteration handles cancellation and reports any ongoing outage.
-		wait.For(ctx, every)
+		wait.For(ctx, pollInterval)
 	}
 }
 
-// away records a failed readiness check.
-func (a *api) away(asked time.Time, err error) {
-	if a.suspect(); a.since.IsZero() {
-		a.since = asked
+// recordFailure records a failed readiness check.
+func (a *api) recordFailure(sent time.Time, err error) {
+	a.applyDroppedConnection()
+	if a.since.IsZero() {
+		a.since = sent
 	}
 	a.why = err // keep the latest error; the first may be only a dropped connection
 	if gone := time.Since(a.since); gone >= a.LostAfter {
-		a.Lost(a.loss(gone))
+		a.Lost(a.lostError(gone))
 	}
 }
 
-// loss returns the error that aborts the run after a long outage.
-func (a *api) loss(gone time.Duration) error {
+// lostError returns the error that aborts the run after a long outage.
+func (a *api) lostError(gone time.Duration) error {
 	how := "has not responded"
 	if _, ok := errors.AsType[notReadyError](a.why); ok {
 		how = "has not been ready"
@@ -87,10 +88,10 @@ func (a *api) loss(gone time.Duration) error {
 	return fmt.Errorf("the API server of cluster %s %s since %s (%s): %w", a.Cluster, how, clock(a.since), status.Short(gone), a.why)
 }
 
-// told reports the current outage, if there is one and it lasted long enough.
-func (a *api) told(until time.Time, over bool) {
-	if !a.since.IsZero() && until.Sub(a.since) >= shortest {
-		a.lasted("the API server was not ready", a.why.Error(), a.since, until, over)
+// reportCurrent reports the current outage, if there is one and it lasted long enough.
+func (a *api) reportCurrent(until time.Time, over bool) {
+	if !a.since.IsZero() && until.Sub(a.since) >= minOutage {
+		a.reportOutage("the API server was not ready", a.why.Error(), a.since, until, over)
 	}
 }
 
@@ -103,12 +104,12 @@ func (e notReadyError) Error() string { return string(e) }
 // the error lists the failed checks, if the server named any.
 func readyz(ctx context.Context, client kubernetes.Interface) error {
 	code := 0
-	answer := client.Discovery().RESTClient().Get().AbsPath("/readyz").Do(ctx).StatusCode(&code)
-	err := answer.Error()
+	response := client.Discovery().RESTClient().Get().AbsPath("/readyz").Do(ctx).StatusCode(&code)
+	err := response.Error()
 	if err == nil || code >= http.StatusBadRequest && code < http.StatusInternalServerError {
 		return nil
 	}
-	body, _ := answer.Raw()
+	body, _ := response.Raw()
 	var bad []string
 	for line := range strings.Lines(string(body)) {
 		if check, ok := strings.CutPrefix(strings.TrimSpace(line), "[-]"); ok {

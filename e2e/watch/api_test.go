@@ -41,9 +41,9 @@ func TestFollowAPI(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				began := time.Now()
-				asked := 0
+				sent := 0
 				c := client(t, func(*http.Request) (int, string, error) {
-					asked++
+					sent++
 					if test.down(int(time.Since(began).Seconds())) {
 						return test.how()
 					}
@@ -51,13 +51,13 @@ func TestFollowAPI(t *testing.T) {
 				})
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
-				teller, texts := told()
-				(&api{Options: Options{Cluster: "c"}.filled(), teller: teller}).follow(ctx, c)
+				reporter, texts := newReporter()
+				(&api{Options: Options{Cluster: "c"}.withDefaults(), reporter: reporter}).follow(ctx, c)
 				if diff := cmp.Diff(test.want, *texts, cmp.Transformer("nil", func(s []string) []string { return append([]string{}, s...) })); diff != "" {
 					t.Errorf("incidents (-want +got):\n%s", diff)
 				}
-				if asked > 62 {
-					t.Errorf("asked %d times in a minute", asked)
+				if sent > 62 {
+					t.Errorf("asked %d times in a minute", sent)
 				}
 			})
 		})
@@ -104,12 +104,12 @@ func TestLost(t *testing.T) {
 				})
 				ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute)
 				defer cancel()
-				teller, _ := told()
+				reporter, _ := newReporter()
 				var lost []string
 				o := Options{Cluster: "c", LostAfter: test.after, Lost: func(err error) {
 					lost = append(lost, fmt.Sprintf("%.0fs %v", time.Since(began).Seconds(), err))
 				}}
-				(&api{Options: o.filled(), teller: teller}).follow(ctx, c)
+				(&api{Options: o.withDefaults(), reporter: reporter}).follow(ctx, c)
 				if diff := cmp.Diff(test.want, lost); diff != "" {
 					t.Errorf("lost (-want +got):\n%s", diff)
 				}
@@ -118,16 +118,16 @@ func TestLost(t *testing.T) {
 	}
 }
 
-// TestAnswersThatWait: where a load balancer holds a question until the API server is
+// TestOutageBehindLoadBalancer: where a load balancer holds a question until the API server is
 // back, broken connections tell that it was away.
-func TestAnswersThatWait(t *testing.T) {
-	const away = "10s the API server was not ready for 4s, from 00:00:10 to 00:00:14: connections were dropped"
+func TestOutageBehindLoadBalancer(t *testing.T) {
+	const outage = "10s the API server was not ready for 4s, from 00:00:10 to 00:00:14: connections were dropped"
 	for name, test := range map[string]struct {
 		broken int // the second in which a connection breaks off
 		back   int // when questions are answered
 		want   []string
 	}{
-		"a restart":                     {10, 14, []string{away}},
+		"a restart":                     {10, 14, []string{outage}},
 		"a watch that has had its time": {10, 0, nil},
 		"slow":                          {0, 14, nil},
 	} {
@@ -142,10 +142,10 @@ func TestAnswersThatWait(t *testing.T) {
 				})
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
-				teller, texts := told()
-				a := &api{Options: Options{Cluster: "c"}.filled(), teller: teller}
+				reporter, texts := newReporter()
+				a := &api{Options: Options{Cluster: "c"}.withDefaults(), reporter: reporter}
 				if test.broken > 0 {
-					time.AfterFunc(time.Duration(test.broken)*time.Second, func() { a.brokeOff(time.Now()) })
+					time.AfterFunc(time.Duration(test.broken)*time.Second, func() { a.connectionDropped(time.Now()) })
 				}
 				a.follow(ctx, c)
 				if diff := cmp.Diff(test.want, *texts, cmp.Transformer("nil", func(s []string) []string { return append([]string{}, s...) })); diff != "" {

@@ -17,17 +17,17 @@ import (
 	"github.com/kluster-project/kluster/internal/logs/inventory"
 )
 
-// watched tracks the nodes that have been Ready and have a kubelet. The kubelet condition excludes
-// fake nodes that specs create, mark Ready and delete.
-type watched struct {
+// nodeTracker tracks the nodes that have been Ready. It ignores nodes without a kubelet, because
+// some specs create fake nodes, mark them Ready and delete them.
+type nodeTracker struct {
 	Options
-	*teller
+	*reporter
 	nodes map[string]*nodeState
-	// heard returns a message suffix with the time of the node's last heartbeat, or "" if it is
+	// heartbeat returns a message suffix with the time of the node's last heartbeat, or "" if it is
 	// unknown.
-	heard func(node string) string
-	// brokeOff is called when a watch is closed.
-	brokeOff func(at time.Time)
+	heartbeat func(node string) string
+	// connectionDropped is called when a watch is closed.
+	connectionDropped func(at time.Time)
 }
 
 type nodeState struct {
@@ -38,32 +38,32 @@ type nodeState struct {
 
 // followNodes reports the periods in which nodes were not Ready.
 func followNodes(ctx context.Context, client kubernetes.Interface, a *api) {
-	w := &watched{
-		Options: a.Options, teller: a.teller, nodes: map[string]*nodeState{}, brokeOff: a.brokeOff,
-		heard: func(node string) string { return lastHeard(ctx, client, node) },
+	w := &nodeTracker{
+		Options: a.Options, reporter: a.reporter, nodes: map[string]*nodeState{}, connectionDropped: a.connectionDropped,
+		heartbeat: func(node string) string { return lastHeartbeat(ctx, client, node) },
 	}
 	for ctx.Err() == nil {
 		w.follow(ctx, client)
-		wait.For(ctx, every)
+		wait.For(ctx, pollInterval)
 	}
 	w.end(time.Now())
 }
 
 // follow lists the nodes and then watches them until the watch ends.
-func (w *watched) follow(ctx context.Context, client kubernetes.Interface) {
-	listing, cancel := context.WithTimeout(ctx, patience)
+func (w *nodeTracker) follow(ctx context.Context, client kubernetes.Interface) {
+	listing, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	list, err := client.CoreV1().Nodes().List(listing, metav1.ListOptions{})
 	if err != nil {
 		return // api.follow reports API server outages
 	}
-	w.see(list.Items, time.Now())
+	w.resync(list.Items, time.Now())
 	changes, err := client.CoreV1().Nodes().Watch(ctx, metav1.ListOptions{ResourceVersion: list.ResourceVersion})
 	if err != nil {
 		return
 	}
 	defer changes.Stop()
-	tick := time.NewTicker(every)
+	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -73,7 +73,7 @@ func (w *watched) follow(ctx context.Context, client kubernetes.Interface) {
 			w.overdue(time.Now())
 		case e, ok := <-changes.ResultChan():
 			if !ok {
-				w.brokeOff(time.Now())
+				w.connectionDropped(time.Now())
 			}
 			if !ok || !w.change(e, time.Now()) {
 				return
@@ -82,8 +82,8 @@ func (w *watched) follow(ctx context.Context, client kubernetes.Interface) {
 	}
 }
 
-// see syncs the tracked state with a full node list.
-func (w *watched) see(nodes []corev1.Node, now time.Time) {
+// resync updates the tracked state from a full node list.
+func (w *nodeTracker) resync(nodes []corev1.Node, now time.Time) {
 	for i := range nodes {
 		w.update(&nodes[i], now)
 	}
@@ -95,7 +95,7 @@ func (w *watched) see(nodes []corev1.Node, now time.Time) {
 }
 
 // change applies a watch event and reports whether the watch can continue.
-func (w *watched) change(e watch.Event, now time.Time) bool {
+func (w *nodeTracker) change(e watch.Event, now time.Time) bool {
 	n, ok := e.Object.(*corev1.Node)
 	if !ok {
 		return false
@@ -108,7 +108,7 @@ func (w *watched) change(e watch.Event, now time.Time) bool {
 	return true
 }
 
-func (w *watched) update(n *corev1.Node, now time.Time) {
+func (w *nodeTracker) update(n *corev1.Node, now time.Time) {
 	status, why := inventory.Ready(n)
 	ready := status == corev1.ConditionTrue
 	s := w.nodes[n.Name]
@@ -122,19 +122,19 @@ func (w *watched) update(n *corev1.Node, now time.Time) {
 	case !ready && s.since.IsZero():
 		*s = nodeState{since: now, why: why}
 		if status == corev1.ConditionUnknown { // detected up to a minute after the node died
-			s.why += w.heard(n.Name)
+			s.why += w.heartbeat(n.Name)
 		}
 	}
 }
 
-func (w *watched) remove(name string, now time.Time) {
+func (w *nodeTracker) remove(name string, now time.Time) {
 	if s := w.nodes[name]; s != nil && s.since.IsZero() {
 		*s = nodeState{since: now, gone: true}
 	}
 }
 
 // overdue calls Lost if AllNodes is set and a node has not been Ready for LostAfter.
-func (w *watched) overdue(now time.Time) {
+func (w *nodeTracker) overdue(now time.Time) {
 	for _, name := range slices.Sorted(maps.Keys(w.nodes)) {
 		s := w.nodes[name]
 		if gone := now.Sub(s.since); w.AllNodes && !s.since.IsZero() && !s.gone && gone >= w.LostAfter {
@@ -144,7 +144,7 @@ func (w *watched) overdue(now time.Time) {
 }
 
 // end reports the outages that are still ongoing.
-func (w *watched) end(now time.Time) {
+func (w *nodeTracker) end(now time.Time) {
 	for _, name := range slices.Sorted(maps.Keys(w.nodes)) {
 		if s := w.nodes[name]; !s.since.IsZero() {
 			w.over(name, s, now, false)
@@ -152,17 +152,18 @@ func (w *watched) end(now time.Time) {
 	}
 }
 
-func (w *watched) over(name string, s *nodeState, now time.Time, over bool) {
+func (w *nodeTracker) over(name string, s *nodeState, now time.Time, over bool) {
 	what := "node " + name + " was not Ready"
 	if s.gone {
 		what = "node " + name + " was missing from the API"
 	}
-	w.lasted(what, s.why, s.since, now, over)
+	w.reportOutage(what, s.why, s.since, now, over)
 }
 
-// lastHeard formats the renewal time of a node's lease, which the kubelet renews every ten seconds.
-func lastHeard(ctx context.Context, client kubernetes.Interface, node string) string {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+// lastHeartbeat formats the renewal time of a node's lease, which the kubelet renews every ten
+// seconds.
+func lastHeartbeat(ctx context.Context, client kubernetes.Interface, node string) string {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	lease, err := client.CoordinationV1().Leases(corev1.NamespaceNodeLease).Get(ctx, node, metav1.GetOptions{})
 	if err != nil || lease.Spec.RenewTime == nil {

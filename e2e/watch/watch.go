@@ -17,12 +17,13 @@ import (
 )
 
 const (
-	// every is the readiness polling interval and the delay before a closed watch is restarted.
-	every = time.Second
-	// patience is the request timeout. It allows for a host that is busy running specs.
-	patience = 5 * time.Second
-	// shortest is the minimum duration of a reported API server outage.
-	shortest = 2 * time.Second
+	// pollInterval is the readiness polling interval and the delay before a closed watch is
+	// restarted.
+	pollInterval = time.Second
+	// requestTimeout allows for a host that is busy running specs.
+	requestTimeout = 5 * time.Second
+	// minOutage is the minimum duration of a reported API server outage.
+	minOutage = 2 * time.Second
 	// lostAfter is the default limit for an API server or node outage. A killed component recovers
 	// within two minutes, even on a slow host. Most waits in the Kubernetes specs time out after
 	// five minutes, so no running spec can pass after that.
@@ -44,8 +45,8 @@ type Options struct {
 	AllNodes  bool
 }
 
-// filled returns o with defaults applied.
-func (o Options) filled() Options {
+// withDefaults returns o with defaults applied.
+func (o Options) withDefaults() Options {
 	lost := o.Lost
 	var once sync.Once
 	o.Lost = func(err error) {
@@ -59,36 +60,36 @@ func (o Options) filled() Options {
 
 // Cluster monitors a cluster until ctx is done.
 func Cluster(ctx context.Context, o Options) error {
-	asking, watching := rest.CopyConfig(o.Config), rest.CopyConfig(o.Config)
-	asking.Timeout = patience
+	pollConfig, watchConfig := rest.CopyConfig(o.Config), rest.CopyConfig(o.Config)
+	pollConfig.Timeout = requestTimeout
 	// Disable client-side rate limiting so that throttling is not mistaken for an outage.
-	asking.QPS, watching.QPS = -1, -1
-	ask, err := kubernetes.NewForConfig(asking)
+	pollConfig.QPS, watchConfig.QPS = -1, -1
+	poll, err := kubernetes.NewForConfig(pollConfig)
 	if err != nil {
 		return fmt.Errorf("creating Kubernetes client: %w", err)
 	}
-	watch, err := kubernetes.NewForConfig(watching)
+	watch, err := kubernetes.NewForConfig(watchConfig)
 	if err != nil {
 		return fmt.Errorf("creating Kubernetes client: %w", err)
 	}
-	o = o.filled()
-	a := &api{Options: o, teller: &teller{tell: o.Tell}}
+	o = o.withDefaults()
+	a := &api{Options: o, reporter: &reporter{tell: o.Tell}}
 	var group sync.WaitGroup
-	group.Go(func() { a.follow(ctx, ask) })
+	group.Go(func() { a.follow(ctx, poll) })
 	group.Go(func() { followNodes(ctx, watch, a) })
 	group.Wait()
 	return nil
 }
 
-// teller serializes incident reports.
-type teller struct {
+// reporter serializes incident reports.
+type reporter struct {
 	mu   sync.Mutex
 	tell func(report.Incident)
 }
 
-// lasted reports an outage between from and to. over is false if the outage was still ongoing when
-// the run ended.
-func (t *teller) lasted(what, why string, from, to time.Time, over bool) {
+// reportOutage reports an outage between from and to. over is false if the outage was still ongoing
+// when the run ended.
+func (t *reporter) reportOutage(what, why string, from, to time.Time, over bool) {
 	text := fmt.Sprintf("%s for %s, from %s to %s", what, to.Sub(from).Round(100*time.Millisecond), clock(from), clock(to))
 	if !over {
 		text += ", when the run ended"
@@ -96,13 +97,9 @@ func (t *teller) lasted(what, why string, from, to time.Time, over bool) {
 	if why = strings.Join(strings.Fields(why), " "); why != "" {
 		text += ": " + why
 	}
-	t.say(from, text)
-}
-
-func (t *teller) say(at time.Time, text string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.tell(report.Incident{Time: at, Text: text})
+	t.tell(report.Incident{Time: from, Text: text})
 }
 
 // clock formats t as a UTC time of day, to match the node journals.

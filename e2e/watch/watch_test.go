@@ -41,19 +41,19 @@ func (f transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}, nil
 }
 
-func client(t *testing.T, answer transport) kubernetes.Interface {
+func client(t *testing.T, response transport) kubernetes.Interface {
 	t.Helper()
-	c, err := kubernetes.NewForConfig(&rest.Config{Host: "http://api", Transport: answer, QPS: -1})
+	c, err := kubernetes.NewForConfig(&rest.Config{Host: "http://api", Transport: response, QPS: -1})
 	if err != nil {
 		t.Fatal(err)
 	}
 	return c
 }
 
-// told makes a teller that keeps the texts, with times as seconds since its making.
-func told() (*teller, *[]string) {
+// newReporter returns a reporter that records each text, prefixed with the time since its creation.
+func newReporter() (*reporter, *[]string) {
 	texts, began := &[]string{}, time.Now()
-	return &teller{tell: func(i report.Incident) {
+	return &reporter{tell: func(i report.Incident) {
 		*texts = append(*texts, fmt.Sprintf("%.0fs %s", i.Time.Sub(began).Seconds(), i.Text))
 	}}, texts
 }
@@ -70,19 +70,19 @@ func node(name string, ready corev1.ConditionStatus) *corev1.Node {
 
 func TestFollowNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		heard := metav1.NewMicroTime(time.Date(2000, 1, 1, 0, 0, 3, 0, time.UTC))
+		heartbeat := metav1.NewMicroTime(time.Date(2000, 1, 1, 0, 0, 3, 0, time.UTC))
 		c := fake.NewClientset(node("a", corev1.ConditionTrue), node("b", corev1.ConditionTrue), node("c", corev1.ConditionTrue), node("d", corev1.ConditionTrue),
 			&coordinationv1.Lease{
 				ObjectMeta: metav1.ObjectMeta{Name: "a", Namespace: corev1.NamespaceNodeLease},
-				Spec:       coordinationv1.LeaseSpec{RenewTime: &heard},
+				Spec:       coordinationv1.LeaseSpec{RenewTime: &heartbeat},
 			})
 		nodes := c.CoreV1().Nodes()
 		var texts *[]string
-		var teller *teller
-		teller, texts = told()
+		var reporter *reporter
+		reporter, texts = newReporter()
 		ctx, cancel := context.WithCancel(t.Context())
 		var group sync.WaitGroup
-		group.Go(func() { followNodes(ctx, c, &api{Options: Options{}.filled(), teller: teller}) })
+		group.Go(func() { followNodes(ctx, c, &api{Options: Options{}.withDefaults(), reporter: reporter}) })
 		do := func(err error) {
 			t.Helper()
 			if err != nil {
@@ -144,13 +144,13 @@ func TestALostNode(t *testing.T) {
 				c := fake.NewClientset(node("a", corev1.ConditionTrue), node("b", corev1.ConditionTrue), node("back", corev1.ConditionTrue))
 				nodes := c.CoreV1().Nodes()
 				ctx, cancel := context.WithCancel(t.Context())
-				teller, _ := told()
+				reporter, _ := newReporter()
 				var lost []string
 				o := Options{Cluster: "c", AllNodes: test.all, Lost: func(err error) {
 					lost = append(lost, fmt.Sprintf("%.0fs %v", time.Since(began).Seconds(), err))
 				}}
 				var group sync.WaitGroup
-				group.Go(func() { followNodes(ctx, c, &api{Options: o.filled(), teller: teller}) })
+				group.Go(func() { followNodes(ctx, c, &api{Options: o.withDefaults(), reporter: reporter}) })
 				at := func(second int, n *corev1.Node) {
 					t.Helper()
 					time.Sleep(time.Until(began.Add(time.Duration(second) * time.Second)))
@@ -181,9 +181,9 @@ func TestFollowNodesThroughGaps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		c := fake.NewClientset()
-		asked := 0
+		sent := 0
 		c.PrependReactor("list", "nodes", func(clienttesting.Action) (bool, runtime.Object, error) {
-			asked++
+			sent++
 			switch s := time.Since(began); {
 			case s > 10*time.Second && s < 20*time.Second:
 				return true, nil, fmt.Errorf("connection refused")
@@ -204,8 +204,8 @@ func TestFollowNodesThroughGaps(t *testing.T) {
 		})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		teller, texts := told()
-		followNodes(ctx, c, &api{Options: Options{}.filled(), teller: teller})
+		reporter, texts := newReporter()
+		followNodes(ctx, c, &api{Options: Options{}.withDefaults(), reporter: reporter})
 		want := []string{
 			"40s node a was not Ready for 20s, from 00:00:40 to 00:01:00, when the run ended: R says why",
 			"31s node b was missing from the API for 29s, from 00:00:31 to 00:01:00, when the run ended",
@@ -213,14 +213,14 @@ func TestFollowNodesThroughGaps(t *testing.T) {
 		if diff := cmp.Diff(want, *texts); diff != "" {
 			t.Errorf("incidents (-want +got):\n%s", diff)
 		}
-		if asked > 61 {
-			t.Errorf("asked %d times in a minute", asked)
+		if sent > 61 {
+			t.Errorf("asked %d times in a minute", sent)
 		}
 	})
 }
 
-// TestABrokenWatchIsTold: the first time that one breaks off is kept.
-func TestABrokenWatchIsTold(t *testing.T) {
+// TestDroppedWatchIsRecorded: only the time of the first drop is kept.
+func TestDroppedWatchIsRecorded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		c := fake.NewClientset(node("a", corev1.ConditionTrue))
@@ -231,16 +231,16 @@ func TestABrokenWatchIsTold(t *testing.T) {
 		})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		teller, _ := told()
-		a := &api{Options: Options{}.filled(), teller: teller}
+		reporter, _ := newReporter()
+		a := &api{Options: Options{}.withDefaults(), reporter: reporter}
 		followNodes(ctx, c, a)
-		if got := a.broke.Sub(began); got != 10*time.Second {
+		if got := a.droppedAt.Sub(began); got != 10*time.Second {
 			t.Errorf("broke off after %s", got)
 		}
 	})
 }
 
-// The whole, on a server that is ready and has a node, and ends with its context.
+// Cluster runs against a ready API server with one node, and returns when its context is done.
 func TestCluster(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

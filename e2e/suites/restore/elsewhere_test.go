@@ -43,7 +43,7 @@ var _ = Describe("a second engine without a network", Ordered, ContinueOnFailure
 
 	It("restores a file", func(ctx SpecContext) { app.expectRestored(ctx, there, was) }, inTime)
 
-	It("refuses saves and restores when its disk is full, and keeps nothing of them", func(ctx SpecContext) {
+	It("refuses saves and restores when its disk is full, and leaves no partial data", func(ctx SpecContext) {
 		before, data := belongings(ctx, room.Engine()), must(room.API.Info(ctx)).DockerRootDir
 		var disk unix.Statfs_t
 		Expect(unix.Statfs(data, &disk)).To(Succeed())

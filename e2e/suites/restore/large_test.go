@@ -18,7 +18,7 @@ import (
 // largeStack has 20 Deployments, a StatefulSet of three and 500 MB of images.
 func largeStack(ctx context.Context) stack { return newStack(ctx, 20, 3, 500) }
 
-// mayBuild is the time of a spec that needs another node image.
+// mayBuild is the timeout for a spec that may build another node image.
 var mayBuild = NodeTimeout(time.Hour)
 
 var _ = Describe("three control planes with a large stack, saved and deleted,", Ordered, ContinueOnFailure, harness.Long, func() {
@@ -37,7 +37,7 @@ var _ = Describe("three control planes with a large stack, saved and deleted,", 
 		c.Delete(ctx)
 	}, inTime)
 
-	// expectWhole checks the workloads, and that the cluster is one like any other.
+	// expectWhole checks the workloads, and that the cluster behaves like a newly created one.
 	expectWhole := func(ctx context.Context, back *harness.Cluster, add ...string) {
 		app.expectRestored(ctx, back, was)
 		expectBalancer(ctx, back)
@@ -50,22 +50,22 @@ var _ = Describe("three control planes with a large stack, saved and deleted,", 
 		Expect(back.MustExec(ctx, first, "kubeadm", "certs", "check-expiration")).NotTo(ContainSubstring("MISSING"))
 	}
 
-	It("come back under their own name", func(ctx SpecContext) {
+	It("are restored under the original name", func(ctx SpecContext) {
 		DeferCleanup(c.Delete)
 		Expect(c.Must(ctx, "create", "--from", s.Name).Lines()).To(ConsistOf(c.Name))
 		expectWhole(ctx, must(harness.Connect(c.Kluster, c.Name)), "--role", "worker")
 	}, mayBuild)
 
-	It("come back under another name and other addresses", func(ctx SpecContext) {
+	It("are restored with another name and other addresses", func(ctx SpecContext) {
 		expectWhole(ctx, create(ctx, c.Kluster, "--from", s.Name, "--set", "networking.nodeSubnet=172.31.250.0/24"), "--role", "worker")
 	}, mayBuild)
 
-	It("come back as one", func(ctx SpecContext) {
+	It("are restored as one control plane", func(ctx SpecContext) {
 		expectWhole(ctx, create(ctx, c.Kluster, "--from", s.Name, "--control-planes", "1"), "--role", "control-plane", "--count", "2")
 	}, mayBuild)
 })
 
-var _ = It("forks that are made at once share their images, also one that is named by digest", harness.Long, func(ctx SpecContext) {
+var _ = It("concurrent forks share their images, including one referenced by digest", harness.Long, func(ctx SpecContext) {
 	k, app, engine := harness.New(), newStack(ctx, 1, 1, 50), harness.SpecEngine(ctx)
 	c, pinned := create(ctx, k), "example.test/pinned@"+digest.FromString("any").String()
 	app.install(ctx, c)
@@ -90,7 +90,7 @@ var _ = It("forks that are made at once share their images, also one that is nam
 	Expect(belongings(ctx, engine)).To(HaveLen(len(before) + 1))
 }, inTime)
 
-var _ = It("a cluster goes from runtime to runtime, by way of a registry", harness.Long, func(ctx SpecContext) {
+var _ = It("a snapshot in a registry is restored on other container runtimes", harness.Long, func(ctx SpecContext) {
 	k, app := harness.New(), newStack(ctx, 1, 1, 1)
 	c, registry := create(ctx, k), k.LocalRegistry(ctx)
 	app.install(ctx, c)

@@ -15,15 +15,15 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// ofMachines are objects that come and go with machines, as do the pods of Nodes and DaemonSets.
+// ofMachines matches the objects that are replaced with the nodes, like static and DaemonSet pods.
 var ofMachines = regexp.MustCompile(`^(events|nodes|csinodes|leases|componentstatuses|servicel2statuses|configurationstates)/` +
 	`|^endpoints(lices)?/default/kubernetes$|^secrets/kube-system/bootstrap-token-`)
 
-// ofAuthority matches the objects that are recreated for a new CA.
-var ofAuthority = regexp.MustCompile(`^clustertrustbundles/|/extension-apiserver-authentication$`)
+// ofCA matches the objects that are recreated for a new CA.
+var ofCA = regexp.MustCompile(`^clustertrustbundles/|/extension-apiserver-authentication$`)
 
-// objects are all but ofMachines, of every resource: their UIDs and generations, and the content of those in
-// the namespace "default", without what depends on the node.
+// objects are all but ofMachines, of every resource: their UIDs and generations, and the content of
+// those in the namespace "default", without what depends on the node.
 func objects(ctx context.Context, c *harness.Cluster) map[string]any {
 	GinkgoHelper()
 	conf := rest.CopyConfig(c.Config)

@@ -43,7 +43,7 @@ var _ = Describe("a snapshot of a hardened cluster", Ordered, ContinueOnFailure,
 		was, first = app.state(ctx, c), save(ctx, c, "--volumes")
 	}, inTime)
 
-	It("is listed with the images that the node image lacks, and is never replaced", func(ctx SpecContext) {
+	It("is listed with its added images and cannot be overwritten", func(ctx SpecContext) {
 		Expect(first.Images).To(ConsistOf(HaveField("Tags", ConsistOf(appImage))))
 		Expect(k.Must(ctx, "snapshot", "list", "-o", "name").Lines()).To(ContainElement(first.Name))
 		Expect(k.Run(ctx, "snapshot", "save", first.Name, "--cluster", c.Name)).To(failWith(2, "snapshot "+first.Name+" already exists"))
@@ -52,14 +52,14 @@ var _ = Describe("a snapshot of a hardened cluster", Ordered, ContinueOnFailure,
 		Expect(k.Run(ctx, "create", "--from", first.Name, "--name", harness.Name("snap"), "--cni", "none")).To(failWith(2, "is default in the snapshot"))
 	}, inTime)
 
-	It("takes only the room of what has changed, the second time", func(ctx SpecContext) {
+	It("stores only changed layers on a second save", func(ctx SpecContext) {
 		Expect(save(ctx, c, "--volumes").AddedBytes).To(BeNumerically("<", first.Bytes/10))
 	}, inTime)
 
-	DescribeTable("is not left half made, and pods keep running", func(ctx SpecContext, signal syscall.Signal, code int) {
+	DescribeTable("leaves no partial snapshot and keeps pods running", func(ctx SpecContext, signal syscall.Signal, code int) {
 		before, name := belongings(ctx, engine), "it-"+rand.Text()
 		node := must(c.Client.CoreV1().Pods("default").Get(ctx, "db-0", metav1.GetOptions{})).Spec.NodeName
-		// A tar that waits holds the save at the moment when pods are frozen.
+		// A blocking tar pauses the save while the pods are frozen.
 		c.MustExec(ctx, node, "sh", "-c", `echo 'touch /tmp/copying; while [ -e $0 ]; do sleep 0.1; done' >/usr/local/bin/tar; chmod +x /usr/local/bin/tar`)
 		DeferCleanup(func(ctx context.Context) { c.MustExec(ctx, node, "rm", "/usr/local/bin/tar", "/tmp/copying") })
 		p := must(k.Start(ctx, nil, "snapshot", "save", name, "--cluster", c.Name, "--volumes"))
@@ -73,7 +73,7 @@ var _ = Describe("a snapshot of a hardened cluster", Ordered, ContinueOnFailure,
 		Expect(belongings(ctx, engine)).To(ConsistOf(before))
 	}, Entry("after a kill", inTime, syscall.SIGKILL, -1), Entry("after Ctrl-C", inTime, syscall.SIGINT, 130))
 
-	It("leaves nothing of a restore that is interrupted", func(ctx SpecContext) {
+	It("cleans up after an interrupted restore", func(ctx SpecContext) {
 		before, name := belongings(ctx, engine), harness.Name("snap")
 		DeferCleanup(k.Delete, name)
 		file := filepath.Join(GinkgoT().TempDir(), "a.kluster")
@@ -89,8 +89,8 @@ var _ = Describe("a snapshot of a hardened cluster", Ordered, ContinueOnFailure,
 	It("is forked onto one node, with a new CA", func(ctx SpecContext) {
 		fork := create(ctx, k, "--from", first.Name, "--nodes", "1", "--new-ca")
 		is, want := objects(ctx, fork), state{maps.Clone(was.Objects), was.Data}
-		maps.DeleteFunc(want.Objects, func(key string, _ any) bool { return ofAuthority.MatchString(key) })
-		maps.DeleteFunc(is, func(key string, _ any) bool { return !ofAuthority.MatchString(key) })
+		maps.DeleteFunc(want.Objects, func(key string, _ any) bool { return ofCA.MatchString(key) })
+		maps.DeleteFunc(is, func(key string, _ any) bool { return !ofCA.MatchString(key) })
 		maps.Copy(want.Objects, is)
 		app.expectRestored(ctx, fork, want)
 		expectBalancer(ctx, fork)
@@ -101,7 +101,7 @@ var _ = Describe("a snapshot of a hardened cluster", Ordered, ContinueOnFailure,
 		Expect(save(ctx, fork, "--volumes").AddedBytes).To(BeNumerically("<", first.Bytes/10), "the fork has the same images")
 	}, inTime)
 
-	It("has each write up to its revision and no later one; by the Go API, in an encrypted file", func(ctx SpecContext) {
+	It("contains exactly the writes up to its revision when saved to an encrypted file through the Go API", func(ctx SpecContext) {
 		api := must(kluster.Connect(ctx, kluster.Options{Program: k.Bin, Log: GinkgoWriter}))
 		file, w := filepath.Join(GinkgoT().TempDir(), "a.kluster"), startWriter(ctx, c)
 		before := w.awaitMore(ctx)
@@ -124,7 +124,7 @@ var _ = Describe("a snapshot of a hardened cluster", Ordered, ContinueOnFailure,
 		Expect(k.Must(ctx, "snapshot", "inspect", keep.To).Stdout).To(ContainSubstring(opt.Name))
 	}, inTime)
 
-	It("gives a run its clusters, and the one that failed is kept", func(ctx SpecContext) {
+	It("provides the clusters of an e2e run, which saves the cluster on failure", func(ctx SpecContext) {
 		dir, with := filepath.Join(GinkgoT().TempDir(), "report"), *k
 		with.Env = append(slices.Clip(k.Env), "KLUSTER="+k.Bin)
 		r := with.Run(ctx, "e2e", "run", "./testdata/failing", "--from", first.Name, "--name", harness.Name("snap"), "--workers", "0", "--clusters", "2", "--keep-failed", "--report-dir", dir)

@@ -31,14 +31,14 @@ import (
 
 const appImage = "example.test/app:1"
 
-// stack is testdata/stack.yaml in some size, with its image.
+// stack is a scaled instance of testdata/stack.yaml, with its image.
 type stack struct {
 	Deployments, Replicas int
 	Certificate, Key      string
 	archive               string
 }
 
-// newStack makes an image with so many MB that do not compress, and with files that upper layers delete.
+// newStack builds an image with incompressible data and with files that upper layers delete.
 func newStack(ctx context.Context, deployments, replicas, megabytes int) stack {
 	GinkgoHelper()
 	dir := GinkgoT().TempDir()
@@ -71,7 +71,7 @@ func layer(size int, names ...string) v1.Layer {
 	return must(tarball.LayerFromOpener(func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(archive.Bytes())), nil }))
 }
 
-// install does by hand what a snapshot spares, and returns when all is Ready.
+// install deploys the stack without a snapshot and waits until it is Ready.
 func (s stack) install(ctx context.Context, c *harness.Cluster) {
 	GinkgoHelper()
 	c.Must(ctx, "load", "--cluster", c.Name, "--archive", s.archive)
@@ -97,7 +97,7 @@ func ask(ctx context.Context, c *harness.Cluster, pod, path string) string {
 	return string(must(c.Client.CoreV1().Pods("default").ProxyGet("http", pod, "8080", path, nil).DoRaw(ctx)))
 }
 
-// state is what must be the same after a restore.
+// state is the data that a restore must preserve.
 type state struct {
 	Objects map[string]any
 	Data    []string
@@ -115,7 +115,7 @@ func (s stack) state(ctx context.Context, c *harness.Cluster) state {
 	return is
 }
 
-// expectRestored looks at a cluster right after its create, without waiting for pods.
+// expectRestored checks a cluster right after it was created, without waiting for pods.
 func (s stack) expectRestored(ctx context.Context, c *harness.Cluster, was state) {
 	GinkgoHelper()
 	Expect(readyPods(ctx, c, "default")).To(Equal(s.Deployments + s.Replicas))

@@ -31,7 +31,7 @@ type saved struct {
 	Images                      []struct{ Tags []string }
 }
 
-// save makes a snapshot; one in the engine goes with the spec or container.
+// save saves a snapshot. If it is stored in the container engine, it is deleted after the spec.
 func save(ctx context.Context, c *harness.Cluster, args ...string) (s saved) {
 	GinkgoHelper()
 	r := c.Must(ctx, append([]string{"snapshot", "save", "it-" + rand.Text(), "--cluster", c.Name, "-o", "json"}, args...)...)
@@ -43,7 +43,7 @@ func save(ctx context.Context, c *harness.Cluster, args ...string) (s saved) {
 	return s
 }
 
-// create makes a cluster that goes with the spec or container.
+// create creates a cluster that is deleted after the spec or Ordered container.
 func create(ctx context.Context, k *harness.Kluster, args ...string) *harness.Cluster {
 	GinkgoHelper()
 	name := harness.Name("snap")
@@ -61,7 +61,7 @@ func failWith(code int, words string) OmegaMatcher {
 	return And(HaveField("Code", code), HaveField("Stderr", ContainSubstring(words)))
 }
 
-// belongings are the helpers and the volumes of snapshots in an engine.
+// belongings lists the snapshot helper containers and volumes in a container engine.
 func belongings(ctx context.Context, e *harness.Engine) []string {
 	GinkgoHelper()
 	helpers, err := e.API.ContainerList(ctx, container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("name", "kluster-helper-"))})

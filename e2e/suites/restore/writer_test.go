@@ -48,7 +48,7 @@ func (w *writer) acknowledged() []int64 {
 	return slices.Clone(w.made)
 }
 
-// awaitMore waits for five writes, and gives the revision of the last.
+// awaitMore waits for five writes, and returns the revision of the last.
 func (w *writer) awaitMore(ctx context.Context) int64 {
 	want := len(w.acknowledged()) + 5
 	Eventually(ctx, func() int { return len(w.acknowledged()) }).WithTimeout(time.Minute).Should(BeNumerically(">=", want))

@@ -15,17 +15,17 @@ const (
 	// lostTimeout is how long a run may continue after a permanent failure: one minute until a node
 	// is noticed to be down, five until the run gives up, and three for its specs to clean up.
 	lostTimeout = 10 * time.Minute
-	// backTimeout is for what comes back by itself, and the run after it.
+	// backTimeout is the timeout for a component to recover and for the run to finish.
 	backTimeout = 5 * time.Minute
 )
 
-// ready waits until the cluster is whole again.
+// ready waits until the cluster has recovered.
 func ready(ctx context.Context, e *harness.Engine) {
 	GinkgoHelper()
 	c.AwaitNodes(ctx, e, 3*time.Minute)
 }
 
-// expectCounted checks that report and exit code say the same of how many specs ran.
+// expectCounted checks that the report and the exit status agree on how many specs ran.
 func expectCounted(r *run, result harness.Result) {
 	GinkgoHelper()
 	s := r.report().Summarize()
@@ -36,7 +36,7 @@ func expectCounted(r *run, result harness.Result) {
 }
 
 var _ = Describe("A run on a cluster that breaks", func() {
-	It("ends when a node is killed, and says which", harness.Long, func(ctx SpecContext) {
+	It("ends and names the node when a node is killed", harness.Long, func(ctx SpecContext) {
 		e, victim := engine(ctx), c.Name+"-worker-2"
 		r := start(ctx)
 		r.awaitSpecs(ctx)
@@ -55,7 +55,7 @@ var _ = Describe("A run on a cluster that breaks", func() {
 		r.expectNothingLeft()
 	}, NodeTimeout(startTimeout+lostTimeout))
 
-	It("goes through a restart of the API server, and says when", harness.Long, func(ctx SpecContext) {
+	It("survives and reports an API server restart", harness.Long, func(ctx SpecContext) {
 		e := engine(ctx)
 		r := start(ctx)
 		r.awaitSpecs(ctx)

@@ -12,7 +12,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// refusedWithin is how long it may take to find out that nothing can be run.
+// refusedWithin is the time limit for rejecting an invalid run.
 const refusedWithin = 20 * time.Second
 
 // expectRefused checks that a run ends soon, and started nothing.
@@ -27,32 +27,32 @@ func expectRefused(ctx SpecContext, r *run, code int, why string) {
 	r.expectNothingLeft()
 }
 
-// cordon marks a node so that no pods come to it, or unmarks it.
+// cordon cordons or uncordons a node.
 func cordon(ctx context.Context, node string, yes bool) {
 	GinkgoHelper()
 	verb := map[bool]string{true: "cordon", false: "uncordon"}[yes]
 	c.Must(ctx, "kubectl", "--cluster", c.Name, "--", verb, node)
 }
 
-var _ = Describe("A run that cannot be", harness.Short, func() {
-	It("is refused where one node takes pods", func(ctx SpecContext) {
+var _ = Describe("An invalid run", harness.Short, func() {
+	It("is refused if only one node is schedulable", func(ctx SpecContext) {
 		node := c.Name + "-worker-2"
 		DeferCleanup(func(ctx SpecContext) { cordon(ctx, node, false) })
 		cordon(ctx, node, true)
 		expectRefused(ctx, start(ctx), unfit, "needs 2 schedulable nodes, but the cluster has 1")
 	})
 
-	It("is refused where its report cannot be written", func(ctx SpecContext) {
+	It("is refused if its report cannot be written", func(ctx SpecContext) {
 		file := filepath.Join(GinkgoT().TempDir(), "file")
 		Expect(os.WriteFile(file, nil, 0o644)).To(Succeed())
 		expectRefused(ctx, start(ctx, "--report-dir", filepath.Join(file, "report")), badInput, "report directory: ")
 	})
 
-	It("is refused where there is no such cluster", func(ctx SpecContext) {
+	It("is refused if the cluster does not exist", func(ctx SpecContext) {
 		expectRefused(ctx, start(ctx, "--cluster", "it-nowhere"), badInput, "it-nowhere")
 	})
 
-	It("is refused when the focus fits nothing", func(ctx SpecContext) {
+	It("is refused if the focus matches no spec", func(ctx SpecContext) {
 		expectRefused(ctx, start(ctx, "--focus", "no such spec", "--skip", "EmptyDir"), badInput, "no spec")
 	})
 })

@@ -38,10 +38,10 @@ const (
 	interrupted = 130
 )
 
-// markEnv marks all that a run starts: its value is in their environment.
+// markEnv is an environment variable that identifies all processes of a run.
 const markEnv = "KLUSTER_IT_RUN"
 
-// run is a "kluster e2e run" on its way.
+// run is a running "kluster e2e run" process.
 type run struct {
 	*harness.Process
 	dir  string // of its report
@@ -75,7 +75,7 @@ func (r *run) begin(ctx context.Context, more ...string) {
 	Expect(err).NotTo(HaveOccurred())
 }
 
-// wait waits for the end, and shows what was said when the spec fails.
+// wait waits for the run to exit. Its output is shown if the spec fails.
 func (r *run) wait() harness.Result {
 	GinkgoHelper()
 	result := r.Wait()
@@ -131,8 +131,8 @@ func (r *run) interrupted() bool {
 	return err == nil && bytes.Contains(data, []byte(`"state":"interrupted"`))
 }
 
-// startTimeout bounds a run's way to its first specs: its plan, its preflight, and
-// each process reading thousands of specs, beside whatever else the machine does.
+// startTimeout is the timeout for the first specs to start on a busy host. It covers planning, the
+// preflight checks, and each process loading thousands of specs.
 const startTimeout = 4 * time.Minute
 
 // awaitSpecs waits until a spec has passed and others run.
@@ -154,8 +154,7 @@ func (r *run) awaitBegin(ctx context.Context) {
 	}).WithTimeout(startTimeout).WithPolling(50 * time.Millisecond).ShouldNot(BeEmpty())
 }
 
-// processes are what the run has started and still runs: the command lines of all
-// processes with its mark.
+// processes returns the command lines of the run's remaining processes.
 func (r *run) processes() ([]string, error) {
 	files, err := filepath.Glob("/proc/[0-9]*/environ")
 	if err != nil {
@@ -175,8 +174,7 @@ func (r *run) processes() ([]string, error) {
 	return found, nil
 }
 
-// expectNothingLeft checks that the run has taken all it made with it: processes
-// and temporary files.
+// expectNothingLeft checks that the run left no processes or temporary files.
 func (r *run) expectNothingLeft() {
 	GinkgoHelper()
 	Expect(r.processes()).To(BeEmpty())
@@ -185,7 +183,7 @@ func (r *run) expectNothingLeft() {
 	Expect(left).To(BeEmpty(), "temporary files")
 }
 
-// texts are the report's incidents.
+// texts returns the texts of the report's incidents.
 func texts(r *report.Report) []string {
 	var all []string
 	for _, i := range r.Incidents {

@@ -17,8 +17,7 @@ import (
 // clean up.
 const graceTimeout = 4 * time.Minute
 
-// resume takes a run up again, and checks that it ran what had not passed and
-// nothing else.
+// resume resumes a run and checks that it ran exactly the specs that had not passed.
 func (r *run) resume(ctx SpecContext) {
 	GinkgoHelper()
 	_, passed := r.journal()
@@ -69,13 +68,13 @@ var _ = Describe("A run that is stopped", func() {
 		r.expectNothingLeft()
 	}, NodeTimeout(startTimeout+graceTimeout+backTimeout))
 
-	It("ends at once at the second Ctrl-C, and names what it leaves", harness.Long, func(ctx SpecContext) {
+	It("exits immediately on the second Ctrl-C and names its leftover cluster", harness.Long, func(ctx SpecContext) {
 		name := harness.Name("runs")
 		DeferCleanup(c.Kluster.Delete, name)
 		r := start(ctx, "--create", "--name", name)
 		r.awaitSpecs(ctx)
 		Expect(r.Signal(syscall.SIGINT)).To(Succeed())
-		// Two signals at once are one.
+		// Two signals in quick succession would be merged into one.
 		Eventually(ctx, r.interrupted).WithTimeout(graceTimeout).WithPolling(20 * time.Millisecond).Should(BeTrue())
 		Expect(r.Signal(syscall.SIGINT)).To(Succeed())
 		asked := time.Now()

@@ -26,7 +26,7 @@ func ProgramImage(ctx context.Context, dir, ref, source string) (string, error) 
 	if err != nil {
 		return "", err
 	}
-	layer, err := programLayer(bin)
+	layer, err := binaryLayer(bin)
 	if err != nil {
 		return "", err
 	}
@@ -65,7 +65,7 @@ func compile(ctx context.Context, dir, source string) ([]byte, error) {
 	return os.ReadFile(filepath.Join(dir, "program"))
 }
 
-func programLayer(bin []byte) (v1.Layer, error) {
+func binaryLayer(bin []byte) (v1.Layer, error) {
 	var buf bytes.Buffer
 	w := tar.NewWriter(&buf)
 	if err := w.WriteHeader(&tar.Header{Name: "program", Mode: 0o755, Size: int64(len(bin))}); err != nil {

@@ -18,13 +18,13 @@ const BalancerTimeout = 2 * time.Minute
 func (c *Cluster) Expose(ctx context.Context, ns string, s *corev1.Service) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	services := c.Client.CoreV1().Services(ns)
-	made, err := services.Create(ctx, s, metav1.CreateOptions{})
+	created, err := services.Create(ctx, s, metav1.CreateOptions{})
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
 	gomega.Eventually(ctx, func(ctx context.Context) ([]corev1.LoadBalancerIngress, error) {
-		made, err = services.Get(ctx, s.Name, metav1.GetOptions{})
-		return made.Status.LoadBalancer.Ingress, err
+		created, err = services.Get(ctx, s.Name, metav1.GetOptions{})
+		return created.Status.LoadBalancer.Ingress, err
 	}).WithTimeout(BalancerTimeout).Should(gomega.Not(gomega.BeEmpty()), "Service %s should get an address", s.Name)
-	return made
+	return created
 }
 
 // BalancerIP returns the first address of a Service returned by Expose.

@@ -106,11 +106,11 @@ func (k *Kluster) Create(ctx context.Context, name string, args ...string) *Clus
 	ginkgo.GinkgoHelper()
 	r := k.Must(ctx, append([]string{"create", "--name", name, "-o", "json"}, args...)...)
 	ginkgo.AddReportEntry("kluster create "+strings.Join(args, " "), r.Took.Round(100*time.Millisecond).String())
-	var made Summary
-	r.Decode(&made)
-	c, err := connect(k, name, made.Context, nil)
+	var created Summary
+	r.Decode(&created)
+	c, err := connect(k, name, created.Context, nil)
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
-	c.Summary = made
+	c.Summary = created
 	return c
 }
 
@@ -138,13 +138,13 @@ func Shared(kind string, createArgs ...string) *Cluster {
 		Bin, Kubeconfig, Name string
 		Summary               Summary
 	}
-	var made address
+	var created address
 	shared := &Cluster{}
 	ginkgo.SynchronizedBeforeSuite(func(ctx ginkgo.SpecContext) []byte {
 		k := SuiteKluster()
-		made = address{Bin: k.Bin, Kubeconfig: k.Kubeconfig, Name: Name(kind)}
-		made.Summary = k.Create(ctx, made.Name, createArgs...).Summary
-		b, err := json.Marshal(made)
+		created = address{Bin: k.Bin, Kubeconfig: k.Kubeconfig, Name: Name(kind)}
+		created.Summary = k.Create(ctx, created.Name, createArgs...).Summary
+		b, err := json.Marshal(created)
 		gomega.Expect(err).NotTo(gomega.HaveOccurred())
 		return b
 	}, func(_ ginkgo.SpecContext, b []byte) {
@@ -156,8 +156,8 @@ func Shared(kind string, createArgs ...string) *Cluster {
 		shared.Summary = a.Summary
 	}, ginkgo.NodeTimeout(CreateTimeout))
 	ginkgo.SynchronizedAfterSuite(func() {}, func(ctx ginkgo.SpecContext) {
-		if made.Name != "" {
-			(&Kluster{Bin: made.Bin, Kubeconfig: made.Kubeconfig}).Delete(ctx, made.Name)
+		if created.Name != "" {
+			(&Kluster{Bin: created.Bin, Kubeconfig: created.Kubeconfig}).Delete(ctx, created.Name)
 		}
 	}, ginkgo.NodeTimeout(2*time.Minute))
 	GatherOnFailure()

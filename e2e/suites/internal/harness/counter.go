@@ -47,7 +47,7 @@ type Counter struct {
 type Writes struct {
 	// Unanswered writes may or may not have been stored.
 	Acknowledged, Unanswered int
-	// Gap is the longest gap.
+	// Gap is the longest time without an acknowledged write.
 	Gap time.Duration
 }
 
@@ -66,10 +66,7 @@ func (c *Cluster) StartCounter(ctx context.Context) *Counter {
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
 	w := &Counter{ns: c.Namespace(ctx), client: client, reader: c.Client}
 	gomega.Expect(w.create(ctx)).To(gomega.Succeed())
-	counting, stop := context.WithCancel(context.WithoutCancel(ctx))
-	done := make(chan struct{})
-	go func() { defer close(done); w.run(counting) }()
-	ginkgo.DeferCleanup(func() { stop(); <-done })
+	repeatInBackground(ctx, w.count)
 	w.AwaitMore(ctx, 10, time.Minute)
 	w.Mark()
 	return w
@@ -82,7 +79,13 @@ func (w *Counter) create(ctx context.Context) error {
 	return err
 }
 
-func (w *Counter) run(ctx context.Context) { Repeat(ctx, countEvery, w.count) }
+// repeatInBackground calls do ten times a second until the spec or Ordered container ends.
+func repeatInBackground(ctx context.Context, do func(context.Context)) {
+	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
+	var running sync.WaitGroup
+	running.Go(func() { Repeat(ctx, countEvery, do) })
+	ginkgo.DeferCleanup(func() { stop(); running.Wait() })
+}
 
 // Repeat calls do at the given interval until ctx is done.
 func Repeat(ctx context.Context, every time.Duration, do func(context.Context)) {
@@ -184,7 +187,7 @@ func (w *Counter) AwaitMore(ctx context.Context, n int, within time.Duration) {
 	ginkgo.GinkgoHelper()
 	want := w.Acknowledged() + n
 	gomega.Eventually(ctx, w.Acknowledged).WithTimeout(within).
-		Should(gomega.BeNumerically(">=", want), func() string { return fmt.Sprint("errors: ", w.complaints()) })
+		Should(gomega.BeNumerically(">=", want), func() string { return fmt.Sprint("errors: ", w.errorCounts()) })
 }
 
 // Verify checks that no acknowledged write was lost. It reports and returns the statistics since
@@ -193,7 +196,7 @@ func (w *Counter) Verify(ctx context.Context, about string) Writes {
 	ginkgo.GinkgoHelper()
 	writes, err := w.verify(ctx)
 	ginkgo.AddReportEntry("writes "+about, writes)
-	ginkgo.GinkgoWriter.Printf("writes %s: %s; errors: %v\n", about, writes, w.complaints())
+	ginkgo.GinkgoWriter.Printf("writes %s: %s; errors: %v\n", about, writes, w.errorCounts())
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
 	return writes
 }
@@ -219,8 +222,8 @@ func (w *Counter) verify(ctx context.Context) (Writes, error) {
 	return writes, errors.Join(err, errors.Join(w.lost...))
 }
 
-// complaints returns the count of each error since the last Mark.
-func (w *Counter) complaints() map[string]int {
+// errorCounts returns the count of each error since the last Mark.
+func (w *Counter) errorCounts() map[string]int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return maps.Clone(w.errs)

@@ -16,7 +16,7 @@ import (
 	ktesting "k8s.io/client-go/testing"
 )
 
-// counted is a Counter on an API that can go away and forget.
+// counted is a Counter on a fake API server that can fail and lose writes.
 type counted struct {
 	*Counter
 	t   *testing.T
@@ -47,7 +47,7 @@ func count(t *testing.T, do func(c *counted)) {
 		}
 		ctx, stop := context.WithCancel(t.Context())
 		done := make(chan struct{})
-		go func() { defer close(done); c.run(ctx) }()
+		go func() { defer close(done); Repeat(ctx, countEvery, c.count) }()
 		c.goOn(time.Second + countEvery/2)
 		do(c)
 		stop()
@@ -55,7 +55,7 @@ func count(t *testing.T, do func(c *counted)) {
 	})
 }
 
-// goOn lets time pass.
+// goOn advances the clock.
 func (c *counted) goOn(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
@@ -78,7 +78,7 @@ func (c *counted) react(a ktesting.Action) (bool, runtime.Object, error) {
 	return false, nil, nil
 }
 
-// store puts another number in the place of what was written.
+// store overwrites the stored number.
 func (c *counted) store(n string) {
 	c.t.Helper()
 	cm := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: counterName}, Data: map[string]string{counterKey: n}}
@@ -87,7 +87,7 @@ func (c *counted) store(n string) {
 	}
 }
 
-// says checks the figures and the error, "" for none.
+// says checks the statistics and the error, "" for none.
 func (c *counted) says(want Writes, problem string) {
 	c.t.Helper()
 	got, err := c.verify(c.t.Context())
@@ -152,7 +152,7 @@ func TestCounterSeesAnOutageThatLasts(t *testing.T) {
 		c.goOn(3 * time.Second)
 		c.becomes("", "")
 		c.says(Writes{Gap: 3 * time.Second}, "")
-		if times := c.complaints()["away"]; times != 30 {
+		if times := c.errorCounts()["away"]; times != 30 {
 			c.t.Errorf("%d errors", times)
 		}
 	})

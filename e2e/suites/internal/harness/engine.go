@@ -16,6 +16,7 @@ import (
 	"github.com/onsi/ginkgo/v2"
 	"github.com/onsi/gomega"
 
+	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
@@ -149,24 +150,13 @@ func (e *Engine) Volumes(ctx context.Context, cluster string) ([]string, error) 
 	if err != nil {
 		return nil, err
 	}
-	var out []string
-	for _, v := range vols.Volumes {
-		out = append(out, v.Name)
-	}
-	return out, nil
+	return lists.Map(vols.Volumes, func(v *volume.Volume) string { return v.Name }), nil
 }
 
 // Networks lists the names of the networks that carry the cluster's label.
 func (e *Engine) Networks(ctx context.Context, cluster string) ([]string, error) {
 	nets, err := e.API.NetworkList(ctx, network.ListOptions{Filters: ofCluster(cluster)})
-	if err != nil {
-		return nil, err
-	}
-	var out []string
-	for _, n := range nets {
-		out = append(out, n.Name)
-	}
-	return out, nil
+	return lists.Map(nets, func(n network.Summary) string { return n.Name }), err
 }
 
 // Kill sends SIGKILL to a container's init process.
@@ -181,14 +171,12 @@ func (e *Engine) Start(ctx context.Context, name string) error {
 
 // Stop stops a container, killing it after ten seconds.
 func (e *Engine) Stop(ctx context.Context, name string) error {
-	grace := 10
-	return e.API.ContainerStop(ctx, name, container.StopOptions{Timeout: &grace})
+	return e.API.ContainerStop(ctx, name, container.StopOptions{Timeout: new(10)})
 }
 
 // Restart restarts a container, killing it after ten seconds.
 func (e *Engine) Restart(ctx context.Context, name string) error {
-	grace := 10
-	return e.API.ContainerRestart(ctx, name, container.StopOptions{Timeout: &grace})
+	return e.API.ContainerRestart(ctx, name, container.StopOptions{Timeout: new(10)})
 }
 
 // Remove kills and removes a container, but not its volumes.

@@ -13,11 +13,11 @@ import (
 func (e *Engine) Exec(ctx context.Context, name string, cmd ...string) (Result, error) {
 	began := time.Now()
 	r := Result{Args: append([]string{name + ":"}, cmd...), Code: -1}
-	made, err := e.API.ContainerExecCreate(ctx, name, container.ExecOptions{Cmd: cmd, AttachStdout: true, AttachStderr: true})
+	created, err := e.API.ContainerExecCreate(ctx, name, container.ExecOptions{Cmd: cmd, AttachStdout: true, AttachStderr: true})
 	if err != nil {
 		return r, err
 	}
-	conn, err := e.API.ContainerExecAttach(ctx, made.ID, container.ExecAttachOptions{})
+	conn, err := e.API.ContainerExecAttach(ctx, created.ID, container.ExecAttachOptions{})
 	if err != nil {
 		return r, err
 	}
@@ -28,7 +28,7 @@ func (e *Engine) Exec(ctx context.Context, name string, cmd ...string) (Result, 
 		return r, err
 	}
 	r.Stdout, r.Stderr, r.Took = stdout.String(), stderr.String(), time.Since(began)
-	ended, err := e.API.ContainerExecInspect(ctx, made.ID)
+	ended, err := e.API.ContainerExecInspect(ctx, created.ID)
 	if err != nil {
 		return r, err
 	}

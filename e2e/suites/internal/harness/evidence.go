@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -30,10 +31,7 @@ var unsafeChars = regexp.MustCompile(`[^a-zA-Z0-9]+`)
 
 // EvidenceDir creates a directory for the logs of a failed spec.
 func EvidenceDir(title string) (string, error) {
-	base := os.Getenv("KLUSTER_EVIDENCE")
-	if base == "" {
-		base = filepath.Join(os.TempDir(), "kluster-evidence")
-	}
+	base := cmp.Or(os.Getenv("KLUSTER_EVIDENCE"), filepath.Join(os.TempDir(), "kluster-evidence"))
 	if err := os.MkdirAll(base, 0o755); err != nil {
 		return "", err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -14,6 +15,8 @@ import (
 
 	"github.com/onsi/ginkgo/v2"
 	"github.com/onsi/gomega"
+
+	"github.com/kluster-project/kluster/internal/base/lists"
 )
 
 // Enabled reports whether the integration suites should run.
@@ -73,7 +76,7 @@ func moduleRoot() (string, error) {
 			return dir, nil
 		}
 		if dir == filepath.Dir(dir) {
-			return "", fmt.Errorf("no go.mod found in the working directory or its parents")
+			return "", errors.New("no go.mod found in the working directory or its parents")
 		}
 	}
 }
@@ -96,14 +99,12 @@ func Name(kind string) string {
 func remember(name string) string {
 	names.Lock()
 	defer names.Unlock()
-	if !slices.Contains(names.all, name) {
-		names.all = append(names.all, name)
-	}
+	names.all = lists.Distinct(append(names.all, name))
 	return name
 }
 
 func known() []string {
 	names.Lock()
 	defer names.Unlock()
-	return append([]string(nil), names.all...)
+	return slices.Clone(names.all)
 }

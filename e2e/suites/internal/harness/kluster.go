@@ -66,7 +66,7 @@ type Result struct {
 
 // String returns the command, exit status and output, for failure messages.
 func (r Result) String() string {
-	return fmt.Sprintf("%s: exit code %d after %s\n--- stdout\n%s\n--- stderr\n%s",
+	return fmt.Sprintf("%s: exit status %d after %s\n--- stdout\n%s\n--- stderr\n%s",
 		strings.Join(r.Args, " "), r.Code, r.Took.Round(time.Millisecond), r.Stdout, r.Stderr)
 }
 

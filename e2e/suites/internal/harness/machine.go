@@ -1,7 +1,6 @@
 package harness
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"net"
@@ -22,9 +21,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Room simulates a separate host. It runs its own Docker daemon in new network, mount and PID
-// namespaces. Its only interfaces are loopback and those that the daemon creates. Ending a room
-// kills everything in it.
+// Room is an isolated environment that simulates a separate host. It runs its own Docker daemon in
+// new network, mount and PID namespaces. Its only interfaces are loopback and those that the daemon
+// creates. Ending a room kills all its processes.
 type Room struct {
 	// Dir holds the room's files. Paths are the same inside and outside the room.
 	Dir string
@@ -44,11 +43,11 @@ type daemon struct {
 	err   error // set before ended is closed
 }
 
-// roomNeeds lists the host binaries that a room requires.
-var roomNeeds = []string{"dockerd", "unshare", "nsenter", "ip", "env"}
+// roomBinaries lists the host binaries that a room requires.
+var roomBinaries = []string{"dockerd", "unshare", "nsenter", "ip", "env"}
 
-// firstProcess is the room's init. It reaps orphans until it gets SIGTERM.
-const firstProcess = "trap exit TERM; ip link set lo up && while :; do sleep 1 & wait $!; done"
+// initScript is the room's init. It reaps orphans until it gets SIGTERM.
+const initScript = "trap exit TERM; ip link set lo up && while :; do sleep 1 & wait $!; done"
 
 // NewRoom creates a room with a running engine, and removes it when the spec or Ordered container
 // ends. It skips the spec when not run as root.
@@ -64,8 +63,8 @@ func NewSmallRoom(ctx context.Context, bytes int64) *Room {
 	if os.Geteuid() != 0 {
 		ginkgo.Skip("creating namespaces and a private Docker daemon requires root")
 	}
-	for _, program := range roomNeeds {
-		if _, err := exec.LookPath(program); err != nil {
+	for _, binary := range roomBinaries {
+		if _, err := exec.LookPath(binary); err != nil {
 			ginkgo.Skip(err.Error())
 		}
 	}
@@ -92,8 +91,8 @@ func NewSmallRoom(ctx context.Context, bytes int64) *Room {
 // Open creates the namespaces and starts the init process.
 func (r *Room) Open(ctx context.Context) {
 	ginkgo.GinkgoHelper()
-	r.first = exec.Command("unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-c", firstProcess) //nolint:noctx // End stops it and waits
-	r.first.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}                                                                          // leave Ctrl-C to Ginkgo
+	r.first = exec.Command("unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-c", initScript) //nolint:noctx // End stops it and waits
+	r.first.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}                                                                        // leave Ctrl-C to Ginkgo
 	gomega.Expect(r.first.Start()).To(gomega.Succeed())
 	gomega.Expect(os.WriteFile(r.Path("first"), []byte(strconv.Itoa(r.first.Process.Pid)), 0o600)).To(gomega.Succeed())
 	gomega.Eventually(ctx, func(ctx context.Context) error { return r.Command(ctx, "true").Run() }).
@@ -198,13 +197,12 @@ func (r *Room) Engine() *Engine { return &Engine{API: r.API} }
 // ("K=V") instead of the host's environment.
 func (r *Room) Kluster(bin string, env ...string) *Kluster {
 	ginkgo.GinkgoHelper()
-	var script bytes.Buffer
 	// kluster stays in the host's PID namespace so that it can be interrupted.
 	words := []string{"nsenter", `--net=/proc/$(cat "` + r.Path("first") + `")/ns/net`, "--", "env", "-i", "DOCKER_HOST=unix://" + r.Path("sock"), `KUBECONFIG="$KUBECONFIG"`, "KLUSTER_UPSTREAM=off"}
 	words = append(append(words, env...), bin)
-	fmt.Fprintf(&script, "#!/bin/sh\nexec %s \"$@\"\n", strings.Join(words, " "))
+	script := fmt.Appendf(nil, "#!/bin/sh\nexec %s \"$@\"\n", strings.Join(words, " "))
 	path := r.Path("kluster")
-	gomega.Expect(os.WriteFile(path, script.Bytes(), 0o755)).To(gomega.Succeed())
+	gomega.Expect(os.WriteFile(path, script, 0o755)).To(gomega.Succeed())
 	return &Kluster{Bin: path, Kubeconfig: r.Path("kubeconfig")}
 }
 

@@ -125,27 +125,27 @@ func (c *Cluster) RunPod(ctx context.Context, ns string, pod *corev1.Pod) *corev
 // the pod succeeded.
 func (c *Cluster) FinishPod(ctx context.Context, ns string, pod *corev1.Pod) string {
 	ginkgo.GinkgoHelper()
-	made := c.podUntil(ctx, ns, pod, "terminated", func(p *corev1.Pod) bool {
+	created := c.podUntil(ctx, ns, pod, "terminated", func(p *corev1.Pod) bool {
 		return p.Status.Phase == corev1.PodSucceeded || p.Status.Phase == corev1.PodFailed
 	})
-	logs := c.Logs(ctx, ns, made.Name)
-	gomega.Expect(made.Status.Phase).To(gomega.Equal(corev1.PodSucceeded), logs)
+	logs := c.Logs(ctx, ns, created.Name)
+	gomega.Expect(created.Status.Phase).To(gomega.Equal(corev1.PodSucceeded), logs)
 	return logs
 }
 
 // podUntil creates a pod and waits until it satisfies a predicate.
 func (c *Cluster) podUntil(ctx context.Context, ns string, pod *corev1.Pod, what string, is func(*corev1.Pod) bool) *corev1.Pod {
 	ginkgo.GinkgoHelper()
-	made, err := c.Client.CoreV1().Pods(ns).Create(ctx, pod, metav1.CreateOptions{})
+	created, err := c.Client.CoreV1().Pods(ns).Create(ctx, pod, metav1.CreateOptions{})
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
-	name := made.Name // a failed Get returns a pod without a name
+	name := created.Name // a failed Get returns a pod without a name
 	gomega.Eventually(ctx, func(ctx context.Context) (bool, error) {
-		made, err = c.Client.CoreV1().Pods(ns).Get(ctx, name, metav1.GetOptions{})
-		return err == nil && is(made), err
+		created, err = c.Client.CoreV1().Pods(ns).Get(ctx, name, metav1.GetOptions{})
+		return err == nil && is(created), err
 	}).WithTimeout(PodTimeout).Should(gomega.BeTrue(), func() string {
-		return fmt.Sprintf("pod %s/%s should be %s, but its phase is %s", ns, name, what, made.Status.Phase)
+		return fmt.Sprintf("pod %s/%s should be %s, but its phase is %s", ns, name, what, created.Status.Phase)
 	})
-	return made
+	return created
 }
 
 // DeletePod deletes a pod and waits until it is gone or replaced by a pod with the same name.

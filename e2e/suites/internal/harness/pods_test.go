@@ -11,8 +11,8 @@ import (
 	ktesting "k8s.io/client-go/testing"
 )
 
-// TestRunPodAsksAgain checks that RunPod retries after a failed request.
-func TestRunPodAsksAgain(t *testing.T) {
+// TestRunPodRetries checks that RunPod retries after a failed request.
+func TestRunPodRetries(t *testing.T) {
 	gomega.RegisterTestingT(t)
 	api, asked := fake.NewClientset(), 0
 	api.PrependReactor("get", "pods", func(a ktesting.Action) (bool, runtime.Object, error) {

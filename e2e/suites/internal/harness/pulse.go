@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"sync"
 	"time"
-
-	"github.com/onsi/ginkgo/v2"
 )
 
 // Pulse records the results of a probe that runs ten times a second.
@@ -22,13 +20,7 @@ type Pulse struct {
 // Ordered container if called from BeforeAll.
 func Follow(ctx context.Context, ask func(context.Context) error) *Pulse {
 	p := &Pulse{at: time.Now(), failures: map[string]int{}}
-	following, stop := context.WithCancel(context.WithoutCancel(ctx))
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		Repeat(following, countEvery, func(ctx context.Context) { p.beat(ctx, ask) })
-	}()
-	ginkgo.DeferCleanup(func() { stop(); <-done })
+	repeatInBackground(ctx, func(ctx context.Context) { p.beat(ctx, ask) })
 	return p
 }
 

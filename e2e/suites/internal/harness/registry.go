@@ -2,7 +2,6 @@ package harness
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -28,7 +27,7 @@ type Registry struct {
 func (k *Kluster) Registries(ctx context.Context) []Registry {
 	ginkgo.GinkgoHelper()
 	var all []Registry
-	gomega.Expect(json.Unmarshal([]byte(k.Must(ctx, "registry", "list", "-o", "json").Stdout), &all)).To(gomega.Succeed())
+	k.Must(ctx, "registry", "list", "-o", "json").Decode(&all)
 	return all
 }
 
@@ -63,17 +62,17 @@ const registryConfig = `{"version": "0.1", "storage": {"filesystem": {"rootdirec
 // StartUpstream starts a registry from a node image.
 func (e *Engine) StartUpstream(ctx context.Context, name, nodeImage string) *Upstream {
 	ginkgo.GinkgoHelper()
-	made, err := e.API.ContainerCreate(ctx, &container.Config{
+	created, err := e.API.ContainerCreate(ctx, &container.Config{
 		Image: nodeImage, ExposedPorts: nat.PortSet{"5000/tcp": {}}, Env: []string{"OTEL_TRACES_EXPORTER=none", "CONFIG=" + registryConfig},
 		Entrypoint: []string{"sh", "-c", `echo "$CONFIG" >/config.yml && exec registry serve /config.yml`},
 	}, &container.HostConfig{
 		PortBindings: nat.PortMap{"5000/tcp": {{HostIP: "127.0.0.1"}}}, // any free port
 	}, nil, nil, name)
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
-	u := &Upstream{engine: e, id: made.ID}
+	u := &Upstream{engine: e, id: created.ID}
 	ginkgo.DeferCleanup(u.Remove)
-	gomega.Expect(e.API.ContainerStart(ctx, made.ID, container.StartOptions{})).To(gomega.Succeed())
-	c, err := e.API.ContainerInspect(ctx, made.ID)
+	gomega.Expect(e.API.ContainerStart(ctx, created.ID, container.StartOptions{})).To(gomega.Succeed())
+	c, err := e.API.ContainerInspect(ctx, created.ID)
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
 	u.Address = "localhost:" + c.NetworkSettings.Ports["5000/tcp"][0].HostPort
 	u.URL = fmt.Sprintf("http://%s:5000", c.NetworkSettings.Networks["bridge"].IPAddress)

@@ -44,9 +44,9 @@ func (s Secret) in(text string) bool {
 		s.Like != nil && s.Like.MatchString(text)
 }
 
-// shapes lists secrets that can only be matched by pattern, because the cluster creates them at any
-// time or the user supplies them.
-var shapes = []Secret{
+// secretPatterns lists secrets that can only be matched by pattern, because the cluster creates
+// them at any time or the user supplies them.
+var secretPatterns = []Secret{
 	// A JWT: header, claims and signature. The first two are encoded JSON.
 	{Name: "a service account token", Like: regexp.MustCompile(`\beyJ[A-Za-z0-9_-]{10,}\.eyJ[A-Za-z0-9_-]{10,}\.[A-Za-z0-9_-]{20,}`)},
 	// As in Docker's config.json, also when escaped inside other JSON.
@@ -62,9 +62,9 @@ const keyFiles = `find /etc/kubernetes /etc/kluster/apiserver /var/lib/kubelet/p
 	\( -name '*.key' -o -name '*.conf' -o -name '*.pem' -o -name encryption.yaml \) -printf '\n@@ %p\n' -exec cat {} \; 2>/dev/null; true`
 
 var (
-	privateKey = regexp.MustCompile(`-----BEGIN ([A-Z ]*)PRIVATE KEY-----\n([A-Za-z0-9+/=\n]+)-----END [A-Z ]*PRIVATE KEY-----\n?`)
-	keyData    = regexp.MustCompile(`client-key-data: ([A-Za-z0-9+/=]+)`)
-	sealingKey = regexp.MustCompile(`secret: ([A-Za-z0-9+/=]+)`)
+	privateKey    = regexp.MustCompile(`-----BEGIN ([A-Z ]*)PRIVATE KEY-----\n([A-Za-z0-9+/=\n]+)-----END [A-Z ]*PRIVATE KEY-----\n?`)
+	keyData       = regexp.MustCompile(`client-key-data: ([A-Za-z0-9+/=]+)`)
+	encryptionKey = regexp.MustCompile(`secret: ([A-Za-z0-9+/=]+)`)
 )
 
 // Secrets returns the cluster's current keys and tokens, and the patterns for other secrets.
@@ -83,7 +83,7 @@ func (c *Cluster) Secrets(ctx context.Context, e *Engine) []Secret {
 	for _, s := range list.Items {
 		found = append(found, Secret{Name: "token " + s.Name, Forms: []string{string(s.Data["token-secret"])}})
 	}
-	return append(found, shapes...)
+	return append(found, secretPatterns...)
 }
 
 // secretsIn returns the searchable forms of each secret in a file.
@@ -104,7 +104,7 @@ func secretsIn(text string) [][]string {
 		whole := base64.StdEncoding.EncodeToString([]byte(m[0]))
 		all = append(all, []string{line, whole[64:128]})
 	}
-	for _, m := range sealingKey.FindAllStringSubmatch(text, -1) {
+	for _, m := range encryptionKey.FindAllStringSubmatch(text, -1) {
 		all = append(all, []string{m[1]})
 	}
 	return all

@@ -48,11 +48,11 @@ func TestSeen(t *testing.T) {
 	}
 }
 
-// TestShapes: what nobody can list beforehand is seen by its look, and what only resembles
+// TestSecretPatterns: what nobody can list beforehand is seen by its look, and what only resembles
 // it is not.
-func TestShapes(t *testing.T) {
+func TestSecretPatterns(t *testing.T) {
 	for _, planted := range Planted {
-		if seen := Seen(shapes, []Place{{"it", "before " + planted.Text + " after"}}); !slices.Equal(seen, []string{planted.Name + " in it"}) {
+		if seen := Seen(secretPatterns, []Place{{"it", "before " + planted.Text + " after"}}); !slices.Equal(seen, []string{planted.Name + " in it"}) {
 			t.Errorf("%s: seen %q", planted.Name, seen)
 		}
 	}
@@ -64,7 +64,7 @@ func TestShapes(t *testing.T) {
 		"what is left out":       `{"auths":{"r.example":{"auth":"[redacted]"}}} http://user:[redacted]`,
 		"a name of a permission": `"auth": true, "authorization": "Node,RBAC"`,
 	} {
-		if seen := Seen(shapes, []Place{{name, text}}); len(seen) > 0 {
+		if seen := Seen(secretPatterns, []Place{{name, text}}); len(seen) > 0 {
 			t.Errorf("%s: seen %q", name, seen)
 		}
 	}
