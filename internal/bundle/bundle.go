@@ -8,6 +8,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/addon"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/kube/cri"
@@ -51,9 +52,7 @@ func resolveRequest(env *cluster.Env, kubernetes, runtimes []string, e2e bool, s
 		if err != nil {
 			return req, err
 		}
-		if !slices.Contains(req.kubernetes, k.Version) {
-			req.kubernetes = append(req.kubernetes, k.Version)
-		}
+		req.kubernetes = lists.Distinct(append(req.kubernetes, k.Version))
 		if !e2e {
 			continue
 		}
@@ -77,10 +76,7 @@ func resolveRequest(env *cluster.Env, kubernetes, runtimes []string, e2e bool, s
 // container runtime and, if there are several, one with all runtimes. With e2e, each also has a
 // variant with the conformance images. One more image per version contains the registry binary.
 func (req request) images() []nodeimages.Options {
-	sets := [][]string{}
-	for _, r := range req.runtimes {
-		sets = append(sets, []string{r})
-	}
+	sets := lists.Map(req.runtimes, func(r string) []string { return []string{r} })
 	if len(req.runtimes) > 1 {
 		sets = append(sets, req.runtimes)
 	}

@@ -32,7 +32,7 @@ type installation struct {
 	arch          string // of the bundles that it saves; "" for the engine's
 }
 
-// install puts kluster onto a machine.
+// install returns a host with kluster installed.
 func install(t *testing.T) *installation {
 	t.Helper()
 	dir := t.TempDir()
@@ -65,7 +65,7 @@ func (i *installation) refs(t *testing.T) []string {
 	return refs
 }
 
-// saved is a bundle of a machine that holds its images.
+// saved returns a bundle from a host that already has the node images.
 func saved(t *testing.T, i *installation) []byte {
 	t.Helper()
 	for _, ref := range i.refs(t) {
@@ -115,7 +115,7 @@ func TestABundleForAnotherArchitecture(t *testing.T) {
 	}
 }
 
-func TestABundleBringsTheImagesThatCreateLooksFor(t *testing.T) {
+func TestBundleHasImagesForCreate(t *testing.T) {
 	from := install(t)
 	data := saved(t, from)
 	to := install(t)
@@ -154,7 +154,7 @@ func TestABundleBringsTheImagesThatCreateLooksFor(t *testing.T) {
 	}
 }
 
-func TestABundleThatDoesNotFitChangesNothing(t *testing.T) {
+func TestInvalidBundleChangesNothing(t *testing.T) {
 	data := saved(t, install(t))
 	for name, c := range map[string]struct {
 		arch string
@@ -178,7 +178,7 @@ func TestABundleThatDoesNotFitChangesNothing(t *testing.T) {
 	}
 }
 
-func TestALoadThatIsInterruptedCanBeDoneAgain(t *testing.T) {
+func TestInterruptedLoadCanBeRetried(t *testing.T) {
 	data := saved(t, install(t))
 	to := install(t)
 	ctx, cancel := context.WithCancelCause(t.Context())
@@ -207,7 +207,7 @@ func TestALoadThatIsInterruptedCanBeDoneAgain(t *testing.T) {
 	}
 }
 
-func TestSaveRefusesWhatCannotBeHad(t *testing.T) {
+func TestSaveRejectsUnavailableContents(t *testing.T) {
 	for name, c := range map[string]struct {
 		opt  SaveOptions
 		says string
@@ -226,7 +226,7 @@ func TestSaveRefusesWhatCannotBeHad(t *testing.T) {
 	}
 }
 
-func TestADiskThatIsFullIsTold(t *testing.T) {
+func TestFullDiskIsReported(t *testing.T) {
 	i := install(t)
 	saved(t, i)
 	_, err := Save(t.Context(), i.Env, fullDisk{}, SaveOptions{Program: i.binary})

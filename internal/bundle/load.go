@@ -11,6 +11,7 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/bundle/bundlefmt"
 	"github.com/kluster-project/kluster/internal/cluster"
@@ -35,19 +36,18 @@ func Load(ctx context.Context, env *cluster.Env, r io.ReaderAt, size int64) (*In
 		return nil, err
 	}
 	l := &bundleLoad{env: env, b: b}
+	if err := l.checkArch(ctx); err != nil {
+		return nil, err
+	}
 	for _, step := range []struct {
 		name string
 		run  func(context.Context, status.Step) error
 	}{
-		{"", l.checkArch},
 		{"verifying the bundle", l.verify},
 		{"loading node images", l.images},
 		{"unpacking test binaries and images", l.outputs},
 	} {
-		shown := status.Discard
-		if step.name != "" {
-			shown = env.Reporter.Step(step.name, 0)
-		}
+		shown := env.Reporter.Step(step.name, 0)
 		err := step.run(ctx, shown)
 		shown.End(err)
 		if err != nil {
@@ -58,7 +58,7 @@ func Load(ctx context.Context, env *cluster.Env, r io.ReaderAt, size int64) (*In
 }
 
 // checkArch fails if the bundle's architecture differs from the host's.
-func (l *bundleLoad) checkArch(ctx context.Context, _ status.Step) error {
+func (l *bundleLoad) checkArch(ctx context.Context) error {
 	host, err := l.env.Provider.Host(ctx)
 	if err != nil {
 		return err
@@ -74,13 +74,8 @@ func (l *bundleLoad) verify(ctx context.Context, step status.Step) error {
 	if err := l.b.Verify(ctx, step.Progress); err != nil {
 		return err
 	}
-	var images, outputs []string
-	for _, img := range l.b.Images {
-		images = append(images, img.Ref)
-	}
-	for _, out := range l.b.Outputs {
-		outputs = append(outputs, out.Name)
-	}
+	images := lists.Map(l.b.Images, func(img bundlefmt.Image) string { return img.Ref })
+	outputs := lists.Map(l.b.Outputs, func(out bundlefmt.Output) string { return out.Name })
 	if !slices.Equal(images, l.b.Contents.Images) || !slices.Equal(outputs, l.b.Contents.Outputs) {
 		return &bundlefmt.DamagedError{Why: "its images or build outputs do not match its table of contents"}
 	}
@@ -93,12 +88,12 @@ func (l *bundleLoad) images(ctx context.Context, step status.Step) error {
 		if err := build.NoteImage(l.env.CacheDir, img.Ref); err != nil {
 			return err
 		}
-		held, err := l.env.ImageStore().Image(ctx, img.Ref)
+		existing, err := l.env.ImageStore().Image(ctx, img.Ref)
 		if err != nil && !errors.Is(err, provider.ErrNotFound) {
 			return err
 		}
 		if err == nil {
-			same, err := isImage(held, img)
+			same, err := sameImage(existing, img)
 			if err != nil {
 				return fmt.Errorf("image %s: %w", img.Ref, err)
 			}
@@ -119,18 +114,18 @@ func (l *bundleLoad) images(ctx context.Context, step status.Step) error {
 	return nil
 }
 
-// isImage reports whether two images are identical. It compares config digests, or layers if the
+// sameImage reports whether two images are identical. It compares config digests, or layers if the
 // engine does not report a config digest.
-func isImage(held provider.Image, other v1.Image) (bool, error) {
-	if held.Config != "" {
+func sameImage(existing provider.Image, other v1.Image) (bool, error) {
+	if existing.Config != "" {
 		id, err := other.ConfigName()
-		return held.Config == id.String(), err
+		return existing.Config == id.String(), err
 	}
 	config, err := other.ConfigFile()
 	if err != nil {
 		return false, err
 	}
-	return slices.EqualFunc(held.DiffIDs, config.RootFS.DiffIDs, func(a string, b v1.Hash) bool { return a == b.String() }), nil
+	return slices.EqualFunc(existing.DiffIDs, config.RootFS.DiffIDs, func(a string, b v1.Hash) bool { return a == b.String() }), nil
 }
 
 // outputs unpacks the build outputs that are missing from the cache.

@@ -26,7 +26,7 @@ import (
 
 type mutedStep = status.Step
 
-// notes is a Reporter that keeps them.
+// notes is a Reporter that records notes.
 type notes struct {
 	mutedStep
 	text strings.Builder
@@ -48,11 +48,11 @@ func TestFindImage(t *testing.T) {
 	registry := made
 	registry.Components = []nodespec.ComponentRecord{{Name: registryserver.Component}}
 	for name, c := range map[string]struct {
-		held  map[string]nodespec.Manifest
-		extra []string
-		from  string
-		want  string
-		says  string // in a note or the error
+		existing map[string]nodespec.Manifest
+		extra    []string
+		from     string
+		want     string
+		says     string // in a note or the error
 	}{
 		"its own":                    {map[string]nodespec.Manifest{other: made, wanted.Ref(): made}, nil, "", wanted.Ref(), ""},
 		"of another release":         {map[string]nodespec.Manifest{other: made}, nil, "", other, "built by another kluster release"},
@@ -65,7 +65,7 @@ func TestFindImage(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			i, noted := install(t), &notes{mutedStep: status.Discard}
 			i.Reporter = noted
-			for ref, m := range c.held {
+			for ref, m := range c.existing {
 				m.Arch = runtime.GOARCH
 				clustertest.Hold(t, i.engine, ref, clustertest.Booted, m)
 			}
@@ -77,7 +77,7 @@ func TestFindImage(t *testing.T) {
 	}
 }
 
-// TestImagesComeFromARegistry: what one machine has built and pushed, another one pulls.
+// TestImagesComeFromARegistry: one host pulls the images that another host built and pushed.
 func TestImagesComeFromARegistry(t *testing.T) {
 	server := httptest.NewServer(fakeregistry.New(fakeregistry.Logger(slog.NewLogLogger(slog.DiscardHandler, 0))))
 	defer server.Close()

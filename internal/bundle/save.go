@@ -75,6 +75,9 @@ func Save(ctx context.Context, env *cluster.Env, w io.Writer, opt SaveOptions) (
 			return nil, err
 		}
 	}
+	for _, k := range s.outputs {
+		s.contents.Outputs = append(s.contents.Outputs, k.Name)
+	}
 	step := env.Reporter.Step("writing the bundle", 0)
 	size, err := s.write(ctx, w, step)
 	step.End(err)
@@ -91,7 +94,7 @@ func (s *bundleSave) buildOptions(ctx context.Context, step status.Step) (build.
 }
 
 func (s *bundleSave) ensureImages(ctx context.Context) (err error) {
-	step := s.env.Reporter.Step("node images", 0)
+	step := s.env.Reporter.Step("preparing node images", 0)
 	defer func() { step.End(err) }()
 	for _, spec := range s.req.images() {
 		spec.Arch = s.req.arch
@@ -112,7 +115,7 @@ func (s *bundleSave) ensureOutputs(ctx context.Context) (err error) {
 	if !s.req.e2e {
 		return nil
 	}
-	step := s.env.Reporter.Step("test binaries and images", 0)
+	step := s.env.Reporter.Step("preparing test binaries and images", 0)
 	defer func() { step.End(err) }()
 	opts, err := s.buildOptions(ctx, step)
 	if err != nil {
@@ -123,9 +126,7 @@ func (s *bundleSave) ensureOutputs(ctx context.Context) (err error) {
 		if err != nil {
 			return err
 		}
-		for _, k := range kept {
-			s.contents.Outputs, s.outputs = append(s.contents.Outputs, k.Name), append(s.outputs, k)
-		}
+		s.outputs = append(s.outputs, kept...)
 	}
 	return nil
 }
@@ -135,7 +136,7 @@ func (s *bundleSave) ensureAddons(ctx context.Context) (err error) {
 	if s.req.addons == nil {
 		return nil
 	}
-	step := s.env.Reporter.Step("add-on images and manifests", 0)
+	step := s.env.Reporter.Step("preparing add-on images and manifests", 0)
 	defer func() { step.End(err) }()
 	j := s.req.addons
 	opts, err := s.buildOptions(ctx, step)
@@ -149,9 +150,7 @@ func (s *bundleSave) ensureAddons(ctx context.Context) (err error) {
 	for _, a := range j.All {
 		s.contents.Addons = append(s.contents.Addons, a.Name)
 	}
-	for _, k := range kept {
-		s.contents.Outputs, s.outputs = append(s.contents.Outputs, k.Name), append(s.outputs, k)
-	}
+	s.outputs = append(s.outputs, kept...)
 	return nil
 }
 
@@ -201,7 +200,7 @@ func (s *bundleSave) total() (bytes int64, err error) {
 	return bytes, nil
 }
 
-// image writes the image's remaining layers, then its config and name.
+// image writes the layers of an image that the bundle does not have yet, then its manifest.
 func (s *bundleSave) image(ctx context.Context, b *bundlefmt.Writer, ref string, img provider.Image, report func(n int64)) error {
 	wanted := map[string]bool{}
 	for _, id := range img.DiffIDs {

@@ -51,7 +51,7 @@ func (s *saver) findEtcdMember(ctx context.Context) (n cluster.Member, err error
 		if !cluster.IsControlPlane(n.Node) {
 			break
 		}
-		if err = s.catchUp(ctx, n); err == nil {
+		if err = s.syncMember(ctx, n); err == nil {
 			return n, nil
 		}
 	}
@@ -61,23 +61,23 @@ func (s *saver) findEtcdMember(ctx context.Context) (n cluster.Member, err error
 	return n, cluster.UnfitError(fmt.Errorf("no etcd member has quorum: %w", err), "check the cluster's health with kluster top; an external etcd cannot be saved")
 }
 
-// catchUp uses a linearizable read to wait until the member has applied every acknowledged write.
-func (s *saver) catchUp(ctx context.Context, n cluster.Member) error {
+// syncMember uses a linearizable read to wait until the member has applied every acknowledged write.
+func (s *saver) syncMember(ctx context.Context, n cluster.Member) error {
 	read := cluster.EtcdRequest(n.Addrs[0], "/v3/kv/range", map[string][]byte{"key": []byte("health")}, time.Minute)
 	return s.Provider.Exec(ctx, n.ID, provider.Command{Args: read})
 }
 
 func (s *saver) copyEtcd(ctx context.Context, n cluster.Member) error {
-	if err := s.catchUp(ctx, n); err != nil && !s.opt.Broken { // include the writes that pods made before they were frozen
+	if err := s.syncMember(ctx, n); err != nil && !s.opt.Broken { // include the writes that pods made before they were frozen
 		return err
 	}
-	ask := cluster.EtcdRequest(n.Addrs[0], "/v3/maintenance/snapshot", struct{}{}, etcdCopyTimeout)
+	request := cluster.EtcdRequest(n.Addrs[0], "/v3/maintenance/snapshot", struct{}{}, etcdCopyTimeout)
 	return snapshotfmt.Pipe(func(w io.Writer) error {
-		return s.Provider.Exec(ctx, n.ID, provider.Command{Args: ask, Stdout: w})
+		return s.Provider.Exec(ctx, n.ID, provider.Command{Args: request, Stdout: w})
 	}, func(r io.Reader) error {
-		for answers := json.NewDecoder(r); answers.More(); {
+		for responses := json.NewDecoder(r); responses.More(); {
 			var part struct{ Result struct{ Blob []byte } }
-			if err := answers.Decode(&part); err != nil {
+			if err := responses.Decode(&part); err != nil {
 				return fmt.Errorf("reading the etcd snapshot: %w", err)
 			}
 			s.etcd = append(s.etcd, part.Result.Blob...)
@@ -96,7 +96,7 @@ func (s *saver) packCapture(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	forgetRemoved(&s.setup.Config, nodes)
+	dropRemovedMetadata(&s.setup.Config, nodes)
 	s.content.Revision = db.Revision
 	if s.content.Etcd, err = s.draft.AddBytes(s.etcd); err != nil {
 		return err

@@ -26,15 +26,15 @@ func (s *saver) whileFrozen(ctx context.Context, do func() error) error {
 			dirs[v.node.ID] = append(dirs[v.node.ID], path.Base(v.path))
 		}
 	}
-	// A killed script would leave the pods frozen, so let it outlive ctx and exit by itself.
-	lasting, abandon := context.WithCancel(context.WithoutCancel(ctx))
-	defer abandon()
+	// Killing the script would leave the pods frozen, so it ignores the cancellation of ctx.
+	scriptCtx, killScripts := context.WithCancel(context.WithoutCancel(ctx))
+	defer killScripts()
 	hold, thaw := io.Pipe()
-	frozen := make(signal, len(dirs))
+	frozen := make(lineSignal, len(dirs))
 	scripts, early := errgroup.WithContext(ctx)
 	for id, names := range dirs {
 		scripts.Go(func() error {
-			return s.RunScript(lasting, id, freezeScript, provider.Command{Args: names, Stdin: hold, Stdout: frozen})
+			return s.RunScript(scriptCtx, id, freezeScript, provider.Command{Args: names, Stdin: hold, Stdout: frozen})
 		})
 	}
 	for range dirs {
@@ -48,14 +48,14 @@ func (s *saver) whileFrozen(ctx context.Context, do func() error) error {
 		err = do()
 	}
 	thaw.Close()
-	defer time.AfterFunc(cluster.RollbackTime, abandon).Stop()
+	defer time.AfterFunc(cluster.RollbackTime, killScripts).Stop()
 	return cmp.Or(err, scripts.Wait())
 }
 
-// signal is a writer that sends one value for each line written.
-type signal chan struct{}
+// lineSignal is a writer that sends one value for each line written.
+type lineSignal chan struct{}
 
-func (s signal) Write(p []byte) (int, error) {
+func (s lineSignal) Write(p []byte) (int, error) {
 	for range bytes.Count(p, []byte("\n")) {
 		s <- struct{}{}
 	}

@@ -22,8 +22,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// heldImage is a container image together with a node that has it.
-type heldImage struct {
+// imageOnNode is a container image together with a node that has it.
+type imageOnNode struct {
 	imagestream.Listed
 	node    cluster.Member
 	runtime cri.Runtime
@@ -31,10 +31,10 @@ type heldImage struct {
 
 // saveImages saves the images that were added on top of the node image, reading each from one node.
 func (s *saver) saveImages(ctx context.Context, step status.Step) error {
-	found := make([][]heldImage, len(s.running))
-	group, asking := errgroup.WithContext(ctx)
+	found := make([][]imageOnNode, len(s.running))
+	group, groupCtx := errgroup.WithContext(ctx)
 	for i, n := range s.running {
-		group.Go(func() (err error) { found[i], err = s.addedImages(asking, n); return err })
+		group.Go(func() (err error) { found[i], err = s.addedImages(groupCtx, n); return err })
 	}
 	if err := group.Wait(); err != nil {
 		return err
@@ -54,7 +54,7 @@ func (s *saver) saveImages(ctx context.Context, step status.Step) error {
 }
 
 // addedImages returns a node's images with the preloaded tags removed.
-func (s *saver) addedImages(ctx context.Context, n cluster.Member) ([]heldImage, error) {
+func (s *saver) addedImages(ctx context.Context, n cluster.Member) ([]imageOnNode, error) {
 	runtime, err := cri.Get(n.NodeConf.Runtime)
 	if err != nil {
 		return nil, err
@@ -71,13 +71,13 @@ func (s *saver) addedImages(ctx context.Context, n cluster.Member) ([]heldImage,
 	if err != nil {
 		return nil, err
 	}
-	var all []heldImage
+	var all []imageOnNode
 	for _, img := range has.Images {
 		tags := len(img.Tags)
 		if img.Tags = slices.DeleteFunc(img.Tags, func(tag string) bool { return isPreloaded(tag, img.ID) }); len(img.Tags) < tags {
 			img.Digests = nil
 		}
-		all = append(all, heldImage{img, n, runtime})
+		all = append(all, imageOnNode{img, n, runtime})
 	}
 	return all, nil
 }
@@ -90,7 +90,7 @@ func (s *saver) preloadedOn(ctx context.Context, n cluster.Member, runtime cri.R
 	if err != nil {
 		return nil, err
 	}
-	brought, err := s.Brought(ctx, n.Node)
+	loaded, err := s.Brought(ctx, n.Node)
 	if err != nil && !errors.Is(err, provider.ErrNotFound) {
 		return nil, err
 	}
@@ -101,14 +101,14 @@ func (s *saver) preloadedOn(ctx context.Context, n cluster.Member, runtime cri.R
 		if slices.ContainsFunc(manifest.Images, named) && ids.Len() > 0 {
 			return strings.Contains(ids.String(), digest.Digest(id).Encoded())
 		}
-		return slices.ContainsFunc(brought.Images, named)
+		return slices.ContainsFunc(loaded.Images, named)
 	}, err
 }
 
 // distinct merges the images by ID and sorts them. If a name refers to different images on
 // different nodes, the first image keeps it.
-func distinct(all []heldImage, step status.Step) []heldImage {
-	owners, byID := map[string]heldImage{}, map[string]heldImage{}
+func distinct(all []imageOnNode, step status.Step) []imageOnNode {
+	owners, byID := map[string]imageOnNode{}, map[string]imageOnNode{}
 	for _, img := range all {
 		taken := func(name string) bool {
 			first, ok := owners[name]
@@ -127,7 +127,7 @@ func distinct(all []heldImage, step status.Step) []heldImage {
 			byID[img.ID] = img
 		}
 	}
-	return slices.SortedFunc(maps.Values(byID), func(a, b heldImage) int {
+	return slices.SortedFunc(maps.Values(byID), func(a, b imageOnNode) int {
 		return cmp.Or(slices.Compare(a.Tags, b.Tags), slices.Compare(a.Digests, b.Digests))
 	})
 }
@@ -139,7 +139,7 @@ func (s *saver) storedLayers() map[string]snapshotfmt.Layer {
 	if s.store == nil {
 		return known
 	}
-	for _, c := range s.store.held {
+	for _, c := range s.store.snapshots {
 		for _, img := range c.Images {
 			chain := ""
 			for _, l := range img.Layers {

@@ -27,10 +27,10 @@ import (
 // files but a different digest, so the image config is rewritten with the new digests.
 
 // saveImage adds the image's new layers to the draft and to known.
-func (s *saver) saveImage(ctx context.Context, img heldImage, known map[string]snapshotfmt.Layer) (saved snapshotfmt.Image, err error) {
+func (s *saver) saveImage(ctx context.Context, img imageOnNode, known map[string]snapshotfmt.Layer) (saved snapshotfmt.Image, err error) {
 	var text bytes.Buffer
-	ask := provider.Command{Args: []string{digest.Digest(img.ID).Encoded()}, Stdout: &text}
-	if err := s.RunScript(ctx, img.node.ID, img.runtime.ReadScript()+`config "$1"`, ask); err != nil {
+	request := provider.Command{Args: []string{digest.Digest(img.ID).Encoded()}, Stdout: &text}
+	if err := s.RunScript(ctx, img.node.ID, img.runtime.ReadScript()+`config "$1"`, request); err != nil {
 		return saved, err
 	}
 	var fields map[string]json.RawMessage
@@ -57,7 +57,7 @@ func (s *saver) saveImage(ctx context.Context, img heldImage, known map[string]s
 	return saved, err
 }
 
-func (s *saver) saveLayer(ctx context.Context, img heldImage, chain string, diffIDs []string) (snapshotfmt.Layer, error) {
+func (s *saver) saveLayer(ctx context.Context, img imageOnNode, chain string, diffIDs []string) (snapshotfmt.Layer, error) {
 	script := img.runtime.ReadScript() + `dir=$(layer "$@"); ` + tarCommand + ` -C "${dir:?}" .`
 	pack := func(w io.Writer) error {
 		return s.RunScript(ctx, img.node.ID, script, provider.Command{Args: append([]string{digest.Digest(chain).Encoded()}, diffIDs...), Stdout: w})

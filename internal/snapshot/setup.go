@@ -36,9 +36,9 @@ func (s *saver) readSetup(ctx context.Context) error {
 	if err := s.readKeys(ctx, first.Node); err != nil {
 		return err
 	}
-	holds, err := nodeimages.ManifestOf(provider.Image{Labels: first.Labels})
-	s.content.Kubernetes, s.content.Arch, s.content.Subnets = s.facts.Kubernetes, holds.Arch, s.facts.Subnets
-	s.content.Conformance = nodeimages.HasConformance(holds)
+	manifest, err := nodeimages.ManifestOf(provider.Image{Labels: first.Labels})
+	s.content.Kubernetes, s.content.Arch, s.content.Subnets = s.facts.Kubernetes, manifest.Arch, s.facts.Subnets
+	s.content.Conformance = nodeimages.HasConformance(manifest)
 	s.recordNodes(ctx)
 	return err
 }
@@ -81,9 +81,9 @@ func (s *saver) recordNodes(ctx context.Context) {
 	is.Nodes[0].Patches = was.Nodes[0].Patches // the first node's patches apply to the whole cluster
 }
 
-// forgetRemoved drops the recorded labels and taints that the user has since removed from the
+// dropRemovedMetadata drops the recorded labels and taints that the user has since removed from the
 // nodes.
-func forgetRemoved(record *clusterconfig.Record, nodes map[string]*corev1.Node) {
+func dropRemovedMetadata(record *clusterconfig.Record, nodes map[string]*corev1.Node) {
 	for i, n := range record.Nodes {
 		if now := nodes[n.Name]; now != nil {
 			maps.DeleteFunc(n.Spec.Labels, func(key, value string) bool { return !provider.Selector{key: value}.Matches(now.Labels) })

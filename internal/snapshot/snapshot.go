@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 	"github.com/kluster-project/kluster/provider"
@@ -32,11 +33,7 @@ func List(ctx context.Context, env *cluster.Env) ([]Info, error) {
 	if err != nil {
 		return nil, err
 	}
-	var all []Info
-	for _, c := range s.held {
-		all = append(all, Describe(c))
-	}
-	return all, s.Close()
+	return lists.Map(s.snapshots, Describe), s.Close()
 }
 
 // Delete deletes snapshots from the container engine. If any name is unknown, nothing is deleted.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -33,9 +34,9 @@ var storeVolume = provider.Volume{Name: "kluster-snapshots", Labels: map[string]
 // store is the container engine volume that holds snapshots. It is accessed through a helper
 // container.
 type store struct {
-	env    *cluster.Env
-	helper *nodeimages.Helper // nil if the volume does not exist
-	held   []snapshotfmt.Content
+	env       *cluster.Env
+	helper    *nodeimages.Helper // nil if the volume does not exist
+	snapshots []snapshotfmt.Content
 }
 
 // findStore opens the store without creating its volume.
@@ -43,16 +44,17 @@ func findStore(ctx context.Context, env *cluster.Env) (*store, error) {
 	if exists, err := env.StoresSnapshots(ctx); !exists {
 		return &store{env: env}, err
 	}
-	held, err := env.ImageStore().Images(ctx, provider.Selector{nodespec.LabelManifest: ""})
+	images, err := env.ImageStore().Images(ctx, provider.Selector{nodespec.LabelManifest: ""})
 	if err != nil {
 		return nil, err
 	}
-	if len(held) > 0 {
-		return openStore(ctx, env, held[0].ID)
+	if len(images) > 0 {
+		return openStore(ctx, env, images[0].ID)
 	}
-	step := env.Reporter.Step("node image", 0)
+	step := env.Reporter.Step("preparing the node image", 0)
 	image, err := nodeimages.Find(ctx, env, nodeimages.Options{}, "", step)
-	if step.End(err); err != nil {
+	step.End(err)
+	if err != nil {
 		return nil, err
 	}
 	return openStore(ctx, env, image)
@@ -86,29 +88,26 @@ func (s *store) run(ctx context.Context, in io.Reader, out io.Writer, args ...st
 	return s.env.RunScript(ctx, s.helper.ID, storeScript, provider.Command{Args: args, Dir: storeDir, Stdin: in, Bulk: in != nil, Stdout: out})
 }
 
-// update runs a store.sh command that prints the stored snapshots, and refreshes s.held.
+// update runs a store.sh command that prints the stored snapshots, and refreshes s.snapshots.
 func (s *store) update(ctx context.Context, args ...string) error {
 	var out bytes.Buffer
 	if err := s.run(ctx, nil, &out, args...); err != nil {
 		return fmt.Errorf("volume %s: %w", storeVolume.Name, err)
 	}
-	s.held = nil
+	s.snapshots = nil
 	for line := range bytes.Lines(out.Bytes()) {
 		var c snapshotfmt.Content
 		_ = json.Unmarshal(line, &c) // a snapshot in a newer format can still be listed and deleted
-		s.held = append(s.held, c)
+		s.snapshots = append(s.snapshots, c)
 	}
-	slices.SortFunc(s.held, func(a, b snapshotfmt.Content) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(s.snapshots, func(a, b snapshotfmt.Content) int { return strings.Compare(a.Name, b.Name) })
 	return nil
 }
 
 func (s *store) find(name string) (snapshotfmt.Content, error) {
-	var names []string
-	for _, c := range s.held {
-		if c.Name == name {
-			return c, nil
-		}
-		names = append(names, c.Name)
+	names := lists.Map(s.snapshots, func(c snapshotfmt.Content) string { return c.Name })
+	if i := slices.Index(names, name); i >= 0 {
+		return s.snapshots[i], nil
 	}
 	hint := "create one with kluster snapshot save"
 	if len(names) > 0 {
@@ -122,13 +121,10 @@ var ErrNotStored = failure.New("not found", failure.Exit(failure.CodeUsage))
 
 // put stores a snapshot and returns the size of the layers that were not already stored.
 func (s *store) put(ctx context.Context, saved *snapshotfmt.Snapshot) (added int64, err error) {
-	have := sets.New[snapshotfmt.Blob]()
-	for _, c := range s.held {
-		have.Insert(c.Blobs()...)
-	}
-	lacking := slices.DeleteFunc(saved.Content.Blobs(), have.Has)
-	return snapshotfmt.Bytes(lacking), snapshotfmt.Pipe(
-		func(w io.Writer) error { return saved.WriteArchive(ctx, w, lacking) },
+	have := sets.New(lists.FlatMap(s.snapshots, snapshotfmt.Content.Blobs)...)
+	missing := slices.DeleteFunc(saved.Content.Blobs(), have.Has)
+	return snapshotfmt.Bytes(missing), snapshotfmt.Pipe(
+		func(w io.Writer) error { return saved.WriteArchive(ctx, w, missing) },
 		func(r io.Reader) error {
 			return s.run(ctx, r, nil, "put", saved.Content.Name, digest.FromBytes(encode.JSON(saved.Content)).Encoded())
 		})
@@ -141,11 +137,11 @@ func (s *store) remove(ctx context.Context, names ...string) error {
 	if err := errors.Join(err, s.update(ctx, append([]string{"remove"}, names...)...), s.Close()); err != nil {
 		return err
 	}
-	if len(s.held) == 0 && len(users) == 1 {
+	if len(s.snapshots) == 0 && len(users) == 1 {
 		err = s.env.Provider.Abilities().Volumes.RemoveUnused(ctx, storeVolume.Name)
 	}
 	return errors.Join(err, s.env.RemoveUnpacked(ctx, func(id string) bool {
-		return slices.ContainsFunc(s.held, func(c snapshotfmt.Content) bool { return c.ImagesID() == id })
+		return slices.ContainsFunc(s.snapshots, func(c snapshotfmt.Content) bool { return c.ImagesID() == id })
 	}))
 }
 

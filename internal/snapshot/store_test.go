@@ -36,8 +36,8 @@ func TestStoreScript(t *testing.T) {
 	}
 	want := func(what string, err error, fails bool, names, blobs int) {
 		t.Helper()
-		count := func(dir string) int {
-			found, _ := os.ReadDir(filepath.Join(dir, dir))
+		count := func(subdir string) int {
+			found, _ := os.ReadDir(filepath.Join(dir, subdir))
 			return len(found)
 		}
 		if (err != nil) != fails || run(nil, "remove") != nil || count("names") != names || count("blobs") != blobs || count("incoming") != 0 {

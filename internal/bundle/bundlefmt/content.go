@@ -30,7 +30,7 @@ type Output struct {
 	Name  string
 	files []file
 	raw   []byte // the manifest
-	from  blobs
+	from  blobOpener
 }
 
 // file is a file in an Output.
@@ -41,10 +41,8 @@ type file struct {
 	blob  v1.Hash
 }
 
-// blobs is a source of layers and files, either a bundle or a registry.
-type blobs interface {
-	blob(digest v1.Hash) (io.ReadCloser, error)
-}
+// blobOpener opens a layer or file in a bundle or a registry.
+type blobOpener func(digest v1.Hash) (io.ReadCloser, error)
 
 func (b *Bundle) blob(digest v1.Hash) (io.ReadCloser, error) {
 	r, err := b.open(blobName(digest))
@@ -72,11 +70,13 @@ func (b *Bundle) readIndex() error {
 		if err != nil {
 			return damaged("manifest %s: %v", d.Digest, err)
 		}
-		if err := b.complete(m); err != nil {
-			return err
+		for _, l := range m.Layers { // check that all layers exist
+			if _, err := b.open(blobName(l.Digest)); err != nil {
+				return err
+			}
 		}
 		if name := d.Annotations[outputKey]; name != "" {
-			out, err := newOutput(name, m, text, b)
+			out, err := newOutput(name, m, text, b.blob)
 			if err != nil {
 				return err
 			}
@@ -87,7 +87,7 @@ func (b *Bundle) readIndex() error {
 		if err != nil {
 			return err
 		}
-		img, err := newImage(d.Annotations[refKey], m, text, config, b)
+		img, err := newImage(d.Annotations[refKey], m, text, config, b.blob)
 		if err != nil {
 			return err
 		}
@@ -96,19 +96,9 @@ func (b *Bundle) readIndex() error {
 	return nil
 }
 
-// complete checks that the bundle contains every layer of a manifest.
-func (b *Bundle) complete(m *v1.Manifest) error {
-	for _, d := range m.Layers {
-		if _, err := b.open(blobName(d.Digest)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func newOutput(name string, m *v1.Manifest, raw []byte, from blobs) (Output, error) {
+func newOutput(name string, m *v1.Manifest, raw []byte, from blobOpener) (Output, error) {
 	out := Output{Name: name, raw: raw, from: from}
-	if !outputForm.MatchString(name) {
+	if !outputPattern.MatchString(name) {
 		return out, damaged("invalid output name %q", name)
 	}
 	for _, d := range m.Layers {
@@ -129,7 +119,7 @@ func newOutput(name string, m *v1.Manifest, raw []byte, from blobs) (Output, err
 	return out, nil
 }
 
-func newImage(ref string, m *v1.Manifest, raw, config []byte, from blobs) (Image, error) {
+func newImage(ref string, m *v1.Manifest, raw, config []byte, from blobOpener) (Image, error) {
 	if ref == "" {
 		return Image{}, damaged("an image has no name")
 	}
@@ -176,7 +166,7 @@ type layer struct {
 	d      v1.Descriptor
 	diffID v1.Hash
 	plain  int64
-	from   blobs
+	from   blobOpener
 }
 
 func (l layer) Digest() (v1.Hash, error)            { return l.d.Digest, nil }
@@ -187,7 +177,7 @@ func (l layer) MediaType() (types.MediaType, error) { return l.d.MediaType, nil 
 // UncompressedSize saves package partial from decompressing the layer to find its size.
 func (l layer) UncompressedSize() (int64, error) { return l.plain, nil }
 
-func (l layer) Compressed() (io.ReadCloser, error) { return l.from.blob(l.d.Digest) }
+func (l layer) Compressed() (io.ReadCloser, error) { return l.from(l.d.Digest) }
 
 // Size returns the total size of the output's files in bytes.
 func (o Output) Size() (bytes int64) {
@@ -213,7 +203,7 @@ func (o Output) Unpack(ctx context.Context, dir string, progress func(n int64)) 
 }
 
 func (o Output) unpack(ctx context.Context, root *os.Root, f file, progress func(n int64)) (err error) {
-	r, err := o.from.blob(f.blob)
+	r, err := o.from(f.blob)
 	if err != nil {
 		return err
 	}
@@ -230,7 +220,7 @@ func (o Output) unpack(ctx context.Context, root *os.Root, f file, progress func
 	if err := out.Chmod(f.mode); err != nil { // override the umask
 		return err
 	}
-	z, err := zstd.NewReader(during{ctx, r}, zstd.WithDecoderMaxWindow(limit.ZstdWindow))
+	z, err := zstd.NewReader(contextReader{ctx, r}, zstd.WithDecoderMaxWindow(limit.ZstdWindow))
 	if err != nil {
 		return err
 	}

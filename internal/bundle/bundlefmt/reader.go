@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -140,7 +141,7 @@ func (b *Bundle) Verify(ctx context.Context, progress func(done, total int64)) e
 	for _, m := range b.members {
 		total += m.size
 	}
-	inOrder := slices.SortedFunc(maps.Keys(b.members), func(a, c string) int { return int(min(1, max(-1, b.members[a].at-b.members[c].at))) })
+	inOrder := slices.SortedFunc(maps.Keys(b.members), func(a, c string) int { return cmp.Compare(b.members[a].at, b.members[c].at) })
 	for _, name := range inOrder {
 		if name == sumsFile {
 			continue
@@ -150,7 +151,7 @@ func (b *Bundle) Verify(ctx context.Context, progress func(done, total int64)) e
 			return err
 		}
 		h := sha256.New()
-		_, err = io.Copy(h, Telling(during{ctx, r}, func(n int64) {
+		_, err = io.Copy(h, Telling(contextReader{ctx, r}, func(n int64) {
 			if done += n; progress != nil {
 				progress(done, total)
 			}
@@ -193,13 +194,13 @@ func (b *Bundle) sums() (map[string]string, error) {
 	return sums, nil
 }
 
-// during is a reader that fails once its context is done.
-type during struct {
+// contextReader is a reader that fails once its context is done.
+type contextReader struct {
 	ctx context.Context //nolint:containedctx // Read takes no context
 	r   io.Reader
 }
 
-func (d during) Read(p []byte) (int, error) {
+func (d contextReader) Read(p []byte) (int, error) {
 	if d.ctx.Err() != nil {
 		return 0, context.Cause(d.ctx)
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -56,8 +57,8 @@ func (r *Registry) RoundTrip(req *http.Request) (*http.Response, error) {
 	return remote.DefaultTransport.RoundTrip(req)
 }
 
-// manifestTime is the timeout for a registry that accepts connections but does not respond.
-const manifestTime = 30 * time.Second
+// manifestTimeout is the timeout for a registry that accepts connections but does not respond.
+const manifestTimeout = 30 * time.Second
 
 // tagOf returns the tag under which an image or output is stored in a repository.
 func tagOf(ref string) string { return ref[strings.LastIndexByte(ref, ':')+1:] }
@@ -73,7 +74,7 @@ func (r *Registry) Image(ctx context.Context, ref string) (img Image, ok bool, e
 	if m == nil || err != nil {
 		return Image{}, false, err
 	}
-	from := registryBlobs{r, ctx}
+	from := r.blobs(ctx)
 	config, err := from.text(m.Config.Digest)
 	if err == nil {
 		img, err = newImage(ref, m, raw, config, from)
@@ -90,13 +91,13 @@ func (r *Registry) Output(ctx context.Context, output string) (out Output, ok bo
 	if m == nil || err != nil {
 		return Output{}, false, err
 	}
-	out, err = newOutput(output, m, raw, registryBlobs{r, ctx})
+	out, err = newOutput(output, m, raw, r.blobs(ctx))
 	return out, err == nil, err
 }
 
 // manifest fetches the manifest of ref. It returns nil if ref is not published.
 func (r *Registry) manifest(ctx context.Context, ref string) (*v1.Manifest, []byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, manifestTime)
+	ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
 	defer cancel()
 	d, err := remote.Get(r.repo.Tag(tagOf(ref)), append(r.options(ctx), remote.WithTransport(r))...)
 	if provider.NotPublished(err, r.Login == provider.Credentials{}) {
@@ -109,17 +110,13 @@ func (r *Registry) manifest(ctx context.Context, ref string) (*v1.Manifest, []by
 	return m, d.Manifest, err
 }
 
-type registryBlobs struct {
-	*Registry
-	ctx context.Context //nolint:containedctx // layers are fetched after Image returns
+// blobs returns a blobOpener that downloads from the repository.
+func (r *Registry) blobs(ctx context.Context) blobOpener {
+	return func(digest v1.Hash) (io.ReadCloser, error) { return r.Fetch(ctx, digest) }
 }
 
-func (b registryBlobs) blob(digest v1.Hash) (io.ReadCloser, error) {
-	return b.Fetch(b.ctx, digest)
-}
-
-func (b registryBlobs) text(digest v1.Hash) ([]byte, error) {
-	r, err := b.blob(digest)
+func (open blobOpener) text(digest v1.Hash) ([]byte, error) {
+	r, err := open(digest)
 	if err != nil {
 		return nil, err
 	}
@@ -149,17 +146,16 @@ func (r *Registry) Push(ctx context.Context, b *Bundle, progress func(done, tota
 
 func (r *Registry) push(ctx context.Context, ref string, img v1.Image, progress func(done, total int64)) error {
 	updates := make(chan v1.Update, 1)
-	told := make(chan struct{})
-	go func() {
-		defer close(told)
+	var reporting sync.WaitGroup
+	reporting.Go(func() {
 		for u := range updates {
 			if progress != nil && u.Error == nil {
 				progress(u.Complete, u.Total)
 			}
 		}
-	}()
+	})
 	err := remote.Write(r.repo.Tag(tagOf(ref)), img, append(r.options(ctx), remote.WithProgress(updates))...)
-	<-told
+	reporting.Wait()
 	if err != nil {
 		return fmt.Errorf("pushing %s to %s: %w", ref, r, err)
 	}

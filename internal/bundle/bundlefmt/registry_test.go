@@ -37,7 +37,7 @@ func content(t *testing.T, img v1.Image) string {
 	return text.String()
 }
 
-func TestARegistryGivesWhatABundleHad(t *testing.T) {
+func TestRegistryRoundTrip(t *testing.T) {
 	server := httptest.NewServer(registry.New(registry.Logger(slog.NewLogLogger(slog.DiscardHandler, 0))))
 	defer server.Close()
 	r, err := NewRegistry(strings.TrimPrefix(server.URL, "http://") + "/team/kluster")

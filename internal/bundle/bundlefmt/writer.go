@@ -2,6 +2,7 @@ package bundlefmt
 
 import (
 	"archive/tar"
+	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -28,25 +29,25 @@ type Writer struct {
 	sums    strings.Builder
 	have    map[string]bool          // members already written
 	layers  map[string]v1.Descriptor // by diff ID
-	written counter
+	written int64
 }
 
-// NewWriter starts writing a bundle to w. contents describes the bundle, program is the path of the
+// NewWriter starts writing a bundle to w. contents describes the bundle, binary is the path of the
 // kluster binary, and tmp is a directory for temporary files.
-func NewWriter(w io.Writer, tmp string, contents Contents, program string) (*Writer, error) {
+func NewWriter(w io.Writer, tmp string, contents Contents, binary string) (*Writer, error) {
 	b := &Writer{
 		tmp: tmp, have: map[string]bool{}, layers: map[string]v1.Descriptor{},
 		index: v1.IndexManifest{SchemaVersion: 2, MediaType: types.OCIImageIndex, Manifests: []v1.Descriptor{}},
 	}
-	b.tar = tar.NewWriter(io.MultiWriter(w, &b.written))
+	b.tar = tar.NewWriter(io.MultiWriter(w, sizeWriter(func(n int64) { b.written += n })))
 	contents.Format = Format
 	if err := b.text(contentsFile, append(encode.Indented(contents), '\n')); err != nil {
 		return nil, err
 	}
-	if err := b.program(Program, program); err != nil {
+	if err := b.binary(binaryFile, binary); err != nil {
 		return nil, err
 	}
-	if err := b.member(secondProgram, 0o755, int64(len(secondText)), strings.NewReader(secondText)); err != nil {
+	if err := b.member(stubFile, 0o755, int64(len(stubText)), strings.NewReader(stubText)); err != nil {
 		return nil, err
 	}
 	return b, b.text(layoutFile, []byte(layoutText))
@@ -58,17 +59,20 @@ func Is(r io.Reader) bool {
 	return err == nil && first.Name == contentsFile
 }
 
-type counter int64
+// sizeWriter is a writer that discards the data and reports the size of each write.
+type sizeWriter func(n int64)
 
-func (c *counter) Write(p []byte) (int, error) {
-	*c += counter(len(p))
+func (report sizeWriter) Write(p []byte) (int, error) {
+	if report != nil {
+		report(int64(len(p)))
+	}
 	return len(p), nil
 }
 
 // Size returns the number of bytes written so far.
-func (b *Writer) Size() int64 { return int64(b.written) }
+func (b *Writer) Size() int64 { return b.written }
 
-func (b *Writer) program(name, path string) error {
+func (b *Writer) binary(name, path string) error {
 	f, err := os.Open(path)
 	if err != nil {
 		return fmt.Errorf("reading %s: %w", name, err)
@@ -97,7 +101,7 @@ func (b *Writer) member(name string, mode, size int64, r io.Reader) error {
 }
 
 func (b *Writer) text(name string, data []byte) error {
-	return b.member(name, 0o644, int64(len(data)), strings.NewReader(string(data)))
+	return b.member(name, 0o644, int64(len(data)), bytes.NewReader(data))
 }
 
 // blob writes a small blob unless it was already written.
@@ -111,32 +115,27 @@ func (b *Writer) blob(media types.MediaType, data []byte) (v1.Descriptor, error)
 }
 
 // compressed compresses r and writes it as a blob. It uses a temporary file because the tar header
-// needs the compressed size up front.
-func (b *Writer) compressed(media types.MediaType, r io.Reader) (d v1.Descriptor, plain [sha256.Size]byte, size int64, err error) {
+// needs the compressed size up front. size is the uncompressed size.
+func (b *Writer) compressed(media types.MediaType, r io.Reader) (d v1.Descriptor, size int64, err error) {
 	f, err := os.CreateTemp(b.tmp, "bundle-")
 	if err != nil {
-		return d, plain, 0, fmt.Errorf("creating a temporary file: %w", err)
+		return d, 0, fmt.Errorf("creating a temporary file: %w", err)
 	}
 	defer func() { err = errors.Join(err, f.Close(), os.Remove(f.Name())) }()
-	sum, source := sha256.New(), sha256.New()
-	var out counter
-	z, err := zstd.NewWriter(io.MultiWriter(f, sum, &out))
+	sum := sha256.New()
+	z, err := zstd.NewWriter(io.MultiWriter(f, sum, sizeWriter(func(n int64) { d.Size += n })))
 	if err != nil {
-		return d, plain, 0, fmt.Errorf("compressing: %w", err)
+		return d, 0, fmt.Errorf("compressing: %w", err)
 	}
-	size, err = io.Copy(io.MultiWriter(z, source), r)
+	size, err = io.Copy(z, r)
 	if err = errors.Join(err, z.Close()); err != nil {
-		return d, plain, 0, fmt.Errorf("compressing: %w", err)
+		return d, 0, fmt.Errorf("compressing: %w", err)
 	}
-	source.Sum(plain[:0])
-	d = v1.Descriptor{MediaType: media, Size: int64(out), Digest: v1.Hash{Algorithm: "sha256", Hex: hex.EncodeToString(sum.Sum(nil))}}
+	d.MediaType, d.Digest = media, v1.Hash{Algorithm: "sha256", Hex: hex.EncodeToString(sum.Sum(nil))}
 	if b.have[blobName(d.Digest)] {
-		return d, plain, size, nil
+		return d, size, nil
 	}
-	if _, err = f.Seek(0, io.SeekStart); err != nil {
-		return d, plain, size, fmt.Errorf("rewinding the temporary file: %w", err)
-	}
-	return d, plain, size, b.member(blobName(d.Digest), 0o644, d.Size, f)
+	return d, size, b.member(blobName(d.Digest), 0o644, d.Size, io.NewSectionReader(f, 0, d.Size))
 }
 
 // HasLayer reports whether the layer with this diff ID has been written.
@@ -150,11 +149,12 @@ func (b *Writer) Layer(diffID string, r io.Reader) error {
 	if b.HasLayer(diffID) {
 		return nil
 	}
-	d, plain, size, err := b.compressed(types.OCILayerZStd, r)
+	sum := sha256.New()
+	d, size, err := b.compressed(types.OCILayerZStd, io.TeeReader(r, sum))
 	if err != nil {
 		return fmt.Errorf("layer %s: %w", diffID, err)
 	}
-	if got := "sha256:" + hex.EncodeToString(plain[:]); got != diffID {
+	if got := "sha256:" + hex.EncodeToString(sum.Sum(nil)); got != diffID {
 		return fmt.Errorf("layer %s has unexpected digest %s", diffID, got)
 	}
 	d.Annotations = map[string]string{sizeKey: strconv.FormatInt(size, 10)}
@@ -164,7 +164,7 @@ func (b *Writer) Layer(diffID string, r io.Reader) error {
 
 // Image adds an image with the given config. All its layers must already be written.
 func (b *Writer) Image(ref string, config []byte) error {
-	file, err := v1.ParseConfigFile(strings.NewReader(string(config)))
+	file, err := v1.ParseConfigFile(bytes.NewReader(config))
 	if err != nil {
 		return fmt.Errorf("image %s: reading config: %w", ref, err)
 	}
@@ -179,12 +179,12 @@ func (b *Writer) Image(ref string, config []byte) error {
 		}
 		m.Layers = append(m.Layers, d)
 	}
-	return b.manifest(m, types.OCIManifestSchema1, map[string]string{refKey: ref}, &v1.Platform{OS: file.OS, Architecture: file.Architecture})
+	return b.manifest(m, map[string]string{refKey: ref}, &v1.Platform{OS: file.OS, Architecture: file.Architecture})
 }
 
 // manifest writes a manifest and adds it to the index.
-func (b *Writer) manifest(m v1.Manifest, media types.MediaType, annotations map[string]string, platform *v1.Platform) error {
-	d, err := b.blob(media, encode.JSON(m))
+func (b *Writer) manifest(m v1.Manifest, annotations map[string]string, platform *v1.Platform) error {
+	d, err := b.blob(m.MediaType, encode.JSON(m))
 	d.Annotations, d.Platform, d.ArtifactType = annotations, platform, m.ArtifactType
 	b.index.Manifests = append(b.index.Manifests, d)
 	return err
@@ -192,7 +192,7 @@ func (b *Writer) manifest(m v1.Manifest, media types.MediaType, annotations map[
 
 // Output adds the files in dir as an output. It calls progress with the size of each read.
 func (b *Writer) Output(name, dir string, progress func(n int64)) error {
-	if !outputForm.MatchString(name) {
+	if !outputPattern.MatchString(name) {
 		return fmt.Errorf("invalid output name %q", name)
 	}
 	m := v1.Manifest{SchemaVersion: 2, MediaType: types.OCIManifestSchema1, ArtifactType: string(outputType)}
@@ -215,7 +215,7 @@ func (b *Writer) Output(name, dir string, progress func(n int64)) error {
 	if err != nil {
 		return fmt.Errorf("output %s: %w", name, err)
 	}
-	return b.manifest(m, types.OCIManifestSchema1, map[string]string{outputKey: name}, nil)
+	return b.manifest(m, map[string]string{outputKey: name}, nil)
 }
 
 func (b *Writer) file(path, title string, progress func(n int64)) (v1.Descriptor, error) {
@@ -231,27 +231,16 @@ func (b *Writer) file(path, title string, progress func(n int64)) (v1.Descriptor
 	if !info.Mode().IsRegular() {
 		return v1.Descriptor{}, fmt.Errorf("%s is not a regular file", title)
 	}
-	d, _, _, err := b.compressed(fileType, Telling(f, progress))
+	d, _, err := b.compressed(fileType, Telling(f, progress))
 	d.Annotations = map[string]string{
 		titleKey: title, modeKey: strconv.FormatUint(uint64(info.Mode().Perm()), 8), sizeKey: strconv.FormatInt(info.Size(), 10),
 	}
 	return d, err
 }
 
-// Telling wraps r and calls tell with the size of each read. tell may be nil.
-func Telling(r io.Reader, tell func(n int64)) io.Reader { return &telling{r, tell} }
-
-type telling struct {
-	r    io.Reader
-	tell func(n int64)
-}
-
-func (t *telling) Read(p []byte) (int, error) {
-	n, err := t.r.Read(p)
-	if t.tell != nil && n > 0 {
-		t.tell(int64(n))
-	}
-	return n, err
+// Telling wraps r and calls progress with the size of each read. progress may be nil.
+func Telling(r io.Reader, progress func(n int64)) io.Reader {
+	return io.TeeReader(r, sizeWriter(progress))
 }
 
 // Close writes the index and the checksums. It does not close the underlying writer.

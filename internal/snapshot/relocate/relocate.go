@@ -18,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/kubernetes/scheme"
 
+	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
@@ -45,8 +46,8 @@ type Move struct {
 	from, to Place
 	// Heirs maps the name of each old node to the node that replaces it.
 	Heirs map[string]Node
-	// gone holds the old nodes that have no one-to-one replacement. Their heirs inherit only their
-	// volumes.
+	// gone holds the old nodes that have no one-to-one replacement. Only their volumes move to
+	// the new node.
 	gone sets.Set[string]
 	// shared holds the old node names that unrelated objects also use.
 	shared sets.Set[string]
@@ -59,9 +60,9 @@ type Move struct {
 // the untainted new nodes, or across all of them if every node is tainted.
 func New(from, to Place) *Move {
 	m := &Move{from: from, to: to, Heirs: map[string]Node{}, gone: sets.New[string](), Ready: sets.New[types.UID](), Serving: sets.New[types.UID]()}
-	open := slices.DeleteFunc(slices.Clone(to.Nodes), func(n Node) bool { return len(n.Taints) > 0 })
-	if len(open) == 0 {
-		open = to.Nodes
+	untainted := lists.Filter(to.Nodes, func(n Node) bool { return len(n.Taints) == 0 })
+	if len(untainted) == 0 {
+		untainted = to.Nodes
 	}
 	free := slices.Clone(to.Nodes)
 	for _, old := range from.Nodes {
@@ -71,7 +72,7 @@ func New(from, to Place) *Move {
 			continue
 		}
 		m.gone.Insert(old.Name)
-		m.Heirs[old.Name] = open[len(m.gone)%len(open)]
+		m.Heirs[old.Name] = untainted[len(m.gone)%len(untainted)]
 	}
 	return m
 }
@@ -116,7 +117,7 @@ func (m *Move) entry(e *etcddb.Entry) (keep bool, err error) {
 		shared := m.shared
 		if _, named := m.Heirs[path.Base(e.Key)]; named && isPerNode(e) {
 			if m.gone.Has(path.Base(e.Key)) {
-				return false, nil // the heir has its own object
+				return false, nil // the replacement node has its own object
 			}
 			shared = nil
 		}
@@ -140,9 +141,9 @@ func isPerNode(e *etcddb.Entry) bool {
 		slices.ContainsFunc(o.OwnerReferences, func(r metav1.OwnerReference) bool { return r.Kind == "Node" })
 }
 
-// findShared finds objects that only happen to have the name of a node. They keep their names. A
-// custom resource may describe a node without an owner reference, so it is renamed if the node has
-// a one-to-one replacement.
+// findShared finds the node names that unrelated objects also use, so that those objects are not
+// renamed. A custom resource may describe a node without an owner reference, so it is renamed with
+// a node that has a one-to-one replacement.
 func (m *Move) findShared(entries []*etcddb.Entry) {
 	m.shared = sets.New[string]()
 	for _, e := range entries {
@@ -180,7 +181,7 @@ func Nodes(entries []*etcddb.Entry) (map[string]*corev1.Node, error) {
 			continue
 		}
 		text, err := jsonOf(e.Value)
-		if name, ok := strings.CutPrefix(e.Key, root+nodesFolder); ok && err == nil {
+		if name, ok := strings.CutPrefix(e.Key, root+nodesPrefix); ok && err == nil {
 			nodes[name] = &corev1.Node{}
 			err = json.Unmarshal(text, nodes[name])
 		}

@@ -70,7 +70,7 @@ func TestApply(t *testing.T) {
 	}
 }
 
-func TestVolumesGoWherePodsMay(t *testing.T) {
+func TestVolumesMoveToUntaintedNodes(t *testing.T) {
 	to := place("new", 0, 1, 1)
 	to.Nodes[0].Taints = []string{"any"}
 	if heirs := New(place("old", 0, 1, 3), to).Heirs; heirs["old-3"].Name != "new-2" || heirs["old-4"].Name != "new-2" {

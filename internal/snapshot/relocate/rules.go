@@ -14,11 +14,13 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/kluster-project/kluster/internal/addon/addonspec"
+	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
 const (
 	root        = "/registry/"
-	nodesFolder = "minions/"
+	nodesPrefix = "minions/"
 )
 
 // rule describes how objects are handled in addition to translating names and addresses.
@@ -45,7 +47,7 @@ var rules = []rule{
 	{key: "services/endpoints/default/kubernetes", drop: true},
 	{key: "endpointslices/default/kubernetes", drop: true},
 	{key: "volumeattachments/", drop: true},
-	{key: nodesFolder, perNode: true, needed: true, before: edit((*Move).node)},
+	{key: nodesPrefix, perNode: true, needed: true, before: edit((*Move).node)},
 	{key: "csinodes/", perNode: true},
 	{key: "pods/", needed: true, before: edit((*Move).pod)},
 	{key: "persistentvolumes/", needed: true},
@@ -84,17 +86,17 @@ func edit[T any](change func(*Move, *T) bool) func(*Move, []byte) ([]byte, error
 // node keeps a Node's labels, taints and pod CIDRs, and marks it NotReady. The kubelet reports
 // Ready at once only for a NotReady node, and otherwise takes ten seconds.
 func (m *Move) node(n *corev1.Node) bool {
-	heir, ok := m.Heirs[n.Name]
+	replacement, ok := m.Heirs[n.Name]
 	if !ok {
 		return true // a simulated node
 	}
 	n.Spec.Taints = slices.DeleteFunc(n.Spec.Taints, func(t corev1.Taint) bool {
-		ofMachine := t.Key == corev1.TaintNodeNotReady || t.Key == corev1.TaintNodeUnreachable
-		return ofMachine || t.Key == "node-role.kubernetes.io/control-plane" && !slices.Contains(heir.Taints, t.Key)
+		transient := t.Key == corev1.TaintNodeNotReady || t.Key == corev1.TaintNodeUnreachable
+		return transient || t.Key == "node-role.kubernetes.io/control-plane" && !slices.Contains(replacement.Taints, t.Key)
 	})
 	maps.DeleteFunc(n.Labels, func(key, _ string) bool {
 		class, ok := strings.CutPrefix(key, addonspec.OCILabel)
-		return ok && !slices.Contains(heir.Classes, class)
+		return ok && !slices.Contains(replacement.Classes, class)
 	})
 	n.Status.Conditions = []corev1.NodeCondition{{
 		Type: corev1.NodeReady, Status: corev1.ConditionFalse, Reason: "Restored", Message: "the kubelet has not reported yet",
@@ -159,10 +161,7 @@ func (*Move) endpoints(e *corev1.Endpoints) bool {
 }
 
 func (m *Move) pool(p *unstructured.Unstructured) bool {
-	var ranges []string
-	for _, r := range m.to.Pool {
-		ranges = append(ranges, r.String())
-	}
+	ranges := lists.Map(m.to.Pool, nodespec.AddrRange.String)
 	return len(ranges) > 0 && unstructured.SetNestedStringSlice(p.Object, ranges, "spec", "addresses") == nil
 }
 

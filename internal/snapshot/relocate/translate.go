@@ -58,8 +58,8 @@ func (m *Move) key(old string, shared sets.Set[string]) string {
 }
 
 func (m *Move) word(old string) (string, bool) {
-	if heir, ok := m.Heirs[old]; ok {
-		return heir.Name, true
+	if replacement, ok := m.Heirs[old]; ok {
+		return replacement.Name, true
 	}
 	addr, err := netip.ParseAddr(old)
 	if err != nil {
@@ -69,12 +69,12 @@ func (m *Move) word(old string) (string, bool) {
 	return now.String(), now != addr
 }
 
-// address maps a node's address to its heir's, and any other address to the same offset in the new
-// subnet.
+// address maps a node's address to that of its replacement, and any other address to the same
+// offset in the new subnet.
 func (m *Move) address(old netip.Addr) netip.Addr {
 	for _, n := range m.from.Nodes {
-		if i, heir := slices.Index(n.Addrs, old), m.Heirs[n.Name]; i >= 0 && i < len(heir.Addrs) {
-			return heir.Addrs[i]
+		if i, replacement := slices.Index(n.Addrs, old), m.Heirs[n.Name]; i >= 0 && i < len(replacement.Addrs) {
+			return replacement.Addrs[i]
 		}
 	}
 	for i, from := range m.from.Subnets {

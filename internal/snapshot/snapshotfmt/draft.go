@@ -16,6 +16,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/host"
+	"github.com/kluster-project/kluster/internal/base/lists"
 )
 
 // Draft collects the layers of a snapshot in temporary files, which are removed when the draft is
@@ -106,9 +107,5 @@ func (s *sections) Copy(ctx context.Context, b Blob, w io.Writer) error {
 }
 
 func (s *sections) Close() error {
-	var errs []error
-	for _, f := range s.files {
-		errs = append(errs, f.Close())
-	}
-	return errors.Join(errs...)
+	return errors.Join(lists.Map(s.files, (*os.File).Close)...)
 }

@@ -26,7 +26,7 @@ import (
 const (
 	layoutFile = "oci-layout"
 	indexFile  = "index.json"
-	blobFolder = "blobs/sha256/"
+	blobDir    = "blobs/sha256/"
 )
 
 // WriteArchive writes the OCI layout, including only the given layers. The index is written last.
@@ -38,10 +38,10 @@ func (s *Snapshot) WriteArchive(ctx context.Context, w io.Writer, layers []Blob)
 	a := archive{to: tar.NewWriter(w)}
 	a.text(layoutFile, []byte(`{"imageLayoutVersion":"1.0.0"}`))
 	for _, b := range layers {
-		a.file(blobFolder+b.Digest.Hex, b.Size, func(w io.Writer) error { return s.source.Copy(ctx, b, w) })
+		a.file(blobDir+b.Digest.Hex, b.Size, func(w io.Writer) error { return s.source.Copy(ctx, b, w) })
 	}
-	a.text(blobFolder+blobOf(content).Digest.Hex, content)
-	a.text(blobFolder+entry.Digest.Hex, manifest)
+	a.text(blobDir+blobOf(content).Digest.Hex, content)
+	a.text(blobDir+entry.Digest.Hex, manifest)
 	a.text(indexFile, encode.JSON(v1.IndexManifest{SchemaVersion: 2, MediaType: types.OCIImageIndex, Manifests: []v1.Descriptor{entry}}))
 	if a.err != nil {
 		return a.err
@@ -147,7 +147,7 @@ func scan(from *io.SectionReader, blobs map[v1.Hash]*io.SectionReader) (index *v
 			isLayout = true
 		case name == indexFile:
 			index, err = readIndex(files)
-		case strings.HasPrefix(name, blobFolder):
+		case strings.HasPrefix(name, blobDir):
 			at, _ := from.Seek(0, io.SeekCurrent) // reading the offset cannot fail
 			blobs[v1.Hash{Algorithm: "sha256", Hex: path.Base(name)}] = io.NewSectionReader(from, at, h.Size)
 		}

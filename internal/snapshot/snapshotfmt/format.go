@@ -14,6 +14,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
@@ -136,11 +137,7 @@ func (c Content) layers() []v1.Descriptor {
 
 // Blobs returns all layers, without duplicates.
 func (c Content) Blobs() []Blob {
-	var all []Blob
-	for _, d := range c.layers() {
-		all = append(all, Blob{d.Digest, d.Size})
-	}
-	return all
+	return lists.Map(c.layers(), func(d v1.Descriptor) Blob { return Blob{d.Digest, d.Size} })
 }
 
 // Bytes returns the total size of blobs.

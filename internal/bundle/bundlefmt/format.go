@@ -3,7 +3,7 @@
 //
 // A bundle is a tar archive that is also an OCI image layout. Its members are, in order:
 //
-//	kluster.json     the Contents, for people and for rejecting a bundle early
+//	kluster.json     the Contents; first, so that an unsuitable bundle is rejected early
 //	kluster          the kluster binary, uncompressed, so that another host can get it
 //	                 with "tar -xf BUNDLE kluster" and load the rest
 //	kluster-node     a stub for scripts that extract it by name
@@ -53,13 +53,13 @@ const (
 	sumsFile     = "SHA256SUMS"
 )
 
-// Program is the name of the member that holds the kluster binary.
-const Program = "kluster"
+// binaryFile is the name of the member that holds the kluster binary.
+const binaryFile = "kluster"
 
 // Older bundles had a second binary. A stub remains because scripts extract it by name.
 const (
-	secondProgram = "kluster-node"
-	secondText    = "#!/bin/sh\necho 'kluster-node is no longer needed: kluster is a single binary' >&2\n"
+	stubFile = "kluster-node"
+	stubText = "#!/bin/sh\necho 'kluster-node is no longer needed: kluster is a single binary' >&2\n"
 )
 
 const layoutText = `{"imageLayoutVersion":"1.0.0"}`
@@ -78,8 +78,8 @@ const (
 	titleKey = "org.opencontainers.image.title"
 )
 
-// outputForm matches valid output names, which are used as directory names.
-var outputForm = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9._-]*-[0-9a-f]{20}$`)
+// outputPattern matches valid output names, which are used as directory names.
+var outputPattern = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9._-]*-[0-9a-f]{20}$`)
 
 // maxText limits the size of a member that is read into memory. maxMembers limits the number of
 // members.
@@ -118,7 +118,7 @@ func (c Contents) checkFormat() error {
 		return nil
 	case c.Format > Format:
 		return failure.New(fmt.Sprintf("unsupported bundle format version %d: this kluster reads version %d", c.Format, Format), failure.Exit(failure.CodeUsage),
-			failure.Hint("use the kluster %s binary from the bundle: tar -xf BUNDLE %s", c.Kluster, Program))
+			failure.Hint("use the kluster %s binary from the bundle: tar -xf BUNDLE %s", c.Kluster, binaryFile))
 	}
 	return &ForeignError{fmt.Sprintf("%s has invalid format version %d", contentsFile, c.Format)}
 }

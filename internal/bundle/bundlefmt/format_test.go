@@ -29,7 +29,7 @@ const outputName = "suite-0123456789abcdef0123"
 func bundle(tb testing.TB) (data []byte, images map[string]v1.Image) {
 	tb.Helper()
 	dir := tb.TempDir()
-	program := filepath.Join(dir, Program)
+	program := filepath.Join(dir, binaryFile)
 	if err := os.WriteFile(program, []byte("program kluster"), 0o755); err != nil {
 		tb.Fatal(err)
 	}
@@ -102,7 +102,7 @@ func read(data []byte) (*Bundle, error) {
 	return b, err
 }
 
-func TestWhatIsWrittenIsRead(t *testing.T) {
+func TestRoundTrip(t *testing.T) {
 	data, images := bundle(t)
 	b, err := read(data)
 	if err != nil {
@@ -220,7 +220,7 @@ func TestIs(t *testing.T) {
 	}
 }
 
-func TestEachLayerIsInItOnce(t *testing.T) {
+func TestLayersAreDeduplicated(t *testing.T) {
 	data, _ := bundle(t)
 	names, _ := members(t, data)
 	blobs := 0
@@ -256,7 +256,7 @@ func TestDamageIsFound(t *testing.T) {
 	}
 }
 
-func TestADamagedBundleSaysWhatToDo(t *testing.T) {
+func TestDamagedBundleHasHint(t *testing.T) {
 	data, _ := bundle(t)
 	_, err := read(data[:len(data)/2])
 	var damage *DamagedError
@@ -265,7 +265,7 @@ func TestADamagedBundleSaysWhatToDo(t *testing.T) {
 	}
 }
 
-func TestOthersFilesAreRefused(t *testing.T) {
+func TestForeignFilesAreRejected(t *testing.T) {
 	data, _ := bundle(t)
 	names, content := members(t, data)
 	change := func(member, from, to string) []byte {
@@ -303,7 +303,7 @@ func TestOthersFilesAreRefused(t *testing.T) {
 	}
 }
 
-func TestFilesStayInTheirFolder(t *testing.T) {
+func TestUnpackRejectsPathTraversal(t *testing.T) {
 	dir := t.TempDir()
 	for _, title := range []string{"../x", "/etc/x", "", "a/../../x"} {
 		m := &v1.Manifest{Layers: []v1.Descriptor{{Annotations: map[string]string{titleKey: title, modeKey: "644", sizeKey: "0"}}}}
@@ -335,7 +335,7 @@ func TestVerifyEndsWithItsContext(t *testing.T) {
 	}
 }
 
-func TestALayerMustBeWhatItIsCalled(t *testing.T) {
+func TestLayerMustMatchDiffID(t *testing.T) {
 	var out bytes.Buffer
 	w, err := NewWriter(&out, t.TempDir(), Contents{}, os.DevNull)
 	if err != nil {
