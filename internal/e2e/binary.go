@@ -19,6 +19,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suite"
 	"github.com/kluster-project/kluster/internal/base/download"
 	"github.com/kluster-project/kluster/internal/base/host"
+	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/status"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/build"
@@ -41,41 +42,46 @@ const (
 	partKubectl = "kubectl"
 )
 
-// makeBinaries builds or downloads the suite's test binaries, or reuses cached ones.
-func (r *run) makeBinaries(ctx context.Context, shown status.Step) error {
-	switch r.suite.Program {
-	case plan.CRI:
-		return r.makeCRI(ctx, shown)
-	case plan.Own, plan.Stock:
-		return r.makeKubernetes(ctx, shown)
-	case plan.Package:
+// prepareBinaries builds or downloads the suite's test binaries, or reuses cached ones.
+func (r *run) prepareBinaries(ctx context.Context, display status.Step) error {
+	if r.suite.Program != plan.Package {
+		return r.prepareUpstream(ctx, display)
 	}
 	for _, pkg := range r.suite.Packages {
-		if err := r.compile(ctx, pkg, shown); err != nil {
+		if err := r.compile(ctx, pkg, display); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (r *run) makeKubernetes(ctx context.Context, shown status.Step) error {
+// prepareUpstream prepares the test binary of a Kubernetes or cri-tools suite.
+func (r *run) prepareUpstream(ctx context.Context, display status.Step) error {
 	release, err := cache.UseCache(ctx, r.CacheDir)
 	if err != nil {
 		return err
 	}
-	r.later(release)
-	built, err := r.makeSuite(ctx, shown)
+	r.deferCleanup(release)
+	opts, err := r.Clusters.BuildOptions(ctx, display)
+	if err != nil {
+		return err
+	}
+	if r.suite.Program == plan.CRI {
+		return r.prepareCRI(ctx, opts)
+	}
+	opts.Progress = &buildStep{Step: display, nearlyDone: func() { _ = r.createEarly(ctx, nil) }}
+	return r.prepareKubernetes(ctx, opts)
+}
+
+func (r *run) prepareKubernetes(ctx context.Context, opts build.Options) error {
+	built, err := r.buildSuite(ctx, opts)
 	if err != nil {
 		return err
 	}
 	if built.Path(build.PartMain) == "" { // the suite was downloaded, not built
 		r.suite.Program = plan.Stock
 	}
-	for _, p := range built.Parts {
-		if r.used(p) {
-			r.parts = append(r.parts, partOf(p))
-		}
-	}
+	r.recordParts(lists.Map(lists.Filter(built.Parts, r.used), partOf)...)
 	list, err := os.ReadFile(built.Path(build.PartSpecs))
 	if err != nil {
 		return fmt.Errorf("reading conformance spec list: %w", err)
@@ -95,29 +101,24 @@ func (r *run) makeKubernetes(ctx context.Context, shown status.Step) error {
 	return nil
 }
 
-// makeSuite returns the Kubernetes e2e suite for the host's platform. If the version is not in the
+// buildSuite returns the Kubernetes e2e suite for the host's platform. If the version is not in the
 // version table and cannot be downloaded, it falls back to the table's patch release of the same
 // minor version.
-func (r *run) makeSuite(ctx context.Context, shown status.Step) (build.Suite, error) {
-	opts, err := r.Clusters.BuildOptions(ctx, shown)
-	if err != nil {
-		return build.Suite{}, err
-	}
-	opts.Progress = &building{Step: shown, nearlyDone: func() { _ = r.makeAhead(ctx, nil) }}
+func (r *run) buildSuite(ctx context.Context, opts build.Options) (build.Suite, error) {
 	suiteOf := func(version string) (build.Suite, error) {
 		return build.MakeSuite(ctx, build.SuiteSpec{Kubernetes: version, Source: r.opt.Source, OS: runtime.GOOS, Main: suite.SourceFor(version)}, opts)
 	}
 	built, err := suiteOf(r.version)
-	if like := samePatchLine(r.version); like != "" && errors.Is(err, download.ErrUnavailable) {
-		r.Reporter.Note("using the Kubernetes %s test suite for %s, so a few specs may differ: %v", like, r.version, err)
+	if like := knownPatchRelease(r.version); like != "" && errors.Is(err, download.ErrUnavailable) {
+		r.Reporter.Note("using the e2e suite of Kubernetes %s, whose specs may differ slightly, because the suite of %s is unavailable: %v", like, r.version, err)
 		return suiteOf(like)
 	}
 	return built, err
 }
 
-// samePatchLine returns the version table's patch release for the same minor version. It returns ""
-// if version itself is in the table or its minor version is not.
-func samePatchLine(version string) string {
+// knownPatchRelease returns the version table's patch release for the same minor version. It
+// returns "" if version itself is in the table or its minor version is not.
+func knownPatchRelease(version string) string {
 	catalog, err := nodeimage.LoadCatalog()
 	if err != nil {
 		return ""
@@ -147,8 +148,8 @@ func (r *run) kubernetesArgs(kubectl string) []string {
 
 // compile builds the test binary of a Go package. For parallel runs it also builds the Ginkgo CLI,
 // at the version that the package's module requires.
-func (r *run) compile(ctx context.Context, pkg string, shown status.Step) error {
-	shown.Detail(pkg)
+func (r *run) compile(ctx context.Context, pkg string, display status.Step) error {
+	display.Detail(pkg)
 	dir, err := r.tempDir()
 	if err != nil {
 		return err

@@ -12,6 +12,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/status"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/build"
@@ -23,9 +24,9 @@ type Certification struct {
 	Product certify.Product
 }
 
-// certifying rejects options that rule out certification and selects upstream's e2e.test, which
-// certification requires.
-func (r *run) certifying() error {
+// checkCertification rejects options that rule out certification and selects upstream's e2e.test,
+// which certification requires.
+func (r *run) checkCertification() error {
 	if r.opt.Certification == nil {
 		return nil
 	}
@@ -43,10 +44,10 @@ func (r *run) certifying() error {
 	return nil
 }
 
-// refuseUnproven fails a certification run early if its images cannot be verified as upstream's.
-// kluster clusters must be able to download the images; other clusters must list them with their
-// published digests.
-func (r *run) refuseUnproven(ctx context.Context) error {
+// checkImagesVerifiable fails a certification run early if its images cannot be verified as
+// upstream's. kluster clusters must be able to download the images; other clusters must list them
+// with their published digests.
+func (r *run) checkImagesVerifiable(ctx context.Context) error {
 	if r.opt.Certification == nil {
 		return nil
 	}
@@ -55,24 +56,19 @@ func (r *run) refuseUnproven(ctx context.Context) error {
 		return err
 	}
 	if r.opt.Kubeconfig == "" {
-		return r.refuseSourceBuild(ctx, images)
+		return r.checkNoSourceBuild(ctx, images)
 	}
-	var unknown []string
-	for _, image := range images {
-		if certify.Published(image.Ref) == "" {
-			unknown = append(unknown, image.Ref)
-		}
-	}
-	if err := errors.Join(r.noteListed(ctx), r.refuseStandIns()); err != nil || len(unknown) == 0 {
+	unknown := lists.Filter(refsOf(images), func(ref string) bool { return certify.Published(ref) == "" })
+	if err := errors.Join(r.recordListedImages(ctx), r.checkNoStandIns()); err != nil || len(unknown) == 0 {
 		return err
 	}
 	return failure.New("cannot certify: unknown upstream digests for "+strings.Join(unknown, ", "), failure.Exit(failure.CodeUsage),
 		failure.Hint("use a different Kubernetes version, or remove --certification-bundle"))
 }
 
-// refuseSourceBuild rejects a run whose images would be built from source, which makes them
-// stand-ins.
-func (r *run) refuseSourceBuild(ctx context.Context, images []nodeimage.ConformanceImage) error {
+// checkNoSourceBuild rejects a run whose test images would be built from source, because such
+// images differ from the upstream ones.
+func (r *run) checkNoSourceBuild(ctx context.Context, images []nodeimage.ConformanceImage) error {
 	opts, err := r.Clusters.BuildOptions(ctx, status.Discard)
 	if err != nil {
 		return err
@@ -80,27 +76,23 @@ func (r *run) refuseSourceBuild(ctx context.Context, images []nodeimage.Conforma
 	// In offline mode, upstream's images may still come from a bundle or the cache.
 	if r.opt.Source == nodeimage.SourceModules || !opts.Offline && opts.Downloads.Disabled() != "" {
 		for _, image := range images {
-			r.notePart(report.Part{Name: image.Ref, StandIn: image.StandIn})
+			r.recordParts(report.Part{Name: image.Ref, StandIn: image.StandIn})
 		}
 	}
-	return r.refuseStandIns()
+	return r.checkNoStandIns()
 }
 
-// unproven returns an error naming the test images whose upstream version is not on any node.
-func (r *run) unproven() error {
+// checkUpstreamImages returns an error that lists the upstream test images that no node has.
+func (r *run) checkUpstreamImages() error {
 	images, err := nodeimage.ConformanceImages(r.version)
 	if err != nil {
 		return err
 	}
-	var names []string
-	for _, image := range images {
-		proves := func(p report.Part) bool { // placedPart checks the digest for kluster clusters
-			return p.Name == image.Ref && p.StandIn == "" && (r.opt.Kubeconfig == "" || p.Digest == certify.Published(image.Ref))
-		}
-		if !slices.ContainsFunc(r.parts, proves) {
-			names = append(names, image.Ref)
-		}
-	}
+	names := lists.Filter(refsOf(images), func(ref string) bool {
+		return !slices.ContainsFunc(r.parts, func(p report.Part) bool { // placedPart checks the digest for kluster clusters
+			return p.Name == ref && p.StandIn == "" && (r.opt.Kubeconfig == "" || p.Digest == certify.Published(ref))
+		})
+	})
 	if len(names) == 0 {
 		return nil
 	}
@@ -108,8 +100,8 @@ func (r *run) unproven() error {
 		failure.Hint("set nodeStatusMaxImages: -1 in the kubelet configuration; by default nodes list only their 50 largest images"))
 }
 
-// refuseStandIns fails a certification run if any image or binary differs from upstream's.
-func (r *run) refuseStandIns() error {
+// checkNoStandIns fails a certification run if any image or binary differs from upstream's.
+func (r *run) checkNoStandIns() error {
 	if r.opt.Certification == nil {
 		return nil
 	}
@@ -128,7 +120,7 @@ func (r *run) refuseStandIns() error {
 
 // certify writes the certification bundle for a finished run.
 func (r *run) certify() (certify.Submission, error) {
-	if err := r.unproven(); err != nil {
+	if err := r.checkUpstreamImages(); err != nil {
 		return certify.Submission{}, err
 	}
 	return certify.Bundle{

@@ -35,7 +35,7 @@ func (h holding) ConformanceImages(context.Context, string) ([]testimages.Placed
 	return h.placed, nil
 }
 
-func TestCertifyingAnOwnCluster(t *testing.T) {
+func TestCertifyKlusterCluster(t *testing.T) {
 	const pause = "registry.k8s.io/pause:3.10.2"
 	for name, c := range map[string]struct {
 		pause testimages.Placed
@@ -58,7 +58,7 @@ func TestCertifyingAnOwnCluster(t *testing.T) {
 		}
 		r := (&Runner{Clusters: holding{placed: placed}}).newRun(Options{Certification: &Certification{}})
 		r.version, r.clusters = "v1.37.3", []*target{{exec: func(context.Context, string, []string, io.Writer) error { return nil }}}
-		err = cmp.Or(r.refuseUnproven(t.Context()), r.placeImages(t.Context(), nil), r.unproven())
+		err = cmp.Or(r.checkImagesVerifiable(t.Context()), r.loadImages(t.Context(), nil), r.checkUpstreamImages())
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %v, want %q", name, err, c.want)
 		}

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cleanup"
@@ -36,6 +37,19 @@ type Clusters interface {
 	PrepareCRI(ctx context.Context, name string) ([]testimages.Placed, error)
 	// BuildOptions returns the options for downloading or building the test binaries.
 	BuildOptions(ctx context.Context, step status.Step) (build.Options, error)
+}
+
+// WithoutEngine returns the Clusters for a run on an external cluster when no container engine is
+// available. Such a run calls only BuildOptions, which fails with cause.
+func WithoutEngine(cause error) Clusters { return noEngine{cause: cause} }
+
+type noEngine struct {
+	Clusters
+	cause error
+}
+
+func (n noEngine) BuildOptions(context.Context, status.Step) (build.Options, error) {
+	return build.Options{}, fmt.Errorf("the Kubernetes suites require a container engine to prepare their test binaries, even with --kubeconfig: %w", n.cause)
 }
 
 type envClusters struct{ *cluster.Env }

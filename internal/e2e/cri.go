@@ -15,11 +15,11 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/shellquote"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/node-image/build"
-	"github.com/kluster-project/kluster/node-image/cache"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -32,18 +32,9 @@ var criScript string
 // criDir is where critest is installed in the node. It is not under /run, which is mounted noexec.
 const criDir = "/opt/critest"
 
-// makeCRI builds critest, or reuses a cached build. The binary runs on the host to list its specs,
-// and later in the node to execute them.
-func (r *run) makeCRI(ctx context.Context, shown status.Step) error {
-	release, err := cache.UseCache(ctx, r.CacheDir)
-	if err != nil {
-		return err
-	}
-	r.later(release)
-	opts, err := r.Clusters.BuildOptions(ctx, shown)
-	if err != nil {
-		return err
-	}
+// prepareCRI builds critest, or reuses a cached build. The binary runs on the host to list its
+// specs, and later in the node to execute them.
+func (r *run) prepareCRI(ctx context.Context, opts build.Options) error {
 	if runtime.GOOS != "linux" || runtime.GOARCH != opts.Arch {
 		return failure.New(fmt.Sprintf("suite %s requires a linux/%s host, because critest runs on the host to list its specs", r.suite.Name, opts.Arch), failure.Exit(failure.CodeHost))
 	}
@@ -52,18 +43,14 @@ func (r *run) makeCRI(ctx context.Context, shown status.Step) error {
 	if err != nil {
 		return err
 	}
-	for _, p := range built.Parts {
-		r.parts = append(r.parts, partOf(p))
-	}
+	r.recordParts(lists.Map(built.Parts, partOf)...)
 	r.binaries = []binary{{Program: runner.Program{Path: filepath.Join(built.Dir, build.PartCRI)}}}
 	return nil
 }
 
-// leaveOut removes the suite's excluded specs from a binary's plan and records them for the report.
-func (r *run) leaveOut(p *binary) {
-	if len(r.suite.LeftOut) == 0 {
-		return
-	}
+// dropExcluded removes the suite's excluded specs from a binary's plan and records them for the
+// report.
+func (r *run) dropExcluded(p *binary) {
 	var left []runner.Spec
 	for _, s := range p.plan.Specs {
 		reason := r.suite.WhyLeftOut(s.Name)
@@ -76,14 +63,14 @@ func (r *run) leaveOut(p *binary) {
 	p.plan.Specs = left
 }
 
-// vacate prepares the node for the CRI suite: it stops the kubelet, removes all pods and installs
-// critest.
-func (r *run) vacate(ctx context.Context, _ status.Step) (err error) {
+// prepareCRINode prepares the node for the CRI suite: it stops the kubelet, removes all pods and
+// installs critest.
+func (r *run) prepareCRINode(ctx context.Context, _ status.Step) (err error) {
 	if r.suite.Program != plan.CRI {
 		return nil
 	}
-	shown := r.Reporter.Step("preparing the node for critest", 0)
-	defer func() { shown.End(err) }()
+	display := r.Reporter.Step("preparing the node for critest", 0)
+	defer func() { display.End(err) }()
 	t := r.clusters[0]
 	node := t.facts.Nodes[0]
 	runtime, ok := cri.Reported(node.Runtime)
@@ -110,7 +97,7 @@ func (r *run) vacate(ctx context.Context, _ status.Step) (err error) {
 			return fmt.Errorf("%s %s: %w (%s)", command.what, node.Name, err, strings.TrimSpace(out.String()))
 		}
 	}
-	return r.throughNode(t.name, node.Name, runtime)
+	return r.wrapForNode(t.name, node.Name, runtime)
 }
 
 // scriptOf fills in criScript. exec is the command prefix for running a command in the node, and
@@ -119,8 +106,8 @@ func scriptOf(exec []string, dir string) string {
 	return strings.NewReplacer("@EXEC@", shellquote.Join(exec), "@DIR@", dir).Replace(criScript)
 }
 
-// throughNode replaces the test binary with a wrapper script that runs it in the node.
-func (r *run) throughNode(cluster, node string, runtime cri.Runtime) error {
+// wrapForNode replaces the test binary with a wrapper script that runs it in the node.
+func (r *run) wrapForNode(cluster, node string, runtime cri.Runtime) error {
 	dir, err := r.tempDir()
 	if err != nil {
 		return err

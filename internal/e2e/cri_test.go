@@ -29,7 +29,7 @@ func criSuite(t *testing.T) plan.Suite {
 	return suite
 }
 
-// criSpecs are specs of critest, with a word of the reason of those that are left out.
+// criSpecs lists critest specs, with a keyword from the reason for each excluded one.
 var criSpecs = map[string]string{
 	"[k8s.io] AppArmor runtime should support apparmor field should fail with an unloaded apparmor_profile":                           "AppArmor",
 	"[k8s.io] Container runtime should support basic operations on container runtime should support creating container [Conformance]": "",
@@ -39,13 +39,13 @@ var criSpecs = map[string]string{
 	"[k8s.io] Security Context NoNewPrivs should not allow privilege escalation when true":                                            "",
 }
 
-func TestWhatCRILeavesOutIsInTheReport(t *testing.T) {
+func TestExcludedCRISpecsAreReported(t *testing.T) {
 	r := &run{suite: criSuite(t)}
 	p := &binary{}
 	for name := range criSpecs {
 		p.plan.Specs = append(p.plan.Specs, runner.Spec{Name: name})
 	}
-	r.leaveOut(p)
+	r.dropExcluded(p)
 	for _, name := range p.plan.Names() {
 		if criSpecs[name] != "" {
 			t.Errorf("%s is run", name)
@@ -65,7 +65,7 @@ func TestWhatCRILeavesOutIsInTheReport(t *testing.T) {
 	}
 }
 
-// nodeCommands are clusters whose nodes write down what they are told.
+// nodeCommands is a Clusters that records the commands run in nodes.
 type nodeCommands struct {
 	Clusters
 	told []string
@@ -90,7 +90,7 @@ func (n *nodeCommands) Exec(_ context.Context, cluster, node string, cmd provide
 	return nil
 }
 
-// criClusters are clusters that say which images they were given.
+// criClusters is a Clusters that reports the loaded cri-tools images.
 type criClusters struct {
 	Clusters
 	err error
@@ -105,7 +105,7 @@ func TestImagesOfCRIAreInTheReport(t *testing.T) {
 		r := (&Runner{Clusters: criClusters{err: fail}, Reporter: status.Discard}).newRun(Options{})
 		own := func(context.Context, string, []string, io.Writer) error { return nil }
 		r.suite, r.clusters = criSuite(t), []*target{{name: "c", exec: own}}
-		err := r.placeImages(t.Context(), status.Discard)
+		err := r.loadImages(t.Context(), status.Discard)
 		if !errors.Is(err, fail) {
 			t.Errorf("%v, want %v", err, fail)
 		}
@@ -116,7 +116,7 @@ func TestImagesOfCRIAreInTheReport(t *testing.T) {
 	}
 }
 
-func TestANodeForTheRuntimeAlone(t *testing.T) {
+func TestPrepareCRINode(t *testing.T) {
 	critest := filepath.Join(t.TempDir(), "critest.test")
 	if err := os.WriteFile(critest, []byte("12345"), 0o755); err != nil {
 		t.Fatal(err)
@@ -128,7 +128,7 @@ func TestANodeForTheRuntimeAlone(t *testing.T) {
 		r.suite, r.version = criSuite(t), "v1.36.3"
 		r.binaries = []binary{{Program: runner.Program{Path: critest}}}
 		r.clusters = []*target{{name: "c", facts: report.Cluster{Nodes: []report.Node{{Name: "n", Runtime: "cri-o://1.36.1"}}}}}
-		err := r.vacate(t.Context(), status.Discard)
+		err := r.prepareCRINode(t.Context(), status.Discard)
 		if fail != "" {
 			if err == nil || !strings.Contains(err.Error(), "removing pods from n") || !strings.Contains(err.Error(), "it will not") {
 				t.Errorf("%v", err)
@@ -151,9 +151,9 @@ func TestANodeForTheRuntimeAlone(t *testing.T) {
 	}
 }
 
-// TestScriptBringsTheReport: critest gets the arguments, and its report and exit code
+// TestScriptCopiesReport: critest gets the arguments, and its report and exit code
 // come back.
-func TestScriptBringsTheReport(t *testing.T) {
+func TestScriptCopiesReport(t *testing.T) {
 	dir, node := t.TempDir(), t.TempDir()
 	write := func(path, text string) {
 		if err := os.WriteFile(path, []byte(text), 0o755); err != nil {

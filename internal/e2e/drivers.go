@@ -84,13 +84,13 @@ func (r *run) findDriver(named string) (d driver, err error) {
 		return d, err
 	}
 	if d.name = about.DriverInfo.Name; d.name == "" {
-		return d, errors.New("DriverInfo.Name is missing")
+		return d, errors.New("the driver definition has no DriverInfo.Name")
 	}
 	return d, nil
 }
 
-// refuseWithoutDrivers returns an error if a CSI driver under test is missing from a cluster.
-func (r *run) refuseWithoutDrivers(ctx context.Context) error {
+// checkDrivers returns an error if a CSI driver under test is missing from a cluster.
+func (r *run) checkDrivers(ctx context.Context) error {
 	var errs []error
 	for _, t := range r.clusters {
 		for _, d := range r.drivers {

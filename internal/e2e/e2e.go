@@ -99,5 +99,5 @@ type Planned struct {
 	LeftOut  []report.Spec
 	Estimate time.Duration // 0 if unknown
 
-	expected expect.Table // the matrix's Expectations that apply to Suite
+	expected expect.Table // for a matrix: the known failures that apply to Suite
 }

@@ -3,13 +3,14 @@ package e2e
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/kluster-project/kluster/e2e/expect"
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
+	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
 // expect validates the known-failure lists before any cluster is created. It rejects lists that
@@ -53,27 +54,19 @@ func listsFor(s plan.Suite, all expect.Table) (expect.Table, error) {
 
 // allNames returns the name of every spec in the test binaries, including filtered-out specs.
 func (r *run) allNames() []string {
-	var names []string
-	for _, p := range r.binaries {
-		names = append(names, p.plan.All...)
-	}
-	return names
+	return lists.FlatMap(r.binaries, func(p binary) []string { return p.plan.All })
 }
 
 // runtimes returns the container runtimes of the run's nodes. An existing cluster contributes none
 // until preflight has inspected it.
 func (r *run) runtimes() []string {
-	var facts []report.Cluster
-	for _, t := range r.clusters {
-		facts = append(facts, t.facts)
-	}
-	names := expect.Runtimes(facts)
+	names := expect.Runtimes(r.clusterFacts())
 	for _, cfg := range r.opt.Create {
-		for _, n := range cfg.Nodes {
-			if !slices.Contains(names, n.Runtime) {
-				names = append(names, n.Runtime)
-			}
-		}
+		names = append(names, lists.Map(cfg.Nodes, func(n clusterconfig.Node) string { return n.Runtime })...)
 	}
-	return names
+	return lists.Distinct(names)
+}
+
+func (r *run) clusterFacts() []report.Cluster {
+	return lists.Map(r.clusters, func(t *target) report.Cluster { return t.facts })
 }

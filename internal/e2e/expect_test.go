@@ -40,7 +40,7 @@ func TestAKnownFailureFailsNoRun(t *testing.T) {
 	}
 }
 
-func TestListsThatAreOfSomethingElse(t *testing.T) {
+func TestInapplicableExpectations(t *testing.T) {
 	r, clusters := newRunner(t)
 	mixed := toCreate("c")
 	mixed.Create[0].Nodes[1].Runtime = "cri-o"

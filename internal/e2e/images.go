@@ -14,13 +14,14 @@ import (
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/preflight"
 	"github.com/kluster-project/kluster/e2e/report"
+	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/e2e/testimages"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// placeImages loads the test images into every kluster cluster and records them in the report.
-func (r *run) placeImages(ctx context.Context, _ status.Step) error {
+// loadImages loads the test images into every kluster cluster and records them in the report.
+func (r *run) loadImages(ctx context.Context, _ status.Step) error {
 	if r.suite.Program == plan.Package {
 		return nil
 	}
@@ -29,7 +30,7 @@ func (r *run) placeImages(ctx context.Context, _ status.Step) error {
 	for i, t := range r.clusters {
 		if t.exec != nil {
 			group.Go(func() (err error) {
-				placed[i], err = r.placeIn(each, t.name)
+				placed[i], err = r.loadImagesInto(each, t.name)
 				return err
 			})
 		}
@@ -37,10 +38,8 @@ func (r *run) placeImages(ctx context.Context, _ status.Step) error {
 	if err := group.Wait(); err != nil {
 		return err
 	}
-	for _, image := range slices.Concat(placed...) {
-		r.notePart(placedPart(image))
-	}
-	return r.refuseStandIns()
+	r.recordParts(lists.Map(slices.Concat(placed...), placedPart)...)
+	return r.checkNoStandIns()
 }
 
 // placedPart returns the report entry for an image in a kluster cluster. It checks the digest,
@@ -53,8 +52,8 @@ func placedPart(image testimages.Placed) report.Part {
 	return part
 }
 
-// placeIn loads the test images into a cluster and returns them.
-func (r *run) placeIn(ctx context.Context, cluster string) ([]testimages.Placed, error) {
+// loadImagesInto loads the test images into a cluster and returns them.
+func (r *run) loadImagesInto(ctx context.Context, cluster string) ([]testimages.Placed, error) {
 	if r.suite.Program == plan.CRI {
 		return r.Clusters.PrepareCRI(ctx, cluster)
 	}
@@ -67,9 +66,9 @@ func (r *run) placeIn(ctx context.Context, cluster string) ([]testimages.Placed,
 // listTimeout is the timeout for listing the images on nodes.
 const listTimeout = 15 * time.Second
 
-// noteListed records the test images of external clusters in the report, based on the images listed
-// in node status.
-func (r *run) noteListed(ctx context.Context) error {
+// recordListedImages records the test images of external clusters in the report, based on the
+// images listed in node status.
+func (r *run) recordListedImages(ctx context.Context) error {
 	if r.suite.Program == plan.Package {
 		return nil
 	}
@@ -90,7 +89,7 @@ func (r *run) noteListed(ctx context.Context) error {
 		for _, names := range listed {
 			for _, image := range wanted {
 				if slices.Contains(names, image.Ref) {
-					r.notePart(listedPart(image.Ref, names))
+					r.recordParts(listedPart(image.Ref, names))
 				}
 			}
 		}
@@ -121,9 +120,9 @@ func listedPart(ref string, names []string) report.Part {
 	return part
 }
 
-// notePart adds a component to the report unless it is already listed.
-func (r *run) notePart(part report.Part) {
-	if !slices.Contains(r.parts, part) {
-		r.parts = append(r.parts, part)
-	}
+// recordParts adds binaries and images to the report, omitting duplicates.
+func (r *run) recordParts(parts ...report.Part) { r.parts = lists.Distinct(append(r.parts, parts...)) }
+
+func refsOf(images []nodeimage.ConformanceImage) []string {
+	return lists.Map(images, func(image nodeimage.ConformanceImage) string { return image.Ref })
 }

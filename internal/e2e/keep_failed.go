@@ -36,7 +36,7 @@ func (r *run) keepFailed(ctx context.Context, name, spec, when string) {
 	_, err := r.Clusters.SaveSnapshot(ctx, snapshot.SaveOptions{
 		Cluster: name, Name: "failed", To: file, Volumes: true, Broken: true, Quiet: true, Recipients: r.opt.Recipients,
 	})
-	r.later(func() { // the progress display owns the terminal until the run ends
+	r.deferCleanup(func() { // the progress display owns the terminal until the run ends
 		if err != nil {
 			r.Reporter.Note("failed to save cluster %s %s: %v", name, when, err)
 			return
@@ -47,12 +47,9 @@ func (r *run) keepFailed(ctx context.Context, name, spec, when string) {
 
 // isKnown reports whether a failure of spec would count as expected.
 func (r *run) isKnown(spec string) bool {
-	would := &report.Report{Specs: []report.Spec{{Name: spec, State: report.Failed}}}
-	for _, t := range r.clusters {
-		would.Clusters = append(would.Clusters, t.facts)
-	}
-	r.opt.Expectations.Apply(would)
-	return would.Specs[0].State == report.ExpectedFailure
+	probe := &report.Report{Clusters: r.clusterFacts(), Specs: []report.Spec{{Name: spec, State: report.Failed}}}
+	r.opt.Expectations.Apply(probe)
+	return probe.Specs[0].State == report.ExpectedFailure
 }
 
 // keepOnFailure arranges for a shard's cluster to be saved when a spec fails, before the spec
@@ -74,9 +71,9 @@ func (r *run) keepOnFailure(ctx context.Context, part *runner.Options) error {
 	return err
 }
 
-// keepAfterwards saves the cluster after the run, for failures that were not reported while the
+// keepAfterRun saves the cluster after the run, for failures that were not reported while the
 // spec was running.
-func (r *run) keepAfterwards(ctx context.Context) {
+func (r *run) keepAfterRun(ctx context.Context) {
 	for _, s := range r.report.Specs {
 		if s.State == report.Failed && len(s.Attempts) > 0 {
 			r.keepFailed(ctx, cmp.Or(s.Attempts[0].Cluster, r.clusters[0].name), s.Name, "after the run")
@@ -127,12 +124,13 @@ func (r *run) listenForHook(ctx context.Context, failed func(spec string)) (sock
 	return l.Addr().String(), nil
 }
 
-// endKeeping closes the hook sockets and waits until any snapshot has been saved.
-func (r *run) endKeeping(ctx context.Context) {
+// stopHooks closes the hook sockets and waits until any snapshot has been saved.
+func (r *run) stopHooks(ctx context.Context) {
 	for _, l := range r.hooks {
 		l.Close()
 	}
-	if r.listening.Wait(); r.opt.KeepFailed && r.report != nil {
-		r.keepAfterwards(ctx)
+	r.listening.Wait()
+	if r.opt.KeepFailed && r.report != nil {
+		r.keepAfterRun(ctx)
 	}
 }

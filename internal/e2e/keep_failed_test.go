@@ -30,7 +30,7 @@ func TestTheFirstUnknownFailureIsKept(t *testing.T) {
 	for _, name := range []string{"known", "first", "second"} {
 		r.report.Specs = append(r.report.Specs, report.Spec{Name: name, State: report.Failed, Attempts: []report.Attempt{{Cluster: name}}})
 	}
-	if r.endKeeping(t.Context()); !slices.Equal(clusters.saved, []string{"first"}) {
+	if r.stopHooks(t.Context()); !slices.Equal(clusters.saved, []string{"first"}) {
 		t.Errorf("saved %q", clusters.saved)
 	}
 }

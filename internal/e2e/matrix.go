@@ -104,7 +104,7 @@ func (r *Runner) PlanMatrix(ctx context.Context, opt MatrixOptions) (first Plann
 // non-nil if at least one run produced a report. Failed specs are not an error. Each report gets
 // its own subdirectory of Dir, and the comparison is written to Dir.
 func (r *Runner) Matrix(ctx context.Context, opt MatrixOptions) (*Matrix, error) {
-	if err := freshMatrix(opt); err != nil {
+	if err := checkMatrixDir(opt); err != nil {
 		return nil, err
 	}
 	planned, err := r.PlanMatrix(ctx, opt)
@@ -148,8 +148,8 @@ func (r *Runner) Matrix(ctx context.Context, opt MatrixOptions) (*Matrix, error)
 	}))...)
 }
 
-// freshMatrix returns an error if the report directory already contains runs.
-func freshMatrix(opt MatrixOptions) error {
+// checkMatrixDir returns an error if the report directory already contains runs.
+func checkMatrixDir(opt MatrixOptions) error {
 	taken := []string{ComparisonFile, report.FileName, RecordFile}
 	for _, c := range opt.Combinations {
 		taken = append(taken, filepath.Join(c.Name, report.FileName), filepath.Join(c.Name, RecordFile))
@@ -201,7 +201,7 @@ func (r *Runner) runOne(ctx context.Context, c Combination, opt MatrixOptions) (
 	}
 	step := r.Reporter.Step(c.Name, 0)
 	runner.Reporter = step
-	one.Show = func(map[string]float64) Shown { return &shownInStep{step: step, name: c.Name} }
+	one.Show = func(map[string]float64) Shown { return &stepDisplay{step: step, name: c.Name} }
 	got, err := runner.Run(ctx, one)
 	step.End(err)
 	return got, err

@@ -71,8 +71,8 @@ func TestMatrix(t *testing.T) {
 	}
 }
 
-// TestNothingOfAMatrixStartsByMistake: a mistake that all runs share is told once.
-func TestNothingOfAMatrixStartsByMistake(t *testing.T) {
+// TestInvalidMatrixStartsNothing: an error that affects all runs is reported once.
+func TestInvalidMatrixStartsNothing(t *testing.T) {
 	r, clusters := newRunner(t)
 	for name, change := range map[string]func(*MatrixOptions){
 		"focus": func(o *MatrixOptions) { o.Filter.Focus = []string{"nowhere"} },
@@ -97,7 +97,7 @@ func TestNothingOfAMatrixStartsByMistake(t *testing.T) {
 	}
 }
 
-// waitingClusters tell of each create and let a test act in it.
+// waitingClusters is a Clusters that lets a test intercept each Create.
 type waitingClusters struct {
 	*fakeClusters
 	mu sync.Mutex
@@ -119,7 +119,7 @@ func (w *waitingClusters) Delete(ctx context.Context, name, kubeconfig string) (
 	return w.fakeClusters.Delete(ctx, name, kubeconfig)
 }
 
-func TestAnInterruptedMatrixBeginsNothingMore(t *testing.T) {
+func TestInterruptedMatrixStartsNoMoreRuns(t *testing.T) {
 	r, clusters := newRunner(t)
 	ctx, cancel := context.WithCancelCause(t.Context())
 	r.Clusters = &waitingClusters{fakeClusters: clusters, in: func(ctx context.Context) error {

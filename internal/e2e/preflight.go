@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/kluster-project/kluster/e2e/preflight"
+	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/status"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
@@ -18,9 +19,9 @@ func (r *run) preflightFirst(ctx context.Context, _ status.Step) error {
 	if len(r.clusters) == 0 {
 		return nil // new clusters are checked after they are created
 	}
-	shown := r.Reporter.Step("preflight", 0)
-	err := errors.Join(r.checkClusters(ctx, nil), r.refuseUnproven(ctx), r.refuseWithoutDrivers(ctx))
-	shown.End(err)
+	display := r.Reporter.Step("checking the cluster", 0)
+	err := errors.Join(r.checkClusters(ctx, nil), r.checkImagesVerifiable(ctx), r.checkDrivers(ctx))
+	display.End(err)
 	return err
 }
 
@@ -77,13 +78,8 @@ func (r *run) images() ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	var refs []string
-	for _, image := range all {
-		if len(r.suite.Images) == 0 || slices.ContainsFunc(append([]string{"pause"}, r.suite.Images...), func(name string) bool {
-			return strings.Contains(image.Ref, "/"+name+":")
-		}) {
-			refs = append(refs, image.Ref)
-		}
-	}
-	return refs, nil
+	used := append([]string{"pause"}, r.suite.Images...)
+	return lists.Filter(refsOf(all), func(ref string) bool {
+		return len(r.suite.Images) == 0 || slices.ContainsFunc(used, func(name string) bool { return strings.Contains(ref, "/"+name+":") })
+	}), nil
 }

@@ -158,13 +158,13 @@ func TestListedPart(t *testing.T) {
 	}
 }
 
-// TestEachImageMustBeProven: what no node lists may be anything.
-func TestEachImageMustBeProven(t *testing.T) {
+// TestEachImageMustMatchUpstream: an image that no node lists cannot be verified.
+func TestEachImageMustMatchUpstream(t *testing.T) {
 	r := &run{version: "v1.36.3", opt: Options{Certification: &Certification{}}}
 	for _, ref := range []string{"registry.k8s.io/pause:3.10.2", "registry.k8s.io/etcd:3.6.8-0"} {
-		r.notePart(report.Part{Name: ref, Digest: certify.Published(ref)})
+		r.recordParts(report.Part{Name: ref, Digest: certify.Published(ref)})
 	}
-	if err := r.unproven(); err == nil || strings.Contains(err.Error(), "pause") || !strings.Contains(err.Error(), "agnhost:2.63.0, ") {
+	if err := r.checkUpstreamImages(); err == nil || strings.Contains(err.Error(), "pause") || !strings.Contains(err.Error(), "agnhost:2.63.0, ") {
 		t.Errorf("err %v", err)
 	}
 }

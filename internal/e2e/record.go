@@ -1,9 +1,9 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -21,6 +21,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/shellquote"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -54,7 +55,7 @@ type Record struct {
 	Clusters []recordedCluster `json:"clusters,omitempty"`
 	// LeftOut lists the suite's specs that cannot run on kluster.
 	LeftOut []report.Spec `json:"leftOut,omitempty"`
-	// Parts lists the shards, which assign specs to test binaries and clusters.
+	// Parts lists the shards of the run.
 	Parts []recordedPart `json:"parts,omitempty"`
 }
 
@@ -128,25 +129,19 @@ func (x *Record) plan(name string) runner.Plan {
 }
 
 func (x *Record) partsOf(name string) []recordedPart {
-	var parts []recordedPart
-	for _, p := range x.Parts {
-		if p.Program == name {
-			parts = append(parts, p)
-		}
-	}
-	return parts
+	return lists.Filter(x.Parts, func(p recordedPart) bool { return p.Program == name })
 }
 
-// fact is a run setting that must not change on resume.
-type fact struct{ name, value string }
+// setting is a run setting that must not change on resume.
+type setting struct{ name, value string }
 
 // facts returns the run's settings in human-readable form. Unknown values are empty.
-func (x *Record) facts() []fact {
+func (x *Record) facts() []setting {
 	var names, nodes, configurations []string
 	for _, c := range x.Clusters {
 		names, nodes, configurations = append(names, c.describe()), append(nodes, c.Nodes), append(configurations, short(c.Configuration))
 	}
-	return []fact{
+	return []setting{
 		{"suite", x.Suite},
 		{"--label-filter", quoteAll([]string{x.Filter.Labels})},
 		{"--focus", quoteAll(x.Filter.Focus)},
@@ -164,16 +159,8 @@ func short(digest string) string { return digest[:min(len(digest), len("sha256:"
 
 // quoteAll quotes and joins the non-empty strings, or returns "none".
 func quoteAll(texts []string) string {
-	var quoted []string
-	for _, text := range texts {
-		if text != "" {
-			quoted = append(quoted, strconv.Quote(text))
-		}
-	}
-	if len(quoted) == 0 {
-		return "none"
-	}
-	return strings.Join(quoted, ", ")
+	texts = lists.Filter(texts, func(text string) bool { return text != "" })
+	return cmp.Or(strings.Join(lists.Map(texts, strconv.Quote), ", "), "none")
 }
 
 // describe returns a description of the cluster for messages.
@@ -194,13 +181,12 @@ func (r *run) recorded() (*Record, error) {
 		Begun: time.Now(), Flags: r.opt.Flags, Suite: r.opt.Suite, Filter: r.opt.Filter,
 		Kubernetes: r.version, Seed: r.opt.Seed,
 	}
+	var err error
 	if strings.ContainsRune(x.Suite, filepath.Separator) || x.Suite == "." {
-		var err error
 		if x.Suite, err = filepath.Abs(x.Suite); err != nil {
-			return nil, fmt.Errorf("finding %s: %w", r.opt.Suite, err)
+			return nil, fmt.Errorf("resolving path %s: %w", r.opt.Suite, err)
 		}
 	}
-	var err error
 	switch {
 	case len(r.opt.Create) > 0:
 		x.Kubernetes = r.opt.Create[0].KubernetesVersion
@@ -217,23 +203,16 @@ func (r *run) recorded() (*Record, error) {
 
 // toCreate returns the record entries for the clusters that the run creates.
 func (r *run) toCreate() []recordedCluster {
-	var clusters []recordedCluster
-	for _, cfg := range r.opt.Create {
+	return lists.Map(r.opt.Create, func(cfg *clusterconfig.Cluster) recordedCluster {
 		if r.configurations[cfg] == "" {
 			r.configurations[cfg] = digest(encode.JSON(cfg)) // computed once, before the node image is filled in
 		}
-		clusters = append(clusters, recordedCluster{Name: cfg.Name, Nodes: nodesOf(cfg), Configuration: r.configurations[cfg]})
-	}
-	return clusters
+		return recordedCluster{Name: cfg.Name, Nodes: nodesOf(cfg), Configuration: r.configurations[cfg]}
+	})
 }
 
 func nodesOf(cfg *clusterconfig.Cluster) string {
-	workers := 0
-	for _, n := range cfg.Nodes {
-		if n.Role == nodespec.RoleWorker {
-			workers++
-		}
-	}
+	workers := len(lists.Filter(cfg.Nodes, func(n clusterconfig.Node) bool { return n.Role == nodespec.RoleWorker }))
 	return status.Count(len(cfg.Nodes)-workers, "control plane") + " and " + status.Count(workers, "worker")
 }
 
@@ -241,16 +220,15 @@ func digest(data []byte) string {
 	if len(data) == 0 {
 		return ""
 	}
-	sum := sha256.Sum256(data)
-	return "sha256:" + hex.EncodeToString(sum[:])
+	return fmt.Sprintf("sha256:%x", sha256.Sum256(data))
 }
 
-// sameRun checks that a resumed run has the same settings as the recorded run.
-func (r *run) sameRun(context.Context, status.Step) error {
+// checkSameRun checks that a resumed run has the same settings as the recorded run.
+func (r *run) checkSameRun(context.Context, status.Step) error {
 	if r.record != nil && r.opt.Seed == 0 {
 		r.opt.Seed = r.record.Seed
 	}
-	now, err := r.recorded() // needed for new runs too: creating a cluster changes its configuration
+	now, err := r.recorded() // also for new runs, to hash the configuration before Create modifies it
 	if err != nil || r.record == nil {
 		return err
 	}
@@ -270,7 +248,7 @@ func (r *run) finishIfComplete(context.Context, status.Step) error {
 	if r.record == nil {
 		return nil
 	}
-	r.kept = true
+	r.recordSaved = true
 	var parts []runner.Part
 	for _, p := range r.record.Parts {
 		rep, err := runner.Recorded(filepath.Join(r.opt.Dir, p.Dir))
@@ -296,9 +274,7 @@ func (r *run) finishIfComplete(context.Context, status.Step) error {
 // assignSpecs assigns the specs to clusters and writes the run record. A resumed run keeps its
 // shards, even if its clusters were recreated.
 func (r *run) assignSpecs(context.Context, status.Step) error {
-	if r.opt.Seed == 0 {
-		r.opt.Seed = time.Now().Unix()
-	}
+	r.opt.Seed = cmp.Or(r.opt.Seed, time.Now().Unix())
 	if err := r.findTimings(); err != nil {
 		r.Reporter.Note("cannot read spec timings from earlier runs: %v", err)
 	}
@@ -314,7 +290,7 @@ func (r *run) assignSpecs(context.Context, status.Step) error {
 	} else {
 		x.Parts, x.LeftOut = r.shards(), r.leftOut
 	}
-	r.record, r.kept = x, true
+	r.record, r.recordSaved = x, true
 	return x.write(r.opt.Dir)
 }
 
@@ -344,7 +320,7 @@ func (r *run) resumable(err error) error {
 	switch {
 	case err == nil, r.report != nil && !errors.As(err, &incomplete):
 		return err // the run finished
-	case !r.kept, r.opt.Certification != nil, len(r.opt.Resumed) == 0, failure.Code(err) == failure.CodeUsage:
+	case !r.recordSaved, r.opt.Certification != nil, len(r.opt.Resumed) == 0, failure.Code(err) == failure.CodeUsage:
 		return err
 	}
 	return failure.With(err, failure.Hint("resume the run: %s", shellquote.Join(r.opt.Resumed)))

@@ -51,9 +51,9 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// TestAKilledRunIsTakenUp: one of its parts waits when the runner is killed, and the
+// TestKilledRunIsResumed: one of its parts waits when the runner is killed, and the
 // other, as far as anybody can tell, had not begun.
-func TestAKilledRunIsTakenUp(t *testing.T) {
+func TestKilledRunIsResumed(t *testing.T) {
 	r, clusters := newRunner(t)
 	waiting, dir := filepath.Join(t.TempDir(), "waiting"), filepath.Join(t.TempDir(), "report")
 	clean := filepath.Join(t.TempDir(), "clean")
@@ -127,7 +127,7 @@ func awaitUnlocked(t *testing.T, dir string) {
 	}
 }
 
-// ended is a run of the package that has come to its end.
+// ended returns a finished run of the package.
 func ended(t *testing.T) (*Runner, *fakeClusters, Options) {
 	t.Helper()
 	t.Setenv("WAITING", t.TempDir()) // nothing waits
@@ -140,8 +140,8 @@ func ended(t *testing.T) (*Runner, *fakeClusters, Options) {
 	return r, clusters, opt
 }
 
-// TestOfARunThatEndedOnlyTheReportIsMade: its runner may have been killed before.
-func TestOfARunThatEndedOnlyTheReportIsMade(t *testing.T) {
+// TestResumeOfFinishedRunWritesReport: kluster may have been killed before writing it.
+func TestResumeOfFinishedRunWritesReport(t *testing.T) {
 	r, clusters, opt := ended(t)
 	if err := os.Remove(filepath.Join(opt.Dir, report.FileName)); err != nil {
 		t.Fatal(err)
@@ -158,7 +158,7 @@ func TestOfARunThatEndedOnlyTheReportIsMade(t *testing.T) {
 	}
 }
 
-func TestARunIsTakenUpAsWhatItWas(t *testing.T) {
+func TestResumeRequiresSameSettings(t *testing.T) {
 	r, clusters, opt := ended(t)
 	for name, test := range map[string]struct {
 		change func(*Options)
@@ -229,8 +229,8 @@ func TestADirectoryIsForOneRun(t *testing.T) {
 	}
 }
 
-// TestAnInterruptedRunSaysHowToTakeItUp, and its clusters are recreated.
-func TestAnInterruptedRunSaysHowToTakeItUp(t *testing.T) {
+// TestInterruptedRunHasResumeHint, and its clusters are recreated.
+func TestInterruptedRunHasResumeHint(t *testing.T) {
 	r, clusters := newRunner(t)
 	server := httptest.NewTLSServer(http.HandlerFunc(api))
 	defer server.Close()
@@ -281,8 +281,8 @@ func TestAnInterruptedRunSaysHowToTakeItUp(t *testing.T) {
 	}
 }
 
-// TestWhatCannotWorkIsRefusedFirst: before anything is built.
-func TestWhatCannotWorkIsRefusedFirst(t *testing.T) {
+// TestInvalidOptionsFailEarly: before anything is built.
+func TestInvalidOptionsFailEarly(t *testing.T) {
 	tainted := func(effects ...string) Target {
 		target := toCreate("c")
 		for i, effect := range effects {
@@ -388,12 +388,12 @@ func TestTheRecordIsReadAsItWasWritten(t *testing.T) {
 	}
 }
 
-// TestAnImageIsNoOtherConfiguration: one is chosen when clusters are made, and a run
+// TestResumeIgnoresChosenImage: one is chosen when clusters are made, and a run
 // that is taken up has not chosen yet.
-func TestAnImageIsNoOtherConfiguration(t *testing.T) {
+func TestResumeIgnoresChosenImage(t *testing.T) {
 	r, _ := newRunner(t)
 	x := r.newRun(Options{Target: toCreate("c")})
-	if err := x.sameRun(t.Context(), nil); err != nil {
+	if err := x.checkSameRun(t.Context(), nil); err != nil {
 		t.Fatal(err)
 	}
 	x.opt.Create[0].Image = "chosen"
@@ -403,7 +403,7 @@ func TestAnImageIsNoOtherConfiguration(t *testing.T) {
 	}
 	again := r.newRun(Options{Target: toCreate("c")})
 	again.record = was
-	if err := again.sameRun(t.Context(), nil); err != nil {
+	if err := again.checkSameRun(t.Context(), nil); err != nil {
 		t.Error(err)
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/internal/base/host"
+	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
@@ -26,28 +27,28 @@ type run struct {
 	*Runner
 	opt Options
 
-	suite    plan.Suite
-	filter   report.Filter
-	version  string // Kubernetes version of the test binaries
-	binaries []binary
-	leftOut  []report.Spec // specs that cannot run on kluster
-	parts    []report.Part
-	drivers  []driver // CSI drivers under test
-	record   *Record  // nil until the record is created or loaded
-	kept     bool     // the record exists in the report directory
-	ended    bool     // no specs are left to run
-	lock     *os.File // lock on the report directory
-	deadline time.Time
+	suite       plan.Suite
+	filter      report.Filter
+	version     string // Kubernetes version of the test binaries
+	binaries    []binary
+	leftOut     []report.Spec // specs that cannot run on kluster
+	parts       []report.Part
+	drivers     []driver // CSI drivers under test
+	record      *Record  // nil until the record is created or loaded
+	recordSaved bool     // the record exists in the report directory
+	ended       bool     // no specs are left to run
+	lock        *os.File // lock on the report directory
+	deadline    time.Time
 	// configurations caches the configuration digest of each cluster to create.
 	configurations map[*clusterconfig.Cluster]string
 	list           []string // upstream's conformance spec list; nil for Go packages
 	timings        map[string]float64
-	shown          Shown // nil if there is no progress display
+	display        Shown // nil if there is no progress display
 	clusters       []*target
 	warned         []string // preflight warnings already reported
 	report         *report.Report
-	starts         bool   // false for a dry run
-	ahead          *ahead // nil unless makeAhead started creating clusters
+	starts         bool         // false for a dry run
+	earlyCreate    *earlyCreate // nil unless createEarly started creating clusters
 
 	// State for Options.KeepFailed.
 	failedOnce atomic.Bool
@@ -64,30 +65,30 @@ type step struct {
 	run  func(*run, context.Context, status.Step) error
 }
 
-// The phases of a run, in order. Plan uses only finding and planning, which do not touch a cluster
-// except to read its version. checking comes between them so that an unsuitable cluster is rejected
-// before the slow build.
+// The phases of a run, in order. A dry run has only the finding and planning phases, which read
+// nothing from a cluster except its version. The checking phase precedes planning, so that an
+// unsuitable cluster is rejected before the slow build.
 var (
 	finding = []step{
 		{"", (*run).findSuite},
 		{"", (*run).validate},
-		{"", (*run).sameRun},
+		{"", (*run).checkSameRun},
 		{"", (*run).finishIfComplete},
 		{"", (*run).findVersion},
-		{"", (*run).sameRun},
+		{"", (*run).checkSameRun},
 	}
 	checking = []step{{"", (*run).preflightFirst}}
 	planning = []step{
-		{"preparing test binaries", (*run).makeBinaries},
-		{"", (*run).makeAhead},
-		{"plan", (*run).makePlans},
+		{"preparing test binaries", (*run).prepareBinaries},
+		{"", (*run).createEarly},
+		{"listing specs", (*run).listSpecs},
 		{"", (*run).expect},
 	}
 	running = []step{
-		{"", (*run).makeClusters},
-		{"loading test images", (*run).placeImages},
+		{"", (*run).ensureClusters},
+		{"loading test images", (*run).loadImages},
 		{"checking nodes and images", (*run).preflight},
-		{"", (*run).vacate},
+		{"", (*run).prepareCRINode},
 		{"", (*run).assignSpecs},
 		{"", (*run).runSpecs},
 	}
@@ -113,19 +114,15 @@ func (r *Runner) Run(ctx context.Context, opt Options) (*report.Report, error) {
 	x := r.newRun(opt)
 	x.starts = true
 	defer x.clean()
-	err := x.do(ctx, slices.Concat([]step{{"", (*run).makeDir}}, finding, checking, planning, running))
+	err := x.do(ctx, slices.Concat([]step{{"", (*run).openReportDir}}, finding, checking, planning, running))
 	err = x.resumable(err)
 	if x.report == nil {
 		return nil, err
 	}
-	if notListed := x.noteListed(context.WithoutCancel(ctx)); notListed != nil {
+	if notListed := x.recordListedImages(context.WithoutCancel(ctx)); notListed != nil {
 		r.Reporter.Note("the report's image list may be incomplete: %v", notListed)
 	}
-	for _, part := range x.parts {
-		if !slices.Contains(x.report.Parts, part) {
-			x.report.Parts = append(x.report.Parts, part)
-		}
-	}
+	x.report.Parts = lists.Distinct(append(x.report.Parts, x.parts...))
 	if x.record != nil {
 		x.report.Specs = append(x.report.Specs, x.record.LeftOut...)
 	}
@@ -149,12 +146,12 @@ func (r *run) do(ctx context.Context, steps []step) error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		shown := status.Discard
+		display := status.Discard
 		if s.name != "" {
-			shown = r.Reporter.Step(s.name, 0)
+			display = r.Reporter.Step(s.name, 0)
 		}
-		err := s.run(r, ctx, shown)
-		shown.End(err)
+		err := s.run(r, ctx, display)
+		display.End(err)
 		if err != nil {
 			return err
 		}
@@ -162,20 +159,20 @@ func (r *run) do(ctx context.Context, steps []step) error {
 	return nil
 }
 
-// later schedules f to run when the run ends. Like defer, functions run in reverse order.
-func (r *run) later(f func()) {
+// deferCleanup schedules f to run when the run ends. Like defer, functions run in reverse order.
+func (r *run) deferCleanup(f func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.cleanup = append(r.cleanup, f)
 }
 
 func (r *run) clean() {
-	if r.ahead != nil {
-		r.ahead.cancel()
-		_ = r.ahead.Wait() // makeClusters reports the error if the clusters were needed
+	if r.earlyCreate != nil {
+		r.earlyCreate.cancel()
+		_ = r.earlyCreate.Wait() // ensureClusters reports the error if the clusters were needed
 	}
-	for i := len(r.cleanup) - 1; i >= 0; i-- {
-		r.cleanup[i]()
+	for _, f := range slices.Backward(r.cleanup) {
+		f()
 	}
 }
 
@@ -189,7 +186,7 @@ func (r *run) findSuite(_ context.Context, _ status.Step) (err error) {
 	if r.opt.Expectations, err = listsFor(r.suite, r.opt.Expectations); err != nil {
 		return err
 	}
-	if err := r.certifying(); err != nil {
+	if err := r.checkCertification(); err != nil {
 		return err
 	}
 	if err := r.findDrivers(); err != nil {
@@ -199,9 +196,9 @@ func (r *run) findSuite(_ context.Context, _ status.Step) (err error) {
 	return err
 }
 
-// makePlans lists the specs that each test binary would run and checks them against the suite
+// listSpecs lists the specs that each test binary would run and checks them against the suite
 // definition.
-func (r *run) makePlans(ctx context.Context, _ status.Step) error {
+func (r *run) listSpecs(ctx context.Context, _ status.Step) error {
 	for i := range r.binaries {
 		p := &r.binaries[i]
 		if r.record != nil {
@@ -212,32 +209,24 @@ func (r *run) makePlans(ctx context.Context, _ status.Step) error {
 		if p.plan, err = runner.MakePlan(ctx, p.Program, r.filter); err != nil {
 			return err
 		}
-		r.leaveOut(p)
+		r.dropExcluded(p)
 	}
 	asked := r.filter
 	r.filter = r.suite.Runnable(asked)
 	if r.record != nil {
 		return nil // resumed run: the plan was already checked
 	}
-	var names []string
-	for _, s := range r.specs() {
-		names = append(names, s.Name)
-	}
-	return r.suite.Check(asked, names, r.list)
+	return r.suite.Check(asked, runner.Plan{Specs: r.specs()}.Names(), r.list)
 }
 
 // specs returns the planned specs of all test binaries.
 func (r *run) specs() []runner.Spec {
-	var all []runner.Spec
-	for _, p := range r.binaries {
-		all = append(all, p.plan.Specs...)
-	}
-	return all
+	return lists.FlatMap(r.binaries, func(p binary) []runner.Spec { return p.plan.Specs })
 }
 
-// makeDir creates and locks the report directory. It checks that the directory is writable so that
-// the run fails early.
-func (r *run) makeDir(_ context.Context, _ status.Step) error {
+// openReportDir creates and locks the report directory. It checks that the directory is writable so
+// that the run fails early.
+func (r *run) openReportDir(_ context.Context, _ status.Step) error {
 	const hint = "choose another directory with --report-dir"
 	if r.opt.Resume {
 		var err error
@@ -249,7 +238,7 @@ func (r *run) makeDir(_ context.Context, _ status.Step) error {
 		return usageError(fmt.Errorf("report directory: %w", err), hint)
 	}
 	// Remove the directory if it is still empty when the run ends.
-	r.later(func() { os.Remove(r.opt.Dir) })
+	r.deferCleanup(func() { os.Remove(r.opt.Dir) })
 	probe, err := os.CreateTemp(r.opt.Dir, ".writable-*")
 	if err == nil {
 		defer os.Remove(probe.Name())
@@ -277,12 +266,12 @@ func (r *run) lockDir() error {
 	if err != nil {
 		return fmt.Errorf("report directory: %w", err)
 	}
-	r.later(func() { dir.Close() })
+	r.deferCleanup(func() { dir.Close() })
 	r.lock = dir
 	err = host.Lock{}.Take(dir)
 	if errors.Is(err, host.ErrLocked) {
 		return usageError(fmt.Errorf("the run in %s is still in progress", r.opt.Dir),
-			"wait for the run to finish or interrupt it; if kluster was killed, spec cleanup takes up to three minutes")
+			"wait for the run to finish or interrupt it; if kluster was killed, its specs may take up to three minutes to clean up")
 	}
 	if err != nil {
 		return fmt.Errorf("locking report directory: %w", err)

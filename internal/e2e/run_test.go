@@ -63,7 +63,7 @@ func (f *fakeClusters) Exec(context.Context, string, string, provider.Command) e
 	return errors.New("no binaries in this node")
 }
 
-// api is as much of an API as a run of somebody's own specs needs.
+// api is the minimal API server that a package suite needs.
 func api(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case r.URL.Path == "/readyz":
@@ -101,7 +101,7 @@ func toCreate(names ...string) Target {
 	return target
 }
 
-func TestARunOnAClusterMadeForIt(t *testing.T) {
+func TestRunOnTemporaryCluster(t *testing.T) {
 	t.Setenv("WANT_CLUSTER", "c")
 	r, clusters := newRunner(t)
 	dir := filepath.Join(t.TempDir(), "report")
@@ -125,9 +125,9 @@ func TestARunOnAClusterMadeForIt(t *testing.T) {
 	}
 }
 
-// TestOnlyWhatWasMadeIsRemoved: a cluster of that name may be somebody else's, and
+// TestOnlyCreatedClustersAreDeleted: a cluster of that name may be somebody else's, and
 // a create that fails removes its own.
-func TestOnlyWhatWasMadeIsRemoved(t *testing.T) {
+func TestOnlyCreatedClustersAreDeleted(t *testing.T) {
 	r, clusters := newRunner(t)
 	clusters.refuse = map[string]error{"b": errors.New("it exists")}
 	dir := filepath.Join(t.TempDir(), "report")
@@ -143,7 +143,7 @@ func TestOnlyWhatWasMadeIsRemoved(t *testing.T) {
 	}
 }
 
-func TestAReportIsNotWrittenOver(t *testing.T) {
+func TestReportIsNotOverwritten(t *testing.T) {
 	r, clusters := newRunner(t)
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, report.FileName), []byte("{}"), 0o644); err != nil {
@@ -181,7 +181,7 @@ func TestAPlanTouchesNothing(t *testing.T) {
 	}
 }
 
-func TestNothingIsMadeForAFilterThatFitsNothing(t *testing.T) {
+func TestEmptyFilterResultCreatesNoCluster(t *testing.T) {
 	r, clusters := newRunner(t)
 	got, err := r.Run(t.Context(), Options{Suite: specs, Dir: t.TempDir(), Filter: report.Filter{Focus: []string{"nowhere"}}, Target: toCreate("c")})
 	if got != nil || failure.Code(err) != failure.CodeUsage {
@@ -210,7 +210,7 @@ func TestOnlyConformanceIsCertified(t *testing.T) {
 func TestAgain(t *testing.T) {
 	r := &run{opt: Options{Command: []string{"kluster", "e2e", "run"}}}
 	want := []string{"kluster", "e2e", "run", "--focus", `\[sig-node\] Pods should run$`}
-	if got := r.again("[sig-node] Pods should run"); !slices.Equal(got, want) {
+	if got := r.rerunCommand("[sig-node] Pods should run"); !slices.Equal(got, want) {
 		t.Errorf("%q", got)
 	}
 }

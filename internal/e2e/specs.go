@@ -67,14 +67,14 @@ func (r *run) estimate() time.Duration {
 // runSpecs runs the planned specs across the clusters.
 func (r *run) runSpecs(ctx context.Context, _ status.Step) error {
 	if r.opt.Show != nil {
-		r.shown = r.opt.Show(r.timings)
-		defer r.shown.Close()
+		r.display = r.opt.Show(r.timings)
+		defer r.display.Close()
 	}
 	if r.opt.Timeout > 0 {
 		r.deadline = time.Now().Add(r.opt.Timeout)
 	}
 	err := r.runBinaries(ctx)
-	r.endKeeping(ctx)
+	r.stopHooks(ctx)
 	if r.report == nil || r.suite.Program == plan.Package || r.suite.Program == plan.CRI {
 		return err
 	}
@@ -120,8 +120,8 @@ func (r *run) optionsOf(p binary) runner.Options {
 	if r.opt.Certification != nil {
 		o.Args = append(slices.Clone(o.Args), "--report-dir="+r.opt.Dir) // makes e2e.test write junit_01.xml
 	}
-	if r.shown != nil {
-		o.Watch = r.shown
+	if r.display != nil {
+		o.Watch = r.display
 	}
 	return o
 }
@@ -156,7 +156,7 @@ func (r *run) attach(ctx context.Context, part *runner.Options, t *target) error
 	}
 	collector, err := evidence.New(evidence.Options{
 		Config: t.config, Dir: part.Dir, Nodes: t.facts.Nodes, Units: logUnits(t.facts),
-		Exec: t.exec, Again: r.again,
+		Exec: t.exec, Again: r.rerunCommand,
 	})
 	if err != nil {
 		return err
@@ -165,8 +165,8 @@ func (r *run) attach(ctx context.Context, part *runner.Options, t *target) error
 	return r.keepOnFailure(ctx, part)
 }
 
-// again returns the command line that reruns a single spec.
-func (r *run) again(spec string) []string {
+// rerunCommand returns the command line that reruns a single spec.
+func (r *run) rerunCommand(spec string) []string {
 	return append(slices.Clone(r.opt.Command), "--focus", regexp.QuoteMeta(spec)+"$")
 }
 

@@ -99,7 +99,7 @@ func serverVersion(ctx context.Context, t *target) (string, error) {
 // existing returns the target for Options.Cluster or Options.Kubeconfig.
 func (r *run) existing(ctx context.Context) (*target, error) {
 	if r.opt.Kubeconfig == "" {
-		return r.own(ctx, r.opt.Cluster)
+		return r.klusterTarget(ctx, r.opt.Cluster)
 	}
 	path, err := filepath.Abs(r.opt.Kubeconfig)
 	if err != nil {
@@ -111,8 +111,8 @@ func (r *run) existing(ctx context.Context) (*target, error) {
 	return load(&target{name: filepath.Base(path), kubeconfig: path})
 }
 
-// own returns the target for a kluster cluster, using a temporary kubeconfig.
-func (r *run) own(ctx context.Context, name string) (*target, error) {
+// klusterTarget returns the target for a kluster cluster, using a temporary kubeconfig.
+func (r *run) klusterTarget(ctx context.Context, name string) (*target, error) {
 	text, err := r.Clusters.Kubeconfig(ctx, name, false)
 	if err != nil {
 		return nil, err
@@ -125,16 +125,13 @@ func (r *run) own(ctx context.Context, name string) (*target, error) {
 	if err := os.WriteFile(path, text, 0o600); err != nil {
 		return nil, fmt.Errorf("writing kubeconfig: %w", err)
 	}
-	t, err := load(&target{name: name, kubeconfig: path})
-	if err != nil {
-		return nil, err
-	}
-	t.exec = func(ctx context.Context, node string, argv []string, stdout io.Writer) error {
+	exec := func(ctx context.Context, node string, argv []string, stdout io.Writer) error {
 		return r.Clusters.Exec(ctx, name, node, provider.Command{Args: argv, Stdout: stdout})
 	}
-	return t, nil
+	return load(&target{name: name, kubeconfig: path, exec: exec})
 }
 
+// load reads the kubeconfig of t and creates its client.
 func load(t *target) (*target, error) {
 	var err error
 	if t.config, err = clientcmd.BuildConfigFromFlags("", t.kubeconfig); err == nil {
@@ -165,18 +162,18 @@ func (r *run) createClusters(ctx context.Context) error {
 		if cfg.Image, err = r.imageOf(ctx, cfg); err != nil {
 			return err
 		}
-		r.later(r.nameWhenKilled(cfg.Name))
+		r.deferCleanup(r.warnIfKilled(cfg.Name))
 		// Do not delete on failure: Create rolls itself back, and the name may belong to another
 		// cluster.
 		if _, err := r.Clusters.Create(ctx, create.Options{Config: cfg, Wait: createWait, Kubeconfig: kubeconfig, From: r.opt.From}); err != nil {
 			return err
 		}
-		r.later(func() { r.remove(context.WithoutCancel(ctx), cfg.Name, kubeconfig) })
-		t, err := r.own(ctx, cfg.Name)
+		r.deferCleanup(func() { r.remove(context.WithoutCancel(ctx), cfg.Name, kubeconfig) })
+		t, err := r.klusterTarget(ctx, cfg.Name)
 		if err != nil {
 			return err
 		}
-		if err := shareWithProxy(ctx, t.client); err != nil {
+		if err := reserveProxyCPU(ctx, t.client); err != nil {
 			return err
 		}
 		r.clusters = append(r.clusters, t)
@@ -191,7 +188,7 @@ func (r *run) removeLeftover(ctx context.Context, i int, kubeconfig string) erro
 		return nil
 	}
 	name := r.record.Clusters[i].Name
-	t, err := r.own(ctx, name)
+	t, err := r.klusterTarget(ctx, name)
 	if err != nil || r.identity(t) != r.record.Clusters[i].CA {
 		return nil //nolint:nilerr // no leftover cluster, or Create reports the conflict
 	}
@@ -222,7 +219,7 @@ func (r *run) imageOf(ctx context.Context, cfg *clusterconfig.Cluster) (string, 
 		spec.Runtimes = append(spec.Runtimes, c.Runtimes()...)
 		spec.Extra = append(append(spec.Extra, c.OCIRuntimes()...), c.Networking.APIBalancer)
 	}
-	step := r.Reporter.Step("node image", 0)
+	step := r.Reporter.Step("preparing the node image", 0)
 	ref, err := r.Clusters.FindImage(ctx, spec, cfg.ImageFrom, step)
 	step.End(err)
 	return ref, err
@@ -234,7 +231,7 @@ func (r *run) tempDir() (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("creating temporary directory: %w", err)
 	}
-	r.later(func() { os.RemoveAll(dir) })
+	r.deferCleanup(func() { os.RemoveAll(dir) })
 	return dir, nil
 }
 

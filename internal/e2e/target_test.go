@@ -11,7 +11,7 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// builtFor keeps what a node image was asked for.
+// builtFor records the spec of the requested node image.
 type builtFor struct {
 	Clusters
 	spec nodeimage.Spec
@@ -22,8 +22,8 @@ func (b *builtFor) FindImage(_ context.Context, spec nodeimage.Spec, _ string, _
 	return "node", nil
 }
 
-// TestTheImageHasWhatItsClustersNeed: also what ordinary node images do not hold.
-func TestTheImageHasWhatItsClustersNeed(t *testing.T) {
+// TestNodeImageSupportsAllClusters, including components that default node images lack.
+func TestNodeImageSupportsAllClusters(t *testing.T) {
 	clusters := &builtFor{}
 	other := &clusterconfig.Cluster{Runtime: "cri-o", Networking: clusterconfig.Networking{APIBalancer: "nginx"}}
 	r := (&Runner{Clusters: clusters, Reporter: status.Discard}).newRun(Options{ImageFor: []*clusterconfig.Cluster{other}})
@@ -53,7 +53,7 @@ func TestSuiteVersion(t *testing.T) {
 		}
 	}
 	for version, want := range map[string]string{"v1.36.1": "v1.36.3", "v1.36.3": "", "v1.38.0": ""} {
-		if got := samePatchLine(version); got != want {
+		if got := knownPatchRelease(version); got != want {
 			t.Errorf("the substitute for %s is %q, want %q", version, got, want)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/expect"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
-	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/e2e"
 	"github.com/kluster-project/kluster/internal/kube/cri"
@@ -32,19 +32,16 @@ const e2eMatrixLong = `Run a test suite once per combination of cluster settings
 temporary cluster, and all runs use the same seed.
 
 --over takes runtime, oci-runtime, kubernetes, cni, kube-proxy, ip-family or any other config field,
-such as hardened=true,false. --runtimes and --oci-runtimes are shorthands for it. By default, all
-container runtimes are tested.
+such as hardened=true,false. --runtimes and --oci-runtimes are shorthands for it. Without --over
+or --runtimes, all container runtimes are tested.
 
 Each run writes its report to a subdirectory of --report-dir. The comparison.html, .json and .txt
-files show which field each difference depends on, and why any combination could not run. After an
-interrupt, partial results are saved; continue an unfinished run with "kluster e2e run --resume".
+files show which field each difference depends on, and why any combination could not run. Partial
+results are saved on Ctrl-C; continue an unfinished run with "kluster e2e run --resume".
 
 Known failures (--expectations) do not fail a run, but unexpected passes do.
 
-Exit status:
-  0  all specs passed or failed as expected
-  1  some specs could not run
-  3  a spec failed, passed unexpectedly, or was flaky without --allow-flaky`
+` + exitStatusHelp
 
 const e2eMatrixExample = `  # Compare container runtimes
   kluster e2e matrix --runtimes containerd,cri-dockerd,cri-o
@@ -67,10 +64,10 @@ func newE2EMatrixCmd(a *app, run func(context.Context, *app, *e2eMatrixOptions) 
 		Example: e2eMatrixExample,
 		Args:    command.AtMost(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := opts.suiteOf(cmd, args); err != nil {
+			if err := opts.setSuite(cmd, args); err != nil {
 				return err
 			}
-			if err := opts.ownCluster(cmd); err != nil {
+			if err := opts.applySuiteCluster(cmd); err != nil {
 				return err
 			}
 			opts.applyGiven(cmd)
@@ -85,13 +82,13 @@ func newE2EMatrixCmd(a *app, run func(context.Context, *app, *e2eMatrixOptions) 
 	opts.addSpecFlags(cmd)
 	opts.addClusterFlags(a, cmd, "")
 	f := cmd.Flags()
-	f.StringSliceVar(&opts.runtimes, "runtimes", cri.Names(), "container runtimes to test; --over disables the default")
-	f.StringSliceVar(&opts.ociRuntimes, "oci-runtimes", nil, "OCI runtimes to test: "+strings.Join(cri.OCINames(), ", ")+" (default: from config)")
+	f.StringSliceVar(&opts.runtimes, "runtimes", cri.Names(), "runtimes to test")
+	f.StringSliceVar(&opts.ociRuntimes, "oci-runtimes", nil, "OCI runtimes to test: "+strings.Join(cri.OCINames(), ", "))
 	f.StringArrayVar(&opts.over, "over", nil, "config field and values to test, as `FIELD=VALUES` (repeatable)")
 	f.IntVar(&opts.atOnce, "at-once", 1, "number of parallel runs")
 	f.StringVar(&opts.flags.Name, "name", "e2e", "cluster name prefix")
-	f.StringVar(&opts.Dir, "report-dir", "", "write reports to `FOLDER` (default: kluster-matrix-SUITE-TIME)")
-	f.StringArrayVar(&opts.expectations, "expectations", []string{expect.BuiltIn}, "known failures: a `FILE`, builtin or none (repeatable)")
+	f.StringVar(&opts.Dir, "report-dir", "", "report `DIR` (default: kluster-matrix-SUITE-TIME)")
+	f.StringArrayVar(&opts.expectations, "expectations", []string{expect.BuiltIn}, "known failures: `FILE`, builtin or none")
 	command.Complete(cmd, "runtimes", a.RuntimeNames)
 	command.Complete(cmd, "oci-runtimes", a.OciRuntimeNames)
 	return cmd
@@ -124,18 +121,11 @@ func runE2EMatrix(ctx context.Context, a *app, opts *e2eMatrixOptions) error {
 	if err != nil {
 		return err
 	}
-	cache, err := a.Deps.CacheDir()
+	r, err := a.e2eRunner(e2e.ClustersOf(env))
 	if err != nil {
 		return err
 	}
-	r, err := a.e2eRunner(env, cache)
-	if err != nil {
-		return err
-	}
-	if err := opts.findDir("matrix"); err != nil {
-		return err
-	}
-	opts.Procs = int(opts.procs)
+	opts.resolveDir("matrix")
 	m := e2e.MatrixOptions{Options: opts.Options, Combinations: a.combinations(opts), AtOnce: opts.atOnce}
 	if opts.dryRun {
 		return a.printMatrixPlan(ctx, r, opts, m)
@@ -177,10 +167,7 @@ func (a *app) printMatrixPlan(ctx context.Context, r *e2e.Runner, opts *e2eMatri
 	}
 	a.notePlan(planned)
 	a.Close()
-	var combinations []plannedCombination
-	for _, c := range m.Combinations {
-		combinations = append(combinations, plannedOf(c))
-	}
+	combinations := lists.Map(m.Combinations, plannedOf)
 	if opts.output.Value == command.FormatJSON {
 		return command.PrintJSON(a.Streams.Out, struct {
 			Combinations []plannedCombination `json:"combinations"`
@@ -231,30 +218,18 @@ var severity = []report.Verdict{report.VerdictFailed, report.VerdictIncomplete, 
 // matrixVerdict returns nil if every run succeeded, or an error with the exit status of the worst
 // verdict. A run without a report counts as incomplete.
 func matrixVerdict(m *e2e.Matrix, allowFlaky bool) error {
-	worst := report.VerdictOK
-	var words []string
+	worst := slices.Index(severity, report.VerdictOK)
+	var messages []string
 	for _, o := range m.Outcomes {
 		verdict, headline := report.VerdictIncomplete, "did not run"
 		if o.Report != nil {
 			s := o.Report.Summarize()
 			verdict, headline = s.Verdict, s.Headline()
 		}
-		if verdict == report.VerdictFlaky && allowFlaky {
-			verdict = report.VerdictOK
-		}
-		if verdict != report.VerdictOK {
-			words = append(words, o.Combination.Name+": "+headline)
-		}
-		if slices.Index(severity, verdict) < slices.Index(severity, worst) {
-			worst = verdict
+		if err := verdictError(verdict, allowFlaky, o.Combination.Name+": "+headline); err != nil {
+			messages = append(messages, err.Error())
+			worst = min(worst, slices.Index(severity, verdict))
 		}
 	}
-	if worst == report.VerdictOK {
-		return nil
-	}
-	code := failure.CodeTests
-	if worst == report.VerdictIncomplete {
-		code = failure.CodeFailed
-	}
-	return failure.New(strings.Join(words, "; "), failure.Exit(code))
+	return verdictError(severity[worst], allowFlaky, strings.Join(messages, "; "))
 }

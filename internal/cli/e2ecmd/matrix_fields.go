@@ -1,6 +1,8 @@
 package e2ecmd
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -11,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/e2e"
@@ -75,11 +78,11 @@ func (o *e2eMatrixOptions) matrixFields(cmd *cobra.Command) ([]matrixField, erro
 
 func (f matrixField) check() error {
 	if len(f.values) == 0 {
-		return fmt.Errorf("at least one value is required")
+		return errors.New("at least one value is required")
 	}
 	for i, value := range f.values {
 		if value == "" {
-			return fmt.Errorf("values must not be empty (example: --over cni=default,none)")
+			return errors.New("values must not be empty (example: --over cni=default,none)")
 		}
 		if slices.Contains(f.values[:i], value) {
 			return fmt.Errorf("duplicate value %s", value)
@@ -105,11 +108,7 @@ func (a *app) combinations(opts *e2eMatrixOptions) []e2e.Combination {
 		}
 		chosen = longer
 	}
-	var all []e2e.Combination
-	for _, values := range chosen {
-		all = append(all, a.combination(opts, values))
-	}
-	return all
+	return lists.Map(chosen, func(values []string) e2e.Combination { return a.combination(opts, values) })
 }
 
 // combination builds the combination for values, which has one value per field.
@@ -127,11 +126,7 @@ func (a *app) combination(opts *e2eMatrixOptions, values []string) e2e.Combinati
 			*own.value(&flags) = value
 			c.Flags[own.flag] = []string{value}
 		} else {
-			path := f.name
-			if long := shortFields[f.name]; long != "" {
-				path = long
-			}
-			own.flag, value = "set", path+"="+value
+			own.flag, value = "set", cmp.Or(shortFields[f.name], f.name)+"="+value
 			flags.Set = append(flags.Set, value)
 			c.Flags["set"] = flags.Set
 		}

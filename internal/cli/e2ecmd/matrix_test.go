@@ -57,9 +57,9 @@ func TestCombinations(t *testing.T) {
 	}
 }
 
-// TestARunOfAMatrixIsTakenUpByItself: "e2e run --resume" resolves the same cluster from the
+// TestMatrixRunCanBeResumed: "e2e run --resume" resolves the same cluster from the
 // recorded flags.
-func TestARunOfAMatrixIsTakenUpByItself(t *testing.T) {
+func TestMatrixRunCanBeResumed(t *testing.T) {
 	c := combined(t, "--runtimes", "cri-o", "--workers", "3", "--focus", "Pods")[0]
 	dir := recordedRun(t, e2e.Record{Suite: "smoke", Flags: c.Flags})
 	a := quietApp()
@@ -113,7 +113,7 @@ func TestAMatrixOverAnyField(t *testing.T) {
 	}
 }
 
-func TestAMatrixOfNothing(t *testing.T) {
+func TestInvalidMatrixFlags(t *testing.T) {
 	for want, args := range map[string][]string{
 		"duplicate field runtime":   {"--runtimes", "containerd", "--over", "runtime=cri-o"},
 		"values must not be empty":  {"--over", "cni"},

@@ -1,14 +1,14 @@
 package e2ecmd
 
 import (
-	"errors"
+	"fmt"
 	"strconv"
 )
 
 // procsFlag is the value of --procs. 0 means auto.
 type procsFlag int
 
-// maxProcs is more than any host can run, since every process loads all Kubernetes specs.
+// maxProcs limits --procs. No host can run more, because each process loads all Kubernetes specs.
 const maxProcs = 256
 
 func (p *procsFlag) String() string {
@@ -29,7 +29,7 @@ func (p *procsFlag) Set(text string) error {
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 1 || n > maxProcs {
-		return errors.New("must be auto or a number from 1 to " + strconv.Itoa(maxProcs))
+		return fmt.Errorf("must be auto or a number from 1 to %d", maxProcs)
 	}
 	*p = procsFlag(n)
 	return nil

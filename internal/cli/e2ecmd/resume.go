@@ -130,8 +130,8 @@ func (o *e2eRunOptions) recordedFlags() map[string][]string {
 		flags["cluster"] = []string{o.Cluster}
 	}
 	if len(o.Create) > 0 {
-		// Pin the version, because a label such as "stable" can move. Skip a kindest/node tag that
-		// may be substituted, because the flag would forbid the substitution.
+		// Pin the version, because a label such as "stable" can move. Do not pin a version from a
+		// kindest/node tag that kluster may substitute, because the flag disables substitution.
 		if cfg := o.Create[0]; cfg.KubernetesVersion != "" && cfg.Substitutes[cfg.KubernetesVersion] == "" {
 			flags["kubernetes-version"] = []string{cfg.KubernetesVersion}
 		}

@@ -79,7 +79,7 @@ func TestResumeTakesFlagsFromTheRecord(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeTakenUp(t *testing.T) {
+func TestResumeErrors(t *testing.T) {
 	odd := t.TempDir()
 	if err := os.WriteFile(filepath.Join(odd, e2e.RecordFile), []byte(`{"apiVersion":"kluster.dev/v9","kind":"E2ERun"}`), 0o644); err != nil {
 		t.Fatal(err)
@@ -101,8 +101,8 @@ func TestWhatCannotBeTakenUp(t *testing.T) {
 	}
 }
 
-// TestWhatIsRecorded: the given flags with absolute paths, and the resolved cluster and version.
-func TestWhatIsRecorded(t *testing.T) {
+// TestRecordedFlags: the given flags with absolute paths, and the resolved cluster and version.
+func TestRecordedFlags(t *testing.T) {
 	var got *e2eRunOptions
 	cmd := newE2ERunCmd(quietApp(), func(_ context.Context, _ *app, o *e2eRunOptions) error { got = o; return nil })
 	cmd.SetArgs([]string{"--focus", "a", "--focus", "b", "--kubeconfig", "conf", "-o", "json", "--report-dir", "r"})

@@ -18,8 +18,10 @@ import (
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/progress"
 	"github.com/kluster-project/kluster/e2e/report"
+	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/internal/addon/addonspec"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
@@ -38,7 +40,6 @@ type e2eRunOptions struct {
 	from       command.From
 	encrypt    []string
 	flags      clusterconfig.Flags
-	procs      procsFlag
 	dryRun     bool
 	allowFlaky bool
 	bundle     string
@@ -56,19 +57,26 @@ type e2eRunOptions struct {
 const e2eRunLong = `Run a Kubernetes e2e suite, or the Ginkgo specs of the Go package in DIR, on a cluster. Writes
 report.html, report.json, junit.xml and a directory of diagnostics for each failed spec.
 
-Test binaries and images match the cluster's Kubernetes version and are cached; no registry is
-needed. Parallel specs run first, longest first, followed by Serial specs.
+Suites: smoke, conformance, node-conformance, networkpolicy, sig-*, csi, cri, upgrade, kluster.
 
-The suite runs on the current cluster unless --cluster, --kubeconfig or --create is set. --from
-creates the clusters from a snapshot. Press Ctrl-C once to let specs clean up and save a partial
-report (continue with --resume), or twice to stop immediately.
+Test binaries and images match the cluster's Kubernetes version and are cached; no registry is
+needed. Parallel specs run first, starting with the slowest. Serial specs run last.
+
+The suite runs on the current cluster unless --cluster, --kubeconfig or --create is set. --create
+uses a temporary cluster, and --from restores that cluster from a snapshot.
+
+Press Ctrl-C once to let specs clean up and save a partial report, or twice to stop immediately.
+Continue an interrupted run with --resume.
 
 --keep-failed saves the cluster to failed.kluster in the report directory when the first spec fails.
-Restore it with "kluster create --from". It contains all Secrets and keys, so consider --encrypt.
+Restore it with "kluster create --from". The file contains all Secrets and keys; use --encrypt to
+protect it.
 
 Known failures (--expectations) do not fail the run, but unexpected passes do.
 
-Exit status:
+` + exitStatusHelp
+
+const exitStatusHelp = `Exit status:
   0  all specs passed or failed as expected
   1  some specs could not run
   3  a spec failed, passed unexpectedly, or was flaky without --allow-flaky`
@@ -97,7 +105,7 @@ func newE2ERunCmd(a *app, run func(context.Context, *app, *e2eRunOptions) error)
 		Example: e2eRunExample,
 		Args:    command.AtMost(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := opts.suiteOf(cmd, args); err != nil {
+			if err := opts.setSuite(cmd, args); err != nil {
 				return err
 			}
 			if opts.Resume && opts.Dir != "" {
@@ -105,7 +113,7 @@ func newE2ERunCmd(a *app, run func(context.Context, *app, *e2eRunOptions) error)
 					return err
 				}
 			}
-			if err := opts.ownCluster(cmd); err != nil {
+			if err := opts.applySuiteCluster(cmd); err != nil {
 				return err
 			}
 			opts.applyGiven(cmd)
@@ -131,14 +139,14 @@ func newE2ERunCmd(a *app, run func(context.Context, *app, *e2eRunOptions) error)
 	f.IntVar(&opts.clusters, "clusters", 1, "with --create: number of clusters to shard across")
 	f.StringVar(&opts.flags.Runtime, "runtime", "", "with --create: container runtime")
 	f.StringVar(&opts.flags.OCIRuntime, "oci-runtime", "", "with --create: OCI runtime")
-	f.StringVar(&opts.Dir, "report-dir", "", "write the report to `FOLDER` (default: kluster-e2e-SUITE-TIME)")
+	f.StringVar(&opts.Dir, "report-dir", "", "report `DIR` (default: kluster-e2e-SUITE-TIME)")
 	f.BoolVar(&opts.KeepNamespaces, "keep-namespace-on-failure", false, "keep the namespaces of failed specs")
 	a.AddFrom(cmd, &opts.from)
 	f.BoolVar(&opts.KeepFailed, "keep-failed", false, "snapshot the cluster on the first failure")
 	command.AddEncrypt(cmd, &opts.encrypt)
 	f.BoolVar(&opts.Resume, "resume", false, "resume the run in --report-dir with its original flags")
 	f.StringArrayVar(&opts.expectations, "expectations", nil, "known failures: a `FILE` or builtin (repeatable)")
-	f.StringVar(&opts.bundle, "certification-bundle", "", "write a Certified Kubernetes submission to `FOLDER`")
+	f.StringVar(&opts.bundle, "certification-bundle", "", "write a Certified Kubernetes submission to `DIR`")
 	f.StringVar(&opts.product, "product", "", "PRODUCT.yaml `FILE` for --certification-bundle")
 	command.Complete(cmd, "cluster", a.ClusterNames)
 	command.Complete(cmd, "runtime", a.RuntimeNames)
@@ -149,18 +157,18 @@ func newE2ERunCmd(a *app, run func(context.Context, *app, *e2eRunOptions) error)
 // addSpecFlags adds the flags that select specs and control how they run.
 func (o *e2eRunOptions) addSpecFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringVar(&o.Suite, "suite", smokeSuite, "suite `NAME`: conformance, node-conformance, smoke, networkpolicy, sig-*, csi, cri, upgrade, kluster")
+	f.StringVar(&o.Suite, "suite", smokeSuite, "`NAME` of the suite to run")
 	f.StringVar(&o.Filter.Labels, "label-filter", "", "run specs matching a Ginkgo label `QUERY`")
 	f.StringArrayVar(&o.Filter.Focus, "focus", nil, "run specs matching `REGEXP` (repeatable)")
 	f.StringArrayVar(&o.CSIDrivers, "csi-driver", nil, "with --suite csi: driver add-on or `FILE` (repeatable)")
 	f.StringArrayVar(&o.Filter.Skip, "skip", nil, "skip specs matching `REGEXP` (repeatable)")
-	f.Var(&o.procs, "procs", "parallel processes per cluster")
+	f.Var((*procsFlag)(&o.Procs), "procs", "parallel processes per cluster")
 	f.BoolVar(&o.dryRun, "dry-run", false, "list the specs without running them")
 	f.DurationVar(&o.Timeout, "timeout", 0, "timeout for all specs, including reruns (default: 24h)")
 	f.Int64Var(&o.Seed, "seed", 0, "seed for the spec order (default: random)")
 	f.IntVar(&o.RerunFailed, "rerun-failed", 0, "rerun failed specs serially, up to `N` times")
 	f.BoolVar(&o.allowFlaky, "allow-flaky", false, "succeed if failed specs pass on a rerun")
-	f.StringVar(&o.source, "source", nodeimage.SourceAuto, "test binary source: release (download), modules (compile) or auto")
+	f.StringVar(&o.source, "source", nodeimage.SourceAuto, "test binary source: release, modules or auto")
 	command.AddChoice(cmd, &o.output, "output", "o", "output format", "text", command.FormatJSON)
 	command.Complete(cmd, "suite", suiteNames)
 }
@@ -177,8 +185,8 @@ func (o *e2eRunOptions) addClusterFlags(a *app, cmd *cobra.Command, when string)
 	command.Complete(cmd, "kubernetes-version", a.KubernetesVersions)
 }
 
-// suiteOf sets the suite from the optional directory argument.
-func (o *e2eRunOptions) suiteOf(cmd *cobra.Command, args []string) error {
+// setSuite sets the suite from the optional directory argument.
+func (o *e2eRunOptions) setSuite(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
@@ -189,9 +197,9 @@ func (o *e2eRunOptions) suiteOf(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// ownCluster turns on --create and applies default flags for suites that define their own cluster.
-// An unknown suite is reported later, with a suggestion.
-func (o *e2eRunOptions) ownCluster(cmd *cobra.Command) error {
+// applySuiteCluster sets --create and the default cluster flags for a suite that defines its own
+// cluster. An unknown suite is reported later, with a suggestion.
+func (o *e2eRunOptions) applySuiteCluster(cmd *cobra.Command) error {
 	suite, err := plan.Load().Find(o.Suite)
 	switch {
 	case err != nil || suite.Cluster == nil:
@@ -242,13 +250,7 @@ func dirOf(arg string) string {
 
 // check rejects invalid flag combinations.
 func (o *e2eRunOptions) check(cmd *cobra.Command) error {
-	targets := 0
-	for _, given := range []bool{o.Cluster != "", o.Kubeconfig != "", o.create} {
-		if given {
-			targets++
-		}
-	}
-	if targets > 1 {
+	if o.Cluster != "" && o.Kubeconfig != "" || o.create && o.Cluster+o.Kubeconfig != "" {
 		return command.UsageError(cmd, "--cluster, --kubeconfig and --create are mutually exclusive")
 	}
 	for _, name := range []string{"name", "clusters", "config", "control-planes", "workers", "kubernetes-version", "runtime", "oci-runtime", "set"} {
@@ -286,12 +288,12 @@ func (o *e2eRunOptions) checkSpecs(cmd *cobra.Command) error {
 
 func runE2E(ctx context.Context, a *app, opts *e2eRunOptions) error {
 	env, err := a.Env(ctx)
-	if err != nil && opts.Kubeconfig == "" {
-		return err
-	}
-	cache, err := a.Deps.CacheDir()
+	clusters := e2e.ClustersOf(env)
 	if err != nil {
-		return err
+		if opts.Kubeconfig == "" {
+			return err
+		}
+		clusters = e2e.WithoutEngine(err)
 	}
 	if opts.bundle != "" {
 		product, err := certify.LoadProduct(opts.product)
@@ -310,7 +312,7 @@ func runE2E(ctx context.Context, a *app, opts *e2eRunOptions) error {
 	if err := a.resolveTarget(ctx, env, opts); err != nil {
 		return err
 	}
-	r, err := a.e2eRunner(env, cache)
+	r, err := a.e2eRunner(clusters)
 	if err != nil {
 		return err
 	}
@@ -319,13 +321,10 @@ func runE2E(ctx context.Context, a *app, opts *e2eRunOptions) error {
 			return err
 		}
 	}
-	opts.Procs = int(opts.procs)
 	if opts.dryRun {
 		return a.printPlan(ctx, r, opts)
 	}
-	if err := opts.findDir("e2e"); err != nil {
-		return err
-	}
+	opts.resolveDir("e2e")
 	opts.Resumed = append(opts.Resumed, "--resume", "--report-dir", opts.Dir)
 	opts.Flags = opts.recordedFlags()
 	opts.Show = a.showSpecs
@@ -340,40 +339,38 @@ func runE2E(ctx context.Context, a *app, opts *e2eRunOptions) error {
 	return errors.Join(verdict(got, opts.allowFlaky), a.printOutcome(opts, got, "report: "+filepath.Join(opts.Dir, e2e.HTMLFile), got.Markdown()), err)
 }
 
-func (a *app) e2eRunner(env *cluster.Env, cache string) (*e2e.Runner, error) {
+func (a *app) e2eRunner(clusters e2e.Clusters) (*e2e.Runner, error) {
+	cache, err := a.Deps.CacheDir()
+	if err != nil {
+		return nil, err
+	}
 	self, err := os.Executable()
 	if err != nil {
 		return nil, fmt.Errorf("finding the kluster binary: %w", err)
 	}
-	return &e2e.Runner{Clusters: e2e.ClustersOf(env), Reporter: a.Reporter(), CacheDir: cache, Binary: self}, nil
+	return &e2e.Runner{Clusters: clusters, Reporter: a.Reporter(), CacheDir: cache, Binary: self}, nil
 }
 
-// findDir makes the report directory absolute. If none was given, it generates a name that includes
-// kind.
-func (o *e2eRunOptions) findDir(kind string) (err error) {
-	if o.Dir == "" {
-		o.Dir = fmt.Sprintf("kluster-%s-%s-%s", kind, filepath.Base(absolute(o.Suite)), time.Now().Format("20060102-150405"))
-	}
-	if o.Dir, err = filepath.Abs(o.Dir); err != nil {
-		return fmt.Errorf("report directory: %w", err)
-	}
-	return nil
+// resolveDir makes the report directory absolute. The default is kluster-KIND-SUITE-TIME.
+func (o *e2eRunOptions) resolveDir(kind string) {
+	generated := fmt.Sprintf("kluster-%s-%s-%s", kind, filepath.Base(absolute(o.Suite)), time.Now().Format("20060102-150405"))
+	o.Dir = absolute(cmp.Or(o.Dir, generated))
 }
 
 // showSpecs starts the spec progress display on the screen that showed the setup steps.
 func (a *app) showSpecs(seconds map[string]float64) e2e.Shown {
 	d := progress.New(a.Screen(), seconds)
-	return &shownSpecs{d, a.SayThrough(d.Note)}
+	return &specDisplay{d, a.SayThrough(d.Note)}
 }
 
-// shownSpecs is the spec progress display. It also shows interrupt messages while it is open.
-type shownSpecs struct {
+// specDisplay is the spec progress display. It also shows interrupt messages while it is open.
+type specDisplay struct {
 	*progress.Display
 	restore func()
 }
 
 // Close closes the display.
-func (s *shownSpecs) Close() {
+func (s *specDisplay) Close() {
 	s.restore()
 	s.Display.Close()
 }
@@ -384,7 +381,7 @@ func (a *app) resolveTarget(ctx context.Context, env *cluster.Env, opts *e2eRunO
 	if opts.create {
 		return a.resolveClusters(opts)
 	}
-	if opts.Kubeconfig != "" || opts.makesClusters() {
+	if opts.Kubeconfig != "" || opts.createsClusters() {
 		return nil
 	}
 	var err error
@@ -394,9 +391,9 @@ func (a *app) resolveTarget(ctx context.Context, env *cluster.Env, opts *e2eRunO
 	return a.CheckState(ctx, opts.Cluster)
 }
 
-// makesClusters reports whether the suite creates its own clusters. An unknown suite is reported
+// createsClusters reports whether the suite creates its own clusters. An unknown suite is reported
 // later, with a suggestion.
-func (o *e2eRunOptions) makesClusters() bool {
+func (o *e2eRunOptions) createsClusters() bool {
 	suite, err := plan.Load().Find(o.Suite)
 	return err == nil && suite.MakesClusters
 }
@@ -421,9 +418,8 @@ func (a *app) resolveClusters(opts *e2eRunOptions) error {
 // two workers.
 func (a *app) resolveCluster(from *snapshotfmt.Snapshot, file string, flags clusterconfig.Flags) (*clusterconfig.Cluster, error) {
 	if file == "" && from == nil {
-		one, two := 1, 2
-		flags.ControlPlanes = cmp.Or(flags.ControlPlanes, &one)
-		flags.Workers = cmp.Or(flags.Workers, &two)
+		flags.ControlPlanes = cmp.Or(flags.ControlPlanes, new(1))
+		flags.Workers = cmp.Or(flags.Workers, new(2))
 	}
 	table, err := addonspec.Load()
 	if err != nil {
@@ -453,13 +449,7 @@ func (a *app) printPlan(ctx context.Context, r *e2e.Runner, opts *e2eRunOptions)
 	return a.Print(opts.output.Value, planned.Specs, specNames(planned)...)
 }
 
-func specNames(planned e2e.Planned) []string {
-	var names []string
-	for _, s := range planned.Specs {
-		names = append(names, s.Name)
-	}
-	return names
-}
+func specNames(planned e2e.Planned) []string { return runner.Plan{Specs: planned.Specs}.Names() }
 
 // notePlan prints the spec count, the estimated duration and the excluded specs.
 func (a *app) notePlan(planned e2e.Planned) {
@@ -467,12 +457,7 @@ func (a *app) notePlan(planned e2e.Planned) {
 	if planned.Estimate > 0 {
 		about = ", about " + status.Short(planned.Estimate)
 	}
-	serial := 0
-	for _, s := range planned.Specs {
-		if s.Serial {
-			serial++
-		}
-	}
+	serial := len(lists.Filter(planned.Specs, func(s runner.Spec) bool { return s.Serial }))
 	a.Reporter().Note("%s (%d Serial)%s", status.Count(len(planned.Specs), "spec"), serial, about)
 	for _, s := range planned.LeftOut {
 		a.Reporter().Note("excluded: %s: %s", s.Name, s.LeftOut)
@@ -507,17 +492,16 @@ func appendTo(file, text string) error {
 // verdict returns nil if the run succeeded, or an error that carries the exit status.
 func verdict(r *report.Report, allowFlaky bool) error {
 	s := r.Summarize()
-	code := failure.CodeTests
-	switch s.Verdict {
-	case report.VerdictOK:
+	return verdictError(s.Verdict, allowFlaky, r.Suite+": "+s.Headline())
+}
+
+// verdictError returns nil if v counts as success, or an error with the exit status for v.
+func verdictError(v report.Verdict, allowFlaky bool, message string) error {
+	switch {
+	case v == report.VerdictOK, v == report.VerdictFlaky && allowFlaky:
 		return nil
-	case report.VerdictFlaky:
-		if allowFlaky {
-			return nil
-		}
-	case report.VerdictIncomplete:
-		code = failure.CodeFailed
-	case report.VerdictFailed:
+	case v == report.VerdictIncomplete:
+		return failure.New(message, failure.Exit(failure.CodeFailed))
 	}
-	return failure.New(fmt.Sprintf("%s: %s", r.Suite, s.Headline()), failure.Exit(code))
+	return failure.New(message, failure.Exit(failure.CodeTests))
 }

@@ -2,7 +2,11 @@ package e2ecmd
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,9 +17,10 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	nodeimage "github.com/kluster-project/kluster/node-image"
+	"github.com/kluster-project/kluster/provider"
 )
 
-func TestAgainIsTheSameCommandFromAnyDirectory(t *testing.T) {
+func TestRerunCommandUsesAbsolutePaths(t *testing.T) {
 	dir, err := os.Getwd()
 	if err != nil {
 		t.Fatal(err)
@@ -85,4 +90,29 @@ func TestTheUpgradeHasACluster(t *testing.T) {
 // quietApp returns an app that discards its output.
 func quietApp() *app {
 	return &app{command.NewApp(command.Streams{Out: io.Discard, Err: io.Discard}, command.Deps{})}
+}
+
+// TestKubeconfigWithoutEngine checks that a Kubernetes suite on an external cluster reports the
+// missing container engine.
+func TestKubeconfigWithoutEngine(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, `{"gitVersion": "v1.36.3"}`)
+	}))
+	defer server.Close()
+	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
+	text := fmt.Sprintf("clusters: [{name: c, cluster: {server: %q}}]\ncontexts: [{name: c, context: {cluster: c}}]\ncurrent-context: c\n", server.URL)
+	if err := os.WriteFile(kubeconfig, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	noEngine := errors.New("cannot connect to Docker")
+	a := &app{command.NewApp(command.Streams{Out: io.Discard, Err: io.Discard}, command.Deps{
+		Connect:   func(context.Context) (provider.Provider, error) { return nil, noEngine },
+		CacheDir:  func() (string, error) { return t.TempDir(), nil },
+		LookupEnv: func(string) (string, bool) { return "", false },
+	})}
+	cmd := newE2ERunCmd(a, runE2E)
+	cmd.SetArgs([]string{"--kubeconfig", kubeconfig, "--dry-run"})
+	if err := cmd.ExecuteContext(t.Context()); !errors.Is(err, noEngine) {
+		t.Errorf("got %v, want the connection error", err)
+	}
 }

@@ -13,7 +13,7 @@ func (o *e2eRunOptions) checkSnapshots(cmd *cobra.Command) error {
 	switch {
 	case o.from.Ref != "" && o.Cluster+o.Kubeconfig != "":
 		return command.UsageError(cmd, "--from cannot be used with --cluster or --kubeconfig")
-	case o.KeepFailed && (o.Kubeconfig != "" || o.makesClusters()):
+	case o.KeepFailed && (o.Kubeconfig != "" || o.createsClusters()):
 		return command.UsageError(cmd, "--keep-failed cannot be used with --kubeconfig or with a suite that creates its own clusters")
 	case len(o.encrypt) > 0 && !o.KeepFailed:
 		return command.UsageError(cmd, "--encrypt requires --keep-failed")

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
@@ -64,10 +65,7 @@ func HeldImages(ctx context.Context, env *cluster.Env, nodes []provider.Node) (m
 	var mu sync.Mutex
 	held := map[string][]HeldImage{}
 	g, ctx := errgroup.WithContext(ctx)
-	for _, n := range nodes {
-		if !cluster.RunsContainers(n) {
-			continue
-		}
+	for _, n := range lists.Filter(nodes, cluster.RunsContainers) {
 		g.Go(func() error {
 			runtime, err := env.RuntimeOf(ctx, n)
 			if err != nil {
@@ -109,10 +107,7 @@ func loadConformance(ctx context.Context, env *cluster.Env, cluster string) erro
 	if err != nil {
 		return err
 	}
-	var refs []string
-	for _, img := range c.wanted {
-		refs = append(refs, img.Ref)
-	}
+	refs := lists.Map(c.wanted, func(img nodeimage.ConformanceImage) string { return img.Ref })
 	lacking := LackingImages(refs, c.held)
 	if len(lacking) == 0 {
 		return nil
@@ -191,17 +186,12 @@ func placedImages(wanted []nodeimage.ConformanceImage, held map[string][]HeldIma
 	var placed []Placed
 	for _, want := range wanted {
 		for _, node := range slices.Sorted(maps.Keys(held)) {
-			i := slices.IndexFunc(held[node], func(img HeldImage) bool { return img.is(want.Ref) })
-			if i < 0 {
-				continue
-			}
-			img := Placed{Ref: want.Ref, ID: held[node][i].ID, StandIn: want.StandIn}
-			if !slices.Contains(placed, img) {
-				placed = append(placed, img)
+			if i := slices.IndexFunc(held[node], func(img HeldImage) bool { return img.is(want.Ref) }); i >= 0 {
+				placed = append(placed, Placed{Ref: want.Ref, ID: held[node][i].ID, StandIn: want.StandIn})
 			}
 		}
 	}
-	return placed
+	return lists.Distinct(placed)
 }
 
 // LackingImages returns the wanted images that are missing from each node, keyed by node name.
@@ -247,15 +237,12 @@ func provideImages(ctx context.Context, env *cluster.Env, nodes []provider.Node,
 
 // AnyLacks returns the images that are missing from at least one node, sorted and deduplicated.
 func AnyLacks(lacking map[string][]string) []string {
-	var refs []string
-	for _, names := range lacking {
-		refs = append(refs, names...)
-	}
+	refs := slices.Concat(slices.Collect(maps.Values(lacking))...)
 	slices.Sort(refs)
 	return slices.Compact(refs)
 }
 
 // LackingNodes returns the nodes that are missing at least one image.
 func LackingNodes(nodes []provider.Node, lacking map[string][]string) []provider.Node {
-	return slices.DeleteFunc(slices.Clone(nodes), func(n provider.Node) bool { return len(lacking[n.Name]) == 0 })
+	return lists.Filter(nodes, func(n provider.Node) bool { return len(lacking[n.Name]) > 0 })
 }

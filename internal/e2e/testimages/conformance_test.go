@@ -94,7 +94,7 @@ func TestPlacedImages(t *testing.T) {
 	}
 }
 
-// FuzzParseImages: whatever a node prints, nothing but an error comes of it.
+// FuzzParseImages: invalid output must cause an error, not a panic.
 func FuzzParseImages(f *testing.F) {
 	for _, text := range []string{crictlImages, "", "null", `{"images": [null, {"repoTags": [1]}]}`} {
 		f.Add(text)

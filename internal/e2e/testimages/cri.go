@@ -3,9 +3,9 @@ package testimages
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
+	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/shellquote"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
@@ -46,7 +46,7 @@ func PrepareCRI(ctx context.Context, env *cluster.Env, name string) (placed []Pl
 	if err != nil {
 		return nil, err
 	}
-	for _, n := range slices.DeleteFunc(slices.Clone(nodes), func(n provider.Node) bool { return !cluster.RunsContainers(n) }) {
+	for _, n := range lists.Filter(nodes, cluster.RunsContainers) {
 		if err := serveInNode(ctx, env, n, images, images.Registries); err != nil {
 			return nil, fmt.Errorf("setting up registry in node %s: %w", n.Name, err)
 		}
@@ -64,7 +64,7 @@ func serveInNode(ctx context.Context, env *cluster.Env, n provider.Node, archive
 	if err := env.Provider.CopyTo(ctx, n.ID, registry.Folder, stream); err != nil {
 		return fmt.Errorf("copying images: %w", err)
 	}
-	if err := pointAtItself(ctx, env, n, registries); err != nil {
+	if err := mirrorLocally(ctx, env, n, registries); err != nil {
 		return err
 	}
 	serve := []string{nodespec.NodeBinary, "registry", registry.Folder, strings.TrimPrefix(criRegistryURL, "http://")}
@@ -73,25 +73,24 @@ func serveInNode(ctx context.Context, env *cluster.Env, n provider.Node, archive
 		return fmt.Errorf("starting registry: %w", err)
 	}
 	return registry.WaitForRegistry(ctx, env, n, criRegistryURL, func(ctx context.Context) error {
-		ask := provider.Command{Args: []string{"systemctl", "is-active", "--quiet", criRegistry}}
-		if env.Provider.Exec(ctx, n.ID, ask) == nil {
+		isActive := provider.Command{Args: []string{"systemctl", "is-active", "--quiet", criRegistry}}
+		if env.Provider.Exec(ctx, n.ID, isActive) == nil {
 			return nil
 		}
 		return fmt.Errorf("the registry exited; for its logs, run: kluster exec %s -- journalctl --unit %s", n.Name, criRegistry)
 	})
 }
 
-// pointAtItself makes the in-node registry the mirror for the given registries. It also maps their
+// mirrorLocally makes the in-node registry the mirror for the given registries. It also maps their
 // hostnames to 127.0.0.1, so that pulls cannot fall back to upstream.
-func pointAtItself(ctx context.Context, env *cluster.Env, n provider.Node, registries []string) error {
+func mirrorLocally(ctx context.Context, env *cluster.Env, n provider.Node, registries []string) error {
 	line := "127.0.0.1 " + strings.Join(registries, " ")
 	name := provider.Command{Args: []string{"sh", "-c", "echo " + shellquote.Quote(line) + " >> /etc/hosts"}}
 	if err := env.Provider.Exec(ctx, n.ID, name); err != nil {
 		return fmt.Errorf("adding registry hosts to /etc/hosts: %w", err)
 	}
-	var list []nodespec.Mirror
-	for _, host := range registries {
-		list = append(list, nodespec.Mirror{Of: host, Endpoints: []string{criRegistryURL}})
-	}
+	list := lists.Map(registries, func(host string) nodespec.Mirror {
+		return nodespec.Mirror{Of: host, Endpoints: []string{criRegistryURL}}
+	})
 	return registry.SetMirrors(ctx, env, []provider.Node{n}, nodespec.MirrorsOfCluster, list)
 }

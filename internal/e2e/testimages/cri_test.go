@@ -41,7 +41,7 @@ func servedIn(t *testing.T, runtime string, handle func(command string) int) (re
 	}, commands, err
 }
 
-func TestANodeServesItself(t *testing.T) {
+func TestInNodeRegistry(t *testing.T) {
 	for _, runtime := range []string{"containerd", "cri-o", "cri-dockerd"} {
 		asked := 0
 		read, commands, err := servedIn(t, runtime, func(command string) int {
@@ -72,7 +72,7 @@ func TestANodeServesItself(t *testing.T) {
 	}
 }
 
-func TestANodeThatCannotServeItself(t *testing.T) {
+func TestInNodeRegistryFailure(t *testing.T) {
 	for says, fail := range map[string][]string{
 		"adding registry hosts to /etc/hosts":                      {"sh"},
 		"starting registry":                                        {"systemd-run"},

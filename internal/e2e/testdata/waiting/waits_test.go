@@ -14,7 +14,7 @@ import (
 
 func TestWaits(t *testing.T) { ginkgo.RunSpecs(t, "a suite that waits") }
 
-// most is how long anything is waited for.
+// most is the timeout of every wait.
 const most = 20 * time.Second
 
 var _ = ginkgo.Describe("a suite", func() {

@@ -10,15 +10,15 @@ import (
 	"k8s.io/client-go/kubernetes"
 )
 
-// proxyShare is a patch that adds a CPU request to kube-proxy. kubeadm does not set one.
-const proxyShare = `{"spec": {"template": {"spec": {"containers": [{"name": "kube-proxy", "resources": {"requests": {"cpu": "100m"}}}]}}}}`
+// proxyCPUPatch is a patch that adds a CPU request to kube-proxy. kubeadm does not set one.
+const proxyCPUPatch = `{"spec": {"template": {"spec": {"containers": [{"name": "kube-proxy", "resources": {"requests": {"cpu": "100m"}}}]}}}}`
 
-// shareWithProxy keeps kube-proxy responsive while specs saturate the CPUs. Without a CPU request,
+// reserveProxyCPU keeps kube-proxy responsive while specs saturate the CPUs. Without a CPU request,
 // kube-proxy is starved by pods that have one, and a new Service can be unreachable for 30 seconds,
 // which is the timeout of some specs.
-func shareWithProxy(ctx context.Context, client kubernetes.Interface) error {
+func reserveProxyCPU(ctx context.Context, client kubernetes.Interface) error {
 	_, err := client.AppsV1().DaemonSets(metav1.NamespaceSystem).Patch(
-		ctx, "kube-proxy", types.StrategicMergePatchType, []byte(proxyShare), metav1.PatchOptions{},
+		ctx, "kube-proxy", types.StrategicMergePatchType, []byte(proxyCPUPatch), metav1.PatchOptions{},
 	)
 	if err != nil && !apierrors.IsNotFound(err) { // kube-proxy may be disabled
 		return fmt.Errorf("setting kube-proxy CPU request: %w", err)

@@ -13,7 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/create"
 )
 
-// newAhead is a run of Kubernetes' specs on a cluster "c" that is made for it.
+// newAhead returns a run of a Kubernetes suite on a temporary cluster "c".
 func newAhead(r *Runner) *run {
 	x := r.newRun(Options{Target: toCreate("c")})
 	x.opt.Create[0].Image = "there"
@@ -21,7 +21,7 @@ func newAhead(r *Runner) *run {
 	return x
 }
 
-func TestAClusterIsMadeBesideThePlan(t *testing.T) {
+func TestClusterIsCreatedDuringPlanning(t *testing.T) {
 	for name, test := range map[string]struct {
 		set  func(x *run)
 		want bool
@@ -36,16 +36,16 @@ func TestAClusterIsMadeBesideThePlan(t *testing.T) {
 			r, clusters := newRunner(t)
 			x := newAhead(r)
 			test.set(x)
-			if err := x.makeAhead(t.Context(), nil); err != nil {
+			if err := x.createEarly(t.Context(), nil); err != nil {
 				t.Fatal(err)
 			}
-			if x.ahead != nil {
-				_ = x.ahead.Wait() // makeClusters has the error
+			if x.earlyCreate != nil {
+				_ = x.earlyCreate.Wait() // ensureClusters has the error
 			}
 			if made := len(clusters.created) == 1; made != test.want {
 				t.Errorf("made beside the plan: %t, want %t", made, test.want)
 			}
-			if err := x.makeClusters(t.Context(), nil); err != nil || len(x.clusters) != 1 {
+			if err := x.ensureClusters(t.Context(), nil); err != nil || len(x.clusters) != 1 {
 				t.Errorf("clusters %v, err %v", x.clusters, err)
 			}
 			x.clean()
@@ -64,23 +64,23 @@ func (endless) Create(ctx context.Context, _ create.Options) (*cluster.Summary, 
 	return nil, context.Cause(ctx)
 }
 
-// TestARunThatEndsBeforeItsClusterIsMade checks that cluster creation is canceled.
-func TestARunThatEndsBeforeItsClusterIsMade(t *testing.T) {
+// TestEarlyCreateIsCanceled checks that cluster creation is canceled.
+func TestEarlyCreateIsCanceled(t *testing.T) {
 	r, clusters := newRunner(t)
 	r.Clusters = endless{clusters}
 	x := newAhead(r)
-	if err := x.makeAhead(t.Context(), nil); err != nil {
+	if err := x.createEarly(t.Context(), nil); err != nil {
 		t.Fatal(err)
 	}
 	x.clean()
-	if err := x.ahead.Wait(); !errors.Is(err, context.Canceled) {
+	if err := x.earlyCreate.Wait(); !errors.Is(err, context.Canceled) {
 		t.Errorf("the create ended with %v", err)
 	}
 }
 
 func TestClustersAreCreatedNearTheEndOfABuild(t *testing.T) {
 	nearlyDone := 0
-	b := &building{Step: status.Discard, nearlyDone: func() { nearlyDone++ }}
+	b := &buildStep{Step: status.Discard, nearlyDone: func() { nearlyDone++ }}
 	b.Progress(30_000, 290_000)
 	if nearlyDone > 0 {
 		t.Error("nearly done with minutes to go")

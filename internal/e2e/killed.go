@@ -2,9 +2,9 @@ package e2e
 
 import "sync"
 
-// nameWhenKilled prints how to delete a temporary cluster if the run is killed, because the process
+// warnIfKilled prints how to delete a temporary cluster if the run is killed, because the process
 // may exit before it can clean up. Call stop to cancel the notice.
-func (r *run) nameWhenKilled(cluster string) (stop func()) {
+func (r *run) warnIfKilled(cluster string) (stop func()) {
 	done := make(chan struct{})
 	var group sync.WaitGroup
 	group.Go(func() {

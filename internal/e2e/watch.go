@@ -16,8 +16,8 @@ import (
 func (r *run) watch(part *runner.Options, t *target) {
 	part.Beside = func(ctx context.Context, tell func(report.Incident), lose func(error)) {
 		lost := func(err error) {
-			if r.shown != nil {
-				r.shown.Incident(t.name, err.Error())
+			if r.display != nil {
+				r.display.Incident(t.name, err.Error())
 			}
 			lose(err)
 		}

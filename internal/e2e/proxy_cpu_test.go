@@ -9,11 +9,11 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 )
 
-func TestShareWithProxy(t *testing.T) {
+func TestReserveProxyCPU(t *testing.T) {
 	proxy := &appsv1.DaemonSet{ObjectMeta: metav1.ObjectMeta{Namespace: "kube-system", Name: "kube-proxy"}}
 	proxy.Spec.Template.Spec.Containers = []corev1.Container{{Name: "kube-proxy", Image: "i"}}
 	client := fake.NewClientset(proxy)
-	if err := shareWithProxy(t.Context(), client); err != nil {
+	if err := reserveProxyCPU(t.Context(), client); err != nil {
 		t.Fatal(err)
 	}
 	got, err := client.AppsV1().DaemonSets("kube-system").Get(t.Context(), "kube-proxy", metav1.GetOptions{})
@@ -26,8 +26,8 @@ func TestShareWithProxy(t *testing.T) {
 	}
 }
 
-func TestShareWithoutProxy(t *testing.T) {
-	if err := shareWithProxy(t.Context(), fake.NewClientset()); err != nil {
+func TestReserveProxyCPUWithoutProxy(t *testing.T) {
+	if err := reserveProxyCPU(t.Context(), fake.NewClientset()); err != nil {
 		t.Error(err)
 	}
 }

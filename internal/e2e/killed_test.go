@@ -22,7 +22,7 @@ func (n *notes) Note(format string, args ...any) {
 	n.texts = append(n.texts, fmt.Sprintf(format, args...))
 }
 
-// TestAKilledRunNamesItsCluster: nobody else knows of it.
+// TestAKilledRunNamesItsCluster: the temporary cluster is not in the user's kubeconfig.
 func TestAKilledRunNamesItsCluster(t *testing.T) {
 	const named = `temporary cluster "c" may be left behind; to delete it, run: kluster delete c`
 	for name, kill := range map[string]bool{"killed": true, "not killed": false} {

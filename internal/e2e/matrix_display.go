@@ -8,8 +8,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 )
 
-// shownInStep displays one of several concurrent runs as a single progress step.
-type shownInStep struct {
+// stepDisplay displays one of several concurrent runs as a single progress step.
+type stepDisplay struct {
 	step status.Step
 	name string
 
@@ -17,14 +17,14 @@ type shownInStep struct {
 	done, total int64
 }
 
-func (s *shownInStep) Begin(b runner.Begin) {
+func (s *stepDisplay) Begin(b runner.Begin) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.total += int64(len(b.Specs))
 	s.step.Progress(s.done, s.total)
 }
 
-func (s *shownInStep) Event(_ string, e event.Event) {
+func (s *stepDisplay) Event(_ string, e event.Event) {
 	if e.Kind != event.End {
 		return
 	}
@@ -37,7 +37,7 @@ func (s *shownInStep) Event(_ string, e event.Event) {
 	}
 }
 
-func (s *shownInStep) Incident(_, text string) { s.step.Note("%s: %s", s.name, text) }
+func (s *stepDisplay) Incident(_, text string) { s.step.Note("%s: %s", s.name, text) }
 
 // Close does nothing: the step ends with the run.
-func (s *shownInStep) Close() {}
+func (s *stepDisplay) Close() {}

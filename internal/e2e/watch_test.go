@@ -39,7 +39,7 @@ func waitingRun(t *testing.T, readyz http.HandlerFunc) (*Runner, Options, *waiti
 	return r, Options{Suite: waiting, Dir: filepath.Join(t.TempDir(), "report"), Target: toCreate("c")}, files
 }
 
-// waitingFiles are how the suite and the test know of each other.
+// waitingFiles are the files through which the suite and the test synchronize.
 type waitingFiles struct {
 	waiting string // exists when the first spec waits
 	clean   string // the spec has cleaned up when it exists, if it is told its name
@@ -50,7 +50,7 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// await is false when a file did not come.
+// await waits for a file and reports whether it appeared.
 func await(ctx context.Context, path string) bool {
 	for !exists(path) {
 		if !wait.For(ctx, 10*time.Millisecond) {

@@ -1,0 +1,66 @@
+package e2e
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/kluster-project/kluster/e2e/plan"
+	"github.com/kluster-project/kluster/internal/base/status"
+)
+
+// createTime is roughly how long it takes to create a cluster on two CPUs.
+const createTime = 30 * time.Second
+
+// earlyCreate tracks clusters that are created in the background, before the run needs them.
+type earlyCreate struct {
+	errgroup.Group
+	cancel context.CancelFunc
+}
+
+// createEarly starts creating the run's clusters in the background. It overlaps with linking the
+// last test binary and listing the specs, which use only one CPU. Starting earlier slows the run
+// down, because compiling and creating a cluster each use every CPU.
+func (r *run) createEarly(ctx context.Context, _ status.Step) error {
+	if r.earlyCreate != nil || !r.starts || len(r.opt.Create) == 0 || r.mayFailPlanning() {
+		return nil
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	r.earlyCreate = &earlyCreate{cancel: cancel}
+	r.earlyCreate.Go(func() error { return r.createClusters(ctx) })
+	return nil
+}
+
+// mayFailPlanning reports whether planning could still reveal a usage error. If so, clusters are not
+// created early.
+func (r *run) mayFailPlanning() bool {
+	f := r.opt.Filter
+	return r.suite.Program == plan.Package || r.record != nil || r.opt.Expectations != nil ||
+		f.Labels != "" || len(f.Focus) > 0 || len(f.Skip) > 0
+}
+
+// ensureClusters creates the run's temporary clusters, or waits for them if createEarly has started.
+func (r *run) ensureClusters(ctx context.Context, _ status.Step) error {
+	if r.earlyCreate != nil {
+		return r.earlyCreate.Wait()
+	}
+	return r.createClusters(ctx)
+}
+
+// buildStep wraps the progress step of a suite build. It calls nearlyDone once, when the remaining
+// build time drops to createTime.
+type buildStep struct {
+	status.Step
+	nearlyDone func()
+	once       sync.Once
+}
+
+// Progress reports the build's progress. done and total are estimates in milliseconds.
+func (b *buildStep) Progress(done, total int64) {
+	b.Step.Progress(done, total)
+	if time.Duration(total-done)*time.Millisecond <= createTime {
+		b.once.Do(b.nearlyDone)
+	}
+}
