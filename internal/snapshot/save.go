@@ -53,15 +53,15 @@ type saver struct {
 }
 
 var savePlan = []steps.Step[*saver]{
-	{Name: "cluster", Run: steps.Quiet((*saver).findCluster)},
-	{Name: "destination", Run: steps.Quiet((*saver).openDestination)},
-	{Name: "keys and configuration", Run: steps.Quiet((*saver).readSetup)},
+	{Name: "cluster", Title: "Checking the cluster", Run: steps.Quiet((*saver).findCluster)},
+	{Name: "destination", Title: "Checking the destination", Run: steps.Quiet((*saver).openDestination)},
+	{Name: "keys and configuration", Title: "Reading keys and configuration", Run: steps.Quiet((*saver).readSetup)},
 	// Runs alone and before the images, so that the state is captured early and pods are frozen
 	// only briefly.
-	{Name: "etcd and volumes", Run: (*saver).capture},
-	{Name: "compressing", Run: steps.Quiet((*saver).packCapture)},
-	{Name: "container images", After: []string{"etcd and volumes"}, Run: (*saver).saveImages},
-	{Name: "writing", After: []string{"compressing", "container images"}, Run: steps.Quiet((*saver).write)},
+	{Name: "etcd and volumes", Title: "Copying etcd and volumes", Run: (*saver).capture},
+	{Name: "compressing", Title: "Compressing", Run: steps.Quiet((*saver).packCapture)},
+	{Name: "container images", Title: "Saving container images", After: []string{"etcd and volumes"}, Run: (*saver).saveImages},
+	{Name: "writing", Title: "Writing the snapshot", After: []string{"compressing", "container images"}, Run: steps.Quiet((*saver).write)},
 }
 
 // etcdCopyTimeout limits the download of the etcd snapshot.
