@@ -55,7 +55,11 @@ type Spec struct {
 
 // Names returns the spec names in order.
 func (p Plan) Names() []string {
-	return lists.Map(p.Specs, func(s Spec) string { return s.Name })
+	names := make([]string, len(p.Specs))
+	for i, s := range p.Specs {
+		names[i] = s.Name
+	}
+	return names
 }
 
 // usefulProcs caps procs at the number of parallel specs. It returns at least 1.
