@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -40,7 +41,7 @@ func Delete(ctx context.Context, env *cluster.Env, name, kubeconfigPath string) 
 	if err := checkUnlocked(ctx, env, nodes); err != nil {
 		return len(left) > 0, err
 	}
-	created, err := creationIDs(ctx, env, sel)
+	created, err := env.ValuesOf(ctx, sel, nodespec.LabelCreation)
 	if err != nil {
 		return len(left) > 0, err
 	}
@@ -84,18 +85,15 @@ func checkUnlocked(ctx context.Context, env *cluster.Env, nodes []provider.Node)
 // removeCreated removes the resources with the given creation IDs. It then removes anything else
 // that matches sel, such as orphaned volumes, unless a new create has started in the meantime.
 func removeCreated(ctx context.Context, env *cluster.Env, sel provider.Selector, ids []string) error {
-	var errs []error
-	for _, id := range ids {
-		errs = append(errs, env.Provider.Remove(ctx, withCreation(sel, id)))
-	}
-	if err := errors.Join(errs...); err != nil {
+	remove := func(id string) error { return env.Provider.Remove(ctx, withCreation(sel, id)) }
+	if err := errors.Join(xslices.Map(ids, remove)...); err != nil {
 		return err
 	}
 	left, err := env.Provider.Leftovers(ctx, sel)
 	if err != nil || len(left) == 0 {
 		return err
 	}
-	if begun, err := creationIDs(ctx, env, sel); err != nil || len(begun) > 0 {
+	if begun, err := env.ValuesOf(ctx, sel, nodespec.LabelCreation); err != nil || len(begun) > 0 {
 		return err
 	}
 	return env.Provider.Remove(ctx, sel)
@@ -106,11 +104,6 @@ func withCreation(sel provider.Selector, id string) provider.Selector {
 	own := maps.Clone(sel)
 	own[nodespec.LabelCreation] = id
 	return own
-}
-
-// creationIDs returns the creation IDs of the resources that match sel, ignoring volumes.
-func creationIDs(ctx context.Context, env *cluster.Env, sel provider.Selector) ([]string, error) {
-	return env.ValuesOf(ctx, sel, nodespec.LabelCreation)
 }
 
 // DeleteAll removes every cluster and returns the names of those it removed. It continues after an

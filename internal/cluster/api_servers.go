@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
 	"github.com/kluster-project/kluster/provider"
@@ -46,31 +47,19 @@ func (env *Env) Members(ctx context.Context, machines []provider.Node) ([]Member
 
 // MachinesIn returns the provider.Node of each member.
 func MachinesIn(members []Member) []provider.Node {
-	var nodes []provider.Node
-	for _, n := range members {
-		nodes = append(nodes, n.Node)
-	}
-	return nodes
+	return xslices.Map(members, func(n Member) provider.Node { return n.Node })
 }
 
 // APIServersOf returns the API server endpoints of the control planes among members.
 func APIServersOf(members []Member) []loadbalancer.Backend {
-	var all []loadbalancer.Backend
-	for _, n := range members {
-		if IsControlPlane(n.Node) {
-			all = append(all, loadbalancer.Backend{Name: n.Name, Addr: netip.AddrPortFrom(n.Addrs[0], nodespec.APIServerPort)})
-		}
-	}
-	return all
+	return xslices.Map(xslices.Filter(MachinesIn(members), IsControlPlane), func(n provider.Node) loadbalancer.Backend {
+		return loadbalancer.Backend{Name: n.Name, Addr: netip.AddrPortFrom(n.Addrs[0], nodespec.APIServerPort)}
+	})
 }
 
 // AddrsOf returns the addresses of API servers in the format of the node configuration.
 func AddrsOf(servers []loadbalancer.Backend) []string {
-	var addrs []string
-	for _, s := range servers {
-		addrs = append(addrs, s.Addr.String())
-	}
-	return addrs
+	return xslices.Map(servers, func(s loadbalancer.Backend) string { return s.Addr.String() })
 }
 
 // TellAPIServers sets the API server list of every node's proxy and of the load balancer. The list
@@ -94,7 +83,7 @@ func (env *Env) TellAPIServers(ctx context.Context, members []Member, balancer [
 // Unpaused returns an error if any machine is paused. A paused proxy cannot be given a new API
 // server list and would keep using the old one when resumed.
 func Unpaused(cluster string, machines []provider.Node) error {
-	paused := slices.DeleteFunc(slices.Clone(machines), func(n provider.Node) bool { return n.State != provider.StatePaused })
+	paused := xslices.Filter(machines, func(n provider.Node) bool { return n.State == provider.StatePaused })
 	if len(paused) == 0 {
 		return nil
 	}
@@ -106,11 +95,7 @@ func Unpaused(cluster string, machines []provider.Node) error {
 // The node must not be paused (see Unpaused).
 func (env *Env) setNodeServers(ctx context.Context, n Member, servers []string) error {
 	if n.State == provider.StateRunning {
-		args := append([]string{nodespec.NodeBinary, "api-servers"}, servers...)
-		if err := env.Provider.Exec(ctx, n.ID, provider.Command{Args: args}); err != nil {
-			return fmt.Errorf("updating the API server list on %s: %w", n.Name, err)
-		}
-		return nil
+		return env.updateServers(ctx, n.Node, "api-servers", servers)
 	}
 	nodeConf := n.NodeConf
 	nodeConf.APIServers = servers
@@ -151,9 +136,13 @@ func (env *Env) SettleBalancer(ctx context.Context, lb provider.Node, how ...str
 	if lb.State != provider.StateRunning {
 		return nil
 	}
-	args := append([]string{nodespec.NodeBinary, "balancer"}, how...)
-	if err := env.Provider.Exec(ctx, lb.ID, provider.Command{Args: args}); err != nil {
-		return fmt.Errorf("updating the API server list on %s: %w", lb.Name, err)
+	return env.updateServers(ctx, lb, "balancer", how)
+}
+
+// updateServers runs a kluster-node command that applies a new API server list.
+func (env *Env) updateServers(ctx context.Context, n provider.Node, command string, args []string) error {
+	if err := env.RunIn(ctx, n, append([]string{nodespec.NodeBinary, command}, args...)...); err != nil {
+		return fmt.Errorf("updating the API server list on %s: %w", n.Name, err)
 	}
 	return nil
 }
@@ -170,7 +159,7 @@ func (env *Env) PutFiles(ctx context.Context, n provider.Node, files ...nodespec
 // Balancers returns the load balancers that kluster configures, which excludes Services in a host
 // cluster.
 func Balancers(machines []provider.Node) []provider.Node {
-	return slices.DeleteFunc(slices.Clone(machines), func(n provider.Node) bool { return !IsLoadBalancer(n) || n.Service != "" })
+	return xslices.Filter(machines, func(n provider.Node) bool { return IsLoadBalancer(n) && n.Service == "" })
 }
 
 // ErrNoAPI is returned when a cluster has no running control plane.
@@ -181,7 +170,14 @@ var ErrNoAPI = errors.New("the cluster has no running control plane")
 func (env *Env) OwnAPIServes(ctx context.Context, n provider.Node) error {
 	ctx, cancel := context.WithTimeout(ctx, RequestTime)
 	defer cancel()
-	return env.Provider.Exec(ctx, n.ID, provider.Command{Args: []string{
-		"kubectl", "--kubeconfig", AdminConf, "--server", "https://127.0.0.1:6443", "get", "--raw", "/readyz",
-	}})
+	return env.RunIn(ctx, n, "kubectl", "--kubeconfig", AdminConf, "--server", "https://127.0.0.1:6443", "get", "--raw", "/readyz")
+}
+
+// WaitOwnAPI waits until OwnAPIServes succeeds. check is passed to Until.
+func (env *Env) WaitOwnAPI(ctx context.Context, n provider.Node, check func(context.Context) error) error {
+	var last error
+	if err := Until(ctx, func(ctx context.Context) bool { last = env.OwnAPIServes(ctx, n); return last == nil }, check); err != nil {
+		return fmt.Errorf("waiting for the API server of %s (%w): %w", n.Name, last, err)
+	}
+	return nil
 }

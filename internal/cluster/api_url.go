@@ -20,7 +20,7 @@ func apiOf(nodes []provider.Node) (provider.Node, provider.Port, error) {
 	for _, role := range []nodespec.Role{nodespec.RoleLoadBalancer, nodespec.RoleControlPlane} {
 		for _, n := range nodes {
 			for _, p := range n.Ports {
-				if n.Labels[nodespec.LabelRole] == string(role) && (p.NodePort == nodespec.APIPort || p.NodePort == nodespec.APIServerPort) {
+				if hasRole(n, role) && (p.NodePort == nodespec.APIPort || p.NodePort == nodespec.APIServerPort) {
 					return n, p, nil
 				}
 			}
@@ -45,11 +45,7 @@ func ServerOf(nodes []provider.Node, from provider.Access) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	host := from.Host
-	if host == "" {
-		host = reachable(port.HostAddr).String()
-	}
-	return urlOf(host, port.HostPort), nil
+	return urlOf(cmp.Or(from.Host, reachable(port.HostAddr).String()), port.HostPort), nil
 }
 
 // InternalServer returns the API server URL for containers on the cluster's network. It prefers the

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -73,7 +74,7 @@ func (env *Env) DeadCreations(ctx context.Context, name string) ([]string, error
 		}
 		switch state {
 		case CreateDone:
-			return nil, &ExistsError{Name: name, Why: "exists"}
+			return nil, &ExistsError{Name: name, Why: "already exists"}
 		case CreateRuns:
 			return nil, &ExistsError{Name: name, Why: "is being created by " + by.String(), By: by}
 		default:
@@ -172,10 +173,7 @@ func (env *Env) StateOf(ctx context.Context, nodes []provider.Node) (CreateState
 func (env *Env) IsMade(ctx context.Context, nodes []provider.Node) (bool, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, LookTime, fmt.Errorf("the container engine did not respond within %v", LookTime))
 	defer cancel()
-	for _, n := range nodes {
-		if n.Labels[nodespec.LabelRole] != string(nodespec.RoleControlPlane) {
-			continue
-		}
+	for _, n := range xslices.Filter(nodes, IsControlPlane) {
 		if err := env.Provider.Stat(ctx, n.ID, nodespec.ReadyFile); !errors.Is(err, provider.ErrNotFound) {
 			return err == nil, err
 		}
@@ -183,7 +181,7 @@ func (env *Env) IsMade(ctx context.Context, nodes []provider.Node) (bool, error)
 	return false, nil
 }
 
-// LabelsOfCreate returns the labels that identify the create that made n. Machines added later get
+// LabelsOfCreate returns the labels that identify the create operation of n. Machines added later get
 // the same labels, so that they are removed with the rest of the cluster.
 func LabelsOfCreate(n provider.Node) map[string]string {
 	labels := map[string]string{}

@@ -16,7 +16,7 @@ func (e *InputError) Error() string { return e.Err.Error() }
 func (e *InputError) Unwrap() error { return e.Err }
 
 // ExitCode returns the exit status of a usage error.
-func (e *InputError) ExitCode() int { return 2 }
+func (e *InputError) ExitCode() int { return failure.CodeUsage }
 
 // Errors for unusable node images.
 var (

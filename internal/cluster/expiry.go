@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"sync"
 	"time"
 
 	certutil "k8s.io/client-go/util/cert"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/pki"
 	"github.com/kluster-project/kluster/provider"
@@ -51,12 +51,7 @@ func (e Expiry) Advice() string { return "renew it: kluster certs renew --cluste
 func (env *Env) FirstExpiry(ctx context.Context, nodes []provider.Node) Expiry {
 	ctx, cancel := context.WithTimeout(ctx, LookTime)
 	defer cancel()
-	found := make([][]Expiry, len(nodes))
-	var reading sync.WaitGroup
-	for i, n := range nodes {
-		reading.Go(func() { found[i] = env.expiriesOf(ctx, n) })
-	}
-	reading.Wait()
+	found := xslices.ParallelMap(nodes, func(n provider.Node) []Expiry { return env.expiriesOf(ctx, n) })
 	var first Expiry
 	for _, e := range slices.Concat(found...) {
 		if first.At.IsZero() || e.Fatal() && !first.Fatal() || e.Fatal() == first.Fatal() && e.At.Before(first.At) {

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/netip"
@@ -54,10 +55,7 @@ func (f Facts) VirtualAddr() netip.Addr {
 
 // NetworkOf returns the name of the cluster's node network.
 func (f Facts) NetworkOf(cluster string) string {
-	if f.Network != "" {
-		return f.Network
-	}
-	return cluster
+	return cmp.Or(f.Network, cluster)
 }
 
 // NetworkOf returns the name of the network that a cluster's machines are attached to.

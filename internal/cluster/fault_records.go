@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
 	"github.com/kluster-project/kluster/provider"
@@ -148,11 +149,10 @@ func (env *Env) UndoGuarded(ctx context.Context, cluster, id string) error {
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(all, func(g GuardedFault) bool { return g.ID == id })
-	if i < 0 {
-		return nil
+	if g, ok := xslices.Find(all, func(g GuardedFault) bool { return g.ID == id }); ok {
+		return env.UndoFault(ctx, g)
 	}
-	return env.UndoFault(ctx, all[i])
+	return nil
 }
 
 // remedy describes a fault that is injected from outside a node: how to inject it, the node's

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/naming"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
@@ -66,10 +67,8 @@ func (env *Env) ControlPlane(ctx context.Context, cluster string) (string, error
 	if err != nil {
 		return "", err
 	}
-	for _, n := range nodes {
-		if n.State == provider.StateRunning {
-			return n.Name, nil
-		}
+	if n, ok := xslices.Find(nodes, isRunning); ok {
+		return n.Name, nil
 	}
 	return "", UnfitError(fmt.Errorf("no control plane of cluster %q is running", cluster), "start one: kluster start %s", cluster)
 }
@@ -80,12 +79,8 @@ func (env *Env) Machine(ctx context.Context, cluster, name string) (provider.Nod
 	if err != nil {
 		return provider.Node{}, err
 	}
-	var known []string
-	for _, n := range nodes {
-		if n.Name == name {
-			return n, nil
-		}
-		known = append(known, n.Name)
+	if n, ok := xslices.Find(nodes, func(n provider.Node) bool { return n.Name == name }); ok {
+		return n, nil
 	}
-	return provider.Node{}, &NotFoundError{Kind: "node", Name: name, Known: known}
+	return provider.Node{}, &NotFoundError{Kind: "node", Name: name, Known: NodeNames(nodes)}
 }

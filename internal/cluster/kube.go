@@ -148,6 +148,12 @@ func Persist(ctx context.Context, what string, do func(context.Context) error) e
 	}
 }
 
+// Fetch is like Persist for a request that returns a value.
+func Fetch[T any](ctx context.Context, what string, get func(context.Context) (T, error)) (value T, err error) {
+	err = Persist(ctx, what, func(ctx context.Context) (err error) { value, err = get(ctx); return err })
+	return value, err
+}
+
 // Until polls cond until it returns true or ctx is done. If check is not nil, Until calls it every
 // DeletedLook and stops if it returns an error.
 func Until(ctx context.Context, cond func(context.Context) bool, check func(context.Context) error) error {

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/naming"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
@@ -22,7 +24,7 @@ import (
 )
 
 // AdminConf is the path of kubeadm's admin kubeconfig on every control plane.
-const AdminConf = "/etc/kubernetes/admin.conf"
+const AdminConf = nodespec.AdminConf
 
 // Kubeconfig returns a cluster's kubeconfig for use on the host or, if internal is set, in
 // containers on the cluster's network.
@@ -42,10 +44,7 @@ func (env *Env) Kubeconfig(ctx context.Context, cluster string, internal bool) (
 	if err != nil {
 		return nil, fmt.Errorf("cluster %q: %w", cluster, err)
 	}
-	for _, n := range nodes {
-		if n.Labels[nodespec.LabelRole] != string(nodespec.RoleControlPlane) {
-			continue
-		}
+	for _, n := range xslices.Filter(nodes, IsControlPlane) {
 		conf, err := env.ReadFile(ctx, n.ID, AdminConf)
 		if errors.Is(err, provider.ErrNotFound) {
 			continue // the node is being added and has not joined yet
@@ -141,10 +140,7 @@ func UsualKubeconfigs(explicit string) []string {
 func (env *Env) EntryCreations(paths []string, cluster string) []string {
 	var ids []string
 	for _, p := range paths {
-		conf, err := os.ReadFile(p)
-		if err != nil {
-			continue
-		}
+		conf, _ := os.ReadFile(p) // a missing file has no entries
 		for _, entry := range env.contextsOf(cluster) {
 			if id := kubeconfig.CreationIn(conf, entry); id != "" {
 				ids = append(ids, id)
@@ -185,12 +181,9 @@ func clientsOf(conf []byte) (kubernetes.Interface, dynamic.Interface, error) {
 	rc.Proxy = func(*http.Request) (*url.URL, error) { return nil, nil }
 	rc.WarningHandler = rest.NoWarnings{} // deprecation warnings are of no use to the user here
 	rc.Wrap(TracedTransport)
-	client, err := kubernetes.NewForConfig(rc)
-	if err != nil {
-		return nil, nil, fmt.Errorf("creating a Kubernetes client: %w", err)
-	}
-	other, err := dynamic.NewForConfig(rc)
-	if err != nil {
+	client, typedErr := kubernetes.NewForConfig(rc)
+	other, dynamicErr := dynamic.NewForConfig(rc)
+	if err := cmp.Or(typedErr, dynamicErr); err != nil {
 		return nil, nil, fmt.Errorf("creating a Kubernetes client: %w", err)
 	}
 	return client, other, nil

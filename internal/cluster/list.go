@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -51,16 +54,11 @@ func (env *Env) Inspect(ctx context.Context, name string) (Info, error) {
 		return info, err
 	}
 	info.Server, _ = ServerOf(nodes, access) // "" without a load balancer
-	info.Created = nodes[0].Created
+	info.Created = slices.MinFunc(nodes, func(a, b provider.Node) int { return a.Created.Compare(b.Created) }).Created
 	info.Nodes = env.DescribeNow(ctx, nodes)
 	info.Runtime = RuntimesOf(info.Nodes)
 	if i := slices.IndexFunc(nodes, IsControlPlane); i >= 0 {
 		info.Kubernetes = cmp.Or(info.Nodes[i].Kubernetes, info.Kubernetes)
-	}
-	for _, n := range nodes {
-		if n.Created.Before(info.Created) {
-			info.Created = n.Created
-		}
 	}
 	state, _, err := env.StateOf(ctx, nodes)
 	if err != nil {
@@ -77,11 +75,7 @@ func (env *Env) Nodes(ctx context.Context, name string) ([]NodeInfo, error) {
 	if err != nil {
 		return nil, err
 	}
-	infos := make([]NodeInfo, 0, len(nodes))
-	for _, n := range nodes {
-		infos = append(infos, Describe(n))
-	}
-	return infos, nil
+	return append([]NodeInfo{}, xslices.Map(nodes, Describe)...), nil
 }
 
 // Existing returns the machines of a cluster, or a *NotFoundError if it has none. If name is empty,
@@ -101,16 +95,13 @@ func (env *Env) Existing(ctx context.Context, name string) ([]provider.Node, err
 func Describe(n provider.Node) NodeInfo {
 	info := NodeInfo{
 		Cluster: n.Labels[nodespec.LabelCluster], Name: n.Name, Role: n.Labels[nodespec.LabelRole],
-		State: string(n.State), Image: n.Image, Addresses: []string{},
+		State: string(n.State), Image: n.Image, Addresses: append([]string{}, xslices.Map(n.Addrs, netip.Addr.String)...),
 	}
 	if !IsLoadBalancer(n) {
 		info.Kubernetes = n.Labels[nodespec.LabelKubernetes]
 	}
 	if runtime, err := FirstRuntimeOf(n); err == nil && !IsLoadBalancer(n) {
 		info.Runtime = runtime.Name
-	}
-	for _, a := range n.Addrs {
-		info.Addresses = append(info.Addresses, a.String())
 	}
 	return info
 }
@@ -137,7 +128,7 @@ func (e *NotFoundError) Hint() string {
 }
 
 // ExitCode returns the exit status of a usage error.
-func (e *NotFoundError) ExitCode() int { return 2 }
+func (e *NotFoundError) ExitCode() int { return failure.CodeUsage }
 
 // NoSuchCluster returns a *NotFoundError for the named cluster that lists the existing clusters.
 func (env *Env) NoSuchCluster(ctx context.Context, name string) error {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -135,8 +136,10 @@ func (env *Env) takeLock(ctx context.Context, w Work, cluster, id string, like p
 		if !errors.Is(err, provider.ErrNameTaken) || time.Since(began) > raceTime {
 			break
 		}
-		if err := env.clearLock(ctx, cluster); err != nil {
+		if held, err := env.SweepLocks(ctx, cluster); err != nil {
 			return err
+		} else if held != nil {
+			return held
 		}
 		wait.For(ctx, racePoll)
 	}
@@ -161,15 +164,6 @@ func (env *Env) RemoveLock(ctx context.Context, cluster, id string) {
 	if err := env.Provider.Remove(ctx, provider.Selector{nodespec.LabelCluster: cluster, LockLabel: id}); err != nil {
 		env.Reporter.Note("could not remove %s; the next command will: %v", LockName(cluster), err)
 	}
-}
-
-// clearLock removes the lock of a dead process, or returns an error if a live process holds it.
-func (env *Env) clearLock(ctx context.Context, cluster string) error {
-	held, err := env.SweepLocks(ctx, cluster)
-	if held != nil {
-		return held
-	}
-	return err
 }
 
 // SweepLocks removes the locks of dead processes from a cluster, or from all clusters if cluster is
@@ -199,18 +193,13 @@ func (env *Env) SweepLocks(ctx context.Context, cluster string) (held *UnderwayE
 // Underway finds the lock among a cluster's containers and returns the operation that holds it, or
 // nil if there is none.
 func (env *Env) Underway(ctx context.Context, nodes []provider.Node) (*UnderwayError, error) {
-	i := slices.IndexFunc(nodes, isLock)
-	if i < 0 {
+	lock, ok := xslices.Find(nodes, isLock)
+	if !ok {
 		return nil, nil
 	}
-	lock := nodes[i]
 	by, err := env.HolderOf(ctx, lock)
 	if by == nil {
 		return nil, err
 	}
 	return &UnderwayError{Cluster: lock.Labels[nodespec.LabelCluster], Work: WorkNamed(lock.Labels[LockWorkLabel]), By: *by, since: lock.Created}, nil
-}
-
-func isLock(n provider.Node) bool {
-	return n.Labels[nodespec.LabelRole] == string(nodespec.RoleLock)
 }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -37,29 +38,25 @@ func (env *Env) ValuesOf(ctx context.Context, sel provider.Selector, label strin
 	return slices.Sorted(maps.Keys(values)), nil
 }
 
-func isFault(n provider.Node) bool {
-	return n.Labels[nodespec.LabelRole] == string(nodespec.RoleFault)
+func hasRole(n provider.Node, role nodespec.Role) bool {
+	return n.Labels[nodespec.LabelRole] == string(role)
 }
 
+func isFault(n provider.Node) bool   { return hasRole(n, nodespec.RoleFault) }
+func isLock(n provider.Node) bool    { return hasRole(n, nodespec.RoleLock) }
+func isRunning(n provider.Node) bool { return n.State == provider.StateRunning }
+
 // IsLoadBalancer reports whether a machine is a load balancer.
-func IsLoadBalancer(n provider.Node) bool {
-	return n.Labels[nodespec.LabelRole] == string(nodespec.RoleLoadBalancer)
-}
+func IsLoadBalancer(n provider.Node) bool { return hasRole(n, nodespec.RoleLoadBalancer) }
 
 // NodeNames returns the names of nodes.
 func NodeNames(nodes []provider.Node) []string {
-	var names []string
-	for _, n := range nodes {
-		names = append(names, n.Name)
-	}
-	return names
+	return xslices.Map(nodes, func(n provider.Node) string { return n.Name })
 }
 
 // IsPort reports whether n is a port machine: a container that only forwards a host port to a
 // cluster.
-func IsPort(n provider.Node) bool {
-	return n.Labels[nodespec.LabelRole] == string(nodespec.RolePort)
-}
+func IsPort(n provider.Node) bool { return hasRole(n, nodespec.RolePort) }
 
 // PortLabel holds the ID of the operation that created a port machine.
 const PortLabel = "io.kluster.port"
@@ -72,9 +69,7 @@ func (env *Env) PortMachines(ctx context.Context, cluster string) ([]provider.No
 }
 
 // IsRegistry reports whether a machine is a cluster's registry.
-func IsRegistry(n provider.Node) bool {
-	return n.Labels[nodespec.LabelRole] == string(nodespec.RoleRegistry)
-}
+func IsRegistry(n provider.Node) bool { return hasRole(n, nodespec.RoleRegistry) }
 
 // RunsContainers reports whether pods can run on a machine now.
 func RunsContainers(n provider.Node) bool {
@@ -85,7 +80,7 @@ func RunsContainers(n provider.Node) bool {
 // records and port machines.
 func (env *Env) Machines(ctx context.Context, cluster string) ([]provider.Node, error) {
 	nodes, err := env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: cluster})
-	return slices.DeleteFunc(nodes, func(n provider.Node) bool { return !isMachine(n) }), err
+	return xslices.Filter(nodes, isMachine), err
 }
 
 func isMachine(n provider.Node) bool {
@@ -112,9 +107,7 @@ func (env *Env) MachinesOf(ctx context.Context, cluster string) ([]provider.Node
 }
 
 // IsControlPlane reports whether a machine is a control plane node.
-func IsControlPlane(n provider.Node) bool {
-	return n.Labels[nodespec.LabelRole] == string(nodespec.RoleControlPlane)
-}
+func IsControlPlane(n provider.Node) bool { return hasRole(n, nodespec.RoleControlPlane) }
 
 // Unstoppable returns the reason why a machine cannot be stopped or killed, or nil if it can.
 func Unstoppable(p provider.Provider, n provider.Node) error {

@@ -7,10 +7,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"golang.org/x/mod/semver"
+	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/provider"
@@ -19,29 +20,25 @@ import (
 // NodeConf reads a node's boot configuration. The node need not be running. Unlike the labels, the
 // configuration reflects container runtime swaps.
 func (env *Env) NodeConf(ctx context.Context, n provider.Node) (nodespec.Node, error) {
-	data, err := env.ReadFile(ctx, n.ID, nodespec.NodeFile)
+	return readJSON[nodespec.Node](ctx, env, n, nodespec.NodeFile, "the configuration of "+n.Name)
+}
+
+// readJSON decodes a file in a node. what names the file in errors.
+func readJSON[T any](ctx context.Context, env *Env, n provider.Node, file, what string) (value T, err error) {
+	data, err := env.ReadFile(ctx, n.ID, file)
 	if err != nil {
-		return nodespec.Node{}, fmt.Errorf("reading the configuration of %s: %w", n.Name, err)
+		return value, fmt.Errorf("reading %s: %w", what, err)
 	}
-	var node nodespec.Node
-	if err := json.Unmarshal(data, &node); err != nil {
-		return nodespec.Node{}, fmt.Errorf("parsing %s on node %s: %w", nodespec.NodeFile, n.Name, err)
+	if err := json.Unmarshal(data, &value); err != nil {
+		return *new(T), fmt.Errorf("parsing %s on node %s: %w", file, n.Name, err)
 	}
-	return node, nil
+	return value, nil
 }
 
 // Brought returns the manifest of a node that had components installed after its creation. For
 // other nodes it returns provider.ErrNotFound. The node need not be running.
 func (env *Env) Brought(ctx context.Context, n provider.Node) (nodespec.Manifest, error) {
-	var now nodespec.Manifest
-	text, err := env.ReadFile(ctx, n.ID, nodespec.ManifestFile)
-	if err != nil {
-		return now, fmt.Errorf("reading the component manifest of node %s: %w", n.Name, err)
-	}
-	if err := json.Unmarshal(text, &now); err != nil {
-		return now, fmt.Errorf("parsing %s on node %s: %w", nodespec.ManifestFile, n.Name, err)
-	}
-	return now, nil
+	return readJSON[nodespec.Manifest](ctx, env, n, nodespec.ManifestFile, "the component manifest of node "+n.Name)
 }
 
 // versionOf returns a node's current kubelet version, falling back to the version it was created
@@ -105,34 +102,23 @@ func (env *Env) NodesNow(ctx context.Context, name string) ([]NodeInfo, error) {
 func (env *Env) DescribeNow(ctx context.Context, nodes []provider.Node) []NodeInfo {
 	ctx, cancel := context.WithTimeout(ctx, LookTime)
 	defer cancel()
-	infos := make([]NodeInfo, len(nodes))
-	var reads sync.WaitGroup
-	for i, n := range nodes {
-		infos[i] = Describe(n)
+	return xslices.ParallelMap(nodes, func(n provider.Node) NodeInfo {
+		info := Describe(n)
 		if IsLoadBalancer(n) {
-			continue
+			return info
 		}
-		reads.Go(func() {
-			if runtime, err := env.RuntimeOf(ctx, n); err == nil {
-				infos[i].Runtime = runtime.Name
-			}
-			infos[i].Kubernetes = env.versionOf(ctx, n)
-		})
-	}
-	reads.Wait()
-	return infos
+		if runtime, err := env.RuntimeOf(ctx, n); err == nil {
+			info.Runtime = runtime.Name
+		}
+		info.Kubernetes = env.versionOf(ctx, n)
+		return info
+	})
 }
 
 // RuntimesOf returns the distinct container runtimes of machines, sorted and comma-separated.
 func RuntimesOf(machines []NodeInfo) string {
-	var names []string
-	for _, n := range machines {
-		if n.Runtime != "" {
-			names = append(names, n.Runtime)
-		}
-	}
-	slices.Sort(names)
-	return strings.Join(slices.Compact(names), ",")
+	names := xslices.Map(machines, func(n NodeInfo) string { return n.Runtime })
+	return strings.Join(sets.List(sets.New(names...).Delete("")), ",")
 }
 
 // PullSecrets is the path of the kubelet's registry credentials, in Docker's config.json format.

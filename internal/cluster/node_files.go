@@ -53,8 +53,8 @@ func (env *Env) readTree(ctx context.Context, id, at string) ([]nodespec.File, e
 
 // Shared holds the files that a cluster's nodes have in common, read from one control plane.
 type Shared struct {
-	// Every is for all nodes. Authority (the CA files) and ControlPlanes are for control planes only.
-	Every, Authority, ControlPlanes []nodespec.File
+	// AllNodes is for every node. CAFiles and ControlPlanes are for control planes only.
+	AllNodes, CAFiles, ControlPlanes []nodespec.File
 	// Admin is the admin kubeconfig for use inside the cluster.
 	Admin []byte
 	CA    *pki.Authority
@@ -97,7 +97,7 @@ func (env *Env) ReadShared(ctx context.Context, from provider.Node, mounted []st
 	}
 	for _, name := range pki.Shared {
 		if f, ok := byName[name]; ok {
-			s.Authority = append(s.Authority, f)
+			s.CAFiles = append(s.CAFiles, f)
 		}
 	}
 	if s.CA, err = pki.Read(byName["ca.crt"].Data, byName["ca.key"].Data, time.Now()); err != nil {
@@ -108,7 +108,7 @@ func (env *Env) ReadShared(ctx context.Context, from provider.Node, mounted []st
 		if err != nil {
 			return nil, err
 		}
-		s.Every = append(s.Every, slices.DeleteFunc(files, func(f nodespec.File) bool { return !common.match(path.Base(f.Path)) })...)
+		s.AllNodes = append(s.AllNodes, slices.DeleteFunc(files, func(f nodespec.File) bool { return !common.match(path.Base(f.Path)) })...)
 	}
 	// Skip the PKI directory and paths outside /etc: each node has its own.
 	mounted = slices.DeleteFunc(slices.Clone(mounted), func(at string) bool { return Within(at, pki.Dir) || !Within(at, "/etc") })

@@ -11,6 +11,18 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
+// RunIn runs a command in a machine.
+func (env *Env) RunIn(ctx context.Context, n provider.Node, args ...string) error {
+	return env.Provider.Exec(ctx, n.ID, provider.Command{Args: args})
+}
+
+// OutputOf runs a command in a machine and returns its stdout, even if the command fails.
+func (env *Env) OutputOf(ctx context.Context, n provider.Node, args ...string) (string, error) {
+	var out strings.Builder
+	err := env.Provider.Exec(ctx, n.ID, provider.Command{Args: args, Stdout: &out})
+	return out.String(), err
+}
+
 // RunScript runs a bash script in a machine, with cmd.Args as its arguments. If the script fails,
 // the error contains its output but not its source.
 func (env *Env) RunScript(ctx context.Context, id, script string, cmd provider.Command) error {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -54,7 +55,7 @@ func (env *Env) CheckState(ctx context.Context, name string, accepted []State) e
 	if err != nil {
 		return err
 	}
-	machines := slices.DeleteFunc(slices.Clone(all), func(n provider.Node) bool { return !isMachine(n) })
+	machines := xslices.Filter(all, isMachine)
 	state := env.machineState(ctx, machines)
 	if refuses(state) || refuses(Locked) { // the lock holder may be about to change the state
 		switch now, err := env.Underway(ctx, all); {
@@ -112,7 +113,7 @@ func (env *Env) machineState(ctx context.Context, machines []provider.Node) Stat
 	if state := statusOf(CreateDone, machines); state != Degraded {
 		return state
 	}
-	up := slices.DeleteFunc(slices.Clone(machines), func(n provider.Node) bool { return n.State != provider.StateRunning })
+	up := xslices.Filter(machines, isRunning)
 	// The load balancer stops first, because it has nothing to shut down.
 	if len(up) > 0 && !slices.ContainsFunc(up, IsLoadBalancer) && env.IsShuttingDown(ctx, up[0]) {
 		return Stopping
@@ -124,13 +125,9 @@ func (env *Env) machineState(ctx context.Context, machines []provider.Node) Stat
 	return Degraded
 }
 
-func countControlPlanes(nodes []provider.Node) (count int) {
-	for _, n := range nodes {
-		if IsControlPlane(n) && n.State != provider.StateCreated { // a node that never ran is not an etcd member
-			count++
-		}
-	}
-	return count
+// countControlPlanes omits nodes that never ran, because they are not etcd members.
+func countControlPlanes(nodes []provider.Node) int {
+	return len(xslices.Filter(nodes, func(n provider.Node) bool { return IsControlPlane(n) && n.State != provider.StateCreated }))
 }
 
 // IsShuttingDown reports whether a running node's systemd is stopping, as after an interrupted stop.
@@ -140,8 +137,6 @@ func (env *Env) IsShuttingDown(ctx context.Context, n provider.Node) bool {
 	if env.Provider.Stat(ctx, n.ID, nodespec.BootedFile) != nil {
 		return false // running a command in a booting node would break its cgroup hierarchy
 	}
-	var out strings.Builder
-	// systemctl exits with status 1 in every state except "running".
-	_ = env.Provider.Exec(ctx, n.ID, provider.Command{Args: []string{"systemctl", "is-system-running"}, Stdout: &out})
-	return strings.TrimSpace(out.String()) == "stopping"
+	out, _ := env.OutputOf(ctx, n, "systemctl", "is-system-running") // exits with status 1 in every state except "running"
+	return strings.TrimSpace(out) == "stopping"
 }

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
@@ -65,12 +66,7 @@ func subnetAt(pool netip.Prefix, bits int, i uint32) netip.Prefix {
 
 // OverlapsAny reports whether p overlaps any prefix in others.
 func OverlapsAny(p netip.Prefix, others []netip.Prefix) bool {
-	for _, o := range others {
-		if p.Overlaps(o) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(others, p.Overlaps)
 }
 
 // Subnet6 returns the IPv6 /64 of a cluster's network: a unique local prefix (RFC 4193) whose 40
@@ -185,11 +181,7 @@ func nameServers(text string) []netip.Prefix {
 
 // Joined returns prefixes as a comma-separated list.
 func Joined(prefixes []netip.Prefix) string {
-	var all []string
-	for _, p := range prefixes {
-		all = append(all, p.String())
-	}
-	return strings.Join(all, ", ")
+	return strings.Join(xslices.Map(prefixes, netip.Prefix.String), ", ")
 }
 
 // FreeSubnets returns up to ten subnets for a new cluster that overlap neither taken nor the host's

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"net/http"
 
 	"github.com/kluster-project/kluster/internal/base/trace"
@@ -18,14 +19,9 @@ func (t transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	span := trace.Start(req.Context(), trace.Detail, "requests", req.Method+" "+req.URL.Path)
 	resp, err := t.next.RoundTrip(req)
 	if err == nil && resp.StatusCode >= http.StatusBadRequest {
-		span.EndWith(statusError(resp.Status))
+		span.EndWith(errors.New(resp.Status))
 		return resp, nil
 	}
 	span.EndWith(err)
 	return resp, err
 }
-
-// statusError is an HTTP error status.
-type statusError string
-
-func (e statusError) Error() string { return string(e) }

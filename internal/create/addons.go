@@ -68,9 +68,9 @@ func (c *creation) addonValues() addonspec.Values {
 	}
 }
 
-// handOver writes the kubeconfig. Add-ons can take several more minutes, so it tells the user that
+// publishCluster writes the kubeconfig. Add-ons can take several more minutes, so it tells the user that
 // the cluster is already usable.
-func (c *creation) handOver(ctx context.Context, step status.Step) error {
+func (c *creation) publishCluster(ctx context.Context, step status.Step) error {
 	c.endTurn()
 	if err := c.writeKubeconfig(ctx, step); err != nil || !c.opt.KeepReady {
 		return err

@@ -22,7 +22,7 @@ func (c *creation) waitControlPlanes(ctx context.Context) error {
 		if err := c.WaitBooted(ctx, n); err != nil {
 			return err
 		}
-		return c.Provider.Exec(ctx, n.ID, provider.Command{Args: []string{"kluster-node", "await", "bootstrap"}})
+		return c.RunIn(ctx, n, "kluster-node", "await", "bootstrap")
 	})
 	if err == nil && !c.opt.NoKubeconfig { // read the kubeconfig while pods start, to save time at the end
 		c.entry, err = c.Kubeconfig(ctx, c.Cfg.Name, false)
@@ -43,7 +43,8 @@ func (c *creation) connectAsAdmin() error {
 	if err != nil {
 		return err
 	}
-	return c.Connect(conf)
+	c.Client, c.Dynamic, err = c.Clients(conf)
+	return err
 }
 
 // waitAPI creates the API clients and waits until the API is ready behind the load balancer.

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
@@ -42,64 +44,20 @@ func Check(ctx context.Context, env *cluster.Env, opt Options) error {
 // checkHost runs the preflight checks and removes the leftovers of a killed create with the same
 // name.
 func (c *creation) checkHost(ctx context.Context) error {
-	if err := c.checkRequirements(ctx); err != nil {
-		return err
-	}
-	if err := c.ClearName(ctx, c.Cfg.Name); err != nil {
-		return err
-	}
-	return c.checkFree(ctx)
+	return steps.InOrder(ctx, c.checkRequirements, func(ctx context.Context) error { return c.ClearName(ctx, c.Cfg.Name) }, c.checkFree)
 }
 
 // checkFree checks that the requested host ports and node subnets are free.
 func (c *creation) checkFree(ctx context.Context) error {
-	if err := c.checkPorts(ctx); err != nil {
-		return err
-	}
-	return c.checkSubnets(ctx)
+	return steps.InOrder(ctx, c.checkPorts, c.checkSubnets)
 }
 
 // checkRequirements checks that the engine is reachable and supports the configuration, and that
 // the kubeconfig is writable.
 func (c *creation) checkRequirements(ctx context.Context) error {
-	if err := c.checkKubeconfig(); err != nil {
-		return err
-	}
-	if err := c.fitHostCluster(ctx); err != nil {
-		return err
-	}
-	if err := c.checkAccess(ctx); err != nil {
-		return err
-	}
-	if err := c.createCAs(); err != nil {
-		return err
-	}
-	host, err := c.Provider.Host(ctx)
+	err := steps.InOrder(ctx, c.checkKubeconfig, c.fitHostCluster, c.checkAccess, c.createCAs, c.checkEngine,
+		c.checkSnapshot, c.checkRuntimes, c.checkIPVS, c.checkDisk, c.readCredentials)
 	if err != nil {
-		return err
-	}
-	c.host = host
-	if missing := host.MissingCgroups; len(missing) > 0 {
-		return cluster.UnfitError(fmt.Errorf("the container engine does not provide the cgroup controllers that the kubelet requires: %s", strings.Join(missing, ", ")), "run kluster doctor to see how to enable them")
-	}
-	if missing := host.MissingCaps; c.Cfg.Privileged && len(missing) > 0 {
-		return cluster.UnfitError(fmt.Errorf("the container engine cannot run privileged containers: missing capabilities %s", strings.Join(missing, ", ")), "omit --privileged")
-	}
-	if err := c.checkSnapshot(); err != nil {
-		return err
-	}
-	if err := c.checkRuntimes(ctx); err != nil {
-		return err
-	}
-	if c.Cfg.Networking.KubeProxyMode == "ipvs" {
-		if err := c.CheckIPVS(host); err != nil {
-			return err
-		}
-	}
-	if err := c.checkDisk(); err != nil {
-		return err
-	}
-	if err := c.readCredentials(ctx); err != nil {
 		return err
 	}
 	if len(c.Cfg.Registries.Mirrors) > 0 {
@@ -110,8 +68,29 @@ func (c *creation) checkRequirements(ctx context.Context) error {
 	return err
 }
 
+// checkEngine checks that the container engine can run nodes.
+func (c *creation) checkEngine(ctx context.Context) (err error) {
+	if c.host, err = c.Provider.Host(ctx); err != nil {
+		return err
+	}
+	if missing := c.host.MissingCgroups; len(missing) > 0 {
+		return cluster.UnfitError(fmt.Errorf("the container engine does not provide the cgroup controllers that the kubelet requires: %s", strings.Join(missing, ", ")), "run kluster doctor to see how to enable them")
+	}
+	if missing := c.host.MissingCaps; c.Cfg.Privileged && len(missing) > 0 {
+		return cluster.UnfitError(fmt.Errorf("the container engine cannot run privileged containers: missing capabilities %s", strings.Join(missing, ", ")), "omit --privileged")
+	}
+	return nil
+}
+
+func (c *creation) checkIPVS(context.Context) error {
+	if c.Cfg.Networking.KubeProxyMode != "ipvs" {
+		return nil
+	}
+	return c.CheckIPVS(c.host)
+}
+
 // checkKubeconfig selects and validates the kubeconfig file for the cluster's entry.
-func (c *creation) checkKubeconfig() error {
+func (c *creation) checkKubeconfig(context.Context) error {
 	if c.opt.NoKubeconfig {
 		return nil
 	}
@@ -150,10 +129,8 @@ func (c *creation) checkSubnets(ctx context.Context) error {
 		return err
 	}
 	for _, p := range want {
-		for _, t := range taken {
-			if p.Overlaps(t) {
-				return fmt.Errorf("node subnet %s overlaps %s: %w", p, t, provider.ErrSubnetTaken)
-			}
+		if t, ok := xslices.Find(taken, p.Overlaps); ok {
+			return fmt.Errorf("node subnet %s overlaps %s: %w", p, t, provider.ErrSubnetTaken)
 		}
 	}
 	return nil

@@ -11,11 +11,10 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/kluster-project/kluster/internal/addon"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/trace"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -58,7 +57,7 @@ type creation struct {
 	waitCtx     func() context.Context
 	diskWatcher sync.WaitGroup // the goroutine that polls free disk space
 	releaseTurn func()         // nil unless this create holds a turn
-	made        bool           // there may be containers or networks to roll back
+	created     bool           // there may be containers or networks to roll back
 	kept        bool           // keep the cluster even if its add-ons fail
 
 	host            provider.Host
@@ -135,15 +134,14 @@ const (
 	enginePollInterval   = 500 * time.Millisecond
 )
 
+// nodesWith returns the configured nodes of a role.
+func (c *creation) nodesWith(role nodespec.Role) []clusterconfig.Node {
+	return xslices.Filter(c.Cfg.Nodes, func(n clusterconfig.Node) bool { return n.Role == role })
+}
+
 // eachNode runs f concurrently for all nodes of a role.
 func (c *creation) eachNode(ctx context.Context, role nodespec.Role, f func(context.Context, provider.Node) error) error {
-	g, ctx := errgroup.WithContext(ctx)
-	for _, n := range c.Cfg.Nodes {
-		if n.Role == role {
-			g.Go(func() error { return f(ctx, c.Nodes[n.Name]) })
-		}
-	}
-	return g.Wait()
+	return xslices.Parallel(ctx, c.nodesWith(role), func(ctx context.Context, n clusterconfig.Node) error { return f(ctx, c.Nodes[n.Name]) })
 }
 
 const ephemeralNote = "this cluster is ephemeral: etcd does not sync to disk, so it does not survive a host crash or power loss"

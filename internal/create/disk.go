@@ -27,7 +27,7 @@ func (c *creation) diskNeed() (need int64) {
 }
 
 // checkDisk checks for enough free disk space, because nodes fail with obscure errors without it.
-func (c *creation) checkDisk() error {
+func (c *creation) checkDisk(context.Context) error {
 	need, free := c.diskNeed(), c.host.DataFree
 	if free == 0 || free >= need { // 0 means unknown
 		return nil

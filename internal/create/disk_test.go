@@ -21,7 +21,7 @@ func TestCreateOnAFullDisk(t *testing.T) {
 		c := creating(nil, wanted(t, "c", 3).Config)
 		c.host.DataFree = free
 		c.Cfg.Nodes[0].Role, c.Cfg.Nodes[1].Role, c.Cfg.Nodes[2].Role = nodespec.RoleControlPlane, nodespec.RoleControlPlane, nodespec.RoleWorker
-		err := c.checkDisk()
+		err := c.checkDisk(t.Context())
 		if (err == nil) != fits || err != nil && (!errors.Is(err, provider.ErrNoSpace) || failure.Code(err) != failure.CodeHost) {
 			t.Errorf("%d bytes free: %v", free, err)
 		}

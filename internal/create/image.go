@@ -1,6 +1,7 @@
 package create
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,7 +15,6 @@ import (
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/kubeversion"
 	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // ownImages holds the references of the preloaded images that create itself uses.
@@ -32,11 +32,7 @@ func (c *creation) ensureImage(ctx context.Context, step status.Step) error {
 		}
 	}
 	for _, n := range c.Cfg.Nodes {
-		ref := n.Image
-		if ref == "" {
-			ref = fallback
-		}
-		c.Image[n.Name] = ref
+		c.Image[n.Name] = cmp.Or(n.Image, fallback)
 	}
 	for _, ref := range slices.Compact(slices.Sorted(maps.Values(c.Image))) {
 		if err := nodeimages.Offer(ctx, c.Env, ref, step); err != nil {
@@ -73,18 +69,8 @@ func (c *creation) findImage(ctx context.Context, step status.Step) (ref string,
 func (c *creation) checkImages(ctx context.Context) error {
 	for i, n := range c.Cfg.Nodes {
 		ref := c.Image[n.Name]
-		img, err := c.Provider.Image(ctx, ref)
-		if errors.Is(err, provider.ErrNotFound) {
-			return fmt.Errorf("node %s: image %q: %w", n.Name, ref, cluster.ErrNoImage)
-		}
+		m, err := c.ReadImage(ctx, ref)
 		if err != nil {
-			return err
-		}
-		m, err := nodeimages.ManifestOf(img)
-		if err != nil {
-			return fmt.Errorf("node %s: image %q: %w", n.Name, ref, err)
-		}
-		if c.Layers[ref], err = nodeimages.LayersOf(img); err != nil {
 			return fmt.Errorf("node %s: image %q: %w", n.Name, ref, err)
 		}
 		if c.Runs[n.Name], err = nodeimages.RunsOf(n, m); err != nil {
@@ -115,25 +101,19 @@ func (c *creation) checkImages(ctx context.Context) error {
 		if old := c.Cfg.Lacking(); len(old) > 0 {
 			return &cluster.InputError{Err: &clusterconfig.Invalid{Problems: old}}
 		}
-		if c.pauseImage, err = nodeimages.Preloaded(m, "pause"); err != nil {
-			return fmt.Errorf("image %q: %w", ref, err)
-		}
-		if err := c.images.find(m); err != nil {
+		if err := c.findPreloaded(m); err != nil {
 			return fmt.Errorf("image %q: %w", ref, err)
 		}
 	}
 	return nil
 }
 
-func (s *ownImages) find(m nodespec.Manifest) error {
-	var errs []error
-	for _, want := range []struct {
-		name string
-		to   *string
-	}{{"agnhost", &s.agnhost}, {"busybox", &s.busybox}, {"local-path-provisioner", &s.provisioner}} {
-		ref, err := nodeimages.Preloaded(m, want.name)
-		*want.to = ref
-		errs = append(errs, err)
-	}
-	return errors.Join(errs...)
+// findPreloaded looks up the preloaded images that create itself uses.
+func (c *creation) findPreloaded(m nodespec.Manifest) error {
+	var errs [4]error
+	c.pauseImage, errs[0] = nodeimages.Preloaded(m, "pause")
+	c.images.agnhost, errs[1] = nodeimages.Preloaded(m, "agnhost")
+	c.images.busybox, errs[2] = nodeimages.Preloaded(m, "busybox")
+	c.images.provisioner, errs[3] = nodeimages.Preloaded(m, "local-path-provisioner")
+	return errors.Join(errs[:]...)
 }

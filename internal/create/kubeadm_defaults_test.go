@@ -14,7 +14,7 @@ import (
 func TestKubeadmDefaultsHaveRSAKeys(t *testing.T) {
 	for defaults, want := range map[bool]x509.PublicKeyAlgorithm{false: x509.ECDSA, true: x509.RSA} {
 		c := creating(nil, &clusterconfig.Cluster{KubeadmDefaults: defaults})
-		if err := c.createCAs(); err != nil {
+		if err := c.createCAs(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		block, _ := pem.Decode(c.CA.CACertificate())

@@ -3,12 +3,13 @@ package create
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"golang.org/x/mod/semver"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
@@ -25,12 +26,7 @@ import (
 const kubeletLayer = "kubelet"
 
 func (c *creation) hasOlderKubelets() bool {
-	for _, n := range c.Cfg.Nodes {
-		if n.KubernetesVersion != "" {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(c.Cfg.Nodes, func(n clusterconfig.Node) bool { return n.KubernetesVersion != "" })
 }
 
 // findKubelets finds or builds the node images that provide the older kubelets.
@@ -89,14 +85,10 @@ func (c *creation) settleKubelet(n clusterconfig.Node, open func(version, runtim
 
 // startKubelets installs the older kubelets on their nodes and starts them.
 func (c *creation) startKubelets(ctx context.Context) error {
-	group, ctx := errgroup.WithContext(ctx)
-	for version, parts := range c.kubelets {
-		group.Go(func() error { return c.startKubeletsOf(ctx, version, parts) })
-	}
-	return group.Wait()
+	return xslices.Parallel(ctx, slices.Collect(maps.Keys(c.kubelets)), c.startKubeletsOf)
 }
 
-func (c *creation) startKubeletsOf(ctx context.Context, version string, parts *nodeimages.Parts) error {
+func (c *creation) startKubeletsOf(ctx context.Context, version string) error {
 	var nodes []provider.Node
 	for _, n := range c.Cfg.Nodes {
 		if n.KubernetesVersion == version {
@@ -106,8 +98,8 @@ func (c *creation) startKubeletsOf(ctx context.Context, version string, parts *n
 			nodes = append(nodes, c.Nodes[n.Name])
 		}
 	}
-	to := c.Env
-	if err := nodeparts.Unpack(ctx, to, "kubelet "+version, parts, nodes...); err != nil {
+	parts := c.kubelets[version]
+	if err := nodeparts.Unpack(ctx, c.Env, "kubelet "+version, parts, nodes...); err != nil {
 		return err
 	}
 	catalog, err := nodeimage.LoadCatalog()
@@ -119,14 +111,14 @@ func (c *creation) startKubeletsOf(ctx context.Context, version string, parts *n
 		return comp != nil && comp.Layer == kubeletLayer
 	}
 	for _, n := range nodes {
-		if err := nodeparts.Replace(ctx, to, n, parts); err != nil {
+		if err := nodeparts.Replace(ctx, c.Env, n, parts); err != nil {
 			return err
 		}
-		holds, err := nodeparts.Manifest(ctx, to, n)
+		holds, err := nodeparts.Manifest(ctx, c.Env, n)
 		if err != nil {
 			return err
 		}
-		if err := nodeparts.Keep(ctx, to, n, nodeparts.With(holds, parts.Manifest, isReplaced)); err != nil {
+		if err := nodeparts.Keep(ctx, c.Env, n, nodeparts.With(holds, parts.Manifest, isReplaced)); err != nil {
 			return err
 		}
 		if err := c.StartKubelet(ctx, n); err != nil {

@@ -2,6 +2,7 @@ package create
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -21,7 +22,7 @@ import (
 
 // createCAs generates the cluster's CAs and keys in memory. Files that the user mounts into
 // kubeadm's PKI directory take precedence.
-func (c *creation) createCAs() error {
+func (c *creation) createCAs(context.Context) error {
 	given := map[string][]byte{}
 	for _, n := range c.Cfg.Nodes {
 		for _, name := range pki.Shared {

@@ -71,7 +71,7 @@ func TestKeysOfTheUser(t *testing.T) {
 	} {
 		with, without := controlPlaneWith(mounts...), controlPlaneWith()
 		c := creating(nil, &clusterconfig.Cluster{Nodes: []clusterconfig.Node{with, without}})
-		if err := c.createCAs(); err != nil {
+		if err := c.createCAs(t.Context()); err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
 		all, err := c.CA.ControlPlaneFiles()
@@ -116,7 +116,7 @@ func TestKeysThatCannotBeUsed(t *testing.T) {
 		"nodes that differ": {controlPlaneWith(at(a, "")), controlPlaneWith(at(b, ""))},
 	} {
 		c := creating(nil, &clusterconfig.Cluster{Nodes: nodes})
-		if err := c.createCAs(); err == nil {
+		if err := c.createCAs(t.Context()); err == nil {
 			t.Errorf("%s: no error", name)
 		}
 	}
@@ -137,7 +137,7 @@ func TestForeignKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := creating(nil, &clusterconfig.Cluster{Nodes: []clusterconfig.Node{controlPlaneWith(clusterconfig.Mount{HostPath: key, ContainerPath: pki.Dir + "/sa.key"})}})
-	if err := c.createCAs(); err != nil {
+	if err := c.createCAs(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	files, err := c.CA.ControlPlaneFiles()

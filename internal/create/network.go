@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -26,22 +27,13 @@ func (c *creation) reserveName(ctx context.Context) error {
 		Kubernetes: c.Cfg.KubernetesVersion, Runtime: c.Cfg.Runtime, Ephemeral: c.Cfg.Ephemeral, Hardened: c.Cfg.Hardened, Privileged: c.Cfg.Privileged,
 		CNI: c.Cfg.Networking.CNI, APIBalancer: c.Cfg.Networking.APIBalancer, Kubeconfig: c.kubeconfig, Unpacked: unpacked,
 	}
-	c.publishesOnNode = c.Cfg.Naming.PublishesOnNode(c.controlPlanes())
+	c.publishesOnNode = c.Cfg.Naming.PublishesOnNode(len(c.nodesWith(nodespec.RoleControlPlane)))
 	err = c.reserveSubnets(ctx, c.createLoadBalancer)
 	if errors.Is(err, provider.ErrNameTaken) {
-		c.made = false
+		c.created = false
 		return c.LostName(ctx, c.Cfg.Name, err)
 	}
 	return err
-}
-
-func (c *creation) controlPlanes() (count int) {
-	for _, n := range c.Cfg.Nodes {
-		if n.Role == nodespec.RoleControlPlane {
-			count++
-		}
-	}
-	return count
 }
 
 // createLoadBalancer chooses the load balancer's host ports and creates its container.
@@ -50,10 +42,7 @@ func (c *creation) createLoadBalancer(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	labels, err := c.LabelsFor(c.Balancer(), nodespec.RoleLoadBalancer, c.Facts)
-	if err != nil {
-		return err
-	}
+	labels := c.LabelsFor(c.Balancer(), nodespec.RoleLoadBalancer, c.Facts)
 	holder, err := cluster.HolderLabels()
 	if err != nil {
 		return err
@@ -63,7 +52,7 @@ func (c *creation) createLoadBalancer(ctx context.Context) error {
 		maps.Copy(labels, c.Cfg.Naming.Labels(c.Cfg.Name, nodespec.RoleLoadBalancer))
 	}
 	// Set this first, because an interrupted call may still create the container.
-	c.made = true
+	c.created = true
 	lb, err := c.Provider.CreateNode(ctx, cluster.BalancerSpec(labels, c.Facts.NetworkOf(c.Cfg.Name), c.Image[c.Cfg.Nodes[0].Name], ports))
 	if err != nil {
 		return err
@@ -75,7 +64,7 @@ func (c *creation) createLoadBalancer(ctx context.Context) error {
 // createNetwork creates the cluster's network and assigns each node a static address.
 func (c *creation) createNetwork(ctx context.Context) error {
 	if c.Cfg.SharedNetwork == "" {
-		net, err := c.makeNetwork(ctx)
+		net, err := c.allocateNetwork(ctx)
 		if err != nil {
 			return err
 		}
@@ -93,7 +82,7 @@ func (c *creation) assignAddrs() {
 	}
 }
 
-func (c *creation) makeNetwork(ctx context.Context) (provider.Network, error) {
+func (c *creation) allocateNetwork(ctx context.Context) (provider.Network, error) {
 	if want := c.Cfg.Networking.NodeSubnets; len(want) > 0 {
 		return c.tryNetwork(ctx, want)
 	}
@@ -128,16 +117,9 @@ func (c *creation) withFamilies(v4, v6 netip.Prefix) []netip.Prefix {
 }
 
 func (c *creation) tryNetwork(ctx context.Context, subnets []netip.Prefix) (provider.Network, error) {
-	spec := provider.NetworkSpec{Name: c.Cfg.Name, Labels: c.Labels, Subnets: subnets}
-	for _, p := range subnets {
-		spec.Dynamic = append(spec.Dynamic, cluster.DynamicRange(p))
-	}
-	net, err := c.Provider.CreateNetwork(ctx, spec)
-	if err != nil {
-		return provider.Network{}, err
-	}
+	net, err := c.Provider.CreateNetwork(ctx, provider.NetworkSpec{Name: c.Cfg.Name, Labels: c.Labels, Subnets: subnets, Dynamic: xslices.Map(subnets, cluster.DynamicRange)})
 	net.Subnets = subnets
-	return net, nil
+	return net, err
 }
 
 // takenPrefixes returns the prefixes that an automatically chosen subnet must not overlap: the

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
@@ -102,13 +103,9 @@ func (c *creation) balancerBackends() []loadbalancer.Backend {
 
 // apiServers returns the API server address of each control plane.
 func (c *creation) apiServers() []loadbalancer.Backend {
-	var all []loadbalancer.Backend
-	for _, n := range c.Cfg.Nodes {
-		if n.Role == nodespec.RoleControlPlane {
-			all = append(all, loadbalancer.Backend{Name: n.Name, Addr: netip.AddrPortFrom(c.Addrs[n.Name][0], nodespec.APIServerPort)})
-		}
-	}
-	return all
+	return xslices.Map(c.nodesWith(nodespec.RoleControlPlane), func(n clusterconfig.Node) loadbalancer.Backend {
+		return loadbalancer.Backend{Name: n.Name, Addr: netip.AddrPortFrom(c.Addrs[n.Name][0], nodespec.APIServerPort)}
+	})
 }
 
 // nodeConf returns the configuration that a node boots with.
@@ -191,12 +188,8 @@ func (c *creation) noProxy(given string) string {
 	if given != "" {
 		all = strings.Split(given, ",")
 	}
-	for _, p := range slices.Concat(c.Cfg.Networking.PodSubnets, c.Cfg.Networking.ServiceSubnets, c.Facts.Subnets) {
-		all = append(all, p.String())
-	}
-	for _, n := range c.Cfg.Nodes {
-		all = append(all, n.Name)
-	}
+	all = append(all, xslices.Map(slices.Concat(c.Cfg.Networking.PodSubnets, c.Cfg.Networking.ServiceSubnets, c.Facts.Subnets), netip.Prefix.String)...)
+	all = append(all, xslices.Map(c.Cfg.Nodes, func(n clusterconfig.Node) string { return n.Name })...)
 	all = append(all, cluster.APIHost(c.Cfg.Name), c.Balancer(), registry.Name(c.Cfg.Name), "localhost", "127.0.0.1", "::1", nodespec.InternalDomain, ".svc", ".svc.cluster", ".svc.cluster.local")
 	return strings.Join(all, ",")
 }

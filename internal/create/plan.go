@@ -35,23 +35,23 @@ func (c *creation) plan() []steps.Step[*creation] {
 		{Name: "artifacts of the pod network", Title: "Preparing the pod network", After: []string{"host"}, When: (*creation).addsNetwork, Run: (*creation).prepareNetwork},
 		{Name: "turn", Title: "Waiting for other clusters to start", After: []string{"certificates", "artifacts of the pod network", "saved objects", "saved images"}, When: (*creation).lacksTurn, Run: (*creation).awaitTurn},
 		// Fetching artifacts and waiting for a turn can take minutes, so the timeout starts here.
-		{Name: "nodes", Title: "Starting " + status.Count(len(c.Cfg.Nodes), "node"), Limit: (*creation).inTime, Run: steps.Quiet((*creation).createNodes)},
-		{Name: "control plane", Title: "Starting the control plane", Limit: (*creation).inTime, Run: steps.Quiet((*creation).waitControlPlanes)},
-		{Name: "saved volumes", Title: "Restoring volumes", After: []string{"nodes"}, When: (*creation).restoresVolumes, Limit: (*creation).inTime, Run: steps.Quiet((*creation).restoreVolumes)},
-		{Name: "API", After: []string{"nodes"}, Limit: (*creation).inTime, Run: steps.Quiet((*creation).waitAPI)},
-		{Name: "start of older kubelets", After: []string{"nodes"}, When: (*creation).hasOlderKubelets, Limit: (*creation).inTime, Run: steps.Quiet((*creation).startKubelets)},
-		{Name: "add-ons", After: []string{"API"}, Limit: (*creation).inTime, Run: steps.Quiet((*creation).installAddons)},
-		{Name: "pod network", Title: "Installing the pod network", After: []string{"API"}, When: (*creation).addsNetwork, Limit: (*creation).inTime, Run: (*creation).installNetwork},
-		{Name: "readiness", Title: readiness, After: []string{"API"}, Limit: (*creation).inTime, Run: (*creation).waitReady},
-		{Name: "storage", After: []string{"API"}, Limit: (*creation).inTime, Run: steps.Quiet((*creation).installLate)},
+		{Name: "nodes", Title: "Starting " + status.Count(len(c.Cfg.Nodes), "node"), Limit: (*creation).withTimeout, Run: steps.Quiet((*creation).createNodes)},
+		{Name: "control plane", Title: "Starting the control plane", Limit: (*creation).withTimeout, Run: steps.Quiet((*creation).waitControlPlanes)},
+		{Name: "saved volumes", Title: "Restoring volumes", After: []string{"nodes"}, When: (*creation).restoresVolumes, Limit: (*creation).withTimeout, Run: steps.Quiet((*creation).restoreVolumes)},
+		{Name: "API", After: []string{"nodes"}, Limit: (*creation).withTimeout, Run: steps.Quiet((*creation).waitAPI)},
+		{Name: "start of older kubelets", After: []string{"nodes"}, When: (*creation).hasOlderKubelets, Limit: (*creation).withTimeout, Run: steps.Quiet((*creation).startKubelets)},
+		{Name: "add-ons", After: []string{"API"}, Limit: (*creation).withTimeout, Run: steps.Quiet((*creation).installAddons)},
+		{Name: "pod network", Title: "Installing the pod network", After: []string{"API"}, When: (*creation).addsNetwork, Limit: (*creation).withTimeout, Run: (*creation).installNetwork},
+		{Name: "readiness", Title: readiness, After: []string{"API"}, Limit: (*creation).withTimeout, Run: (*creation).waitReady},
+		{Name: "storage", After: []string{"API"}, Limit: (*creation).withTimeout, Run: steps.Quiet((*creation).installLate)},
 		{Name: "registries", Title: "Starting registries", After: []string{"network"}, When: (*creation).sharesRegistries, Run: (*creation).shareRegistries},
 		{Name: "artifacts of add-ons", Title: "Preparing add-ons", After: []string{"host"}, When: (*creation).wantsAddons, Optional: (*creation).keepsReady, Run: (*creation).prepareAddons},
 		// Apply the labels that a kubelet may not set on its own node, after kubeadm has applied
 		// its labels.
-		{Name: "labels", After: []string{"control plane", "API"}, Limit: (*creation).inTime, Run: steps.Quiet((*creation).LabelNodes)},
-		{Name: "workloads", Title: "Waiting for pods", After: []string{"readiness"}, When: (*creation).restores, Optional: (*creation).keepsReady, Limit: (*creation).inTime, Run: (*creation).waitWorkloads},
+		{Name: "labels", After: []string{"control plane", "API"}, Limit: (*creation).withTimeout, Run: steps.Quiet((*creation).LabelNodes)},
+		{Name: "workloads", Title: "Waiting for pods", After: []string{"readiness"}, When: (*creation).restores, Optional: (*creation).keepsReady, Limit: (*creation).withTimeout, Run: (*creation).waitWorkloads},
 		// Write the kubeconfig as soon as the cluster is usable.
-		{Name: "kubeconfig", After: []string{"add-ons", "pod network", "readiness", "storage", "labels", "registries"}, Run: (*creation).handOver},
+		{Name: "kubeconfig", After: []string{"add-ons", "pod network", "readiness", "storage", "labels", "registries"}, Run: (*creation).publishCluster},
 		{Name: "chosen add-ons", Title: "Installing add-ons", After: []string{"kubeconfig", "artifacts of add-ons", "workloads"}, When: (*creation).wantsAddons, Optional: (*creation).keepsReady, Run: (*creation).installChosen},
 	}
 }
@@ -76,8 +76,8 @@ func (c *creation) limit(ctx context.Context) func() context.Context {
 	})
 }
 
-// inTime applies the shared limit to a step's context.
-func (c *creation) inTime(ctx context.Context) (context.Context, context.CancelFunc) {
+// withTimeout applies the shared limit to a step's context.
+func (c *creation) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, end := context.WithCancelCause(ctx)
 	limit := c.waitCtx()
 	stop := context.AfterFunc(limit, func() { end(context.Cause(limit)) })

@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/trace"
 	"github.com/kluster-project/kluster/internal/cluster"
 )
@@ -29,13 +30,7 @@ const probeScript = `exec 3<> <(:); until : 2>/dev/null >/dev/udp/kubernetes.def
 
 // verifyDNS runs a probe pod until it resolves kubernetes.default, and then deletes it.
 func (c *creation) verifyDNS(ctx context.Context, step status.Step) error {
-	if err := c.startProbe(ctx); err != nil {
-		return err
-	}
-	if err := c.waitServing(ctx, step); err != nil {
-		return err
-	}
-	return c.removeProbe(ctx)
+	return steps.InOrder(ctx, c.startProbe, func(ctx context.Context) error { return c.waitServing(ctx, step) }, c.removeProbe)
 }
 
 // startProbe creates the probe pod. It has its own service account, because "default" does not
@@ -59,15 +54,14 @@ func (c *creation) startProbe(ctx context.Context) error {
 // probe returns a pod that succeeds once it can resolve kubernetes.default. It tolerates all
 // taints, so that it tests the network and not scheduling.
 func (c *creation) probe() *corev1.Pod {
-	no, grace := false, int64(0)
 	return &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Name: probeName},
 		Spec: corev1.PodSpec{
 			ServiceAccountName:            probeName,
-			AutomountServiceAccountToken:  &no,
-			EnableServiceLinks:            &no,
+			AutomountServiceAccountToken:  new(false),
+			EnableServiceLinks:            new(false),
 			RestartPolicy:                 corev1.RestartPolicyOnFailure,
-			TerminationGracePeriodSeconds: &grace,
+			TerminationGracePeriodSeconds: new(int64(0)),
 			Tolerations:                   []corev1.Toleration{{Operator: corev1.TolerationOpExists}},
 			// Retry lost queries quickly.
 			DNSConfig: &corev1.PodDNSConfig{Options: []corev1.PodDNSConfigOption{{Name: "timeout", Value: new("1")}, {Name: "attempts", Value: new("1")}}},

@@ -10,11 +10,11 @@ import (
 // ships without it, such as kube-proxy.
 func TestTheDNSProbeRunsInAgnhost(t *testing.T) {
 	var m nodespec.Manifest
-	for _, name := range []string{"kube-proxy", "busybox", "agnhost", "local-path-provisioner"} {
+	for _, name := range []string{"kube-proxy", "pause", "busybox", "agnhost", "local-path-provisioner"} {
 		m.Images = append(m.Images, nodespec.ImageRecord{Ref: "example.com/" + name + ":1"})
 	}
 	c := &creation{}
-	if err := c.images.find(m); err != nil {
+	if err := c.findPreloaded(m); err != nil {
 		t.Fatal(err)
 	}
 	if got := c.probe().Spec.Containers[0].Image; got != "example.com/agnhost:1" {

@@ -16,7 +16,7 @@ import (
 func (c *creation) waitReady(ctx context.Context, step status.Step) error {
 	if c.opt.Patience > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, c.opt.Patience, errNoPatience)
+		ctx, cancel = context.WithTimeoutCause(ctx, c.opt.Patience, errStoppedWaiting)
 		defer cancel()
 	}
 	group, groupCtx := errgroup.WithContext(ctx)
@@ -34,15 +34,15 @@ func (c *creation) waitReady(ctx context.Context, step status.Step) error {
 		c.Note("waited only for the API servers and node registration, because the CNI or kube-proxy is disabled; nodes become Ready once a pod network is running")
 	}
 	err := group.Wait()
-	if context.Cause(ctx) == errNoPatience { //nolint:errorlint // it is the cause itself
+	if context.Cause(ctx) == errStoppedWaiting { //nolint:errorlint // it is the cause itself
 		c.Note(fmt.Sprintf("WARNING: the cluster is not fully ready after %v; keeping it: %v", c.opt.Patience, err))
 		return nil
 	}
 	return err
 }
 
-// errNoPatience ends the wait for readiness after Options.Patience.
-var errNoPatience = errors.New("not ready yet")
+// errStoppedWaiting ends the wait for readiness after Options.Patience.
+var errStoppedWaiting = errors.New("not ready yet")
 
 // expectsDNS reports whether pods should be able to resolve names.
 func (c *creation) expectsDNS() bool {

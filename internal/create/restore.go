@@ -14,10 +14,12 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/kubeadm"
 	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
 	"github.com/kluster-project/kluster/internal/snapshot/relocate"
@@ -40,15 +42,12 @@ type restoration struct {
 
 func (c *creation) restores() bool { return c.opt.From != nil }
 
-func (r *restoration) close() (err error) {
-	for _, h := range r.helpers {
-		err = errors.Join(err, h.Remove())
-	}
-	return err
+func (r *restoration) close() error {
+	return errors.Join(xslices.Map(r.helpers, func(h *nodeimages.Helper) error { return h.Remove() })...)
 }
 
 // checkSnapshot checks that the snapshot is compatible with the engine and the requested cluster.
-func (c *creation) checkSnapshot() error {
+func (c *creation) checkSnapshot(context.Context) error {
 	if !c.restores() {
 		return nil
 	}
@@ -110,9 +109,7 @@ func (c *creation) relocateObjects(context.Context) (err error) {
 func (c *creation) oldPlace() relocate.Place {
 	saved := c.opt.From.Content
 	p := relocate.Place{Subnets: saved.Subnets, APIHost: cluster.APIHost(saved.Cluster), CA: c.opt.From.Setup.Keys["ca.crt"]}
-	for _, n := range saved.Nodes {
-		p.Nodes = append(p.Nodes, relocate.Node{Node: n})
-	}
+	p.Nodes = xslices.Map(saved.Nodes, func(n snapshotfmt.Node) relocate.Node { return relocate.Node{Node: n} })
 	return p
 }
 
@@ -120,9 +117,7 @@ func (c *creation) newPlace() relocate.Place {
 	p := relocate.Place{Subnets: c.Facts.Subnets, APIHost: cluster.APIHost(c.Cfg.Name), CA: c.CA.CACertificate(), Pool: c.balancerAddrs()}
 	for _, n := range c.Cfg.Nodes {
 		node := relocate.Node{Node: snapshotfmt.Node{Name: n.Name, Role: n.Role, Addrs: c.Addrs[n.Name]}, Classes: c.Runs[n.Name].Classes()}
-		for _, t := range n.Taints {
-			node.Taints = append(node.Taints, t.Key)
-		}
+		node.Taints = xslices.Map(n.Taints, func(t clusterconfig.Taint) string { return t.Key })
 		p.Nodes = append(p.Nodes, node)
 	}
 	return p

@@ -6,8 +6,7 @@ import (
 	"io"
 	"path"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
@@ -19,13 +18,8 @@ import (
 func (c *creation) restoresVolumes() bool { return c.restores() && len(c.opt.From.Content.Volumes) > 0 }
 
 // volumesOf returns the saved volumes that a node inherits.
-func (c *creation) volumesOf(n clusterconfig.Node) (own []snapshotfmt.Volume) {
-	for _, v := range c.opt.From.Content.Volumes {
-		if c.restored.move.Heirs[v.Node].Name == n.Name {
-			own = append(own, v)
-		}
-	}
-	return own
+func (c *creation) volumesOf(n clusterconfig.Node) []snapshotfmt.Volume {
+	return xslices.Filter(c.opt.From.Content.Volumes, func(v snapshotfmt.Volume) bool { return c.restored.move.Heirs[v.Node].Name == n.Name })
 }
 
 // checkVolumes rejects a snapshot that would write into a user mount or outside the volume
@@ -50,11 +44,7 @@ const extractVolume = `tar --extract --numeric-owner --same-owner --preserve-per
 
 // restoreVolumes fills the volumes and then lets etcd start, so that no pod sees a partial volume.
 func (c *creation) restoreVolumes(ctx context.Context) error {
-	group, filling := errgroup.WithContext(ctx)
-	for _, n := range c.Cfg.Nodes {
-		group.Go(func() error { return c.fillVolumes(filling, c.Nodes[n.Name], c.volumesOf(n)) })
-	}
-	if err := group.Wait(); err != nil {
+	if err := xslices.Parallel(ctx, c.Cfg.Nodes, c.fillVolumes); err != nil {
 		return err
 	}
 	return c.eachNode(ctx, nodespec.RoleControlPlane, func(ctx context.Context, n provider.Node) error {
@@ -62,7 +52,8 @@ func (c *creation) restoreVolumes(ctx context.Context) error {
 	})
 }
 
-func (c *creation) fillVolumes(ctx context.Context, n provider.Node, volumes []snapshotfmt.Volume) error {
+func (c *creation) fillVolumes(ctx context.Context, config clusterconfig.Node) error {
+	n, volumes := c.Nodes[config.Name], c.volumesOf(config)
 	if len(volumes) == 0 {
 		return nil
 	}

@@ -17,7 +17,7 @@ import (
 // fail collects logs, rolls back, and returns err with the details added. The rollback removes
 // everything, so that the cluster name can be reused.
 func (c *creation) fail(ctx context.Context, err error) error {
-	if !c.made {
+	if !c.created {
 		return err
 	}
 	deleted := ctx.Err() == nil && c.IsDeleted(ctx)

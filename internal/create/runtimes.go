@@ -5,16 +5,14 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
 // checkRuntimes checks that the host can run the nodes' OCI runtimes.
 func (c *creation) checkRuntimes(ctx context.Context) error {
-	var names []string
-	for _, n := range c.Cfg.Nodes {
-		names = append(names, n.OCIRuntime)
-	}
-	return c.CheckKVM(ctx, names...)
+	return c.CheckKVM(ctx, xslices.Map(c.Cfg.Nodes, func(n clusterconfig.Node) string { return n.OCIRuntime })...)
 }
 
 // noteRuntimes adds usage notes and known limitations of the nodes' runtimes to the summary.

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -99,14 +100,14 @@ func (c *creation) sharedNetwork(ctx context.Context) (provider.Network, error) 
 		if i := slices.IndexFunc(nets, func(n provider.Network) bool { return n.Name == c.Cfg.SharedNetwork }); i >= 0 {
 			return nets[i], nil
 		}
-		net, err := c.makeShared(ctx)
+		net, err := c.createSharedNetwork(ctx)
 		if !errors.Is(err, provider.ErrNameTaken) { // otherwise a concurrent create has just created it
 			return net, err
 		}
 	}
 }
 
-func (c *creation) makeShared(ctx context.Context) (provider.Network, error) {
+func (c *creation) createSharedNetwork(ctx context.Context) (provider.Network, error) {
 	taken, err := c.takenPrefixes(ctx)
 	if err != nil {
 		return provider.Network{}, err
@@ -124,9 +125,5 @@ func (c *creation) makeShared(ctx context.Context) (provider.Network, error) {
 }
 
 func (c *creation) trySharedNetwork(ctx context.Context, subnets ...netip.Prefix) (provider.Network, error) {
-	spec := provider.NetworkSpec{Name: c.Cfg.SharedNetwork, Subnets: subnets}
-	for _, p := range subnets {
-		spec.Dynamic = append(spec.Dynamic, cluster.SharedDynamic(p))
-	}
-	return c.Provider.CreateNetwork(ctx, spec)
+	return c.Provider.CreateNetwork(ctx, provider.NetworkSpec{Name: c.Cfg.SharedNetwork, Subnets: subnets, Dynamic: xslices.Map(subnets, cluster.SharedDynamic)})
 }

@@ -14,18 +14,18 @@ import (
 // and retries until it is up, so a slow start costs more CPU time in total.
 
 const (
-	turnPatience     = time.Minute
+	turnTimeout      = time.Minute
 	turnPollInterval = 200 * time.Millisecond
 )
 
 // lacksTurn tries to take a turn and reports whether none was free.
 func (c *creation) lacksTurn() bool {
-	c.releaseTurn = cache.Turns{Dir: c.CacheDir, Of: c.host.Endpoint, AtOnce: c.host.CPUs, Patience: turnPatience}.Take()
+	c.releaseTurn = cache.Turns{Dir: c.CacheDir, Of: c.host.Endpoint, AtOnce: c.host.CPUs, Patience: turnTimeout}.Take()
 	return c.releaseTurn == nil
 }
 
 func (c *creation) awaitTurn(ctx context.Context, step status.Step) error {
-	step.Detail(fmt.Sprintf("waiting for other creates to finish (the container engine has %s)", status.Count(c.host.CPUs, "CPU")))
+	step.Detail(fmt.Sprintf("waiting for other kluster create commands (the container engine has %s)", status.Count(c.host.CPUs, "CPU")))
 	for c.lacksTurn() {
 		if !wait.For(ctx, turnPollInterval) {
 			return context.Cause(ctx)

@@ -31,14 +31,14 @@ func startStuck(t *testing.T, l *clustertest.Lab, name string) (goOn func() erro
 }
 
 func TestCreatesTakeTurns(t *testing.T) {
-	const waited = turnPatience / 2 // longer than Options.Wait, which must not count yet
+	const waited = turnTimeout / 2 // longer than Options.Wait, which must not count yet
 	for name, tc := range map[string]struct {
 		then     func(cancel context.CancelCauseFunc, endFirst func())
 		want     error
 		min, max time.Duration
 	}{
-		"the other ends":  {func(_ context.CancelCauseFunc, endFirst func()) { endFirst() }, nil, waited, turnPatience - time.Second},
-		"the other hangs": {func(context.CancelCauseFunc, func()) {}, nil, turnPatience, turnPatience + waited},
+		"the other ends":  {func(_ context.CancelCauseFunc, endFirst func()) { endFirst() }, nil, waited, turnTimeout - time.Second},
+		"the other hangs": {func(context.CancelCauseFunc, func()) {}, nil, turnTimeout, turnTimeout + waited},
 		"Ctrl-C":          {func(cancel context.CancelCauseFunc, _ func()) { cancel(failure.ErrInterrupted) }, failure.ErrInterrupted, waited, waited},
 	} {
 		t.Run(name, func(t *testing.T) {

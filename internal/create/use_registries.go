@@ -5,9 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/registry"
 	"github.com/kluster-project/kluster/internal/registry/registryserver"
@@ -43,17 +42,12 @@ func (c *creation) mirrorFiles() ([]nodespec.File, error) {
 // shareRegistries ensures that the cluster's registries exist and connects them to its network.
 // They are not rolled back, because other clusters may be using them by then.
 func (c *creation) shareRegistries(ctx context.Context, step status.Step) error {
-	group, ctx := errgroup.WithContext(ctx)
-	for _, s := range registry.Specs(c.Cfg.Registries) {
-		group.Go(func() error {
-			err := registry.Servers(c.Env).Ensure(ctx, s, registry.ServerImage(c.Env, c.Image[c.Cfg.Nodes[0].Name], step))
-			if err != nil {
-				return err
-			}
-			return registry.Servers(c.Env).Connect(ctx, s, c.Facts.NetworkOf(c.Cfg.Name))
-		})
-	}
-	return group.Wait()
+	return xslices.Parallel(ctx, registry.Specs(c.Cfg.Registries), func(ctx context.Context, s registryserver.Spec) error {
+		if err := registry.Servers(c.Env).Ensure(ctx, s, registry.ServerImage(c.Env, c.Image[c.Cfg.Nodes[0].Name], step)); err != nil {
+			return err
+		}
+		return registry.Servers(c.Env).Connect(ctx, s, c.Facts.NetworkOf(c.Cfg.Name))
+	})
 }
 
 // announceRegistry publishes the local-registry-hosting ConfigMap if the cluster has a local

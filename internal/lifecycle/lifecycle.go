@@ -2,18 +2,19 @@
 package lifecycle
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -115,13 +116,7 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) (*Result, error) {
 	ctx, unlock, err := l.lock(ctx)
 	defer unlock()
 	if err == nil {
-		err = l.check(ctx)
-	}
-	if err == nil {
-		err = l.endFaults(ctx)
-	}
-	if err == nil {
-		err = l.run(ctx)
+		err = steps.InOrder(ctx, l.check, l.endFaults, l.run)
 	}
 	result := &Result{Cluster: opt.Cluster, Verb: opt.Verb, Nodes: []NodeResult{}, Seconds: time.Since(began).Seconds()}
 	for _, n := range l.chosen {
@@ -177,11 +172,11 @@ func (l *operation) choose() ([]*machine, error) {
 }
 
 func namesOf(machines []*machine) []string {
-	var names []string
-	for _, n := range machines {
-		names = append(names, n.Name)
-	}
-	return names
+	return xslices.Map(machines, func(n *machine) string { return n.Name })
+}
+
+func nodesOf(machines []*machine) []provider.Node {
+	return xslices.Map(machines, func(n *machine) provider.Node { return n.Node })
 }
 
 // check runs the preflight checks.
@@ -218,10 +213,7 @@ func (l *operation) checkMachine(n *machine) error {
 func (l *operation) run(ctx context.Context) error {
 	batches := [][]*machine{slices.Concat(l.chosen, l.ports)}
 	if l.plan.rolling && len(l.opt.Nodes) > 0 {
-		batches = nil
-		for _, n := range l.chosen {
-			batches = append(batches, []*machine{n})
-		}
+		batches = slices.Collect(slices.Chunk(l.chosen, 1))
 	}
 	for _, l.batch = range batches {
 		if err := steps.Run(ctx, l, l.env.Reporter, steps.Back{}, verbPlans(l.target())[l.opt.Verb].steps); err != nil {
@@ -239,23 +231,13 @@ func (l *operation) target() string {
 	return strings.Join(namesOf(l.batch), ", ")
 }
 
-// each calls do concurrently for the machines in the current batch that match the filter, which may
-// be nil. A failure on one machine does not cancel the others.
-func (l *operation) each(of func(*machine) bool, do func(*machine) error) error {
-	errs := make([]error, len(l.batch))
-	var all sync.WaitGroup
-	for i, n := range l.batch {
-		if of != nil && !of(n) {
-			continue
-		}
-		if n.began.IsZero() {
-			n.began = time.Now()
-		}
-		all.Go(func() {
-			errs[i] = do(n)
-			n.result.Seconds = time.Since(n.began).Seconds()
-		})
-	}
-	all.Wait()
-	return errors.Join(errs...)
+// each calls do concurrently for the machines in the current batch that match. A failure on one
+// machine does not cancel the others.
+func (l *operation) each(match func(*machine) bool, do func(*machine) error) error {
+	return errors.Join(xslices.ParallelMap(xslices.Filter(l.batch, match), func(n *machine) error {
+		n.began = cmp.Or(n.began, time.Now())
+		err := do(n)
+		n.result.Seconds = time.Since(n.began).Seconds()
+		return err
+	})...)
 }

@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/node/runtimeswap"
@@ -28,26 +29,18 @@ func (l *operation) waitReady(ctx context.Context, step status.Step) error {
 		return err
 	}
 	var why []string
-	err := l.until(ctx, func(ctx context.Context) bool {
+	err := cluster.Until(ctx, func(ctx context.Context) bool {
 		why = l.unready(ctx)
 		step.Detail(strings.Join(why, "; "))
 		return len(why) == 0
-	})
+	}, l.checkMachines)
 	if err != nil {
 		return fmt.Errorf("%w: %s", err, strings.Join(why, "; "))
 	}
 	step.Detail("API servers")
-	for _, n := range l.batch {
-		if !isControlPlaneMachine(n) {
-			continue
-		}
-		var last error
-		err := l.until(ctx, func(ctx context.Context) bool {
-			last = l.env.OwnAPIServes(ctx, n.Node)
-			return last == nil
-		})
-		if err != nil {
-			return fmt.Errorf("waiting for the API server of %s (%w): %w", n.Name, last, err)
+	for _, n := range xslices.Filter(l.batch, isControlPlaneMachine) {
+		if err := l.env.WaitOwnAPI(ctx, n.Node, l.checkMachines); err != nil {
+			return err
 		}
 		n.result.Seconds = time.Since(n.began).Seconds()
 	}
@@ -69,20 +62,14 @@ func (l *operation) findUnfinished(ctx context.Context) error {
 	if l.opt.Verb != Start && l.opt.Verb != Resume {
 		return nil
 	}
-	var settled []provider.Node // a node that boots rolls back an unfinished swap by itself
-	for _, n := range l.machines {
-		if n.since.IsZero() || n.resumed {
-			settled = append(settled, n.Node)
-		}
-	}
-	return runtimeswap.Recover(ctx, l.env, l.opt.Cluster, settled)
+	// A node that boots rolls back an unfinished swap by itself.
+	notBooted := xslices.Filter(l.machines, func(n *machine) bool { return n.since.IsZero() || n.resumed })
+	return runtimeswap.Recover(ctx, l.env, l.opt.Cluster, nodesOf(notBooted))
 }
 
 // connect creates the API client, which requires a running load balancer.
 func (l *operation) connect(ctx context.Context) (err error) {
-	i := slices.IndexFunc(l.machines, func(n *machine) bool { return cluster.IsLoadBalancer(n.Node) })
-	if i >= 0 && !isUp(l.machines[i]) {
-		lb := l.machines[i]
+	if lb, ok := xslices.Find(l.machines, func(n *machine) bool { return cluster.IsLoadBalancer(n.Node) }); ok && !isUp(lb) {
 		return cluster.UnfitError(fmt.Errorf("cannot wait for nodes: the load balancer %s is %s", lb.Name, lb.State), "start it: kluster node start %s", lb.Name)
 	}
 	if l.client == nil {
@@ -91,27 +78,24 @@ func (l *operation) connect(ctx context.Context) (err error) {
 	return err
 }
 
-// until polls until done returns true or ctx ends. It fails early if the cluster is deleted or a
-// machine stays down.
-func (l *operation) until(ctx context.Context, done func(context.Context) bool) error {
-	return cluster.Until(ctx, done, func(ctx context.Context) error {
-		now, err := l.env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: l.opt.Cluster})
-		if err != nil {
-			return nil //nolint:nilerr // the next poll asks again
+// checkMachines ends a wait early if the cluster is deleted or a machine stays down.
+func (l *operation) checkMachines(ctx context.Context) error {
+	now, err := l.env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: l.opt.Cluster})
+	if err != nil {
+		return nil //nolint:nilerr // the next poll asks again
+	}
+	for _, n := range l.machines {
+		i := slices.IndexFunc(now, func(other provider.Node) bool { return other.ID == n.ID })
+		if i < 0 && cluster.IsLoadBalancer(n.Node) {
+			return fmt.Errorf("cluster %q was deleted during the wait", l.opt.Cluster)
 		}
-		for _, n := range l.machines {
-			i := slices.IndexFunc(now, func(other provider.Node) bool { return other.ID == n.ID })
-			if i < 0 && cluster.IsLoadBalancer(n.Node) {
-				return fmt.Errorf("cluster %q was deleted during the wait", l.opt.Cluster)
-			}
-			if i >= 0 && now[i].State == provider.StateStopped && isUp(n) && !n.leaving && slices.Contains(l.batch, n) {
-				if err := l.exited(ctx, n, now[i]); err != nil {
-					return err
-				}
+		if i >= 0 && now[i].State == provider.StateStopped && isUp(n) && !n.leaving && slices.Contains(l.batch, n) {
+			if err := l.exited(ctx, n, now[i]); err != nil {
+				return err
 			}
 		}
-		return nil
-	})
+	}
+	return nil
 }
 
 // downPolls is the number of polls that may find a machine stopped before the wait fails. The

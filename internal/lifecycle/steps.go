@@ -1,7 +1,6 @@
 package lifecycle
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/registry"
 	"github.com/kluster-project/kluster/provider"
@@ -43,7 +43,7 @@ func verbPlans(target string) map[Verb]verbPlan {
 		// also starts the registries, so it runs even if the cluster is up.
 		start = steps.Step[*operation]{Name: "start", Title: "Starting " + target, Run: steps.Quiet((*operation).start)}
 		// An interrupted stop continues in the engine.
-		settle = steps.Step[*operation]{Name: "finish stopping", When: (*operation).mayBeStopping, Run: steps.Quiet((*operation).finishStopping)}
+		settle = steps.Step[*operation]{Name: "finish stopping", When: some(isUp), Run: steps.Quiet((*operation).finishStopping)}
 		// With expired certificates the wait for readiness could only time out.
 		expiry    = steps.Step[*operation]{Name: "certificates", Run: steps.Quiet((*operation).checkCerts)}
 		readiness = steps.Step[*operation]{Name: "readiness", Title: "Waiting for nodes", Run: (*operation).waitReady}
@@ -66,33 +66,30 @@ func some(of func(*machine) bool) func(*operation) bool {
 	return func(l *operation) bool { return slices.ContainsFunc(l.batch, of) }
 }
 
+func anyMachine(*machine) bool { return true }
 func isUp(n *machine) bool     { return n.State == provider.StateRunning }
 func isPaused(n *machine) bool { return n.State == provider.StatePaused }
 func isDown(n *machine) bool   { return !isUp(n) && !isPaused(n) }
 
-// become records a machine's new state.
-func (n *machine) become(state provider.State) {
-	n.State, n.result.Changed = state, true
+// become records a machine's new state if the call that changes it succeeded. It returns err, the
+// result of that call.
+func (n *machine) become(state provider.State, err error) error {
+	if err == nil {
+		n.State, n.result.Changed = state, true
+	}
+	return err
 }
 
 func (l *operation) resume(ctx context.Context) error {
 	return l.each(isPaused, func(n *machine) error {
 		n.since, n.resumed = time.Now(), true
-		if err := l.env.Provider.Abilities().Pauser.UnpauseNode(ctx, n.ID); err != nil {
-			return err
-		}
-		n.become(provider.StateRunning)
-		return nil
+		return n.become(provider.StateRunning, l.env.Provider.Abilities().Pauser.UnpauseNode(ctx, n.ID))
 	})
 }
 
 func (l *operation) pause(ctx context.Context) error {
 	return l.each(isUp, func(n *machine) error {
-		if err := l.env.Provider.Abilities().Pauser.PauseNode(ctx, n.ID); err != nil {
-			return err
-		}
-		n.become(provider.StatePaused)
-		return nil
+		return n.become(provider.StatePaused, l.env.Provider.Abilities().Pauser.PauseNode(ctx, n.ID))
 	})
 }
 
@@ -102,18 +99,14 @@ const stopGrace = 20 * time.Second
 // stop stops all machines in the batch, even stopped ones. If a machine was killed through the
 // engine, an engine restart would otherwise bring it back.
 func (l *operation) stop(ctx context.Context) error {
-	return l.each(nil, func(n *machine) error {
-		if err := l.env.Provider.Abilities().Stopper.StopNode(ctx, n.ID, stopGrace); err != nil {
+	return l.each(anyMachine, func(n *machine) error {
+		err := l.env.Provider.Abilities().Stopper.StopNode(ctx, n.ID, stopGrace)
+		if !isUp(n) {
 			return err
 		}
-		if isUp(n) {
-			n.become(provider.StateStopped)
-		}
-		return nil
+		return n.become(provider.StateStopped, err)
 	})
 }
-
-func (l *operation) mayBeStopping() bool { return some(isUp)(l) }
 
 // finishStopping waits for nodes that are shutting down, so that they are started too.
 func (l *operation) finishStopping(ctx context.Context) error {
@@ -121,11 +114,7 @@ func (l *operation) finishStopping(ctx context.Context) error {
 		if !l.env.IsShuttingDown(ctx, n.Node) {
 			return nil
 		}
-		err := l.env.Provider.Abilities().Stopper.StopNode(ctx, n.ID, stopGrace)
-		if err == nil {
-			n.become(provider.StateStopped)
-		}
-		return err
+		return n.become(provider.StateStopped, l.env.Provider.Abilities().Stopper.StopNode(ctx, n.ID, stopGrace))
 	})
 }
 
@@ -134,13 +123,7 @@ func isNode(n *machine) bool { return !cluster.IsLoadBalancer(n.Node) && !cluste
 // checkCerts warns about certificates that expire soon, and fails if the nodes cannot run with
 // their current ones.
 func (l *operation) checkCerts(ctx context.Context) error {
-	var nodes []provider.Node
-	for _, n := range l.batch {
-		if isNode(n) {
-			nodes = append(nodes, n.Node)
-		}
-	}
-	switch first := l.env.FirstExpiry(ctx, nodes); {
+	switch first := l.env.FirstExpiry(ctx, nodesOf(xslices.Filter(l.batch, isNode))); {
 	case first.Fatal():
 		return cluster.UnfitError(fmt.Errorf("the nodes are running, but %s", first), "%s", first.Advice())
 	case first.Soon():
@@ -162,10 +145,10 @@ func (l *operation) startRegistries(ctx context.Context) {
 }
 
 func (l *operation) start(ctx context.Context) error {
-	var beside sync.WaitGroup
-	defer beside.Wait()
+	var registries sync.WaitGroup
+	defer registries.Wait()
 	if len(l.opt.Nodes) == 0 {
-		beside.Go(func() { l.startRegistries(ctx) })
+		registries.Go(func() { l.startRegistries(ctx) })
 	}
 	// A killed add may have left a container without its files.
 	complete := func(n *machine) bool { return n.State != provider.StateCreated || n.Labels[cluster.AddedLabel] == "" }
@@ -178,11 +161,7 @@ func (l *operation) start(ctx context.Context) error {
 			}
 			return cluster.UnfitError(err, "stop the process that is using the host port of %s, and try again", n.Name)
 		}
-		if err != nil {
-			return err
-		}
-		n.become(provider.StateRunning)
-		return nil
+		return n.become(provider.StateRunning, err)
 	})
 }
 
@@ -202,7 +181,7 @@ func (l *operation) reboot(ctx context.Context, step status.Step) error {
 			return err
 		}
 		n.since = time.Now()
-		err = l.env.Provider.Exec(ctx, n.ID, provider.Command{Args: []string{"systemctl", "--no-block", "reboot"}})
+		err = l.env.RunIn(ctx, n.Node, "systemctl", "--no-block", "reboot")
 		if ended := (*provider.ExecError)(nil); err != nil && (!errors.As(err, &ended) || ended.Code < 128) {
 			return err // ignore only an exit by signal, which the reboot itself causes
 		}
@@ -239,12 +218,11 @@ func (l *operation) awaitReboot(ctx context.Context, n *machine, before string) 
 func (l *operation) initStartTime(ctx context.Context, n *machine) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, cluster.LookTime)
 	defer cancel()
-	var stat bytes.Buffer
-	err := l.env.Provider.Exec(ctx, n.ID, provider.Command{Args: []string{"cat", "/proc/1/stat"}, Stdout: &stat})
+	stat, err := l.env.OutputOf(ctx, n.Node, "cat", "/proc/1/stat")
 	if err != nil {
 		return "", err
 	}
-	_, rest, _ := strings.Cut(stat.String(), ") ")
+	_, rest, _ := strings.Cut(stat, ") ")
 	fields := strings.Fields(rest)
 	if len(fields) < 20 {
 		return "", fmt.Errorf("%s: unexpected format of /proc/1/stat", n.Name)
@@ -254,18 +232,13 @@ func (l *operation) initStartTime(ctx context.Context, n *machine) (string, erro
 
 // checkQuorum checks that the operation does not cost etcd its quorum, if it currently has one.
 func (l *operation) checkQuorum(ctx context.Context) error {
-	var leaving []string
-	for _, n := range l.chosen {
-		if cluster.IsControlPlane(n.Node) && isUp(n) {
-			leaving = append(leaving, n.Name)
-		}
-	}
+	leaving := namesOf(xslices.Filter(l.chosen, func(n *machine) bool { return cluster.IsControlPlane(n.Node) && isUp(n) }))
 	if !l.plan.disruptive || len(l.opt.Nodes) == 0 || l.opt.Force || len(leaving) == 0 {
 		return nil
 	}
-	members := slices.DeleteFunc(slices.Clone(l.machines), func(n *machine) bool { return !cluster.IsControlPlane(n.Node) })
+	members := xslices.Filter(l.machines, func(n *machine) bool { return cluster.IsControlPlane(n.Node) })
 	healthy := l.serving(ctx, members)
-	quorum := len(members)/2 + 1
+	quorum := cluster.Quorum(len(members))
 	left := len(slices.DeleteFunc(slices.Clone(healthy), func(name string) bool { return slices.Contains(leaving, name) }))
 	if l.plan.rolling && left < len(healthy) { // a rolling plan takes down at most one healthy member at a time
 		left = len(healthy) - 1
@@ -296,12 +269,7 @@ func (l *operation) quorumHint(members []*machine, healthy []string) string {
 // serving returns the names of the control planes whose API server is ready, which includes an etcd
 // check.
 func (l *operation) serving(ctx context.Context, members []*machine) []string {
-	serves := make([]bool, len(members))
-	var asked sync.WaitGroup
-	for i, n := range members {
-		asked.Go(func() { serves[i] = isUp(n) && l.env.OwnAPIServes(ctx, n.Node) == nil })
-	}
-	asked.Wait()
+	serves := xslices.ParallelMap(members, func(n *machine) bool { return isUp(n) && l.env.OwnAPIServes(ctx, n.Node) == nil })
 	var names []string
 	for i, n := range members {
 		if serves[i] {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -15,17 +16,16 @@ import (
 // WaitReady waits until the named nodes, or all nodes if none are named, are running and Ready. For
 // control planes it also waits for the API server.
 func WaitReady(ctx context.Context, env *cluster.Env, name string, nodes ...string) error {
-	var last error
 	for {
 		l, err := newOperation(ctx, env, Options{Verb: Start, Cluster: name, Nodes: nodes})
 		if err != nil {
 			return err
 		}
-		if last = l.checkReady(ctx); last == nil {
+		if err = l.checkReady(ctx); err == nil {
 			return nil
 		}
 		if !wait.For(ctx, 5*cluster.PollEvery) {
-			return fmt.Errorf("waiting for cluster %q: %w: %w", name, last, context.Cause(ctx))
+			return fmt.Errorf("waiting for cluster %q: %w: %w", name, err, context.Cause(ctx))
 		}
 	}
 }
@@ -33,14 +33,8 @@ func WaitReady(ctx context.Context, env *cluster.Env, name string, nodes ...stri
 // checkReady returns an error that lists the machines that are not running or, if all are, the
 // nodes that are not ready.
 func (l *operation) checkReady(ctx context.Context) error {
-	var down []string
-	for _, n := range l.chosen {
-		if !isUp(n) {
-			down = append(down, n.Name+" is "+string(n.State))
-		}
-	}
-	if len(down) > 0 {
-		return errors.New(strings.Join(down, "; "))
+	if down := xslices.Filter(l.chosen, func(n *machine) bool { return !isUp(n) }); len(down) > 0 {
+		return errors.New(strings.Join(xslices.Map(down, func(n *machine) string { return n.Name + " is " + string(n.State) }), "; "))
 	}
 	if err := l.connect(ctx); err != nil {
 		return err
@@ -66,10 +60,10 @@ func WaitNotReady(ctx context.Context, env *cluster.Env, name, node string) erro
 	if err := l.connect(ctx); err != nil {
 		return err
 	}
-	err = l.until(ctx, func(ctx context.Context) bool {
+	err = cluster.Until(ctx, func(ctx context.Context) bool {
 		nodes, _, err := l.listNodes(ctx)
 		return err == nil && (nodes[node] == nil || cluster.NotReady(nodes[node]) != "")
-	})
+	}, l.checkMachines)
 	if err != nil {
 		return fmt.Errorf("waiting until node %s is not Ready: %w", node, err)
 	}

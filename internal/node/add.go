@@ -43,7 +43,6 @@ type Added struct {
 // addition is the state of a running Add. It provisions nodes the same way as create.
 type addition struct {
 	*provision.Batch
-	env      *cluster.Env
 	add      AddOptions
 	change   string // unique ID of this add
 	machines []provider.Node
@@ -104,7 +103,7 @@ func Add(ctx context.Context, env *cluster.Env, opt AddOptions) (*Added, error) 
 	if _, err := clearAdded(ctx, env, opt.Cluster); err != nil {
 		return nil, err
 	}
-	a := &addition{Batch: provision.New(env, &clusterconfig.Cluster{Name: opt.Cluster}), env: env, add: opt, change: rand.Text()}
+	a := &addition{Batch: provision.New(env, &clusterconfig.Cluster{Name: opt.Cluster}), add: opt, change: rand.Text()}
 	whole := env.Reporter.Step(opt.title(), 0)
 	err = steps.Run(ctx, a, whole, rollback, a.plan())
 	whole.End(err)
@@ -156,9 +155,9 @@ func (a *addition) controlPlanesAdded() bool { return a.add.Role == nodespec.Rol
 
 // removeNodes removes the nodes that this add created.
 func (a *addition) removeNodes(ctx context.Context) error {
-	nodes, err := a.env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: a.Cfg.Name, cluster.AddedLabel: a.change})
+	nodes, err := a.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: a.Cfg.Name, cluster.AddedLabel: a.change})
 	if err != nil {
 		return err
 	}
-	return removeAdded(ctx, a.env, a.Cfg.Name, nodes)
+	return removeAdded(ctx, a.Env, a.Cfg.Name, nodes)
 }

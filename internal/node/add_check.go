@@ -1,17 +1,20 @@
 package node
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -31,20 +34,15 @@ type clusterDocs struct {
 // check verifies that the nodes can be added and chooses their image, names and addresses. It runs
 // under the cluster lock, so the results stay valid.
 func (a *addition) check(ctx context.Context) error {
-	for _, part := range []func(context.Context) error{a.inspectMachines, a.inspectCluster, a.chooseImage, a.chooseNodes, a.checkEtcd} {
-		if err := part(ctx); err != nil {
-			return err
-		}
-	}
-	return nil
+	return steps.InOrder(ctx, a.inspectMachines, a.inspectCluster, a.chooseImage, a.chooseNodes, a.checkEtcd)
 }
 
 // inspectMachines finds a running control plane to use as the template for the new nodes.
 func (a *addition) inspectMachines(ctx context.Context) (err error) {
-	if a.machines, err = a.env.Existing(ctx, a.Cfg.Name); err != nil {
+	if a.machines, err = a.Existing(ctx, a.Cfg.Name); err != nil {
 		return err
 	}
-	made, err := a.env.IsMade(ctx, a.machines)
+	made, err := a.IsMade(ctx, a.machines)
 	if err != nil {
 		return err
 	}
@@ -56,7 +54,7 @@ func (a *addition) inspectMachines(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if a.existing, err = a.env.Members(ctx, a.machines); err != nil {
+	if a.existing, err = a.Members(ctx, a.machines); err != nil {
 		return err
 	}
 	i := slices.IndexFunc(a.existing, func(n cluster.Member) bool { return cluster.IsControlPlane(n.Node) && n.State == provider.StateRunning })
@@ -74,13 +72,13 @@ func (a *addition) inspectMachines(ctx context.Context) (err error) {
 	nodeConf := a.source.NodeConf
 	a.Cfg.KubeadmDefaults = nodeConf.KubeadmDefaults
 	a.Cfg.Networking = clusterconfig.Networking{PodSubnets: nodeConf.PodSubnets, ServiceSubnets: nodeConf.ServiceSubnets, CNI: nodeConf.CNI}
-	a.Client, a.Dynamic, err = a.env.ClientsOf(ctx, a.Cfg.Name)
+	a.Client, a.Dynamic, err = a.ClientsOf(ctx, a.Cfg.Name)
 	return err
 }
 
 // inspectCluster reads the cluster's configuration and nodes from the API.
 func (a *addition) inspectCluster(ctx context.Context) (err error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, a.add.Wait, cluster.LateReady(a.add.Wait))
+	ctx, cancel := a.bounded(ctx)
 	defer cancel()
 	if a.cluster.config, err = configOf(ctx, a.Client, "kubeadm-config", "ClusterConfiguration"); err != nil {
 		return err
@@ -119,25 +117,13 @@ func (a *addition) chooseImage(ctx context.Context) error {
 	if a.add.OCIRuntime == "" && (a.add.Runtime == "" || a.add.Runtime == a.source.NodeConf.Runtime) {
 		a.add.OCIRuntime = a.source.NodeConf.OCIRuntime
 	}
-	if a.add.Runtime == "" {
-		a.add.Runtime = a.source.NodeConf.Runtime
-	}
+	a.add.Runtime = cmp.Or(a.add.Runtime, a.source.NodeConf.Runtime)
 	want := clusterconfig.Node{Runtime: a.add.Runtime, OCIRuntime: a.add.OCIRuntime}
-	ref := a.add.Image
-	if ref == "" {
-		ref = a.imageWith(want)
-	}
+	ref := cmp.Or(a.add.Image, a.imageWith(want))
 	if err := nodeimages.Offer(ctx, a.Env, ref, a.Reporter); err != nil {
 		return err
 	}
-	img, err := a.env.Provider.Image(ctx, ref)
-	if errors.Is(err, provider.ErrNotFound) {
-		return fmt.Errorf("image %q: %w", ref, cluster.ErrNoImage)
-	}
-	if err != nil {
-		return err
-	}
-	m, err := nodeimages.ManifestOf(img)
+	m, err := a.ReadImage(ctx, ref)
 	if err != nil {
 		return fmt.Errorf("image %q: %w", ref, err)
 	}
@@ -153,11 +139,7 @@ func (a *addition) chooseImage(ctx context.Context) error {
 			return &cluster.InputError{Err: fmt.Errorf("image %q: %w", ref, err)}
 		}
 	}
-	layers, err := nodeimages.LayersOf(img)
-	if err != nil {
-		return fmt.Errorf("image %q: %w", ref, err)
-	}
-	a.add.Image, a.Layers[ref], a.Runs[""] = ref, layers, held
+	a.add.Image, a.Runs[""] = ref, held
 	a.Cfg.KubernetesVersion = m.Kubernetes
 	return nil
 }
@@ -254,16 +236,10 @@ const controlPlaneLabel = "node-role.kubernetes.io/control-plane"
 
 // freeNames returns the lowest-numbered names that no container or Node object uses.
 func (a *addition) freeNames() []string {
-	taken := map[string]bool{}
-	for _, n := range a.existing {
-		taken[n.Name] = true
-	}
-	for _, n := range a.cluster.nodes {
-		taken[n.Name] = true
-	}
+	taken := sets.New(cluster.NodeNames(cluster.MachinesIn(a.existing))...).Insert(xslices.Map(a.cluster.nodes, func(n corev1.Node) string { return n.Name })...)
 	var names []string
 	for i := 1; len(names) < a.add.Count; i++ {
-		if name := a.Facts.Naming.Node(a.Cfg.Name, a.add.Role, i); !taken[name] {
+		if name := a.Facts.Naming.Node(a.Cfg.Name, a.add.Role, i); !taken.Has(name) {
 			names = append(names, name)
 		}
 	}
@@ -273,17 +249,15 @@ func (a *addition) freeNames() []string {
 // freeAddrs returns the unused static addresses, as one address per IP family for each node. They
 // all precede the LoadBalancer pool, which never changes.
 func (a *addition) freeAddrs() [][]netip.Addr {
-	taken := map[netip.Addr]bool{}
+	taken := sets.New[netip.Addr]()
 	for _, n := range a.machines {
-		for _, addr := range n.Addrs {
-			taken[addr] = true
-		}
+		taken.Insert(n.Addrs...)
 	}
 	var free [][]netip.Addr
 	for i := range clusterconfig.MaxNodes + len(a.existing) {
 		var addrs []netip.Addr
 		for _, p := range a.Facts.Subnets {
-			if addr := cluster.NodeAddr(p, i); !taken[addr] && addr.Less(a.endOfNodes(p)) {
+			if addr := cluster.NodeAddr(p, i); !taken.Has(addr) && addr.Less(a.endOfNodes(p)) {
 				addrs = append(addrs, addr)
 			}
 		}
@@ -314,7 +288,7 @@ func (a *addition) checkEtcd(ctx context.Context) error {
 		return nil
 	}
 	machines := cluster.MachinesIn(a.existing)
-	e, err := findEtcd(ctx, a.env, machines)
+	e, err := findEtcd(ctx, a.Env, machines)
 	if err != nil {
 		return cluster.UnfitError(err, "run kluster get nodes to see which nodes are running")
 	}

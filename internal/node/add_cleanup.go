@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -77,11 +78,7 @@ func removeAdded(ctx context.Context, env *cluster.Env, name string, nodes []pro
 	if err := errors.Join(errs...); err != nil {
 		return err // removing the container of a voting member could break the quorum
 	}
-	if existing, err := env.Members(ctx, left); err != nil {
-		errs = append(errs, err)
-	} else {
-		errs = append(errs, env.TellAPIServers(ctx, existing, cluster.Balancers(left), cluster.APIServersOf(existing)))
-	}
+	errs = append(errs, syncAPIServers(ctx, env, left))
 	for _, n := range nodes {
 		errs = append(errs, env.Provider.Remove(ctx, provider.Selector{nodespec.LabelCluster: name, nodespec.LabelNode: n.Name}))
 	}
@@ -119,9 +116,7 @@ func deleteNodeObjects(ctx context.Context, env *cluster.Env, cluster string, na
 	if err != nil {
 		return err
 	}
-	var errs []error
-	for _, name := range names {
-		errs = append(errs, deleteNodeObject(ctx, client, name), deletePodsOf(ctx, client, name))
-	}
-	return errors.Join(errs...)
+	return errors.Join(xslices.Map(names, func(name string) error {
+		return errors.Join(deleteNodeObject(ctx, client, name), deletePodsOf(ctx, client, name))
+	})...)
 }

@@ -1,9 +1,7 @@
 package node
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -24,7 +22,7 @@ import (
 // collect reads the shared files from the source node and renders each new node's kubeadm
 // configuration.
 func (a *addition) collect(ctx context.Context) (err error) {
-	if a.shared, err = a.env.ReadShared(ctx, a.source.Node, a.cluster.facts.Mounted); err != nil {
+	if a.shared, err = a.ReadShared(ctx, a.source.Node, a.cluster.facts.Mounted); err != nil {
 		return err
 	}
 	a.CA, a.Kubeadm, a.joins = a.shared.CA, map[string]kubeadm.Node{}, map[string]nodespec.File{}
@@ -61,7 +59,7 @@ func (a *addition) createNodes(ctx context.Context) error {
 		if err != nil {
 			return provider.Node{}, err
 		}
-		node, err := a.env.Provider.CreateNode(ctx, spec)
+		node, err := a.Provider.CreateNode(ctx, spec)
 		if err != nil {
 			return provider.Node{}, err
 		}
@@ -73,12 +71,12 @@ var proxyNames = []string{"HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY", "ALL_PROXY"}
 
 // proxies returns the source node's proxy variables, with the new nodes added to NO_PROXY.
 func (a *addition) proxies(ctx context.Context) (map[string]string, error) {
-	var out bytes.Buffer
-	if err := a.env.Provider.Exec(ctx, a.source.ID, provider.Command{Args: []string{"env", "--null"}, Stdout: &out}); err != nil {
+	out, err := a.OutputOf(ctx, a.source.Node, "env", "--null")
+	if err != nil {
 		return nil, fmt.Errorf("reading the proxy settings of %s: %w", a.source.Name, err)
 	}
 	env := map[string]string{}
-	for pair := range strings.SplitSeq(out.String(), "\x00") {
+	for pair := range strings.SplitSeq(out, "\x00") {
 		name, value, _ := strings.Cut(pair, "=")
 		if upper := strings.ToUpper(name); slices.Contains(proxyNames, upper) {
 			if upper == "NO_PROXY" && value != "" {
@@ -102,11 +100,11 @@ func (a *addition) files(n clusterconfig.Node) ([]nodespec.File, error) {
 		own = provision.WithoutKubelet(own)
 	}
 	if n.Role != nodespec.RoleControlPlane {
-		return slices.Concat(own, a.shared.Every, a.CA.WorkerFiles()), nil
+		return slices.Concat(own, a.shared.AllNodes, a.CA.WorkerFiles()), nil
 	}
 	mark := func(f nodespec.File) bool { return f.Path == nodespec.ReadyFile } // written last, by record
 	others := slices.DeleteFunc(slices.Clone(a.shared.ControlPlanes), mark)
-	return slices.Concat(own, a.shared.Every, a.shared.Authority, others), nil
+	return slices.Concat(own, a.shared.AllNodes, a.shared.CAFiles, others), nil
 }
 
 // nodeConf returns a new node's configuration, derived from the source node's.
@@ -149,12 +147,12 @@ func (a *addition) joinControlPlanes(ctx context.Context, step status.Step) erro
 		if err := a.WaitBooted(ctx, node); err != nil {
 			return err
 		}
-		err := a.env.PutFiles(ctx, node,
+		err := a.PutFiles(ctx, node,
 			a.joins[n.Name], nodespec.File{Path: nodespec.JoinConf, Mode: 0o600, Data: a.shared.Admin}, nodespec.File{Path: nodespec.JoinTurn, Mode: 0o600})
 		if err != nil {
 			return err
 		}
-		if err := a.env.Provider.Exec(ctx, node.ID, provider.Command{Args: []string{"kluster-node", "await", "bootstrap"}}); err != nil {
+		if err := a.RunIn(ctx, node, "kluster-node", "await", "bootstrap"); err != nil {
 			return fmt.Errorf("joining %s: %w", n.Name, err)
 		}
 	}
@@ -168,23 +166,10 @@ func (a *addition) waitReady(ctx context.Context, step status.Step) error {
 	for _, n := range a.Cfg.Nodes {
 		group.Go(func() error { return a.WaitBooted(ctx, a.Nodes[n.Name]) })
 		if a.controlPlanesAdded() {
-			group.Go(func() error { return a.waitOwnAPI(ctx, a.Nodes[n.Name]) })
+			group.Go(func() error { return a.WaitOwnAPI(ctx, a.Nodes[n.Name], nil) })
 		}
 	}
 	return group.Wait()
-}
-
-// waitOwnAPI waits until a control plane's local API server is ready.
-func (a *addition) waitOwnAPI(ctx context.Context, n provider.Node) error {
-	last := errors.New("not checked yet")
-	err := a.Poll(ctx, func(ctx context.Context) (bool, error) {
-		last = a.env.OwnAPIServes(ctx, n)
-		return last == nil, nil
-	})
-	if err != nil {
-		return fmt.Errorf("waiting for the API server of %s (%w): %w", n.Name, last, err)
-	}
-	return nil
 }
 
 // labelNodes labels the new nodes and creates RuntimeClasses for any OCI runtimes that they
@@ -207,20 +192,15 @@ func (a *addition) announce(ctx context.Context) error {
 		node.Addrs = a.Addrs[n.Name]
 		servers = append(servers, cluster.APIServersOf([]cluster.Member{{Node: node}})...)
 	}
-	all, err := a.membersNow(ctx)
+	machines, err := a.Existing(ctx, a.Cfg.Name) // includes the new nodes
 	if err != nil {
 		return err
 	}
-	return a.env.TellAPIServers(ctx, all, cluster.Balancers(a.machines), servers)
-}
-
-// membersNow returns the cluster's nodes, including the new ones.
-func (a *addition) membersNow(ctx context.Context) ([]cluster.Member, error) {
-	machines, err := a.env.Existing(ctx, a.Cfg.Name)
+	all, err := a.Members(ctx, machines)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return a.env.Members(ctx, machines)
+	return a.TellAPIServers(ctx, all, cluster.Balancers(a.machines), servers)
 }
 
 // restoreAPIServers rolls back announce.
@@ -228,11 +208,7 @@ func (a *addition) restoreAPIServers(ctx context.Context) error {
 	if !a.controlPlanesAdded() {
 		return nil
 	}
-	existing, err := a.env.Members(ctx, cluster.MachinesIn(a.existing))
-	if err != nil {
-		return err
-	}
-	return a.env.TellAPIServers(ctx, existing, cluster.Balancers(a.machines), cluster.APIServersOf(existing))
+	return syncAPIServers(ctx, a.Env, a.machines)
 }
 
 // record writes the marker files that make the new nodes permanent members of the cluster.
@@ -242,7 +218,7 @@ func (a *addition) record(ctx context.Context) error {
 		if n.Role == nodespec.RoleControlPlane {
 			marks = append(marks, nodespec.File{Path: nodespec.ReadyFile, Mode: 0o644, Data: []byte(a.ID + "\n")})
 		}
-		if err := a.env.PutFiles(ctx, a.Nodes[n.Name], marks...); err != nil {
+		if err := a.PutFiles(ctx, a.Nodes[n.Name], marks...); err != nil {
 			return err
 		}
 	}

@@ -1,16 +1,15 @@
 package node
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
-	"sync"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -92,15 +91,14 @@ func (e etcd) request(ctx context.Context, at netip.Addr, path string, body, int
 	if body != nil {
 		limit = etcdPostTimeout
 	}
-	var out bytes.Buffer
-	cmd := provider.Command{Args: cluster.EtcdRequest(at, path, body, limit), Stdout: &out}
-	if err := e.env.Provider.Exec(ctx, e.via.ID, cmd); err != nil {
-		return etcdError(out.Bytes(), err)
+	out, err := e.env.OutputOf(ctx, e.via, cluster.EtcdRequest(at, path, body, limit)...)
+	if err != nil {
+		return etcdError([]byte(out), err)
 	}
 	if into == nil {
 		return nil
 	}
-	if err := json.Unmarshal(out.Bytes(), into); err != nil {
+	if err := json.Unmarshal([]byte(out), into); err != nil {
 		return fmt.Errorf("parsing etcd response: %w", err)
 	}
 	return nil
@@ -117,15 +115,11 @@ func etcdError(response []byte, err error) error {
 
 // memberOf finds a node's etcd member by name or address.
 func memberOf(members []etcdMember, n provider.Node) (etcdMember, bool) {
-	i := slices.IndexFunc(members, func(m etcdMember) bool {
+	return xslices.Find(members, func(m etcdMember) bool {
 		return m.Name == n.Name || slices.ContainsFunc(n.Addrs, func(a netip.Addr) bool {
 			return slices.Contains(m.PeerURLs, "https://"+netip.AddrPortFrom(a, etcdPeerPort).String())
 		})
 	})
-	if i < 0 {
-		return etcdMember{}, false
-	}
-	return members[i], true
 }
 
 // voting returns the members that are not learners.
@@ -135,22 +129,15 @@ func voting(members []etcdMember) []etcdMember {
 
 // healthy returns the IDs of the members that respond.
 func (e etcd) healthy(ctx context.Context, members []etcdMember, machines []provider.Node) map[string]bool {
-	var mu sync.Mutex
-	var checks sync.WaitGroup
+	responds := xslices.ParallelMap(machines, func(n provider.Node) bool {
+		_, ok := memberOf(members, n)
+		return ok && cluster.IsControlPlane(n) && n.State == provider.StateRunning && e.checkHealth(ctx, n.Addrs[0]) == nil
+	})
 	found := map[string]bool{}
-	for _, n := range machines {
-		member, ok := memberOf(members, n)
-		if !ok || !cluster.IsControlPlane(n) || n.State != provider.StateRunning {
-			continue
+	for i, n := range machines {
+		if member, _ := memberOf(members, n); responds[i] {
+			found[member.ID] = true
 		}
-		checks.Go(func() {
-			if e.checkHealth(ctx, n.Addrs[0]) == nil {
-				mu.Lock()
-				defer mu.Unlock()
-				found[member.ID] = true
-			}
-		})
 	}
-	checks.Wait()
 	return found
 }

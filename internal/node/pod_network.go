@@ -11,7 +11,6 @@ import (
 
 // mayNeedNetwork reports whether the pod network may be an add-on. Node images do not include
 // add-on images, so they must be loaded into new nodes.
-
 func (a *addition) mayNeedNetwork() bool { return addon.MayBeNetwork(a.source.NodeConf.CNI) }
 
 // loadNetwork loads the pod network's images into the new nodes before starting their kubelets,
@@ -23,7 +22,7 @@ func (a *addition) loadNetwork(ctx context.Context, step status.Step) error {
 		}
 	}
 	nodes := slices.Collect(maps.Values(a.Nodes))
-	if err := addon.LoadNetwork(ctx, a.env, a.source.NodeConf.CNI, a.Dynamic, nodes, step); err != nil {
+	if err := addon.LoadNetwork(ctx, a.Env, a.source.NodeConf.CNI, a.Dynamic, nodes, step); err != nil {
 		return err
 	}
 	for _, n := range nodes {

@@ -158,7 +158,7 @@ func checkRemovable(machines []provider.Node, names []string) error {
 	if left > 0 {
 		return nil
 	}
-	return &cluster.InputError{Err: failure.With(fmt.Errorf("cannot remove the last control plane"), failure.Hint("use kluster delete to remove the whole cluster"))}
+	return &cluster.InputError{Err: failure.New("cannot remove the last control plane", failure.Hint("use kluster delete to remove the whole cluster"))}
 }
 
 func (r *removal) run(ctx context.Context) (err error) {

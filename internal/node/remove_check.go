@@ -12,6 +12,8 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/kube/kubeadm"
@@ -29,10 +31,7 @@ func (r *removal) check(ctx context.Context, step status.Step) error {
 			return err
 		}
 	}
-	if err := r.checkEtcd(ctx); err != nil {
-		return err
-	}
-	if err := r.checkData(ctx); err != nil {
+	if err := steps.InOrder(ctx, r.checkEtcd, r.checkData); err != nil {
 		return err
 	}
 	if !r.canDrain(ctx) {
@@ -97,8 +96,7 @@ func (r *removal) checkEtcd(ctx context.Context) error {
 	if own.IsLearner {
 		return nil
 	}
-	healthy := e.healthy(ctx, members, machines)
-	return r.checkQuorum(votes{members: voting(members), healthy: healthy, own: own.ID})
+	return r.checkQuorum(voting(members), e.healthy(ctx, members, machines), own)
 }
 
 // externalEtcd reports whether the cluster uses an external etcd.
@@ -116,57 +114,26 @@ func (r *removal) memberOf(members []etcdMember) (etcdMember, bool) {
 	if r.node != nil {
 		return memberOf(members, r.node.Node)
 	}
-	i := slices.IndexFunc(members, func(m etcdMember) bool { return m.Name == r.name })
-	if i < 0 {
-		return etcdMember{}, false
-	}
-	return members[i], true
+	return memberOf(members, provider.Node{Name: r.name})
 }
 
-// votes holds etcd's voting members, their health, and the ID of the one to remove.
-type votes struct {
-	members []etcdMember
-	healthy map[string]bool
-	own     string
-}
-
-// countHealthy returns the number of healthy members other than except.
-func (v votes) countHealthy(except string) int {
-	n := 0
-	for _, m := range v.members {
-		if v.healthy[m.ID] && m.ID != except {
-			n++
-		}
-	}
-	return n
-}
-
-// unhealthy returns the names of the remaining members that do not respond.
-func (v votes) unhealthy() []string {
-	var names []string
-	for _, m := range v.members {
-		if !v.healthy[m.ID] && m.ID != v.own {
-			names = append(names, m.Name)
-		}
-	}
-	return names
-}
-
-// checkQuorum returns an error if etcd has no quorum now, or would have none after the removal.
-func (r *removal) checkQuorum(v votes) error {
-	all := len(v.members)
-	if now := v.countHealthy(""); now < cluster.Quorum(all) {
+// checkQuorum returns an error if etcd has no quorum now, or would have none without member own.
+func (r *removal) checkQuorum(voters []etcdMember, healthy map[string]bool, own etcdMember) error {
+	isHealthy := func(m etcdMember) bool { return healthy[m.ID] }
+	others := xslices.Filter(voters, func(m etcdMember) bool { return m.ID != own.ID })
+	all, now, left := len(voters), len(xslices.Filter(voters, isHealthy)), len(xslices.Filter(others, isHealthy))
+	unhealthy := strings.Join(xslices.Map(slices.DeleteFunc(others, isHealthy), func(m etcdMember) string { return m.Name }), ", ")
+	if now < cluster.Quorum(all) {
 		return cluster.UnfitError(
 			fmt.Errorf("etcd has no quorum: %d of %d voting members healthy, %d required", now, all, cluster.Quorum(all)),
-			"start %s first; removing a member requires a quorum, even with --force", strings.Join(v.unhealthy(), ", "))
+			"start %s first; removing a member requires a quorum, even with --force", unhealthy)
 	}
-	left := v.countHealthy(v.own)
 	if left >= cluster.Quorum(all-1) || r.opt.Force {
 		return nil
 	}
 	return cluster.UnfitError(
 		fmt.Errorf("etcd would lose quorum: %d of %d remaining voting members healthy, %d required", left, all-1, cluster.Quorum(all-1)),
-		"start or remove %s first, or use --force to remove this node anyway", strings.Join(v.unhealthy(), ", "))
+		"start or remove %s first, or use --force to remove this node anyway", unhealthy)
 }
 
 // checkNodeExists returns a NotFoundError if the node has no Node object.
@@ -188,29 +155,22 @@ func (r *removal) checkData(ctx context.Context) error {
 
 // checkVolumes returns drain.ErrWouldBeLost if any PersistentVolumes are stored on a node.
 func checkVolumes(ctx context.Context, client kubernetes.Interface, node string) error {
-	var lost []string
-	err := cluster.Persist(ctx, "listing volumes", func(ctx context.Context) error {
-		list, err := client.CoreV1().PersistentVolumes().List(ctx, metav1.ListOptions{})
-		if err != nil {
-			return err
-		}
-		lost = nil
-		for _, v := range list.Items {
-			if livesOn(&v, node) {
-				lost = append(lost, claimOf(&v))
-			}
-		}
-		return nil
+	list, err := cluster.Fetch(ctx, "listing volumes", func(ctx context.Context) (*corev1.PersistentVolumeList, error) {
+		return client.CoreV1().PersistentVolumes().List(ctx, metav1.ListOptions{})
 	})
-	if err != nil || len(lost) == 0 {
+	if err != nil {
 		return err
+	}
+	lost := xslices.Map(xslices.Filter(list.Items, func(v corev1.PersistentVolume) bool { return isStoredOn(&v, node) }), claimOf)
+	if len(lost) == 0 {
+		return nil
 	}
 	return cluster.UnfitError(fmt.Errorf("persistent volumes stored on the node %w: %s", drain.ErrWouldBeLost, strings.Join(lost, ", ")),
 		"delete the PVCs first, or use --force to discard the data")
 }
 
-// livesOn reports whether a volume's node affinity pins it to the given node.
-func livesOn(v *corev1.PersistentVolume, node string) bool {
+// isStoredOn reports whether a volume's node affinity pins it to the given node.
+func isStoredOn(v *corev1.PersistentVolume, node string) bool {
 	if v.Spec.NodeAffinity == nil || v.Spec.NodeAffinity.Required == nil {
 		return false
 	}
@@ -224,7 +184,7 @@ func livesOn(v *corev1.PersistentVolume, node string) bool {
 	return false
 }
 
-func claimOf(v *corev1.PersistentVolume) string {
+func claimOf(v corev1.PersistentVolume) string {
 	if c := v.Spec.ClaimRef; c != nil {
 		return c.Namespace + "/" + c.Name
 	}

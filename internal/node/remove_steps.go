@@ -1,9 +1,9 @@
 package node
 
 import (
-	"bytes"
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -50,11 +50,7 @@ func (r *removal) returnToAPI(ctx context.Context) error {
 	if !r.isControl {
 		return nil
 	}
-	now, err := r.env.Members(ctx, cluster.MachinesIn(r.existing))
-	if err != nil {
-		return err
-	}
-	return r.env.TellAPIServers(ctx, now, cluster.Balancers(r.machines), cluster.APIServersOf(now))
+	return syncAPIServers(ctx, r.env, r.machines)
 }
 
 // sweepTime is the timeout for the final cleanup in the API.
@@ -72,7 +68,7 @@ func (r *removal) stopServices(ctx context.Context) error {
 		return status.Skip("the node is not running")
 	}
 	_ = r.env.MarkChanging(ctx, r.node.Node, cluster.RemoveWork.Name) // a node with a full disk must be removable
-	err := r.exec(ctx, nil, "systemctl", "stop", "kubelet")
+	err := r.env.RunIn(ctx, r.node.Node, "systemctl", "stop", "kubelet")
 	if err == nil && r.isControl {
 		err = r.stopAPIServer(ctx)
 	}
@@ -88,15 +84,13 @@ func (r *removal) stopAPIServer(ctx context.Context) error {
 	if err != nil || runtime.InKubelet() { // a runtime built into the kubelet has stopped with it
 		return err
 	}
-	crictl := func(out *bytes.Buffer, args ...string) error {
-		return r.exec(ctx, out, append(append([]string{}, runtime.Debug...), args...)...)
-	}
-	var ids bytes.Buffer
-	if err := crictl(&ids, "ps", "--quiet", "--name", "^kube-apiserver$"); err != nil {
+	crictl := func(args ...string) []string { return slices.Concat(runtime.Debug, args) }
+	ids, err := r.env.OutputOf(ctx, r.node.Node, crictl("ps", "--quiet", "--name", "^kube-apiserver$")...)
+	if err != nil {
 		return err
 	}
-	for _, id := range strings.Fields(ids.String()) {
-		if err := crictl(nil, "stop", "--timeout", apiServerGrace, id); err != nil {
+	for id := range strings.FieldsSeq(ids) {
+		if err := r.env.RunIn(ctx, r.node.Node, crictl("stop", "--timeout", apiServerGrace, id)...); err != nil {
 			return err
 		}
 	}
@@ -107,16 +101,7 @@ func (r *removal) startServices(ctx context.Context) error {
 	if !r.isRunning() {
 		return nil
 	}
-	return errors.Join(r.exec(ctx, nil, "systemctl", "start", "kubelet"), r.env.MarkChanging(ctx, r.node.Node, ""))
-}
-
-// exec runs a command in the node.
-func (r *removal) exec(ctx context.Context, out *bytes.Buffer, args ...string) error {
-	cmd := provider.Command{Args: args}
-	if out != nil {
-		cmd.Stdout = out
-	}
-	return r.env.Provider.Exec(ctx, r.node.ID, cmd)
+	return errors.Join(r.env.RunIn(ctx, r.node.Node, "systemctl", "start", "kubelet"), r.env.MarkChanging(ctx, r.node.Node, ""))
 }
 
 // leaveEtcd removes the node's etcd member. It ignores cancellation once started, because the
@@ -203,11 +188,10 @@ func deletePodsOf(ctx context.Context, client kubernetes.Interface, name string)
 	if err != nil {
 		return err
 	}
-	now := int64(0)
 	for _, p := range pods {
 		err := cluster.Persist(ctx, "deleting pod "+drain.PodName(p), func(ctx context.Context) error {
 			err := client.CoreV1().Pods(p.Namespace).Delete(ctx, p.Name, metav1.DeleteOptions{
-				GracePeriodSeconds: &now, Preconditions: metav1.NewUIDPreconditions(string(p.UID)),
+				GracePeriodSeconds: new(int64(0)), Preconditions: metav1.NewUIDPreconditions(string(p.UID)),
 			})
 			return cluster.Ignore(err, drain.IsGone)
 		})

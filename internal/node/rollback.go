@@ -1,10 +1,13 @@
 package node
 
 import (
+	"context"
 	"fmt"
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/provider"
 )
 
 const rollbackTimeout = 3 * time.Minute
@@ -14,10 +17,19 @@ var rollback = steps.Back{Title: "Rolling back", Time: rollbackTimeout, Untouche
 
 // evenNote returns a warning for an even number of control planes, or "". It is not an error,
 // because scaling and replacing a broken node both pass through an even count.
-func evenNote(cluster string, controlPlanes int) string {
+func evenNote(name string, controlPlanes int) string {
 	if controlPlanes%2 != 0 {
 		return ""
 	}
 	return fmt.Sprintf("%d control planes tolerate no more failures than %d; add another with: kluster node add --role control-plane --cluster %s",
-		controlPlanes, controlPlanes-1, cluster)
+		controlPlanes, controlPlanes-1, name)
+}
+
+// syncAPIServers makes the machines route API traffic to the control planes among them.
+func syncAPIServers(ctx context.Context, env *cluster.Env, machines []provider.Node) error {
+	members, err := env.Members(ctx, machines)
+	if err != nil {
+		return err
+	}
+	return env.TellAPIServers(ctx, members, cluster.Balancers(machines), cluster.APIServersOf(members))
 }

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/mod/semver"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
@@ -65,15 +66,14 @@ func inspect(ctx context.Context, env *cluster.Env, opt Options) ([]*node, error
 	if err != nil {
 		return nil, err
 	}
-	isWorker := func(n provider.Node) bool { return !cluster.IsControlPlane(n) }
 	balancers := cluster.Balancers(machines)
 	machines = slices.DeleteFunc(machines, cluster.IsLoadBalancer)
-	machines = slices.Concat(slices.DeleteFunc(slices.Clone(machines), isWorker), slices.DeleteFunc(slices.Clone(machines), cluster.IsControlPlane))
+	machines = slices.Concat(xslices.Filter(machines, cluster.IsControlPlane), slices.DeleteFunc(slices.Clone(machines), cluster.IsControlPlane))
 	var nodes []*node
 	for i, machine := range machines {
 		n := &node{opt: opt, balancers: balancers, first: i == 0, Node: &drain.Node{
 			Env: env, Machine: machine, Cluster: machines, Client: client, Force: opt.Force, Work: cluster.UpgradeWork.Name,
-			ByHand: fmt.Sprintf("check the kubelet's log: kluster logs %s --cluster %s", machine.Name, opt.Cluster),
+			NotReadyHint: fmt.Sprintf("check the kubelet's log: kluster logs %s --cluster %s", machine.Name, opt.Cluster),
 		}}
 		if n.holds, err = nodeparts.Manifest(ctx, env, machine); err != nil {
 			return nil, err

@@ -12,6 +12,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
@@ -71,7 +72,7 @@ func (n *node) run(ctx context.Context) (err error) {
 	defer cancel()
 	todo, back := plan(), steps.Back{
 		Title: "Rolling back to " + n.from, Time: rollbackTimeout,
-		Untouched: "nothing was changed", Undone: "the node was rolled back to " + n.from + " as before",
+		Untouched: "nothing was changed", Undone: "the node was rolled back to " + n.from,
 	}
 	if !n.first || !n.isHAControlPlane() {
 		back.Untouched = "run the same command again to resume the upgrade"
@@ -246,11 +247,8 @@ func (n *node) pinImages(ctx context.Context) error {
 	if err != nil || runtime.Pin == nil {
 		return err
 	}
-	command := slices.Clone(runtime.Pin)
-	for _, img := range n.parts.images.Images() {
-		command = append(command, img.Ref)
-	}
-	return n.Do(ctx, command...)
+	refs := xslices.Map(n.parts.images.Images(), func(img nodespec.ImageRecord) string { return img.Ref })
+	return n.Do(ctx, slices.Concat(runtime.Pin, refs)...)
 }
 
 func (n *node) record(ctx context.Context) error {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
@@ -48,7 +47,10 @@ func collectParts(ctx context.Context, env *cluster.Env, opt Options, like *node
 		p.release()
 		return nil, err
 	}
-	if p.images, err = preloadedImages(ctx, env, opt, p.binaries.Manifest, step); err != nil {
+	if p.images = opt.images; p.images != nil {
+		return p, nil
+	}
+	if p.images, err = nodeimages.PreloadedArchive(ctx, env, p.binaries.Manifest, step); err != nil {
 		p.close()
 	}
 	return p, err
@@ -103,12 +105,4 @@ func (p *parts) includes(name string) bool {
 type archive interface {
 	Source(ctx context.Context) (imagestream.Source, error)
 	Images() []nodespec.ImageRecord
-}
-
-// preloadedImages returns the archive of the images that a node image preloads.
-func preloadedImages(ctx context.Context, env *cluster.Env, opt Options, image nodespec.Manifest, step status.Step) (archive, error) {
-	if opt.images != nil {
-		return opt.images, nil
-	}
-	return nodeimages.PreloadedArchive(ctx, env, image, step)
 }

@@ -8,36 +8,24 @@ func Code(err error) int {
 	if err == nil {
 		return CodeOK
 	}
-	code := CodeFailed
-	walk(err, func(e error) bool {
+	for _, e := range flatten(err) {
 		if c, ok := e.(interface{ ExitCode() int }); ok && c.ExitCode() > 0 {
-			code = c.ExitCode()
-			return false
+			return c.ExitCode()
 		}
-		return true
-	})
-	return code
+	}
+	return CodeFailed
 }
 
 // Hints returns the hints of err and the errors it wraps, outermost first, without duplicates.
-func Hints(err error) []string {
-	var hints []string
-	add := func(hint string) {
-		if hint != "" && !slices.Contains(hints, hint) {
-			hints = append(hints, hint)
+func Hints(err error) (hints []string) {
+	for _, e := range flatten(err) {
+		switch e := e.(type) { //nolint:errorlint // flatten does the unwrapping
+		case *Error:
+			hints = appendNew(hints, e.hints...)
+		case interface{ Hint() string }:
+			hints = appendNew(hints, e.Hint())
 		}
 	}
-	walk(err, func(e error) bool {
-		switch e := e.(type) { //nolint:errorlint // walk does the unwrapping
-		case *Error:
-			for _, hint := range e.hints {
-				add(hint)
-			}
-		case interface{ Hint() string }:
-			add(e.Hint())
-		}
-		return true
-	})
 	return hints
 }
 
@@ -49,39 +37,34 @@ func Outputs(err error) []string {
 
 // outputs returns the command outputs and log paths in err's tree.
 func outputs(err error) (outputs, logs []string) {
-	add := func(list *[]string, text string) {
-		if text != "" && !slices.Contains(*list, text) {
-			*list = append(*list, text)
+	for _, e := range flatten(err) {
+		if e, ok := e.(*Error); ok { //nolint:errorlint // flatten does the unwrapping
+			outputs, logs = appendNew(outputs, e.output), appendNew(logs, e.log)
 		}
 	}
-	walk(err, func(e error) bool {
-		if e, ok := e.(*Error); ok { //nolint:errorlint // walk does the unwrapping
-			add(&outputs, e.output)
-			add(&logs, e.log)
-		}
-		return true
-	})
 	return outputs, logs
 }
 
-// walk calls visit for err and every error it wraps, depth first, until visit returns false. It
-// reports whether the walk completed.
-func walk(err error, visit func(error) bool) bool {
-	if err == nil {
-		return true
-	}
-	if !visit(err) {
-		return false
-	}
-	switch e := err.(type) { //nolint:errorlint // this function implements the unwrapping
-	case interface{ Unwrap() error }:
-		return walk(e.Unwrap(), visit)
-	case interface{ Unwrap() []error }:
-		for _, cause := range e.Unwrap() {
-			if !walk(cause, visit) {
-				return false
-			}
+// appendNew appends the texts that are neither empty nor already in list.
+func appendNew(list []string, texts ...string) []string {
+	for _, text := range texts {
+		if text != "" && !slices.Contains(list, text) {
+			list = append(list, text)
 		}
 	}
-	return true
+	return list
+}
+
+// flatten returns err and every error it wraps, depth first.
+func flatten(err error) []error {
+	all := []error{err}
+	switch e := err.(type) { //nolint:errorlint // this function implements the unwrapping
+	case interface{ Unwrap() error }:
+		all = append(all, flatten(e.Unwrap())...)
+	case interface{ Unwrap() []error }:
+		for _, cause := range e.Unwrap() {
+			all = append(all, flatten(cause)...)
+		}
+	}
+	return all
 }

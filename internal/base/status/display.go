@@ -80,10 +80,10 @@ func (d *Display) refresh() {
 	}
 	now := time.Now()
 	for _, s := range d.active {
-		if now.Before(s.nextSign) || s.parts > 0 {
+		if now.Before(s.nextHeartbeat) || s.parts > 0 {
 			continue
 		}
-		s.nextSign = now.Add(signEvery)
+		s.nextHeartbeat = now.Add(heartbeatEvery)
 		d.screen.Print("· " + s.title + ": " + s.state(now))
 	}
 }

@@ -3,6 +3,7 @@ package status
 import (
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -114,18 +115,18 @@ func Every(d time.Duration, f func()) (stop func()) {
 // Cut truncates text to width columns, because a wrapped line would be only partly erased. Color
 // escape sequences have zero width.
 func Cut(text string, width int) string {
-	columns, coloured := 0, false
+	columns, colored := 0, false
 	for i := 0; i < len(text); {
 		if strings.HasPrefix(text[i:], "\x1b[") {
 			end := i + strings.IndexByte(text[i:], 'm') + 1 // kluster only writes complete sequences
-			coloured = text[i:end] != "\x1b[0m"
+			colored = text[i:end] != "\x1b[0m"
 			i = end
 			continue
 		}
 		_, size := utf8.DecodeRuneInString(text[i:])
 		if columns++; columns == width && visible(text[i:]) > 1 {
 			text = text[:i] + "…"
-			if coloured {
+			if colored {
 				text += "\x1b[0m"
 			}
 			return text
@@ -135,16 +136,9 @@ func Cut(text string, width int) string {
 	return text
 }
 
+var colorSequence = regexp.MustCompile("\x1b\\[[^m]*m")
+
 // visible returns the width of text in columns.
 func visible(text string) int {
-	n := 0
-	for i := 0; i < len(text); {
-		if strings.HasPrefix(text[i:], "\x1b[") {
-			i += strings.IndexByte(text[i:], 'm') + 1
-			continue
-		}
-		_, size := utf8.DecodeRuneInString(text[i:])
-		i, n = i+size, n+1
-	}
-	return n
+	return utf8.RuneCountInString(colorSequence.ReplaceAllString(text, ""))
 }

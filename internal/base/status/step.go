@@ -9,10 +9,10 @@ import (
 	"github.com/kluster-project/kluster/internal/base/encode"
 )
 
-// Without a terminal, a long step prints a heartbeat line after firstSign and then every signEvery.
+// Without a terminal, a long step prints a heartbeat line after firstHeartbeat and then every heartbeatEvery.
 const (
-	firstSign = 15 * time.Second
-	signEvery = 30 * time.Second
+	firstHeartbeat = 15 * time.Second
+	heartbeatEvery = 30 * time.Second
 )
 
 // ErrSkipped marks a step as skipped rather than failed. Use Skip to wrap it with a reason.
@@ -23,19 +23,19 @@ func Skip(reason string) error { return fmt.Errorf("%w: %s", ErrSkipped, reason)
 
 // step is a Display's Step. Its fields are guarded by d.mu.
 type step struct {
-	d        *Display
-	parent   *step
-	depth    int    // 0 for a top-level step
-	name     string // title is name prefixed with the parents' names
-	title    string
-	began    time.Time
-	estimate time.Duration
-	nextSign time.Time
-	detail   string
-	done     int64
-	total    int64
-	parts    int // number of running substeps
-	ended    bool
+	d             *Display
+	parent        *step
+	depth         int // 0 for a top-level step
+	name          string
+	title         string // name, prefixed with the names of the parents
+	began         time.Time
+	estimate      time.Duration
+	nextHeartbeat time.Time
+	detail        string
+	done          int64
+	total         int64
+	parts         int // number of running substeps
+	ended         bool
 }
 
 var _ Step = (*step)(nil)
@@ -45,7 +45,7 @@ func (d *Display) begin(parent *step, name string, estimate time.Duration) *step
 	defer d.mu.Unlock()
 	now := time.Now()
 	name = encode.TerminalLine(name)
-	s := &step{d: d, parent: parent, name: name, title: name, began: now, estimate: estimate, nextSign: now.Add(firstSign)}
+	s := &step{d: d, parent: parent, name: name, title: name, began: now, estimate: estimate, nextHeartbeat: now.Add(firstHeartbeat)}
 	at := len(d.active)
 	if parent != nil {
 		parent.parts++

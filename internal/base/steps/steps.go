@@ -59,6 +59,16 @@ func Names[T any](plan []Step[T]) []string {
 	return names
 }
 
+// InOrder calls the functions one after another, until one fails.
+func InOrder(ctx context.Context, funcs ...func(context.Context) error) error {
+	for _, f := range funcs {
+		if err := f(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // Back configures the rollback of a failed plan. The zero value disables rollback.
 type Back struct {
 	Title string
@@ -135,10 +145,10 @@ type run[T any] struct {
 	committed bool // past the point of no return
 }
 
-// end is the result of a step. well may be read once done is closed.
+// end is the result of a step. ok may be read once done is closed.
 type end struct {
 	done chan struct{}
-	well bool
+	ok   bool
 }
 
 func (r *run[T]) forward(ctx context.Context) error {
@@ -155,7 +165,7 @@ func (r *run[T]) forward(ctx context.Context) error {
 				return nil
 			}
 			err := r.step(ctx, s)
-			if end.well = err == nil; end.well {
+			if end.ok = err == nil; end.ok {
 				return nil
 			}
 			errs[i] = fmt.Errorf("%s: %w", r.errorPrefix(s), err)
@@ -179,14 +189,14 @@ func (r *run[T]) due(i int) bool {
 	if needs == nil && i > 0 {
 		needs = []string{r.plan[i-1].Name}
 	}
-	well := true
+	ok := true
 	for _, name := range needs {
 		if end := r.ends[name]; end != nil {
 			<-end.done
-			well = well && end.well
+			ok = ok && end.ok
 		}
 	}
-	return well
+	return ok
 }
 
 func (r *run[T]) step(ctx context.Context, s Step[T]) error {

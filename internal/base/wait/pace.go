@@ -16,10 +16,10 @@ const (
 	// together they should use at most 1/20 of a CPU.
 	brief    = 20 * time.Second
 	slowRest = 199
-	// patience makes the pause at least 1/200 of the time waited so far: 0.3 s after a minute. This
+	// waitedPerPause makes the pause at least 1/200 of the time waited so far: 0.3 s after a minute. This
 	// is capped at longestOthers, so that nodes notice quickly when the API server returns after an
 	// hour's outage.
-	patience = 200
+	waitedPerPause = 200
 	// longest caps the pause due to this process's CPU time, and longestOthers the pause due to
 	// load on other processes.
 	longest, longestOthers = 10 * time.Second, 2 * time.Second
@@ -57,7 +57,7 @@ func (p *Pacer) For(ctx context.Context) bool { return p.ForOr(ctx, nil) }
 // ForOr is like For, but returns early when it receives from nudge.
 func (p *Pacer) ForOr(ctx context.Context, nudge <-chan struct{}) bool {
 	waited := time.Since(p.first)
-	pause := max(p.pause(waited, time.Since(p.began), host.CPUTime()-p.used), min(waited/patience, longestOthers))
+	pause := max(p.pause(waited, time.Since(p.began), host.CPUTime()-p.used), min(waited/waitedPerPause, longestOthers))
 	ok := ForOr(ctx, pause, nudge)
 	p.start()
 	return ok

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -12,26 +11,20 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/provider"
 )
 
 // Refuse returns an error if the node cannot be taken out of service. It changes nothing.
 func (d *Node) Refuse(ctx context.Context) error {
-	for _, check := range []func(*Node, context.Context) error{(*Node).checkReady, (*Node).checkQuorum, (*Node).RefuseDrain} {
-		if err := check(d, ctx); err != nil {
-			return err
-		}
-	}
-	return nil
+	return steps.InOrder(ctx, d.checkReady, d.checkQuorum, d.RefuseDrain)
 }
 
 // RefuseDrain returns an error if the node's pods cannot be evicted.
 func (d *Node) RefuseDrain(ctx context.Context) error {
-	if err := d.LosesPods(ctx); err != nil {
-		return err
-	}
-	return d.checkBudgets(ctx)
+	return steps.InOrder(ctx, d.LosesPods, d.checkBudgets)
 }
 
 // checkReady checks that the node is running and Ready.
@@ -44,13 +37,13 @@ func (d *Node) checkReady(ctx context.Context) error {
 		return err
 	}
 	if why := cluster.NotReady(n); why != "" {
-		return cluster.UnfitError(fmt.Errorf("the node is not Ready: %s", why), "%s", d.ByHand)
+		return cluster.UnfitError(fmt.Errorf("the node is not Ready: %s", why), "%s", d.NotReadyHint)
 	}
 	return nil
 }
 
 func (d *Node) controlPlanes() []provider.Node {
-	return slices.DeleteFunc(slices.Clone(d.Cluster), func(n provider.Node) bool { return !cluster.IsControlPlane(n) })
+	return xslices.Filter(d.Cluster, cluster.IsControlPlane)
 }
 
 // checkQuorum checks that all other control planes are Ready, so that etcd keeps quorum without
@@ -90,12 +83,7 @@ func (d *Node) LosesPods(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var lost []string
-	for _, p := range pods {
-		if metav1.GetControllerOf(&p) == nil {
-			lost = append(lost, PodName(p))
-		}
-	}
+	lost := xslices.Map(xslices.Filter(pods, func(p corev1.Pod) bool { return metav1.GetControllerOf(&p) == nil }), PodName)
 	if len(lost) == 0 {
 		return nil
 	}
@@ -131,10 +119,8 @@ func (d *Node) checkBudgets(ctx context.Context) error {
 // strictBudget returns the name of a PodDisruptionBudget that matches p and allows no disruption
 // even when all its pods are healthy, or "" if there is none.
 func (d *Node) strictBudget(ctx context.Context, p corev1.Pod) (string, error) {
-	var list *policyv1.PodDisruptionBudgetList
-	err := cluster.Persist(ctx, "listing PodDisruptionBudgets", func(ctx context.Context) (err error) {
-		list, err = d.Client.PolicyV1().PodDisruptionBudgets(p.Namespace).List(ctx, metav1.ListOptions{})
-		return err
+	list, err := cluster.Fetch(ctx, "listing PodDisruptionBudgets", func(ctx context.Context) (*policyv1.PodDisruptionBudgetList, error) {
+		return d.Client.PolicyV1().PodDisruptionBudgets(p.Namespace).List(ctx, metav1.ListOptions{})
 	})
 	if err != nil {
 		return "", err

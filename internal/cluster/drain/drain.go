@@ -27,8 +27,8 @@ type Node struct {
 	Force bool
 	// Work is the name of the operation; see cluster.Work.
 	Work string
-	// ByHand is the hint shown if the node is not Ready.
-	ByHand string
+	// NotReadyHint is shown if the node is not Ready.
+	NotReadyHint string
 
 	cordoned bool // cordoned by kluster, not by the user
 }
@@ -87,12 +87,10 @@ func (d *Node) Object(ctx context.Context) (*corev1.Node, error) {
 	return d.objectOf(ctx, d.Machine.Name)
 }
 
-func (d *Node) objectOf(ctx context.Context, name string) (n *corev1.Node, err error) {
-	err = cluster.Persist(ctx, "getting node "+name, func(ctx context.Context) (err error) {
-		n, err = d.Client.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{})
-		return err
+func (d *Node) objectOf(ctx context.Context, name string) (*corev1.Node, error) {
+	return cluster.Fetch(ctx, "getting node "+name, func(ctx context.Context) (*corev1.Node, error) {
+		return d.Client.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{})
 	})
-	return n, err
 }
 
 // Patch applies a merge patch to the Node object. It retries transient errors, because the API
@@ -107,7 +105,7 @@ func (d *Node) Patch(ctx context.Context, change map[string]any) error {
 
 // Do runs a command in the node.
 func (d *Node) Do(ctx context.Context, args ...string) error {
-	return d.Provider.Exec(ctx, d.Machine.ID, provider.Command{Args: args})
+	return d.RunIn(ctx, d.Machine, args...)
 }
 
 // Await waits until the kubelet has reported Ready after started, and differs returns "" for the
@@ -132,15 +130,7 @@ func (d *Node) Await(ctx context.Context, step status.Step, started time.Time, d
 		return nil
 	}
 	step.Detail("API server")
-	var last error
-	err = cluster.Until(ctx, func(ctx context.Context) bool {
-		last = d.OwnAPIServes(ctx, d.Machine)
-		return last == nil
-	}, nil)
-	if err != nil {
-		return fmt.Errorf("waiting for the node's API server (%w): %w", last, err)
-	}
-	return nil
+	return d.WaitOwnAPI(ctx, d.Machine, nil)
 }
 
 // notReadySince returns the reason why a node is not Ready, or "" if it is. A heartbeat older than

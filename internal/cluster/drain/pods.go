@@ -17,6 +17,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 )
 
@@ -45,7 +46,7 @@ func (d *Node) Drain(ctx context.Context, step status.Step) error {
 			return nil
 		}
 		if err == nil {
-			left, refused = podNames(pods), nil
+			left, refused = xslices.Map(pods, PodName), nil
 			for _, p := range pods {
 				if p.DeletionTimestamp != nil {
 					continue
@@ -58,7 +59,7 @@ func (d *Node) Drain(ctx context.Context, step status.Step) error {
 					return fmt.Errorf("evicting %s: %w", PodName(p), err)
 				}
 			}
-			step.Detail(fmt.Sprintf("%d pods left", len(left)))
+			step.Detail(status.Count(len(left), "pod") + " left")
 		}
 		if !wait.For(ctx, pollEvery) {
 			if len(refused) > 0 {
@@ -86,16 +87,10 @@ func IsGone(err error) bool { return apierrors.IsNotFound(err) || apierrors.IsCo
 
 // forbidden reports whether a PodDisruptionBudget currently blocks the eviction of p.
 func (d *Node) forbidden(ctx context.Context, p corev1.Pod) (bool, error) {
-	refused := false
-	err := cluster.Persist(ctx, "checking whether "+PodName(p)+" can be evicted", func(ctx context.Context) error {
+	return cluster.Fetch(ctx, "checking whether "+PodName(p)+" can be evicted", func(ctx context.Context) (bool, error) {
 		err := d.evict(ctx, p, metav1.DryRunAll)
-		refused = apierrors.IsTooManyRequests(err)
-		if refused {
-			return nil
-		}
-		return err
+		return apierrors.IsTooManyRequests(err), cluster.Ignore(err, apierrors.IsTooManyRequests)
 	})
-	return refused, err
 }
 
 // blocked returns the names of the pods that cannot be evicted now.
@@ -172,11 +167,3 @@ func evictable(p *corev1.Pod) bool {
 
 // PodName returns "namespace/name" for a pod.
 func PodName(p corev1.Pod) string { return p.Namespace + "/" + p.Name }
-
-func podNames(pods []corev1.Pod) []string {
-	var names []string
-	for _, p := range pods {
-		names = append(names, PodName(p))
-	}
-	return names
-}

@@ -6,6 +6,7 @@ import (
 	"runtime"
 
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
@@ -35,10 +36,7 @@ func PreloadedArchive(ctx context.Context, env *cluster.Env, image nodespec.Mani
 	if err != nil {
 		return nil, err
 	}
-	var refs []string
-	for _, img := range image.Images {
-		refs = append(refs, img.Ref)
-	}
+	refs := xslices.Map(image.Images, func(img nodespec.ImageRecord) string { return img.Ref })
 	return build.PreloadedAs(ctx, nodeimage.Spec{Kubernetes: image.Kubernetes, Unavailable: image.Unavailable}, refs, opts)
 }
 

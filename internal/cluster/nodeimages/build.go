@@ -35,13 +35,11 @@ func (r *request) buildImage(ctx context.Context) (*found, error) {
 		return nil, err
 	}
 	recipe, img, err := build.Make(ctx, r.spec, r.opts)
+	if isDiskFull(err) {
+		err = fullCacheError(r.Env, err)
+	}
 	if err != nil {
 		release()
-	}
-	if isDiskFull(err) {
-		return nil, fullCacheError(r.Env, err)
-	}
-	if err != nil {
 		return nil, err
 	}
 	return &found{ref: recipe.Ref(), content: img, release: release}, nil

@@ -20,6 +20,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/load/imagestream"
@@ -111,9 +112,7 @@ func (r *HostRepository) push(ctx context.Context, store provider.ImageStore, re
 	}
 	m := v1.Manifest{SchemaVersion: 2, MediaType: types.OCIManifestSchema1, Config: v1.Descriptor{MediaType: types.OCIConfigJSON}}
 	m.Config.Digest, m.Config.Size, _ = v1.SHA256(bytes.NewReader(content.Config)) // reading from memory cannot fail
-	for _, l := range content.Layers {
-		m.Layers = append(m.Layers, descriptorOf(l))
-	}
+	m.Layers = xslices.Map(content.Layers, descriptorOf)
 	if err := r.Put(m.Config, bytes.NewReader(content.Config)); err != nil {
 		return err
 	}

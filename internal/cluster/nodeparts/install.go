@@ -7,8 +7,7 @@ import (
 	"context"
 	"fmt"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -35,10 +34,7 @@ func Install(ctx context.Context, env *cluster.Env, title string, parts *nodeima
 // unused until Replace is called. Unpack also sends layers of the node's own image, because an
 // earlier Replace may have superseded them.
 func Unpack(ctx context.Context, env *cluster.Env, title string, parts *nodeimages.Parts, nodes ...provider.Node) error {
-	var to []Target
-	for _, n := range nodes {
-		to = append(to, Target{Node: n})
-	}
+	to := xslices.Map(nodes, func(n provider.Node) Target { return Target{Node: n} })
 	nothing := func(*node, context.Context) error { return nil }
 	return send(ctx, env, title, parts, to, nothing, nothing)
 }
@@ -81,14 +77,10 @@ func install(ctx context.Context, env *cluster.Env, parts *nodeimages.Parts, nod
 
 // each calls do for all nodes in parallel.
 func each(ctx context.Context, nodes []*node, do func(*node, context.Context) error) error {
-	group, ctx := errgroup.WithContext(ctx)
-	for _, n := range nodes {
-		group.Go(func() error {
-			if err := do(n, ctx); err != nil {
-				return fmt.Errorf("node %s: %w", n.Node.Name, err)
-			}
-			return nil
-		})
-	}
-	return group.Wait()
+	return xslices.Parallel(ctx, nodes, func(ctx context.Context, n *node) error {
+		if err := do(n, ctx); err != nil {
+			return fmt.Errorf("node %s: %w", n.Node.Name, err)
+		}
+		return nil
+	})
 }

@@ -3,7 +3,7 @@ package nodeparts
 import (
 	"bytes"
 	"context"
-	_ "embed" // of scripts
+	_ "embed" // for the scripts
 	"errors"
 	"fmt"
 	"io"

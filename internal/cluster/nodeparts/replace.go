@@ -4,6 +4,7 @@ import (
 	"context"
 	_ "embed" // for the scripts
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -23,11 +24,7 @@ var (
 // Replace points a node's symlinks at the unpacked parts instead of its current binaries of the
 // same names. Running processes are not affected.
 func Replace(ctx context.Context, env *cluster.Env, n provider.Node, parts *nodeimages.Parts) error {
-	args := []string{beforeDir}
-	for _, l := range parts.Layers {
-		args = append(args, layerDir(l))
-	}
-	return nodeOf(env, n).run(ctx, replaceScript, args...)
+	return nodeOf(env, n).run(ctx, replaceScript, append([]string{beforeDir}, xslices.Map(parts.Layers, layerDir)...)...)
 }
 
 // Restore undoes Replace, even if a killed process called it.

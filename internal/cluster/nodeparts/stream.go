@@ -1,13 +1,14 @@
 package nodeparts
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
-	"slices"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/load"
@@ -37,7 +38,7 @@ func (s *stream) wanted(layers []nodeimages.Layer) map[string]bool {
 
 // lacking returns the nodes that need a layer.
 func (s *stream) lacking(l nodeimages.Layer) []*node {
-	return slices.DeleteFunc(slices.Clone(s.nodes), func(n *node) bool { return !n.lacks(l) })
+	return xslices.Filter(s.nodes, func(n *node) bool { return n.lacks(l) })
 }
 
 // checkDisk checks that the container engine's disk has room for a separate copy of the layers in
@@ -84,11 +85,7 @@ func (s *stream) layer(ctx context.Context, l nodeimages.Layer, r io.Reader) (er
 	for _, w := range pipes {
 		w.CloseWithError(err)
 	}
-	unpacked := group.Wait()
-	if err == nil {
-		err = unpacked
-	}
-	if err != nil {
+	if err := cmp.Or(err, group.Wait()); err != nil {
 		return err
 	}
 	return each(ctx, nodes, func(n *node, ctx context.Context) error { return n.keep(ctx, l) })

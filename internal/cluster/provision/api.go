@@ -22,12 +22,6 @@ import (
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
-// Connect creates the batch's Kubernetes clients from a kubeconfig.
-func (b *Batch) Connect(conf []byte) (err error) {
-	b.Client, b.Dynamic, err = b.Clients(conf)
-	return err
-}
-
 // Poll calls done until it returns true or an error, ctx is done, or the cluster is deleted.
 func (b *Batch) Poll(ctx context.Context, done func(context.Context) (bool, error)) error {
 	checked := time.Now()

@@ -52,16 +52,10 @@ func isRemoving(n provider.Node) bool { return n.Removing }
 
 // anyRemoved reports whether any of the batch's machines is being removed or is missing from now.
 func (b *Batch) anyRemoved(now []provider.Node) bool {
-	present := map[string]bool{}
-	for _, n := range now {
-		if present[n.ID] = true; n.Removing {
-			return true
-		}
-	}
 	for _, n := range b.Nodes {
-		if !present[n.ID] {
+		if !slices.ContainsFunc(now, func(other provider.Node) bool { return other.ID == n.ID }) {
 			return true
 		}
 	}
-	return false
+	return slices.ContainsFunc(now, isRemoving)
 }

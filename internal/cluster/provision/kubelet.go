@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -21,14 +22,12 @@ func WithoutKubelet(files []nodespec.File) []nodespec.File {
 
 // StartKubelet starts the kubelet on a node that was booted without one; see WithoutKubelet.
 func (b *Batch) StartKubelet(ctx context.Context, n provider.Node) error {
-	for _, f := range b.Kubeadm[n.Name].Files {
-		if startsKubelet(f) {
-			if err := b.PutFiles(ctx, n, f); err != nil {
-				return err
-			}
+	if config, ok := xslices.Find(b.Kubeadm[n.Name].Files, startsKubelet); ok {
+		if err := b.PutFiles(ctx, n, config); err != nil {
+			return err
 		}
 	}
-	if err := b.Provider.Exec(ctx, n.ID, provider.Command{Args: []string{"systemctl", "start", "kubelet"}}); err != nil {
+	if err := b.RunIn(ctx, n, "systemctl", "start", "kubelet"); err != nil {
 		return fmt.Errorf("starting the kubelet on node %s: %w", n.Name, err)
 	}
 	return nil

@@ -3,6 +3,7 @@ package provision
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -12,7 +13,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/cri"
@@ -45,21 +48,33 @@ func (b *Batch) FillAndStart(ctx context.Context, n provider.Node, files []nodes
 }
 
 // LabelsFor returns the labels for a machine.
-func (b *Batch) LabelsFor(name string, role nodespec.Role, facts cluster.Facts) (map[string]string, error) {
-	spec, err := facts.Label()
+func (b *Batch) LabelsFor(name string, role nodespec.Role, facts cluster.Facts) map[string]string {
+	spec, _ := facts.Label() // never fails
 	labels := map[string]string{nodespec.LabelRole: string(role), nodespec.LabelNode: name, nodespec.LabelSpec: spec}
 	maps.Copy(labels, b.Labels)
-	return labels, err
+	return labels
+}
+
+// ReadImage returns the manifest of a node image and records its layers in b.Layers.
+func (b *Batch) ReadImage(ctx context.Context, ref string) (m nodespec.Manifest, err error) {
+	img, err := b.Provider.Image(ctx, ref)
+	if errors.Is(err, provider.ErrNotFound) {
+		return m, cluster.ErrNoImage
+	}
+	if err != nil {
+		return m, err
+	}
+	if m, err = nodeimages.ManifestOf(img); err == nil {
+		b.Layers[ref], err = nodeimages.LayersOf(img)
+	}
+	return m, err
 }
 
 // NodeSpec returns the provider spec for a node.
-func (b *Batch) NodeSpec(ctx context.Context, n clusterconfig.Node, env map[string]string) (provider.NodeSpec, error) {
+func (b *Batch) NodeSpec(ctx context.Context, n clusterconfig.Node, env map[string]string) (_ provider.NodeSpec, err error) {
 	own := b.Facts
 	own.Runtime = n.Runtime
-	labels, err := b.LabelsFor(n.Name, n.Role, own)
-	if err != nil {
-		return provider.NodeSpec{}, err
-	}
+	labels := b.LabelsFor(n.Name, n.Role, own)
 	maps.Copy(labels, b.Cfg.Naming.Labels(b.Cfg.Name, n.Role))
 	loopback := netip.AddrFrom4([4]byte{127, 0, 0, 1})
 	if b.Cfg.Networking.PodSubnets[0].Addr().Is6() {
@@ -126,10 +141,7 @@ func (b *Batch) OwnFiles(n clusterconfig.Node, conf nodespec.Node) ([]nodespec.F
 			return nil, err
 		}
 	}
-	conf.Mounts = nil // an added node starts from another node's configuration
-	for _, m := range n.Mounts {
-		conf.Mounts = append(conf.Mounts, m.ContainerPath)
-	}
+	conf.Mounts = xslices.Map(n.Mounts, func(m clusterconfig.Mount) string { return m.ContainerPath })
 	files := slices.Concat([]nodespec.File{{Path: nodespec.NodeFile, Mode: 0o644, Data: encode.Indented(conf)}}, kubelet, serving, serviceEnv(n.Env), b.Kubeadm[n.Name].Files)
 	commands := b.Kubeadm[n.Name].Commands
 	if len(commands) == 0 {

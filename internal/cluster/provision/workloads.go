@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/snapshot/relocate"
 	"github.com/kluster-project/kluster/provider"
@@ -143,11 +143,8 @@ var proxyScript string
 
 // WaitProxies waits until kube-proxy on each node has applied the current endpoints.
 func (b *Batch) WaitProxies(ctx context.Context) error {
-	group, ctx := errgroup.WithContext(ctx)
-	for _, n := range b.Nodes {
-		if !cluster.IsLoadBalancer(n) {
-			group.Go(func() error { return b.RunScript(ctx, n.ID, proxyScript, provider.Command{}) })
-		}
-	}
-	return group.Wait()
+	nodes := slices.DeleteFunc(slices.Collect(maps.Values(b.Nodes)), cluster.IsLoadBalancer)
+	return xslices.Parallel(ctx, nodes, func(ctx context.Context, n provider.Node) error {
+		return b.RunScript(ctx, n.ID, proxyScript, provider.Command{})
+	})
 }

@@ -121,13 +121,9 @@ func (r *renewal) readCA(ctx context.Context) error {
 	return nil
 }
 
-func (r *renewal) run(ctx context.Context, n cluster.Member, args ...string) error {
-	return r.Provider.Exec(ctx, n.ID, provider.Command{Args: args})
-}
-
 func (r *renewal) renewControlPlanes(ctx context.Context) error {
 	for _, n := range r.controlPlanes {
-		if err := r.run(ctx, n, "kubeadm", "certs", "renew", "all"); err != nil {
+		if err := r.RunIn(ctx, n.Node, "kubeadm", "certs", "renew", "all"); err != nil {
 			return err
 		}
 	}
@@ -170,7 +166,7 @@ func (r *renewal) renewKubelets(ctx context.Context) error {
 		}
 		var serving []nodespec.File
 		if n.NodeConf.SelfSignedKubelet {
-			err = r.run(ctx, n, "rm", "-f", pki.KubeletServingCert, pki.KubeletServingKey)
+			err = r.RunIn(ctx, n.Node, "rm", "-f", pki.KubeletServingCert, pki.KubeletServingKey)
 		} else {
 			serving, err = r.ca.KubeletServingFiles(n.Name, n.Addrs)
 		}
@@ -178,7 +174,7 @@ func (r *renewal) renewKubelets(ctx context.Context) error {
 			err = r.PutFiles(ctx, n.Node, slices.Concat(files, serving)...)
 		}
 		if err == nil {
-			err = r.run(ctx, n, "systemctl", "try-restart", "kubelet", "kluster-network")
+			err = r.RunIn(ctx, n.Node, "systemctl", "try-restart", "kubelet", "kluster-network")
 		}
 		if err != nil {
 			return err
@@ -202,9 +198,8 @@ func (r *renewal) restartControlPlanes(ctx context.Context) error {
 		if err := r.RunScript(ctx, n.ID, stopStaticPods, provider.Command{Args: runtime.Debug}); err != nil {
 			return fmt.Errorf("restarting the control plane of %s: %w", n.Name, err)
 		}
-		var last error
-		if err := cluster.Until(ctx, func(ctx context.Context) bool { last = r.OwnAPIServes(ctx, n.Node); return last == nil }, nil); err != nil {
-			return fmt.Errorf("waiting for the API server of %s (%w): %w", n.Name, last, err)
+		if err := r.WaitOwnAPI(ctx, n.Node, nil); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -25,12 +25,8 @@ func (s *swap) preflight(ctx context.Context) error {
 	if s.from.same(s.to) {
 		return nil
 	}
-	for _, check := range []func(*swap, context.Context) error{
-		(*swap).checkNotBuiltIn, (*swap).checkCustomBinaries, (*swap).checkOCI, (*swap).checkNotOnlyNode, (*swap).Refuse,
-	} {
-		if err := check(s, ctx); err != nil {
-			return fmt.Errorf("node %s: %w", s.Machine.Name, err)
-		}
+	if err := steps.InOrder(ctx, s.checkNotBuiltIn, s.checkCustomBinaries, s.checkOCI, s.checkNotOnlyNode, s.Refuse); err != nil {
+		return fmt.Errorf("node %s: %w", s.Machine.Name, err)
 	}
 	return nil
 }

@@ -44,12 +44,11 @@ func (s *swap) configure(ctx context.Context) error {
 	if err := s.act(ctx, "use", s.to); err != nil || s.to.runtime.StateAt == nil {
 		return err
 	}
-	var out strings.Builder
-	cmd := provider.Command{Args: []string{"readlink", "-f", s.to.runtime.StateDir}, Stdout: &out}
-	if err := s.Provider.Exec(ctx, s.Machine.ID, cmd); err != nil {
+	out, err := s.OutputOf(ctx, s.Machine, "readlink", "-f", s.to.runtime.StateDir)
+	if err != nil {
 		return err
 	}
-	return s.PutFiles(ctx, s.Machine, s.to.runtime.StateAt(strings.TrimSpace(out.String())))
+	return s.PutFiles(ctx, s.Machine, s.to.runtime.StateAt(strings.TrimSpace(out)))
 }
 
 func (s *swap) startRuntime(ctx context.Context) error { return s.act(ctx, "start", s.to) }

@@ -2,6 +2,7 @@
 package runtimeswap
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -186,11 +187,9 @@ func checkedSwaps(ctx context.Context, env *cluster.Env, opt Options, runtime cr
 
 // validate checks that both runtimes are known, and returns the container runtime.
 func (o Options) validate() (cri.Runtime, error) {
-	runtime, err := cri.Get(o.Runtime)
-	if err != nil {
-		return cri.Runtime{}, &cluster.InputError{Err: err}
-	}
-	if _, err := cri.GetOCI(o.OCIRuntime); err != nil {
+	runtime, runtimeErr := cri.Get(o.Runtime)
+	_, ociErr := cri.GetOCI(o.OCIRuntime)
+	if err := cmp.Or(runtimeErr, ociErr); err != nil {
 		return cri.Runtime{}, &cluster.InputError{Err: err}
 	}
 	return runtime, nil
@@ -224,7 +223,7 @@ func (s *swap) choose(ctx context.Context, runtime cri.Runtime) error {
 		return err
 	}
 	s.cni = nodeConf.CNI
-	s.from.oci, s.to = nodeConf.OCIRuntime, choice{runtime, nodeConf.OCIRuntime}
+	s.from.oci, s.to = nodeConf.OCIRuntime, choice{runtime, cmp.Or(s.opt.OCIRuntime, nodeConf.OCIRuntime)}
 	if s.from.runtime, err = cri.Get(nodeConf.Runtime); err != nil {
 		return err
 	}
@@ -234,11 +233,8 @@ func (s *swap) choose(ctx context.Context, runtime cri.Runtime) error {
 	if s.holds, err = nodeparts.Manifest(ctx, s.Env, s.Machine); err != nil {
 		return err
 	}
-	s.ByHand = "if a swap was interrupted, " + s.recoveryHint()
+	s.NotReadyHint = "if a swap was interrupted, " + s.recoveryHint()
 	s.classes = nodeimages.OCIOf(s.holds)
-	if s.opt.OCIRuntime != "" {
-		s.to.oci = s.opt.OCIRuntime
-	}
 	return nil
 }
 

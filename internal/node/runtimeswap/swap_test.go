@@ -231,7 +231,7 @@ func TestSwapInterruptedGoesBack(t *testing.T) {
 	}
 }
 
-func TestSwapSaysHowToGoBackByHand(t *testing.T) {
+func TestSwapSaysHowToGoBackNotReadyHint(t *testing.T) {
 	s := newSwapping(t, clustertest.ThreeControlPlanes)
 	s.Broken = "runtime" // both ways
 	_, err := s.swap(t.Context(), Options{Runtime: "cri-o"})

@@ -1,0 +1,43 @@
+package xslices
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+	"testing"
+)
+
+func isEven(n int) bool { return n%2 == 0 }
+
+func TestOrderIsKeptAndInputIsUnchanged(t *testing.T) {
+	in := []int{1, 2, 3, 4}
+	if got := Filter(in, isEven); !slices.Equal(got, []int{2, 4}) || !slices.Equal(in, []int{1, 2, 3, 4}) {
+		t.Errorf("Filter returned %v and left %v", got, in)
+	}
+	for _, got := range [][]string{Map(in, strconv.Itoa), ParallelMap(in, strconv.Itoa)} {
+		if !slices.Equal(got, []string{"1", "2", "3", "4"}) {
+			t.Errorf("mapped to %q", got)
+		}
+	}
+	if got, ok := Find(in, isEven); got != 2 || !ok {
+		t.Errorf("Find returned %d, %t", got, ok)
+	}
+	if got, ok := Find(in[:1], isEven); got != 0 || ok {
+		t.Errorf("Find without a match returned %d, %t", got, ok)
+	}
+}
+
+func TestParallelCancelsAfterAnError(t *testing.T) {
+	broken := errors.New("broken")
+	err := Parallel(t.Context(), []int{1, 2}, func(ctx context.Context, n int) error {
+		if isEven(n) {
+			return broken
+		}
+		<-ctx.Done()
+		return ctx.Err()
+	})
+	if !errors.Is(err, broken) {
+		t.Errorf("got %v, want %v", err, broken)
+	}
+}
