@@ -133,8 +133,8 @@ func TestPruneKeepsWhatIsUsed(t *testing.T) {
 	}
 }
 
-// TestPruneKeepsWhatABundleBrought, for whichever kluster: it may not be had again.
-func TestPruneKeepsWhatABundleBrought(t *testing.T) {
+// TestPruneKeepsBundleContents, for whichever kluster: it may not be had again.
+func TestPruneKeepsBundleContents(t *testing.T) {
 	i, _ := pruneable(t)
 	if err := build.NoteImage(i.cache, oldImage); err != nil {
 		t.Fatal(err)
@@ -155,7 +155,7 @@ func TestPruneKeepsWhatABundleBrought(t *testing.T) {
 	}
 }
 
-func TestPruneTells(t *testing.T) {
+func TestPruneReportsItems(t *testing.T) {
 	i, _ := pruneable(t)
 	_, dead := clustertest.Creators(t)
 	labels := map[string]string{cluster.BuildLabel: "b", nodespec.LabelCreator: dead.String()}

@@ -10,9 +10,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// TestWorkOfAnotherMachine checks that a create or lock from another host counts only while its
+// TestHolderOnAnotherHost checks that a create or lock from another host counts only while its
 // lease is valid.
-func TestWorkOfAnotherMachine(t *testing.T) {
+func TestHolderOnAnotherHost(t *testing.T) {
 	other, _ := clustertest.Creators(t)
 	other.Boot = "another"
 	env := clustertest.Env(t, clustertest.Engine(t))

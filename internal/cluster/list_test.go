@@ -14,7 +14,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-func TestStatusOfAClustersLife(t *testing.T) {
+func TestStatusThroughLifecycle(t *testing.T) {
 	for want, stopped := range map[string][]string{
 		"running":  nil,
 		"stopped":  {"c-lb", "c-control-plane-1", "c-worker-1"},
@@ -54,7 +54,7 @@ func TestStatusOfAPausedCluster(t *testing.T) {
 	}
 }
 
-func TestStatusBeforeAClusterIsMade(t *testing.T) {
+func TestStatusDuringCreate(t *testing.T) {
 	p := clustertest.Engine(t)
 	self, dead := clustertest.Creators(t)
 	for name, by := range map[string]cluster.Creator{"creating": self, "incomplete": dead} {

@@ -77,7 +77,7 @@ func TestRanges(t *testing.T) {
 	}
 }
 
-func TestBalancerAddrsAreNobodyElses(t *testing.T) {
+func TestBalancerAddrsDoNotOverlap(t *testing.T) {
 	subnets := []netip.Prefix{netip.MustParsePrefix("172.28.3.0/24"), netip.MustParsePrefix("10.1.2.0/28"), netip.MustParsePrefix("10.1.3.0/29")}
 	for nodes, want := range map[int]string{
 		1:  "[172.28.3.128-172.28.3.191 10.1.2.8-10.1.2.11 10.1.3.4-10.1.3.5]",
@@ -92,7 +92,7 @@ func TestBalancerAddrsAreNobodyElses(t *testing.T) {
 	}
 }
 
-func TestVirtualAddrIsNobodyElses(t *testing.T) {
+func TestVirtualAddrDoesNotOverlap(t *testing.T) {
 	for in, want := range map[string][2]string{
 		"172.28.3.0/24": {"172.28.3.191", "[172.28.3.128-172.28.3.190]"},
 		"10.1.3.0/29":   {"10.1.3.5", "[]"},
@@ -109,7 +109,7 @@ func TestVirtualAddrIsNobodyElses(t *testing.T) {
 	}
 }
 
-func TestNodeAddrsAreNotTheEngines(t *testing.T) {
+func TestNodeAddrsAvoidDynamicRange(t *testing.T) {
 	p := netip.MustParsePrefix("172.28.3.0/24")
 	if got := NodeAddr(p, 0).String(); got != "172.28.3.2" {
 		t.Errorf("first node at %s", got)

@@ -11,8 +11,8 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// TestAnswersThatAreCutShort checks that a truncated response is a transient error.
-func TestAnswersThatAreCutShort(t *testing.T) {
+// TestTruncatedResponsesAreTransient checks that a truncated response is a transient error.
+func TestTruncatedResponsesAreTransient(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Length", "100")
 		_, _ = io.WriteString(w, "{")

@@ -58,8 +58,8 @@ func TestAPIWhereItCanBeReached(t *testing.T) {
 	}
 }
 
-// TestProxiesOfThisMachineAlone: in a node they would be the node itself.
-func TestProxiesOfThisMachineAlone(t *testing.T) {
+// TestLoopbackProxies: in a node they would be the node itself.
+func TestLoopbackProxies(t *testing.T) {
 	c := creating(nil, &clusterconfig.Cluster{})
 	c.host.ProxyEnv = map[string]string{
 		"HTTP_PROXY": "http://127.0.0.1:3128", "HTTPS_PROXY": "http://me:secret@localhost:3128", "NO_PROXY": "127.0.0.1",

@@ -96,7 +96,7 @@ func TestChosenPortsAreNotChosenForever(t *testing.T) {
 	}
 }
 
-func TestPortsAskedForAreNotReplaced(t *testing.T) {
+func TestRequestedPortsAreNotReplaced(t *testing.T) {
 	free, err := cluster.ListenablePort(t.Context(), netip.MustParseAddr("127.0.0.1"))
 	if err != nil {
 		t.Fatal(err)
@@ -119,7 +119,7 @@ func TestPortsAskedForAreNotReplaced(t *testing.T) {
 	}
 }
 
-func TestWantedPortIsLookedAtFirst(t *testing.T) {
+func TestRequestedPortIsCheckedFirst(t *testing.T) {
 	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -27,7 +27,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-func TestCheckCreateMakesNothing(t *testing.T) {
+func TestCheckCreatesNothing(t *testing.T) {
 	p := clustertest.Engine(t)
 	env := clustertest.Env(t, p)
 	opt := wanted(t, "c", 2)
@@ -72,8 +72,8 @@ func TestCreateThatFailsLeavesNothing(t *testing.T) {
 	}
 }
 
-// TestWhatTheEngineCannotGive: a create says what is missing, and makes nothing.
-func TestWhatTheEngineCannotGive(t *testing.T) {
+// TestMissingEngineFeatures: a create says what is missing, and makes nothing.
+func TestMissingEngineFeatures(t *testing.T) {
 	for missing, change := range map[string]func(*provider.Host, *clusterconfig.Cluster){
 		"CAP_SYS_RESOURCE": func(h *provider.Host, cfg *clusterconfig.Cluster) {
 			h.MissingCaps, cfg.Privileged = []string{"CAP_SYS_RESOURCE"}, true
@@ -201,7 +201,7 @@ func TestCreateOfANameInUseTouchesNothing(t *testing.T) {
 	}
 }
 
-func TestCreateClearsWhatADeadOneLeft(t *testing.T) {
+func TestCreateClearsLeftoversOfKilledCreate(t *testing.T) {
 	p := clustertest.Engine(t)
 	self, dead := clustertest.Creators(t)
 	for _, tc := range []struct {
@@ -252,7 +252,7 @@ func TestTwoCreatesOfOneName(t *testing.T) {
 	}
 }
 
-func TestNetworkGoesOnToTheNextSubnet(t *testing.T) {
+func TestNetworkTriesTheNextSubnet(t *testing.T) {
 	p := clustertest.Engine(t)
 	free, err := cluster.FreeSubnets(nil, nil)
 	if err != nil {
@@ -280,7 +280,7 @@ func TestNetworkGoesOnToTheNextSubnet(t *testing.T) {
 	}
 }
 
-func TestNetworkAskedForIsNotReplaced(t *testing.T) {
+func TestRequestedSubnetIsNotReplaced(t *testing.T) {
 	p := clustertest.Engine(t)
 	want := netip.MustParsePrefix("10.9.8.0/24")
 	if _, err := p.CreateNetwork(t.Context(), provider.NetworkSpec{Name: "other", Subnets: []netip.Prefix{want}}); err != nil {
@@ -328,7 +328,7 @@ func TestCreateThatIsNotReadyInTime(t *testing.T) {
 	}
 }
 
-func TestRollbackGoesOnWhenTheKubeconfigCannotBeRead(t *testing.T) {
+func TestRollbackContinuesWithUnreadableKubeconfig(t *testing.T) {
 	p := clustertest.Engine(t)
 	c := creating(clustertest.Env(t, p), wanted(t, "c", 1).Config)
 	c.ID, c.kubeconfig, c.merged = "x", t.TempDir(), true

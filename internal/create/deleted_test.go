@@ -47,7 +47,7 @@ func (s *slowlyGone) Exec(_ context.Context, _ string, _ provider.Command) error
 	return errors.New("the node does not run")
 }
 
-func TestCreateIsToldOfADeleteThatTakesItsTime(t *testing.T) {
+func TestCreateDetectsSlowDelete(t *testing.T) {
 	for name, seen := range map[string]bool{"a machine goes": true, "a machine has gone": false} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -22,7 +22,7 @@ func TestEphemeralIsMarkedFromTheStart(t *testing.T) {
 	}
 }
 
-func TestSummaryTellsOfEphemeral(t *testing.T) {
+func TestSummaryNotesEphemeralCluster(t *testing.T) {
 	p := clustertest.Engine(t)
 	clustertest.Running(t, p, "c")
 	for _, ephemeral := range []bool{true, false} {

@@ -16,7 +16,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-func TestOldEvidenceIsRemoved(t *testing.T) {
+func TestOldLogsAreRemoved(t *testing.T) {
 	p := clustertest.Engine(t)
 	env := clustertest.Env(t, p)
 	logs := filepath.Join(env.CacheDir, "logs")

@@ -184,7 +184,7 @@ func TestRollbackWaitsForAnEngineThatIsRestarted(t *testing.T) {
 	})
 }
 
-func TestRollbackGivesUpOnAnEngineThatStaysAway(t *testing.T) {
+func TestRollbackGivesUpOnUnreachableEngine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := clustertest.NewLab(t)
 		var down atomic.Bool

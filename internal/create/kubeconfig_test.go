@@ -165,7 +165,7 @@ func TestCreateRecordsItsKubeconfig(t *testing.T) {
 	}
 }
 
-func TestRollbackLeavesAnEntryThatItDidNotMake(t *testing.T) {
+func TestRollbackKeepsForeignEntry(t *testing.T) {
 	p := clustertest.Engine(t)
 	opt := wanted(t, "c", 1)
 	withEntry(t, opt.Kubeconfig, "c")
@@ -177,7 +177,7 @@ func TestRollbackLeavesAnEntryThatItDidNotMake(t *testing.T) {
 	}
 }
 
-func TestRollbackTakesItsEntryBack(t *testing.T) {
+func TestRollbackRemovesItsEntry(t *testing.T) {
 	p := clustertest.Engine(t)
 	opt := wanted(t, "c", 1)
 	withEntry(t, opt.Kubeconfig, "c")

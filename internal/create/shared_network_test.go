@@ -68,8 +68,8 @@ func TestClustersShareANetwork(t *testing.T) {
 	}
 }
 
-// TestSharedNetworkIsMadeAndStays: the first create makes it, and no delete removes it.
-func TestSharedNetworkIsMadeAndStays(t *testing.T) {
+// TestSharedNetworkIsCreatedAndKept: the first create makes it, and no delete removes it.
+func TestSharedNetworkIsCreatedAndKept(t *testing.T) {
 	p := clustertest.Engine(t)
 	c := onShared(t, p, "c", 3)
 	if err := c.reserveName(t.Context()); err != nil {

@@ -57,8 +57,8 @@ func TestCredentialsForKubelets(t *testing.T) {
 	}
 }
 
-// TestCredentialsThatAreNot: nothing may have been made by then.
-func TestCredentialsThatAreNot(t *testing.T) {
+// TestInvalidCredentials: nothing may have been made by then.
+func TestInvalidCredentials(t *testing.T) {
 	broken := errors.New("the helper failed")
 	for name, test := range map[string]struct {
 		has  provider.Credentials
@@ -93,7 +93,7 @@ func TestCredentialsThatAreNot(t *testing.T) {
 	}
 }
 
-func TestNodesTrustAuthorities(t *testing.T) {
+func TestNodesTrustExtraCAs(t *testing.T) {
 	p := clustertest.Engine(t)
 	opt := wanted(t, "c", 1)
 	opt.Config.CertificateAuthorities = []clusterconfig.Authority{{Path: "/a", PEM: []byte("A")}, {Path: "/b", PEM: []byte("B")}}
@@ -113,7 +113,7 @@ func TestNodesTrustAuthorities(t *testing.T) {
 	}
 }
 
-func TestProxyThatIsAskedFor(t *testing.T) {
+func TestConfiguredProxy(t *testing.T) {
 	c := creating(nil, wanted(t, "c", 1).Config)
 	c.host.ProxyEnv = map[string]string{"HTTPS_PROXY": "http://hosts:3128", "NO_PROXY": "hosts.example"}
 	node := c.Cfg.Nodes[0]

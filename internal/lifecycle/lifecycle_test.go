@@ -143,7 +143,7 @@ func (l *living) states(t *testing.T) string {
 	return strings.Join(out, ", ")
 }
 
-func TestLifeOfACluster(t *testing.T) {
+func TestClusterLifecycle(t *testing.T) {
 	l := newLiving(t, map[string]nodespec.Role{"c-1": nodespec.RoleControlPlane, "c-2": nodespec.RoleWorker})
 	const (
 		up     = "c-1 running, c-2 running, c-lb running"
@@ -186,9 +186,9 @@ func TestLifeOfACluster(t *testing.T) {
 	}
 }
 
-// TestStopOutlivesTheEngine: what was stopped stays so, also what was down by way of the
+// TestStopSurvivesEngineRestart: what was stopped stays so, also what was down by way of the
 // engine before; that alone does not.
-func TestStopOutlivesTheEngine(t *testing.T) {
+func TestStopSurvivesEngineRestart(t *testing.T) {
 	l := newLiving(t, map[string]nodespec.Role{"c-1": nodespec.RoleControlPlane, "c-2": nodespec.RoleWorker, "c-3": nodespec.RoleWorker})
 	restart := func() string {
 		t.Helper()
@@ -235,7 +235,7 @@ func indexes(calls []string, wanted ...string) []int {
 	return out
 }
 
-func TestLifeOfNodes(t *testing.T) {
+func TestNodeLifecycle(t *testing.T) {
 	all := maps.Clone(clustertest.ThreeControlPlanes)
 	all["c-4"] = nodespec.RoleWorker
 	l := newLiving(t, all)
@@ -271,7 +271,7 @@ func TestLifeOfNodes(t *testing.T) {
 	}
 }
 
-func TestLifeKeepsTheQuorum(t *testing.T) {
+func TestLifecycleKeepsTheQuorum(t *testing.T) {
 	for name, test := range map[string]struct {
 		nodes  map[string]nodespec.Role
 		down   string // is stopped before
@@ -330,7 +330,7 @@ func (l *living) breakAPI(node string) {
 	}
 }
 
-func TestLifeRefuses(t *testing.T) {
+func TestLifecycleRefusals(t *testing.T) {
 	for name, test := range map[string]struct {
 		opt  Options
 		code int
@@ -358,7 +358,7 @@ func TestLifeRefuses(t *testing.T) {
 	}
 }
 
-func TestLifeOfAClusterThatIsChanged(t *testing.T) {
+func TestLifecycleOfLockedCluster(t *testing.T) {
 	l := newLiving(t, clustertest.ThreeControlPlanes)
 	nodes, err := l.Env.Existing(t.Context(), "c")
 	if err != nil {
@@ -377,7 +377,7 @@ func TestLifeOfAClusterThatIsChanged(t *testing.T) {
 	}
 }
 
-func TestLifeThatDoesNotGoWell(t *testing.T) {
+func TestLifecycleFailures(t *testing.T) {
 	t.Run("late", func(t *testing.T) {
 		l := newLiving(t, clustertest.ThreeControlPlanes)
 		l.mute["c-2"] = true
@@ -434,7 +434,7 @@ func TestLifeThatDoesNotGoWell(t *testing.T) {
 	})
 }
 
-func TestLifeWithoutAPodNetwork(t *testing.T) {
+func TestLifecycleWithoutPodNetwork(t *testing.T) {
 	l := newLiving(t, clustertest.ThreeControlPlanes)
 	for name, cni := range map[string]string{"c-1": "none", "c-2": "default"} {
 		n, err := l.Client.CoreV1().Nodes().Get(t.Context(), name, metav1.GetOptions{})
@@ -488,8 +488,8 @@ func TestStartBringsRegistriesBack(t *testing.T) {
 	}
 }
 
-// TestLifeEndsFaults checks that nobody starts again what was stopped.
-func TestLifeEndsFaults(t *testing.T) {
+// TestLifecycleUndoesFaults checks that nobody starts again what was stopped.
+func TestLifecycleUndoesFaults(t *testing.T) {
 	l := newLiving(t, clustertest.ThreeControlPlanes)
 	n, err := l.Env.Machine(t.Context(), "c", "c-2")
 	if err != nil {

@@ -24,9 +24,9 @@ func TestQuorumAgainstTwoStops(t *testing.T) {
 	}
 }
 
-// TestLifeLeavesNoLock also where the verb is refused or interrupted, or the cluster has
+// TestLifecycleLeavesNoLock also where the verb is refused or interrupted, or the cluster has
 // never become ready.
-func TestLifeLeavesNoLock(t *testing.T) {
+func TestLifecycleLeavesNoLock(t *testing.T) {
 	for name, test := range map[string]struct {
 		prepare func(t *testing.T, l *living)
 		opt     Options

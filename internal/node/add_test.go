@@ -198,8 +198,8 @@ func TestControlPlanesAreAdded(t *testing.T) {
 	}
 }
 
-// TestNoKeyIsWhereOthersSeeIt: keys and access are files of the node alone.
-func TestNoKeyIsWhereOthersSeeIt(t *testing.T) {
+// TestKeysAreNotExposed: keys and access are files of the node alone.
+func TestKeysAreNotExposed(t *testing.T) {
 	g := grow(t, 1)
 	if _, err := g.add(t.Context(), AddOptions{Role: nodespec.RoleControlPlane, Count: 2}); err != nil {
 		t.Fatal(err)
@@ -274,8 +274,8 @@ func TestAddInterruptedAtEveryStepLeavesNothing(t *testing.T) {
 	}
 }
 
-// TestAddStepsEnd: a step whose node or engine hangs ends, and is taken back.
-func TestAddStepsEnd(t *testing.T) {
+// TestAddStepsTimeOut: a step whose node or engine hangs ends, and is taken back.
+func TestAddStepsTimeOut(t *testing.T) {
 	for hangs, step := range map[string]string{"env --null": "starting 1 node", "api-servers": `step "API servers"`} {
 		clustertest.InBubble(t, step, func(t *testing.T) {
 			t.Helper()

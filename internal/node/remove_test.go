@@ -192,7 +192,7 @@ func TestRemovalsThatAreRefused(t *testing.T) {
 	}
 }
 
-func TestRemovalGoesBack(t *testing.T) {
+func TestRemovalRollsBack(t *testing.T) {
 	names := steps.Names(removePlan())
 	for _, step := range names[:slices.Index(names, "etcd")+1] {
 		clustertest.InBubble(t, "interrupted at "+step, func(t *testing.T) {
@@ -229,8 +229,8 @@ func TestRemovalGoesBack(t *testing.T) {
 	}
 }
 
-// TestRemovalGoesOnOnceTheMemberHasGone: after that step it cannot be rolled back.
-func TestRemovalGoesOnOnceTheMemberHasGone(t *testing.T) {
+// TestRemovalContinuesAfterEtcdMemberIsRemoved: after that step it cannot be rolled back.
+func TestRemovalContinuesAfterEtcdMemberIsRemoved(t *testing.T) {
 	names := steps.Names(removePlan())
 	for _, step := range names[slices.Index(names, "etcd")+1:] {
 		g := grow(t, 3)
@@ -246,8 +246,8 @@ func TestRemovalGoesOnOnceTheMemberHasGone(t *testing.T) {
 	}
 }
 
-// TestRemoveOfWhatPublishesTheAPI: with kind's names that is the first control plane.
-func TestRemoveOfWhatPublishesTheAPI(t *testing.T) {
+// TestRemoveNodeThatPublishesTheAPI: with kind's names that is the first control plane.
+func TestRemoveNodeThatPublishesTheAPI(t *testing.T) {
 	machines := []provider.Node{{Name: "c-external-load-balancer", Labels: map[string]string{nodespec.LabelRole: string(nodespec.RoleLoadBalancer)}}}
 	for _, name := range []string{"c-control-plane", "c-control-plane2"} {
 		machines = append(machines, provider.Node{Name: name, Labels: map[string]string{nodespec.LabelRole: string(nodespec.RoleControlPlane)}})

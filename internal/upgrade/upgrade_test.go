@@ -353,7 +353,7 @@ func (a *aging) unready(name string) error {
 	return err
 }
 
-func TestUpgradeOfTheFirstGoesBack(t *testing.T) {
+func TestUpgradeOfFirstNodeRollsBack(t *testing.T) {
 	for _, broken := range []string{"# Puts links", "kubeadm upgrade apply " + to, "systemctl restart"} {
 		t.Run(broken, func(t *testing.T) {
 			a := newAging(t)
@@ -379,7 +379,7 @@ func TestUpgradeOfTheFirstGoesBack(t *testing.T) {
 	}
 }
 
-func TestUpgradeGoesOn(t *testing.T) {
+func TestUpgradeResumes(t *testing.T) {
 	a := newAging(t)
 	a.broken = "c-2: systemctl restart"
 	done, err := a.upgrade(t, to)

@@ -181,7 +181,7 @@ const (
 	terminalHalfTick = 50 * time.Millisecond
 )
 
-func TestTerminalShowsAFewOfMany(t *testing.T) {
+func TestTerminalLimitsLiveLines(t *testing.T) {
 	var live []string
 	var out bytes.Buffer
 	synctest.Test(t, func(t *testing.T) {

@@ -73,7 +73,7 @@ func run(t *testing.T, how steps.Back, plan ...step) (lines []string, took time.
 	return lines, took, err
 }
 
-func TestStepsRunBesideEachOther(t *testing.T) {
+func TestStepsRunConcurrently(t *testing.T) {
 	_, took, err := run(t, back,
 		taking("a", time.Second, nil), taking("b", 2*time.Second, nil, "a"), taking("c", 3*time.Second, nil, "a"), taking("d", time.Second, nil, "b", "c", "not in the plan"))
 	if err != nil || took != 5*time.Second {
@@ -81,7 +81,7 @@ func TestStepsRunBesideEachOther(t *testing.T) {
 	}
 }
 
-func TestFirstFailureEndsAndUndoesAll(t *testing.T) {
+func TestFirstFailureCancelsAndUndoesAll(t *testing.T) {
 	lines, took, err := run(t, back, taking("a", time.Second, nil), taking("b", time.Second, errBroken), taking("c", 0, nil))
 	if !errors.Is(err, errBroken) || err.Error() != "b: broken; undone" || took != 2*time.Second {
 		t.Errorf("after %s: %v", took, err)
@@ -140,7 +140,7 @@ func TestNoReturn(t *testing.T) {
 	}
 }
 
-func TestOptionalStepEndsOnlyWhatNeedsIt(t *testing.T) {
+func TestOptionalStepSkipsOnlyItsDependents(t *testing.T) {
 	optional := func(s *step) { s.Optional = func(*diary) bool { return true } }
 	lines, _, err := run(t, steps.Back{},
 		taking("a", 0, nil), with(taking("b", time.Second, errBroken, "a"), optional), taking("c", time.Minute, nil, "a"), with(taking("d", 0, nil, "b", "c"), optional))
@@ -150,7 +150,7 @@ func TestOptionalStepEndsOnlyWhatNeedsIt(t *testing.T) {
 	}
 }
 
-func TestStepThatIsLeftOut(t *testing.T) {
+func TestSkippedStep(t *testing.T) {
 	ready := false
 	lines, _, err := run(t, back,
 		with(taking("a", 0, nil), func(s *step) { s.Run = func(*diary, context.Context, status.Step) error { ready = true; return nil } }),
@@ -165,7 +165,7 @@ func TestStepThatIsLeftOut(t *testing.T) {
 	}
 }
 
-func TestTimeIsUp(t *testing.T) {
+func TestPlanTimeout(t *testing.T) {
 	_, took, err := run(t, steps.Back{}, taking("a", 0, nil), taking("b", 2*time.Hour, nil, "a"), taking("c", 2*time.Hour, nil, "a"))
 	if _, late := errors.AsType[*steps.TimeoutError](err); !late || took != time.Hour {
 		t.Fatalf("after %s: %v", took, err)

@@ -142,7 +142,7 @@ func TestWrite(t *testing.T) {
 }
 
 // Spans of one lane that overlap go to threads of their own; nested ones stay.
-func TestOverlappingSpansAreApart(t *testing.T) {
+func TestOverlappingSpansGetSeparateRows(t *testing.T) {
 	r := recorded(t, func(r *trace.Recorder) {
 		at := func(ms int) time.Time { return time.Now().Add(time.Duration(ms) * time.Millisecond) }
 		for _, s := range []struct {
@@ -163,7 +163,7 @@ func TestOverlappingSpansAreApart(t *testing.T) {
 	}
 }
 
-func TestNobodyRecords(t *testing.T) {
+func TestWithoutRecorder(t *testing.T) {
 	var r *trace.Recorder
 	r.Finish()
 	ctx := t.Context()

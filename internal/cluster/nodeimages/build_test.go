@@ -13,7 +13,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-func TestWhatAFullDiskIs(t *testing.T) {
+func TestIsDiskFull(t *testing.T) {
 	output := syscall.ENOSPC.Error()
 	for name, tt := range map[string]struct {
 		err  error

@@ -176,7 +176,7 @@ var (
 	}
 )
 
-func TestANodeGetsWhatItLacks(t *testing.T) {
+func TestNodeGetsMissingLayers(t *testing.T) {
 	l := newLab(t)
 	if err := os.MkdirAll(l.root+"/var/lib/containers/empty", 0o755); err != nil {
 		t.Fatal(err)

@@ -14,7 +14,7 @@ import (
 	ktesting "k8s.io/client-go/testing"
 )
 
-func TestFollowTellsEachChangeUntilTheWatchFails(t *testing.T) {
+func TestFollowReportsEachChangeUntilTheWatchFails(t *testing.T) {
 	pod := func(name string) *corev1.Pod {
 		return &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "n", Name: name}}
 	}

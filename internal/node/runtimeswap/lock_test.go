@@ -139,7 +139,7 @@ func TestLockThatASwapLeft(t *testing.T) {
 	}
 }
 
-func TestLockThatCannotBeHad(t *testing.T) {
+func TestLockUnavailable(t *testing.T) {
 	broken := errors.New("broken")
 	for name, tt := range map[string]struct {
 		prepare func(t *testing.T, s *swapping)
@@ -181,8 +181,8 @@ func TestLockThatCannotBeHad(t *testing.T) {
 	}
 }
 
-// TestSwapGoesOnWithoutItsUnlock: a lock that stays does no harm once its process ends.
-func TestSwapGoesOnWithoutItsUnlock(t *testing.T) {
+// TestSwapSucceedsIfUnlockFails: a lock that stays does no harm once its process ends.
+func TestSwapSucceedsIfUnlockFails(t *testing.T) {
 	s := newSwapping(t, clustertest.ThreeControlPlanes)
 	s.Fail = func(op, _ string) error {
 		if op == "Remove" {
@@ -214,8 +214,8 @@ func TestNodeThatIsNamedTwice(t *testing.T) {
 	}
 }
 
-// TestSwapOfASilentCluster: the look before anything is touched has an end too.
-func TestSwapOfASilentCluster(t *testing.T) {
+// TestSwapOfUnresponsiveCluster: the look before anything is touched has an end too.
+func TestSwapOfUnresponsiveCluster(t *testing.T) {
 	s := newSwapping(t, clustertest.ThreeControlPlanes)
 	s.Client.PrependReactor("get", "nodes", func(ktesting.Action) (bool, runtime.Object, error) {
 		return true, nil, apierrors.NewServiceUnavailable("no quorum")

@@ -186,7 +186,7 @@ func TestSwapLeavesACordonAlone(t *testing.T) {
 	}
 }
 
-func TestSwapGoesBack(t *testing.T) {
+func TestSwapRollsBack(t *testing.T) {
 	for _, broken := range []string{"stop kubelet", "runtime stop", "runtime use", "runtime start", "start kubelet", "runtime record cri-o"} {
 		t.Run(broken, func(t *testing.T) {
 			s := newSwapping(t, clustertest.ThreeControlPlanes)
@@ -207,7 +207,7 @@ func TestSwapGoesBack(t *testing.T) {
 	}
 }
 
-func TestSwapInterruptedGoesBack(t *testing.T) {
+func TestInterruptedSwapRollsBack(t *testing.T) {
 	for _, hung := range []string{"runtime stop", "runtime start", "get --raw /readyz"} {
 		t.Run(hung, func(t *testing.T) {
 			s := newSwapping(t, clustertest.ThreeControlPlanes)
@@ -231,7 +231,7 @@ func TestSwapInterruptedGoesBack(t *testing.T) {
 	}
 }
 
-func TestSwapSaysHowToGoBackNotReadyHint(t *testing.T) {
+func TestSwapHintsAtManualRollback(t *testing.T) {
 	s := newSwapping(t, clustertest.ThreeControlPlanes)
 	s.Broken = "runtime" // both ways
 	_, err := s.swap(t.Context(), Options{Runtime: "cri-o"})

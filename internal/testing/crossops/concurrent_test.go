@@ -282,8 +282,8 @@ func TestManyClustersShareOneKubeconfig(t *testing.T) {
 	t.Logf("the file was read %d times", reads)
 }
 
-// TestDeleteAgainstLife checks that delete does not wait for lifecycle operations.
-func TestDeleteAgainstLife(t *testing.T) {
+// TestDeleteDuringLifecycleCommand checks that delete does not wait for lifecycle operations.
+func TestDeleteDuringLifecycleCommand(t *testing.T) {
 	for verb, w := range cluster.LifeWorks {
 		t.Run(verb, func(t *testing.T) {
 			l := clustertest.NewLab(t)
