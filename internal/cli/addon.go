@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -51,17 +50,13 @@ func addonTable(infos []addon.Info) command.Table {
 	return t
 }
 
-// addonWait is the default for --wait. It excludes image builds, but allows for unpacking images
-// and starting pods on a busy host.
-const addonWait = 5 * time.Minute
-
 const addonInstallLong = `Install add-ons and their dependencies in a cluster, and wait until they are ready.
 
 Missing images are built, cached for all clusters, and loaded into the nodes. Installing an add-on
 again updates it to the version that ships with this kluster.
 
-A first install that fails or is interrupted is rolled back. Pod network add-ons are the exception:
-run the command again to resume. They require a cluster created with --cni none.`
+A failed or interrupted first install is rolled back. Pod network add-ons, which require a
+cluster created with --cni none, are not rolled back: run the command again to resume.`
 
 func newAddonInstallCmd(a *app) *cobra.Command {
 	opts, output := &addon.Options{}, command.Choice{}
@@ -71,41 +66,31 @@ func newAddonInstallCmd(a *app) *cobra.Command {
 		Long:              addonInstallLong,
 		Example:           "  kluster addon install metrics-server",
 		ValidArgsFunction: a.AddonNames,
+		Args:              requireAddons,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := checkAddons(cmd, opts, args); err != nil {
+			opts.Names = args
+			env, err := a.Existing(cmd.Context(), &opts.Cluster)
+			if err != nil {
 				return err
 			}
-			return runAddonInstall(cmd.Context(), a, opts, output.Value)
+			installed, err := addon.Install(cmd.Context(), env, *opts)
+			if err != nil {
+				return err
+			}
+			return a.Print(output.Value, command.ListOf(installed), installed...)
 		},
 	}
 	a.AddCluster(cmd, &opts.Cluster)
-	cmd.Flags().DurationVar(&opts.Wait, "wait", addonWait, "time to wait for the add-ons to be ready")
+	addTimeout(cmd, &opts.Wait, "wait", "time to wait for the add-ons to be ready")
 	command.AddChoice(cmd, &output, "output", "o", "output format", command.FormatName, command.FormatJSON)
 	return cmd
 }
 
-// checkAddons stores the add-on names in opts and validates the options.
-func checkAddons(cmd *cobra.Command, opts *addon.Options, args []string) error {
-	opts.Names = args
-	switch {
-	case len(args) == 0:
+func requireAddons(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 {
 		return command.UsageError(cmd, "no add-on specified; list them with: kluster addon list")
-	case opts.Wait <= 0:
-		return command.UsageError(cmd, "invalid --wait %v: must be greater than 0", opts.Wait)
 	}
 	return nil
-}
-
-func runAddonInstall(ctx context.Context, a *app, opts *addon.Options, format string) error {
-	env, err := a.Existing(ctx, &opts.Cluster)
-	if err != nil {
-		return err
-	}
-	done, err := addon.Install(ctx, env, *opts)
-	if err != nil {
-		return err
-	}
-	return a.Print(format, command.ListOf(done), done...)
 }
 
 const addonUninstallLong = `Uninstall add-ons from a cluster, and wait until their resources are deleted.
@@ -121,22 +106,17 @@ func newAddonUninstallCmd(a *app) *cobra.Command {
 		Long:              addonUninstallLong,
 		Example:           "  kluster addon uninstall metrics-server",
 		ValidArgsFunction: a.AddonNames,
+		Args:              requireAddons,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := checkAddons(cmd, opts, args); err != nil {
+			opts.Names = args
+			env, err := a.Existing(cmd.Context(), &opts.Cluster)
+			if err != nil {
 				return err
 			}
-			return runAddonUninstall(cmd.Context(), a, opts)
+			return addon.Uninstall(cmd.Context(), env, *opts)
 		},
 	}
 	a.AddCluster(cmd, &opts.Cluster)
-	cmd.Flags().DurationVar(&opts.Wait, "wait", addonWait, "time to wait for the add-ons to be deleted")
+	addTimeout(cmd, &opts.Wait, "wait", "time to wait for the add-ons to be deleted")
 	return cmd
-}
-
-func runAddonUninstall(ctx context.Context, a *app, opts *addon.Options) error {
-	env, err := a.Existing(ctx, &opts.Cluster)
-	if err != nil {
-		return err
-	}
-	return addon.Uninstall(ctx, env, *opts)
 }

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -93,10 +92,8 @@ func runBuildNodeImage(ctx context.Context, a *app, opts *buildNodeImageOptions)
 	if err != nil {
 		return err
 	}
-	if spec.Kubernetes != "" {
-		if spec.Kubernetes, err = a.ResolveVersion(spec.Kubernetes); err != nil {
-			return err
-		}
+	if spec.Kubernetes, err = a.ResolveVersion(spec.Kubernetes); err != nil {
+		return err
 	}
 	env, err := a.Env(ctx)
 	if err != nil {
@@ -112,24 +109,24 @@ func runBuildNodeImage(ctx context.Context, a *app, opts *buildNodeImageOptions)
 func (o *buildNodeImageOptions) spec() (nodeimage.Spec, error) {
 	spec := nodeimage.Spec{Kubernetes: o.version, Runtimes: o.runtimes, Extra: append(o.ociRuntimes, o.balancer.Value), Source: o.source, Conformance: o.conformance, Arch: o.arch}
 	for _, name := range o.ociRuntimes {
-		if err := usedBy(o.runtimes, name); err != nil {
+		if err := checkOCIRuntime(o.runtimes, name); err != nil {
 			return spec, command.BadInput("invalid --oci-runtime: %w", err)
 		}
 	}
 	if !slices.Contains(nodeimage.Sources, o.source) {
-		dir, err := checkout(o.source)
+		dir, err := checkoutPath(o.source)
 		if err != nil {
 			return nodeimage.Spec{}, err
 		}
 		spec.Source, spec.Checkout = nodeimage.SourceAuto, dir
 	}
 	var err error
-	spec.Overrides, err = overrides(o.components)
+	spec.Overrides, err = parseComponents(o.components)
 	return spec, err
 }
 
-// usedBy checks that at least one of the container runtimes supports the OCI runtime.
-func usedBy(runtimes []string, oci string) error {
+// checkOCIRuntime checks that at least one of the container runtimes supports the OCI runtime.
+func checkOCIRuntime(runtimes []string, oci string) error {
 	_, err := cri.GetOCI(oci)
 	if err != nil || len(runtimes) == 0 {
 		return err
@@ -142,8 +139,8 @@ func usedBy(runtimes []string, oci string) error {
 	return err
 }
 
-// overrides parses NAME=PATH pairs and checks that each path is a regular file.
-func overrides(components []string) (map[string]string, error) {
+// parseComponents parses NAME=PATH pairs and checks that each path is a regular file.
+func parseComponents(components []string) (map[string]string, error) {
 	paths := map[string]string{}
 	for _, c := range components {
 		name, path, ok := strings.Cut(c, "=")
@@ -165,14 +162,10 @@ func overrides(components []string) (map[string]string, error) {
 	return paths, nil
 }
 
-// checkout checks that dir is a Kubernetes checkout and returns its absolute path.
-func checkout(dir string) (string, error) {
+// checkoutPath checks that dir is a Kubernetes checkout and returns its absolute path.
+func checkoutPath(dir string) (string, error) {
 	if _, err := os.Stat(filepath.Join(dir, "cmd", "kubeadm")); err != nil {
 		return "", command.BadInput("invalid --source %q: must be auto, release, modules, or the directory of a Kubernetes checkout", dir)
 	}
-	abs, err := filepath.Abs(dir)
-	if err != nil {
-		return "", fmt.Errorf("resolving the checkout path: %w", err)
-	}
-	return abs, nil
+	return filepath.Abs(dir)
 }

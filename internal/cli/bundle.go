@@ -35,7 +35,7 @@ type bundleOptions struct {
 }
 
 const bundleSaveLong = `Save everything that an offline host needs to create clusters and run the Kubernetes smoke and
-conformance tests: node images, test binaries, test images and kluster itself. Anything missing is
+conformance tests: node images, test binaries, test images and kluster itself. Missing items are
 built first. The offline host needs only Docker.
 
 FILE is a tar archive in OCI image layout, with checksums in SHA256SUMS. It is created only once it
@@ -76,7 +76,7 @@ func newBundleSaveCmd(a *app) *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.StringSliceVar(&opts.versions, "kubernetes-version", nil, "Kubernetes versions (default: see kluster get versions)")
-	f.StringSliceVar(&opts.runtimes, "runtime", nil, "container runtimes: "+strings.Join(cri.Names(), ", ")+" (default: "+cri.Default+"); saves an image for each and a combined one")
+	f.StringSliceVar(&opts.runtimes, "runtime", nil, "container runtimes: "+strings.Join(cri.Names(), ", ")+" (default: "+cri.Default+"); saves one node image per runtime and one with all of them")
 	f.StringSliceVar(&opts.addons, "addon", nil, "add-on to include (repeatable)")
 	command.AddChoice(cmd, &opts.arch, "arch", "", "architecture of the target host (default: the container engine's)", "amd64", "arm64")
 	opts.arch.Value, cmd.Flag("arch").DefValue = "", ""
@@ -138,7 +138,6 @@ func runBundleSave(ctx context.Context, a *app, opts *bundleOptions) error {
 	if err != nil {
 		return err
 	}
-	a.Close()
 	return a.printBundle(opts.output.Value, opts.file, info)
 }
 
@@ -169,17 +168,13 @@ func newBundleLoadCmd(a *app) *cobra.Command {
 		Args:    oneFile("the bundle"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opts.file = args[0]
-			return runBundleLoad(cmd.Context(), a, opts)
+			return a.withBundle(cmd.Context(), opts, func(env *cluster.Env, f *os.File, size int64) (*bundle.Info, error) {
+				return bundle.Load(cmd.Context(), env, f, size)
+			})
 		},
 	}
 	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatText, command.FormatJSON)
 	return cmd
-}
-
-func runBundleLoad(ctx context.Context, a *app, opts *bundleOptions) error {
-	return a.withBundle(ctx, opts, func(env *cluster.Env, f *os.File, size int64) (*bundle.Info, error) {
-		return bundle.Load(ctx, env, f, size)
-	})
 }
 
 const bundlePushLong = `Push the node images, binaries and container images of a bundle to a registry.
@@ -213,7 +208,11 @@ func newBundlePushCmd(a *app) *cobra.Command {
 
 // withBundle opens the bundle in opts, passes it to use, and prints the result.
 func (a *app) withBundle(ctx context.Context, opts *bundleOptions, use func(*cluster.Env, *os.File, int64) (*bundle.Info, error)) error {
-	f, err := a.bundleFile(ctx, opts.file)
+	// A bundle is verified before it is used, so piped input is copied to an unlinked file.
+	f, temporary, err := a.KeepStream(ctx, opts.file, "the bundle")
+	if err == nil && temporary {
+		err = os.Remove(f.Name())
+	}
 	if err != nil {
 		return err
 	}
@@ -233,18 +232,7 @@ func (a *app) withBundle(ctx context.Context, opts *bundleOptions, use func(*clu
 	if err != nil {
 		return fmt.Errorf("bundle %s: %w", opts.file, err)
 	}
-	a.Close()
 	return a.printBundle(opts.output.Value, opts.file, used)
-}
-
-// bundleFile opens a bundle. A bundle is fully verified before use, so piped input is first copied
-// to an unlinked temporary file.
-func (a *app) bundleFile(ctx context.Context, name string) (*os.File, error) {
-	f, kept, err := a.KeepStream(ctx, name, "the bundle")
-	if err == nil && kept {
-		err = os.Remove(f.Name())
-	}
-	return f, err
 }
 
 // bundleResult is the JSON output of the bundle commands.
@@ -255,15 +243,15 @@ type bundleResult struct {
 
 func (a *app) printBundle(format, file string, info *bundle.Info) error {
 	if format == command.FormatJSON {
-		return command.PrintJSON(a.Streams.Out, bundleResult{file, info})
+		return a.Print(format, bundleResult{file, info})
 	}
-	what := "node images"
+	contents := "node images"
 	if info.E2E {
-		what += " and e2e tests"
+		contents += " and e2e tests"
 	}
 	if len(info.Addons) > 0 {
-		what += ", " + strings.Join(info.Addons, ", ")
+		contents += ", " + strings.Join(info.Addons, ", ")
 	}
 	return a.Print(command.FormatText, nil, fmt.Sprintf("%s: Kubernetes %s, %s, %s (%d MB)", file,
-		strings.Join(info.Kubernetes, ", "), strings.Join(info.Runtimes, ", "), what, info.Size/1e6))
+		strings.Join(info.Kubernetes, ", "), strings.Join(info.Runtimes, ", "), contents, info.Size/1e6))
 }

@@ -26,9 +26,6 @@ func newCertsCmd(a *app) *cobra.Command {
 		Example: "  kluster certs renew --cluster dev",
 		Args:    command.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if opts.Timeout <= 0 {
-				return command.UsageError(cmd, "invalid --timeout %v: must be greater than 0", opts.Timeout)
-			}
 			env, err := a.Existing(cmd.Context(), &opts.Cluster)
 			if err != nil {
 				return err
@@ -45,8 +42,8 @@ func newCertsCmd(a *app) *cobra.Command {
 		},
 	}
 	a.AddCluster(renew, &opts.Cluster)
-	renew.Flags().StringVar(&opts.Kubeconfig, "kubeconfig", "", "kubeconfig `FILE` to update (default: $KUBECONFIG or ~/.kube/config)")
-	renew.Flags().DurationVar(&opts.Timeout, "timeout", defaultTimeout, "time limit, including restarts")
+	command.AddKubeconfig(renew, &opts.Kubeconfig)
+	addTimeout(renew, &opts.Timeout, "timeout", "time limit, including restarts")
 	command.AddChoice(renew, &output, "output", "o", "output format", command.FormatName, command.FormatJSON)
 	return command.NewGroupCmd("certs", "Manage the certificates of a cluster", renew)
 }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"reflect"
 	"strings"
 	"time"
 
@@ -120,7 +121,7 @@ func newCreateCmd(a *app, run func(context.Context, *app, *createOptions) error)
 	f.StringVar(&opts.flags.Image, "image", "", "node image (default: based on the Kubernetes version)")
 	a.AddFrom(cmd, &opts.from)
 	f.BoolVar(&opts.newCA, "new-ca", false, "with --from, generate new CAs so old credentials stop working")
-	addFields(cmd, &opts.flags.Fields)
+	addFields(cmd, reflect.ValueOf(&opts.flags.Fields).Elem())
 	f.BoolVar(&build, "build", false, "same as --image-from source")
 	f.StringVar(&opts.flags.KubernetesVersion, "kubernetes-version", "", "version, such as v1.36.1, v1.36, stable or ci/latest")
 	f.StringVar(&opts.flags.Runtime, "runtime", "", "container runtime: "+strings.Join(cri.Known(), ", ")+" (default: "+cri.Default+")")
@@ -131,9 +132,9 @@ func newCreateCmd(a *app, run func(context.Context, *app, *createOptions) error)
 	f.BoolVar(&opts.flags.Registry, "registry", false, "connect to the local registry at localhost:5001")
 	f.StringArrayVar(&opts.flags.Caches, "cache", nil, cacheUsage)
 	f.StringArrayVar(&opts.flags.Set, "set", nil, "set `FIELD=VALUE`, such as networking.kubeProxyMode=nftables (repeatable)")
-	f.StringVar(&opts.kubeconfig, "kubeconfig", "", "kubeconfig `FILE` to update (default: $KUBECONFIG or ~/.kube/config)")
-	f.DurationVar(&opts.wait, "wait", defaultTimeout, "time to wait for the cluster, excluding the image build")
-	f.BoolVar(&opts.dryRun, "dry-run", false, "only validate; with -o yaml, print the full configuration")
+	command.AddKubeconfig(cmd, &opts.kubeconfig)
+	addTimeout(cmd, &opts.wait, "wait", "time to wait for the cluster, excluding the image build")
+	f.BoolVar(&opts.dryRun, "dry-run", false, "check the request without creating anything; with -o yaml, print the full configuration")
 	f.BoolVar(&opts.retain, "retain", false, "keep the nodes for debugging if creation fails")
 	f.StringVar(&opts.trace.Path, "trace", "", "write step timings to `FILE` as a Chrome trace")
 	command.AddForce(cmd, &opts.trace.Force, "the --trace file")
@@ -146,9 +147,6 @@ func newCreateCmd(a *app, run func(context.Context, *app, *createOptions) error)
 }
 
 func runCreate(ctx context.Context, a *app, opts *createOptions) error {
-	if opts.wait <= 0 {
-		return command.BadInput("invalid --wait %v: must be greater than 0", opts.wait)
-	}
 	if opts.output.Value == command.FormatYAML && !opts.dryRun {
 		return command.BadInput("-o yaml requires --dry-run")
 	}
@@ -157,13 +155,13 @@ func runCreate(ctx context.Context, a *app, opts *createOptions) error {
 		return err
 	}
 	defer from.Close()
-	step := stepOf(ctx, "configuration")
+	step := traceStep(ctx, "configuration")
 	cfg, err := a.ConfigFrom(from, opts.flags, opts.file)
 	step.EndWith(err)
 	if err != nil {
 		return err
 	}
-	step = stepOf(ctx, "engine")
+	step = traceStep(ctx, "engine")
 	env, err := a.Env(ctx)
 	step.EndWith(err)
 	if err != nil {
@@ -173,7 +171,7 @@ func runCreate(ctx context.Context, a *app, opts *createOptions) error {
 	if opts.dryRun {
 		return a.dryRun(ctx, env, options, opts.output.Value)
 	}
-	step = stepOf(ctx, "inotify")
+	step = traceStep(ctx, "inotify")
 	err = a.RaiseInotify(ctx)
 	step.EndWith(err)
 	if err != nil {

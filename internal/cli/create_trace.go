@@ -23,34 +23,26 @@ func (a *app) traced(ctx context.Context, out command.OutFile, create func(conte
 	if err := out.Check("a kluster trace", command.Marked(trace.Mark)); err != nil {
 		return err
 	}
-	f, err := openTrace(file)
+	// Open the file now, so that a bad path fails before the cluster is created. Its old contents
+	// are kept until the new trace is written.
+	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE, 0o644)
 	if err != nil {
-		return err
+		return command.BadInput("--trace: %w", err)
 	}
 	defer f.Close()
 	r := trace.New()
 	stop := r.SampleCPU()
-	cerr := create(trace.NewContext(ctx, r))
+	createErr := create(trace.NewContext(ctx, r))
 	r.Finish()
 	stop()
 	if err := writeTrace(f, r); err != nil {
-		return errors.Join(cerr, err)
+		return errors.Join(createErr, err)
 	}
 	a.Close()
 	if !a.Quiet {
 		fmt.Fprintf(a.Streams.Err, "to view the trace, open %s at https://ui.perfetto.dev\n", file)
 	}
-	return cerr
-}
-
-// openTrace opens the trace file early, so that a bad path fails before the cluster is created. The
-// old contents are kept until the new trace is written.
-func openTrace(file string) (*os.File, error) {
-	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE, 0o644)
-	if err != nil {
-		return nil, command.BadInput("--trace: %w", err)
-	}
-	return f, nil
+	return createErr
 }
 
 func writeTrace(f *os.File, r *trace.Recorder) error {
@@ -69,7 +61,7 @@ func writeTrace(f *os.File, r *trace.Recorder) error {
 	return nil
 }
 
-// stepOf starts a trace span for a step of the command itself.
-func stepOf(ctx context.Context, name string) trace.Open {
+// traceStep starts a trace span for a step of the command itself.
+func traceStep(ctx context.Context, name string) trace.Open {
 	return trace.Start(ctx, trace.Step, "command", name)
 }

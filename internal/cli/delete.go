@@ -66,15 +66,20 @@ func runDelete(ctx context.Context, a *app, opts *deleteOptions) error {
 	if err != nil {
 		return err
 	}
-	name, err := nameToDelete(opts.name, names)
-	if err != nil {
-		return err
-	}
-	if name == "" {
+	// The current context does not select the cluster, because deletion cannot be undone.
+	name := opts.name
+	switch {
+	case name != "":
+	case len(names) == 0:
 		a.Reporter().Note("no clusters found")
 		return nil
+	case len(names) == 1:
+		name = names[0]
+	default:
+		return failure.New("a cluster name is required because multiple clusters exist: "+strings.Join(names, ", "),
+			failure.Hint("run kluster delete NAME, or kluster delete --all"), failure.Exit(failure.CodeUsage))
 	}
-	if opts.name == "" && !isMeant(name, kubeconfig.Current(cluster.UsualKubeconfigs(opts.kubeconfig)), a.InHostCluster()) {
+	if opts.name == "" && !safeToDeleteUnnamed(name, kubeconfig.Current(cluster.UsualKubeconfigs(opts.kubeconfig)), a.InHostCluster()) {
 		return failure.New(fmt.Sprintf("refusing to delete cluster %q by default: it is not the cluster of the current context", name),
 			failure.Hint("specify the cluster name, and add --provider kubernetes if its nodes are pods"), failure.Exit(failure.CodeUsage))
 	}
@@ -95,25 +100,10 @@ func runDelete(ctx context.Context, a *app, opts *deleteOptions) error {
 	return a.PrintNames([]string{name}, nil)
 }
 
-// nameToDelete returns name, or the only cluster's name if name is empty, or "" if there are no
-// clusters. It ignores the current context because deletion cannot be undone.
-func nameToDelete(name string, names []string) (string, error) {
-	switch {
-	case name != "":
-		return name, nil
-	case len(names) == 0:
-		return "", nil
-	case len(names) == 1:
-		return names[0], nil
-	}
-	return "", failure.New("a cluster name is required because multiple clusters exist: "+strings.Join(names, ", "),
-		failure.Hint("run kluster delete NAME, or kluster delete --all"), failure.Exit(failure.CodeUsage))
-}
-
-// isMeant reports whether the only cluster is safe to delete without being named. In a shared host
+// safeToDeleteUnnamed reports whether the only cluster is safe to delete without being named. In a shared host
 // cluster, it may belong to someone else. In the container engine, it may be hosting the cluster of
 // the current context.
-func isMeant(only, current string, pods bool) bool {
+func safeToDeleteUnnamed(only, current string, pods bool) bool {
 	host := naming.HostOf(current)
 	if pods {
 		return current == naming.Hosted(only, host)

@@ -15,7 +15,7 @@ func TestDeleteWithoutName(t *testing.T) {
 		{"kluster-a@big", true, true},
 		{"big", true, false},
 	} {
-		if got := isMeant("a", test.current, test.pods); got != test.want {
+		if got := safeToDeleteUnnamed("a", test.current, test.pods); got != test.want {
 			t.Errorf("%+v: got %t", test, got)
 		}
 	}

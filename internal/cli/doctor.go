@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -57,7 +56,7 @@ func runDoctor(ctx context.Context, a *app, format string) error {
 	if len(failed) == 0 {
 		return nil
 	}
-	return failure.With(fmt.Errorf("the host cannot run clusters; failed checks: %s", strings.Join(failed, ", ")), failure.Exit(failure.CodeHost))
+	return failure.New("the host cannot run clusters; failed checks: "+strings.Join(failed, ", "), failure.Exit(failure.CodeHost))
 }
 
 // certChecks returns a warning for each cluster whose certificates expire soon. It ignores

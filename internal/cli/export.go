@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -90,10 +91,7 @@ func newExportLogsCmd(a *app) *cobra.Command {
 			if opts.since < 0 {
 				return command.UsageError(cmd, "invalid --since %v: must not be negative", opts.since)
 			}
-			if len(args) == 1 {
-				opts.dir = args[0]
-			}
-			if len(args) == 1 && args[0] == "" {
+			if opts.dir = strings.Join(args, ""); len(args) == 1 && opts.dir == "" {
 				return command.UsageError(cmd, "DIR must not be an empty string")
 			}
 			return runExportLogs(cmd.Context(), a, opts)
@@ -123,9 +121,7 @@ func runExportLogs(ctx context.Context, a *app, opts *exportOptions) error {
 	if opts.output.Value == formatTar {
 		return a.exportTar(ctx, env, export)
 	}
-	if export.Dir == "" {
-		export.Dir = bundleName(opts.cluster)
-	}
+	export.Dir = cmp.Or(export.Dir, defaultLogDir(opts.cluster))
 	s, err := logs.Export(ctx, env, export)
 	if err != nil && s != nil {
 		return failure.With(err, failure.Log(s.Dir), failure.Hint("partial logs were saved; see summary.txt for the missing items"))
@@ -135,21 +131,21 @@ func runExportLogs(ctx context.Context, a *app, opts *exportOptions) error {
 	}
 	a.Close()
 	if opts.output.Value == command.FormatText {
-		a.tellCauses(s)
+		a.printCauses(s)
 		if n := len(s.Missing); n > 0 && !a.Quiet {
-			fmt.Fprintf(a.Streams.Err, "could not collect %d item(s); see %s\n", n, filepath.Join(s.Dir, "summary.txt"))
+			fmt.Fprintf(a.Streams.Err, "could not collect %s; see %s\n", plural(n, "item"), filepath.Join(s.Dir, "summary.txt"))
 		}
 	}
 	return a.Print(opts.output.Value, s, s.Dir)
 }
 
-// bundleName returns the default name of the export directory.
-func bundleName(cluster string) string {
+// defaultLogDir returns the default name of the export directory.
+func defaultLogDir(cluster string) string {
 	return fmt.Sprintf("kluster-logs-%s-%s", cluster, time.Now().UTC().Format("20060102T150405"))
 }
 
-// tellCauses prints the likely causes of problems, unless --quiet is set.
-func (a *app) tellCauses(s *logdump.Summary) {
+// printCauses prints the likely causes of problems, unless --quiet is set.
+func (a *app) printCauses(s *logdump.Summary) {
 	if !a.Quiet {
 		fmt.Fprint(a.Streams.Err, s.CausesText())
 	}
@@ -158,25 +154,21 @@ func (a *app) tellCauses(s *logdump.Summary) {
 // exportTar exports to a temporary directory and archives it to DIR.tar or to standard output.
 // DIR.tar is created only once it is complete.
 func (a *app) exportTar(ctx context.Context, env *cluster.Env, opt logs.ExportOptions) (err error) {
-	target := tarName(opt.Dir)
+	target, parent, name := opt.Dir, "", defaultLogDir(opt.Cluster) // "" is the default temporary directory
 	if target != "" {
+		if !strings.HasSuffix(target, ".tar") {
+			target = filepath.Clean(target) + ".tar"
+		}
 		if _, err := os.Lstat(target); !errors.Is(err, os.ErrNotExist) {
 			return command.BadInput("%s already exists or is not accessible: choose another DIR", target)
 		}
+		parent, name = filepath.Dir(target), strings.TrimSuffix(filepath.Base(target), ".tar")
 	}
-	beside := "" // the default temporary directory
-	if target != "" {
-		beside = filepath.Dir(target)
-	}
-	dir, err := os.MkdirTemp(beside, ".kluster-logs-")
+	dir, err := os.MkdirTemp(parent, ".kluster-logs-")
 	if err != nil {
-		return failure.With(fmt.Errorf("creating a temporary directory for logs: %w", err), failure.Exit(failure.CodeUsage))
+		return command.BadInput("creating a temporary directory for logs: %w", err)
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	name := bundleName(opt.Cluster)
-	if target != "" {
-		name = strings.TrimSuffix(filepath.Base(target), ".tar")
-	}
 	opt.Dir = filepath.Join(dir, name)
 	s, err := logs.Export(ctx, env, opt)
 	if err != nil {
@@ -192,17 +184,9 @@ func (a *app) exportTar(ctx context.Context, env *cluster.Env, opt logs.ExportOp
 	if err != nil {
 		return err
 	}
-	a.tellCauses(s)
+	a.printCauses(s)
 	if target != "" {
 		_, err = fmt.Fprintln(a.Streams.Out, target)
 	}
 	return err
-}
-
-// tarName returns the archive's file name, or "" for standard output.
-func tarName(dir string) string {
-	if dir == "" || strings.HasSuffix(dir, ".tar") {
-		return dir
-	}
-	return filepath.Clean(dir) + ".tar"
 }

@@ -28,7 +28,8 @@ that RBAC grants them. Its certificate is signed by the cluster and cannot be re
 expires. The private key is generated locally and is stored only in the output.
 
 --out writes a file that only you can read. If the file is a kubeconfig with other entries, the new
-entries are merged into it.`
+entries are merged into it. To add the cluster to your own kubeconfig, use
+"kluster export kubeconfig".`
 
 const getKubeconfigExample = `  # Save the admin kubeconfig to a file
   kluster get kubeconfig --out admin.conf
@@ -72,7 +73,7 @@ func newGetKubeconfigCmd(a *app) *cobra.Command {
 	return cmd
 }
 
-func runGetKubeconfig(ctx context.Context, a *app, opts *kubeconfigOptions, limited bool) error {
+func runGetKubeconfig(ctx context.Context, a *app, opts *kubeconfigOptions, asUser bool) error {
 	if err := opts.checkOut(); err != nil {
 		return err
 	}
@@ -81,7 +82,7 @@ func runGetKubeconfig(ctx context.Context, a *app, opts *kubeconfigOptions, limi
 		return err
 	}
 	var conf []byte
-	if limited {
+	if asUser {
 		conf, err = certs.UserKubeconfig(ctx, env, opts.user)
 	} else {
 		conf, err = env.Kubeconfig(ctx, opts.user.Cluster, opts.user.Internal)
@@ -136,13 +137,10 @@ func printKubeconfig(w io.Writer, format string, conf []byte) error {
 		}
 		return command.PrintJSON(w, json.RawMessage(compact))
 	case command.FormatName:
-		var named struct {
-			Context string `json:"current-context"`
+		entry, err := kubeconfig.Parse(conf)
+		if err == nil {
+			_, err = fmt.Fprintln(w, entry.Name)
 		}
-		if err := yaml.Unmarshal(conf, &named); err != nil {
-			return fmt.Errorf("reading the kubeconfig: %w", err)
-		}
-		_, err := fmt.Fprintln(w, named.Context)
 		return err
 	default:
 		_, err := w.Write(conf)

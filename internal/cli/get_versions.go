@@ -12,8 +12,8 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-const getVersionsLong = `List the Kubernetes versions that kluster knows. Any other release from ` + kubeversion.Oldest + ` on can be downloaded
-too. This command needs no container engine or network.
+const getVersionsLong = `List the Kubernetes versions that are pinned or tested. kluster can also download any other release
+since ` + kubeversion.Oldest + `. This command needs no container engine or network.
 
   DOWNLOAD   "pinned" if kluster has built-in checksums for the binaries, or "checksum" if they
              are verified against the checksums that upstream publishes

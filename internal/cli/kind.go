@@ -40,8 +40,8 @@ func newKindCmd(a *app) *cobra.Command {
 }
 
 // MainOf is like Main, but runs the kind command if the binary was invoked as kind.
-func MainOf(ctx context.Context, program string, args []string, streams command.Streams, deps command.Deps) int {
-	if name := filepath.Base(program); strings.TrimSuffix(name, filepath.Ext(name)) == kindcmd.Name {
+func MainOf(ctx context.Context, argv0 string, args []string, streams command.Streams, deps command.Deps) int {
+	if name := filepath.Base(argv0); strings.TrimSuffix(name, filepath.Ext(name)) == kindcmd.Name {
 		return kindcmd.Main(ctx, args, streams, deps)
 	}
 	return Main(ctx, args, streams, deps)

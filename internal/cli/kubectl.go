@@ -72,10 +72,10 @@ func runKubectl(ctx context.Context, a *app, opts *kubectlOptions) error {
 	if opts.save.Path != "" {
 		return saveKubectl(ctx, a, opts)
 	}
-	asking, cancel := context.WithCancel(ctx)
+	lookupCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	hosts := make(chan []hostKubectl, 1)
-	go func() { hosts <- hostKubectls(asking) }()
+	go func() { hosts <- hostKubectls(lookupCtx) }()
 	env, name, err := a.kubectlCluster(ctx, opts)
 	if err != nil {
 		return err
@@ -96,19 +96,19 @@ func runKubectl(ctx context.Context, a *app, opts *kubectlOptions) error {
 	if err != nil {
 		return err
 	}
-	what := provider.Command{
+	process := provider.Command{
 		Args:   append([]string{"kubectl", "--kubeconfig", cluster.AdminConf}, opts.args...),
 		Stdout: a.Streams.Out, Stderr: a.Streams.Err,
 	}
 	tty := a.wantsTerminal(opts.args)
 	if tty || wantsInput(opts.args) {
-		what.Stdin = a.Streams.In
+		process.Stdin = a.Streams.In
 	}
-	return a.execIn(ctx, env, name, node, what, tty)
+	return a.execIn(ctx, env, name, node, process, tty)
 }
 
 // kubectlCluster selects the cluster like Existing, but also honors kubectl's own --cluster flag.
-// That flag is passed on unchanged, so the kubeconfig for kubectl must define the name.
+// kubectl receives that flag too, so runHostKubectl adds that name to the kubeconfig.
 func (a *app) kubectlCluster(ctx context.Context, opts *kubectlOptions) (*cluster.Env, string, error) {
 	env, err := a.Env(ctx)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/Masterminds/semver/v3"
+	"golang.org/x/mod/semver"
 
 	"github.com/kluster-project/kluster/internal/base/host"
 	"github.com/kluster-project/kluster/internal/cli/command"
@@ -33,38 +33,26 @@ func hostKubectls(ctx context.Context) []hostKubectl {
 	if path, err := exec.LookPath("kubectl"); err == nil && (len(found) == 0 || path != found[0].path) {
 		found = append(found, hostKubectl{path: path})
 	}
-	var asked sync.WaitGroup
+	var group sync.WaitGroup
 	for i := range found {
-		asked.Go(func() { found[i].version = clientVersion(ctx, found[i].path) })
+		group.Go(func() { found[i].version = clientVersion(ctx, found[i].path) })
 	}
-	asked.Wait()
+	group.Wait()
 	return found
 }
 
 // clientVersion returns the version of a kubectl binary, or "" on error.
 func clientVersion(ctx context.Context, kubectl string) string {
 	out, err := exec.CommandContext(ctx, kubectl, "version", "--client", "-o", "json").Output()
-	if err != nil {
-		return ""
-	}
-	var v struct {
-		ClientVersion struct {
-			GitVersion string `json:"gitVersion"`
-		} `json:"clientVersion"`
-	}
-	if err := json.Unmarshal(out, &v); err != nil {
+	var v struct{ ClientVersion struct{ GitVersion string } }
+	if err != nil || json.Unmarshal(out, &v) != nil {
 		return ""
 	}
 	return v.ClientVersion.GitVersion
 }
 
 func sameMinor(a, b string) bool {
-	va, err := semver.NewVersion(a)
-	if err != nil {
-		return false
-	}
-	vb, err := semver.NewVersion(b)
-	return err == nil && va.Major() == vb.Major() && va.Minor() == vb.Minor()
+	return semver.IsValid(a) && semver.MajorMinor(a) == semver.MajorMinor(b)
 }
 
 // runHostKubectl runs the host's kubectl with a temporary kubeconfig, so that it uses this cluster
@@ -80,27 +68,27 @@ func (a *app) runHostKubectl(ctx context.Context, env *cluster.Env, name, path s
 		}
 	}
 	cmd := exec.CommandContext(ctx, path, args...)
-	file, free, err := host.GiveFile(cmd, "kubeconfig", conf)
+	file, release, err := host.GiveFile(cmd, "kubeconfig", conf)
 	if err != nil {
 		return fmt.Errorf("creating a kubeconfig for kubectl: %w", err)
 	}
-	defer free()
+	defer release()
 	cmd.Env = append(os.Environ(), "KUBECONFIG="+file)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = a.Streams.In, a.Streams.Out, a.Streams.Err
 	// On interrupt, let kubectl exit gracefully before it is killed.
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.WaitDelay = 5 * time.Second
 	err = cmd.Run()
-	if ended, ok := errors.AsType[*exec.ExitError](err); ok && ctx.Err() == nil {
-		return statusOf(ended)
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && ctx.Err() == nil {
+		return statusOf(exit)
 	}
 	return err
 }
 
 // statusOf returns the exit status as a shell reports it: 128+N if signal N killed the process.
-func statusOf(ended *exec.ExitError) command.ExitStatus {
-	if how, ok := ended.Sys().(syscall.WaitStatus); ok && how.Signaled() {
-		return command.ExitStatus(128 + int(how.Signal()))
+func statusOf(exit *exec.ExitError) command.ExitStatus {
+	if wait, ok := exit.Sys().(syscall.WaitStatus); ok && wait.Signaled() {
+		return command.ExitStatus(128 + int(wait.Signal()))
 	}
-	return command.ExitStatus(ended.ExitCode())
+	return command.ExitStatus(exit.ExitCode())
 }

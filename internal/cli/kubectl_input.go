@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// ownArgs returns the kubectl arguments before "--". The rest is a command for a container.
-func ownArgs(args []string) []string {
+// kubectlArgs returns the kubectl arguments before "--". The rest is a command for a container.
+func kubectlArgs(args []string) []string {
 	if i := slices.Index(args, "--"); i >= 0 {
 		return args[:i]
 	}
@@ -15,7 +15,7 @@ func ownArgs(args []string) []string {
 
 // clusterFlag returns the value of kubectl's own --cluster flag, or "" if it is not set.
 func clusterFlag(args []string) (value string) {
-	args = ownArgs(args)
+	args = kubectlArgs(args)
 	for i, arg := range args {
 		if given, ok := strings.CutPrefix(arg, "--cluster="); ok {
 			value = given
@@ -28,7 +28,7 @@ func clusterFlag(args []string) (value string) {
 
 // wantsInput reports whether the arguments make kubectl read standard input. Otherwise, the input
 // must be left unread for later commands, as in a shell's "while read" loop.
-func wantsInput(args []string) bool { return slices.ContainsFunc(ownArgs(args), asksForInput) }
+func wantsInput(args []string) bool { return slices.ContainsFunc(kubectlArgs(args), asksForInput) }
 
 func asksForInput(arg string) bool {
 	switch arg {
@@ -46,14 +46,8 @@ func asksForInput(arg string) bool {
 // wantsTerminal reports whether standard input is a terminal and kubectl needs one: for edit, or
 // for exec, run and attach with -t.
 func (a *app) wantsTerminal(args []string) bool {
-	if a.Terminal() == nil {
-		return false
+	isTTYFlag := func(arg string) bool {
+		return arg == "--tty" || arg == "--tty=true" || arg == "-t" || strings.HasPrefix(arg, "-it") || strings.HasPrefix(arg, "-ti")
 	}
-	for _, arg := range ownArgs(args) {
-		switch {
-		case arg == "--tty", arg == "--tty=true", arg == "-t", strings.HasPrefix(arg, "-it"), strings.HasPrefix(arg, "-ti"):
-			return true
-		}
-	}
-	return len(args) > 0 && args[0] == "edit"
+	return a.Terminal() != nil && (slices.ContainsFunc(kubectlArgs(args), isTTYFlag) || len(args) > 0 && args[0] == "edit")
 }

@@ -11,13 +11,14 @@ import (
 
 func newNodeCmd(a *app) *cobra.Command {
 	return command.NewGroupCmd("node", "List, add, remove, stop, start and restart nodes",
-		newNodeListCmd(a, "list"), newNodeAddCmd(a), newNodeRemoveCmd(a), newNodeLifeCmd(a, stopNode), newNodeLifeCmd(a, startNode), newNodeLifeCmd(a, restartNode), newNodeLifeCmd(a, rebootNode),
+		newNodeListCmd(a, "list"), newNodeAddCmd(a), newNodeRemoveCmd(a),
+		newNodeLifecycleCmd(a, stopNode), newNodeLifecycleCmd(a, startNode), newNodeLifecycleCmd(a, restartNode), newNodeLifecycleCmd(a, rebootNode),
 	)
 }
 
 // Lifecycle commands for individual nodes.
 var (
-	stopNode = lifeVerb{
+	stopNode = lifecycleVerb{
 		lifecycle.Stop, "stopped", "Stop nodes and keep their data",
 		`Stop nodes in parallel without draining them. To Kubernetes, they look like machines that were
 powered off, and after a few minutes it reschedules their pods where it can.
@@ -28,54 +29,56 @@ engine or the host restarts.
 Stopping control plane nodes requires --force if etcd would lose quorum, because the API would
 become unavailable.`,
 	}
-	startNode = lifeVerb{
+	startNode = lifecycleVerb{
 		lifecycle.Start, "ready", "Start nodes and wait until they are Ready",
 		`Start stopped nodes and resume paused ones, in parallel. Wait until each node is Ready and, on
 control plane nodes, until the API server responds.`,
 	}
-	restartNode = lifeVerb{
+	restartNode = lifecycleVerb{
 		lifecycle.Restart, "ready", "Restart nodes one at a time",
-		`Restart nodes from the outside, like a power cycle: the container engine stops and starts each node.
-Each node must be Ready before the next one restarts. To reboot from the inside with systemd, use
+		`Restart nodes as in a power cycle: the container engine stops and starts each node's container.
+Each node must be Ready before the next one restarts. To reboot through systemd instead, use
 "kluster node reboot".
 
 Restarting a control plane node requires --force if another one is down and etcd would lose quorum.`,
 	}
-	rebootNode = lifeVerb{
+	rebootNode = lifecycleVerb{
 		lifecycle.Reboot, "ready", "Reboot nodes with systemd, one at a time",
-		`Reboot nodes from the inside, like "systemctl reboot": systemd stops all services and exits, and the
+		`Reboot nodes as "systemctl reboot" does: systemd stops all services and exits, and the
 container engine starts the node again. Each node must be Ready before the next one reboots.
 
-A reboot exercises inhibitor locks, shutdown units and the container's restart policy.
-"kluster node restart", which stops the node from the outside, exercises only the units.
+Use it to test systemd inhibitor locks (such as the kubelet's graceful node shutdown) and the
+container's restart policy. "kluster node restart" bypasses both.
 
 Rebooting a control plane node requires --force if another one is down and etcd would lose quorum.`,
 	}
 )
 
-const nodesLong = `
+const nodeArgHelp = "\n\nNODE is a node name, with or without the cluster name prefix."
 
-NODE is a node name, with or without the cluster name prefix. It is not an error if there is nothing
-to do.`
+func requireNodes(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return command.UsageError(cmd, "no nodes specified; list them with: kluster get nodes")
+	}
+	return nil
+}
 
-func newNodeLifeCmd(a *app, v lifeVerb) *cobra.Command {
-	opts := &lifeOptions{}
+func newNodeLifecycleCmd(a *app, v lifecycleVerb) *cobra.Command {
+	opts := &lifecycleOptions{}
 	cmd := &cobra.Command{
 		Use:     string(v.verb) + " NODE...",
 		Short:   v.short,
-		Long:    v.long + nodesLong,
+		Long:    v.long + nodeArgHelp + " It is not an error if a node is\nalready in the requested state.",
 		Example: fmt.Sprintf("  kluster node %[1]s worker-1\n  kluster node %[1]s mine-control-plane-2 mine-worker-1 -o json", v.verb),
+		Args:    requireNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return command.UsageError(cmd, "no nodes specified; list them with: kluster get nodes")
-			}
 			opts.Nodes = args
-			return runLife(cmd, a, v, opts)
+			return runLifecycle(cmd, a, v, opts)
 		},
 		ValidArgsFunction: a.MoreNodeNames,
 	}
 	a.AddCluster(cmd, &opts.Cluster)
-	addLifeFlags(cmd, opts)
+	addLifecycleFlags(cmd, opts)
 	if v.verb != lifecycle.Start {
 		cmd.Flags().BoolVar(&opts.Force, "force", false, "proceed even if etcd would lose quorum")
 	}

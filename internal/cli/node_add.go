@@ -48,9 +48,6 @@ func newNodeAddCmd(a *app) *cobra.Command {
 		Example: nodeAddExample,
 		Args:    command.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if opts.Wait <= 0 {
-				return command.UsageError(cmd, "invalid --wait %v: must be greater than 0", opts.Wait)
-			}
 			opts.Role = nodespec.Role(opts.role.Value)
 			return runNodeAdd(cmd.Context(), a, opts)
 		},
@@ -62,7 +59,7 @@ func newNodeAddCmd(a *app) *cobra.Command {
 	f.StringVar(&opts.Runtime, "runtime", "", "container runtime: "+strings.Join(cri.Names(), ", ")+" (default: the first control plane's)")
 	f.StringVar(&opts.OCIRuntime, "oci-runtime", "", "OCI runtime: "+strings.Join(cri.OCINames(), ", ")+" (default: the first control plane's, if --runtime matches)")
 	f.StringVar(&opts.Image, "image", "", "node image (default: from an existing node with that runtime)")
-	f.DurationVar(&opts.Wait, "wait", defaultTimeout, "time to wait for the nodes to be Ready")
+	addTimeout(cmd, &opts.Wait, "wait", "time to wait for the nodes to be Ready")
 	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatName, command.FormatJSON)
 	command.Complete(cmd, "runtime", a.RuntimeNames)
 	command.Complete(cmd, "oci-runtime", a.OciRuntimeNames)

@@ -30,8 +30,9 @@ would be lost. It does not override PodDisruptionBudgets: stop the node first to
 last control plane node cannot be removed; use "kluster delete" instead. If an even number of
 control plane nodes remains, a warning explains how to return to an odd number.
 
-An interrupt before the etcd member is removed rolls back everything except evictions. After that
-point, the removal runs to completion. If kluster is killed, run the same command again.`
+If you interrupt the command before it removes the etcd member, the node is restored, but evicted
+pods do not move back. After that point, the removal runs to completion. If kluster is killed, run
+the same command again.`
 
 const nodeRemoveExample = `  kluster node remove worker-2
   kluster node remove mine-control-plane-3 --timeout 10m -o json`
@@ -41,15 +42,10 @@ func newNodeRemoveCmd(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "remove NODE...",
 		Short:   "Drain nodes and remove them from a cluster",
-		Long:    nodeRemoveLong + nodesWords,
+		Long:    nodeRemoveLong + nodeArgHelp,
 		Example: nodeRemoveExample,
+		Args:    requireNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			switch {
-			case len(args) == 0:
-				return command.UsageError(cmd, "no nodes specified; list them with: kluster get nodes")
-			case opts.Timeout <= 0:
-				return command.UsageError(cmd, "invalid --timeout %v: must be greater than 0", opts.Timeout)
-			}
 			opts.Nodes = args
 			return runNodeRemove(cmd.Context(), a, opts)
 		},
@@ -58,15 +54,10 @@ func newNodeRemoveCmd(a *app) *cobra.Command {
 	a.AddCluster(cmd, &opts.Cluster)
 	f := cmd.Flags()
 	f.BoolVar(&opts.Force, "force", false, "proceed even if etcd quorum, volumes or unmanaged pods are lost")
-	f.DurationVar(&opts.Timeout, "timeout", defaultTimeout, "time limit per node, including the drain")
+	addTimeout(cmd, &opts.Timeout, "timeout", "time limit per node, including the drain")
 	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatName, command.FormatJSON)
 	return cmd
 }
-
-// nodesWords is the help text for the NODE argument.
-const nodesWords = `
-
-NODE is a node name, with or without the cluster name prefix.`
 
 func runNodeRemove(ctx context.Context, a *app, opts *nodeRemoveOptions) error {
 	env, err := a.Existing(ctx, &opts.Cluster, opts.Nodes...)
@@ -77,10 +68,11 @@ func runNodeRemove(ctx context.Context, a *app, opts *nodeRemoveOptions) error {
 	if err != nil {
 		return err
 	}
+	// An unknown name is not an error: a Node object or etcd member may outlive its container.
 	for i, wanted := range opts.Nodes {
 		if n, err := command.FindNode(machines, wanted); err == nil {
 			opts.Nodes[i] = n.Name
-		} // not an error: the container may be gone while its Node object or etcd member remains
+		}
 	}
 	began := time.Now()
 	removed, err := node.Remove(ctx, env, opts.RemoveOptions)

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -45,9 +46,9 @@ func newRegistryCreateCmd(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create [--cache REGISTRY[=URL]]...",
 		Short: "Create the local registry or pull-through caches",
-		Long: `Create the local registry or, with --cache, pull-through caches, and print their names. If one
-already exists with the same settings, it is started if necessary, and a cache's credentials are
-refreshed.
+		Long: `Create the local registry or, with --cache, pull-through caches, and print their names. An
+existing registry with the same settings is reused: it is started if it is stopped, and its upstream
+credentials are refreshed.
 
 A cache authenticates to its upstream registry with your "docker login" credentials, if any. They
 are stored in a file that only root in the cache's container can read.`,
@@ -109,13 +110,9 @@ func newRegistryListCmd(a *app) *cobra.Command {
 }
 
 func registryTable(infos []registryserver.Info) command.Table {
-	t := command.Table{Head: []string{"NAME", "OF", "STATE", "SIZE", "CLUSTERS"}, Optional: []string{"SIZE"}}
+	t := command.Table{Head: []string{"NAME", "REGISTRY", "STATE", "SIZE", "CLUSTERS"}, Optional: []string{"SIZE"}}
 	for _, i := range infos {
-		of := i.Address
-		if of == "" {
-			of = i.Upstream
-		}
-		t.Rows = append(t.Rows, []string{i.Name, of, i.State, fmt.Sprintf("%d MB", (i.Bytes+500_000)/1_000_000), command.OrDash(strings.Join(i.Clusters, ","))})
+		t.Rows = append(t.Rows, []string{i.Name, cmp.Or(i.Address, i.Upstream), i.State, fmt.Sprintf("%d MB", (i.Bytes+500_000)/1_000_000), command.OrDash(strings.Join(i.Clusters, ","))})
 	}
 	return t
 }
@@ -140,7 +137,7 @@ func newRegistryDisconnectCmd(a *app) *cobra.Command {
 		Long: `Disconnect a cluster from the named registries, or from all of them if no name is given. The
 registries and their images are kept for other clusters.
 
-New image pulls no longer go through them. Nothing is restarted.`,
+New image pulls no longer use these registries. Nothing is restarted.`,
 		Example:           "  kluster registry disconnect\n  kluster registry disconnect docker.io --cluster ci",
 		ValidArgsFunction: a.registryNames,
 	}, registry.Disconnect)
@@ -165,7 +162,6 @@ registries.credentials in the configuration file.`,
 // arguments, and print the result.
 func newRegistryUseCmd(a *app, cmd *cobra.Command, do func(context.Context, *cluster.Env, string, []string) ([]string, error)) *cobra.Command {
 	var name string
-	cmd.Args = cobra.ArbitraryArgs
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		env, err := a.Existing(cmd.Context(), &name)
 		if err != nil {
@@ -185,7 +181,6 @@ func newRegistryDeleteCmd(a *app) *cobra.Command {
 		Short:             "Delete registries and their images",
 		Long:              `Delete registries and all images in them. Deleting a registry that a cluster uses requires --force.`,
 		Example:           "  kluster registry delete docker.io\n  kluster registry delete --all",
-		Args:              cobra.ArbitraryArgs,
 		ValidArgsFunction: a.registryNames,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if all == (len(args) > 0) {
@@ -195,8 +190,8 @@ func newRegistryDeleteCmd(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			gone, err := registry.Delete(cmd.Context(), env, args, force)
-			return a.PrintNames(gone, err)
+			deleted, err := registry.Delete(cmd.Context(), env, args, force)
+			return a.PrintNames(deleted, err)
 		},
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "delete all kluster registries")

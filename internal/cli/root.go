@@ -28,7 +28,7 @@ const rootExample = `  # Create a three-node cluster, list its nodes and delete 
 
 // newRootCmd builds the command tree.
 func newRootCmd(a *app) *cobra.Command {
-	var tellVersion, offline bool
+	var showVersion, offline bool
 	cmd := &cobra.Command{
 		Use:           "kluster",
 		Short:         "Run multi-node Kubernetes clusters in Docker containers",
@@ -38,7 +38,7 @@ func newRootCmd(a *app) *cobra.Command {
 		SilenceUsage:  true,
 		Args:          command.SubcommandNeeded,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if tellVersion {
+			if showVersion {
 				return runVersion(a, command.FormatText)
 			}
 			return cmd.Help()
@@ -62,13 +62,13 @@ func newRootCmd(a *app) *cobra.Command {
 			return a.chooseProvider(cmd)
 		},
 	}
-	cmd.PersistentFlags().BoolVarP(&a.Verbose, "verbose", "v", false, "print debug output")
+	cmd.PersistentFlags().BoolVarP(&a.Verbose, "verbose", "v", false, "print internal steps and debug output")
 	cmd.PersistentFlags().BoolVarP(&a.Quiet, "quiet", "q", false, "print only results and errors")
 	cmd.PersistentFlags().BoolVar(&offline, "offline", false, "never download anything (or set $"+download.OfflineVariable+")")
 	cmd.PersistentFlags().StringVar(&a.Target.Provider, "provider", "", "node provider: "+strings.Join(setup.Providers, " or ")+" (default: $"+provider.Variable+" or docker)")
 	cmd.PersistentFlags().StringVar(&a.Target.HostContext, "host-context", "", "run nodes as pods in this kubeconfig context's cluster")
 	command.Complete(cmd, "provider", cobra.FixedCompletions(setup.Providers, cobra.ShellCompDirectiveNoFileComp))
-	cmd.Flags().BoolVar(&tellVersion, "version", false, "print the kluster version")
+	cmd.Flags().BoolVar(&showVersion, "version", false, "print the kluster version")
 	cmd.SetFlagErrorFunc(command.FlagError)
 	cmd.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
 	cmd.Flags().SetInterspersed(false) // report an unknown command, not the flags after it
@@ -93,8 +93,8 @@ func addCommands(root *cobra.Command, a *app) {
 	}
 	group("Basic", newCreateCmd(a, runCreate), newDeleteCmd(a, runDelete), newClusterListCmd(a, "list"), newStatusCmd(a),
 		newGetCmd(a), newExportCmd(a), newKubectlCmd(a), newLoadCmd(a))
-	group("Lifecycle", newLifeCmd(a, stopLife), newLifeCmd(a, startLife), newLifeCmd(a, restartLife), newLifeCmd(a, pauseLife),
-		newLifeCmd(a, resumeLife), newUpgradeCmd(a), newSnapshotCmd(a))
+	group("Lifecycle", newLifecycleCmd(a, stopCluster), newLifecycleCmd(a, startCluster), newLifecycleCmd(a, restartCluster), newLifecycleCmd(a, pauseCluster),
+		newLifecycleCmd(a, resumeCluster), newUpgradeCmd(a), newSnapshotCmd(a))
 	group("Cluster Management", newNodeCmd(a), newAddonCmd(a), newPortCmd(a), newRegistryCmd(a), newRuntimeCmd(a), newCertsCmd(a), newForwardCmd(a))
 	group("Troubleshooting", newDoctorCmd(a), newExecCmd(a), newLogsCmd(a), topcmd.New(a.App))
 	group("Testing", e2ecmd.New(a.App), faultcmd.New(a.App))
@@ -107,14 +107,14 @@ func isCompletion(cmd *cobra.Command) bool {
 	return cmd.Name() == cobra.ShellCompRequestCmd || cmd.Name() == cobra.ShellCompNoDescRequestCmd
 }
 
-// ofEngine lists the commands that manage the host's images and registries, and so always use the
+// engineCommands lists the commands that manage the host's images and registries, and so always use the
 // container engine.
-var ofEngine = []string{"build", "bundle", "prune", "get images", "registry create", "registry list", "registry delete"}
+var engineCommands = []string{"build", "bundle", "prune", "get images", "registry create", "registry list", "registry delete"}
 
-// chooseProvider validates the provider flags, and overrides them for the commands in ofEngine.
+// chooseProvider validates the provider flags, and overrides them for the commands in engineCommands.
 func (a *app) chooseProvider(cmd *cobra.Command) error {
 	_, err := a.Target.InHostCluster()
-	if slices.ContainsFunc(ofEngine, func(verb string) bool { return strings.HasPrefix(cmd.CommandPath(), "kluster "+verb) }) {
+	if slices.ContainsFunc(engineCommands, func(verb string) bool { return strings.HasPrefix(cmd.CommandPath(), "kluster "+verb) }) {
 		a.UseEngine()
 	}
 	return err

@@ -62,8 +62,6 @@ func newRuntimeSwapCmd(a *app) *cobra.Command {
 				return command.UsageError(cmd, "--to is required and must be one of: %s", strings.Join(cri.Names(), ", "))
 			case opts.all == (len(opts.Nodes) > 0):
 				return command.UsageError(cmd, "specify either --node NODE or --all")
-			case opts.Timeout <= 0:
-				return command.UsageError(cmd, "invalid --timeout %v: must be greater than 0", opts.Timeout)
 			}
 			return runRuntimeSwap(cmd.Context(), a, opts)
 		},
@@ -75,7 +73,7 @@ func newRuntimeSwapCmd(a *app) *cobra.Command {
 	f.StringSliceVar(&opts.Nodes, "node", nil, "node to swap (repeatable)")
 	f.BoolVar(&opts.all, "all", false, "swap all nodes")
 	f.BoolVar(&opts.Force, "force", false, "allow single-node clusters and delete pods without a controller")
-	f.DurationVar(&opts.Timeout, "timeout", defaultTimeout, "time limit per node, including the drain")
+	addTimeout(cmd, &opts.Timeout, "timeout", "time limit per node, including the drain")
 	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatName, command.FormatJSON)
 	command.Complete(cmd, "to", a.RuntimeNames)
 	command.Complete(cmd, "oci-runtime", a.OciRuntimeNames)

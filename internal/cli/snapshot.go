@@ -88,7 +88,7 @@ func runSnapshotSave(ctx context.Context, a *app, opt snapshot.SaveOptions, form
 		return err
 	}
 	if snapshotfmt.PlaceOf(opt.To) == snapshotfmt.InEngine {
-		opt.To = "./" + opt.To // --from would take a bare name for a stored snapshot
+		opt.To = "./" + opt.To // --from would read a bare name as a stored snapshot, not a file
 	}
 	info, err := snapshot.Save(ctx, env, opt)
 	if err != nil {

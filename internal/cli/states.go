@@ -24,12 +24,16 @@ var (
 	someNode = allBut(cluster.Stopped, cluster.Paused)
 	// liveNodes is for commands that need running nodes, but not the API server.
 	liveNodes = allBut(cluster.Stopping, cluster.Stopped, cluster.Paused)
-	usesAPI   = []cluster.State{cluster.Running, cluster.Degraded, cluster.Incomplete, cluster.Locked}
-	changes   = []cluster.State{cluster.Running, cluster.Degraded}
+	// usesAPI is for commands that need the API server.
+	usesAPI = []cluster.State{cluster.Running, cluster.Degraded, cluster.Incomplete, cluster.Locked}
+	// changes is for commands that take the cluster lock and need the API server.
+	changes = []cluster.State{cluster.Running, cluster.Degraded}
 	// repairs is for commands that work without etcd quorum, or explain how to restore it.
-	repairs    = []cluster.State{cluster.Running, cluster.Degraded, cluster.Unreachable}
-	power      = allBut(cluster.Creating, cluster.Locked)
-	powerWhile = allBut(cluster.Creating, cluster.Locked, cluster.Stopping, cluster.Stopped)
+	repairs = []cluster.State{cluster.Running, cluster.Degraded, cluster.Unreachable}
+	// power is for commands that stop or start nodes.
+	power = allBut(cluster.Creating, cluster.Locked)
+	// powerUnlessStopped is like power, for commands that cannot act on a stopped cluster.
+	powerUnlessStopped = allBut(cluster.Creating, cluster.Locked, cluster.Stopping, cluster.Stopped)
 )
 
 // accepted lists the cluster states that each command accepts. command.App rejects any other state
@@ -57,9 +61,9 @@ var accepted = map[string][]cluster.State{
 	"load":     liveNodes,
 	"logs":     anyState,
 	"node add": changes, "node remove": repairs,
-	"node reboot":  powerWhile,
+	"node reboot":  powerUnlessStopped,
 	"node restart": power, "node start": power, "node stop": power,
-	"pause": power, "resume": powerWhile,
+	"pause": power, "resume": powerUnlessStopped,
 	"restart": power, "start": power, "stop": power,
 	"port add": repairs, "port list": filesOnly, "port remove": power,
 	"prune":            anyState,

@@ -1,7 +1,20 @@
 package cli
 
-import "time"
+import (
+	"time"
 
-// defaultTimeout is the default for --timeout and --wait. For commands that drain nodes, it applies
-// to each node.
-const defaultTimeout = 5 * time.Minute
+	"github.com/spf13/cobra"
+
+	"github.com/kluster-project/kluster/internal/cli/command"
+)
+
+// addTimeout adds a duration flag that must be positive. It sets cmd.PreRunE.
+func addTimeout(cmd *cobra.Command, limit *time.Duration, name, usage string) {
+	cmd.Flags().DurationVar(limit, name, 5*time.Minute, usage)
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
+		if *limit <= 0 {
+			return command.UsageError(cmd, "invalid --%s %v: must be greater than 0", name, *limit)
+		}
+		return nil
+	}
+}

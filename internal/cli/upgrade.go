@@ -36,11 +36,8 @@ func newUpgradeCmd(a *app) *cobra.Command {
 		Example: `  kluster upgrade --to v1.37.3`,
 		Args:    command.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			switch {
-			case opts.To == "":
+			if opts.To == "" {
 				return command.UsageError(cmd, "--to is required: specify the Kubernetes version to upgrade to")
-			case opts.Timeout <= 0:
-				return command.UsageError(cmd, "invalid --timeout %v: must be greater than 0", opts.Timeout)
 			}
 			return runUpgrade(cmd.Context(), a, opts, output.Value)
 		},
@@ -49,7 +46,7 @@ func newUpgradeCmd(a *app) *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&opts.To, "to", "", "Kubernetes version, such as v1.37.3, v1.37 or stable")
 	f.BoolVar(&opts.Force, "force", false, "delete pods without a controller")
-	f.DurationVar(&opts.Timeout, "timeout", defaultTimeout, "time limit per node, including the drain")
+	addTimeout(cmd, &opts.Timeout, "timeout", "time limit per node, including the drain")
 	command.AddChoice(cmd, &output, "output", "o", "output format", command.FormatName, command.FormatJSON)
 	command.Complete(cmd, "to", a.KubernetesVersions)
 	return cmd

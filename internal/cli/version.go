@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"runtime"
 	"runtime/debug"
@@ -53,26 +54,17 @@ func runVersion(a *app, format string) error {
 	return err
 }
 
-// thisBuild returns the version information from the linker flags and Go's embedded build info.
+// thisBuild returns the version information from the linker flags or, if they are not set, from Go's
+// embedded build info.
 func thisBuild() buildInfo {
 	b := buildInfo{Version: version, Commit: commit, Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH, Protocol: nodespec.Protocol}
 	if info, ok := debug.ReadBuildInfo(); ok {
-		b.complete(info)
-	}
-	return b
-}
-
-// complete fills in the fields that the linker flags did not set.
-func (b *buildInfo) complete(info *debug.BuildInfo) {
-	if b.Version == "" {
-		b.Version = info.Main.Version
-	}
-	for _, s := range info.Settings {
-		if s.Key == "vcs.revision" && b.Commit == "" {
-			b.Commit = s.Value
+		b.Version = cmp.Or(b.Version, info.Main.Version, "(devel)")
+		for _, s := range info.Settings {
+			if s.Key == "vcs.revision" {
+				b.Commit = cmp.Or(b.Commit, s.Value)
+			}
 		}
 	}
-	if b.Version == "" {
-		b.Version = "(devel)"
-	}
+	return b
 }

@@ -29,12 +29,11 @@ type App struct {
 	// completion, all states are accepted.
 	Accepts []cluster.State
 
-	ctx     context.Context    //nolint:containedctx // the command's context, used to report interrupts
-	labels  kubeversion.Lookup // nil during shell completion
-	display *status.Display
-	unsay   func() // stops reporting interrupts through the display
-	env     *cluster.Env
-	engine  provider.Provider // the provider that env uses
+	ctx           context.Context    //nolint:containedctx // the command's context, used to report interrupts
+	labels        kubeversion.Lookup // resolves labels such as "stable"; nil during shell completion
+	display       *status.Display
+	restoreOutput func() // stops reporting interrupts through the display
+	env           *cluster.Env
 }
 
 // NewApp returns an App that uses the given streams and dependencies.
@@ -61,7 +60,7 @@ func (a *App) Begin(ctx context.Context) {
 	slog.SetDefault(a.display.Logger(level))
 	a.ctx = ctx
 	a.labels = kubeversion.Upstream(ctx)
-	a.unsay = a.SayThrough(func(text string) { a.display.Note("%s", text) })
+	a.restoreOutput = a.SayThrough(func(text string) { a.display.Note("%s", text) })
 }
 
 // Screen returns the options for a progress display. With --quiet, its output is discarded.
@@ -73,8 +72,8 @@ func (a *App) Screen() status.Options {
 	return status.Options{Out: a.Streams.Err, Terminal: status.Smart(a.Streams.Err, a.Deps.LookupEnv), Width: a.width, Color: !noColor}
 }
 
-// SayThrough sends interrupt messages to say until unsay is called. With --quiet it does nothing.
-func (a *App) SayThrough(say func(string)) (unsay func()) {
+// SayThrough sends interrupt messages to say until restore is called. With --quiet it does nothing.
+func (a *App) SayThrough(say func(string)) (restore func()) {
 	if a.Quiet || a.ctx == nil {
 		return func() {}
 	}
@@ -89,7 +88,7 @@ func (a *App) width() int {
 // Close stops the progress display, so that it does not overwrite later output.
 func (a *App) Close() {
 	if a.display != nil {
-		a.unsay()
+		a.restoreOutput()
 		a.display.Close()
 	}
 }
@@ -131,7 +130,6 @@ func (a *App) Reach(ctx context.Context) (*cluster.Env, error) {
 	if err != nil {
 		return nil, err
 	}
-	a.engine = p
 	return a.Deps.Env(p, a.Reporter())
 }
 
@@ -162,14 +160,14 @@ func (a *App) RaiseInotify(ctx context.Context) error {
 	if _, err := a.Env(ctx); err != nil || a.Deps.RaiseInotify == nil {
 		return err
 	}
-	host, err := a.engine.Host(ctx)
+	host, err := a.env.Provider.Host(ctx)
 	if err != nil || !host.SharesKernel {
 		return err
 	}
-	var told strings.Builder
-	err = a.Deps.RaiseInotify(&told)
-	if told.Len() > 0 {
-		a.Reporter().Note("%s", told.String())
+	var report strings.Builder
+	err = a.Deps.RaiseInotify(&report)
+	if report.Len() > 0 {
+		a.Reporter().Note("%s", report.String())
 	}
 	return err
 }

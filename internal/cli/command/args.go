@@ -3,6 +3,7 @@ package command
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -30,7 +31,7 @@ func SubcommandNeeded(cmd *cobra.Command, args []string) error {
 	}
 	cmd.SuggestionsMinimumDistance = suggestionDistance
 	if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
-		return UsageError(cmd, "unknown command %q for %q; did you mean %s?", args[0], cmd.CommandPath(), quoteAll(near))
+		return UsageError(cmd, "unknown command %q for %q; did you mean \"%s\"?", args[0], cmd.CommandPath(), strings.Join(near, `" or "`))
 	}
 	if cmd.HasParent() {
 		return UsageError(cmd, "unknown command %q for %q; available commands: %s", args[0], cmd.CommandPath(), strings.Join(childNames(cmd), ", "))
@@ -38,32 +39,23 @@ func SubcommandNeeded(cmd *cobra.Command, args []string) error {
 	return UsageError(cmd, "unknown command %q for %q", args[0], cmd.CommandPath())
 }
 
-func quoteAll(words []string) string {
-	quoted := make([]string, len(words))
-	for i, w := range words {
-		quoted[i] = fmt.Sprintf("%q", w)
-	}
-	return strings.Join(quoted, " or ")
-}
-
 // FlagError converts a pflag error to a usage error that suggests a similar flag or describes the
 // expected value.
 func FlagError(cmd *cobra.Command, err error) error {
 	if value, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
-		if wrong := whatIsWrong(value); wrong != "" {
-			return UsageError(cmd, "--%s: %q %s", value.GetFlag().Name, value.GetValue(), wrong)
+		if problem := describeParseError(value); problem != "" {
+			return UsageError(cmd, "--%s: %q %s", value.GetFlag().Name, value.GetValue(), problem)
 		}
 	}
-	name, ok := strings.CutPrefix(err.Error(), "unknown flag: --")
-	if !ok {
-		return UsageError(cmd, "%w", err)
+	if name, ok := strings.CutPrefix(err.Error(), "unknown flag: --"); ok {
+		return UsageError(cmd, "%w%s", err, DidYouMean(nearestFlag(cmd, name)))
 	}
-	return UsageError(cmd, "%w%s", err, DidYouMean(nearestFlag(cmd, name)))
+	return UsageError(cmd, "%w", err)
 }
 
-// whatIsWrong replaces the parse errors of built-in flag types with plain text. It returns "" for
+// describeParseError replaces the parse errors of built-in flag types with plain text. It returns "" for
 // custom types, which have their own messages.
-func whatIsWrong(value *pflag.InvalidValueError) string {
+func describeParseError(value *pflag.InvalidValueError) string {
 	switch value.GetFlag().Value.Type() {
 	case "int", "int64":
 		if errors.Is(value, strconv.ErrRange) {
@@ -93,13 +85,11 @@ func DidYouMean(near string) string {
 // similar.
 func nearestFlag(cmd *cobra.Command, written string) string {
 	var names []string
-	add := func(f *pflag.Flag) {
+	cmd.Flags().VisitAll(func(f *pflag.Flag) { // includes the inherited flags, once parsing has begun
 		if !f.Hidden {
 			names = append(names, f.Name)
 		}
-	}
-	cmd.Flags().VisitAll(add)
-	cmd.InheritedFlags().VisitAll(add)
+	})
 	if near := suggest.Nearest(written, names); near != "" {
 		return "--" + near
 	}
@@ -119,13 +109,11 @@ func (c *Choice) Type() string { return strings.Join(c.allowed, "|") }
 
 // Set implements pflag.Value.
 func (c *Choice) Set(value string) error {
-	for _, a := range c.allowed {
-		if value == a {
-			c.Value = value
-			return nil
-		}
+	if !slices.Contains(c.allowed, value) {
+		return fmt.Errorf("must be one of: %s", strings.Join(c.allowed, ", "))
 	}
-	return fmt.Errorf("must be one of: %s", strings.Join(c.allowed, ", "))
+	c.Value = value
+	return nil
 }
 
 // AddChoice adds a Choice flag with shell completion. The first allowed value is the default.
@@ -139,13 +127,6 @@ func AddChoice(cmd *cobra.Command, c *Choice, name, short, usage string, allowed
 // test of the command tree catches.
 func Complete(cmd *cobra.Command, flag string, f cobra.CompletionFunc) {
 	if err := cmd.RegisterFlagCompletionFunc(flag, f); err != nil {
-		panic(err)
-	}
-}
-
-// Hide hides a flag from the help. It panics if the flag does not exist.
-func Hide(cmd *cobra.Command, flag string) {
-	if err := cmd.Flags().MarkHidden(flag); err != nil {
 		panic(err)
 	}
 }

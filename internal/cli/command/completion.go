@@ -12,8 +12,8 @@ import (
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
-// completionTime is the timeout for provider queries, so that tab completion never hangs.
-const completionTime = 2 * time.Second
+// completionTimeout limits provider queries, so that tab completion never hangs.
+const completionTimeout = 2 * time.Second
 
 // ClusterNames completes cluster names.
 func (a *App) ClusterNames(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
@@ -47,7 +47,7 @@ func (a *App) NodeNames(cmd *cobra.Command, args []string, _ string) ([]string, 
 // Ask returns the completions that f produces, or none if the provider is unreachable. Partial
 // results are offered even if f fails.
 func (a *App) Ask(cmd *cobra.Command, f func(context.Context, *cluster.Env) ([]string, error)) ([]string, cobra.ShellCompDirective) {
-	ctx, cancel := context.WithTimeout(cmd.Context(), completionTime)
+	ctx, cancel := context.WithTimeout(cmd.Context(), completionTimeout)
 	defer cancel()
 	env, err := a.Env(ctx)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 // explanations maps provider errors to exit codes and hints, which the providers do not set
 // themselves.
 var explanations = []struct {
-	is   error
+	err  error
 	code int
 	hint string
 }{
@@ -30,7 +30,7 @@ func Explain(err error) error {
 		return failure.With(err, failure.Exit(failure.CodeUsage))
 	}
 	for _, e := range explanations {
-		if !errors.Is(err, e.is) {
+		if !errors.Is(err, e.err) {
 			continue
 		}
 		opts := []failure.Option{failure.Hint("%s", e.hint)}

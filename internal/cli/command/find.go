@@ -58,8 +58,8 @@ func (a *App) ExistingNodes(ctx context.Context, name *string, nodes []string) (
 	return env, nil
 }
 
-// ownerOf returns the cluster of the first node that is given by its full name, or "" if there is
-// none. The node itself does not have to exist.
+// ownerOf infers a cluster from the first full node name in nodes, such as "dev-worker-3". The node
+// does not have to exist. It returns "" if all names are short.
 func ownerOf(machines []cluster.NodeInfo, nodes []string) string {
 	for _, node := range nodes {
 		stem := strings.TrimRight(node, "0123456789")

@@ -17,13 +17,31 @@ import (
 // failure.ErrInterrupted, so that operations can clean up. A second signal calls exit(130) without
 // waiting for that cleanup. stop removes the signal handler.
 func Interruptible(parent context.Context, w io.Writer, exit func(code int)) (ctx context.Context, stop func()) {
-	last := &lastCall{kill: make(chan struct{})}
-	ctx, cancel := context.WithCancelCause(context.WithValue(parent, lastCallKey{}, last))
+	state := &interruptState{kill: make(chan struct{})}
+	ctx, cancel := context.WithCancelCause(context.WithValue(parent, interruptKey{}, state))
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	done := make(chan struct{})
 	var watch sync.WaitGroup
-	watch.Go(func() { onSignals(signals, done, w, last, cancel, func(code int) { last.end(); exit(code) }) })
+	received := func() bool {
+		select {
+		case <-done:
+			return false
+		case <-signals:
+			return true
+		}
+	}
+	watch.Go(func() {
+		if !received() {
+			return
+		}
+		state.print(w, "interrupted: cleaning up (press Ctrl-C again to exit immediately)")
+		cancel(failure.ErrInterrupted)
+		if received() {
+			state.killChildren()
+			exit(failure.CodeInterrupted)
+		}
+	})
 	return ctx, func() {
 		signal.Stop(signals)
 		close(done)
@@ -32,25 +50,9 @@ func Interruptible(parent context.Context, w io.Writer, exit func(code int)) (ct
 	}
 }
 
-func onSignals(signals <-chan os.Signal, done <-chan struct{}, w io.Writer, last *lastCall, cancel context.CancelCauseFunc, exit func(int)) {
-	for first := true; ; first = false {
-		select {
-		case <-done:
-			return
-		case <-signals:
-			if !first {
-				exit(failure.CodeInterrupted)
-				return
-			}
-			last.tell(w, "interrupted: cleaning up (press Ctrl-C again to exit immediately)")
-			cancel(failure.ErrInterrupted)
-		}
-	}
-}
-
-// lastCall lets a forced exit kill child processes that run in their own process groups and would
-// otherwise outlive kluster. It also routes interrupt messages to the active display.
-type lastCall struct {
+// interruptState lets a forced exit kill child processes that run in their own process groups and
+// would otherwise outlive kluster. It also routes interrupt messages to the active display.
+type interruptState struct {
 	kill  chan struct{}
 	group sync.WaitGroup
 
@@ -58,58 +60,58 @@ type lastCall struct {
 	say func(text string) // nil without a live display
 }
 
-// tell prints a line through the active display, or to w if there is none.
-func (l *lastCall) tell(w io.Writer, text string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.say != nil {
-		l.say(text)
+// print prints a line through the active display, or to w if there is none.
+func (s *interruptState) print(w io.Writer, text string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.say != nil {
+		s.say(text)
 		return
 	}
 	_, _ = fmt.Fprintln(w, "\n"+text) // the newline ends the terminal's ^C echo
 }
 
-// sayThrough sends interrupt messages to say until unsay is called. Call unsay before closing the
-// display.
-func sayThrough(ctx context.Context, say func(string)) (unsay func()) {
-	l, ok := ctx.Value(lastCallKey{}).(*lastCall)
+// sayThrough sends interrupt messages to say until restore is called. Call restore before closing
+// the display.
+func sayThrough(ctx context.Context, say func(string)) (restore func()) {
+	s, ok := ctx.Value(interruptKey{}).(*interruptState)
 	if !ok {
 		return func() {}
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	before := l.say
-	l.say = say
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	before := s.say
+	s.say = say
 	return sync.OnceFunc(func() {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		l.say = before
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.say = before
 	})
 }
 
-type lastCallKey struct{}
+type interruptKey struct{}
 
-// lastCallTime is how long a forced exit waits for child processes to be killed.
-const lastCallTime = 5 * time.Second
+// killTimeout is how long a forced exit waits for child processes to be killed.
+const killTimeout = 5 * time.Second
 
-// end notifies all callers of Killed and waits up to lastCallTime for them to finish.
-func (l *lastCall) end() {
-	close(l.kill)
+// killChildren notifies all callers of Killed and waits up to killTimeout for them to finish.
+func (s *interruptState) killChildren() {
+	close(s.kill)
 	done := make(chan struct{})
-	go func() { l.group.Wait(); close(done) }()
+	go func() { s.group.Wait(); close(done) }()
 	select {
 	case <-done:
-	case <-time.After(lastCallTime):
+	case <-time.After(killTimeout):
 	}
 }
 
 // Killed returns a channel that is closed on the second interrupt. The process then waits for done
 // to be called before it exits. If ctx is not from Interruptible, the channel is nil.
 func Killed(ctx context.Context) (kill <-chan struct{}, done func()) {
-	l, ok := ctx.Value(lastCallKey{}).(*lastCall)
+	s, ok := ctx.Value(interruptKey{}).(*interruptState)
 	if !ok {
 		return nil, func() {}
 	}
-	l.group.Add(1)
-	return l.kill, sync.OnceFunc(l.group.Done)
+	s.group.Add(1)
+	return s.kill, sync.OnceFunc(s.group.Done)
 }

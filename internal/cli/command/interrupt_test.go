@@ -12,19 +12,19 @@ import (
 // which would otherwise overwrite them.
 func TestInterruptUsesDisplay(t *testing.T) {
 	var plain bytes.Buffer
-	l := &lastCall{}
-	ctx := context.WithValue(t.Context(), lastCallKey{}, l)
+	l := &interruptState{}
+	ctx := context.WithValue(t.Context(), interruptKey{}, l)
 	var messages []string
 	say := func(display string) func(string) {
 		return func(text string) { messages = append(messages, display+": "+text) }
 	}
 	outer := sayThrough(ctx, say("steps"))
 	inner := sayThrough(ctx, say("specs"))
-	l.tell(&plain, "one")
+	l.print(&plain, "one")
 	inner()
-	l.tell(&plain, "two")
+	l.print(&plain, "two")
 	outer()
-	l.tell(&plain, "three")
+	l.print(&plain, "three")
 	if diff := cmp.Diff([]string{"specs: one", "steps: two"}, messages); diff != "" || plain.String() != "\nthree\n" {
 		t.Errorf("displays got %q, stderr got %q", messages, plain.String())
 	}

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -69,12 +70,7 @@ func ListOf[T any](items []T) []T {
 }
 
 // OrDash returns text, or "-" if it is empty, so that no table cell is blank.
-func OrDash(text string) string {
-	if text == "" {
-		return "-"
-	}
-	return text
-}
+func OrDash(text string) string { return cmp.Or(text, "-") }
 
 // Print stops the progress display and prints result for -o json, or otherwise names, one per line.
 func (a *App) Print(format string, result any, names ...string) error {

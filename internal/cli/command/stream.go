@@ -41,7 +41,7 @@ func (a *App) KeepStream(ctx context.Context, name, what string) (_ *os.File, ke
 		return nil, false, fmt.Errorf("copying %s to a temporary file: %w", what, err)
 	}
 	done := a.Reporter().Start("reading "+what, 0)
-	err = copyDuring(ctx, f, in)
+	err = copyContext(ctx, f, in)
 	done(err)
 	if err != nil {
 		return nil, false, errors.Join(fmt.Errorf("copying %s to a temporary file: %w", what, err), f.Close(), os.Remove(f.Name()))
@@ -49,8 +49,8 @@ func (a *App) KeepStream(ctx context.Context, name, what string) (_ *os.File, ke
 	return f, true, nil
 }
 
-// copyDuring copies r to w until EOF or until ctx is done.
-func copyDuring(ctx context.Context, w io.Writer, r io.Reader) error {
+// copyContext copies r to w until EOF or until ctx is done.
+func copyContext(ctx context.Context, w io.Writer, r io.Reader) error {
 	copied := make(chan error, 1)
 	go func() {
 		_, err := io.Copy(w, r)

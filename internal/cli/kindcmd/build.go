@@ -61,7 +61,7 @@ func (a *app) build(ctx context.Context, source string, opts *buildOptions) erro
 	if err != nil {
 		return err
 	}
-	made, err := a.buildImage(ctx, env, spec)
+	image, err := a.buildImage(ctx, env, spec)
 	if err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ func (a *app) build(ctx context.Context, source string, opts *buildOptions) erro
 	if err != nil {
 		return err
 	}
-	if err := p.Abilities().Images.TagImage(ctx, made.Ref, opts.image); err != nil {
+	if err := p.Abilities().Images.TagImage(ctx, image.Ref, opts.image); err != nil {
 		return err
 	}
 	a.say("Image %q build completed.", opts.image)
@@ -105,7 +105,7 @@ func (a *app) specOf(ctx context.Context, source, arch, dir string) (nodeimage.S
 	if err != nil {
 		return spec, err
 	}
-	return spec, a.settleVersion(&spec)
+	return spec, a.resolveSpecVersion(&spec)
 }
 
 func (a *app) checkout(spec nodeimage.Spec, dir string) (nodeimage.Spec, error) {
@@ -118,23 +118,21 @@ func (a *app) checkout(spec nodeimage.Spec, dir string) (nodeimage.Spec, error) 
 	return spec, err
 }
 
-// settleVersion resolves spec.Kubernetes. A version that upstream does not publish, such as a
-// custom build, is replaced by the newest patch release of the same minor version in the version
-// table.
-func (a *app) settleVersion(spec *nodeimage.Spec) error {
+// resolveSpecVersion resolves spec.Kubernetes. A version that upstream does not publish, such as a
+// custom build, is replaced by the newest known patch release of the same minor version.
+func (a *app) resolveSpecVersion(spec *nodeimage.Spec) error {
 	version, err := a.ResolveVersion(spec.Kubernetes)
-	if row := a.substitute(spec.Kubernetes); err != nil && row != "" {
+	if fallback := a.substitute(spec.Kubernetes); err != nil && fallback != "" {
 		if spec.Overrides == nil {
-			a.Reporter().Note("%s", kubeversion.Substitution(spec.Kubernetes, row, err))
+			a.Reporter().Note("%s", kubeversion.Substitution(spec.Kubernetes, fallback, err))
 		}
-		version, err = row, nil
+		version, err = fallback, nil
 	}
 	spec.Kubernetes = version
 	return err
 }
 
-// substitute returns the fallback for a version that is not in the version table, or "" if there is
-// none.
+// substitute returns the fallback for a version that kluster does not know, or "" if there is none.
 func (a *app) substitute(version string) string {
 	options, _ := a.Deps.Config() // ResolveVersion reports the error
 	if slices.Contains(options.KubernetesVersions, version) {
@@ -143,11 +141,11 @@ func (a *app) substitute(version string) string {
 	return kubeversion.NewestOfMinor(version, options.KubernetesVersions)
 }
 
-func (a *app) buildImage(ctx context.Context, env *cluster.Env, spec nodeimage.Spec) (made nodeimages.Info, err error) {
+func (a *app) buildImage(ctx context.Context, env *cluster.Env, spec nodeimage.Spec) (image nodeimages.Info, err error) {
 	_, err = kubeversion.OrSubstitute(spec.Kubernetes, a.substitute(spec.Kubernetes), a.Reporter().Note, func(version string) (err error) {
 		spec.Kubernetes = version
-		made, err = nodeimages.Build(ctx, env, spec)
+		image, err = nodeimages.Build(ctx, env, spec)
 		return err
 	})
-	return made, err
+	return image, err
 }

@@ -1,6 +1,7 @@
 package kindcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,8 +35,8 @@ func newCreateCmd(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cluster",
 		Short: "Create a cluster",
-		Long: `Create a cluster and wait until its nodes are Ready. --wait limits how long to wait once the API
-server responds; the cluster is kept if that time expires.`,
+		Long: `Create a cluster and wait until its nodes are Ready. --wait limits this wait, starting when the API
+server responds. If --wait expires, the cluster is kept.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := a.create(cmd.Context(), opts); err != nil {
@@ -55,10 +56,7 @@ server responds; the cluster is kept if that time expires.`,
 }
 
 func (a *app) create(ctx context.Context, opts *createOptions) error {
-	flags := clusterconfig.Flags{Name: opts.name, Image: opts.image}
-	if flags.Name == "" {
-		flags.Name = a.env("KIND_CLUSTER_NAME", "")
-	}
+	flags := clusterconfig.Flags{Name: cmp.Or(opts.name, a.env("KIND_CLUSTER_NAME", "")), Image: opts.image}
 	if _, err := a.provider(ctx); err != nil {
 		return err
 	}
@@ -74,8 +72,8 @@ func (a *app) create(ctx context.Context, opts *createOptions) error {
 	if err := a.RaiseInotify(ctx); err != nil {
 		return err
 	}
-	made, err := create.Run(ctx, env, create.Options{
-		Config: cfg, Wait: opts.timeout(), Patience: opts.wait, Retain: opts.retain, Kubeconfig: a.target(opts.kubeconfig),
+	summary, err := create.Run(ctx, env, create.Options{
+		Config: cfg, Wait: opts.timeout(), Patience: opts.wait, Retain: opts.retain, Kubeconfig: opts.kubeconfig,
 	})
 	if exists, ok := errors.AsType[*cluster.ExistsError](err); ok {
 		return fmt.Errorf("node(s) already exist for a cluster with the name %q", exists.Name)
@@ -83,7 +81,7 @@ func (a *app) create(ctx context.Context, opts *createOptions) error {
 	if err != nil {
 		return err
 	}
-	for _, note := range made.Notes {
+	for _, note := range summary.Notes {
 		a.Reporter().Note("%s", note)
 	}
 	a.say("Set kubectl context to %q", naming.Kind.Context(cfg.Name))

@@ -26,9 +26,9 @@ func newDeleteCmd(a *app) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			name := a.clusterName(name)
 			a.say("Deleting cluster %q ...", name)
-			gone, err := a.delete(cmd.Context(), name, file)
-			if err == nil && len(gone) > 0 {
-				a.say("Deleted nodes: %q", gone)
+			deleted, err := a.delete(cmd.Context(), name, file)
+			if err == nil && len(deleted) > 0 {
+				a.say("Deleted nodes: %q", deleted)
 			}
 			return err
 		},
@@ -55,7 +55,7 @@ func newDeleteManyCmd(a *app) *cobra.Command {
 					return err
 				}
 			}
-			gone := []string{}
+			deleted := []string{}
 			for _, name := range names {
 				_, err := a.delete(cmd.Context(), name, file)
 				if cmd.Context().Err() != nil {
@@ -65,9 +65,9 @@ func newDeleteManyCmd(a *app) *cobra.Command {
 					a.say("failed to delete cluster %q: %v", name, err)
 					continue
 				}
-				gone = append(gone, name)
+				deleted = append(deleted, name)
 			}
-			a.say("Deleted clusters: %q", gone)
+			a.say("Deleted clusters: %q", deleted)
 			return nil
 		},
 	}
@@ -86,11 +86,11 @@ func (a *app) delete(ctx context.Context, name, file string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	ours, err := a.isOurs(ctx, name)
+	kindNames, err := a.usesKindNames(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	if ours {
+	if kindNames {
 		env, err := a.Env(ctx)
 		if err != nil {
 			return nil, err
@@ -99,7 +99,7 @@ func (a *app) delete(ctx context.Context, name, file string) ([]string, error) {
 			return nil, err
 		}
 	}
-	if !ours {
+	if !kindNames {
 		a.sayNativeHint(ctx, name, "delete")
 	}
 	if slices.ContainsFunc(nodes, isForeign) {
@@ -113,9 +113,9 @@ func (a *app) delete(ctx context.Context, name, file string) ([]string, error) {
 // isForeign reports whether a node was created by kind rather than kluster.
 func isForeign(n provider.Node) bool { return n.Labels[nodespec.LabelCluster] == "" }
 
-// isOurs reports whether kluster's cleanup should run for the named cluster. It returns false for a
-// cluster that uses kluster's naming, which the kind command must not touch.
-func (a *app) isOurs(ctx context.Context, name string) (bool, error) {
+// usesKindNames returns false for a cluster from "kluster create", which the kind command must not
+// touch. It returns true if kluster has no containers for that cluster.
+func (a *app) usesKindNames(ctx context.Context, name string) (bool, error) {
 	p, err := a.provider(ctx)
 	if err != nil {
 		return false, err

@@ -1,9 +1,6 @@
 package kindcmd
 
 import (
-	"os"
-	"path/filepath"
-
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
@@ -21,7 +18,7 @@ func newExportKubeconfigCmd(a *app) *cobra.Command {
 			if err := a.checkExists(cmd.Context(), name, "export kubeconfig"); err != nil {
 				return err
 			}
-			current, err := a.ExportKubeconfig(cmd.Context(), name, a.target(file), internal)
+			current, err := a.ExportKubeconfig(cmd.Context(), name, file, internal)
 			if err == nil {
 				a.say("Set kubectl context to %q", current)
 			}
@@ -32,24 +29,4 @@ func newExportKubeconfigCmd(a *app) *cobra.Command {
 	command.AddKubeconfig(cmd, &file)
 	cmd.Flags().BoolVar(&internal, "internal", false, "use the internal API server address")
 	return cmd
-}
-
-// target returns the kubeconfig file to write: flag if set, otherwise the first existing file in
-// $KUBECONFIG, otherwise the last one listed. An empty result means the default file.
-func (a *app) target(flag string) string {
-	if flag != "" {
-		return flag
-	}
-	files := filepath.SplitList(a.env("KUBECONFIG", ""))
-	last := ""
-	for _, f := range files {
-		if f == "" {
-			continue
-		}
-		if _, err := os.Stat(f); err == nil {
-			return f
-		}
-		last = f
-	}
-	return last
 }

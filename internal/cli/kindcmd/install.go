@@ -32,15 +32,10 @@ func install(args []string) (string, error) {
 	if !errors.Is(err, fs.ErrExist) {
 		return link, err
 	}
-	if to, err := filepath.EvalSymlinks(link); err == nil && isSame(to, binary) {
+	existing, _ := os.Stat(link) // SameFile is false for a dangling link
+	if self, err := os.Stat(binary); err == nil && os.SameFile(existing, self) {
 		return link, nil
 	}
 	return "", failure.New(link+" already exists and is not a symlink to kluster",
 		failure.Hint("remove the file, or choose a directory earlier in PATH: kluster kind install DIR"))
-}
-
-func isSame(a, b string) bool {
-	infoA, errA := os.Stat(a)
-	infoB, errB := os.Stat(b)
-	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
 }

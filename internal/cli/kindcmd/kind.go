@@ -3,6 +3,7 @@
 package kindcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -84,7 +85,7 @@ func newRootCmd(a *app) *cobra.Command {
 		PersistentPreRun: func(cmd *cobra.Command, _ []string) {
 			a.Verbose = a.verbosity > 0
 			a.Begin(cmd.Context())
-			a.warnOfIgnored()
+			a.warnAboutIgnoredEnv()
 		},
 	}
 	f := cmd.PersistentFlags()
@@ -146,10 +147,8 @@ func (a *app) say(format string, args ...any) {
 
 // env returns an environment variable, or fallback if it is unset or empty.
 func (a *app) env(name, fallback string) string {
-	if value, ok := a.Deps.LookupEnv(name); ok && value != "" {
-		return value
-	}
-	return fallback
+	value, _ := a.Deps.LookupEnv(name)
+	return cmp.Or(value, fallback)
 }
 
 // addName adds the --name flag.
@@ -163,10 +162,7 @@ func (a *app) addName(cmd *cobra.Command, name *string) {
 
 // clusterName returns flag if set, otherwise $KIND_CLUSTER_NAME or kind's default name.
 func (a *app) clusterName(flag string) string {
-	if flag != "" {
-		return flag
-	}
-	return a.env("KIND_CLUSTER_NAME", naming.Kind.DefaultCluster())
+	return cmp.Or(flag, a.env("KIND_CLUSTER_NAME", naming.Kind.DefaultCluster()))
 }
 
 // fixedVariables lists kind's environment variables for which kluster supports only one value.
@@ -175,8 +171,8 @@ var fixedVariables = []struct{ variable, value, why string }{
 	{"KIND_EXPERIMENTAL_CONTAINERD_SNAPSHOTTER", "overlayfs", "preloaded images are unpacked for overlayfs"},
 }
 
-// warnOfIgnored warns about each of fixedVariables that is set to an unsupported value.
-func (a *app) warnOfIgnored() {
+// warnAboutIgnoredEnv warns about each of fixedVariables that is set to an unsupported value.
+func (a *app) warnAboutIgnoredEnv() {
 	for _, o := range fixedVariables {
 		if requested := a.env(o.variable, o.value); requested != o.value {
 			a.Reporter().Note("WARNING: %s=%s is ignored: %s", o.variable, requested, o.why)

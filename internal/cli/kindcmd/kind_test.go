@@ -215,24 +215,6 @@ func TestForeignClusters(t *testing.T) {
 	}
 }
 
-// The entry is written to the first file in $KUBECONFIG that exists, or else to the last.
-func TestKubeconfigTarget(t *testing.T) {
-	k, dir := newKind(t), t.TempDir()
-	existing, first, last := filepath.Join(dir, "existing"), filepath.Join(dir, "first"), filepath.Join(dir, "last")
-	if err := os.WriteFile(existing, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	for list, want := range map[string]string{
-		"": "", first: first, first + ":" + last: last, first + ":" + existing + ":" + last: existing,
-	} {
-		k.env["KUBECONFIG"] = list
-		a := &app{App: command.NewApp(command.Streams{}, command.Deps{LookupEnv: func(name string) (string, bool) { return k.env[name], true }})}
-		if got := a.target(""); got != want {
-			t.Errorf("%s: %q, want %q", list, got, want)
-		}
-	}
-}
-
 func TestInstall(t *testing.T) {
 	dir := t.TempDir()
 	for range 2 { // the link exists the second time

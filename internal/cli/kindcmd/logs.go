@@ -67,12 +67,12 @@ func (a *app) exportLogs(ctx context.Context, name, dir string, nodes []provider
 	if err != nil {
 		return err
 	}
-	taken, err := os.MkdirTemp(dir, ".export-")
+	staging, err := os.MkdirTemp(dir, ".export-")
 	if err != nil {
 		return fmt.Errorf("creating log directory: %w", err)
 	}
-	defer os.RemoveAll(taken)
-	if _, err := logs.Export(ctx, env, logs.ExportOptions{Cluster: name, Dir: taken}); err != nil {
+	defer os.RemoveAll(staging)
+	if _, err := logs.Export(ctx, env, logs.ExportOptions{Cluster: name, Dir: staging}); err != nil {
 		return err
 	}
 	host, err := a.engine.Host(ctx)
@@ -84,28 +84,28 @@ func (a *app) exportLogs(ctx context.Context, name, dir string, nodes []provider
 		return err
 	}
 	errs := []error{
-		os.RemoveAll(filepath.Join(taken, "nodes", naming.Kind.LoadBalancer(name))), // kind does not export load balancer logs
-		os.WriteFile(filepath.Join(taken, "docker-info.txt"), encode.Indented(host), 0o600),
-		os.WriteFile(filepath.Join(taken, "kind-version.txt"), []byte(a.version()+"\n"), 0o600),
+		os.RemoveAll(filepath.Join(staging, "nodes", naming.Kind.LoadBalancer(name))), // kind does not export load balancer logs
+		os.WriteFile(filepath.Join(staging, "docker-info.txt"), encode.Indented(host), 0o600),
+		os.WriteFile(filepath.Join(staging, "kind-version.txt"), []byte(a.version()+"\n"), 0o600),
 	}
-	if err := os.Remove(filepath.Join(taken, "index.html")); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := os.Remove(filepath.Join(staging, "index.html")); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		errs = append(errs, err) // the index is removed because its links break when the files move
 	}
-	machines, err := os.ReadDir(filepath.Join(taken, "nodes"))
+	machines, err := os.ReadDir(filepath.Join(staging, "nodes"))
 	errs = append(errs, err)
 	for _, m := range machines {
-		own := filepath.Join(taken, "nodes", m.Name())
+		nodeDir := filepath.Join(staging, "nodes", m.Name())
 		for from, to := range kindFiles {
-			if err := os.Rename(filepath.Join(own, from), filepath.Join(own, to)); !errors.Is(err, fs.ErrNotExist) {
+			if err := os.Rename(filepath.Join(nodeDir, from), filepath.Join(nodeDir, to)); !errors.Is(err, fs.ErrNotExist) {
 				errs = append(errs, err)
 			}
 		}
 		errs = append(errs,
-			os.WriteFile(filepath.Join(own, "kubernetes-version.txt"), []byte(facts.Kubernetes+"\n"), 0o600),
-			os.Rename(own, filepath.Join(taken, m.Name())))
+			os.WriteFile(filepath.Join(nodeDir, "kubernetes-version.txt"), []byte(facts.Kubernetes+"\n"), 0o600),
+			os.Rename(nodeDir, filepath.Join(staging, m.Name())))
 	}
-	errs = append(errs, os.Remove(filepath.Join(taken, "nodes")))
-	return errors.Join(append(errs, moveInto(taken, dir))...)
+	errs = append(errs, os.Remove(filepath.Join(staging, "nodes")))
+	return errors.Join(append(errs, moveInto(staging, dir))...)
 }
 
 // moveInto moves all files from one directory tree into another, replacing existing files.

@@ -54,7 +54,7 @@ func nodeNames(nodes []provider.Node) []string {
 // nativeHint explains why the kind command does not see a cluster from "kluster create", and
 // suggests the equivalent kluster command. It returns "" if name is not such a cluster.
 func (a *app) nativeHint(ctx context.Context, name, equivalent string) string {
-	if ours, err := a.isOurs(ctx, name); ours || err != nil {
+	if kindNames, err := a.usesKindNames(ctx, name); kindNames || err != nil {
 		return ""
 	}
 	return fmt.Sprintf(`cluster %q was created by "kluster create", and kind commands only see clusters from "kind create cluster"; run: kluster %s --cluster %[1]s`, name, equivalent)

@@ -31,12 +31,12 @@ const versionFile = "kube-apiserver.docker_tag"
 // unpackServer extracts serverBinaries into dir. It returns the Kubernetes version and the
 // extracted paths, keyed by binary name.
 func unpackServer(archive io.Reader, dir string) (version string, files map[string]string, err error) {
-	text, err := gzip.NewReader(archive)
+	content, err := gzip.NewReader(archive)
 	if err != nil {
 		return "", nil, err
 	}
 	files = map[string]string{}
-	for entries := tar.NewReader(text); ; {
+	for entries := tar.NewReader(content); ; {
 		entry, err := entries.Next()
 		if errors.Is(err, io.EOF) {
 			break
@@ -83,12 +83,12 @@ func unpackFile(archive, dir string) (version string, files map[string]string, e
 	return version, files, nil
 }
 
-func writeBinary(file string, text io.Reader) error {
+func writeBinary(file string, content io.Reader) error {
 	f, err := os.OpenFile(file, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o755)
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(f, text)
+	_, err = io.Copy(f, content)
 	return errors.Join(err, f.Close())
 }
 
@@ -101,11 +101,11 @@ func (a *app) unpackURL(ctx context.Context, url, dir string) (version string, f
 	}
 	defer body.Close()
 	sum := sha512.New()
-	text := io.TeeReader(body, sum)
-	if version, files, err = unpackServer(text, dir); err != nil {
+	content := io.TeeReader(body, sum)
+	if version, files, err = unpackServer(content, dir); err != nil {
 		return "", nil, fmt.Errorf("%s: %w", url, err)
 	}
-	if _, err := io.Copy(io.Discard, text); err != nil {
+	if _, err := io.Copy(io.Discard, content); err != nil {
 		return "", nil, fmt.Errorf("%s: %w", url, err)
 	}
 	published, err := a.fetchWord(ctx, url+".sha512")

@@ -16,8 +16,8 @@ type fullScreen struct {
 
 // Escape sequences that switch to the alternate screen and hide the cursor, and that switch back.
 const (
-	enterPage = "\x1b[?1049h\x1b[?25l"
-	leavePage = "\x1b[?25h\x1b[?1049l"
+	enterScreen = "\x1b[?1049h\x1b[?25l"
+	leaveScreen = "\x1b[?25h\x1b[?1049l"
 )
 
 // draw displays lines, truncated to the terminal size. To avoid flicker, it overwrites the previous
@@ -26,7 +26,7 @@ func (p *fullScreen) draw(lines []string) {
 	columns, rows := command.TerminalSize(p.out)
 	var text strings.Builder
 	if !p.open {
-		text.WriteString(enterPage)
+		text.WriteString(enterScreen)
 		p.open = true
 	}
 	text.WriteString("\x1b[H")
@@ -37,11 +37,11 @@ func (p *fullScreen) draw(lines []string) {
 		text.WriteString(status.Cut(line, columns) + "\x1b[K")
 	}
 	text.WriteString("\x1b[J")
-	_, _ = io.WriteString(p.out, text.String()) // errors cannot be shown without a terminal
+	_, _ = io.WriteString(p.out, text.String()) // a broken terminal cannot show the error either
 }
 
 func (p *fullScreen) close() {
 	if p.open {
-		_, _ = io.WriteString(p.out, leavePage)
+		_, _ = io.WriteString(p.out, leaveScreen)
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -86,12 +85,12 @@ func runTop(ctx context.Context, a *app, opts *topOptions) error {
 	if err != nil {
 		return err
 	}
-	looker, err := top.Top(ctx, env, opts.cluster)
+	sampler, err := top.NewSampler(ctx, env, opts.cluster)
 	if err != nil {
 		return err
 	}
 	sample := func(ctx context.Context) (*top.Use, error) {
-		use, err := looker.Look(ctx)
+		use, err := sampler.Sample(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -128,7 +127,7 @@ func sampleTwice(ctx context.Context, sample sampleFunc) (*top.Use, error) {
 	if _, err := sample(ctx); err != nil {
 		return nil, err
 	}
-	if !wait.For(ctx, top.FirstLook) {
+	if !wait.For(ctx, top.FirstInterval) {
 		return nil, context.Cause(ctx)
 	}
 	return sample(ctx)
@@ -159,28 +158,24 @@ func (a *app) topWatch(ctx context.Context, sample sampleFunc, opts *topOptions)
 
 // topLive refreshes a full-screen table until the user quits.
 func (a *app) topLive(ctx context.Context, sample sampleFunc, opts *topOptions) error {
-	out, ok := a.Streams.Out.(*os.File)
-	if !ok {
-		return errors.New("stdout is not a terminal")
-	}
 	quit, restore := a.keys()
 	defer restore()
-	page := &fullScreen{out: out}
-	defer page.close()
-	next := top.FirstLook // the first sample has no CPU usage
+	screen := &fullScreen{out: a.Streams.Out}
+	defer screen.close()
+	next := top.FirstInterval // the first sample has no CPU usage
 	for {
 		use, err := sample(ctx)
-		var gone *cluster.NotFoundError
+		var notFound *cluster.NotFoundError
 		switch {
 		case errors.Is(context.Cause(ctx), failure.ErrInterrupted):
 			return command.ExitStatus(failure.CodeInterrupted)
-		case errors.As(err, &gone):
+		case errors.As(err, &notFound):
 			return err
 		case err != nil:
-			page.draw([]string{"cannot get stats from the container engine: " + err.Error()})
+			screen.draw([]string{"cannot get stats from the container engine: " + err.Error()})
 		default:
-			columns, _ := command.TerminalSize(page.out)
-			page.draw(append(opts.lines(use, columns), "", "Press q to quit"))
+			columns, _ := command.TerminalSize(screen.out)
+			screen.draw(append(opts.lines(use, columns), "", "Press q to quit"))
 		}
 		select {
 		case <-quit:
@@ -215,7 +210,7 @@ func (a *app) keys() (quit <-chan struct{}, restore func()) {
 			}
 		}
 	}()
-	return pressed, func() { _ = term.Restore(int(in.Fd()), state) } // fails only if the terminal is gone
+	return pressed, func() { _ = term.Restore(int(in.Fd()), state) } // fails only if the terminal is notFound
 }
 
 // lines returns the cluster summary line followed by the node table, fitted to width unless the

@@ -17,10 +17,10 @@ func TestFrameOverwritesPreviousFrame(t *testing.T) {
 		t.Fatalf("%d writes: %q", len(out), out)
 	}
 	first, second := out[0], out[1]
-	if !strings.HasPrefix(first, enterPage+"\x1b[H") || strings.HasPrefix(second, enterPage) || out[2] != leavePage {
+	if !strings.HasPrefix(first, enterScreen+"\x1b[H") || strings.HasPrefix(second, enterScreen) || out[2] != leaveScreen {
 		t.Errorf("%q", out)
 	}
-	if line, _, _ := strings.Cut(strings.TrimPrefix(first, enterPage+"\x1b[H"), "\x1b[K"); len([]rune(line)) != 80 {
+	if line, _, _ := strings.Cut(strings.TrimPrefix(first, enterScreen+"\x1b[H"), "\x1b[K"); len([]rune(line)) != 80 {
 		t.Errorf("a line of %d columns: %q", len([]rune(line)), line)
 	}
 	if second != "\x1b[Hshort\x1b[K\x1b[J" {

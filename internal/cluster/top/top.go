@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
@@ -62,19 +61,12 @@ const (
 	// apiTimeout limits the API requests of one sample. It is short so that a live view quickly
 	// shows an unresponsive server.
 	apiTimeout = 2 * time.Second
-	// FirstLook is how long to wait between the first two samples. CPU usage needs two samples.
-	FirstLook = time.Second
+	// FirstInterval is how long to wait between the first two samples. CPU usage needs two samples.
+	FirstInterval = time.Second
 )
 
-// Looker samples a cluster repeatedly. It is not safe for concurrent use.
-type Looker interface {
-	// Look takes a sample. Stopped machines and an unresponsive API server are reported in the
-	// sample. The error is a provider error or a *cluster.NotFoundError.
-	Look(ctx context.Context) (*Use, error)
-}
-
-// top implements Looker.
-type top struct {
+// Sampler samples a cluster repeatedly. It is not safe for concurrent use.
+type Sampler struct {
 	env     *cluster.Env
 	cluster string
 	host    provider.Host
@@ -82,31 +74,32 @@ type top struct {
 	client  kubernetes.Interface    // created on demand
 }
 
-// Top returns a Looker for an existing cluster.
-func Top(ctx context.Context, env *cluster.Env, cluster string) (Looker, error) {
+// NewSampler returns a Sampler for an existing cluster.
+func NewSampler(ctx context.Context, env *cluster.Env, cluster string) (*Sampler, error) {
 	if _, err := env.Existing(ctx, cluster); err != nil {
 		return nil, err
 	}
 	host, err := env.Provider.Host(ctx)
-	return &top{env: env, cluster: cluster, host: host, before: map[string]provider.Use{}}, err
+	return &Sampler{env: env, cluster: cluster, host: host, before: map[string]provider.Use{}}, err
 }
 
-// Look implements Looker.
-func (t *top) Look(ctx context.Context) (*Use, error) {
-	machines, err := t.env.Machines(ctx, t.cluster)
+// Sample takes a sample. Stopped machines and an unresponsive API server are reported in the
+// sample. The error is a provider error or a *cluster.NotFoundError.
+func (s *Sampler) Sample(ctx context.Context) (*Use, error) {
+	machines, err := s.env.Machines(ctx, s.cluster)
 	if err != nil {
 		return nil, err
 	}
 	if len(machines) == 0 {
-		return nil, t.env.NoSuchCluster(ctx, t.cluster)
+		return nil, s.env.NoSuchCluster(ctx, s.cluster)
 	}
-	u := &Use{Cluster: t.cluster, Time: time.Now(), CPUs: t.host.CPUs, HostMemory: t.host.Memory}
+	u := &Use{Cluster: s.cluster, Time: time.Now(), CPUs: s.host.CPUs, HostMemory: s.host.Memory}
 	var view apiView
 	var apiErr error
-	var asked sync.WaitGroup
-	asked.Go(func() { view, apiErr = t.askAPI(ctx) })
-	u.Nodes = t.uses(ctx, machines)
-	asked.Wait()
+	var query sync.WaitGroup
+	query.Go(func() { view, apiErr = s.queryAPI(ctx) })
+	u.Nodes = s.uses(ctx, machines)
+	query.Wait()
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
@@ -124,26 +117,25 @@ func (t *top) Look(ctx context.Context) (*Use, error) {
 }
 
 // uses reads the usage of all machines in parallel.
-func (t *top) uses(ctx context.Context, machines []provider.Node) []NodeUse {
+func (s *Sampler) uses(ctx context.Context, machines []provider.Node) []NodeUse {
 	uses, now := make([]NodeUse, len(machines)), make([]provider.Use, len(machines))
-	infos := t.env.DescribeNow(ctx, machines)
-	var group errgroup.Group
+	infos := s.env.DescribeNow(ctx, machines)
+	var group sync.WaitGroup
 	for i, n := range machines {
-		group.Go(func() error {
+		group.Go(func() {
 			uses[i] = NodeUse{Name: n.Name, Role: n.Labels[nodespec.LabelRole], State: string(n.State), Runtime: infos[i].Runtime}
 			var err error
-			if now[i], err = t.env.Provider.Abilities().Meter.Use(ctx, n.ID); err != nil && !errors.Is(err, provider.ErrNotFound) {
+			if now[i], err = s.env.Provider.Abilities().Meter.Use(ctx, n.ID); err != nil && !errors.Is(err, provider.ErrNotFound) {
 				uses[i].Problem = err.Error()
 			}
 			uses[i].Memory, uses[i].MemoryLimit = now[i].Memory, now[i].MemoryLimit
-			uses[i].CPU = cpusUsed(t.before[n.ID], now[i])
-			return nil
+			uses[i].CPU = cpusUsed(s.before[n.ID], now[i])
 		})
 	}
-	_ = group.Wait() // errors are recorded in each Problem field
-	clear(t.before)
+	group.Wait()
+	clear(s.before)
 	for i, n := range machines {
-		t.before[n.ID] = now[i]
+		s.before[n.ID] = now[i]
 	}
 	return uses
 }
@@ -151,11 +143,11 @@ func (t *top) uses(ctx context.Context, machines []provider.Node) []NodeUse {
 // cpusUsed returns the average number of CPUs in use between two samples. It returns 0 if a sample
 // is missing or the node restarted in between.
 func cpusUsed(before, now provider.Use) float64 {
-	passed := now.At.Sub(before.At)
-	if before.At.IsZero() || now.At.IsZero() || passed <= 0 || now.CPU < before.CPU {
+	elapsed := now.At.Sub(before.At)
+	if before.At.IsZero() || now.At.IsZero() || elapsed <= 0 || now.CPU < before.CPU {
 		return 0
 	}
-	return float64(now.CPU-before.CPU) / float64(passed)
+	return float64(now.CPU-before.CPU) / float64(elapsed)
 }
 
 // apiView is the part of a sample that comes from the API server.
@@ -164,30 +156,30 @@ type apiView struct {
 	pods  map[string]int // count by node name
 }
 
-func (t *top) askAPI(ctx context.Context) (v apiView, err error) {
+func (s *Sampler) queryAPI(ctx context.Context) (v apiView, err error) {
 	timedOut := fmt.Errorf("no response within %s", apiTimeout)
 	bounded, cancel := context.WithTimeoutCause(ctx, apiTimeout, timedOut)
 	defer cancel()
 	defer func() {
 		if err != nil {
-			t.client = nil // the cluster may have been recreated with a new address or credentials
+			s.client = nil // the cluster may have been recreated with a new address or credentials
 			if errors.Is(context.Cause(bounded), timedOut) {
 				err = timedOut
 			}
 			err = fmt.Errorf("querying the API server: %w", err)
 		}
 	}()
-	if t.client == nil {
-		if t.client, _, err = t.env.ClientsOf(bounded, t.cluster); err != nil {
+	if s.client == nil {
+		if s.client, _, err = s.env.ClientsOf(bounded, s.cluster); err != nil {
 			return v, err
 		}
 	}
 	cached := metav1.ListOptions{ResourceVersion: "0"} // served from the API server's watch cache
-	nodes, err := t.client.CoreV1().Nodes().List(bounded, cached)
+	nodes, err := s.client.CoreV1().Nodes().List(bounded, cached)
 	if err != nil {
 		return v, err
 	}
-	pods, err := t.client.CoreV1().Pods(metav1.NamespaceAll).List(bounded, cached)
+	pods, err := s.client.CoreV1().Pods(metav1.NamespaceAll).List(bounded, cached)
 	if err != nil {
 		return v, err
 	}

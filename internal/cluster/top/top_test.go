@@ -52,10 +52,10 @@ func TestTop(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	began, looks := time.Now(), 0
+	began, samples := time.Now(), 0
 	p.Uses = func(provider.Node) provider.Use {
-		looks++
-		turn := time.Duration((looks - 1) / 3) // three nodes run
+		samples++
+		turn := time.Duration((samples - 1) / 3) // three nodes run
 		return provider.Use{At: began.Add(turn * time.Second), CPU: turn * 250 * time.Millisecond, Memory: 100, MemoryLimit: 1000}
 	}
 	client := fake.NewClientset(
@@ -63,11 +63,11 @@ func TestTop(t *testing.T) {
 		apiNode("c-worker-2", corev1.NodeCondition{Type: corev1.NodeReady, Status: corev1.ConditionUnknown, Reason: "NodeStatusUnknown"}),
 		podOn("a", "c-control-plane-1", corev1.PodRunning), podOn("b", "c-control-plane-1", corev1.PodSucceeded), podOn("c", "c-control-plane-1", corev1.PodPending),
 	)
-	looker := &top{env: env, cluster: "c", host: p.HostInfo, before: map[string]provider.Use{}, client: client}
-	if u, err := looker.Look(t.Context()); err != nil || u.CPU != 0 || u.Memory != 300 {
-		t.Fatalf("first look: %+v, %v", u, err)
+	sampler := &Sampler{env: env, cluster: "c", host: p.HostInfo, before: map[string]provider.Use{}, client: client}
+	if u, err := sampler.Sample(t.Context()); err != nil || u.CPU != 0 || u.Memory != 300 {
+		t.Fatalf("first sample: %+v, %v", u, err)
 	}
-	u, err := looker.Look(t.Context())
+	u, err := sampler.Sample(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,14 +93,14 @@ func TestTop(t *testing.T) {
 
 	// When the API fails, the provider's figures remain.
 	client.PrependReactor("list", "nodes", func(k8stesting.Action) (bool, runtime.Object, error) { return true, nil, errors.New("refused") })
-	if u, err = looker.Look(t.Context()); err != nil || !strings.Contains(u.Problem, "refused") || u.Memory != 300 || u.Nodes[0].Ready != "" {
+	if u, err = sampler.Sample(t.Context()); err != nil || !strings.Contains(u.Problem, "refused") || u.Memory != 300 || u.Nodes[0].Ready != "" {
 		t.Errorf("%+v, %v", u, err)
 	}
 	// The next sample tries a new client.
 	env.Clients = func([]byte) (kubernetes.Interface, dynamic.Interface, error) {
 		return nil, nil, errors.New("no client")
 	}
-	if u, err = looker.Look(t.Context()); err != nil || u.Problem == "" {
+	if u, err = sampler.Sample(t.Context()); err != nil || u.Problem == "" {
 		t.Errorf("%+v, %v", u, err)
 	}
 	// A provider error is reported in the node's Problem.
@@ -110,7 +110,7 @@ func TestTop(t *testing.T) {
 		}
 		return nil
 	}
-	if u, err = looker.Look(t.Context()); err != nil || !strings.Contains(u.Nodes[0].Problem, "hangs") {
+	if u, err = sampler.Sample(t.Context()); err != nil || !strings.Contains(u.Nodes[0].Problem, "hangs") {
 		t.Errorf("%+v, %v", u, err)
 	}
 	p.Fail = nil
@@ -118,7 +118,7 @@ func TestTop(t *testing.T) {
 		t.Fatal(err)
 	}
 	var gone *cluster.NotFoundError
-	if _, err := looker.Look(t.Context()); !errors.As(err, &gone) {
+	if _, err := sampler.Sample(t.Context()); !errors.As(err, &gone) {
 		t.Errorf("err = %v", err)
 	}
 }
@@ -131,12 +131,12 @@ func TestCPUsUsed(t *testing.T) {
 		before, now provider.Use
 		want        float64
 	}{
-		"half of one":    {at(1, time.Second), at(3, 2*time.Second), 0.5},
-		"two":            {at(1, 0), at(2, 2*time.Second), 2},
-		"the first look": {provider.Use{}, at(2, time.Second), 0},
-		"it stopped":     {at(1, time.Second), provider.Use{}, 0},
-		"restarted":      {at(1, time.Minute), at(2, time.Second), 0},
-		"the same time":  {at(1, 0), at(1, time.Second), 0},
+		"half of one":      {at(1, time.Second), at(3, 2*time.Second), 0.5},
+		"two":              {at(1, 0), at(2, 2*time.Second), 2},
+		"the first sample": {provider.Use{}, at(2, time.Second), 0},
+		"it stopped":       {at(1, time.Second), provider.Use{}, 0},
+		"restarted":        {at(1, time.Minute), at(2, time.Second), 0},
+		"the same time":    {at(1, 0), at(1, time.Second), 0},
 	} {
 		if got := cpusUsed(c.before, c.now); got != c.want {
 			t.Errorf("%s: %v, not %v", name, got, c.want)

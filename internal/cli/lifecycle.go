@@ -13,14 +13,14 @@ import (
 	"github.com/kluster-project/kluster/internal/lifecycle"
 )
 
-// lifeOptions are the flags and arguments of the lifecycle commands, such as stop and start.
-type lifeOptions struct {
+// lifecycleOptions are the flags and arguments of the lifecycle commands, such as stop and start.
+type lifecycleOptions struct {
 	lifecycle.Options
 	output command.Choice
 }
 
-// lifeVerb is a lifecycle command and its help text.
-type lifeVerb struct {
+// lifecycleVerb is a lifecycle command and its help text.
+type lifecycleVerb struct {
 	verb        lifecycle.Verb
 	done        string // the resulting state, such as "stopped"
 	short, long string
@@ -28,59 +28,56 @@ type lifeVerb struct {
 
 // Lifecycle commands for whole clusters.
 var (
-	stopLife = lifeVerb{
+	stopCluster = lifecycleVerb{
 		lifecycle.Stop, "stopped", "Stop all nodes of a cluster",
 		`Stop all nodes of a cluster. Addresses, ports, volumes and images are kept, and shared registries
 keep running. The cluster stays stopped until you run "kluster start", even if the container engine
 or the host restarts.`,
 	}
-	startLife = lifeVerb{
+	startCluster = lifecycleVerb{
 		lifecycle.Start, "ready", "Start a cluster and wait until it is ready",
 		`Start a cluster's stopped nodes and registries, resume its paused nodes, and wait until all nodes
-are Ready. Addresses, ports, certificates and data are unchanged.`,
+are Ready. Then wait up to a minute for pods. Addresses, ports, certificates and data are unchanged.`,
 	}
-	restartLife = lifeVerb{
+	restartCluster = lifecycleVerb{
 		lifecycle.Restart, "ready", "Restart a cluster and wait until it is ready",
-		`Stop and start all nodes of a cluster, and wait until they are Ready. Addresses, ports and data are
-kept.`,
+		`Stop and start all nodes of a cluster, and wait until they are Ready. Then wait up to a minute for
+pods. Addresses, ports and data are kept.`,
 	}
-	pauseLife = lifeVerb{
+	pauseCluster = lifecycleVerb{
 		lifecycle.Pause, "paused", "Pause all nodes of a cluster",
 		`Freeze all processes of a cluster. They keep their memory but use no CPU. Connections stay open but
 get no response. Run "kluster resume" to continue.`,
 	}
-	resumeLife = lifeVerb{
+	resumeCluster = lifecycleVerb{
 		lifecycle.Resume, "ready", "Resume a paused cluster and wait until it is ready",
 		`Resume the paused nodes of a cluster, and wait until they are Ready. Stopped nodes stay stopped.`,
 	}
 )
 
-func newLifeCmd(a *app, v lifeVerb) *cobra.Command {
-	opts := &lifeOptions{}
+func newLifecycleCmd(a *app, v lifecycleVerb) *cobra.Command {
+	opts := &lifecycleOptions{}
 	cmd := &cobra.Command{
 		Use:     string(v.verb) + " [NAME]",
 		Short:   v.short,
 		Long:    v.long + clusterArgHelp,
 		Example: fmt.Sprintf("  kluster %[1]s\n  kluster %[1]s mine --timeout 10m -o json", v.verb),
-		RunE:    func(cmd *cobra.Command, _ []string) error { return runLife(cmd, a, v, opts) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return runLifecycle(cmd, a, v, opts) },
 	}
 	a.addClusterArg(cmd, &opts.Cluster)
-	addLifeFlags(cmd, opts)
+	addLifecycleFlags(cmd, opts)
 	return cmd
 }
 
-// addLifeFlags adds the flags that the cluster and node lifecycle commands share.
-func addLifeFlags(cmd *cobra.Command, opts *lifeOptions) {
-	cmd.Flags().DurationVar(&opts.Timeout, "timeout", defaultTimeout, "time limit for the whole command")
+// addLifecycleFlags adds the flags that the cluster and node lifecycle commands share.
+func addLifecycleFlags(cmd *cobra.Command, opts *lifecycleOptions) {
+	addTimeout(cmd, &opts.Timeout, "timeout", "time limit for the whole command")
 	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatName, command.FormatJSON)
 }
 
-// runLife runs a lifecycle command and prints the cluster name, or the node names if nodes were
+// runLifecycle runs a lifecycle command and prints the cluster name, or the node names if nodes were
 // specified.
-func runLife(cmd *cobra.Command, a *app, v lifeVerb, opts *lifeOptions) error {
-	if opts.Timeout <= 0 {
-		return command.UsageError(cmd, "invalid --timeout %v: must be greater than 0", opts.Timeout)
-	}
+func runLifecycle(cmd *cobra.Command, a *app, v lifecycleVerb, opts *lifecycleOptions) error {
 	env, err := a.ExistingNodes(cmd.Context(), &opts.Cluster, opts.Nodes)
 	if err != nil {
 		return err
@@ -94,7 +91,7 @@ func runLife(cmd *cobra.Command, a *app, v lifeVerb, opts *lifeOptions) error {
 	if err != nil {
 		return errors.Join(err, a.Print(opts.output.Value, result))
 	}
-	a.tellLife(v, opts.Options, result, time.Since(began))
+	a.reportLifecycle(v, opts.Options, result, time.Since(began))
 	if len(opts.Nodes) == 0 {
 		return a.Print(opts.output.Value, result, result.Cluster)
 	}
@@ -105,8 +102,8 @@ func runLife(cmd *cobra.Command, a *app, v lifeVerb, opts *lifeOptions) error {
 	return a.Print(opts.output.Value, result, names...)
 }
 
-// tellLife reports the outcome of a lifecycle command.
-func (a *app) tellLife(v lifeVerb, opt lifecycle.Options, result *lifecycle.Result, took time.Duration) {
+// reportLifecycle reports the outcome of a lifecycle command.
+func (a *app) reportLifecycle(v lifecycleVerb, opt lifecycle.Options, result *lifecycle.Result, took time.Duration) {
 	switch {
 	case !result.Changed() && v.verb == lifecycle.Pause && !slices.ContainsFunc(result.Nodes, func(n lifecycle.NodeResult) bool { return n.State == v.done }):
 		a.Reporter().Note("cluster %s is stopped, so there is nothing to pause", result.Cluster)
