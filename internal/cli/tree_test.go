@@ -6,6 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/kluster-project/kluster/internal/cli/command"
 )
 
 // TestTree checks that the help of every command and flag has the same format.
@@ -18,7 +20,7 @@ func TestTree(t *testing.T) {
 			t.Errorf("%s: the examples are not indented", cmd.CommandPath())
 		}
 		for _, line := range strings.Split(cmd.Long, "\n") {
-			if len(line) > 80 {
+			if len(line) > command.Width {
 				t.Errorf("%s: a line of help is %d columns wide: %s", cmd.CommandPath(), len(line), line)
 			}
 		}
