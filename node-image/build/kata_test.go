@@ -74,8 +74,8 @@ func TestImageWithKata(t *testing.T) {
 		t.Fatal(err)
 	}
 	kata, err := cri.GetOCI("kata")
-	if err != nil || recipe("kata").Program(kata.Name).Target != kata.Program {
-		t.Fatalf("the shim is not at %s: %v", kata.Program, err)
+	if err != nil || recipe("kata").Program(kata.Name).Target != kata.Binary {
+		t.Fatalf("the shim is not at %s: %v", kata.Binary, err)
 	}
 	got := files(t, img)
 	for name, want := range map[string]string{
