@@ -65,7 +65,7 @@ func Connect(ctx context.Context, opt Options) (*Engine, error) {
 		return nil, err
 	}
 	if opt.Program == "" {
-		if opt.Program, err = setup.Program(); err != nil {
+		if opt.Program, err = setup.Binary(); err != nil {
 			return nil, err
 		}
 	}
@@ -86,7 +86,7 @@ func Connect(ctx context.Context, opt Options) (*Engine, error) {
 // died, as every CLI command does. Errors and timeouts are only logged, because they may be
 // unrelated to the caller's work.
 func undoOverdue(ctx context.Context, undo func(context.Context) error, log io.Writer) {
-	ctx, cancel := context.WithTimeoutCause(ctx, faultspec.OverdueTime, fmt.Errorf("timed out after %v", faultspec.OverdueTime))
+	ctx, cancel := context.WithTimeoutCause(ctx, faultspec.OverdueTimeout, fmt.Errorf("timed out after %v", faultspec.OverdueTimeout))
 	defer cancel()
 	err := undo(ctx)
 	if err != nil && ctx.Err() != nil {

@@ -29,7 +29,7 @@ func TestOverdueFaultsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began, log := time.Now(), &strings.Builder{}
 		undoOverdue(t.Context(), func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }, log)
-		if d := time.Since(began); d != faultspec.OverdueTime || !strings.Contains(log.String(), "timed out after 30s") {
+		if d := time.Since(began); d != faultspec.OverdueTimeout || !strings.Contains(log.String(), "timed out after 30s") {
 			t.Errorf("after %v: %s", d, log)
 		}
 	})

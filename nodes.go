@@ -48,7 +48,7 @@ type Node struct {
 
 // Nodes returns the cluster's nodes, including the load balancer, sorted by name.
 func (c *Cluster) Nodes(ctx context.Context) ([]Node, error) {
-	infos, err := c.engine.env.NodesNow(ctx, c.name)
+	infos, err := c.engine.env.LiveNodes(ctx, c.name)
 	if err != nil {
 		return nil, markNotFound(err)
 	}

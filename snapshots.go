@@ -53,7 +53,7 @@ func (e *Engine) save(ctx context.Context, name string, opt SnapshotOptions, bro
 		return Snapshot{}, ErrNotFound
 	}
 	if opt.Passphrase != "" {
-		opt.Recipients = append(slices.Clip(opt.Recipients), snapshotfmt.PassphraseWord)
+		opt.Recipients = append(slices.Clip(opt.Recipients), snapshotfmt.PassphraseRecipient)
 	}
 	recipients, err := keysOf("", opt.Passphrase).Recipients(opt.Recipients)
 	if err != nil {

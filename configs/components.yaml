@@ -434,7 +434,7 @@ images:
   dirs: [/var/etcd, /var/lib/etcd]
   cmd: [/usr/local/bin/etcd]
   conformance: also
-  standIn: etcd, etcdctl and etcdutl of that version in an image with nothing else in it
+  standIn: etcd, etcdctl and etcdutl of the same version in an otherwise empty image
 - ref: registry.k8s.io/coredns/coredns:v{coredns}
   files: [{component: coredns, path: /coredns, netBindService: true}]
   user: nonroot:nonroot
@@ -556,12 +556,12 @@ images:
       /bin/xargs, /bin/xxd, /bin/xz, /bin/xzcat, /bin/yes, /bin/zcat]
   cmd: [sh]
   conformance: also
-  standIn: Debian 13's busybox-static with a link for every applet, and bash for sh where variables have names that Debian's ash drops
+  standIn: Debian 13's busybox-static with a link for every applet; sh runs bash if the environment has variable names that Debian's ash would drop
 - ref: registry.k8s.io/e2e-test-images/agnhost:{agnhost}
   root: tools
   conformance: also
   pulledSince: v1.37 # by the pod certificate specs
-  standIn: agnhost on Debian 12 instead of Alpine, so names are resolved by glibc and not by musl
+  standIn: agnhost on Debian 12 instead of Alpine, so glibc resolves names instead of musl
   files:
   - {component: agnhost, path: /agnhost}
   - {graph: kubernetes, file: test/images/agnhost/porter/localhost.crt, path: /localhost.crt}
@@ -575,12 +575,12 @@ images:
   cmd: [pause]
 - ref: registry.k8s.io/e2e-test-images/agnhost:{agnhost-previous}
   conformance: only
-  standIn: the newer agnhost under the name of the older one, told apart by a label
+  standIn: the newer agnhost tagged as the older version, with a label that distinguishes it
   from: registry.k8s.io/e2e-test-images/agnhost:{agnhost}
   labels: {io.kluster.image: previous} # changes the image ID, because specs check which of the two a container runs
 - ref: registry.k8s.io/e2e-test-images/nautilus:{nautilus}
   conformance: only
-  standIn: upstream's files on the stand-in of agnhost
+  standIn: upstream's files on top of the agnhost stand-in
   from: registry.k8s.io/e2e-test-images/agnhost:{agnhost}
   files:
   - {graph: kubernetes, file: test/images/nautilus/html/data.json, path: /data.json}
@@ -590,7 +590,7 @@ images:
   conformance: only
   pulled: true
   mounted: true # by the image volume spec
-  standIn: upstream's files alone, since a spec mounts it and runs nothing in it; its os-release, which the spec reads, is written to say Alpine Linux
+  standIn: only upstream's files, because the spec only mounts the image; its os-release says Alpine Linux, as the spec expects
   files:
   - {graph: kubernetes, file: test/images/kitten/html/data.json, path: /data.json}
   - {graph: kubernetes, file: test/images/kitten/html/kitten.jpg, path: /kitten.jpg}
@@ -629,12 +629,12 @@ images:
   cmd: [bash]
 - ref: registry.k8s.io/e2e-test-images/nonewprivs:{nonewprivs}
   conformance: only
-  standIn: upstream's program, setuid root, in an image with nothing else in it
+  standIn: upstream's binary, setuid root, in an otherwise empty image
   files: [{component: nonewprivs, path: /usr/local/bin/nnp, mode: 0o4755}]
   cmd: [nnp]
 - ref: registry.k8s.io/e2e-test-images/sample-apiserver:1.29.2 # v0.29.2, as upstream numbers it
   conformance: only
-  standIn: the published sample-apiserver v0.29.2, compiled with a newer Go, in an image with nothing else in it
+  standIn: the published sample-apiserver v0.29.2, compiled with a newer Go, in an otherwise empty image
   files: [{component: sample-apiserver, path: /sample-apiserver}]
   entrypoint: [/sample-apiserver]
 
@@ -651,7 +651,7 @@ cri:
   registries: [registry.k8s.io, k8s.gcr.io, gcr.io]
   images:
   - ref: registry.k8s.io/e2e-test-images/busybox:1.29-2
-    standIn: Debian 12 with its busybox for what specs know the words of; pgrep and ipcs are those of procps and util-linux
+    standIn: Debian 12 with busybox for the commands whose output the specs check; pgrep and ipcs come from procps and util-linux
     root: tools
     extract: [{root: shell, from: bin/busybox, path: /usr/bin/busybox}]
     links:
@@ -662,7 +662,7 @@ cri:
         /usr/bin/top, /usr/bin/touch, /usr/bin/true]
     cmd: [sh]
   - ref: registry.k8s.io/e2e-test-images/nginx:1.14-2
-    standIn: Debian 12's nginx instead of nginx 1.14, and busybox's grep, which takes all for text as the older one does
+    standIn: Debian 12's nginx instead of nginx 1.14, with busybox's grep, which treats all input as text, like the older grep
     root: tools
     extract: [{root: nginx, from: usr/sbin/nginx, path: /usr/sbin/nginx}, {root: shell, from: bin/busybox, path: /usr/bin/busybox}]
     links: [{target: usr/bin/busybox, hard: true, paths: [/usr/bin/grep]}]
@@ -731,25 +731,25 @@ cri:
         ErrorLog /dev/stderr
     cmd: [httpd, -D, FOREGROUND, -f, /usr/local/apache2/conf/httpd.conf]
   - ref: registry.k8s.io/e2e-test-images/nonewprivs:1.3
-    standIn: upstream's program of a newer version, setuid root, in an image with nothing else in it
+    standIn: a newer version of upstream's binary, setuid root, in an otherwise empty image
     files: [{component: nonewprivs, path: /usr/local/bin/nnp, mode: 0o4755}]
     cmd: [nnp]
   - ref: registry.k8s.io/pause:3.9
-    standIn: the pause of kluster's nodes, compiled with Debian's compiler, beside a file that tells it apart
+    standIn: the nodes' pause binary, compiled with Debian's compiler, plus a file that distinguishes the image
     files: # needs a unique layer: specs remove this image, which fails on CRI-O if its top layer is preloaded
     - {component: pause, path: /pause}
     - {path: /cri-tools, text: "pause for the specs of cri-tools\n"}
     user: "65535:65535"
     entrypoint: [/pause]
   - ref: gcr.io/k8s-staging-cri-tools/test-image-predefined-group:latest
-    standIn: Debian 12 with upstream's user and group instead of busybox with them
+    standIn: Debian 12 instead of busybox, with upstream's user and group
     root: tools
     append:
     - {path: etc/passwd, text: "default-user:x:1000:1000::/home/default-user:/bin/sh\n"}
     - {path: etc/group, text: "default-user:x:1000:\ngroup-defined-in-image:x:50000:default-user\n"}
     user: "1000"
   - ref: gcr.io/k8s-staging-cri-tools/test-image-tag:test
-    standIn: &marked upstream's file on the stand-in of busybox
+    standIn: &marked upstream's file on top of the busybox stand-in
     from: registry.k8s.io/e2e-test-images/busybox:1.29-2
     files: &tagged [{path: /test-image-tag, text: "test-image-tag\n"}]
   - ref: gcr.io/k8s-staging-cri-tools/test-image-tag:all
@@ -757,7 +757,7 @@ cri:
     from: registry.k8s.io/e2e-test-images/busybox:1.29-2
     files: *tagged
   - ref: gcr.io/k8s-staging-cri-tools/test-image-latest:latest
-    standIn: &alone upstream's file in an image with nothing else in it, since nothing runs in it
+    standIn: &alone upstream's file in an otherwise empty image, which is never run
     files: [{path: /test-image-latest, text: "test-image-latest\n"}]
   - ref: gcr.io/k8s-staging-cri-tools/test-image-1:latest
     standIn: *alone
@@ -778,7 +778,7 @@ cri:
     standIn: *alone
     files: *same
   - ref: gcr.io/k8s-staging-cri-tools/test-image-user-uid:latest
-    standIn: &userOnly a file and upstream's user in an image with nothing else in it, since nothing runs in it
+    standIn: &userOnly a file and upstream's user in an otherwise empty image, which is never run
     files: [{path: /user, text: "uid\n"}]
     user: "1002"
   - ref: gcr.io/k8s-staging-cri-tools/test-image-user-username:latest

@@ -45,7 +45,7 @@ func RunCommand(ctx context.Context, cmd *exec.Cmd, network string) error {
 		cmd.Stdout = out
 	}
 	cmd.Stderr = out
-	err := host.Together(cmd).Run()
+	err := host.InProcessGroup(cmd).Run()
 	if err == nil || ctx.Err() != nil {
 		return ctx.Err()
 	}

@@ -15,7 +15,7 @@ import (
 
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // Bundle holds the inputs of a certification bundle.
@@ -84,7 +84,7 @@ func (b Bundle) Write(dir string) (Submission, error) {
 // unrelatedFiles returns the entries in dir that are not bundle files.
 func unrelatedFiles(dir string) []string {
 	entries, _ := os.ReadDir(dir) // creating or writing the directory reports the error
-	return lists.Filter(lists.Map(entries, os.DirEntry.Name), func(name string) bool { return !slices.Contains(files, name) })
+	return xslices.Filter(xslices.Map(entries, os.DirEntry.Name), func(name string) bool { return !slices.Contains(files, name) })
 }
 
 func (b Bundle) submission() Submission {

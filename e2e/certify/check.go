@@ -10,7 +10,7 @@ import (
 
 	"github.com/onsi/ginkgo/v2/reporters"
 
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // allowedSettings lists the allowed values of the Ginkgo settings recorded as JUnit properties.
@@ -49,7 +49,7 @@ func checkJUnit(r *reasons, data []byte, required []string) {
 			}
 		}
 	}
-	missing := lists.Filter(required, func(name string) bool { return !passed[name] })
+	missing := xslices.Filter(required, func(name string) bool { return !passed[name] })
 	if len(missing) > 0 {
 		r.add("%s: missing, skipped or failed: %s", JUnitFile, specs(missing))
 	}

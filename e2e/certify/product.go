@@ -14,7 +14,7 @@ import (
 	yaml "go.yaml.in/yaml/v4"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // Product describes the product being certified, in the format of PRODUCT.yaml.
@@ -50,8 +50,8 @@ func LoadProduct(file string) (Product, error) {
 }
 
 func productHint() failure.Option {
-	required := lists.Filter(Product{}.fields(), func(f field) bool { return f.required })
-	names := lists.Map(required, func(f field) string { return f.name })
+	required := xslices.Filter(Product{}.fields(), func(f field) bool { return f.required })
+	names := xslices.Map(required, func(f field) string { return f.name })
 	return failure.Hint("provide a PRODUCT.yaml with the fields %s", strings.Join(names, ", "))
 }
 

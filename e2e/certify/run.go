@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // The only suite and filters allowed in a certified run. Each selects exactly the conformance
@@ -56,7 +56,7 @@ func checkResults(r *reasons, run *report.Report, required []string) {
 			again = append(again, s.Name)
 		}
 	}
-	absent := lists.Filter(required, func(name string) bool { return !planned[name] })
+	absent := xslices.Filter(required, func(name string) bool { return !planned[name] })
 	for _, list := range []struct {
 		names []string
 		what  string

@@ -9,7 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/logs/collect"
 )
 
@@ -48,9 +48,9 @@ func (l podLog) file(ns string) string {
 
 // logsOf returns the available container logs, with unready pods first.
 func logsOf(pods []corev1.Pod) []podLog {
-	unready := lists.Filter(pods, func(pod corev1.Pod) bool { return !ready(pod) })
+	unready := xslices.Filter(pods, func(pod corev1.Pod) bool { return !ready(pod) })
 	var logs []podLog
-	for _, pod := range append(unready, lists.Filter(pods, ready)...) {
+	for _, pod := range append(unready, xslices.Filter(pods, ready)...) {
 		for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses, pod.Status.EphemeralContainerStatuses) {
 			if c.ContainerID != "" {
 				logs = append(logs, podLog{pod.Name, c.Name, false})

@@ -14,8 +14,8 @@ import (
 	"github.com/kluster-project/kluster/configs"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/suggest"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
@@ -61,7 +61,7 @@ func Load(chosen ...string) (Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	return append(t, lists.Filter(builtIn, func(l *List) bool { return !slices.ContainsFunc(t, l.sameTarget) })...), nil
+	return append(t, xslices.Filter(builtIn, func(l *List) bool { return !slices.ContainsFunc(t, l.sameTarget) })...), nil
 }
 
 func usage(err error) error {
@@ -143,7 +143,7 @@ func (t Table) Check(version string, specs []string) error {
 // CheckUse verifies that each user-supplied list matches one of the versions and one of the
 // runtimes.
 func (t Table) CheckUse(versions, runtimes []string) error {
-	minors := lists.Map(versions, semver.MajorMinor)
+	minors := xslices.Map(versions, semver.MajorMinor)
 	for _, l := range t {
 		if l.chosen && (!slices.Contains(minors, l.Kubernetes) || !slices.Contains(runtimes, l.Runtime)) {
 			return usage(fmt.Errorf("expectations file %s applies to %s, but the run uses %s with Kubernetes %s",
@@ -182,5 +182,5 @@ func Runtimes(clusters []report.Cluster) []string {
 			names = append(names, name)
 		}
 	}
-	return lists.Distinct(names)
+	return xslices.Distinct(names)
 }

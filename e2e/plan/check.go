@@ -8,8 +8,8 @@ import (
 
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/suggest"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // Check verifies that planned, the specs selected by f, matches the suite's definition. f must come
@@ -29,7 +29,7 @@ func (s Suite) Check(f report.Filter, planned, list []string) error {
 	if f.Labels != s.Labels {
 		return nil
 	}
-	if missing := without(lists.Map(s.requiredSpecs(f, list), Renamed), lists.Map(planned, Renamed)); len(missing) > 0 {
+	if missing := without(xslices.Map(s.requiredSpecs(f, list), Renamed), xslices.Map(planned, Renamed)); len(missing) > 0 {
 		return s.mismatchError("%s missing from the test binary: %s", specsAre(missing), firstFew(missing))
 	}
 	return nil
@@ -91,7 +91,7 @@ func (s Suite) noMatchError(f report.Filter, known []string) error {
 		failure.Hint("list the suite's specs with --dry-run, without --focus, --skip or --label-filter"))
 }
 
-func quoteAll(texts []string) string { return strings.Join(lists.Map(texts, strconv.Quote), ", ") }
+func quoteAll(texts []string) string { return strings.Join(xslices.Map(texts, strconv.Quote), ", ") }
 
 var word = regexp.MustCompile(`[A-Za-z][A-Za-z0-9-]{2,}`)
 
@@ -99,6 +99,6 @@ var word = regexp.MustCompile(`[A-Za-z][A-Za-z0-9-]{2,}`)
 func suggestWords(focus, known []string) []string {
 	all := strings.Join(known, "\n")
 	words := word.FindAllString(all, -1)
-	unknown := lists.Filter(word.FindAllString(strings.Join(focus, "\n"), -1), func(w string) bool { return !strings.Contains(all, w) })
-	return lists.Distinct(lists.Map(unknown, func(w string) string { return suggest.Nearest(w, words) }))
+	unknown := xslices.Filter(word.FindAllString(strings.Join(focus, "\n"), -1), func(w string) bool { return !strings.Contains(all, w) })
+	return xslices.Distinct(xslices.Map(unknown, func(w string) string { return suggest.Nearest(w, words) }))
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // Filter combines the suite's own selection with the user's flags and returns the filter for the
@@ -49,7 +49,7 @@ func (s Suite) WhyLeftOut(spec string) string {
 
 // Runnable returns f extended to skip the specs in s.LeftOut.
 func (s Suite) Runnable(f report.Filter) report.Filter {
-	f.Skip = slices.Concat(f.Skip, lists.Map(s.LeftOut, func(l LeftOut) string { return l.Match }))
+	f.Skip = slices.Concat(f.Skip, xslices.Map(s.LeftOut, func(l LeftOut) string { return l.Match }))
 	return f
 }
 
@@ -90,7 +90,7 @@ func andLabels(a, b string) string {
 // matching returns the names that pass the filter's focus and skip expressions, following Ginkgo's
 // rules. The expressions must already be validated.
 func matching(names []string, f report.Filter) []string {
-	return lists.Filter(names, func(name string) bool {
+	return xslices.Filter(names, func(name string) bool {
 		return (len(f.Focus) == 0 || anyMatch(f.Focus, name)) && !anyMatch(f.Skip, name)
 	})
 }

@@ -14,8 +14,8 @@ import (
 
 	"github.com/kluster-project/kluster/configs"
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/suggest"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // Program identifies the test binary that contains a suite's specs.
@@ -125,8 +125,8 @@ func (s Suite) OfKluster() bool { return s.Program == Package && s.Packages[0] !
 
 // Names returns all suite names, with the SIG suites last.
 func (t *Table) Names() []string {
-	names := lists.Map(t.Suites, func(s Suite) string { return s.Name })
-	return append(names, lists.Map(t.SIGs, func(sig string) string { return "sig-" + sig })...)
+	names := xslices.Map(t.Suites, func(s Suite) string { return s.Name })
+	return append(names, xslices.Map(t.SIGs, func(sig string) string { return "sig-" + sig })...)
 }
 
 // Find returns the named suite. A name that is "." or contains a slash is treated as a package

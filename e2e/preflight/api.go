@@ -13,8 +13,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // unreachable returns the problem for a failed initial API request.
@@ -66,7 +66,7 @@ func (e *checker) systemPods(ctx context.Context) []Problem {
 		if err != nil {
 			return checkFailed("pods in "+metav1.NamespaceSystem, err)
 		}
-		unready := lists.Filter(pods.Items, func(pod corev1.Pod) bool { return podProblem(&pod) != "" })
+		unready := xslices.Filter(pods.Items, func(pod corev1.Pod) bool { return podProblem(&pod) != "" })
 		if len(unready) == 0 {
 			return nil
 		}
@@ -89,7 +89,7 @@ func isOverdue(pod corev1.Pod) bool {
 }
 
 func (e *checker) notReadyPods(unready []corev1.Pod, all int) []Problem {
-	why := lists.Map(unready, func(pod corev1.Pod) string { return pod.Name + " (" + podProblem(&pod) + ")" })
+	why := xslices.Map(unready, func(pod corev1.Pod) string { return pod.Name + " (" + podProblem(&pod) + ")" })
 	return []Problem{{
 		e.startupLevel(), fmt.Sprintf("%d of %d pods in %s are not ready", len(unready), all, metav1.NamespaceSystem), strings.Join(why, ", "),
 		fmt.Sprintf("wait for the pods to become ready, or inspect them: kubectl -n %s describe pod %s", metav1.NamespaceSystem, unready[0].Name),
@@ -144,7 +144,7 @@ func (e *checker) leftovers(ctx context.Context) []Problem {
 	if len(list.Items) == 0 {
 		return nil
 	}
-	names := lists.Map(list.Items, func(ns corev1.Namespace) string { return ns.Name })
+	names := xslices.Map(list.Items, func(ns corev1.Namespace) string { return ns.Name })
 	return []Problem{{
 		Warning, "found namespaces from an earlier run: " + firstFew(names),
 		"their workloads can break specs that count pods or node resources",

@@ -13,7 +13,7 @@ import (
 	"github.com/distribution/reference"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // Free disk space thresholds per node. Specs fail below minDisk and may fail below recommendedDisk.
@@ -61,7 +61,7 @@ func (e *checker) inNodes(ctx context.Context) []Problem {
 			nodes[f] = append(nodes[f], n.Name)
 		}
 	}
-	return lists.Map(lists.Distinct(slices.Concat(found...)), func(p Problem) Problem {
+	return xslices.Map(xslices.Distinct(slices.Concat(found...)), func(p Problem) Problem {
 		return Problem{p.Level, strings.Join(nodes[p], ", ") + ": " + p.What, p.Cause, p.Next}
 	})
 }
@@ -131,8 +131,8 @@ func parseImages(data []byte) ([]string, error) {
 
 // missingImages returns the wanted references that are not in held, comparing normalized names.
 func missingImages(wanted, held []string) []string {
-	present := sets.New(lists.Map(held, normalize)...)
-	return lists.Filter(sets.List(sets.New(wanted...)), func(ref string) bool { return !present.Has(normalize(ref)) })
+	present := sets.New(xslices.Map(held, normalize)...)
+	return xslices.Filter(sets.List(sets.New(wanted...)), func(ref string) bool { return !present.Has(normalize(ref)) })
 }
 
 // normalize normalizes a reference to include the registry and tag.

@@ -10,7 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // maxListed is the default limit on the number of images in a node's status.
@@ -47,9 +47,9 @@ func Listed(ctx context.Context, client kubernetes.Interface) ([][]string, error
 	if err != nil {
 		return nil, err
 	}
-	return lists.FlatMap(nodes.Items, imageNames), nil
+	return xslices.FlatMap(nodes.Items, imageNames), nil
 }
 
 func imageNames(n corev1.Node) [][]string {
-	return lists.Map(n.Status.Images, func(image corev1.ContainerImage) []string { return image.Names })
+	return xslices.Map(n.Status.Images, func(image corev1.ContainerImage) []string { return image.Names })
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/e2e/timings"
 	"github.com/kluster-project/kluster/internal/base/encode"
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // state tracks the progress of a run.
@@ -117,7 +117,7 @@ func (s *state) counts() counts {
 
 // running returns the running specs, longest-running first.
 func (s *state) running() []*spec {
-	out := lists.Filter(slices.Collect(maps.Values(s.specs)), func(sp *spec) bool { return sp.phase == running || sp.phase == failing })
+	out := xslices.Filter(slices.Collect(maps.Values(s.specs)), func(sp *spec) bool { return sp.phase == running || sp.phase == failing })
 	slices.SortFunc(out, func(a, b *spec) int {
 		return cmp.Or(a.since.Compare(b.since), strings.Compare(a.name, b.name))
 	})

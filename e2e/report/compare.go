@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // ComparisonKind is the kind field of a JSON comparison.
@@ -150,7 +150,7 @@ func CompareRuns(notRun []NotRun, reports ...Named) (*Comparison, error) {
 }
 
 func (n Named) summary() Compared {
-	runtimes := lists.Distinct(lists.Map(n.Report.nodes(), func(node Node) string { return node.Runtime }))
+	runtimes := xslices.Distinct(xslices.Map(n.Report.nodes(), func(node Node) string { return node.Runtime }))
 	r := n.Report
 	return Compared{Name: n.Name, Suite: r.Suite, Kubernetes: r.Versions(), Runtimes: runtimes, Procs: r.Procs, Summary: r.Summarize()}
 }
@@ -281,7 +281,7 @@ func (c *Comparison) remarks(reports []Named) {
 	} {
 		differ := slices.ContainsFunc(reports, func(n Named) bool { return a.of(n.Report) != a.of(reports[0].Report) })
 		if differ && !slices.Contains(wanted, a.field) {
-			values := lists.Map(reports, func(n Named) string { return n.Name + ": " + cmp.Or(a.of(n.Report), "none") })
+			values := xslices.Map(reports, func(n Named) string { return n.Name + ": " + cmp.Or(a.of(n.Report), "none") })
 			c.Remarks = append(c.Remarks, fmt.Sprintf("the %s differ (%s)", a.what, strings.Join(values, "; ")))
 		}
 	}
@@ -291,7 +291,7 @@ func (c *Comparison) remarks(reports []Named) {
 func (c *Comparison) Count(d Difference) int { return len(c.specsWith(d)) }
 
 func (c *Comparison) specsWith(d Difference) []ComparedSpec {
-	return lists.Filter(c.Specs, func(s ComparedSpec) bool { return s.Difference == d })
+	return xslices.Filter(c.Specs, func(s ComparedSpec) bool { return s.Difference == d })
 }
 
 // Headline returns a one-line summary of the comparison.

@@ -6,14 +6,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // variedFields returns the sorted matrix fields whose values differ between the reports.
 func variedFields(reports []Named) []string {
-	fields := lists.FlatMap(reports, func(n Named) []string { return slices.Collect(maps.Keys(n.Fields)) })
+	fields := xslices.FlatMap(reports, func(n Named) []string { return slices.Collect(maps.Keys(n.Fields)) })
 	slices.Sort(fields)
-	return lists.Filter(slices.Compact(fields), func(field string) bool {
+	return xslices.Filter(slices.Compact(fields), func(field string) bool {
 		return slices.ContainsFunc(reports, func(n Named) bool { return n.Fields[field] != reports[0].Fields[field] })
 	})
 }
@@ -47,7 +47,7 @@ func explains(fields []string, reports []Named, results []Result) bool {
 		if results[i].State == "" {
 			continue
 		}
-		key := strings.Join(lists.Map(fields, func(field string) string { return n.Fields[field] }), "\n")
+		key := strings.Join(xslices.Map(fields, func(field string) string { return n.Fields[field] }), "\n")
 		if before, ok := passed[key]; ok && before != results[i].State.passedFirstTry() {
 			return false
 		}

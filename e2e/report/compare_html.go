@@ -4,7 +4,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // comparePage is the input of the comparison template.
@@ -41,7 +41,7 @@ func (c *Comparison) WriteHTML(w io.Writer) error {
 			p.Tallies = append(p.Tallies, compareTally{d, n, differenceText[d]})
 		}
 	}
-	common := commonTags(lists.Map(c.Specs, func(s ComparedSpec) Spec { return Spec{Name: s.Name} }))
+	common := commonTags(xslices.Map(c.Specs, func(s ComparedSpec) Spec { return Spec{Name: s.Name} }))
 	for i, s := range c.Specs {
 		p.Rows = append(p.Rows, compareRow{s, i, slices.Index(differences, s.Difference), sig(s.Name), s.Name, words(s.Name, common)})
 	}

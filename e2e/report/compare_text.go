@@ -8,7 +8,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // maxSlowSpecs is the maximum number of specs listed under "Durations differ".
@@ -20,9 +20,9 @@ func (c *Comparison) Text() string {
 	var out strings.Builder
 	t := tabwriter.NewWriter(&out, 0, 0, 2, ' ', 0) // a line without tabs ends a table
 	columns := c.columns()
-	tableRow(t, lists.Map(columns, func(col column) string { return col.head })...)
+	tableRow(t, xslices.Map(columns, func(col column) string { return col.head })...)
 	for _, r := range c.Reports {
-		tableRow(t, lists.Map(columns, func(col column) string { return col.of(r) })...)
+		tableRow(t, xslices.Map(columns, func(col column) string { return col.of(r) })...)
 	}
 	for _, n := range c.NotRun {
 		fmt.Fprintf(t, "not run: %s: %s\n", n.Name, oneLine(plain(n.Reason), 500))
@@ -79,7 +79,7 @@ func (c *Comparison) textSpecs(t io.Writer, d Difference, title string, most int
 		return
 	}
 	fmt.Fprintf(t, "\n%s\n", title)
-	tableRow(t, append(lists.Map(c.Reports, func(r Compared) string { return r.Name }), "SPEC")...)
+	tableRow(t, append(xslices.Map(c.Reports, func(r Compared) string { return r.Name }), "SPEC")...)
 	for n, s := range specs {
 		if n == most {
 			fmt.Fprintf(t, "and %d more\n", len(specs)-n)

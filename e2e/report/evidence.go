@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // evidenceFiles is the maximum number of files listed per evidence directory.
@@ -68,7 +68,7 @@ func readEvidence(root fs.FS, dir string, budget *int64) *evidence {
 	}
 	slices.SortStableFunc(files, func(a, b string) int { return cmp.Compare(fileRank[path.Base(a)], fileRank[path.Base(b)]) })
 	e.More = max(0, len(files)-evidenceFiles)
-	e.Files = lists.Map(files[:len(files)-e.More], func(name string) evidenceFile { return readFile(root, dir, name, budget) })
+	e.Files = xslices.Map(files[:len(files)-e.More], func(name string) evidenceFile { return readFile(root, dir, name, budget) })
 	return e
 }
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // junitOutput is the maximum number of output bytes per attempt in the JUnit file.
@@ -86,7 +86,7 @@ func (r *Report) JUnit() string {
 		junitCounts: counts,
 		Timestamp:   r.Started.UTC().Format(time.RFC3339),
 		Properties:  r.junitProperties(s),
-		Cases:       lists.Map(r.Specs, r.junitCase),
+		Cases:       xslices.Map(r.Specs, r.junitCase),
 	}
 	text, err := xml.MarshalIndent(junitSuites{junitCounts: counts, Suites: []junitSuite{suite}}, "", "  ")
 	if err != nil {
@@ -111,7 +111,7 @@ func (r *Report) junitProperties(s Summary) []junitProperty {
 	for _, p := range r.StandIns() {
 		all = append(all, junitProperty{"standIn " + p.Name, p.StandIn})
 	}
-	return lists.Filter(all, func(p junitProperty) bool { return p.Value != "" })
+	return xslices.Filter(all, func(p junitProperty) bool { return p.Value != "" })
 }
 
 func (r *Report) junitCase(s Spec) junitCase {
@@ -154,8 +154,8 @@ func (a Attempt) place() (file, line string) {
 
 // junitReruns converts the attempts that did not pass.
 func junitReruns(attempts []Attempt) []junitRerun {
-	failed := lists.Filter(attempts, func(a Attempt) bool { return a.State != "passed" })
-	return lists.Map(failed, func(a Attempt) junitRerun {
+	failed := xslices.Filter(attempts, func(a Attempt) bool { return a.State != "passed" })
+	return xslices.Map(failed, func(a Attempt) junitRerun {
 		message := Spec{State: Failed, Attempts: []Attempt{a}}.Message()
 		return junitRerun{
 			Message: oneLine(message, 300),

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // states lists the spec states in display order.
@@ -159,12 +159,12 @@ func (s Spec) Message() string {
 
 // InState returns the specs in the given state, in report order.
 func (r *Report) InState(state State) []Spec {
-	return lists.Filter(r.Specs, func(s Spec) bool { return s.State == state })
+	return xslices.Filter(r.Specs, func(s Spec) bool { return s.State == state })
 }
 
 // StandIns returns the parts that differ from the upstream artifacts.
 func (r *Report) StandIns() []Part {
-	return lists.Filter(r.Parts, func(p Part) bool { return p.StandIn != "" })
+	return xslices.Filter(r.Parts, func(p Part) bool { return p.StandIn != "" })
 }
 
 // standIns returns a phrase such as "3 test artifacts are" for the number of stand-ins, or "" if
@@ -199,9 +199,9 @@ func mergeParts(parts []Part) []mergedPart {
 
 // Versions returns the distinct Kubernetes versions of the clusters.
 func (r *Report) Versions() []string {
-	return lists.Distinct(lists.Map(r.Clusters, func(c Cluster) string { return c.Kubernetes }))
+	return xslices.Distinct(xslices.Map(r.Clusters, func(c Cluster) string { return c.Kubernetes }))
 }
 
 func (r *Report) nodes() []Node {
-	return lists.FlatMap(r.Clusters, func(c Cluster) []Node { return c.Nodes })
+	return xslices.FlatMap(r.Clusters, func(c Cluster) []Node { return c.Nodes })
 }

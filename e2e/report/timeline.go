@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // Heights in pixels.
@@ -135,7 +135,7 @@ func (r *Report) span() (from, to time.Time) {
 
 // clusterNames returns the clusters that ran at least one attempt, in report order.
 func (r *Report) clusterNames() []string {
-	names := lists.Map(r.Clusters, func(c Cluster) string { return c.Name })
+	names := xslices.Map(r.Clusters, func(c Cluster) string { return c.Name })
 	ran := map[string]bool{}
 	for _, a := range r.startedAttempts() {
 		ran[a.Cluster] = true

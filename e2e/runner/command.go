@@ -14,8 +14,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/event"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/suite"
-	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/shellquote"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // command returns the command that runs the test binary for one round.
@@ -87,5 +87,5 @@ func filterFlags(f report.Filter) []string {
 
 // prefixed converts Ginkgo CLI flags to test binary flags.
 func prefixed(flags []string) []string {
-	return lists.Map(flags, func(f string) string { return "--ginkgo." + strings.TrimPrefix(f, "--") })
+	return xslices.Map(flags, func(f string) string { return "--ginkgo." + strings.TrimPrefix(f, "--") })
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/onsi/ginkgo/v2/types"
 
 	"github.com/kluster-project/kluster/e2e/event"
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 const (
@@ -53,7 +53,7 @@ func (r *run) fill(file string, from int) error {
 			}
 		}
 	}
-	return errors.Join(append(errs, lists.Map(g.SpecialSuiteFailureReasons, errors.New)...)...)
+	return errors.Join(append(errs, xslices.Map(g.SpecialSuiteFailureReasons, errors.New)...)...)
 }
 
 // ended reports whether a spec started and ended, or was skipped with a reason.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // Linux allows 128 KiB per argument, and 2 MiB (a quarter of the default stack size) for all
@@ -20,7 +20,7 @@ const (
 func (p Plan) filterFor(names []string) (report.Filter, error) {
 	var f report.Filter
 	total := 0
-	for rest := lists.Map(names, regexp.QuoteMeta); len(rest) > 0; {
+	for rest := xslices.Map(names, regexp.QuoteMeta); len(rest) > 0; {
 		var re strings.Builder
 		re.WriteString("^" + regexp.QuoteMeta(p.Description+" ") + "(?:" + rest[0])
 		for rest = rest[1:]; len(rest) > 0 && re.Len()+len(rest[0]) <= maxFocus; rest = rest[1:] {
@@ -44,5 +44,5 @@ func (p Plan) only(wanted map[string]bool) Plan {
 			groups[s.Group] = true
 		}
 	}
-	return Plan{Description: p.Description, Specs: lists.Filter(p.Specs, func(s Spec) bool { return groups[s.Group] || wanted[s.Name] })}
+	return Plan{Description: p.Description, Specs: xslices.Filter(p.Specs, func(s Spec) bool { return groups[s.Group] || wanted[s.Name] })}
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/kluster-project/kluster/e2e/event"
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // history holds the entries of a journal.
@@ -144,7 +144,7 @@ func Failed(state string) bool { return slices.Contains(failedStates, state) }
 
 // stateOf derives a spec's state from its attempts.
 func stateOf(attempts []report.Attempt) report.State {
-	states := sets.New(lists.Map(attempts, func(a report.Attempt) string { return a.State })...)
+	states := sets.New(xslices.Map(attempts, func(a report.Attempt) string { return a.State })...)
 	failed := states.HasAny(failedStates...)
 	switch {
 	case failed && states.Has("passed"):

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // RunAll runs the shards of a suite concurrently, each on its own cluster, and returns a merged
@@ -105,7 +105,7 @@ func Merge(parts []Part) *report.Report {
 	for _, s := range specs.list {
 		slices.SortStableFunc(s.Attempts, func(a, b report.Attempt) int { return a.Started.Compare(b.Started) })
 	}
-	merged.Interrupted = strings.Join(lists.Distinct(interrupted), "; ")
+	merged.Interrupted = strings.Join(xslices.Distinct(interrupted), "; ")
 	merged.Specs = specs.all()
 	merged.Sort()
 	return &merged

@@ -17,7 +17,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/host"
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // Program is a compiled Ginkgo suite.
@@ -64,7 +64,7 @@ func (p Plan) Names() []string {
 
 // usefulProcs caps procs at the number of parallel specs. It returns at least 1.
 func (p Plan) usefulProcs(procs int) int {
-	parallel := lists.Filter(p.Specs, func(s Spec) bool { return !s.Serial })
+	parallel := xslices.Filter(p.Specs, func(s Spec) bool { return !s.Serial })
 	return max(1, min(procs, len(parallel)))
 }
 
@@ -78,7 +78,7 @@ func MakePlan(ctx context.Context, p Program, f report.Filter) (Plan, error) {
 	file := filepath.Join(dir, "plan.json")
 	flags := append(filterFlags(f), "--dry-run", "--no-color", "--succinct", "--silence-skips", "--json-report="+file)
 	args := append([]string{"--test.timeout=0"}, prefixed(flags)...)
-	cmd := host.Together(exec.CommandContext(ctx, p.Path, append(args, p.Args...)...))
+	cmd := host.InProcessGroup(exec.CommandContext(ctx, p.Path, append(args, p.Args...)...))
 	cmd.Dir, cmd.Env = cmp.Or(p.WorkDir, dir), append(os.Environ(), p.Env...)
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out

@@ -15,7 +15,7 @@ import (
 
 	"github.com/kluster-project/kluster/e2e/event"
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // round is one invocation of the test binary.
@@ -126,7 +126,7 @@ func (r *run) allEnded(p Plan, from int) bool {
 // were failed specs. from is the journal index at which the round started.
 func (r *run) explain(exit, reportErr error, from int) error {
 	entries := r.journal.history()[from:]
-	deaths := len(lists.Filter(entries, func(e entry) bool { return e.Kind == kindIncident && e.Proc > 0 }))
+	deaths := len(xslices.Filter(entries, func(e entry) bool { return e.Kind == kindIncident && e.Proc > 0 }))
 	failed := slices.ContainsFunc(entries, func(e entry) bool { return e.Kind == event.End && Failed(e.State) })
 	switch {
 	case deaths > 0:

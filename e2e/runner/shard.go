@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/kluster-project/kluster/e2e/timings"
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // unit is a single spec or a group of specs that must run together.
@@ -27,10 +27,10 @@ func (p Plan) Shards(procs []int, seconds map[string]float64) []Plan {
 		load[to] += u.seconds / float64(parallelism)
 	}
 	units := p.units(seconds)
-	for _, u := range lists.Filter(units, func(u unit) bool { return u.serial }) {
+	for _, u := range xslices.Filter(units, func(u unit) bool { return u.serial }) {
 		add(u, last, 1)
 	}
-	for _, u := range lists.Filter(units, func(u unit) bool { return !u.serial }) {
+	for _, u := range xslices.Filter(units, func(u unit) bool { return !u.serial }) {
 		to := slices.Index(load, slices.Min(load))
 		add(u, to, max(1, procs[to]))
 	}

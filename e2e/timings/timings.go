@@ -21,7 +21,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // Table maps spec names to their durations in seconds in recent runs.
@@ -146,7 +146,7 @@ func parse(name string, data []byte) (Table, error) {
 // then to the oldest one. Most specs are the same across versions.
 func builtin(files fs.FS, kubernetes string) (Table, error) {
 	names, _ := fs.Glob(files, "v*.json") // the pattern is valid
-	versions := lists.Map(names, func(name string) string { return strings.TrimSuffix(name, ".json") })
+	versions := xslices.Map(names, func(name string) string { return strings.TrimSuffix(name, ".json") })
 	semver.Sort(versions)
 	best := ""
 	for _, v := range versions {

@@ -98,17 +98,17 @@ func Install(ctx context.Context, env *cluster.Env, opt Options) (done []string,
 	}
 	step := env.Reporter.Step("add-ons", 0)
 	defer func() { step.End(err) }()
-	held, err := testimages.HeldImages(ctx, env, nodes)
+	held, err := testimages.ImagesOnNodes(ctx, env, nodes)
 	if err != nil {
 		return nil, err
 	}
-	lacking := testimages.LackingImages(j.Refs, held)
-	j.Nodes = testimages.LackingNodes(nodes, lacking)
+	lacking := testimages.MissingImages(j.Refs, held)
+	j.Nodes = testimages.NodesMissingImages(nodes, lacking)
 	defer j.Close()
-	if err := j.Prepare(ctx, testimages.AnyLacks(lacking), step); err != nil {
+	if err := j.Prepare(ctx, testimages.MissingAnywhere(lacking), step); err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, opt.Wait, cluster.LateReady(opt.Wait))
+	ctx, cancel := context.WithTimeoutCause(ctx, opt.Wait, cluster.ReadyTimeoutError(opt.Wait))
 	defer cancel()
 	if err := j.Load(ctx, step); err != nil {
 		return nil, err
@@ -142,7 +142,7 @@ func connectJob(ctx context.Context, env *cluster.Env, j *Job, opt Options, node
 		return nodespec.Node{}, err
 	}
 	j.Client = dynamic
-	ctx, cancel := context.WithTimeoutCause(ctx, opt.Wait, cluster.LateReady(opt.Wait))
+	ctx, cancel := context.WithTimeoutCause(ctx, opt.Wait, cluster.ReadyTimeoutError(opt.Wait))
 	defer cancel()
 	err = j.checkNetwork(ctx, nodeConf.CNI, client)
 	if err == nil {
@@ -172,7 +172,7 @@ func Uninstall(ctx context.Context, env *cluster.Env, opt Options) (err error) {
 	}
 	step := env.Reporter.Step("removing add-ons", 0)
 	defer func() { step.End(err) }()
-	ctx, cancel := context.WithTimeoutCause(ctx, opt.Wait, cluster.LateReady(opt.Wait))
+	ctx, cancel := context.WithTimeoutCause(ctx, opt.Wait, cluster.ReadyTimeoutError(opt.Wait))
 	defer cancel()
 	for _, r := range selected {
 		one := step.Step(r.Name, 0)

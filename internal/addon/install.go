@@ -190,7 +190,7 @@ func waitForOne(ctx context.Context, client dynamic.Interface, o *unstructured.U
 
 // get reads an object once, with the timeout for a single request.
 func get(ctx context.Context, client dynamic.Interface, r objectReference) (*unstructured.Unstructured, error) {
-	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTime)
+	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 	defer cancel()
 	return resource(client, r).Get(ctx, r.Name, metav1.GetOptions{})
 }
@@ -198,7 +198,7 @@ func get(ctx context.Context, client dynamic.Interface, r objectReference) (*uns
 // unreadyPods describes the unready pods of o's add-on, on a best-effort basis. The rollback is
 // about to delete them, so their status must be captured now.
 func unreadyPods(ctx context.Context, client dynamic.Interface, o *unstructured.Unstructured) []string {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RequestTime)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RequestTimeout)
 	defer cancel()
 	list, err := client.Resource(cluster.Pods).List(ctx, metav1.ListOptions{LabelSelector: addonLabel + "=" + o.GetLabels()[addonLabel]})
 	if err != nil {

@@ -118,7 +118,7 @@ func TestFailedInstallIsRolledBack(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	ctx, cancel := context.WithTimeoutCause(t.Context(), 300*time.Millisecond, cluster.LateReady(time.Second))
+	ctx, cancel := context.WithTimeoutCause(t.Context(), 300*time.Millisecond, cluster.ReadyTimeoutError(time.Second))
 	defer cancel()
 	err := jobOf(t, client, "Secret a", "APIService api").Install(ctx, addonspec.Values{}, status.Discard)
 	var late *steps.TimeoutError

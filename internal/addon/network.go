@@ -143,7 +143,7 @@ func (j *Job) checkNetwork(ctx context.Context, cni string, client kubernetes.In
 			return err
 		}
 	}
-	return cluster.UnfitError(fmt.Errorf("cannot install pod network %s: the cluster already uses %s; nothing was changed", j.All[i].Name, has),
+	return cluster.PreconditionError(fmt.Errorf("cannot install pod network %s: the cluster already uses %s; nothing was changed", j.All[i].Name, has),
 		"create a new cluster with it: kluster create --cni %s", j.All[i].Name)
 }
 
@@ -175,7 +175,7 @@ func checkNotNetwork(selected []record) error {
 	}
 	for _, r := range selected {
 		if slices.Contains(table.PodNetworks(), r.Name) {
-			return cluster.UnfitError(fmt.Errorf("cannot uninstall %s: it is the cluster's pod network; nothing was changed", r.Name),
+			return cluster.PreconditionError(fmt.Errorf("cannot uninstall %s: it is the cluster's pod network; nothing was changed", r.Name),
 				"create a new cluster with a different pod network: kluster create --cni NAME")
 		}
 	}

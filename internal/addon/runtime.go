@@ -32,7 +32,7 @@ func (j *Job) checkRuntime(ctx context.Context, client kubernetes.Interface) err
 			return err
 		}
 		if !found {
-			return cluster.UnfitError(fmt.Errorf("%s requires the OCI runtime %s, which is not installed on any node; nothing was changed", a.Name, oci.Name),
+			return cluster.PreconditionError(fmt.Errorf("%s requires the OCI runtime %s, which is not installed on any node; nothing was changed", a.Name, oci.Name),
 				"create a new cluster with it: kluster create --oci-runtime %s", oci.Name)
 		}
 	}

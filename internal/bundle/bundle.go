@@ -8,7 +8,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/addon"
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/kube/cri"
@@ -52,7 +52,7 @@ func resolveRequest(env *cluster.Env, kubernetes, runtimes []string, e2e bool, s
 		if err != nil {
 			return req, err
 		}
-		req.kubernetes = lists.Distinct(append(req.kubernetes, k.Version))
+		req.kubernetes = xslices.Distinct(append(req.kubernetes, k.Version))
 		if !e2e {
 			continue
 		}
@@ -76,7 +76,7 @@ func resolveRequest(env *cluster.Env, kubernetes, runtimes []string, e2e bool, s
 // container runtime and, if there are several, one with all runtimes. With e2e, each also has a
 // variant with the conformance images. One more image per version contains the registry binary.
 func (req request) images() []nodeimages.Options {
-	sets := lists.Map(req.runtimes, func(r string) []string { return []string{r} })
+	sets := xslices.Map(req.runtimes, func(r string) []string { return []string{r} })
 	if len(req.runtimes) > 1 {
 		sets = append(sets, req.runtimes)
 	}

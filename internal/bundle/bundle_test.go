@@ -78,7 +78,7 @@ func saved(t *testing.T, i *installation) []byte {
 		}
 	}
 	var out bytes.Buffer
-	info, err := Save(t.Context(), i.Env, &out, SaveOptions{Runtimes: []string{"cri-o", "containerd"}, Arch: i.arch, Program: i.binary, Version: "v1"})
+	info, err := Save(t.Context(), i.Env, &out, SaveOptions{Runtimes: []string{"cri-o", "containerd"}, Arch: i.arch, Binary: i.binary, Version: "v1"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -229,7 +229,7 @@ func TestSaveRejectsUnavailableContents(t *testing.T) {
 func TestFullDiskIsReported(t *testing.T) {
 	i := install(t)
 	saved(t, i)
-	_, err := Save(t.Context(), i.Env, fullDisk{}, SaveOptions{Program: i.binary})
+	_, err := Save(t.Context(), i.Env, fullDisk{}, SaveOptions{Binary: i.binary})
 	if !errors.Is(err, errFull) {
 		t.Errorf("err = %v", err)
 	}

@@ -11,8 +11,8 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/bundle/bundlefmt"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/node-image/build"
@@ -74,8 +74,8 @@ func (l *bundleLoad) verify(ctx context.Context, step status.Step) error {
 	if err := l.b.Verify(ctx, step.Progress); err != nil {
 		return err
 	}
-	images := lists.Map(l.b.Images, func(img bundlefmt.Image) string { return img.Ref })
-	outputs := lists.Map(l.b.Outputs, func(out bundlefmt.Output) string { return out.Name })
+	images := xslices.Map(l.b.Images, func(img bundlefmt.Image) string { return img.Ref })
+	outputs := xslices.Map(l.b.Outputs, func(out bundlefmt.Output) string { return out.Name })
 	if !slices.Equal(images, l.b.Contents.Images) || !slices.Equal(outputs, l.b.Contents.Outputs) {
 		return &bundlefmt.DamagedError{Why: "its images or build outputs do not match its table of contents"}
 	}

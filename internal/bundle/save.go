@@ -26,8 +26,8 @@ type SaveOptions struct {
 	E2E        bool     // include the Kubernetes e2e test binaries and images
 	Source     SuiteSource
 	Addons     []string // add-on names; dependencies are included
-	// Program is the path to the kluster binary, and Version is its version.
-	Program, Version string
+	// Binary is the path to the kluster binary, and Version is its version.
+	Binary, Version string
 }
 
 // Info describes a bundle that was saved, loaded or pushed.
@@ -167,7 +167,7 @@ func (s *bundleSave) write(ctx context.Context, w io.Writer, step status.Step) (
 	if err != nil {
 		return 0, err
 	}
-	b, err := bundlefmt.NewWriter(&contextWriter{ctx, w}, tmp, s.contents, s.opt.Program)
+	b, err := bundlefmt.NewWriter(&contextWriter{ctx, w}, tmp, s.contents, s.opt.Binary)
 	if err != nil {
 		return 0, err
 	}
@@ -207,7 +207,7 @@ func (s *bundleSave) image(ctx context.Context, b *bundlefmt.Writer, ref string,
 		wanted[id] = !b.HasLayer(id)
 	}
 	content, err := s.env.ImageStore().ReadImage(ctx, ref, wanted, func(l provider.ImageLayer, r io.Reader) error {
-		plain, err := l.Compression.Unpack(bundlefmt.Telling(r, report))
+		plain, err := l.Compression.Unpack(bundlefmt.WithProgress(r, report))
 		if err != nil {
 			return fmt.Errorf("decompressing layer %s: %w", l.DiffID, err)
 		}

@@ -27,7 +27,7 @@ func Delete(ctx context.Context, env *cluster.Env, name, kubeconfigPath string) 
 	}
 	// Read the entries first. An entry written after this point belongs either to a newer cluster
 	// or to one whose nodes are found below.
-	paths := cluster.UsualKubeconfigs(kubeconfigPath)
+	paths := cluster.CandidateKubeconfigs(kubeconfigPath)
 	ids := env.EntryCreations(paths, name)
 	sel := provider.Selector{nodespec.LabelCluster: name}
 	left, err := env.Provider.Leftovers(ctx, sel)
@@ -48,7 +48,7 @@ func Delete(ctx context.Context, env *cluster.Env, name, kubeconfigPath string) 
 	ids = append(ids, created...)
 	// Remove the entry even if removing the nodes fails, and vice versa: the kubeconfig path is
 	// recorded only on the nodes.
-	err = errors.Join(removeCreated(ctx, env, sel, created), env.RemoveEntry(ctx, cluster.WithToldKubeconfig(paths, nodes), name, ids))
+	err = errors.Join(removeCreated(ctx, env, sel, created), env.RemoveEntry(ctx, cluster.WithRecordedKubeconfig(paths, nodes), name, ids))
 	if facts, _ := cluster.FactsOf(nodes); len(facts.Unpacked) > 0 { // the helper container of a killed restore may still use these volumes
 		err = errors.Join(err, nodeimages.SweepBuilds(ctx, env), env.ReleaseUnpacked(ctx, facts))
 	}
@@ -124,7 +124,7 @@ func DeleteAll(ctx context.Context, env *cluster.Env, kubeconfigPath string) ([]
 	}
 	errs = append(errs, nodeimages.SweepBuilds(ctx, env))
 	err = errors.Join(errs...)
-	if now := (*cluster.UnderwayError)(nil); errors.As(err, &now) {
+	if now := (*cluster.LockedError)(nil); errors.As(err, &now) {
 		return gone, err
 	}
 	// Remove orphaned volumes of clusters that no longer exist.

@@ -164,7 +164,7 @@ func TestPruneReportsItems(t *testing.T) {
 		t.Fatal(err)
 	}
 	logs := filepath.Join(i.cache, "logs")
-	for _, name := range []string{"c-20200101T000000", "c-" + time.Now().UTC().Format(cluster.EvidenceForm)} {
+	for _, name := range []string{"c-20200101T000000", "c-" + time.Now().UTC().Format(cluster.LogDirTimeLayout)} {
 		if err := errors.Join(os.MkdirAll(filepath.Join(logs, name), 0o755), os.WriteFile(filepath.Join(logs, name, "x"), []byte("12345"), 0o600)); err != nil {
 			t.Fatal(err)
 		}

@@ -120,7 +120,7 @@ func runBundleSave(ctx context.Context, a *app, opts *bundleOptions) error {
 	}
 	save := bundle.SaveOptions{
 		Kubernetes: opts.versions, Runtimes: opts.runtimes, Arch: opts.arch.Value, E2E: !opts.noE2E, Source: suite.SourceFor, Addons: opts.addons,
-		Program: self, Version: thisVersion(),
+		Binary: self, Version: thisVersion(),
 	}
 	env, err := a.Env(ctx)
 	if err != nil {
@@ -131,7 +131,7 @@ func runBundleSave(ctx context.Context, a *app, opts *bundleOptions) error {
 		return err
 	}
 	var info *bundle.Info
-	err = host.WriteWhole(opts.file, 0o644, func(w io.Writer) (err error) {
+	err = host.WriteAtomic(opts.file, 0o644, func(w io.Writer) (err error) {
 		info, err = bundle.Save(ctx, env, w, save)
 		return err
 	})

@@ -79,7 +79,7 @@ func runDelete(ctx context.Context, a *app, opts *deleteOptions) error {
 		return failure.New("a cluster name is required because multiple clusters exist: "+strings.Join(names, ", "),
 			failure.Hint("run kluster delete NAME, or kluster delete --all"), failure.Exit(failure.CodeUsage))
 	}
-	if opts.name == "" && !safeToDeleteUnnamed(name, kubeconfig.Current(cluster.UsualKubeconfigs(opts.kubeconfig)), a.InHostCluster()) {
+	if opts.name == "" && !safeToDeleteUnnamed(name, kubeconfig.Current(cluster.CandidateKubeconfigs(opts.kubeconfig)), a.InHostCluster()) {
 		return failure.New(fmt.Sprintf("refusing to delete cluster %q by default: it is not the cluster of the current context", name),
 			failure.Hint("specify the cluster name, and add --provider kubernetes if its nodes are pods"), failure.Exit(failure.CodeUsage))
 	}

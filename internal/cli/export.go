@@ -179,7 +179,7 @@ func (a *app) exportTar(ctx context.Context, env *cluster.Env, opt logs.ExportOp
 	if target == "" {
 		err = pack(a.Streams.Out)
 	} else {
-		err = host.WriteWhole(target, 0o600, pack)
+		err = host.WriteAtomic(target, 0o600, pack)
 	}
 	if err != nil {
 		return err

@@ -82,7 +82,7 @@ type nodeStatus struct {
 }
 
 func listNodes(ctx context.Context, env *cluster.Env, name string) ([]nodeStatus, error) {
-	infos, err := env.NodesNow(ctx, name)
+	infos, err := env.LiveNodes(ctx, name)
 	faults := command.FaultsByNode(ctx, env, name)
 	var nodes []nodeStatus
 	for _, n := range infos {

@@ -155,7 +155,7 @@ func saveKubectl(ctx context.Context, a *app, opts *kubectlOptions) error {
 	if runtime.GOOS == "linux" && runtime.GOARCH == engine.Arch {
 		write = copyKubectl
 	}
-	if err := host.WriteWhole(opts.save.Path, 0o755, func(w io.Writer) error { return write(ctx, env, opts.cluster, w) }); err != nil {
+	if err := host.WriteAtomic(opts.save.Path, 0o755, func(w io.Writer) error { return write(ctx, env, opts.cluster, w) }); err != nil {
 		return fmt.Errorf("saving kubectl: %w", err)
 	}
 	return a.Print(command.FormatName, nil, opts.save.Path)

@@ -68,7 +68,7 @@ func (a *app) runHostKubectl(ctx context.Context, env *cluster.Env, name, path s
 		}
 	}
 	cmd := exec.CommandContext(ctx, path, args...)
-	file, release, err := host.GiveFile(cmd, "kubeconfig", conf)
+	file, release, err := host.PassFile(cmd, "kubeconfig", conf)
 	if err != nil {
 		return fmt.Errorf("creating a kubeconfig for kubectl: %w", err)
 	}

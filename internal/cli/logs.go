@@ -84,7 +84,7 @@ func runLogs(ctx context.Context, a *app, opts *logsOptions) error {
 	}
 	if opts.follow {
 		// Ctrl-C is the normal way to stop following, so suppress the interrupt message.
-		defer a.SayThrough(func(string) {})()
+		defer a.RedirectMessages(func(string) {})()
 	}
 	show := logs.LogOptions{Units: opts.units, Since: ago(opts.since), Follow: opts.follow}
 	if opts.tail >= 0 {

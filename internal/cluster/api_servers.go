@@ -62,9 +62,9 @@ func AddrsOf(servers []loadbalancer.Backend) []string {
 	return xslices.Map(servers, func(s loadbalancer.Backend) string { return s.Addr.String() })
 }
 
-// TellAPIServers sets the API server list of every node's proxy and of the load balancer. The list
+// SetAPIServers sets the API server list of every node's proxy and of the load balancer. The list
 // persists across restarts. A removed server keeps its open connections but gets no new ones.
-func (env *Env) TellAPIServers(ctx context.Context, members []Member, balancer []provider.Node, servers []loadbalancer.Backend) error {
+func (env *Env) SetAPIServers(ctx context.Context, members []Member, balancer []provider.Node, servers []loadbalancer.Backend) error {
 	addrs := AddrsOf(servers)
 	var group sync.WaitGroup // not an errgroup: one failure must not cancel the other updates
 	errs := make([]error, len(members)+len(balancer))
@@ -87,7 +87,7 @@ func Unpaused(cluster string, machines []provider.Node) error {
 	if len(paused) == 0 {
 		return nil
 	}
-	return UnfitError(fmt.Errorf("cannot update the API server list on paused nodes: %s", strings.Join(NodeNames(paused), ", ")),
+	return PreconditionError(fmt.Errorf("cannot update the API server list on paused nodes: %s", strings.Join(NodeNames(paused), ", ")),
 		"resume them first: kluster resume %s", cluster)
 }
 
@@ -168,7 +168,7 @@ var ErrNoAPI = errors.New("the cluster has no running control plane")
 // OwnAPIServes checks that the API server on control plane n is ready. That server uses only its
 // local etcd member, so readiness implies that the member has quorum.
 func (env *Env) OwnAPIServes(ctx context.Context, n provider.Node) error {
-	ctx, cancel := context.WithTimeout(ctx, RequestTime)
+	ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
 	defer cancel()
 	return env.RunIn(ctx, n, "kubectl", "--kubeconfig", AdminConf, "--server", "https://127.0.0.1:6443", "get", "--raw", "/readyz")
 }

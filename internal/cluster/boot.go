@@ -24,7 +24,7 @@ const bootPoll = 500 * time.Millisecond
 func (env *Env) WaitBooted(ctx context.Context, n provider.Node) error {
 	defer trace.Start(ctx, trace.Act, n.Name, "wait until it has booted").End()
 	wait.For(ctx, bootPoll) // no node boots faster than this
-	err := AskUntil(ctx, bootPoll, func(ctx context.Context) (bool, error) {
+	err := PollUntil(ctx, bootPoll, func(ctx context.Context) (bool, error) {
 		if err := env.Provider.Stat(ctx, n.ID, nodespec.BootedFile); !errors.Is(err, provider.ErrNotFound) {
 			return err == nil, err
 		}
@@ -61,10 +61,10 @@ func (env *Env) ExitedError(ctx context.Context, n provider.Node) error {
 	return failure.With(err, failure.Output(string(redact.Text(console.Bytes()))))
 }
 
-// AskUntil polls ask until it returns true or an error, or ctx is done. It polls less often on a
+// PollUntil polls ask until it returns true or an error, or ctx is done. It polls less often on a
 // busy host, to leave CPU time for the work it is waiting for.
-func AskUntil(ctx context.Context, every time.Duration, ask func(context.Context) (bool, error)) error {
-	for pace := wait.EveryAsked(every); ; {
+func PollUntil(ctx context.Context, every time.Duration, ask func(context.Context) (bool, error)) error {
+	for pace := wait.EveryExpensive(every); ; {
 		ok, err := ask(ctx)
 		switch cause := context.Cause(ctx); {
 		case ok && err == nil:

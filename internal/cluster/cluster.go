@@ -120,10 +120,10 @@ type NodeInfo struct {
 // APIHost returns the host name that nodes use for their cluster's API endpoint.
 func APIHost(cluster string) string { return cluster + "-api" }
 
-// RollbackTime is the timeout for cleaning up after a failed operation. Cleanup needs its own
+// RollbackTimeout is the timeout for cleaning up after a failed operation. Cleanup needs its own
 // context because the operation's may be canceled.
-const RollbackTime = 2 * time.Minute
+const RollbackTimeout = 2 * time.Minute
 
-// LookTime is the timeout for inspecting a node, so that one stuck node does not block commands
+// InspectTimeout is the timeout for inspecting a node, so that one stuck node does not block commands
 // that cover other nodes too.
-const LookTime = 10 * time.Second
+const InspectTimeout = 10 * time.Second

@@ -171,7 +171,7 @@ func (env *Env) StateOf(ctx context.Context, nodes []provider.Node) (CreateState
 // IsMade reports whether any control plane has the marker file that a successful create writes
 // last.
 func (env *Env) IsMade(ctx context.Context, nodes []provider.Node) (bool, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, LookTime, fmt.Errorf("the container engine did not respond within %v", LookTime))
+	ctx, cancel := context.WithTimeoutCause(ctx, InspectTimeout, fmt.Errorf("the container engine did not respond within %v", InspectTimeout))
 	defer cancel()
 	for _, n := range xslices.Filter(nodes, IsControlPlane) {
 		if err := env.Provider.Stat(ctx, n.ID, nodespec.ReadyFile); !errors.Is(err, provider.ErrNotFound) {

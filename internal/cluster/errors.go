@@ -35,18 +35,18 @@ func StoppedError(n provider.Node) error {
 		failure.Hint("collect the remaining logs: kluster export logs"))
 }
 
-// LateReady returns the error for a cluster that did not become ready in time.
-func LateReady(after time.Duration) error {
+// ReadyTimeoutError returns the error for a cluster that did not become ready in time.
+func ReadyTimeoutError(after time.Duration) error {
 	return &steps.TimeoutError{Goal: "ready", After: after, Advice: "use --wait to allow more time"}
 }
 
-// LateChange returns the error for a node change that timed out.
-func LateChange(after time.Duration) error {
+// ChangeTimeoutError returns the error for a node change that timed out.
+func ChangeTimeoutError(after time.Duration) error {
 	return &steps.TimeoutError{Goal: "done", After: after, Advice: "use --timeout to allow more time"}
 }
 
-// UnfitError adds a hint and exit status 4 to err. Use it when the state of the cluster or the host
+// PreconditionError adds a hint and exit status 4 to err. Use it when the state of the cluster or the host
 // prevents an operation.
-func UnfitError(err error, hint string, args ...any) error {
+func PreconditionError(err error, hint string, args ...any) error {
 	return failure.With(err, failure.Exit(failure.CodeHost), failure.Hint(hint, args...))
 }

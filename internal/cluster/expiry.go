@@ -49,7 +49,7 @@ func (e Expiry) Advice() string { return "renew it: kluster certs renew --cluste
 // kubeadm renews a control plane's certificates together, so the API server's certificate
 // represents them all.
 func (env *Env) FirstExpiry(ctx context.Context, nodes []provider.Node) Expiry {
-	ctx, cancel := context.WithTimeout(ctx, LookTime)
+	ctx, cancel := context.WithTimeout(ctx, InspectTimeout)
 	defer cancel()
 	found := xslices.ParallelMap(nodes, func(n provider.Node) []Expiry { return env.expiriesOf(ctx, n) })
 	var first Expiry

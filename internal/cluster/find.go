@@ -31,7 +31,7 @@ func (env *Env) Only(ctx context.Context, name string) (string, error) {
 	case len(names) == 0:
 		return "", &NotFoundError{Kind: "cluster"}
 	}
-	current := kubeconfig.Current(UsualKubeconfigs(""))
+	current := kubeconfig.Current(CandidateKubeconfigs(""))
 	for _, n := range names {
 		if !slices.Contains(env.contextsOf(n), current) {
 			continue
@@ -70,7 +70,7 @@ func (env *Env) ControlPlane(ctx context.Context, cluster string) (string, error
 	if n, ok := xslices.Find(nodes, isRunning); ok {
 		return n.Name, nil
 	}
-	return "", UnfitError(fmt.Errorf("no control plane of cluster %q is running", cluster), "start one: kluster start %s", cluster)
+	return "", PreconditionError(fmt.Errorf("no control plane of cluster %q is running", cluster), "start one: kluster start %s", cluster)
 }
 
 // Machine returns the cluster's machine with the given name.

@@ -56,7 +56,7 @@ func (env *Env) KeepForward(ctx context.Context, machines []provider.Node, from 
 	name := balancer.Labels[nodespec.LabelCluster]
 	ended := make(chan error, 1)
 	go func() { ended <- env.runForward(context.WithoutCancel(ctx), name) }()
-	return AskUntil(ctx, PollEvery/2, func(ctx context.Context) (bool, error) {
+	return PollUntil(ctx, PollEvery/2, func(ctx context.Context) (bool, error) {
 		// If our forwarder exited, another command's forwarder may have bound the port first.
 		if over, up := len(ended) > 0, listens(ctx, at); up || !over {
 			return up, nil
@@ -83,7 +83,7 @@ func (env *Env) Background(args ...string) *exec.Cmd {
 	if h := env.HostCluster(); h != nil {
 		cmd.Env = append(cmd.Env, h.Env()...)
 	}
-	host.Apart(cmd)
+	host.Detach(cmd)
 	return cmd
 }
 

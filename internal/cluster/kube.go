@@ -108,13 +108,13 @@ func NotReady(n *corev1.Node) string {
 	return "no status yet"
 }
 
-// DeletedLook is how often code that polls the API server checks that the cluster still exists. An
+// DeletedPollInterval is how often code that polls the API server checks that the cluster still exists. An
 // unresponsive cluster may have been deleted.
-const DeletedLook = 2 * time.Second
+const DeletedPollInterval = 2 * time.Second
 
-// RequestTime is the timeout for a single API request, since the server may go down while handling
+// RequestTimeout is the timeout for a single API request, since the server may go down while handling
 // it.
-const RequestTime = 5 * time.Second
+const RequestTimeout = 5 * time.Second
 
 // rbacSyncTime is how long a starting API server may deny requests before it has loaded the RBAC
 // rules.
@@ -130,7 +130,7 @@ func deniedByRBAC(err error) bool {
 func Persist(ctx context.Context, what string, do func(context.Context) error) error {
 	var firstDenied time.Time
 	for {
-		bounded, cancel := context.WithTimeout(ctx, RequestTime)
+		bounded, cancel := context.WithTimeout(ctx, RequestTimeout)
 		err := do(bounded)
 		late := bounded.Err() != nil
 		cancel()
@@ -155,16 +155,16 @@ func Fetch[T any](ctx context.Context, what string, get func(context.Context) (T
 }
 
 // Until polls cond until it returns true or ctx is done. If check is not nil, Until calls it every
-// DeletedLook and stops if it returns an error.
+// DeletedPollInterval and stops if it returns an error.
 func Until(ctx context.Context, cond func(context.Context) bool, check func(context.Context) error) error {
 	for checked := time.Now(); ; {
-		bounded, cancel := context.WithTimeout(ctx, RequestTime)
+		bounded, cancel := context.WithTimeout(ctx, RequestTimeout)
 		ok := cond(bounded)
 		cancel()
 		if ok {
 			return nil
 		}
-		if check != nil && time.Since(checked) >= DeletedLook {
+		if check != nil && time.Since(checked) >= DeletedPollInterval {
 			checked = time.Now()
 			if err := check(ctx); err != nil {
 				return err

@@ -124,10 +124,10 @@ func (env *Env) entriesIn(path, cluster string) []string {
 	})
 }
 
-// UsualKubeconfigs returns the files that may hold a cluster's entry: explicit if it is set,
+// CandidateKubeconfigs returns the files that may hold a cluster's entry: explicit if it is set,
 // otherwise every file that kubectl reads. Finding none is not an error, so that the cluster can
 // still be deleted.
-func UsualKubeconfigs(explicit string) []string {
+func CandidateKubeconfigs(explicit string) []string {
 	if explicit != "" {
 		return []string{explicit}
 	}
@@ -150,9 +150,9 @@ func (env *Env) EntryCreations(paths []string, cluster string) []string {
 	return ids
 }
 
-// WithToldKubeconfig adds to paths the kubeconfig file that was written when the nodes were
+// WithRecordedKubeconfig adds to paths the kubeconfig file that was written when the nodes were
 // created.
-func WithToldKubeconfig(paths []string, nodes []provider.Node) []string {
+func WithRecordedKubeconfig(paths []string, nodes []provider.Node) []string {
 	f, err := FactsOf(nodes)
 	if err != nil || f.Kubeconfig == "" || slices.ContainsFunc(paths, sameFile(f.Kubeconfig)) {
 		return paths

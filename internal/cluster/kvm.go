@@ -25,7 +25,7 @@ func (env *Env) CheckKVM(ctx context.Context, ociRuntimes ...string) error {
 	case !known:
 		env.Reporter.Note("%s requires /dev/kvm to start pods; kluster cannot check whether the nodes' host has it", ociRuntimes[i])
 	case !has:
-		return UnfitError(fmt.Errorf("OCI runtime %s runs pods in virtual machines, but the host has no /dev/kvm", ociRuntimes[i]),
+		return PreconditionError(fmt.Errorf("OCI runtime %s runs pods in virtual machines, but the host has no /dev/kvm", ociRuntimes[i]),
 			"enable virtualization (nested virtualization in a VM) and load kvm_intel or kvm_amd, or use --oci-runtime runsc, which does not need KVM")
 	}
 	return nil

@@ -55,7 +55,7 @@ func (env *Env) Inspect(ctx context.Context, name string) (Info, error) {
 	}
 	info.Server, _ = ServerOf(nodes, access) // "" without a load balancer
 	info.Created = slices.MinFunc(nodes, func(a, b provider.Node) int { return a.Created.Compare(b.Created) }).Created
-	info.Nodes = env.DescribeNow(ctx, nodes)
+	info.Nodes = env.DescribeLive(ctx, nodes)
 	info.Runtime = RuntimesOf(info.Nodes)
 	if i := slices.IndexFunc(nodes, IsControlPlane); i >= 0 {
 		info.Kubernetes = cmp.Or(info.Nodes[i].Kubernetes, info.Kubernetes)
@@ -121,10 +121,13 @@ func (e *NotFoundError) Error() string {
 
 // Hint lists the existing names, or suggests creating a cluster.
 func (e *NotFoundError) Hint() string {
-	if len(e.Known) == 0 {
-		return "create a cluster: kluster create"
+	switch {
+	case len(e.Known) > 0:
+		return "choose one of: " + strings.Join(e.Known, ", ")
+	case e.Kind == "fault":
+		return "the cluster has no active faults; this one may have expired"
 	}
-	return fmt.Sprintf("choose one of: %s", strings.Join(e.Known, ", "))
+	return "create a cluster: kluster create"
 }
 
 // ExitCode returns the exit status of a usage error.

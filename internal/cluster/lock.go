@@ -55,12 +55,12 @@ var (
 	PortWork     = Work{"port", "host ports of cluster %q are being changed", "the new ports are removed", false}
 	SnapshotWork = Work{"snapshot", "cluster %q is being saved", "nothing is saved", false}
 	CertsWork    = Work{"certs", "the certificates of cluster %q are being renewed", "rerunning the command renews the remaining certificates", false}
-	Works        = slices.AppendSeq([]Work{SwapWork, AddWork, RemoveWork, UpgradeWork, PortWork, SnapshotWork, CertsWork}, maps.Values(LifeWorks))
+	Works        = slices.AppendSeq([]Work{SwapWork, AddWork, RemoveWork, UpgradeWork, PortWork, SnapshotWork, CertsWork}, maps.Values(LifecycleWorks))
 )
 
-// LifeWorks are the lifecycle operations, such as stop and start, by name. Delete does not wait for
+// LifecycleWorks are the lifecycle operations, such as stop and start, by name. Delete does not wait for
 // them.
-var LifeWorks = map[string]Work{
+var LifecycleWorks = map[string]Work{
 	"stop":    {"stop", "machines of cluster %q are being stopped", "stopped machines stay stopped", true},
 	"start":   {"start", "machines of cluster %q are being started", "started machines keep running", true},
 	"restart": {"restart", "machines of cluster %q are being restarted", "stopped machines may stay stopped", true},
@@ -78,23 +78,23 @@ func WorkNamed(name string) Work {
 	return Work{name, "cluster %q is being changed", "it reports any unfinished changes", false}
 }
 
-// UnderwayError reports that another process holds a cluster's lock.
-type UnderwayError struct {
+// LockedError reports that another process holds a cluster's lock.
+type LockedError struct {
 	Cluster string
 	Work    Work
 	By      Holder
 	since   time.Time
 }
 
-func (e *UnderwayError) Error() string {
+func (e *LockedError) Error() string {
 	return fmt.Sprintf(e.Work.format+" by %s since %s; nothing was changed", e.Cluster, e.By, e.since.Local().Format(time.TimeOnly))
 }
 
 // ExitCode returns failure.CodeHost.
-func (e *UnderwayError) ExitCode() int { return failure.CodeHost }
+func (e *LockedError) ExitCode() int { return failure.CodeHost }
 
 // Hint suggests waiting for the lock holder, or interrupting it if it is a local process.
-func (e *UnderwayError) Hint() string {
+func (e *LockedError) Hint() string {
 	if e.By.Until.IsZero() {
 		return e.By.Wait() + ", or interrupt it: " + e.Work.End
 	}
@@ -150,7 +150,7 @@ func (env *Env) takeLock(ctx context.Context, w Work, cluster, id string, like p
 	err = fmt.Errorf("locking cluster %q: %w; nothing was changed", cluster, err)
 	switch {
 	case errors.Is(err, provider.ErrNameTaken):
-		return UnfitError(err, "try again; if container %s does not belong to kluster, rename it", LockName(cluster))
+		return PreconditionError(err, "try again; if container %s does not belong to kluster, rename it", LockName(cluster))
 	case errors.Is(err, provider.ErrNotFound):
 		return failure.With(err, failure.Hint("the lock container needs the cluster's node image; check that it exists: kluster get images"))
 	}
@@ -159,7 +159,7 @@ func (env *Env) takeLock(ctx context.Context, w Work, cluster, id string, like p
 
 // RemoveLock removes the lock with this ID. If that fails, the next command removes it.
 func (env *Env) RemoveLock(ctx context.Context, cluster, id string) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), RollbackTime)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), RollbackTimeout)
 	defer cancel()
 	if err := env.Provider.Remove(ctx, provider.Selector{nodespec.LabelCluster: cluster, LockLabel: id}); err != nil {
 		env.Reporter.Note("could not remove %s; the next command will: %v", LockName(cluster), err)
@@ -168,7 +168,7 @@ func (env *Env) RemoveLock(ctx context.Context, cluster, id string) {
 
 // SweepLocks removes the locks of dead processes from a cluster, or from all clusters if cluster is
 // empty. If a lock is still held, held describes it.
-func (env *Env) SweepLocks(ctx context.Context, cluster string) (held *UnderwayError, err error) {
+func (env *Env) SweepLocks(ctx context.Context, cluster string) (held *LockedError, err error) {
 	locks, err := env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: cluster, nodespec.LabelRole: string(nodespec.RoleLock)})
 	if err != nil {
 		return nil, err
@@ -192,7 +192,7 @@ func (env *Env) SweepLocks(ctx context.Context, cluster string) (held *UnderwayE
 
 // Underway finds the lock among a cluster's containers and returns the operation that holds it, or
 // nil if there is none.
-func (env *Env) Underway(ctx context.Context, nodes []provider.Node) (*UnderwayError, error) {
+func (env *Env) Underway(ctx context.Context, nodes []provider.Node) (*LockedError, error) {
 	lock, ok := xslices.Find(nodes, isLock)
 	if !ok {
 		return nil, nil
@@ -201,5 +201,5 @@ func (env *Env) Underway(ctx context.Context, nodes []provider.Node) (*UnderwayE
 	if by == nil {
 		return nil, err
 	}
-	return &UnderwayError{Cluster: lock.Labels[nodespec.LabelCluster], Work: WorkNamed(lock.Labels[LockWorkLabel]), By: *by, since: lock.Created}, nil
+	return &LockedError{Cluster: lock.Labels[nodespec.LabelCluster], Work: WorkNamed(lock.Labels[LockWorkLabel]), By: *by, since: lock.Created}, nil
 }

@@ -18,7 +18,7 @@ import (
 // unresponsive node, it uses the runtime that the node was created with.
 func (env *Env) LogMachines(ctx context.Context, nodes []provider.Node) []logdump.Machine {
 	machines := make([]logdump.Machine, len(nodes))
-	for i, info := range env.DescribeNow(ctx, nodes) {
+	for i, info := range env.DescribeLive(ctx, nodes) {
 		machines[i] = logdump.Machine{Node: nodes[i], Role: info.Role}
 		switch {
 		case IsLoadBalancer(nodes[i]):
@@ -39,9 +39,9 @@ func (i NodeInfo) LogRuntime() cri.Runtime {
 	return cri.All()[0]
 }
 
-// EvidenceForm is the time layout of the suffix of a failed create's log directory. The suffix is
+// LogDirTimeLayout is the time layout of the suffix of a failed create's log directory. The suffix is
 // the time when the create started.
-const EvidenceForm = "20060102T150405"
+const LogDirTimeLayout = "20060102T150405"
 
 // FailedCreate is the log directory of a failed create.
 type FailedCreate struct {
@@ -58,7 +58,7 @@ func FailuresIn(dir string) ([]FailedCreate, error) {
 	var found []FailedCreate
 	for _, e := range entries {
 		end := e.Name()[strings.LastIndex(e.Name(), "-")+1:]
-		if at, err := time.Parse(EvidenceForm, end); err == nil && e.IsDir() {
+		if at, err := time.Parse(LogDirTimeLayout, end); err == nil && e.IsDir() {
 			found = append(found, FailedCreate{filepath.Join(dir, e.Name()), at})
 		}
 	}

@@ -35,16 +35,16 @@ func readJSON[T any](ctx context.Context, env *Env, n provider.Node, file, what 
 	return value, nil
 }
 
-// Brought returns the manifest of a node that had components installed after its creation. For
+// InstalledManifest returns the manifest of a node that had components installed after its creation. For
 // other nodes it returns provider.ErrNotFound. The node need not be running.
-func (env *Env) Brought(ctx context.Context, n provider.Node) (nodespec.Manifest, error) {
+func (env *Env) InstalledManifest(ctx context.Context, n provider.Node) (nodespec.Manifest, error) {
 	return readJSON[nodespec.Manifest](ctx, env, n, nodespec.ManifestFile, "the component manifest of node "+n.Name)
 }
 
 // versionOf returns a node's current kubelet version, falling back to the version it was created
 // with, or "" if neither is known. On a control plane, this is the cluster's version.
 func (env *Env) versionOf(ctx context.Context, n provider.Node) string {
-	if now, err := env.Brought(ctx, n); err == nil {
+	if now, err := env.InstalledManifest(ctx, n); err == nil {
 		return KubeletOf(now)
 	}
 	return n.Labels[nodespec.LabelKubernetes]
@@ -87,20 +87,20 @@ func FirstRuntimeOf(n provider.Node) (cri.Runtime, error) {
 	return cri.Get(f.Runtime)
 }
 
-// NodesNow is like Nodes but reads the current Kubernetes version and container runtime from each
+// LiveNodes is like Nodes but reads the current Kubernetes version and container runtime from each
 // node. For an unresponsive node, it reports the values at creation.
-func (env *Env) NodesNow(ctx context.Context, name string) ([]NodeInfo, error) {
+func (env *Env) LiveNodes(ctx context.Context, name string) ([]NodeInfo, error) {
 	nodes, err := env.Existing(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	return env.DescribeNow(ctx, nodes), nil
+	return env.DescribeLive(ctx, nodes), nil
 }
 
-// DescribeNow is like Describe but reads the current Kubernetes version and container runtime from
+// DescribeLive is like Describe but reads the current Kubernetes version and container runtime from
 // each node.
-func (env *Env) DescribeNow(ctx context.Context, nodes []provider.Node) []NodeInfo {
-	ctx, cancel := context.WithTimeout(ctx, LookTime)
+func (env *Env) DescribeLive(ctx context.Context, nodes []provider.Node) []NodeInfo {
+	ctx, cancel := context.WithTimeout(ctx, InspectTimeout)
 	defer cancel()
 	return xslices.ParallelMap(nodes, func(n provider.Node) NodeInfo {
 		info := Describe(n)

@@ -22,7 +22,7 @@ func TestEachNodeHasItsRuntime(t *testing.T) {
 		machine("a", "cri-o", nodespec.RoleControlPlane), machine("b", "cri-dockerd", nodespec.RoleWorker), machine("c", "cri-o", nodespec.RoleWorker),
 	}
 	env := clustertest.Env(t, clustertest.Engine(t))
-	if got := cluster.RuntimesOf(env.DescribeNow(t.Context(), machines)); got != "cri-dockerd,cri-o" {
+	if got := cluster.RuntimesOf(env.DescribeLive(t.Context(), machines)); got != "cri-dockerd,cri-o" {
 		t.Errorf("runtimes %q", got)
 	}
 	runtime, err := env.RuntimeOf(t.Context(), machines[2])

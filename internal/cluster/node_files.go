@@ -57,7 +57,7 @@ type Shared struct {
 	AllNodes, CAFiles, ControlPlanes []nodespec.File
 	// Admin is the admin kubeconfig for use inside the cluster.
 	Admin []byte
-	CA    *pki.Authority
+	CA    *pki.CAs
 }
 
 // commonFiles lists the paths that all nodes have in common, each with a filter for file names.

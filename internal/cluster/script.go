@@ -34,7 +34,7 @@ func (env *Env) RunScript(ctx context.Context, id, script string, cmd provider.C
 	}
 	output := cmp.Or(strings.TrimSpace(failed.Output), fmt.Sprintf("exit status %d", failed.Code))
 	if noSpace.MatchString(output) {
-		return UnfitError(provider.ErrNoSpace, "free up disk space with kluster prune or kluster snapshot delete")
+		return PreconditionError(provider.ErrNoSpace, "free up disk space with kluster prune or kluster snapshot delete")
 	}
 	return errors.New(output)
 }

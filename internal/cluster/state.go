@@ -70,7 +70,7 @@ func (env *Env) CheckState(ctx context.Context, name string, accepted []State) e
 		case err != nil:
 			return err
 		case create == CreateRuns && refuses(Creating):
-			return UnfitError(fmt.Errorf("cluster %q is being created by %s", name, by), "%s; to check its status, run: kluster get clusters", by.Wait())
+			return PreconditionError(fmt.Errorf("cluster %q is being created by %s", name, by), "%s; to check its status, run: kluster get clusters", by.Wait())
 		case create == CreateRuns:
 			return nil
 		case create != CreateDone && refuses(Incomplete):
@@ -80,7 +80,7 @@ func (env *Env) CheckState(ctx context.Context, name string, accepted []State) e
 	if !refuses(state) {
 		return nil
 	}
-	return UnfitError(fmt.Errorf("cluster %q is %s", name, refusals[state].is), refusals[state].next, name)
+	return PreconditionError(fmt.Errorf("cluster %q is %s", name, refusals[state].is), refusals[state].next, name)
 }
 
 // statusOf returns the state that "kluster get clusters" shows.
@@ -132,7 +132,7 @@ func countControlPlanes(nodes []provider.Node) int {
 
 // IsShuttingDown reports whether a running node's systemd is stopping, as after an interrupted stop.
 func (env *Env) IsShuttingDown(ctx context.Context, n provider.Node) bool {
-	ctx, cancel := context.WithTimeout(ctx, LookTime)
+	ctx, cancel := context.WithTimeout(ctx, InspectTimeout)
 	defer cancel()
 	if env.Provider.Stat(ctx, n.ID, nodespec.BootedFile) != nil {
 		return false // running a command in a booting node would break its cgroup hierarchy

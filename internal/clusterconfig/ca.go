@@ -8,15 +8,15 @@ import (
 	"path/filepath"
 )
 
-// Authority is a file of CA certificates.
-type Authority struct {
+// CAFile is a file of CA certificates.
+type CAFile struct {
 	Path string // absolute
 	PEM  []byte // the certificates only
 }
 
 // readCAs reads and validates the files listed in certificateAuthorities.
-func readCAs(w *rawConfig, o Options, p *problems) []Authority {
-	var all []Authority
+func readCAs(w *rawConfig, o Options, p *problems) []CAFile {
+	var all []CAFile
 	for i, path := range w.CertificateAuthorities {
 		field := item("certificateAuthorities", i)
 		if !filepath.IsAbs(path) {
@@ -36,7 +36,7 @@ func readCAs(w *rawConfig, o Options, p *problems) []Authority {
 			p.add(field, "use a PEM file that contains only certificates", "%s: %v", shorten(path), err)
 			continue
 		}
-		all = append(all, Authority{filepath.Clean(path), certs})
+		all = append(all, CAFile{filepath.Clean(path), certs})
 	}
 	return all
 }

@@ -45,7 +45,7 @@ type Cluster struct {
 	Networking Networking
 	Registries Registries `json:",omitzero"`
 	// CertificateAuthorities are trusted by processes on the nodes, but not by pods.
-	CertificateAuthorities []Authority `json:",omitempty"`
+	CertificateAuthorities []CAFile `json:",omitempty"`
 	// Proxy is the nodes' HTTP proxy, or nil to use the host's.
 	Proxy        *Proxy `json:",omitempty"`
 	FeatureGates map[string]bool

@@ -151,7 +151,7 @@ func TestCertificateAuthorities(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			want := []Authority{{"/ca.pem", []byte(strings.TrimPrefix(test.text, "a comment\n"))}}
+			want := []CAFile{{"/ca.pem", []byte(strings.TrimPrefix(test.text, "a comment\n"))}}
 			if diff := cmp.Diff(want, c.CertificateAuthorities); diff != "" {
 				t.Error(diff)
 			}

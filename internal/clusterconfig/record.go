@@ -18,7 +18,7 @@ type Record struct {
 	// Cluster omits the fields below, and the add-ons, which already exist as API objects.
 	Cluster     v1alpha1.Cluster `json:"cluster"`
 	Patches     Patches          `json:"patches"`
-	Authorities []Authority      `json:"authorities,omitempty"`
+	Authorities []CAFile         `json:"authorities,omitempty"`
 	Nodes       []RecordedNode   `json:"nodes"`
 }
 

@@ -105,7 +105,7 @@ func (c *creation) prepareAddons(ctx context.Context, step status.Step) (err err
 // installChosen installs the requested add-ons. It starts a new Options.Wait timeout, because
 // building their images may have used up the first one.
 func (c *creation) installChosen(ctx context.Context, step status.Step) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, c.opt.Wait, cluster.LateReady(c.opt.Wait))
+	ctx, cancel := context.WithTimeoutCause(ctx, c.opt.Wait, cluster.ReadyTimeoutError(c.opt.Wait))
 	defer cancel()
 	if err := c.install(ctx, c.addons, step); err != nil || c.Cfg.SimulatedNodes == 0 {
 		return err

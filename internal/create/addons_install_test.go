@@ -47,7 +47,7 @@ func TestAddonThatFailsLeavesTheCluster(t *testing.T) {
 					l.CheckGone(t, "c")
 					return
 				}
-				l.CheckWhole(t, "c")
+				l.CheckComplete(t, "c")
 			})
 		})
 	}
@@ -77,7 +77,7 @@ func TestCreateWithAddonInterrupted(t *testing.T) {
 					t.Errorf("err = %v", err)
 				}
 				if at == "" {
-					l.CheckWhole(t, "c")
+					l.CheckComplete(t, "c")
 					return
 				}
 				l.CheckGone(t, "c")

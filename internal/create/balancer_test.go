@@ -28,7 +28,7 @@ func TestCreateWithNginx(t *testing.T) {
 	if _, err := Run(t.Context(), env, opt); err != nil {
 		t.Fatal(err)
 	}
-	l.CheckWhole(t, "a")
+	l.CheckComplete(t, "a")
 	nodes, err := l.Nodes(t.Context(), provider.Selector{nodespec.LabelRole: string(nodespec.RoleLoadBalancer)})
 	if err != nil || len(nodes) != 1 {
 		t.Fatal(nodes, err)

@@ -74,10 +74,10 @@ func (c *creation) checkEngine(ctx context.Context) (err error) {
 		return err
 	}
 	if missing := c.host.MissingCgroups; len(missing) > 0 {
-		return cluster.UnfitError(fmt.Errorf("the container engine does not provide the cgroup controllers that the kubelet requires: %s", strings.Join(missing, ", ")), "run kluster doctor to see how to enable them")
+		return cluster.PreconditionError(fmt.Errorf("the container engine does not provide the cgroup controllers that the kubelet requires: %s", strings.Join(missing, ", ")), "run kluster doctor to see how to enable them")
 	}
 	if missing := c.host.MissingCaps; c.Cfg.Privileged && len(missing) > 0 {
-		return cluster.UnfitError(fmt.Errorf("the container engine cannot run privileged containers: missing capabilities %s", strings.Join(missing, ", ")), "omit --privileged")
+		return cluster.PreconditionError(fmt.Errorf("the container engine cannot run privileged containers: missing capabilities %s", strings.Join(missing, ", ")), "omit --privileged")
 	}
 	return nil
 }
@@ -146,7 +146,7 @@ func (c *creation) checkAccess(ctx context.Context) (err error) {
 	case c.access.Host != "" && at.IsLoopback(): // a remote host's loopback address is unreachable
 		*at = netip.IPv4Unspecified()
 	case c.access.Apart && at.IsLoopback():
-		return cluster.UnfitError(fmt.Errorf("cannot reach an API server at %s: kluster and the container engine run in different network namespaces", at),
+		return cluster.PreconditionError(fmt.Errorf("cannot reach an API server at %s: kluster and the container engine run in different network namespaces", at),
 			"run kluster in the engine's network namespace, or set networking.apiServerAddress to an address that both can reach")
 	}
 	return nil

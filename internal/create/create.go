@@ -31,9 +31,9 @@ type Options struct {
 	Config *clusterconfig.Cluster
 	// Wait is the timeout from starting the nodes until the cluster is ready.
 	Wait time.Duration
-	// Patience, if set, limits the wait for readiness. When it expires, Run warns and continues
+	// ReadyLimit, if set, limits the wait for readiness. When it expires, Run warns and continues
 	// instead of failing.
-	Patience time.Duration
+	ReadyLimit time.Duration
 	// Retain keeps the nodes of a failed create for debugging.
 	Retain bool
 	// KeepReady keeps a ready cluster if installing its add-ons fails or is interrupted.

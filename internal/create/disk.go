@@ -82,7 +82,7 @@ func (c *creation) withDiskFull(ctx context.Context, err error) error {
 	if full && failure.Code(err) == failure.CodeHost {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, cluster.LookTime)
+	ctx, cancel := context.WithTimeout(ctx, cluster.InspectTimeout)
 	defer cancel()
 	host, herr := c.Provider.Host(ctx)
 	if herr != nil {

@@ -32,7 +32,7 @@ func (c *creation) withLogs(ctx context.Context, err error) error {
 		return err
 	}
 	all := filepath.Join(c.CacheDir, "logs")
-	dir := filepath.Join(all, c.Cfg.Name+"-"+c.Began.UTC().Format(cluster.EvidenceForm))
+	dir := filepath.Join(all, c.Cfg.Name+"-"+c.Began.UTC().Format(cluster.LogDirTimeLayout))
 	done := c.Reporter.Start("Collecting logs", 0)
 	opt := logdump.Options{Cluster: c.Cfg.Name, Provider: c.Provider, Machines: c.LogMachines(ctx, nodes), Dir: dir}
 	if c.Client != nil {

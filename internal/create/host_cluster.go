@@ -43,7 +43,7 @@ func (c *creation) fitHostCluster(ctx context.Context) (err error) {
 	var errs []error
 	for _, feature := range unsupportedInPods {
 		if feature.asked(c.Cfg) {
-			errs = append(errs, cluster.UnfitError(errors.New("nodes that run as pods do not support "+feature.what), "%s", feature.instead))
+			errs = append(errs, cluster.PreconditionError(errors.New("nodes that run as pods do not support "+feature.what), "%s", feature.instead))
 		}
 	}
 	if err := errors.Join(errs...); err != nil {
@@ -72,6 +72,6 @@ func (c *creation) avoidHostRanges(field string, subnets *[]netip.Prefix, asked 
 		*subnets = []netip.Prefix{free}
 		return nil
 	}
-	return cluster.UnfitError(fmt.Errorf("networking.%s %s overlaps the host cluster's %s", field, clash, cluster.Joined(c.hostRanges)),
+	return cluster.PreconditionError(fmt.Errorf("networking.%s %s overlaps the host cluster's %s", field, clash, cluster.Joined(c.hostRanges)),
 		"choose another subnet, or omit the field")
 }

@@ -77,7 +77,7 @@ func (c *creation) checkImages(ctx context.Context) error {
 			return &cluster.InputError{Err: fmt.Errorf("node %s: image %q: %w", n.Name, ref, err)}
 		}
 		if c.Cfg.KubeadmDefaults && !m.KubeadmDefaults {
-			return cluster.UnfitError(fmt.Errorf("node image %q was built by a kluster release that does not support --kubeadm-defaults", ref),
+			return cluster.PreconditionError(fmt.Errorf("node image %q was built by a kluster release that does not support --kubeadm-defaults", ref),
 				"build a current image: kluster build node-image --kubernetes-version %s", m.Kubernetes)
 		}
 		if n.Role == nodespec.RoleControlPlane {

@@ -54,7 +54,7 @@ func walk(t *testing.T, f func(t *testing.T, l *clustertest.Lab, call int)) {
 			t.Fatal(err)
 		}
 		calls = len(l.Calls()) - before
-		l.CheckWhole(t, "c")
+		l.CheckComplete(t, "c")
 	})
 	for call := 1; call <= calls; call++ {
 		t.Run(fmt.Sprint("call ", call), func(t *testing.T) {
@@ -71,7 +71,7 @@ func TestCreateInterruptedAtEveryCallOfTheEngine(t *testing.T) {
 		_, err := Run(ctx, l.Env(t, l), labCreate(t, l, "c"))
 		l.Fail = nil
 		if err == nil { // it came when all had been made
-			l.CheckWhole(t, "c")
+			l.CheckComplete(t, "c")
 			return
 		}
 		if !errors.Is(err, failure.ErrInterrupted) {
@@ -137,7 +137,7 @@ func TestCreateKilledAtEveryCallOfTheEngine(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			l.CheckWhole(t, "c")
+			l.CheckComplete(t, "c")
 		})
 	})
 }
@@ -157,7 +157,7 @@ func TestKilledCreateDoesNotKeepItsSubnet(t *testing.T) {
 		if _, err := Run(t.Context(), l.Env(t, l), opt); err != nil {
 			t.Fatal(err)
 		}
-		l.CheckWhole(t, "c")
+		l.CheckComplete(t, "c")
 	})
 }
 

@@ -29,7 +29,7 @@ func TestOlderKubelets(t *testing.T) {
 		{Name: "kubelet", Version: older}, {Name: "kubeadm", Version: older},
 	}}
 	binary := providertest.File{Header: tar.Header{Name: "kubelet", Typeflag: tar.TypeReg}}
-	img := clustertest.FoldersImage(t, donor, map[string][]providertest.File{nodeimage.ProgramFolder(kubeletLayer): {binary}})
+	img := clustertest.LayeredImage(t, donor, map[string][]providertest.File{nodeimage.ProgramFolder(kubeletLayer): {binary}})
 	if err := l.LoadImage(t.Context(), nodespec.ImageRepository+":donor", img, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +68,7 @@ func TestOlderKubelets(t *testing.T) {
 	if diff := cmp.Diff([]string{"c-worker-1: replaced", "c-worker-1: started"}, did); diff != "" {
 		t.Error(diff)
 	}
-	nodes, err := env.NodesNow(t.Context(), "c")
+	nodes, err := env.LiveNodes(t.Context(), "c")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -83,7 +83,7 @@ func TestOlderKubelets(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	holds, err := env.Brought(t.Context(), worker)
+	holds, err := env.InstalledManifest(t.Context(), worker)
 	if err != nil || holds.Kubernetes != "v1.36.3" || holds.Components[1].Version != "v1.36.3" {
 		t.Errorf("%+v, %v", holds, err)
 	}

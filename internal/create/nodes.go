@@ -21,7 +21,7 @@ import (
 // createNodes creates each container, copies its files in and starts it. The load balancer starts
 // last, while the nodes boot, because the API servers take several seconds to come up.
 func (c *creation) createNodes(ctx context.Context) error {
-	if err := c.MakeNodes(ctx, c.createNode); err != nil {
+	if err := c.CreateNodes(ctx, c.createNode); err != nil {
 		return err
 	}
 	if err := c.startLoadBalancer(ctx); err != nil {

@@ -70,7 +70,7 @@ func Steps() []string {
 // canceled Options.Wait after the first call, or when the engine's disk fills up.
 func (c *creation) limit(ctx context.Context) func() context.Context {
 	return sync.OnceValue(func() context.Context {
-		late, cancel := context.WithTimeoutCause(ctx, c.opt.Wait, cluster.LateReady(c.opt.Wait))
+		late, cancel := context.WithTimeoutCause(ctx, c.opt.Wait, cluster.ReadyTimeoutError(c.opt.Wait))
 		context.AfterFunc(late, cancel) // canceling when ctx ends could replace the cause with context.Canceled
 		return c.cancelOnFullDisk(late)
 	})

@@ -14,9 +14,9 @@ import (
 
 // waitReady waits until the cluster is usable.
 func (c *creation) waitReady(ctx context.Context, step status.Step) error {
-	if c.opt.Patience > 0 {
+	if c.opt.ReadyLimit > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, c.opt.Patience, errStoppedWaiting)
+		ctx, cancel = context.WithTimeoutCause(ctx, c.opt.ReadyLimit, errStoppedWaiting)
 		defer cancel()
 	}
 	group, groupCtx := errgroup.WithContext(ctx)
@@ -35,13 +35,13 @@ func (c *creation) waitReady(ctx context.Context, step status.Step) error {
 	}
 	err := group.Wait()
 	if context.Cause(ctx) == errStoppedWaiting { //nolint:errorlint // it is the cause itself
-		c.Note(fmt.Sprintf("WARNING: the cluster is not fully ready after %v; keeping it: %v", c.opt.Patience, err))
+		c.Note(fmt.Sprintf("WARNING: the cluster is not fully ready after %v; keeping it: %v", c.opt.ReadyLimit, err))
 		return nil
 	}
 	return err
 }
 
-// errStoppedWaiting ends the wait for readiness after Options.Patience.
+// errStoppedWaiting ends the wait for readiness after Options.ReadyLimit.
 var errStoppedWaiting = errors.New("not ready yet")
 
 // expectsDNS reports whether pods should be able to resolve names.

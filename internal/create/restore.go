@@ -55,7 +55,7 @@ func (c *creation) checkSnapshot(context.Context) error {
 		return err
 	}
 	if saved := c.opt.From.Content; len(saved.Images) > 0 && saved.Arch != c.host.Arch {
-		return cluster.UnfitError(fmt.Errorf("the snapshot's container images are for %s, but the container engine runs on %s", saved.Arch, c.host.Arch), "restore the snapshot on a host with the same architecture")
+		return cluster.PreconditionError(fmt.Errorf("the snapshot's container images are for %s, but the container engine runs on %s", saved.Arch, c.host.Arch), "restore the snapshot on a host with the same architecture")
 	}
 	return c.opt.From.Setup.Config.Fits(c.Cfg)
 }

@@ -37,7 +37,7 @@ func (c *creation) fail(ctx context.Context, err error) error {
 	if c.opt.Retain && !deleted {
 		return fmt.Errorf("%w\n(the nodes were retained; remove them with: kluster delete %s)", err, c.Cfg.Name)
 	}
-	clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTime)
+	clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
 	defer cancel()
 	done := c.Reporter.Start("Rolling back", 0)
 	rerr := c.rollback(clean)

@@ -83,7 +83,7 @@ func (c *creation) chooseSubnets(net provider.Network, taken []netip.Prefix, see
 	}
 	parts := c.withFamilies(v4, v6)
 	if slices.Contains(parts, netip.Prefix{}) {
-		return nil, cluster.UnfitError(fmt.Errorf("network %s (%s) has no free subnet for IP family %s", net.Name, cluster.Joined(net.Subnets), c.Cfg.Networking.IPFamily),
+		return nil, cluster.PreconditionError(fmt.Errorf("network %s (%s) has no free subnet for IP family %s", net.Name, cluster.Joined(net.Subnets), c.Cfg.Networking.IPFamily),
 			"delete clusters on the network, or remove the network once it is unused so that kluster recreates it")
 	}
 	return parts, nil

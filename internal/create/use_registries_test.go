@@ -96,7 +96,7 @@ func TestInvalidCredentials(t *testing.T) {
 func TestNodesTrustExtraCAs(t *testing.T) {
 	p := clustertest.Engine(t)
 	opt := wanted(t, "c", 1)
-	opt.Config.CertificateAuthorities = []clusterconfig.Authority{{Path: "/a", PEM: []byte("A")}, {Path: "/b", PEM: []byte("B")}}
+	opt.Config.CertificateAuthorities = []clusterconfig.CAFile{{Path: "/a", PEM: []byte("A")}, {Path: "/b", PEM: []byte("B")}}
 	opt.Config.Registries.Mirrors = []nodespec.Mirror{{Of: "docker.io", Endpoints: []string{"https://a.example"}}}
 	opt.Retain, opt.Wait = true, time.Second
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)

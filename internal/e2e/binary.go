@@ -19,8 +19,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/suite"
 	"github.com/kluster-project/kluster/internal/base/download"
 	"github.com/kluster-project/kluster/internal/base/host"
-	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/build"
 	"github.com/kluster-project/kluster/node-image/cache"
@@ -81,7 +81,7 @@ func (r *run) prepareKubernetes(ctx context.Context, opts build.Options) error {
 	if built.Path(build.PartMain) == "" { // the suite was downloaded, not built
 		r.suite.Program = plan.Stock
 	}
-	r.recordParts(lists.Map(lists.Filter(built.Parts, r.used), partOf)...)
+	r.recordParts(xslices.Map(xslices.Filter(built.Parts, r.used), partOf)...)
 	list, err := os.ReadFile(built.Path(build.PartSpecs))
 	if err != nil {
 		return fmt.Errorf("reading conformance spec list: %w", err)
@@ -189,7 +189,7 @@ func (r *run) compile(ctx context.Context, pkg string, display status.Step) erro
 }
 
 func goRun(ctx context.Context, dir string, args ...string) error {
-	cmd := host.Together(exec.CommandContext(ctx, "go", args...))
+	cmd := host.InProcessGroup(exec.CommandContext(ctx, "go", args...))
 	cmd.Dir = dir
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out

@@ -12,8 +12,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/build"
 )
@@ -58,7 +58,7 @@ func (r *run) checkImagesVerifiable(ctx context.Context) error {
 	if r.opt.Kubeconfig == "" {
 		return r.checkNoSourceBuild(ctx, images)
 	}
-	unknown := lists.Filter(refsOf(images), func(ref string) bool { return certify.Published(ref) == "" })
+	unknown := xslices.Filter(refsOf(images), func(ref string) bool { return certify.Published(ref) == "" })
 	if err := errors.Join(r.recordListedImages(ctx), r.checkNoStandIns()); err != nil || len(unknown) == 0 {
 		return err
 	}
@@ -88,7 +88,7 @@ func (r *run) checkUpstreamImages() error {
 	if err != nil {
 		return err
 	}
-	names := lists.Filter(refsOf(images), func(ref string) bool {
+	names := xslices.Filter(refsOf(images), func(ref string) bool {
 		return !slices.ContainsFunc(r.parts, func(p report.Part) bool { // placedPart checks the digest for kluster clusters
 			return p.Name == ref && p.StandIn == "" && (r.opt.Kubeconfig == "" || p.Digest == certify.Published(ref))
 		})

@@ -15,9 +15,9 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/shellquote"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/node-image/build"
 	"github.com/kluster-project/kluster/provider"
@@ -43,7 +43,7 @@ func (r *run) prepareCRI(ctx context.Context, opts build.Options) error {
 	if err != nil {
 		return err
 	}
-	r.recordParts(lists.Map(built.Parts, partOf)...)
+	r.recordParts(xslices.Map(built.Parts, partOf)...)
 	r.binaries = []binary{{Program: runner.Program{Path: filepath.Join(built.Dir, build.PartCRI)}}}
 	return nil
 }

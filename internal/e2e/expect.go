@@ -8,8 +8,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/expect"
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
@@ -54,7 +54,7 @@ func listsFor(s plan.Suite, all expect.Table) (expect.Table, error) {
 
 // allNames returns the name of every spec in the test binaries, including filtered-out specs.
 func (r *run) allNames() []string {
-	return lists.FlatMap(r.binaries, func(p binary) []string { return p.plan.All })
+	return xslices.FlatMap(r.binaries, func(p binary) []string { return p.plan.All })
 }
 
 // runtimes returns the container runtimes of the run's nodes. An existing cluster contributes none
@@ -62,11 +62,11 @@ func (r *run) allNames() []string {
 func (r *run) runtimes() []string {
 	names := expect.Runtimes(r.clusterFacts())
 	for _, cfg := range r.opt.Create {
-		names = append(names, lists.Map(cfg.Nodes, func(n clusterconfig.Node) string { return n.Runtime })...)
+		names = append(names, xslices.Map(cfg.Nodes, func(n clusterconfig.Node) string { return n.Runtime })...)
 	}
-	return lists.Distinct(names)
+	return xslices.Distinct(names)
 }
 
 func (r *run) clusterFacts() []report.Cluster {
-	return lists.Map(r.clusters, func(t *target) report.Cluster { return t.facts })
+	return xslices.Map(r.clusters, func(t *target) report.Cluster { return t.facts })
 }

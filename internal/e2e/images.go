@@ -14,8 +14,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/preflight"
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/e2e/testimages"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
@@ -38,7 +38,7 @@ func (r *run) loadImages(ctx context.Context, _ status.Step) error {
 	if err := group.Wait(); err != nil {
 		return err
 	}
-	r.recordParts(lists.Map(slices.Concat(placed...), placedPart)...)
+	r.recordParts(xslices.Map(slices.Concat(placed...), placedPart)...)
 	return r.checkNoStandIns()
 }
 
@@ -121,8 +121,10 @@ func listedPart(ref string, names []string) report.Part {
 }
 
 // recordParts adds binaries and images to the report, omitting duplicates.
-func (r *run) recordParts(parts ...report.Part) { r.parts = lists.Distinct(append(r.parts, parts...)) }
+func (r *run) recordParts(parts ...report.Part) {
+	r.parts = xslices.Distinct(append(r.parts, parts...))
+}
 
 func refsOf(images []nodeimage.ConformanceImage) []string {
-	return lists.Map(images, func(image nodeimage.ConformanceImage) string { return image.Ref })
+	return xslices.Map(images, func(image nodeimage.ConformanceImage) string { return image.Ref })
 }

@@ -8,8 +8,8 @@ import (
 	"sync"
 
 	"github.com/kluster-project/kluster/e2e/preflight"
-	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
@@ -79,7 +79,7 @@ func (r *run) images() ([]string, error) {
 		return nil, err
 	}
 	used := append([]string{"pause"}, r.suite.Images...)
-	return lists.Filter(refsOf(all), func(ref string) bool {
+	return xslices.Filter(refsOf(all), func(ref string) bool {
 		return len(r.suite.Images) == 0 || slices.ContainsFunc(used, func(name string) bool { return strings.Contains(ref, "/"+name+":") })
 	}), nil
 }

@@ -21,9 +21,9 @@ import (
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/shellquote"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
@@ -129,7 +129,7 @@ func (x *Record) plan(name string) runner.Plan {
 }
 
 func (x *Record) partsOf(name string) []recordedPart {
-	return lists.Filter(x.Parts, func(p recordedPart) bool { return p.Program == name })
+	return xslices.Filter(x.Parts, func(p recordedPart) bool { return p.Program == name })
 }
 
 // setting is a run setting that must not change on resume.
@@ -159,8 +159,8 @@ func short(digest string) string { return digest[:min(len(digest), len("sha256:"
 
 // quoteAll quotes and joins the non-empty strings, or returns "none".
 func quoteAll(texts []string) string {
-	texts = lists.Filter(texts, func(text string) bool { return text != "" })
-	return cmp.Or(strings.Join(lists.Map(texts, strconv.Quote), ", "), "none")
+	texts = xslices.Filter(texts, func(text string) bool { return text != "" })
+	return cmp.Or(strings.Join(xslices.Map(texts, strconv.Quote), ", "), "none")
 }
 
 // describe returns a description of the cluster for messages.
@@ -203,7 +203,7 @@ func (r *run) recorded() (*Record, error) {
 
 // toCreate returns the record entries for the clusters that the run creates.
 func (r *run) toCreate() []recordedCluster {
-	return lists.Map(r.opt.Create, func(cfg *clusterconfig.Cluster) recordedCluster {
+	return xslices.Map(r.opt.Create, func(cfg *clusterconfig.Cluster) recordedCluster {
 		if r.configurations[cfg] == "" {
 			r.configurations[cfg] = digest(encode.JSON(cfg)) // computed once, before the node image is filled in
 		}
@@ -212,7 +212,7 @@ func (r *run) toCreate() []recordedCluster {
 }
 
 func nodesOf(cfg *clusterconfig.Cluster) string {
-	workers := len(lists.Filter(cfg.Nodes, func(n clusterconfig.Node) bool { return n.Role == nodespec.RoleWorker }))
+	workers := len(xslices.Filter(cfg.Nodes, func(n clusterconfig.Node) bool { return n.Role == nodespec.RoleWorker }))
 	return status.Count(len(cfg.Nodes)-workers, "control plane") + " and " + status.Count(workers, "worker")
 }
 

@@ -17,8 +17,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/internal/base/host"
-	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
@@ -122,7 +122,7 @@ func (r *Runner) Run(ctx context.Context, opt Options) (*report.Report, error) {
 	if notListed := x.recordListedImages(context.WithoutCancel(ctx)); notListed != nil {
 		r.Reporter.Note("the report's image list may be incomplete: %v", notListed)
 	}
-	x.report.Parts = lists.Distinct(append(x.report.Parts, x.parts...))
+	x.report.Parts = xslices.Distinct(append(x.report.Parts, x.parts...))
 	if x.record != nil {
 		x.report.Specs = append(x.report.Specs, x.record.LeftOut...)
 	}
@@ -221,7 +221,7 @@ func (r *run) listSpecs(ctx context.Context, _ status.Step) error {
 
 // specs returns the planned specs of all test binaries.
 func (r *run) specs() []runner.Spec {
-	return lists.FlatMap(r.binaries, func(p binary) []runner.Spec { return p.plan.Specs })
+	return xslices.FlatMap(r.binaries, func(p binary) []runner.Spec { return p.plan.Specs })
 }
 
 // openReportDir creates and locks the report directory. It checks that the directory is writable so
@@ -262,7 +262,7 @@ func (r *run) openReportDir(_ context.Context, _ status.Step) error {
 // lockDir locks the report directory. The lock is held until both kluster and the suite's processes
 // have exited.
 func (r *run) lockDir() error {
-	dir, err := host.OpenFolder(r.opt.Dir)
+	dir, err := host.OpenDir(r.opt.Dir)
 	if err != nil {
 		return fmt.Errorf("report directory: %w", err)
 	}

@@ -9,8 +9,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/kluster-project/kluster/e2e/plan"
-	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
@@ -33,7 +33,7 @@ func (r *run) validate(context.Context, status.Step) error {
 
 // schedulable returns the number of nodes that would accept a pod without tolerations.
 func schedulable(cfg *clusterconfig.Cluster) int {
-	return len(lists.Filter(cfg.Nodes, func(n clusterconfig.Node) bool { return !slices.ContainsFunc(n.Taints, repelsPods) }))
+	return len(xslices.Filter(cfg.Nodes, func(n clusterconfig.Node) bool { return !slices.ContainsFunc(n.Taints, repelsPods) }))
 }
 
 func repelsPods(t clusterconfig.Taint) bool {

@@ -216,24 +216,10 @@ func checkIDs(ctx context.Context, env *cluster.Env, name string, guarded []faul
 		case listErr != nil:
 			return fmt.Errorf("looking up fault %s: %w", id, listErr)
 		default:
-			return unknownFaultError{&cluster.NotFoundError{Kind: "fault", Name: id, Known: known}}
+			return &cluster.NotFoundError{Kind: "fault", Name: id, Known: known}
 		}
 	}
 	return nil
-}
-
-// unknownFaultError is a NotFoundError with a different hint for a cluster without faults.
-type unknownFaultError struct{ *cluster.NotFoundError }
-
-// As lets errors.As find the NotFoundError. Unwrap would also expose its hint.
-func (e unknownFaultError) As(target any) bool { return errors.As(e.NotFoundError, target) }
-
-// Hint lists the active faults, or says that none is active.
-func (e unknownFaultError) Hint() string {
-	if len(e.Known) == 0 {
-		return "the cluster has no active faults; this one may have expired"
-	}
-	return e.NotFoundError.Hint()
 }
 
 // onlyGuarded reports whether ids is non-empty and contains only guarded faults.

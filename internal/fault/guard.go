@@ -62,7 +62,7 @@ func (h *injection) underGuard(ctx context.Context) error {
 		// The fault may already be in effect. Wait for the guard to undo it before returning.
 		select {
 		case <-guard.ended:
-		case <-time.After(UndoTime(h.Kind)):
+		case <-time.After(UndoTimeout(h.Kind)):
 		}
 		return context.Cause(ctx)
 	}

@@ -34,7 +34,7 @@ func (h *injection) inNodes(ctx context.Context) error {
 	if err == nil {
 		return nil
 	}
-	undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), UndoTime(h.Kind))
+	undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), UndoTimeout(h.Kind))
 	defer cancel()
 	return errors.Join(err, undoInNodes(undo, h.env, h.Active))
 }

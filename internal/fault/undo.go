@@ -22,8 +22,8 @@ const (
 	slowUndoPoll = 500 * time.Millisecond
 )
 
-// UndoTime returns the timeout for undoing a failed or canceled fault of the given kind.
-func UndoTime(kind faultspec.Kind) time.Duration {
+// UndoTimeout returns the timeout for undoing a failed or canceled fault of the given kind.
+func UndoTimeout(kind faultspec.Kind) time.Duration {
 	if faultspec.UndoesSlowly(kind) {
 		return slowUndoTimeout + undoTimeout
 	}

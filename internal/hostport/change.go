@@ -31,7 +31,7 @@ const (
 // accept connections. If any port fails, none is added.
 func Add(ctx context.Context, env *cluster.Env, name string, ports []clusterconfig.ServicePort) (added []Info, err error) {
 	if env.HostCluster() != nil {
-		return nil, cluster.UnfitError(errors.New("host ports are not supported when nodes run as pods"), "use kubectl port-forward to reach Services")
+		return nil, cluster.PreconditionError(errors.New("host ports are not supported when nodes run as pods"), "use kubectl port-forward to reach Services")
 	}
 	machines, err := env.Existing(ctx, name)
 	if err != nil {
@@ -62,7 +62,7 @@ func Add(ctx context.Context, env *cluster.Env, name string, ports []clusterconf
 		p.PortMapping = mappings[i]
 		one, err := a.add(ctx, p)
 		if err != nil {
-			clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTime)
+			clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
 			defer cancel()
 			return nil, errors.Join(err, env.Provider.Remove(clean, provider.Selector{nodespec.LabelCluster: name, cluster.PortLabel: id}))
 		}
@@ -107,11 +107,11 @@ func newPortAddition(ctx context.Context, env *cluster.Env, machines []provider.
 		return nil, err
 	}
 	if !created {
-		return nil, cluster.UnfitError(fmt.Errorf("cluster %q has not been fully created", clusterName), "wait for kluster create to finish, or delete the cluster")
+		return nil, cluster.PreconditionError(fmt.Errorf("cluster %q has not been fully created", clusterName), "wait for kluster create to finish, or delete the cluster")
 	}
 	i := slices.IndexFunc(machines, servesAPI)
 	if i < 0 {
-		return nil, cluster.UnfitError(cluster.ErrNoAPI, "start the cluster first: kluster start %s", clusterName)
+		return nil, cluster.PreconditionError(cluster.ErrNoAPI, "start the cluster first: kluster start %s", clusterName)
 	}
 	a := &portAddition{env: env, template: machines[i], network: cluster.NetworkOf(machines), labels: cluster.LabelsOfCreate(machines[i])}
 	a.labels[nodespec.LabelRole] = string(nodespec.RolePort)

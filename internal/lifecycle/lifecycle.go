@@ -204,7 +204,7 @@ func (l *operation) checkMachine(n *machine) error {
 		return &cluster.InputError{Err: failure.With(fmt.Errorf("cannot reboot %s: the load balancer does not run systemd", n.Name),
 			failure.Hint("restart it instead: kluster node restart %s", n.Name))}
 	case n.State != provider.StateRunning && n.State != provider.StatePaused:
-		return cluster.UnfitError(fmt.Errorf("cannot reboot %s: the node is %s", n.Name, n.State), "start it instead: kluster node start %s", n.Name)
+		return cluster.PreconditionError(fmt.Errorf("cannot reboot %s: the node is %s", n.Name, n.State), "start it instead: kluster node start %s", n.Name)
 	}
 	return nil
 }

@@ -18,7 +18,7 @@ func (l *operation) lock(ctx context.Context) (locked context.Context, unlock fu
 	if err := l.env.CheckState(ctx, l.opt.Cluster, allowedStates); err != nil {
 		return ctx, func() {}, err
 	}
-	locked, unlock, err = l.env.Lock(ctx, cluster.LifeWorks[string(l.opt.Verb)], l.opt.Cluster, nodesOf(l.machines))
+	locked, unlock, err = l.env.Lock(ctx, cluster.LifecycleWorks[string(l.opt.Verb)], l.opt.Cluster, nodesOf(l.machines))
 	switch {
 	case errors.Is(err, provider.ErrNotFound), errors.Is(err, provider.ErrNoSpace):
 		// The lock container needs the node image and disk space. Machines can run without their

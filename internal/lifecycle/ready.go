@@ -70,7 +70,7 @@ func (l *operation) findUnfinished(ctx context.Context) error {
 // connect creates the API client, which requires a running load balancer.
 func (l *operation) connect(ctx context.Context) (err error) {
 	if lb, ok := xslices.Find(l.machines, func(n *machine) bool { return cluster.IsLoadBalancer(n.Node) }); ok && !isUp(lb) {
-		return cluster.UnfitError(fmt.Errorf("cannot wait for nodes: the load balancer %s is %s", lb.Name, lb.State), "start it: kluster node start %s", lb.Name)
+		return cluster.PreconditionError(fmt.Errorf("cannot wait for nodes: the load balancer %s is %s", lb.Name, lb.State), "start it: kluster node start %s", lb.Name)
 	}
 	if l.client == nil {
 		l.client, _, err = l.env.ClientsOf(ctx, l.opt.Cluster)

@@ -125,7 +125,7 @@ func isNode(n *machine) bool { return !cluster.IsLoadBalancer(n.Node) && !cluste
 func (l *operation) checkCerts(ctx context.Context) error {
 	switch first := l.env.FirstExpiry(ctx, nodesOf(xslices.Filter(l.batch, isNode))); {
 	case first.Fatal():
-		return cluster.UnfitError(fmt.Errorf("the nodes are running, but %s", first), "%s", first.Advice())
+		return cluster.PreconditionError(fmt.Errorf("the nodes are running, but %s", first), "%s", first.Advice())
 	case first.Soon():
 		l.env.Reporter.Note("warning: %s; %s", first, first.Advice())
 	}
@@ -159,7 +159,7 @@ func (l *operation) start(ctx context.Context) error {
 			if cluster.IsPort(n.Node) {
 				err = failure.With(err, failure.Hint("or remove the port mapping: kluster port remove %d --cluster %s", n.Ports[0].HostPort, l.opt.Cluster))
 			}
-			return cluster.UnfitError(err, "stop the process that is using the host port of %s, and try again", n.Name)
+			return cluster.PreconditionError(err, "stop the process that is using the host port of %s, and try again", n.Name)
 		}
 		return n.become(provider.StateRunning, err)
 	})
@@ -216,7 +216,7 @@ func (l *operation) awaitReboot(ctx context.Context, n *machine, before string) 
 // initStartTime returns the start time of a node's PID 1 in clock ticks, which identifies the
 // current boot.
 func (l *operation) initStartTime(ctx context.Context, n *machine) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, cluster.LookTime)
+	ctx, cancel := context.WithTimeout(ctx, cluster.InspectTimeout)
 	defer cancel()
 	stat, err := l.env.OutputOf(ctx, n.Node, "cat", "/proc/1/stat")
 	if err != nil {
@@ -250,7 +250,7 @@ func (l *operation) checkQuorum(ctx context.Context) error {
 		l.env.Reporter.Note("the API will be unavailable until %s is back", strings.Join(leaving, ", "))
 		return nil
 	}
-	return cluster.UnfitError(
+	return cluster.PreconditionError(
 		fmt.Errorf("%s %s would make the API unavailable: it leaves %d of %d control planes, but etcd needs %d; nothing was changed",
 			l.plan.doing, strings.Join(leaving, ", "), left, len(members), quorum),
 		"%s", l.quorumHint(members, healthy))

@@ -40,7 +40,7 @@ func (l *operation) checkReady(ctx context.Context) error {
 		return err
 	}
 	l.batch = l.chosen
-	ctx, cancel := context.WithTimeout(ctx, 2*cluster.RequestTime)
+	ctx, cancel := context.WithTimeout(ctx, 2*cluster.RequestTimeout)
 	defer cancel()
 	if why := l.unready(ctx); len(why) > 0 {
 		return errors.New(strings.Join(why, "; "))

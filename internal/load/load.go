@@ -249,7 +249,7 @@ func (l *loader) held(ctx context.Context, t *target) (imagestream.Held, error) 
 	if err != nil {
 		return imagestream.Held{}, fmt.Errorf("listing images on %s: %w", t.node.Name, err)
 	}
-	held, err := imagestream.ParseHeld(out.String())
+	held, err := imagestream.ParseInventory(out.String())
 	if err != nil {
 		return held, fmt.Errorf("listing images on %s: %w", t.node.Name, err)
 	}

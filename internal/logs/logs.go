@@ -38,7 +38,7 @@ func Export(ctx context.Context, env *cluster.Env, opt ExportOptions) (*logdump.
 
 // connectAPI returns clients for the cluster's API server.
 func connectAPI(ctx context.Context, env *cluster.Env, name string) (*inventory.API, error) {
-	ctx, cancel := context.WithTimeout(ctx, cluster.LookTime)
+	ctx, cancel := context.WithTimeout(ctx, cluster.InspectTimeout)
 	defer cancel()
 	client, dynamic, err := env.ClientsOf(ctx, name)
 	if err != nil {

@@ -48,7 +48,7 @@ func Show(ctx context.Context, env *cluster.Env, name, node string, opt LogOptio
 	}
 	query := journal.Query{Units: opt.Units, Since: opt.Since}
 	if len(opt.Units) == 0 {
-		query.Units = cri.LogUnits(env.DescribeNow(ctx, []provider.Node{n})[0].LogRuntime())
+		query.Units = cri.LogUnits(env.DescribeLive(ctx, []provider.Node{n})[0].LogRuntime())
 	} else if err := checkUnits(ctx, env, n, opt.Units); err != nil {
 		return err
 	}

@@ -47,7 +47,7 @@ func (a *addition) inspectMachines(ctx context.Context) (err error) {
 		return err
 	}
 	if !made {
-		return cluster.UnfitError(fmt.Errorf("cluster %q has not been fully created", a.Cfg.Name), "wait for kluster create to finish, or delete the cluster")
+		return cluster.PreconditionError(fmt.Errorf("cluster %q has not been fully created", a.Cfg.Name), "wait for kluster create to finish, or delete the cluster")
 	}
 	if a.controlPlanesAdded() {
 		if err := cluster.Unpaused(a.Cfg.Name, a.machines); err != nil {
@@ -59,7 +59,7 @@ func (a *addition) inspectMachines(ctx context.Context) (err error) {
 	}
 	i := slices.IndexFunc(a.existing, func(n cluster.Member) bool { return cluster.IsControlPlane(n.Node) && n.State == provider.StateRunning })
 	if i < 0 {
-		return cluster.UnfitError(cluster.ErrNoAPI, "start the cluster first: kluster start %s", a.Cfg.Name)
+		return cluster.PreconditionError(cluster.ErrNoAPI, "start the cluster first: kluster start %s", a.Cfg.Name)
 	}
 	a.source = a.existing[i]
 	if a.Facts, err = cluster.FactsOf([]provider.Node{a.source.Node}); err != nil {
@@ -176,7 +176,7 @@ func (a *addition) chooseNodes(context.Context) error {
 	a.Addrs = map[string][]netip.Addr{}
 	names, addrs := a.freeNames(), a.freeAddrs()
 	if len(addrs) < a.add.Count {
-		return cluster.UnfitError(
+		return cluster.PreconditionError(
 			fmt.Errorf("not enough static addresses in the cluster's network %s: %d free, %d needed", cluster.Joined(a.Facts.Subnets), len(addrs), a.add.Count),
 			"create the cluster with a larger networking.nodeSubnet; the remaining addresses are reserved for LoadBalancer Services")
 	}
@@ -206,7 +206,7 @@ func (a *addition) checkPodCIDRs() error {
 				}
 				bits := own.Bits() - subnet.Bits()
 				if need := len(a.cluster.nodes) + a.add.Count; bits >= 0 && bits < 16 && 1<<bits < need {
-					return cluster.UnfitError(fmt.Errorf("pod subnet %s has room for %d nodes with a /%d each, but the cluster would have %d", subnet, 1<<bits, own.Bits(), need),
+					return cluster.PreconditionError(fmt.Errorf("pod subnet %s has room for %d nodes with a /%d each, but the cluster would have %d", subnet, 1<<bits, own.Bits(), need),
 						"create the cluster with a larger networking.podSubnet")
 				}
 			}
@@ -290,7 +290,7 @@ func (a *addition) checkEtcd(ctx context.Context) error {
 	machines := cluster.MachinesIn(a.existing)
 	e, err := findEtcd(ctx, a.Env, machines)
 	if err != nil {
-		return cluster.UnfitError(err, "run kluster get nodes to see which nodes are running")
+		return cluster.PreconditionError(err, "run kluster get nodes to see which nodes are running")
 	}
 	members, err := e.members(ctx)
 	if err != nil {
@@ -299,7 +299,7 @@ func (a *addition) checkEtcd(ctx context.Context) error {
 	healthy := e.healthy(ctx, members, machines)
 	for _, m := range members {
 		if !healthy[m.ID] {
-			return cluster.UnfitError(fmt.Errorf("etcd member %q is not responding, so adding another member would put the quorum at risk", m.Name),
+			return cluster.PreconditionError(fmt.Errorf("etcd member %q is not responding, so adding another member would put the quorum at risk", m.Name),
 				"start or remove its node first: kluster node start %[1]s, or kluster node remove %[1]s", m.Name)
 		}
 	}

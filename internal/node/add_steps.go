@@ -50,7 +50,7 @@ func (a *addition) createNodes(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return a.MakeNodes(ctx, func(ctx context.Context, n clusterconfig.Node) (provider.Node, error) {
+	return a.CreateNodes(ctx, func(ctx context.Context, n clusterconfig.Node) (provider.Node, error) {
 		files, err := a.files(n)
 		if err != nil {
 			return provider.Node{}, err
@@ -133,7 +133,7 @@ func common(nodes []cluster.Member, of func(nodespec.Node) []string) []string {
 // bounded applies the timeout to a step, so that a hung engine or node cannot hold the cluster lock
 // forever.
 func (a *addition) bounded(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeoutCause(ctx, a.add.Wait, cluster.LateReady(a.add.Wait))
+	return context.WithTimeoutCause(ctx, a.add.Wait, cluster.ReadyTimeoutError(a.add.Wait))
 }
 
 // joinControlPlanes joins the new control planes one at a time.
@@ -200,7 +200,7 @@ func (a *addition) announce(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return a.TellAPIServers(ctx, all, cluster.Balancers(a.machines), servers)
+	return a.SetAPIServers(ctx, all, cluster.Balancers(a.machines), servers)
 }
 
 // restoreAPIServers rolls back announce.

@@ -72,7 +72,7 @@ func TestWorkersAreAdded(t *testing.T) {
 			t.Errorf("%+v, %v", nodeConf, err)
 		}
 	}
-	if infos, err := g.env.NodesNow(t.Context(), "c"); err != nil || len(infos) != 4 || len(g.members) != 1 {
+	if infos, err := g.env.LiveNodes(t.Context(), "c"); err != nil || len(infos) != 4 || len(g.members) != 1 {
 		t.Errorf("%d machines, %v, members %v", len(infos), err, g.members)
 	}
 	if len(g.machinesNow(t)) != 4 {

@@ -26,7 +26,7 @@ func TestStopAgainstNodeAdd(t *testing.T) {
 				}
 				tried = true
 				before := lives(g.machinesNow(t))
-				for verb := range cluster.LifeWorks {
+				for verb := range cluster.LifecycleWorks {
 					_, err := lifecycle.Run(ctx, g.env, lifecycle.Options{Verb: lifecycle.Verb(verb), Cluster: "c", Nodes: []string{"c-control-plane-1"}, Force: true})
 					clustertest.RefusedBy(t, err, `nodes are being added to cluster "c" by process`)
 				}

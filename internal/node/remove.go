@@ -114,7 +114,7 @@ func Remove(ctx context.Context, env *cluster.Env, opt RemoveOptions) (done []Re
 
 // clearForRemoval removes the nodes left by killed adds, and returns those that opt names.
 func clearForRemoval(ctx context.Context, env *cluster.Env, opt RemoveOptions, machines []provider.Node) (done []Removed, err error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, opt.Timeout, cluster.LateChange(opt.Timeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, opt.Timeout, cluster.ChangeTimeoutError(opt.Timeout))
 	defer cancel()
 	began := time.Now()
 	cleared, err := clearAdded(ctx, env, opt.Cluster)
@@ -164,7 +164,7 @@ func checkRemovable(machines []provider.Node, names []string) error {
 func (r *removal) run(ctx context.Context) (err error) {
 	whole := r.env.Reporter.Step("Removing "+r.name, 0)
 	defer func() { whole.End(err) }()
-	bounded, cancel := context.WithTimeoutCause(ctx, r.opt.Timeout, cluster.LateChange(r.opt.Timeout))
+	bounded, cancel := context.WithTimeoutCause(ctx, r.opt.Timeout, cluster.ChangeTimeoutError(r.opt.Timeout))
 	defer cancel()
 	return steps.Run(bounded, r, whole, rollback, removePlan())
 }

@@ -79,7 +79,7 @@ func (r *removal) checkEtcd(ctx context.Context) error {
 		if external, e := r.externalEtcd(ctx); e != nil || external {
 			return e
 		}
-		return cluster.UnfitError(err, "start the control planes first: kluster start %s", r.opt.Cluster)
+		return cluster.PreconditionError(err, "start the control planes first: kluster start %s", r.opt.Cluster)
 	}
 	members, err := e.members(ctx)
 	if err != nil {
@@ -124,14 +124,14 @@ func (r *removal) checkQuorum(voters []etcdMember, healthy map[string]bool, own 
 	all, now, left := len(voters), len(xslices.Filter(voters, isHealthy)), len(xslices.Filter(others, isHealthy))
 	unhealthy := strings.Join(xslices.Map(slices.DeleteFunc(others, isHealthy), func(m etcdMember) string { return m.Name }), ", ")
 	if now < cluster.Quorum(all) {
-		return cluster.UnfitError(
+		return cluster.PreconditionError(
 			fmt.Errorf("etcd has no quorum: %d of %d voting members healthy, %d required", now, all, cluster.Quorum(all)),
 			"start %s first; removing a member requires a quorum, even with --force", unhealthy)
 	}
 	if left >= cluster.Quorum(all-1) || r.opt.Force {
 		return nil
 	}
-	return cluster.UnfitError(
+	return cluster.PreconditionError(
 		fmt.Errorf("etcd would lose quorum: %d of %d remaining voting members healthy, %d required", left, all-1, cluster.Quorum(all-1)),
 		"start or remove %s first, or use --force to remove this node anyway", unhealthy)
 }
@@ -165,7 +165,7 @@ func checkVolumes(ctx context.Context, client kubernetes.Interface, node string)
 	if len(lost) == 0 {
 		return nil
 	}
-	return cluster.UnfitError(fmt.Errorf("persistent volumes stored on the node %w: %s", drain.ErrWouldBeLost, strings.Join(lost, ", ")),
+	return cluster.PreconditionError(fmt.Errorf("persistent volumes stored on the node %w: %s", drain.ErrWouldBeLost, strings.Join(lost, ", ")),
 		"delete the PVCs first, or use --force to discard the data")
 }
 

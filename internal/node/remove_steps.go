@@ -43,7 +43,7 @@ func (r *removal) leaveAPI(ctx context.Context) error {
 	if !r.isControl {
 		return status.Skip("not needed for workers")
 	}
-	return r.env.TellAPIServers(ctx, r.others(), cluster.Balancers(r.machines), cluster.APIServersOf(r.others()))
+	return r.env.SetAPIServers(ctx, r.others(), cluster.Balancers(r.machines), cluster.APIServersOf(r.others()))
 }
 
 func (r *removal) returnToAPI(ctx context.Context) error {

@@ -31,5 +31,5 @@ func syncAPIServers(ctx context.Context, env *cluster.Env, machines []provider.N
 	if err != nil {
 		return err
 	}
-	return env.TellAPIServers(ctx, members, cluster.Balancers(machines), cluster.APIServersOf(members))
+	return env.SetAPIServers(ctx, members, cluster.Balancers(machines), cluster.APIServersOf(members))
 }

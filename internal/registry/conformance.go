@@ -29,10 +29,10 @@ const (
 	// mirroredRegistry is the upstream registry that the cluster's registry mirrors.
 	mirroredRegistry = "registry.k8s.io"
 	registryPort     = 5000
-	// Folder is the directory that holds the served images. It exists in every node image.
-	Folder = "/srv"
+	// ImagesDir is the directory that holds the served images. It exists in every node image.
+	ImagesDir = "/srv"
 	// filledFile is created once all images have been copied.
-	filledFile = Folder + "/filled"
+	filledFile = ImagesDir + "/filled"
 	// registryTimeout limits the registry's startup, and registryPoll is the interval between
 	// readiness checks.
 	registryTimeout = 20 * time.Second
@@ -127,7 +127,7 @@ func (r *registry) create(ctx context.Context) (err error) {
 	node, err := r.env.Provider.CreateNode(ctx, provider.NodeSpec{
 		Name: Name(r.cluster), Image: r.nodes[0].Image, Labels: labels,
 		Network: r.facts.NetworkOf(r.cluster), Addrs: r.addrs(), Restart: true, Confined: true, Ephemeral: r.facts.Ephemeral,
-		Command: []string{"sh", "-c", fmt.Sprintf("%[1]s await file %[2]s && exec %[1]s registry %[3]s :%[4]d", nodespec.NodeBinary, filledFile, Folder, registryPort)},
+		Command: []string{"sh", "-c", fmt.Sprintf("%[1]s await file %[2]s && exec %[1]s registry %[3]s :%[4]d", nodespec.NodeBinary, filledFile, ImagesDir, registryPort)},
 	})
 	if errors.Is(err, provider.ErrNameTaken) {
 		return fmt.Errorf("another process is creating the registry, or its name is in use: %w", err)
@@ -136,7 +136,7 @@ func (r *registry) create(ctx context.Context) (err error) {
 		err = r.fill(ctx, node)
 	}
 	if err != nil {
-		clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTime)
+		clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
 		defer cancel()
 		return errors.Join(err, r.env.Provider.Remove(clean, r.selector()))
 	}
@@ -151,7 +151,7 @@ func (r *registry) fill(ctx context.Context, n provider.Node) error {
 	}
 	stream := nodeimages.StreamOf(r.images)
 	defer stream.Close()
-	if err := r.env.Provider.CopyTo(ctx, n.ID, Folder, stream); err != nil {
+	if err := r.env.Provider.CopyTo(ctx, n.ID, ImagesDir, stream); err != nil {
 		return err
 	}
 	if err := r.env.PutFiles(ctx, n, nodespec.File{Path: filledFile, Mode: 0o644}); err != nil {

@@ -158,7 +158,7 @@ func whyUnusable(c provider.Credentials) string {
 // HideSecrets registers the nodes' registry credentials for redaction from exported logs.
 // Unreachable nodes are skipped, since no logs can be read from them either.
 func HideSecrets(ctx context.Context, env *cluster.Env, nodes []provider.Node) {
-	ctx, cancel := context.WithTimeout(ctx, cluster.LookTime)
+	ctx, cancel := context.WithTimeout(ctx, cluster.InspectTimeout)
 	defer cancel()
 	_ = eachNode(ctx, nodes, func(ctx context.Context, n provider.Node) error {
 		var found DockerConfig

@@ -79,9 +79,9 @@ func Images() string {
 	return images
 }
 
-// Program returns the absolute path of the kluster binary in PATH, or "" if it is not found. The
+// Binary returns the absolute path of the kluster binary in PATH, or "" if it is not found. The
 // current process may be another binary that uses the Go API.
-func Program() (string, error) {
+func Binary() (string, error) {
 	found, err := exec.LookPath(binaryName)
 	if err != nil {
 		return "", nil

@@ -35,11 +35,11 @@ func TestBinaryLookupFromAnotherProcess(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Setenv("PATH", dir)
-	if got, err := Program(); err != nil || got != want {
+	if got, err := Binary(); err != nil || got != want {
 		t.Errorf("got %q, %v; want %q", got, err, want)
 	}
 	t.Setenv("PATH", t.TempDir())
-	if got, err := Program(); err != nil || got != "" {
+	if got, err := Binary(); err != nil || got != "" {
 		t.Errorf("without one: %q, %v", got, err)
 	}
 }

@@ -58,7 +58,7 @@ func (s *saver) findEtcdMember(ctx context.Context) (n cluster.Member, err error
 	if s.opt.Broken {
 		return s.running[0], nil
 	}
-	return n, cluster.UnfitError(fmt.Errorf("no etcd member has quorum: %w", err), "check the cluster's health with kluster top; an external etcd cannot be saved")
+	return n, cluster.PreconditionError(fmt.Errorf("no etcd member has quorum: %w", err), "check the cluster's health with kluster top; an external etcd cannot be saved")
 }
 
 // syncMember uses a linearizable read to wait until the member has applied every acknowledged write.

@@ -48,7 +48,7 @@ func (s *saver) whileFrozen(ctx context.Context, do func() error) error {
 		err = do()
 	}
 	thaw.Close()
-	defer time.AfterFunc(cluster.RollbackTime, killScripts).Stop()
+	defer time.AfterFunc(cluster.RollbackTimeout, killScripts).Stop()
 	return cmp.Or(err, scripts.Wait())
 }
 

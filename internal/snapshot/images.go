@@ -63,7 +63,7 @@ func (s *saver) addedImages(ctx context.Context, n cluster.Member) ([]imageOnNod
 	if err := s.Provider.Exec(ctx, n.ID, provider.Command{Args: runtime.Holds, Stdout: &out}); err != nil {
 		return nil, fmt.Errorf("listing images on %s: %w", n.Name, err)
 	}
-	has, err := imagestream.ParseHeld(out.String())
+	has, err := imagestream.ParseInventory(out.String())
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +90,7 @@ func (s *saver) preloadedOn(ctx context.Context, n cluster.Member, runtime cri.R
 	if err != nil {
 		return nil, err
 	}
-	loaded, err := s.Brought(ctx, n.Node)
+	loaded, err := s.InstalledManifest(ctx, n.Node)
 	if err != nil && !errors.Is(err, provider.ErrNotFound) {
 		return nil, err
 	}

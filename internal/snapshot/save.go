@@ -85,7 +85,7 @@ func Save(ctx context.Context, env *cluster.Env, opt SaveOptions) (*Info, error)
 		return nil, err
 	}
 	if made, err := env.IsMade(ctx, machines); !made {
-		return nil, cmp.Or(err, cluster.UnfitError(fmt.Errorf("cluster %q has not been fully created", opt.Cluster), "wait for kluster create to finish"))
+		return nil, cmp.Or(err, cluster.PreconditionError(fmt.Errorf("cluster %q has not been fully created", opt.Cluster), "wait for kluster create to finish"))
 	}
 	ctx, unlock, err := env.Lock(ctx, cluster.SnapshotWork, opt.Cluster, machines)
 	if err != nil {
@@ -96,7 +96,7 @@ func Save(ctx context.Context, env *cluster.Env, opt SaveOptions) (*Info, error)
 	s.content = snapshotfmt.Content{Name: opt.Name, Cluster: opt.Cluster, VolumeData: opt.Volumes}
 	err = steps.Run(ctx, s, env.Reporter, steps.Back{}, savePlan)
 	if host.DiskFull(err) {
-		err = cluster.UnfitError(err, "free up space at the snapshot's destination and in %s (KLUSTER_CACHE), which holds a temporary copy", env.CacheDir)
+		err = cluster.PreconditionError(err, "free up space at the snapshot's destination and in %s (KLUSTER_CACHE), which holds a temporary copy", env.CacheDir)
 	}
 	if err := errors.Join(err, s.close(ctx, err != nil)); err != nil {
 		return nil, err
@@ -112,7 +112,7 @@ func (s *saver) close(ctx context.Context, failed bool) error {
 	case s.store == nil:
 		return err
 	case failed:
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTime)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
 		defer cancel()
 		return errors.Join(err, s.store.remove(ctx))
 	default:
@@ -142,7 +142,7 @@ func (s *saver) findRunning() error {
 		case s.opt.Broken:
 			s.Reporter.Note("%s is %s; skipping its images and volumes", n.Name, n.State)
 		default:
-			return cluster.UnfitError(fmt.Errorf("%s is %s; all nodes must be running to save a snapshot", n.Name, n.State), "run kluster start %[1]s or kluster resume %[1]s", s.opt.Cluster)
+			return cluster.PreconditionError(fmt.Errorf("%s is %s; all nodes must be running to save a snapshot", n.Name, n.State), "run kluster start %[1]s or kluster resume %[1]s", s.opt.Cluster)
 		}
 	}
 	if len(s.running) == 0 || !cluster.IsControlPlane(s.running[0].Node) {

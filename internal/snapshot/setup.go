@@ -25,7 +25,7 @@ func (s *saver) readSetup(ctx context.Context) error {
 	first := s.running[0]
 	text, err := s.ReadFile(ctx, first.ID, nodespec.RecordFile)
 	if errors.Is(err, provider.ErrNotFound) {
-		return cluster.UnfitError(fmt.Errorf("cluster %q was created by an older kluster version that did not record its configuration", s.opt.Cluster), "recreate the cluster with this version of kluster")
+		return cluster.PreconditionError(fmt.Errorf("cluster %q was created by an older kluster version that did not record its configuration", s.opt.Cluster), "recreate the cluster with this version of kluster")
 	}
 	if err == nil {
 		err = json.Unmarshal(text, &s.setup.Config)
@@ -62,7 +62,7 @@ func (s *saver) recordNodes(ctx context.Context) {
 	upgraded := was.Cluster.KubernetesVersion != s.facts.Kubernetes
 	is.Nodes, is.Cluster.KubernetesVersion = nil, s.facts.Kubernetes
 	is.Cluster.Runtime, is.Cluster.OCIRuntime = s.members[0].NodeConf.Runtime, s.members[0].NodeConf.OCIRuntime
-	for i, now := range s.DescribeNow(ctx, cluster.MachinesIn(s.members)) {
+	for i, now := range s.DescribeLive(ctx, cluster.MachinesIn(s.members)) {
 		conf := s.members[i].NodeConf
 		n := was.Another(conf.Role)
 		if at := slices.IndexFunc(was.Nodes, func(n clusterconfig.RecordedNode) bool { return n.Name == now.Name }); at >= 0 {

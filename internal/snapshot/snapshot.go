@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 	"github.com/kluster-project/kluster/provider"
@@ -33,7 +33,7 @@ func List(ctx context.Context, env *cluster.Env) ([]Info, error) {
 	if err != nil {
 		return nil, err
 	}
-	return lists.Map(s.snapshots, Describe), s.Close()
+	return xslices.Map(s.snapshots, Describe), s.Close()
 }
 
 // Delete deletes snapshots from the container engine. If any name is unknown, nothing is deleted.

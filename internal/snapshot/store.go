@@ -16,7 +16,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -66,7 +66,7 @@ func openStore(ctx context.Context, env *cluster.Env, image string) (*store, err
 		return nil, err
 	}
 	// Ignore cancellation: cleanup needs an open store to decide whether the volume can be removed.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTime)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
 	defer cancel()
 	helper, err := nodeimages.NewHelper(ctx, env, provider.NodeSpec{
 		Image: image, Confined: true, Shared: []provider.SharedVolume{{Volume: storeVolume, Path: storeDir}},
@@ -105,7 +105,7 @@ func (s *store) update(ctx context.Context, args ...string) error {
 }
 
 func (s *store) find(name string) (snapshotfmt.Content, error) {
-	names := lists.Map(s.snapshots, func(c snapshotfmt.Content) string { return c.Name })
+	names := xslices.Map(s.snapshots, func(c snapshotfmt.Content) string { return c.Name })
 	if i := slices.Index(names, name); i >= 0 {
 		return s.snapshots[i], nil
 	}
@@ -121,7 +121,7 @@ var ErrNotStored = failure.New("not found", failure.Exit(failure.CodeUsage))
 
 // put stores a snapshot and returns the size of the layers that were not already stored.
 func (s *store) put(ctx context.Context, saved *snapshotfmt.Snapshot) (added int64, err error) {
-	have := sets.New(lists.FlatMap(s.snapshots, snapshotfmt.Content.Blobs)...)
+	have := sets.New(xslices.FlatMap(s.snapshots, snapshotfmt.Content.Blobs)...)
 	missing := slices.DeleteFunc(saved.Content.Blobs(), have.Has)
 	return snapshotfmt.Bytes(missing), snapshotfmt.Pipe(
 		func(w io.Writer) error { return saved.WriteArchive(ctx, w, missing) },

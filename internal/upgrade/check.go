@@ -23,7 +23,7 @@ import (
 // planNodes returns the cluster's nodes, control planes first, or an error if they cannot be
 // upgraded. It resolves opt.To and does not change the cluster.
 func planNodes(ctx context.Context, env *cluster.Env, opt *Options) ([]*node, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, opt.Timeout, cluster.LateChange(opt.Timeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, opt.Timeout, cluster.ChangeTimeoutError(opt.Timeout))
 	defer cancel()
 	catalog, err := nodeimage.LoadCatalog()
 	if err != nil {
@@ -59,7 +59,7 @@ func inspect(ctx context.Context, env *cluster.Env, opt Options) ([]*node, error
 		return nil, err
 	}
 	if i := slices.IndexFunc(machines, func(n provider.Node) bool { return n.State != provider.StateRunning }); i >= 0 {
-		return nil, cluster.UnfitError(fmt.Errorf("%s is %s, but all nodes must be running for an upgrade", machines[i].Name, machines[i].State),
+		return nil, cluster.PreconditionError(fmt.Errorf("%s is %s, but all nodes must be running for an upgrade", machines[i].Name, machines[i].State),
 			"start it first: kluster node start %s --cluster %s", machines[i].Name, opt.Cluster)
 	}
 	client, _, err := env.ClientsOf(ctx, opt.Cluster)

@@ -20,6 +20,6 @@ func (n *node) checkMounts(ctx context.Context) error {
 	if at == "" {
 		return err
 	}
-	return cluster.UnfitError(fmt.Errorf("cannot upgrade node %s: kubeadm would overwrite the file mounted at %s", n.Machine.Name, at),
+	return cluster.PreconditionError(fmt.Errorf("cannot upgrade node %s: kubeadm would overwrite the file mounted at %s", n.Machine.Name, at),
 		"create a cluster with the new version: kluster create --kubernetes-version %s", n.opt.To)
 }

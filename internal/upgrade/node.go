@@ -68,7 +68,7 @@ const rollbackTimeout = 10 * time.Minute
 func (n *node) run(ctx context.Context) (err error) {
 	whole := n.Reporter.Step("Upgrading "+n.Machine.Name+" to "+n.opt.To, 0)
 	defer func() { whole.End(err) }()
-	ctx, cancel := context.WithTimeoutCause(ctx, n.opt.Timeout, cluster.LateChange(n.opt.Timeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, n.opt.Timeout, cluster.ChangeTimeoutError(n.opt.Timeout))
 	defer cancel()
 	todo, back := plan(), steps.Back{
 		Title: "Rolling back to " + n.from, Time: rollbackTimeout,

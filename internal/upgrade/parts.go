@@ -70,7 +70,7 @@ func (p *parts) distribute(ctx context.Context, nodes []*node) error {
 		}
 	}
 	limit := time.Duration(len(to)) * nodes[0].opt.Timeout
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, cluster.LateChange(limit))
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, cluster.ChangeTimeoutError(limit))
 	defer cancel()
 	if err := nodeparts.Unpack(ctx, p.env, "Kubernetes "+nodes[0].opt.To, p.binaries, to...); err != nil {
 		return err

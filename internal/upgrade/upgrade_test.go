@@ -99,7 +99,7 @@ func (a *aging) hold(t *testing.T, version string) {
 	donor := nodespec.Manifest{Kubernetes: version, Runtimes: []string{"containerd"}, Arch: goruntime.GOARCH, Components: []nodespec.ComponentRecord{
 		{Name: "kubelet", Version: version}, {Name: "containerd", Version: "newer"},
 	}}
-	if err := a.LoadImage(t.Context(), nodespec.ImageRepository+":donor", clustertest.FoldersImage(t, donor, dirs), nil); err != nil {
+	if err := a.LoadImage(t.Context(), nodespec.ImageRepository+":donor", clustertest.LayeredImage(t, donor, dirs), nil); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -302,7 +302,7 @@ func TestUpgrade(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	holds, err := a.env.Brought(t.Context(), worker)
+	holds, err := a.env.InstalledManifest(t.Context(), worker)
 	if err != nil || holds.Components[0].Version != to || holds.Components[1].Version != "older" || len(holds.Images) != 1 {
 		t.Errorf("%+v, %v", holds, err)
 	}

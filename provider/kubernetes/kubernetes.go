@@ -219,7 +219,7 @@ func ignore(err error, kind func(error) bool) error {
 
 // pollUntil polls a condition until it returns true or an error, or ctx is done.
 func pollUntil(ctx context.Context, done func() (bool, error)) error {
-	for pace := wait.EveryAsked(pollInterval); ; {
+	for pace := wait.EveryExpensive(pollInterval); ; {
 		if yes, err := done(); yes || err != nil {
 			return err
 		}

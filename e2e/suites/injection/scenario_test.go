@@ -12,8 +12,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// ran is the report of a scenario in kluster's JSON.
-type ran struct {
+// scenarioReport is the JSON output of "kluster fault run".
+type scenarioReport struct {
 	Scenario string
 	Passed   bool
 	Seconds  float64
@@ -24,24 +24,32 @@ type ran struct {
 	}
 }
 
-// scenarioSpecs are those on three control planes.
+// scenarioSpecs runs the built-in scenarios that need three control planes.
 func scenarioSpecs() {
 	for _, name := range []string{"lose-leader", "split-brain", "rolling-kills", "slow-network", "disk-full"} {
-		It("scenario "+name, func(ctx SpecContext) {
-			ha.AwaitNodes(ctx, engine(ctx), 3*time.Minute)
-			r := ha.Run(ctx, "fault", "run", name, "--cluster", ha.Name, "-o", "json")
-			Expect(r.Code).To(Equal(0), r.String())
-			var report ran
-			r.Decode(&report)
-			Expect(report.Passed).To(BeTrue())
-			for _, s := range report.Steps {
-				AddReportEntry(s.Name, s.Seconds)
-				GinkgoWriter.Printf("%7.2f s  %s %v\n", s.Seconds, s.Name, s.Nodes)
-			}
-			Expect(ha.Must(ctx, "fault", "list", "--cluster", ha.Name, "-o", "name").Lines()).To(BeEmpty())
-		}, SpecTimeout(15*time.Minute))
+		It("scenario "+name, func(ctx SpecContext) { passesScenario(ctx, ha, name) }, SpecTimeout(15*time.Minute))
 	}
 }
+
+// passesScenario runs a built-in scenario, which must pass and leave no fault active.
+func passesScenario(ctx SpecContext, on *harness.Cluster, name string) {
+	GinkgoHelper()
+	on.AwaitNodes(ctx, engine(ctx), 3*time.Minute)
+	r := on.Run(ctx, "fault", "run", name, "--cluster", on.Name, "-o", "json")
+	Expect(r.Code).To(Equal(0), r.String())
+	var report scenarioReport
+	r.Decode(&report)
+	Expect(report.Passed).To(BeTrue())
+	for _, s := range report.Steps {
+		AddReportEntry(s.Name, s.Seconds)
+		GinkgoWriter.Printf("%7.2f s  %s %v\n", s.Seconds, s.Name, s.Nodes)
+	}
+	Expect(on.Must(ctx, "fault", "list", "--cluster", on.Name, "-o", "name").Lines()).To(BeEmpty())
+}
+
+var _ = It("scenario lose-worker", Serial, harness.Long, func(ctx SpecContext) {
+	passesScenario(ctx, c, "lose-worker")
+}, SpecTimeout(15*time.Minute))
 
 // scenarioFile writes a scenario.
 func scenarioFile(text string) string {
@@ -63,7 +71,7 @@ steps:
 `)
 		r := c.Run(ctx, "fault", "run", file, "--cluster", c.Name, "-o", "json")
 		Expect(r.Code).To(Equal(1), r.String())
-		var report ran
+		var report scenarioReport
 		r.Decode(&report)
 		var states []string
 		for _, s := range report.Steps {

@@ -13,9 +13,9 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// WriteWhole writes a file atomically: it appears under name only if write succeeds. Package
+// WriteAtomic writes a file atomically: it appears under name only if write succeeds. Package
 // atomicwriter would also commit the file when write fails halfway.
-func WriteWhole(name string, mode os.FileMode, write func(io.Writer) error) (err error) {
+func WriteAtomic(name string, mode os.FileMode, write func(io.Writer) error) (err error) {
 	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
 		return failure.With(fmt.Errorf("%s exists and is not a regular file", name), failure.Exit(failure.CodeUsage))
 	}

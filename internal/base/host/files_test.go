@@ -17,7 +17,7 @@ func TestWriteWholeRemovesStaleFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := WriteWhole(target, 0o600, func(io.Writer) error { return nil }); err != nil {
+	if err := WriteAtomic(target, 0o600, func(io.Writer) error { return nil }); err != nil {
 		t.Fatal(err)
 	}
 	entries, err := os.ReadDir(filepath.Dir(target))

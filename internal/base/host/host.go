@@ -21,9 +21,9 @@ type Lock struct {
 // outputDelay limits how long the children of a killed process may keep its output pipes open.
 const outputDelay = 5 * time.Second
 
-// Together runs cmd in its own process group, so that canceling its context also kills its
+// InProcessGroup runs cmd in its own process group, so that canceling its context also kills its
 // children.
-func Together(cmd *exec.Cmd) *exec.Cmd {
+func InProcessGroup(cmd *exec.Cmd) *exec.Cmd {
 	lead(cmd)
 	cmd.Cancel = func() error { return killGroup(cmd.Process) }
 	cmd.WaitDelay = outputDelay

@@ -49,7 +49,7 @@ func TestStartedOfExitedProcess(t *testing.T) {
 func TestTogether(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	dir := t.TempDir()
-	cmd := host.Together(exec.CommandContext(ctx, "/bin/sh", "-c", `sleep 60 & echo $! >pid.tmp; mv pid.tmp pid; wait`))
+	cmd := host.InProcessGroup(exec.CommandContext(ctx, "/bin/sh", "-c", `sleep 60 & echo $! >pid.tmp; mv pid.tmp pid; wait`))
 	cmd.Dir = dir
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -82,7 +82,7 @@ func zombie(pid int) bool {
 // TestLocks checks exclusive and shared locks.
 func TestLocks(t *testing.T) {
 	open := func() *os.File {
-		f, err := host.OpenFolder(t.TempDir() + "/..")
+		f, err := host.OpenDir(t.TempDir() + "/..")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -105,7 +105,7 @@ func TestLocks(t *testing.T) {
 
 func TestGiveFile(t *testing.T) {
 	cmd := exec.CommandContext(t.Context(), "sh", "-c", `cat "$FILE"`)
-	path, free, err := host.GiveFile(cmd, "secret", []byte("the content"))
+	path, free, err := host.PassFile(cmd, "secret", []byte("the content"))
 	if err != nil {
 		t.Fatal(err)
 	}

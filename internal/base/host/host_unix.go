@@ -33,8 +33,8 @@ func (l Lock) Take(f *os.File) error {
 	return err
 }
 
-// OpenFolder opens a directory for locking.
-func OpenFolder(dir string) (*os.File, error) { return os.Open(dir) }
+// OpenDir opens a directory for locking.
+func OpenDir(dir string) (*os.File, error) { return os.Open(dir) }
 
 func lead(cmd *exec.Cmd) {
 	if cmd.SysProcAttr == nil {
@@ -45,8 +45,8 @@ func lead(cmd *exec.Cmd) {
 
 func killGroup(leader *os.Process) error { return syscall.Kill(-leader.Pid, syscall.SIGKILL) }
 
-// Apart configures cmd to run in a new session, where the terminal's signals do not reach it.
-func Apart(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} }
+// Detach configures cmd to run in a new session, where the terminal's signals do not reach it.
+func Detach(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} }
 
 // CPUTime returns the CPU time used by this process and its exited children.
 func CPUTime() time.Duration {

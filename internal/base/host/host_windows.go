@@ -31,8 +31,8 @@ func (l Lock) Take(f *os.File) error {
 	return err
 }
 
-// OpenFolder opens a lock file in dir, because Windows cannot lock a directory.
-func OpenFolder(dir string) (*os.File, error) {
+// OpenDir opens a lock file in dir, because Windows cannot lock a directory.
+func OpenDir(dir string) (*os.File, error) {
 	return os.OpenFile(filepath.Join(dir, ".kluster.lock"), os.O_CREATE|os.O_RDWR, 0o600)
 }
 
@@ -48,8 +48,8 @@ func killGroup(leader *os.Process) error {
 	return exec.Command("taskkill", "/T", "/F", "/PID", strconv.Itoa(leader.Pid)).Run() //nolint:noctx // the context is already canceled
 }
 
-// Apart configures cmd to run detached from the console.
-func Apart(cmd *exec.Cmd) {
+// Detach configures cmd to run detached from the console.
+func Detach(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{CreationFlags: windows.CREATE_NEW_PROCESS_GROUP | windows.DETACHED_PROCESS}
 }
 

@@ -9,10 +9,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// GiveFile passes content to cmd as a private in-memory file and returns the path at which cmd can
+// PassFile passes content to cmd as a private in-memory file and returns the path at which cmd can
 // open it. Call it before cmd starts. The file is in no directory, so it disappears with its last
 // open descriptor, even after a crash. free closes this process's descriptor.
-func GiveFile(cmd *exec.Cmd, name string, content []byte) (path string, free func(), err error) {
+func PassFile(cmd *exec.Cmd, name string, content []byte) (path string, free func(), err error) {
 	fd, err := unix.MemfdCreate(name, unix.MFD_CLOEXEC)
 	if err != nil {
 		return "", nil, fmt.Errorf("creating in-memory file: %w", err)

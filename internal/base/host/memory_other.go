@@ -8,9 +8,9 @@ import (
 	"os/exec"
 )
 
-// GiveFile writes content to a temporary file that only the current user can read, and returns its
+// PassFile writes content to a temporary file that only the current user can read, and returns its
 // path. free removes the file.
-func GiveFile(_ *exec.Cmd, name string, content []byte) (path string, free func(), err error) {
+func PassFile(_ *exec.Cmd, name string, content []byte) (path string, free func(), err error) {
 	f, err := os.CreateTemp("", name+"-*") // mode 0600
 	if err != nil {
 		return "", nil, err

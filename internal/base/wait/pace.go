@@ -40,9 +40,9 @@ func Every(pause time.Duration) *Pacer {
 	return (&Pacer{every: pause, first: time.Now()}).start()
 }
 
-// EveryAsked is like Every, for polls that also load other local processes, such as the container
+// EveryExpensive is like Every, for polls that also load other local processes, such as the container
 // engine. The pause also grows with the poll's wall-clock time.
-func EveryAsked(pause time.Duration) *Pacer {
+func EveryExpensive(pause time.Duration) *Pacer {
 	return (&Pacer{every: pause, others: true, first: time.Now()}).start()
 }
 

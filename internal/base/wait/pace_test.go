@@ -17,7 +17,7 @@ func TestPacer(t *testing.T) {
 		{0, time.Minute, time.Minute, longest, longest},
 		{time.Minute, 10 * time.Millisecond, 10 * time.Millisecond, 1990 * time.Millisecond, 1990 * time.Millisecond},
 	} {
-		alone, asked := Every(every).pause(test.waited, test.took, test.used), EveryAsked(every).pause(test.waited, test.took, test.used)
+		alone, asked := Every(every).pause(test.waited, test.took, test.used), EveryExpensive(every).pause(test.waited, test.took, test.used)
 		if alone != test.alone || asked != test.asked {
 			t.Errorf("%+v: %s and %s", test, alone, asked)
 		}

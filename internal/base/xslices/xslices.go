@@ -1,4 +1,5 @@
-// Package xslices has the slice functions that the standard library lacks.
+// Package xslices has the slice functions that the standard library lacks. They do not modify their
+// arguments.
 package xslices
 
 import (
@@ -17,9 +18,28 @@ func Map[E, R any](s []E, f func(E) R) (results []R) {
 	return results
 }
 
-// Filter returns a new slice with the elements that match.
-func Filter[E any](s []E, match func(E) bool) []E {
-	return slices.DeleteFunc(slices.Clone(s), func(e E) bool { return !match(e) })
+// FlatMap concatenates the results of f for each element.
+func FlatMap[E, R any](s []E, f func(E) []R) []R { return slices.Concat(Map(s, f)...) }
+
+// Filter returns the elements that match, or nil if none does.
+func Filter[E any](s []E, match func(E) bool) (matching []E) {
+	for _, e := range s {
+		if match(e) {
+			matching = append(matching, e)
+		}
+	}
+	return matching
+}
+
+// Distinct returns the non-zero elements without duplicates, in order of first appearance.
+func Distinct[E comparable](s []E) []E {
+	var zero E
+	seen := map[E]bool{zero: true}
+	return Filter(s, func(e E) bool {
+		first := !seen[e]
+		seen[e] = true
+		return first
+	})
 }
 
 // Find returns the first element that matches.

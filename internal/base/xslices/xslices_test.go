@@ -5,7 +5,10 @@ import (
 	"errors"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
 )
 
 func isEven(n int) bool { return n%2 == 0 }
@@ -39,5 +42,23 @@ func TestParallelCancelsAfterAnError(t *testing.T) {
 	})
 	if !errors.Is(err, broken) {
 		t.Errorf("got %v, want %v", err, broken)
+	}
+}
+
+func TestEmptyResultsAreNil(t *testing.T) {
+	in := []string{"b a", "", "c", "b a"}
+	for name, test := range map[string]struct{ got, want []string }{
+		"Map":            {Map(in, strings.ToUpper), []string{"B A", "", "C", "B A"}},
+		"FlatMap":        {FlatMap(in, strings.Fields), []string{"b", "a", "c", "b", "a"}},
+		"Filter":         {Filter(in, func(s string) bool { return len(s) > 1 }), []string{"b a", "b a"}},
+		"Distinct":       {Distinct(in), []string{"b a", "c"}},
+		"empty Map":      {Map([]string{}, strings.ToUpper), nil},
+		"empty FlatMap":  {FlatMap([]string{""}, strings.Fields), nil},
+		"empty Distinct": {Distinct([]string{""}), nil},
+		"input":          {in, []string{"b a", "", "c", "b a"}},
+	} {
+		if diff := cmp.Diff(test.want, test.got); diff != "" {
+			t.Errorf("%s: %s", name, diff)
+		}
 	}
 }

@@ -225,7 +225,7 @@ func (o Output) unpack(ctx context.Context, root *os.Root, f file, progress func
 		return err
 	}
 	defer z.Close()
-	n, err := io.Copy(out, io.LimitReader(Telling(z, progress), f.size+1))
+	n, err := io.Copy(out, io.LimitReader(WithProgress(z, progress), f.size+1))
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}

@@ -151,7 +151,7 @@ func (b *Bundle) Verify(ctx context.Context, progress func(done, total int64)) e
 			return err
 		}
 		h := sha256.New()
-		_, err = io.Copy(h, Telling(contextReader{ctx, r}, func(n int64) {
+		_, err = io.Copy(h, WithProgress(contextReader{ctx, r}, func(n int64) {
 			if done += n; progress != nil {
 				progress(done, total)
 			}

@@ -231,15 +231,15 @@ func (b *Writer) file(path, title string, progress func(n int64)) (v1.Descriptor
 	if !info.Mode().IsRegular() {
 		return v1.Descriptor{}, fmt.Errorf("%s is not a regular file", title)
 	}
-	d, _, err := b.compressed(fileType, Telling(f, progress))
+	d, _, err := b.compressed(fileType, WithProgress(f, progress))
 	d.Annotations = map[string]string{
 		titleKey: title, modeKey: strconv.FormatUint(uint64(info.Mode().Perm()), 8), sizeKey: strconv.FormatInt(info.Size(), 10),
 	}
 	return d, err
 }
 
-// Telling wraps r and calls progress with the size of each read. progress may be nil.
-func Telling(r io.Reader, progress func(n int64)) io.Reader {
+// WithProgress wraps r and calls progress with the size of each read. progress may be nil.
+func WithProgress(r io.Reader, progress func(n int64)) io.Reader {
 	return io.TeeReader(r, sizeWriter(progress))
 }
 

@@ -60,7 +60,7 @@ func (a *App) Begin(ctx context.Context) {
 	slog.SetDefault(a.display.Logger(level))
 	a.ctx = ctx
 	a.labels = kubeversion.Upstream(ctx)
-	a.restoreOutput = a.SayThrough(func(text string) { a.display.Note("%s", text) })
+	a.restoreOutput = a.RedirectMessages(func(text string) { a.display.Note("%s", text) })
 }
 
 // Screen returns the options for a progress display. With --quiet, its output is discarded.
@@ -72,8 +72,8 @@ func (a *App) Screen() status.Options {
 	return status.Options{Out: a.Streams.Err, Terminal: status.Smart(a.Streams.Err, a.Deps.LookupEnv), Width: a.width, Color: !noColor}
 }
 
-// SayThrough sends interrupt messages to say until restore is called. With --quiet it does nothing.
-func (a *App) SayThrough(say func(string)) (restore func()) {
+// RedirectMessages sends interrupt messages to say until restore is called. With --quiet it does nothing.
+func (a *App) RedirectMessages(say func(string)) (restore func()) {
 	if a.Quiet || a.ctx == nil {
 		return func() {}
 	}
@@ -147,7 +147,7 @@ func (a *App) sweep(ctx context.Context) {
 	if a.display == nil {
 		return // shell completion
 	}
-	ctx, cancel := context.WithTimeout(ctx, faultspec.OverdueTime)
+	ctx, cancel := context.WithTimeout(ctx, faultspec.OverdueTimeout)
 	defer cancel()
 	if err := cleanup.Sweep(ctx, a.env); err != nil && ctx.Err() == nil {
 		a.Reporter().Note("%v", err)

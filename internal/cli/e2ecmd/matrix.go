@@ -14,7 +14,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/expect"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/e2e"
 	"github.com/kluster-project/kluster/internal/kube/cri"
@@ -167,7 +167,7 @@ func (a *app) printMatrixPlan(ctx context.Context, r *e2e.Runner, opts *e2eMatri
 	}
 	a.notePlan(planned)
 	a.Close()
-	combinations := lists.Map(m.Combinations, plannedOf)
+	combinations := xslices.Map(m.Combinations, plannedOf)
 	if opts.output.Value == command.FormatJSON {
 		return command.PrintJSON(a.Streams.Out, struct {
 			Combinations []plannedCombination `json:"combinations"`

@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/e2e"
@@ -108,7 +108,7 @@ func (a *app) combinations(opts *e2eMatrixOptions) []e2e.Combination {
 		}
 		chosen = longer
 	}
-	return lists.Map(chosen, func(values []string) e2e.Combination { return a.combination(opts, values) })
+	return xslices.Map(chosen, func(values []string) e2e.Combination { return a.combination(opts, values) })
 }
 
 // combination builds the combination for values, which has one value per field.

@@ -21,8 +21,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/internal/addon/addonspec"
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
@@ -360,7 +360,7 @@ func (o *e2eRunOptions) resolveDir(kind string) {
 // showSpecs starts the spec progress display on the screen that showed the setup steps.
 func (a *app) showSpecs(seconds map[string]float64) e2e.Shown {
 	d := progress.New(a.Screen(), seconds)
-	return &specDisplay{d, a.SayThrough(d.Note)}
+	return &specDisplay{d, a.RedirectMessages(d.Note)}
 }
 
 // specDisplay is the spec progress display. It also shows interrupt messages while it is open.
@@ -457,7 +457,7 @@ func (a *app) notePlan(planned e2e.Planned) {
 	if planned.Estimate > 0 {
 		about = ", about " + status.Short(planned.Estimate)
 	}
-	serial := len(lists.Filter(planned.Specs, func(s runner.Spec) bool { return s.Serial }))
+	serial := len(xslices.Filter(planned.Specs, func(s runner.Spec) bool { return s.Serial }))
 	a.Reporter().Note("%s (%d Serial)%s", status.Count(len(planned.Specs), "spec"), serial, about)
 	for _, s := range planned.LeftOut {
 		a.Reporter().Note("excluded: %s: %s", s.Name, s.LeftOut)

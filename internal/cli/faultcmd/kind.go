@@ -177,7 +177,7 @@ func (a *app) awaitFault(ctx context.Context, env *cluster.Env, active faultspec
 	step.Detail("until " + active.Until.Local().Format(time.TimeOnly))
 	err := fault.Await(ctx, env, active)
 	if ctx.Err() != nil {
-		undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), fault.UndoTime(active.Kind))
+		undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), fault.UndoTimeout(active.Kind))
 		defer cancel()
 		_, undone := fault.Clear(undo, env, active.Cluster, active.ID)
 		if _, gone := errors.AsType[*cluster.NotFoundError](undone); gone {

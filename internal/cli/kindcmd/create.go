@@ -73,7 +73,7 @@ func (a *app) create(ctx context.Context, opts *createOptions) error {
 		return err
 	}
 	summary, err := create.Run(ctx, env, create.Options{
-		Config: cfg, Wait: opts.timeout(), Patience: opts.wait, Retain: opts.retain, Kubeconfig: opts.kubeconfig,
+		Config: cfg, Wait: opts.timeout(), ReadyLimit: opts.wait, Retain: opts.retain, Kubeconfig: opts.kubeconfig,
 	})
 	if exists, ok := errors.AsType[*cluster.ExistsError](err); ok {
 		return fmt.Errorf("node(s) already exist for a cluster with the name %q", exists.Name)

@@ -210,7 +210,7 @@ func TestForeignClusters(t *testing.T) {
 		}
 	}
 	left, err := k.engine.Nodes(t.Context(), nil)
-	if err != nil || !slices.Equal(cluster.NodeNames(left), []string{"own-lb", clustertest.Somebodys}) {
+	if err != nil || !slices.Equal(cluster.NodeNames(left), []string{"own-lb", clustertest.ForeignContainer}) {
 		t.Errorf("left: %+v, %v", left, err)
 	}
 }

@@ -102,7 +102,7 @@ func runTop(ctx context.Context, a *app, opts *topOptions) error {
 	}
 	a.Close() // top takes over the screen
 	// Ctrl-C is the normal way to quit, so suppress the interrupt message.
-	defer a.SayThrough(func(string) {})()
+	defer a.RedirectMessages(func(string) {})()
 	live := opts.output.Value != command.FormatJSON && !opts.once && a.PrintsToTerminal()
 	switch {
 	case live:

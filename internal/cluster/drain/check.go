@@ -30,14 +30,14 @@ func (d *Node) RefuseDrain(ctx context.Context) error {
 // checkReady checks that the node is running and Ready.
 func (d *Node) checkReady(ctx context.Context) error {
 	if d.Machine.State != provider.StateRunning {
-		return cluster.UnfitError(fmt.Errorf("the node is %s", d.Machine.State), "start the node first; to see which nodes are running, run: kluster get nodes")
+		return cluster.PreconditionError(fmt.Errorf("the node is %s", d.Machine.State), "start the node first; to see which nodes are running, run: kluster get nodes")
 	}
 	n, err := d.Object(ctx)
 	if err != nil {
 		return err
 	}
 	if why := cluster.NotReady(n); why != "" {
-		return cluster.UnfitError(fmt.Errorf("the node is not Ready: %s", why), "%s", d.NotReadyHint)
+		return cluster.PreconditionError(fmt.Errorf("the node is not Ready: %s", why), "%s", d.NotReadyHint)
 	}
 	return nil
 }
@@ -57,14 +57,14 @@ func (d *Node) checkQuorum(ctx context.Context) error {
 			continue
 		}
 		if other.State != provider.StateRunning {
-			return cluster.UnfitError(fmt.Errorf("control plane %s is %s, so etcd would lose a second member", other.Name, other.State), "start that control plane first")
+			return cluster.PreconditionError(fmt.Errorf("control plane %s is %s, so etcd would lose a second member", other.Name, other.State), "start that control plane first")
 		}
 		n, err := d.objectOf(ctx, other.Name)
 		if err != nil {
 			return err
 		}
 		if why := cluster.NotReady(n); why != "" {
-			return cluster.UnfitError(fmt.Errorf("control plane %s is not Ready (%s), so etcd would lose a second member", other.Name, why), "repair that control plane first")
+			return cluster.PreconditionError(fmt.Errorf("control plane %s is not Ready (%s), so etcd would lose a second member", other.Name, why), "repair that control plane first")
 		}
 	}
 	return nil
@@ -87,7 +87,7 @@ func (d *Node) LosesPods(ctx context.Context) error {
 	if len(lost) == 0 {
 		return nil
 	}
-	return cluster.UnfitError(fmt.Errorf("pods without a controller %w: %s", ErrWouldBeLost, strings.Join(lost, ", ")),
+	return cluster.PreconditionError(fmt.Errorf("pods without a controller %w: %s", ErrWouldBeLost, strings.Join(lost, ", ")),
 		"delete the pods first, or use --force to delete them")
 }
 
@@ -137,6 +137,6 @@ func (d *Node) strictBudget(ctx context.Context, p corev1.Pod) (string, error) {
 
 // undrainable returns the error for pods that cannot be evicted.
 func (d *Node) undrainable(err error, pods []string) error {
-	return cluster.UnfitError(fmt.Errorf("pods cannot be evicted: %s: %w", strings.Join(pods, ", "), err),
+	return cluster.PreconditionError(fmt.Errorf("pods cannot be evicted: %s: %w", strings.Join(pods, ", "), err),
 		"add replicas or relax the budget; to list budgets, run: kluster kubectl -- get pdb --all-namespaces")
 }

@@ -72,7 +72,7 @@ func (d *Node) Drain(ctx context.Context, step status.Step) error {
 
 // evict requests the eviction of a pod. A pod that is already gone is not an error.
 func (d *Node) evict(ctx context.Context, p corev1.Pod, options ...string) error {
-	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTime)
+	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 	defer cancel()
 	err := d.Client.PolicyV1().Evictions(p.Namespace).Evict(ctx, &policyv1.Eviction{
 		ObjectMeta:    metav1.ObjectMeta{Name: p.Name, Namespace: p.Namespace},

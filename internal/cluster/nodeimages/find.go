@@ -249,9 +249,9 @@ func isCustom(c nodespec.ComponentRecord) bool {
 	return c.Source == nodeimage.SourceFile || strings.HasPrefix(c.Source, nodeimage.SourceCheckout)
 }
 
-// OwnPrograms returns the names of the user-supplied binaries in a node image's preloaded container
+// CustomBinaries returns the names of the user-supplied binaries in a node image's preloaded container
 // images.
-func OwnPrograms(m nodespec.Manifest) ([]string, error) {
+func CustomBinaries(m nodespec.Manifest) ([]string, error) {
 	catalog, err := nodeimage.LoadCatalog()
 	if err != nil {
 		return nil, err

@@ -35,7 +35,7 @@ func NewHelper(ctx context.Context, env *cluster.Env, spec provider.NodeSpec) (*
 	spec.Command, spec.StopSignal, spec.NoNetwork = []string{"sleep", "infinity"}, "SIGKILL", true
 	remove := sync.OnceValue(func() error {
 		release()
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTime)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
 		defer cancel()
 		return env.Provider.Remove(ctx, provider.Selector{cluster.BuildLabel: spec.Labels[cluster.BuildLabel]})
 	})

@@ -27,7 +27,7 @@ type Parts struct {
 
 // Layer is the image layer that provides one directory of a node image.
 type Layer struct {
-	Folder string
+	Dir    string
 	DiffID string // "sha256:..."
 	Size   int64  // approximate size in bytes; 0 if unknown
 }

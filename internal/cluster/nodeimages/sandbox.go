@@ -37,7 +37,7 @@ func (s Sandbox) Run(ctx context.Context, r build.SandboxRun) (err error) {
 		return err
 	}
 	if len(r.Mounts) > 0 && !access.SeesFiles() {
-		return cluster.UnfitError(errors.New("compiling C code requires host files that the container engine cannot mount"),
+		return cluster.PreconditionError(errors.New("compiling C code requires host files that the container engine cannot mount"),
 			"allow downloads from upstream, set KLUSTER_IMAGES to a registry, or run: kluster bundle load FILE")
 	}
 	id := strings.ToLower(rand.Text())
@@ -110,7 +110,7 @@ func (s Sandbox) copyOut(ctx context.Context, node provider.Node, path string, w
 
 // clean removes the container and its image tag, even if ctx is canceled.
 func (s Sandbox) clean(ctx context.Context, sel provider.Selector, ref string) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTime)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
 	defer cancel()
 	if err := s.Provider.Remove(ctx, sel); err != nil {
 		return err

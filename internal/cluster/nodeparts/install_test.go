@@ -58,7 +58,7 @@ func newLab(t *testing.T) *lab {
 	if err := os.Symlink(l.root+common+"/containerd", l.root+"/usr/local/bin/containerd"); err != nil {
 		t.Fatal(err)
 	}
-	own := clustertest.FoldersImage(t, nodespec.Manifest{Kubernetes: "v1.36.3", Runtimes: []string{"containerd"}}, nil)
+	own := clustertest.LayeredImage(t, nodespec.Manifest{Kubernetes: "v1.36.3", Runtimes: []string{"containerd"}}, nil)
 	if err := l.LoadImage(t.Context(), clustertest.Image, own, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -97,7 +97,7 @@ func (l *lab) hold(t *testing.T) {
 		}}
 	}
 	m := nodespec.Manifest{Kubernetes: "v1.36.3", Runtimes: []string{"containerd", "cri-o"}, Arch: runtime.GOARCH}
-	img := clustertest.FoldersImage(t, m, map[string][]providertest.File{
+	img := clustertest.LayeredImage(t, m, map[string][]providertest.File{
 		l.root + store:    {file(store+"/images.json", "images")},
 		l.root + binaries: {file(binaries+"/crio", "crio"), link("/usr/local/bin/crio", binaries+"/crio")},
 		l.root + common: {

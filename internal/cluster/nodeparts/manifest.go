@@ -19,7 +19,7 @@ func Manifest(ctx context.Context, env *cluster.Env, n provider.Node) (nodespec.
 	if err != nil {
 		return own, fmt.Errorf("image %q: %w", n.Image, err)
 	}
-	now, err := env.Brought(ctx, n)
+	now, err := env.InstalledManifest(ctx, n)
 	if errors.Is(err, provider.ErrNotFound) {
 		return own, nil
 	}

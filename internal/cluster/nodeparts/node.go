@@ -54,7 +54,7 @@ func layerDir(l nodeimages.Layer) string {
 // withoutOwn skips the layers that the node's own image contains.
 func (n *node) withoutOwn(context.Context) error {
 	own, err := nodeimages.LayersOf(provider.Image{Labels: n.Node.Labels})
-	n.layers = slices.DeleteFunc(slices.Clone(n.layers), func(l nodeimages.Layer) bool { return own[l.Folder] == l.DiffID })
+	n.layers = slices.DeleteFunc(slices.Clone(n.layers), func(l nodeimages.Layer) bool { return own[l.Dir] == l.DiffID })
 	return err
 }
 
@@ -84,7 +84,7 @@ func (n *node) keep(ctx context.Context, l nodeimages.Layer) error {
 // drop removes a partly unpacked layer, even if ctx is canceled. If that fails, the next attempt
 // removes it.
 func (n *node) drop(ctx context.Context, l nodeimages.Layer) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTime)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
 	defer cancel()
 	_ = n.run(ctx, `rm -rf "$1.new"`, layerDir(l))
 }
@@ -92,7 +92,7 @@ func (n *node) drop(ctx context.Context, l nodeimages.Layer) {
 // activate links the unpacked layers into place, sets up the volumes and writes the new manifest.
 func (n *node) activate(ctx context.Context) error {
 	for _, l := range n.layers {
-		if err := n.run(ctx, linkScript, layerDir(l), l.Folder); err != nil {
+		if err := n.run(ctx, linkScript, layerDir(l), l.Dir); err != nil {
 			return err
 		}
 	}

@@ -51,7 +51,7 @@ func (s *stream) checkDisk(host provider.Host, layers []nodeimages.Layer) error 
 	if host.DataFree == 0 || host.DataFree >= need { // 0 means unknown
 		return nil
 	}
-	return cluster.UnfitError(fmt.Errorf("%w: %s free in %s, but the nodes need %s", provider.ErrNoSpace, load.Size(host.DataFree), host.DataRoot, load.Size(need)),
+	return cluster.PreconditionError(fmt.Errorf("%w: %s free in %s, but the nodes need %s", provider.ErrNoSpace, load.Size(host.DataFree), host.DataRoot, load.Size(need)),
 		"free up disk space, for example by removing unused images: %s", host.Prune)
 }
 

@@ -25,8 +25,8 @@ import (
 // Poll calls done until it returns true or an error, ctx is done, or the cluster is deleted.
 func (b *Batch) Poll(ctx context.Context, done func(context.Context) (bool, error)) error {
 	checked := time.Now()
-	return cluster.AskUntil(ctx, cluster.PollEvery, func(ctx context.Context) (bool, error) {
-		if ok, err := done(ctx); ok || err != nil || time.Since(checked) < cluster.DeletedLook {
+	return cluster.PollUntil(ctx, cluster.PollEvery, func(ctx context.Context) (bool, error) {
+		if ok, err := done(ctx); ok || err != nil || time.Since(checked) < cluster.DeletedPollInterval {
 			return ok, err
 		}
 		checked = time.Now()

@@ -32,7 +32,7 @@ type Batch struct {
 	Labels  map[string]string // set on every machine
 	Addrs   map[string][]netip.Addr
 	Nodes   map[string]provider.Node // by name; includes the load balancer during a create
-	CA      *pki.Authority
+	CA      *pki.CAs
 	Kubeadm map[string]kubeadm.Node
 	Client  kubernetes.Interface
 	Dynamic dynamic.Interface

@@ -16,7 +16,7 @@ func (b *Batch) IsDeleted(ctx context.Context) bool {
 	if _, made := b.Nodes[b.Balancer()]; !made {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, cluster.LookTime)
+	ctx, cancel := context.WithTimeout(ctx, cluster.InspectTimeout)
 	defer cancel()
 	var last []provider.Node
 	for changed := time.Now(); ; {

@@ -23,8 +23,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// MakeNodes creates all nodes in parallel, since nodes boot independently of each other.
-func (b *Batch) MakeNodes(ctx context.Context, node func(context.Context, clusterconfig.Node) (provider.Node, error)) error {
+// CreateNodes creates all nodes in parallel, since nodes boot independently of each other.
+func (b *Batch) CreateNodes(ctx context.Context, node func(context.Context, clusterconfig.Node) (provider.Node, error)) error {
 	g, ctx := errgroup.WithContext(ctx)
 	made := make([]provider.Node, len(b.Cfg.Nodes))
 	for i, n := range b.Cfg.Nodes {

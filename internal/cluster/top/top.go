@@ -119,7 +119,7 @@ func (s *Sampler) Sample(ctx context.Context) (*Use, error) {
 // uses reads the usage of all machines in parallel.
 func (s *Sampler) uses(ctx context.Context, machines []provider.Node) []NodeUse {
 	uses, now := make([]NodeUse, len(machines)), make([]provider.Use, len(machines))
-	infos := s.env.DescribeNow(ctx, machines)
+	infos := s.env.DescribeLive(ctx, machines)
 	var group sync.WaitGroup
 	for i, n := range machines {
 		group.Go(func() {

@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -34,8 +34,8 @@ func PrepareConformance(ctx context.Context, env *cluster.Env, cluster string) e
 	return g.Wait()
 }
 
-// HeldImage is an image in a node's container runtime.
-type HeldImage struct {
+// NodeImage is an image in a node's container runtime.
+type NodeImage struct {
 	ID   string   `json:"id"` // config digest, "sha256:..."
 	Refs []string `json:"repoTags"`
 }
@@ -46,7 +46,7 @@ type conformance struct {
 	nodes  []provider.Node
 	facts  cluster.Facts
 	wanted []nodeimage.ConformanceImage
-	held   map[string][]HeldImage // keyed by node name; running nodes only
+	held   map[string][]NodeImage // keyed by node name; running nodes only
 }
 
 func conformanceOf(ctx context.Context, env *cluster.Env, cluster string) (c conformance, err error) {
@@ -56,16 +56,16 @@ func conformanceOf(ctx context.Context, env *cluster.Env, cluster string) (c con
 	if c.wanted, err = nodeimage.ConformanceImages(c.facts.Kubernetes); err != nil {
 		return c, err
 	}
-	c.held, err = HeldImages(ctx, env, c.nodes)
+	c.held, err = ImagesOnNodes(ctx, env, c.nodes)
 	return c, err
 }
 
-// HeldImages returns the images on each running node, keyed by node name.
-func HeldImages(ctx context.Context, env *cluster.Env, nodes []provider.Node) (map[string][]HeldImage, error) {
+// ImagesOnNodes returns the images on each running node, keyed by node name.
+func ImagesOnNodes(ctx context.Context, env *cluster.Env, nodes []provider.Node) (map[string][]NodeImage, error) {
 	var mu sync.Mutex
-	held := map[string][]HeldImage{}
+	held := map[string][]NodeImage{}
 	g, ctx := errgroup.WithContext(ctx)
-	for _, n := range lists.Filter(nodes, cluster.RunsContainers) {
+	for _, n := range xslices.Filter(nodes, cluster.RunsContainers) {
 		g.Go(func() error {
 			runtime, err := env.RuntimeOf(ctx, n)
 			if err != nil {
@@ -90,9 +90,9 @@ func HeldImages(ctx context.Context, env *cluster.Env, nodes []provider.Node) (m
 }
 
 // parseImages parses the JSON output of "crictl images".
-func parseImages(text string) ([]HeldImage, error) {
+func parseImages(text string) ([]NodeImage, error) {
 	var list struct {
-		Images []HeldImage `json:"images"`
+		Images []NodeImage `json:"images"`
 	}
 	if err := json.Unmarshal([]byte(text), &list); err != nil {
 		return nil, fmt.Errorf("parsing crictl output: %w", err)
@@ -107,8 +107,8 @@ func loadConformance(ctx context.Context, env *cluster.Env, cluster string) erro
 	if err != nil {
 		return err
 	}
-	refs := lists.Map(c.wanted, func(img nodeimage.ConformanceImage) string { return img.Ref })
-	lacking := LackingImages(refs, c.held)
+	refs := xslices.Map(c.wanted, func(img nodeimage.ConformanceImage) string { return img.Ref })
+	lacking := MissingImages(refs, c.held)
 	if len(lacking) == 0 {
 		return nil
 	}
@@ -182,24 +182,24 @@ func markUpstream(placed []Placed, known []nodespec.ImageRecord) {
 	}
 }
 
-func placedImages(wanted []nodeimage.ConformanceImage, held map[string][]HeldImage) []Placed {
+func placedImages(wanted []nodeimage.ConformanceImage, held map[string][]NodeImage) []Placed {
 	var placed []Placed
 	for _, want := range wanted {
 		for _, node := range slices.Sorted(maps.Keys(held)) {
-			if i := slices.IndexFunc(held[node], func(img HeldImage) bool { return img.is(want.Ref) }); i >= 0 {
+			if i := slices.IndexFunc(held[node], func(img NodeImage) bool { return img.is(want.Ref) }); i >= 0 {
 				placed = append(placed, Placed{Ref: want.Ref, ID: held[node][i].ID, StandIn: want.StandIn})
 			}
 		}
 	}
-	return lists.Distinct(placed)
+	return xslices.Distinct(placed)
 }
 
-// LackingImages returns the wanted images that are missing from each node, keyed by node name.
-func LackingImages(wanted []string, held map[string][]HeldImage) map[string][]string {
+// MissingImages returns the wanted images that are missing from each node, keyed by node name.
+func MissingImages(wanted []string, held map[string][]NodeImage) map[string][]string {
 	lacking := map[string][]string{}
 	for node, images := range held {
 		for _, want := range wanted {
-			if !slices.ContainsFunc(images, func(img HeldImage) bool { return img.is(want) }) {
+			if !slices.ContainsFunc(images, func(img NodeImage) bool { return img.is(want) }) {
 				lacking[node] = append(lacking[node], want)
 			}
 		}
@@ -209,9 +209,9 @@ func LackingImages(wanted []string, held map[string][]HeldImage) map[string][]st
 
 // is reports whether the image has the given name. It normalizes references, because Docker Engine
 // omits the docker.io prefix.
-func (img HeldImage) is(name string) bool {
+func (img NodeImage) is(name string) bool {
 	return slices.ContainsFunc(img.Refs, func(ref string) bool {
-		whole, err := imagestream.WholeName(ref)
+		whole, err := imagestream.QualifiedName(ref)
 		return ref == name || err == nil && whole == name
 	})
 }
@@ -224,7 +224,7 @@ func provideImages(ctx context.Context, env *cluster.Env, nodes []provider.Node,
 		return err
 	}
 	defer release()
-	images, err := nodeimages.BuildArchive(ctx, env, f.Kubernetes, AnyLacks(lacking), step)
+	images, err := nodeimages.BuildArchive(ctx, env, f.Kubernetes, MissingAnywhere(lacking), step)
 	if err != nil {
 		return err
 	}
@@ -232,17 +232,17 @@ func provideImages(ctx context.Context, env *cluster.Env, nodes []provider.Node,
 	if err != nil {
 		return err
 	}
-	return load.Send(ctx, env, LackingNodes(nodes, lacking), src, false, step)
+	return load.Send(ctx, env, NodesMissingImages(nodes, lacking), src, false, step)
 }
 
-// AnyLacks returns the images that are missing from at least one node, sorted and deduplicated.
-func AnyLacks(lacking map[string][]string) []string {
+// MissingAnywhere returns the images that are missing from at least one node, sorted and deduplicated.
+func MissingAnywhere(lacking map[string][]string) []string {
 	refs := slices.Concat(slices.Collect(maps.Values(lacking))...)
 	slices.Sort(refs)
 	return slices.Compact(refs)
 }
 
-// LackingNodes returns the nodes that are missing at least one image.
-func LackingNodes(nodes []provider.Node, lacking map[string][]string) []provider.Node {
-	return lists.Filter(nodes, func(n provider.Node) bool { return len(lacking[n.Name]) > 0 })
+// NodesMissingImages returns the nodes that are missing at least one image.
+func NodesMissingImages(nodes []provider.Node, lacking map[string][]string) []provider.Node {
+	return xslices.Filter(nodes, func(n provider.Node) bool { return len(lacking[n.Name]) > 0 })
 }

@@ -38,7 +38,7 @@ func TestHeldImages(t *testing.T) {
 		}
 		return code
 	}
-	held := func(cluster string) (map[string][]HeldImage, error) {
+	held := func(cluster string) (map[string][]NodeImage, error) {
 		c, err := conformanceOf(t.Context(), env, cluster)
 		return c.held, err
 	}
@@ -46,7 +46,7 @@ func TestHeldImages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := map[string][]HeldImage{"c-control-plane-1": {
+	want := map[string][]NodeImage{"c-control-plane-1": {
 		{ID: "sha256:1", Refs: []string{"registry.k8s.io/pause:3.10.2"}}, {ID: "sha256:2", Refs: []string{"a:1", "b:1"}},
 	}}
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -68,21 +68,21 @@ func TestHeldImages(t *testing.T) {
 func TestLackingImages(t *testing.T) {
 	const a, c = "docker.io/x/a:1", "registry.k8s.io/c:1"
 	wanted := []string{a, c}
-	held := map[string][]HeldImage{
+	held := map[string][]NodeImage{
 		"all":    {{Refs: []string{a, "b:1"}}, {Refs: []string{c}}},
 		"engine": {{Refs: []string{"x/a:1"}}, {Refs: []string{c}}}, // as Docker Engine names it
 		"some":   {{Refs: []string{c, "<none>"}}},
 		"none":   {},
 	}
 	want := map[string][]string{"some": {a}, "none": {a, c}}
-	if diff := cmp.Diff(want, LackingImages(wanted, held)); diff != "" {
+	if diff := cmp.Diff(want, MissingImages(wanted, held)); diff != "" {
 		t.Error(diff)
 	}
 }
 
 func TestPlacedImages(t *testing.T) {
 	wanted := []nodeimage.ConformanceImage{{Ref: "a:1", StandIn: "another a"}, {Ref: "b:1"}, {Ref: "c:1"}}
-	held := map[string][]HeldImage{
+	held := map[string][]NodeImage{
 		"1": {{ID: "sha256:1", Refs: []string{"a:1"}}, {ID: "sha256:2", Refs: []string{"b:1"}}},
 		"2": {{ID: "sha256:1", Refs: []string{"x:1", "a:1"}}, {ID: "sha256:3", Refs: []string{"b:1"}}},
 	}

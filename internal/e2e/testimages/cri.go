@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/base/lists"
 	"github.com/kluster-project/kluster/internal/base/shellquote"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -46,7 +46,7 @@ func PrepareCRI(ctx context.Context, env *cluster.Env, name string) (placed []Pl
 	if err != nil {
 		return nil, err
 	}
-	for _, n := range lists.Filter(nodes, cluster.RunsContainers) {
+	for _, n := range xslices.Filter(nodes, cluster.RunsContainers) {
 		if err := serveInNode(ctx, env, n, images, images.Registries); err != nil {
 			return nil, fmt.Errorf("setting up registry in node %s: %w", n.Name, err)
 		}
@@ -61,13 +61,13 @@ func PrepareCRI(ctx context.Context, env *cluster.Env, name string) (placed []Pl
 func serveInNode(ctx context.Context, env *cluster.Env, n provider.Node, archive nodeimages.Archive, registries []string) error {
 	stream := nodeimages.StreamOf(archive)
 	defer stream.Close()
-	if err := env.Provider.CopyTo(ctx, n.ID, registry.Folder, stream); err != nil {
+	if err := env.Provider.CopyTo(ctx, n.ID, registry.ImagesDir, stream); err != nil {
 		return fmt.Errorf("copying images: %w", err)
 	}
 	if err := mirrorLocally(ctx, env, n, registries); err != nil {
 		return err
 	}
-	serve := []string{nodespec.NodeBinary, "registry", registry.Folder, strings.TrimPrefix(criRegistryURL, "http://")}
+	serve := []string{nodespec.NodeBinary, "registry", registry.ImagesDir, strings.TrimPrefix(criRegistryURL, "http://")}
 	start := append([]string{"systemd-run", "--quiet", "--unit", criRegistry}, serve...)
 	if err := env.Provider.Exec(ctx, n.ID, provider.Command{Args: start}); err != nil {
 		return fmt.Errorf("starting registry: %w", err)
@@ -89,7 +89,7 @@ func mirrorLocally(ctx context.Context, env *cluster.Env, n provider.Node, regis
 	if err := env.Provider.Exec(ctx, n.ID, name); err != nil {
 		return fmt.Errorf("adding registry hosts to /etc/hosts: %w", err)
 	}
-	list := lists.Map(registries, func(host string) nodespec.Mirror {
+	list := xslices.Map(registries, func(host string) nodespec.Mirror {
 		return nodespec.Mirror{Of: host, Endpoints: []string{criRegistryURL}}
 	})
 	return registry.SetMirrors(ctx, env, []provider.Node{n}, nodespec.MirrorsOfCluster, list)

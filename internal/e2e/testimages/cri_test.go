@@ -17,7 +17,7 @@ import (
 // what the node was told to run.
 func servedIn(t *testing.T, runtime string, handle func(command string) int) (read func(string) (string, error), commands []string, err error) {
 	t.Helper()
-	p := clustertest.Connected(t, strings.TrimPrefix(registry.Folder, "/")+"/none")
+	p := clustertest.Connected(t, strings.TrimPrefix(registry.ImagesDir, "/")+"/none")
 	env := clustertest.Env(t, p)
 	nodes, _, err := env.MachinesOf(t.Context(), "c")
 	if err != nil {
@@ -53,7 +53,7 @@ func TestInNodeRegistry(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if text, err := read(registry.Folder + "/index.json"); err != nil || text != "sha256:1" {
+		if text, err := read(registry.ImagesDir + "/index.json"); err != nil || text != "sha256:1" {
 			t.Errorf("%s: it serves %q, %v", runtime, text, err)
 		}
 		if text, err := read(nodespec.MirrorsDir + "/10-cluster.json"); err != nil || !strings.Contains(text, "127.0.0.1:80") {

@@ -48,9 +48,9 @@ type Peer struct {
 	Out   bool         `json:"out"`
 }
 
-// OverdueTime limits how long a process spends, before its own work, on undoing expired faults
+// OverdueTimeout limits how long a process spends, before its own work, on undoing expired faults
 // that another process failed to undo.
-const OverdueTime = 30 * time.Second
+const OverdueTimeout = 30 * time.Second
 
 // UndoUnit returns the name, without suffix, of the systemd timer and service that undo a fault on
 // a node.

@@ -85,9 +85,9 @@ type Process struct {
 	// node's container runtime instead.
 	Unit    string
 	Runtime bool
-	// Pod is the static pod that runs the process. Program is the name of its binary.
-	Pod     string
-	Program string
+	// Pod is the static pod that runs the process. Binary is the name of its binary.
+	Pod    string
+	Binary string
 	// Balancer is true if the process runs only on the load balancer.
 	Balancer bool
 	// ControlPlane is true if the process runs only on control-plane nodes.
@@ -98,12 +98,12 @@ type Process struct {
 var processes = []Process{
 	{Name: "kubelet", Unit: "kubelet.service"},
 	{Name: "runtime", Runtime: true},
-	{Name: "etcd", Pod: "etcd", Program: "etcd", ControlPlane: true},
-	{Name: "apiserver", Pod: "kube-apiserver", Program: "kube-apiserver", ControlPlane: true},
-	{Name: "controller-manager", Pod: "kube-controller-manager", Program: "kube-controller-manager", ControlPlane: true},
-	{Name: "scheduler", Pod: "kube-scheduler", Program: "kube-scheduler", ControlPlane: true},
-	{Name: "haproxy", Program: "haproxy", Balancer: true},
-	{Name: "nginx", Program: "nginx", Balancer: true},
+	{Name: "etcd", Pod: "etcd", Binary: "etcd", ControlPlane: true},
+	{Name: "apiserver", Pod: "kube-apiserver", Binary: "kube-apiserver", ControlPlane: true},
+	{Name: "controller-manager", Pod: "kube-controller-manager", Binary: "kube-controller-manager", ControlPlane: true},
+	{Name: "scheduler", Pod: "kube-scheduler", Binary: "kube-scheduler", ControlPlane: true},
+	{Name: "haproxy", Binary: "haproxy", Balancer: true},
+	{Name: "nginx", Binary: "nginx", Balancer: true},
 	{Name: "keepalived", Unit: "keepalived.service", ControlPlane: true},
 }
 

@@ -39,7 +39,7 @@ type Runtime struct {
 	DefaultSpec []string
 	// Debug is the crictl command line for this runtime.
 	Debug []string
-	// Holds is the command that lists the node's images and layers for imagestream.ParseHeld. Load
+	// Holds is the command that lists the node's images and layers for imagestream.ParseInventory. Load
 	// imports an imagestream.Stream from stdin, which may omit the layers that Holds listed. It
 	// imports either all images or, if it fails or is killed, none. Import is a slower fallback for
 	// streams that Load does not accept, and may be nil.

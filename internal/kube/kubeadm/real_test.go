@@ -77,7 +77,7 @@ func TestRealKubeadm(t *testing.T) {
 
 // checkCertificates lets kubeadm make the rest of the certificates, which it must
 // sign with our CAs, and look at a kubelet.conf, which it must leave.
-func checkCertificates(t *testing.T, run func(*testing.T, ...string) string, ca *pki.Authority, nodes map[string]Node, conf string) {
+func checkCertificates(t *testing.T, run func(*testing.T, ...string) string, ca *pki.CAs, nodes map[string]Node, conf string) {
 	t.Helper()
 	root := t.TempDir()
 	files, err := ca.ControlPlaneFiles()

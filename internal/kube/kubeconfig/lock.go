@@ -93,7 +93,7 @@ func breakStale(name string) (age time.Duration, broken bool, err error) {
 	if _, stale := staleAge(name); !stale {
 		return 0, false, nil
 	}
-	dir, err := host.OpenFolder(filepath.Dir(name))
+	dir, err := host.OpenDir(filepath.Dir(name))
 	if err != nil {
 		return 0, false, fmt.Errorf("removing stale lock: %w", err)
 	}

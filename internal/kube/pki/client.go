@@ -30,7 +30,7 @@ const (
 // KubeletFiles returns a node's client certificate and key in the kubelet's own layout: a
 // timestamped file, and KubeletClientPEM as a symlink to it. A regular file at that path would
 // permanently break rotation.
-func (a *Authority) KubeletFiles(node string) ([]nodespec.File, error) {
+func (a *CAs) KubeletFiles(node string) ([]nodespec.File, error) {
 	c, err := a.leaf("system:node:"+node, "system:nodes", x509.ExtKeyUsageClientAuth, &x509.Certificate{})
 	if err != nil {
 		return nil, fmt.Errorf("creating kubelet client certificate for %s: %w", node, err)
@@ -45,7 +45,7 @@ func (a *Authority) KubeletFiles(node string) ([]nodespec.File, error) {
 // KubeletServingFiles returns a kubelet's serving certificate and key. They take the place of the
 // kubelet's self-signed certificate, so clients that trust the cluster CA can verify the kubelet.
 // The subject matches the kubelet's own CSRs.
-func (a *Authority) KubeletServingFiles(node string, addrs []netip.Addr) ([]nodespec.File, error) {
+func (a *CAs) KubeletServingFiles(node string, addrs []netip.Addr) ([]nodespec.File, error) {
 	template := &x509.Certificate{DNSNames: []string{node}}
 	for _, addr := range addrs {
 		template.IPAddresses = append(template.IPAddresses, addr.AsSlice())
@@ -66,7 +66,7 @@ type Credentials struct{ Certificate, Key []byte }
 // SuperAdmin issues a system:masters certificate like the one in kubeadm's super-admin.conf, which
 // works before any RBAC roles exist. It cannot be revoked, so it is only used during cluster
 // creation and is never stored.
-func (a *Authority) SuperAdmin() (Credentials, error) {
+func (a *CAs) SuperAdmin() (Credentials, error) {
 	c, err := a.leaf("kubernetes-super-admin", "system:masters", x509.ExtKeyUsageClientAuth, &x509.Certificate{})
 	if err != nil {
 		return Credentials{}, fmt.Errorf("creating super-admin certificate: %w", err)
@@ -75,7 +75,7 @@ func (a *Authority) SuperAdmin() (Credentials, error) {
 }
 
 // leaf signs a certificate with kubeadm's validity period. c supplies the SANs, if any.
-func (a *Authority) leaf(user, group string, usage x509.ExtKeyUsage, c *x509.Certificate) (Credentials, error) {
+func (a *CAs) leaf(user, group string, usage x509.ExtKeyUsage, c *x509.Certificate) (Credentials, error) {
 	c.Subject = pkix.Name{CommonName: user, Organization: []string{group}}
 	c.KeyUsage, c.ExtKeyUsage = x509.KeyUsageKeyEncipherment|x509.KeyUsageDigitalSignature, []x509.ExtKeyUsage{usage}
 	c.NotAfter = a.now.Add(leafValidity)

@@ -29,9 +29,9 @@ const (
 // Dir is kubeadm's certificate directory on a node.
 const Dir = "/etc/kubernetes/pki"
 
-// Authority holds a cluster's CAs and service account key in memory. The keys are only persisted on
+// CAs holds a cluster's CAs and service account key in memory. The keys are only persisted on
 // control plane nodes.
-type Authority struct {
+type CAs struct {
 	cluster, etcd, frontProxy *pair
 	serviceAccount            crypto.Signer
 	now                       time.Time
@@ -44,8 +44,8 @@ var Shared = []string{
 
 // New generates the CAs and the service account key for a new cluster. The CAs are backdated by an
 // hour and valid for ten years. Any Shared files in given are used instead of generated ones.
-func New(now time.Time, given map[string][]byte, caKeys KeyType) (*Authority, error) {
-	a := &Authority{now: now.UTC().Truncate(time.Second)}
+func New(now time.Time, given map[string][]byte, caKeys KeyType) (*CAs, error) {
+	a := &CAs{now: now.UTC().Truncate(time.Second)}
 	for _, ca := range []struct {
 		name, file string
 		to         **pair
@@ -100,11 +100,11 @@ func serviceAccountKey(given map[string][]byte) (crypto.Signer, error) {
 }
 
 // CACertificate returns the PEM-encoded cluster CA certificate.
-func (a *Authority) CACertificate() []byte { return certPEM(a.cluster.cert) }
+func (a *CAs) CACertificate() []byte { return certPEM(a.cluster.cert) }
 
 // ControlPlaneFiles returns the CA certificates and keys, and the service account key pair. Every
 // control plane node needs them for kubeadm's init, join, upgrade and certificate renewal.
-func (a *Authority) ControlPlaneFiles() ([]nodespec.File, error) {
+func (a *CAs) ControlPlaneFiles() ([]nodespec.File, error) {
 	var files []nodespec.File
 	for _, f := range []struct {
 		name string
@@ -128,7 +128,7 @@ func (a *Authority) ControlPlaneFiles() ([]nodespec.File, error) {
 }
 
 // WorkerFiles returns the only PKI file that a worker needs, the cluster CA certificate.
-func (a *Authority) WorkerFiles() []nodespec.File {
+func (a *CAs) WorkerFiles() []nodespec.File {
 	return []nodespec.File{cert("ca.crt", a.CACertificate())}
 }
 

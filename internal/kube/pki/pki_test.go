@@ -18,7 +18,7 @@ import (
 
 var now = time.Date(2026, 2, 3, 4, 5, 6, 7, time.FixedZone("", 3600))
 
-func authorityOf(t *testing.T) *Authority {
+func authorityOf(t *testing.T) *CAs {
 	t.Helper()
 	a, err := New(now, nil, ECDSA)
 	if err != nil {
@@ -163,7 +163,7 @@ func TestAdmin(t *testing.T) {
 	checkClient(t, a, c.Certificate, c.Key, "kubernetes-super-admin", "system:masters")
 }
 
-func checkClient(t *testing.T, a *Authority, cert, key []byte, user, group string) {
+func checkClient(t *testing.T, a *CAs, cert, key []byte, user, group string) {
 	t.Helper()
 	if _, err := tls.X509KeyPair(cert, key); err != nil {
 		t.Fatal(err)

@@ -13,16 +13,16 @@ import (
 
 // Read loads an existing cluster's CA from its PEM-encoded certificate and key. The result can sign
 // certificates, but lacks the other CAs and the service account key.
-func Read(certificate, key []byte, now time.Time) (*Authority, error) {
+func Read(certificate, key []byte, now time.Time) (*CAs, error) {
 	ca, err := readCA(certificate, key)
 	if err != nil {
 		return nil, fmt.Errorf("loading cluster CA: %w", err)
 	}
-	return &Authority{cluster: ca, now: now.UTC().Truncate(time.Second)}, nil
+	return &CAs{cluster: ca, now: now.UTC().Truncate(time.Second)}, nil
 }
 
 // NotAfter returns the expiry time of the cluster CA.
-func (a *Authority) NotAfter() time.Time { return a.cluster.cert.NotAfter }
+func (a *CAs) NotAfter() time.Time { return a.cluster.cert.NotAfter }
 
 func readCA(certificate, key []byte) (*pair, error) {
 	block, _ := pem.Decode(certificate)

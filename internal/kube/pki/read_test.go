@@ -10,7 +10,7 @@ import (
 )
 
 // kept returns a new CA's certificate and key, as stored on a control plane node.
-func kept(t *testing.T) (a *Authority, certificate, key []byte) {
+func kept(t *testing.T) (a *CAs, certificate, key []byte) {
 	t.Helper()
 	a, err := New(time.Now(), nil, ECDSA)
 	if err != nil {

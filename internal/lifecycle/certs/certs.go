@@ -41,7 +41,7 @@ type renewal struct {
 	machines      []provider.Node
 	nodes         []cluster.Member
 	controlPlanes []cluster.Member
-	ca            *pki.Authority
+	ca            *pki.CAs
 	result        Renewed
 }
 
@@ -67,7 +67,7 @@ func Renew(ctx context.Context, env *cluster.Env, opt Options) (*Renewed, error)
 		return nil, err
 	}
 	defer unlock()
-	ctx, cancel := context.WithTimeoutCause(ctx, opt.Timeout, cluster.LateChange(opt.Timeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, opt.Timeout, cluster.ChangeTimeoutError(opt.Timeout))
 	defer cancel()
 	r := &renewal{Env: env, opt: opt, result: Renewed{Cluster: opt.Cluster, Kubeconfigs: []string{}}}
 	if err := steps.Run(ctx, r, env.Reporter, steps.Back{}, plan); err != nil {
@@ -88,13 +88,13 @@ func (r *renewal) check(ctx context.Context) (err error) {
 	}
 	for _, n := range r.nodes {
 		if n.State != provider.StateRunning {
-			return cluster.UnfitError(fmt.Errorf("node %s is %s", n.Name, n.State), "start it: kluster node start %s", n.Name)
+			return cluster.PreconditionError(fmt.Errorf("node %s is %s", n.Name, n.State), "start it: kluster node start %s", n.Name)
 		}
 		switch at, err := r.MountedAt(ctx, n.Node, rewritten); {
 		case err != nil:
 			return err
 		case at != "":
-			return cluster.UnfitError(fmt.Errorf("renewing certificates would overwrite the file mounted at %s on node %s", at, n.Name),
+			return cluster.PreconditionError(fmt.Errorf("renewing certificates would overwrite the file mounted at %s on node %s", at, n.Name),
 				"renew the other certificates individually; see: kluster exec %s -- kubeadm certs renew --help", n.Name)
 		}
 		if cluster.IsControlPlane(n.Node) {
@@ -116,7 +116,7 @@ func (r *renewal) readCA(ctx context.Context) error {
 		return err
 	}
 	if at := r.ca.NotAfter(); time.Now().After(at) {
-		return cluster.UnfitError(fmt.Errorf("the cluster's CA expired on %s and cannot be renewed", at.Format(time.DateOnly)), "create a new cluster: kluster create")
+		return cluster.PreconditionError(fmt.Errorf("the cluster's CA expired on %s and cannot be renewed", at.Format(time.DateOnly)), "create a new cluster: kluster create")
 	}
 	return nil
 }
@@ -140,7 +140,7 @@ func (r *renewal) updateKubeconfigs(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, path := range cluster.WithToldKubeconfig(cluster.UsualKubeconfigs(r.opt.Kubeconfig), r.machines) {
+	for _, path := range cluster.WithRecordedKubeconfig(cluster.CandidateKubeconfigs(r.opt.Kubeconfig), r.machines) {
 		if old, _ := os.ReadFile(path); !kubeconfig.HasAdminOf(old, entry) { // a missing file has no entry
 			continue
 		}

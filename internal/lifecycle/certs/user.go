@@ -124,7 +124,7 @@ func signed(ctx context.Context, client kubernetes.Interface, request []byte, ex
 		return nil, err
 	}
 	defer func() {
-		clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTime)
+		clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
 		defer cancel()
 		err = errors.Join(err, requests.Delete(clean, r.Name, metav1.DeleteOptions{}))
 	}()

@@ -330,7 +330,7 @@ func TestMissing(t *testing.T) {
 func TestParseHeld(t *testing.T) {
 	text := "chain " + sha("1") + "\nchain *\nblob " + sha("2") + "\nblob x\nfree 12\nnoise\nimages\n" +
 		`{"images":[{"id":"` + sha("c") + `","repoTags":["docker.io/library/app:1"]},{"id":"` + sha("d")[7:] + `","repoTags":["localhost/b:1"]},{"id":"e","repoTags":[]}]}`
-	got, err := ParseHeld(text)
+	got, err := ParseInventory(text)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -343,7 +343,7 @@ func TestParseHeld(t *testing.T) {
 		t.Error(diff)
 	}
 	for _, bad := range []string{"", "free 12\n", "images\n", "images\n{"} {
-		if _, err := ParseHeld(bad); err == nil {
+		if _, err := ParseInventory(bad); err == nil {
 			t.Errorf("%q was taken for an answer", bad)
 		}
 	}
@@ -531,7 +531,7 @@ func TestWholeName(t *testing.T) {
 		"app": "docker.io/library/app:latest", "a/b:1": "docker.io/a/b:1", "r.example:5000/a:1": "r.example:5000/a:1",
 		"app@" + sha("x"): "", "": "", "App": "", sha("x"): "",
 	} {
-		if got, err := WholeName(name); got != want || (err == nil) != (want != "") {
+		if got, err := QualifiedName(name); got != want || (err == nil) != (want != "") {
 			t.Errorf("%q is %q, %v", name, got, err)
 		}
 	}
@@ -596,7 +596,7 @@ func FuzzHeld(f *testing.F) {
 	f.Add("chain " + sha("1") + "\nfree -1\nimages\n{}")
 	f.Add("images\n" + `{"images":[{"id":"","repoTags":["","a@sha256:0"]}]}`)
 	f.Fuzz(func(t *testing.T, text string) {
-		h, err := ParseHeld(text)
+		h, err := ParseInventory(text)
 		if err == nil && h.Free < -1 {
 			t.Errorf("free %d", h.Free)
 		}
@@ -609,7 +609,7 @@ func FuzzHeld(f *testing.F) {
 func TestNameOfTwoImages(t *testing.T) {
 	const image = `{"id": %q, "repoTags": ["example.test/a:1"]}`
 	id := "sha256:" + strings.Repeat("b", 64)
-	held, err := ParseHeld(fmt.Sprintf("name example.test/a:1 %s\nimages\n"+`{"images": [`+image+","+image+","+image+"]}", id, "a", id, "c"))
+	held, err := ParseInventory(fmt.Sprintf("name example.test/a:1 %s\nimages\n"+`{"images": [`+image+","+image+","+image+"]}", id, "a", id, "c"))
 	if err != nil || held.Names["example.test/a:1"] != id || len(held.Images[0].Tags)+len(held.Images[2].Tags) > 0 {
 		t.Errorf("%+v, %v", held, err)
 	}

@@ -135,10 +135,10 @@ func formatPlatform(p v1.Platform) string {
 	return strings.TrimSuffix(p.OS+"/"+p.Architecture+"/"+p.Variant, "/")
 }
 
-// WholeName returns the fully qualified form of an image name ("app" becomes
+// QualifiedName returns the fully qualified form of an image name ("app" becomes
 // "docker.io/library/app:latest"). It rejects digests and image IDs, because nodes look up loaded
 // images by tag.
-func WholeName(name string) (string, error) {
+func QualifiedName(name string) (string, error) {
 	named, err := reference.ParseDockerRef(name)
 	if err == nil && digest.Digest(name).Validate() == nil {
 		err = errors.New("must be a name, not an image ID")
@@ -157,7 +157,7 @@ func WholeName(name string) (string, error) {
 func qualifiedNames(names []string) ([]string, error) {
 	var all []string
 	for _, n := range names {
-		whole, err := WholeName(n)
+		whole, err := QualifiedName(n)
 		if err != nil {
 			return nil, err
 		}
@@ -179,7 +179,7 @@ func (img *Image) label() string {
 // New returns an Image from the metadata that a container engine reports: the name, the config
 // digest ("" if not yet known) and the diff IDs from the base layer up.
 func New(name, id string, diffIDs []string) (*Image, error) {
-	whole, err := WholeName(name)
+	whole, err := QualifiedName(name)
 	if err != nil {
 		return nil, err
 	}

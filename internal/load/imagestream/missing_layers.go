@@ -37,13 +37,13 @@ type Listed struct {
 // importName is the prefix of the digest references that containerd generates on import.
 const importName = "docker.io/library/import-"
 
-// imagesLine starts the last section of ParseHeld's input.
+// imagesLine starts the last section of ParseInventory's input.
 const imagesLine = "images"
 
-// ParseHeld parses a node's image inventory. The input has lines of the form "chain DIGEST", "blob
+// ParseInventory parses a node's image inventory. The input has lines of the form "chain DIGEST", "blob
 // DIGEST", "free BYTES" and "name NAME ID" (which selects one of several images with the same
 // name), then the line "images", then crictl's image list as JSON. Other lines are ignored.
-func ParseHeld(text string) (Held, error) {
+func ParseInventory(text string) (Held, error) {
 	h := Held{Chains: map[string]bool{}, Blobs: map[string]bool{}, Names: map[string]string{}, Free: -1}
 	read := 0
 	for line := range strings.Lines(text) {
@@ -87,7 +87,7 @@ func (h *Held) parseNames(text string) error {
 		}
 		listed := Listed{ID: id}
 		for _, tag := range img.RepoTags {
-			if whole, err := WholeName(tag); err == nil && cmp.Or(h.Names[whole], id) != id {
+			if whole, err := QualifiedName(tag); err == nil && cmp.Or(h.Names[whole], id) != id {
 				img.RepoDigests = nil // the tag has moved to another image
 			} else if err == nil {
 				h.Names[whole], listed.Tags = id, append(listed.Tags, whole)

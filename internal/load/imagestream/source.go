@@ -111,7 +111,7 @@ func (s *files) name(name string) error {
 		if len(s.images) > 1 {
 			return errors.New("cannot apply one name to multiple images")
 		}
-		whole, err := WholeName(name)
+		whole, err := QualifiedName(name)
 		if err != nil {
 			return err
 		}

@@ -15,7 +15,7 @@ import (
 // preflightWithTimeout runs preflight under the swap's timeout, because API requests are otherwise
 // retried forever.
 func (s *swap) preflightWithTimeout(ctx context.Context) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, s.opt.Timeout, cluster.LateChange(s.opt.Timeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, s.opt.Timeout, cluster.ChangeTimeoutError(s.opt.Timeout))
 	defer cancel()
 	return steps.WithCause(ctx, s.preflight(ctx))
 }

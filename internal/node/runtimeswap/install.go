@@ -64,7 +64,7 @@ func findDonors(ctx context.Context, env *cluster.Env, swaps []*swap) (donors, e
 // installRuntime installs the target runtime's files on the nodes that lack it. Running workloads
 // are not affected.
 func installRuntime(ctx context.Context, env *cluster.Env, swaps []*swap, from donors, limit time.Duration) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, cluster.LateChange(limit))
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, cluster.ChangeTimeoutError(limit))
 	defer cancel()
 	for donor, parts := range from {
 		var to []nodeparts.Target
@@ -96,7 +96,7 @@ func withRuntime(holds, from nodespec.Manifest, runtime cri.Runtime) nodespec.Ma
 // checkCustomBinaries rejects a node that needs a donor but whose image was built with custom
 // binaries. No donor would have the same container images.
 func (s *swap) checkCustomBinaries(context.Context) error {
-	own, err := nodeimages.OwnPrograms(s.holds)
+	own, err := nodeimages.CustomBinaries(s.holds)
 	if err != nil || len(own) == 0 || !s.needsInstall() {
 		return err
 	}

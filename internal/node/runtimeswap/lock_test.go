@@ -74,7 +74,7 @@ func TestOneSwapOfAClusterAtATime(t *testing.T) {
 				if diff := cmp.Diff(before, s.state(t)) + cmp.Diff(commands, s.Seen()); diff != "" || len(s.Evicted) != evicted {
 					t.Errorf("changed: %s%q", diff, s.Evicted[evicted:])
 				}
-				if infos, err := s.Env.NodesNow(ctx, "c"); err != nil || len(infos) != 4 {
+				if infos, err := s.Env.LiveNodes(ctx, "c"); err != nil || len(infos) != 4 {
 					t.Errorf("the lock must not be listed as a machine: %+v, %v", infos, err)
 				}
 			}), Options{Nodes: []string{"c-1"}, Runtime: "cri-o"})
@@ -123,7 +123,7 @@ func TestLockThatASwapLeft(t *testing.T) {
 				}
 				s.leaveLock(t, tt.by, tt.until)
 			} else {
-				var now *cluster.UnderwayError
+				var now *cluster.LockedError
 				if !errors.As(err, &now) || now.Hint() == "" {
 					t.Errorf("err = %v", err)
 				}
@@ -230,7 +230,7 @@ func TestSwapOfUnresponsiveCluster(t *testing.T) {
 // TestWorks: the error names the running operation and the effect of interrupting it.
 func TestWorks(t *testing.T) {
 	for _, w := range append(slices.Clone(cluster.Works), cluster.WorkNamed("of tomorrow")) {
-		e := &cluster.UnderwayError{Cluster: "c", Work: w, By: cluster.Holder{PID: 7}}
+		e := &cluster.LockedError{Cluster: "c", Work: w, By: cluster.Holder{PID: 7}}
 		if text := e.Error(); !strings.Contains(text, `cluster "c"`) || !strings.Contains(text, "by process 7") || !strings.Contains(e.Hint(), w.End) || w.End == "" {
 			t.Errorf("%s: %s; %s", w.Name, text, e.Hint())
 		}

@@ -33,7 +33,7 @@ func Recover(ctx context.Context, env *cluster.Env, name string, machines []prov
 }
 
 func finishSwap(ctx context.Context, env *cluster.Env, name string, n provider.Node, machines []provider.Node, step status.Step) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, rollbackTimeout, cluster.LateChange(rollbackTimeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, rollbackTimeout, cluster.ChangeTimeoutError(rollbackTimeout))
 	defer cancel()
 	swaps, err := planSwaps(ctx, env, Options{Cluster: name}, cri.Runtime{}, []provider.Node{n}, machines)
 	if err != nil {
@@ -55,7 +55,7 @@ func finishSwap(ctx context.Context, env *cluster.Env, name string, n provider.N
 // isRepaired reports whether the user has already uncordoned the node, in which case its pods must
 // not be restarted.
 func (s *swap) isRepaired(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTime) // the API may be down along with this node
+	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout) // the API may be down along with this node
 	defer cancel()
 	n, err := s.Object(ctx)
 	return err == nil && !n.Spec.Unschedulable

@@ -242,7 +242,7 @@ func (s *swap) choose(ctx context.Context, runtime cri.Runtime) error {
 func (s *swap) run(ctx context.Context) (err error) {
 	whole := s.Reporter.Step("Switching "+s.Machine.Name+" to "+s.to.String(), 0)
 	defer func() { whole.End(err) }()
-	ctx, cancel := context.WithTimeoutCause(ctx, s.opt.Timeout, cluster.LateChange(s.opt.Timeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, s.opt.Timeout, cluster.ChangeTimeoutError(s.opt.Timeout))
 	defer cancel()
 	back := steps.Back{
 		Title: "Rolling back to " + s.from.String(), Time: rollbackTimeout,

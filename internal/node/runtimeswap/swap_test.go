@@ -94,7 +94,7 @@ func TestSwapOfANode(t *testing.T) {
 	if state := s.state(t); !strings.Contains(state, "c-2 cri-o crun cri-o://1.0 unix:///var/run/crio/crio.sock truetrue cordoned:false") || s.Locked(t.Context(), t) {
 		t.Error(state)
 	}
-	if infos, err := s.Env.NodesNow(t.Context(), "c"); err != nil || cluster.RuntimesOf(infos) != "containerd,cri-o" {
+	if infos, err := s.Env.LiveNodes(t.Context(), "c"); err != nil || cluster.RuntimesOf(infos) != "containerd,cri-o" {
 		t.Errorf("%+v, %v", infos, err)
 	}
 
@@ -135,7 +135,7 @@ func TestSwapToARuntimeThatNodesLack(t *testing.T) {
 	donor := nodespec.Manifest{
 		Kubernetes: "v1.36.3", Runtimes: []string{"containerd", "cri-o"}, Arch: goruntime.GOARCH, Components: []nodespec.ComponentRecord{{Name: "crio"}},
 	}
-	if err := s.LoadImage(t.Context(), nodespec.ImageRepository+":donor", clustertest.FoldersImage(t, donor, dirs), nil); err != nil {
+	if err := s.LoadImage(t.Context(), nodespec.ImageRepository+":donor", clustertest.LayeredImage(t, donor, dirs), nil); err != nil {
 		t.Fatal(err)
 	}
 	before := len(s.Calls())

@@ -105,7 +105,7 @@ func (m *Machine) pidsToKill(ctx context.Context, o faultspec.Order) ([]int, err
 	if !ok {
 		return nil, refuse("process %q is not supported by this node", o.Params[faultspec.ParamProcess])
 	}
-	if p.Program != "" {
+	if p.Binary != "" {
 		return m.findProcesses(p)
 	}
 	units, err := m.unitsOf(p)
@@ -140,7 +140,7 @@ func (m *Machine) findProcesses(p faultspec.Process) ([]int, error) {
 		}
 		// A process may exit during the scan.
 		comm, err := os.ReadFile(m.path("/proc/" + e.Name() + "/comm"))
-		if err != nil || strings.TrimSpace(string(comm)) != p.Program[:min(len(p.Program), commLength)] {
+		if err != nil || strings.TrimSpace(string(comm)) != p.Binary[:min(len(p.Binary), commLength)] {
 			continue
 		}
 		groups, err := os.ReadFile(m.path("/proc/" + e.Name() + "/cgroup"))

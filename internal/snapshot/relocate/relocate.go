@@ -18,7 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/kubernetes/scheme"
 
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
@@ -60,7 +60,7 @@ type Move struct {
 // the untainted new nodes, or across all of them if every node is tainted.
 func New(from, to Place) *Move {
 	m := &Move{from: from, to: to, Heirs: map[string]Node{}, gone: sets.New[string](), Ready: sets.New[types.UID](), Serving: sets.New[types.UID]()}
-	untainted := lists.Filter(to.Nodes, func(n Node) bool { return len(n.Taints) == 0 })
+	untainted := xslices.Filter(to.Nodes, func(n Node) bool { return len(n.Taints) == 0 })
 	if len(untainted) == 0 {
 		untainted = to.Nodes
 	}

@@ -14,7 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/kluster-project/kluster/internal/addon/addonspec"
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
@@ -161,7 +161,7 @@ func (*Move) endpoints(e *corev1.Endpoints) bool {
 }
 
 func (m *Move) pool(p *unstructured.Unstructured) bool {
-	ranges := lists.Map(m.to.Pool, nodespec.AddrRange.String)
+	ranges := xslices.Map(m.to.Pool, nodespec.AddrRange.String)
 	return len(ranges) > 0 && unstructured.SetNestedStringSlice(p.Object, ranges, "spec", "addresses") == nil
 }
 

@@ -16,7 +16,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/host"
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // Draft collects the layers of a snapshot in temporary files, which are removed when the draft is
@@ -107,5 +107,5 @@ func (s *sections) Copy(ctx context.Context, b Blob, w io.Writer) error {
 }
 
 func (s *sections) Close() error {
-	return errors.Join(lists.Map(s.files, (*os.File).Close)...)
+	return errors.Join(xslices.Map(s.files, (*os.File).Close)...)
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
-// PassphraseWord is the recipient that selects encryption with a passphrase.
-const PassphraseWord = "passphrase"
+// PassphraseRecipient is the recipient that selects encryption with a passphrase.
+const PassphraseRecipient = "passphrase"
 
 // Recipient is a public key or passphrase that a file is encrypted to.
 type Recipient = age.Recipient
@@ -42,12 +42,12 @@ func (k Keys) passphrase() (string, error) {
 	return k.Passphrase()
 }
 
-// Recipients parses a list of age public keys, or a single PassphraseWord.
+// Recipients parses a list of age public keys, or a single PassphraseRecipient.
 func (k Keys) Recipients(words []string) ([]Recipient, error) {
 	switch {
 	case len(words) == 0:
 		return nil, nil
-	case !slices.Equal(words, []string{PassphraseWord}):
+	case !slices.Equal(words, []string{PassphraseRecipient}):
 		all, err := age.ParseRecipients(strings.NewReader(strings.Join(words, "\n")))
 		if err != nil { // not wrapped: it may quote a private key passed by mistake
 			return nil, failure.New(`invalid encryption recipient: must be age public keys (age1...) or the single word "passphrase"`, failure.Exit(failure.CodeUsage))

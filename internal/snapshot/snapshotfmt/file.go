@@ -79,7 +79,7 @@ func CheckFile(name string) error {
 
 // WriteFile writes the snapshot to a new file with mode 0600, encrypted if there are recipients.
 func (s *Snapshot) WriteFile(ctx context.Context, name string, to []Recipient) error {
-	return host.WriteWhole(name, 0o600, func(w io.Writer) error {
+	return host.WriteAtomic(name, 0o600, func(w io.Writer) error {
 		if err := encrypt(w, to, func(w io.Writer) error { return s.WriteArchive(ctx, w, s.Content.Blobs()) }); err != nil {
 			return err
 		}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
@@ -137,7 +137,7 @@ func (c Content) layers() []v1.Descriptor {
 
 // Blobs returns all layers, without duplicates.
 func (c Content) Blobs() []Blob {
-	return lists.Map(c.layers(), func(d v1.Descriptor) Blob { return Blob{d.Digest, d.Size} })
+	return xslices.Map(c.layers(), func(d v1.Descriptor) Blob { return Blob{d.Digest, d.Size} })
 }
 
 // Bytes returns the total size of blobs.

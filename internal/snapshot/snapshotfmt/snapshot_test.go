@@ -50,7 +50,7 @@ func sample(t *testing.T, etcd string) *Snapshot {
 		Etcd:    blob(etcd), VolumeData: true, Volumes: []Volume{{blob("volume"), "c-control-plane-1", "/var/v"}},
 		Images: []Image{{[]string{"a:1"}, []string{"a@d"}, blob("{}"), []Layer{{blob("layer"), blobOf([]byte("layer")).Digest, "chain"}}}},
 	}, Setup{Keys: map[string][]byte{"ca.key": []byte("key")}, Encryption: []byte("secretbox"), Config: clusterconfig.Record{
-		Cluster: v1alpha1.Cluster{Name: "c"}, Patches: patches, Authorities: []clusterconfig.Authority{{Path: "/ca", PEM: []byte("pem")}},
+		Cluster: v1alpha1.Cluster{Name: "c"}, Patches: patches, Authorities: []clusterconfig.CAFile{{Path: "/ca", PEM: []byte("pem")}},
 		Nodes: []clusterconfig.RecordedNode{{Name: "c-control-plane-1", Spec: v1alpha1.Node{Role: "control-plane"}, Patches: patches}},
 	}}))
 }
@@ -163,7 +163,7 @@ func TestEncryption(t *testing.T) {
 			t.Errorf("without its key: %v", err)
 		}
 	}
-	for _, word := range []string{key.String(), "", PassphraseWord} {
+	for _, word := range []string{key.String(), "", PassphraseRecipient} {
 		if _, err := (Keys{}).Recipients([]string{word}); err == nil || strings.Contains(err.Error(), "SECRET") {
 			t.Errorf("--encrypt %q: %v", word, err)
 		}

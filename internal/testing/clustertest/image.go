@@ -15,8 +15,8 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest"
 )
 
-// FoldersImage returns a node image with a separate layer for each directory in dirs.
-func FoldersImage(t *testing.T, m nodespec.Manifest, dirs map[string][]providertest.File) v1.Image {
+// LayeredImage returns a node image with a separate layer for each directory in dirs.
+func LayeredImage(t *testing.T, m nodespec.Manifest, dirs map[string][]providertest.File) v1.Image {
 	t.Helper()
 	own, layers := map[string]string{}, []v1.Layer{}
 	for _, dir := range slices.Sorted(maps.Keys(dirs)) {

@@ -53,10 +53,10 @@ type Lab struct {
 	Cache  string
 }
 
-// Somebodys is the name of a container that does not belong to kluster and must not be touched.
-const Somebodys = "somebodys"
+// ForeignContainer is the name of a container that does not belong to kluster and must not be touched.
+const ForeignContainer = "somebodys"
 
-// NewLab returns a Lab that contains only the container named Somebodys.
+// NewLab returns a Lab that contains only the container named ForeignContainer.
 func NewLab(t *testing.T) *Lab {
 	t.Helper()
 	l := &Lab{Provider: Engine(t), Config: filepath.Join(t.TempDir(), "config"), Cache: t.TempDir()}
@@ -69,7 +69,7 @@ func NewLab(t *testing.T) *Lab {
 		}
 		return 0
 	}
-	if _, err := l.CreateNode(t.Context(), provider.NodeSpec{Name: Somebodys, Image: Image}); err != nil {
+	if _, err := l.CreateNode(t.Context(), provider.NodeSpec{Name: ForeignContainer, Image: Image}); err != nil {
 		t.Fatal(err)
 	}
 	return l
@@ -123,9 +123,9 @@ func Machines(name string) []string {
 	return []string{name + "-control-plane-1", naming.Kluster.LoadBalancer(name), name + "-worker-1"}
 }
 
-// CheckWhole checks that a cluster is complete and running, and that its machines and kubeconfig
+// CheckComplete checks that a cluster is complete and running, and that its machines and kubeconfig
 // entry have the same creation ID.
-func (l *Lab) CheckWhole(t *testing.T, name string) {
+func (l *Lab) CheckComplete(t *testing.T, name string) {
 	t.Helper()
 	nodes, err := l.Nodes(t.Context(), provider.Selector{nodespec.LabelCluster: name})
 	if err != nil {
@@ -181,7 +181,7 @@ func (l *Lab) checkTidy(t *testing.T) {
 		}
 	}
 	nodes, err := l.Nodes(t.Context(), nil)
-	if err != nil || !slices.ContainsFunc(nodes, func(n provider.Node) bool { return n.Name == Somebodys }) {
+	if err != nil || !slices.ContainsFunc(nodes, func(n provider.Node) bool { return n.Name == ForeignContainer }) {
 		t.Errorf("the unrelated container was removed: %v, %v", nodes, err)
 	}
 }

@@ -131,7 +131,7 @@ func checkPair(t *testing.T, l *clustertest.Lab, one, other act, oneErr, otherEr
 		t.Fatal(err)
 	}
 	if len(nodes) > 0 {
-		l.CheckWhole(t, "c")
+		l.CheckComplete(t, "c")
 	} else {
 		l.CheckGone(t, "c")
 	}
@@ -199,7 +199,7 @@ func reading(t *testing.T, l *clustertest.Lab) (stop func() int) {
 		defer func() { reads <- n }()
 		for {
 			c, err := clientcmd.LoadFromFile(l.Config)
-			if err != nil || c.Contexts[clustertest.Somebodys] == nil {
+			if err != nil || c.Contexts[clustertest.ForeignContainer] == nil {
 				t.Errorf("read %d: %v, or somebody's entry is lost", n, err)
 				return
 			}
@@ -242,10 +242,10 @@ func TestManyClustersShareOneKubeconfig(t *testing.T) {
 		}
 	}
 	check := func(set string) {
-		want := []string{clustertest.Somebodys}
+		want := []string{clustertest.ForeignContainer}
 		for i := range many {
 			want = append(want, naming.Kluster.Context(name(set, i)))
-			l.CheckWhole(t, name(set, i))
+			l.CheckComplete(t, name(set, i))
 		}
 		slices.Sort(want)
 		if got := l.Entries(t); !slices.Equal(got, want) {
@@ -271,7 +271,7 @@ func TestManyClustersShareOneKubeconfig(t *testing.T) {
 		}
 	})
 	reads := stop()
-	if got := l.Entries(t); !slices.Equal(got, []string{clustertest.Somebodys}) {
+	if got := l.Entries(t); !slices.Equal(got, []string{clustertest.ForeignContainer}) {
 		t.Errorf("entries %v", got)
 	}
 	for _, set := range []string{"a", "b"} {
@@ -284,7 +284,7 @@ func TestManyClustersShareOneKubeconfig(t *testing.T) {
 
 // TestDeleteDuringLifecycleCommand checks that delete does not wait for lifecycle operations.
 func TestDeleteDuringLifecycleCommand(t *testing.T) {
-	for verb, w := range cluster.LifeWorks {
+	for verb, w := range cluster.LifecycleWorks {
 		t.Run(verb, func(t *testing.T) {
 			l := clustertest.NewLab(t)
 			aCluster(t, l)

@@ -125,7 +125,7 @@ func TestCreateOfAnotherHostLastsAsLongAsItsLease(t *testing.T) {
 		if err == nil {
 			t.Error("two clusters have one name")
 		}
-		w.CheckWhole(t, "c")
+		w.CheckComplete(t, "c")
 	})
 }
 

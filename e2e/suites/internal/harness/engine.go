@@ -16,7 +16,7 @@ import (
 	"github.com/onsi/ginkgo/v2"
 	"github.com/onsi/gomega"
 
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
@@ -150,13 +150,13 @@ func (e *Engine) Volumes(ctx context.Context, cluster string) ([]string, error) 
 	if err != nil {
 		return nil, err
 	}
-	return lists.Map(vols.Volumes, func(v *volume.Volume) string { return v.Name }), nil
+	return xslices.Map(vols.Volumes, func(v *volume.Volume) string { return v.Name }), nil
 }
 
 // Networks lists the names of the networks that carry the cluster's label.
 func (e *Engine) Networks(ctx context.Context, cluster string) ([]string, error) {
 	nets, err := e.API.NetworkList(ctx, network.ListOptions{Filters: ofCluster(cluster)})
-	return lists.Map(nets, func(n network.Summary) string { return n.Name }), err
+	return xslices.Map(nets, func(n network.Summary) string { return n.Name }), err
 }
 
 // Kill sends SIGKILL to a container's init process.

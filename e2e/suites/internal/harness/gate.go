@@ -16,7 +16,7 @@ import (
 	"github.com/onsi/ginkgo/v2"
 	"github.com/onsi/gomega"
 
-	"github.com/kluster-project/kluster/internal/base/lists"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // Enabled reports whether the integration suites should run.
@@ -99,7 +99,7 @@ func Name(kind string) string {
 func remember(name string) string {
 	names.Lock()
 	defer names.Unlock()
-	names.all = lists.Distinct(append(names.all, name))
+	names.all = xslices.Distinct(append(names.all, name))
 	return name
 }
 
