@@ -26,7 +26,6 @@ func newPortCmd(a *app) *cobra.Command {
 	cmd := command.NewGroupCmd("port", "List, add and remove host ports that forward to Services",
 		newPortAddCmd(a), newPortListCmd(a), newPortRemoveCmd(a))
 	cmd.Long, cmd.Example = portLong, portExample
-	cmd.Aliases = []string{"ports"}
 	return cmd
 }
 
@@ -87,7 +86,6 @@ because it is in use on the host, none are added.`,
 func newPortListCmd(a *app) *cobra.Command {
 	return command.NewClusterListCmd(a.App, &cobra.Command{
 		Use:     "list",
-		Aliases: []string{"ls"},
 		Short:   "List the host ports that forward to Services",
 		Example: "  kluster port list\n  kluster port list --cluster ci -o name",
 	}, hostport.List, portTable)
@@ -104,9 +102,8 @@ func portTable(ports []hostport.Info) command.Table {
 func newPortRemoveCmd(a *app) *cobra.Command {
 	var name string
 	cmd := &cobra.Command{
-		Use:     "remove [ADDRESS:]HOSTPORT...",
-		Aliases: []string{"rm", "delete"},
-		Short:   "Remove host ports from a cluster",
+		Use:   "remove [ADDRESS:]HOSTPORT...",
+		Short: "Remove host ports from a cluster",
 		Long: `Remove host ports that were added with "kluster port add". Without ADDRESS, the port is removed from
 all addresses. Ports published with "kluster create --port" cannot be removed.`,
 		Example:           "  kluster port remove 8080\n  kluster port remove 0.0.0.0:8080 --cluster ci",

@@ -17,7 +17,6 @@ import (
 func newFaultListCmd(a *app) *cobra.Command {
 	return command.NewClusterListCmd(a.App, &cobra.Command{
 		Use:     "list",
-		Aliases: []string{"ls"},
 		Short:   "List active faults",
 		Example: "  kluster fault list\n  kluster fault list -o json",
 	}, fault.List, faultTable)
