@@ -82,9 +82,9 @@ func Connect(ctx context.Context, opt Options) (*Engine, error) {
 	return e, nil
 }
 
-// undoOverdue undoes expired faults whose guard (the background process that undoes a fault) has
-// died, as every CLI command does. Errors and timeouts are only logged, because they may be
-// unrelated to the caller's work.
+// undoOverdue undoes expired faults, as every CLI command does. A background process normally
+// undoes a fault, but that process may have died. Errors and timeouts are only logged, because they
+// may be unrelated to the caller's work.
 func undoOverdue(ctx context.Context, undo func(context.Context) error, log io.Writer) {
 	ctx, cancel := context.WithTimeoutCause(ctx, faultspec.OverdueTimeout, fmt.Errorf("timed out after %v", faultspec.OverdueTimeout))
 	defer cancel()

@@ -13,9 +13,9 @@ import (
 // AptSource is a package source configured in apt.
 type AptSource struct{ URI, Suite, Component, Origin string }
 
-// Mirrors returns mmdebstrap source lines for suite that use the host's Debian mirrors, whichever
-// release the host runs. Other sources are ignored. The result is empty if the host has no Debian
-// mirror.
+// Mirrors returns mmdebstrap source lines that fetch suite from the host's Debian mirrors, even if
+// the host runs another Debian release. The host's other sources are ignored. The result is empty
+// if the host has no Debian mirror.
 func (e Env) Mirrors(ctx context.Context, suite string) ([]string, error) {
 	list := e.Sources
 	if list == nil {
@@ -25,8 +25,8 @@ func (e Env) Mirrors(ctx context.Context, suite string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	// apt knows a source's origin only after "apt-get update". On a Debian host where no source is
-	// known to be Debian's yet, assume that the sources without an origin are.
+	// apt knows a source's origin only after "apt-get update". If the host runs Debian and no
+	// source has Debian as its origin yet, treat the sources without an origin as Debian mirrors.
 	origin := debian
 	if e.isDebian() && !slices.ContainsFunc(sources, func(s AptSource) bool { return s.Origin == debian }) {
 		origin = ""

@@ -41,9 +41,10 @@ const (
 	registryLabel = "io.kluster.registry"
 )
 
-// EnsureRegistry starts a registry for the conformance images that tests pull even when the nodes
-// have them, and configures it as a mirror on the nodes. It reuses an existing registry and does
-// nothing if the version's tests pull no images.
+// EnsureRegistry starts a registry and configures it as a mirror on the nodes. The registry serves
+// the conformance images that tests pull even when the nodes have them. An existing registry is
+// reused. EnsureRegistry does nothing if the tests of the cluster's Kubernetes version pull no
+// images.
 func EnsureRegistry(ctx context.Context, env *cluster.Env, cluster string) (err error) {
 	step := env.Reporter.Step("registry", 0)
 	defer func() { step.End(err) }()
@@ -208,9 +209,9 @@ func (r *registry) checkRunning(ctx context.Context, n provider.Node) error {
 	return err
 }
 
-// addrs returns the address just below the LoadBalancer Service range in each subnet. Static
-// addresses survive restarts and bypass HTTP proxies. If a node uses one of them, addrs returns nil
-// and the container engine assigns addresses.
+// addrs returns the registry's static addresses: in each subnet, the address just below the range
+// for LoadBalancer Services. Static addresses survive restarts and bypass HTTP proxies. If a node
+// already uses one of them, addrs returns nil and the container engine assigns addresses.
 func (r *registry) addrs() []netip.Addr {
 	var addrs []netip.Addr
 	for _, p := range r.facts.Subnets {

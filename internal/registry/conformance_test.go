@@ -19,7 +19,8 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest"
 )
 
-// withRegistry is a running cluster "c", and its registry to be.
+// withRegistry returns a provider with a running cluster "c", and that cluster's registry, which
+// has not been created yet.
 func withRegistry(t *testing.T, digest string) (*providertest.Provider, *registry) {
 	t.Helper()
 	p := clustertest.Connected(t, strings.TrimPrefix(Folder, "/")+"/none")
@@ -89,7 +90,7 @@ func TestRegistryThatFailsLeavesNothing(t *testing.T) {
 				}
 				return nil
 			}
-			if op == "Exec" { // it never responds because its process has exited
+			if op == "Exec" { // the registry never responds because its process has exited
 				p.Boot = func(provider.Node) string { return "no command \"registry\"" }
 				p.Fail = func(o, name string) error {
 					if o != "Exec" {
@@ -178,7 +179,8 @@ func TestNodesUseTheRegistryAsMirror(t *testing.T) {
 	}
 }
 
-// TestMirrorsOfAStoppedNode checks that a stopped node only gets the file, to apply at boot.
+// TestMirrorsOfAStoppedNode checks that a stopped node only receives the mirror configuration file,
+// which it applies at boot.
 func TestMirrorsOfAStoppedNode(t *testing.T) {
 	p, r := withRegistry(t, "sha256:1")
 	p.Handle = func(_ context.Context, n provider.Node, _ provider.Command) int {

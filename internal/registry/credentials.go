@@ -136,7 +136,8 @@ func parseSecretsFile(text []byte) (s secretsFile, err error) {
 	return s, err
 }
 
-// with returns the file with auths replaced and all other fields unchanged.
+// with returns a copy of the file in which the "auths" field is replaced. All other fields are
+// unchanged.
 func (s secretsFile) with(auths map[string]json.RawMessage) nodespec.File {
 	fields := map[string]json.RawMessage{}
 	maps.Copy(fields, s.fields)

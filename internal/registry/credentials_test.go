@@ -16,8 +16,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// TestCredentialsOfExistingCluster: named ones are added, and all that there are
-// renewed.
+// TestCredentialsOfExistingCluster checks that credentials are added for the named registries, and
+// that existing credentials are refreshed.
 func TestCredentialsOfExistingCluster(t *testing.T) {
 	p := clustertest.EngineWith(t, "var/lib/kubelet/none")
 	clustertest.Running(t, p, "c")
@@ -59,7 +59,8 @@ func TestCredentialsOfExistingCluster(t *testing.T) {
 	}
 }
 
-// TestUsersOwnSecretsStay: a user may have written more than kluster does.
+// TestUsersOwnSecretsStay checks that kluster preserves anything the user added to the credentials
+// file.
 func TestUsersOwnSecretsStay(t *testing.T) {
 	p := clustertest.EngineWith(t, "var/lib/kubelet/none")
 	clustertest.Running(t, p, "c")
@@ -90,7 +91,8 @@ func TestUsersOwnSecretsStay(t *testing.T) {
 	}
 }
 
-// TestSecretsOfNodesAreHidden: those that a user put there are not known otherwise.
+// TestSecretsOfNodesAreHidden checks that credentials stored in the nodes are redacted. If the user
+// put them there, kluster has no other way to learn them.
 func TestSecretsOfNodesAreHidden(t *testing.T) {
 	p := clustertest.EngineWith(t, "var/lib/kubelet/none")
 	clustertest.Running(t, p, "c")

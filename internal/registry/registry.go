@@ -235,9 +235,9 @@ func Servers(env *cluster.Env) *registryserver.Manager {
 	return registryserver.New(env.Provider, env.Reporter)
 }
 
-// ServerImage returns a function that finds a node image containing the registry binary, trying
-// the image prefer first. If there is none, it builds one with the same Kubernetes version and
-// runtimes as prefer, so that the two share layers.
+// ServerImage returns a function that finds a node image containing the registry binary. The
+// function first tries the preferred image. If no image has the binary, it builds one with the
+// preferred image's Kubernetes version and runtimes, so that the two share layers.
 func ServerImage(env *cluster.Env, prefer string, to status.Reporter) func(context.Context) (string, error) {
 	return func(ctx context.Context) (ref string, err error) {
 		held, err := nodeimages.List(ctx, env)

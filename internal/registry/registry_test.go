@@ -13,7 +13,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// TestDisconnectACache: nodes ask it no more, and it stays.
+// TestDisconnectACache checks that the nodes stop using a disconnected cache, and that the cache is
+// not deleted.
 func TestDisconnectACache(t *testing.T) {
 	p := clustertest.EngineWith(t, "var/lib/kubelet/none")
 	clustertest.Running(t, p, "c")

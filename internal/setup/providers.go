@@ -44,7 +44,8 @@ func (t Target) InHostCluster() (bool, error) {
 // host cluster. It is short because most commands do not need the engine.
 const builderTimeout = 5 * time.Second
 
-// Connect returns the provider for the target. engine connects to the local container engine.
+// Connect returns the provider for the target. It calls engine to connect to the local container
+// engine.
 func (t Target) Connect(ctx context.Context, to status.Reporter, engine func(context.Context) (provider.Provider, error)) (provider.Provider, error) {
 	pods, err := t.InHostCluster()
 	if err != nil {

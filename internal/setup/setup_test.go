@@ -44,7 +44,8 @@ func TestBinaryLookupFromAnotherProcess(t *testing.T) {
 	}
 }
 
-// TestPodNetworksAreValues checks that the schema and the flag list the add-on pod networks.
+// TestPodNetworksAreValues checks that the schema and the flag both list the pod networks that
+// add-ons provide.
 func TestPodNetworksAreValues(t *testing.T) {
 	options, err := Config()
 	if err != nil {

@@ -86,7 +86,7 @@ func (s *saver) copyEtcd(ctx context.Context, n cluster.Member) error {
 	})
 }
 
-// packCapture turns the data that capture copied into layers.
+// packCapture converts the data copied by saver.capture into layers.
 func (s *saver) packCapture(ctx context.Context) error {
 	db, err := etcddb.Open(bytes.NewReader(s.etcd), s.CacheDir)
 	if err != nil {

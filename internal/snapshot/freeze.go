@@ -18,7 +18,7 @@ import (
 //go:embed freeze.sh
 var freezeScript string
 
-// whileFrozen runs do while the pods that use the saved volumes are frozen.
+// whileFrozen calls the given function while the pods that use the saved volumes are frozen.
 func (s *saver) whileFrozen(ctx context.Context, do func() error) error {
 	dirs := map[string][]string{} // keyed by node ID
 	for _, v := range s.volumes {
@@ -26,7 +26,7 @@ func (s *saver) whileFrozen(ctx context.Context, do func() error) error {
 			dirs[v.node.ID] = append(dirs[v.node.ID], path.Base(v.path))
 		}
 	}
-	// Killing the script would leave the pods frozen, so it ignores the cancellation of ctx.
+	// Do not kill the script when ctx is canceled, because that would leave the pods frozen.
 	scriptCtx, killScripts := context.WithCancel(context.WithoutCancel(ctx))
 	defer killScripts()
 	hold, thaw := io.Pipe()

@@ -82,9 +82,9 @@ func (s *saver) addedImages(ctx context.Context, n cluster.Member) ([]imageOnNod
 	return all, nil
 }
 
-// preloadedOn returns a function that reports whether a new node would already have an image under
-// a tag. It compares IDs where possible, because users can load their own image over a preloaded
-// tag.
+// preloadedOn returns a function that reports whether an image is preloaded on new nodes under a
+// given tag. The function compares image IDs where possible, because users can load their own image
+// over a preloaded tag.
 func (s *saver) preloadedOn(ctx context.Context, n cluster.Member, runtime cri.Runtime) (func(tag, id string) bool, error) {
 	manifest, err := nodeimages.ManifestOf(provider.Image{Labels: n.Labels})
 	if err != nil {
@@ -132,8 +132,8 @@ func distinct(all []imageOnNode, step status.Step) []imageOnNode {
 	})
 }
 
-// storedLayers returns the layers that are already in the store, keyed by both their original and
-// their restored chain IDs.
+// storedLayers returns the layers that are already in the store. Each layer has two keys: its chain
+// ID on the original node, and its chain ID after a restore.
 func (s *saver) storedLayers() map[string]snapshotfmt.Layer {
 	known := map[string]snapshotfmt.Layer{}
 	if s.store == nil {

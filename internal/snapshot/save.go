@@ -27,7 +27,7 @@ type SaveOptions struct {
 	Volumes bool
 	// Recipients are the keys to encrypt the file for.
 	Recipients []snapshotfmt.Recipient
-	// Broken saves as much as possible even if nodes are down or etcd has no quorum.
+	// Broken makes Save save as much as possible, even if nodes are down or etcd has no quorum.
 	Broken bool
 	// Quiet suppresses progress output.
 	Quiet bool
@@ -56,8 +56,8 @@ var savePlan = []steps.Step[*saver]{
 	{Name: "cluster", Title: "Checking the cluster", Run: steps.Quiet((*saver).findCluster)},
 	{Name: "destination", Title: "Checking the destination", Run: steps.Quiet((*saver).openDestination)},
 	{Name: "keys and configuration", Title: "Reading keys and configuration", Run: steps.Quiet((*saver).readSetup)},
-	// Runs alone and before the images, so that the state is captured early and pods are frozen
-	// only briefly.
+	// This step runs alone and before the images are saved, so that the state is captured early and
+	// pods are frozen only briefly.
 	{Name: "etcd and volumes", Title: "Copying etcd and volumes", Run: (*saver).capture},
 	{Name: "compressing", Title: "Compressing", Run: steps.Quiet((*saver).packCapture)},
 	{Name: "container images", Title: "Saving container images", After: []string{"etcd and volumes"}, Run: (*saver).saveImages},

@@ -16,8 +16,8 @@ import (
 // Info describes a snapshot.
 type Info struct {
 	snapshotfmt.Content
-	// Bytes is the total size of the layers. AddedBytes is set by Save to the size of the layers
-	// that were new to the destination.
+	// Bytes is the total size of the layers. AddedBytes is the size of the layers that the
+	// destination did not already have; only Save sets it.
 	Bytes      int64 `json:"bytes"`
 	AddedBytes int64 `json:"addedBytes,omitempty"`
 }

@@ -130,8 +130,8 @@ func (s *store) put(ctx context.Context, saved *snapshotfmt.Snapshot) (added int
 		})
 }
 
-// remove deletes the named snapshots and any unreferenced layers, then closes the store. It removes
-// the volume with the last snapshot, unless another command has it open.
+// remove deletes the named snapshots and any unreferenced layers, then closes the store. If no
+// snapshots remain, it also removes the volume, unless another command has the store open.
 func (s *store) remove(ctx context.Context, names ...string) error {
 	users, err := s.env.Provider.Nodes(ctx, provider.Selector{cluster.BuildLabel: ""})
 	if err := errors.Join(err, s.update(ctx, append([]string{"remove"}, names...)...), s.Close()); err != nil {
@@ -158,8 +158,8 @@ func (s *store) Close() error {
 	return s.helper.Remove()
 }
 
-// SweepHelpers removes the temporary containers of killed commands and any partial data that a
-// killed save left in the store.
+// SweepHelpers removes the temporary containers that killed commands left behind. It also removes
+// any partial data that a killed save left in the store.
 func SweepHelpers(ctx context.Context, env *cluster.Env) error {
 	dead, err := nodeimages.DeadBuilds(ctx, env)
 	if err != nil || len(dead) == 0 {

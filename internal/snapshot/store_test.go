@@ -22,7 +22,7 @@ func TestStoreScript(t *testing.T) {
 		cmd.Dir, cmd.Stdin, cmd.Env = dir, bytes.NewReader(stdin), append(os.Environ(), "LC_ALL=C")
 		return cmd.Run()
 	}
-	// Each snapshot has two layers: the first is the same in all, and the second its own.
+	// Each snapshot has two layers: one shared by all snapshots, and one unique to it.
 	put := func(name string, leftOut, cut int) error {
 		draft := snapshotfmt.NewDraft(t.TempDir())
 		defer draft.Close()

@@ -119,9 +119,9 @@ func minor(version string) (n int) {
 	return n
 }
 
-// checkDrainable returns an error if a node cannot be taken out of service. The checks stop at a
-// node left half-upgraded by a killed upgrade: it may be in any state, and the other nodes depend
-// on it.
+// checkDrainable returns an error if a node cannot be taken out of service. If a killed upgrade
+// left a node half-upgraded, that node and all later nodes are not checked: it may be in any state,
+// and the other nodes depend on it.
 func checkDrainable(ctx context.Context, nodes []*node) (err error) {
 	for _, n := range nodes {
 		if n.halfUpgraded, err = n.Left(ctx); err != nil {

@@ -29,14 +29,14 @@ type node struct {
 	holds        nodespec.Manifest
 	from         string // the kubelet version, which on a worker may be older than the cluster's
 	balancers    []provider.Node
-	first        bool // kubeadm on this node upgrades the cluster-wide configuration
+	first        bool // whether this node's kubeadm upgrades the cluster-wide configuration
 	halfUpgraded bool // left half-upgraded by a killed upgrade or a failed rollback
 	parts        *parts
 	started      time.Time // when the kubelet was last restarted
 }
 
-// due reports whether the node still needs upgrading, according to its manifest, which is written
-// last.
+// due reports whether the node still needs upgrading. It relies on the node's manifest, which an
+// upgrade writes last.
 func (n *node) due() bool { return n.holds.Kubernetes != n.opt.To || n.from != n.opt.To }
 
 func plan() []steps.Step[*node] {
@@ -62,9 +62,9 @@ func plan() []steps.Step[*node] {
 // rollbackTimeout is long because kubeadm waits for each static pod.
 const rollbackTimeout = 10 * time.Minute
 
-// run runs the plan. Only the first control plane of an HA cluster is rolled back on failure. For
-// later nodes the cluster-wide configuration already has the new version, and with a single control
-// plane kubeadm has no working API to roll back with.
+// run upgrades the node. On failure, it rolls back only if the node is the first control plane of
+// an HA cluster. For later nodes, the cluster-wide configuration already has the new version. With
+// a single control plane, kubeadm has no working API server to use for a rollback.
 func (n *node) run(ctx context.Context) (err error) {
 	whole := n.Reporter.Step("Upgrading "+n.Machine.Name+" to "+n.opt.To, 0)
 	defer func() { whole.End(err) }()
@@ -116,7 +116,7 @@ func (n *node) rejoinBalancer(ctx context.Context) error {
 	return n.balance(ctx, func(loadbalancer.Backend) bool { return false })
 }
 
-// balance points the load balancers at all API servers except those that match leftOut.
+// balance points the load balancers at all API servers except those for which leftOut returns true.
 func (n *node) balance(ctx context.Context, leftOut func(loadbalancer.Backend) bool) error {
 	members, err := n.Members(ctx, n.Cluster)
 	if err != nil {
@@ -148,8 +148,8 @@ func (n *node) upgrade(ctx context.Context) error {
 	return n.kubeadm(ctx, n.opt.To, false)
 }
 
-// kubeadm runs "kubeadm upgrade" in the node. The flock waits for a kubeadm process left running by
-// a killed upgrade.
+// kubeadm runs "kubeadm upgrade" in the node. It uses flock to wait for any kubeadm process that a
+// killed upgrade left running.
 func (n *node) kubeadm(ctx context.Context, to string, back bool) error {
 	config, err := n.ReadFile(ctx, n.Machine.ID, nodespec.KubeadmFile)
 	if err != nil && !errors.Is(err, provider.ErrNotFound) {

@@ -25,8 +25,8 @@ type parts struct {
 	release  func()
 }
 
-// collectParts finds or builds the parts for the target version, using the container runtime of
-// like.
+// collectParts finds or builds the binaries and images of the target version, for the container
+// runtime of the given node.
 func collectParts(ctx context.Context, env *cluster.Env, opt Options, like *node) (p *parts, err error) {
 	step := env.Reporter.Step("Preparing Kubernetes "+opt.To, 0)
 	defer func() { step.End(err) }()
@@ -82,7 +82,7 @@ func (p *parts) distribute(ctx context.Context, nodes []*node) error {
 	return load.Send(ctx, p.env, to, source, false, p.env.Reporter)
 }
 
-// addTo returns a node's manifest updated with the parts.
+// addTo returns a node's manifest, updated with the new binaries and images.
 func (p *parts) addTo(holds nodespec.Manifest) nodespec.Manifest {
 	holds = nodeparts.With(holds, p.binaries.Manifest, p.includes)
 	holds.Kubernetes = p.binaries.Manifest.Kubernetes

@@ -37,8 +37,8 @@ import (
 
 const from, to = "v1.36.8", "v1.37.3"
 
-// aging is a cluster "c" of three control planes and a worker, whose kubelets have the version
-// that their node was given last.
+// aging is a fake cluster "c" with three control planes and a worker. Each kubelet reports the
+// version that was most recently installed on its node.
 type aging struct {
 	*providertest.Provider
 	env    *cluster.Env
@@ -46,14 +46,14 @@ type aging struct {
 
 	mu       sync.Mutex
 	commands []string          // "NODE: COMMAND", scripts left out
-	serving  []string          // the API servers that the load balancer was given, each time
+	serving  []string          // the load balancer's backends after each change
 	binaries map[string]string // versions by node
 	broken   string            // a command that fails
 	mounted  string            // a file that the user mounted
-	donor    string            // the version of the image that parts come from
+	donor    string            // version of the image that provides the new binaries
 }
 
-// kept is an archive whose images all nodes have.
+// kept is a fake archive whose images are already on all nodes.
 type kept struct{}
 
 func (kept) Source(context.Context) (imagestream.Source, error) { return nothing{}, nil }
@@ -61,7 +61,7 @@ func (kept) Images() []nodespec.ImageRecord {
 	return []nodespec.ImageRecord{{Ref: "kube-apiserver:" + to}}
 }
 
-// nothing is a source of no images.
+// nothing is an empty image source.
 type nothing struct{ imagestream.Source }
 
 func (nothing) Images() []*imagestream.Image { return nil }
@@ -84,7 +84,7 @@ func newAging(t *testing.T) *aging {
 	return a
 }
 
-// hold gives the engine an image of a version.
+// hold adds a node image for a Kubernetes version to the fake provider.
 func (a *aging) hold(t *testing.T, version string) {
 	t.Helper()
 	a.donor = version
@@ -142,7 +142,7 @@ func (a *aging) add(t *testing.T, name string, role nodespec.Role) {
 	}
 }
 
-// balance gives the load balancer its configuration.
+// balance writes the load balancer's configuration.
 func (a *aging) balance(t *testing.T, id string) {
 	t.Helper()
 	kind := loadbalancer.Get("")
@@ -155,7 +155,7 @@ func (a *aging) balance(t *testing.T, id string) {
 	}
 }
 
-// served notes whom a load balancer sends its clients to, and returns an exit code.
+// served records a load balancer's current backends in a.serving, and returns an exit status.
 func (a *aging) served(n provider.Node) int {
 	kind := loadbalancer.Get("")
 	config, err := a.ReadFile(n.ID, kind.File)
@@ -189,9 +189,9 @@ func kubeletOf(version string) corev1.NodeStatus {
 	}
 }
 
-// handle is what the nodes do.
+// handle simulates a command in a node.
 func (a *aging) handle(ctx context.Context, n provider.Node, cmd provider.Command) int {
-	if cmd.Stdin != nil { // of all nodes at once
+	if cmd.Stdin != nil { // read before locking, because all nodes receive input concurrently
 		if _, err := io.Copy(io.Discard, cmd.Stdin); err != nil {
 			return 1
 		}
@@ -241,7 +241,7 @@ func (a *aging) upgrade(t *testing.T, version string) ([]Upgraded, error) {
 	return done, err
 }
 
-// state is what the cluster looks like.
+// state describes the cluster's version, and each node's versions, cordon and annotations.
 func (a *aging) state(t *testing.T) string {
 	t.Helper()
 	info, err := a.env.Inspect(t.Context(), "c")
@@ -262,7 +262,7 @@ func (a *aging) state(t *testing.T) string {
 	return strings.Join(lines, "\n")
 }
 
-// upgraded is the state of a cluster that has another version throughout.
+// upgraded is the expected state after all nodes have been upgraded.
 const upgraded = `v1.37.3
 c-1 v1.37.3 v1.37.3 false map[]
 c-2 v1.37.3 v1.37.3 false map[]
@@ -387,7 +387,7 @@ func TestUpgradeResumes(t *testing.T) {
 		t.Fatalf("%+v, %v", done, err)
 	}
 	a.broken = ""
-	if err := a.unready("c-2"); err != nil { // as it was left
+	if err := a.unready("c-2"); err != nil { // the failed upgrade left the node NotReady
 		t.Fatal(err)
 	}
 	done, err = a.upgrade(t, to)
@@ -399,7 +399,8 @@ func TestUpgradeResumes(t *testing.T) {
 	}
 }
 
-// TestUpgradeThatWasKilledAtItsEnd: the last node had all but its pods.
+// TestUpgradeThatWasKilledAtItsEnd covers an upgrade that was killed after it upgraded the last
+// node, but before it uncordoned that node.
 func TestUpgradeThatWasKilledAtItsEnd(t *testing.T) {
 	a := newAging(t)
 	if _, err := a.upgrade(t, to); err != nil {
@@ -421,8 +422,8 @@ func TestUpgradeThatWasKilledAtItsEnd(t *testing.T) {
 	}
 }
 
-// TestOlderKubelets: a worker may have one, and gets that of the others with an upgrade, also
-// where these have it already.
+// TestOlderKubelets checks that an upgrade brings a worker's older kubelet to the target version,
+// even if the other nodes already run that version.
 func TestOlderKubelets(t *testing.T) {
 	const older = "v1.35.12"
 	for _, version := range []string{from, to} {

@@ -77,7 +77,7 @@ func TestBuildOnDemand(t *testing.T) {
 	if err := src.Read(t.Context(), nil, func(imagestream.Layer, io.Reader) error { return errors.New("read") }); err != nil {
 		t.Errorf("what nobody wants: %v", err)
 	}
-	// A layer that was damaged in the cache is noticed by whoever reads it.
+	// Reading a layer that is corrupt in the cache must fail.
 	for _, b := range archive.layout.blobs {
 		if b.path == "" {
 			continue
@@ -101,8 +101,8 @@ func TestBuildOnDemand(t *testing.T) {
 	}
 }
 
-// TestSourceOfManyImages: a layer that images share is read once, and every image is
-// what the archive says.
+// TestSourceOfManyImages checks that a layer shared by several images is read only once, and that
+// the source's images match the archive's.
 func TestSourceOfManyImages(t *testing.T) {
 	m := newMachine(t)
 	all, err := nodeimage.ConformanceImages("v1.36.3")
@@ -175,8 +175,8 @@ func TestModuleFiles(t *testing.T) {
 	}
 }
 
-// TestKeptAddons: a machine without Go, that was given what another one has made, has
-// images and files of add-ons.
+// TestKeptAddons checks that a host without Go can get add-on images and files from cache outputs
+// that were built on another host.
 func TestKeptAddons(t *testing.T) {
 	m := newMachine(t)
 	m.write("module/crds/a.yaml", "a")
@@ -211,7 +211,7 @@ func TestKeptAddons(t *testing.T) {
 	if diff := cmp.Diff([][][]byte{{[]byte("a")}}, got); diff != "" {
 		t.Error(diff)
 	}
-	// A file of that name which a bundle brought is another module's.
+	// The bundle has a file with the same name, but that file belongs to another module.
 	err = cache.Put(t.Context(), there, "file-a.yaml-0123456789abcdef0123", func(dir string) error { return os.WriteFile(dir+"/a.yaml", []byte("b"), 0o600) })
 	if err != nil {
 		t.Fatal(err)

@@ -50,8 +50,9 @@ func Preloaded(ctx context.Context, spec nodeimage.Spec, opts Options) (*Archive
 	return PreloadedAs(ctx, spec, nil, opts)
 }
 
-// PreloadedAs is like Preloaded, but for an existing node image whose manifest lists refs. For a
-// version that is not in the version table, refs override the catalog's references.
+// PreloadedAs is like Preloaded, but for an existing node image. refs are the image references in
+// that image's manifest. They override the catalog's references if the Kubernetes version is not in
+// the version table.
 func PreloadedAs(ctx context.Context, spec nodeimage.Spec, refs []string, opts Options) (*Archive, error) {
 	return withFallback(spec, opts, func(spec nodeimage.Spec, opts Options) (*Archive, error) {
 		x, err := nodeimage.Begin(ctx, spec, opts.env)
@@ -104,7 +105,8 @@ func (s imageSet) build(ctx context.Context, opts Options) (*Archive, error) {
 // Images returns the images in the archive.
 func (a *Archive) Images() []nodespec.ImageRecord { return a.records }
 
-// Rename sets the reference of the image whose short name matches ref's, if the archive has one.
+// Rename changes an image's reference to ref. It renames the image that has the same short name as
+// ref, and does nothing if the archive has no such image.
 func (a *Archive) Rename(ref string) error {
 	index, err := v1.ParseIndexManifest(bytes.NewReader(a.layout.index))
 	if err != nil {
@@ -128,8 +130,8 @@ func (a *Archive) Rename(ref string) error {
 // Digest returns the digest of the archive's index. Equal digests mean equal images.
 func (a *Archive) Digest() string { return nodeimage.DigestOf(a.layout.index) }
 
-// Source returns the archive as a source for an image load, which sends each node only its missing
-// layers. The source reads a directory of hard links into the cache.
+// Source returns the archive as an imagestream.Source, so that each node receives only its missing
+// layers. The source reads from a directory of hard links to cached files.
 func (a *Archive) Source(ctx context.Context) (imagestream.Source, error) {
 	dir, err := a.cache.Get(ctx, cache.OutputName("layout", a.Digest()), a.layout.save)
 	if err != nil {

@@ -63,7 +63,7 @@ func (b *builder) assemble(ctx context.Context, p *parts) (v1.Image, nodespec.Ma
 	return img, manifest, err
 }
 
-// addStores adds a layer of preloaded images for each runtime. Each is built with only that
+// addStores adds a layer of preloaded images for each runtime. Each layer is built with only that
 // runtime's binaries, so that it does not depend on the rest of the node image.
 func (b *builder) addStores(ctx context.Context, p *parts, s *stack, images []clusterImage) error {
 	for _, name := range b.r.Runtimes {
@@ -89,7 +89,7 @@ func (b *builder) addStores(ctx context.Context, p *parts, s *stack, images []cl
 	return nil
 }
 
-// addBinaries adds one layer per name, with the components that belong in it.
+// addBinaries adds the named layers, each with the components that are assigned to it.
 func (b *builder) addBinaries(ctx context.Context, p *parts, s *stack, names []string) error {
 	for _, name := range names {
 		var files []placedFile

@@ -60,8 +60,8 @@ type builder struct {
 	stepTimer *stepTimer
 	transfers *transfers
 	carried   map[string][]string // names of embedded binaries, by graph
-	// noToolchain is the error from looking for Go. It is reported only after a download succeeds,
-	// because an unreachable upstream would be the root cause.
+	// noToolchain is the error from looking for Go. It is reported only after a download succeeds.
+	// If upstream is unreachable, that error is reported instead, as the root cause.
 	noToolchain error
 }
 
@@ -134,8 +134,8 @@ func setPart[T any](p *parts, m map[string]T, key string, value T) {
 }
 
 // parts downloads and builds the contents of all layers. Compilation waits for all downloads,
-// because a missing one changes what is compiled. Root file systems are built once the first
-// download succeeds.
+// because an unavailable download changes what must be compiled. Root file systems start building
+// as soon as the first download succeeds.
 func (b *builder) parts(ctx context.Context) (*parts, error) {
 	p := &parts{outputs: map[string]string{}, roots: map[string]root{}, pulled: map[string]clusterImage{}}
 	g, ctx := errgroup.WithContext(ctx)
@@ -168,9 +168,9 @@ func (b *builder) parts(ctx context.Context) (*parts, error) {
 	return p, g.Wait()
 }
 
-// compileGraphs compiles the graphs that need cgo in the builder image or, if builder is nil, the
-// other graphs on the host. It works sequentially, because each build uses all CPUs and reuses
-// packages compiled by earlier ones.
+// compileGraphs compiles the module graphs that need cgo, in the builder image. If builder is nil,
+// it compiles the other graphs on the host instead. It works sequentially, because each build uses
+// all CPUs and reuses packages from earlier builds.
 func (b *builder) compileGraphs(ctx context.Context, p *parts, builder v1.Image) error {
 	for i := range b.r.Graphs {
 		if graph := &b.r.Graphs[i]; graph.CGO == (builder != nil) && len(graph.Packages) > 0 {
@@ -184,8 +184,8 @@ func (b *builder) compileGraphs(ctx context.Context, p *parts, builder v1.Image)
 	return nil
 }
 
-// makeRoot builds a root file system. For the builder root, it then waits until fetched is closed
-// and compiles the C and cgo components.
+// makeRoot builds a root file system. If that is the builder's root, makeRoot then waits for the
+// fetched channel to close and compiles the C and cgo components.
 func (b *builder) makeRoot(ctx context.Context, p *parts, r nodeimage.Root, fetched <-chan struct{}) error {
 	made, err := b.debianRoot(ctx, r)
 	if err != nil {

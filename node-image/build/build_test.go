@@ -42,8 +42,8 @@ func diffIDs(t *testing.T, img v1.Image) []string {
 	return out
 }
 
-// files lists the image's files, later layers over earlier ones, with the
-// text of regular files and the target of links.
+// files maps each path in an image to the file's content or the link's target. Later layers
+// override earlier ones.
 func files(t *testing.T, img v1.Image) map[string]string {
 	t.Helper()
 	layers, err := img.Layers()
@@ -304,7 +304,7 @@ func TestBuildCancelled(t *testing.T) {
 	}
 }
 
-// layerFiles lists a layer's files by diff ID; directories end in a slash.
+// layerFiles lists the files in the layer with the given diff ID. Directory names end in a slash.
 func layerFiles(t *testing.T, img v1.Image, diffID string) []string {
 	t.Helper()
 	hash, err := v1.NewHash(diffID)
@@ -336,8 +336,8 @@ func layerFiles(t *testing.T, img v1.Image, diffID string) []string {
 	}
 }
 
-// TestSingleLayerDirectories: what the label says one layer makes up is in that
-// layer, and in no other.
+// TestSingleLayerDirectories checks that each directory in the layers label exists only in the
+// layer that the label names.
 func TestSingleLayerDirectories(t *testing.T) {
 	m := newMachine(t)
 	img, _, _, _ := m.build(m.spec(), t.TempDir())

@@ -95,8 +95,9 @@ func (b *builder) sandboxBuild(ctx context.Context, g *nodeimage.GraphInput, ima
 
 const sandboxGoroot = "/usr/local/go"
 
-// gorootMounts returns the mounts for a complete GOROOT in the sandbox. Distributions replace
-// parts of it with symlinks, so each target is mounted where its link points in the sandbox.
+// gorootMounts returns the mounts that provide a complete GOROOT in the sandbox. Linux
+// distributions replace parts of GOROOT with symlinks, so each symlink's target must be mounted
+// too, at the path that the symlink resolves to in the sandbox.
 func gorootMounts(goroot string) (map[string]string, error) {
 	goroot, err := filepath.EvalSymlinks(goroot)
 	if err != nil {
@@ -177,7 +178,8 @@ func (b *builder) compileInSandbox(ctx context.Context, dir string, run SandboxR
 	})
 }
 
-// sandboxRun runs a command in the sandbox and passes the contents of path to take as a tar stream.
+// sandboxRun runs a command in the sandbox and passes the contents of path to the callback as a tar
+// stream.
 func (b *builder) sandboxRun(ctx context.Context, run SandboxRun, path string, take func(io.Reader) error) error {
 	if b.opts.Sandbox == nil {
 		return errNoSandbox

@@ -13,7 +13,7 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// tree is a checkout of "Kubernetes", at a tag.
+// tree creates a fake Kubernetes checkout at the given tag.
 func (m *machine) tree(tag string) string {
 	m.t.Helper()
 	for name, text := range map[string]string{
@@ -174,8 +174,8 @@ func TestCheckoutInAnotherTree(t *testing.T) {
 	}
 }
 
-// TestCheckoutChangeIsOneBuild checks that a changed file of the tree compiles
-// Kubernetes again and nothing else.
+// TestCheckoutChangeIsOneBuild checks that changing a file in the checkout recompiles only
+// Kubernetes.
 func TestCheckoutChangeIsOneBuild(t *testing.T) {
 	m, cache := newMachine(t), t.TempDir()
 	spec := m.checkoutSpec("v1.36.4")
@@ -194,8 +194,8 @@ func TestCheckoutChangeIsOneBuild(t *testing.T) {
 	}
 }
 
-// TestCheckoutChangedMeanwhile checks that what was compiled of a tree that
-// changed under the compiler is not kept.
+// TestCheckoutChangedMeanwhile checks that binaries are not cached if the checkout changed during
+// compilation.
 func TestCheckoutChangedMeanwhile(t *testing.T) {
 	m, cache := newMachine(t), t.TempDir()
 	r := m.resolve(m.checkoutSpec("v1.36.4"))

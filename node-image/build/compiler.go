@@ -10,8 +10,9 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// manyPackages is the number of uncompiled packages above which it is faster to build the patched
-// compiler (see package quickgo) first. That takes as long as compiling 100 Kubernetes packages.
+// manyPackages is the threshold for using the patched compiler (see package quickgo). With more
+// packages than this to compile, building that compiler first saves time overall. Building it takes
+// as long as compiling 100 Kubernetes packages.
 const manyPackages = 500
 
 // patchedCompilerFlags returns the go flags that select the patched compiler. It returns nil if

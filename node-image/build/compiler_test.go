@@ -36,7 +36,7 @@ func TestDownloadedCompilerIsNotPatched(t *testing.T) {
 	}
 }
 
-// TestPatchedCompiler is about when the compiler is compiled once more: only where it pays.
+// TestPatchedCompiler checks that the patched compiler is built only when it saves time.
 func TestPatchedCompiler(t *testing.T) {
 	for name, c := range map[string]struct {
 		packages  int
@@ -74,7 +74,7 @@ func TestStockCompiler(t *testing.T) {
 		m.write("goroot/"+quickgo.RuntimeFile, quickgo.Mapped)
 		m.write("go.stale", strings.Repeat(".\n", manyPackages))
 		m.env.HugePages = func() bool { return true }
-		// The fake go fails with a patched compiler.
+		// The fake go command fails if it is asked to use the patched compiler.
 		if _, err := OnDemand(t.Context(), []string{metricsServer}, m.options(t.TempDir())); err != nil {
 			t.Fatalf("KLUSTER_STOCK_COMPILER=%s: %v", setting, err)
 		}

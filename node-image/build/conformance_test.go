@@ -25,8 +25,8 @@ func (m *machine) conformanceSpec() nodeimage.Spec {
 	return spec
 }
 
-// conformance are the images that v1.36's conformance tests use, as
-// test/utils/image/manifest.go has them.
+// conformance lists the images that v1.36's conformance tests use, from upstream's
+// test/utils/image/manifest.go.
 var conformance = []string{
 	"registry.k8s.io/etcd:3.6.8-0",
 	"registry.k8s.io/pause:3.10.2",

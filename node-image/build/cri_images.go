@@ -6,7 +6,7 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// CRIImages are stand-ins for the container images that cri-tools' specs pull.
+// CRIImages holds substitutes for the container images that the cri-tools tests pull.
 type CRIImages struct {
 	*Archive
 	// Placed lists the images in Archive.
@@ -18,7 +18,7 @@ type CRIImages struct {
 // CRIImage describes one image of CRIImages.
 type CRIImage struct {
 	Ref     string // reference that the specs use
-	StandIn string // how it differs from upstream's
+	StandIn string // how the image differs from upstream's
 	Digest  string // manifest digest, "sha256:..."
 }
 

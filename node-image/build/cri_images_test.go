@@ -16,8 +16,8 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// critestPulls are the images whose names are in cri-tools v1.36.0, but for the one
-// that it asks for by a digest.
+// critestPulls lists the images that cri-tools v1.36.0 refers to, except the one that it pulls by
+// digest.
 var critestPulls = []string{
 	"registry.k8s.io/e2e-test-images/busybox:1.29-2",
 	"registry.k8s.io/e2e-test-images/nginx:1.14-2",
@@ -91,8 +91,9 @@ func TestCRIImagesHaveTheNamesThatCritestAsksFor(t *testing.T) {
 	}
 }
 
-// TestOnlyIdenticalCRIImagesShareADigest: specs count the tags of an image and remove images by
-// their digests, so that no other may have the same, and no image of a node.
+// TestOnlyIdenticalCRIImagesShareADigest checks that each CRI test image has a digest that no other
+// test image or preloaded image has. critest depends on this, because it counts an image's tags and
+// removes images by digest.
 func TestOnlyIdenticalCRIImagesShareADigest(t *testing.T) {
 	m := newMachine(t)
 	names := map[string][]string{}
@@ -115,7 +116,7 @@ func TestOnlyIdenticalCRIImagesShareADigest(t *testing.T) {
 	}
 }
 
-// TestCRIShell: critest hides ls, and runs sh, which must be another file.
+// TestCRIShell checks that sh and ls are separate files, because critest hides ls and then runs sh.
 func TestCRIShell(t *testing.T) {
 	m := newMachine(t)
 	x, err := nodeimage.Begin(t.Context(), nodeimage.Spec{Arch: "amd64"}, m.env)

@@ -80,5 +80,6 @@ func (b *builder) packagesOf(r nodeimage.Root) []string {
 // sourceDate is the Unix timestamp of every file in a layer.
 const sourceDate = 0
 
-// rootFormat must be incremented whenever the same packages produce a different root.
+// rootFormat must be incremented whenever a code change produces a different root file system from
+// the same packages.
 const rootFormat = 5

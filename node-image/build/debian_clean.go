@@ -24,8 +24,8 @@ var dropped = regexp.MustCompile(`^(dev/.+|etc/apt/sources\.list|etc/apt/apt\.co
 	`var/lib/apt/.+|var/cache/(apt|debconf|ldconfig)/.+|var/log/.+|etc/hostname|etc/resolv\.conf|etc/fstab|usr/share/(doc|man|info|locale|lintian|bash-completion)/.+|(etc|usr/lib)/udev/hwdb\..+|run/.+|tmp/.+|var/lib/dpkg/.*-old|` +
 	`usr/lib/[^/]+/gconv/.+|usr/share/zoneinfo/(right|posix)/.+)$`)
 
-// cleanRoot converts the archive raw to a layer in dir, omitting paths that match the regular
-// expression without. It records the packages in dir/packages.json.
+// cleanRoot converts the raw archive to a layer in dir, and records the packages in
+// dir/packages.json. The without argument is a regular expression for paths to omit.
 func cleanRoot(ctx context.Context, raw, dir, without string) error {
 	unwanted, err := regexp.Compile("^(" + without + ")$")
 	if err != nil {
@@ -88,8 +88,8 @@ func copyCleaned(w *layerWriter, h *tar.Header, r io.Reader, unwanted *regexp.Re
 	return found, w.err
 }
 
-// isLicense reports whether an entry is a package's copyright file, or its doc directory or a link
-// to one. They are required for redistribution.
+// isLicense reports whether an entry is a package's copyright file, its doc directory, or a link to
+// a doc directory. These entries are required for redistribution.
 func isLicense(name string, h *tar.Header) bool {
 	rest, ok := strings.CutPrefix(name, "usr/share/doc/")
 	_, file, below := strings.Cut(rest, "/")

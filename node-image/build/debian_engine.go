@@ -27,7 +27,7 @@ var aptScript string
 const debianHost = "https://deb.debian.org/"
 
 // pockets are the apt suites of a Debian release: the release itself, updates and security. The
-// last two disappear at its end of life.
+// last two disappear when the release reaches its end of life.
 var pockets = []struct{ archive, suffix string }{{"debian", ""}, {"debian", "-updates"}, {"debian-security", "-security"}}
 
 // installInEngine writes a root file system as a tar archive, by running apt in a Debian container.
@@ -68,8 +68,9 @@ func (b *builder) installInEngine(ctx context.Context, r nodeimage.Root, package
 	return errors.Join(apt(mode, "", debs, f), f.Close())
 }
 
-// packageLists downloads a suite's package lists. It returns them by their path in the
-// archive, and the sources.list that names them. dir receives the signed release files.
+// packageLists downloads a suite's package lists. It returns the downloaded files, keyed by their
+// path in the Debian archive, and a sources.list that refers to them. It writes the signed release
+// files to dir.
 func (b *builder) packageLists(ctx context.Context, suite, dir string) (files map[string]string, sources string, err error) {
 	files = map[string]string{}
 	index := "main/binary-" + b.r.Arch + "/Packages.xz"
@@ -99,7 +100,7 @@ func (b *builder) packageLists(ctx context.Context, suite, dir string) (files ma
 	return files, sources, nil
 }
 
-// indexOf finds a package list in a release file. It prefers the path by hash, which stays
+// indexOf finds a package list in a release file. It prefers the list's by-hash path, which stays
 // valid while the archive is updated.
 func indexOf(release, index string) (url string, sum digest.Digest, err error) {
 	for line := range strings.Lines(release) {

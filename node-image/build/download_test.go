@@ -94,7 +94,7 @@ func TestOnlyAMissingDownloadIsCompiled(t *testing.T) {
 	if notes := n.report.notes; len(notes) != 1 || !regexp.MustCompile(`^compiling cri-tools, coredns, which takes about 5 minutes .*404 Not Found`).MatchString(notes[0]) {
 		t.Errorf("notes: %q", notes)
 	}
-	// The manifest lets later commands recognize the image as this kluster's.
+	// Later commands use the manifest to recognize that this kluster version built the image.
 	spec.Unavailable, spec.Pins = manifestOf(t, img).Unavailable, n.pins
 	if again := n.resolve(spec).Ref(); again != r.Ref() {
 		t.Errorf("%s resolves to %s", r.Ref(), again)
@@ -275,7 +275,8 @@ func TestModuleFilesAreDownloadedAndVerified(t *testing.T) {
 	}
 }
 
-// TestEveryUpstreamComponentIsDownloadable checks that a release of kluster compiles nothing.
+// TestEveryUpstreamComponentIsDownloadable checks that a released kluster binary does not need to
+// compile anything.
 func TestEveryUpstreamComponentIsDownloadable(t *testing.T) {
 	c, err := nodeimage.LoadCatalog()
 	if err != nil {
@@ -342,7 +343,8 @@ func TestStandInOfMetalLBHasUpstreamsTools(t *testing.T) {
 	t.Error("upstream's FRR manifests would not start")
 }
 
-// TestWithoutGoOrCarriedBinaries: callers substitute a version only if upstream is the first cause.
+// TestWithoutGoOrCarriedBinaries checks that the error is ErrUnavailable only if upstream is the
+// root cause, because callers then substitute another version.
 func TestWithoutGoOrCarriedBinaries(t *testing.T) {
 	n := newInternet(t)
 	n.env.Go = n.path("no-go")

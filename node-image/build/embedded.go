@@ -36,8 +36,8 @@ func (o Options) embeddedFiles() fs.FS {
 	return embedded
 }
 
-// withoutEmbedded returns a copy of r that skips compiling graphs whose binaries are all embedded,
-// and the names of those binaries by graph.
+// withoutEmbedded returns a copy of r that does not compile module graphs whose binaries are all
+// embedded. It also returns the names of those binaries, keyed by graph.
 func withoutEmbedded(r *nodeimage.Recipe, files fs.FS) (*nodeimage.Recipe, map[string][]string) {
 	out, carried := *r, map[string][]string{}
 	out.Graphs = slices.Clone(r.Graphs)

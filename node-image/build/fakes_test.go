@@ -18,7 +18,7 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// machine is a fake machine: its go and mmdebstrap are scripts.
+// machine is a fake host on which go and mmdebstrap are scripts.
 type machine struct {
 	t   *testing.T
 	dir string
@@ -93,11 +93,12 @@ func (m *machine) resolve(spec nodeimage.Spec) *nodeimage.Recipe {
 	return r
 }
 
-// fakeSandbox makes outputs without running anything.
+// fakeSandbox produces outputs without running any command.
 type fakeSandbox struct {
 	mu   sync.Mutex
 	runs []string
-	// answers are the standard output of runs, by name and by apt.sh's mode.
+	// answers holds the standard output of each fake run, keyed by the run's name and apt.sh's
+	// mode.
 	answers map[string]string
 }
 
@@ -136,7 +137,7 @@ func (f *fakeSandbox) Run(_ context.Context, run SandboxRun) error {
 	return nil
 }
 
-// inputOf returns a file that a run gets in a directory.
+// inputOf returns the content of the named file in one of run's input directories.
 func inputOf(run SandboxRun, dir, name string) (data []byte, err error) {
 	var stream bytes.Buffer
 	if err := run.Inputs[dir](&stream); err != nil {

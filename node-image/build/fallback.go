@@ -30,8 +30,9 @@ type missingError struct {
 func (e *missingError) Error() string { return e.cause.Error() }
 func (e *missingError) Unwrap() error { return e.cause }
 
-// withFallback calls try until it no longer fails on a missing download. Each retry gets a spec
-// that builds the missing files from source. Only nodeimage.SourceAuto falls back.
+// withFallback calls the try function repeatedly, as long as it fails because of a missing
+// download. Each retry gets a spec that builds the missing files from source. It retries only with
+// nodeimage.SourceAuto.
 func withFallback[T any](spec nodeimage.Spec, opts Options, try func(nodeimage.Spec, Options) (T, error)) (T, error) {
 	spec = opts.complete(spec)
 	for {
@@ -52,8 +53,8 @@ func withFallback[T any](spec nodeimage.Spec, opts Options, try func(nodeimage.S
 	}
 }
 
-// explainFallback combines the error of a source build with missing, the download error that made
-// the source build necessary.
+// explainFallback combines the error of a source build (err) with the download error that made the
+// source build necessary (missing).
 func explainFallback(missing, err error) error {
 	var refused interface{ ExitCode() int }
 	if missing == nil || !errors.As(err, &refused) || errors.Is(err, download.ErrUnavailable) {
@@ -80,8 +81,8 @@ func (o Options) complete(spec nodeimage.Spec) nodeimage.Spec {
 	return spec
 }
 
-// fetch downloads the recipe's binaries and images in parallel, and calls reached after each
-// success. It returns *missingError if upstream does not provide some of them.
+// fetch downloads the recipe's binaries and images in parallel, and calls the callback after each
+// successful download. It returns *missingError if upstream does not provide some of them.
 func (b *builder) fetch(ctx context.Context, p *parts, reached func()) (err error) {
 	end := b.transfers.hold()
 	defer func() { end(err) }()
@@ -151,7 +152,7 @@ func (b *builder) announceGraphs() {
 	b.announce(names, estimate)
 }
 
-// announce reports the names that are about to be compiled, the reason and the expected duration.
+// announce tells the user what is about to be compiled, why, and how long it should take.
 func (b *builder) announce(names []string, estimate time.Duration) {
 	if len(names) == 0 {
 		return

@@ -52,8 +52,8 @@ func (b *builder) goBuild(ctx context.Context, g *nodeimage.GraphInput, builder 
 	})
 }
 
-// goCompile runs go in work with args, followed by the graph's flags and packages. Progress is
-// reported under step.
+// goCompile runs the go command in the work directory, with args followed by the graph's flags and
+// packages. It reports progress for the named step.
 func (b *builder) goCompile(ctx context.Context, step string, g *nodeimage.GraphInput, work string, args ...string) error {
 	env, err := b.goEnv(ctx, b.r.Toolchain)
 	if err != nil {
@@ -83,7 +83,7 @@ func (b *builder) goCommand(ctx context.Context, g *nodeimage.GraphInput, work s
 	if g.Tree != nil {
 		cmd.Env = append(cmd.Env, "GOWORK=") // a checkout's vendor directory requires its go.work
 	} else {
-		cmd.Env = append(cmd.Env, "GOTMPDIR="+work) // a killed go command leaves gigabytes; remove them with work
+		cmd.Env = append(cmd.Env, "GOTMPDIR="+work) // a killed go command leaves gigabytes; delete them with the work directory
 	}
 	return cmd
 }

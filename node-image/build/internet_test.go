@@ -23,7 +23,8 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// internet is a machine with a test bed. Each published binary contains its own name.
+// internet is a fake host with a testbed server as its upstream. The content of each published
+// binary is its own name.
 type internet struct {
 	*machine
 	bed     *testbed.Server
@@ -72,8 +73,9 @@ func (n *internet) add(url, text string) digest.Digest {
 	return sum
 }
 
-// publish serves everything that a recipe downloads. What the catalog pins or verifies by a
-// signature gets a pin; the rest gets upstream's checksum file.
+// publish serves everything that a recipe downloads. It pins the digest of each file that the
+// catalog pins or verifies by signature. For other files it serves a checksum file, as upstream
+// does.
 func (n *internet) publish(r *nodeimage.Recipe) {
 	n.t.Helper()
 	members := map[string]map[string][]byte{}
@@ -120,7 +122,7 @@ func (n *internet) publishImage(ref string, pinned bool) {
 	}
 }
 
-// publishNode serves a node image's downloads, and returns the spec that asks for it.
+// publishNode serves the downloads for a node image, and returns the image's spec.
 func (n *internet) publishNode(version string) nodeimage.Spec {
 	n.t.Helper()
 	spec := nodeimage.Spec{Kubernetes: version, Arch: "amd64", Source: nodeimage.SourceAuto}
@@ -138,7 +140,7 @@ func (n *internet) options() Options {
 	}
 }
 
-// released returns the options of a release of kluster, which carries its in-node binaries.
+// released returns the options of a released kluster binary, which embeds its in-node binaries.
 func (n *internet) released() Options {
 	opts, files := n.options(), fstest.MapFS{}
 	for _, name := range []string{"kluster-node", "kluster-oci", "kluster-containerd"} {

@@ -18,7 +18,8 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// zstdArchive is a .tar.zst of links ("NAME -> TARGET") and of files that hold their names.
+// zstdArchive returns a .tar.zst archive. An entry "NAME -> TARGET" is a link; any other entry is a
+// file that contains its own name.
 func zstdArchive(t *testing.T, entries ...string) string {
 	t.Helper()
 	var buf bytes.Buffer

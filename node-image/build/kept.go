@@ -158,7 +158,7 @@ func (s imageSet) output(opts Options) (*cache.Store, string, error) {
 	return outputs, cache.OutputName("images", s.recipe.Digest()), nil
 }
 
-// recordsFile lists the images in a directory written by keep.
+// recordsFile lists the images in a directory written by imageSet.keep.
 const recordsFile = "images.json"
 
 // keep builds the set's images and stores them in one cache directory.
@@ -180,8 +180,8 @@ func (s imageSet) keep(ctx context.Context, opts Options) (Kept, error) {
 	return keptIn(dir), err
 }
 
-// kept returns the images named by refs from a cache directory written by keep. It returns nil if
-// no directory has all of them.
+// kept returns the images named by refs from a cache directory written by imageSet.keep. It returns
+// nil if no directory has all of them.
 func (s imageSet) kept(ctx context.Context, refs []string, opts Options) (*Archive, error) {
 	outputs, name, err := s.output(opts)
 	if err != nil {
@@ -205,7 +205,7 @@ func (s imageSet) kept(ctx context.Context, refs []string, opts Options) (*Archi
 	return a, nil
 }
 
-// recordsOf returns the records in dir of the images named by refs.
+// recordsOf reads the image records in dir and returns those named by refs.
 func recordsOf(dir string, refs []string) []nodespec.ImageRecord {
 	var all []nodespec.ImageRecord
 	if readJSON(filepath.Join(dir, recordsFile), &all) != nil {
@@ -214,7 +214,7 @@ func recordsOf(dir string, refs []string) []nodespec.ImageRecord {
 	return slices.DeleteFunc(all, func(r nodespec.ImageRecord) bool { return !slices.Contains(refs, r.Ref) })
 }
 
-// openLayout reads the images named by refs from a directory written by save.
+// openLayout reads the images named by refs from a directory written by ociLayout.save.
 func openLayout(dir string, refs []string) (l ociLayout, err error) {
 	text, err := os.ReadFile(filepath.Join(dir, indexFile))
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
-// keep makes what e2e runs need in a cache, on a machine with Go.
+// keep builds everything that e2e runs need into the given cache directory, on a host with Go.
 func (m *machine) keep(there string) []Kept {
 	m.t.Helper()
 	kept, err := KeepE2E(m.t.Context(), m.suiteSpec(), m.options(there))
@@ -29,7 +29,8 @@ func (m *machine) options(there string) Options {
 	return Options{CacheDir: there, Sandbox: &fakeSandbox{}, Progress: &progressLog{}, env: m.env}
 }
 
-// withoutGo are builds on a machine that was given what another one has kept.
+// withoutGo returns the build options of a host that has no Go, but has cache outputs copied from
+// another host.
 func (m *machine) withoutGo(kept []Kept) Options {
 	m.t.Helper()
 	there := m.options(m.t.TempDir())
@@ -88,7 +89,7 @@ func TestImportedOutputsNeedNoGo(t *testing.T) {
 	}
 }
 
-// archiveText is what an archive consists of, in any order.
+// archiveText returns the sorted digests of an archive's blobs.
 func archiveText(t *testing.T, a *Archive) []string {
 	t.Helper()
 	var names []string
@@ -117,8 +118,8 @@ func TestMissingOutputsNeedGo(t *testing.T) {
 	}
 }
 
-// TestOutputsOfAnotherRelease: outputs of a bundle that another release of kluster has
-// written have other names, and are what they are.
+// TestOutputsOfAnotherRelease checks that outputs from a bundle written by another kluster release
+// are used, even though their cache names differ.
 func TestOutputsOfAnotherRelease(t *testing.T) {
 	m := newMachine(t)
 	kept := m.keep(t.TempDir())

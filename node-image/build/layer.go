@@ -50,7 +50,7 @@ const (
 	metaFile  = "layer.json"
 )
 
-// layer returns the cached layer of a step, calling fill to write its entries if it is not cached.
+// layer returns a step's layer. If the layer is not cached, it calls fill to write the entries.
 func (b *builder) layer(ctx context.Context, step string, inputs any, fill func(*layerWriter)) (*fileLayer, error) {
 	dir, err := b.step(ctx, step, inputs, func(dir string) error { return writeLayer(dir, fill) })
 	if err != nil {
@@ -72,13 +72,13 @@ func openLayer(dir string) (*fileLayer, error) {
 	return l, err
 }
 
-// writeLayer writes the entries that fill adds to dir/layer.tar.
+// writeLayer creates dir/layer.tar, calling fill to add the entries.
 func writeLayer(dir string, fill func(*layerWriter)) error {
 	_, err := storeLayerFile(dir, tarOf(fill))
 	return err
 }
 
-// tarOf returns a function that writes the entries that fill adds as a tar stream.
+// tarOf returns a function that writes a tar stream, calling fill to add the entries.
 func tarOf(fill func(*layerWriter)) func(io.Writer) error {
 	return func(to io.Writer) error {
 		w := &layerWriter{tar: tar.NewWriter(to), seen: map[string]bool{}}
@@ -159,7 +159,8 @@ func (w *layerWriter) link(name, target string) {
 	w.add(name, &tar.Header{Typeflag: tar.TypeSymlink, Mode: 0o777, Linkname: target}, nil)
 }
 
-// hardLink adds a hard link to target, a file in this layer named without a leading slash.
+// hardLink adds a hard link. The target must be a file in this layer, and its path must not start
+// with a slash.
 func (w *layerWriter) hardLink(name, target string) {
 	if !w.seen[target] {
 		w.fail(fmt.Errorf("hard link %s: target %s is not in this layer", name, target))

@@ -72,7 +72,8 @@ func (b *builder) checkMmdebstrap(ctx context.Context) error {
 	if _, err := exec.LookPath(b.r.Env.Mmdebstrap); err != nil {
 		return &nodeimage.HostError{Reason: action + " requires mmdebstrap", Remedy: "install the mmdebstrap package, or use a prebuilt image: " + prebuiltHint}
 	}
-	// Packages run their own binaries while they are installed.
+	// Installing a package runs its binaries, so the host must be able to run the target
+	// architecture.
 	if b.r.Arch != runtime.GOARCH && exec.CommandContext(ctx, "arch-test", b.r.Arch).Run() != nil {
 		return &nodeimage.HostError{
 			Reason: "the host cannot run " + b.r.Arch + " binaries",
@@ -82,7 +83,8 @@ func (b *builder) checkMmdebstrap(ctx context.Context) error {
 	return nil
 }
 
-// sharedTemp is accessible to the other users that apt and a rootless mmdebstrap run as.
+// sharedTemp is a temporary directory that other users can access. apt and a rootless mmdebstrap
+// need this, because they run as other users.
 const sharedTemp = "/var/tmp"
 
 // writeDebianKeyring writes the embedded archive keys to a temporary file that apt can read.

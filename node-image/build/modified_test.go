@@ -34,7 +34,7 @@ func TestStandInHasItsOwnTag(t *testing.T) {
 		}
 	}
 	expect(flannel+"-kluster", metricsServer)
-	if err := archive.Rename(flannel); err != nil { // for a cluster that has it under this name
+	if err := archive.Rename(flannel); err != nil { // a cluster may refer to the image by its upstream name
 		t.Fatal(err)
 	}
 	expect(flannel, metricsServer)
@@ -60,7 +60,7 @@ func TestModifiedBuildsAreMarked(t *testing.T) {
 }
 
 func TestManifestsOfEarlierBundles(t *testing.T) {
-	const name = "file-rbac.yaml-a469fa75090b3ab058dd" // as 28ff0cf stored it
+	const name = "file-rbac.yaml-a469fa75090b3ab058dd" // the name that commit 28ff0cf used
 	dir := t.TempDir()
 	if err := cache.Put(t.Context(), dir, name, func(dir string) error { return os.WriteFile(dir+"/rbac.yaml", []byte("roles"), 0o600) }); err != nil {
 		t.Fatal(err)

@@ -28,9 +28,9 @@ type ModuleFile struct {
 
 func (f ModuleFile) String() string { return f.Graph + " " + path.Join(f.Module, f.Path) }
 
-// ModuleFiles reads files from Go modules, using the cache if possible. For each element of wanted
-// it returns the contents of the matching files, sorted by name. It returns the same errors as
-// Resolve and Build.
+// ModuleFiles reads files from Go modules, using the cache if possible. For each ModuleFile it
+// returns the contents of the matching files, sorted by name. It returns the same errors as Resolve
+// and Build.
 func ModuleFiles(ctx context.Context, wanted []ModuleFile, opts Options) ([][][]byte, error) {
 	if len(wanted) == 0 {
 		return nil, nil
@@ -67,7 +67,7 @@ func readFiles(dir string) ([][]byte, error) {
 	return texts, err
 }
 
-// moduleFileDirs returns one cache directory of matching files for each element of wanted.
+// moduleFileDirs returns, for each ModuleFile, a cache directory with the matching files.
 func moduleFileDirs(ctx context.Context, wanted []ModuleFile, opts Options) ([]string, error) {
 	x, err := nodeimage.Begin(ctx, nodeimage.Spec{}, opts.env)
 	if err != nil {
@@ -96,8 +96,8 @@ func moduleFileDirs(ctx context.Context, wanted []ModuleFile, opts Options) ([]s
 	return dirs, nil
 }
 
-// moduleFiles returns a cache directory with the files that match pattern in one of g's modules.
-// An empty module selects the first.
+// moduleFiles returns a cache directory with the files that match pattern in one of g's modules. If
+// module is empty, it uses g's first module.
 func (b *builder) moduleFiles(ctx context.Context, g *nodeimage.GraphInput, module, pattern string) (string, error) {
 	name, inputs, err := filesStep(g, module, pattern)
 	if err != nil {

@@ -71,7 +71,7 @@ func (k *stepTimer) start(step string) func(error) {
 	}
 }
 
-// end marks a step as complete. took is 0 if the output was cached.
+// end marks a step as complete. The duration is 0 if the output was cached.
 func (k *stepTimer) end(step string, took time.Duration) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

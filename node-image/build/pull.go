@@ -136,7 +136,7 @@ func unpackLayer(packed, dir string) (diffID v1.Hash, err error) {
 	return diffID, err
 }
 
-// pulledImage is upstream's configuration with uncompressed layers.
+// pulledImage is an image with upstream's configuration and uncompressed layers.
 type pulledImage struct {
 	config []byte
 	layers []*fileLayer

@@ -12,7 +12,7 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// published is a server with upstream's URL layout.
+// published returns the files for a test server with upstream's URL layout, keyed by path.
 func published(t *testing.T) map[string]string {
 	t.Helper()
 	archive := gzipped(t, map[string]string{"./bin/ctr": "ctr", "./bin/containerd": "containerd"})
@@ -24,7 +24,8 @@ func published(t *testing.T) map[string]string {
 	}
 }
 
-// release is a Program of the server, whose file must hold text; "" pins nothing.
+// release returns a Program to download from the test server, pinned to the digest of text. If text
+// is empty, no digest is pinned.
 func release(name, url, member, text string) nodeimage.Program {
 	p := nodeimage.Program{Name: name, Version: "v1.36.3", URL: url, Member: member}
 	if text != "" {
@@ -66,7 +67,7 @@ func TestDownload(t *testing.T) {
 	}
 }
 
-// fetching is a builder that can do nothing but fetch from a server.
+// fetching wraps a builder that can only download from a test server.
 type fetching struct {
 	t *testing.T
 	b *builder
@@ -96,7 +97,7 @@ func (f *fetching) get(prog nodeimage.Program) (string, error) {
 	return f.read(prog)
 }
 
-// read downloads a binary with an absolute URL.
+// read downloads a binary from an absolute URL.
 func (f *fetching) read(prog nodeimage.Program) (string, error) {
 	dir, err := f.b.published(context.Background(), &prog)
 	if err != nil {

@@ -49,7 +49,8 @@ func TestImageWithEveryRuntime(t *testing.T) {
 	checkFolders(t, img)
 }
 
-// checkFolders checks that all that nodes need for a runtime can be taken out of an image.
+// checkFolders checks that each directory that a runtime needs comes from a single layer, so that
+// it can be extracted from the image.
 func checkFolders(t *testing.T, img v1.Image) {
 	t.Helper()
 	catalog, err := nodeimage.LoadCatalog()
@@ -73,8 +74,8 @@ func checkFolders(t *testing.T, img v1.Image) {
 	}
 }
 
-// An image for one runtime has none of the others' binaries, and its store is the one
-// that an image with more runtimes has.
+// An image built for one runtime must not contain other runtimes' binaries. Its image store must be
+// the same as that runtime's store in an image with several runtimes.
 func TestImageWithOneRuntime(t *testing.T) {
 	m, cache := newMachine(t), t.TempDir()
 	all := m.spec()
@@ -95,7 +96,7 @@ func TestImageWithOneRuntime(t *testing.T) {
 	}
 }
 
-// gVisor is only where somebody asks for it: it is large, and few need it.
+// gVisor is included only on request, because it is large and few users need it.
 func TestImageWithGVisor(t *testing.T) {
 	m := newMachine(t)
 	programs := func(extra ...string) (names []string) {

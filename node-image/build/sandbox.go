@@ -27,8 +27,9 @@ type SandboxRun struct {
 	Env   []string // "K=V"
 	// Mounts maps host directories to the paths at which they are mounted read-only.
 	Mounts map[string]string
-	// Inputs maps directories to functions that write a tar stream, which is unpacked there before
-	// the command runs. Unlike Mounts, they also work with a remote container engine.
+	// Inputs maps directories in the container to functions that write a tar stream. Each stream is
+	// unpacked in its directory before the command runs. Unlike Mounts, Inputs also works with a
+	// remote container engine.
 	Inputs map[string]func(io.Writer) error
 	// Stdout receives the command's standard output. It may be nil.
 	Stdout io.Writer
@@ -45,8 +46,8 @@ type SandboxRun struct {
 // inputDir is where inputFiles appear in the sandbox.
 const inputDir = "/kluster-input"
 
-// inputFiles returns Inputs that copy host files into the sandbox. files is keyed by the path under
-// inputDir.
+// inputFiles returns a SandboxRun.Inputs value that copies host files into the sandbox. The keys of
+// the files map are paths relative to inputDir.
 func inputFiles(files map[string]string) map[string]func(io.Writer) error {
 	return map[string]func(io.Writer) error{inputDir: tarOf(func(w *layerWriter) {
 		for _, name := range slices.Sorted(maps.Keys(files)) {

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// A module that lacks the schema of its API is compiled with one that its own generator makes
-// of the types that are marked for it.
+// If a module lacks its OpenAPI schema, the build runs the module's own generator on the marked
+// types and compiles the result into the module.
 func TestSchemaOfAnAPI(t *testing.T) {
 	m := newMachine(t)
 	m.write("marked/doc.go", "// "+schemaMark+"\npackage marked\n")

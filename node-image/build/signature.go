@@ -18,7 +18,7 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// verified returns the part of the checksum file data that a pinned key has signed.
+// verified returns the part of a checksum file's content that is signed by a pinned key.
 func (b *builder) verified(ctx context.Context, s *nodeimage.SumFile, data []byte) ([]byte, error) {
 	keys, err := readKeys(s.Armored)
 	if err != nil {
@@ -62,8 +62,9 @@ func signaturePackets(signature []byte) io.Reader {
 }
 
 // checkSignature accepts a signature by a pinned primary key or one of its subkeys. The key must
-// not be revoked, and must have been valid when it signed: released binaries cannot learn that
-// an embedded key was renewed, and must keep working after its expiry date.
+// not be revoked, and must have been valid at the time of signing. It may have expired since,
+// because a released kluster binary cannot learn that an embedded key was renewed and must keep
+// working.
 func checkSignature(keys openpgp.EntityList, pinned []string, text []byte, signature io.Reader) error {
 	sig, signer, err := openpgp.VerifyDetachedSignature(keys, bytes.NewReader(text), signature, nil)
 	// The library reports expiry only after every other check has passed.

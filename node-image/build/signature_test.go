@@ -18,8 +18,8 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// The primary keys in testdata/signed, whose sums list "runc.amd64" and
-// "kubelet", files that hold "runc" and "kubelet".
+// These are the fingerprints of the primary keys in testdata/signed. The checksum files there list
+// two files: "runc.amd64" with the content "runc", and "kubelet" with the content "kubelet".
 const (
 	signer   = "BD2C43A7182DF103C2889FC712158CF7F5B0CD3C"
 	stranger = "5A84F9FE011BE558763BCF9B33DD1516EDE7B88D"
@@ -35,7 +35,8 @@ func signed(t *testing.T, name string) string {
 	return string(data)
 }
 
-// sums is the server's /sums; key names the file of the signers' keys.
+// sums returns a SumFile for the test server's /sums. The key argument names the file that holds
+// the signers' keys.
 func sums(t *testing.T, signature, key, pinned string) *nodeimage.SumFile {
 	t.Helper()
 	return &nodeimage.SumFile{URL: "/sums", Signature: signature, Fingerprints: []string{pinned}, Armored: []byte(signed(t, key+".key"))}
@@ -47,7 +48,7 @@ func TestSignedSums(t *testing.T) {
 	evil := sumOf("evil") + "  evil\n"
 	for name, c := range map[string]struct {
 		sums, signature, key, pinned string
-		content                      string // of the binary
+		content                      string // content of the binary
 		says                         string // "" when it is good
 	}{
 		"clearsigned":            {inside, nodeimage.SignatureInside, "signer", signer, "runc", ""},
@@ -67,7 +68,7 @@ func TestSignedSums(t *testing.T) {
 			f := newFetching(t, map[string]string{"/runc.amd64": c.content, "/sums": c.sums, detached: signed(t, "detached.asc")})
 			p := release("runc", "/runc.amd64", "", "")
 			if name == "text before" {
-				p.URL = "/evil" // only the unsigned line speaks for it
+				p.URL = "/evil" // only the unsigned line lists this file
 			}
 			p.Sums = sums(t, c.signature, c.key, c.pinned)
 			got, err := f.get(p)
@@ -114,13 +115,13 @@ func TestKeyValidity(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	// Each case changes a key after it has signed with its subkey on day 10.
+	// Each case modifies a key after its subkey has made a signature on day 10.
 	expire := func(sig *packet.Signature, days uint32) { sig.KeyLifetimeSecs = new(days * day) }
 	primary := func(e *openpgp.Entity) *packet.Signature { return e.PrimaryIdentity().SelfSignature }
 	subkey := func(e *openpgp.Entity) *openpgp.Subkey { return &e.Subkeys[len(e.Subkeys)-1] }
 	for name, c := range map[string]struct {
 		change   func(*openpgp.Entity)
-		lifetime uint32 // of the signature
+		lifetime uint32 // lifetime of the signature
 		says     string
 	}{
 		"valid":                 {change: func(*openpgp.Entity) {}},

@@ -35,7 +35,8 @@ func TestAStoreThatIsReadInPlaceHasNoImagesThatTestsMount(t *testing.T) {
 	}
 }
 
-// TestRecordsListRuntimesWithoutImage: what is listed of a node image is in its nodes.
+// TestRecordsListRuntimesWithoutImage checks that an image's record names the runtimes that lack
+// the image, and that an image that no runtime has is not listed.
 func TestRecordsListRuntimesWithoutImage(t *testing.T) {
 	images := []clusterImage{
 		{spec: nodeimage.ContainerImage{}, record: nodespec.ImageRecord{Ref: "plain"}}, {spec: nodeimage.ContainerImage{Mounted: true}, record: nodespec.ImageRecord{Ref: "mounted"}},

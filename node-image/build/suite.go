@@ -24,8 +24,8 @@ type SuiteSpec struct {
 	Checkout string
 	Arch     string // GOARCH; "" for the host's
 	OS       string // GOOS; "" for linux
-	// Main holds the source files, by name, of the kluster test binary that wraps the Kubernetes
-	// test packages. The binary is omitted if Main is nil or the suite is downloaded.
+	// Main holds the source files of kluster's test binary, keyed by name. That binary wraps the
+	// Kubernetes test packages. It is omitted if Main is nil or the suite is downloaded.
 	Main map[string][]byte
 }
 
@@ -36,7 +36,7 @@ type Suite struct {
 	Kubernetes string // "v1.36.3"
 	Parts      []SuitePart
 	// OS and Arch are the platform of the binaries. OS is "" for linux. Arch is "" in suites from
-	// older releases, which record it in the bundle instead.
+	// older releases, which record the architecture in the bundle instead.
 	OS, Arch string `json:",omitempty"`
 }
 
@@ -205,8 +205,8 @@ type suiteFile struct {
 	from string
 }
 
-// build builds the parts and links them into dir. They are built sequentially, so that later ones
-// reuse the Go build cache.
+// build builds the suite's parts and links them into dir. It builds them sequentially, so that
+// later parts reuse the Go build cache.
 func (s *suiteBuild) build(ctx context.Context, dir string) error {
 	files, err := s.components(ctx)
 	if err != nil {
@@ -271,8 +271,8 @@ func (b *builder) components(ctx context.Context) ([]suiteFile, error) {
 
 func testStep(name string) string { return "test-" + name }
 
-// testBinary compiles a package's test binary. source holds the package's files if it is not part
-// of the graph.
+// testBinary compiles a package's test binary. If the package is not part of the module graph, the
+// source map holds its files.
 func (s *suiteBuild) testBinary(ctx context.Context, name, pkg string, source map[string][]byte) (suiteFile, error) {
 	graph := *s.graph
 	graph.Packages = []string{pkg}

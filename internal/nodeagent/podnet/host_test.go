@@ -15,8 +15,8 @@ import (
 	"github.com/vishvananda/netns"
 )
 
-// inNamespace gives the test a network of its own, with an interface on
-// 172.30.0.2/24; it skips where that may not be made.
+// inNamespace moves the test into its own network namespace, with an interface on 172.30.0.2/24. It
+// skips the test if creating a namespace is not permitted.
 func inNamespace(t *testing.T) {
 	t.Helper()
 	runtime.LockOSThread() // never unlocked: the thread ends with the test
@@ -77,7 +77,7 @@ func TestRoute(t *testing.T) {
 	}
 }
 
-// nft itself must understand the rules, twice over.
+// The real nft must accept the rules, even when they are already applied.
 func TestFilter(t *testing.T) {
 	if _, err := exec.LookPath("nft"); err != nil {
 		t.Skip("no nft here")

@@ -47,8 +47,9 @@ type Service struct {
 	Pods, Services []netip.Prefix
 	// API is an API server address, preferably the node's own; see Rules.
 	API netip.AddrPort
-	// Self lists and watches only this node, which kubelet credentials always permit. Nodes covers
-	// all nodes and may be forbidden until the cluster's bootstrap grants access.
+	// Self lists and watches only this node, which kubelet credentials always permit. Nodes lists
+	// and watches all nodes. Its requests may be forbidden until the cluster's bootstrap grants
+	// access.
 	Self, Nodes cache.ListerWatcher
 	Host        Host
 	Log         *slog.Logger
@@ -57,9 +58,9 @@ type Service struct {
 // retry is the delay before a failed update is retried.
 const retry = time.Second
 
-// Prepare applies the rules that do not depend on the API, on a node that has no rules yet.
-// Host-network pods do not wait for a pod CIDR, and they start immediately after a restart or
-// restore.
+// Prepare applies the rules that do not depend on the API server, if the node has no rules yet.
+// Host-network pods need them early: they do not wait for a pod CIDR, and they start immediately
+// after a restart or restore.
 func (s *Service) Prepare(ctx context.Context) {
 	s.try("nftables rules", s.Host.Filter(ctx, Rules(nil, s.Pods, s.Services, s.API)))
 }
@@ -75,8 +76,8 @@ func (s *Service) Run(ctx context.Context) {
 	var own []netip.Prefix // immutable once assigned
 	for {
 		one, _ := self.All()
-		// Leave routes alone until all nodes are listed, since those from a previous run may be
-		// correct.
+		// Do not change routes until all nodes are listed, because the routes from a previous run
+		// may still be correct.
 		all, listed := nodes.All()
 		for _, node := range slices.Concat(one, all) {
 			if node.Name == s.Name && len(node.Spec.PodCIDRs) > 0 {

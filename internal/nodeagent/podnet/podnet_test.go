@@ -35,7 +35,7 @@ func node(name, addr string, ranges ...string) *corev1.Node {
 	}
 }
 
-// granted lists nothing before it is closed.
+// granted is a fake source whose List blocks until the from channel is closed.
 type granted struct {
 	*source.FakeControllerSource
 	from chan struct{}
@@ -46,10 +46,10 @@ func (g granted) List(o metav1.ListOptions) (runtime.Object, error) {
 	return g.FakeControllerSource.List(o)
 }
 
-// recorder is a Host that tells a test what it was asked for.
+// recorder is a Host that records the calls it receives.
 type recorder struct {
 	calls chan string
-	fail  chan error // one for a Publish to fail with
+	fail  chan error // errors for Publish to return
 }
 
 func (r recorder) Publish(ranges []netip.Prefix) error {
@@ -72,8 +72,9 @@ func (r recorder) Filter(context.Context, string) error {
 	return nil
 }
 
-// want lets the service come to rest, and checks its calls since the last check. Make one
-// change at a time: the service may take two in one pass or in two.
+// want waits until the service is idle, and checks the calls made since the last check. Make only
+// one change between checks, because the service may handle two changes in either one or two
+// passes.
 func (r recorder) want(t *testing.T, calls ...string) {
 	t.Helper()
 	synctest.Wait()
@@ -86,7 +87,7 @@ func (r recorder) want(t *testing.T, calls ...string) {
 	}
 }
 
-// startService runs a service in a bubble of synctest, until the test ends.
+// startService runs a Service until the test ends. Call it inside a synctest bubble.
 func startService(t *testing.T) (self *source.FakeControllerSource, nodes granted, host recorder) {
 	t.Helper()
 	self, nodes = source.NewFakeControllerSource(), granted{source.NewFakeControllerSource(), make(chan struct{})}
@@ -122,7 +123,7 @@ func TestService(t *testing.T) {
 		host.want(t, "filter", "route [{10.244.1.0/24 172.30.0.3}]", "publish [10.244.0.0/24]")
 		nodes.Delete(b)
 		host.want(t, "filter", "route []", "publish [10.244.0.0/24]")
-		// The node's own object going away takes nothing from its pods.
+		// Deleting the node's own Node object must not break networking for its pods.
 		self.Delete(own)
 		host.want(t, "filter", "route []", "publish [10.244.0.0/24]")
 		nodes.Delete(own)

@@ -1,8 +1,9 @@
 // Package registry is a minimal read-only registry that serves images to a cluster's nodes over
-// plain HTTP. It exists for the few images that pods always pull even when the node has them. Push
-// registries and pull-through caches (internal/registry/registryserver) run distribution instead.
-// This registry serves the OCI layout that nodes are loaded from in place, whereas distribution
-// would need the images pushed or converted to its storage format.
+// plain HTTP. It exists for the few images that pods always pull even when the node has them.
+//
+// Push registries and pull-through caches (internal/registry/registryserver) run the distribution
+// registry instead. Distribution would need the images pushed or converted to its storage format,
+// whereas this package directly serves the OCI layout that is also used to load images into nodes.
 package registry
 
 import (

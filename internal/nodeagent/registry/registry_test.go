@@ -47,7 +47,7 @@ func folder(t *testing.T, names ...string) (string, []v1.Image) {
 	return dir, images
 }
 
-// serve gives the address of a registry with the images of a layout.
+// serve starts a registry for the OCI layout in dir and returns its address.
 func serve(t *testing.T, dir string) string {
 	t.Helper()
 	h, err := Handler(dir, silent)
@@ -223,7 +223,7 @@ func TestServeUntilCanceled(t *testing.T) {
 	}
 }
 
-// FuzzIndex: whatever an index holds, it is served or refused.
+// FuzzIndex checks that any index is either served or rejected with an error.
 func FuzzIndex(f *testing.F) {
 	for _, text := range []string{
 		``, `{}`, `{"manifests":[{}]}`, `{"schemaVersion":2,"manifests":[{"digest":"sha256:../..","annotations":{"io.containerd.image.name":"a:1"}}]}`,

@@ -25,8 +25,8 @@ import (
 )
 
 const (
-	// turn is how long a control plane waits for each one before it. It is longer than an
-	// installation takes on a busy host.
+	// turn is how long a control plane waits for each control plane that precedes it. It is longer
+	// than an installation takes on a busy host.
 	turn = 10 * time.Second
 	// retry is the delay between installation attempts.
 	retry = 3 * time.Second
@@ -68,7 +68,7 @@ const (
 	Foreign
 )
 
-// Run returns once MetalLB is installed or ctx is done, which is not an error.
+// Run blocks until MetalLB is installed or ctx is done. Cancellation is not an error.
 func (s *Service) Run(ctx context.Context) error {
 	if len(s.Addrs) == 0 {
 		return nil

@@ -19,7 +19,8 @@ import (
 
 var addrs = []nodespec.AddrRange{{First: netip.MustParseAddr("172.28.0.128"), Last: netip.MustParseAddr("172.28.0.191")}}
 
-// served serves a list of Services, and one more through a watch.
+// served starts a fake API server that lists the Services in list, and then sends one more Service
+// in a watch event.
 func served(t *testing.T, list, later string) (kubeconfig string) {
 	t.Helper()
 	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -34,8 +34,8 @@ import (
 // Dir returns the directory of a runtime's preloaded images in a node image.
 func Dir(runtime cri.Runtime) string { return filepath.Join(nodespec.StoreDir, runtime.Name) }
 
-// OfSnapshot returns the image store directory of the snapshot that the node at root was restored
-// from, or "" if there is none.
+// OfSnapshot returns a snapshot's image store directory if the node at root was restored from a
+// snapshot. It returns "" if there is no such directory.
 func OfSnapshot(root string, runtime cri.Runtime) string {
 	dir := filepath.Join(nodespec.SnapshotStoreDir, runtime.Name)
 	if whole, _ := exists(filepath.Join(root, dir, nodespec.SnapshotStoreMark)); !whole {
@@ -44,8 +44,8 @@ func OfSnapshot(root string, runtime cri.Runtime) string {
 	return dir
 }
 
-// Source returns the store to link. It prefers a snapshot's store, which links to everything in the
-// node image's store.
+// Source returns the store to pass to Link. It prefers a snapshot's store, which has links to
+// everything in the node image's store.
 func Source(root string, runtime cri.Runtime) string {
 	if runtime.Store.InPlace {
 		return Dir(runtime)
@@ -77,9 +77,9 @@ func Link(ctx context.Context, form cri.Store, src, dst string, log *slog.Logger
 // it may hold another runtime's state.
 const mark = ".kluster-store"
 
-// Reclaim prepares a state directory for Link if only other runtimes have used it, by deleting
-// their data at the store's paths. Those runtimes must be stopped and have no containers that are
-// still needed.
+// Reclaim prepares a state directory for Link if only other runtimes have used the directory. It
+// deletes their data from the paths that the store needs. Those runtimes must be stopped, and their
+// containers must no longer be needed.
 func Reclaim(form cri.Store, src, dst string) error {
 	for path, want := range map[string]bool{filepath.Join(dst, mark): false, src: true} {
 		if have, err := exists(path); err != nil || have != want {

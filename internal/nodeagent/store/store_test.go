@@ -11,7 +11,7 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
-// form is a store of two databases, one directory of layers and one of blobs.
+// form describes a store with two databases, a layer directory and a blob directory.
 var form = cri.Store{
 	Layers: "layers", Blobs: "blobs/sha256", Copied: []string{"layers.db", "layers/l", "meta/meta.db"},
 }
@@ -25,7 +25,7 @@ const (
 	snapshots = "layers"
 )
 
-// preload makes a store of one layer and one blob.
+// preload creates a store with one layer and one blob.
 func preload(t *testing.T) string {
 	t.Helper()
 	src := t.TempDir()
@@ -101,7 +101,7 @@ func TestLinkTwiceKeepsTheNodesOwnState(t *testing.T) {
 	}
 }
 
-// A crash may leave links, the first database and half of a copy behind.
+// A crash may leave behind symlinks, the first database and a partial copy.
 func TestLinkAfterCrash(t *testing.T) {
 	src, dst := preload(t), t.TempDir()
 	link(t, src, dst)
@@ -118,7 +118,7 @@ func TestLinkAfterCrash(t *testing.T) {
 func TestRemovingALinkedLayerLeavesTheStore(t *testing.T) {
 	src, dst := preload(t), t.TempDir()
 	link(t, src, dst)
-	// What containerd does to remove a layer.
+	// Remove a layer the way containerd does.
 	gone := filepath.Join(dst, snapshots, "rm-7")
 	if err := os.Rename(filepath.Join(dst, layer), gone); err != nil {
 		t.Fatal(err)
@@ -142,8 +142,7 @@ func TestStoreThatIsReadInPlace(t *testing.T) {
 	}
 }
 
-// Writes to a directory among the linked layers must not reach the
-// image.
+// Writes to a copied directory next to the symlinked layers must not change the node image.
 func TestCopiedDirAmongTheLayers(t *testing.T) {
 	src, dst := preload(t), t.TempDir()
 	link(t, src, dst)
@@ -156,7 +155,8 @@ func TestCopiedDirAmongTheLayers(t *testing.T) {
 	}
 }
 
-// A runtime that writes beside a layer's files writes into the node.
+// Files that a runtime creates next to a layer's contents must be stored in the node, not in the
+// node image.
 func TestInnerDirOfALayer(t *testing.T) {
 	src, dst, inner := preload(t), t.TempDir(), form
 	inner.Inner = "fs"
@@ -164,7 +164,7 @@ func TestInnerDirOfALayer(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(src, layer, "work"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	for range 2 { // as after a crash
+	for range 2 { // the second run simulates a retry after a crash
 		if err := Link(t.Context(), inner, src, dst, slog.New(slog.DiscardHandler)); err != nil {
 			t.Fatal(err)
 		}
@@ -196,7 +196,7 @@ func TestNoStore(t *testing.T) {
 	}
 }
 
-// Covers a store on a FUSE file system.
+// Layers are copied instead of symlinked if the store is on a FUSE file system.
 func TestCopyLayers(t *testing.T) {
 	src, dst := preload(t), t.TempDir()
 	if err := os.Link(filepath.Join(src, layer, "fs/bin/sh"), filepath.Join(src, layer, "fs/bin/ash")); err != nil {

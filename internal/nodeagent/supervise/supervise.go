@@ -27,8 +27,8 @@ type Process struct {
 	Log   *slog.Logger
 }
 
-// Run keeps the process running until it exits after a StopSignals signal, and returns its exit
-// status. signals must deliver this process's signals, including SIGCHLD.
+// Run keeps the process running until it exits after one of the StopSignals, and returns its exit
+// status. The signals channel must deliver the supervisor's own signals, including SIGCHLD.
 func (p *Process) Run(ctx context.Context, signals <-chan os.Signal) (int, error) {
 	for {
 		pid, err := p.start()
@@ -54,7 +54,7 @@ func (p *Process) start() (int, error) {
 		return 0, fmt.Errorf("starting %s: %w", p.Args[0], err)
 	}
 	pid := process.Pid
-	// reap collects the process along with all other children.
+	// Release the handle, because reap waits for this process along with all other children.
 	return pid, process.Release()
 }
 

@@ -55,8 +55,8 @@ func (p Proc) Raise() error {
 // Restore undoes Raise.
 func (p Proc) Restore() error { return p.replace(everyProcess, bootSlack, defaultSlack) }
 
-// Keep raises the slack of the kubelet and control plane components, including after they restart,
-// until ctx is done.
+// Keep raises the timer slack of the kubelet and the control plane components until ctx is done. It
+// raises the slack again when one of them restarts.
 func (p Proc) Keep(ctx context.Context) error {
 	for {
 		for _, pid := range p.ids(everyProcess) {
@@ -103,8 +103,8 @@ func (p Proc) replace(processes, from, to string) (err error) {
 	for changed := true; changed && err == nil; {
 		changed = false
 		for _, thread := range p.ids(processes + "/task/*") {
-			// The file only exists in /proc/TID, which is accessible although /proc does not list
-			// it.
+			// timerslack_ns exists only under /proc/TID. That directory is accessible even though
+			// it does not appear in a listing of /proc.
 			did, failed := replaceIn(p.path(thread, "timerslack_ns"), from, to)
 			if changed = changed || did; failed != nil && !hasEnded(failed) {
 				err = fmt.Errorf("setting timer slack: %w", failed)

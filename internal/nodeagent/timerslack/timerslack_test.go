@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// start makes a process with one thread that runs and one that has ended.
+// start adds a fake process with one running thread and one exited thread.
 func (p Proc) start(t *testing.T, pid, name, network, slack string) {
 	t.Helper()
 	if err := errors.Join(
@@ -20,7 +20,7 @@ func (p Proc) start(t *testing.T, pid, name, network, slack string) {
 	}
 }
 
-// has expects no error, and the slack of each process.
+// has checks that err is nil and that each process has the expected timer slack.
 func (p Proc) has(t *testing.T, err error, slacks ...string) {
 	t.Helper()
 	if err != nil {

@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// TestHelperPrintsCredentialsOnlyForTheUpstream runs the credential helper as distribution does.
+// TestHelperPrintsCredentialsOnlyForTheUpstream runs the credential helper the same way as the
+// distribution registry does.
 func TestHelperPrintsCredentialsOnlyForTheUpstream(t *testing.T) {
 	secret := filepath.Join(t.TempDir(), "credentials.json")
 	if err := os.WriteFile(secret, []byte("the user's"), 0o600); err != nil {

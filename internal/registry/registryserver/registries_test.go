@@ -26,7 +26,7 @@ const image = nodespec.ImageRepository + ":test"
 
 func imageOf(context.Context) (string, error) { return image, nil }
 
-// engine holds a node image, and in its nodes every command goes well.
+// engine returns a fake provider that has a node image. Every command in its nodes succeeds.
 func engine(t *testing.T) *providertest.Provider {
 	t.Helper()
 	p := providertest.New()
@@ -41,7 +41,7 @@ func engine(t *testing.T) *providertest.Provider {
 	return p
 }
 
-// notes keeps what is told besides the steps.
+// notes is a status.Reporter that records the messages passed to Note.
 type notes struct {
 	status.Reporter
 	output []string
@@ -74,7 +74,7 @@ func TestSpecs(t *testing.T) {
 	}
 }
 
-// TestEnsure makes both kinds, once.
+// TestEnsure checks that a local registry and a cache are each created only once.
 func TestEnsure(t *testing.T) {
 	p := engine(t)
 	p.HostInfo.ProxyEnv = map[string]string{"HTTPS_PROXY": "http://proxy.example"}
@@ -114,7 +114,7 @@ func TestEnsure(t *testing.T) {
 	}
 }
 
-// config reads what a registry is told.
+// config returns the parsed config file of a registry.
 func config(t *testing.T, p provider.Provider, name string) tree {
 	t.Helper()
 	var c tree
@@ -212,10 +212,10 @@ func TestCredentialsOfURL(t *testing.T) {
 }
 
 // TestEnsureInterrupted checks that an interrupted Ensure removes the registry that it created,
-// unless it is running, and that a concurrent Ensure then creates it again.
+// unless the registry is already running. A concurrent Ensure must then create the registry again.
 func TestEnsureInterrupted(t *testing.T) {
 	for _, test := range []struct {
-		at   string // what is interrupted
+		at   string // the operation to interrupt
 		left bool
 	}{
 		{"CopyTo", false},
@@ -259,7 +259,7 @@ func TestEnsureWithConcurrentCreator(t *testing.T) {
 	p.Fail = func(op, _ string) error {
 		if op == "CopyTo" && once {
 			once = false
-			return p.Remove(context.Background(), provider.Selector{Label: ""}) // by who made it
+			return p.Remove(context.Background(), provider.Selector{Label: ""}) // simulate a rollback by the creating process
 		}
 		return nil
 	}
@@ -270,7 +270,8 @@ func TestEnsureWithConcurrentCreator(t *testing.T) {
 	if err := p.Remove(t.Context(), provider.Selector{Label: ""}); err != nil {
 		t.Fatal(err)
 	}
-	// Another process makes it while the image is looked for, and it cannot be started.
+	// Another process creates the registry during the image lookup, and the registry then fails to
+	// start.
 	p.Fail = failing("StartNode", provider.ErrPortTaken)
 	err := m.Ensure(t.Context(), Local(0), func(context.Context) (string, error) { created(); return image, nil })
 	nodes, nerr := p.Nodes(t.Context(), nil)
@@ -355,8 +356,8 @@ func TestUnreachableUpstream(t *testing.T) {
 	}
 }
 
-// TestClustersComeAndGo connects clusters, and starts a registry that was stopped while
-// one of them was deleted.
+// TestClustersComeAndGo connects clusters to a registry. It checks that the registry can start
+// after one of the clusters was deleted while the registry was stopped.
 func TestClustersComeAndGo(t *testing.T) {
 	p := engine(t)
 	m, _ := manager(p)
@@ -398,8 +399,8 @@ func TestClustersComeAndGo(t *testing.T) {
 	}
 }
 
-// TestRecreatedCluster starts a registry that was stopped while a cluster of it was deleted
-// and one of the same name made.
+// TestRecreatedCluster checks that a registry can start after a connected cluster was deleted and
+// recreated with the same name while the registry was stopped.
 func TestRecreatedCluster(t *testing.T) {
 	p := engine(t)
 	m, _ := manager(p)
@@ -448,7 +449,7 @@ func wantClusters(t *testing.T, m *Manager, want ...string) {
 	}
 }
 
-// TestChoose finds a cache by what it is a cache of.
+// TestChoose checks that a cache can be selected by the name of its upstream registry.
 func TestChoose(t *testing.T) {
 	m, _ := manager(engine(t))
 	for _, s := range []Spec{Local(0), Cache("docker.io", "")} {

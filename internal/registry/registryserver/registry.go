@@ -1,7 +1,7 @@
-// Package registryserver manages the registries that all clusters share: a local registry, which
-// the host pushes to and nodes pull from under the same name, and pull-through caches. Each is a
-// separate container that runs the distribution registry from a node image. Registries outlive
-// clusters and are attached to the network of every cluster that uses them.
+// Package registryserver manages the registries that all clusters share: a local registry and
+// pull-through caches. The host and the nodes reach the local registry under the same name. Each
+// registry is a separate container that runs the distribution registry from a node image.
+// Registries outlive clusters and are attached to the network of every cluster that uses them.
 package registryserver
 
 import (
@@ -32,13 +32,14 @@ func New(p provider.Provider, r status.Reporter) *Manager { return &Manager{prov
 // removes it again.
 const ensureTries = 3
 
-// Ensure creates and starts a registry if needed, and waits until it responds. image returns the
-// node image to use, and is called only if the registry must be created. On failure, Ensure removes
-// a registry that it created, unless other processes may already be using it.
+// Ensure creates and starts a registry if needed, and waits until it responds. The image function
+// returns the node image to use, and is called only if the registry must be created. On failure,
+// Ensure removes a registry that it created, unless other processes may already be using it.
 func (m *Manager) Ensure(ctx context.Context, s Spec, image func(context.Context) (string, error)) error {
 	for try := 1; ; try++ {
 		created, err := m.ensure(ctx, s, image)
-		// The process that was creating the registry failed or was interrupted, and removed it.
+		// Another process was creating the registry, but removed it after a failure or an
+		// interrupt.
 		taken := !created && errors.Is(err, provider.ErrNotFound)
 		if !taken || try == ensureTries || ctx.Err() != nil {
 			return err
@@ -114,8 +115,8 @@ func (m *Manager) find(ctx context.Context, s Spec) (*provider.Node, error) {
 	return &nodes[i], nil
 }
 
-// create creates the container. The name acts as a lock: if another process created the container
-// first, that process owns it, and both may start it.
+// create creates the registry's container. The container name acts as a lock: if another process
+// created the container first, that process owns it. Both processes may start it.
 func (m *Manager) create(ctx context.Context, s Spec, image func(context.Context) (string, error)) (node *provider.Node, created bool, err error) {
 	ref, err := image(ctx)
 	if err != nil {
@@ -138,8 +139,9 @@ func (m *Manager) create(ctx context.Context, s Spec, image func(context.Context
 	return nil, false, err
 }
 
-// containerSpec returns the spec of a registry's container. It reaches the upstream through the
-// container engine's default network, because cluster networks are deleted with their clusters.
+// containerSpec returns the spec of a registry's container. The container reaches the upstream
+// through the container engine's default network, because cluster networks are deleted with their
+// clusters.
 func (m *Manager) containerSpec(ctx context.Context, s Spec, image string) (provider.NodeSpec, error) {
 	host, err := m.provider.Host(ctx)
 	if err != nil {

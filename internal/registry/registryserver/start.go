@@ -72,8 +72,8 @@ func (m *Manager) start(ctx context.Context, n provider.Node, s Spec) error {
 	return m.waitReady(ctx, n)
 }
 
-// leaveDeletedNetworks detaches a registry from networks that were deleted while it was stopped. It
-// could not start otherwise.
+// leaveDeletedNetworks detaches a registry from networks that were deleted while the registry was
+// stopped. Otherwise the registry would fail to start.
 func (m *Manager) leaveDeletedNetworks(ctx context.Context, n provider.Node) error {
 	if len(n.Networks) == 0 {
 		return nil
@@ -176,9 +176,10 @@ func (m *Manager) files(ctx context.Context, s Spec) ([]file, error) {
 		file{helperFile, 0o700, helperOf(s, credentialsFile)}), nil
 }
 
-// helperOf returns the credential helper script. It prints the upstream's credentials only for
-// hosts in the upstream's domain, which includes its token server. The check is needed because an
-// upstream can name any token server, and distribution sends it whatever the helper prints.
+// helperOf returns the credential helper script. The script prints the upstream's credentials only
+// for hosts in the upstream's domain, which includes its token server. The check is needed because
+// an upstream can name any host as its token server, and the distribution registry sends the
+// helper's output to that host.
 func helperOf(s Spec, credentials string) []byte {
 	domain := s.URL
 	if u, err := url.Parse(s.URL); err == nil {
@@ -217,9 +218,10 @@ func (m *Manager) credentials(ctx context.Context, s Spec) ([]byte, error) {
 
 type tree = map[string]any
 
-// configOf returns the distribution config. A cache never expires content. It gets credentials from
-// a helper, so that they can be updated and so that it can start offline: with credentials in the
-// config, the registry contacts the upstream at startup to find its token server.
+// configOf returns the config file of the distribution registry. A cache never expires content. A
+// cache gets its credentials from a helper, so that they can be updated and the cache can start
+// offline. With credentials in the config file, the registry would contact the upstream at startup
+// to find its token server.
 func configOf(s Spec) ([]byte, error) {
 	config := tree{
 		"version": "0.1",

@@ -45,11 +45,11 @@ type Host struct {
 	Root fs.FS
 	// LookPath finds an executable in PATH.
 	LookPath func(name string) (string, error)
-	// LookupEnv reads the download settings.
+	// LookupEnv looks up the environment variables that configure downloads.
 	LookupEnv func(name string) (string, bool)
 	// Toolchain selects the Go toolchain as a build does.
 	Toolchain func(ctx context.Context, offline bool) (build.Toolchain, error)
-	// Carries reports whether this kluster includes its in-node binaries for an architecture.
+	// Carries reports whether this kluster binary embeds the in-node binaries for an architecture.
 	Carries func(arch string) bool
 	// FreeSubnets returns some of the subnets available to a new cluster, given the container
 	// engine's address pools and the subnets in use.
@@ -58,8 +58,8 @@ type Host struct {
 	NonRoot bool
 }
 
-// ThisHost returns the Host that kluster is running on. connect and free become its Connect and
-// FreeSubnets.
+// ThisHost returns the Host that kluster is running on. The arguments set its Connect and
+// FreeSubnets fields.
 func ThisHost(connect func(context.Context) (provider.Provider, error), free func(pools, taken []netip.Prefix) ([]netip.Prefix, error)) Host {
 	return Host{
 		Connect:   connect,
@@ -122,8 +122,8 @@ func (f finding) named(name string) Check {
 
 func ok(format string, args ...any) finding { return finding{OK, fmt.Sprintf(format, args...), ""} }
 
-// unknown is the result of a check that needs the container engine when it is unreachable. The
-// "engine" check reports the failure.
+// unknown is the result of a check that cannot run because the container engine is unreachable. The
+// "engine" check reports the connection failure itself.
 var unknown = finding{Warn, "unknown", "fix the connection to the container engine first"}
 
 // Examine runs every check. It returns an error only if ctx is canceled; other errors are reported

@@ -19,7 +19,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// engine is a provider that can only be asked about itself.
+// engine is a fake provider that only reports information about itself.
 type engine struct {
 	provider.Provider
 	host provider.Host
@@ -32,7 +32,7 @@ func (e engine) Networks(context.Context, provider.Selector) ([]provider.Network
 	return []provider.Network{{Name: "bridge", Subnets: []netip.Prefix{netip.MustParsePrefix("172.17.0.0/16")}}}, nil
 }
 
-// goodHost is an engine with nothing to complain about.
+// goodHost describes a container engine that passes all checks.
 func goodHost() provider.Host {
 	return provider.Host{
 		Engine: "Docker Engine 28.0.1", APIVersion: "1.48", Local: true, Endpoint: "unix:///run/docker.sock",
@@ -41,7 +41,7 @@ func goodHost() provider.Host {
 	}
 }
 
-// machine is what a test changes about a good machine.
+// machine holds a test's changes to a host that otherwise passes all checks.
 type machine struct {
 	engine   engine
 	connect  error
@@ -87,7 +87,7 @@ func (m *machine) host() doctor.Host {
 	}
 }
 
-// bad renders what is not OK as "level name: value".
+// bad formats each check that did not pass as "level name: value".
 func bad(checks []doctor.Check) []string {
 	var lines []string
 	for _, c := range checks {
@@ -210,7 +210,7 @@ func TestExamine(t *testing.T) {
 	}
 }
 
-// The container engine's hints reach the user, with fallback advice if it has none.
+// The advice must include the container engine's hints, or a default text if there are no hints.
 func TestAdvice(t *testing.T) {
 	for name, test := range map[string]struct {
 		change      func(m *machine)

@@ -27,7 +27,7 @@ func (e *examination) downloadSettings(context.Context) finding {
 	return ok("from upstream servers")
 }
 
-// proxy reports the variables that downloads honor, without credentials.
+// proxy reports the proxy environment variables that downloads use, with credentials removed.
 func (e *examination) proxy(context.Context) finding {
 	var set []string
 	for _, name := range []string{"HTTPS_PROXY", "HTTP_PROXY", "NO_PROXY"} {

@@ -9,7 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// hostRoot returns a root directory with these inotify limits; "" omits a file.
+// hostRoot returns a fake root directory with the given inotify limits. The file for an empty limit
+// is omitted.
 func hostRoot(t *testing.T, instances, watches string) string {
 	t.Helper()
 	root := t.TempDir()

@@ -112,9 +112,10 @@ func (d *DB) takeEntries() error {
 	return nil
 }
 
-// Bump moves Revision past any revision that a client may have seen, so that its watch gets 410
-// Gone instead of missing changes. A fixed increment would repeat revisions when a snapshot is
-// restored twice. The time in microseconds does not repeat, and fits in a JSON number exactly.
+// Bump moves Revision past any revision that a client may have seen, so that the client's watch
+// gets 410 Gone instead of missing changes. The new revision is the current time in microseconds,
+// which does not repeat and fits in a JSON number exactly. A fixed increment would repeat revisions
+// when a snapshot is restored twice.
 func (d *DB) Bump(now time.Time) {
 	const etcdAdvice = 1_000_000_000 // used if the host clock is behind the last restore
 	if now.UnixMicro() > d.Revision {

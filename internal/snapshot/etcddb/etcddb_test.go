@@ -69,7 +69,7 @@ func TestEachRestoreGetsNewRevisions(t *testing.T) {
 	}
 }
 
-// FuzzOpen damages a database under a valid checksum. Open must not panic or hang.
+// FuzzOpen corrupts a database but gives it a valid checksum. Open must not panic or hang.
 func FuzzOpen(f *testing.F) {
 	data, err := os.ReadFile("testdata/etcd.db")
 	if err != nil {
@@ -87,7 +87,7 @@ func FuzzOpen(f *testing.F) {
 		body := slices.Clone(data)
 		copy(body[at%uint(len(body)):], damage)
 		if db, err := Open(withSum(body), t.TempDir()); err == nil {
-			_, _ = db.Encode() // it may fail too
+			_, _ = db.Encode() // an error is acceptable here too
 		}
 	})
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/limit"
 )
 
-// maxSize is the largest quota that etcd recommends.
+// maxSize is the largest database size that etcd recommends as a quota.
 const maxSize = 8 << 30
 
 // ErrDamaged is returned for a snapshot that is not a complete etcd database.
@@ -27,7 +27,8 @@ func damaged(format string, args ...any) error {
 	return fmt.Errorf("%w: "+format, append([]any{ErrDamaged}, args...)...)
 }
 
-// The parts of bbolt's file format that are validated up front, because bbolt trusts its input.
+// These types describe the parts of bbolt's file format that are validated before the file is
+// opened, because bbolt trusts its input.
 type (
 	pageHeader struct {
 		ID           uint64
@@ -58,14 +59,16 @@ func Open(r io.Reader, dir string) (*DB, error) {
 	if err := d.copyChecked(f, r); err != nil {
 		return nil, err
 	}
-	// Read-only, because opening for writes walks all pages in a goroutine whose panic cannot be recovered.
+	// Open the database read-only. When opening for writes, bbolt walks all pages in its own
+	// goroutine, where a panic cannot be recovered.
 	if err := recovering(func() error { return withBolt(f, true, func(db *bolt.DB) error { return db.View(d.reader(f)) }) }); err != nil {
 		return nil, damaged("%w", err)
 	}
 	return d, nil
 }
 
-// copyChecked copies as many bytes as the first page declares, and verifies the checksum after them.
+// copyChecked copies the database, whose size is recorded in its first page, and verifies the
+// checksum that follows it.
 func (d *DB) copyChecked(to io.Writer, r io.Reader) error {
 	sum := sha256.New()
 	from := io.TeeReader(r, io.MultiWriter(to, sum))
@@ -99,7 +102,7 @@ func withBolt(f *os.File, readOnly bool, use func(*bolt.DB) error) error {
 	return use(db)
 }
 
-// recovering turns bbolt's panics, and faults in its memory map, into errors.
+// recovering calls do, and converts bbolt's panics and memory-map faults into errors.
 func recovering(do func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {

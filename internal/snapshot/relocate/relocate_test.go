@@ -26,10 +26,10 @@ func place(name string, subnet, controlPlanes, workers int) Place {
 	return p
 }
 
-// old-1 becomes new-1, and the worker old-4 becomes new-2, which is also the heir of old-2.
+// old-1 becomes new-1, and the worker old-4 becomes new-2. The volumes of old-2 also move to new-2.
 func TestApply(t *testing.T) {
 	const ready = `"status":{"phase":"Running","podIP":"10.244.0.9","conditions":[{"type":"Ready","status":"True"}]}`
-	for _, c := range []struct{ key, value, has, lacks string }{ // what has nothing is dropped
+	for _, c := range []struct{ key, value, has, lacks string }{ // an empty "has" means the object is dropped
 		{"minions/old-4", `{"metadata":{"name":"old-4"},"spec":{"podCIDR":"10.244.3.0/24"}}`, `minions/new-2 "new-2" 10.244.3.0/24 Restored`, "old"},
 		{"minions/old-1", `{"metadata":{"name":"old-1"},"spec":{"taints":[{"key":"mine"},{"key":"node-role.kubernetes.io/control-plane"}]}}`, "mine", "control-plane"},
 		{"minions/old-2", `{"metadata":{"name":"old-2"}}`, "", ""},
@@ -84,7 +84,7 @@ func TestEncryptedPodsAreRefused(t *testing.T) {
 	}
 }
 
-// old-2 has no successor, and its heir is new-2.
+// old-2 has no one-to-one replacement, and its volumes move to new-2.
 func TestObjectsNamedLikeANode(t *testing.T) {
 	var entries []*etcddb.Entry
 	want := map[string]string{}

@@ -23,17 +23,18 @@ const (
 	nodesPrefix = "minions/"
 )
 
-// rule describes how objects are handled in addition to translating names and addresses.
+// rule describes the special handling that some objects need, beyond the translation of names and
+// addresses.
 type rule struct {
-	// key is relative to root. With a trailing slash it is a prefix.
+	// key is an etcd key relative to root. A key with a trailing slash matches as a prefix.
 	key string
 	// drop removes objects that the new cluster recreates.
 	drop bool
-	// data objects hold user data or history, and are not translated.
+	// data marks objects that hold user data or history. They are not translated.
 	data bool
-	// perNode objects are named after a node and are dropped with it.
+	// perNode marks objects that are named after a node. They are dropped if the node is dropped.
 	perNode bool
-	// needed objects must be decodable, or the restored cluster would not work.
+	// needed marks objects that must be decodable for the restored cluster to work.
 	needed bool
 	// before edits an object before names are translated. A nil result drops the object.
 	before func(m *Move, text []byte) ([]byte, error)
@@ -71,8 +72,8 @@ func ruleOf(key string) rule {
 	return rule{}
 }
 
-// edit wraps a typed function as a rule's before function. change reports whether to keep the
-// object.
+// edit adapts a typed function for use as rule.before. The change function reports whether to keep
+// the object.
 func edit[T any](change func(*Move, *T) bool) func(*Move, []byte) ([]byte, error) {
 	return func(m *Move, text []byte) ([]byte, error) {
 		o := new(T)
@@ -84,7 +85,7 @@ func edit[T any](change func(*Move, *T) bool) func(*Move, []byte) ([]byte, error
 }
 
 // node keeps a Node's labels, taints and pod CIDRs, and marks it NotReady. The kubelet reports
-// Ready at once only for a NotReady node, and otherwise takes ten seconds.
+// Ready immediately only if the Node is NotReady; otherwise it takes ten seconds.
 func (m *Move) node(n *corev1.Node) bool {
 	replacement, ok := m.Heirs[n.Name]
 	if !ok {
@@ -174,8 +175,9 @@ func (m *Move) proxyConfig(c *corev1.ConfigMap) bool {
 
 func (m *Move) newCA() bool { return !bytes.Equal(m.from.CA, m.to.CA) }
 
-// configMap updates kube-root-ca.crt to the new CA before pods start. It drops
-// extension-apiserver-authentication, where the API server would add the new CA to the old one.
+// configMap updates kube-root-ca.crt to the new CA before pods start. It drops the
+// extension-apiserver-authentication ConfigMap, because the API server would add the new CA to it
+// and keep the old CA.
 func (m *Move) configMap(c *corev1.ConfigMap) bool {
 	if m.newCA() && c.Name == "kube-root-ca.crt" {
 		c.Data = map[string]string{"ca.crt": string(m.to.CA)}
@@ -183,7 +185,8 @@ func (m *Move) configMap(c *corev1.ConfigMap) bool {
 	return !m.newCA() || c.Namespace != metav1.NamespaceSystem || c.Name != "extension-apiserver-authentication"
 }
 
-// secret removes a service account token, so that the controller manager signs a new one.
+// secret removes the token from a service account Secret if the CA has changed, so that the
+// controller manager signs a new token.
 func (m *Move) secret(s *corev1.Secret) bool {
 	if m.newCA() && s.Type == corev1.SecretTypeServiceAccountToken {
 		delete(s.Data, corev1.ServiceAccountTokenKey)

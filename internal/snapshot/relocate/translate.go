@@ -11,9 +11,9 @@ import (
 )
 
 // translate replaces old node names and node network addresses in a JSON document. It matches whole
-// strings and prefixes that end at a slash ("NODE/volume", "ADDRESS/24"), which covers selectors,
-// affinities and custom resources, in both pod templates and pods. A name in shared is replaced
-// only in fields that refer to nodes.
+// strings, and prefixes that end at a slash ("NODE/volume", "ADDRESS/24"). This covers selectors
+// and affinities in both pod templates and pods, as well as custom resources. Names in the shared
+// set are replaced only in fields that refer to nodes.
 func (m *Move) translate(text []byte, shared sets.Set[string]) []byte {
 	text = bytes.ReplaceAll(text, apiVariable(m.from), apiVariable(m.to))
 	parts := bytes.Split(text, []byte(`"`))
@@ -36,17 +36,18 @@ func (m *Move) translate(text []byte, shared sets.Set[string]) []byte {
 	return bytes.Join(parts, []byte(`"`))
 }
 
-// nodeField matches nodeName, the hostname label, selector values, and csi-local's "NODE/volume".
+// nodeField matches the JSON keys that refer to nodes: nodeName, the hostname label, selector
+// values, and volumeHandle, which is "NODE/volume" for csi-local.
 var nodeField = regexp.MustCompile(`(?i)node|hostname|^values|^volumeHandle`)
 
-// apiVariable returns the env var through which pods such as Flannel's reach the API server without
-// a Service. The API host name is replaced only there, because a cluster "shop" may have a
-// Deployment "shop-api".
+// apiVariable returns the JSON of the environment variable that pods such as Flannel's use to reach
+// the API server without a Service. The API host name is replaced only in this variable, because
+// other objects may have the same name: a cluster "shop" may have a Deployment "shop-api".
 func apiVariable(p Place) []byte {
 	return []byte(`"name":"KUBERNETES_SERVICE_HOST","value":"` + p.APIHost + `"`)
 }
 
-// key applies the renames of translate to an etcd key.
+// key renames an etcd key in the same way as Move.translate renames values.
 func (m *Move) key(old string, shared sets.Set[string]) string {
 	parts := strings.Split(old, "/")
 	for i, part := range parts {

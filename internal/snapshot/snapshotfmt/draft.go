@@ -32,7 +32,7 @@ func NewDraft(dir string) *Draft {
 	return &Draft{dir: dir, blobs: sections{parts: map[v1.Hash]*io.SectionReader{}}}
 }
 
-// Add stores the output of write as a layer. It is safe for concurrent use.
+// Add stores the output of the write function as a layer. It is safe for concurrent use.
 func (d *Draft) Add(write func(io.Writer) error) (Blob, error) {
 	f, err := host.Scratch(d.dir)
 	if err != nil {

@@ -97,12 +97,12 @@ func (k Keys) decrypt(file *io.SectionReader) (*io.SectionReader, error) {
 	return io.NewSectionReader(plain, 0, size), nil
 }
 
-// maxWorkFactor limits the scrypt cost that a file header can request to 1 GiB. kluster and age use
-// a work factor of 18.
+// maxWorkFactor is the highest scrypt work factor that a file header may request. It needs 1 GiB of
+// memory. kluster and age use a work factor of 18.
 const maxWorkFactor = 20
 
-// lineEnds matches line breaks and the whitespace around them, which pasted keys often have and age
-// rejects.
+// lineEnds matches line breaks and the whitespace around them. Pasted keys often contain such
+// whitespace, and age rejects it.
 var lineEnds = regexp.MustCompile(`\s*[\r\n]\s*`)
 
 func (k Keys) identities() ([]age.Identity, error) {

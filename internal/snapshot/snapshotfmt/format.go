@@ -91,7 +91,7 @@ type Volume struct {
 }
 
 // Provisioners lists the directories in which kluster's provisioners keep one subdirectory per
-// volume. Each maps to a glob that matches the pod data in such a subdirectory.
+// volume. The value is a glob that matches the pod data in such a subdirectory.
 var Provisioners = map[string]string{
 	"/var/local-path-provisioner":  "*",
 	"/var/lib/csi-local/volumes":   "data/*",

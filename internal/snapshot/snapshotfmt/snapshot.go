@@ -102,14 +102,14 @@ func copyChecked(ctx context.Context, from Source, b Blob, w io.Writer) error {
 	return nil
 }
 
-// Unpack calls read with the decompressed content of a layer.
+// Unpack passes the decompressed content of a layer to the read function.
 func (s *Snapshot) Unpack(ctx context.Context, b Blob, read func(io.Reader) error) error {
 	return Pipe(func(w io.Writer) error { return s.Copy(ctx, b, w) }, func(r io.Reader) error {
 		plain, err := gzip.NewReader(r)
 		if err == nil {
 			err = read(plain)
 		}
-		_, _ = io.Copy(io.Discard, r) // reach the digest check, whose error takes precedence
+		_, _ = io.Copy(io.Discard, r) // drain r to run the digest check, whose error takes precedence
 		return err
 	})
 }
@@ -123,7 +123,8 @@ func (s *Snapshot) Read(ctx context.Context, b Blob) (data []byte, err error) {
 	return data, err
 }
 
-// Pipe streams the output of write to read, and returns the error of the side that failed first.
+// Pipe streams the output of the write function to the read function, and returns the error of
+// whichever failed first.
 func Pipe(write func(io.Writer) error, read func(io.Reader) error) error {
 	r, w := io.Pipe()
 	written := make(chan error)

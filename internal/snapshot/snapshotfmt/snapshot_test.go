@@ -32,8 +32,8 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// sample sets every field of format 1. testdata/v1.kluster is the sample with the etcd data
-// "state".
+// sample returns a snapshot that sets every field of format version 1. testdata/v1.kluster holds
+// this snapshot, with "state" as its etcd data.
 func sample(t *testing.T, etcd string) *Snapshot {
 	t.Helper()
 	d := NewDraft(t.TempDir())
@@ -89,7 +89,7 @@ func fileOf(t *testing.T, data []byte) string {
 	return file
 }
 
-// Never regenerate the file: it represents the snapshots that users already have.
+// Never regenerate testdata/v1.kluster: it represents the snapshots that users already have.
 func TestFirstFormatOpens(t *testing.T) {
 	wantSame(t, sample(t, "state"), must(OpenFile(t.Context(), "testdata/v1.kluster", Keys{})))
 }

@@ -84,7 +84,7 @@ var layers = []layer{
 	{"binaries", []string{"cmd", "hack"}},
 }
 
-// layerOf returns the layer that lists a package or its nearest parent, or -1.
+// layerOf returns the index of the layer that lists a package or its nearest parent, or -1.
 func layerOf(pkg string) int {
 	if pkg == "internal" { // it embeds source files and imports nothing
 		return 0
@@ -134,7 +134,8 @@ func sameFamily(a, b string) bool {
 	return within(b, first)
 }
 
-// bans are imports that only a few packages may have, each with its alternative. Tests are exempt.
+// bans lists the imports that only a few packages may use, and what other packages should use
+// instead. Tests are exempt.
 var bans = []struct {
 	prefix string
 	except []string
@@ -162,8 +163,9 @@ func TestBans(t *testing.T) {
 	}
 }
 
-// TestNodeProgramStartsQuickly: a create starts kluster-node ten times in each node, and each start
-// would register every group of the API.
+// TestNodeProgramStartsQuickly checks that kluster-node does not import client-go's scheme, which
+// registers every API group at startup. Creating a cluster starts kluster-node ten times in each
+// node.
 func TestNodeProgramStartsQuickly(t *testing.T) {
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", module+"/internal/nodeagent/command").Output()
 	if err != nil {
@@ -174,10 +176,12 @@ func TestNodeProgramStartsQuickly(t *testing.T) {
 	}
 }
 
-// engineWords match Docker's commands, variables and packages, which only its provider may mention.
+// engineWords matches Docker's commands, environment variables and packages, which only the Docker
+// provider may mention.
 var engineWords = regexp.MustCompile(`\bdocker [a-z]|\bDOCKER_|\bdocker\.(service|sock)\b|\binstall docker\.io\b`)
 
-// TestEngineWords checks the strings of all layers between the providers and the binaries.
+// TestEngineWords checks that the layers between the providers and the binaries have no string
+// literal that matches engineWords.
 func TestEngineWords(t *testing.T) {
 	for path, p := range packages(t) {
 		if at := layerOf(path); at <= layerOf("provider") || at == layerOf("cmd") {

@@ -1,3 +1,3 @@
-// Package archtest holds the tests of the repository's shape: which package may
-// import which, and that every package says what it is. It has no code.
+// Package archtest tests the repository's structure: which imports are allowed, and that every
+// package has a doc comment. It contains only tests.
 package archtest

@@ -20,7 +20,7 @@ import (
 
 var update = flag.Bool("update", false, "add the current commands, fields and names to the released list")
 
-// root lets the list be updated from the checkout of a release.
+// The -root flag allows updating releasedFile from the checkout of a release.
 var root = flag.String("root", "../../..", "the `directory` of a checkout")
 
 // releasedFile lists everything that users of a release may rely on. Lines are never removed.
@@ -155,7 +155,8 @@ func isInternal(p *types.Package) bool {
 	return slices.Contains(strings.Split(p.Path(), "/"), "internal")
 }
 
-// exported lists an object with its fields and methods. Parameter names may change.
+// exported lists an exported object with its fields and methods. It omits parameter names, which
+// are allowed to change.
 func exported(prefix string, o types.Object) []string {
 	line := prefix + o.Name() + " "
 	switch o := o.(type) {

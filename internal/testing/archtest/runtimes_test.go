@@ -16,8 +16,8 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
-// TestNobodyAsksForTheRuntime checks that what differs between container runtimes is in
-// their table: nothing else compares with the name of one.
+// TestNobodyAsksForTheRuntime checks that differences between container runtimes are kept in the
+// runtime table. No other code may compare a value with a runtime's name.
 func TestNobodyAsksForTheRuntime(t *testing.T) {
 	names := slices.Concat(cri.Known(), cri.OCINames())
 	for path, p := range packages(t) {
@@ -34,7 +34,7 @@ func TestNobodyAsksForTheRuntime(t *testing.T) {
 	}
 }
 
-// compared are the string literals of a Go file that something is compared with.
+// compared returns the string literals that a Go file uses in comparisons.
 func compared(t *testing.T, file string) []string {
 	t.Helper()
 	parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution)
@@ -65,7 +65,8 @@ func compared(t *testing.T, file string) []string {
 	return found
 }
 
-// TestSchemaKnowsTheRuntimes checks that editors offer the runtimes there are.
+// TestSchemaKnowsTheRuntimes checks that the schema lists the supported runtimes, so that editors
+// can suggest them.
 func TestSchemaKnowsTheRuntimes(t *testing.T) {
 	var schema any
 	if err := json.Unmarshal(configs.Schema, &schema); err != nil {

@@ -9,8 +9,8 @@ import (
 	gopackages "golang.org/x/tools/go/packages"
 )
 
-// TestOtherSystems checks the types of the command and of all that it is made of for the systems
-// that it is released for. That takes seconds where compiling takes minutes.
+// TestOtherSystems type-checks the kluster command and its dependencies for the other release
+// platforms. Type-checking takes seconds, whereas compiling takes minutes.
 func TestOtherSystems(t *testing.T) {
 	for _, target := range [][2]string{{"darwin", "amd64"}, {"darwin", "arm64"}, {"windows", "amd64"}, {"windows", "arm64"}} {
 		t.Run(target[0]+"/"+target[1], func(t *testing.T) {

@@ -42,7 +42,8 @@ type Cluster struct {
 	mu       sync.Mutex
 	Commands []string          // "NODE: COMMAND"; reads are not recorded
 	Uses     map[string]string // node name to configured runtime
-	// Commands that contain Broken fail. Those that contain Hung block until they are canceled.
+	// A command fails if it contains the string Broken. If it contains the string Hung, it blocks
+	// until it is canceled.
 	Broken, Hung string
 	// Budgets holds the names of the pods whose eviction is refused.
 	Budgets map[string]bool
@@ -195,7 +196,7 @@ func (s *Cluster) report(ctx context.Context, name string) int {
 	return 0
 }
 
-// eviction deletes a pod unless a budget forbids it.
+// eviction deletes a pod unless it is listed in Budgets.
 func (s *Cluster) eviction(a ktesting.Action) (bool, runtime.Object, error) {
 	if a.GetSubresource() != "eviction" {
 		return false, nil, nil
@@ -256,7 +257,7 @@ func (s *Cluster) Locked(ctx context.Context, t *testing.T) bool {
 	return slices.ContainsFunc(nodes, func(n provider.Node) bool { return n.Name == cluster.LockName("c") })
 }
 
-// Unhang lets later commands that contain Hung finish.
+// Unhang stops blocking future commands that contain the string Hung.
 func (s *Cluster) Unhang() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

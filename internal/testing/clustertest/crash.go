@@ -36,14 +36,14 @@ type World struct {
 	Run     Command
 	// Done checks the cluster after Run has succeeded.
 	Done func()
-	// Others are other commands that change the cluster, by name.
+	// Others holds other commands that change the cluster, keyed by name.
 	Others map[string]Command
 	Delete Command
 }
 
-// Crashes interrupts or kills a command before each of its steps, and then runs the same command,
-// one of the others, or delete. The follow-up must succeed or be refused with a hint, and must
-// leave no locks or helpers behind.
+// Crashes tests crash recovery. It interrupts or kills a command before each of its steps, and then
+// runs a follow-up: the same command, one of World.Others, or delete. The follow-up must succeed or
+// be refused with a hint, and must leave no locks or helper containers behind.
 func Crashes(t *testing.T, build func(*testing.T) World) {
 	t.Helper()
 	var all, nexts []string
@@ -64,7 +64,7 @@ func Crashes(t *testing.T, build func(*testing.T) World) {
 	for i, step := range all {
 		nth := count(all[:i+1], step)
 		if nth > 1 && nth < count(all, step) {
-			continue // a step that runs once per node is crashed only on the first and last node
+			continue // for a per-node step, crash only on the first and last node
 		}
 		for _, how := range []string{"interrupted", "killed"} {
 			for _, next := range nexts {
@@ -155,7 +155,7 @@ func (w World) doom(t *testing.T, dead *atomic.Bool) (undo func()) {
 
 func (w World) follow(t *testing.T, next string) {
 	t.Helper()
-	if _, err := w.Manager.SweepLocks(t.Context(), ""); err != nil { // as every command does
+	if _, err := w.Manager.SweepLocks(t.Context(), ""); err != nil { // every kluster command does this too
 		t.Fatal(err)
 	}
 	command := map[string]Command{"same": w.Run, "delete": w.Delete}[next]

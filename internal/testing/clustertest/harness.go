@@ -50,7 +50,7 @@ func Config(t *testing.T, name string, nodes int) *clusterconfig.Cluster {
 }
 
 // Applying returns a fake dynamic client that supports server-side apply. APIServices become
-// Available immediately, except the one named broken.
+// Available immediately, except the one whose name is passed as broken.
 func Applying(t *testing.T, broken string) *dynamicfake.FakeDynamicClient {
 	t.Helper()
 	kinds := map[schema.GroupVersionResource]string{cluster.ConfigMaps: "ConfigMapList", cluster.Pods: "PodList"}
@@ -86,7 +86,7 @@ func Engine(t *testing.T) *providertest.Provider {
 	return EngineWith(t, Booted)
 }
 
-// EngineWith is like Engine, but the image contains file instead of the boot marker.
+// EngineWith is like Engine, but the image contains the given file instead of the boot marker.
 func EngineWith(t *testing.T, file string) *providertest.Provider {
 	t.Helper()
 	p := providertest.New()
@@ -95,7 +95,7 @@ func EngineWith(t *testing.T, file string) *providertest.Provider {
 	return p
 }
 
-// Manifest returns the manifest of a node image that has everything a create needs.
+// Manifest returns the manifest of a node image that has everything needed to create a cluster.
 func Manifest(kubernetes string) nodespec.Manifest {
 	return nodespec.Manifest{Kubernetes: kubernetes, Runtimes: []string{"containerd"}, Images: []nodespec.ImageRecord{
 		{Ref: "registry.k8s.io/pause:3.10.2"},
@@ -158,7 +158,7 @@ func Leftovers(t *testing.T, p provider.Provider, cluster string) []string {
 	return left
 }
 
-// Creators returns a Creator for this process and one for a process that has exited.
+// Creators returns two Creators: one for this process, and one for a process that has exited.
 func Creators(t *testing.T) (self, dead cluster.Creator) {
 	t.Helper()
 	self, err := cluster.ThisProcess()
@@ -224,7 +224,7 @@ func AddRegistry(t *testing.T, p provider.Provider) {
 }
 
 // Connected returns a fake provider with a running cluster "c" and its network. The node image
-// contains file.
+// contains the given file.
 func Connected(t *testing.T, file string) *providertest.Provider {
 	t.Helper()
 	p := EngineWith(t, file)
@@ -239,7 +239,7 @@ func Connected(t *testing.T, file string) *providertest.Provider {
 	return p
 }
 
-// RefusedBy checks that err reports a locked cluster, contains words and has a hint.
+// RefusedBy checks that err reports a locked cluster, contains the given words and has a hint.
 func RefusedBy(t *testing.T, err error, words string) {
 	t.Helper()
 	if failure.Code(err) != failure.CodeHost || len(failure.Hints(err)) == 0 ||

@@ -31,7 +31,8 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest"
 )
 
-// AtCall runs the function then once, just before the call-th provider call from now.
+// AtCall runs a callback once, just before the provider call with the given number. The next
+// provider call is number 1.
 func (l *Lab) AtCall(call int, then func() error) {
 	var mu sync.Mutex
 	l.Fail = func(string, string) error {
@@ -46,7 +47,8 @@ func (l *Lab) AtCall(call int, then func() error) {
 	}
 }
 
-// Lab is a fake provider on which creates succeed. All its clusters share one kubeconfig file.
+// Lab is a fake provider on which cluster creation succeeds. All its clusters share one kubeconfig
+// file.
 type Lab struct {
 	*providertest.Provider
 	Config string // kubeconfig path
@@ -111,7 +113,7 @@ func (l *Lab) API(kubeContext string) kubernetes.Interface {
 		a.(ktesting.CreateAction).GetObject().(*corev1.Pod).Status.Phase = corev1.PodSucceeded
 		return false, nil, nil
 	})
-	// Fail watches, because a fake watch ignores context cancellation.
+	// Reject watch requests, because a fake watch ignores context cancellation.
 	client.PrependWatchReactor("nodes", func(ktesting.Action) (bool, watch.Interface, error) {
 		return true, nil, errors.New("watch is not supported")
 	})

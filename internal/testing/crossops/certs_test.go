@@ -31,7 +31,7 @@ func TestCertificatesExpireAndAreRenewed(t *testing.T) {
 		display := status.New(status.Options{Out: &said})
 		start := func(after time.Duration) (string, error) {
 			display.Close()
-			time.Sleep(after) // in the bubble
+			time.Sleep(after) // uses synctest's fake clock
 			said.Reset()
 			display = status.New(status.Options{Out: &said})
 			w.Reporter = display

@@ -54,7 +54,7 @@ func startC(t *testing.T, l *clustertest.Lab, p provider.Provider) error {
 	return err
 }
 
-// nothing is the initial state for a create.
+// nothing sets up no state. It is used for operations that create the cluster.
 func nothing(*testing.T, *clustertest.Lab) {}
 
 func aCluster(t *testing.T, l *clustertest.Lab) {
@@ -78,8 +78,9 @@ var acts = []act{
 	{"start", startC, aStoppedCluster},
 }
 
-// TestPairsOfOneName runs one operation on a cluster and, at each of its provider calls, a
-// complete second operation on the same name. The result must be a complete cluster or none.
+// TestPairsOfOneName races two operations on the same cluster name. It pauses the first operation
+// at each of its provider calls in turn, and runs the second to completion. The result must be a
+// complete cluster or no cluster.
 func TestPairsOfOneName(t *testing.T) {
 	for _, one := range acts {
 		for _, other := range acts {
@@ -115,7 +116,8 @@ func pairs(t *testing.T, one, other act) {
 	}
 }
 
-// checkPair checks that a pair left a complete cluster or none, and returned matching errors.
+// checkPair checks that two racing operations left a complete cluster or no cluster, and that their
+// errors are consistent with that result.
 func checkPair(t *testing.T, l *clustertest.Lab, one, other act, oneErr, otherErr error) {
 	t.Helper()
 	for _, end := range []struct {
@@ -143,8 +145,8 @@ func checkPair(t *testing.T, l *clustertest.Lab, one, other act, oneErr, otherEr
 	}
 }
 
-// TestCreateThatIsDeletedSaysSo checks that the error names the deletion, not just the step that
-// failed because of it.
+// TestCreateThatIsDeletedSaysSo deletes a cluster while it is being created. The error must mention
+// the deletion, not just the step that failed because of it.
 func TestCreateThatIsDeletedSaysSo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := clustertest.NewLab(t)
@@ -188,8 +190,8 @@ func TestStartOfAClusterThatIsDeleted(t *testing.T) {
 	})
 }
 
-// reading reads the kubeconfig in a loop until stop, which returns the number of reads. The file
-// must always be valid and contain the unrelated entry.
+// reading reads the kubeconfig in a loop until stop is called; stop returns the number of reads.
+// The file must always be valid and contain the unrelated entry.
 func reading(t *testing.T, l *clustertest.Lab) (stop func() int) {
 	t.Helper()
 	done := make(chan struct{})
@@ -214,7 +216,7 @@ func reading(t *testing.T, l *clustertest.Lab) (stop func() int) {
 	return func() int { close(done); return <-reads }
 }
 
-// together calls f for each number below n, all at once.
+// together calls f concurrently for each i from 0 to n-1.
 func together(n int, f func(i int)) {
 	var group sync.WaitGroup
 	for i := range n {
@@ -307,7 +309,7 @@ func TestDeleteDuringLifecycleCommand(t *testing.T) {
 	}
 }
 
-// A create must keep its image from being pruned until its nodes exist.
+// Creating a cluster must protect the node image from pruning until the nodes exist.
 func TestACreateHoldsTheCache(t *testing.T) {
 	p := clustertest.Engine(t)
 	env := clustertest.Env(t, p)
@@ -368,7 +370,8 @@ func TestStartAgainstStop(t *testing.T) {
 	}
 }
 
-// lifePair runs one verb, and the other at its call-th provider call. met reports whether that call happened.
+// lifePair runs the first lifecycle operation, and runs the second when the first makes the
+// provider call with the given number. It reports whether the first operation reached that call.
 func lifePair(t *testing.T, one, other lifecycle.Verb, call int) (met bool) {
 	t.Helper()
 	l := clustertest.NewLab(t)

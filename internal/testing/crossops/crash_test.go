@@ -25,7 +25,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// world is a lab whose nodes can be saved: each has a volume, and etcd has a Node.
+// world is a Lab whose cluster can be saved as a snapshot: each node has a volume, and etcd holds a
+// Node object.
 type world struct {
 	*clustertest.Lab
 	*cluster.Env
@@ -33,7 +34,7 @@ type world struct {
 	file   string
 }
 
-// noVolumes is an engine that could share volumes, and has none.
+// noVolumes is a provider that supports shared volumes but has none.
 type noVolumes struct{ provider.Provider }
 
 func (p noVolumes) Abilities() provider.Abilities {

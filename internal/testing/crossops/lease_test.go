@@ -26,7 +26,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// remote is the engine as alice uses it from another host. Once it is cut off, her renewals fail.
+// remote is the provider of a second user, alice, who works on another host. Once the cut channel
+// is closed, her lease renewals fail.
 type remote struct {
 	provider.Provider
 	cut chan struct{}
@@ -59,7 +60,7 @@ func checkNamesAlice(t *testing.T, err error) {
 	}
 }
 
-// The sleeps in these tests are in a bubble, and take no time.
+// These tests use synctest's fake clock, so their sleeps take no real time.
 
 func TestLockOfAnotherHostLastsAsLongAsItsLease(t *testing.T) {
 	for _, next := range []string{"stop", "delete"} {
@@ -142,7 +143,7 @@ func TestHelperAndFaultOfAnotherHostLastAsLongAsTheirLeases(t *testing.T) {
 		pause := cluster.GuardedFault{Targets: []string{worker.ID}, Image: worker.Image, Active: faultspec.Active{ID: "f", Cluster: "c", Kind: faultspec.Pause, Undo: faultspec.ByGuard, Until: time.Now().Add(time.Hour)}}
 		guarding, stop := context.WithCancel(t.Context())
 		var guard sync.WaitGroup
-		guard.Go(func() { _ = fault.Guard(guarding, alice, bytes.NewReader(encode.JSON(pause)), nopCloser{io.Discard}) }) // it gets cut off
+		guard.Go(func() { _ = fault.Guard(guarding, alice, bytes.NewReader(encode.JSON(pause)), nopCloser{io.Discard}) }) // fails once alice is disconnected
 		defer guard.Wait()
 		defer stop()
 
@@ -167,7 +168,7 @@ type nopCloser struct{ io.Writer }
 
 func (nopCloser) Close() error { return nil }
 
-// The engine reserves a name before it lists the container.
+// The container engine reserves a container's name before the container appears in listings.
 func TestLoserOfARaceNamesTheWinner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)

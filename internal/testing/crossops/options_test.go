@@ -14,7 +14,7 @@ func wanted(t *testing.T, name string, nodes int) create.Options {
 	return create.Options{Config: clustertest.Config(t, name, nodes), Wait: 10 * time.Second, Kubeconfig: filepath.Join(t.TempDir(), "config")}
 }
 
-// labCreate is a create of a cluster of two nodes.
+// labCreate returns the options for creating a two-node cluster.
 func labCreate(t *testing.T, l *clustertest.Lab, name string) create.Options {
 	t.Helper()
 	opt := wanted(t, name, 2)

@@ -13,7 +13,7 @@ import (
 )
 
 // TestReleasedClusters checks that clusters from earlier releases can be listed and deleted. Each
-// file is named after the commit that wrote its labels.
+// test data file holds a cluster's labels and is named after the commit that produced them.
 func TestReleasedClusters(t *testing.T) {
 	files, err := filepath.Glob("testdata/released/*.json")
 	if err != nil || len(files) == 0 {

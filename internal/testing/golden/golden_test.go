@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// recorder is a test that may fail without failing this one.
+// recorder is a fake testing.TB that records failures instead of failing the real test.
 type recorder struct {
 	testing.TB
 	failed bool

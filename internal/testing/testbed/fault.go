@@ -12,8 +12,9 @@ import (
 // Kind is a way in which a server misbehaves.
 type Kind string
 
-// The kinds of fault. Stall, Truncate and Corrupt take effect in the middle of a file, wherever the
-// request starts, so a client cannot get past a persistent fault by resuming.
+// These are the kinds of fault. Stall, Truncate and Corrupt take effect in the middle of a file,
+// regardless of the request's start offset. A client therefore cannot avoid a persistent fault by
+// resuming the download.
 const (
 	Stall       Kind = "stall"    // stops sending and keeps the connection open
 	Truncate    Kind = "truncate" // closes the connection
@@ -32,7 +33,7 @@ func (k Kind) inBody() bool { return k == Stall || k == Truncate || k == Corrupt
 // Always is the Count of a persistent fault.
 const Always = -1
 
-// Fault makes Count requests whose path matches Path fail.
+// Fault describes a failure to inject. It affects the next Count requests whose path matches Path.
 type Fault struct {
 	Kind  Kind
 	Count int
@@ -65,7 +66,7 @@ func (s *Server) Inject(f Fault) {
 	s.faults = append(s.faults, &f)
 }
 
-// Heal removes all faults and returns those that were not used up.
+// Heal removes all faults and returns those whose Count had not reached zero.
 func (s *Server) Heal() (left []Fault) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -78,7 +79,8 @@ func (s *Server) Heal() (left []Fault) {
 	return left
 }
 
-// take uses up one fault for a request and returns its kind, or "".
+// take finds a fault that matches the request, decrements its count and returns its kind. It
+// returns "" if no fault matches.
 func (s *Server) take(r *http.Request, inBody bool) Kind {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -91,7 +93,8 @@ func (s *Server) take(r *http.Request, inBody bool) Kind {
 	return ""
 }
 
-// refuse sends a fault in place of the response, if one applies, and reports whether it did.
+// refuse sends an error or a redirect instead of the normal response if an injected fault matches
+// the request. It reports whether a fault matched.
 func (s *Server) refuse(w http.ResponseWriter, r *http.Request) bool {
 	switch s.take(r, false) {
 	case Redirect:
@@ -109,7 +112,7 @@ func (s *Server) refuse(w http.ResponseWriter, r *http.Request) bool {
 	return true
 }
 
-// response counts the bytes of a body and injects a fault into it.
+// response is a ResponseWriter that counts the body's bytes and injects a fault into the body.
 type response struct {
 	http.ResponseWriter
 	server  *Server

@@ -57,7 +57,7 @@ func (s *Server) serveManifest(w http.ResponseWriter, r *http.Request, id string
 
 func (s *Server) serveStorage(w http.ResponseWriter, r *http.Request) {
 	id := path.Base(r.URL.Path)
-	// S3 rejects a signed URL that arrives with other credentials.
+	// Like S3, reject a signed URL if the request also carries other credentials.
 	if r.URL.Query().Get("signature") != s.token(id) || s.Storage != "" && r.Header.Get("Authorization") != "" {
 		http.Error(w, "invalid signature", http.StatusBadRequest)
 		return

@@ -1,6 +1,6 @@
-// Package testbed stands in for the internet in tests. It serves files and container
-// images in upstream's layouts, in the form that a bare URL in KLUSTER_UPSTREAM expects,
-// and injects faults.
+// Package testbed replaces the internet in tests. It serves files and container images and can
+// inject faults. It uses the URL layout that kluster expects when KLUSTER_UPSTREAM is a bare URL,
+// which preserves upstream's paths.
 package testbed
 
 import (
@@ -45,7 +45,7 @@ func (s Store) AddFile(address string, data []byte) (digest.Digest, error) {
 	return s.AddStream(address, bytesOf(data))
 }
 
-// AddStream publishes what write produces at an upstream URL and returns its digest.
+// AddStream publishes the output of the write function at an upstream URL and returns its digest.
 func (s Store) AddStream(address string, write func(io.Writer) error) (digest.Digest, error) {
 	file, err := s.Path(address)
 	if err != nil {

@@ -10,7 +10,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/validate"
 )
 
-// An independent client checks the registry, so that it and internal/base/download cannot share a mistake.
+// This test uses an independent client, so that it catches mistakes that the test registry and
+// internal/base/download have in common.
 func TestRegistryServesAStandardClient(t *testing.T) {
 	bed := Start(t)
 	image, err := random.Image(1000, 2)

@@ -54,8 +54,8 @@ func (s *store) mounts(id string) (at []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	// mountinfo paths are relative to the file system's root, which may be above the store, so
-	// match by suffix.
+	// Match by suffix, because mountinfo paths are relative to the file system's root, which may be
+	// a parent directory of the store.
 	data := strings.TrimPrefix(entry{dir: dir}.data(), s.dir)
 	all, err := mountinfo.GetMounts(func(m *mountinfo.Info) (skip, stop bool) { return !strings.HasSuffix(m.Root, data), false })
 	for _, m := range all {
@@ -89,7 +89,7 @@ func (n *node) NodePublishVolume(_ context.Context, req *csi.NodePublishVolumeRe
 	return &csi.NodePublishVolumeResponse{}, mount(volume.data(), target, req.GetReadonly())
 }
 
-// mount bind-mounts dir at the path at. It removes the mount point on failure.
+// mount bind-mounts dir at the given path. It removes the mount point on failure.
 func mount(dir, at string, readOnly bool) error {
 	if err := os.MkdirAll(at, 0o750); err != nil {
 		return err

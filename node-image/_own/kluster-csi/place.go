@@ -119,8 +119,8 @@ func (p *placer) sourceOf(claim *unstructured.Unstructured) string {
 	return ""
 }
 
-// mark sets a label or annotation on o to the node name in id. If the scheduler has selected a node
-// in the meantime, the patch fails with a conflict and changes nothing.
+// mark sets a label or annotation on o to the name of the node that id belongs to. If the scheduler
+// has selected a node in the meantime, the patch fails with a conflict and changes nothing.
 func (p *placer) mark(ctx context.Context, r schema.GroupVersionResource, o *unstructured.Unstructured, field, key, id string) {
 	node, _, ok := strings.Cut(id, "/")
 	if !ok {

@@ -23,8 +23,8 @@ func parsed(t *testing.T, text string) runtime.Object {
 	return o
 }
 
-// TestPlaces: claims for copies, and snapshots that somebody brings, go where the data is;
-// all others are left alone.
+// TestPlaces checks that cloned or restored PVCs and pre-provisioned snapshots are assigned to the
+// node that holds their data. All other objects must be unchanged.
 func TestPlaces(t *testing.T) {
 	kinds := map[schema.GroupVersionResource]string{
 		claims: "PersistentVolumeClaimList", pvs: "PersistentVolumeList", classes: "StorageClassList",

@@ -14,8 +14,8 @@ import (
 // mountsVariable is set when the test binary runs in its own mount namespace.
 const mountsVariable = "KLUSTER_TEST_MOUNTS"
 
-// inMountNamespace runs the test again in a mount namespace of its own, as root there,
-// and reports whether this is that run.
+// inMountNamespace reruns the test as root in a new mount namespace. It returns true in the rerun
+// and false in the original process.
 func inMountNamespace(t *testing.T) bool {
 	t.Helper()
 	if os.Getenv(mountsVariable) != "" {
@@ -39,7 +39,7 @@ func inMountNamespace(t *testing.T) bool {
 	return false
 }
 
-// TestSanity holds the driver to the CSI specification, by upstream's own suite.
+// TestSanity runs upstream's test suite to check that the driver follows the CSI specification.
 func TestSanity(t *testing.T) {
 	if !inMountNamespace(t) {
 		return

@@ -134,8 +134,8 @@ func (s *store) lock(k kind, id string) (release func(), err error) {
 	}, nil
 }
 
-// create creates a volume or snapshot. If from is not empty, the data is copied from that
-// directory.
+// create creates a volume or snapshot. If the from argument is not empty, it names the directory to
+// copy the data from.
 func (s *store) create(ctx context.Context, k kind, id string, r record, from string) error {
 	dir, err := s.dirOf(k, id)
 	if err != nil {

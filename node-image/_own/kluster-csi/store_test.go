@@ -50,8 +50,8 @@ func read(t *testing.T, file string) string {
 	return string(text)
 }
 
-// TestSnapshotOutlivesVolume: what a snapshot has is what its volume had, also when the
-// driver was killed and the volume has changed and gone.
+// TestSnapshotOutlivesVolume checks that a snapshot keeps its data after the driver is killed and
+// the source volume is changed and deleted.
 func TestSnapshotOutlivesVolume(t *testing.T) {
 	dir := t.TempDir()
 	c := opened(t, dir)
@@ -75,7 +75,7 @@ func TestSnapshotOutlivesVolume(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	c = opened(t, dir) // as after a restart of the node
+	c = opened(t, dir) // simulate a node restart
 	if _, err := os.Stat(half); !os.IsNotExist(err) {
 		t.Errorf("what a killed driver was copying is left: %v", err)
 	}
@@ -94,7 +94,8 @@ func TestSnapshotOutlivesVolume(t *testing.T) {
 	}
 }
 
-// TestOtherNodesData: Kubernetes tries another node, and does not take data for deleted.
+// TestOtherNodesData covers requests for data on another node. A restore must make Kubernetes try
+// another node, and a delete must fail so that Kubernetes does not consider the data deleted.
 func TestOtherNodesData(t *testing.T) {
 	c := opened(t, t.TempDir())
 	const id = "node-2/snapshot-1"
@@ -110,7 +111,7 @@ func TestOtherNodesData(t *testing.T) {
 	}
 }
 
-// TestIDsStayInTheStore: no ID can escape the store's directories.
+// TestIDsStayInTheStore checks that no ID can escape the store's directories.
 func TestIDsStayInTheStore(t *testing.T) {
 	c := opened(t, t.TempDir())
 	for _, id := range []string{"node-1/..", "node-1/../volumes", "node-1/a/b", "node-1/", "..", ""} {

@@ -89,7 +89,7 @@ func save(name string, r io.Reader) (err error) {
 	return err
 }
 
-// each calls do for every entry of a tar file, until do fails or returns false.
+// each calls the callback for every entry of a tar file, until the callback fails or returns false.
 func each(file string, do func(h *tar.Header, r io.Reader) (more bool, err error)) error {
 	f, err := os.Open(file)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// planFile is the first file of a stream; see plan.
+	// planFile is the first file in a stream. It lists the layers; see stream.plan.
 	planFile = "layers.json"
 	// layerMark is the tar owner name that marks an entry as a layer.
 	layerMark = "layer"
@@ -104,7 +104,7 @@ func (s *stream) file(h *tar.Header, r io.Reader) error {
 	return errors.Join(err, f.Close())
 }
 
-// plan reads the plan and computes the ID that an import would give each layer.
+// plan reads planFile and computes the ID that each layer will have in the store.
 func (s *stream) plan(r io.Reader) error {
 	var images [][]planned
 	if err := json.NewDecoder(io.LimitReader(r, maxPlan)).Decode(&images); err != nil {
