@@ -24,16 +24,16 @@ func main() {
 	os.Exit(code)
 }
 
-// setHome sets HOME if it is unset, as under cloud-init. It skips Windows, where HOME would change
-// which kubeconfig kubectl reads.
+// setHome sets HOME if it is unset, as it is under cloud-init. It does nothing on Windows, where
+// setting HOME would change which kubeconfig kubectl reads.
 func setHome() {
 	if me, err := user.Current(); err == nil && os.Getenv("HOME") == "" && runtime.GOOS != "windows" {
 		_ = os.Setenv("HOME", me.HomeDir) // cannot fail for a valid name
 	}
 }
 
-// setTempDir keeps temporary files in the cache if /tmp does not exist, as in a container
-// that holds only kluster. If that fails too, the first use of /tmp reports the problem.
+// setTempDir puts temporary files in the cache directory if /tmp does not exist, as in a container
+// that holds only kluster. If that fails, the first use of /tmp reports the error.
 func setTempDir() {
 	if _, err := os.Stat(os.TempDir()); !errors.Is(err, fs.ErrNotExist) || os.Getenv("TMPDIR") != "" {
 		return

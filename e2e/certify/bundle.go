@@ -26,7 +26,7 @@ type Bundle struct {
 	Required []string
 	// Log and JUnit are the paths of the unmodified files that the suite wrote.
 	Log, JUnit string
-	// Commands reproduce the run. They are listed in the README.
+	// Commands lists the commands that reproduce the run, for the README.
 	Commands []string
 }
 
@@ -83,7 +83,7 @@ func (b Bundle) Write(dir string) (Submission, error) {
 
 // unrelatedFiles returns the entries in dir that are not bundle files.
 func unrelatedFiles(dir string) []string {
-	entries, _ := os.ReadDir(dir) // creating or writing the directory reports the error
+	entries, _ := os.ReadDir(dir) // any error recurs when the directory is created or written
 	return xslices.Filter(xslices.Map(entries, os.DirEntry.Name), func(name string) bool { return !slices.Contains(files, name) })
 }
 

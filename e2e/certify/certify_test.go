@@ -52,8 +52,8 @@ const log = "Running Suite: Kubernetes e2e suite - /tmp\nWill run 2 of 7579 spec
 	"\x1b[38;5;10m\x1b[1mSUCCESS!\x1b[0m -- \x1b[38;5;10m\x1b[1m2 Passed\x1b[0m | \x1b[38;5;9m\x1b[1m0 Failed\x1b[0m | " +
 	"\x1b[38;5;11m\x1b[1m0 Pending\x1b[0m | \x1b[38;5;14m\x1b[1m7577 Skipped\x1b[0m\nPASS\n"
 
-// junit is as the suite writes it: each case's element is empty, or what rest
-// has for its index.
+// junit returns a JUnit file in the suite's format. rest maps the index of a required spec to the
+// body of its testcase element, which is otherwise empty.
 func junit(properties string, rest map[int]string) string {
 	var b strings.Builder
 	b.WriteString(xml.Header + `<testsuites><testsuite name="Kubernetes e2e suite"><properties>` + properties + `</properties>` +
@@ -94,7 +94,7 @@ func bundle(t *testing.T) (Bundle, string) {
 func TestWrite(t *testing.T) {
 	b, dir := bundle(t)
 	out := filepath.Join(dir, "bundle")
-	for range 2 { // The second replaces the first.
+	for range 2 { // The second bundle replaces the first.
 		s, err := b.Write(out)
 		if err != nil {
 			t.Fatal(err)
@@ -130,7 +130,7 @@ func TestWrite(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// The bot reads "version: 1.7" without quotes as a number, and does not take it.
+	// The CNCF bot parses an unquoted "version: 1.7" as a number and rejects it.
 	var values map[string]any
 	if err := yaml.Unmarshal(data, &values); err != nil {
 		t.Fatal(err)

@@ -9,16 +9,16 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
-// The only suite and filters allowed in a certified run. Each selects exactly the conformance
-// specs.
+// A certified run must use this suite and one of these filters. Each filter selects exactly the
+// conformance specs.
 const (
 	conformanceSuite = "conformance"
 	conformanceLabel = "Conformance"
 	conformanceFocus = `\[Conformance\]`
 )
 
-// checkRun adds the reasons why the report disqualifies the run, regardless of the log and JUnit
-// files.
+// checkRun adds the reasons for refusal that follow from the report alone, without the log and
+// JUnit files.
 func checkRun(r *reasons, run *report.Report, required []string) {
 	checkSelection(r, run)
 	checkResults(r, run, required)

@@ -146,7 +146,8 @@ func (s *collection) tryAPI(ctx context.Context, what string, part func(context.
 	s.try(ctx, s.requests, what, part)
 }
 
-// try runs part in a goroutine once a slot is free. If part fails, try records the item as missing.
+// try calls the part function in a goroutine once a slot is free. If the function fails, try
+// records the item as missing.
 func (s *collection) try(ctx context.Context, slots chan struct{}, what string, part func(context.Context) error) {
 	s.group.Go(func() {
 		select {

@@ -27,7 +27,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 )
 
-// fakeAPI answers GETs of paths with JSON, or with text where that is no object.
+// fakeAPI maps request paths to response bodies. A body that starts with "{" is served as JSON, and
+// any other body as text.
 type fakeAPI map[string]string
 
 func (a fakeAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -48,7 +49,7 @@ func (a fakeAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, _ = io.WriteString(w, answer)
 }
 
-// discovery is the answer of a group with some kinds.
+// discovery returns the discovery response for an API group with the given resources.
 func discovery(group string, resources ...string) string {
 	var list []string
 	for _, r := range resources {
@@ -61,7 +62,7 @@ func discovery(group string, resources ...string) string {
 
 const jwt = "eyJhbGciOiJSUzI1NiJ9.eyJzdWIiOiJzeXN0ZW0ifQ.c2lnbmF0dXJl"
 
-// broken is a cluster in which a pod does not come up.
+// broken returns a fake cluster in which a pod fails to start.
 func broken() fakeAPI {
 	return fakeAPI{
 		"/api":  `{"items":[` + discovery("", "pods", "secrets", "events", "services", "gone") + `]}`,
@@ -124,7 +125,7 @@ func collector(t *testing.T, api http.Handler, change ...func(*Options)) *Collec
 	return c
 }
 
-// collected returns the files and the directory of one collection.
+// collected runs Collect and returns the collected files and their directory.
 func collected(t *testing.T, c *Collector, e event.Event, start time.Time) (map[string]string, string) {
 	t.Helper()
 	dir, err := c.Collect(t.Context(), e, start)
@@ -201,7 +202,7 @@ not collected:
 	}
 }
 
-// The script runs what the user would write.
+// TestAgain checks that the rerun script passes any spec name through the shell unchanged.
 func TestAgain(t *testing.T) {
 	c := collector(t, broken())
 	for _, spec := range []string{failed.Spec, "a\nrm -rf /\n`b` $c \\ \"", ""} {
@@ -298,7 +299,7 @@ func TestPartial(t *testing.T) {
 	}
 }
 
-// A collection ends with its context, and says so.
+// Collect stops when its context is done, and reports that it stopped.
 func TestEndsWithItsContext(t *testing.T) {
 	hangs := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
 	c := collector(t, hangs, func(o *Options) {
@@ -329,7 +330,7 @@ func TestUnwritableDirectory(t *testing.T) {
 	}
 }
 
-// Several processes fail at once.
+// Collect handles concurrent failures from several suite processes.
 func TestAtOnce(t *testing.T) {
 	c := collector(t, broken())
 	var mu sync.Mutex

@@ -26,7 +26,7 @@ type List struct {
 	Failures   []Failure `yaml:"failures"`
 	// Source names the list's file, for display.
 	Source string `yaml:"-"`
-	// chosen is true for user-supplied lists, which must apply to the run.
+	// chosen is true if the user supplied the list. Such a list must match the run.
 	chosen bool
 }
 

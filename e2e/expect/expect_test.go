@@ -171,8 +171,8 @@ func TestFor(t *testing.T) {
 	}
 }
 
-// TestListsOfASuite: the specs of cri-tools are in a different binary from the Kubernetes
-// specs, so each has its own lists.
+// TestListsOfASuite checks that cri-tools and Kubernetes have separate lists, because their specs
+// are in different binaries.
 func TestListsOfASuite(t *testing.T) {
 	text := "suite: cri\n" + strings.Replace(good, "images are volumes", "logs", 1)
 	lists := map[string]*List{}

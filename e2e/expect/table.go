@@ -28,9 +28,9 @@ const (
 // Table is a set of lists for several runtimes. A nil Table expects no failures.
 type Table []*List
 
-// Load returns the built-in lists together with the chosen files. Each file replaces the built-in
-// list for its runtime and version. BuiltIn alone selects only the built-in lists. None, or no
-// arguments, yields a nil Table.
+// Load returns the built-in lists together with the lists in the chosen files. Each file replaces
+// the built-in list for its runtime and version. Passing only [BuiltIn] selects just the built-in
+// lists. Passing [None] or no arguments yields a nil Table.
 func Load(chosen ...string) (Table, error) {
 	if len(chosen) == 0 || slices.Equal(chosen, []string{None}) {
 		return nil, nil
@@ -116,8 +116,9 @@ func (t Table) without(others func(*List) bool) Table {
 	return slices.DeleteFunc(slices.Clone(t), others)
 }
 
-// Check verifies that every spec in the lists for version exists. specs must hold all specs in the
-// test binary, not only the selected ones, because suites share a list.
+// Check verifies that the lists for the given version name only specs that exist. The specs
+// argument must hold every spec in the test binary, not only the selected ones, because several
+// suites share a list.
 func (t Table) Check(version string, specs []string) error {
 	known := sets.New(specs...)
 	var errs []error

@@ -25,7 +25,7 @@ func (s Suite) Check(f report.Filter, planned, list []string) error {
 	if extra := without(planned, list); s.Complete && len(extra) > 0 {
 		return s.mismatchError("%s not in the Kubernetes conformance list: %s", specsAre(extra), firstFew(extra))
 	}
-	// The list has no labels, so the result of a user's label filter cannot be verified.
+	// The conformance list has no labels, so it cannot verify the result of a user's label filter.
 	if f.Labels != s.Labels {
 		return nil
 	}
@@ -67,8 +67,8 @@ func firstFew(specs []string) string {
 	return fmt.Sprintf("%s; and %d more", strings.Join(specs[:shown], "; "), len(specs)-shown)
 }
 
-// noMatchError returns the error for a filter that matches no specs. known supplies the names for
-// suggestions.
+// noMatchError returns the error for a filter that matches no specs. It draws suggestions from the
+// known spec names.
 func (s Suite) noMatchError(f report.Filter, known []string) error {
 	var filters []string
 	if f.Labels != "" {

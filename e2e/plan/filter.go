@@ -47,7 +47,7 @@ func (s Suite) WhyLeftOut(spec string) string {
 	return ""
 }
 
-// Runnable returns f extended to skip the specs in s.LeftOut.
+// Runnable returns a copy of f that also skips the specs in s.LeftOut.
 func (s Suite) Runnable(f report.Filter) report.Filter {
 	f.Skip = slices.Concat(f.Skip, xslices.Map(s.LeftOut, func(l LeftOut) string { return l.Match }))
 	return f

@@ -201,7 +201,7 @@ func FuzzConformance(f *testing.F) {
 	})
 }
 
-// The names in suites.yaml are those of Kubernetes' own list.
+// The smoke specs in suites.yaml must be on the Kubernetes conformance list.
 func TestSmokeIsConformance(t *testing.T) {
 	for _, version := range []string{"v1.37.3", "v1.36.3", "v1.35.4", "v1.34.4", "v1.33.13"} {
 		t.Run(version, func(t *testing.T) {
@@ -264,7 +264,7 @@ func TestHandover(t *testing.T) {
 	}
 }
 
-// The packages of kluster's own suite exist.
+// Every package listed for kluster's own suite must exist.
 func TestOwnPackages(t *testing.T) {
 	for _, dir := range find(t, "kluster").Packages {
 		if tests, err := filepath.Glob(filepath.Join("..", "..", dir, "*_test.go")); err != nil || len(tests) == 0 {

@@ -52,8 +52,8 @@ type Suite struct {
 	MakesClusters bool `yaml:"makesClusters"`
 	// OneNode is true if the specs need a dedicated node in a cluster created for the run.
 	OneNode bool `yaml:"oneNode"`
-	// Cluster holds the default "kluster e2e run" flags for the suite's temporary cluster, which is
-	// created unless the user names a cluster. If it is empty, the suite uses an existing cluster.
+	// Cluster holds the default "kluster e2e run" flags for a temporary cluster, which is created
+	// unless the user names a cluster. If the map is empty, the suite uses an existing cluster.
 	Cluster map[string]string `yaml:"cluster"`
 	// LeftOut lists the excluded specs and the reasons.
 	LeftOut []LeftOut `yaml:"leftOut"`

@@ -51,7 +51,7 @@ func (e *checker) permissions(ctx context.Context) []Problem {
 	}}
 }
 
-// youth is how long a pod may take to become ready. In a new cluster, pods are not ready until the
+// A pod gets a limited time to become ready. In a new cluster, pods are not ready until the
 // kubelet's next probe.
 const (
 	podStartTimeout = 90 * time.Second
@@ -105,7 +105,7 @@ func (e *checker) startupLevel() Level {
 	return Warning
 }
 
-// podProblem returns the reason why a pod is neither ready nor finished, or "" if it is either.
+// podProblem returns the reason why a pod is not ready, or "" if the pod is ready or has finished.
 func podProblem(pod *corev1.Pod) string {
 	switch pod.Status.Phase {
 	case corev1.PodSucceeded:

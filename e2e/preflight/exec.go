@@ -129,7 +129,8 @@ func parseImages(data []byte) ([]string, error) {
 	return held, nil
 }
 
-// missingImages returns the wanted references that are not in held, comparing normalized names.
+// missingImages returns the wanted image references that the node does not have. It compares
+// normalized names.
 func missingImages(wanted, held []string) []string {
 	present := sets.New(xslices.Map(held, normalize)...)
 	return xslices.Filter(sets.List(sets.New(wanted...)), func(ref string) bool { return !present.Has(normalize(ref)) })

@@ -85,8 +85,8 @@ func Err(problems []Problem) error {
 	return failure.New(strings.Join(texts, "; "), append(hints, failure.Exit(failure.CodeHost))...)
 }
 
-// Check inspects a cluster and returns its description for the report and all problems, errors
-// first. It returns an error only if ctx is done or t.Config is invalid.
+// Check inspects a cluster. It returns the cluster's description for the report, and all problems
+// found, with errors first. Check itself fails only if ctx is done or t.Config is invalid.
 func Check(ctx context.Context, t Target) (report.Cluster, []Problem, error) {
 	cfg := rest.CopyConfig(t.Config)
 	cfg.QPS = -1
@@ -154,7 +154,7 @@ func Version(ctx context.Context, client kubernetes.Interface) (string, error) {
 	return info.GitVersion, nil
 }
 
-// checks lists, in reporting order, the checks that run once the API server responds. systemPods
+// checks lists the checks that run once the API server responds, in reporting order. systemPods
 // runs after them because it may have to wait.
 var checks = []func(e *checker, ctx context.Context) []Problem{
 	(*checker).permissions,

@@ -36,7 +36,7 @@ type world struct {
 	nodes      []corev1.Node
 	pods       []corev1.Pod
 	namespaces []corev1.Namespace
-	// refuse answers requests for a path with a status.
+	// refuse maps request paths to the HTTP error status that the fake API returns.
 	refuse map[string]int
 	// say maps command names to their output on a node.
 	say map[string]string
@@ -85,7 +85,7 @@ func pod(name string, phase corev1.PodPhase, ready corev1.ConditionStatus) corev
 	return p
 }
 
-// ServeHTTP is the cluster's API.
+// ServeHTTP implements the fake cluster's API server.
 func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	if code := w.refuse[r.URL.Path]; code != 0 {
 		http.Error(out, "no", code)
@@ -104,7 +104,7 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(out).Encode(response)
 }
 
-// TestYoungPodsAreWaitedFor: pods in a new cluster are not ready yet.
+// TestYoungPodsAreWaitedFor checks that preflight waits for recently started pods to become ready.
 func TestYoungPodsAreWaitedFor(t *testing.T) {
 	asked := 0
 	client := fake.NewClientset()
@@ -135,8 +135,8 @@ func TestRestartedPodsAreWaitedFor(t *testing.T) {
 	}
 }
 
-// TestFailedCheckSkipsWaitingForPods: a cluster that fails a check is rejected without waiting for
-// pods.
+// TestFailedCheckSkipsWaitingForPods checks that preflight does not wait for pods once another
+// check has failed.
 func TestFailedCheckSkipsWaitingForPods(t *testing.T) {
 	w := good(t)
 	w.target.Exec = w.exec

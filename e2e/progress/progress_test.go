@@ -47,7 +47,7 @@ func end(d *progress.Display, spec, state string, seconds float64, message strin
 	d.Event("one", event.Event{Kind: event.End, Spec: spec, State: state, Seconds: seconds, Message: message})
 }
 
-// aRun includes every spec result.
+// aRun plays a run that includes every kind of spec result.
 func aRun(d *progress.Display) {
 	d.Begin(runner.Begin{Cluster: "one", Procs: 2, Specs: plan("a", "b", "c", "d", "serial e")})
 	start(d, "a")
@@ -93,7 +93,7 @@ running 1 spec on one, 2 at a time
 	}
 }
 
-// TestNote checks that a line from elsewhere stays above what is drawn live.
+// TestNote checks that a note is printed above the live area.
 func TestNote(t *testing.T) {
 	var out bytes.Buffer
 	var live []string
@@ -130,8 +130,8 @@ func TestSilentSuite(t *testing.T) {
 
 var wipe = regexp.MustCompile("^\x1b\\[(\\d+)A\r\x1b\\[J")
 
-// screen replays what was written to a terminal: text, newlines, colours and "up
-// N lines and clear to the end".
+// screen emulates a terminal and returns the visible lines. It handles text, newlines, colors, and
+// the sequence that moves up N lines and clears the rest of the screen.
 func screen(t *testing.T, written string) []string {
 	t.Helper()
 	var lines []string

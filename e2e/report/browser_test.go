@@ -35,9 +35,8 @@ func browser(t *testing.T) string {
 
 var finding = regexp.MustCompile(`(?s)<pre id="finding">(.*?)</pre>`)
 
-// open shows a page in a browser, from disk, with a script that uses it as a
-// person does. It gives what the script found out, as JSON. All that the page
-// asks of a network goes to a proxy, and fails the test.
+// open loads a page from disk in a browser and runs a script that simulates a user. It decodes the
+// script's JSON result into found. A proxy catches network requests, which fail the test.
 func open(t *testing.T, page, script string, found any) {
 	t.Helper()
 	var mu sync.Mutex
@@ -161,8 +160,7 @@ func TestBrowserReport(t *testing.T) {
 	}
 }
 
-// TestBrowserIsQuick checks that a big report opens, and that searching and
-// sorting it is not felt.
+// TestBrowserIsQuick checks that a large report opens, and that searching and sorting are fast.
 func TestBrowserIsQuick(t *testing.T) {
 	browser(t)
 	var got struct{ Rows, Search, Sort float64 }

@@ -24,8 +24,8 @@ func plain(text string) string {
 	}, text)
 }
 
-// clip shortens text to most bytes, a quarter from the start and the rest from the end, and inserts
-// a line with the omitted size.
+// clip limits the size of text. It takes a quarter of the allowed bytes from the start and the rest
+// from the end, and inserts a line that says how much was omitted.
 func clip(text string, most int) string {
 	if len(text) <= most {
 		return text

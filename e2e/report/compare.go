@@ -23,7 +23,7 @@ const (
 	slowerSeconds = 5
 )
 
-// Named is a report with its display name in a comparison.
+// Named pairs a report with the name that a comparison shows for it.
 type Named struct {
 	Name   string
 	Report *Report

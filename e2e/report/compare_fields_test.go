@@ -6,7 +6,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestDependsOn: each spec passes on the combinations that it names.
+// TestDependsOn uses specs whose results depend on the runtime, on the network, or on both.
 func TestDependsOn(t *testing.T) {
 	var reports []Named
 	passes := map[string]func(runtime, cni string) bool{

@@ -13,7 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/testing/golden"
 )
 
-// compared are two reports with each kind of difference.
+// compared returns two reports that show every kind of difference.
 func compared() []Named {
 	one := &Report{Suite: "smoke", Started: noon, Ended: noon, Procs: 4, Clusters: []Cluster{{Name: "c", Kubernetes: "v1.36.3", Nodes: []Node{{Runtime: "containerd://2.4.2"}}}}, Specs: []Spec{
 		spec("a both", Passed, 10), spec("b breaks", Passed, 3), spec("c slower", Passed, 10), spec("d much slower", Passed, 5),

@@ -34,7 +34,7 @@ type evidenceFile struct {
 	Open   bool // expanded by default
 }
 
-// fileRank ranks the files that are listed before all others.
+// fileRank gives the sort order of the files that are listed first.
 var fileRank = map[string]int{"again.sh": -2, "summary.txt": -1}
 
 // readEvidence lists an evidence directory and inlines its small files. It returns nil if the

@@ -22,8 +22,8 @@ func (r *Report) Expect(list string, known map[string]Expectation) {
 	}
 }
 
-// passedFirstTry reports whether the spec passed without failing first, whether or not that was
-// expected.
+// passedFirstTry reports whether the spec passed on its first attempt, even if it was expected to
+// fail.
 func (s State) passedFirstTry() bool { return s == Passed || s == UnexpectedPass }
 
 // Words returns the state as a phrase that can follow a count, as in "2 failed as expected".

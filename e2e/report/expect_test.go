@@ -12,7 +12,7 @@ import (
 
 var why = Expectation{"there are no image mounts", "https://example.invalid/526"}
 
-// expected is a report of which two specs are on the list of known failures.
+// expected returns a report in which two specs are known failures.
 func expected() *Report {
 	r := &Report{Suite: "smoke", Specs: []Spec{
 		spec("a fails", Failed, 1), spec("b passes", Passed, 1), spec("c is flaky", Flaky, 1), spec("d is other", Passed, 1),

@@ -52,8 +52,8 @@ func TestHTML(t *testing.T) {
 	}
 }
 
-// TestHTMLNamesPartsOnce checks that an image is named once, at the end, also where
-// several container runtimes have it.
+// TestHTMLNamesPartsOnce checks that the page lists an image only once, at the end, even if several
+// container runtimes report it.
 func TestHTMLNamesPartsOnce(t *testing.T) {
 	r := sample()
 	other := r.Parts[0]

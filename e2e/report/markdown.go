@@ -49,7 +49,7 @@ func (r *Report) facts() []string {
 		status.Short(r.Wall()))
 }
 
-// markdownSpecs writes up to most specs in the given state and returns the number written.
+// markdownSpecs writes the specs in the given state, up to a limit, and returns the number written.
 func (r *Report) markdownSpecs(b *strings.Builder, state State, most int) int {
 	specs := r.InState(state)
 	if len(specs) == 0 {

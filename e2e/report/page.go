@@ -214,7 +214,7 @@ func message(attempts []Attempt, i int) string {
 	return strings.TrimSpace(plain(text))
 }
 
-// clipToBudget clips text to most bytes and subtracts its length from the page budget.
+// clipToBudget clips text to the given size and subtracts its length from the page budget.
 func clipToBudget(text string, most int, budget *int64) string {
 	if len(text) == 0 {
 		return ""

@@ -22,8 +22,8 @@ const (
 	Skipped State = "skipped" // skipped by the suite itself
 	// Missing means that the spec was planned but never started or never finished.
 	Missing State = "missing"
-	// ExpectedFailure and UnexpectedPass mean that a spec on a list of known failures failed or
-	// passed, respectively.
+	// ExpectedFailure means that a spec on a list of known failures failed. UnexpectedPass means
+	// that such a spec passed.
 	ExpectedFailure State = "expected-failure"
 	UnexpectedPass  State = "unexpected-pass"
 )

@@ -23,7 +23,7 @@ func TestForms(t *testing.T) {
 	golden.Check(t, "testdata/summary.txt", r.Text())
 }
 
-// TestJUnitParses checks that whatever a spec wrote, the file is XML.
+// TestJUnitParses checks that the file is valid XML regardless of what a spec printed.
 func TestJUnitParses(t *testing.T) {
 	r := sample()
 	for i := range r.Specs {
@@ -207,7 +207,6 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// mustJSON is a report's JSON.
 func mustJSON(t *testing.T, r *Report) []byte {
 	t.Helper()
 	data, err := r.JSON()

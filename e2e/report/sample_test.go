@@ -9,7 +9,7 @@ import (
 
 var noon = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
 
-// sample is a report with a spec in each state, and with all that may be set.
+// sample returns a report that has a spec in each state and sets every optional field.
 func sample() *Report {
 	at := func(seconds int) time.Time { return noon.Add(time.Duration(seconds) * time.Second) }
 	return &Report{
@@ -69,8 +69,8 @@ func sampleEvidence() fstest.MapFS {
 	}
 }
 
-// many is a report of n specs, each with the output and messages of a failure if
-// it is a multiple of failing.
+// many returns a report with n specs. Specs whose index is a multiple of the failing argument fail,
+// with a message and the given number of bytes of output.
 func many(n, failing, bytes int) *Report {
 	r := &Report{Suite: "many", Started: noon, Procs: 8, Clusters: []Cluster{{Name: "demo"}}}
 	var ends [8]time.Time

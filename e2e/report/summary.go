@@ -38,7 +38,8 @@ type Summary struct {
 	Flaky    int `json:"flaky"`
 	Skipped  int `json:"skipped"`
 	Missing  int `json:"missing"`
-	// These count the specs on a list of known failures, which Failed and Passed exclude.
+	// These fields count the specs on a list of known failures. Failed and Passed exclude those
+	// specs.
 	ExpectedFailures int `json:"expectedFailures,omitempty"`
 	UnexpectedPasses int `json:"unexpectedPasses,omitempty"`
 	// Unproven counts the conformance specs that are skipped or missing, except those that the

@@ -29,8 +29,8 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// streaming is the tiny suite with the sources that make kluster's own main
-// tell what happens; stock is the suite without.
+// These functions build the test binaries once. streaming builds the tiny suite with kluster's
+// TestMain, which streams events, and stock builds the suite without it.
 var (
 	streaming = sync.OnceValues(func() (string, error) { return compile("kluster.test", overlay) })
 	stock     = sync.OnceValues(func() (string, error) { return compile("stock.test", nil) })
@@ -40,7 +40,7 @@ var (
 	})
 )
 
-// overlay puts sources of package suite beside the tiny suite's own.
+// overlay lists the source files that are added to the tiny suite so that it streams events.
 var overlay = map[string]string{
 	"events_test.go": "../suite/_kubernetes/events_test.go",
 	"order_test.go":  "../suite/_kubernetes/order_test.go",
@@ -76,7 +76,7 @@ func command(name string, args ...string) error {
 	return nil
 }
 
-// program is the tiny suite.
+// program returns the tiny suite as a runner.Program.
 func program(t *testing.T, suite func() (string, error)) runner.Program {
 	t.Helper()
 	path, err := suite()

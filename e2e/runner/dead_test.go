@@ -23,7 +23,7 @@ import (
 // the run, which uses $SUITE_DIR.
 const helperEnv = "RUNNER_TEST_HELPER"
 
-// helped configures the run of a helper process.
+// helped holds the settings of the run that a helper process performs.
 type helped struct {
 	Path, Ginkgo, Labels string
 	Procs                int
@@ -116,13 +116,13 @@ func awaitNone(t *testing.T, p runner.Program) {
 	}
 }
 
-// TestDeadRunner checks that a suite cleans up and ends when the runner was killed, and
-// that what it did is not lost.
+// TestDeadRunner checks that a suite cleans up and exits after the runner is killed, and that its
+// results so far are kept.
 func TestDeadRunner(t *testing.T) {
 	for name, test := range map[string]struct {
 		suite    func() (string, error)
 		procs    int
-		reported string // the last of the journal before the kill
+		reported string // the runner is killed once the journal contains this text
 		want     string
 	}{
 		"streaming":          {streaming, 1, `"start"`, "passed: none passed"},
@@ -176,10 +176,10 @@ func TestHungSuiteIsKilledWithoutRunner(t *testing.T) {
 	}
 }
 
-// TestGuardEnds checks that nothing is left of a run that ended as it should.
+// TestGuardEnds checks that no process is left after a run ends normally.
 func TestGuardEnds(t *testing.T) {
 	p := program(t, stock)
-	t.Setenv("SUITE_DIR", dirOf(p)) // for this process's children, so that they are found
+	t.Setenv("SUITE_DIR", dirOf(p)) // child processes inherit it, so the test can find them
 	if _, err := runner.Run(t.Context(), options(t, p, "odd")); err != nil {
 		t.Fatal(err)
 	}
@@ -188,7 +188,7 @@ func TestGuardEnds(t *testing.T) {
 	}
 }
 
-// TestResumeStartsShardWithoutJournal: a part of a run may have no journal yet.
+// TestResumeStartsShardWithoutJournal checks that resuming starts a shard that has no journal yet.
 func TestResumeStartsShardWithoutJournal(t *testing.T) {
 	o := options(t, program(t, streaming), "timed")
 	o.Plan.Specs, o.Exact, o.Resume = o.Plan.Specs[:2], true, true
@@ -201,7 +201,8 @@ func TestResumeStartsShardWithoutJournal(t *testing.T) {
 	}
 }
 
-// TestMonitorRunsDuringCleanup: Options.Beside keeps running until the specs have finished.
+// TestMonitorRunsDuringCleanup checks that Options.Beside keeps running until the specs have
+// finished.
 func TestMonitorRunsDuringCleanup(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	o := options(t, program(t, streaming), "hang")

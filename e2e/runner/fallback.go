@@ -18,9 +18,9 @@ const (
 	maxMessage = 64 << 10
 )
 
-// fill journals the results in Ginkgo's report that the suite has not streamed since journal index
-// from. For a suite without kluster's TestMain, that is every result. The returned error includes
-// failures outside the specs.
+// fill adds results from Ginkgo's report to the journal, except those that the suite already
+// streamed. The from argument is the journal index at which the round started. A suite without
+// kluster's TestMain streams nothing. The returned error includes failures outside the specs.
 func (r *run) fill(file string, from int) error {
 	g, err := readGinkgo(file)
 	if err != nil {

@@ -71,7 +71,7 @@ func TestFollow(t *testing.T) {
 					got = append(got, fmt.Sprintf("%s %s %s %g", e.Kind, e.Spec, e.State, e.Seconds))
 				},
 			}
-			for i := range len(test.log) { // as slowly as can be
+			for i := range len(test.log) { // write one byte at a time
 				_, _ = f.Write([]byte(test.log[i : i+1]))
 			}
 			if diff := cmp.Diff(test.want, got); diff != "" {

@@ -16,10 +16,10 @@ import (
 	"time"
 )
 
-// guardScript waits for EOF on stdin, which arrives however the runner exits. It then interrupts
-// the suite so that specs clean up, and kills the process group after at most $1 seconds. It skips
-// the interrupt if the suite watches the runner itself, because a second interrupt would abort the
-// cleanup.
+// guardScript waits for EOF on stdin, which arrives no matter how the runner exits. It then
+// interrupts the suite so that specs clean up, and kills the process group after at most $1
+// seconds. It skips the interrupt if the suite detects the runner's exit by itself, because a
+// second interrupt would abort the cleanup.
 const guardScript = `
 trap '' INT TERM HUP
 watches= pid=
@@ -47,8 +47,8 @@ type guard struct {
 	group int // 0 until the group exists
 }
 
-// newGuard starts a guard and waits until it is ready. grace is the time the suite gets to clean
-// up. lock, if not nil, is a file that the guard keeps open.
+// newGuard starts the watchdog and waits until it is ready. The suite gets the grace period to
+// clean up. If lock is not nil, the watchdog keeps that file open.
 func newGuard(grace time.Duration, lock *os.File) (*guard, error) {
 	seconds := int(grace.Round(time.Second) / time.Second)
 	cmd := exec.Command("/bin/sh", "-c", guardScript, "guard", strconv.Itoa(seconds)) //nolint:noctx // killed with its process group
@@ -65,7 +65,7 @@ func newGuard(grace time.Duration, lock *os.File) (*guard, error) {
 		return nil, fmt.Errorf("starting the suite's watchdog: %w", err)
 	}
 	if err := cmd.Start(); errors.Is(err, fs.ErrNotExist) {
-		// Only a container image has no shell, and there all processes exit with kluster.
+		// The shell is missing only in a container, where all processes exit with kluster anyway.
 		return &guard{in: io.Discard}, nil
 	} else if err != nil {
 		return nil, fmt.Errorf("starting the suite's watchdog: %w", err)
@@ -89,11 +89,11 @@ func (g *guard) start(cmd *exec.Cmd) error {
 	return nil
 }
 
-// watches notifies the guard that the suite detects the runner's exit by itself.
+// watches notifies the watchdog that the suite detects the runner's exit by itself.
 func (g *guard) watches() { g.tell("watches") }
 
-// tell sends a line to the guard. Errors are ignored, because the runner still stops the suite if
-// the guard has died.
+// tell sends a line to the watchdog. It ignores errors, because the runner still stops the suite if
+// the watchdog has died.
 func (g *guard) tell(word string) { _, _ = io.WriteString(g.in, word+"\n") }
 
 // signal sends s to the whole process group.

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// errNoGuard is returned because Windows has no guard implementation.
+// errNoGuard is returned because the suite's watchdog is not implemented on Windows.
 var errNoGuard = errors.New("e2e suites are not supported on native Windows, where they could outlive kluster; use WSL 2")
 
 // guard is a stub on Windows.

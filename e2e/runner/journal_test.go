@@ -15,7 +15,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 )
 
-// beginning is the first line of a journal.
+// beginning returns the first entry of a journal.
 func beginning(names ...string) entry {
 	plan := Plan{Description: "tiny"}
 	for _, name := range names {
@@ -84,7 +84,7 @@ func TestJournal(t *testing.T) {
 
 func TestEmptyJournal(t *testing.T) {
 	dir := t.TempDir()
-	for range 2 { // the first leaves nothing behind
+	for range 2 { // the first attempt must leave no file behind
 		j, err := openJournal(dir, false)
 		if err != nil {
 			t.Fatal(err)
@@ -93,8 +93,8 @@ func TestEmptyJournal(t *testing.T) {
 	}
 }
 
-// TestNothingWritten checks that a runner that was killed before it had written its
-// first line has begun nothing.
+// TestNothingWritten checks that a run counts as not started if the runner was killed before it
+// wrote the first journal line.
 func TestNothingWritten(t *testing.T) {
 	for name, text := range map[string]string{"nothing": "", "half a line": `{"kind":"beg`} {
 		t.Run(name, func(t *testing.T) {
@@ -120,8 +120,7 @@ func TestNothingWritten(t *testing.T) {
 	}
 }
 
-// TestLost checks that the report of a run whose runner was killed says so, as long as
-// something is left of it.
+// TestLost checks that the report says that the runner was killed, unless all specs had finished.
 func TestLost(t *testing.T) {
 	early := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	h := history{
@@ -138,8 +137,8 @@ func TestLost(t *testing.T) {
 	}
 }
 
-// TestPassWithoutStartIsIgnored checks that a spec that did not begin is not taken for one that
-// passed, whatever a suite tells.
+// TestPassWithoutStartIsIgnored checks that a spec that never started does not count as passed,
+// even if the suite reports a pass.
 func TestPassWithoutStartIsIgnored(t *testing.T) {
 	h := history{
 		beginning("a", "b"),
@@ -179,7 +178,7 @@ func FuzzJournal(f *testing.F) {
 		}
 		r := h.report()
 		if got := len(r.Specs); got < len(h.plan().Specs) {
-			// The same name twice is one spec.
+			// A repeated name counts as one spec.
 			names := map[string]bool{}
 			for _, s := range h.plan().Specs {
 				names[s.Name] = true

@@ -122,8 +122,8 @@ func rebaseEvidence(attempts []report.Attempt, dir string) []report.Attempt {
 	return out
 }
 
-// addNew appends the elements of more that are not already in to. It compares whole values, because
-// a recreated cluster can differ in everything but its name.
+// addNew appends the elements that the first slice does not already contain. It compares whole
+// values, because a recreated cluster can differ in everything but its name.
 func addNew[T any](to, more []T) []T {
 	for _, m := range more {
 		if !slices.ContainsFunc(to, func(t T) bool { return reflect.DeepEqual(t, m) }) {

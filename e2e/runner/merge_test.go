@@ -122,8 +122,8 @@ func TestRunAll(t *testing.T) {
 	}
 }
 
-// TestUnstartedShardIsMissing: its specs are not forgotten, which would make
-// a good run of what is left.
+// TestUnstartedShardIsMissing checks that the specs of a shard that never started count as missing.
+// Otherwise the remaining shards would look like a successful run.
 func TestUnstartedShardIsMissing(t *testing.T) {
 	p := program(t, streaming)
 	filter := report.Filter{Labels: "timed"}

@@ -9,8 +9,9 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 )
 
-// newMonitor prepares Options.Beside, which runs from the first call of start until stop is called,
-// even while an interrupted suite cleans up. stop returns any errors from recording its incidents.
+// newMonitor returns functions that start and stop Options.Beside. The monitor runs from the first
+// start call until the stop call, even while an interrupted suite cleans up. The stop function
+// returns any errors from recording incidents.
 func (r *run) newMonitor(ctx context.Context, lose func(error)) (start func(), stop func() error) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var group sync.WaitGroup

@@ -26,7 +26,7 @@ type Options struct {
 	// Filter is the spec filter passed to Ginkgo.
 	Filter report.Filter
 	// Plan lists the specs that Filter selects. If Exact is set, Plan is a subset of those specs,
-	// and they are selected by name instead.
+	// and the runner selects them by name instead of by Filter.
 	Plan  Plan
 	Exact bool
 	Procs int // maximum number of parallel processes, capped at the number of parallel specs
@@ -46,9 +46,9 @@ type Options struct {
 	// Clusters and Parts are recorded in the report.
 	Clusters []report.Cluster
 	Parts    []report.Part
-	// Beside is an optional monitor that runs alongside the specs. Its ctx is canceled when they
-	// finish. It reports incidents with tell, and calls lose to abort this run (but not other
-	// shards) if a dependency such as the cluster is lost.
+	// Beside is an optional monitor that runs alongside the specs. Its context is canceled when
+	// they finish. The tell callback reports an incident. The lose callback aborts this run, but
+	// not other shards, when a dependency such as the cluster is lost.
 	Beside func(ctx context.Context, tell func(report.Incident), lose func(error))
 	// Watch receives progress updates. It may be nil.
 	Watch Watch

@@ -16,8 +16,9 @@ var (
 	errTimedOut = errors.New("the run timed out")
 )
 
-// wait waits for the suite to exit, and stops it on cancellation, Options.Kill or timeout. exit is
-// the result of cmd.Wait. ended is the reason why wait stopped the suite, or nil.
+// wait waits for the suite to exit, and stops the suite on cancellation, Options.Kill or timeout.
+// The first result is the error from cmd.Wait. The second is the reason for stopping the suite, or
+// nil.
 func (r *run) wait(ctx context.Context, cmd *exec.Cmd) (exit, ended error) {
 	done := make(chan error, 1)
 	go func() { done <- cmd.Wait() }()

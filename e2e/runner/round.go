@@ -81,7 +81,7 @@ func (r *run) begin(rnd round) error {
 	return nil
 }
 
-// execute runs the test binary and records its events. unfollow stops tailing the log.
+// execute runs the test binary and records its events. The unfollow callback stops tailing the log.
 func (r *run) execute(ctx context.Context, cmd *exec.Cmd, dir string, rnd round, unfollow func()) error {
 	defer unfollow()
 	var err error
@@ -111,7 +111,7 @@ func (r *run) execute(ctx context.Context, cmd *exec.Cmd, dir string, rnd round,
 	return errors.Join(ended, streamErr)
 }
 
-// allEnded reports whether every spec in p has finished since journal index from.
+// allEnded reports whether every spec in p has finished since the given journal index.
 func (r *run) allEnded(p Plan, from int) bool {
 	ended := map[string]bool{}
 	for _, e := range r.journal.history()[from:] {
@@ -123,7 +123,7 @@ func (r *run) allEnded(p Plan, from int) bool {
 }
 
 // explain returns the reason why the test binary exited abnormally, or nil if the only problems
-// were failed specs. from is the journal index at which the round started.
+// were failed specs. The from argument is the journal index at which the round started.
 func (r *run) explain(exit, reportErr error, from int) error {
 	entries := r.journal.history()[from:]
 	deaths := len(xslices.Filter(entries, func(e entry) bool { return e.Kind == kindIncident && e.Proc > 0 }))

@@ -71,7 +71,8 @@ type run struct {
 	guard        *guard      // guard of the current round
 	killed       atomic.Bool // the runner has killed the suite's processes
 	streaming    atomic.Bool // the suite streams events
-	// followed holds the specs whose End event the follower already sent to the Watch.
+	// followed holds the specs whose End event was already parsed from the log and sent to
+	// Options.Watch.
 	followed map[string]bool
 }
 

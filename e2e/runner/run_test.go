@@ -22,7 +22,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-// options of a run of specs with these labels.
+// options returns the options for running the specs with the given labels.
 func options(t *testing.T, p runner.Program, labels string) runner.Options {
 	t.Helper()
 	filter := report.Filter{Labels: labels}
@@ -36,7 +36,7 @@ func options(t *testing.T, p runner.Program, labels string) runner.Options {
 	}
 }
 
-// outcome is a report in short: spec -> its state, then its attempts'.
+// outcome maps each spec in a report to its state, followed by the states of its attempts.
 func outcome(r *report.Report) map[string]string {
 	out := map[string]string{}
 	for _, s := range r.Specs {
@@ -192,7 +192,7 @@ func whenHanging(t *testing.T, p runner.Program, do func()) {
 	t.Cleanup(func() { <-done })
 }
 
-// dirOf is where specs leave files.
+// dirOf returns the directory in which the specs write files.
 func dirOf(p runner.Program) string { return strings.TrimPrefix(p.Env[0], "SUITE_DIR=") }
 
 func TestInterrupt(t *testing.T) {
@@ -251,8 +251,8 @@ func resume(t *testing.T, o runner.Options, ran int) {
 	}
 }
 
-// TestFollowed checks that of a suite that tells nothing itself the ends of specs
-// are heard while others run.
+// TestFollowed checks that finished specs are reported while others still run, even if the suite
+// does not stream events.
 func TestFollowed(t *testing.T) {
 	o := options(t, program(t, stock), "hang || timed")
 	o.Deadline = time.Now().Add(time.Minute)
@@ -459,7 +459,7 @@ func TestDeadline(t *testing.T) {
 	}
 }
 
-// TestDeadlineCoversReruns: failed specs are not rerun after the deadline.
+// TestDeadlineCoversReruns checks that failed specs are not rerun after the deadline.
 func TestDeadlineCoversReruns(t *testing.T) {
 	o := options(t, program(t, streaming), "hang")
 	o.Deadline, o.RerunFailed = time.Now().Add(time.Second), 3
@@ -494,7 +494,7 @@ func TestLongestFirst(t *testing.T) {
 	o.Timings = map[string]float64{
 		"tiny takes its time: a": 40, "tiny takes its time: b": 1, "tiny takes its time: c [Slow]": 50,
 		"tiny takes its time: d": 0, "tiny takes its time: f": 45, "tiny takes its time: g": 42,
-		// and e is not known
+		// Spec e has no recorded duration.
 	}
 	if _, err := runner.Run(t.Context(), o); err != nil {
 		t.Fatal(err)
@@ -510,8 +510,8 @@ func TestLongestFirst(t *testing.T) {
 	}
 }
 
-// TestUnselectedContainersAreSkipped checks that containers without a spec that is to run are left
-// out: a plan has their specs, a run does not.
+// TestUnselectedContainersAreSkipped checks that a run omits Ginkgo containers without selected
+// specs. The plan still lists their specs.
 func TestUnselectedContainersAreSkipped(t *testing.T) {
 	o := options(t, program(t, streaming), "timed")
 	plan := o.Plan
@@ -523,13 +523,13 @@ func TestUnselectedContainersAreSkipped(t *testing.T) {
 		t.Fatal(err)
 	}
 	others := slices.DeleteFunc(slices.Clone(plan.All), func(name string) bool { return !strings.HasPrefix(name, "tiny others ") })
-	inOrder := 2 // of a container too
+	inOrder := 2 // these specs are in another unselected container
 	if want := fmt.Sprintf("Will run %d of %d specs", len(plan.Specs), len(plan.All)-len(others)-inOrder); len(others) != 2 || !strings.Contains(string(log), want) {
 		t.Errorf("%q are others; the log lacks %q:\n%s", others, want, log)
 	}
 }
 
-// TestOrder runs the tests of what is compiled into the suite.
+// TestOrder runs the unit tests of the ordering code, which are compiled into the suite binary.
 func TestOrder(t *testing.T) {
 	out, err := exec.CommandContext(t.Context(), program(t, streaming).Path, "-test.v", "-test.run=^Test(Priority|Within)$").CombinedOutput()
 	if err != nil || strings.Count(string(out), "--- PASS") != 2 {

@@ -24,8 +24,8 @@ const sourceDir = "_kubernetes"
 //go:embed _kubernetes/*.go
 var files embed.FS
 
-// Version-specific files. since gives the first Kubernetes version that includes a file, and before
-// gives the first version that omits it.
+// These maps list the version-specific files. The "since" map gives the first Kubernetes version
+// that includes a file, and the "before" map gives the first version that omits it.
 var (
 	since = map[string]string{
 		"invariants_test.go": "v1.35.0",

@@ -21,7 +21,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suite"
 )
 
-// parse is the source of the main, by file name.
+// parse returns the parsed source files of the TestMain package, keyed by name.
 func parse(t *testing.T) map[string]*ast.File {
 	t.Helper()
 	files := map[string]*ast.File{}
@@ -132,8 +132,8 @@ func literal(e ast.Expr) string {
 	return ""
 }
 
-// TestSamePackages sees that the main is made of the packages that upstream's is,
-// in every version whose source is at hand.
+// TestSamePackages checks that the suite imports the same packages as upstream's e2e.test, for
+// every Kubernetes version whose source is available.
 func TestSamePackages(t *testing.T) {
 	cache, err := exec.CommandContext(t.Context(), "go", "env", "GOMODCACHE").Output()
 	if err != nil {

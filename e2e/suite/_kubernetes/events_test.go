@@ -15,21 +15,21 @@ import (
 	"github.com/onsi/ginkgo/v2/types"
 )
 
-// socketEnv names the runner's unix socket.
+// socketEnv is the environment variable that holds the path of the runner's Unix socket.
 const socketEnv = "KLUSTER_E2E_SOCKET"
 
 const (
-	// ackTimeout is how long a spec that has failed waits before it cleans up.
+	// ackTimeout is how long a failed spec waits for the runner before it cleans up.
 	ackTimeout = time.Minute
-	// writeTimeout is for a runner that does not read.
+	// writeTimeout keeps the suite from blocking if the runner stops reading.
 	writeTimeout = 10 * time.Second
-	// maxOutput is how much of a spec's output is told, its last part.
+	// maxOutput is the number of bytes sent from the end of a spec's output.
 	maxOutput = 256 << 10
-	// maxMessage is how much of a failure's message is told, its first part.
+	// maxMessage is the number of bytes sent from the start of a failure message.
 	maxMessage = 64 << 10
 )
 
-// event is a line to the runner, the same as Event of kluster's package event.
+// event is one message to the runner. It must match Event in kluster's event package.
 type event struct {
 	Time     time.Time `json:"time"`
 	Kind     string    `json:"kind"`
@@ -44,12 +44,12 @@ type event struct {
 	RunID    string    `json:"runID,omitempty"`
 }
 
-// runID is the label of the namespaces that this process makes.
+// runID is the label value on the namespaces that this process creates.
 var runID string
 
-// tell has the runner told about every spec, where there is one. It must be called
-// when nobody previews specs any more: a preview "runs" these nodes too, and
-// leaves the suite without its own.
+// tell registers the Ginkgo hooks that report each spec to the runner, if a runner exists. Call it
+// only after all spec previews, because a preview consumes the hooks and the real run would then
+// have none.
 func tell() {
 	if config, _ := ginkgo.GinkgoConfiguration(); config.DryRun || os.Getenv(socketEnv) == "" {
 		return
@@ -60,7 +60,7 @@ func tell() {
 }
 
 func begins(r types.SpecReport) {
-	if r.State == types.SpecStateInvalid { // it will run
+	if r.State == types.SpecStateInvalid { // the spec is about to run
 		runner.send(about(r, "start"))
 	}
 }
@@ -73,7 +73,7 @@ func fails(ctx ginkgo.SpecContext) {
 	e := about(r, "failing")
 	e.Message, e.Location = message(r), location(r)
 	select {
-	case <-runner.acks: // of an earlier failure, too late
+	case <-runner.acks: // discard a late ack for an earlier failure
 	default:
 	}
 	if !runner.send(e) {
@@ -91,7 +91,7 @@ func ends(r types.SpecReport) {
 		return
 	}
 	if r.State == types.SpecStatePassed && r.MaxFlakeAttempts > 0 {
-		// The suite tried again by itself, and only the last attempt passed.
+		// Ginkgo retried the spec, and only the last attempt passed.
 		for _, f := range r.AdditionalFailures {
 			failed := about(r, "end")
 			failed.State, failed.Message = f.State.String(), clipped(f.Failure.Message)
@@ -107,8 +107,8 @@ func ends(r types.SpecReport) {
 	runner.send(e)
 }
 
-// state is ginkgo's word for what became of a spec. A spec that was about to begin
-// when the suite was interrupted is "skipped" without a reason: it never ran.
+// state returns the spec's Ginkgo state. If the suite is interrupted just before a spec starts,
+// Ginkgo marks the spec as skipped without a reason. Such a spec is reported as interrupted.
 func state(r types.SpecReport) string {
 	if r.State == types.SpecStateSkipped && r.Failure.IsZero() {
 		return types.SpecStateInterrupted.String()
@@ -116,7 +116,7 @@ func state(r types.SpecReport) string {
 	return r.State.String()
 }
 
-// about is an event of a spec, now.
+// about returns an event for a spec, with the current time.
 func about(r types.SpecReport, kind string) event {
 	return event{
 		Time: time.Now(), Kind: kind, Proc: ginkgo.GinkgoParallelProcess(),
@@ -124,7 +124,7 @@ func about(r types.SpecReport, kind string) event {
 	}
 }
 
-// message is all that went wrong.
+// message joins all of the spec's failure messages.
 func message(r types.SpecReport) string {
 	texts := []string{failure(r.Failure)}
 	for _, f := range r.AdditionalFailures {
@@ -147,7 +147,7 @@ func failure(f types.Failure) string {
 	return f.Message
 }
 
-// location of the failure, or "".
+// location returns the source location of the failure, or "".
 func location(r types.SpecReport) string {
 	if r.Failure.Location.FileName == "" {
 		return ""
@@ -155,7 +155,7 @@ func location(r types.SpecReport) string {
 	return fmt.Sprintf("%s:%d", r.Failure.Location.FileName, r.Failure.Location.LineNumber)
 }
 
-// output is the end of what the spec wrote.
+// output returns the end of the spec's output.
 func output(r types.SpecReport) string {
 	text := r.CapturedGinkgoWriterOutput + r.CapturedStdOutErr
 	if len(text) > maxOutput {
@@ -164,21 +164,21 @@ func output(r types.SpecReport) string {
 	return text
 }
 
-// runner is who is told; nobody without a socket.
+// runner is the connection to the runner. It discards events if no socket is set.
 var runner = &listener{path: os.Getenv(socketEnv), acks: make(chan struct{}, 1)}
 
-// listener is the connection to the runner. A node that is interrupted goes on
-// beside the next one, so it is used by several goroutines.
+// listener is a connection to the runner. It must be safe for concurrent use, because an
+// interrupted Ginkgo node keeps running alongside the next node.
 type listener struct {
 	path string
 	acks chan struct{}
 
 	mu   sync.Mutex
-	conn net.Conn // nil while there is nobody to tell
-	spec string   // the last that was told to start
+	conn net.Conn // nil if not connected
+	spec string   // spec of the last start event
 }
 
-// send tells the runner, and says whether it was told.
+// send writes an event to the runner and reports whether the write succeeded.
 func (l *listener) send(e event) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -203,8 +203,8 @@ func (l *listener) send(e event) bool {
 	return err == nil
 }
 
-// began says whether the runner shall hear of the end of a spec: not of one that
-// was filtered out, nor of one that an interruption kept from its start.
+// began reports whether the runner should get an end event for a spec. It returns false if the spec
+// was filtered out, or if an interrupt kept the spec from starting.
 func (l *listener) began(r types.SpecReport) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -218,7 +218,7 @@ func (l *listener) began(r types.SpecReport) bool {
 	}
 }
 
-// connect is tried once.
+// connect dials the runner. Only the first call makes an attempt.
 func (l *listener) connect() {
 	path := l.path
 	l.path = ""
@@ -234,19 +234,19 @@ func (l *listener) connect() {
 	go l.listen(conn)
 }
 
-// listen takes the runner's answers for as long as there is a runner.
+// listen reads acks until the runner disconnects, and then stops the suite.
 func (l *listener) listen(conn net.Conn) {
 	for lines := bufio.NewScanner(conn); lines.Scan(); {
 		select {
 		case l.acks <- struct{}{}:
-		default: // nobody waits any more
+		default: // no spec is waiting for an ack
 		}
 	}
 	stop(fmt.Errorf("the runner is gone"))
 }
 
-// stop ends the suite as Ctrl-C does: a suite that nobody runs must not hold on
-// to the cluster.
+// stop interrupts the suite as Ctrl-C does, so that a suite without a runner does not keep using
+// the cluster.
 func stop(err error) {
 	fmt.Fprintln(os.Stderr, "kluster-e2e.test:", err)
 	_ = syscall.Kill(os.Getpid(), syscall.SIGINT)

@@ -1,5 +1,5 @@
-// Package kubernetes runs Kubernetes' own e2e specs, as upstream's e2e.test
-// does, for a runner that wants to know what happens while it happens.
+// Package kubernetes runs the Kubernetes e2e specs, as upstream's e2e.test does, and streams their
+// progress to kluster's runner.
 package kubernetes
 
 import (
@@ -17,14 +17,14 @@ import (
 	"k8s.io/kubernetes/test/fixtures"
 )
 
-// What only some versions of Kubernetes have, files of their own add.
+// Files for specific Kubernetes versions append to these hooks.
 var (
 	moreFlags   []func(*flag.FlagSet)
 	beforeSpecs []func() error
 )
 
-// TestMain does, in this order, what the framework asks of a main: flags, files,
-// checks of what the flags say.
+// TestMain performs the setup that the e2e framework requires, in order: it parses the flags,
+// registers the test files, and validates the flag values.
 func TestMain(m *testing.M) {
 	config.CopyFlags(config.Flags, flag.CommandLine)
 	framework.RegisterCommonFlags(flag.CommandLine)
@@ -45,7 +45,7 @@ func TestMain(m *testing.M) {
 	}
 
 	runID = string(framework.RunID)
-	// Before the framework's turn: it builds the tree of specs.
+	// These hooks must run before the framework builds the spec tree.
 	for _, prepare := range beforeSpecs {
 		if err := prepare(); err != nil {
 			fatal(err)
@@ -56,7 +56,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// fatal ends the suite before it has begun.
+// fatal exits with an error before any spec runs.
 func fatal(err error) {
 	fmt.Fprintln(os.Stderr, "kluster-e2e.test:", err)
 	os.Exit(1)

@@ -11,22 +11,21 @@ import (
 	"github.com/onsi/ginkgo/v2/types"
 )
 
-// timingsEnv names a file, a JSON object: each spec that is to run -> the seconds
-// that it takes.
+// timingsEnv is the environment variable that holds the path of a JSON file. The file maps each
+// selected spec to its expected duration in seconds.
 const timingsEnv = "KLUSTER_E2E_TIMINGS"
 
-// notToRun is the priority of specs that are not to run. Ginkgo goes through them
-// all, which takes it longer than many a spec: it does so last.
+// notToRun is the priority of unselected specs. They come last, because Ginkgo takes longer to skip
+// them all than to run a typical spec.
 const notToRun ginkgo.SpecPriority = -1
 
 func init() {
 	beforeSpecs = append(beforeSpecs, func() error { return longestFirst(os.Getenv(timingsEnv)) })
 }
 
-// longestFirst gives each spec a priority by its time in the file, "" for none, and
-// leaves out containers without a spec that is to run: each process would make,
-// sort and skip thousands before its first spec. It must be called before the tree
-// of specs is built.
+// longestFirst prioritizes specs by their durations in the timings file, if one is given. It also
+// empties containers without selected specs. Otherwise each process would build, sort and skip
+// thousands of specs before running any. Call it before the spec tree is built.
 func longestFirst(file string) error {
 	if file == "" {
 		return nil
@@ -46,7 +45,7 @@ func longestFirst(file string) error {
 	ginkgo.AddTreeConstructionNodeArgsTransformer(func(kind types.NodeType, _ ginkgo.Offset, text string, args []any) (string, []any, []error) {
 		switch {
 		case kind == types.NodeTypeIt:
-			// At the end, where it counts more than the framework's own.
+			// Append the priority last so that it overrides the framework's priority.
 			args = append(args, times.priority(names(text, args)))
 		case kind == types.NodeTypeContainer && !times.within(joined(containerTexts()), texts(text, args)):
 			args = emptied(args)
@@ -56,17 +55,16 @@ func longestFirst(file string) error {
 	return nil
 }
 
-// names are the texts of a spec's containers and of the spec itself, as far as
-// they are known when its node is made: the framework has not had its turn, which
-// adds texts among the arguments.
+// names returns the text of a spec's containers and the text of the spec itself. The result may be
+// incomplete, because the framework adds more text from the arguments later.
 func names(text string, args []any) (containers, leaf string) {
 	if at := slices.IndexFunc(args, func(arg any) bool { _, ok := arg.(string); return !ok }); at >= 0 {
-		args = args[:at] // a label follows, which becomes text that is not known here
+		args = args[:at] // the framework later turns the next label into text
 	}
 	return joined(containerTexts()), joined(texts(text, args))
 }
 
-// texts are a node's own text and those among its arguments.
+// texts returns a Ginkgo node's text, followed by its string arguments.
 func texts(text string, args []any) []string {
 	all := []string{text}
 	for _, arg := range args {
@@ -77,7 +75,7 @@ func texts(text string, args []any) []string {
 	return all
 }
 
-// emptied are the arguments of a container that makes nothing.
+// emptied returns a container's arguments with the body replaced by an empty function.
 func emptied(args []any) []any {
 	args = slices.Clone(args)
 	for i, arg := range args {
@@ -98,20 +96,21 @@ func joined(texts []string) string {
 	return strings.Join(some, " ")
 }
 
-// containerTexts is nil where ginkgo does not know: version 2.27 forgets a
-// container when one within it has ended.
+// containerTexts returns the texts of the enclosing containers, or nil if they are unknown. Ginkgo
+// 2.27 loses track of a container once a nested container has ended.
 func containerTexts() (texts []string) {
 	defer func() { _ = recover() }()
 	return ginkgo.CurrentTreeConstructionNodeReport().ContainerHierarchyTexts
 }
 
-// timings are known durations, by the name of the spec.
+// timings holds the expected durations by spec name.
 type timings struct {
 	seconds map[string]float64
 	names   []string // sorted
 }
 
-// priority of a spec, in tenths of a second.
+// priority returns a spec's expected duration in tenths of a second, or notToRun if the spec is not
+// selected.
 func (t timings) priority(containers, leaf string) ginkgo.SpecPriority {
 	longest := -1.0
 	if containers != "" {
@@ -134,8 +133,8 @@ func (t timings) priority(containers, leaf string) ginkgo.SpecPriority {
 	return ginkgo.SpecPriority(10 * longest)
 }
 
-// within says whether a container with these texts, in containers that may not be
-// known, can hold one of the specs: their names have its texts in this order.
+// within reports whether a container may hold a selected spec. The spec's name must start with the
+// text of the enclosing containers, if known, and then contain the given texts in order.
 func (t timings) within(containers string, texts []string) bool {
 	return slices.ContainsFunc(t.begin(containers), func(name string) bool {
 		rest, found := name[len(containers):], true
@@ -147,7 +146,7 @@ func (t timings) within(containers string, texts []string) bool {
 	})
 }
 
-// begin are the names that begin so.
+// begin returns the spec names that have the given prefix.
 func (t timings) begin(start string) []string {
 	from, _ := slices.BinarySearch(t.names, start)
 	to := from
@@ -157,8 +156,8 @@ func (t timings) begin(start string) []string {
 	return t.names[from:to]
 }
 
-// endsAfter says whether so much of a name is all of it but for labels, which
-// the framework appends (" [Slow] [Conformance]").
+// endsAfter reports whether name ends at the given length, ignoring the labels that the framework
+// appends (" [Slow] [Conformance]").
 func endsAfter(name string, length int) bool {
 	return length == len(name) || strings.HasPrefix(name[length:], " [")
 }

@@ -1,11 +1,11 @@
 package kubernetes
 
-// Packages that v1.37 has no more.
+// These packages no longer exist in v1.37.
 import (
 	_ "k8s.io/kubernetes/test/e2e/cloud"
 	_ "k8s.io/kubernetes/test/e2e/lifecycle"
 	_ "k8s.io/kubernetes/test/e2e/lifecycle/bootstrap"
 
-	// How the framework prints objects.
+	// This package sets how the framework formats objects.
 	_ "k8s.io/kubernetes/test/utils/format"
 )

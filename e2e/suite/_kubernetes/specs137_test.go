@@ -1,4 +1,4 @@
 package kubernetes
 
-// How the framework prints objects.
+// This package sets how the framework formats objects.
 import _ "k8s.io/kubernetes/test/utils/ktesting/format"

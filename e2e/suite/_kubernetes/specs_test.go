@@ -1,8 +1,8 @@
 package kubernetes
 
-// The packages that upstream's e2e.test is made of in every version.
+// Upstream's e2e.test imports these packages in every version.
 import (
-	// What the specs may ask of a cluster, as labels.
+	// Labels for the cluster features that specs can require.
 	_ "k8s.io/kubernetes/test/e2e/feature"
 
 	// The specs.
@@ -23,7 +23,7 @@ import (
 	_ "k8s.io/kubernetes/test/e2e/storage/external"
 	_ "k8s.io/kubernetes/test/e2e/windows"
 
-	// What the framework does when a spec fails.
+	// Framework hooks that run when a spec fails.
 	_ "k8s.io/kubernetes/test/e2e/framework/debug/init"
 	_ "k8s.io/kubernetes/test/e2e/framework/metrics/init"
 	_ "k8s.io/kubernetes/test/e2e/framework/node/init"

@@ -50,7 +50,8 @@ var meters = map[Meter]struct {
 	Outside:       {"change outside the cluster", "", func(r Row) float64 { return float64(len(r.Outside)) }},
 }
 
-// blind reports, by meter, whether a row has no data for it. A budget without data is unmet.
+// blind maps a meter to a function that reports whether a row has no data for that meter. A budget
+// without data counts as unmet.
 var blind = map[Meter]func(Row) bool{
 	Paused: func(r Row) bool { return len(r.Pods) == 0 },
 }
@@ -76,7 +77,7 @@ type Budget struct {
 	Meter Meter   `json:"meter"`
 	Most  float64 `json:"most"`
 	Got   float64 `json:"got"`
-	// Blind: the meter had nothing to read, which is not met.
+	// Blind is true if the meter had no data, in which case the budget is unmet.
 	Blind bool `json:"blind,omitempty"`
 	Met   bool `json:"met"`
 }

@@ -22,8 +22,8 @@ var _ = BeforeSuite(func(ctx SpecContext) {
 	DeferCleanup(remove, NodeTimeout(deleteLimit))
 }, NodeTimeout(harness.CreateTimeout))
 
-// claim provides a cluster for a row: the previous row's, or a new one if the row requires that.
-// The cluster of a fresh or failed row is not reused.
+// claim provides a cluster for a row. It reuses the previous row's cluster unless the row requires
+// a new one. A cluster is not reused after a row that failed or required a new cluster.
 func (r row) claim(ctx SpecContext) {
 	GinkgoHelper()
 	if r.fresh {

@@ -31,14 +31,15 @@ type experiment struct {
 	watched *nodeWatch
 	pods    *podWatch
 	outside *outside
-	// cluster is asked by a client that gives up soon.
+	// cluster is the cluster under test, with a short client timeout.
 	cluster *harness.Cluster
-	ns      string // of the pods that must keep running
-	// started is the "kluster node start" that ends the fault, if one does.
+	ns      string // namespace of the pods that must keep running
+	// started is the "kluster node start" process that ends the fault, if the row uses one.
 	started *harness.Process
 	targets []string
-	// Moments of the fault, by the clock of the traffic: when it was asked for, held, and was
-	// undone on the first machine and on the last; when all worked again; and the end of the traffic.
+	// These times use the Recorder's clock. In order, they record when the fault was requested,
+	// took effect, was undone on the first node and was undone on the last node, when the cluster
+	// had recovered, and when the clients stopped.
 	begun, holds, undone, last, whole, ended time.Duration
 }
 
@@ -81,7 +82,8 @@ func (x *experiment) lookAround(ctx context.Context) *sync.WaitGroup {
 	return looked
 }
 
-// await waits for the fault's duration, and ends the fault unless kluster does.
+// await waits for the fault's duration, and then ends the fault unless kluster ends it
+// automatically.
 func (x *experiment) await(ctx context.Context) {
 	GinkgoHelper()
 	switch {
@@ -99,7 +101,7 @@ func (x *experiment) await(ctx context.Context) {
 	}
 }
 
-// spared reports whether the fault must not affect a pod. Pods of earlier rows may still be
+// spared reports whether a pod must be unaffected by the fault. Pods of earlier rows may still be
 // terminating.
 func (x *experiment) spared(p pod) bool {
 	ns, _, _ := strings.Cut(p.name, "/")
@@ -143,8 +145,8 @@ func (x *experiment) addresses(ctx context.Context) map[string]string {
 	return found
 }
 
-// routes returns one route directly to each control plane, and the same number through the load
-// balancer, so that it sends some clients to each.
+// routes returns a direct route to each control plane node, and as many routes through the load
+// balancer, so that the load balancer sends clients to every node.
 func (x *experiment) routes() []route {
 	var all []route
 	for range nodes {
@@ -188,8 +190,8 @@ func pass(ctx context.Context, d time.Duration) {
 	}
 }
 
-// unfit lists the cluster's problems: nodes that are not Ready, touched nodes that have not renewed
-// their lease after since, and unhealthy etcd members.
+// unfit lists the cluster's problems: nodes that are not Ready, affected nodes that have not
+// renewed their lease since the given time, and unhealthy etcd members.
 func (x *experiment) unfit(ctx context.Context, since time.Time, touched []string) ([]string, error) {
 	missing, err := x.cluster.NotReady(ctx)
 	if err != nil {
@@ -235,7 +237,7 @@ func (x *experiment) awaitWhole(ctx context.Context, result *Row) {
 	}
 }
 
-// silent returns the routes with no acknowledged write since the undo.
+// silent returns the routes that have acknowledged no write since the fault was undone.
 func (x *experiment) silent(ctx context.Context) (none []string) {
 	ops := x.Ops()
 	for _, name := range everyone(ctx, x) {
@@ -246,7 +248,7 @@ func (x *experiment) silent(ctx context.Context) (none []string) {
 	return none
 }
 
-// complaint returns the expected error from the etcd log of a target.
+// complaint returns the error message that the row expects in a target node's etcd log.
 func (x *experiment) complaint(ctx context.Context) string {
 	GinkgoHelper()
 	if x.row.complains == "" {
@@ -290,7 +292,7 @@ func (x *experiment) measure(ctx context.Context, result *Row) Verdict {
 	return verdict
 }
 
-// checkLimit limits the linearizability check, which takes about a second.
+// checkLimit is the timeout for the linearizability check, which usually takes about a second.
 const checkLimit = 2 * time.Minute
 
 func (x *experiment) measureNodes(result *Row) {
@@ -329,8 +331,8 @@ func (x *experiment) judge(ctx context.Context, verdict Verdict, result Row) {
 	Expect(broken(result, strict)).To(BeEmpty(), "what may not be")
 }
 
-// broken describes the unmet budgets that fail a row. Time budgets count only if strict is set,
-// except for the pause of unaffected pods, which always counts.
+// broken describes the unmet budgets that fail a row. Time budgets count only in strict mode. The
+// budget for pauses of unaffected pods always counts.
 func broken(result Row, strict bool) []string {
 	var all []string
 	for _, b := range result.Budgets {
@@ -354,7 +356,7 @@ func broken(result Row, strict bool) []string {
 				what = "no pod was asked whether it goes on"
 			}
 			all = append(all, what)
-		case Lost, Leaders, Refused: // judged by themselves
+		case Lost, Leaders, Refused: // checked separately
 		default:
 			if strict {
 				all = append(all, fmt.Sprintf("%s, it was %s", b.Must(), b.Measured()))

@@ -12,9 +12,10 @@ import (
 
 // fault is a disruption of some nodes, usually injected by kluster.
 type fault struct {
-	// words come after "kluster fault".
+	// words holds the arguments for "kluster fault".
 	words []string
-	// do injects a fault that kluster does not provide, and say describes it.
+	// The do function injects a fault that kluster does not provide. The say field describes that
+	// fault.
 	do  func(ctx context.Context, x *experiment) error
 	say string
 }
@@ -62,7 +63,7 @@ func (x *experiment) begin(ctx context.Context) {
 		return
 	}
 	lasts := x.row.lasts
-	if x.row.starts { // until it is ended
+	if x.row.starts { // keep the fault active until "kluster node start" ends it
 		lasts += recovery
 	}
 	if x.row.stagger == 0 {
@@ -77,8 +78,8 @@ func (x *experiment) begin(ctx context.Context) {
 // unfitHost is the exit status for a fault that the host or its kernel does not support.
 const unfitHost = 4
 
-// order runs kluster to inject the fault, and records when it expires. The suite does not run
-// kluster again until the cluster has recovered, so the fault must be undone automatically.
+// order runs kluster to inject the fault, and records when the fault expires. The suite does not
+// run kluster again until the cluster has recovered, so the fault must be undone automatically.
 func (x *experiment) order(ctx context.Context, lasts time.Duration, machines ...string) {
 	GinkgoHelper()
 	words := append([]string{"fault"}, x.row.fault.words...)

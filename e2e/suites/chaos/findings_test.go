@@ -45,7 +45,7 @@ func (r *Findings) Put(row Row) {
 	r.Rows[at] = row
 }
 
-// Sort orders the rows by a list of names. Other rows come last, in their current order.
+// Sort orders the rows to match names. Unlisted rows come last, in their current order.
 func (r *Findings) Sort(names []string) {
 	rank := func(row Row) int {
 		if i := slices.Index(names, row.Name); i >= 0 {
@@ -199,7 +199,8 @@ func (r Row) lasted() string {
 	return r.Lasted.String()
 }
 
-// gaps formats the write gaps of the direct routes to the control plane nodes.
+// gaps formats the longest time without an acknowledged write for each direct route to a control
+// plane node.
 func (r Row) gaps() string {
 	var list []string
 	for _, w := range r.Ways {

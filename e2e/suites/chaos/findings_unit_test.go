@@ -38,7 +38,7 @@ func TestMarkdown(t *testing.T) {
 	golden.Check(t, filepath.Join("testdata", "report.golden"), sample().Markdown())
 }
 
-// TestJudge checks that exceeding one measurement fails exactly that meter's budget.
+// TestJudge checks that a measurement over its limit fails only its own budget.
 func TestJudge(t *testing.T) {
 	bad := map[Meter]Row{
 		Lost:          {Wrong: []string{"x"}},

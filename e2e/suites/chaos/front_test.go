@@ -21,16 +21,17 @@ import (
 // row's pods may still be terminating.
 func frontPort(row int) int { return 18080 + row }
 
-// workload runs two pods on every node: a web server on the pod network, and a host-network pod
-// that asks it for its name on each request. One request from the host then tests both pods and the
-// path between them, without involving the API server or another node.
+// workload runs two pods on every node. The back pod is a web server on the pod network. The front
+// pod uses the host network and fetches the back pod's name on each request. One request from the
+// host thus tests both pods and the path between them, without involving the API server or another
+// node.
 func workload(ctx context.Context, ns string, port int) map[string]string {
 	GinkgoHelper()
 	image := c.Image(ctx, "agnhost")
 	backs := c.DeployEverywhere(ctx, ns, harness.DaemonSet("back", harness.Web(image)))
 	web := harness.Web(image)
 	web.Args = []string{"netexec", fmt.Sprintf("--http-port=%d", port), "--udp-port=-1"}
-	// /healthz would want the port of UDP.
+	// Probe /hostname, because /healthz requires the UDP port, which is disabled.
 	web.ReadinessProbe.HTTPGet = &corev1.HTTPGetAction{Path: "/hostname", Port: intstr.FromInt(port)}
 	front := harness.DaemonSet("front", web)
 	front.Spec.Template.Spec.HostNetwork = true
@@ -90,8 +91,8 @@ func (w *podWatch) run(ctx context.Context) {
 // answered reports whether a front pod's response contains the name of its back pod.
 func answered(text string) bool { return strings.Contains(text, `"responses":["back-`) }
 
-// spared returns the results for the pods of some nodes, from the start of the fault until
-// recovery. For a fault with a duration, responses are counted only while it is active.
+// spared returns the probe results for the pods on the given nodes, from the start of the fault
+// until recovery. If the fault has a duration, responses count only while the fault is active.
 func (w *podWatch) spared(nodes []string, begun, holds, undone, whole time.Duration) []Pod {
 	out := []Pod{}
 	for _, node := range slices.Sorted(slices.Values(nodes)) {

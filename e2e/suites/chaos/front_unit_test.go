@@ -53,7 +53,8 @@ func TestPodWatch(t *testing.T) {
 	}
 }
 
-// TestSpared checks that responses are counted during the fault, and pauses until recovery.
+// TestSpared checks that responses are counted only during the fault, while pauses are measured
+// until recovery.
 func TestSpared(t *testing.T) {
 	w := watchPods(map[string]string{"c-1": "", "c-2": "", "c-3": ""})
 	for i := range 30 {

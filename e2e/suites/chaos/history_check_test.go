@@ -12,10 +12,9 @@ import (
 
 // Verdict reports whether a history is linearizable.
 type Verdict struct {
-	// Right is a history that they could have, and Undecided one whose check took too
-	// long.
+	// Right is true if the history is linearizable. Undecided is true if the check timed out.
 	Right, Undecided bool
-	// Wrong names what they could not have done.
+	// Wrong describes the violations.
 	Wrong []string
 
 	info porcupine.LinearizationInfo
@@ -61,7 +60,7 @@ func settle(ops []Op) []Op {
 	return kept
 }
 
-// of is a value of a key.
+// The "of" type identifies one value of one key.
 type of struct{ key, value string }
 
 // sightings returns when a successful operation first observed each value.

@@ -27,7 +27,7 @@ func becoming(op Op, o Outcome) Op {
 func TestCheck(t *testing.T) {
 	for name, c := range map[string]struct {
 		ops   []Op
-		wrong string // what is said of a bad one
+		wrong string // expected explanation, for an invalid history
 	}{
 		"nothing":               {nil, ""},
 		"one after the other":   {[]Op{writeOp(1, "0", "a", 0, 1), readOp(2, "a", 2, 3), writeOp(2, "a", "b", 4, 5), readOp(1, "b", 6, 7)}, ""},
@@ -105,8 +105,8 @@ func simulate(random *rand.Rand, clients, rounds, keys int) []Op {
 	return ops
 }
 
-// TestCheckDecides checks histories of the size that the suite has, good ones and ones
-// in which one read is replaced by an earlier value.
+// TestCheckDecides checks histories of realistic size. Some are valid, and in others one read
+// returns a stale value.
 func TestCheckDecides(t *testing.T) {
 	for seed := range uint64(5) {
 		random := rand.New(rand.NewPCG(seed, 1))
@@ -158,7 +158,7 @@ func TestCheckIsBounded(t *testing.T) {
 	}
 }
 
-// TestVisualize checks that a bad history becomes a page that names its operations.
+// TestVisualize checks that an invalid history is rendered as a page that lists its operations.
 func TestVisualize(t *testing.T) {
 	v := Check([]Op{writeOp(1, "0", "a", 0, 1), readOp(2, "0", 2, 3)}, time.Minute)
 	var page strings.Builder

@@ -10,8 +10,8 @@ import (
 // mostReasons limits the violations that are listed, because one violation can cause many more.
 const mostReasons = 10
 
-// explain describes the violations that one or two operations demonstrate. Porcupine does the
-// actual check.
+// explain describes the violations that are evident from one or two operations. The Porcupine
+// library does the actual linearizability check.
 func explain(ops []Op) []string {
 	kept := settle(ops)
 	slices.SortStableFunc(kept, func(a, b Op) int { return cmp.Compare(a.Return, b.Return) })
@@ -63,7 +63,7 @@ func inventions(ops []Op) (said []string) {
 // staleReads finds reads of a value after a newer value had been acknowledged or read.
 func staleReads(ops []Op) (said []string) {
 	age := ages(ops)
-	newest := map[string][]Op{} // of each key, each newer than the one before, by when they were answered
+	newest := map[string][]Op{} // per key, the operations that first saw a newer value
 	for _, op := range ops {
 		list := newest[op.Key]
 		if len(list) == 0 || age[of{op.Key, op.Value}] > age[of{op.Key, list[len(list)-1].Value}] {

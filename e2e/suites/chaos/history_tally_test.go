@@ -12,13 +12,13 @@ type Tally struct {
 	Conflicts int `json:"conflicts"`
 	Failed    int `json:"failed"`
 	Unknown   int `json:"unknown"`
-	// Writes are those acknowledged.
+	// Writes is the number of acknowledged writes.
 	Writes int `json:"writes"`
-	// Gap is the longest time that one client was without an acknowledged write.
+	// Gap is the longest time that any one client went without an acknowledged write.
 	Gap time.Duration `json:"gap"`
 }
 
-// Window is a time range in a history, including To.
+// Window is a time range in a history. Its end is inclusive.
 type Window struct{ From, To time.Duration }
 
 // Within returns the operations that began in a window.
@@ -80,12 +80,13 @@ func gapOf(ops []Op, w Window) time.Duration {
 	return max(longest, w.To-last)
 }
 
-// FirstFailure returns the time of the first failed operation after since.
+// FirstFailure returns when the first operation failed after the given time.
 func FirstFailure(ops []Op, since time.Duration) (time.Duration, bool) {
 	return first(ops, func(op Op) bool { return (op.Outcome == Failed || op.Outcome == Unknown) && op.Return >= since })
 }
 
-// FirstWrite returns when the first write that began after since was acknowledged.
+// FirstWrite returns the time of the first acknowledgment among the writes that began after the
+// given time.
 func FirstWrite(ops []Op, since time.Duration) (time.Duration, bool) {
 	return first(ops, func(op Op) bool { return op.Write && op.Outcome == Answered && op.Call >= since })
 }

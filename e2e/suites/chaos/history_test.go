@@ -25,34 +25,35 @@ type Outcome string
 
 // The outcomes.
 const (
-	// Answered is an answer: the value that was read, or a write acknowledged.
+	// Answered means that a read returned a value or a write was acknowledged.
 	Answered Outcome = "done"
-	// Conflict refuses a write since the key has another value by now.
+	// Conflict means that a write was rejected because the key's value had changed.
 	Conflict Outcome = "conflict"
-	// Failed is an operation that certainly was not done.
+	// Failed means that the operation definitely had no effect.
 	Failed Outcome = "failed"
-	// Unknown may have been done or not, or be done yet.
+	// Unknown means that the operation may have taken effect, or may still take effect later.
 	Unknown Outcome = "unknown"
 )
 
 // Op is one operation of a client.
 type Op struct {
 	Client int `json:"client"`
-	// Via is the way it went: the load balancer's name, or a control plane's.
+	// Via names the route of the request: the load balancer or a control plane node.
 	Via string `json:"via"`
 	Key string `json:"key"`
-	// Write is true if the operation replaces From with Value. Otherwise it has read Value.
+	// Write is true if the operation replaces From with Value. Otherwise the operation is a read
+	// that returned Value.
 	Write bool   `json:"write,omitempty"`
 	From  string `json:"from,omitempty"`
 	Value string `json:"value,omitempty"`
-	// Call and Return are times since the Recorder was made.
+	// Call and Return are measured from the creation of the Recorder.
 	Call    time.Duration `json:"call"`
 	Return  time.Duration `json:"return"`
 	Outcome Outcome       `json:"outcome"`
 	Error   string        `json:"error,omitempty"`
 }
 
-// Recorder keeps operations in the order of their returns. Its clock is monotonic.
+// Recorder stores operations in the order in which they returned. Its clock is monotonic.
 type Recorder struct {
 	began time.Time
 
@@ -69,7 +70,7 @@ func (r *Recorder) Now() time.Duration { return time.Since(r.began) }
 // At converts t to the Recorder's clock.
 func (r *Recorder) At(t time.Time) time.Duration { return t.Sub(r.began) }
 
-// Add records an operation that has returned now.
+// Add records an operation that has just returned.
 func (r *Recorder) Add(op Op) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -84,7 +85,7 @@ func (r *Recorder) Ops() []Op {
 	return slices.Clone(r.ops)
 }
 
-// Write writes operations to a file, a JSON object each.
+// Write saves operations to a file, as one JSON object per operation.
 func Write(path string, ops []Op) error {
 	var text bytes.Buffer
 	encoder := json.NewEncoder(&text)

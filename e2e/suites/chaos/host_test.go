@@ -35,9 +35,9 @@ var probes = []probe{
 // Runner runs a command on the host and returns its output.
 type Runner func(ctx context.Context, cmd ...string) (string, error)
 
-// HostNetwork returns the parts of the host's network configuration that neither the engine nor
-// clusters change, one line each, prefixed with the probe's name. A probe that fails is listed as
-// unreadable. It is an error if all of them fail.
+// HostNetwork returns the host's network settings that neither the container engine nor clusters
+// should change. Each line starts with the name of its probe. A failed probe is listed as
+// unreadable, and HostNetwork returns an error only if all probes fail.
 func HostNetwork(ctx context.Context, run Runner) ([]string, error) {
 	var all []string
 	var errs []error
@@ -96,8 +96,8 @@ var (
 	varies   = regexp.MustCompile(`\[\d+:\d+\]| refcnt \d+| expires \d+sec| linkdown`)
 )
 
-// enginesRules match the iptables rules that the container engine writes: its own chains except the
-// user chain, and the rules for its bridges and published ports in the built-in chains.
+// enginesRules match the iptables rules that the container engine writes. These are its own chains
+// (except the user chain), and its bridge and published-port rules in the built-in chains.
 var enginesRules = []*regexp.Regexp{
 	regexp.MustCompile(`^nat: -A DOCKER `),
 	regexp.MustCompile(`^filter: -A DOCKER(-ISOLATION-STAGE-[12]|-FORWARD|-CT|-BRIDGE|-INTERNAL)? `),
@@ -105,11 +105,11 @@ var enginesRules = []*regexp.Regexp{
 	regexp.MustCompile(`^nat: -A POSTROUTING -s \S+ ! -o ` + device + ` -j MASQUERADE$`),
 	regexp.MustCompile(`^nat: -A POSTROUTING -s (\S+) -d (\S+) -p (tcp|udp|sctp) .*--dport \d+ -j MASQUERADE$`),
 	regexp.MustCompile(`^raw: -A PREROUTING -d \S+ ! -i ` + device + ` -j DROP$`),
-	// Tables have these chains as soon as somebody looks there.
+	// These built-in chains appear as soon as a table is first read.
 	regexp.MustCompile(`^\w+: :(PREROUTING|INPUT|FORWARD|OUTPUT|POSTROUTING) ACCEPT$`),
 }
 
-// packetRules returns the lines of iptables-save, each with its table.
+// packetRules returns the lines of iptables-save output, each prefixed with its table name.
 func packetRules(lines []string) []string {
 	var out []string
 	table := ""
@@ -148,7 +148,7 @@ func ownTables(lines []string) []string {
 	return out
 }
 
-// linkName is the name of a link in a line of ip.
+// linkName matches the interface name in a line of "ip link" output.
 var linkName = regexp.MustCompile(`^\d+: ([^:@ ]+)`)
 
 // links returns the names of the links that do not belong to the container engine.
@@ -162,7 +162,7 @@ func links(lines []string) []string {
 	return out
 }
 
-// each returns a filter that drops the lines that leaves matches.
+// each returns a filter that drops the lines for which the given function returns true.
 func each(leaves func(line string) bool) func([]string) []string {
 	return func(lines []string) []string {
 		var out []string

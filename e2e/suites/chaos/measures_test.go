@@ -20,24 +20,25 @@ type Row struct {
 	Fault   string   `json:"fault"`
 	Targets []string `json:"targets"`
 	Runtime string   `json:"runtime"`
-	// Balancer is the load balancer of the API.
+	// Balancer names the API load balancer.
 	Balancer string    `json:"balancer"`
 	At       time.Time `json:"at"`
 	// Lasted is the fault's duration, or 0 for a fault that needs no undo.
 	Lasted Seconds `json:"lastedSeconds"`
 
-	// Detected is the time from the fault to the first failed operation through the load balancer,
-	// and NotReady the time to the first NotReady node. Each is nil if it never happened.
+	// Detected is the time from the fault to the first failed operation through the load balancer.
+	// NotReady is the time until the first node became NotReady. Each is nil if the event never
+	// happened.
 	Detected *Seconds `json:"detectedSeconds"`
 	NotReady *Seconds `json:"notReadySeconds"`
 	// NodesNotReady are the nodes that became NotReady.
 	NodesNotReady []string `json:"nodesNotReady"`
 	// Written is the time until a write was acknowledged again. Whole is the time until all nodes
-	// were Ready, all etcd members voted, and writes succeeded on every route. Both count from the
-	// undo, or from the fault if it needs no undo.
+	// were Ready, all etcd members voted, and writes succeeded on every route. Both are measured
+	// from when the fault was undone, or from its injection if it needs no undo.
 	Written Seconds `json:"writtenSeconds"`
 	Whole   Seconds `json:"wholeSeconds"`
-	// Ready is the part of Whole until all nodes were Ready.
+	// Ready is the time until all nodes were Ready, measured from the same start as Whole.
 	Ready Seconds `json:"readySeconds"`
 
 	// Before is the baseline: the longest write gap on any route before the fault.
@@ -55,7 +56,7 @@ type Row struct {
 	MostLeaders   int `json:"mostLeadersOfATerm"`
 	// Restarted lists the unaffected pods that restarted.
 	Restarted []string `json:"restarted"`
-	// Left is what the fault left behind.
+	// Left lists the leftovers of the fault.
 	Left []string `json:"left"`
 	// Pods holds the probe results of the pods on unaffected nodes.
 	Pods []Pod `json:"pods"`
@@ -63,7 +64,7 @@ type Row struct {
 	// time that the neighbour's API did not respond.
 	Outside   []string `json:"outside"`
 	Neighbour Seconds  `json:"neighbourGapSeconds"`
-	// Started is how long "kluster node start" took, if that ended the fault.
+	// Started is how long "kluster node start" took, if that command ended the fault.
 	Started *Seconds `json:"startedSeconds,omitempty"`
 	// Said is the log message about the fault, for rows that expect one.
 	Said string `json:"said,omitempty"`
@@ -79,16 +80,18 @@ type Way struct {
 	Conflicts int    `json:"conflicts"`
 	Failed    int    `json:"failed"`
 	Unknown   int    `json:"unknown"`
-	// Gap is the longest time of a client without an acknowledged write, since the fault.
+	// Gap is the longest time that a client went without an acknowledged write after the fault
+	// began.
 	Gap Seconds `json:"gapSeconds"`
 }
 
 // Pod holds the probe results of a pod.
 type Pod struct {
 	Node string `json:"node"`
-	// Answers are those while the fault held, or until all worked again if it heals by itself.
+	// Answers counts the responses while the fault was active, or until recovery if the fault needs
+	// no undo.
 	Answers int `json:"answers"`
-	// Pause is the longest time without one, from the fault until all worked again.
+	// Pause is the longest time without a response between the fault and recovery.
 	Pause Seconds `json:"pauseSeconds"`
 }
 

@@ -25,7 +25,7 @@ var neighbour *harness.Cluster
 // outside watches the host and the neighbour cluster, which a fault must not affect.
 type outside struct {
 	engine *harness.Engine
-	api    kubernetes.Interface // of the neighbour
+	api    kubernetes.Interface // client for the neighbour cluster
 	now    func() time.Duration
 	beats  Beats
 
@@ -125,7 +125,7 @@ const (
 	neighbourLimit = 5 * time.Second
 )
 
-// run polls the neighbour's API and watches the container engine's events for its containers.
+// run polls the neighbour cluster's API and watches the engine events of that cluster's containers.
 func (o *outside) run(ctx context.Context) {
 	var all sync.WaitGroup
 	all.Go(func() { harness.Repeat(ctx, neighbourEvery, o.ask) })

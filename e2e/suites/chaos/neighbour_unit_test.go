@@ -15,8 +15,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// TestNeighbourAnswers checks that a response counts as a beat, and that a failure is reported
-// once.
+// TestNeighbourAnswers checks that a response is recorded as a success, and that a failure is
+// reported once.
 func TestNeighbourAnswers(t *testing.T) {
 	old := neighbour
 	defer func() { neighbour = old }()

@@ -15,11 +15,12 @@ type row struct {
 	refuses target
 	// spares selects the pods that must not restart.
 	spares func(targets []string, p pod) bool
-	// fresh requires a new cluster.
+	// fresh is true if the row requires a new cluster.
 	fresh bool
-	// starts ends the fault with "kluster node start" instead of letting it expire.
+	// starts is true if "kluster node start" ends the fault. Otherwise the fault expires.
 	starts bool
-	// stagger extends the fault on the second target. With 0, it ends on all targets at once.
+	// stagger is how much longer the fault lasts on the second target. With 0, the fault ends on
+	// all targets at once.
 	stagger time.Duration
 	// complains is a message that a target must log during the fault.
 	complains string
@@ -43,7 +44,8 @@ var (
 
 const short = 20 * time.Second
 
-// rows is the suite. Rows that need a new cluster come last, so that the others can share one.
+// rows lists the suite's test cases. Rows that need a new cluster come last, so that the other rows
+// can share a cluster.
 var rows = []row{
 	{
 		name: "kill -9 a control plane", on: follower, fault: killed, lasts: short, starts: true, spares: elsewhere,

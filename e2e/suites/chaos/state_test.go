@@ -76,8 +76,9 @@ func belongings(ctx context.Context, e *harness.Engine) []string {
 	return all
 }
 
-// traces prints what a fault may leave in a node. It ignores the lock file in the faults directory,
-// empty mount points, and the empty "raw" table that iptables creates on first use.
+// traces is a script that prints a fault's leftovers in a node. It ignores the lock file in the
+// faults directory, empty mount points, and the empty "raw" table that iptables creates on first
+// use.
 const traces = `
 nft list tables 2>/dev/null | grep -v -e kluster-policy -e kube-proxy -e ' raw$'
 nft list ruleset 2>/dev/null | grep -e kluster_fault -e KLUSTER-LATENCY
@@ -105,11 +106,11 @@ func activeFaults(ctx context.Context) []string {
 // processes returns the kluster processes on the host whose arguments include the cluster's name.
 func processes() []string {
 	found := map[string]bool{}
-	files, _ := filepath.Glob("/proc/[0-9]*/cmdline") // never a bad pattern
+	files, _ := filepath.Glob("/proc/[0-9]*/cmdline") // the pattern is valid
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		if err != nil {
-			continue // it has ended
+			continue // the process has exited
 		}
 		words := strings.Split(strings.TrimRight(string(text), "\x00"), "\x00")
 		if knows(words, c.Bin, c.Name) {
@@ -121,12 +122,13 @@ func processes() []string {
 
 func sortedKeys(set map[string]bool) []string { return slices.Sorted(maps.Keys(set)) }
 
-// knows reports whether a command line runs the binary, at any path, with the cluster's name.
+// knows reports whether a command line runs the given binary, from any path, with the cluster's
+// name as an argument.
 func knows(words []string, program, cluster string) bool {
 	return filepath.Base(words[0]) == filepath.Base(program) && slices.ContainsFunc(words[1:], func(w string) bool { return strings.Contains(w, cluster) })
 }
 
-// beyond returns the elements of after that are not in before.
+// beyond returns the elements of the second list that are not in the first.
 func beyond(before, after []string) []string {
 	return slices.DeleteFunc(slices.Clone(after), func(s string) bool { return slices.Contains(before, s) })
 }

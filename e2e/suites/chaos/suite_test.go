@@ -27,7 +27,7 @@ import (
 
 func TestChaos(t *testing.T) {
 	harness.RunSuite(t, "kluster: chaos")
-	fmt.Print(ran.Unmet()) // the last that a person sees
+	fmt.Print(ran.Unmet()) // printed last so that it is noticed
 }
 
 // nodes is the number of nodes, all of which are control planes.
@@ -42,7 +42,7 @@ var (
 // recovery is a generous limit for the cluster to recover. The report has the actual time.
 const recovery = 4 * time.Minute
 
-// deleteLimit limits deleting a cluster.
+// deleteLimit is the timeout for deleting a cluster.
 const deleteLimit = 2 * time.Minute
 
 // strict makes exceeded time budgets fail a row.
@@ -75,5 +75,5 @@ var _ = Describe("A cluster under faults", Serial, harness.Long, func() {
 	}
 })
 
-// rowLimit limits a row, including setup and cleanup.
+// rowLimit is the timeout for a row, including setup and cleanup.
 const rowLimit = 10 * time.Minute

@@ -12,7 +12,7 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
 )
 
-// target selects the nodes of a fault, or the routes that it cuts off.
+// target selects the nodes that a fault affects, or the routes that the fault cuts off.
 type target func(ctx context.Context, x *experiment) []string
 
 // leader selects the node of the etcd leader.

@@ -23,12 +23,12 @@ import (
 )
 
 const (
-	// callEvery is how often a client reads or writes, callTimeout bounds each request, and
-	// dialTimeout the making of a connection.
+	// callEvery is the interval between a client's requests. callTimeout limits each request, and
+	// dialTimeout limits each connection attempt.
 	callEvery   = 100 * time.Millisecond
 	callTimeout = 2 * time.Second
 	dialTimeout = time.Second
-	// valueKey is that of a register's value in its ConfigMap.
+	// valueKey is the ConfigMap key that holds a register's value.
 	valueKey = "n"
 )
 
@@ -37,8 +37,8 @@ type route struct {
 	name   string
 	config *rest.Config
 	// reconnects makes a client open a new connection after a failed request, as each kubectl call
-	// does. A client behind the load balancer must not, because closing dead connections is the
-	// load balancer's job.
+	// does. It must be false for clients of the load balancer, because closing dead connections is
+	// the load balancer's job.
 	reconnects bool
 }
 
@@ -89,7 +89,7 @@ func (r route) connect() (kubernetes.Interface, func(), error) {
 	cfg := rest.CopyConfig(r.config)
 	cfg.Timeout = callTimeout
 	cfg.QPS = -1
-	// With a dialler of its own it shares no connection with other clients.
+	// A custom dialer keeps this client from sharing connections with other clients.
 	cfg.Dial = (&net.Dialer{Timeout: dialTimeout}).DialContext
 	cfg.Wrap(func(rt http.RoundTripper) http.RoundTripper { return once{rt} })
 	transport, err := rest.HTTPClientFor(cfg)
@@ -104,8 +104,8 @@ func (r route) connect() (kubernetes.Interface, func(), error) {
 	return client, reconnect, err
 }
 
-// once stops client-go from retrying on Retry-After, because a write that succeeded the first time
-// would be rejected the second time.
+// The once transport stops client-go from retrying on Retry-After, because a write that succeeded
+// the first time would be rejected the second time.
 type once struct{ http.RoundTripper }
 
 func (o once) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -119,7 +119,7 @@ func (o once) RoundTrip(r *http.Request) (*http.Response, error) {
 // WrappedRoundTripper lets idle connections be closed.
 func (o once) WrappedRoundTripper() http.RoundTripper { return o.RoundTripper }
 
-// trafficClient is one client.
+// trafficClient reads and writes the registers over one route.
 type trafficClient struct {
 	*Recorder
 	number    int
@@ -129,7 +129,7 @@ type trafficClient struct {
 	reconnect func()
 
 	turn  int
-	known map[string]*corev1.ConfigMap // what it knows of each key
+	known map[string]*corev1.ConfigMap // last known state of each key
 }
 
 func (c *trafficClient) run(ctx context.Context) { harness.Repeat(ctx, callEvery, c.step) }
@@ -187,8 +187,8 @@ func (c *trafficClient) write(ctx context.Context, op *Op) error {
 	return err
 }
 
-// outcome classifies an error. A read has no result, and a write is undecided unless it was
-// rejected or never sent.
+// outcome classifies an error. A failed read has no result. The outcome of a failed write is
+// unknown unless the write was rejected or never sent.
 func outcome(err error, write bool) Outcome {
 	dial := new(net.OpError)
 	switch {

@@ -57,8 +57,8 @@ func TestRestartedPods(t *testing.T) {
 	}
 }
 
-// TestBroken checks which unmet budgets fail a row. Time budgets do so only in strict mode, except
-// for the pod pause.
+// TestBroken checks which unmet budgets fail a row. Time budgets fail a row only in strict mode,
+// except for the pod pause budget.
 func TestBroken(t *testing.T) {
 	result := Row{
 		Fault: "kluster fault disk-full", Targets: []string{"c-1"},
@@ -123,7 +123,7 @@ func TestTraces(t *testing.T) {
 	}
 }
 
-// TestKnows checks that a cluster's guard is recognized at any binary path.
+// TestKnows checks that a cluster's background kluster process is recognized at any binary path.
 func TestKnows(t *testing.T) {
 	for line, want := range map[string]bool{
 		"/bin/kluster fault guard it-chaos": true, "kluster create --name=it-chaos": true,

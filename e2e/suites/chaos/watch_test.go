@@ -15,16 +15,16 @@ import (
 // watchEvery is the polling interval for etcd members and nodes.
 const watchEvery = 250 * time.Millisecond
 
-// repeat calls do periodically until ctx is done.
+// repeat calls a function periodically until ctx is done.
 func repeat(ctx context.Context, do func(context.Context)) { harness.Repeat(ctx, watchEvery, do) }
 
 // etcdWatch polls every etcd member for its leader.
 type etcdWatch struct {
 	client    *etcdClient
-	addresses map[string]string // of the control planes
+	addresses map[string]string // IP addresses of the control plane nodes
 
 	mu sync.Mutex
-	// leaders are the members that led, of each term.
+	// leaders maps each Raft term to the members that were leader in that term.
 	leaders map[uint64]map[string]bool
 }
 
@@ -106,7 +106,7 @@ func (w *etcdWatch) unfit(ctx context.Context) string {
 
 // nodeWatch records when nodes become NotReady.
 type nodeWatch struct {
-	apis []kubernetes.Interface // asked in turn until one answers
+	apis []kubernetes.Interface // tried in order until one responds
 
 	mu    sync.Mutex
 	first map[string]time.Time

@@ -12,7 +12,7 @@ import (
 )
 
 var _ = Describe("kluster addon", harness.Short, Ordered, func() {
-	// ofAddon are all objects that carry the label of an add-on, by kind and name.
+	// ofAddon returns the kind and name of every object that has the add-on's label.
 	ofAddon := func(ctx context.Context, name string) []string {
 		GinkgoHelper()
 		const kinds = "all,configmaps,serviceaccounts,clusterroles,clusterrolebindings,roles,rolebindings,apiservices,endpointslices"

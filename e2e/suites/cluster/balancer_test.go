@@ -116,7 +116,7 @@ var _ = Describe("A Service of type LoadBalancer", Ordered, ContinueOnFailure, h
 	})
 })
 
-// hostAddr is the host's own address on the way to another one.
+// hostAddr returns the source address that the host uses to reach the given address.
 func hostAddr(ctx context.Context, to string) string {
 	GinkgoHelper()
 	conn, err := new(net.Dialer).DialContext(ctx, "udp", net.JoinHostPort(to, "9")) // sends nothing

@@ -11,7 +11,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// info is a cluster in the JSON of kluster.
+// info is a cluster as described in kluster's JSON output.
 type info struct {
 	Name, KubernetesVersion, Runtime, Status, Server string
 	Nodes                                            []harness.Machine

@@ -15,7 +15,7 @@ import (
 )
 
 var _ = Describe("The storage driver csi-local", harness.Long, Ordered, func() {
-	const name = "csi-local" // of the add-on and its classes
+	const name = "csi-local" // name of the add-on and its classes
 	var ns, busybox string
 
 	BeforeAll(func(ctx SpecContext) {
@@ -26,7 +26,7 @@ var _ = Describe("The storage driver csi-local", harness.Long, Ordered, func() {
 		ns, busybox = c.Namespace(ctx), c.Image(ctx, "busybox")
 	})
 
-	// claim asks for a volume, with the data of source unless that is nil.
+	// claim creates a PVC. If source is not nil, the volume is populated from it.
 	claim := func(ctx context.Context, called string, source *corev1.TypedObjectReference) {
 		GinkgoHelper()
 		of, wanted := name, harness.Claim(called)
@@ -34,7 +34,7 @@ var _ = Describe("The storage driver csi-local", harness.Long, Ordered, func() {
 		_, err := c.Client.CoreV1().PersistentVolumeClaims(ns).Create(ctx, wanted, metav1.CreateOptions{})
 		Expect(err).NotTo(HaveOccurred())
 	}
-	// run runs a script with a claim's volume, and gives what it prints and its node.
+	// run runs a script in a pod that mounts the PVC, and returns the pod's output and node.
 	run := func(ctx context.Context, claim, script string) (out, node string) {
 		GinkgoHelper()
 		out = c.FinishPod(ctx, ns, harness.ClaimPod("user", "", claim, harness.Command(busybox, "sh", "-c", script)))

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// archived is a tar of files, "NAME" to text.
+// archived returns a tar archive of files, each given as a name and its contents.
 func archived(t *testing.T, files ...[2]string) []byte {
 	t.Helper()
 	var buf bytes.Buffer
@@ -28,7 +28,7 @@ func archived(t *testing.T, files ...[2]string) []byte {
 	return buf.Bytes()
 }
 
-// TestLayerKeys: a key is found in each layer, also when a later one deletes it.
+// TestLayerKeys checks that a key is found in any layer, even if a later layer deletes it.
 func TestLayerKeys(t *testing.T) {
 	const key = "-----BEGIN EC PRIVATE KEY-----\nMHcCAQEE\n-----END EC PRIVATE KEY-----\n"
 	first := archived(t,

@@ -27,8 +27,8 @@ func keysInImage(ctx context.Context, e *harness.Engine, image string) ([]string
 	return layerKeys(saved)
 }
 
-// layerKeys reads an image as an engine saves it, and gives the paths of files with keys
-// as their layers have them.
+// layerKeys reads an image in "docker save" format and returns the paths, within their layers, of
+// the files that contain private keys.
 func layerKeys(saved io.Reader) ([]string, error) {
 	var found []string
 	layers := 0
@@ -58,17 +58,17 @@ func layerKeys(saved io.Reader) ([]string, error) {
 	return slices.Compact(found), nil
 }
 
-// tarMagic is at an offset of each header of a tar.
+// Every tar header has a magic string at a fixed offset.
 const (
 	tarMagic  = "ustar"
 	tarOffset = 257
 )
 
-// peeked is what is read to see whether something is a tar.
+// peeked is the number of bytes read to detect a tar archive.
 const peeked = 512
 
-// openLayer is a layer's tar, nil if it is none. Engines name layers in several ways, and
-// some have them compressed.
+// openLayer returns a tar reader for a layer, or nil if r is not a layer. It checks the content,
+// because container engines name layers differently and some compress them.
 func openLayer(r io.Reader) (*tar.Reader, error) {
 	head, rest, err := peek(r)
 	if err != nil {
@@ -122,19 +122,19 @@ func keysIn(layer *tar.Reader) ([]string, error) {
 	}
 }
 
-// The words that a key begins with: whole lines, whatever kind of key it is.
+// These strings start and end the PEM header line of any type of private key.
 const (
 	keyBegins = "-----BEGIN "
 	keyEnds   = "PRIVATE KEY-----"
-	// longestKind bounds what stands between them.
+	// longestKind is the maximum length of the key type in a PEM header.
 	longestKind = 32
 )
 
-// hasKey reports whether a text has the first line of a private key.
+// hasKey reports whether r contains the PEM header of a private key.
 func hasKey(r io.Reader) (bool, error) {
 	const overlap = 2 + len(keyBegins) + longestKind + len(keyEnds)
 	buf := make([]byte, 0, 1<<20)
-	buf = append(buf, '\n') // the first line begins, too
+	buf = append(buf, '\n') // so that the first line also follows a newline
 	for {
 		n, err := io.ReadFull(r, buf[len(buf):cap(buf)])
 		buf = buf[:len(buf)+n]
@@ -155,7 +155,7 @@ func hasKey(r io.Reader) (bool, error) {
 	}
 }
 
-// keyLine looks for the whole line.
+// keyLine reports whether text contains a private key's PEM header as a whole line.
 func keyLine(text []byte) bool {
 	for {
 		at := bytes.Index(text, []byte("\n"+keyBegins))

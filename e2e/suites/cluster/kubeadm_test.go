@@ -32,7 +32,8 @@ var _ = Describe("kubeadm inside a control plane", harness.Short, func() {
 		Expect(out).To(MatchRegexp(`kubeadm join \S+:16443 --token \S+ --discovery-token-ca-cert-hash sha256:[0-9a-f]{64}`))
 	})
 
-	// The test is a unit test that needs a kubeadm and may write what it likes.
+	// This spec runs a unit test inside a node, because the test needs a real kubeadm and may write
+	// files anywhere.
 	It("takes whatever kluster renders", func(ctx SpecContext) {
 		const copied = "/root/render.test" // nothing in /tmp can be run
 		program, err := os.Open(compiledTest(ctx, "github.com/kluster-project/kluster/internal/kube/kubeadm"))
@@ -54,7 +55,7 @@ var _ = Describe("kubeadm inside a control plane", harness.Short, func() {
 	})
 })
 
-// compiledTest is the program of a package's tests, which runs in any node.
+// compiledTest builds a package's test binary, which can run in any node, and returns its path.
 func compiledTest(ctx context.Context, pkg string) string {
 	GinkgoHelper()
 	program := filepath.Join(GinkgoT().TempDir(), "test")

@@ -20,21 +20,22 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// What a pod prints, and a Secret holds, that nobody may see.
+// A pod prints these secrets or a Secret holds them. They must not appear in exported logs.
 const (
 	plantedToken = "abcdef.0123456789planted"
 	plantedKey   = "MIIEowIBAAKCAQEAplantedplantedplantedplantedplantedplantedplanted"
 	plantedProxy = "hunter2planted"
 )
 
-// restarted is a pod on the first node whose container is started again when it ends.
+// restarted returns a pod for the first node. Its container restarts whenever it exits.
 func restarted(name string, container corev1.Container) *corev1.Pod {
 	pod := harness.Pod(name, controlPlane(1), container)
 	pod.Spec.RestartPolicy = corev1.RestartPolicyAlways
 	return pod
 }
 
-// lastEnd is how a pod's only container ended last; its zero value means not yet.
+// lastEnd returns a function that gets the last termination state of a pod's only container. The
+// state is zero if the container has not terminated yet.
 func lastEnd(ns, pod string) func(context.Context) (corev1.ContainerStateTerminated, error) {
 	return func(ctx context.Context) (corev1.ContainerStateTerminated, error) {
 		p, err := c.Client.CoreV1().Pods(ns).Get(ctx, pod, metav1.GetOptions{})
@@ -45,8 +46,7 @@ func lastEnd(ns, pod string) func(context.Context) (corev1.ContainerStateTermina
 	}
 }
 
-// plant makes a pod that crashes and prints secrets, one that takes too much memory,
-// and a Secret.
+// plant creates a Secret, a pod that prints secrets and crashes, and a pod that runs out of memory.
 func plant(ctx context.Context, ns, busybox string) {
 	GinkgoHelper()
 	hog := harness.Command(busybox, "tail", "/dev/zero")
@@ -64,7 +64,7 @@ func plant(ctx context.Context, ns, busybox string) {
 	Expect(err).NotTo(HaveOccurred())
 }
 
-// exported is the part of the summary that specs look at.
+// exported holds the fields of the export summary that the specs check.
 type exported struct {
 	Dir      string
 	Complete bool
@@ -99,14 +99,14 @@ var _ = Describe("kluster export logs", Serial, harness.Short, func() {
 		plant(ctx, ns, c.Image(ctx, "busybox"))
 		Eventually(ctx, lastEnd(ns, "crash")).WithTimeout(harness.PodTimeout).Should(HaveField("ExitCode", Equal(int32(7))))
 		Eventually(ctx, lastEnd(ns, "hog")).WithTimeout(harness.PodTimeout).Should(HaveField("Reason", "OOMKilled"))
-		// A pod that has crashed twice crashes again and again.
+		// After two restarts, the pod counts as crash looping.
 		Eventually(ctx, func(ctx context.Context) (int32, error) {
 			p, err := c.Client.CoreV1().Pods(ns).Get(ctx, "crash", metav1.GetOptions{})
 			return p.Status.ContainerStatuses[0].RestartCount, err
 		}).WithTimeout(harness.PodTimeout).Should(BeNumerically(">=", 2))
 		DeferCleanup(func(ctx SpecContext) {
-			// A kubelet that starts says once that it is not Ready, and the node is
-			// tainted for a moment, which the specs after this one would see.
+			// A starting kubelet reports NotReady once, which briefly taints the node. Wait for the
+			// node so that later specs are not affected.
 			again := time.Now()
 			c.MustExec(ctx, stopped, "systemctl", "start", "kubelet")
 			c.AwaitNode(ctx, stopped, again, 2*time.Minute)

@@ -15,14 +15,14 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// reach bounds the time until a new Service is programmed on all nodes.
+// reach is the timeout for a new Service to be programmed on all nodes.
 const reach = time.Minute
 
 var _ = Describe("The network", Ordered, ContinueOnFailure, harness.Short, func() {
 	var (
 		ns      string
 		servers []corev1.Pod
-		// clients are idle pods, one per node, by node.
+		// clients maps each node to an idle pod on that node.
 		clients map[string]corev1.Pod
 	)
 
@@ -32,8 +32,8 @@ var _ = Describe("The network", Ordered, ContinueOnFailure, harness.Short, func(
 		Expect(err).NotTo(HaveOccurred())
 		return made
 	}
-	// everywhere fetches url from every node and from a pod on every node, until
-	// each has been answered by every server.
+	// everywhere fetches url from every node and from a pod on every node, until each client has
+	// had a response from every server.
 	everywhere := func(ctx context.Context, url string) {
 		GinkgoHelper()
 		for node, client := range clients {

@@ -17,7 +17,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// policyReach bounds the time until a policy holds on all nodes.
+// policyReach is the timeout for a NetworkPolicy to take effect on all nodes.
 const policyReach = 10 * time.Second
 
 var _ = Describe("A NetworkPolicy", Ordered, harness.Short, func() {
@@ -27,7 +27,7 @@ var _ = Describe("A NetworkPolicy", Ordered, harness.Short, func() {
 		friend, stranger     *corev1.Pod
 	)
 
-	// policy makes one for the pods with label app=APP.
+	// policy creates a NetworkPolicy for the pods with the given app label.
 	policy := func(ctx context.Context, name, app string, fill func(*networkingv1.NetworkPolicySpec)) {
 		GinkgoHelper()
 		p := &networkingv1.NetworkPolicy{ObjectMeta: metav1.ObjectMeta{Name: name}}
@@ -36,7 +36,8 @@ var _ = Describe("A NetworkPolicy", Ordered, harness.Short, func() {
 		_, err := c.Client.NetworkingV1().NetworkPolicies(ns).Create(ctx, p, metav1.CreateOptions{})
 		Expect(err).NotTo(HaveOccurred())
 	}
-	// connect is the exit code of a try to connect to a server's port: 0, or 1.
+	// connect returns a function that connects from one pod to another pod's web port and returns
+	// the exit status: 0 on success, 1 on failure.
 	connect := func(from *corev1.Pod, to corev1.Pod) func(context.Context) int {
 		target := net.JoinHostPort(to.Status.PodIP, strconv.Itoa(harness.WebPort))
 		return func(ctx context.Context) int {
@@ -88,7 +89,7 @@ var _ = Describe("A NetworkPolicy", Ordered, harness.Short, func() {
 		})
 		reaches(ctx, stranger, 1)
 		reaches(ctx, friend, 0)
-		// Three failed probes, one a second, would make a pod unready.
+		// Probes run every second, and three failures would make a pod unready.
 		Consistently(ctx, func(ctx context.Context) bool {
 			return !slices.ContainsFunc(c.Pods(ctx, ns, "web"), func(p corev1.Pod) bool { return !harness.PodReady(&p) })
 		}).WithTimeout(5*time.Second).WithPolling(time.Second).Should(BeTrue(), "probes keep succeeding")
@@ -122,5 +123,5 @@ var _ = Describe("A NetworkPolicy", Ordered, harness.Short, func() {
 	})
 })
 
-// friendly selects who may come in.
+// friendly selects the pods that are allowed to connect.
 var friendly = metav1.LabelSelector{MatchLabels: map[string]string{"app": "friend"}}

@@ -96,5 +96,5 @@ var _ = Describe("The nodes", harness.Short, func() {
 	})
 })
 
-// controlPlane is the name of the suite's i-th control plane, from 1.
+// controlPlane returns the name of the i-th control plane node, counting from 1.
 func controlPlane(i int) string { return fmt.Sprintf("%s-control-plane-%d", c.Name, i) }

@@ -44,8 +44,8 @@ var _ = Describe("A workload", harness.Short, func() {
 
 	It("can be exec'ed in, with stdin and an exit code", func(ctx SpecContext) {
 		c.RunPod(ctx, ns, harness.Pod("shell", "", harness.Idle(busybox)))
-		// An apiserver whose certificates have been renewed drops its connections
-		// to kubelets once.
+		// Retry, because an API server drops its kubelet connections once after its certificates
+		// are renewed.
 		Eventually(ctx, func(ctx context.Context) harness.Result {
 			return c.PodExecIn(ctx, strings.NewReader("over there"), ns, "shell", "sh", "-c", "cat; echo aside >&2; exit 7")
 		}).WithTimeout(reach).Should(And(
@@ -84,12 +84,12 @@ var _ = Describe("A workload", harness.Short, func() {
 	})
 })
 
-// curl fetches a URL, showing nothing but the body, within five seconds.
+// curl returns a command that prints the body of a URL, with a five-second timeout.
 func curl(url string) []string {
 	return []string{"curl", "--silent", "--show-error", "--fail", "--noproxy", "*", "--max-time", "5", url}
 }
 
-// wget does what curl does, in a pod of busybox.
+// wget is like curl, but for busybox pods.
 func wget(url string) []string {
 	return []string{"wget", "-q", "-T", "5", "-O", "-", url}
 }

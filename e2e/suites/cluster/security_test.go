@@ -27,10 +27,10 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// planted is a secret that the search must find wherever it is put.
+// planted is a fake secret. The leak search must find it wherever a spec puts it.
 const planted = "planted-5ecret-0123456789"
 
-// plantShapes lets a container print what is known by its look alone.
+// plantShapes runs a container that prints secrets that are recognizable by their format alone.
 func plantShapes(ctx SpecContext, e *harness.Engine, node string) {
 	GinkgoHelper()
 	like, err := e.API.ContainerInspect(ctx, node)
@@ -48,9 +48,9 @@ func plantShapes(ctx SpecContext, e *harness.Engine, node string) {
 	Eventually(ctx, e.Output).WithArguments(made.ID).WithTimeout(10 * time.Second).ShouldNot(BeEmpty())
 }
 
-// plantSecret puts it where secrets could get to by mistake: into labels, variables
-// and arguments of a machine, into arguments, variables and the journal of a node's
-// processes, and into what a node prints.
+// plantSecret puts the fake secret wherever a real one could leak: a container's labels,
+// environment and arguments; the arguments, environment and journal of a node's processes; and a
+// node's output.
 func plantSecret(ctx SpecContext, e *harness.Engine, node string) {
 	GinkgoHelper()
 	like, err := e.API.ContainerInspect(ctx, node)
@@ -100,18 +100,20 @@ var _ = Describe("Keys and tokens of a cluster", Serial, harness.Short, func() {
 		e := engine(ctx)
 		like, err := e.API.ContainerInspect(ctx, controlPlane(1))
 		Expect(err).NotTo(HaveOccurred())
-		// A key that the next layer deletes again must be found.
+		// A key must be found even if the next layer deletes it.
 		image := layered(ctx, e, like.Image, `echo '-----BEGIN EC PRIVATE KEY-----' > /opt/planted`)
 		image = layered(ctx, e, image, "rm /opt/planted")
 		found, err := keysInImage(ctx, e, image)
 		Expect(err).NotTo(HaveOccurred())
 		Expect(found).To(ContainElement("/opt/planted"))
-		// A key of Kubernetes' own sources that the image of its tests serves with: no secret.
+		// localhost.key is not a secret. It is a test image's serving key from the Kubernetes
+		// source tree.
 		Expect(found).To(HaveEach(Or(Equal("/opt/planted"), MatchRegexp(`^/opt/kluster/store/.*/localhost\.key$`))))
 	})
 })
 
-// layered is an image with one more layer: what a script changes. It goes with the spec.
+// layered returns a new image that adds a layer with the script's changes. The image is deleted
+// when the spec ends.
 func layered(ctx SpecContext, e *harness.Engine, image, script string) string {
 	GinkgoHelper()
 	made, err := e.API.ContainerCreate(ctx, &container.Config{

@@ -12,12 +12,12 @@ import (
 
 func TestCluster(t *testing.T) { harness.RunSuite(t, "kluster: one cluster") }
 
-// nodes is how many nodes the suite's cluster has, all of them control planes.
+// nodes is the number of nodes in the suite's cluster. All are control plane nodes.
 const nodes = 3
 
 var c = harness.Shared("cluster", "--nodes", "3")
 
-// engine is a connection for the length of a spec.
+// engine returns a container engine client that is closed when the spec ends.
 func engine(ctx SpecContext) *harness.Engine {
 	GinkgoHelper()
 	e, err := harness.NewEngine(ctx)

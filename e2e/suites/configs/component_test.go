@@ -26,13 +26,14 @@ func dig(v any, path ...string) any {
 	return v
 }
 
-// holds compares a decoded value, whatever its format makes of numbers.
+// holds asserts that two values print the same, because JSON, YAML and TOML decode numbers to
+// different types.
 func holds(got, want any) {
 	GinkgoHelper()
 	Expect(fmt.Sprint(got)).To(Equal(fmt.Sprint(want)))
 }
 
-// flags are the flags of a control plane's static pod.
+// flags returns the command-line flags of a control plane component's static pod.
 func (c *made) flags(ctx context.Context, node, component string) map[string]string {
 	GinkgoHelper()
 	var pod corev1.Pod
@@ -53,7 +54,7 @@ func parseFlags(words []string) map[string]string {
 	return out
 }
 
-// flag checks a flag of a component of the first control plane.
+// flag checks a component's flag on the first control plane node.
 func flag(component, name, value string) check {
 	return check{fmt.Sprintf("%s --%s=%s", component, name, value), func(ctx SpecContext, c *made) {
 		Expect(c.flags(ctx, "control-plane-1", component)).To(HaveKeyWithValue(name, value))
@@ -66,8 +67,8 @@ func noFlag(component, name string) check {
 	}}
 }
 
-// kubelet checks a field of the configuration that a node's kubelet runs with.
-// A kubelet turns API servers away until it has heard of their rights.
+// kubelet checks a field of a node's live kubelet configuration. A kubelet rejects requests from
+// the API server until it has seen the API server's permissions.
 func kubelet(node string, want any, path ...string) check {
 	return check{fmt.Sprintf("kubelet of %s: %v is %v", node, path, want), func(ctx SpecContext, c *made) {
 		var b []byte
@@ -109,13 +110,14 @@ var noProxy = check{"no kube-proxy", func(ctx SpecContext, c *made) {
 	Expect(err).To(Satisfy(apierrors.IsNotFound))
 }}
 
-// said checks that create reports what it did not wait for, both on stderr and in its JSON output.
+// said checks that "kluster create" reports the waits that it skipped, both on stderr and in its
+// JSON output.
 var said = check{"a note of what create did not wait for", func(_ SpecContext, c *made) {
 	Expect(c.Notes).To(ContainElement(ContainSubstring("the CNI or kube-proxy is disabled")))
 	Expect(c.Talk).To(ContainSubstring("the CNI or kube-proxy is disabled"))
 }}
 
-// certifies checks names of the API's certificate.
+// certifies checks that the API server's certificate includes the given names.
 func certifies(names ...string) check {
 	return check{fmt.Sprintf("the API's certificate is for %v", names), func(ctx SpecContext, c *made) {
 		text := c.MustExec(ctx, c.node("control-plane-1"), "cat", "/etc/kubernetes/pki/apiserver.crt")

@@ -11,7 +11,7 @@ import (
 
 const examplesDir = "../../../configs/examples"
 
-// entries are the table entries of rows, by file name.
+// entries returns one Ginkgo table entry per row, named after the row's file.
 func entries(rows map[string]row) []TableEntry {
 	var out []TableEntry
 	for _, file := range slices.Sorted(maps.Keys(rows)) {

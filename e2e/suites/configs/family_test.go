@@ -20,7 +20,7 @@ const (
 	v6 = corev1.IPv6Protocol
 )
 
-// family is an address's.
+// family returns the IP family of an address.
 func family(addr string) corev1.IPFamily {
 	if netip.MustParseAddr(addr).Is6() {
 		return v6
@@ -52,8 +52,8 @@ func addressed(want ...corev1.IPFamily) check {
 	}}
 }
 
-// carries checks that pods on every node have addresses of these families, the
-// primary one first, and reach by them pods on every node, and Services.
+// carries checks that pods on every node have addresses of these families, the primary one first.
+// It also checks that the pods can reach each other and Services over each family.
 func carries(want ...corev1.IPFamily) check {
 	return check{fmt.Sprintf("pods and Services reach each other by %v", want), func(ctx SpecContext, c *made) {
 		ns, nodes := c.Namespace(ctx), int32(len(c.Nodes(ctx)))
@@ -73,7 +73,7 @@ func carries(want ...corev1.IPFamily) check {
 	}}
 }
 
-// traffic is between web servers and clients, one of each on every node.
+// traffic holds the pods of a connectivity test: one web server and one client on every node.
 type traffic struct {
 	c       *made
 	ns      string
@@ -104,7 +104,7 @@ func podAddresses(p corev1.Pod) []string {
 	return addrs
 }
 
-// serviceReaches makes a Service and has it answer by an address of each family.
+// serviceReaches creates a Service and checks that it responds on an address of each family.
 func (t traffic) serviceReaches(ctx SpecContext, s *corev1.Service, want []corev1.IPFamily) {
 	GinkgoHelper()
 	s, err := t.c.Client.CoreV1().Services(t.ns).Create(ctx, s, metav1.CreateOptions{})

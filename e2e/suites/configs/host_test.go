@@ -17,7 +17,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// need gives the reason why the host cannot do what a file asks for, or "".
+// need is a requirement on the host. It returns the reason why the requirement is not met, or "".
 type need func(ctx context.Context, k *harness.Kluster) string
 
 func ipv6(ctx context.Context, _ *harness.Kluster) string {
@@ -32,17 +32,17 @@ func ipv6(ctx context.Context, _ *harness.Kluster) string {
 	return ""
 }
 
-// freePort needs a port of the host, as "tcp" and "0.0.0.0:80".
+// freePort requires a free host port, given as a network ("tcp") and an address ("0.0.0.0:80").
 func freePort(network, address string) need {
 	return func(ctx context.Context, _ *harness.Kluster) string {
 		if err := bind(ctx, network, address); errors.Is(err, syscall.EADDRINUSE) {
 			return fmt.Sprintf("%s %s of the host is taken", network, address)
 		}
-		return "" // unknown without permission to bind; create will find out
+		return "" // cannot check without permission to bind; "kluster create" will
 	}
 }
 
-// bind takes a port and gives it back.
+// bind binds a port and releases it immediately.
 func bind(ctx context.Context, network, address string) error {
 	var config net.ListenConfig
 	if network == "udp" {
@@ -68,7 +68,7 @@ func sctp(context.Context, *harness.Kluster) string {
 	return ""
 }
 
-// kernelModule needs a module that is loaded, built in or there to be loaded.
+// kernelModule requires a kernel module to be loaded, built in or loadable.
 func kernelModule(name string) need {
 	return func(context.Context, *harness.Kluster) string {
 		if _, err := os.Stat("/sys/module/" + name); err == nil {
@@ -85,7 +85,8 @@ func kernelModule(name string) need {
 	}
 }
 
-// engineSocket needs the engine's socket at the path that a file mounts.
+// engineSocket requires the container engine's socket to be at the path that the configuration file
+// mounts.
 func engineSocket(path string) need {
 	return func(context.Context, *harness.Kluster) string {
 		if info, err := os.Stat(path); err != nil || info.Mode()&os.ModeSocket == 0 {
@@ -108,8 +109,8 @@ func folder(path string) need {
 	}
 }
 
-// makes declares a directory that the engine creates for a mount, inside one that the spec created.
-// It is removed when the spec ends, unless it already existed.
+// makes registers cleanup for a mount directory that the container engine creates inside one of the
+// spec's directories. The directory is removed when the spec ends, unless it already existed.
 func makes(path string) need {
 	return func(context.Context, *harness.Kluster) string {
 		if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) {
@@ -119,7 +120,7 @@ func makes(path string) need {
 	}
 }
 
-// nodeImage needs a node image of a version: to build one takes minutes.
+// nodeImage requires an existing node image for a version, because building one takes minutes.
 func nodeImage(version string) need {
 	return func(ctx context.Context, k *harness.Kluster) string {
 		var images []struct{ Manifest struct{ Kubernetes string } }

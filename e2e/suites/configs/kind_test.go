@@ -6,13 +6,13 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// kindDir is the corpus of kind's files. Relative host paths in them start here.
+// kindDir holds sample kind configuration files. Their relative host paths are resolved against it.
 const kindDir = "../../../internal/clusterconfig/testdata/kind"
 
 var _ = DescribeTable("A cluster of a kind file is what the file asks for:", harness.Long,
 	func(ctx SpecContext, file string) { kindRows[file].expect(ctx, kindDir, file) }, entries(kindRows))
 
-// API server, tables of containerd's configuration.
+// Names of control plane components and of tables in containerd's configuration.
 const (
 	apiserver  = "kube-apiserver"
 	manager    = "kube-controller-manager"
@@ -35,7 +35,7 @@ var kindRows = map[string]row{
 		flag(apiserver, "audit-policy-file", "/etc/kubernetes/policies/audit.yaml"),
 		flag(apiserver, "v", "4"), flag(apiserver, "profiling", "false"),
 		certifies("localhost", "api.example.com", "my-hostname"),
-		flag(manager, "leader-elect", "true"), // a null leaves kubeadm's own
+		flag(manager, "leader-elect", "true"), // a null value keeps kubeadm's default
 		flag(scheduler, "profiling", "false"), noFlag(scheduler, "v"),
 		flag("etcd", "data-dir", "/tmp/etcd"), flag("etcd", "unsafe-no-fsync", "true"),
 	}},

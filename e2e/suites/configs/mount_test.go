@@ -14,7 +14,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// mountTable is what the kernel says of the mounts that a process sees.
+// mountTable is the file that lists the mounts visible to a process.
 const mountTable = "/proc/self/mountinfo"
 
 // sharedFolder creates a directory on a shared mount. If the host's mount is private, it
@@ -38,8 +38,8 @@ func sharedFolder(path string) need {
 	}
 }
 
-// peers is the number of the group of mounts that the host's mount with path on
-// it shares changes with; "" for a private one.
+// peers returns the peer group ID of the host mount that contains path, or "" if the mount is
+// private.
 func peers(path string) string {
 	GinkgoHelper()
 	text, err := os.ReadFile(mountTable)
@@ -52,8 +52,8 @@ func peers(path string) string {
 	return ""
 }
 
-// propagation returns the propagation tags in mountinfo of the mount that contains path:
-// "shared:1", "master:2", or none for a private mount.
+// propagation finds the mount that contains path and returns its propagation tags from mountinfo,
+// such as "shared:1" or "master:2". A private mount has no tags.
 func propagation(mountinfo, path string) []string {
 	var tags []string
 	longest := -1
@@ -61,7 +61,7 @@ func propagation(mountinfo, path string) []string {
 		fields := strings.Fields(line)
 		end := slices.Index(fields, "-")
 		if end < 6 || !below(path, fields[4]) || len(fields[4]) < longest {
-			continue // of two mounts on one point the later one counts
+			continue // if two mounts share a mount point, the later one wins
 		}
 		longest, tags = len(fields[4]), fields[6:end]
 	}

@@ -17,11 +17,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// settle bounds what a cluster does just after its create.
+// settle is the timeout for changes that finish shortly after "kluster create" returns.
 const settle = time.Minute
 
-// podRanges are each node's ranges of pod addresses. The controller manager
-// gives them, which a create without a pod network does not wait for.
+// podRanges returns each node's pod CIDRs. It waits for the controller manager to assign them,
+// because "kluster create" does not wait for that in a cluster without a pod network.
 func (c *made) podRanges(ctx SpecContext) map[string][]netip.Prefix {
 	GinkgoHelper()
 	ranges := map[string][]netip.Prefix{}
@@ -39,7 +39,7 @@ func (c *made) podRanges(ctx SpecContext) map[string][]netip.Prefix {
 	return ranges
 }
 
-// podSubnets checks that every node's ranges are out of these, one each.
+// podSubnets checks that every node has one pod CIDR from each of the given subnets.
 func podSubnets(want ...string) check {
 	return check{fmt.Sprintf("pods in %v", want), func(ctx SpecContext, c *made) {
 		for node, ranges := range c.podRanges(ctx) {
@@ -59,8 +59,8 @@ func podRangeBits(want int) check {
 	}}
 }
 
-// serviceSubnets checks the ranges that Services get addresses of, and that of
-// the API's own Service, which an API server makes once it runs.
+// serviceSubnets checks the Service CIDRs and the address of the "kubernetes" Service, which the
+// API server creates after it starts.
 func serviceSubnets(want ...string) check {
 	return check{fmt.Sprintf("Services in %v", want), func(ctx SpecContext, c *made) {
 		Expect(c.flags(ctx, "control-plane-1", "kube-apiserver")).
@@ -76,15 +76,15 @@ func serviceSubnets(want ...string) check {
 
 func within(addr netip.Addr, prefix string) bool { return netip.MustParsePrefix(prefix).Contains(addr) }
 
-// dnsSearch checks a node's search list; none for no list at all.
+// dnsSearch checks a node's DNS search domains. If none are given, the node must have no search
+// list.
 func dnsSearch(node string, want ...string) check {
 	return check{fmt.Sprintf("%s searches %v", node, want), func(ctx SpecContext, c *made) {
 		Expect(searchList(c.MustExec(ctx, c.node(node), "cat", "/etc/resolv.conf"))).To(Equal(want))
 	}}
 }
 
-// searchList is the last search list of a resolv.conf, which is the one that
-// counts.
+// searchList returns the last search list in a resolv.conf, which is the one that resolvers use.
 func searchList(resolvConf string) []string {
 	var list []string
 	for line := range strings.Lines(resolvConf) {
@@ -95,8 +95,7 @@ func searchList(resolvConf string) []string {
 	return list
 }
 
-// server checks where the host reaches the API: an address, and a port unless
-// that is "".
+// server checks the API server's address on the host. It also checks the port unless port is "".
 func server(addr, port string) check {
 	return check{fmt.Sprintf("the API is at %s %s", addr, port), func(_ SpecContext, c *made) {
 		u, err := url.Parse(c.Summary.Server)
@@ -109,8 +108,8 @@ func server(addr, port string) check {
 	}}
 }
 
-// publishes checks that a port of a node, or of "lb", is one of the host's, any
-// but 0 where port is "", and that the host listens there.
+// publishes checks that a port of a node (or of "lb") is published on the host, and that the host
+// listens on it. If port is "", any nonzero host port is accepted.
 func publishes(node, inNode, addr, port string) check {
 	return check{fmt.Sprintf("%s of %s is %s of the host", inNode, node, net.JoinHostPort(addr, port)), func(ctx SpecContext, c *made) {
 		found, err := engine(ctx).Inspect(ctx, c.node(node))

@@ -6,16 +6,16 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// pair is a control plane and a worker.
+// pair configures one control plane node and one worker.
 const pair = "nodes: [{role: control-plane}, {role: worker}]\n"
 
-// asks is a file's text and what it asks for.
+// asks holds the text of a configuration file and the expected results.
 type asks struct {
 	text string
 	row
 }
 
-// Names of nodes, less the cluster's.
+// Node names without the cluster name prefix.
 var (
 	single    = []string{"control-plane-1"}
 	pairNodes = []string{"control-plane-1", "worker-1"}

@@ -20,7 +20,7 @@ import (
 // excludeLabel keeps a node out of load balancers.
 const excludeLabel = "node.kubernetes.io/exclude-from-external-load-balancers"
 
-// controlPlaneTaint is a control plane's that takes no pods.
+// controlPlaneTaint keeps ordinary pods off a control plane node.
 const controlPlaneTaint = "node-role.kubernetes.io/control-plane:NoSchedule"
 
 func (c *made) object(ctx context.Context, short string) *corev1.Node {
@@ -30,7 +30,7 @@ func (c *made) object(ctx context.Context, short string) *corev1.Node {
 	return n
 }
 
-// waitsForNetwork checks that no node is Ready, for want of a pod network.
+// waitsForNetwork checks that all nodes are NotReady because the pod network is missing.
 func waitsForNetwork(ctx SpecContext, c *made) {
 	GinkgoHelper()
 	for _, n := range c.Nodes(ctx) {
@@ -58,8 +58,8 @@ func noLabel(node, key string) check {
 	}}
 }
 
-// taints checks all taints of a node, as "key=value:effect", but Kubernetes' own
-// about its condition.
+// taints checks a node's taints, given as "key=value:effect". It ignores the taints that Kubernetes
+// adds for node conditions.
 func taints(node string, want ...string) check {
 	return check{fmt.Sprintf("taints %v on %s", want, node), func(ctx SpecContext, c *made) {
 		var got []string
@@ -87,7 +87,7 @@ func maxPods(node string, want int64) check {
 	}}
 }
 
-// reserved checks that a node keeps at least this much memory from pods.
+// reserved checks that at least this much of a node's memory is not allocatable to pods.
 func reserved(node, memory string) check {
 	return check{fmt.Sprintf("%s of memory reserved on %s", memory, node), func(ctx SpecContext, c *made) {
 		s := c.object(ctx, node).Status
@@ -96,8 +96,8 @@ func reserved(node, memory string) check {
 	}}
 }
 
-// limited checks that the engine limits a node, and that its kubelet hands out
-// what the limit leaves of the machine.
+// limited checks a node container's CPU and memory limits. The node's allocatable resources must
+// equal those limits, capped at the host's capacity.
 func limited(node, cpus, memory string) check {
 	return check{fmt.Sprintf("%s has %s CPUs and %s of memory", node, cpus, memory), func(ctx SpecContext, c *made) {
 		cpu, mem := resource.MustParse(cpus), resource.MustParse(memory)
@@ -117,7 +117,7 @@ func env(node, key, value string) check {
 	}}
 }
 
-// sees checks that a file of the host is at a path in a node.
+// sees checks that a host file is visible at a path in a node.
 func sees(node, inNode, onHost string) check {
 	return check{fmt.Sprintf("%s of the host is %s in %s", onHost, inNode, node), func(ctx SpecContext, c *made) {
 		want, err := os.ReadFile(onHost)
@@ -126,7 +126,7 @@ func sees(node, inNode, onHost string) check {
 	}}
 }
 
-// seesNew is sees for a file that is made while the cluster runs.
+// seesNew is like sees, but for a file that is created while the cluster is running.
 func seesNew(node, inNode, onHost string) check {
 	return check{fmt.Sprintf("%s of the host is %s in %s", onHost, inNode, node), func(ctx SpecContext, c *made) {
 		file := filepath.Join(onHost, c.Name)
@@ -136,8 +136,8 @@ func seesNew(node, inNode, onHost string) check {
 	}}
 }
 
-// writes checks that a file that a node writes to a directory appears on the host. The node removes
-// it again, because the host's user may lack permission.
+// writes checks that a file written in a node's directory appears on the host. The node then
+// removes the file, because the host user may lack permission to do so.
 func writes(node, inNode, onHost string) check {
 	return check{fmt.Sprintf("%s writes to %s of the host", node, onHost), func(ctx SpecContext, c *made) {
 		file := path.Join(inNode, c.Name)

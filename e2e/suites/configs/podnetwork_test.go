@@ -11,7 +11,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// ofNetwork bounds a spec whose pod network may have to be compiled first.
+// ofNetwork is the timeout for a spec that may have to compile its pod network add-on first.
 var ofNetwork = NodeTimeout(harness.CreateTimeout + 20*time.Minute)
 
 var _ = DescribeTable("A pod network that is an add-on", harness.Long,
@@ -33,7 +33,7 @@ var _ = DescribeTable("A pod network that is an add-on", harness.Long,
 	}}),
 )
 
-// hasNetwork checks that a cluster says which pod network it has, and has no other.
+// hasNetwork checks that a cluster reports the named pod network and runs no other.
 func hasNetwork(name string) check {
 	return check{"the pod network is " + name, func(ctx SpecContext, c *made) {
 		var all []struct{ Name, CNI string }
@@ -45,7 +45,7 @@ func hasNetwork(name string) check {
 	}}
 }
 
-// keepsNetwork checks that a pod network is neither removed nor replaced.
+// keepsNetwork checks that the pod network add-on cannot be uninstalled.
 func keepsNetwork(name string) check {
 	return check{name + " stays", func(ctx SpecContext, c *made) {
 		r := c.Run(ctx, "addon", "uninstall", name, "--cluster", c.Name)
@@ -54,7 +54,7 @@ func keepsNetwork(name string) check {
 	}}
 }
 
-// gets installs a pod network, by which the nodes get Ready.
+// gets installs a pod network and checks that the nodes become Ready.
 func gets(name string) check {
 	return check{"it gets " + name, func(ctx SpecContext, c *made) {
 		c.Must(ctx, "addon", "install", name, "--cluster", c.Name)
@@ -62,7 +62,7 @@ func gets(name string) check {
 	}}
 }
 
-// grows adds a worker, which is Ready then.
+// grows adds a worker and checks that it becomes Ready.
 var grows = check{"it gets a worker", func(ctx SpecContext, c *made) {
 	Expect(c.Must(ctx, "node", "add", "--cluster", c.Name).Lines()).To(Equal([]string{c.node("worker-2")}))
 	Expect(c.NotReady(ctx)).To(BeEmpty())

@@ -14,7 +14,7 @@ import (
 
 var _ = Describe("Simulated nodes", harness.Long, func() {
 	It("take only pods that ask for them, and are in the way of no command", func(ctx SpecContext) {
-		c := createText(ctx, "simulatedNodes: 300\n") // more than the pod subnet has ranges
+		c := createText(ctx, "simulatedNodes: 300\n") // more nodes than the pod subnet has CIDRs for
 		kubectl := func(args string) []string {
 			GinkgoHelper()
 			return c.Must(ctx, append([]string{"kubectl", "--cluster", c.Name, "--"}, strings.Fields(args)...)...).Lines()

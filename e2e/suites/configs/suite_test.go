@@ -22,26 +22,26 @@ func init() { harness.GatherOnFailure() }
 
 var engine = harness.SpecEngine
 
-// limit bounds a spec: a create, its checks and the clean-up.
+// limit is the timeout for a spec, including cluster creation, checks and cleanup.
 var limit = NodeTimeout(harness.CreateTimeout + 5*time.Minute)
 
 // header is the start of a kluster configuration file.
 const header = "apiVersion: kluster.dev/v1alpha1\nkind: Cluster\n"
 
-// made is a cluster made from a file.
+// made is a cluster that was created from a configuration file.
 type made struct {
 	*harness.Cluster
-	// Notes are what create says of the cluster besides that it is ready.
+	// Notes holds the notes that "kluster create" reported about the cluster.
 	Notes []string
-	// Talk is what create printed to stderr.
+	// Talk is the stderr output of "kluster create".
 	Talk string
 }
 
-// node is the full name of "worker-1".
+// node returns the full name of a node, given a short name such as "worker-1".
 func (c *made) node(short string) string { return c.Name + "-" + short }
 
-// create creates a cluster from a file, and deletes it when the spec ends. It runs in dir, against
-// which the relative host paths of a kind file are resolved.
+// create creates a cluster from a file, and deletes the cluster when the spec ends. The command
+// runs in dir, so relative host paths in a kind file are resolved against dir.
 func create(ctx SpecContext, k *harness.Kluster, dir, file string) *made {
 	GinkgoHelper()
 	name := harness.Name("config")
@@ -65,28 +65,27 @@ func createText(ctx SpecContext, text string) *made {
 	return create(ctx, harness.New(), dir, "cluster.yaml")
 }
 
-// row is what a file asks for.
+// row describes the cluster that a configuration file should produce.
 type row struct {
-	// nodes are all of the cluster's, as "worker-1".
+	// nodes lists the short names of all nodes, such as "worker-1".
 	nodes []string
-	// needs are what of the host the file needs; each gives the reason why it
-	// cannot have that here, or "".
+	// needs lists the file's requirements on the host.
 	needs []need
-	// unready says that the nodes have no pod network, and wait for one.
+	// unready is true if the nodes stay NotReady because they have no pod network.
 	unready bool
-	// unproxied means that kube-proxy is disabled, so create does not wait for the nodes to become
-	// Ready.
+	// unproxied is true if kube-proxy is disabled. "kluster create" then does not wait for the
+	// nodes to become Ready.
 	unproxied bool
 	checks    []check
 }
 
-// check is one thing a file asks for, and how to see that it is so.
+// check is a named assertion about one setting in a configuration file.
 type check struct {
 	about string
 	run   func(ctx SpecContext, c *made)
 }
 
-// expect makes the cluster of a file and runs the checks of its row.
+// expect creates a cluster from a file and runs the row's checks.
 func (r row) expect(ctx SpecContext, dir, file string) {
 	GinkgoHelper()
 	k := harness.New()
@@ -94,7 +93,7 @@ func (r row) expect(ctx SpecContext, dir, file string) {
 	r.check(ctx, create(ctx, k, dir, file))
 }
 
-// skipUnfit skips the spec, saying why, where the host lacks what is needed.
+// skipUnfit skips the spec if the host does not meet the row's requirements.
 func (r row) skipUnfit(ctx SpecContext, k *harness.Kluster) {
 	GinkgoHelper()
 	for _, need := range r.needs {
@@ -105,7 +104,7 @@ func (r row) skipUnfit(ctx SpecContext, k *harness.Kluster) {
 	}
 }
 
-// check looks at a cluster that create has just made.
+// check verifies a newly created cluster against the row.
 func (r row) check(ctx SpecContext, c *made) {
 	GinkgoHelper()
 	By(fmt.Sprintf("nodes %v", r.nodes))

@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// What follows needs no cluster.
+// The tests in this file need no cluster.
 
 // TestRows checks that every file in the directories has a row, and every row has a file.
 func TestRows(t *testing.T) {

@@ -23,8 +23,8 @@ var (
 	certInConf = regexp.MustCompile(`client-certificate-data: \S+`)
 )
 
-// expirer signs certificates again with the cluster's CAs, so that they expired a minute ago.
-type expirer map[string]tls.Certificate // by the CA's name
+// expirer re-signs certificates with the cluster's CAs, setting their expiry to a minute ago.
+type expirer map[string]tls.Certificate // keyed by CA name
 
 func (e expirer) expire(text string) string {
 	text = certInConf.ReplaceAllStringFunc(text, func(line string) string {

@@ -16,7 +16,8 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 )
 
-// onAnotherHost returns a kluster that sees another boot ID. It needs root.
+// onAnotherHost returns a kluster that appears to run on another host, because it sees a different
+// boot ID. It requires root.
 func onAnotherHost(k *harness.Kluster) *harness.Kluster {
 	GinkgoHelper()
 	dir, other := GinkgoT().TempDir(), *k
@@ -29,7 +30,8 @@ exec unshare --mount sh -c 'mount --bind %s/boot_id /proc/sys/kernel/random/boot
 	return &other
 }
 
-// hold starts a command on another host, and returns when it is at a step.
+// hold starts a command on a simulated second host, and returns once the command has paused at the
+// given step.
 func hold(ctx context.Context, k *harness.Kluster, step string, args ...string) (p *harness.Process, release func() harness.Result) {
 	GinkgoHelper()
 	file := filepath.Join(GinkgoT().TempDir(), "held")
@@ -41,7 +43,7 @@ func hold(ctx context.Context, k *harness.Kluster, step string, args ...string) 
 	}
 }
 
-// renewed is longer than a lease that nobody renews.
+// renewed is long enough for a lease to expire unless it is renewed.
 const renewed = cluster.LeaseTime + 10*time.Second
 
 var _ = Describe("Two hosts that share an engine", Ordered, harness.Long, func() {

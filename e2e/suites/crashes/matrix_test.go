@@ -20,10 +20,11 @@ import (
 
 var every = flag.Int("every", 1, "run only every Nth case of each command; N should not be a multiple of 2 or 3")
 
-// plan is a command that crashes. In all of its lines, C is the cluster and DIR a temporary directory.
+// plan describes a command to crash. In its command lines, C stands for the cluster name and DIR
+// for a temporary directory.
 type plan struct {
 	run string
-	// before are the commands that prepare for it.
+	// before lists the setup commands.
 	before []string
 	other  string
 }
@@ -89,7 +90,7 @@ func (p plan) steps(ctx context.Context) []string {
 	return all
 }
 
-// follow runs the command after the crash, which must succeed or refuse with a hint.
+// follow runs the next command after a crash. That command must either succeed or fail with a hint.
 func (t trial) follow(ctx context.Context, line string, recovers bool) {
 	GinkgoHelper()
 	r := t.Run(ctx, t.args(line)...)
@@ -128,7 +129,7 @@ var _ = Describe("A command that crashes before each step recovers or refuses", 
 			for _, step := range p.steps(ctx) {
 				for _, killed := range []bool{false, true} {
 					for _, next := range []string{p.run, p.other, "delete C"} {
-						if cases++; (cases-4)%*every != 0 { // 4 is the first that kills
+						if cases++; (cases-4)%*every != 0 { // case 4 is the first that kills the command
 							continue
 						}
 						By(fmt.Sprintf("at %q, killed: %v, then %q", step, killed, next))
@@ -147,11 +148,11 @@ func (p plan) crash(ctx context.Context, step string, killed bool, next string) 
 	t := p.prepare(ctx)
 	if killed {
 		Expect(t.KilledAt(step).Run(ctx, t.args(p.run)...)).To(HaveField("Code", -1))
-	} else { // past its point of no return it succeeds
+	} else { // an interrupted command still succeeds if it is too late to roll back
 		Expect(t.InterruptedAt(step).Run(ctx, t.args(p.run)...)).To(HaveField("Code", BeElementOf(0, 130)))
 	}
 	t.follow(ctx, next, next == p.run)
-	if strings.HasPrefix(p.run, "snapshot") { // helpers are not named after a cluster
+	if strings.HasPrefix(p.run, "snapshot") { // helper container names do not include the cluster name
 		expectNoContainer(ctx, "kluster-helper-")
 	}
 	t.finish(ctx)

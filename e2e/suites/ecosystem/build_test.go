@@ -16,7 +16,7 @@ import (
 // module is a pinned release. Its own go.mod and go.sum pin its dependencies.
 type module struct {
 	path, version, sum string
-	// flags are the flags of "go build" that its release builds need.
+	// flags holds the "go build" flags that the module's release builds need.
 	flags []string
 }
 
@@ -41,7 +41,7 @@ var (
 	}
 )
 
-// file returns the path of a file or directory of the module, which it downloads and verifies.
+// file downloads and verifies the module, and returns the path of a file or directory in it.
 func (m module) file(ctx context.Context, name string) string {
 	GinkgoHelper()
 	var downloaded struct{ Dir, Sum string }
@@ -60,7 +60,7 @@ func (m module) build(ctx context.Context, pkg string) string {
 	return out
 }
 
-// cached returns a path below bin/ecosystem, which outlives the run.
+// cached returns a path in bin/ecosystem, a directory that is kept between runs.
 func cached(name string) string {
 	GinkgoHelper()
 	bin, err := harness.Binary()
@@ -70,7 +70,8 @@ func cached(name string) string {
 	return path
 }
 
-// image describes a container image. It replaces upstream's, and never has its name.
+// image describes a container image that stands in for an upstream image. It never uses the
+// upstream name.
 type image struct {
 	// base is a tar file of the root file system. It is optional.
 	base string
@@ -80,13 +81,13 @@ type image struct {
 	instructions []string
 }
 
-// binaryImage holds one binary, which runs as an unprivileged user.
+// binaryImage returns an image that runs one binary as an unprivileged user.
 func binaryImage(binary string) image {
 	path := "/usr/bin/" + filepath.Base(binary)
 	return image{files: map[string]string{path: binary}, instructions: []string{"USER 65532", `ENTRYPOINT ["` + path + `"]`}}
 }
 
-// build creates the image in Docker until the spec ends, and returns its name.
+// build creates the image in Docker and returns its name. The image is deleted when the spec ends.
 func (i image) build(ctx context.Context, name string) string {
 	GinkgoHelper()
 	root, archive := GinkgoT().TempDir(), filepath.Join(GinkgoT().TempDir(), "root.tar")
@@ -98,7 +99,7 @@ func (i image) build(ctx context.Context, name string) string {
 	if i.base != "" {
 		run(ctx, "cp", i.base, archive)
 	}
-	files := run(ctx, "find", root, "-type", "f", "-printf", `%P\n`).Lines() // Docker rejects directories that the base has too
+	files := run(ctx, "find", root, "-type", "f", "-printf", `%P\n`).Lines() // files only: Docker rejects directories that are already in the base
 	run(ctx, "tar", append([]string{"--append", "--file", archive, "--owner=0", "--group=0", "--mode=755", "-C", root}, files...)...)
 
 	ref := "kluster.test/" + name + ":" + strings.ToLower(rand.Text()) // other runs may share Docker

@@ -33,7 +33,7 @@ metadata: {name: %[1]s}
 spec: {secretName: %[1]s, dnsNames: [%[1]s.example.com], issuerRef: {name: ca}}
 `
 
-// issued waits for a Certificate and returns what its Secret holds.
+// issued waits for a Certificate and returns the X.509 certificate from its Secret.
 func (c cluster) issued(ctx context.Context, name string) *x509.Certificate {
 	GinkgoHelper()
 	c.kubectl(ctx, "wait", "--for=condition=Ready", "--timeout=5m", "certificate/"+name)
@@ -59,7 +59,7 @@ var _ = Describe("cert-manager", harness.Long, func() {
 		helm := helmModule.build(ctx, "cmd/helm")
 		install := []string{
 			"install", "cert-manager", certManagerChart(ctx), "--namespace=cert-manager", "--create-namespace", "--wait",
-			"--set=startupapicheck.enabled=false", // apply does the same
+			"--set=startupapicheck.enabled=false", // cluster.apply waits for the webhook instead
 		}
 		var images []string
 		for component, key := range map[string]string{"controller": "image", "webhook": "webhook.image", "cainjector": "cainjector.image"} {

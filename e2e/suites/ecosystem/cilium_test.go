@@ -25,7 +25,8 @@ func ciliumBase(ctx context.Context) string {
 	return base
 }
 
-// ciliumAgent has the layout of upstream's image, without Envoy, Hubble's CLI and the debugging tools.
+// ciliumAgent returns an agent image with upstream's layout, but without Envoy, the Hubble CLI and
+// the debugging tools.
 func ciliumAgent(ctx context.Context) image {
 	GinkgoHelper()
 	m := ciliumModule
@@ -43,8 +44,8 @@ func ciliumAgent(ctx context.Context) image {
 	}}
 }
 
-// protectHost keeps Cilium from changing two sysctls of the host's kernel, one of them
-// irreversibly. Cilium tolerates the errors.
+// protectHost is a script that keeps Cilium from changing two sysctls in the host's kernel. One of
+// the changes would be irreversible. Cilium tolerates the resulting errors.
 const protectHost = `for name in unprivileged_bpf_disabled timer_migration; do
 	mount --bind -o ro /proc/sys/kernel/$name /proc/sys/kernel/$name
 done`

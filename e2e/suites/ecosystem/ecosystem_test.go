@@ -19,7 +19,7 @@ func TestEcosystem(t *testing.T) { harness.RunSuite(t, "kluster: third-party sof
 
 func init() { harness.GatherOnFailure() }
 
-// limit bounds a spec, including the compilation of its software.
+// limit is the timeout for a spec, including the time to compile the software under test.
 var limit = NodeTimeout(time.Hour)
 
 // cluster is a three-node cluster that is deleted with the spec.
@@ -42,7 +42,8 @@ func (c cluster) kubectl(ctx context.Context, args ...string) string {
 	return c.Must(ctx, append([]string{"kubectl", "--cluster", c.Name, "--"}, args...)...).Stdout
 }
 
-// apply retries, because a new webhook rejects requests until its CA is injected.
+// apply applies a manifest. It retries, because a new webhook rejects requests until its CA is
+// injected.
 func (c cluster) apply(ctx context.Context, manifest string) {
 	GinkgoHelper()
 	Eventually(ctx, func() harness.Result {

@@ -20,7 +20,7 @@ func (c cluster) helm(binary string) *harness.Kluster {
 	}}
 }
 
-// imageValues is the flag that sets an image in most charts.
+// imageValues returns the Helm flag that sets an image in most charts.
 func imageValues(key, ref string) string {
 	repository, tag, _ := strings.Cut(ref, ":")
 	return fmt.Sprintf("--set-string=%s.repository=%s,%s.tag=%s", key, repository, key, tag)

@@ -12,7 +12,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// curlPolicy gives the scaffolded test's curl pod a preloaded image instead of Docker Hub's.
+// curlPolicy makes the curl pod of the scaffolded test use a preloaded image instead of pulling one
+// from Docker Hub.
 const curlPolicy = `apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingAdmissionPolicy
 metadata: {name: curl}
@@ -38,7 +39,7 @@ var _ = Describe("An operator scaffolded by Kubebuilder", harness.Long, func() {
 		k, name, project, tools := harness.SuiteKluster(), harness.Name("operator"), GinkgoT().TempDir(), GinkgoT().TempDir()
 		containerTool, err := filepath.Abs(testdata("container-tool.sh"))
 		Expect(err).NotTo(HaveOccurred())
-		// Runs commands in the project, with kluster as kind.
+		// inProject runs commands in the project directory, with kluster standing in for kind.
 		inProject := &harness.Kluster{Bin: "env", Kubeconfig: k.Kubeconfig, Env: []string{
 			"PATH=" + tools + string(os.PathListSeparator) + os.Getenv("PATH"), "MAKEFLAGS=", "CGO_ENABLED=0",
 			"KIND_CLUSTER=" + name, "CONTAINER_TOOL=" + containerTool, "CERT_MANAGER_INSTALL_SKIP=true",
@@ -50,7 +51,7 @@ var _ = Describe("An operator scaffolded by Kubebuilder", harness.Long, func() {
 
 		sh(kubebuilder, "init", "--project-name", name, "--repo", "example.com/operator", "--domain", "example.com")
 		sh(kubebuilder, "create", "api", "--group", "demo", "--version", "v1", "--kind", "Widget", "--resource", "--controller")
-		sh("make", "build", "kustomize") // the test has ten minutes, including what it compiles
+		sh("make", "build", "kustomize") // build first, because the test's ten-minute timeout includes compilation
 
 		// The Makefile uses an existing cluster, and deletes it at the end.
 		k.Must(ctx, "kind", "install", tools)
@@ -67,7 +68,7 @@ var _ = Describe("An operator scaffolded by Kubebuilder", harness.Long, func() {
 	})
 })
 
-// connect uses the context that kind's commands write.
+// connect returns a cluster client that uses the kubeconfig context written by the kind commands.
 func connect(k *harness.Kluster, name string) cluster {
 	GinkgoHelper()
 	config, err := harness.RESTConfig(k.Kubeconfig, "kind-"+name)

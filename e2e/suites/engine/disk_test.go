@@ -14,7 +14,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// full matches the result of a command that found a disk full: exit status 4 and a hint.
+// full matches the result of a command that failed on a full disk: exit status 4 and a hint.
 func full(says string) types.GomegaMatcher {
 	return And(HaveField("Code", 4), HaveField("Stderr", And(
 		MatchRegexp("no space left on device|the container engine's disk is full"), MatchRegexp(says))))
@@ -46,7 +46,7 @@ var _ = Describe("A disk that is full", Serial, harness.Long, func() {
 		k := harness.New()
 		disk := smallDisk(20 << 20)
 		k.Env = []string{"KLUSTER_CACHE=" + disk, "TMPDIR=" + GinkgoT().TempDir()}
-		// Of a version that no engine has an image of, so that it is built.
+		// Use a version that has no existing node image, to force a build.
 		r := k.Run(ctx, "build", "node-image", "--kubernetes-version", "v1.34.4")
 		Expect(r).To(full("hint: .* needs .* in the cache"), r.String())
 		Expect(imagesOf(ctx)).NotTo(ContainElement(ContainSubstring(":v1.34.4-")))

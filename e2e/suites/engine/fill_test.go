@@ -13,10 +13,10 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// filler is the file that fills the engine's disk.
+// filler returns the path of the file that fills the engine's disk.
 func filler(r *harness.Room) string { return filepath.Join(r.Path("data"), "rest") }
 
-// fillData writes to the engine's disk until only so many bytes are free.
+// fillData fills the engine's disk until only the given number of bytes is free.
 func fillData(r *harness.Room, leave int64) {
 	ginkgo.GinkgoHelper()
 	f, err := os.Create(filler(r))
@@ -27,13 +27,13 @@ func fillData(r *harness.Room, leave int64) {
 		if err == nil {
 			return
 		}
-		// Somebody else has written meanwhile.
+		// Another process has used up the space in the meantime.
 		gomega.Expect(errors.Is(err, unix.ENOSPC)).To(gomega.BeTrue(), "%v", err)
 		fill = min(freeData(r)-leave, fill-1<<20)
 	}
 }
 
-// freeData is what can still be written to the engine's disk.
+// freeData returns the number of free bytes on the engine's disk.
 func freeData(r *harness.Room) int64 {
 	ginkgo.GinkgoHelper()
 	var fs unix.Statfs_t
@@ -41,7 +41,7 @@ func freeData(r *harness.Room) int64 {
 	return int64(fs.Bavail) * fs.Bsize
 }
 
-// emptyData takes back what fillData has written.
+// emptyData frees the space that fillData used.
 func emptyData(r *harness.Room) {
 	ginkgo.GinkgoHelper()
 	gomega.Expect(os.Remove(filler(r))).To(gomega.Succeed())

@@ -10,8 +10,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// moments are those of a create at which its engine's disk fills, each by what the engine
-// then has of the cluster.
+// moments lists the stages of "kluster create" at which the test fills the engine's disk. Each
+// stage is detected from the cluster's containers.
 var moments = []struct {
 	when string
 	is   func([]harness.Container) bool

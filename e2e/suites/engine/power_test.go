@@ -11,7 +11,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// powerCuts is how often the power fails.
+// powerCuts is the number of simulated power failures.
 const powerCuts = 3
 
 var _ = Describe("A cluster whose host loses its power", Serial, harness.Long, func() {
@@ -21,7 +21,7 @@ var _ = Describe("A cluster whose host loses its power", Serial, harness.Long, f
 		k.Must(ctx, "build", "node-image")
 		k.Must(ctx, "create", "--name", "races", "--nodes", "3")
 		DeferCleanup(func() { explain(k, room, "races") })
-		syncDisk(room) // a host that has run for half a minute
+		syncDisk(room) // as if the host had been running for 30 seconds
 
 		var took seconds
 		for range powerCuts {
@@ -38,7 +38,7 @@ var _ = Describe("A cluster whose host loses its power", Serial, harness.Long, f
 			powerCut(ctx, room)
 			began := time.Now()
 			room.StartEngine(ctx)
-			c, err = room.Connect(k, "races") // no client lives through it
+			c, err = room.Connect(k, "races") // the old client does not survive a power failure
 			Expect(err).NotTo(HaveOccurred())
 			c.AwaitNodes(ctx, room.Engine(), recovery)
 			took = append(took, time.Since(began).Seconds())

@@ -18,30 +18,31 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// reboot does to the room what a reboot does to a machine that hangs: everything that runs
-// is killed at once, the engine, its containerd and shims and all containers, and with it
-// go the mounts, the network interfaces and rules, cgroups and what is kept in memory. The
-// room is then opened again, and its engine does not run.
+// reboot simulates a hard reset of the isolated host. It kills Docker, containerd, the shims and
+// all containers at once, and discards mounts, network interfaces, firewall rules, cgroups and
+// in-memory files. It then starts the host again, without Docker.
 func reboot(ctx context.Context, r *harness.Room) {
 	ginkgo.GinkgoHelper()
 	hang(ctx, r, func() {}, func() {})
 }
 
-// powerCut is reboot when the power fails: what was written to the engine's disk, which
-// must be one of its own, and not yet synced is lost.
+// powerCut is like reboot, but also discards unsynced writes to the engine's disk. The engine must
+// have a dedicated disk.
 func powerCut(ctx context.Context, r *harness.Room) {
 	ginkgo.GinkgoHelper()
 	gomega.Expect(r.Disk).NotTo(gomega.BeEmpty(), "a room with a disk of its own")
 	cut := func() { gomega.Expect(shutdown(r.Path("data"))).To(gomega.Succeed()) }
 	hang(ctx, r, cut, func() {
-		// The kernel takes the mounts of the room apart after its processes have gone.
+		// Retry, because the kernel releases the isolated host's mounts only after its processes
+		// exit.
 		gomega.Eventually(ctx, func() error { return unix.Unmount(r.Path("data"), 0) }).
 			WithTimeout(harness.EndTime).Should(gomega.Succeed())
 		r.Mount(ctx)
 	})
 }
 
-// hang kills all at once, and does something before that and while nothing runs.
+// hang kills all processes at once and then restarts the isolated host. It calls the first callback
+// before the kill, and the second while nothing is running.
 func hang(ctx context.Context, r *harness.Room, before, meanwhile func()) {
 	ginkgo.GinkgoHelper()
 	list, err := r.API.ContainerList(ctx, container.ListOptions{All: true})
@@ -58,13 +59,13 @@ func hang(ctx context.Context, r *harness.Room, before, meanwhile func()) {
 	r.Open(ctx)
 }
 
-// inMemory is what the engine keeps below /run on a machine.
+// inMemory lists the engine's files that a real host keeps in /run.
 var inMemory = []string{"exec", "pid", "sock"}
 
 // cgroupRoot is the host's cgroup mount point.
 const cgroupRoot = "/sys/fs/cgroup"
 
-// removeCgroups removes those of a container, whose processes have ended.
+// removeCgroups removes the cgroups of a container whose processes have exited.
 func removeCgroups(ctx context.Context, id string) {
 	ginkgo.GinkgoHelper()
 	gomega.Eventually(ctx, func() error {
@@ -78,20 +79,20 @@ func removeCgroups(ctx context.Context, id string) {
 			}
 			return err
 		})
-		for _, path := range slices.Backward(found) { // those inside first
+		for _, path := range slices.Backward(found) { // children first
 			err = errors.Join(err, os.Remove(path))
 		}
 		return err
 	}).WithTimeout(10*time.Second).Should(gomega.Succeed(), "the cgroups of a container that was killed")
 }
 
-// ext4Shutdown asks ext4, and XFS, to go down as it is; see ioctl_ext4(2).
+// ext4Shutdown is the ioctl that shuts down an ext4 or XFS file system; see ioctl_ext4(2).
 const ext4Shutdown = 0x8004587d
 
-// noLogFlush has it keep nothing of what is not on the disk yet.
+// noLogFlush is the shutdown flag that discards all data that is not yet on disk.
 const noLogFlush = 2
 
-// shutdown stops a file system as a power cut does: what is not on the disk is lost.
+// shutdown stops a file system as a power failure would, losing all unsynced data.
 func shutdown(dir string) (err error) {
 	f, err := os.Open(dir)
 	if err != nil {
@@ -101,7 +102,7 @@ func shutdown(dir string) (err error) {
 	return unix.IoctlSetPointerInt(int(f.Fd()), ext4Shutdown, noLogFlush)
 }
 
-// syncDisk writes to the engine's disk what the kernel would within half a minute.
+// syncDisk flushes pending writes to the engine's disk, as the kernel would within 30 seconds.
 func syncDisk(r *harness.Room) {
 	ginkgo.GinkgoHelper()
 	f, err := os.Open(r.Path("data"))

@@ -16,13 +16,14 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// times is how often each restart is done; timesVariable says otherwise.
+// times is the default number of repetitions of each restart.
 const times = 10
 
-// timesVariable shortens a look at one of them.
+// timesVariable is the environment variable that overrides the number of repetitions, for quicker
+// runs.
 const timesVariable = "KLUSTER_ENGINE_TIMES"
 
-// often is how often each restart is done.
+// often returns the number of times to repeat each restart.
 func often() int {
 	GinkgoHelper()
 	text, ok := os.LookupEnv(timesVariable)
@@ -59,7 +60,8 @@ var _ = Describe("A cluster of three control planes", Ordered, ContinueOnFailure
 
 	JustAfterEach(func() { explain(k, room, "races") })
 
-	// places are the fixed addresses and the published ports of its machines.
+	// places returns the fixed IP address and the published ports of each of the cluster's
+	// containers.
 	places := func(ctx context.Context) map[string]string {
 		GinkgoHelper()
 		list, err := room.Engine().Containers(ctx, "races")
@@ -67,18 +69,18 @@ var _ = Describe("A cluster of three control planes", Ordered, ContinueOnFailure
 		out := map[string]string{}
 		for _, m := range list {
 			out[m.Name] = fmt.Sprint(m.Ports)
-			if m.Name != "races-lb" { // its address is not fixed
+			if m.Name != "races-lb" { // the load balancer has no fixed address
 				out[m.Name] += " " + m.Address
 			}
 		}
 		return out
 	}
 
-	// again does something to the cluster many times, which says when its way back began,
-	// and measures how long that is. What was written before must be there afterwards.
+	// again restarts the cluster repeatedly and measures each recovery. The restart callback
+	// returns the time at which recovery began. Data written before a restart must survive it.
 	again := func(ctx SpecContext, what string, restart func(i int) time.Time) {
 		GinkgoHelper()
-		k.Must(ctx, "start", "races") // a spec that failed may have left it otherwise
+		k.Must(ctx, "start", "races") // a failed spec may have left the cluster stopped
 		before := places(ctx)
 		Expect(before).To(HaveLen(4))
 		var took seconds
@@ -115,7 +117,7 @@ var _ = Describe("A cluster of three control planes", Ordered, ContinueOnFailure
 		again(ctx, "from the start of the engine, which was killed (SIGKILL), to all nodes Ready", restartEngine(ctx, "KILL"))
 	}, NodeTimeout(20*time.Minute))
 
-	// all does something with all machines at once.
+	// all applies a function to all of the cluster's containers concurrently.
 	all := func(ctx SpecContext, do func(context.Context, string) error) {
 		GinkgoHelper()
 		list, err := room.Engine().Containers(ctx, "races")
@@ -146,7 +148,7 @@ var _ = Describe("A cluster of three control planes", Ordered, ContinueOnFailure
 
 	It("stays down when it was stopped, however the engine ends", func(ctx SpecContext) {
 		k.Must(ctx, "start", "races")
-		Expect(room.Engine().Kill(ctx, "races-lb")).To(Succeed()) // is down already, by way of the engine
+		Expect(room.Engine().Kill(ctx, "races-lb")).To(Succeed()) // this container is already down when "kluster stop" runs
 		k.Must(ctx, "stop", "races")
 		for _, signal := range []string{"TERM", "KILL"} {
 			restartEngine(ctx, signal)(0)
@@ -163,7 +165,7 @@ var _ = Describe("A cluster of three control planes", Ordered, ContinueOnFailure
 			reboot(ctx, room)
 			began := time.Now()
 			room.StartEngine(ctx)
-			// No client lives through a reboot either.
+			// Reconnect, because the old client does not survive a reboot.
 			var err error
 			c, err = room.Connect(k, "races")
 			Expect(err).NotTo(HaveOccurred())
@@ -173,7 +175,7 @@ var _ = Describe("A cluster of three control planes", Ordered, ContinueOnFailure
 
 	It("keeps running while an engine with live-restore is restarted", func(ctx SpecContext) {
 		Expect(os.WriteFile(room.Path("daemon.json"), []byte(`{"live-restore": true}`), 0o600)).To(Succeed())
-		restartEngine(ctx, "TERM")(0) // which the engine reads it at
+		restartEngine(ctx, "TERM")(0) // the engine reads daemon.json at startup
 		c.AwaitNodes(ctx, room.Engine(), recovery)
 		starts := func() map[string]time.Time {
 			list, err := room.Engine().Containers(ctx, "races")
@@ -208,7 +210,7 @@ var _ = Describe("A create", Serial, harness.Long, func() {
 		k.Must(ctx, "build", "node-image")
 	}, NodeTimeout(loadTimeout))
 
-	// works says that a create's word that its cluster is ready is true.
+	// works checks that the cluster is usable after "kluster create" has reported it as ready.
 	works := func(ctx SpecContext) {
 		GinkgoHelper()
 		c, err := room.Connect(k, "races")
@@ -219,8 +221,8 @@ var _ = Describe("A create", Serial, harness.Long, func() {
 	}
 
 	for _, signal := range []string{"TERM", "KILL"} {
-		// Nodes restart with the engine, so a create that made no engine request in the meantime
-		// may continue. Its result must be accurate either way.
+		// Nodes restart with the engine, so "kluster create" may continue if it sent no request
+		// during the restart. It must report its result accurately either way.
 		It("is whole or leaves nothing when its engine is restarted (SIG"+signal+")", func(ctx SpecContext) {
 			p, err := k.Start(ctx, nil, "create", "--name", "races", "--nodes", "3")
 			Expect(err).NotTo(HaveOccurred())

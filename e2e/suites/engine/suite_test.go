@@ -21,15 +21,17 @@ import (
 func TestEngine(t *testing.T) { harness.RunSuite(t, "kluster: the engine under it") }
 
 const (
-	// loadTimeout bounds the making of a room, its node image included.
+	// loadTimeout is the timeout for setting up an isolated host, including its node image.
 	loadTimeout = 10 * time.Minute
-	// soon is in what time a cluster must be back.
+	// soon is the time within which a cluster must recover.
 	soon = time.Minute
-	// recovery is the timeout, which is longer so that a slow recovery is measured.
+	// recovery is how long a spec waits for recovery. It exceeds the allowed time so that a slow
+	// recovery is still measured.
 	recovery = 3 * time.Minute
 )
 
-// kluster returns the binary under test, set up to run in a room with the host's cache.
+// kluster returns the binary under test, set up to run on an isolated host with the real host's
+// cache.
 func kluster(r *harness.Room) *harness.Kluster {
 	GinkgoHelper()
 	bin, err := harness.Binary()
@@ -52,16 +54,16 @@ func explain(k *harness.Kluster, r *harness.Room, name string) {
 	GinkgoWriter.Println(k.Run(ctx, "export", "logs", filepath.Join(dir, "logs"), "--cluster", name), "\n", r.Log())
 }
 
-// seconds are times that something took.
+// seconds is a list of measured durations.
 type seconds []float64
 
-// String gives the least, the median and the most.
+// String formats the minimum, median and maximum.
 func (s seconds) String() string {
 	sorted := slices.Sorted(slices.Values(s))
 	return fmt.Sprintf("%d times: %.1f to %.1f s, median %.1f s", len(s), sorted[0], sorted[len(sorted)-1], sorted[len(sorted)/2])
 }
 
-// report prints measured times and keeps them in the report.
+// report prints measured durations and adds them to the Ginkgo report.
 func report(what string, took seconds) {
 	AddReportEntry(what, took.String())
 	fmt.Fprintf(GinkgoWriter, "%s: %s: %s\n", what, took, strings.Trim(fmt.Sprintf("%.1f", []float64(took)), "[]"))

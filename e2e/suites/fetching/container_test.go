@@ -17,7 +17,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// importImage creates an image in the engine from host files, given by their path in the image.
+// importImage creates an image in the engine. The files map gives the host file for each path in
+// the image.
 func (h *host) importImage(ctx context.Context, ref string, files map[string]string) {
 	GinkgoHelper()
 	var root bytes.Buffer

@@ -78,7 +78,7 @@ func expectMetrics(ctx SpecContext, c *harness.Cluster, nodes int) {
 
 var _ = Describe("a container with only kluster and DOCKER_HOST=tcp://", Serial, harness.Long, func() {
 	It("creates a cluster with a registry and an add-on", func(ctx SpecContext) {
-		const address = "tcp://127.0.0.1:2375" // in the room's own network
+		const address = "tcp://127.0.0.1:2375" // in the isolated host's network namespace
 		h := newHost(ctx, "registry", "metrics-server")
 		h.EndEngine(ctx, "TERM")
 		h.Flags = []string{"--host", address, "--tls=false"}

@@ -22,12 +22,12 @@ import (
 
 func TestFetching(t *testing.T) { harness.RunSuite(t, "kluster: fetching") }
 
-// fillTimeout allows for a source build from an empty cache.
+// fillTimeout is long enough for a source build with an empty cache.
 const fillTimeout = NodeTimeout(time.Hour)
 
 const commandTimeout = NodeTimeout(20 * time.Minute)
 
-// release is a kluster binary that carries its in-node binaries.
+// release is the path of a kluster binary that embeds the binaries that run inside nodes.
 var release string
 
 func buildRelease(ctx context.Context, dir string) {
@@ -50,12 +50,13 @@ var _ = BeforeSuite(func(ctx SpecContext) { buildRelease(ctx, GinkgoT().TempDir(
 type host struct {
 	*harness.Room
 	bed *upstream.Bed
-	env []string // points kluster at the bed
+	env []string // environment that points kluster at the test bed
 	// run runs the release binary.
 	run func(ctx context.Context, args ...string) harness.Result
 }
 
-// newHost returns a host with an empty cache and an empty PATH, whose test bed has these parts.
+// newHost returns a host with an empty cache and an empty PATH. Its test bed serves the given
+// parts.
 func newHost(ctx context.Context, parts ...string) *host {
 	GinkgoHelper()
 	h := &host{Room: harness.NewRoom(ctx)}
@@ -72,7 +73,8 @@ func newHost(ctx context.Context, parts ...string) *host {
 
 func (h *host) kubeconfig() string { return h.Path("home/.kube/config") }
 
-// must runs a command that has to succeed without compiling, and reports its time and downloads.
+// must runs a command that has to succeed without compiling anything. It reports the command's
+// duration and downloads.
 func (h *host) must(ctx context.Context, args ...string) harness.Result {
 	GinkgoHelper()
 	before := h.bed.Served()

@@ -23,8 +23,8 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// mains are upstream's main packages, by binary. They are not read from the catalog, which is
-// what is being checked.
+// mains maps each binary to its upstream main package. The list is not read from the component
+// catalog, because the catalog is under test.
 var mains = map[string]string{
 	"kube-apiserver":          "k8s.io/kubernetes/cmd/kube-apiserver",
 	"kube-controller-manager": "k8s.io/kubernetes/cmd/kube-controller-manager",
@@ -78,7 +78,8 @@ var _ = DescribeTable("A node image built from source has upstream's main packag
 	Entry("with all runtimes", harness.Long, "containerd,cri-dockerd,cri-o", nil),
 )
 
-// compare lists how a binary differs from upstream's without its manifest record saying so.
+// compare lists the differences between a binary and upstream's that the binary's manifest record
+// does not declare.
 func compare(ctx context.Context, record nodespec.ComponentRecord, info *buildinfo.BuildInfo) []string {
 	if info.Path != mains[record.Name] {
 		return []string{"its main package is " + info.Path}
@@ -105,8 +106,8 @@ func compare(ctx context.Context, record nodespec.ComponentRecord, info *buildin
 	return append(problems, deviations(want, got, declared)...)
 }
 
-// readImage returns an image's manifest, and what "go version -m" prints for the binaries of
-// mains, also those in preloaded images.
+// readImage returns a node image's manifest and the Go build info of each binary listed in mains,
+// including binaries inside preloaded images.
 func readImage(ctx context.Context, e *harness.Engine, image string) (nodespec.Manifest, map[string]*buildinfo.BuildInfo) {
 	GinkgoHelper()
 	var manifest nodespec.Manifest
@@ -137,7 +138,7 @@ func readImage(ctx context.Context, e *harness.Engine, image string) (nodespec.M
 		}
 		data, err := io.ReadAll(files)
 		Expect(err).NotTo(HaveOccurred())
-		if info, err := buildinfo.Read(bytes.NewReader(data)); err == nil { // Debian has a "bridge" too
+		if info, err := buildinfo.Read(bytes.NewReader(data)); err == nil { // Debian also ships a non-Go binary named "bridge"
 			binaries[name] = info
 		}
 	}

@@ -21,7 +21,8 @@ func catalog() *nodeimage.Catalog {
 	return c
 }
 
-// substitutes are the modules that a graph takes in another version, as the catalog declares.
+// substitutes returns the modules for which the catalog declares a different version than
+// upstream's.
 func substitutes(g nodeimage.Graph, k nodeimage.KubernetesVersion) map[string]string {
 	all := map[string]string{}
 	maps.Copy(all, g.Replace)
@@ -51,7 +52,7 @@ var _ = Describe("The module graphs of source builds", harness.Short, func() {
 				}
 				ours := readMod(filepath.Join("../../../configs/modules", name, "mod"))
 				problems[name] = deviations(want, required(ours, ""), substitutes(g, k))
-				if g.Kluster && len(ours.Exclude) > 0 { // it has no upstream to compare with
+				if g.Kluster && len(ours.Exclude) > 0 { // this graph has no upstream to compare with
 					problems[name] = append(problems[name], "excludes versions that its dependencies require")
 				}
 			}

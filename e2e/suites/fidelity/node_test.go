@@ -17,7 +17,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// mounted are files that a node's boot would write, as the user has them.
+// mounted holds user-supplied versions of files that a node normally writes at boot.
 var mounted = map[string]string{
 	"/etc/machine-id":  "0123456789abcdef0123456789abcdef\n",
 	"/etc/resolv.conf": "nameserver 10.96.0.99\nsearch mine.test\n", // an unused Service address, which the node rejects

@@ -1,5 +1,5 @@
-// Package fidelity_test checks that nodes contain upstream's binaries, and that they support what
-// people commonly do in kind's nodes.
+// Package fidelity_test checks that nodes contain upstream's binaries, and that common workflows
+// for kind nodes also work in kluster nodes.
 package fidelity_test
 
 import (

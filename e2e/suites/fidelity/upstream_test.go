@@ -15,11 +15,12 @@ import (
 	"golang.org/x/mod/module"
 )
 
-// versions are module versions by path, after replacements.
+// versions maps module paths to their versions after replace directives are applied.
 type versions map[string]module.Version
 
-// required returns what a go.mod selects. A module in the same repository keeps its required
-// version; Kubernetes' staging modules, at v0.0.0, are published as the version staging.
+// required returns the module versions that a go.mod selects. A module replaced by a local
+// directory keeps its required version. Kubernetes staging modules are required at v0.0.0, so they
+// get the published version given by the staging argument.
 func required(f *modfile.File, staging string) versions {
 	all := versions{}
 	for _, r := range f.Require {
@@ -38,11 +39,11 @@ func required(f *modfile.File, staging string) versions {
 	return all
 }
 
-// upstream returns what a module's own go.mod selects.
+// upstream returns the module versions that a module's own go.mod selects.
 func upstream(ctx context.Context, m module.Version) versions {
 	GinkgoHelper()
 	args := []string{"list", "-m", "-json", m.String()}
-	vendored := strings.HasSuffix(m.Version, "+incompatible") // Docker has a vendor.mod instead
+	vendored := strings.HasSuffix(m.Version, "+incompatible") // Docker has vendor.mod instead of go.mod
 	if vendored {
 		args = []string{"mod", "download", "-json", m.String()}
 	}
@@ -67,8 +68,8 @@ func readMod(file string) *modfile.File {
 	return f
 }
 
-// deviations lists the modules of got whose version is not the one in want, unless the catalog
-// declares that version as a substitute.
+// deviations lists the modules whose actual version differs from the wanted version, unless the
+// catalog declares the actual version as a substitute.
 func deviations(want, got versions, substitutes map[string]string) []string {
 	var out []string
 	for path, have := range got {

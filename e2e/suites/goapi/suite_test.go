@@ -17,7 +17,7 @@ func TestGoAPI(t *testing.T) {
 	harness.RunSuite(t, "kluster: public package")
 }
 
-// TestThePageShowsTheSuite sees that what the page shows is what runs.
+// TestThePageShowsTheSuite checks that the example in docs/go-api.md matches the code that runs.
 func TestThePageShowsTheSuite(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/go-api.md")
 	if err != nil {

@@ -41,7 +41,7 @@ var _ = Describe("Two control planes that are killed", Serial, harness.Long, fun
 			Expect(e.Kill(ctx, controlPlane(i))).To(Succeed())
 			DeferCleanup(e.Start, controlPlane(i))
 		}
-		// A write that was under way may still be acknowledged.
+		// One in-flight write may still be acknowledged.
 		before := w.Acknowledged()
 		Consistently(ctx, w.Acknowledged).
 			WithTimeout(15*time.Second).Should(BeNumerically("<=", before+1), "no quorum, no writes")

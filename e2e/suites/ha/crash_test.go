@@ -10,9 +10,9 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// crash kills a container's first process as a crash would: the engine is not
-// asked to, so the container's restart policy counts, as it does not after
-// Kill. It needs a container that sees the host's processes.
+// crash kills a container's init process directly, bypassing the container engine. Unlike
+// Engine.Kill, this triggers the container's restart policy. It needs a helper container that can
+// see the host's processes.
 func crash(ctx context.Context, e *harness.Engine, name string) (err error) {
 	victim, err := e.API.ContainerInspect(ctx, name)
 	if err != nil {

@@ -33,7 +33,7 @@ var _ = Describe("The load balancer", Serial, func() {
 		Expect(e.Stop(ctx, loadBalancer())).To(Succeed())
 		DeferCleanup(e.Start, loadBalancer())
 		stopped := time.Now()
-		// A node is called NotReady 50 s after it was last heard of.
+		// Kubernetes marks a node NotReady 50 s after its last heartbeat.
 		Consistently(ctx, notReadyInside).WithTimeout(75 * time.Second).WithPolling(3 * time.Second).Should(BeEmpty())
 		Expect(silentInside(ctx, stopped.Add(time.Minute))).To(BeEmpty(), "nodes keep renewing their leases")
 		Expect(e.Start(ctx, loadBalancer())).To(Succeed())
@@ -42,7 +42,7 @@ var _ = Describe("The load balancer", Serial, func() {
 	})
 })
 
-// portOf is where the load balancer is published on the host.
+// portOf returns the host address and port at which the load balancer is published.
 func portOf(ctx context.Context, e *harness.Engine) string {
 	GinkgoHelper()
 	lb, err := e.Inspect(ctx, loadBalancer())
@@ -51,8 +51,8 @@ func portOf(ctx context.Context, e *harness.Engine) string {
 	return lb.Ports["16443/tcp"]
 }
 
-// notReadyInside names the nodes that are not Ready, asked from inside a
-// control plane, where the load balancer is not needed.
+// notReadyInside returns the nodes that are not Ready. It queries the API from inside a control
+// plane node, bypassing the load balancer.
 func notReadyInside(ctx context.Context) ([]string, error) {
 	var list corev1.NodeList
 	err := inside(ctx, &list, "nodes")
@@ -65,7 +65,7 @@ func notReadyInside(ctx context.Context) ([]string, error) {
 	return out, err
 }
 
-// silentInside names the nodes that have not renewed their lease since.
+// silentInside returns the nodes that have not renewed their lease since the given time.
 func silentInside(ctx context.Context, since time.Time) ([]string, error) {
 	var list coordinationv1.LeaseList
 	err := inside(ctx, &list, "leases", "--namespace=kube-node-lease")
@@ -78,7 +78,7 @@ func silentInside(ctx context.Context, since time.Time) ([]string, error) {
 	return out, err
 }
 
-// inside lists objects with a control plane's own kubectl.
+// inside lists objects by running kubectl in a control plane node.
 func inside(ctx context.Context, into any, get ...string) error {
 	cmd := append([]string{"kubectl", "--kubeconfig=/etc/kubernetes/admin.conf", "--output=json", "get"}, get...)
 	r := c.Exec(ctx, controlPlane(1), cmd...)

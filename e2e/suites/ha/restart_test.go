@@ -16,7 +16,7 @@ var _ = Describe("A whole cluster that goes away", Serial, func() {
 	for _, away := range []struct {
 		how   string
 		size  Labels
-		there func(ctx SpecContext, e *harness.Engine) // until it is ready again, or shall be by itself
+		there func(ctx SpecContext, e *harness.Engine) // takes the cluster down and starts its recovery
 	}{
 		{"restarted by the engine, all machines at once", harness.Short, func(ctx SpecContext, e *harness.Engine) {
 			eachMachine(ctx, e, e.Restart)
@@ -90,7 +90,7 @@ var _ = Describe("A cluster that is paused", Serial, harness.Long, func() {
 	})
 })
 
-// eachMachine does something to all of a cluster's containers at once.
+// eachMachine applies a function to all of the cluster's containers concurrently.
 func eachMachine(ctx context.Context, e *harness.Engine, do func(ctx context.Context, name string) error) {
 	GinkgoHelper()
 	list, err := e.Containers(ctx, c.Name)
@@ -103,7 +103,7 @@ func eachMachine(ctx context.Context, e *harness.Engine, do func(ctx context.Con
 	Expect(g.Wait()).To(Succeed())
 }
 
-// statusOf is what kluster calls the state of the cluster.
+// statusOf returns the cluster status that kluster reports.
 func statusOf(ctx context.Context) string {
 	GinkgoHelper()
 	var list []struct{ Name, Status string }
@@ -128,7 +128,7 @@ func serves(ctx context.Context, ns string) {
 	}
 }
 
-// started is when each machine was.
+// started returns the start time of each of the cluster's containers.
 func started(ctx context.Context, e *harness.Engine) map[string]time.Time {
 	GinkgoHelper()
 	list, err := e.Containers(ctx, c.Name)
@@ -140,7 +140,7 @@ func started(ctx context.Context, e *harness.Engine) map[string]time.Time {
 	return out
 }
 
-// containersOf are the containers of a workload by pod, which are others after a restart.
+// containersOf returns a workload's containers, keyed by pod. A restart replaces the containers.
 func containersOf(ctx context.Context, ns string) map[string]string {
 	GinkgoHelper()
 	out := map[string]string{}
@@ -152,7 +152,7 @@ func containersOf(ctx context.Context, ns string) map[string]string {
 	return out
 }
 
-// places are the fixed address and the published ports of every container.
+// places returns the fixed IP address and the published ports of every container.
 func places(ctx context.Context, e *harness.Engine) map[string]string {
 	GinkgoHelper()
 	list, err := e.Containers(ctx, c.Name)
@@ -161,13 +161,13 @@ func places(ctx context.Context, e *harness.Engine) map[string]string {
 	for _, found := range list {
 		out[found.Name] = fmt.Sprintf("%s %v", found.Address, found.Ports)
 		if found.Name == loadBalancer() {
-			out[found.Name] = fmt.Sprint(found.Ports) // its address is not fixed
+			out[found.Name] = fmt.Sprint(found.Ports) // this container has no fixed address
 		}
 	}
 	return out
 }
 
-// podIP is a pod's address now: a restart of its node may change it.
+// podIP returns a pod's current IP address, which may change when its node restarts.
 func podIP(ctx context.Context, ns, name string) string {
 	for _, p := range c.Pods(ctx, ns, "web") {
 		if p.Name == name {

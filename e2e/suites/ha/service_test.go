@@ -34,7 +34,8 @@ var _ = Describe("A Service of type LoadBalancer", Serial, harness.Long, func() 
 		}).WithTimeout(outage).WithPolling(100 * time.Millisecond).Should(Succeed())
 		report("from kill to the first answer of another node", time.Since(killed))
 
-		// Until Kubernetes calls the node NotReady, connections are still sent to its pod.
+		// The Service keeps sending connections to the node's pod until the node is marked
+		// NotReady.
 		Eventually(ctx, func(ctx context.Context) int { return answersOf(ctx, url, 10) }).
 			WithTimeout(recovery).Should(Equal(10))
 		report("from kill to ten answers of ten", time.Since(killed))
@@ -46,8 +47,7 @@ var _ = Describe("A Service of type LoadBalancer", Serial, harness.Long, func() 
 	})
 })
 
-// answersOf is how many of some requests, one after the other, are answered within a
-// second each.
+// answersOf sends requests sequentially and returns how many got a response within one second.
 func answersOf(ctx context.Context, url string, requests int) (answers int) {
 	for range requests {
 		asked, cancel := context.WithTimeout(ctx, time.Second)

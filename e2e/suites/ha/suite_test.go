@@ -20,11 +20,11 @@ const nodes = 3
 
 var c = harness.Shared("ha", "--nodes", "3")
 
-// Bounds, generous ones; what was measured is in the report.
+// These limits are generous. The report has the measured times.
 const (
-	// outage bounds the time without an acknowledged write after a failure.
+	// outage is the longest allowed time without an acknowledged write after a failure.
 	outage = 30 * time.Second
-	// recovery bounds the time until a node that was started is whole again.
+	// recovery is the timeout for a restarted node to become healthy.
 	recovery = 3 * time.Minute
 )
 
@@ -34,9 +34,8 @@ func loadBalancer() string { return c.Name + "-lb" }
 
 var engine = harness.SpecEngine
 
-// awaitWhole waits until the cluster is as it was made: every node has said,
-// since its last start, that it is Ready, and every etcd member votes and
-// answers.
+// awaitWhole waits until the cluster has fully recovered: every node has reported Ready since its
+// last start, and every etcd member votes and responds.
 func awaitWhole(ctx SpecContext, e *harness.Engine) {
 	GinkgoHelper()
 	c.AwaitNodes(ctx, e, recovery)
@@ -46,13 +45,13 @@ func awaitWhole(ctx SpecContext, e *harness.Engine) {
 	}
 }
 
-// verifyNoOutage checks that no acknowledged write is lost, and that none took long.
+// verifyNoOutage checks that no acknowledged write was lost and that writes never stalled for long.
 func verifyNoOutage(ctx context.Context, w *harness.Counter) {
 	GinkgoHelper()
 	Expect(w.Verify(ctx, "around the failure").Gap).To(BeNumerically("<", outage))
 }
 
-// report prints a measurement and keeps it in the report.
+// report prints a measurement and adds it to the Ginkgo report.
 func report(what string, d time.Duration) {
 	AddReportEntry(what, d.Round(10*time.Millisecond).String())
 	fmt.Fprintf(GinkgoWriter, "%s: %s\n", what, d.Round(10*time.Millisecond))

@@ -21,7 +21,7 @@ import (
 
 const hidden = "h1dden-in-etcd-0123456789"
 
-// stored is what etcd holds of an object, as its own snapshot would show it.
+// stored returns an object's raw value in etcd, as it would appear in an etcd snapshot.
 func stored(ctx context.Context, c *harness.Cluster, key string) string {
 	GinkgoHelper()
 	const pki = "/etc/kubernetes/pki/etcd/"
@@ -31,7 +31,7 @@ func stored(ctx context.Context, c *harness.Cluster, key string) string {
 	return r.Stdout
 }
 
-// anonymously is how the API answers somebody without a certificate.
+// anonymously returns the API server's HTTP status for a request without a client certificate.
 func anonymously(ctx context.Context, c *harness.Cluster, path string) int {
 	GinkgoHelper()
 	roots := x509.NewCertPool()
@@ -108,7 +108,7 @@ var _ = Describe("A hardened cluster", Ordered, ContinueOnFailure, harness.Long,
 			Expect(err).NotTo(HaveOccurred(), n.Name)
 			Expect(conn.Close()).To(Succeed())
 		}
-		// An API server that could not verify a kubelet would not answer this.
+		// This request succeeds only if the API server can verify the kubelet's certificate.
 		Expect(c.Client.CoreV1().RESTClient().Get().AbsPath("/api/v1/nodes/" + c.Nodes(ctx)[0].Name + "/proxy/healthz").DoRaw(ctx)).To(BeEquivalentTo("ok"))
 		Expect(c.MustExec(ctx, c.Name+"-control-plane-1", "cat", "/etc/kubernetes/manifests/kube-apiserver.yaml")).
 			To(ContainSubstring("--kubelet-certificate-authority=/etc/kubernetes/pki/ca.crt"))
