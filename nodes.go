@@ -105,7 +105,8 @@ func (c *Cluster) RebootNodes(ctx context.Context, nodes ...string) error {
 	return c.runOnNodes(ctx, lifecycle.Reboot, false, nodes)
 }
 
-// runOnNodes is like run but does nothing if nodes is empty, which would select all nodes.
+// runOnNodes is like c.run, but does nothing if nodes is empty. (c.run treats an empty list as all
+// nodes.)
 func (c *Cluster) runOnNodes(ctx context.Context, verb lifecycle.Verb, force bool, nodes []string) error {
 	if len(nodes) == 0 {
 		return nil
@@ -134,7 +135,7 @@ type AddOptions struct {
 	// Runtime and OCIRuntime default to the runtimes of the first control plane. Image is the node
 	// image, and defaults to one the cluster already uses.
 	Runtime, OCIRuntime, Image string
-	// Timeout limits the time from starting the nodes until they are Ready. It defaults to five
+	// Timeout is how long the nodes may take to become Ready after they start. It defaults to five
 	// minutes.
 	Timeout time.Duration
 }
@@ -159,8 +160,8 @@ func (c *Cluster) AddNodes(ctx context.Context, opt AddOptions) ([]string, error
 
 // RemoveOptions configures [Cluster.RemoveNodes].
 type RemoveOptions struct {
-	// Force removes nodes even if etcd would lose quorum, or if pods without a controller or local
-	// volumes would be lost.
+	// Force removes the nodes even if that would break etcd quorum, destroy local volumes or delete
+	// pods that have no controller.
 	Force bool
 	// Timeout limits the removal of each node, including its drain. It defaults to five minutes.
 	Timeout time.Duration

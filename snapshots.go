@@ -94,8 +94,9 @@ type Test interface {
 	Logf(format string, args ...any)
 }
 
-// KeepFailed saves a snapshot of the cluster if the test has failed, even if some nodes are down,
-// and logs how to restore it. Defer the call so that it runs before the test's cleanup.
+// KeepFailed saves a snapshot of the cluster if the test has failed, and logs how to restore the
+// snapshot. It works even if some nodes are down. Defer the call so that it runs before the test's
+// cleanup.
 func (c *Cluster) KeepFailed(ctx context.Context, t Test, opt SnapshotOptions) {
 	if !t.Failed() {
 		return

@@ -1,5 +1,5 @@
-// Package nodeimage defines the contents of node images. It resolves a Spec into a Recipe with
-// every input pinned, from which package build builds the image.
+// Package nodeimage defines the contents of node images. It resolves a Spec into a Recipe, in which
+// every input is pinned. The build package then builds the image from the Recipe.
 package nodeimage
 
 import (
@@ -26,7 +26,8 @@ func parseCatalog(data []byte) (*Catalog, error) {
 	return c, nil
 }
 
-// VersionOf returns the version of a graph or version table entry for Kubernetes version k.
+// VersionOf returns the version of the named module graph or version table entry that goes with
+// Kubernetes version k.
 func (c *Catalog) VersionOf(name string, k KubernetesVersion) string {
 	switch g := c.Graph(name); {
 	case g != nil && g.Staging:
@@ -68,18 +69,19 @@ func named[T any](list []T, name string, of func(T) string) *T {
 	return nil
 }
 
-// RuntimeLayers hold the container runtimes. They are below the image store layer, because their
-// binaries are used to build it.
+// RuntimeLayers lists the layers that hold the container runtimes. They are stacked below the image
+// store layer, because building that layer requires the runtimes.
 var RuntimeLayers = []string{"runc", "containerd", "docker", "cri-o"}
 
-// HelperLayers hold runtime binaries that are not needed to build an image store.
+// HelperLayers lists the layers whose runtime binaries are not needed to build an image store.
 var HelperLayers = []string{"conmon", "crun", "runsc", "kata"}
 
-// ProgramLayers are stacked above the image store, with the most frequently changed last.
+// ProgramLayers lists the layers stacked above the image store. The layers that change most often
+// come last.
 var ProgramLayers = []string{"manifests", "cni", "crictl", "registry", "nginx", "keepalived", "kubeadm", "kubelet"}
 
 // BuilderRoot names the root file system that has a C compiler.
 const BuilderRoot = "builder"
 
-// NodeLayer holds kluster-node, which changes most often.
+// NodeLayer is the layer that holds kluster-node, the binary that changes most often.
 const NodeLayer = "kluster-node"

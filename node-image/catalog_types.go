@@ -18,9 +18,10 @@ type Catalog struct {
 	Releases   []Release           `yaml:"releases"`
 	Roots      []Root              `yaml:"roots"`
 	Images     []ContainerImage    `yaml:"images"`
-	// Base is the Debian image in which roots are installed.
+	// Base is the Debian image used to install the root file systems.
 	Base string `yaml:"base"`
-	// ImageDigests pins upstream's images: the sha256 of the multi-architecture index, by reference.
+	// ImageDigests pins upstream images. It maps each image reference to the sha256 of its
+	// multi-architecture index.
 	ImageDigests map[string]string `yaml:"imageDigests"`
 }
 
@@ -34,13 +35,13 @@ type Graph struct {
 	Incompatible bool `yaml:"incompatible"`
 	// Replace overrides the versions of dependencies, by module path.
 	Replace map[string]string `yaml:"replace"`
-	// Own lists kluster's main packages (directories of node-image/_own) that are built with the
-	// graph's modules.
+	// Own lists kluster's own main packages that are compiled with this graph's modules. Each is a
+	// directory in node-image/_own.
 	Own []string `yaml:"own"`
 	// Kluster marks a graph that is based on kluster's own go.mod.
 	Kluster bool `yaml:"kluster"`
-	// Staging marks a graph that has the Kubernetes version. Its k8s.io modules at v0.0.0 are
-	// replaced by v0.MINOR.PATCH.
+	// Staging marks a graph whose version is the Kubernetes version. Where the graph requires a
+	// k8s.io staging module at v0.0.0, v0.MINOR.PATCH is used instead.
 	Staging bool `yaml:"staging"`
 	// Differs describes how the build differs from upstream's, if it does.
 	Differs string `yaml:"differs"`
@@ -57,7 +58,7 @@ type Graph struct {
 	Static bool              `yaml:"static"` // link cgo binaries statically
 	Tags   []string          `yaml:"tags"`
 	Stamp  map[string]string `yaml:"stamp"` // linker -X values, by variable
-	// StampCheckout is added to Stamp when building from a git checkout.
+	// StampCheckout holds extra Stamp entries for builds from a git checkout.
 	StampCheckout map[string]string `yaml:"stampCheckout"`
 	Estimate      time.Duration     `yaml:"estimate"`
 }
@@ -69,21 +70,23 @@ type CRITable struct {
 	Estimate time.Duration `yaml:"estimate"` // expected time to compile Test
 	// Release names the upstream release that provides Test as a binary.
 	Release string `yaml:"release"`
-	// Registries are the hosts from which the specs pull Images.
+	// Registries are the registry hosts from which the tests pull their images.
 	Registries []string `yaml:"registries"`
-	// Images are the images that the specs pull. Each must set StandIn and must not set Conformance
-	// or Pulled.
+	// Images are the images that the tests pull. Each entry must set the StandIn field and leave
+	// the Conformance and Pulled fields unset.
 	Images []ContainerImage `yaml:"images"`
 }
 
-// SuiteTable lists the files that an e2e run needs on the host. They all come from one graph.
+// SuiteTable lists the files that an e2e run needs on the host. They all come from the same module
+// graph.
 type SuiteTable struct {
 	Graph string `yaml:"graph"`
 	Test  string `yaml:"test"` // package that contains the tests
 	// Specs is the path of the conformance spec list in the graph's first module.
 	Specs    string      `yaml:"specs"`
 	Programs []Component `yaml:"programs"`
-	// Downloads replace Test and Specs when the suite comes from upstream's release.
+	// Downloads lists the files to use instead of the Test and Specs fields when the suite comes
+	// from an upstream release.
 	Downloads []Component   `yaml:"downloads"`
 	Estimate  time.Duration `yaml:"estimate"` // expected time to compile Test
 }
@@ -99,8 +102,8 @@ type Component struct {
 	C string `yaml:"c"`
 	// File is the path of a file to copy unchanged from the graph's first module.
 	File string `yaml:"file"`
-	// Extract is the path, without a leading slash, of a file to copy from the Debian root file
-	// system named by Root.
+	// Extract is the path of a file to copy from the Debian root file system that the Root field
+	// names. The path has no leading slash.
 	Extract string `yaml:"extract"`
 	Root    string `yaml:"root"`
 	// Member is the component's path in the Release archive. It is set for components that cannot
@@ -113,17 +116,18 @@ type Component struct {
 	Version string `yaml:"version"`
 	Target  string `yaml:"target"` // path in the node; "" if only in container images
 	Layer   string `yaml:"layer"`  // node image layer that holds Target
-	// OnDemand components are included only if Spec.Extra lists their layer.
+	// OnDemand marks a component that is included only if Spec.Extra lists its layer.
 	OnDemand bool `yaml:"onDemand"`
-	// Shared stores the binary in a per-layer directory that nodes can share, and makes Target a
-	// symlink to it. Do not set it for files that other software overwrites.
+	// Shared stores the binary in a per-layer directory that nodes can share. The Target path then
+	// becomes a symlink to the binary. Do not set Shared for files that other software overwrites.
 	Shared bool `yaml:"shared"`
 }
 
 // Release describes where upstream publishes binaries.
 type Release struct {
 	Name string `yaml:"name"`
-	// Version overrides the components' version while that version has no pinned checksum.
+	// Version, if set, is downloaded instead of the components' own version. Set it as long as
+	// their own version has no pinned checksum.
 	Version string `yaml:"version"`
 	// URL is the download URL; {name} expands to the component's name.
 	URL string `yaml:"url"`
@@ -131,12 +135,13 @@ type Release struct {
 	//
 	// Deprecated: upstream's images are pulled whole; see Catalog.ImageDigests.
 	Image string `yaml:"-"`
-	// SHA256 pins the file per "VERSION/ARCH" or "VERSION/ARCH/NAME".
+	// SHA256 holds the pinned checksums, keyed by "VERSION/ARCH" or "VERSION/ARCH/NAME".
 	SHA256 map[string]string `yaml:"sha256"`
-	// Checksums is the URL of the upstream checksum file, used when SHA256 has no entry.
-	// {url} is the file's URL.
+	// Checksums is the URL of the upstream checksum file, which is used when SHA256 has no entry.
+	// {url} expands to the download URL.
 	Checksums string `yaml:"checksums"`
-	// Signature of Checksums: "clearsigned", the URL of a detached OpenPGP signature, or "".
+	// Signature specifies how the checksum file is signed. It is "clearsigned", the URL of a
+	// detached OpenPGP signature, or "" if the file is unsigned.
 	Signature string `yaml:"signature"`
 	// Keys is the file in configs/keys that holds the signers' public keys. Fingerprints lists the
 	// trusted primary keys in that file.
@@ -144,8 +149,8 @@ type Release struct {
 	Fingerprints []string `yaml:"fingerprints"`
 	// Member is the binary's path inside the archive at URL (.tar.gz or .tar.zst).
 	Member string `yaml:"member"`
-	// Required makes a build from releases fail if the file cannot be verified. By default the
-	// component is compiled instead.
+	// Required makes the build fail if the download cannot be verified. By default, the component
+	// is compiled from source instead.
 	Required bool `yaml:"required"`
 }
 
@@ -174,12 +179,12 @@ type ContainerImage struct {
 	Ref string `yaml:"ref"`
 	// Own marks kluster's own images, which have no upstream.
 	Own bool `yaml:"own" json:"-"`
-	// Upstream is the reference to pull. A recipe sets it if the image is pulled instead of built.
-	// Digest is the pinned digest of that image, if any.
+	// Upstream is the image reference to pull. It is set in a recipe if the image is pulled instead
+	// of built. Digest is the pinned digest of that image, if any.
 	Upstream string `yaml:"-" json:",omitempty"`
 	Digest   string `yaml:"-" json:",omitempty"`
-	// OnDemand images are never preloaded; they are loaded into a cluster with the add-on that
-	// needs them. They are the same for every Kubernetes version.
+	// OnDemand marks an image that is never preloaded. Instead, it is loaded into a cluster along
+	// with the add-on that needs it. Such an image is the same for every Kubernetes version.
 	OnDemand bool `yaml:"onDemand" json:"-"`
 	// Conformance is UsedAlso or UsedOnly if the Kubernetes conformance tests use the image, and ""
 	// otherwise.
@@ -188,15 +193,17 @@ type ContainerImage struct {
 	StandIn string `yaml:"standIn" json:"-"`
 	// Pulled is set if a conformance test pulls the image even when the node already has it.
 	Pulled bool `yaml:"pulled" json:"-"`
-	// PulledSince is like Pulled, but applies only from this Kubernetes version ("v1.37") on.
+	// PulledSince is like Pulled, but applies only to this Kubernetes version (such as "v1.37") and
+	// later.
 	PulledSince string `yaml:"pulledSince" json:"-"`
 	// Mounted is set if a conformance test mounts the image as a volume.
 	Mounted bool `yaml:"mounted" json:"-"`
 	// From names the base image, which supplies layers and configuration. It must be listed earlier
 	// in the catalog.
 	From string `yaml:"from" json:",omitempty"`
-	// Root names the root file system that the image is based on or, with Extract, copies files
-	// from. If it is empty, the image starts with a minimal skeleton.
+	// Root names the root file system that the image is based on. If Extract is set, the image
+	// copies files from that file system instead. If Root is empty, the image starts with a minimal
+	// skeleton.
 	Root       string            `yaml:"root"`
 	Extract    []ImageCopy       `yaml:"extract"`
 	Dirs       []string          `yaml:"dirs"`
@@ -207,7 +214,8 @@ type ContainerImage struct {
 	Entrypoint []string          `yaml:"entrypoint"`
 	Cmd        []string          `yaml:"cmd"`
 	Labels     map[string]string `yaml:"labels" json:",omitempty"`
-	// Pinned is set in a recipe for the images that a cluster needs. They are never pruned.
+	// Pinned is set during resolution for the images that every cluster needs. Pinned images are
+	// never pruned.
 	Pinned bool `yaml:"-"`
 }
 
@@ -235,7 +243,8 @@ type ImageFile struct {
 
 // ImageCopy copies a file from a root file system into an image.
 type ImageCopy struct {
-	// Root, if set, is the root to copy from. The image's own Root is then used as its base.
+	// Root, if set, names the root file system to copy from. In that case, ContainerImage.Root is
+	// used as the image's base.
 	Root string `yaml:"root" json:",omitempty"`
 	From string `yaml:"from"` // without a leading slash
 	Path string `yaml:"path"`
@@ -270,8 +279,8 @@ func (c *ContainerImage) Bare() bool {
 	return len(c.Dirs)+len(c.Files)+len(c.Extract)+len(c.Append)+len(c.Links) == 0
 }
 
-// Content returns the fields that determine the image's own layer. Images with equal content share
-// that layer.
+// Content returns a copy of c with only the fields that determine the image's own layer. Images
+// with equal content share that layer.
 func (c *ContainerImage) Content() ContainerImage {
 	return ContainerImage{Root: c.Root, From: c.From, Dirs: c.Dirs, Files: c.Files, Extract: c.Extract, Append: c.Append, Links: c.Links}
 }

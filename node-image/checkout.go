@@ -44,8 +44,8 @@ func openCheckout(ctx context.Context, dir string) (*checkout, error) {
 	return c, c.describe(ctx)
 }
 
-// checkTopLevel checks that the directory is the top level of a git work tree. If it were an
-// ignored subdirectory of another work tree, git would never report changes in it.
+// checkTopLevel checks that the directory is the top level of a git work tree. Otherwise it could
+// be an ignored subdirectory of another work tree, where git would never report changes.
 func (c *checkout) checkTopLevel(ctx context.Context) error {
 	var out strings.Builder
 	err := git(ctx, c.Dir, &out, "rev-parse", "--show-toplevel")
@@ -116,7 +116,7 @@ func (c *checkout) Unchanged(ctx context.Context) error {
 	return nil
 }
 
-// Source returns the manifest's source field for binaries built from the checkout.
+// Source returns the value of the manifest's source field for binaries built from the checkout.
 func (c *checkout) Source() string {
 	if c.changed {
 		return SourceCheckout + c.commit + " with changes"

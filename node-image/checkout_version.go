@@ -10,8 +10,8 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// describe sets the version the way the Kubernetes build does. The version stays empty if no
-// version tag is reachable from HEAD.
+// describe derives the checkout's version from git tags, as the Kubernetes build does. The version
+// stays empty if no version tag is reachable from HEAD.
 func (c *checkout) describe(ctx context.Context) error {
 	var out strings.Builder
 	err := git(ctx, c.Dir, &out, "describe", "--tags", "--match=v*", "--abbrev=14", "HEAD")

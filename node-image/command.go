@@ -34,8 +34,8 @@ type (
 	ChecksumError = download.ChecksumError
 )
 
-// RunCommand runs cmd, and kills it and its child processes when ctx is done. network names the
-// server that the command contacts, for use in errors.
+// RunCommand runs cmd, and kills it and its child processes when ctx is done. The network argument
+// names the server that the command contacts, for use in error messages.
 func RunCommand(ctx context.Context, cmd *exec.Cmd, network string) error {
 	out, ok := cmd.Stderr.(outputBuffer)
 	if !ok {
@@ -99,7 +99,7 @@ func containsAny(text string, words []string) bool {
 	return slices.ContainsFunc(words, func(w string) bool { return strings.Contains(text, w) })
 }
 
-// Tail keeps the last few kilobytes written to it.
+// Tail is an io.Writer that keeps only the last few kilobytes written.
 type Tail struct{ buf []byte }
 
 const tailSize = 4096

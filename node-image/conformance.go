@@ -16,8 +16,8 @@ type ConformanceImage struct {
 	Pulled bool
 }
 
-// ConformanceImages lists the images that the conformance tests of a version ("" for
-// the default) use. It returns *UnknownVersionError or *SpecError.
+// ConformanceImages lists the images used by the conformance tests of a Kubernetes version ("" for
+// the default). On failure it returns an *UnknownVersionError or a *SpecError.
 func ConformanceImages(kubernetes string) ([]ConformanceImage, error) {
 	c, err := LoadCatalog()
 	if err != nil {
@@ -45,13 +45,14 @@ func (c *Catalog) ConformanceImages(k KubernetesVersion) ([]ConformanceImage, er
 	return out, nil
 }
 
-// pulledBy reports whether a conformance test of a version pulls the image.
+// pulledBy reports whether a conformance test of the given Kubernetes version pulls the image.
 func (img *ContainerImage) pulledBy(version string) bool {
 	return img.Pulled || img.PulledSince != "" && semver.Compare(version, img.PulledSince) >= 0
 }
 
-// Uses reports whether Kubernetes version k uses img, that is, whether k defines every version
-// placeholder in its reference. This is always true of images that all node images include.
+// Uses reports whether Kubernetes version k uses img. That is the case if k has a value for every
+// version placeholder in the image's reference. Every version uses the images that all node images
+// include.
 func (c *Catalog) Uses(k KubernetesVersion, img ContainerImage) bool {
 	for _, m := range versionOf.FindAllString(img.Ref, -1) {
 		if name := m[1 : len(m)-1]; c.VersionOf(name, k) == "" {

@@ -7,7 +7,8 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// binariesDir has one subdirectory for each layer with shared binaries.
+// binariesDir is the directory for binaries that nodes can share. It has one subdirectory per
+// layer.
 //
 // Some storage drivers give each node its own file system, so each node keeps its own copy of every
 // running binary in memory. A directory that comes from a single layer can instead be mounted from
@@ -20,8 +21,8 @@ func ProgramFolder(layer string) string { return path.Join(binariesDir, layer) }
 // StoreFolder returns the directory that holds a container runtime's preloaded images.
 func StoreFolder(runtime string) string { return path.Join(nodespec.StoreDir, runtime) }
 
-// FoldersOf returns the node directories that are specific to a container runtime. Each comes from
-// a single layer.
+// FoldersOf returns the directories in a node that belong to the given container runtime. Each
+// directory comes from a single image layer.
 func (c *Catalog) FoldersOf(runtime string) []string {
 	dirs := c.dirsWith(func(comp Component) bool { return slices.Contains(comp.Runtimes, runtime) })
 	return append(dirs, StoreFolder(runtime))

@@ -14,8 +14,9 @@ import (
 	"github.com/kluster-project/kluster/internal/base/encode"
 )
 
-// ownFiles holds the source of the kluster binaries that run in nodes. They need modules that
-// kluster itself does not depend on. The leading underscore hides the directory from the go tool.
+// ownFiles holds the source of the kluster binaries that run in nodes. These binaries need modules
+// that kluster itself does not depend on, so the directory name starts with an underscore to hide
+// it from the go tool.
 //
 //go:embed all:_own
 var ownFiles embed.FS
@@ -36,7 +37,7 @@ func OwnSource(name string) (map[string][]byte, error) {
 // OwnTests is like OwnSource, but returns the test files.
 func OwnTests(name string) (map[string][]byte, error) { return readOwn(name, true) }
 
-// readOwn returns either the test files or the other files in a directory of _own.
+// readOwn returns the files in _own/NAME: either only the test files or only the non-test files.
 func readOwn(name string, tests bool) (map[string][]byte, error) {
 	dir := path.Join("_own", name)
 	entries, err := ownFiles.ReadDir(dir)

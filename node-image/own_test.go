@@ -11,9 +11,9 @@ import (
 	"github.com/kluster-project/kluster/internal/base/quickgo"
 )
 
-// TestOwnBinaries runs the tests of kluster's in-node binaries, each in the module graph
-// that builds it, because kluster itself does not depend on those modules. Go downloads
-// missing modules, as in a build.
+// TestOwnBinaries runs the tests of the kluster binaries that run in nodes. Each binary is tested
+// in the module graph that builds it, because kluster itself does not depend on those modules. Go
+// downloads any missing modules, as it does in an image build.
 func TestOwnBinaries(t *testing.T) {
 	c, err := LoadCatalog()
 	if err != nil {
@@ -54,7 +54,7 @@ func runOwnTests(t *testing.T, c *Catalog, g Graph, name string) {
 	if err := os.CopyFS(filepath.Join(dir, name), os.DirFS(path.Join("_own", name))); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.CommandContext(t.Context(), "go", "test", "-trimpath", quickgo.NoDebugInfo, "-mod=readonly", "./"+name) // as builds compile
+	cmd := exec.CommandContext(t.Context(), "go", "test", "-trimpath", quickgo.NoDebugInfo, "-mod=readonly", "./"+name) // same flags as in an image build
 	cmd.Dir, cmd.Env = dir, GoEnv("CGO_ENABLED=0")
 	if output, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, output)

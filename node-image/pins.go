@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// ParsePins reads Spec.Pins from lines in the format of sha256sum: a sha256, then a URL or an
-// image reference. Empty lines and comments are skipped.
+// ParsePins parses a value for Spec.Pins from text in sha256sum format. Each line holds a sha256
+// followed by a URL or an image reference. Empty lines and comments are skipped.
 func ParsePins(text string) (map[string]string, error) {
 	pins, number := map[string]string{}, 0
 	for line := range strings.Lines(strings.NewReplacer("\ufeff", "", "\r\n", "\n", "\r", "\n").Replace(text)) {

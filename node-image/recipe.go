@@ -22,11 +22,14 @@ type Spec struct {
 	Conformance bool
 	// Extra lists optional layers to include; see Component.OnDemand.
 	Extra []string
-	// Source of the binaries and images: SourceModules (also for ""), SourceRelease or SourceAuto.
+	// Source selects where the binaries and images come from: SourceModules (the default),
+	// SourceRelease or SourceAuto.
 	Source string
-	// Unavailable are URLs and image references to build from source instead of downloading.
+	// Unavailable lists the URLs and image references that must not be downloaded. Their content is
+	// built from source instead.
 	Unavailable []string
-	// Pins add to or replace the catalog's pins: sha256 in hex, by URL or image reference.
+	// Pins maps URLs and image references to hex-encoded sha256 digests. These extend or override
+	// the catalog's pins.
 	Pins map[string]string
 	// Overrides maps component names to locally built binaries that replace them.
 	Overrides map[string]string
@@ -41,7 +44,7 @@ type Spec struct {
 const (
 	SourceModules = "modules"
 	SourceRelease = "release"
-	// SourceAuto resolves like SourceRelease, but the build compiles any file that it cannot
+	// SourceAuto is like SourceRelease, except that the build compiles any file that it cannot
 	// download.
 	SourceAuto = "auto"
 )
@@ -49,14 +52,15 @@ const (
 // Sources are the values of Spec.Source.
 var Sources = []string{SourceAuto, SourceRelease, SourceModules}
 
-// Manifest source values for locally supplied binaries. SourceCheckout is a prefix, followed by the
-// commit.
+// Values of the manifest's source field for locally supplied binaries. SourceCheckout is a prefix
+// that is followed by the commit hash.
 const (
 	SourceFile     = "file"
 	SourceCheckout = "checkout "
 )
 
-// format must be incremented whenever the same inputs produce a different image.
+// format is the version of the image format. Increment it whenever a change makes the same inputs
+// produce a different image.
 const format = 4
 
 // Recipe describes a node image with every input pinned. Its digest is computed from its JSON form.
@@ -71,14 +75,14 @@ type Recipe struct {
 	Roots      []Root
 	Images     []ContainerImage
 	RootFS     string // digest of the embedded files
-	// AskKubeadm is set for a version that is not in the version table. The etcd, CoreDNS and pause
-	// images then come from that version's kubeadm. See WithImages.
+	// AskKubeadm is set if the Kubernetes version is not in the version table. In that case,
+	// kubeadm determines which etcd, CoreDNS and pause images to use. See WithImages.
 	AskKubeadm bool `json:",omitempty"`
 
-	// Base is the Debian image in which roots are installed. Like the versions of Debian's
-	// packages, it is not part of the digest.
+	// Base is the Debian image used to install the root file systems. Neither this image nor the
+	// Debian package versions affect the recipe's digest.
 	Base ContainerImage `json:"-"`
-	// Unavailable is Spec.Unavailable, for the manifest.
+	// Unavailable is a copy of Spec.Unavailable, to be recorded in the manifest.
 	Unavailable []string `json:"-"`
 	pins        map[string]string
 
@@ -88,7 +92,7 @@ type Recipe struct {
 
 	Env    Env `json:"-"`
 	digest string
-	Steps  map[string]time.Duration `json:"-"` // estimates for steps other than graphs and roots
+	Steps  map[string]time.Duration `json:"-"` // estimated durations, except for module graphs and root file systems
 }
 
 // GraphInput holds the inputs of one "go build" run.
@@ -101,10 +105,11 @@ type GraphInput struct {
 	LDFlags       string
 	Packages      []string
 	Own           map[string]string `json:",omitempty"` // source digests of the kluster binaries, by name
-	// Schema is the generator of the OpenAPI schema, if the module lacks one; see
-	// KubernetesVersion.
+	// Schema is the package that generates the OpenAPI schema if the module lacks the schema. See
+	// KubernetesVersion.Schema.
 	Schema string `json:",omitempty"`
-	// Checkout is the digest of a source tree built instead of the modules.
+	// Checkout is the digest of the local source tree, if one is built instead of the published
+	// modules.
 	Checkout string
 
 	ModFile, SumFile []byte            `json:"-"`
@@ -133,7 +138,7 @@ type Program struct {
 	Name, Version string
 	Kind          Kind
 	Source        string   // as recorded in the manifest
-	Differs       string   `json:",omitempty"` // how a KindModule differs from upstream's binary
+	Differs       string   `json:",omitempty"` // KindModule: how the binary differs from upstream's
 	Graph         string   // KindModule, KindC, KindText
 	Output        string   // KindModule: the file's name in go build's output
 	File          string   // KindC, KindText: the file in the module; KindDebian: the file in Root
@@ -141,7 +146,7 @@ type Program struct {
 	URL, Member   string   // KindRelease
 	Image         bool     `json:",omitempty"` // Deprecated: always false
 	Digest        string   // KindFile, and KindRelease if pinned
-	Sums          *SumFile `json:",omitempty"` // KindRelease without Digest
+	Sums          *SumFile `json:",omitempty"` // KindRelease, if Digest is empty
 	Target, Layer string
 	Shared        bool `json:",omitempty"` // see Component
 
@@ -168,7 +173,7 @@ func (r *Recipe) Program(name string) *Program {
 	return named(r.Programs, name, func(p Program) string { return p.Name })
 }
 
-// LayersOf returns the RuntimeLayers that hold binaries needed by runtime.
+// LayersOf returns the entries of RuntimeLayers that the given container runtime needs.
 func (r *Recipe) LayersOf(runtime string) []string {
 	return slices.DeleteFunc(slices.Clone(RuntimeLayers), func(layer string) bool {
 		return !slices.ContainsFunc(r.Programs, func(p Program) bool {
@@ -182,8 +187,8 @@ func (r *Recipe) Graph(name string) *GraphInput {
 	return named(r.Graphs, name, func(g GraphInput) string { return g.Name })
 }
 
-// Resolve pins every input of the image that spec requests, without network access. It returns
-// *UnknownVersionError or *SpecError for an invalid spec.
+// Resolve pins every input of the requested image, without using the network. If spec is invalid,
+// it returns an *UnknownVersionError or a *SpecError.
 func Resolve(ctx context.Context, spec Spec, env Env) (*Recipe, error) {
 	c, err := LoadCatalog()
 	if err != nil {
@@ -202,13 +207,13 @@ type SumFile struct {
 	Armored []byte `json:"-"`
 }
 
-// SignatureInside is the Signature of a clearsigned SumFile.
+// SignatureInside is the value of SumFile.Signature for a clearsigned checksum file.
 const SignatureInside = "clearsigned"
 
 // SumForm matches a hex-encoded sha256.
 var SumForm = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
-// trust describes, for the manifest, how s verifies a file.
+// trust returns a description of how s verifies a download, to be recorded in the manifest.
 func (s *SumFile) trust() string {
 	if s.Signature == "" {
 		return "upstream's checksum"

@@ -75,8 +75,8 @@ func (c *Catalog) check(spec *Spec) error {
 	return nil
 }
 
-// orderRuntimes checks that the Kubernetes version supports the runtimes, and sorts them so that
-// the requested order does not affect the image.
+// orderRuntimes checks that the Kubernetes version supports the requested runtimes. It also sorts
+// them, so that their order in the spec does not affect the image.
 func (x *Resolver) orderRuntimes() error {
 	for _, name := range x.Spec.Runtimes {
 		runtime, err := cri.Get(name)
@@ -117,8 +117,8 @@ type Resolver struct {
 	Containers           []ContainerImage
 }
 
-// Begin returns a Resolver with an empty recipe for the embedded catalog. It returns
-// *UnknownVersionError or *SpecError for an invalid spec.
+// Begin returns a Resolver that uses the embedded catalog and starts with an empty recipe. If spec
+// is invalid, it returns an *UnknownVersionError or a *SpecError.
 func Begin(ctx context.Context, spec Spec, env Env) (*Resolver, error) {
 	c, err := LoadCatalog()
 	if err != nil {
@@ -147,7 +147,8 @@ func (c *Catalog) Begin(ctx context.Context, spec Spec, env Env) (*Resolver, err
 	return x, nil
 }
 
-// Pin pins the inputs of the selected components and images, and of the named roots.
+// Pin pins the inputs of the selected components, the selected images and the named root file
+// systems.
 func (x *Resolver) Pin(roots ...string) error {
 	for _, comp := range x.Components {
 		p, err := x.program(comp)
@@ -173,7 +174,8 @@ func (x *Resolver) onNode(comp Component) bool {
 	return comp.Target != "" && (len(comp.Runtimes) == 0 || slices.ContainsFunc(comp.Runtimes, wanted))
 }
 
-// use selects the components of the selected images, and those that the function also accepts.
+// use selects the components that the selected images contain, plus any component for which the
+// callback returns true.
 func (x *Resolver) use(also func(Component) bool) {
 	used := map[string]bool{}
 	for _, img := range x.Containers {
@@ -189,8 +191,8 @@ func (x *Resolver) use(also func(Component) bool) {
 	x.Compiled = x.Components
 }
 
-// version selects the version table row for the requested version, or else for the checkout's minor
-// version.
+// version selects the version table row for the requested Kubernetes version. If none was
+// requested, a checkout's minor version determines the row.
 func (x *Resolver) version(ctx context.Context) (err error) {
 	if x.Spec.Checkout != "" {
 		if x.tree, err = openCheckout(ctx, x.Spec.Checkout); err != nil {
@@ -216,7 +218,7 @@ func (x *Resolver) Expand(s, name, version string) string {
 	number := strings.TrimPrefix(version, "v")
 	parts := append(strings.SplitN(number, ".", 3), "", "")
 	if strings.Contains(number, "-") {
-		parts[1] += "+" // how Kubernetes marks a build between releases
+		parts[1] += "+" // Kubernetes uses "+" to mark a build between releases
 	}
 	out := strings.NewReplacer("{os}", cmp.Or(x.Spec.OS, "linux"), "{exe}", Exe(x.Spec.OS), "{channel}", channel(x.K.Version),
 		"{uname}", strings.TrimSuffix(triplets[x.Spec.Arch], "-linux-gnu"), "{version}", version, "{number}", number, "{major}", parts[0], "{minor}", parts[1],
@@ -230,8 +232,8 @@ func (x *Resolver) Expand(s, name, version string) string {
 // triplets maps GOARCH to Debian's multiarch triplet.
 var triplets = map[string]string{"amd64": "x86_64-linux-gnu", "arm64": "aarch64-linux-gnu"}
 
-// versionOf matches a placeholder that names a graph or version table entry. It expands to that
-// version without the "v".
+// versionOf matches a placeholder that names a module graph or a version table entry. The
+// placeholder expands to the corresponding version, without the leading "v".
 var versionOf = regexp.MustCompile(`\{[a-z-]+\}`)
 
 func (x *Resolver) program(comp Component) (Program, error) {
@@ -385,8 +387,8 @@ func (x *Resolver) Graph(g Graph) (GraphInput, error) {
 
 func modulesDir(graph, version string) string { return path.Join("modules", graph+"-"+version) }
 
-// ownOf returns the kluster main packages to compile with a graph: those used by a component that
-// is not downloaded from upstream.
+// ownOf returns kluster's main packages that must be compiled with a graph. A package is included
+// if a component uses it and that component is not downloaded from upstream.
 func (x *Resolver) ownOf(g Graph) []string {
 	return slices.DeleteFunc(slices.Clone(g.Own), func(own string) bool {
 		return !slices.ContainsFunc(x.Compiled, func(c Component) bool {
@@ -418,8 +420,8 @@ func (x *Resolver) ldflags(g Graph, version string) string {
 	return strings.Join(flags, " ")
 }
 
-// roots selects the named roots, the roots that components or images take files from, and the
-// builder root if a C compiler is needed.
+// roots selects the root file systems to build. These are the named ones, those that components or
+// images copy files from, and BuilderRoot if a C compiler is needed.
 func (x *Resolver) roots(names []string) {
 	used := map[string]bool{BuilderRoot: slices.ContainsFunc(x.R.Graphs, func(g GraphInput) bool { return g.CGO && len(g.Packages) > 0 })}
 	for _, name := range names {

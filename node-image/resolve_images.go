@@ -10,7 +10,7 @@ import (
 // ciRegistry holds the control plane images of Kubernetes' CI builds.
 const ciRegistry = "gcr.io/k8s-staging-ci-images"
 
-// imageTag returns a version as an image tag, as kubeadm does.
+// imageTag converts a version to an image tag in the same way as kubeadm.
 func imageTag(version string) string { return strings.ReplaceAll(version, "+", "_") }
 
 // PickPreloaded selects the container images to preload into the node image.
@@ -33,8 +33,9 @@ func (x *Resolver) Pick(images ...ContainerImage) {
 	}
 }
 
-// PickImages selects the images named by refs, and their base images. Only images for which among
-// returns true can be named. kind describes those images in errors, such as "add-on images".
+// PickImages selects the images named by refs, and their base images. The "among" callback reports
+// which catalog images refs may name. The kind argument describes those images in error messages,
+// as in "add-on images".
 func (x *Resolver) PickImages(refs []string, kind string, among func(ContainerImage) bool) error {
 	wanted := map[string]bool{}
 	var known []string
@@ -71,7 +72,8 @@ func (x *Resolver) pulledOrBuilt(img ContainerImage) ContainerImage {
 	return x.R.pulled(img, ref)
 }
 
-// isLocal reports whether a file is a component that the user supplies, as a binary or a checkout.
+// isLocal reports whether f is a component that the user supplies, either as a binary or as source
+// in a checkout.
 func (x *Resolver) isLocal(f ImageFile) bool {
 	comp := x.C.Component(f.Component)
 	return comp != nil && (x.Spec.Overrides[comp.Name] != "" || x.fromTree(x.C.Graph(comp.Graph)))
@@ -86,8 +88,8 @@ func (r *Recipe) pulled(img ContainerImage, upstream string) ContainerImage {
 	return out
 }
 
-// WithImages returns a copy of the recipe in which each of refs replaces the pulled image of
-// the same name.
+// WithImages returns a copy of the recipe that pulls the images in refs. Each reference replaces
+// the pulled image with the same name.
 func (r *Recipe) WithImages(refs []string) *Recipe {
 	out := *r
 	out.Images = slices.Clone(r.Images)
@@ -135,12 +137,13 @@ func (x *Resolver) images() {
 func (x *Resolver) ContainersOnly() (*Recipe, error) {
 	x.use(func(Component) bool { return false })
 	if !x.downloads() {
-		x.Compiled = x.C.Components // as for a node image, so that its cached binaries are reused
+		x.Compiled = x.C.Components // compile the same set as a node image, to reuse its cached binaries
 	}
 	return x.R, x.Pin()
 }
 
-// IsModified reports whether the source build of an image has a binary that differs from upstream's.
+// IsModified reports whether the image, when built from source, contains a binary that differs from
+// upstream's.
 func (c *Catalog) IsModified(ref string) bool {
 	img := named(c.Images, ShortName(ref), func(img ContainerImage) string { return ShortName(img.Ref) })
 	return img != nil && slices.ContainsFunc(img.Files, func(f ImageFile) bool {

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// Published reports whether a component is downloaded instead of compiled. A release that
-// cannot be verified is compiled, unless it is required.
+// Published reports whether a component is downloaded instead of compiled. If the download cannot
+// be verified, the component is compiled, unless Release.Required is set.
 func (x *Resolver) Published(comp Component) bool {
 	if !x.downloads() || comp.Release == "" || x.fromTree(x.C.Graph(comp.Graph)) {
 		return false
@@ -18,7 +18,7 @@ func (x *Resolver) Published(comp Component) bool {
 	return !slices.Contains(x.Spec.Unavailable, x.expandRelease(rel.URL, comp)) && (rel.Required || rel.Checksums != "" || x.pin(comp) != "")
 }
 
-// URLs returns where upstream publishes components.
+// URLs returns the upstream download URLs of the given components.
 func (x *Resolver) URLs(comps []Component) []string {
 	var urls []string
 	for _, comp := range comps {
@@ -50,7 +50,8 @@ func (x *Resolver) pin(comp Component) string {
 	return sum
 }
 
-// release configures p as a download, verified by its pin or else by upstream's checksum file.
+// release configures p to be downloaded. The download is verified against its pinned checksum or,
+// if it has none, against upstream's checksum file.
 func (x *Resolver) release(p *Program, comp Component) error {
 	rel := x.C.Release(comp.Release)
 	p.Kind, p.Version = KindRelease, x.releaseVersion(comp)
@@ -81,7 +82,7 @@ func Unpinned(prog *Program) error {
 		prog.Name, prog.Version, prog.Name)}
 }
 
-// channel returns the dl.k8s.io directory for a version. Only CI builds have build metadata.
+// channel returns the dl.k8s.io directory for a version. A version with a "+" suffix is a CI build.
 func channel(version string) string {
 	if strings.Contains(version, "+") {
 		return ciChannel

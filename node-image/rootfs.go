@@ -36,14 +36,14 @@ var masked = []string{
 	"systemd-oomd.service", "systemd-vconsole-setup.service", "systemd-boot-system-token.service", "wpa_supplicant.service",
 }
 
-// maskedGenerators lists the systemd generators that would create units from the host's disks,
-// consoles and kernel command line on every start and reload.
+// maskedGenerators lists the systemd generators to disable. On every start and reload, they would
+// create units from the host's disks, consoles and kernel command line.
 var maskedGenerators = []string{
 	"cryptsetup", "debug", "getty", "gpt-auto", "hibernate-resume", "integritysetup", "run", "system-update", "veritysetup",
 }
 
-// enabled lists the units that start with every node. The container runtime's units are enabled at
-// boot.
+// enabled lists the systemd units that are enabled in the image. The container runtime's units are
+// not listed, because the node enables them at boot.
 var enabled = []string{"keepalived.service", "kubelet.service", "kluster-api-proxy.service", "kluster-booted.service", "kluster-bootstrap.service", "kluster-network.service"}
 
 // rootLinks maps additional symlinks in a node to their targets.
@@ -56,7 +56,7 @@ var rootLinks = map[string]string{
 	"etc/systemd/system/rescue.target":       "/dev/null",
 	"etc/systemd/system/emergency.target":    "/dev/null",
 
-	// kind's nodes have these paths, and existing scripts edit them.
+	// These paths exist in kind's nodes, and existing scripts edit the files there.
 	"etc/systemd/system/containerd.service":                "/usr/lib/systemd/system/containerd.service",
 	"etc/systemd/system/kubelet.service":                   "/usr/lib/systemd/system/kubelet.service",
 	"etc/systemd/system/kubelet.service.d/10-kubeadm.conf": "/usr/lib/systemd/system/kubelet.service.d/10-kubeadm.conf",

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestServicesAlwaysRestart: by default systemd gives up on a service that ends five
-// times in ten seconds, as one does that is killed again and again.
+// TestServicesAlwaysRestart checks that services restart even if they are killed repeatedly. By
+// default, systemd gives up on a service that exits five times in ten seconds.
 func TestServicesAlwaysRestart(t *testing.T) {
 	found := 0
 	err := fs.WalkDir(rootFiles, ".", func(name string, entry fs.DirEntry, err error) error {

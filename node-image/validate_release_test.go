@@ -27,7 +27,7 @@ func TestValidateReleases(t *testing.T) {
 	}
 }
 
-// check checks that a release can be verified.
+// check reports a problem if the release's downloads cannot be verified.
 func (r *Release) check(p *problems) {
 	if r.URL == "" || (r.Checksums == "" && len(r.SHA256) == 0) {
 		p.add("release %s: needs a url, and checksums or sha256", r.Name)

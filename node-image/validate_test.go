@@ -17,14 +17,14 @@ import (
 
 var versionForm = regexp.MustCompile(`^v\d+\.\d+\.\d+$`)
 
-// problems collects what is wrong with a catalog.
+// problems collects the validation errors of a catalog.
 type problems struct{ errs []error }
 
 func (p *problems) add(format string, args ...any) {
 	p.errs = append(p.errs, fmt.Errorf(format, args...))
 }
 
-// problemsIn are those of a table.
+// problemsIn parses a catalog from YAML and returns its validation errors.
 func problemsIn(table string) error {
 	c, err := parseCatalog([]byte(table))
 	if err != nil {
@@ -79,8 +79,8 @@ func TestValidateCRITable(t *testing.T) {
 	}
 }
 
-// validate finds every problem of a catalog: names twice, names of nothing,
-// versions without a module graph.
+// validate returns all problems in a catalog, such as duplicate names, references to undefined
+// names, and versions without a module graph.
 func (c *Catalog) validate() error {
 	p := &problems{}
 	if len(c.Kubernetes) == 0 {
@@ -176,8 +176,8 @@ func (c *Catalog) checkGraph(p *problems, g Graph) {
 	}
 }
 
-// checkSuite checks that what an e2e run needs is of one graph. A table without a
-// suite is fine.
+// checkSuite checks that all files of the e2e suite come from the same module graph. The suite is
+// optional.
 func (c *Catalog) checkSuite(p *problems) {
 	if c.Suite.Graph == "" {
 		return
@@ -245,8 +245,8 @@ func (c *Catalog) checkComponent(p *problems, x Component) {
 	}
 }
 
-// checkCRI checks that critest can be built and that its images belong to its
-// registries. A table without it is fine.
+// checkCRI checks that critest can be built and that each of its images is on one of the listed
+// registries. The CRI section is optional.
 func (c *Catalog) checkCRI(p *problems) {
 	if c.CRI.Graph == "" {
 		return
@@ -266,7 +266,7 @@ func (c *Catalog) checkCRI(p *problems) {
 	}
 }
 
-// checkImage checks that an image's inputs exist. all lists its possible base images.
+// checkImage checks that an image's inputs exist. The last argument lists the possible base images.
 func (c *Catalog) checkImage(p *problems, img ContainerImage, all []ContainerImage) {
 	if img.Root != "" && c.root(img.Root) == nil {
 		p.add("image %s: no root %q", img.Ref, img.Root)
@@ -298,7 +298,8 @@ func (c *Catalog) checkImage(p *problems, img ContainerImage, all []ContainerIma
 	}
 }
 
-// checkConformance checks that it is clear which versions have the image.
+// checkConformance checks an image's conformance settings. The image's reference must resolve for
+// every Kubernetes version, or for at least one if the image is UsedOnly.
 func (c *Catalog) checkConformance(p *problems, img ContainerImage) {
 	if !slices.Contains([]string{"", UsedAlso, UsedOnly}, img.Conformance) || (img.Conformance == "") != (img.StandIn == "") {
 		p.add("image %s: conformance must be %s or %s, with standIn", img.Ref, UsedAlso, UsedOnly)
@@ -312,8 +313,8 @@ func (c *Catalog) checkConformance(p *problems, img ContainerImage) {
 	}
 }
 
-// checkOnDemand checks that an image which add-ons bring is one for all versions of
-// Kubernetes, and that no image of nodes is made from it.
+// checkOnDemand checks that an on-demand image is the same for all Kubernetes versions, and that no
+// preloaded image is based on an on-demand image.
 func (c *Catalog) checkOnDemand(p *problems, img ContainerImage) {
 	from := named(c.Images, img.From, func(o ContainerImage) string { return o.Ref })
 	if from != nil && from.OnDemand && !img.OnDemand {
@@ -332,7 +333,7 @@ func (c *Catalog) checkOnDemand(p *problems, img ContainerImage) {
 	}
 }
 
-// count says how many texts are not empty.
+// count returns the number of non-empty strings.
 func count(texts ...string) int {
 	n := 0
 	for _, t := range texts {

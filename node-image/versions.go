@@ -9,15 +9,15 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/kubeversion"
 )
 
-// KubernetesVersion is a row of the version table: a Kubernetes version and the matching versions
-// of etcd, CoreDNS, pause and other components, by name.
+// KubernetesVersion is a row of the version table. It holds a Kubernetes version and the matching
+// versions of etcd, CoreDNS, pause and other components, keyed by name.
 type KubernetesVersion struct {
 	Version  string            `yaml:"version"`
 	Versions map[string]string `yaml:"versions"`
-	// Without lists the graphs that cannot be built for this version.
+	// Without lists the module graphs that cannot be built for this Kubernetes version.
 	Without []string `yaml:"without"`
-	// Staging maps staging modules that the module proxy does not serve at this version to the
-	// patch release to use instead.
+	// Staging lists the staging modules that the module proxy does not serve at this version. It
+	// maps each module to the patch release to use instead.
 	Staging map[string]string `yaml:"staging"`
 	// Schema is the package that generates the OpenAPI schema, for versions whose module lacks it.
 	Schema string `yaml:"schema"`
@@ -25,8 +25,8 @@ type KubernetesVersion struct {
 	Conformance bool `yaml:"conformance"`
 	// Tested lists the test suites that have been run against this version.
 	Tested []string `yaml:"tested"`
-	// Like is set for a version that is not in the table. It names the row that the other
-	// fields were copied from. Such a version can be downloaded but not compiled.
+	// Like is set only for a version that is not in the table. It holds the version of the row that
+	// the other fields were copied from. An unlisted version can be downloaded but not compiled.
 	Like string `yaml:"-"`
 }
 
@@ -53,9 +53,10 @@ func (c *Catalog) Versions() []string {
 	return out
 }
 
-// Find returns a version's row; "" is the default, and the leading v is optional. For any other
-// full version from v1.25 on, it returns a copy of the nearest row with Like set. It returns
-// *UnknownVersionError for older and malformed versions.
+// Find returns the table row for a Kubernetes version. An empty string selects the default, and the
+// leading "v" is optional. If a full version is v1.25 or later but not in the table, Find returns a
+// copy of the nearest row and sets its Like field. For older or malformed versions, it returns an
+// *UnknownVersionError.
 func (c *Catalog) Find(version string) (KubernetesVersion, error) {
 	if version == "" {
 		return c.Kubernetes[0], nil

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// Abilities holds a provider's optional features. Unless noted otherwise, an unsupported feature is
-// set to an Unable, whose methods fail with the reason. Use Lacks to check for support before
-// calling.
+// Abilities holds a provider's optional features. Unless noted otherwise, the field for an
+// unsupported feature holds an [Unable] value, whose methods return an error that explains why.
+// Call [Lacks] to check whether a feature is supported.
 type Abilities struct {
 	Images    ImageStore
 	Stopper   Stopper
@@ -15,7 +15,8 @@ type Abilities struct {
 	Meter     Meter
 	Connector Connector
 	Volumes   Volumes
-	// Builder runs the temporary nodes that image builds use. It is nil if Images is unsupported.
+	// Builder is the provider that runs temporary nodes during image builds. It is nil if the
+	// Images feature is unsupported.
 	Builder Provider
 	// HostCluster is nil unless the nodes are pods in a Kubernetes cluster.
 	HostCluster HostCluster
@@ -26,13 +27,14 @@ type Abilities struct {
 
 // Stopper stops nodes without deleting their files.
 type Stopper interface {
-	// StopNode asks a node to shut down and kills it after grace. The node stays stopped until
-	// StartNode, even if the engine restarts. Stopping a node that is not running succeeds and
-	// gives the same guarantee.
+	// StopNode asks a node to shut down and kills it after the grace period. The node stays stopped
+	// until StartNode is called, even if the engine restarts. Stopping a node that is not running
+	// succeeds and gives the same guarantee.
 	StopNode(ctx context.Context, id string, grace time.Duration) error
 	// KillNode sends a signal ("KILL", "TERM", ...) to a node's init process. KILL also works on a
-	// paused node. A killed node stays stopped until StartNode or, with NodeSpec.Restart, until the
-	// engine restarts. KillNode returns ErrNotRunning if the node is not running.
+	// paused node. A killed node stays stopped until StartNode is called. If NodeSpec.Restart is
+	// set, an engine restart also starts the node. KillNode returns ErrNotRunning if the node is
+	// not running.
 	KillNode(ctx context.Context, id, signal string) error
 }
 
@@ -48,7 +50,7 @@ type Pauser interface {
 
 // Meter reports the resource usage of nodes.
 type Meter interface {
-	// Use returns a node's current resource usage, or the zero Use if the node is not running. It
+	// Use returns a node's current resource usage, or the zero value if the node is not running. It
 	// returns ErrNotFound if the node does not exist.
 	Use(ctx context.Context, id string) (Use, error)
 }
@@ -56,14 +58,14 @@ type Meter interface {
 // Connector attaches nodes to additional networks, so that clusters can share containers such as
 // registries.
 type Connector interface {
-	// Connect attaches a running or stopped node to a network, with names as its DNS aliases. The
-	// attachment survives restarts. Connecting twice is not an error, and a stale attachment to a
-	// deleted network of the same name is replaced. It returns ErrNotFound if the node or the
-	// network does not exist.
+	// Connect attaches a running or stopped node to a network and gives it the DNS aliases in
+	// names. The attachment survives restarts, and connecting twice is not an error. If the node is
+	// still attached to a deleted network of the same name, Connect replaces that attachment. It
+	// returns ErrNotFound if the node or the network does not exist.
 	Connect(ctx context.Context, id, network string, names []string) error
-	// Disconnect detaches a node from a network. It also works if the network was deleted, because
-	// a node cannot start while it is attached to a deleted network. It is not an error if the node
-	// is not attached.
+	// Disconnect detaches a node from a network. It is not an error if the node is not attached.
+	// Disconnect must also work for a deleted network, because a node cannot start while it is
+	// attached to one.
 	Disconnect(ctx context.Context, id, network string) error
 }
 

@@ -9,9 +9,9 @@ import (
 // Variable is the environment variable that selects the provider.
 const Variable = "KLUSTER_PROVIDER"
 
-// HostCluster is a shared Kubernetes cluster in which a provider runs nodes as pods. It
-// load-balances the API servers itself (see Node.Service). Its nodes cannot publish ports on the
-// local machine or mount local directories.
+// HostCluster is a shared Kubernetes cluster in which a provider runs nodes as pods. The host
+// cluster load-balances the API servers of each nested cluster (see Node.Service). Nodes that run
+// as pods cannot publish ports on the local machine or mount local directories.
 type HostCluster interface {
 	// Name returns the host cluster's context name in the user's kubeconfig.
 	Name() string
@@ -34,8 +34,8 @@ type HostCluster interface {
 	Examine(ctx context.Context) []Finding
 }
 
-// Finding is the result of a check. The check failed if Fatal is set. Otherwise a non-empty Advice
-// marks a warning.
+// Finding is the result of a check. If Fatal is set, the check failed. Otherwise the finding is a
+// warning if Advice is not empty.
 type Finding struct {
 	Name, Found, Advice string
 	Fatal               bool

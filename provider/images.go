@@ -23,16 +23,16 @@ type ImageStore interface {
 	//
 	// If progress is not nil, it is called with the bytes sent so far and the total.
 	LoadImage(ctx context.Context, ref string, img v1.Image, progress func(done, total int64)) error
-	// ReadImage calls put once for each layer whose diff ID ("sha256:...") is in wanted, in no
-	// particular order, and then returns the image's metadata. It returns ErrNotFound if the image
-	// is not in the store.
+	// ReadImage calls the put callback once for each layer whose diff ID ("sha256:...") is in the
+	// wanted set, in no particular order. It then returns the image's metadata. It returns
+	// ErrNotFound if the image is not in the store.
 	ReadImage(ctx context.Context, ref string, wanted map[string]bool, put func(ImageLayer, io.Reader) error) (ImageContent, error)
 	// OpenImage opens an image whose layers are stored in local files, for concurrent reading. It
 	// checks that the files of the wanted layers exist, but does not verify their digests. It
 	// returns errors.ErrUnsupported if the files are not accessible; use ReadImage in that case.
 	OpenImage(ctx context.Context, ref string, wanted map[string]bool) (ImageFiles, error)
-	// TagImage adds the tag name to the image ref. It returns ErrNotFound if the image is not in
-	// the store.
+	// TagImage adds a new tag (name) to an existing image (ref). It returns ErrNotFound if the
+	// image is not in the store.
 	TagImage(ctx context.Context, ref, name string) error
 	// RemoveImage removes ref. It is not an error if the image is not in the store.
 	RemoveImage(ctx context.Context, ref string) error
@@ -42,7 +42,8 @@ type ImageStore interface {
 type Image struct {
 	ID string
 	// Config is the digest of the image config, which identifies the image across engines. It is
-	// empty if the engine uses a different ID; ReadImage then provides the config.
+	// empty if the engine identifies images by another digest. In that case, call ReadImage to get
+	// the config.
 	Config  string
 	Refs    []string
 	Labels  map[string]string

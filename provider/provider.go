@@ -24,13 +24,13 @@ var (
 	// ErrNotFound means that the node, image or network does not exist.
 	ErrNotFound = errors.New("not found")
 	// ErrNameTaken means that a node or network with that name already exists. Engines allocate
-	// node names atomically, so cluster creation uses them as a lock.
+	// node names atomically, so cluster creation uses a node name as a lock.
 	ErrNameTaken = errors.New("name is taken")
 	// ErrSubnetTaken means that the requested subnet overlaps another network.
 	ErrSubnetTaken = errors.New("subnet overlaps another network")
 	// ErrPortTaken means that the requested host port is in use.
 	ErrPortTaken = errors.New("host port is taken")
-	// ErrNotRunning means that the node is not running or is paused.
+	// ErrNotRunning means that the node is not running. A paused node does not count as running.
 	ErrNotRunning = errors.New("node is not running")
 	// ErrNoSpace means that the engine's disk is full.
 	ErrNoSpace = errors.New("the container engine's disk is full")
@@ -95,16 +95,16 @@ type Provider interface {
 }
 
 // Access describes how this process reaches the ports that nodes publish. The zero value is the
-// common case: ports published on the loopback address are reachable there.
+// common case, in which this process can connect to published ports on the loopback address.
 type Access struct {
-	// Machine is the ID of the container that this process runs in, if that container belongs to
-	// the same engine and does not use the host network. Connector.Connect can attach it to the
-	// nodes' network.
+	// Machine is the ID of the container that this process runs in. It is set only if that
+	// container belongs to the same engine as the nodes and does not use the host network.
+	// Connector.Connect can attach the container to the nodes' network.
 	Machine string
 	// Host is the hostname or IP address of a remote engine. It is empty for a local engine.
 	Host string
-	// Apart is true if this process is in a different network namespace from a local engine, so it
-	// cannot reach ports published on the engine's loopback address.
+	// Apart is true if the engine is local but in a different network namespace from this process.
+	// This process then cannot reach ports published on the engine's loopback address.
 	Apart bool
 	// Inside is true if this process runs in the host cluster and can therefore reach Node.Service.
 	Inside bool
@@ -171,8 +171,9 @@ type Host struct {
 	HubMirrors []string
 	// AddressPools are the ranges that the engine allocates subnets from, if any are configured.
 	AddressPools []netip.Prefix
-	// Prune and PruneNetworks are the commands to suggest to the user for freeing disk space and
-	// subnets. They are for display only, and must not delete anything that stopped nodes need.
+	// Prune and PruneNetworks are commands that kluster suggests to the user for freeing disk space
+	// and subnets, respectively. kluster never runs them. They must not delete anything that
+	// stopped nodes need.
 	Prune, PruneNetworks string
 }
 
@@ -215,11 +216,11 @@ type NodeSpec struct {
 	Command []string
 	// StopSignal is the signal that stops the init process. Empty selects the image's default.
 	StopSignal string
-	// System grants everything that systemd and a container runtime need: capabilities (as far as
-	// the engine has them), devices, a private cgroup namespace, and no seccomp, AppArmor or
-	// SELinux confinement. Without it the node is an ordinary container.
+	// System grants everything that systemd and a container runtime need: devices, a private cgroup
+	// namespace, and the required capabilities that the engine has. It also disables seccomp,
+	// AppArmor and SELinux confinement. If System is false, the node is an ordinary container.
 	System bool
-	// Privileged gives a System node full root privileges on the engine's machine.
+	// Privileged gives a node that has System set full root privileges on the engine's machine.
 	Privileged bool
 	// Confined drops all capabilities and sets no-new-privileges. It suits a node whose only
 	// process just reads files and uses the network.
@@ -229,14 +230,14 @@ type NodeSpec struct {
 	// Volumes lists paths at which to mount new, empty volumes. The volumes carry Labels and are
 	// removed with the node.
 	Volumes []string
-	// Shared lists named volumes to mount. A volume is created, empty, with the first node that
-	// uses it. Shared requires Abilities.Volumes.
+	// Shared lists named volumes to mount. Each volume starts empty and is created with the first
+	// node that uses it. The provider must support Abilities.Volumes.
 	Shared []SharedVolume
-	// LayerMounts maps directories that come entirely from one image layer to that layer's diff ID
-	// ("sha256:..."). The node stacks its own file systems on these directories or runs large
-	// binaries from them. An engine with a user-space storage driver bind-mounts them read-only
-	// from its layer store, so all nodes share one copy in memory. Other engines may ignore this
-	// field.
+	// LayerMounts lists directories whose content comes entirely from one image layer, and maps
+	// each to that layer's diff ID ("sha256:..."). The node stacks its own file systems on these
+	// directories or runs large binaries from them. An engine with a user-space storage driver
+	// bind-mounts the directories read-only from its layer store, so that all nodes share one copy
+	// in memory. Other engines may ignore this field.
 	LayerMounts map[string]string
 	// Tmpfs lists paths at which to mount a tmpfs.
 	Tmpfs  []string
@@ -298,17 +299,18 @@ type Node struct {
 	Created    time.Time
 	// Ephemeral is true if the node would lose its disk when stopped.
 	Ephemeral bool `json:",omitempty"`
-	// Service is set if the node is a load balancer implemented as a Service in the host cluster,
-	// and holds that Service's DNS name. Such a node discovers the control planes itself, has no
-	// files and cannot run commands.
+	// Service is the DNS name of the host cluster Service that implements this node. It is set only
+	// for a load balancer. Such a load balancer discovers the control planes itself, has no files
+	// and cannot run commands.
 	Service string `json:",omitempty"`
-	// HeldUntil is the expiry of the lease on a load balancer, lock or fault record. The process
-	// that created the node renews the lease for as long as it runs. It is zero if the provider
-	// does not use leases.
+	// HeldUntil is the time when the lease on a load balancer, lock or fault record expires. The
+	// process that created the node renews the lease until that process exits. HeldUntil is zero if
+	// the provider does not use leases.
 	HeldUntil time.Time `json:",omitzero"`
 }
 
-// Stoppable returns nil if the node can be stopped or killed, and the reason otherwise.
+// Stoppable returns nil if the node can be stopped or killed. Otherwise it returns an error that
+// explains why not.
 func (n Node) Stoppable() error {
 	if n.Ephemeral {
 		return Unable(n.Name + " has no PVC and would lose its disk; create the cluster without --ephemeral, in a host cluster that has a StorageClass")
@@ -339,8 +341,8 @@ type Command struct {
 	Env   []string // "K=V"
 	Dir   string
 	Stdin io.Reader
-	// Bulk hints that Stdin is large enough to justify setting up a faster transport. If Stdin
-	// implements io.WriterTo, it may then write directly to the command's stdin pipe.
+	// Bulk hints that Stdin is large enough to justify setting up a faster transport. With this
+	// hint, a Stdin that implements io.WriterTo may write directly to the command's stdin pipe.
 	Bulk bool
 	// Stdout and Stderr may be nil. With TTY, the command's stderr goes to Stdout.
 	Stdout, Stderr io.Writer

@@ -9,16 +9,16 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 )
 
-// Registry is a registry host with an optional path, such as "registry.example/team". Its address
-// can differ for this process (Here), for a host cluster's nodes (OnMachines) and for its pods
-// (InPods).
+// Registry is a registry host with an optional path, such as "registry.example/team". It has three
+// addresses, which can differ: this process uses the Here field, the host cluster's nodes use
+// OnMachines, and the host cluster's pods use InPods.
 type Registry struct {
 	Here, OnMachines, InPods string
 	// Plain allows HTTP without TLS.
 	Plain bool
 }
 
-// Below returns r with ref, a repository or image name, appended to each address.
+// Below returns a copy of r with a repository or image name appended to each address.
 func (r Registry) Below(ref string) Registry {
 	return Registry{r.Here + "/" + ref, r.OnMachines + "/" + ref, r.InPods + "/" + ref, r.Plain}
 }

@@ -16,19 +16,21 @@ import (
 
 // Many registries answer 401 or 403 instead of 404 for a repository that does not exist.
 
-// NotPublished reports whether err, from reading a manifest, means that the image is not published.
-// A 401 or 403 counts only for anonymous requests, so that rejected credentials remain an error.
+// NotPublished reports whether an error from reading a manifest means that the image is not
+// published. Status 401 or 403 has that meaning only for anonymous requests, so that rejected
+// credentials are still reported as an error.
 func NotPublished(err error, anonymous bool) bool {
 	return registryStatus(err) == http.StatusNotFound || anonymous && denied(err)
 }
 
-// NotPushedYet reports whether err, from reading a manifest, means that the user has not pushed the
-// image yet. After a 401 or 403 it checks whether the user can push to repo.
+// NotPushedYet reports whether an error from reading a manifest means that the user has not pushed
+// the image yet. For status 401 or 403, the result is true only if the user may push to repo.
 func NotPushedYet(err error, repo name.Repository, options []remote.Option) bool {
 	if !denied(err) {
 		return registryStatus(err) == http.StatusNotFound
 	}
-	// Unlike remote.CheckPushPermission, this uses the caller's options and context.
+	// Probe with an upload, because remote.CheckPushPermission would not use the caller's options
+	// and context.
 	probe := uploadProbe{static.NewLayer([]byte(rand.Text()), types.OCILayer)}
 	return errors.Is(remote.WriteLayer(repo, probe, options...), errUploadAccepted)
 }

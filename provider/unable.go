@@ -9,8 +9,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// Unable is the placeholder for a feature that a provider does not support. Its value is the
-// reason, and every call to the feature returns it as the error.
+// Unable is the placeholder for a feature that a provider does not support. The string explains
+// why, and every method of the feature returns it as an error.
 type Unable string
 
 // Lacks returns the reason why a field of Abilities is unsupported, or nil if it is supported.

@@ -10,11 +10,12 @@ import (
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
-// mainDir is the directory of SuiteSpec.Main, relative to the graph's go.mod.
+// mainDir is the directory where the files of SuiteSpec.Main are placed, relative to the module
+// graph's go.mod.
 const mainDir = "test/kluster-e2e"
 
-// compileTests compiles the test binary of the graph's package. Any files in source are overlaid at
-// mainDir.
+// compileTests compiles the test binary for the package of g. If source holds any files, a Go build
+// overlay makes them appear in mainDir.
 func (b *builder) compileTests(ctx context.Context, g *nodeimage.GraphInput, binary string, source map[string][]byte) error {
 	work, cleanup, err := workDir(g, b.cache)
 	if err != nil {
@@ -24,7 +25,8 @@ func (b *builder) compileTests(ctx context.Context, g *nodeimage.GraphInput, bin
 	// Disable vet, which does not find files in an overlay.
 	args := []string{"test", "-c", "-o", binary, "-vet=off"}
 	if len(source) > 0 {
-		// The overlay adds source to work without modifying it: work may be the user's checkout.
+		// Use an overlay to add the source files, because the work directory may be the user's
+		// checkout and must not be modified.
 		dir, err := os.MkdirTemp(filepath.Join(b.cache.Dir, "tmp"), "main-")
 		if err != nil {
 			return cache.DiskError(err)
@@ -39,14 +41,15 @@ func (b *builder) compileTests(ctx context.Context, g *nodeimage.GraphInput, bin
 	if err := b.goCompile(ctx, testStep(filepath.Base(binary)), g, work, args...); err != nil {
 		return err
 	}
-	// go succeeds without writing a binary if the package has no tests.
+	// "go test -c" succeeds without writing a binary if the package has no tests.
 	if _, err := os.Stat(binary); err != nil {
 		return fmt.Errorf("go did not produce a test binary for %s: %w", g.Packages[0], err)
 	}
 	return nil
 }
 
-// writeOverlay writes a file for "go -overlay" that makes source appear in the directory at.
+// writeOverlay writes the JSON file for go's -overlay flag. The overlay makes the source files
+// appear in the given directory.
 func writeOverlay(file, at string, source map[string][]byte) error {
 	dir := filepath.Join(filepath.Dir(file), "source")
 	if err := nodeimage.WriteFiles(dir, source); err != nil {

@@ -38,7 +38,7 @@ func criTests(ctx context.Context, x *nodeimage.Resolver, opts Options) (suiteFi
 	if err != nil {
 		return suiteFile{}, err
 	}
-	graph.Packages = []string{table.Test} // so that the builder looks for Go
+	graph.Packages = []string{table.Test} // newBuilder selects a Go toolchain only if there are packages
 	x.R.Graphs, x.R.Steps[testStep(PartCRI)] = []nodeimage.GraphInput{graph}, table.Estimate
 	b, err := newBuilder(ctx, x.R, opts)
 	if err != nil {

@@ -32,7 +32,8 @@ func (e *ToolchainError) Hint() string {
 	return "install the latest Go (https://go.dev/dl), or use prebuilt binaries: " + prebuiltHint
 }
 
-// prebuiltHint is the hint for a host that cannot build something locally.
+// prebuiltHint is the hint shown when the host cannot build a component that kluster normally
+// downloads.
 const prebuiltHint = "kluster normally downloads this, so check the network and KLUSTER_UPSTREAM, or run 'kluster bundle load FILE'"
 
 // hostOS is replaced in tests.
@@ -50,7 +51,8 @@ func requireLinux(action string) error {
 type Toolchain struct {
 	// Installed is the version of the go command, such as "go1.24.4".
 	Installed string
-	// Selected differs from Installed if go switches to a toolchain from the module proxy.
+	// Selected is the version that compiles the code. It differs from Installed if the go command
+	// switches to a toolchain from the module proxy.
 	Selected string
 }
 
@@ -68,7 +70,8 @@ func CheckToolchain(ctx context.Context, env nodeimage.Env, offline bool) (Toolc
 	return t, err
 }
 
-// findToolchain sets the Go version that compiles the recipe. It downloads nothing.
+// findToolchain sets r.Toolchain to the Go version that will compile the recipe. It downloads
+// nothing.
 func findToolchain(ctx context.Context, r *nodeimage.Recipe) error {
 	if !slices.ContainsFunc(r.Graphs, func(g nodeimage.GraphInput) bool { return len(g.Packages) > 0 }) {
 		return nil
@@ -82,15 +85,16 @@ func findToolchain(ctx context.Context, r *nodeimage.Recipe) error {
 	return err
 }
 
-// selectToolchain prefers the installed Go. If that is older than need, it selects a version that
-// suits all module graphs, so that one download and one build cache serve them all.
+// selectToolchain returns the installed Go toolchain if it is at least the needed version.
+// Otherwise it selects a version that is new enough for all module graphs, so that they share one
+// download and one build cache.
 func selectToolchain(ctx context.Context, goCmd, need string) (Toolchain, error) {
 	installed, err := goVersion(ctx, goCmd)
 	if err != nil || version.Compare(installed, need) >= 0 {
 		return Toolchain{installed, installed}, err
 	}
 	tooOld := fmt.Sprintf("%s is too old (need %s)", installed, need)
-	if version.Compare(installed, "go1.21") < 0 { // the first release that switches toolchains
+	if version.Compare(installed, "go1.21") < 0 { // older versions cannot switch toolchains
 		return Toolchain{}, &ToolchainError{Reason: tooOld}
 	}
 	policy, err := goSetting(ctx, goCmd, "GOTOOLCHAIN", os.Environ())
@@ -104,8 +108,8 @@ func selectToolchain(ctx context.Context, goCmd, need string) (Toolchain, error)
 	return Toolchain{installed, newerGo(need, newest)}, err
 }
 
-// environ returns the environment in which goCmd runs the selected toolchain, after downloading
-// that toolchain if necessary.
+// environ returns the environment variables that make goCmd use the selected toolchain. It
+// downloads the toolchain first if necessary.
 func (t Toolchain) environ(ctx context.Context, goCmd string, offline bool) ([]string, error) {
 	env := nodeimage.GoEnv()
 	if offline {

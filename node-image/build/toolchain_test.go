@@ -13,7 +13,8 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// oldGo is a host whose Go is too old for the graphs, and allowed to download a newer one.
+// oldGo returns a fake host whose Go is too old for the module graphs but may download a newer
+// toolchain.
 func oldGo(t *testing.T) *machine {
 	t.Helper()
 	t.Setenv("GOTOOLCHAIN", "auto")
@@ -72,7 +73,7 @@ func TestSelectToolchain(t *testing.T) {
 	}
 }
 
-// mountRecorder is a sandbox that keeps the mounts of its last run.
+// mountRecorder is a fake sandbox that records the mounts of its last run.
 type mountRecorder struct{ mounts map[string]string }
 
 func (s *mountRecorder) Run(_ context.Context, run SandboxRun) error {
@@ -89,7 +90,7 @@ func TestBuildsUseTheDownloadedToolchain(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	b.r.Toolchain = "" // as in a recipe that only copies files
+	b.r.Toolchain = "" // a recipe that only copies files has no toolchain
 	if _, err := b.moduleDir(t.Context(), b.r.Graph("containerd"), "m"); err != nil {
 		t.Fatal(err)
 	}

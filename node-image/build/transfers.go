@@ -9,8 +9,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 )
 
-// transfers shows parallel downloads as one step with a progress bar. The step appears with the
-// first byte, so a fully cached build does not show it.
+// transfers reports parallel downloads as a single build step with a progress bar. The step is
+// shown only once data arrives, so it never appears in a fully cached build.
 type transfers struct {
 	to status.Reporter
 
@@ -53,8 +53,8 @@ func (t *transfers) run(size int64, transfer func(download.Progress) error) erro
 	return err
 }
 
-// minProgressSize is the minimum size in bytes for showing the step, so that manifests and other
-// small files do not trigger it.
+// minProgressSize is the size in bytes below which the download step stays hidden, so that
+// manifests and other small files do not display a progress bar.
 const minProgressSize = 16 << 10
 
 func (t *transfers) show() {

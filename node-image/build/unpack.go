@@ -18,8 +18,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/tarstream"
 )
 
-// eachMember calls do with every entry of a tar stream. It then drains the stream, so that the
-// writer of a pipe does not block.
+// eachMember calls the given function for every entry of a tar stream. It then drains the stream,
+// so that the writer does not block if the stream is a pipe.
 func eachMember(r io.Reader, do func(h *tar.Header, r io.Reader) error) error {
 	if err := tarstream.Each(r, do); err != nil {
 		return err
@@ -28,7 +28,7 @@ func eachMember(r io.Reader, do func(h *tar.Header, r io.Reader) error) error {
 	return err
 }
 
-// maxLinks limits link resolution, to stop at cycles.
+// maxLinks is the maximum number of links to follow, which guards against link cycles.
 const maxLinks = 8
 
 // unpackMember extracts one file from a .tar.gz or .tar.zst, following links within the archive.
@@ -46,8 +46,8 @@ func unpackMember(archive, member, file string) error {
 	return fmt.Errorf("unpacking a release: too many links while resolving %s", member)
 }
 
-// copyMember extracts a regular file. For a link it returns the target instead, because the target
-// may be earlier in the stream.
+// copyMember extracts a regular file. If the member is a link, copyMember only returns the link's
+// target, because the stream may already have passed that file.
 func copyMember(archive, member, file string) (target string, err error) {
 	found := false
 	err = readDecompressed(os.Open, archive, func(r io.Reader) error {
@@ -72,7 +72,8 @@ func copyMember(archive, member, file string) (target string, err error) {
 	return target, err
 }
 
-// readDecompressed opens a gzip, zstd or uncompressed file and passes its content to read.
+// readDecompressed opens a gzip, zstd or uncompressed file and passes the decompressed content to
+// the read callback.
 func readDecompressed[F fs.File](open func(string) (F, error), name string, read func(io.Reader) error) error {
 	f, err := open(name)
 	if err != nil {

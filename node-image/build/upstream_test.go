@@ -13,7 +13,7 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// upstream is an https server of files, by path.
+// upstream is a fake HTTPS server that serves files by URL path.
 type upstream struct {
 	*httptest.Server
 
@@ -56,7 +56,7 @@ func (u *upstream) count(path string) int {
 
 func sumOf(text string) string { return nodeimage.DigestOf([]byte(text))[len("sha256:"):] }
 
-// gzipped is a .tar.gz of files.
+// gzipped returns a .tar.gz archive that contains the given files.
 func gzipped(t *testing.T, files map[string]string) string {
 	t.Helper()
 	var buf bytes.Buffer
@@ -67,7 +67,8 @@ func gzipped(t *testing.T, files map[string]string) string {
 	return buf.String()
 }
 
-// oneServer sends every request to one server, under one directory per host.
+// oneServer redirects every request to a single test server, where each original host has its own
+// directory.
 type oneServer struct {
 	to   *url.URL
 	next http.RoundTripper

@@ -15,15 +15,17 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// A layer deletes NAME with the entry ".wh.NAME", and empties a directory with ".wh..wh..opq".
+// Whiteout markers. In an image layer, the entry ".wh.NAME" deletes the file NAME, and the entry
+// ".wh..wh..opq" empties its directory.
 const (
 	whiteoutPrefix = ".wh."
 	opaqueWhiteout = ".wh..wh..opq"
 )
 
-// applyDeletions returns an equivalent image whose layers delete no files. Unpacked deletions are
-// overlayfs whiteouts. Inside a node image the container engine's own overlayfs would consume them,
-// and the deleted files would reappear in pods.
+// applyDeletions returns an equivalent image whose layers delete no files. When a layer is
+// unpacked, each deletion becomes an overlayfs whiteout. If a node image contained such whiteouts,
+// the container engine's own overlayfs would consume them, and the deleted files would reappear in
+// pods.
 func (b *builder) applyDeletions(ctx context.Context, img clusterImage) (clusterImage, error) {
 	layers := slices.Clone(img.layers)
 	var above []string // the whiteouts of higher layers
@@ -63,7 +65,7 @@ func (b *builder) applyDeletions(ctx context.Context, img clusterImage) (cluster
 
 func isWhiteout(name string) bool { return strings.HasPrefix(path.Base(name), whiteoutPrefix) }
 
-// isDeleted reports whether one of whiteouts hides a file. All names are absolute.
+// isDeleted reports whether any of the whiteouts hides the named file. All paths are absolute.
 func isDeleted(name string, whiteouts []string) bool {
 	return slices.ContainsFunc(whiteouts, func(whiteout string) bool {
 		dir, base := path.Split(whiteout)
@@ -74,8 +76,8 @@ func isDeleted(name string, whiteouts []string) bool {
 	})
 }
 
-// withoutDeleted copies a layer, omitting its own whiteouts and the files hidden by the whiteouts
-// in above.
+// withoutDeleted copies a layer, omitting the layer's own whiteouts and any files that the
+// whiteouts of higher layers hide.
 func (b *builder) withoutDeleted(ctx context.Context, layer *fileLayer, above []string) (*fileLayer, error) {
 	return b.layer(ctx, "layer-deletions", append([]string{layer.meta.DiffID.String()}, above...), func(w *layerWriter) {
 		w.fail(tarstream.EachInFile(layer.path, func(h *tar.Header, r io.Reader) error {

@@ -9,7 +9,8 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// imageOfLayers returns an image of files that hold their names, and of hard links ("NAME=TARGET").
+// imageOfLayers returns an image with the given layers. An entry "NAME" creates a file whose
+// content is its name, and an entry "NAME=TARGET" creates a hard link.
 func imageOfLayers(t *testing.T, layers ...[]string) clusterImage {
 	t.Helper()
 	var img clusterImage
@@ -59,7 +60,7 @@ func TestPreloadedImagesDeleteNothing(t *testing.T) {
 		t.Errorf("ID %s, recorded %s, layers %q: %v", id, got.record.ID, diffIDs(t, got.image), err)
 	}
 
-	// Docker marks new directories as opaque, which hides nothing.
+	// Docker marks new directories as opaque, even though lower layers have nothing to hide there.
 	img = imageOfLayers(t, []string{"a"}, []string{"new/.wh..wh..opq", "new/b"})
 	if got, err := b.applyDeletions(t.Context(), img); err != nil || !cmp.Equal(diffIDs(t, got.image), diffIDs(t, img.image)) {
 		t.Errorf("an image that deletes nothing was changed: %v", err)

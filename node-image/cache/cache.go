@@ -49,10 +49,12 @@ func TempDir(dir string) (string, error) {
 	return filepath.Join(c.Dir, "tmp"), nil
 }
 
-// abandonedAge is the age at which temporary files count as abandoned. No step takes that long.
+// abandonedAge is the age at which temporary files count as abandoned. It is longer than any build
+// step takes.
 const abandonedAge = 24 * time.Hour
 
-// sweep removes temporary files of killed builds that are older than before.
+// sweep removes the temporary files that killed builds left behind, if they are older than the
+// given time.
 func (c *Store) sweep(before time.Time) error {
 	tmp := filepath.Join(c.Dir, "tmp")
 	entries, err := os.ReadDir(tmp)
@@ -122,8 +124,8 @@ func IsMade(out string) bool {
 	return true
 }
 
-// markUsed sets dir's modification time, which Prune treats as the time of last use. Errors are
-// ignored: a user who cannot set the time cannot prune either.
+// markUsed updates the modification time of dir, which Prune treats as the time of last use. It
+// ignores errors, because a user who cannot set the time cannot prune the cache either.
 func markUsed(dir string) {
 	now := time.Now()
 	_ = os.Chtimes(dir, now, now)
@@ -166,8 +168,8 @@ func tryLock(path string, how host.Lock) (unlock func(), err error) {
 	return func() { f.Close() }, nil
 }
 
-// Put atomically imports an output into the cache in dir ("" for the default), calling fill to
-// write its directory. An existing output is kept.
+// Put atomically imports a build output into the cache in dir ("" for the default). It calls fill
+// to write the output's files. If the output already exists, Put keeps it.
 func Put(ctx context.Context, dir, name string, fill func(dir string) error) error {
 	c, err := Open(dir)
 	if err != nil {
@@ -181,12 +183,13 @@ func Put(ctx context.Context, dir, name string, fill func(dir string) error) err
 }
 
 // Brought returns the path of the file that marks an output as imported. The marker is stored
-// outside the output, where any file could be taken for content.
+// outside the output directory, so that it is not mistaken for part of the output.
 func (c *Store) Brought(step string) string { return filepath.Join(c.Dir, "brought", step) }
 
-// Find returns the directory of an output, or "" if it is not cached. It falls back to an imported
-// output of the same kind for which fits returns true. Such an output comes from another kluster
-// release, and rebuilding it on this host may be slow or impossible.
+// Find returns the directory of an output, or "" if it is not cached. If there is no exact match,
+// Find accepts an imported output of the same kind, provided that the fits callback approves it.
+// Such an output comes from another kluster release, and rebuilding it on this host may be slow or
+// impossible.
 func (c *Store) Find(step string, fits func(dir string) bool) (string, error) {
 	if IsMade(c.Path(step)) {
 		return c.Path(step), nil

@@ -33,7 +33,7 @@ func TestCacheSweepsStaleFiles(t *testing.T) {
 	}
 }
 
-// TestCacheMakesAStepOnce checks that of many who want a step one makes it.
+// TestCacheMakesAStepOnce checks that an output is built only once when many callers request it.
 func TestCacheMakesAStepOnce(t *testing.T) {
 	c, err := Open(t.TempDir())
 	if err != nil {

@@ -10,9 +10,9 @@ import (
 	"syscall"
 )
 
-// OwnMounts returns attributes that run a command in its own mount namespace, so that its mounts
-// disappear even if it is killed. It returns nil if the process cannot create a namespace, in which
-// case the command cannot mount anything either.
+// OwnMounts returns process attributes that give a command its own mount namespace, so that the
+// mounts disappear even if the command is killed. It returns nil if this process cannot create a
+// namespace. In that case, the command cannot mount anything either.
 func OwnMounts(ctx context.Context) *syscall.SysProcAttr {
 	attr := &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS}
 	try := exec.CommandContext(ctx, "true")
@@ -36,7 +36,7 @@ func unmountBelow(dir string) error {
 			below = append(below, path)
 		}
 	}
-	for _, path := range slices.Backward(below) { // later mounts cover earlier ones
+	for _, path := range slices.Backward(below) { // in reverse order, because later mounts cover earlier ones
 		if err := syscall.Unmount(path, syscall.MNT_DETACH); err != nil {
 			return fmt.Errorf("unmounting %s: %w", path, err)
 		}

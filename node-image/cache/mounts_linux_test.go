@@ -39,8 +39,9 @@ func TestMountsEndWithTheirProcess(t *testing.T) {
 	}
 }
 
-// TestMountsOfKilledBuild: an older kluster left Debian's /proc behind, which nobody
-// can remove.
+// TestMountsOfKilledBuild checks that sweep removes a killed build's directory even if it contains
+// mounts. Older kluster versions left /proc mounted in the Debian root file system, which blocked
+// its removal.
 func TestMountsOfKilledBuild(t *testing.T) {
 	c, err := Open(filepath.Join(t.TempDir(), "a cache"))
 	if err != nil {

@@ -16,7 +16,8 @@ import (
 // PruneOptions selects the outputs that Prune removes.
 type PruneOptions struct {
 	// Unused is the minimum time since an output's last use; 0 removes everything. Outputs loaded
-	// from bundles are removed only with 0, because the host may be unable to rebuild them.
+	// from bundles are removed only if the value is 0, because the host may be unable to rebuild
+	// them.
 	Unused time.Duration
 	DryRun bool // report without removing
 }
@@ -35,11 +36,11 @@ type PrunedOutput struct {
 	Bytes int64  // total size of its files
 }
 
-// errCacheInUse is returned by Alone while another process uses the cache.
+// errCacheInUse is the error that [Alone] returns while another process is using the cache.
 var errCacheInUse = errors.New("the cache is in use by another kluster command; try again when it has finished")
 
-// UseCache takes a shared lock on the cache in dir ("" for the default), which makes Alone fail
-// until release is called. Callers of Build must hold it until they have read the image.
+// UseCache takes a shared lock on the cache in dir ("" for the default). [Alone] fails until the
+// lock is released. Callers of Build must hold this lock until they have read the image.
 func UseCache(ctx context.Context, dir string) (release func(), err error) {
 	c, err := Open(dir)
 	if err != nil {
@@ -48,7 +49,8 @@ func UseCache(ctx context.Context, dir string) (release func(), err error) {
 	return lockFile(ctx, c.inUse(), host.Lock{Shared: true})
 }
 
-// inUse returns the lock file that UseCache locks shared and Alone locks exclusively.
+// inUse returns the path of the cache's lock file. UseCache takes a shared lock on the file, and
+// [Alone] takes an exclusive lock.
 func (c *Store) inUse() string { return filepath.Join(c.Dir, "locks", "in-use") }
 
 // Alone takes an exclusive lock on the cache in dir ("" for the default) until release is called.
@@ -66,8 +68,8 @@ func Alone(dir string) (release func(), err error) {
 }
 
 // Prune removes unused outputs and leftover temporary files from the cache in dir ("" for the
-// default). The caller must hold the lock from Alone. On error, the result lists the entries
-// removed so far.
+// default). The caller must hold the exclusive lock (see [Alone]). On error, the result lists the
+// entries removed so far.
 func Prune(ctx context.Context, dir string, opt PruneOptions) (Pruned, error) {
 	c, err := Open(dir)
 	if err != nil {
@@ -101,8 +103,8 @@ func Prune(ctx context.Context, dir string, opt PruneOptions) (Pruned, error) {
 	return pruned, nil
 }
 
-// stale returns the outputs last used before the given time, and all temporary files. The exclusive
-// lock guarantees that those are not in use.
+// stale returns the outputs last used before the given time, and all temporary files. No temporary
+// file is in use, because the caller holds the exclusive lock.
 func (c *Store) stale(before time.Time, all bool) ([]PrunedOutput, error) {
 	var out []PrunedOutput
 	for _, sub := range []string{"tmp", "steps"} {
@@ -144,8 +146,8 @@ func (c *Store) remove(path string, out PrunedOutput) error {
 	return os.RemoveAll(gone)
 }
 
-// diskUsage totals the disk space that removals free. Outputs share files through hard links, so a
-// file counts only when its last link is removed.
+// diskUsage adds up the disk space freed by removing outputs. Outputs share files through hard
+// links, so a file counts only when its last link is removed.
 type diskUsage struct {
 	names map[uint64]uint64 // links seen, by inode
 	gone  map[uint64]uint64 // links already removed, by inode

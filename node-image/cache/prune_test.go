@@ -12,8 +12,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// twoSteps is a cache with a step "old-k", last used a day ago, of 5 bytes, and
-// a fresh one "new-k".
+// twoSteps returns a cache with two 5-byte outputs: "old-k", last used a day ago, and "new-k",
+// which was just created.
 func twoSteps(t *testing.T) *Store {
 	t.Helper()
 	c, err := Open(t.TempDir())
@@ -95,7 +95,7 @@ func TestPrune(t *testing.T) {
 	}
 }
 
-// outputs are the names of what was pruned.
+// outputs returns the names of the pruned outputs.
 func outputs(p Pruned) []string {
 	var names []string
 	for _, out := range p.Outputs {
@@ -121,7 +121,8 @@ func TestPruneKeepsImportedOutputs(t *testing.T) {
 	}
 }
 
-// Outputs are links to each other's files: what still has a name frees nothing.
+// Outputs share files through hard links. Removing a file frees no space while another link to it
+// remains.
 func TestPruneCountsFreedBytes(t *testing.T) {
 	c := twoSteps(t)
 	_, err := c.Get(t.Context(), "both-k", func(dir string) error {
@@ -144,7 +145,7 @@ func TestPruneCountsFreedBytes(t *testing.T) {
 	}
 }
 
-// A step that a build takes from the cache is as good as new.
+// An output counts as recently used when a build takes it from the cache.
 func TestPruneKeepsUsedOutputs(t *testing.T) {
 	c := twoSteps(t)
 	if _, err := c.Get(t.Context(), "old-k", func(string) error { return errors.New("made again") }); err != nil {

@@ -15,7 +15,7 @@ import (
 type Turns struct {
 	// Dir is the cache directory, or "" for the default.
 	Dir string
-	// Of names the shared resource, such as a container engine.
+	// Of is the name of the resource that the semaphore protects, such as a container engine.
 	Of     string
 	AtOnce int
 	// Patience is a timeout that guards against hung holders: if no slot has been acquired for this
@@ -23,8 +23,8 @@ type Turns struct {
 	Patience time.Duration
 }
 
-// Take acquires a slot and returns the function that releases it, or nil if the caller must wait.
-// If the cache cannot be locked, Take always succeeds.
+// Take tries to acquire a slot without blocking. It returns a function that releases the slot, or
+// nil if the caller must try again later. If file locking fails, Take lets the caller proceed.
 func (t Turns) Take() (end func()) {
 	c, err := Open(t.Dir)
 	if err != nil {

@@ -18,7 +18,7 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// job is one module graph at one version.
+// job identifies a module graph and the version to generate it for.
 type job struct {
 	graph    nodeimage.Graph
 	version  string
@@ -26,7 +26,7 @@ type job struct {
 	tests    []string // packages that are compiled to test binaries
 }
 
-// jobs lists every graph in every version that some Kubernetes version needs.
+// jobs returns a job for each version of each module graph that any Kubernetes version needs.
 func jobs(c *nodeimage.Catalog) []job {
 	var out []job
 	seen := map[string]bool{}
@@ -117,9 +117,9 @@ func tidy(ctx context.Context, dir string) error {
 	return err
 }
 
-// importTests adds the imports of pkg's tests to the go.mod in dir, so that tests in the main
-// module can use them. go.mod must list more dependencies for packages that the main module imports
-// directly.
+// importTests updates the go.mod in dir so that tests in the main module can import the same
+// packages as pkg's tests. This is necessary because go.mod must list more dependencies when the
+// main module imports a package directly.
 func importTests(ctx context.Context, dir, pkg string) error {
 	out, err := goRun(ctx, dir, "list", "-mod=readonly", "-f", `{{join .TestImports "\n"}}{{"\n"}}{{join .XTestImports "\n"}}`, pkg)
 	if err != nil {
@@ -140,8 +140,9 @@ func importTests(ctx context.Context, dir, pkg string) error {
 	return tidy(ctx, dir)
 }
 
-// module returns the initial go.mod. It is either kluster's own, or requires the graph's modules
-// and copies their replace directives, except those that point to directories.
+// module returns the initial go.mod. For a graph based on kluster, this is kluster's own go.mod.
+// Otherwise the file requires the graph's modules and copies their replace directives, except those
+// that point to directories.
 func (j job) module(ctx context.Context) ([]byte, error) {
 	f := &modfile.File{}
 	steps := []error{f.AddModuleStmt("kluster.dev/build/" + j.graph.Name)}
@@ -189,7 +190,7 @@ func (j job) module(ctx context.Context) ([]byte, error) {
 	return f.Format()
 }
 
-// newer returns the later go directive of the two files.
+// newer returns the higher of the Go versions that the two go.mod files declare.
 func newer(f, upstream *modfile.File) string {
 	if f.Go != nil && goversion.Compare("go"+f.Go.Version, "go"+upstream.Go.Version) > 0 {
 		return f.Go.Version

@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// constant locates a component version in the Kubernetes source. name is its key in the version
-// table.
+// constant describes where the Kubernetes source defines a component's version. The name field is
+// the component's key in the version table.
 type constant struct {
 	name, file string
 	pattern    string // the first group captures the version
@@ -23,8 +23,8 @@ const (
 	testImages       = "test/utils/image/manifest.go"
 )
 
-// constants are in the order of the keys in a table row. Some Kubernetes versions do not define all
-// of them.
+// constants lists the component versions to look up, in the order of the keys in a version table
+// row. Some Kubernetes versions do not define all of them.
 var constants = []constant{
 	{"etcd", kubeadmConstants, `DefaultEtcdVersion = "([^"-]+)`, "v%s"},
 	{"etcd-tools", kubeadmConstants, `DefaultEtcdVersion = "([^"-]+)`, "v%s"},

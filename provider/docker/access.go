@@ -53,8 +53,8 @@ func containerOf(mountinfo string) string {
 	return ""
 }
 
-// networkOwner returns the container that owns the network namespace of container id. It returns ""
-// if id uses the host network or belongs to another Docker daemon.
+// networkOwner returns the container that owns the given container's network namespace. It returns
+// "" if the given container uses the host network or belongs to another Docker daemon.
 func (p *Provider) networkOwner(ctx context.Context, id string) (string, error) {
 	found, err := p.api.ContainerInspect(ctx, id)
 	switch {

@@ -75,8 +75,8 @@ type entry struct {
 // archivePlan lists the files to write to an archive.
 type archivePlan []entry
 
-// plan lists the files to send, omitting the first skip layers. The manifest still lists every
-// layer.
+// plan lists the files to send to Docker. The skip argument is the number of base layers to omit.
+// The manifest still lists every layer.
 func (a *archive) plan(skip int) (archivePlan, error) {
 	var plan archivePlan
 	manifest := manifestEntry{Config: a.configName, RepoTags: []string{a.ref}}
@@ -106,8 +106,9 @@ func (plan archivePlan) size() (bytes int64) {
 
 func layerFile(diffID string) string { return strings.TrimPrefix(diffID, digestPrefix) + ".tar" }
 
-// layerEntry returns the archive entry for a layer. The layer stays compressed, so its size is
-// known without reading it. The exception is zstd, which older Docker versions cannot decompress.
+// layerEntry returns the archive entry for a layer. It leaves the layer compressed, so that the
+// size is known without reading the data. Only zstd layers are decompressed, because older Docker
+// versions cannot read them.
 func layerEntry(name string, layer v1.Layer) (entry, error) {
 	mediaType, err := layer.MediaType()
 	if err != nil {
@@ -127,7 +128,7 @@ func bytesEntry(name string, data []byte) entry {
 	}}
 }
 
-// write streams the files as a tar archive and reports the bytes written to progress.
+// write streams the files as a tar archive. It calls progress with the number of bytes written.
 func (plan archivePlan) write(w io.Writer, progress func(done, total int64)) error {
 	count := &counter{progress: progress, total: plan.size()}
 	tw := tar.NewWriter(w)

@@ -29,8 +29,8 @@ func processFile(pid int, name string) []byte { return readProc(strconv.Itoa(pid
 
 // findMissingCaps returns the capabilities that the Docker daemon lacks. It reads them from /proc
 // if the daemon is visible there. Otherwise it probes by starting containers, which fails if Docker
-// has no image yet. From API 1.42 on no probe is needed, because Docker grants only the
-// capabilities it has.
+// has no image yet. API 1.42 and later need no probe, because Docker then grants only the
+// capabilities that it has.
 func (p *Provider) findMissingCaps(ctx context.Context) ([]string, error) {
 	if pid := p.daemonPID(ctx); pid != 0 {
 		missing, _ := parseMissing(processFile(pid, "status"), readProc("sys/kernel/cap_last_cap")) // on error, assume none
@@ -58,8 +58,8 @@ func (p *Provider) findMissingCaps(ctx context.Context) ([]string, error) {
 // oldCaps is the number of capabilities that Docker knows by name before API 1.42.
 const oldCaps = 38
 
-// oftenMissing is usually the only capability that Docker-in-Docker lacks. It is probed separately
-// because each probe takes up to a second.
+// oftenMissing is usually the only capability that Docker-in-Docker lacks. Probing it separately
+// saves probes, each of which takes up to a second.
 const oftenMissing = "CAP_SYS_RESOURCE"
 
 // refusedCaps bisects caps to find the ones that prevent a container from starting. Usually there
@@ -78,8 +78,9 @@ func refusedCaps(caps []string, canGrant func([]string) bool) []string {
 	return append(refusedCaps(caps[:half], canGrant), refusedCaps(caps[half:], canGrant)...)
 }
 
-// canGrantCaps reports whether Docker can grant caps. It starts a container with a nonexistent
-// entrypoint, because runc applies capabilities before it looks for the binary.
+// canGrantCaps reports whether Docker can grant caps to a container. The probe container has a
+// nonexistent entrypoint. That is enough, because runc applies capabilities before it looks for the
+// binary.
 func (p *Provider) canGrantCaps(ctx context.Context, id string, caps []string) bool {
 	created, err := p.api.ContainerCreate(ctx, &container.Config{Image: id, Entrypoint: []string{"/none"}},
 		&container.HostConfig{NetworkMode: network.NetworkNone, CapDrop: []string{"ALL"}, CapAdd: caps}, nil, nil, "")
@@ -94,8 +95,8 @@ func (p *Provider) canGrantCaps(ctx context.Context, id string, caps []string) b
 	return err == nil || !strings.Contains(err.Error(), "unable to apply caps")
 }
 
-// parseMissing returns the capabilities up to lastCap that are missing from the bounding set in a
-// /proc/PID/status file.
+// parseMissing reads the capability bounding set from a /proc/PID/status file and returns the
+// capabilities that the set lacks. lastCap is the content of cap_last_cap.
 func parseMissing(status, lastCap []byte) ([]string, error) {
 	last, err := strconv.Atoi(string(bytes.TrimSpace(lastCap)))
 	if err != nil {
@@ -128,8 +129,9 @@ func statusField(status []byte, name string) (string, bool) {
 	return "", false
 }
 
-// daemonPID returns the Docker daemon's PID, or 0 if it is not visible. It requires a shared
-// kernel, because a local dockerd is unrelated to a daemon in a VM.
+// daemonPID returns the Docker daemon's PID, or 0 if the process is not visible. It searches only
+// if the daemon runs on this kernel. If the daemon is in a VM, any local dockerd process is
+// unrelated.
 func (p *Provider) daemonPID(ctx context.Context) int {
 	if shared, err := p.shared(ctx); err != nil || !shared.kernel {
 		return 0
@@ -137,9 +139,9 @@ func (p *Provider) daemonPID(ctx context.Context) int {
 	return enginePID(p.endpoint.host)
 }
 
-// enginePID returns the PID of the daemon behind host, or 0 if it is not found. It first tries the
-// process that listens on the socket. With socket activation that is systemd, so it falls back to a
-// dockerd process of the same user.
+// enginePID returns the PID of the daemon at the given address, or 0 if it is not found. It first
+// checks the process that listens on the socket. With socket activation, the listener is systemd,
+// so enginePID then looks for a dockerd process that runs as the same user.
 func enginePID(host string) int {
 	user := ""
 	if path, ok := socketPath(host); ok {

@@ -1,17 +1,18 @@
 package docker
 
-// capability is a Linux capability and whether nodes get it.
+// capability describes a Linux capability and whether nodes are granted it.
 type capability struct {
 	name string
 	// withheld is true if the capability affects only the host and no node component needs it.
 	withheld bool
-	// why explains why nodes need the capability or, if it is withheld, what it would expose.
+	// The why field explains why nodes need the capability. For a withheld capability, it explains
+	// what granting it would expose.
 	why string
 }
 
-// capabilities lists the Linux capabilities, indexed by number. A node gets the ones that systemd,
-// the container runtime and the kubelet need. It also gets the ones that pods have by default or
-// may request, if their effect is limited to the node, because users test privileged pods too.
+// capabilities lists the Linux capabilities, indexed by number. A node gets the capabilities that
+// systemd, the container runtime and the kubelet need. Because users also test privileged pods, a
+// node gets every capability that a pod may have, provided that its effect is limited to the node.
 // docs/security.md contains a copy of this table.
 var capabilities = []capability{
 	{"CHOWN", false, "runtimes unpack images; containers have it by default"},

@@ -18,8 +18,8 @@ import (
 
 const testPrefix = "t-docker-"
 
-// newProvider connects to the engine; without one the test is skipped, or fails
-// where KLUSTER_REQUIRE_ENGINE=1 says that there must be one.
+// newProvider connects to Docker. If Docker is unavailable, it skips the test, or fails the test if
+// KLUSTER_REQUIRE_ENGINE=1 is set.
 func newProvider(t *testing.T) *Provider {
 	t.Helper()
 	p, err := New(t.Context())
@@ -38,12 +38,12 @@ func TestContract(t *testing.T) {
 	providertest.Contract(t, p, providertest.Options{Prefix: testPrefix, Image: providertest.BuildImage(t)})
 }
 
-// TestLoadSendsOnlyMissingLayers loads an image, and then one with a layer more. The
-// containerd store must be sent both as a whole.
+// TestLoadSendsOnlyMissingLayers loads an image and then a second image with one extra layer. With
+// the containerd image store, both images must be sent in full.
 func TestLoadSendsOnlyMissingLayers(t *testing.T) {
 	p := newProvider(t)
 	base := providertest.BuildImage(t)
-	// A layer of its own, so that no other image holds what is sent first.
+	// Add a unique layer, so that Docker cannot already have all layers of the first image.
 	own, err := providertest.Layer(providertest.File{
 		Header: tar.Header{Name: "data/own", Mode: 0o644, Typeflag: tar.TypeReg},
 		Data:   []byte(time.Now().String() + strings.Repeat("x", 1<<20)),
@@ -94,7 +94,7 @@ func load(t *testing.T, p *Provider, ref string, img v1.Image) (sent int64) {
 	return sent
 }
 
-// TestLoadLeavesNoTag interrupts a load half way.
+// TestLoadLeavesNoTag checks that a load canceled halfway through does not tag the image.
 func TestLoadLeavesNoTag(t *testing.T) {
 	p := newProvider(t)
 	ref := testPrefix + "cut:1"
@@ -103,7 +103,7 @@ func TestLoadLeavesNoTag(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	remove() // that of a test that failed
+	remove() // a failed earlier run may have left the image behind
 	t.Cleanup(remove)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -120,8 +120,8 @@ func TestLoadLeavesNoTag(t *testing.T) {
 	}
 }
 
-// TestLoadRefusesBadReference checks that nothing is sent under a name that the
-// engine would refuse at the end.
+// TestLoadRefusesBadReference checks that an invalid reference is rejected before any data is sent.
+// Docker itself would reject it only after the upload.
 func TestLoadRefusesBadReference(t *testing.T) {
 	p := newProvider(t)
 	err := p.LoadImage(t.Context(), testPrefix+"UPPER:1", providertest.BuildImage(t), func(int64, int64) {

@@ -22,7 +22,7 @@ func (p *Provider) CopyFrom(ctx context.Context, id, path string) (io.ReadCloser
 	return stream, p.nodeError(ctx, id, fmt.Sprintf("copying %q from", path), explain(err))
 }
 
-// Stat implements provider.Provider. It is cheaper than CopyFrom, for which older Docker versions
+// Stat implements provider.Provider. It is cheaper than CopyFrom, which makes older Docker versions
 // spawn a process.
 func (p *Provider) Stat(ctx context.Context, id, path string) error {
 	_, err := p.api.ContainerStatPath(ctx, id, path)

@@ -43,7 +43,7 @@ func (p *Provider) CreateNode(ctx context.Context, spec provider.NodeSpec) (prov
 }
 
 // create creates the container. If Docker rejects an unknown capability in CapDrop or a missing
-// host directory, create retries without it.
+// host directory, create removes the rejected item and retries.
 func (p *Provider) create(ctx context.Context, name string, req *request) (id string, err error) {
 	for h := req.host; ; {
 		created, err := p.api.ContainerCreate(ctx, req.config, h, req.network, nil, name)
@@ -153,7 +153,7 @@ func endpointOf(addrs []netip.Addr) *network.EndpointSettings {
 }
 
 // volumes returns the volume mounts for spec. A node's own volumes are anonymous, so Docker removes
-// them with the container. They are labelled so that kluster can find them if they are orphaned.
+// them with the container. They also carry labels, so that kluster can find orphaned volumes.
 func volumes(spec provider.NodeSpec) []mount.Mount {
 	var mounts []mount.Mount
 	for _, path := range spec.Volumes {

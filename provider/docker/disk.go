@@ -19,12 +19,13 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// diskImage is an image read directly from Docker's data root, which holds the image config and,
-// for each layer, a directory and the tar-split metadata that rebuilds its tar file. This is faster
-// than "docker save", which reads every layer and, before Docker 25, writes the whole image to a
-// temporary directory before it sends the first byte.
+// diskImage is an image read directly from Docker's data root. The data root holds the image
+// config, a directory for each layer, and the tar-split metadata needed to rebuild each layer's tar
+// file. Reading these is faster than "docker save", which reads every layer. Before Docker 25,
+// "docker save" also writes the whole image to a temporary directory before it sends the first
+// byte.
 //
-// The layout is common to all of Docker's classic storage drivers. kluster never writes to it.
+// All of Docker's classic storage drivers use this layout. kluster never writes to the data root.
 type diskImage struct {
 	config []byte
 	layers []*diskLayer
@@ -37,7 +38,7 @@ type diskLayer struct {
 	// recipe is the path of the tar-split file, which records the tar headers and file order of the
 	// layer.
 	recipe string
-	parts  []diskPart // set only for wanted layers
+	parts  []diskPart // set only for the layers that the caller requested
 }
 
 // openDisk opens an image in Docker's data root. An error means that the store is unreadable or has
@@ -76,8 +77,8 @@ func openDisk(info system.Info, held image.InspectResponse, wanted map[string]bo
 
 const digestPrefix = "sha256:"
 
-// scan computes the layer's tar size from the recipe. For a wanted layer it also collects the parts
-// and checks that every file exists with the recorded size.
+// scan computes the size of the layer's tar file from its tar-split metadata. If wanted is true,
+// scan also fills l.parts and checks that every file exists and has the recorded size.
 func (l *diskLayer) scan(wanted bool) error {
 	err := l.withRecipe(func(entry *storage.Entry) {
 		if l.Size += entry.Size; entry.Type == storage.SegmentType {
@@ -121,7 +122,7 @@ func readable(dir *os.Root, name string) error {
 	return f.Close()
 }
 
-// withRecipe calls do with each entry of the recipe.
+// withRecipe calls the given function for each entry in the layer's tar-split file.
 func (l *diskLayer) withRecipe(do func(entry *storage.Entry)) error {
 	f, err := os.Open(l.recipe)
 	if err != nil {
@@ -144,8 +145,8 @@ func (l *diskLayer) withRecipe(do func(entry *storage.Entry)) error {
 	}
 }
 
-// read passes the wanted layers to put, base layer first, so that the caller can apply each one as
-// it arrives.
+// read calls the put callback for each requested layer. It starts with the base layer, so that the
+// caller can apply each layer as it arrives.
 func (d *diskImage) read(ctx context.Context, wanted map[string]bool, put func(provider.ImageLayer, io.Reader) error) error {
 	had := map[string]bool{}
 	for _, l := range d.layers {

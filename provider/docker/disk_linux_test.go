@@ -12,13 +12,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// nobody is a user without rights.
+// nobody is the UID of an unprivileged user.
 const nobody = 65534
 
-// The main thread is kept from asOrdinaryUser: it never ends, and /proc shows its user as that of the process.
+// Reserve the main thread, so that asOrdinaryUser never changes its UID. The main thread never
+// exits, and /proc reports its UID as the UID of the whole process.
 func init() { runtime.LockOSThread() }
 
-// asOrdinaryUser calls do as a user who is not root, and who owns dir.
+// asOrdinaryUser runs the given function as a non-root user who owns dir.
 func asOrdinaryUser(t *testing.T, dir string, do func()) {
 	t.Helper()
 	if os.Geteuid() != 0 {
@@ -45,8 +46,9 @@ func asOrdinaryUser(t *testing.T, dir string, do func()) {
 	}
 }
 
-// TestDiskImageUnreadable: rootless engines keep files of other users, which can be seen and
-// not read. The engine is to save such an image.
+// TestDiskImageUnreadable checks that openDisk fails if a requested layer has an unreadable file,
+// so that kluster falls back to "docker save". Rootless Docker stores files that belong to other
+// users, which kluster can list but not read.
 func TestDiskImageUnreadable(t *testing.T) {
 	s := newDiskStore(t)
 	if err := os.Chmod(filepath.Join(s.dirs[0], "b"), 0); err != nil {

@@ -20,7 +20,7 @@ type diskPart struct {
 	size int64 // file size
 }
 
-// add appends a recipe entry to the layer's parts. It ignores the per-file checksum, because
+// add appends a tar-split entry to the layer's parts. It ignores the entry's checksum, because
 // consumers verify the digest of the whole layer.
 func (l *diskLayer) add(entry *storage.Entry) {
 	if entry.Type != storage.SegmentType {

@@ -27,7 +27,7 @@ import (
 type diskStore struct {
 	info   system.Info
 	held   image.InspectResponse
-	layers []string // their tar files
+	layers []string // the tar file of each layer
 	dirs   []string
 }
 
@@ -62,8 +62,8 @@ func writeFile(t *testing.T, file string, data []byte) {
 	}
 }
 
-// newDiskStore lays a store out as engines do: the tar file of each layer taken
-// apart into its directory and the recipe.
+// newDiskStore creates a data root with Docker's layout, in which each layer's tar file is split
+// into a directory and a tar-split file.
 func newDiskStore(t *testing.T) *diskStore {
 	t.Helper()
 	root := t.TempDir()
@@ -143,8 +143,8 @@ func TestDiskImage(t *testing.T) {
 	}
 }
 
-// TestDiskImageMissing checks that an image is not opened whose store is not whole:
-// nothing of it has been given out by then.
+// TestDiskImageMissing checks that opening an image fails if its files are incomplete. The failure
+// must occur before any layer is passed to the caller.
 func TestDiskImageMissing(t *testing.T) {
 	for name, spoil := range map[string]func(s *diskStore){
 		"no root":       func(s *diskStore) { s.info.DockerRootDir = filepath.Join(s.info.DockerRootDir, "x") },
@@ -172,7 +172,7 @@ func TestDiskImageMissing(t *testing.T) {
 	}
 }
 
-// TestDiskImageChanged checks that a layer is not taken whose files are not what they were.
+// TestDiskImageChanged checks that reading a layer fails if one of its files was modified.
 func TestDiskImageChanged(t *testing.T) {
 	s := newDiskStore(t)
 	writeFile(t, filepath.Join(s.dirs[0], "b"), []byte("xxx"))

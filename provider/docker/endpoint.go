@@ -168,7 +168,7 @@ func (e endpoint) address() string {
 	return u.String()
 }
 
-// socketPath returns the path of a unix:// host and reports whether host has that scheme.
+// socketPath returns the socket path in a unix:// address. It returns false for other schemes.
 func socketPath(host string) (string, bool) {
 	return strings.CutPrefix(host, "unix://")
 }

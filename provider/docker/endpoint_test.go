@@ -83,7 +83,7 @@ func TestResolveEndpoint(t *testing.T) {
 	})
 }
 
-// writeContext writes a docker context as the docker command does.
+// writeContext writes a Docker context in the Docker CLI's format.
 func writeContext(t *testing.T, dir, name, host string) {
 	t.Helper()
 	dir = filepath.Join(dir, "contexts", "meta", contextHash(name))

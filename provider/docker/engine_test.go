@@ -20,8 +20,8 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest"
 )
 
-// fakeEngine answers as an engine of some API version would. What is asked of
-// it goes to handle without the version in the path.
+// fakeEngine starts a fake Docker daemon that reports the given API version. It passes requests to
+// the handler after removing the version prefix from the path.
 func fakeEngine(t *testing.T, api, system string, handle http.HandlerFunc) {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -67,7 +67,8 @@ func TestNewWithoutEngine(t *testing.T) {
 	}
 }
 
-// TestDroppedCaps: newer engines refuse to drop a capability they lack.
+// TestDroppedCaps checks that CapDrop omits capabilities that the daemon lacks on API 1.42 and
+// later, where dropping them is an error.
 func TestDroppedCaps(t *testing.T) {
 	missing := []string{"CAP_SYS_RESOURCE", "CAP_SYS_TIME"}
 	withheld := withheldCaps()
@@ -92,8 +93,8 @@ func TestDroppedCaps(t *testing.T) {
 	}
 }
 
-// TestLoadFallsBack: the layer that was left out turns out to be missing, so
-// the image is sent once more as a whole.
+// TestLoadFallsBack checks that the whole image is sent again if Docker turns out to lack a layer
+// that was skipped.
 func TestLoadFallsBack(t *testing.T) {
 	img, err := providertest.Image([]byte("program"), nil)
 	if err != nil {
@@ -133,7 +134,8 @@ func TestLoadFallsBack(t *testing.T) {
 	}
 }
 
-// TestLoadToContainerdStore: that store is sent every layer, held or not.
+// TestLoadToContainerdStore checks that every layer is sent to the containerd image store, even if
+// the store already has it.
 func TestLoadToContainerdStore(t *testing.T) {
 	img, err := providertest.Image([]byte("program"), nil)
 	if err != nil {
@@ -195,7 +197,7 @@ func tarNames(t *testing.T, r io.Reader) []string {
 	}
 }
 
-// TestPodman: Podman's Docker-compatible API is detected before anything is created.
+// TestPodman checks that Podman's Docker-compatible API is detected before anything is created.
 func TestPodman(t *testing.T) {
 	fakeEngine(t, "1.41", "linux", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
@@ -211,7 +213,8 @@ func TestPodman(t *testing.T) {
 	}
 }
 
-// TestHostIsCached: the daemon spawns processes for these requests, so they are cached.
+// TestHostIsCached checks that the requests made by Host are cached, because the daemon spawns
+// processes to answer them.
 func TestHostIsCached(t *testing.T) {
 	asked := make(chan string, 16)
 	fakeEngine(t, "1.47", "linux", func(w http.ResponseWriter, r *http.Request) {

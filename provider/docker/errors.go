@@ -40,8 +40,9 @@ func (e *engineError) Unwrap() []error {
 	return []error{e.kind, e.err}
 }
 
-// phrases distinguishes errors that Docker reports with the same status code. Matching is
-// case-sensitive: "Address already in use" refers to an IP address, not a host port.
+// phrases lists the message fragments that distinguish Docker errors with the same status code.
+// Matching is case-sensitive, because the capitalized "Address already in use" refers to an IP
+// address, not a host port.
 var phrases = []struct {
 	message *regexp.Regexp
 	kind    error
@@ -66,8 +67,8 @@ func explain(err error) error {
 	return &engineError{kind: kindOf(err, message), message: message, err: err}
 }
 
-// isCanceled reports whether a request failed because its context was done. net/http returns the
-// context's cause.
+// isCanceled reports whether a request failed because its context was done. In that case, net/http
+// returns the context's cause as the error.
 func isCanceled(err error) bool {
 	return errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, failure.ErrInterrupted)
 }

@@ -29,7 +29,7 @@ func TestExplain(t *testing.T) {
 		{daemon + "driver failed: Bind for 127.0.0.1:80 failed: port is already allocated", provider.ErrPortTaken},
 		{daemon + "driver failed: Error starting userland proxy: listen tcp4 127.0.0.1:80: bind: address already in use", provider.ErrPortTaken},
 		{daemon + "failed to bind host port 127.0.0.1:80/tcp: address already in use", provider.ErrPortTaken},
-		{daemon + "Address already in use", nil}, // a fixed address inside a network
+		{daemon + "Address already in use", nil}, // refers to a fixed IP address, not a host port
 		{daemon + "Error processing tar file(exit status 1): write /a: no space left on device", provider.ErrNoSpace},
 	} {
 		t.Run(test.text, func(t *testing.T) {

@@ -90,7 +90,8 @@ func (p *Provider) runExec(ctx context.Context, execID string, cmd provider.Comm
 func sendStdin(conn types.HijackedResponse, pipe *os.File, stdin io.Reader) {
 	// Write errors are ignored, because a command need not read all of its input.
 	if pipe != nil {
-		// The command sees EOF only after CloseWrite below makes Docker close its end too.
+		// Docker also holds the pipe open, so the command sees EOF only after the CloseWrite call
+		// below.
 		if files, ok := stdin.(io.WriterTo); ok {
 			_, _ = files.WriteTo(pipe) // may use a faster path, such as splice
 		} else {
@@ -120,8 +121,8 @@ func (p *Provider) exitCode(ctx context.Context, execID string) (int, error) {
 	return state.ExitCode, err
 }
 
-// pollExec inspects an exec until it has exited or done returns true. The interval doubles up to
-// maxPause.
+// pollExec polls an exec until it has exited or the done callback returns true. The polling
+// interval doubles each time, up to maxPause.
 func (p *Provider) pollExec(ctx context.Context, execID string, maxPause time.Duration, done func(container.ExecInspect) bool) (container.ExecInspect, error) {
 	for pause := 2 * time.Millisecond; ; pause = min(2*pause, maxPause) {
 		state, err := p.api.ContainerExecInspect(ctx, execID)
@@ -152,8 +153,8 @@ func (p *Provider) resize(ctx context.Context, execID string, cmd provider.Comma
 	}
 }
 
-// resizeOnce retries a few times, because the command may not have started yet. Failure is ignored:
-// a wrong terminal size should not abort the command.
+// resizeOnce applies one terminal size. It retries a few times, because the command may not have
+// started yet. It ignores failure, because a wrong terminal size should not abort the command.
 func (p *Provider) resizeOnce(ctx context.Context, execID string, cols, rows uint) {
 	for try := range 10 {
 		err := p.api.ContainerExecResize(ctx, execID, container.ResizeOptions{Width: cols, Height: rows})

@@ -14,8 +14,8 @@ import (
 const cleanupTimeout = 5 * time.Second
 
 // killExec kills an abandoned command, because Docker leaves it running when the client
-// disconnects. This is best effort: if the container's processes are not visible, as with Docker in
-// a VM, the command only loses its streams.
+// disconnects. This is best effort. If the container's processes are not visible, as with Docker in
+// a VM, the command keeps running with its streams closed.
 func (p *Provider) killExec(ctx context.Context, execID string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()

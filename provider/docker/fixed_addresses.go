@@ -14,8 +14,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// addrsLabel records a container's fixed addresses if its network does not support them. The node
-// then configures them itself at boot.
+// addrsLabel is the label that records a container's fixed addresses if its network does not
+// support fixed addresses. The node then configures the addresses itself at boot.
 const addrsLabel = "io.kluster.docker.addresses"
 
 // fixAddrs moves the fixed addresses in req to addrsLabel if the network may reject them. Docker
@@ -45,8 +45,8 @@ func (p *Provider) fixAddrs(ctx context.Context, spec provider.NodeSpec, req *re
 }
 
 // allowsFixedAddrs reports whether a network is known to have a user-configured subnet. A subnet
-// chosen by Docker always has a gateway and no IP range. A user's subnet can look the same; nodes
-// then configure their addresses themselves.
+// chosen by Docker always has a gateway and no IP range. A user-configured subnet can look the
+// same. The result is then false, and nodes configure their addresses themselves.
 func allowsFixedAddrs(n network.Inspect) bool {
 	return slices.ContainsFunc(n.IPAM.Config, func(pool network.IPAMConfig) bool {
 		subnet, err := netip.ParsePrefix(pool.Subnet)

@@ -8,8 +8,8 @@ import (
 	"github.com/docker/docker/api/types/network"
 )
 
-// TestFixedAddressWithoutASubnet: on a network whose subnet the engine has chosen a node
-// starts, too, and keeps in mind which address is its own.
+// TestFixedAddressWithoutASubnet checks that a node with a fixed address starts on a network whose
+// subnet Docker chose, and that the node still reports that address.
 func TestFixedAddressWithoutASubnet(t *testing.T) {
 	p, spec := withImage(t, "addresses")
 	spec.Network = spec.Name + "-net"

@@ -36,8 +36,8 @@ func listenerPID(path string) int {
 	return pid
 }
 
-// freeBytes returns the space available to non-root users at path. It returns 0 if the file system
-// does not report it, and 1 for a full disk.
+// freeBytes returns the number of bytes available to non-root users at path. It returns 0 if the
+// amount is unknown, so a full disk is reported as 1.
 func freeBytes(path string) int64 {
 	var fs unix.Statfs_t
 	if err := unix.Statfs(path, &fs); err != nil || fs.Blocks == 0 {

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestFreeBytes: what is not known is not taken for full.
+// TestFreeBytes checks that unknown free space is not reported as a full disk.
 func TestFreeBytes(t *testing.T) {
 	for path, known := range map[string]bool{t.TempDir(): true, "/proc": false, "/no/such/folder": false} {
 		if free := freeBytes(path); (free > 0) != known {
@@ -15,7 +15,8 @@ func TestFreeBytes(t *testing.T) {
 	}
 }
 
-// TestFindProcessOfUser: beside the engine of root, users may run their own.
+// TestFindProcessOfUser checks that findProcess filters by user, because users may run their own
+// Docker daemon next to root's.
 func TestFindProcessOfUser(t *testing.T) {
 	own := processName(os.Getpid())
 	if got := findProcess(own, strconv.Itoa(os.Getuid())); got == 0 {

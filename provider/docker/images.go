@@ -53,7 +53,7 @@ func (p *Provider) Image(ctx context.Context, ref string) (provider.Image, error
 }
 
 // byManifest reports whether an image's ID is its manifest or index digest, as in the containerd
-// image store. Before API 1.48, only the snapshotter name reveals this.
+// image store. Before API 1.48, this can be detected only from the snapshotter name.
 func byManifest(held image.InspectResponse) bool {
 	return held.Descriptor != nil || held.GraphDriver.Name == "overlayfs"
 }

@@ -49,8 +49,8 @@ func (p *Provider) layerBinds(ctx context.Context, spec provider.NodeSpec) ([]st
 	return binds, nil
 }
 
-// layerDir returns the directory in which Docker stores a layer. Docker lists layers bottom-up but
-// their directories top-down.
+// layerDir returns the directory in which Docker stores a layer. Docker lists an image's layers
+// starting with the base layer, but lists their directories in the opposite order.
 func layerDir(held image.InspectResponse, diffID string) (string, error) {
 	dirs := []string{held.GraphDriver.Data["UpperDir"]}
 	if lower := held.GraphDriver.Data["LowerDir"]; lower != "" {

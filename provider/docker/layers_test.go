@@ -32,7 +32,8 @@ func TestLayerDir(t *testing.T) {
 	}
 }
 
-// TestLayerBinds: only drivers that serve files from user space are gone past.
+// TestLayerBinds checks that bind mounts bypass the storage driver only if the driver runs in user
+// space.
 func TestLayerBinds(t *testing.T) {
 	const folders = `{"UpperDir": "/programs", "LowerDir": "/store:/base"}`
 	for name, test := range map[string]struct {

@@ -31,7 +31,7 @@ func (p *Provider) LoadImage(ctx context.Context, ref string, img v1.Image, prog
 	}
 	err = p.send(ctx, a, held, progress)
 	if err != nil && held > 0 && ctx.Err() == nil && !errors.Is(err, provider.ErrNoSpace) {
-		// The skipped layers may have been deleted in the meantime.
+		// Send the whole image, because the skipped layers may have been deleted in the meantime.
 		err = p.send(ctx, a, 0, progress)
 	}
 	if errors.Is(err, provider.ErrNoSpace) {
@@ -98,7 +98,7 @@ func commonPrefix(a, b []string) int {
 	return n
 }
 
-// send streams the archive to Docker, omitting the first skip layers.
+// send streams the archive to Docker. The skip argument is the number of base layers to omit.
 func (p *Provider) send(ctx context.Context, a *archive, skip int, progress func(done, total int64)) error {
 	plan, err := a.plan(skip)
 	if err != nil {
@@ -120,8 +120,8 @@ func (p *Provider) send(ctx context.Context, a *archive, skip int, progress func
 	return err
 }
 
-// contextReader is a reader that fails once its context is done. A cancelled request keeps sending
-// briefly, which could be enough to finish loading a small image.
+// contextReader is a reader that fails once its context is done. Without it, a canceled request
+// would keep sending briefly, which could be enough to finish loading a small image.
 type contextReader struct {
 	ctx context.Context
 	r   io.Reader

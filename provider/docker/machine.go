@@ -10,8 +10,9 @@ import (
 	"github.com/docker/docker/api/types/system"
 )
 
-// sharing records what this process is known to share with the Docker daemon. A local socket proves
-// nothing: it may forward to a VM or another machine, or be mounted into a container.
+// sharing records whether this process is known to share a kernel and files with the Docker daemon.
+// A local socket does not prove either: it may forward to a VM or another machine, or be mounted
+// into a container.
 type sharing struct {
 	kernel bool // /proc and /sys describe the daemon's kernel
 	files  bool // /dev, /lib/modules and the data root are shared too
@@ -25,8 +26,9 @@ type clientFacts struct {
 	seesDataRoot     bool
 }
 
-// sharedWith compares the client with a daemon at a local endpoint. Matching kernel releases are
-// not enough: Docker Desktop uses the WSL 2 kernel, and a VM may run the same release as its host.
+// sharedWith determines what this process shares with a daemon at a local endpoint. Equal kernel
+// releases do not prove that the kernel is shared: Docker Desktop uses the WSL 2 kernel, and a VM
+// may run the same release as its host.
 func (c clientFacts) sharedWith(info system.Info, socket bool) sharing {
 	if c.kernel == "" || c.kernel != info.KernelVersion {
 		return sharing{}

@@ -165,7 +165,8 @@ func ipamPools(spec provider.NetworkSpec) (pools []network.IPAMConfig, ipv6 bool
 }
 
 // defaultMTU returns the MTU that the daemon is configured with, or "" if none is set. Docker
-// applies it only to the default bridge, so other networks would get 1500.
+// applies this MTU only to the default bridge. Other networks get 1500 unless the MTU is set
+// explicitly.
 func (p *Provider) defaultMTU(ctx context.Context) (string, error) {
 	n, err := p.api.NetworkInspect(ctx, network.NetworkBridge, network.InspectOptions{})
 	switch err := explain(err); {

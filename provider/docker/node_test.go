@@ -16,8 +16,8 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest/program"
 )
 
-// TestSystemNode starts a node with everything that systemd needs, on an engine
-// that may itself lack capabilities.
+// TestSystemNode starts a node with all the privileges that systemd needs. The Docker daemon itself
+// may lack some capabilities.
 func TestSystemNode(t *testing.T) {
 	p, spec := withImage(t, "system")
 	spec.System, spec.Restart, spec.Volumes = true, true, []string{"/var/lib/data"}
@@ -39,7 +39,8 @@ func TestSystemNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Engine 20.10 knows no capability after AUDIT_READ, so its nodes lack those.
+	// Ignore capabilities numbered above AUDIT_READ, because Docker 20.10 does not know them and
+	// cannot grant them.
 	got = slices.DeleteFunc(got, func(name string) bool {
 		return capNumber(name) > capNumber("CAP_AUDIT_READ")
 	})
@@ -52,7 +53,8 @@ func TestSystemNode(t *testing.T) {
 	}
 }
 
-// TestConfinedNode: its process has no capabilities as any user, and cannot gain any.
+// TestConfinedNode checks that a confined node's process has no capabilities and cannot gain any,
+// whichever user it runs as.
 func TestConfinedNode(t *testing.T) {
 	p, spec := withImage(t, "confined")
 	spec.Confined, spec.User = true, "65534:65534"
@@ -75,7 +77,8 @@ func capNumber(name string) int {
 	return slices.IndexFunc(capabilities, func(c capability) bool { return "CAP_"+c.name == name })
 }
 
-// TestUnknownCapDropped asks a real engine to drop one that it does not know.
+// TestUnknownCapDropped checks against a real daemon that an unknown capability is removed from
+// CapDrop.
 func TestUnknownCapDropped(t *testing.T) {
 	p, spec := withImage(t, "caps")
 	req, err := newRequest(spec)
@@ -91,7 +94,8 @@ func TestUnknownCapDropped(t *testing.T) {
 	}
 }
 
-// TestExecMissingCommand checks that the runtime's own failure is the command's.
+// TestExecMissingCommand checks that a missing executable is reported as an ExecError, although the
+// failure comes from the container runtime.
 func TestExecMissingCommand(t *testing.T) {
 	p, node := startedNode(t, "missing")
 	err := p.Exec(t.Context(), node.ID, provider.Command{Args: []string{"/no/such"}})
@@ -114,8 +118,8 @@ func TestExecTerminal(t *testing.T) {
 	}
 }
 
-// withImage gives the least spec of a node of that name, whose image is loaded;
-// the image and what is made with the spec's labels go with the test.
+// withImage loads a test image and returns a minimal spec for a node with the given name. When the
+// test ends, the image and all objects with the spec's labels are removed.
 func withImage(t *testing.T, name string) (*Provider, provider.NodeSpec) {
 	t.Helper()
 	p := newProvider(t)

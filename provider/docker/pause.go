@@ -11,8 +11,9 @@ import (
 )
 
 const (
-	// noFreeze is runc's error when it cannot freeze a v1 cgroup. Freezing races with newly forked
-	// processes. After 1000 attempts runc thaws the cgroup and leaves it to the caller to retry.
+	// noFreeze is runc's error message when it cannot freeze a v1 cgroup. Freezing can fail while
+	// processes are forking. After 1000 attempts, runc thaws the cgroup and expects the caller to
+	// retry.
 	noFreeze = "unable to freeze"
 	// freezeTimeout is how long to retry, and freezePause is the delay between attempts. One
 	// attempt can take a second on a heavily loaded host.

@@ -7,10 +7,11 @@ import (
 	"testing"
 )
 
-// TestPauseRetries: a cgroup that could not be frozen is tried again, anything else is not.
+// TestPauseRetries checks that PauseNode retries if the cgroup could not be frozen, but not after
+// other errors.
 func TestPauseRetries(t *testing.T) {
 	for name, test := range map[string]struct {
-		says  []string // of the first tries; then it works
+		says  []string // errors returned by the first attempts; later attempts succeed
 		tries int32
 		err   string
 	}{

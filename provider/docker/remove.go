@@ -16,15 +16,15 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// removeTries is the maximum number of passes that Remove makes. Docker may already be removing an
-// object, or be slow to release its file system.
+// removeTries is the maximum number of passes that Remove makes. Several passes may be needed if
+// Docker is already removing an object or is slow to release its file system.
 const removeTries = 8
 
 var errEmptySelector = errors.New("refusing an empty selector: it would match every Docker container, volume and network")
 
 // object is a removable Docker container, volume or network.
 type object struct {
-	name   string // with the kind, such as "volume x"
+	name   string // includes the kind, as in "volume x"
 	remove func(ctx context.Context) error
 }
 
@@ -156,7 +156,8 @@ func (p *Provider) networkObjects(ctx context.Context, sel provider.Selector) ([
 }
 
 // removeNetwork disconnects any remaining containers and then removes the network. Docker refuses
-// to remove a network with running containers, and a stopped container could never start again.
+// to remove a network that has running containers. A stopped container that stayed attached could
+// never start again.
 func (p *Provider) removeNetwork(ctx context.Context, id, name string) error {
 	attached, err := p.api.ContainerList(ctx, container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("network", id), filters.Arg("network", name))})
 	if err != nil {
@@ -170,8 +171,9 @@ func (p *Provider) removeNetwork(ctx context.Context, id, name string) error {
 		if end := on[name]; end != nil && end.NetworkID != "" && end.NetworkID != id {
 			continue // another network of the same name
 		}
-		// Any failure here surfaces in NetworkRemove. A container with no network left would try to
-		// start on its original one, so attach it to the default bridge.
+		// If this is the container's only network, attach the container to the default bridge.
+		// Otherwise it would try to start on its original network. Errors are ignored, because
+		// NetworkRemove fails if a container is still in the way.
 		if len(on) == 1 {
 			_ = p.api.NetworkConnect(ctx, network.NetworkBridge, c.ID, nil)
 		}

@@ -11,16 +11,16 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// restartLabel marks a container whose restart policy kluster switches on start and stop.
-// Containers created by older kluster versions lack the label and keep their policy.
+// restartLabel marks a container whose restart policy kluster changes whenever it starts or stops
+// the container. Containers created by older kluster versions lack the label and keep their policy.
 const restartLabel = "io.kluster.docker.restart"
 
 // Restart policies for containers with restartLabel.
 //
-// If the daemon is killed while its containers keep running, it stops them on its next start and
-// treats that as a manual stop. Only "always" restarts them then. But "always" also restarts
-// containers that really were stopped manually, so stopped nodes need another policy. That policy
-// is "unless-stopped" rather than "no", so that a node started with "docker start" still recovers
+// If the daemon is killed while its containers keep running, the next daemon stops them and treats
+// that as a manual stop. Only the "always" policy restarts them in that case. But "always" also
+// restarts containers that really were stopped manually, so stopped nodes need another policy. They
+// use "unless-stopped" rather than "no", so that a node started with "docker start" still recovers
 // from a crash.
 const (
 	policyUp   = container.RestartPolicyAlways
@@ -45,8 +45,9 @@ func (p *Provider) setPolicy(ctx context.Context, id string, policy container.Re
 	return explain(err)
 }
 
-// needsPolicyUpdate reports whether a container's restart policy should and can be changed to
-// policy. A policy other than policyUp or policyDown was set by the user and is kept.
+// needsPolicyUpdate reports whether a container's restart policy can and should be changed to the
+// given policy. If the current policy is neither policyUp nor policyDown, the user set it, and it
+// is kept.
 func needsPolicyUpdate(c container.InspectResponse, policy container.RestartPolicyMode) bool {
 	if c.Config == nil || c.HostConfig == nil || c.State == nil {
 		return false

@@ -15,8 +15,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestPolicyOfANode: a node that is up has the policy with which it comes back however
-// the engine ends, and one that was stopped has that with which it stays down.
+// TestPolicyOfANode checks that a running node's restart policy restarts it no matter how the
+// daemon exits, and that a stopped node's policy keeps it stopped.
 func TestPolicyOfANode(t *testing.T) {
 	p, spec := withImage(t, "policy")
 	spec.Restart = true
@@ -55,14 +55,14 @@ func TestPolicyOfANode(t *testing.T) {
 	}
 }
 
-// policyEngine is an engine with one container, "a".
+// policyEngine is a fake Docker daemon with a single container named "a".
 type policyEngine struct {
 	labels  map[string]string
 	policy  container.RestartPolicyMode
 	state   container.State
 	calls   []string
 	onStop  func(w http.ResponseWriter)
-	failing bool // no policy can be changed
+	failing bool // makes every policy update fail
 }
 
 func (e *policyEngine) handle(w http.ResponseWriter, r *http.Request) {
@@ -96,7 +96,8 @@ func (e *policyEngine) handle(w http.ResponseWriter, r *http.Request) {
 	e.calls = append(e.calls, verb)
 }
 
-// TestPolicyOfOthers: containers that are unmanaged, running or being removed keep their policy.
+// TestPolicyOfOthers checks that the restart policy is left unchanged for containers that are
+// unmanaged, running or being removed.
 func TestPolicyOfOthers(t *testing.T) {
 	const up, down = container.RestartPolicyAlways, container.RestartPolicyUnlessStopped
 	ours := map[string]string{restartLabel: ""}
@@ -130,10 +131,11 @@ func TestPolicyOfOthers(t *testing.T) {
 	}
 }
 
-// TestPolicyOfAStopThatFails: it comes back, since it was not stopped.
+// TestPolicyOfAStopThatFails checks that a failed StopNode returns an error and leaves the restart
+// policy unchanged, so the node still restarts with Docker.
 func TestPolicyOfAStopThatFails(t *testing.T) {
 	for name, test := range map[string]struct {
-		failing bool // the change of the policy, otherwise the stop itself
+		failing bool // if true, the policy update fails; otherwise the stop request fails
 		want    string
 		calls   []string
 	}{
@@ -162,7 +164,8 @@ func TestPolicyOfAStopThatFails(t *testing.T) {
 	}
 }
 
-// TestPolicyOutlivesItsCaller: the policy is updated even if the caller cancels after the stop.
+// TestPolicyOutlivesItsCaller checks that the restart policy is updated even if the caller cancels
+// its context after the node has stopped.
 func TestPolicyOutlivesItsCaller(t *testing.T) {
 	e := &policyEngine{labels: map[string]string{restartLabel: ""}, policy: container.RestartPolicyAlways}
 	fakeEngine(t, "1.41", "linux", e.handle)

@@ -90,7 +90,7 @@ func (p *Provider) OpenImage(ctx context.Context, ref string, wanted map[string]
 	return disk, nil
 }
 
-// save calls do for each regular file in the "docker save" archive of ref.
+// save calls the given function for each regular file in the "docker save" archive of ref.
 func (p *Provider) save(ctx context.Context, ref string, do func(h *tar.Header, r io.Reader) error) error {
 	stream, err := p.api.ImageSave(ctx, []string{ref})
 	if err != nil {
@@ -106,7 +106,7 @@ func (p *Provider) save(ctx context.Context, ref string, do func(h *tar.Header, 
 	})
 }
 
-// saved holds the state for parsing a "docker save" archive.
+// saved holds the parser state for a "docker save" archive.
 type saved struct {
 	id      string
 	diffIDs []string
@@ -164,21 +164,22 @@ func (s *saved) layerOf(name string) (provider.ImageLayer, bool) {
 	return provider.ImageLayer{}, false
 }
 
-// File names in a layer's directory, in archives from Docker before 25.
+// Names of the files in each layer's directory, in archives saved by Docker versions before 25.
 const (
 	legacyMetadata = "json"
 	legacyLayer    = "layer.tar"
 )
 
-// legacy identifies the layer in a directory from its "json" metadata file. The directory name is a
-// digest of that metadata, the layer's chain ID and the parent directory's name. The top layer's
-// name also covers the whole image config, so that layer is identified by elimination.
+// legacy determines which layer a directory holds, using the directory's "json" metadata file. The
+// directory name is a digest of that metadata, the layer's chain ID and the parent layer's
+// directory name. The digest of the top layer also covers the whole image config, so that layer is
+// identified by elimination.
 func (s *saved) legacy(dir string, text []byte) (provider.ImageLayer, error) {
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal(text, &fields); err != nil {
 		return provider.ImageLayer{}, fmt.Errorf("parsing metadata of saved layer %s: %w", dir, err)
 	}
-	for _, later := range []string{"id", "parent", "os"} { // added after the digest was computed
+	for _, later := range []string{"id", "parent", "os"} { // Docker adds these after computing the digest
 		delete(fields, later)
 	}
 	chain, below := "", ""
@@ -222,7 +223,7 @@ func (s *saved) collectMetadata(h *tar.Header, r io.Reader) error {
 	return err
 }
 
-// findManifest finds the image's manifest among the files from collectMetadata.
+// findManifest finds the image's manifest among the files that collectMetadata collected.
 func (s *saved) findManifest() error {
 	for _, text := range s.texts {
 		var m struct {

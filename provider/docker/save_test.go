@@ -21,7 +21,8 @@ func sha(text string) string { return digest.FromString(text).String() }
 
 func hexOf(text string) string { return strings.TrimPrefix(sha(text), "sha256:") }
 
-// reading is an image of the layers one, two and three, which is being saved.
+// reading returns the parser state for an image with the layers "one", "two" and "three", and a map
+// that receives the requested layers.
 func reading(wanted ...string) (*saved, map[string]string) {
 	got := map[string]string{}
 	s := &saved{
@@ -49,8 +50,8 @@ func (s *saved) take(t *testing.T, files [][2]string) error {
 	return nil
 }
 
-// legacyArchive is what Engine 20.10 saves; created is as it writes "no time", which is
-// in the zone of its machine.
+// legacyArchive returns the files that "docker save" writes in Docker 20.10. The created argument
+// is the zero timestamp, which Docker formats in its host's time zone.
 func legacyArchive(t *testing.T, created string) [][2]string {
 	t.Helper()
 	files, below, chain := map[string]string{}, "", ""
@@ -156,7 +157,7 @@ func TestReadImageOfTheContainerdStore(t *testing.T) {
 func TestReadInconsistentImage(t *testing.T) {
 	s, _ := reading("one")
 	if err := s.take(t, [][2]string{{"x/json", "{}"}, {"x/layer.tar", "not three"}}); err != nil {
-		t.Fatal(err) // the uppermost one, which is not wanted
+		t.Fatal(err) // the file is treated as the top layer, which was not requested
 	}
 	if _, err := s.content(); err == nil || !strings.Contains(err.Error(), "has no config") {
 		t.Errorf("without a configuration: %v", err)

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestSecurityPage: the capability and grant tables in docs/security.md match the code.
+// TestSecurityPage checks that the capability and grant tables in docs/security.md match the code.
 func TestSecurityPage(t *testing.T) {
 	page, err := os.ReadFile("../../docs/security.md")
 	if err != nil {
@@ -56,7 +56,8 @@ func grantTable() string {
 	return b.String()
 }
 
-// TestCapabilities: the table follows the kernel's numbering, and every entry has a reason.
+// TestCapabilities checks that the capability table follows the kernel's numbering and that every
+// entry has a reason.
 func TestCapabilities(t *testing.T) {
 	for number, name := range map[int]string{0: "CHOWN", 12: "NET_ADMIN", 21: "SYS_ADMIN", 24: "SYS_RESOURCE", 37: "AUDIT_READ", 40: "CHECKPOINT_RESTORE"} {
 		if capabilities[number].name != name {

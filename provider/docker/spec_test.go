@@ -13,7 +13,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// TestPrivilegedRequest: the engine then gives all itself.
+// TestPrivilegedRequest checks that a node is privileged if the spec asks for it or Docker is
+// rootless. No capabilities are dropped in that case.
 func TestPrivilegedRequest(t *testing.T) {
 	for name, test := range map[string]struct{ asked, rootless bool }{"asked for": {asked: true}, "a rootless engine": {rootless: true}} {
 		t.Run(name, func(t *testing.T) {

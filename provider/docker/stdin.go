@@ -21,9 +21,9 @@ const (
 	pipeTimeout = 2 * time.Second
 )
 
-// pipeOf opens a started command's stdin through /proc. Writing to it directly is about three times
-// as fast as going through Docker, which copies the data seven times. It returns nil if cmd.Bulk is
-// not set, or if the process is on another machine or inaccessible to this user.
+// pipeOf opens a started command's stdin pipe through /proc. Writing to the pipe directly is about
+// three times as fast as going through Docker, which copies the data seven times. pipeOf returns
+// nil if cmd.Bulk is not set, or if the process is on another machine or inaccessible to this user.
 func (p *Provider) pipeOf(ctx context.Context, execID string, cmd provider.Command) *os.File {
 	if !cmd.Bulk || cmd.TTY || !p.endpoint.isSocket() {
 		return nil

@@ -17,8 +17,8 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest/program"
 )
 
-// TestExecBulk sends much to commands that read all of it, nothing of it, or do not
-// end by themselves.
+// TestExecBulk sends a large input to three commands: one that reads all of it, one that reads
+// nothing, and one that never exits.
 func TestExecBulk(t *testing.T) {
 	p, node := startedNode(t, "bulk")
 	sent := make([]byte, 5<<20+7)
@@ -40,7 +40,7 @@ func TestExecBulk(t *testing.T) {
 	}
 }
 
-// TestPipeOf writes into a command's standard input past the engine.
+// TestPipeOf writes directly to a command's stdin, bypassing Docker.
 func TestPipeOf(t *testing.T) {
 	p, node := startedNode(t, "pipe")
 	if !p.endpoint.isSocket() || os.Geteuid() != 0 {
@@ -87,7 +87,7 @@ func TestOpenPipeRejectsOtherFiles(t *testing.T) {
 	}
 }
 
-// endless is input without an end.
+// endless is a reader that never returns EOF.
 type endless struct{}
 
 func (endless) Read(p []byte) (int, error) { return len(p), nil }

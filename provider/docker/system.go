@@ -19,15 +19,15 @@ type facts struct {
 	rootless bool
 	// dropCaps lists the capabilities to drop after adding ALL.
 	dropCaps []string
-	// devices lists the devices known to exist on the Docker host. Requesting a missing device
-	// fails the start, so the node creates the others itself at boot.
+	// devices lists the devices known to exist on the Docker host. A container fails to start if it
+	// requests a missing device, so the node creates any other devices itself at boot.
 	devices []string
 	// noCgroupNS is true if the daemon's kernel is known to lack cgroup namespaces.
 	noCgroupNS bool
 }
 
-// systemFacts inspects the daemon and its host. From API 1.42 on, ALL means the capabilities that
-// the daemon has, and dropping one that it lacks is an error.
+// systemFacts inspects the daemon and its host. In API 1.42 and later, the capability name "ALL"
+// covers only the capabilities that the daemon has, and dropping any other capability is an error.
 func (p *Provider) systemFacts(ctx context.Context) facts {
 	f := facts{dropCaps: withheldCaps()}
 	shared, _ := p.shared(ctx) // on error, assume nothing is shared
@@ -107,9 +107,9 @@ func grantValues(grants []grant) []string {
 	return all
 }
 
-// system adds the privileges that systemd and a container runtime need, without those that affect
-// only the host. It avoids --privileged by default, which grants more and fails if the daemon
-// itself lacks a capability.
+// system adds the privileges that systemd and a container runtime need, except for privileges that
+// affect only the host. By default it avoids --privileged, which grants more than necessary and
+// fails if the daemon itself lacks a capability.
 func (r *request) system(spec provider.NodeSpec, f facts) {
 	h := r.host
 	h.UsernsMode = "host" // userns-remap would leave the node without root privileges
@@ -117,7 +117,7 @@ func (r *request) system(spec provider.NodeSpec, f facts) {
 	if h.Privileged = spec.Privileged || f.rootless; !h.Privileged {
 		h.CapAdd, h.CapDrop = []string{"ALL"}, slices.Clone(f.dropCaps)
 	}
-	// These must be empty rather than nil, which selects Docker's defaults.
+	// Use empty slices, because nil would select Docker's default paths.
 	h.MaskedPaths, h.ReadonlyPaths = []string{}, []string{}
 	h.DeviceCgroupRules = grantValues(deviceRules)
 	for _, device := range f.devices {
@@ -128,7 +128,8 @@ func (r *request) system(spec provider.NodeSpec, f facts) {
 	}
 	for _, dir := range grantValues(hostDirs) {
 		if !slices.ContainsFunc(spec.Mounts, func(m provider.Mount) bool { return path.Clean(m.Path) == dir }) {
-			// Unlike Binds, Mounts makes Docker reject a missing source; see Provider.create.
+			// Use Mounts rather than Binds, so that Docker rejects a missing source directory. See
+			// Provider.create.
 			h.Mounts = append(h.Mounts, mount.Mount{Type: mount.TypeBind, Source: dir, Target: dir, ReadOnly: true})
 		}
 	}

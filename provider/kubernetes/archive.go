@@ -34,7 +34,8 @@ func readTree(archive []byte, dir string) (tree, error) {
 	return t, err
 }
 
-// archive returns the tree as a tar archive, with names relative to the parent directory from.
+// archive returns the tree as a tar archive. Entry names are relative to the given parent
+// directory.
 func (t tree) archive(from string) ([]byte, error) {
 	var out bytes.Buffer
 	w := tar.NewWriter(&out)
@@ -51,9 +52,9 @@ func (t tree) archive(from string) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// merge adds the files in archive, under dir, to stored, the archive in a node's Secret. Pending
-// files, which are not yet on the node's disk, get the next serial number. Other files keep their
-// serial, so serials never decrease.
+// merge extracts the given archive under dir and adds its files to the archive stored in a node's
+// Secret. If pending is true, the files are not yet on the node's disk, and they get the next
+// serial number. Otherwise they keep their previous number, so serial numbers never decrease.
 func merge(stored []byte, dir string, archive []byte, pending bool) ([]byte, error) {
 	all, err := readTree(stored, "/")
 	if err != nil {

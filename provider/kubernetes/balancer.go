@@ -14,8 +14,8 @@ import (
 // Names of the Service and Secret that jobs in the host cluster use to reach a cluster.
 const apiService, kubeconfigSecret = "api", "kubeconfig"
 
-// startBalancer creates the Service for the cluster's API. An HAProxy pod would make its host node
-// a single point of failure.
+// startBalancer creates the Service that load-balances the cluster's API servers. kluster does not
+// use an HAProxy pod here, because the pod's host node would be a single point of failure.
 func (p *Provider) startBalancer(ctx context.Context, r *record) error {
 	service := &corev1.Service{ObjectMeta: r.owned(apiService), Spec: corev1.ServiceSpec{
 		Selector: controlPlanes, Ports: []corev1.ServicePort{{Name: "https", Port: nodespec.APIPort, TargetPort: intstr.FromInt32(nodespec.APIServerPort)}},
@@ -40,8 +40,8 @@ func (p *Provider) ShareKubeconfig(ctx context.Context, balancerID string, conf 
 	return explain(err, "writing Secret %s", kubeconfigSecret)
 }
 
-// owned returns metadata with an owner reference to the record, so that the object is
-// garbage-collected with it.
+// owned returns object metadata that names the record as the owner, so that Kubernetes deletes the
+// object when the record is deleted.
 func (r *record) owned(name string) metav1.ObjectMeta {
 	meta := r.meta()
 	meta.Name, meta.OwnerReferences = name, []metav1.OwnerReference{{APIVersion: "v1", Kind: "ConfigMap", Name: r.at.Name, UID: r.at.UID}}

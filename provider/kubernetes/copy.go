@@ -25,7 +25,8 @@ const maxStoredSize = 512 << 10
 var mutableFiles = []string{nodespec.NodeFile, nodespec.ManifestFile, nodespec.AdminConf}
 
 // CopyTo implements provider.Provider. It also stores small archives in the node's Secret. A
-// stopped node applies them on its next start, and CopyFrom reads them from the Secret until then.
+// stopped node extracts these archives on its next start. Until then, CopyFrom reads the files from
+// the Secret.
 func (p *Provider) CopyTo(ctx context.Context, id, dir string, archive io.Reader) error {
 	r, pod, err := p.lookUp(ctx, id)
 	if err != nil {

@@ -28,8 +28,9 @@ import (
 //go:embed role.yaml
 var Role []byte
 
-// checks lists the host cluster checks. Each returns its result and, for a warning, advice. An
-// error means that the check failed, and the advice in this table applies.
+// checks lists the checks to run on the host cluster. Each function returns what it found, and
+// optionally a warning. If a function returns an error, the check has failed and the entry's advice
+// is shown.
 var checks = []struct {
 	name   string
 	run    func(*Provider, context.Context) (found, warning string, err error)
@@ -96,8 +97,8 @@ func (p *Provider) denied(ctx context.Context, rule rbacv1.PolicyRule, kind stri
 }
 
 // checkAdmission dry-runs the creation of a namespace and a pod. The pod needs an existing
-// namespace, so it uses "default". Pod Security may reject it there even though a cluster's own
-// namespace would allow it.
+// namespace, so the check uses "default". Pod Security may reject the pod there even though the
+// namespace that kluster creates would allow it.
 func (p *Provider) checkAdmission(ctx context.Context) (found, warning string, err error) {
 	_, err = p.api.CoreV1().Namespaces().Create(ctx, newNamespace(namespacePrefix+"doctor"), metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
 	if ignore(err, apierrors.IsAlreadyExists) != nil {
@@ -150,7 +151,8 @@ func (p *Provider) checkStorage(ctx context.Context) (found, warning string, err
 	return fmt.Sprintf("one %s PVC per node, in StorageClass %s", &p.diskSize, class), "", nil
 }
 
-// checkCapacity only warns about low capacity, because the host cluster may scale up.
+// checkCapacity checks the host cluster's free capacity. Low capacity is only a warning, because
+// the host cluster may scale up.
 func (p *Provider) checkCapacity(ctx context.Context) (found, warning string, err error) {
 	all, err := p.machines(ctx)
 	if err != nil {

@@ -31,14 +31,14 @@ const (
 	// forwardTimeout is how long the host cluster may be unreachable before forwarding stops. The
 	// next kluster command restarts forwarding.
 	forwardTimeout = 10 * time.Minute
-	// headStart is how long to wait for one control plane before also dialing the next. A pod on a
-	// dead host node stays Ready for almost a minute.
+	// headStart is how long to wait for one control plane before also dialing the next. Readiness
+	// alone is not reliable, because a pod on a dead host node stays Ready for almost a minute.
 	headStart = time.Second
 )
 
 // forwarder forwards connections to a ready control plane. Unlike "kubectl port-forward", it opens
-// a tunnel per connection, so it survives the loss of a pod and a slow reader does not block other
-// connections.
+// a separate tunnel for each connection. Forwarding therefore survives the loss of a pod, and a
+// slow reader does not block other connections.
 type forwarder struct {
 	p         *Provider
 	namespace string
@@ -102,9 +102,9 @@ func (f *forwarder) serve(ctx context.Context, client net.Conn) error {
 	return errorOf(io.Copy(client, server))
 }
 
-// ready returns the names of the Ready control plane pods, with the last used one first. If none is
-// Ready but an earlier connection succeeded, it returns all running pods, because on a busy host
-// all probes can fail at once.
+// ready returns the names of the Ready control plane pods, starting with the most recently used
+// pod. If no pod is Ready but an earlier connection succeeded, it returns all running pods, because
+// all readiness probes can fail at once on a busy host.
 func (f *forwarder) ready(ctx context.Context) ([]string, error) {
 	list, err := f.p.api.CoreV1().Pods(f.namespace).List(ctx, listOptions(controlPlanes))
 	if err != nil {

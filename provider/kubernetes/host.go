@@ -23,7 +23,8 @@ func (p *Provider) Host(ctx context.Context) (provider.Host, error) {
 	all, err := p.machines(ctx)
 	h := provider.Host{Engine: "Kubernetes " + p.version, APIVersion: "v1", Endpoint: p.config.Host, Arch: runtime.GOARCH}
 	for i, n := range schedulable(all) {
-		// In a mixed cluster, prefer the local architecture, which images are built for.
+		// If the host nodes have different architectures, prefer the local one, because kluster
+		// builds images for it.
 		if info := n.Status.NodeInfo; i == 0 || info.Architecture == runtime.GOARCH {
 			h.Kernel, h.Arch = info.KernelVersion, info.Architecture
 		}
@@ -50,8 +51,8 @@ func schedulable(all []corev1.Node) []corev1.Node {
 	})
 }
 
-// assumedPrefixBits is the prefix length assumed for a range of which only some addresses are
-// known.
+// assumedPrefixBits is the prefix length to assume when an address range is inferred from
+// individual addresses.
 const assumedPrefixBits = 16
 
 // Ranges implements provider.HostCluster. No API lists all ranges, so it infers them from the

@@ -34,9 +34,10 @@ func (p *Provider) Image(ctx context.Context, ref string) (provider.Image, error
 	return img.Image, err
 }
 
-// resolve looks an image up in the registries and then in the local container engine, since the
-// user may have preloaded it on the host nodes. An image found only locally gets PullNever.
-// Otherwise a privileged pod could run an unrelated Docker Hub image with the same name.
+// resolve looks an image up in the registries and then in the local container engine, because the
+// user may have preloaded a local image on the host nodes. An image found only locally gets the
+// PullNever policy, so that a privileged pod never runs an unrelated Docker Hub image with the same
+// name.
 func (p *Provider) resolve(ctx context.Context, ref string) (image, error) {
 	if known, ok := p.images.Load(ref); ok {
 		return known.(image), ctx.Err()
@@ -66,8 +67,8 @@ func (p *Provider) resolve(ctx context.Context, ref string) (image, error) {
 	return img, nil
 }
 
-// location is a candidate location of an image. Neither own nor published is set if the user gave a
-// fully qualified reference.
+// location is a place where an image may be found. If the user gave a fully qualified reference,
+// both boolean fields are false.
 type location struct {
 	provider.Registry
 	own       bool // in the host cluster's registry, which the user pushes to
@@ -92,7 +93,7 @@ func (p *Provider) locationsOf(ctx context.Context, ref string) ([]location, err
 }
 
 // pulled looks an image up in a registry. The result is pinned by digest, because a node's disk
-// holds an overlay on that exact image.
+// stores only an overlay that depends on that exact image.
 func (p *Provider) pulled(ctx context.Context, at location) (image, error) {
 	h, err := p.Host(ctx)
 	if err != nil {

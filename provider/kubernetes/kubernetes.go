@@ -63,7 +63,7 @@ type Options struct {
 	Builder provider.Provider
 	// Credentials returns the user's credentials for a registry.
 	Credentials func(ctx context.Context, registry string) (provider.Credentials, error)
-	// Reporter, if not nil, is notified of the reason when a pod is slow to start.
+	// Reporter, if not nil, receives the reason why a pod is slow to start.
 	Reporter status.Reporter
 	// Published is the repository of released node images. It may be empty.
 	Published string
@@ -133,8 +133,8 @@ func (p *Provider) connect(ctx context.Context) (err error) {
 }
 
 // loadConfig selects the kubeconfig context and loads its client config. Creating a cluster
-// switches the current context to the new cluster. If the current context is such a cluster,
-// loadConfig therefore uses the context of its host cluster.
+// switches the current context to the new cluster. So if the current context points to a nested
+// cluster, loadConfig uses the context of that cluster's host cluster instead.
 func (p *Provider) loadConfig() (*rest.Config, error) {
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()
 	if list := os.Getenv(kubeconfigVariable); list != "" {

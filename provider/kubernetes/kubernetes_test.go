@@ -35,7 +35,7 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest"
 )
 
-// e2e/suites/pods runs the contract tests and everything else that needs a kubelet.
+// The contract tests, and all other tests that need a kubelet, are in e2e/suites/pods.
 
 func must(t *testing.T, err error) {
 	t.Helper()

@@ -22,8 +22,8 @@ const (
 	securityLabel = "pod-security.kubernetes.io/enforce"
 )
 
-// namespaceOf returns the namespace of the cluster named in labels, or NamespaceAll if labels name
-// no cluster.
+// namespaceOf returns the namespace of the cluster that the labels identify, or NamespaceAll if
+// they have no cluster label.
 func (p *Provider) namespaceOf(labels map[string]string) string {
 	cluster := labels[p.opt.ClusterLabel]
 	if cluster == "" {

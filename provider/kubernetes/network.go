@@ -37,7 +37,8 @@ func (r *record) network() provider.Network {
 }
 
 // CreateNetwork implements provider.Provider. Each network is a separate overlay, so subnets never
-// conflict. A random VNI keeps out packets from another cluster when a pod IP is reused.
+// conflict. A random VXLAN network identifier (VNI) keeps out packets from another cluster when a
+// pod IP is reused.
 func (p *Provider) CreateNetwork(ctx context.Context, spec provider.NetworkSpec) (provider.Network, error) {
 	r := &record{Name: spec.Name, Labels: spec.Labels, Subnets: spec.Subnets, VNI: 1 + rand.IntN(1<<24-1)}
 	err := p.createRecord(ctx, r, peersService)
@@ -65,8 +66,8 @@ func (r *record) peers() *corev1.Service {
 	}}
 }
 
-// isolation returns a NetworkPolicy that limits other namespaces to the API server port, because
-// the overlay is unauthenticated.
+// isolation returns a NetworkPolicy that allows other namespaces to reach only the API server port,
+// because the overlay network has no authentication.
 func (r *record) isolation() *networkingv1.NetworkPolicy {
 	return &networkingv1.NetworkPolicy{ObjectMeta: r.meta(), Spec: networkingv1.NetworkPolicySpec{
 		PodSelector: metav1.LabelSelector{MatchLabels: allNodes},
@@ -77,8 +78,9 @@ func (r *record) isolation() *networkingv1.NetworkPolicy {
 	}}
 }
 
-// budget returns a PodDisruptionBudget that lets host node drains evict one control plane at a
-// time. Unhealthy pods can always be evicted, so a broken test cluster never blocks a drain.
+// budget returns a PodDisruptionBudget that allows only one control plane at a time to be evicted
+// when host nodes are drained. Unhealthy pods can always be evicted, so a broken test cluster never
+// blocks a drain.
 func (r *record) budget() *policyv1.PodDisruptionBudget {
 	return &policyv1.PodDisruptionBudget{ObjectMeta: r.meta(), Spec: policyv1.PodDisruptionBudgetSpec{
 		Selector: &metav1.LabelSelector{MatchLabels: controlPlanes}, MaxUnavailable: new(intstr.FromInt32(1)),

@@ -24,7 +24,8 @@ func (p *Provider) CreateNode(ctx context.Context, spec provider.NodeSpec) (prov
 	r := &record{
 		Name: spec.Name, Labels: spec.Labels, Image: spec.Image, Network: spec.Network, Addrs: spec.Addrs, Ports: spec.Ports, Wanted: provider.StateCreated,
 	}
-	// Strip the cluster name: the namespace already has it, and StatefulSet names must be short.
+	// Strip the cluster name, because the namespace name already includes it and StatefulSet names
+	// must be short.
 	part := objectName(strings.TrimLeft(strings.TrimPrefix(spec.Name, spec.Labels[p.opt.ClusterLabel]), "-"))
 	var err error
 	if slices.Contains(withoutPod, r.role()) {
@@ -64,7 +65,8 @@ func (p *Provider) createWithPod(ctx context.Context, r *record, part string, sp
 		return err
 	}
 	set, ns, create := r.statefulSet(spec, img), r.at.Namespace, metav1.CreateOptions{}
-	// Dry-run the pod first, since only the StatefulSet controller would see an admission error.
+	// Dry-run the pod's creation first. Otherwise only the StatefulSet controller would see an
+	// admission error.
 	if err = p.admits(ctx, ns, set.Spec.Template.Spec); err == nil && r.Claim {
 		err = errorOf(p.api.CoreV1().PersistentVolumeClaims(ns).Create(ctx, r.claim(class, p.diskSize), create))
 	}
@@ -144,8 +146,8 @@ func (p *Provider) lookUp(ctx context.Context, id string) (*record, *corev1.Pod,
 	return r, pod, nil
 }
 
-// isRunning reports whether commands can run in a pod. When a host node dies, the node controller
-// clears only the pod's Ready condition, and the rest of the status goes stale.
+// isRunning reports whether commands can run in a pod. It also checks the pod's Ready condition,
+// because that is the only part of the status that changes when a host node dies.
 func isRunning(pod *corev1.Pod) bool {
 	if c := containerOf(pod); c.State.Running == nil || c.Started == nil || !*c.Started || pod.DeletionTimestamp != nil {
 		return false
@@ -157,7 +159,8 @@ func has(pod *corev1.Pod, kind corev1.PodConditionType) bool {
 	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == kind && c.Status == corev1.ConditionTrue })
 }
 
-// containerOf returns the status of the node's container. Webhooks may inject other containers.
+// containerOf returns the status of the node's container, ignoring any containers that webhooks
+// injected into the pod.
 func containerOf(pod *corev1.Pod) corev1.ContainerStatus {
 	if pod != nil {
 		for _, c := range pod.Status.ContainerStatuses {

@@ -39,8 +39,9 @@ func podOf(spec provider.NodeSpec, command []string) *nodespec.Pod {
 	}
 }
 
-// statefulSet returns the node's StatefulSet, scaled to zero until the node starts. Each node has
-// its own, because nodes differ in image and limits and can be removed in any order.
+// statefulSet returns the node's StatefulSet, which is scaled to zero until the node starts. Each
+// node has its own StatefulSet, because nodes differ in image and limits and can be removed in any
+// order.
 func (r *record) statefulSet(spec provider.NodeSpec, img image) *appsv1.StatefulSet {
 	return &appsv1.StatefulSet{ObjectMeta: r.meta(), Spec: appsv1.StatefulSetSpec{
 		Replicas: new(int32(0)), ServiceName: peersService, PodManagementPolicy: appsv1.ParallelPodManagement,
@@ -60,11 +61,13 @@ func (r *record) podSpec(spec provider.NodeSpec, img image) corev1.PodSpec {
 		apartFrom = controlPlanes
 	}
 	return corev1.PodSpec{
-		// A node needs neither the host cluster's API nor its Service variables.
+		// A node needs neither the host cluster's API nor the environment variables for its
+		// Services.
 		AutomountServiceAccountToken: new(false), EnableServiceLinks: new(false),
 		TerminationGracePeriodSeconds: new(int64(evictionGrace)),
 		NodeSelector:                  map[string]string{corev1.LabelOSStable: "linux", corev1.LabelArchStable: img.Arch},
-		// Preferred rather than required, because the host cluster may have fewer nodes.
+		// Anti-affinity is preferred rather than required, because the host cluster may have fewer
+		// nodes than the nested cluster.
 		Affinity: &corev1.Affinity{PodAntiAffinity: &corev1.PodAntiAffinity{PreferredDuringSchedulingIgnoredDuringExecution: []corev1.WeightedPodAffinityTerm{{
 			Weight: 100, PodAffinityTerm: corev1.PodAffinityTerm{TopologyKey: corev1.LabelHostname, LabelSelector: &metav1.LabelSelector{MatchLabels: apartFrom}},
 		}}}},
@@ -83,7 +86,8 @@ func (r *record) container(spec provider.NodeSpec, img image) corev1.Container {
 		TerminationMessagePolicy: corev1.TerminationMessageFallbackToLogsOnError,
 		VolumeMounts:             []corev1.VolumeMount{{Name: "disk", MountPath: nodespec.PodDisk}, {Name: "secret", MountPath: nodespec.PodSecret, ReadOnly: true}},
 		Env:                      []corev1.EnvVar{{Name: "HOSTNAME", Value: spec.Name}},
-		// The node counts as running only after this probe passes, so a failed boot never does.
+		// The node counts as running only after this probe passes, so a node that fails to boot is
+		// never reported as running.
 		StartupProbe: &corev1.Probe{PeriodSeconds: 1, TimeoutSeconds: 60, FailureThreshold: 60, ProbeHandler: corev1.ProbeHandler{
 			Exec: &corev1.ExecAction{Command: agent("ready")},
 		}},
@@ -104,8 +108,8 @@ func (r *record) container(spec provider.NodeSpec, img image) corev1.Container {
 	return c
 }
 
-// resourcesOf sets requests equal to limits, because the nested cluster's scheduler can allocate
-// the full limit.
+// resourcesOf returns a node's resource requirements. Where the spec sets a limit, the request
+// equals the limit, because the nested cluster's scheduler can allocate all of it.
 func resourcesOf(spec provider.NodeSpec, usual corev1.ResourceList) corev1.ResourceRequirements {
 	limits, requests := corev1.ResourceList{}, usual.DeepCopy()
 	if spec.CPUs > 0 {

@@ -31,15 +31,15 @@ const (
 	partLabel = "io.kluster.part"
 )
 
-// indexed lists the node labels that are copied to Kubernetes objects for server-side selection.
-// Other node labels are too long for that.
+// indexed lists the node labels that are copied to Kubernetes objects, so that the API server can
+// filter by them. Other node labels are too long to be Kubernetes labels.
 var indexed = []string{nodespec.LabelCluster, nodespec.LabelCreation, nodespec.LabelRole, nodespec.LabelNode}
 
 // recordKey is the ConfigMap key that holds a record. It includes the format version.
 const recordKey = "record.v1.json"
 
-// record is the state of a node or network that persists while no pod runs. It is stored in a
-// ConfigMap, whose unique name also serves as a lock.
+// record holds the persistent state of a node or network, which exists even when no pod is running.
+// It is stored in a ConfigMap, whose unique name also serves as a lock.
 type record struct {
 	Name   string            `json:"name"`
 	Labels map[string]string `json:"labels"`
@@ -92,7 +92,8 @@ func recordOf(c *corev1.ConfigMap) (*record, error) {
 	return r, nil
 }
 
-// createRecord stores a new record under the name part in its cluster's namespace.
+// createRecord stores a new record in its cluster's namespace. The part argument is the name of the
+// record's ConfigMap.
 func (p *Provider) createRecord(ctx context.Context, r *record, part string) error {
 	r.at = metav1.ObjectMeta{Namespace: p.namespaceOf(r.Labels), Name: part}
 	if err := p.ensureNamespace(ctx, r); err != nil {
@@ -142,7 +143,8 @@ func (p *Provider) records(ctx context.Context, sel provider.Selector) ([]*recor
 	}
 	var found []*record
 	for i := range list.Items {
-		// Any user can put these labels on a ConfigMap in their own namespace.
+		// Ignore namespaces that are not kluster's, because any user can put these labels on a
+		// ConfigMap in their own namespace.
 		if !strings.HasPrefix(list.Items[i].Namespace, namespacePrefix) {
 			continue
 		}
@@ -169,7 +171,7 @@ func listOptions(sel provider.Selector) metav1.ListOptions {
 	return metav1.ListOptions{LabelSelector: terms}
 }
 
-// The lease duration allows for clock skew and a failed renewal or two.
+// The lease is long enough to tolerate clock skew and one or two failed renewals.
 const leaseDuration, renewInterval = time.Minute, 15 * time.Second
 
 // renewLease renews a record's lease until the record is removed or this process exits. The lease

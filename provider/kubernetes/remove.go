@@ -23,7 +23,7 @@ var errEmptySelector = errors.New("refusing an empty selector: it would match ev
 type namespaceRecords struct {
 	namespace string
 	records   []*record
-	// whole is true if the namespace has no other records.
+	// whole is true if the selector matches every record in the namespace.
 	whole bool
 }
 
@@ -31,7 +31,8 @@ func (p *Provider) recordsByNamespace(ctx context.Context, sel provider.Selector
 	if len(sel) == 0 {
 		return nil, errEmptySelector
 	}
-	// List namespaces first, so that one created between the two calls does not look empty.
+	// List namespaces before records, so that a namespace created between the two calls does not
+	// look empty.
 	list, err := p.api.CoreV1().Namespaces().List(ctx, metav1.ListOptions{LabelSelector: managed})
 	if err != nil {
 		return nil, err
@@ -104,8 +105,8 @@ func (p *Provider) Remove(ctx context.Context, sel provider.Selector) error {
 }
 
 // removeNamespace deletes the namespace and then kills its pods, to skip their graceful shutdown.
-// Deleting the namespace first stops controllers from recreating pods, and lets the host cluster
-// finish the job if this process exits.
+// The namespace is deleted first so that controllers cannot recreate the pods, and so that the host
+// cluster finishes the removal if this process exits.
 func (p *Provider) removeNamespace(ctx context.Context, s namespaceRecords) error {
 	namespaces := p.api.CoreV1().Namespaces()
 	if err := namespaces.Delete(ctx, s.namespace, metav1.DeleteOptions{}); err != nil {
@@ -144,7 +145,7 @@ func (p *Provider) removeRecord(ctx context.Context, r *record) error {
 	if err := p.deletePods(ctx, ns, partLabel+"="+r.at.Name, 0); err != nil {
 		return err
 	}
-	err := pollUntil(ctx, func() (bool, error) { // a new node with this name would reuse the PVC name
+	err := pollUntil(ctx, func() (bool, error) { // wait for the PVC's deletion, because a new node may reuse its name
 		_, err := claims.Get(ctx, r.at.Name, metav1.GetOptions{})
 		return err != nil, ignore(err, apierrors.IsNotFound)
 	})

@@ -62,7 +62,7 @@ func (p *Provider) scale(ctx context.Context, r *record, pods int) error {
 	return errorOf(p.api.AppsV1().StatefulSets(r.at.Namespace).Patch(ctx, r.at.Name, types.MergePatchType, patch, metav1.PatchOptions{}))
 }
 
-// slowStartTime is how long to wait for a pod before reporting the reason to the user.
+// slowStartTime is how long to wait for a pod before telling the user why it has not started.
 const slowStartTime = 20 * time.Second
 
 // awaitPod waits until a node's pod is running. It keeps waiting for an unschedulable pod, because
@@ -102,7 +102,8 @@ func pendingReason(pod *corev1.Pod) string {
 	return "host node " + pod.Spec.NodeName + " is pulling the image and starting the pod"
 }
 
-// noImage lists the waiting reasons that mean the kubelet cannot get the image.
+// noImage lists the reasons in a container's Waiting state that mean the kubelet cannot get the
+// image.
 var noImage = []string{"ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName"}
 
 // rebooted lists the exit codes of a node that has rebooted or halted.

@@ -26,13 +26,13 @@ type Options struct {
 	Prefix string
 	// Image is the image for the test nodes; see the Image function.
 	Image v1.Image
-	// Offer, if not nil, makes an image in the provider's store available to the machines that run
-	// nodes.
+	// Offer, if not nil, is called to make an image in the provider's store available to the
+	// machines that run the nodes.
 	Offer func(ref string) error
 }
 
-// Contract tests that p behaves as package provider documents. It creates its own nodes and
-// networks, touches no others, and removes them afterwards.
+// Contract tests that p behaves as the provider package documents. It creates its own nodes and
+// networks and removes them afterwards. It does not touch any other objects.
 func Contract(t *testing.T, p provider.Provider, opts Options) {
 	t.Helper()
 	s := &suite{p: p, image: opts.Image, prefix: opts.Prefix + randomText() + "-"}
@@ -101,7 +101,8 @@ type suite struct {
 	labels      map[string]string
 }
 
-// fresh returns a suite with its own labels, whose objects are removed when the test ends.
+// fresh returns a new suite with its own labels. Objects with those labels are removed when the
+// test ends.
 func (s *suite) fresh(t *testing.T, name string) *suite {
 	t.Helper()
 	own := *s

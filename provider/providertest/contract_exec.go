@@ -38,7 +38,7 @@ func (s *suite) TestExec(t *testing.T) {
 			test.cmd.Stdout, test.cmd.Stderr = &stdout, &stderr
 			s.do(t, s.p.Exec(t.Context(), id, test.cmd))
 			if stdout.String() != test.want || stderr.Len() != 0 {
-				t.Errorf("got %.80q and %.80q on stderr, want %.80q", stdout.String(), stderr.String(), test.want)
+				t.Errorf("got stdout %.80q and stderr %.80q, want stdout %.80q", stdout.String(), stderr.String(), test.want)
 			}
 		})
 	}
@@ -93,7 +93,7 @@ func (s *suite) TestExecCancel(t *testing.T) {
 	if _, err := io.ReadFull(started, buf); err != nil {
 		t.Fatal(err)
 	}
-	go func() { _, _ = io.Copy(io.Discard, started) }() // a provider may have more to write
+	go func() { _, _ = io.Copy(io.Discard, started) }() // drain further output, so that the provider does not block
 	defer started.Close()
 	if got := s.held(t, id, word); got != 1 {
 		t.Errorf("got %d processes before cancel, want 1", got)

@@ -12,8 +12,8 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest/program"
 )
 
-// TestLogs checks LogOptions.Since, and that Follow ends when the node stops or the context is
-// cancelled.
+// TestLogs checks LogOptions.Since. It also checks that following a log ends when the node stops or
+// the context is canceled.
 func (s *suite) TestLogs(t *testing.T) {
 	id := s.start(t, "a").ID
 	s.waitForGreetings(t, id, 1)
@@ -47,7 +47,7 @@ func (s *suite) follow(ctx context.Context, t *testing.T, id string) <-chan erro
 	return ended
 }
 
-// await returns the error received from ended, or fails the test after a timeout.
+// await returns the next error from the channel, or fails the test after a timeout.
 func await(t *testing.T, ended <-chan error) error {
 	t.Helper()
 	select {

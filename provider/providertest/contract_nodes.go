@@ -76,8 +76,9 @@ func (s *suite) TestRestart(t *testing.T) {
 	}
 }
 
-// waitForGreetings waits until a node's log contains want greetings, which means that its init
-// process is ready for signals. The log persists across restarts.
+// waitForGreetings waits until the greeting appears the given number of times in a node's log. The
+// init process prints the greeting once it is ready for signals, and the log persists across
+// restarts.
 func (s *suite) waitForGreetings(t *testing.T, id string, want int) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

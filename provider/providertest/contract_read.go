@@ -51,7 +51,7 @@ func (s *suite) TestReadImage(t *testing.T) {
 	})
 	s.do(t, err)
 	if len(got) != 2 || !wanted[got[0]] || !wanted[got[1]] || got[0] == got[1] {
-		t.Errorf("read layers %q of %q", got, held.DiffIDs)
+		t.Errorf("ReadImage delivered layers %q; the image has layers %q", got, held.DiffIDs)
 	}
 	if id := digest.FromBytes(content.Config).String(); held.Config != "" && id != held.Config {
 		t.Errorf("config digest is %s, want %s", id, held.Config)

@@ -35,7 +35,7 @@ func (s *suite) TestRemove(t *testing.T) {
 			t.Errorf("leftovers are %q, want %q among them", left, want)
 		}
 	}
-	if got := countPrefix(left, "volume "); got != 2 { // one per path, or one per node in a host cluster
+	if got := countPrefix(left, "volume "); got != 2 { // engines have one volume per path, and host clusters have one per node
 		t.Errorf("%d volumes are left, want 2: %q", got, left)
 	}
 	for range 2 { // removing twice is not an error
@@ -48,7 +48,7 @@ func (s *suite) TestRemove(t *testing.T) {
 		t.Errorf("the node with different labels is now %+v", got)
 	}
 	if got := other.node(t, "guest"); got.State != provider.StateRunning {
-		t.Errorf("the guest on the network is now %+v", got)
+		t.Errorf("the unrelated node on the removed network is now %+v", got)
 	}
 	for _, sel := range []provider.Selector{nil, {}} {
 		if err := s.p.Remove(t.Context(), sel); err == nil {

@@ -23,7 +23,7 @@ func TestFakeContract(t *testing.T) {
 	providertest.Contract(t, p, providertest.Options{Prefix: "t-", Image: img})
 }
 
-// processes runs the testnode commands in memory and fakes ps.
+// processes runs the testnode commands in memory and simulates the "ps" command.
 type processes struct {
 	mu      sync.Mutex
 	running []string

@@ -14,24 +14,25 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Provider is an in-memory fake of provider.Provider. Set its fields before use. Its nodes store
-// files (see ReadFile) and run commands by calling Handle.
+// Provider is an in-memory fake of provider.Provider. Set its fields before use. Its nodes can
+// store files (see ReadFile), and they run commands by calling the Handle function.
 type Provider struct {
-	// HostInfo is returned by Host, and From is returned by Access.
+	// HostInfo is the value that the Host method returns. The From field is the value that the
+	// Access method returns.
 	HostInfo provider.Host
 	From     provider.Access
 	// HostCluster is returned in Abilities.
 	HostCluster provider.HostCluster
-	// Fail, if not nil, is called before every operation with the method name, such as
-	// "CreateNode", and the object's name ("" for lists). If it returns an error, the operation
-	// fails.
+	// Fail, if not nil, is called before every operation. It receives the method name, such as
+	// "CreateNode", and the object's name ("" for list operations). If it returns an error, the
+	// operation fails.
 	Fail func(op, object string) error
 	// Handle, if not nil, runs each command passed to Exec and returns its exit code.
 	Handle func(ctx context.Context, node provider.Node, cmd provider.Command) int
 	// ManifestIDs simulates the containerd image store, where an image's ID is not its config
 	// digest.
 	ManifestIDs bool
-	// Local enables OpenImage.
+	// Local simulates an engine whose image files are stored locally, which enables OpenImage.
 	Local bool
 	// Uses, if not nil, returns the resource usage of a running node.
 	Uses func(node provider.Node) provider.Use
@@ -114,7 +115,7 @@ func (p *Provider) begin(ctx context.Context, op, object string) error {
 	return nil
 }
 
-// on begins an operation and then calls do on the node with p.mu held.
+// on records the operation and then calls the given function for the node, with p.mu held.
 func (p *Provider) on(ctx context.Context, op, id string, do func(node *fakeNode) error) error {
 	if err := p.begin(ctx, op, p.name(id)); err != nil {
 		return err

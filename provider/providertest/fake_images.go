@@ -189,8 +189,8 @@ func (f *imageFiles) Layer(_ context.Context, diffID string) splice.Seq {
 	return func(yield func(splice.Piece, error) bool) { yield(splice.Piece{Text: text}, nil) }
 }
 
-// readLayer records a layer in content and passes it to put, uncompressed, if it is wanted and not
-// a duplicate.
+// readLayer adds a layer to the image's metadata. If the layer was requested and is not a
+// duplicate, readLayer also passes its uncompressed data to the put callback.
 func readLayer(
 	id string, l v1.Layer, content *provider.ImageContent, wanted map[string]bool, put func(provider.ImageLayer, io.Reader) error,
 ) error {

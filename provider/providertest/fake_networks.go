@@ -64,7 +64,8 @@ func (p *Provider) Disconnect(ctx context.Context, id, network string) error {
 	return p.on(ctx, "Disconnect", id, func(node *fakeNode) error { node.leave(network); return nil })
 }
 
-// join and leave copy the slice and map before changing them, because callers may hold references.
+// The join and leave methods copy the node's network slice and map before changing them, because
+// callers may still hold references to the originals.
 func (n *fakeNode) join(network provider.Network) {
 	n.Networks, n.NetworkIDs = append(slices.Clone(n.Networks), network.Name), maps.Clone(n.NetworkIDs)
 	slices.Sort(n.Networks)
@@ -93,7 +94,7 @@ func (p *Provider) clash(spec provider.NetworkSpec) error {
 		}
 		for _, taken := range n.Subnets {
 			if i := slices.IndexFunc(spec.Subnets, taken.Overlaps); i >= 0 {
-				return fmt.Errorf("%w: %s and %s of %q", provider.ErrSubnetTaken, spec.Subnets[i], taken, n.Name)
+				return fmt.Errorf("%w: %s overlaps subnet %s of network %q", provider.ErrSubnetTaken, spec.Subnets[i], taken, n.Name)
 			}
 		}
 	}

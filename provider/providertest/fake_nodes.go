@@ -79,7 +79,7 @@ func (p *Provider) find(id string) (*fakeNode, error) {
 	return nil, fmt.Errorf("node %q: %w", id, provider.ErrNotFound)
 }
 
-// name resolves an ID or name to the node's name, for Fail and Calls.
+// name resolves a node's ID or name to its name, which is how p.Fail and p.Calls identify nodes.
 func (p *Provider) name(id string) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -146,7 +146,7 @@ func (p *Provider) canStart(node *fakeNode) error {
 			if slices.ContainsFunc(other.Ports, func(q provider.Port) bool {
 				return q.HostPort == port.HostPort && q.HostAddr == port.HostAddr && q.Protocol == port.Protocol
 			}) {
-				return fmt.Errorf("%w: %d by node %q", provider.ErrPortTaken, port.HostPort, other.Name)
+				return fmt.Errorf("%w: port %d is used by node %q", provider.ErrPortTaken, port.HostPort, other.Name)
 			}
 		}
 	}
@@ -162,7 +162,7 @@ func (p *Provider) StopNode(ctx context.Context, id string, _ time.Duration) err
 	})
 }
 
-// exitCodes maps the signals that stop a node to its exit code. Other signals are ignored.
+// exitCodes maps each signal that stops a node to the node's exit code. Other signals are ignored.
 var exitCodes = map[string]int{"KILL": 137, "SIGKILL": 137, "TERM": 0, "SIGTERM": 0}
 
 // KillNode implements provider.Stopper.

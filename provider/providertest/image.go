@@ -20,8 +20,8 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest/program"
 )
 
-// Image returns the node image for Contract, which contains binary and a /data directory. For a
-// real engine, binary must be the testnode command built without cgo.
+// Image returns the node image for the contract tests. The image contains the given binary and a
+// /data directory. For a real engine, the binary must be the testnode command, built without cgo.
 func Image(binary []byte, labels map[string]string) (v1.Image, error) {
 	layer, err := Layer(
 		File{tar.Header{Name: program.Path[1:], Mode: 0o755, Typeflag: tar.TypeReg}, binary},

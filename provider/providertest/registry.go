@@ -13,8 +13,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// PrivateRegistry starts a registry on loopback that accepts only login, and returns its address.
-// Like Quay, the registry answers manifest requests with status until a blob has been pushed.
+// PrivateRegistry starts a registry on loopback that accepts only the given credentials, and
+// returns its address. Like Quay, the registry rejects manifest requests until a blob has been
+// pushed. It uses the given HTTP status for those rejections.
 func PrivateRegistry(t *testing.T, login provider.Credentials, status int) string {
 	t.Helper()
 	var exists atomic.Bool
