@@ -27,7 +27,8 @@ import (
 // Table maps spec names to their durations in seconds in recent runs.
 type Table map[string][]float64
 
-// keep is the number of durations stored per spec, enough for a median that resists outliers.
+// keep is the number of durations stored per spec. It is large enough that outliers do not skew the
+// median.
 const keep = 9
 
 // For returns the timings for a Kubernetes version such as "v1.36.3". Local measurements stored in
@@ -43,7 +44,7 @@ func For(dir, kubernetes string) (Table, error) {
 			failure.Hint("delete the file; the next run recreates it"))
 	}
 	for name, times := range maps.Clone(base) {
-		base[plan.Renamed(name)] = times // the cluster may be newer than the built-in table
+		base[plan.Renamed(name)] = times // the cluster's Kubernetes version may be newer than the built-in table
 	}
 	maps.Copy(base, local)
 	return base, nil

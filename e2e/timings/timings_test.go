@@ -13,7 +13,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 )
 
-// run is a report of specs with one attempt each.
+// run returns a report in which each spec has one attempt.
 func run(seconds map[string]float64, state string) *report.Report {
 	r := &report.Report{}
 	for name, s := range seconds {

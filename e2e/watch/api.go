@@ -15,7 +15,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-// api polls the API server's readiness. It reports outages and calls Lost if one lasts too long.
+// api polls the API server's readiness. It reports outages and calls Options.Lost if an outage
+// lasts too long.
 type api struct {
 	Options
 	*reporter

@@ -64,8 +64,8 @@ func TestFollowAPI(t *testing.T) {
 	}
 }
 
-// TestLost: an API that stays away is given up once, after a while and not before,
-// and one that comes back in time never.
+// TestLost checks that Options.Lost is called once when the API server stays down past the time
+// limit, and never when the server recovers in time.
 func TestLost(t *testing.T) {
 	refused := func() (int, string, error) { return 0, "", errors.New("connection refused") }
 	notReady := func() (int, string, error) { return 500, "[-]etcd failed: reason withheld\n", nil }
@@ -118,13 +118,13 @@ func TestLost(t *testing.T) {
 	}
 }
 
-// TestOutageBehindLoadBalancer: where a load balancer holds a question until the API server is
-// back, broken connections tell that it was away.
+// TestOutageBehindLoadBalancer checks that dropped connections reveal an outage when a load
+// balancer holds requests until the API server is back.
 func TestOutageBehindLoadBalancer(t *testing.T) {
 	const outage = "10s the API server was not ready for 4s, from 00:00:10 to 00:00:14: connections were dropped"
 	for name, test := range map[string]struct {
-		broken int // the second in which a connection breaks off
-		back   int // when questions are answered
+		broken int // the second at which a connection drops
+		back   int // the second at which responses resume
 		want   []string
 	}{
 		"a restart":                     {10, 14, []string{outage}},

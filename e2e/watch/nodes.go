@@ -121,7 +121,7 @@ func (w *nodeTracker) update(n *corev1.Node, now time.Time) {
 		*s = nodeState{}
 	case !ready && s.since.IsZero():
 		*s = nodeState{since: now, why: why}
-		if status == corev1.ConditionUnknown { // detected up to a minute after the node died
+		if status == corev1.ConditionUnknown { // the Unknown status appears up to a minute after the node died
 			s.why += w.heartbeat(n.Name)
 		}
 	}
@@ -133,7 +133,7 @@ func (w *nodeTracker) remove(name string, now time.Time) {
 	}
 }
 
-// overdue calls Lost if AllNodes is set and a node has not been Ready for LostAfter.
+// overdue calls Options.Lost if AllNodes is set and a node has been unready for LostAfter.
 func (w *nodeTracker) overdue(now time.Time) {
 	for _, name := range slices.Sorted(maps.Keys(w.nodes)) {
 		s := w.nodes[name]

@@ -20,17 +20,17 @@ const (
 	// pollInterval is the readiness polling interval and the delay before a closed watch is
 	// restarted.
 	pollInterval = time.Second
-	// requestTimeout allows for a host that is busy running specs.
+	// requestTimeout is long enough for a host that is busy running specs.
 	requestTimeout = 5 * time.Second
-	// minOutage is the minimum duration of a reported API server outage.
+	// minOutage is the shortest API server outage that is reported.
 	minOutage = 2 * time.Second
-	// lostAfter is the default limit for an API server or node outage. A killed component recovers
-	// within two minutes, even on a slow host. Most waits in the Kubernetes specs time out after
-	// five minutes, so no running spec can pass after that.
+	// lostAfter is the default time limit for an API server or node outage. A killed component
+	// recovers within two minutes, even on a slow host. Most waits in the Kubernetes specs time out
+	// after five minutes, so no running spec can survive a longer outage.
 	lostAfter = 5 * time.Minute
 )
 
-// Options configures Cluster.
+// Options configures the Cluster function.
 type Options struct {
 	Cluster string // cluster name
 	Config  *rest.Config
@@ -87,8 +87,8 @@ type reporter struct {
 	tell func(report.Incident)
 }
 
-// reportOutage reports an outage between from and to. over is false if the outage was still ongoing
-// when the run ended.
+// reportOutage reports an outage with the given start and end times. The last argument is false if
+// the outage was still ongoing when the run ended.
 func (t *reporter) reportOutage(what, why string, from, to time.Time, over bool) {
 	text := fmt.Sprintf("%s for %s, from %s to %s", what, to.Sub(from).Round(100*time.Millisecond), clock(from), clock(to))
 	if !over {

@@ -27,7 +27,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 )
 
-// transport is an API server without a network, so that its clock can be a test's.
+// transport is an in-memory API server, so that tests can use a fake clock.
 type transport func(*http.Request) (int, string, error)
 
 func (f transport) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -99,8 +99,8 @@ func TestFollowNodes(t *testing.T) {
 		at(10)
 		set(node("a", corev1.ConditionUnknown))
 		at(12)
-		set(node("a", corev1.ConditionFalse))   // the same gap
-		set(node("c", corev1.ConditionUnknown)) // has no lease
+		set(node("a", corev1.ConditionFalse))   // still the same outage
+		set(node("c", corev1.ConditionUnknown)) // this node has no lease
 		spec := node("spec", corev1.ConditionTrue)
 		spec.Status.NodeInfo.KubeletVersion = ""
 		_, err := nodes.Create(t.Context(), spec, metav1.CreateOptions{})
@@ -128,8 +128,8 @@ func TestFollowNodes(t *testing.T) {
 	})
 }
 
-// TestALostNode: a cluster is given up, once, for a node that stays away, where specs
-// need all nodes; not for a deleted node.
+// TestALostNode checks that Options.Lost is called once if AllNodes is set and a node stays down. A
+// deleted node does not count as down.
 func TestALostNode(t *testing.T) {
 	for name, test := range map[string]struct {
 		all  bool
@@ -175,8 +175,8 @@ func TestALostNode(t *testing.T) {
 	}
 }
 
-// What happens while no watch stands is seen by the next list; lists and watches
-// that fail are tried again, once a second.
+// TestFollowNodesThroughGaps checks that the next list picks up changes made while no watch was
+// open, and that failed lists and watches are retried once a second.
 func TestFollowNodesThroughGaps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
@@ -219,7 +219,7 @@ func TestFollowNodesThroughGaps(t *testing.T) {
 	})
 }
 
-// TestDroppedWatchIsRecorded: only the time of the first drop is kept.
+// TestDroppedWatchIsRecorded checks that only the time of the first dropped watch is kept.
 func TestDroppedWatchIsRecorded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
@@ -240,7 +240,8 @@ func TestDroppedWatchIsRecorded(t *testing.T) {
 	})
 }
 
-// Cluster runs against a ready API server with one node, and returns when its context is done.
+// TestCluster monitors a healthy single-node cluster and checks that the Cluster function returns
+// when its context is done.
 func TestCluster(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -10,7 +10,7 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// actionFile is as much of an action.yml as its runner needs.
+// actionFile holds the fields of action.yml that are needed to run the action.
 type actionFile struct {
 	Inputs map[string]struct{ Default string }
 	Runs   struct {
@@ -35,7 +35,8 @@ func linkAction(env *testscript.Env) error {
 	return os.Symlink(dir, filepath.Join(env.WorkDir, version, "action"))
 }
 
-// action [INPUT=VALUE...] runs the steps of action.yml as GitHub's runner does.
+// action implements the script command "action [INPUT=VALUE...]", which runs the steps of
+// action.yml as GitHub's runner does.
 func action(ts *testscript.TestScript, neg bool, args []string) {
 	dir := ts.MkAbs(filepath.Join(version, "action"))
 	data, err := os.ReadFile(filepath.Join(dir, "action.yml"))

@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// sampleBinary returns a binary with third-party modules; a test binary does not record its own.
+// sampleBinary returns a binary with third-party modules. The test binary cannot be used, because
+// it does not record its modules.
 func sampleBinary(t *testing.T) string {
 	t.Helper()
 	t.Setenv("CGO_ENABLED", "0")
@@ -32,7 +33,7 @@ func TestNotices(t *testing.T) {
 
 func TestNoticesRequireALicense(t *testing.T) {
 	binary := sampleBinary(t)
-	// A module cache of its own, filled from the host's, in which one license can be removed.
+	// Fill a private module cache from the host's cache, so that the test can remove a license.
 	proxy := "file://" + strings.TrimSpace(run(t, "go", "env", "GOMODCACHE")) + "/cache/download"
 	for name, value := range map[string]string{"GOPROXY": proxy, "GOMODCACHE": t.TempDir(), "GOFLAGS": "-modcacherw", "GOSUMDB": "off"} {
 		t.Setenv(name, value)

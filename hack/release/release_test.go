@@ -1,4 +1,4 @@
-// Package release tests a release that is built from a scratch clone, by using it as users do.
+// Package release builds a release from a temporary clone and tests it the way users would use it.
 package release
 
 import (
@@ -19,7 +19,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-// version is the tag that scratch clones get.
+// version is the git tag given to the temporary clones.
 const version = "v0.0.1-test"
 
 // TestRelease builds a release from HEAD twice, and runs every script in testdata against it.
@@ -55,7 +55,7 @@ func reproducible(t *testing.T, clone string) {
 	}
 }
 
-// release builds a release in a tagged scratch clone and returns the clone's directory.
+// release builds a release in a temporary, tagged clone and returns the clone's directory.
 func release(t *testing.T) string {
 	t.Helper()
 	clone := filepath.Join(t.TempDir(), "kluster")
@@ -79,7 +79,7 @@ func nodeImages(t *testing.T, clone string) string {
 	return repository
 }
 
-// newRepository returns a repository in a registry that runs until the test ends.
+// newRepository starts a registry for the duration of the test and returns a repository in it.
 func newRepository(t *testing.T) string {
 	t.Helper()
 	server := httptest.NewServer(registry.New(

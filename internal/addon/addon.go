@@ -152,8 +152,8 @@ func connectJob(ctx context.Context, env *cluster.Env, j *Job, opt Options, node
 }
 
 // Uninstall deletes add-ons and waits until their objects are gone. Deleting a CRD also deletes the
-// user's custom resources. Images stay on the nodes. Uninstall fails without changes if an add-on
-// is not installed, is required by another or is the pod network.
+// user's custom resources. Images stay on the nodes. Uninstall fails without changing anything if
+// an add-on is not installed, is required by another add-on, or is the pod network.
 func Uninstall(ctx context.Context, env *cluster.Env, opt Options) (err error) {
 	_, client, err := env.ClientsOf(ctx, opt.Cluster)
 	if err != nil {

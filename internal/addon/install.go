@@ -58,7 +58,7 @@ func (j *Job) installOne(ctx context.Context, i int, v addonspec.Values, step st
 		r.Stages = append(r.Stages, referencesOf(stage))
 	}
 	gone := before.without(r)
-	r.Stages = append(gone, r.Stages...) // an uninstall at this point must also find the obsolete objects
+	r.Stages = append(gone, r.Stages...) // keep the obsolete objects in the record, so that an uninstall still finds them
 	if err := r.write(ctx, j.Client); err != nil {
 		return err
 	}
@@ -71,7 +71,7 @@ func (j *Job) installOne(ctx context.Context, i int, v addonspec.Values, step st
 		return r.write(ctx, j.Client)
 	}
 	err = steps.WithCause(ctx, err)
-	if before != nil || j.All[i].PodNetwork { // a pod network has already changed the nodes; the next install resumes it
+	if before != nil || j.All[i].PodNetwork { // a pod network has already changed the nodes, so let the next install finish it
 		return err
 	}
 	return errors.Join(err, j.rollBack(ctx, r, step))
@@ -84,7 +84,7 @@ func checkConflicts(ctx context.Context, client dynamic.Interface, addon string,
 		var have *unstructured.Unstructured
 		err := cluster.Persist(ctx, "getting "+o.GetKind()+" "+o.GetName(), func(ctx context.Context) (err error) {
 			have, err = resource(client, reference(o)).Get(ctx, o.GetName(), metav1.GetOptions{})
-			return cluster.Ignore(err, apierrors.IsNotFound) // also returned for a kind whose CRD is not installed yet
+			return cluster.Ignore(err, apierrors.IsNotFound) // the error is also NotFound if the kind's CRD is not installed yet
 		})
 		if err != nil {
 			return err
@@ -195,8 +195,8 @@ func get(ctx context.Context, client dynamic.Interface, r objectReference) (*uns
 	return resource(client, r).Get(ctx, r.Name, metav1.GetOptions{})
 }
 
-// unreadyPods describes the unready pods of o's add-on, on a best-effort basis. The rollback is
-// about to delete them, so their status must be captured now.
+// unreadyPods describes the unready pods of the add-on that owns o, on a best-effort basis. Their
+// status must be captured before the rollback deletes them.
 func unreadyPods(ctx context.Context, client dynamic.Interface, o *unstructured.Unstructured) []string {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RequestTimeout)
 	defer cancel()

@@ -117,8 +117,8 @@ func TestUninstallOrder(t *testing.T) {
 	}
 }
 
-// TestAddonsAreCompatible holds the table of add-ons to that of components: every image is one
-// that nodes have or that can be brought, every file is of a module graph.
+// TestAddonsAreCompatible checks the add-on table against the component catalog. The add-ons'
+// images must match the on-demand images, and every file must come from a known module graph.
 func TestAddonsAreCompatible(t *testing.T) {
 	table, err := addonspec.Load()
 	if err != nil {
@@ -156,7 +156,8 @@ func TestAddonsAreCompatible(t *testing.T) {
 	}
 }
 
-// TestForeignObjectsAreNotOverwritten refuses an add-on whose objects somebody else has made.
+// TestForeignObjectsAreNotOverwritten checks that an install fails if someone else has already
+// created one of the add-on's objects.
 func TestForeignObjectsAreNotOverwritten(t *testing.T) {
 	own, others := object("v1", "Namespace", "own"), object("v1", "Namespace", "others")
 	own.SetLabels(map[string]string{addonLabel: "a"})

@@ -21,7 +21,7 @@ import (
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 )
 
-// jobOf is an install of metrics-server with manifests of a test's own.
+// jobOf returns a Job that installs a test add-on with the given objects, each written "Kind name".
 func jobOf(t *testing.T, client *dynamicfake.FakeDynamicClient, names ...string) *Job {
 	t.Helper()
 	var text strings.Builder
@@ -65,7 +65,7 @@ func TestInstallAndUninstall(t *testing.T) {
 	if diff := cmp.Diff([]string{recordPrefix + "x", "a", "b", "api"}, existingObjects(t, client)); diff != "" {
 		t.Error(diff)
 	}
-	// A version that lacks an object removes it.
+	// Installing a version that no longer has an object deletes that object.
 	if err := jobOf(t, client, "Secret a", "APIService api").Install(t.Context(), addonspec.Values{}, status.Discard); err != nil {
 		t.Fatal(err)
 	}
@@ -88,7 +88,7 @@ func TestInstallAndUninstall(t *testing.T) {
 	}
 }
 
-// pendingPod is a pod of an add-on for which there is no node.
+// pendingPod returns an unschedulable pod that belongs to an add-on.
 func pendingPod(name, addon string) *unstructured.Unstructured {
 	o := object("v1", "Pod", name)
 	o.SetNamespace("ns")

@@ -25,8 +25,8 @@ import (
 // A cluster's pod network cannot be replaced: it leaves devices, routes and configuration on the
 // nodes that last until the nodes are deleted.
 
-// MayBeNetwork reports whether an add-on may provide the pod network for nodes created with cni
-// (nodespec.Node.CNI).
+// MayBeNetwork reports whether nodes with the given CNI setting (nodespec.Node.CNI) can get their
+// pod network from an add-on.
 func MayBeNetwork(cni string) bool {
 	return cni == nodespec.NoNetwork || nodespec.AddonNetwork(cni) != ""
 }
@@ -86,9 +86,9 @@ func LoadInstalled(ctx context.Context, env *cluster.Env, client dynamic.Interfa
 	return loadImages(ctx, env, names, nil, nodes, step)
 }
 
-// loadImages loads the images of the named add-ons. inUse lists the references that the cluster
-// already uses for them: the cluster may have been created with the upstream image while only the
-// substitute is available now, or vice versa.
+// loadImages loads the images of the named add-ons, under the references in inUse where they match.
+// The references can differ because the cluster may have been created with an upstream image while
+// only kluster's substitute image is available now, or vice versa.
 func loadImages(ctx context.Context, env *cluster.Env, names, inUse []string, nodes []provider.Node, step status.Step) error {
 	j, err := NewJob(env, names)
 	if err != nil || len(j.Refs) == 0 {
@@ -120,7 +120,7 @@ func networkOf(ctx context.Context, cni string, client dynamic.Interface) (strin
 		return "", err
 	}
 	have, err := readRecords(ctx, client)
-	for _, r := range have { // one may have been installed after the cluster was created
+	for _, r := range have { // a pod network may have been installed after the cluster was created
 		if slices.Contains(table.PodNetworks(), r.Name) {
 			return r.Name, nil
 		}

@@ -13,7 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 )
 
-// nodeThatIs is a node whose kubelet has a pod network or waits for one.
+// nodeThatIs returns a node with the given Ready status. Only a node with a pod network is Ready.
 func nodeThatIs(ready corev1.ConditionStatus) *corev1.Node {
 	return &corev1.Node{
 		ObjectMeta: metav1.ObjectMeta{Name: "n"},

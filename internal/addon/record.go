@@ -21,10 +21,10 @@ import (
 )
 
 const (
-	// addonLabel is set to the add-on's name on all of its objects.
+	// addonLabel is the label that holds the add-on's name on each of its objects.
 	addonLabel = "kluster.dev/addon"
-	// An add-on's record is stored as JSON under recordKey in the ConfigMap named recordPrefix plus
-	// the add-on's name, in recordNamespace.
+	// Each add-on's record is stored as JSON in a ConfigMap. These constants give the ConfigMap's
+	// name prefix, namespace and data key.
 	recordPrefix    = "kluster-addon-"
 	recordNamespace = metav1.NamespaceSystem
 	recordKey       = "record.json"
@@ -63,12 +63,13 @@ func (r objectReference) groupVersionKind() schema.GroupVersionKind {
 	return schema.FromAPIVersionAndKind(r.APIVersion, r.Kind)
 }
 
-// sameObject ignores the API version, since a group can serve one object in several versions.
+// sameObject reports whether r and o refer to the same object. It ignores the API version, because
+// a group can serve one object in several versions.
 func (r objectReference) sameObject(o objectReference) bool {
 	return r.groupVersionKind().GroupKind() == o.groupVersionKind().GroupKind() && r.Namespace == o.Namespace && r.Name == o.Name
 }
 
-// without returns the objects in r that are not in other. r may be nil.
+// without returns the objects in r that are missing from the other record. r may be nil.
 func (r *record) without(other record) [][]objectReference {
 	if r == nil {
 		return nil
@@ -113,7 +114,7 @@ func readRecords(ctx context.Context, client dynamic.Interface) ([]record, error
 		all = nil
 		for i := range list.Items {
 			if !strings.HasPrefix(list.Items[i].GetName(), recordPrefix) {
-				continue // one of the add-on's own ConfigMaps
+				continue // not a record, but a ConfigMap from the add-on's manifests
 			}
 			r, err := parseRecord(&list.Items[i])
 			if err != nil {
@@ -159,8 +160,8 @@ func (r record) uninstall(ctx context.Context, client dynamic.Interface, step st
 	return remove(ctx, client, own, step)
 }
 
-// remove deletes the stages in reverse order. It waits for each stage's objects and their
-// dependents to disappear, because their finalizers may need pods from the previous stage.
+// remove deletes the objects stage by stage, in reverse order. It waits until a stage's objects and
+// their dependents are gone, because their finalizers may need pods from an earlier stage.
 func remove(ctx context.Context, client dynamic.Interface, stages [][]objectReference, step status.Step) error {
 	foreground := metav1.DeletePropagationForeground
 	for _, stage := range slices.Backward(stages) {

@@ -42,8 +42,8 @@ func Simulate(ctx context.Context, client kubernetes.Interface, v addonspec.Valu
 	return waitSimulated(ctx, client, count, step)
 }
 
-// parallelCreates limits the load on the API server. It replaces the client's rate limit, which is
-// tuned for polling.
+// parallelCreates is the number of Nodes created at once. It limits the load on the API server in
+// place of the client's rate limit, which is tuned for polling.
 const parallelCreates = 4
 
 // ownerOfSimulated returns a reference to one of kwok's objects, so that uninstalling the add-on

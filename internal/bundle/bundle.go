@@ -17,8 +17,7 @@ import (
 	"github.com/kluster-project/kluster/node-image/build"
 )
 
-// SuiteSource returns the source files for the e2e test binary for a Kubernetes version, keyed
-// by file name.
+// SuiteSource returns the source files of a Kubernetes version's e2e test binary, keyed by name.
 type SuiteSource func(kubernetes string) map[string][]byte
 
 // request describes what a bundle must support.
@@ -72,9 +71,10 @@ func resolveRequest(env *cluster.Env, kubernetes, runtimes []string, e2e bool, s
 	return req, nil
 }
 
-// images returns the node images that kluster create and the e2e runner will look for: one per
-// container runtime and, if there are several, one with all runtimes. With e2e, each also has a
-// variant with the conformance images. One more image per version contains the registry binary.
+// images returns the node images that "kluster create" and the e2e runner will look for. There is
+// one image per container runtime and, if there are several runtimes, one that has them all. If e2e
+// tests are requested, each image also has a variant with the conformance images. One more image
+// per version contains the registry binary.
 func (req request) images() []nodeimages.Options {
 	sets := xslices.Map(req.runtimes, func(r string) []string { return []string{r} })
 	if len(req.runtimes) > 1 {

@@ -29,7 +29,7 @@ type installation struct {
 	*cluster.Env
 	engine        *providertest.Provider
 	binary, cache string
-	arch          string // of the bundles that it saves; "" for the engine's
+	arch          string // architecture of saved bundles; "" uses the engine's architecture
 }
 
 // install returns a host with kluster installed.
@@ -45,7 +45,7 @@ func install(t *testing.T) *installation {
 	return i
 }
 
-// refs are the names of the images that kluster looks for.
+// refs returns the names of the images that kluster looks for.
 func (i *installation) refs(t *testing.T) []string {
 	t.Helper()
 	var refs []string
@@ -92,7 +92,7 @@ func (i *installation) load(ctx context.Context, data []byte) (*Info, error) {
 	return Load(ctx, i.Env, bytes.NewReader(data), int64(len(data)))
 }
 
-// untouched fails if something was changed.
+// untouched fails the test if an image was loaded or the cache was changed.
 func (i *installation) untouched(t *testing.T) {
 	t.Helper()
 	for _, call := range i.engine.Calls() {

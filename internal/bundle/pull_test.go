@@ -52,7 +52,7 @@ func TestFindImage(t *testing.T) {
 		extra    []string
 		from     string
 		want     string
-		says     string // in a note or the error
+		says     string // text expected in a note or in the error
 	}{
 		"its own":                    {map[string]nodespec.Manifest{other: made, wanted.Ref(): made}, nil, "", wanted.Ref(), ""},
 		"of another release":         {map[string]nodespec.Manifest{other: made}, nil, "", other, "built by another kluster release"},
@@ -77,7 +77,7 @@ func TestFindImage(t *testing.T) {
 	}
 }
 
-// TestImagesComeFromARegistry: one host pulls the images that another host built and pushed.
+// TestImagesComeFromARegistry checks that a host can pull the images that another host pushed.
 func TestImagesComeFromARegistry(t *testing.T) {
 	server := httptest.NewServer(fakeregistry.New(fakeregistry.Logger(slog.NewLogLogger(slog.DiscardHandler, 0))))
 	defer server.Close()
@@ -120,7 +120,8 @@ func TestImagesComeFromARegistry(t *testing.T) {
 	}
 }
 
-// TestPullsSurviveFaultsButNotWrongBytes breaks the first or every download of each blob.
+// TestPullsSurviveFaultsButNotWrongBytes injects faults into either the first download or every
+// download of each blob.
 func TestPullsSurviveFaultsButNotWrongBytes(t *testing.T) {
 	var corrupt, faulty atomic.Bool
 	var seen sync.Map
@@ -132,7 +133,7 @@ func TestPullsSurviveFaultsButNotWrongBytes(t *testing.T) {
 				return
 			}
 			if _, again := seen.LoadOrStore(r.URL.Path, true); faulty.Load() && !again {
-				w.Header().Set("Content-Length", "1000") // and none of them arrive
+				w.Header().Set("Content-Length", "1000") // promise a body, but send none
 				return
 			}
 		}

@@ -43,8 +43,8 @@ type bundleSave struct {
 	opt      SaveOptions
 	req      request
 	contents bundlefmt.Contents
-	images   []provider.Image // indexed like contents.Images
-	outputs  []build.Kept     // indexed like contents.Outputs
+	images   []provider.Image // in the same order as contents.Images
+	outputs  []build.Kept     // in the same order as contents.Outputs
 	read     int64            // bytes read so far
 }
 
@@ -188,7 +188,7 @@ func (s *bundleSave) write(ctx context.Context, w io.Writer, step status.Step) (
 // total estimates the number of bytes to read. Shared layers are read only once.
 func (s *bundleSave) total() (bytes int64, err error) {
 	for _, img := range s.images {
-		bytes = max(bytes, img.Size) // the other images add little to the largest
+		bytes = max(bytes, img.Size) // the images share most layers, so count only the largest
 	}
 	for _, k := range s.outputs {
 		n, err := cache.SizeOf(k.Dir)
@@ -200,7 +200,7 @@ func (s *bundleSave) total() (bytes int64, err error) {
 	return bytes, nil
 }
 
-// image writes the layers of an image that the bundle does not have yet, then its manifest.
+// image writes an image's manifest, after any of its layers that are not yet in the bundle.
 func (s *bundleSave) image(ctx context.Context, b *bundlefmt.Writer, ref string, img provider.Image, report func(n int64)) error {
 	wanted := map[string]bool{}
 	for _, id := range img.DiffIDs {

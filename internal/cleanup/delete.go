@@ -25,8 +25,8 @@ func Delete(ctx context.Context, env *cluster.Env, name, kubeconfigPath string) 
 	if name == "" { // an empty name would select every cluster
 		return false, &cluster.NotFoundError{Kind: "cluster"}
 	}
-	// Read the entries first. An entry written after this point belongs either to a newer cluster
-	// or to one whose nodes are found below.
+	// Read the kubeconfig entries before listing the nodes. An entry written after this point
+	// belongs either to a newer cluster or to a cluster whose nodes are found below.
 	paths := cluster.CandidateKubeconfigs(kubeconfigPath)
 	ids := env.EntryCreations(paths, name)
 	sel := provider.Selector{nodespec.LabelCluster: name}
@@ -46,8 +46,8 @@ func Delete(ctx context.Context, env *cluster.Env, name, kubeconfigPath string) 
 		return len(left) > 0, err
 	}
 	ids = append(ids, created...)
-	// Remove the entry even if removing the nodes fails, and vice versa: the kubeconfig path is
-	// recorded only on the nodes.
+	// Remove the kubeconfig entry even if removing the nodes fails, and vice versa. The kubeconfig
+	// path is recorded only on the nodes.
 	err = errors.Join(removeCreated(ctx, env, sel, created), env.RemoveEntry(ctx, cluster.WithRecordedKubeconfig(paths, nodes), name, ids))
 	if facts, _ := cluster.FactsOf(nodes); len(facts.Unpacked) > 0 { // the helper container of a killed restore may still use these volumes
 		err = errors.Join(err, nodeimages.SweepBuilds(ctx, env), env.ReleaseUnpacked(ctx, facts))
@@ -55,14 +55,14 @@ func Delete(ctx context.Context, env *cluster.Env, name, kubeconfigPath string) 
 	return len(left) > 0, err
 }
 
-// checkUnlocked fails while another process is changing the cluster. CI cleanup must be able to
-// delete a killed job's cluster, so it waits to see whether the lease is renewed or expires.
+// checkUnlocked fails if another process is changing the cluster. It waits to see whether that
+// process renews its lease, so that CI cleanup can delete the cluster of a killed job.
 func checkUnlocked(ctx context.Context, env *cluster.Env, nodes []provider.Node) error {
 	first, err := env.Underway(ctx, nodes)
 	if first == nil || first.Work.Yields {
 		return err
 	}
-	if time.Until(first.By.Until) > 2*cluster.LeaseTime { // a lock from an older kluster version, which is never renewed
+	if time.Until(first.By.Until) > 2*cluster.LeaseTime { // older kluster versions take a long lock and never renew it
 		return nil
 	}
 	if !first.By.Until.IsZero() {
@@ -83,7 +83,7 @@ func checkUnlocked(ctx context.Context, env *cluster.Env, nodes []provider.Node)
 }
 
 // removeCreated removes the resources with the given creation IDs. It then removes anything else
-// that matches sel, such as orphaned volumes, unless a new create has started in the meantime.
+// that matches sel, such as orphaned volumes, unless a new cluster is being created by then.
 func removeCreated(ctx context.Context, env *cluster.Env, sel provider.Selector, ids []string) error {
 	remove := func(id string) error { return env.Provider.Remove(ctx, withCreation(sel, id)) }
 	if err := errors.Join(xslices.Map(ids, remove)...); err != nil {

@@ -59,7 +59,7 @@ type Pruned struct {
 // error, the result lists the items removed so far.
 func Prune(ctx context.Context, env *cluster.Env, opt PruneOptions) (*Pruned, error) {
 	p := &pruner{env: env, opt: opt, result: &Pruned{Items: []PrunedItem{}, DryRun: opt.DryRun}}
-	release, err := cache.Alone(env.CacheDir) // excludes concurrent creates, which also use the cache
+	release, err := cache.Alone(env.CacheDir) // blocks concurrent cluster creation, which also uses the cache
 	if err != nil {
 		return p.result, failure.With(err, failure.Exit(failure.CodeHost))
 	}
@@ -197,15 +197,15 @@ func (p *pruner) usedImages(ctx context.Context) (map[string]bool, error) {
 	return used, nil
 }
 
-// current reports whether this kluster version might build the same image for the same Kubernetes
-// version and container runtimes.
+// current reports whether img is up to date: this kluster version might build the same image for
+// img's Kubernetes version and container runtimes.
 func (p *pruner) current(ctx context.Context, img provider.Image) bool {
 	manifest, err := nodeimages.ManifestOf(img)
 	if err != nil {
 		return false
 	}
 	refs, err := nodeimages.CurrentRefs(ctx, p.env, manifest)
-	// When in doubt, keep the image: it may be the host's only one.
+	// When in doubt, keep the image: it may be the only node image on the host.
 	return err != nil || slices.ContainsFunc(refs, func(ref string) bool { return slices.Contains(img.Refs, ref) })
 }
 

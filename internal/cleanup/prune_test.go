@@ -30,7 +30,7 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest"
 )
 
-// pruneHost is a machine with an engine and a cache.
+// pruneHost is a test host with a container engine and a cache.
 type pruneHost struct {
 	*cluster.Env
 	engine *providertest.Provider
@@ -45,7 +45,7 @@ func newPruneHost(t *testing.T) *pruneHost {
 	return &pruneHost{Env: env, engine: p, cache: env.CacheDir}
 }
 
-// holdNodeImage has the engine hold a node image.
+// holdNodeImage adds a node image to the engine.
 func (i *pruneHost) holdNodeImage(t *testing.T, ref string) {
 	t.Helper()
 	text, err := json.Marshal(nodespec.Manifest{Kubernetes: "v1.37.3", Runtimes: []string{"containerd"}})
@@ -67,7 +67,7 @@ func (i *pruneHost) holdNodeImage(t *testing.T, ref string) {
 	}
 }
 
-// heldRefs are the names of what the engine holds.
+// heldRefs returns the names of the images in the engine.
 func (i *pruneHost) heldRefs(t *testing.T) []string {
 	t.Helper()
 	held, err := i.engine.Images(t.Context(), provider.Selector{})
@@ -82,8 +82,8 @@ func (i *pruneHost) heldRefs(t *testing.T) []string {
 	return refs
 }
 
-// Images of this test: one that a cluster uses and one that a registry does, one that nothing does, and two that this
-// kluster would use.
+// The test images are used by a cluster, by a registry and by nothing, respectively. The tests also
+// add two images that are up to date for this kluster version.
 const (
 	usedImage   = nodespec.ImageRepository + ":v1.36.3-used"
 	sharedImage = nodespec.ImageRepository + ":v1.36.3-shared"
@@ -133,7 +133,8 @@ func TestPruneKeepsWhatIsUsed(t *testing.T) {
 	}
 }
 
-// TestPruneKeepsBundleContents, for whichever kluster: it may not be had again.
+// TestPruneKeepsBundleContents checks that an image from a bundle of any kluster version is kept,
+// because it may not be available again.
 func TestPruneKeepsBundleContents(t *testing.T) {
 	i, _ := pruneable(t)
 	if err := build.NoteImage(i.cache, oldImage); err != nil {

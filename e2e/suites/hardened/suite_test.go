@@ -15,13 +15,13 @@ func TestHardened(t *testing.T) { harness.RunSuite(t, "kluster: a hardened clust
 
 func init() { harness.GatherOnFailure() }
 
-// createLimit bounds a create that first compiles its add-on.
+// createLimit is the timeout for creating a cluster, including compiling its add-on.
 var createLimit = NodeTimeout(harness.CreateTimeout + 30*time.Minute)
 
-// controls is how many control planes the cluster has.
+// controls is the number of control planes in the cluster.
 const controls = 3
 
-// made is the cluster of an Ordered container, from its BeforeAll on.
+// made creates the cluster for an Ordered container. Call it from BeforeAll.
 func made(ctx SpecContext) *harness.Cluster {
 	GinkgoHelper()
 	k := harness.SuiteKluster()

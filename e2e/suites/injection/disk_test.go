@@ -68,7 +68,7 @@ var _ = Describe("Three control planes", Ordered, Serial, harness.Long, func() {
 
 func member(i int) string { return fmt.Sprintf("%s-control-plane-%d", ha.Name, i) }
 
-// write is one that the API acknowledges, by way of the load balancer.
+// write performs an API write through the load balancer.
 func write(ctx context.Context) error {
 	r := ha.Run(ctx, "kubectl", "--cluster", ha.Name, "--", "--request-timeout=10s", "annotate", "--overwrite", "namespace", "default",
 		fmt.Sprintf("test/at=%d", time.Now().UnixNano()))
@@ -78,12 +78,12 @@ func write(ctx context.Context) error {
 	return nil
 }
 
-// etcdLog is what a node's etcd has said in its lives.
+// etcdLog returns the logs of a node's etcd, including those from before a restart.
 func etcdLog(ctx context.Context, node string) string {
 	return ha.Exec(ctx, node, "sh", "-c", "cat /var/log/pods/kube-system_etcd-*/etcd/*.log").Stdout
 }
 
-// hostFree is how many KiB the file system below a node's volumes has left.
+// hostFree returns the free space, in KiB, of the filesystem that holds a node's volumes.
 func hostFree(ctx context.Context, node string) int {
 	GinkgoHelper()
 	var free int

@@ -12,7 +12,7 @@ import (
 )
 
 var _ = Describe("A fault with a guard", Serial, func() {
-	// What the engine calls a node while the fault holds.
+	// Map each fault kind to the container state that the engine reports during the fault.
 	for kind, while := range map[string]string{"pause": "paused", "kill": "exited"} {
 		It(kind+": the command waits until it is undone", harness.Short, func(ctx SpecContext) {
 			p, err := c.Start(ctx, nil, "fault", kind, "worker-1", "--cluster", c.Name, "--for", "3s")
@@ -31,7 +31,8 @@ var _ = Describe("A fault with a guard", Serial, func() {
 	It("is undone in time when kluster is killed right after it has begun", harness.Short, func(ctx SpecContext) {
 		a := begin(ctx, "pause", "worker-1", "--for", "4s")
 		Expect(engineState(ctx, worker(1))).To(Equal("paused"))
-		// Nobody of kluster is left but the guard, which no verb helps here.
+		// Only the background guard process can undo the fault, because no kluster command runs
+		// here.
 		Eventually(ctx, engineState).WithArguments(worker(1)).WithTimeout(late).WithPolling(50 * time.Millisecond).Should(Equal("running"))
 		report("undone after its time", time.Since(a.Until))
 		nothingLeft(ctx)
@@ -41,7 +42,7 @@ var _ = Describe("A fault with a guard", Serial, func() {
 		for _, after := range []time.Duration{50, 150, 300, 400, 500, 600, 700, 800, 1000, 1500} {
 			p, err := c.Start(ctx, nil, "fault", "pause", "worker-1", "worker-2", "--cluster", c.Name, "--for", "3s")
 			Expect(err).NotTo(HaveOccurred())
-			time.Sleep(after * time.Millisecond) // the moment is what is tried
+			time.Sleep(after * time.Millisecond) // each iteration kills kluster at a different moment
 			Expect(p.Signal(syscall.SIGKILL)).To(Succeed())
 			p.Wait()
 			Eventually(ctx, func(ctx context.Context) (paused []string, err error) {

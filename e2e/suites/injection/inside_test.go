@@ -13,12 +13,12 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// mainPID is that of a unit's main process in a node.
+// mainPID returns the PID of a systemd unit's main process in a node.
 func mainPID(ctx context.Context, node, unit string) string {
 	return strings.TrimSpace(c.Exec(ctx, node, "systemctl", "show", "--property=MainPID", "--value", unit).Stdout)
 }
 
-// pidOf is a program's in a node, "" if it does not run.
+// pidOf returns the PID of the named process in a node, or "" if it is not running.
 func pidOf(ctx context.Context, node, program string) string {
 	return strings.TrimSpace(c.Exec(ctx, node, "pgrep", "-o", "-x", program).Stdout)
 }
@@ -110,12 +110,12 @@ var _ = Describe("Pressure", Serial, harness.Long, func() {
 	})
 })
 
-// burner is the process of a fault in worker 1.
+// burner returns the PID of the fault's load-generating process in worker 1.
 func burner(ctx context.Context) string {
 	return strings.TrimSpace(c.Exec(ctx, worker(1), "pgrep", "-f", "kluster-node fault work").Stdout)
 }
 
-// use asks the engine through kluster what a machine uses.
+// use returns a node's "cpu" or "memory" usage, read from its cgroup.
 func use(ctx context.Context, node, field string) float64 {
 	GinkgoHelper()
 	r := c.MustExec(ctx, node, "sh", "-c", map[string]string{

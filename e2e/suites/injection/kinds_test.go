@@ -10,11 +10,11 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// kinds are clusters unlike the one that the other specs hurt.
+// kinds lists cluster configurations that differ from the suite's shared cluster.
 var kinds = []struct {
 	name string
 	args []string
-	file string // a configuration instead of args
+	file string // a config file to use instead of args
 }{
 	{"of CRI-O", []string{"--control-planes", "1", "--workers", "2", "--runtime", "cri-o"}, ""},
 	{"with IPv6 alone", nil, `apiVersion: kluster.dev/v1alpha1
@@ -26,7 +26,7 @@ networking: {ipFamily: ipv6}
 `},
 }
 
-// hurt makes a cluster, which is the one that is hurt until the spec ends.
+// hurt creates a cluster that replaces the suite's shared cluster until the spec ends.
 func hurt(ctx SpecContext, args []string, file string) {
 	GinkgoHelper()
 	if file != "" {
@@ -42,7 +42,7 @@ func hurt(ctx SpecContext, args []string, file string) {
 	c = k.Create(ctx, name, args...)
 }
 
-// Faults of the network are the ones that depend on what a cluster is made of.
+// Only network faults depend on the cluster's configuration.
 var _ = Describe("A network that is hurt", Serial, harness.Long, func() {
 	for _, kind := range kinds {
 		It("of a cluster "+kind.name, func(ctx SpecContext) {

@@ -21,8 +21,8 @@ var (
 )
 
 // ping sends packets from one node to another, and returns the mean round-trip time and the
-// percentage lost. Without -U, ping would use the kernel's timestamp, from before a fault delayed
-// the reply.
+// percentage lost. It passes -U because ping otherwise uses the kernel's timestamp, which is taken
+// before a fault delays the reply.
 func ping(ctx context.Context, from, to string, n int) (rtt time.Duration, lost float64) {
 	GinkgoHelper()
 	r := c.Exec(ctx, from, "ping", "-U", "-q", "-c", strconv.Itoa(n), "-i", "0.02", "-W", "2", address(to))
@@ -38,10 +38,10 @@ func ping(ctx context.Context, from, to string, n int) (rtt time.Duration, lost 
 	return rtt, lost
 }
 
-// zerosPort is where zeros come from without end.
+// zerosPort is the TCP port that serves an endless stream of zero bytes.
 const zerosPort = "8099"
 
-// serving serves zeros on a node for the time of a spec.
+// serving streams zero bytes from a node until the spec ends. It returns the server's address.
 func serving(ctx context.Context, node string) (at string) {
 	GinkgoHelper()
 	c.MustExec(ctx, node, "systemd-run", "--quiet", "--unit=zeros", "--collect",
@@ -50,10 +50,10 @@ func serving(ctx context.Context, node string) (at string) {
 	return net.JoinHostPort(address(node), zerosPort)
 }
 
-// downloads is for how long zeros are fetched.
+// downloads is the duration of a throughput measurement.
 const downloads = 5 * time.Second
 
-// download gives how many bits per second arrive over some seconds.
+// download downloads from an address to a node and returns the throughput in bits per second.
 func download(ctx context.Context, node, at string) float64 {
 	GinkgoHelper()
 	r := c.Exec(ctx, node, "sh", "-c", fmt.Sprintf("timeout %.0f socat -u TCP:%s STDOUT | wc -c", downloads.Seconds(), at))
@@ -62,7 +62,7 @@ func download(ctx context.Context, node, at string) float64 {
 	return n * 8 / downloads.Seconds()
 }
 
-// losesPackets has a node lose a fifth of its packets each way, for a while.
+// losesPackets tests a temporary fault that drops 20% of a node's packets in each direction.
 func losesPackets(ctx SpecContext) {
 	GinkgoHelper()
 	begin(ctx, "loss", "worker-1", "--percent", "20", "--for", "5m")

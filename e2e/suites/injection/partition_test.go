@@ -12,8 +12,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// canTalk expects what passes between two nodes, each asking the other's kubelet. One way
-// is enough to stop both: neither hears the other's part of the handshake.
+// canTalk checks whether each of two nodes can reach the other's kubelet. A one-way partition makes
+// both requests fail, because a TCP handshake needs both directions.
 func canTalk(ctx context.Context, a, b string, want bool) {
 	GinkgoHelper()
 	for _, pair := range [][2]string{{a, b}, {b, a}} {
@@ -54,7 +54,7 @@ var _ = Describe("A partition", Serial, func() {
 			Expect(answers(ctx, worker(1), controlPlane())).To(BeTrue(), "only worker-2 is on the other side")
 			rules := c.MustExec(ctx, worker(1), "nft", "list", "ruleset")
 			Expect(rules).To(ContainSubstring("chain " + cut[1]))
-			// Datagrams need no handshake: they pass the way that is left.
+			// UDP needs no handshake, so datagrams still pass in the direction that is not blocked.
 			Expect(datagram(ctx, worker(1), worker(2))).To(Equal(direction == "in"))
 			Expect(datagram(ctx, worker(2), worker(1))).To(Equal(direction == "out"))
 			Expect(dropped(ctx, worker(1))).To(BeNumerically(">", 0))
@@ -69,7 +69,7 @@ var _ = Describe("A partition", Serial, func() {
 				fmt.Sprintf("http://%s:%d/hostname", pods[worker(2)].Status.PodIP, harness.WebPort)).Code == 0
 		}
 		Eventually(ctx, asks).WithTimeout(late).Should(BeTrue())
-		// A connection that has one request after the other.
+		// Keep one connection open by sending a request every half second.
 		slow := fmt.Sprintf("for i in $(seq 60); do printf 'GET /hostname HTTP/1.1\\r\\nHost: x\\r\\n\\r\\n'; sleep 0.5; done | timeout 60 socat - TCP:%s:%d > /tmp/answers",
 			pods[worker(2)].Status.PodIP, harness.WebPort)
 		c.MustExec(ctx, worker(1), "systemd-run", "--collect", "--unit=it-slow", "sh", "-c", slow)
@@ -106,7 +106,7 @@ var _ = Describe("A partition", Serial, func() {
 	})
 })
 
-// nothingInside checks that nothing of a fault is left in worker 1.
+// nothingInside checks that no fault has left anything behind in worker 1.
 func nothingInside(ctx context.Context) {
 	GinkgoHelper()
 	Expect(c.MustExec(ctx, worker(1), "nft", "list", "tables")).NotTo(ContainSubstring("kluster_fault"))
@@ -115,7 +115,7 @@ func nothingInside(ctx context.Context) {
 		WithTimeout(late).ShouldNot(ContainSubstring("kluster-"))
 }
 
-// dropped counts the packets that the rules of faults have dropped in a node.
+// dropped returns the number of packets that fault rules have dropped in a node.
 func dropped(ctx context.Context, node string) (packets int) {
 	GinkgoHelper()
 	text := c.MustExec(ctx, node, "sh", "-c", "nft list ruleset | awk '/table /{ours = /kluster_fault/} ours && /counter packets/{for (i = 1; i < NF; i++) if ($i == \"packets\") n += $(i+1)} END {print n+0}'")
@@ -124,13 +124,13 @@ func dropped(ctx context.Context, node string) (packets int) {
 	return packets
 }
 
-// datagram reports whether one gets from a node to another.
+// datagram reports whether a UDP datagram from one node reaches another.
 func datagram(ctx context.Context, from, to string) bool {
 	GinkgoHelper()
 	c.MustExec(ctx, to, "systemd-run", "--quiet", "--collect", "--unit=it-listen", "sh", "-c", "rm -f /tmp/heard; exec timeout 30 socat -u UDP-RECV:47123 CREATE:/tmp/heard")
 	defer c.Exec(ctx, to, "systemctl", "stop", "it-listen")
 	Eventually(ctx, c.MustExec).WithArguments(to, "ss", "-lun").WithTimeout(late).Should(ContainSubstring(":47123"))
 	c.Exec(ctx, from, "sh", "-c", "echo word | socat -u - UDP:"+address(to)+":47123")
-	// It comes at once, if it comes: the engine's network is that of one machine.
+	// There is no need to wait: both nodes run on the same host, so delivery is immediate.
 	return c.Exec(ctx, to, "cat", "/tmp/heard").Stdout == "word\n"
 }

@@ -51,7 +51,7 @@ var _ = It("scenario lose-worker", Serial, harness.Long, func(ctx SpecContext) {
 	passesScenario(ctx, c, "lose-worker")
 }, SpecTimeout(15*time.Minute))
 
-// scenarioFile writes a scenario.
+// scenarioFile writes a scenario to a file and returns its path.
 func scenarioFile(text string) string {
 	GinkgoHelper()
 	file := filepath.Join(GinkgoT().TempDir(), "s.yaml")

@@ -26,7 +26,7 @@ var c = harness.Shared("faults", "--control-planes", "1", "--workers", "2")
 
 var engine = harness.SpecEngine
 
-// late is how much later than it should a fault may be undone on a busy machine.
+// late is the maximum delay in undoing an expired fault on a busy host.
 const late = 20 * time.Second
 
 func controlPlane() string { return c.Name + "-control-plane-1" }
@@ -35,14 +35,14 @@ func worker(i int) string { return fmt.Sprintf("%s-worker-%d", c.Name, i) }
 
 func loadBalancer() string { return c.Name + "-lb" }
 
-// active is a fault in kluster's JSON.
+// active is a fault in kluster's JSON output.
 type active struct {
 	ID, Kind, Undo string
 	Nodes          []string
 	Since, Until   time.Time
 }
 
-// begin begins a fault and returns when it holds. It is cleared after the spec.
+// begin injects a fault and returns once it is in effect. The fault is cleared after the spec.
 func begin(ctx context.Context, args ...string) active {
 	GinkgoHelper()
 	var all []active
@@ -54,7 +54,7 @@ func begin(ctx context.Context, args ...string) active {
 
 func clearAll(ctx context.Context) { c.Must(ctx, "fault", "clear", "--all", "--cluster", c.Name) }
 
-// list are the faults that the cluster has.
+// list returns the cluster's active faults.
 func list(ctx context.Context) []active {
 	GinkgoHelper()
 	var all []active
@@ -89,29 +89,29 @@ func engineState(ctx context.Context, name string) (string, error) {
 	return found.State.Status, nil
 }
 
-// answers reports whether a node's kubelet answers another node.
+// answers reports whether one node can reach the kubelet of another.
 func answers(ctx context.Context, from, to string) (bool, error) {
 	r := c.Exec(ctx, from, "curl", "-sk", "--noproxy", "*", "-o", "/dev/null", "-m", "2", "https://"+at(address(to), 10250)+"/healthz")
 	switch r.Code {
 	case 0:
 		return true, nil
-	case 7, 28: // it cannot connect, or the time is up
+	case 7, 28: // the connection failed or timed out
 		return false, nil
 	}
 	return false, fmt.Errorf("asking %s from %s: %s", to, from, r)
 }
 
-// askAPI asks the API through the load balancer whether it is ready.
+// askAPI checks the API server's readiness through the load balancer.
 func askAPI(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
 	return c.Client.CoreV1().RESTClient().Get().AbsPath("/readyz").Do(ctx).Error()
 }
 
-// at is a port of an address of either family.
+// at joins an IPv4 or IPv6 address and a port.
 func at(address string, port int) string { return net.JoinHostPort(address, strconv.Itoa(port)) }
 
-// address is a node's fixed one.
+// address returns a node's static IP address.
 func address(node string) string {
 	for _, m := range c.Summary.Nodes {
 		if m.Name == node {
@@ -121,14 +121,14 @@ func address(node string) string {
 	return ""
 }
 
-// guards are the processes of this suite's kluster that guard faults.
+// guards returns the PIDs of this suite's guard processes, which undo faults when they expire.
 func guards() []int {
 	GinkgoHelper()
 	entries, err := filepath.Glob("/proc/[0-9]*")
 	Expect(err).NotTo(HaveOccurred())
 	var pids []int
 	for _, dir := range entries {
-		args, _ := os.ReadFile(dir + "/cmdline") // it may have ended meanwhile
+		args, _ := os.ReadFile(dir + "/cmdline") // the process may have exited
 		env, _ := os.ReadFile(dir + "/environ")
 		if !bytes.Contains(args, []byte("\x00fault\x00guard\x00")) || !bytes.Contains(env, []byte("KUBECONFIG="+c.Kubeconfig+"\x00")) {
 			continue
@@ -149,7 +149,7 @@ func killGuards() {
 	Eventually(guards).WithTimeout(10 * time.Second).Should(BeEmpty())
 }
 
-// records are the containers that record faults of a cluster.
+// records returns the containers in which kluster records a cluster's faults.
 func records(ctx context.Context, cluster string) []string {
 	GinkgoHelper()
 	e, err := harness.NewEngine(ctx)
@@ -165,7 +165,7 @@ func records(ctx context.Context, cluster string) []string {
 	return names
 }
 
-// nothingLeft checks that no fault, record or guard remains.
+// nothingLeft checks that no fault, fault record or guard process remains.
 func nothingLeft(ctx context.Context) {
 	GinkgoHelper()
 	Expect(list(ctx)).To(BeEmpty())
@@ -173,7 +173,7 @@ func nothingLeft(ctx context.Context) {
 	Eventually(guards).WithTimeout(10*time.Second).Should(BeEmpty(), "guards end after the undo")
 }
 
-// report prints a measurement and keeps it in the report.
+// report prints a measurement and adds it to the Ginkgo report.
 func report(what string, d time.Duration) {
 	AddReportEntry(what, d.Round(10*time.Millisecond).String())
 	fmt.Fprintf(GinkgoWriter, "%s: %s\n", what, d.Round(10*time.Millisecond))

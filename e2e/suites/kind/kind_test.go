@@ -25,18 +25,18 @@ func TestKind(t *testing.T) { harness.RunSuite(t, "kluster: as kind") }
 
 func init() { harness.GatherOnFailure() }
 
-// limit bounds a spec, which may have to build a node image first.
+// limit is the timeout for a spec, which may have to build a node image first.
 var limit = NodeTimeout(harness.CreateTimeout + 30*time.Minute)
 
-// kind is the command, by the name that scripts call it, with a network of its own.
+// kind runs kluster under the name "kind", on a dedicated network.
 type kind struct {
 	*harness.Kluster
 	e       *harness.Engine
 	cluster string
 }
 
-// newKind makes a network as kind does, without a subnet, and a name for a cluster. Both go
-// with the spec.
+// newKind picks a cluster name and creates a network without a subnet, as kind does. The cluster
+// and the network are deleted when the spec ends.
 func newKind(ctx SpecContext) *kind {
 	GinkgoHelper()
 	k := &kind{harness.New(), harness.SpecEngine(ctx), harness.Name("kind")}
@@ -55,7 +55,7 @@ func newKind(ctx SpecContext) *kind {
 	return k
 }
 
-// kubectl runs in a node, as scripts have it.
+// kubectl runs kubectl in the control-plane container, as scripts written for kind do.
 func (k *kind) kubectl(ctx context.Context, args ...string) (string, error) {
 	r, err := k.e.Exec(ctx, k.cluster+"-control-plane", append([]string{"kubectl"}, args...)...)
 	if err == nil && r.Code != 0 {
@@ -64,7 +64,7 @@ func (k *kind) kubectl(ctx context.Context, args ...string) (string, error) {
 	return r.Stdout, err
 }
 
-// neighbours start on the cluster's network, where they take the next free addresses.
+// neighbours starts containers on the cluster's network, where they take the next free addresses.
 func (k *kind) neighbours(ctx SpecContext, count int) {
 	GinkgoHelper()
 	like, err := k.e.API.ContainerInspect(ctx, k.cluster+"-control-plane")

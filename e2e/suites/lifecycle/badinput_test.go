@@ -15,20 +15,20 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// input is invalid input for create. In args and says, DIR is the spec's directory, PORT a port in
-// use, and SUBNET the subnet of another network.
+// input is an invalid input for "kluster create". The args and says fields may use placeholders:
+// DIR for the spec's directory, PORT for a port in use, and SUBNET for another network's subnet.
 type input struct {
 	args []string
 	// file, if not "", is written to DIR/cluster.yaml.
 	file string
 	code int
-	// says are words of the message: they name the cause.
+	// says lists phrases that the error message must contain to identify the cause.
 	says []string
 }
 
 const header = "apiVersion: kluster.dev/v1alpha1\nkind: Cluster\n"
 
-// config holds the flags that make create read DIR/cluster.yaml.
+// config holds the flags that make "kluster create" read DIR/cluster.yaml.
 var config = []string{"--config", "DIR/cluster.yaml"}
 
 var _ = DescribeTable("Bad input is refused with its cause, and nothing is made:", harness.Short,
@@ -121,7 +121,7 @@ func fixtures() string {
 	return dir
 }
 
-// takenPort is a port of 127.0.0.1 that is in use while the spec runs.
+// takenPort returns a port on 127.0.0.1 that stays in use until the spec ends.
 func takenPort(ctx SpecContext) string {
 	GinkgoHelper()
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
@@ -130,8 +130,8 @@ func takenPort(ctx SpecContext) string {
 	return fmt.Sprint(l.Addr().(*net.TCPAddr).Port)
 }
 
-// takenSubnet is the subnet of a network that exists while the spec runs; the
-// engine picks it.
+// takenSubnet creates a network that lasts until the spec ends, and returns the subnet that the
+// engine chose for it.
 func takenSubnet(ctx SpecContext) netip.Prefix {
 	GinkgoHelper()
 	e := engine(ctx)

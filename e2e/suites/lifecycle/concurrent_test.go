@@ -15,7 +15,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// together runs kluster with each of the argument lists at the same time.
+// together runs one kluster process per argument list, all concurrently.
 func together(ctx context.Context, k *harness.Kluster, lists ...[]string) []harness.Result {
 	results := make([]harness.Result, len(lists))
 	var wg sync.WaitGroup
@@ -26,7 +26,7 @@ func together(ctx context.Context, k *harness.Kluster, lists ...[]string) []harn
 	return results
 }
 
-// whole reads a kubeconfig again and again until stop, and wants it to be one each time.
+// whole repeatedly checks that a kubeconfig file is valid or absent, until stop is called.
 func whole(file string) (stop func()) {
 	done, ended := make(chan struct{}), make(chan struct{})
 	go func() {
@@ -48,7 +48,7 @@ func whole(file string) (stop func()) {
 	return func() { close(done); <-ended }
 }
 
-// keySums prints a digest of each certificate and key of a node.
+// keySums prints the checksum of every certificate and key on a node.
 const keySums = "find /etc/kubernetes/pki /var/lib/kubelet/pki -type f -exec sha256sum {} +"
 
 var _ = Describe("Four clusters at once", harness.Long, func() {
@@ -133,7 +133,7 @@ var _ = Describe("A delete while something else is done with the cluster", func(
 		name := named(k, "race")
 		p, err := k.Start(ctx, nil, "create", "--name", name, "--nodes", "1")
 		Expect(err).NotTo(HaveOccurred())
-		awaitMachines(ctx, name, 2) // the load balancer too
+		awaitMachines(ctx, name, 2) // the count includes the load balancer
 		k.Must(ctx, "delete", name)
 		r := p.Wait()
 		Expect(r.Code).To(Equal(1), r.String())
@@ -149,7 +149,7 @@ var _ = Describe("A delete while something else is done with the cluster", func(
 		remove := []string{"delete", name}
 		results := together(ctx, k, remove, remove, []string{"create", "--name", name, "--nodes", "1"})
 		Expect(results[:2]).To(HaveEach(HaveField("Code", 0)))
-		if results[2].Code != 0 { // it came before the first had gone
+		if results[2].Code != 0 { // the create started before the old cluster was deleted
 			Expect(results[2].Stderr).To(ContainSubstring(name))
 			expectNothingLeft(ctx, k, name)
 			return

@@ -14,7 +14,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// etcdCommand is what the etcd of a node runs with.
+// etcdCommand returns the command line of a node's etcd.
 func etcdCommand(ctx context.Context, c *harness.Cluster, node string) ([]string, error) {
 	pod, err := c.Client.CoreV1().Pods("kube-system").Get(ctx, "etcd-"+node, metav1.GetOptions{})
 	if err != nil {
@@ -23,13 +23,13 @@ func etcdCommand(ctx context.Context, c *harness.Cluster, node string) ([]string
 	return pod.Spec.Containers[0].Command, nil
 }
 
-// logLimits are the part of a kubelet's configuration that caps container logs.
+// logLimits holds the kubelet settings that limit container logs.
 type logLimits struct {
 	ContainerLogMaxSize  string
 	ContainerLogMaxFiles int
 }
 
-// logLimitsOf asks a node's kubelet.
+// logLimitsOf reads the log limits from a node's kubelet.
 func logLimitsOf(ctx context.Context, c *harness.Cluster, node string) (logLimits, error) {
 	b, err := c.Client.CoreV1().RESTClient().Get().AbsPath("/api/v1/nodes/" + node + "/proxy/configz").DoRaw(ctx)
 	if err != nil {
@@ -39,7 +39,7 @@ func logLimitsOf(ctx context.Context, c *harness.Cluster, node string) (logLimit
 	return found.KubeletConfig, json.Unmarshal(b, &found)
 }
 
-// writeSome makes ConfigMaps and returns their names.
+// writeSome creates ConfigMaps and returns their names.
 func writeSome(ctx context.Context, c *harness.Cluster) []string {
 	GinkgoHelper()
 	var names []string
@@ -52,7 +52,7 @@ func writeSome(ctx context.Context, c *harness.Cluster) []string {
 	return names
 }
 
-// configMaps are the names of those in the namespace default.
+// configMaps returns the names of the ConfigMaps in the default namespace.
 func configMaps(ctx context.Context, c *harness.Cluster) ([]string, error) {
 	list, err := c.Client.CoreV1().ConfigMaps("default").List(ctx, metav1.ListOptions{})
 	if err != nil {
@@ -79,7 +79,7 @@ var _ = Describe("kluster create --ephemeral", func() {
 		Expect(list).To(ContainElement(And(HaveField("Name", name), HaveField("Ephemeral", true))))
 		Expect(k.Must(ctx, "get", "clusters").Stdout).To(MatchRegexp(`(?m)^%s .* yes$`, name))
 
-		// The mirror pod may come after the create has ended.
+		// The mirror pod may appear only after "kluster create" has exited.
 		Eventually(ctx, etcdCommand).WithArguments(c, node).WithTimeout(time.Minute).
 			Should(ContainElement("--unsafe-no-fsync=true"))
 		Expect(logLimitsOf(ctx, c, node)).To(Equal(logLimits{"1Mi", 2}))
@@ -92,7 +92,8 @@ var _ = Describe("kluster create --ephemeral", func() {
 		written := writeSome(ctx, c)
 		Expect(e.Kill(ctx, node)).To(Succeed())
 		Expect(e.Start(ctx, node)).To(Succeed())
-		// What counts is the data, not how soon they are served.
+		// The timeout is generous: this checks that the data survives, not how soon the API
+		// recovers.
 		Eventually(ctx, configMaps).WithArguments(c).WithTimeout(5 * time.Minute).Should(ContainElements(written))
 		c.AwaitNodes(ctx, e, 2*time.Minute)
 	})

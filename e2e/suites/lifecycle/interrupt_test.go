@@ -11,7 +11,7 @@ import (
 	"github.com/kluster-project/kluster/internal/create"
 )
 
-// lengthOf has a step in the middle and the last one walked in short runs too.
+// lengthOf labels the specs for the middle and last steps as Short, and all others as Long.
 func lengthOf(i int, all []string) Labels {
 	if i == len(all)/2 || i == len(all)-1 {
 		return harness.Short
@@ -64,7 +64,7 @@ var _ = Describe("An interrupted create", func() {
 })
 
 var _ = Describe("A create that is killed", func() {
-	// kill starts a create and kills it with SIGKILL when nodes are running.
+	// kill starts "kluster create" and sends it SIGKILL once nodes are running.
 	kill := func(ctx SpecContext, k *harness.Kluster, name string) {
 		GinkgoHelper()
 		p, err := k.Start(ctx, nil, "create", "--name", name, "--nodes", "1")

@@ -9,11 +9,11 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// legacy has a node use the older kind of rules, as where the engine writes such.
+// legacy switches a node to iptables-legacy, as on a host whose container engine uses that mode.
 const legacy = `for program in iptables ip6tables; do update-alternatives --set $program /usr/sbin/$program-legacy; done
 systemctl restart kubelet`
 
-// askKind is what asks kube-proxy for its kind of rules.
+// askKind returns the kluster arguments that print kube-proxy's iptables version and mode.
 func askKind(cluster string) []string {
 	return []string{"kubectl", "--cluster", cluster, "--", "--namespace", "kube-system", "exec", "daemonset/kube-proxy", "--", "iptables", "--version"}
 }
@@ -25,7 +25,7 @@ var _ = Describe("kube-proxy", harness.Long, func() {
 		k.Must(ctx, "create", "--name", name, "--nodes", "1")
 		Expect(k.Must(ctx, askKind(name)...).Stdout).To(Equal(k.Must(ctx, "exec", "--cluster", name, "control-plane-1", "--", "iptables", "--version").Stdout))
 		k.Must(ctx, "exec", "--cluster", name, "control-plane-1", "--", "sh", "-ec", legacy)
-		Eventually(ctx, func() string { // which the kubelet refuses while it starts
+		Eventually(ctx, func() string { // the kubelet rejects exec requests while it restarts
 			return k.Run(ctx, askKind(name)...).Stdout
 		}).WithTimeout(time.Minute).Should(ContainSubstring("(legacy)"))
 	})

@@ -32,8 +32,7 @@ func named(k *harness.Kluster, kind string) string {
 	return name
 }
 
-// expectNothingLeft checks that neither the engine nor the kubeconfig file
-// knows the cluster.
+// expectNothingLeft checks that the cluster is gone from both the engine and the kubeconfig file.
 func expectNothingLeft(ctx SpecContext, k *harness.Kluster, name string) {
 	GinkgoHelper()
 	left, err := engine(ctx).Leftovers(ctx, name)
@@ -42,7 +41,8 @@ func expectNothingLeft(ctx SpecContext, k *harness.Kluster, name string) {
 	Expect(contexts(k)).NotTo(ContainElement("kluster-"+name), "in the kubeconfig")
 }
 
-// alone returns a kluster whose files and processes can be distinguished from all others.
+// alone returns a Kluster with its own temporary directory and a marker in its environment, so that
+// its files and processes can be identified.
 func alone(name string) *harness.Kluster {
 	GinkgoHelper()
 	k := harness.New()
@@ -51,11 +51,11 @@ func alone(name string) *harness.Kluster {
 	return k
 }
 
-// markVariable holds the name of what a process works for, and its children too.
+// markVariable is the environment variable that tags kluster and its children with a cluster name.
 const markVariable = "KLUSTER_TEST_MARK"
 
-// expectNoTrace is like expectNothingLeft, for a kluster returned by alone. It also checks that no
-// processes are left, and no files except the kubeconfig.
+// expectNoTrace is like expectNothingLeft, but also checks that no processes remain, and no files
+// except the kubeconfig. k must have been created by the alone function.
 func expectNoTrace(ctx SpecContext, k *harness.Kluster, name string) {
 	GinkgoHelper()
 	expectNothingLeft(ctx, k, name)
@@ -77,7 +77,7 @@ func files(dir string) []string {
 	return names
 }
 
-// processes are the command lines of those with a variable in their environment.
+// processes returns the command lines of the processes whose environment contains the variable.
 func processes(variable string) []string {
 	GinkgoHelper()
 	environments, err := filepath.Glob("/proc/[0-9]*/environ")
@@ -93,8 +93,8 @@ func processes(variable string) []string {
 	return found
 }
 
-// contexts are the names of the contexts, clusters and users of a kubeconfig
-// file, which need not exist.
+// contexts returns the names of the contexts, clusters and users in k's kubeconfig file. The file
+// may be missing.
 func contexts(k *harness.Kluster) []string {
 	GinkgoHelper()
 	cfg, err := clientcmd.LoadFromFile(k.Kubeconfig)
@@ -115,7 +115,7 @@ func contexts(k *harness.Kluster) []string {
 	return names
 }
 
-// awaitMachines waits until the engine runs at least n containers of a cluster.
+// awaitMachines waits until at least n of a cluster's containers are running.
 func awaitMachines(ctx SpecContext, name string, n int) {
 	GinkgoHelper()
 	e := engine(ctx)

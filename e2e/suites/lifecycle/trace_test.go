@@ -12,7 +12,7 @@ import (
 	"github.com/kluster-project/kluster/internal/create"
 )
 
-// traceEvent is one of the Chrome trace event format.
+// traceEvent is an event in the Chrome trace event format.
 type traceEvent struct {
 	Name, Ph string
 	Ts, Dur  float64
@@ -20,7 +20,7 @@ type traceEvent struct {
 	Args     map[string]any
 }
 
-// spanNames are the names of what a trace shows, by lane.
+// spanNames returns the names of the spans in a trace file, keyed by lane (thread name).
 func spanNames(file string) map[string][]string {
 	GinkgoHelper()
 	data, err := os.ReadFile(file)

@@ -17,13 +17,13 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// machine is one with an engine and nothing else.
+// machine is a simulated host that has only a container engine.
 type machine struct {
 	*harness.Room
 	kluster *harness.Kluster
 }
 
-// install takes kluster out of a bundle, as tar would.
+// install extracts the kluster binary from a bundle, as a user would with tar.
 func (m *machine) install(bundle string) {
 	GinkgoHelper()
 	f, err := os.Open(bundle)
@@ -44,7 +44,7 @@ func (m *machine) install(bundle string) {
 	m.kluster = m.Kluster(filepath.Join(m.Path("bin"), "kluster"), "HOME="+home, "TMPDIR="+home, "PATH="+empty)
 }
 
-// images are the names of what the engine holds.
+// images returns the names of the images in the engine.
 func (m *machine) images(ctx context.Context) []string {
 	GinkgoHelper()
 	list, err := m.API.ImageList(ctx, image.ListOptions{All: true})
@@ -56,7 +56,7 @@ func (m *machine) images(ctx context.Context) []string {
 	return names
 }
 
-// networks are those that the machine has routes to.
+// networks returns the subnets in the machine's routing table.
 func (m *machine) networks(ctx SpecContext) []netip.Prefix {
 	GinkgoHelper()
 	out, err := m.Command(ctx, "ip", "route").Output()

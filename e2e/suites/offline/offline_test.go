@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// saveTimeout is that of a save that has everything to build.
+	// saveTimeout is the timeout for saving a bundle when everything must be built first.
 	saveTimeout = time.Hour
 	loadTimeout = 10 * time.Minute
 	runTimeout  = 30 * time.Minute
@@ -89,7 +89,7 @@ var _ = Describe("a bundle", Ordered, Serial, harness.Long, func() {
 	}, NodeTimeout(runTimeout))
 })
 
-// flip changes a bit of a file.
+// flip corrupts a file by flipping a bit at the given offset.
 func flip(f *os.File, at int64) (undo func()) {
 	GinkgoHelper()
 	change := func() {
@@ -104,7 +104,7 @@ func flip(f *os.File, at int64) (undo func()) {
 	return change
 }
 
-// cut takes the last megabyte of a file away.
+// cut truncates a file by one megabyte.
 func cut(f *os.File, size int64) (undo func()) {
 	GinkgoHelper()
 	end := make([]byte, 1<<20)

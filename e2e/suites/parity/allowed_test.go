@@ -7,12 +7,13 @@ import (
 	"strings"
 )
 
-// page is the list of differences that users read. Only those are allowed.
+// page is the document that lists the differences from kubeadm. No other differences are allowed.
 const page = "../../../docs/differences.md"
 
-// allowance ignores text in the entries whose key matches; without text, the whole entry.
+// allowance is a permitted difference. In entries whose key matches, the comparison ignores the
+// matches of the text pattern, or the whole entry if text is nil.
 type allowance struct {
-	row       string // the first cell of its row in page
+	row       string // the first cell of the table row that documents the difference
 	key, text *regexp.Regexp
 }
 
@@ -55,11 +56,11 @@ var allowances = []allowance{
 	lines("RuntimeClasses", `^node `, `oci\.kluster\.dev/`),
 }
 
-// tuningHeading starts the page's section on what --kubeadm-defaults turns off.
+// tuningHeading is the heading of the section that lists the settings --kubeadm-defaults disables.
 const tuningHeading = "## Tuning"
 
-// documented returns the allowances that apply to a cluster. One that the page does not list
-// is an error.
+// documented returns the allowances that apply to a cluster. It fails if an allowance is not listed
+// in docs/differences.md.
 func documented(all []allowance, tuned bool) ([]allowance, error) {
 	text, err := os.ReadFile(page)
 	if err != nil {

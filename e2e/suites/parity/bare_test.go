@@ -27,9 +27,9 @@ type bareNode struct {
 	Name string
 	Role nodespec.Role
 	Addr netip.Addr
-	// Cluster and Network it belongs to.
+	// Cluster and Network name the node's cluster and its container network.
 	Cluster, Network string
-	// APIServers are where its node-local proxy looks for an API.
+	// APIServers are the backends of the node-local API proxy.
 	APIServers []string
 }
 
@@ -55,14 +55,14 @@ func (n bareNode) boot(ctx context.Context, e *harness.Engine, p provider.Provid
 		return r.Close()
 	}).WithTimeout(time.Minute).Should(Succeed(), "%s boots", n.Name)
 	if n.Role == nodespec.RoleControlPlane {
-		// The cluster's configuration names it, as a user's may name files.
+		// Copy the audit policy, because the cluster's configuration refers to this file.
 		policy := sh(ctx, e, like, "cat "+auditPolicy)
 		write(ctx, p, n.Name, path.Dir(path.Dir(auditPolicy)), "apiserver/audit-policy.yaml", []byte(policy))
 	}
 }
 
-// spec is the machine: what kluster gave the other one, but for name, address
-// and files.
+// spec returns a container spec copied from an existing kluster node, with a different name and
+// address and without that node's files.
 func (n bareNode) spec(ctx context.Context, e *harness.Engine, like, apiHost string) provider.NodeSpec {
 	GinkgoHelper()
 	other, err := e.API.ContainerInspect(ctx, like)
@@ -117,7 +117,7 @@ func write(ctx context.Context, p provider.Provider, node, dir, name string, dat
 	Expect(p.CopyTo(ctx, list[i].ID, dir, oneFile(name, data))).To(Succeed())
 }
 
-// oneFile returns a tar stream of one file with mode 0600, and its directory.
+// oneFile returns a tar stream that holds one file with mode 0600 and the file's parent directory.
 func oneFile(name string, data []byte) *bytes.Reader {
 	GinkgoHelper()
 	var buf bytes.Buffer

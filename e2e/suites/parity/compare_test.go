@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// differences lists the entries in which two snapshots differ beyond what is allowed.
+// differences lists the entries that differ between two snapshots, ignoring allowed differences.
 func differences(want, got snapshot, allowed []allowance) (out []string) {
 	keys := map[string]bool{}
 	for k := range want {
@@ -38,7 +38,8 @@ func differences(want, got snapshot, allowed []allowance) (out []string) {
 	return out
 }
 
-// permit applies the allowances to an entry that differs.
+// permit removes the allowed differences from a and b. It returns true if the whole entry is
+// ignored.
 func permit(key, a, b string, allowed []allowance) (string, string, bool) {
 	for _, p := range allowed {
 		if !p.key.MatchString(key) {

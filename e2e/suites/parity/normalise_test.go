@@ -17,8 +17,8 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// normaliser takes out of texts what differs between any two clusters: names,
-// addresses, keys, tokens and dates.
+// normaliser masks the values that differ between any two clusters: names, addresses, keys, tokens
+// and dates.
 type normaliser struct {
 	replace []func(string) string
 }
@@ -29,7 +29,7 @@ var (
 	token     = regexp.MustCompile(`\b[a-z0-9]{6}\.[a-z0-9]{16}\b`)
 	signature = regexp.MustCompile(`jws-kubeconfig-[a-z0-9]{6}: \S+`)
 	dated     = regexp.MustCompile(`kubelet-client-\d[\d-]+\.pem`)
-	// The kubelet's own serving certificates carry the second they were made in.
+	// The kubelet's self-signed serving certificates contain their creation time, in Unix seconds.
 	second = regexp.MustCompile(`@1\d{9}\b`)
 	date   = regexp.MustCompile(`\b20\d\d-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z\b`)
 )
@@ -54,7 +54,7 @@ func (u clusterUnderTest) normaliser() normaliser {
 	return n
 }
 
-// text is a text in normal form.
+// text returns s in normalized form.
 func (n normaliser) text(s string) string {
 	for _, f := range n.replace {
 		s = f(s)
@@ -62,7 +62,7 @@ func (n normaliser) text(s string) string {
 	return s
 }
 
-// file is a file's content in normal form.
+// file returns a file's content in normalized form.
 func (n normaliser) file(name string, data []byte) string {
 	var doc map[string]any
 	if ext := path.Ext(name); (ext == ".conf" || ext == ".yaml") && yaml.Unmarshal(data, &doc) == nil {
@@ -71,7 +71,7 @@ func (n normaliser) file(name string, data []byte) string {
 	return n.text(string(data))
 }
 
-// document has a sorted line "PATH: VALUE" for each value, so that one line is one setting.
+// document formats doc as sorted "PATH: VALUE" lines, one line per setting.
 func (n normaliser) document(doc map[string]any) string {
 	var out []string
 	flatten("", doc, func(at string, value any) { out = append(out, n.text(fmt.Sprintf("%s: %v", at, value))+"\n") })
@@ -79,8 +79,8 @@ func (n normaliser) document(doc map[string]any) string {
 	return strings.Join(out, "")
 }
 
-// flatten visits each value, also those of YAML documents in strings. List items are known by
-// their name, if they have one.
+// flatten visits every leaf value, including those of YAML documents embedded in strings. A list
+// item is identified by its name field, if it has one.
 func flatten(at string, value any, visit func(at string, value any)) {
 	switch v := value.(type) {
 	case map[string]any:
@@ -120,7 +120,7 @@ func decodePEM(s string) string {
 	return describePEM(string(b))
 }
 
-// describePEM says all of a PEM text that is not random.
+// describePEM describes PEM data, omitting the parts that are random.
 func describePEM(s string) string {
 	var out []string
 	rest := []byte(strings.ReplaceAll(s, `\n`, "\n"))

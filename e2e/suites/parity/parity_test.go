@@ -110,8 +110,7 @@ func joinOne(ctx SpecContext, role nodespec.Role, suffix string, host byte) stri
 	return n.Name
 }
 
-// expectUsable runs a pod on the node and has it talk to the cluster's API and
-// DNS through the pod network.
+// expectUsable checks that a pod on the node can reach the API server and DNS over the pod network.
 func expectUsable(ctx SpecContext, node string) {
 	GinkgoHelper()
 	ns := c.Namespace(ctx)

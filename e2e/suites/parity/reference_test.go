@@ -17,9 +17,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// minimal is the least that kubeadm needs to create a cluster in containers: the cluster's name,
-// version, endpoint and subnets, and the settings without which the kubelet and kube-proxy
-// exit, or pods are evicted because of the host's disk.
+// minimal is the smallest kubeadm configuration that works in containers. It sets the cluster's
+// name, version, endpoint and subnets. Its other settings keep the kubelet and kube-proxy from
+// exiting, and keep pods from being evicted because of the host's disk usage.
 const minimal = `apiVersion: kubeadm.k8s.io/v1beta4
 kind: ClusterConfiguration
 clusterName: %s
@@ -41,11 +41,11 @@ conntrack: {maxPerCore: 0}
 
 const onCgroupV1 = "cgroupDriver: cgroupfs\nfailCgroupV1: false\n"
 
-// ignored are the preflight errors that come from running in a container.
+// ignored skips kubeadm's preflight errors, which are caused by running in a container.
 const ignored = "--ignore-preflight-errors=all"
 
-// reference makes a cluster the plain way: kubeadm init in a bare node, kubeadm
-// join in the others, one after the other. It has the same nodes as kluster's.
+// reference creates a cluster with plain kubeadm: "kubeadm init" on one bare node, then "kubeadm
+// join" on each of the others in turn. The cluster has the same nodes as the kluster cluster.
 func reference(ctx context.Context, e *harness.Engine, p provider.Provider) clusterUnderTest {
 	GinkgoHelper()
 	ref := clusterUnderTest{name: harness.Name("ref")}
@@ -76,8 +76,7 @@ func reference(ctx context.Context, e *harness.Engine, p provider.Provider) clus
 	return ref
 }
 
-// makeNetwork makes a network whose addresses can be chosen, in a subnet that
-// the engine picks.
+// makeNetwork creates a network that allows static IP addresses. The engine picks the subnet.
 func makeNetwork(ctx context.Context, e *harness.Engine, p provider.Provider, name string) netip.Prefix {
 	GinkgoHelper()
 	probe, err := e.API.NetworkCreate(ctx, name+"-probe", network.CreateOptions{Driver: "bridge"})
@@ -93,7 +92,7 @@ func makeNetwork(ctx context.Context, e *harness.Engine, p provider.Provider, na
 	return subnet
 }
 
-// apiServers are where the control planes' APIs will be.
+// apiServers returns the addresses on which the API servers will listen.
 func (r clusterUnderTest) apiServers() []string {
 	var all []string
 	for _, n := range r.nodes {
@@ -104,8 +103,8 @@ func (r clusterUnderTest) apiServers() []string {
 	return all
 }
 
-// join joins a bare node with what a user would take: a new token and, for a
-// control plane, uploaded certificates.
+// join joins a bare node the way a user would: with a new token and, for a control plane, with
+// uploaded certificates.
 func join(ctx context.Context, e *harness.Engine, p provider.Provider, via string, n bareNode) {
 	GinkgoHelper()
 	words := strings.Fields(sh(ctx, e, via, "kubeadm token create --print-join-command"))
@@ -127,8 +126,7 @@ func join(ctx context.Context, e *harness.Engine, p provider.Provider, via strin
 	AddReportEntry("kubeadm join "+string(n.Role), time.Since(began).Round(100*time.Millisecond).String())
 }
 
-// uploadCerts puts the control plane's keys, encrypted, into a Secret and
-// returns the key to them.
+// uploadCerts stores the control plane's encrypted keys in a Secret and returns the decryption key.
 func uploadCerts(ctx context.Context, e *harness.Engine, via string) string {
 	GinkgoHelper()
 	out := strings.Fields(sh(ctx, e, via, "kubeadm init phase upload-certs --upload-certs"))
@@ -136,7 +134,7 @@ func uploadCerts(ctx context.Context, e *harness.Engine, via string) string {
 	return out[len(out)-1]
 }
 
-// after is the word that follows flag.
+// after returns the word that follows the given flag.
 func after(words []string, flag string) string {
 	GinkgoHelper()
 	for i, w := range words[:len(words)-1] {

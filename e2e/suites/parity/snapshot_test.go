@@ -22,14 +22,14 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// clusterUnderTest is a cluster to look at from inside its nodes: both are
-// looked at the same way, whoever made them.
+// clusterUnderTest is a cluster that is inspected from inside its nodes, in the same way whether
+// kluster or kubeadm created it.
 type clusterUnderTest struct {
 	name  string
 	nodes []bareNode // control planes first
 }
 
-// underTest is the suite's shared cluster.
+// underTest returns the suite's shared cluster.
 func underTest(ctx context.Context, e *harness.Engine) clusterUnderTest { return clusterOf(ctx, e, c) }
 
 func clusterOf(ctx context.Context, e *harness.Engine, c *harness.Cluster) clusterUnderTest {
@@ -47,23 +47,23 @@ func clusterOf(ctx context.Context, e *harness.Engine, c *harness.Cluster) clust
 	return u
 }
 
-// snapshot is what kubeadm has made, in normal form: "control-plane-1
-// /etc/kubernetes/admin.conf" or "configmap kube-system/coredns" to contents.
+// snapshot holds the normalized content of the files and objects that kubeadm creates. Keys look
+// like "control-plane-1 /etc/kubernetes/admin.conf" or "configmap kube-system/coredns".
 type snapshot map[string]string
 
-// files are the paths that kubeadm writes in a node.
+// files lists the paths that kubeadm writes in a node.
 var files = []string{
 	"/etc/kubernetes", "/var/lib/kubelet/config.yaml", "/var/lib/kubelet/instance-config.yaml",
 	"/var/lib/kubelet/kubeadm-flags.env", "/var/lib/kubelet/pki",
 }
 
-// kinds are the objects of the API that kubeadm makes, and nodes.
+// kinds lists the API resources to compare: Nodes and the resources that kubeadm creates.
 var kinds = []string{
 	"configmaps", "roles", "rolebindings", "clusterroles", "clusterrolebindings",
 	"daemonsets", "deployments", "services", "serviceaccounts", "nodes",
 }
 
-// take takes a snapshot.
+// take returns a snapshot of the cluster.
 func (u clusterUnderTest) take(ctx context.Context, e *harness.Engine) snapshot {
 	GinkgoHelper()
 	s := snapshot{}
@@ -74,7 +74,8 @@ func (u clusterUnderTest) take(ctx context.Context, e *harness.Engine) snapshot 
 		}
 	}
 	first := u.nodes[0].Name
-	// A taint that the controller manager has yet to remove is not a difference.
+	// Wait until the controller manager has removed temporary taints, which would show as
+	// differences.
 	Eventually(ctx, func() string {
 		return sh(ctx, e, first, "kubectl --kubeconfig=/etc/kubernetes/admin.conf get nodes -o jsonpath='{.items[*].spec.taints[*].key}'")
 	}).WithTimeout(2 * time.Minute).ShouldNot(ContainSubstring("node.kubernetes.io/not-ready"))
@@ -86,10 +87,10 @@ func (u clusterUnderTest) take(ctx context.Context, e *harness.Engine) snapshot 
 	return s
 }
 
-// short is a node's name without the cluster's.
+// short returns a node's name without the cluster name prefix.
 func (u clusterUnderTest) short(n bareNode) string { return strings.TrimPrefix(n.Name, u.name+"-") }
 
-// addFiles adds a path in a node, recursively. A missing path adds nothing.
+// addFiles recursively adds the files under a path in a node. A missing path adds nothing.
 func (s snapshot) addFiles(ctx context.Context, e *harness.Engine, norm normaliser, n bareNode, short, root string) error {
 	stream, _, err := e.API.CopyFromContainer(ctx, n.Name, root)
 	if errdefs.IsNotFound(err) {
@@ -117,7 +118,7 @@ func (s snapshot) addFiles(ctx context.Context, e *harness.Engine, norm normalis
 	}
 }
 
-// addObjects adds a kubectl list.
+// addObjects adds the objects in a list printed by kubectl.
 func (s snapshot) addObjects(norm normaliser, list []byte) error {
 	var objects struct{ Items []map[string]any }
 	if err := json.Unmarshal(list, &objects); err != nil {
@@ -134,7 +135,7 @@ func (s snapshot) addObjects(norm normaliser, list []byte) error {
 		}
 		delete(o, "status")
 		if spec, ok := o["spec"].(map[string]any); ok {
-			// In the order nodes registered; the kubelet's machine, not kubeadm's work.
+			// Pod CIDRs depend on the order in which the nodes registered, not on kubeadm.
 			delete(spec, "podCIDR")
 			delete(spec, "podCIDRs")
 		}
@@ -143,7 +144,7 @@ func (s snapshot) addObjects(norm normaliser, list []byte) error {
 	return nil
 }
 
-// etcdMembers are the members by name, as YAML.
+// etcdMembers returns the etcd members by name, as YAML.
 func (u clusterUnderTest) etcdMembers(ctx context.Context, e *harness.Engine) string {
 	GinkgoHelper()
 	first := u.nodes[0].Name
@@ -154,7 +155,7 @@ func (u clusterUnderTest) etcdMembers(ctx context.Context, e *harness.Engine) st
 	Expect(json.Unmarshal([]byte(out), &list)).To(Succeed())
 	slices.SortFunc(list.Members, func(a, b harness.Member) int { return strings.Compare(a.Name, b.Name) })
 	for i := range list.Members {
-		list.Members[i].ID = 0 // a hash of peer addresses and time
+		list.Members[i].ID = 0 // the ID is a hash of the peer addresses and the time
 	}
 	b, err := yaml.Marshal(list.Members)
 	Expect(err).NotTo(HaveOccurred())

@@ -21,7 +21,7 @@ var c = harness.Shared("parity", shape...)
 
 var engine = harness.SpecEngine
 
-// machines makes bare nodes for the length of the suite.
+// machines returns the provider that creates bare nodes. The provider is closed during cleanup.
 func machines(ctx SpecContext) *docker.Provider {
 	GinkgoHelper()
 	p, err := docker.New(ctx)

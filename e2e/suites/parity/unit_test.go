@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// What follows tests the comparison itself, without a cluster.
+// The tests in this file check the comparison logic and need no cluster.
 
 func TestNormaliser(t *testing.T) {
 	u := clusterUnderTest{name: "it-x", nodes: []bareNode{

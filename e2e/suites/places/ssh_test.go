@@ -46,7 +46,7 @@ func overSSH(ctx SpecContext, e *harness.Engine) place {
 	Expect(server.Start()).To(Succeed())
 	DeferCleanup(func() {
 		Expect(server.Process.Kill()).To(Succeed())
-		_ = server.Wait() // it was killed
+		_ = server.Wait() // the error only says that the server was killed
 	})
 	Eventually(func() error {
 		c, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", at.String())

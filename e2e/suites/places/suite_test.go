@@ -28,22 +28,22 @@ func TestPlaces(t *testing.T) { harness.RunSuite(t, "kluster: where the command 
 
 func init() { harness.GatherOnFailure() }
 
-// limit bounds a spec, which may have to build a node image first.
+// limit is the timeout for a spec, which may have to build a node image first.
 var limit = NodeTimeout(harness.CreateTimeout + 30*time.Minute)
 
-// place is where kluster runs.
+// place is an environment in which kluster runs.
 type place interface {
-	// kluster runs the command there, where it must succeed.
+	// kluster runs kluster in this environment and fails the spec on error.
 	kluster(ctx context.Context, args ...string) string
 }
 
-// box is a container that has kluster and only the host resources that are passed to it.
+// box is a container with the kluster binary. It can use only the host resources passed to it.
 type box struct {
 	e    *harness.Engine
 	name string
 }
 
-// open makes a box that goes with the spec.
+// open creates a box that is removed when the spec ends.
 func open(ctx SpecContext, e *harness.Engine, env []string, binds ...string) *box {
 	GinkgoHelper()
 	bin, err := harness.Binary()
@@ -64,7 +64,7 @@ func (b *box) kluster(ctx context.Context, args ...string) string {
 	return b.run(ctx, append([]string{"kluster"}, args...)...)
 }
 
-// run runs a command in the box, where it must succeed.
+// run runs a command in the box and fails the spec on error.
 func (b *box) run(ctx context.Context, args ...string) string {
 	GinkgoHelper()
 	r, err := b.e.Exec(ctx, b.name, args...)
@@ -73,8 +73,8 @@ func (b *box) run(ctx context.Context, args ...string) string {
 	return r.Stdout
 }
 
-// behindVPN gives the box the routes of a VPN that takes everything, and of one to the
-// private networks of a company.
+// behindVPN adds the routes of two typical VPNs to the box: one that captures all traffic, and one
+// that captures a company's private networks.
 func (b *box) behindVPN(ctx context.Context) {
 	GinkgoHelper()
 	b.run(ctx, "sh", "-ec", `ip link add vpn type bridge
@@ -83,7 +83,7 @@ func (b *box) behindVPN(ctx context.Context) {
 		for route in 0.0.0.0/1 128.0.0.0/1 10.0.0.0/8 172.16.0.0/12 192.168.0.0/16; do ip route add $route dev vpn; done`)
 }
 
-// app is an image that only the engine holds; it goes with the spec.
+// app creates an image that exists only in the engine. The image is removed when the spec ends.
 func app(ctx SpecContext, e *harness.Engine) string {
 	GinkgoHelper()
 	const ref = "places/app:1"
@@ -103,7 +103,7 @@ func app(ctx SpecContext, e *harness.Engine) string {
 	return ref
 }
 
-// socket is the engine's.
+// socket returns the path of the engine's Unix socket.
 func socket(e *harness.Engine) string {
 	GinkgoHelper()
 	path, ok := strings.CutPrefix(e.API.DaemonHost(), "unix://")
@@ -113,21 +113,21 @@ func socket(e *harness.Engine) string {
 	return path
 }
 
-// onDefaultNetwork listens on the host's address on the engine's default network.
+// onDefaultNetwork listens on the gateway address of the engine's default network.
 func onDefaultNetwork(ctx SpecContext, e *harness.Engine) net.Listener {
 	GinkgoHelper()
 	bridge, err := e.API.NetworkInspect(ctx, network.NetworkBridge, network.InspectOptions{})
 	Expect(err).NotTo(HaveOccurred())
 	subnet, err := netip.ParsePrefix(bridge.IPAM.Config[0].Subnet)
 	Expect(err).NotTo(HaveOccurred())
-	gateway := subnet.Masked().Addr().Next() // old engines do not report it
+	gateway := subnet.Masked().Addr().Next() // old engines do not report the gateway
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", net.JoinHostPort(gateway.String(), "0"))
 	Expect(err).NotTo(HaveOccurred())
 	return listener
 }
 
-// elsewhere lets the engine answer at an address of its default network, as long as the spec
-// runs, and gives that.
+// elsewhere proxies the engine's socket over TCP on the default network until the spec ends. It
+// returns the proxy's URL.
 func elsewhere(ctx SpecContext, e *harness.Engine) string {
 	GinkgoHelper()
 	path := socket(e)
@@ -146,7 +146,7 @@ func elsewhere(ctx SpecContext, e *harness.Engine) string {
 	return (&url.URL{Scheme: "tcp", Host: listener.Addr().String()}).String()
 }
 
-// join copies both ways between a client and a socket until one of them ends.
+// join copies data in both directions between a client and a Unix socket until either side closes.
 func join(client net.Conn, path string) {
 	defer client.Close()
 	server, err := net.Dial("unix", path) //nolint:noctx // it ends with the client

@@ -15,7 +15,7 @@ import (
 // user is a host user who can use the engine but has no other privileges.
 type user struct{ name, home, engine string }
 
-// newUser makes one who goes with the spec.
+// newUser creates a user that is deleted when the spec ends.
 func newUser(ctx SpecContext, e *harness.Engine) place { return makeUser(ctx, e) }
 
 func makeUser(ctx SpecContext, e *harness.Engine) user {

@@ -41,7 +41,7 @@ func (b *bed) passesContract(ctx SpecContext) {
 	})).To(BeTrue())
 }
 
-// runsJob is a CI job in the host cluster, which has neither an engine nor a kubeconfig.
+// runsJob runs a CI job in the host cluster. The job has no container engine and no kubeconfig.
 func (b *bed) runsJob(ctx SpecContext) {
 	ns, name := b.Namespace(ctx), harness.Name("job")
 	image := b.Summary.Nodes[0].Image

@@ -15,7 +15,8 @@ import (
 
 var three = []string{"control-plane-1", "control-plane-2", "control-plane-3"}
 
-// awaitBack returns when nodes have started again since a time, and are Ready with their API servers.
+// awaitBack waits until the nodes have restarted after the given time, and they and their API
+// servers are Ready.
 func (b *bed) awaitBack(ctx context.Context, c *harness.Cluster, since time.Time, nodes ...string) {
 	GinkgoHelper()
 	for _, node := range nodes {
@@ -39,7 +40,8 @@ func (b *bed) lossSpecs() {
 
 	It("passes smoke", limit, func(ctx SpecContext) { passesSmoke(ctx, c) })
 
-	// Each loss calls serves while its node is away, if the others can keep the quorum.
+	// If the remaining nodes keep quorum, an entry calls serves() while its node is down, to check
+	// that writes still succeed.
 	DescribeTable("loses no acknowledged write when", func(ctx SpecContext, lose func(ctx context.Context, serves func())) {
 		writes := c.StartCounter(ctx)
 		serves := func() { writes.AwaitMore(ctx, 20, patience) }
@@ -72,7 +74,7 @@ func (b *bed) lossSpecs() {
 			eviction := &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Namespace: other.Namespace, Name: other.Name}}
 			Expect(b.Client.CoreV1().Pods(other.Namespace).EvictV1(ctx, eviction)).To(MatchError(ContainSubstring("disruption budget")))
 			began := time.Now()
-			kubectl(ctx, b.Cluster, "uncordon", machine) // the claim is on its disk
+			kubectl(ctx, b.Cluster, "uncordon", machine) // the node's PVC is stored on this host node
 			b.awaitBack(ctx, c, began, three[0])
 		}),
 		Entry("a host node is killed", limit, func(ctx context.Context, serves func()) {

@@ -20,7 +20,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// suiteT is for the provider contract, which is made of Go tests.
+// suiteT lets specs run the provider contract tests, which need a *testing.T.
 var suiteT *testing.T
 
 func TestPods(t *testing.T) {
@@ -30,17 +30,17 @@ func TestPods(t *testing.T) {
 
 func init() { harness.GatherOnFailure() }
 
-// limit bounds a spec, which may have to build a node image first.
+// limit is the timeout for a spec, which may have to build a node image first.
 var limit = NodeTimeout(harness.CreateTimeout + 30*time.Minute)
 
-// patience bounds a wait: two clusters share the machine.
+// patience is the timeout for each wait. It is long because two clusters share the host.
 const patience = 8 * time.Minute
 
-// bed is a host cluster.
+// bed is the host cluster, in which the nodes of other clusters run as pods.
 type bed struct {
 	*harness.Cluster
 	engine *harness.Engine
-	// pods is kluster with the provider kubernetes, and the same kubeconfig.
+	// pods runs kluster with the Kubernetes provider and the host cluster's kubeconfig.
 	pods *harness.Kluster
 }
 
@@ -52,14 +52,14 @@ func newBed(ctx SpecContext, args ...string) *bed {
 	return &bed{k.Create(ctx, name, args...), harness.SpecEngine(ctx), pods}
 }
 
-// nest makes a cluster that goes with the spec or container.
+// nest creates a nested cluster that is deleted when the spec or Ordered container ends.
 func (b *bed) nest(ctx context.Context, name string, args ...string) *harness.Cluster {
 	GinkgoHelper()
 	DeferCleanup(b.pods.Delete, name)
 	return b.pods.Create(ctx, name, append(args, "--wait", patience.String())...)
 }
 
-// kubectl runs in a cluster, and gives the words that it prints.
+// kubectl runs kubectl against a cluster and returns its output, split into words.
 func kubectl(ctx context.Context, c *harness.Cluster, args ...string) []string {
 	GinkgoHelper()
 	return strings.Fields(c.Must(ctx, append([]string{"kubectl", "--cluster", c.Name, "--"}, args...)...).Stdout)
@@ -73,7 +73,7 @@ func apply(ctx context.Context, c *harness.Cluster, ns, manifest string) {
 
 func namespaceOf(c *harness.Cluster) string { return "kluster-" + c.Name }
 
-// podOf is that of a node, "control-plane-1".
+// podOf returns the pod that runs a node, such as "control-plane-1".
 func (b *bed) podOf(ctx context.Context, c *harness.Cluster, node string) *corev1.Pod {
 	GinkgoHelper()
 	pod, err := b.Client.CoreV1().Pods(namespaceOf(c)).Get(ctx, node+"-0", metav1.GetOptions{})
@@ -89,8 +89,8 @@ func (b *bed) refuses(ctx context.Context, why string, args ...string) {
 	Expect(r.Stderr).To(ContainSubstring(why))
 }
 
-// leftovers are what the host cluster and its nodes have of clusters, and of pods that it no
-// longer knows.
+// leftovers lists the resources that nested clusters and deleted pods have left in the host cluster
+// and on its nodes.
 func (b *bed) leftovers(ctx context.Context) []string {
 	left := kubectl(ctx, b.Cluster, "get", "namespaces", "-l", "app.kubernetes.io/managed-by=kluster", "-o", "name")
 	left = append(left, kubectl(ctx, b.Cluster, "get", "persistentvolumes", "-o", "name")...)
@@ -105,7 +105,7 @@ func (b *bed) leftovers(ctx context.Context) []string {
 	for _, n := range b.Nodes(ctx) {
 		look := func(script string) string { return b.MustExec(ctx, n.Name, "sh", "-c", script) }
 		left = append(left, strings.Fields(look("ls /var/local-path-provisioner; ip -o link show type vxlan"))...)
-		if got := strings.Count(look("ip -o link show type veth"), "\n") - 1; got != links[n.Name] { // one is the node's own
+		if got := strings.Count(look("ip -o link show type veth"), "\n") - 1; got != links[n.Name] { // one veth belongs to the node itself
 			left = append(left, fmt.Sprintf("%d interfaces for %d pods on %s", got, links[n.Name], n.Name))
 		}
 		for _, m := range ofPod.FindAllStringSubmatch(look("cat /proc/1/mounts; find /sys/fs/cgroup -type d || true"), -1) {

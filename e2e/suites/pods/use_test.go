@@ -20,12 +20,12 @@ nodes:
 - {role: worker, cpus: 1, memory: 1Gi}
 `
 
-// servesWorkloads expects a Deployment, a Service by its name, a claim and a NetworkPolicy to work
-// between two nodes on different host nodes.
+// servesWorkloads checks that a Deployment, a Service's DNS name, a PVC and a NetworkPolicy work
+// between two nodes that run on different host nodes.
 func (b *bed) servesWorkloads(ctx context.Context, c *harness.Cluster, from, to string) {
 	Expect(b.podOf(ctx, c, from).Spec.NodeName).NotTo(Equal(b.podOf(ctx, c, to).Spec.NodeName))
 	ns, busybox := c.Namespace(ctx), c.Image(ctx, "busybox")
-	// Larger than a packet, so that a wrong MTU shows.
+	// Serve a file that is larger than one packet, to detect a wrong MTU.
 	web := harness.Deployment("web", 1, harness.Command(busybox, "sh", "-c", "mkdir /www && seq 100000 >/www/index.html && httpd -f -p 8080 -h /www"))
 	web.Spec.Template.Spec.NodeName = c.Name + "-" + to
 	c.Deploy(ctx, ns, web)

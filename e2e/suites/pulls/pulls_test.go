@@ -40,15 +40,15 @@ func trusting(authority []byte) http.RoundTripper {
 	return t
 }
 
-// world is what nodes pull from.
+// world holds the cluster and the test servers that its nodes pull images from.
 type world struct {
 	*harness.Cluster
 	ns        string
 	base      v1.Image
 	authority []byte
-	// mirror has the images of a nonexistent upstream, and private uses TLS with the private CA.
-	// inFile and inHelper require credentials that the user has, and other requires credentials
-	// that the nodes must not use.
+	// These are the test registries. "mirror" has the images of a nonexistent upstream. "private"
+	// uses TLS with the private CA. "inFile" and "inHelper" require credentials that the user has.
+	// "other" requires credentials that the nodes must not use.
 	mirror, private, inFile, inHelper, other *server
 	proxy                                    *server
 	count                                    int
@@ -89,8 +89,8 @@ func newWorld(ctx SpecContext) *world {
 	return w
 }
 
-// image is the name of a new image in a registry, by which pods pull it from upstream,
-// and prefix what a mirror puts before its name.
+// image pushes a new image to s and returns its reference in the upstream registry, for pods to
+// use. prefix is the path under which s stores the image if s is a mirror.
 func (w *world) image(ctx context.Context, s *server, upstream, prefix string) string {
 	GinkgoHelper()
 	w.count++
@@ -99,7 +99,7 @@ func (w *world) image(ctx context.Context, s *server, upstream, prefix string) s
 	return upstream + "/" + repo
 }
 
-// runs runs a new image on every node.
+// runs checks that every node can pull and run the image.
 func (w *world) runs(ctx context.Context, image string) {
 	GinkgoHelper()
 	w.count++
@@ -110,7 +110,7 @@ func (w *world) runs(ctx context.Context, image string) {
 	}
 }
 
-// all pulls new images in every way.
+// all runs new images from a mirror, a registry with a private CA and a registry with a password.
 func (w *world) all(ctx context.Context) {
 	GinkgoHelper()
 	w.runs(ctx, w.image(ctx, w.mirror, "nowhere.example", ""))
@@ -118,10 +118,10 @@ func (w *world) all(ctx context.Context) {
 	w.runs(ctx, w.image(ctx, w.inFile, w.inFile.at, ""))
 }
 
-// noCredentials is what container runtimes say where a registry wants to know who asks.
+// noCredentials matches the errors of container runtimes when a registry requires authentication.
 const noCredentials = `(?i)unauthorized|authentication|no basic auth`
 
-// refused is why a node does not pull an image.
+// refused returns the error with which a node fails to pull an image.
 func (w *world) refused(ctx context.Context, node, image string) string {
 	GinkgoHelper()
 	w.count++
@@ -141,7 +141,7 @@ func (w *world) refused(ctx context.Context, node, image string) string {
 	return why
 }
 
-// wordForms are the password as it may be written.
+// wordForms returns the password in plain text and in its basic auth encoding.
 func wordForms() []string { return []string{password, basic(user, password)} }
 
 var _ = Describe("Where nodes pull from", Ordered, ContinueOnFailure, harness.Long, func() {
@@ -200,7 +200,8 @@ var _ = Describe("Where nodes pull from", Ordered, ContinueOnFailure, harness.Lo
 			for _, form := range wordForms() {
 				Expect(string(raw)).NotTo(ContainSubstring(form))
 				Expect(string(image)).NotTo(ContainSubstring(form))
-				// A script that reads the word from its input, so that it is nowhere else.
+				// Pass the password on stdin, so that the search cannot find it in its own command
+				// line.
 				found := w.RunIn(ctx, strings.NewReader(form), "exec", "-i", n.Name, "--", "sh", "-c",
 					`cat > /run/word; find / -xdev -type f -mmin -60 -exec grep -lFf /run/word {} +; journalctl --no-pager | grep -cFf /run/word; rm /run/word`)
 				Expect(strings.TrimSpace(found.Stdout)).To(Equal("0"), found.String())
@@ -233,8 +234,8 @@ var _ = Describe("Where nodes pull from", Ordered, ContinueOnFailure, harness.Lo
 	})
 })
 
-// kubeletsMemory is how long a kubelet goes by what it has read of credentials, and
-// then some: it tries a pull that failed again ever less often.
+// kubeletsMemory is how long a kubelet caches registry credentials, plus a margin for its backoff
+// after failed pulls.
 const kubeletsMemory = 5*time.Minute + 3*time.Minute
 
 var _ = Describe("An existing cluster", harness.Long, func() {

@@ -31,7 +31,8 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/pki"
 )
 
-// The user that registries want, and a password that is nowhere else.
+// The credentials that the test registries require. The password is unique, so that leaks can be
+// found by searching for it.
 const (
 	user     = "robot"
 	password = "pulls-Spec/pass:word"
@@ -51,7 +52,7 @@ func hostAddr() string {
 	return ""
 }
 
-// seen is a server's list of what it was asked.
+// seen records the requests that a server has received.
 type seen struct {
 	mu   sync.Mutex
 	list []string
@@ -69,14 +70,14 @@ func (s *seen) all() []string {
 	return slices.Clone(s.list)
 }
 
-// server is an HTTP server of the specs, on all addresses.
+// server is a test HTTP server that listens on all addresses.
 type server struct {
 	*httptest.Server
 	seen
 	at string // "192.0.2.1:40123"
 }
 
-// serve runs a server until the specs have ended; secure by a certificate, or not.
+// serve runs a server until the specs end. The server uses TLS if cert is not nil.
 func serve(cert *tls.Certificate, handler http.Handler) *server {
 	GinkgoHelper()
 	s := &server{}
@@ -99,7 +100,7 @@ func serve(cert *tls.Certificate, handler http.Handler) *server {
 	return s
 }
 
-// newRegistry serves images, with a password or without.
+// newRegistry starts a registry. If secret is true, the registry requires a password.
 func newRegistry(cert *tls.Certificate, secret bool) *server {
 	GinkgoHelper()
 	images := registry.New(registry.Logger(slog.NewLogLogger(slog.DiscardHandler, slog.LevelWarn)))
@@ -117,7 +118,7 @@ func newRegistry(cert *tls.Certificate, secret bool) *server {
 	return s
 }
 
-// push puts an image like no other into a registry.
+// push pushes a unique image to the registry.
 func (s *server) push(ctx context.Context, base v1.Image, repo string, authority []byte) {
 	GinkgoHelper()
 	own, err := random.Layer(1000, types.DockerLayer)
@@ -134,10 +135,10 @@ func (s *server) push(ctx context.Context, base v1.Image, repo string, authority
 		remote.WithAuth(&authn.Basic{Username: user, Password: password}))).To(Succeed())
 }
 
-// from stands between what a proxy was asked, and by whom.
+// from separates the request from the client address in the proxy's log entries.
 const from = " from "
 
-// newProxy is an HTTP proxy that notes what goes through it.
+// newProxy starts an HTTP proxy that records its requests.
 func newProxy() *server {
 	GinkgoHelper()
 	var s *server
@@ -169,7 +170,7 @@ func newProxy() *server {
 		var both sync.WaitGroup
 		for _, way := range [][2]net.Conn{{to, back}, {back, to}} {
 			both.Go(func() {
-				_, _ = io.Copy(way[0], way[1]) // whatever ends it
+				_, _ = io.Copy(way[0], way[1]) // any error just ends the tunnel
 				way[0].Close()
 			})
 		}
@@ -178,7 +179,7 @@ func newProxy() *server {
 	return s
 }
 
-// privateAuthority signs certificates that no machine trusts.
+// privateAuthority returns a CA that no host trusts, and a certificate signed by that CA.
 func privateAuthority() (*pki.Servers, *tls.Certificate) {
 	GinkgoHelper()
 	authority, err := pki.NewServers("specs", time.Now())
@@ -205,7 +206,7 @@ func dockerConfig(k *harness.Kluster, inFile, inHelper string) {
 	k.Env = append(k.Env, "DOCKER_CONFIG="+dir, "PATH="+dir+string(os.PathListSeparator)+os.Getenv("PATH"))
 }
 
-// program is an image that prints "ran".
+// program returns an image that prints "ran".
 func program(ctx context.Context, dir string) v1.Image {
 	GinkgoHelper()
 	archive, err := harness.ProgramImage(ctx, dir, "program:1", "package main\n\nfunc main() { println(\"ran\") }\n")

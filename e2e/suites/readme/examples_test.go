@@ -7,10 +7,11 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// example is a command in docs/examples.md, with the check of its effect.
+// example is a command in docs/examples.md, together with a check of its result.
 type example struct {
 	line string
-	// given creates the files that the command needs. seen succeeds if the command worked.
+	// "given" is a script that creates the files the command needs. "seen" is a script that
+	// succeeds if the command worked.
 	given, seen string
 	// long marks an example that takes more than a minute once the node image exists.
 	long bool
@@ -91,7 +92,8 @@ var _ = Describe("docs/examples.md", Ordered, ContinueOnFailure, func() {
 		Expect(commands).To(Equal(lines))
 	})
 
-	// The private engine has no network access, and a build is much slower while clusters run.
+	// Build up front, because the private engine has no network access and builds are much slower
+	// while clusters run.
 	It("builds what the long examples need", harness.Long, func(ctx SpecContext) {
 		a.must(ctx, "add-ons and specs", "kluster bundle save - --addon metrics-server,traefik > /dev/null", outside)
 	}, NodeTimeout(limit))

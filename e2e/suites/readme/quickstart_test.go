@@ -22,7 +22,7 @@ type shell struct {
 	dir     string
 }
 
-// prelude stands in for the installation of kluster, and for the alias that the page suggests.
+// prelude defines shell functions that replace installing kluster and the suggested kubectl alias.
 const prelude = `kluster() { "$KLUSTER_BIN" "$@"; }; kubectl() { kluster kubectl -- "$@"; }; `
 
 // must runs a command and returns its standard output.

@@ -24,7 +24,7 @@ func TestReadme(t *testing.T) { harness.RunSuite(t, "kluster: the quick start an
 // limit is the timeout of one example.
 const limit = time.Hour
 
-// account is a new user of the room's engine, who has only kluster and its cache.
+// account simulates a new user who has only kluster, its cache and a private container engine.
 type account struct {
 	*harness.Room
 	env []string
@@ -47,8 +47,8 @@ func newAccount(ctx context.Context) *account {
 	return a
 }
 
-// A line runs inside the room, where the clusters are, or outside, where Go modules and Debian
-// packages are available.
+// A command runs either inside the isolated harness.Room, which holds the clusters, or outside it,
+// where Go modules and Debian packages are available.
 const (
 	inside  = true
 	outside = false
@@ -79,7 +79,7 @@ func (a *account) must(ctx context.Context, about, line string, where bool) {
 	Expect(err).NotTo(HaveOccurred(), "%s: %s\n%s", about, line, output)
 }
 
-// web is the reader's own application.
+// web is the source of the sample application that stands in for the user's own.
 const web = `package main
 
 import "net/http"
@@ -91,7 +91,8 @@ func main() {
 }
 `
 
-// pack builds an image of web, loads it into the account's engine and saves it as app.tar.
+// pack builds an image of the sample application, loads it into the account's engine and saves it
+// as app.tar.
 func (a *account) pack(ctx context.Context) {
 	GinkgoHelper()
 	archive, err := harness.ProgramImage(ctx, a.Path("empty"), "my/app:dev", web)

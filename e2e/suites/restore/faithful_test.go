@@ -15,7 +15,7 @@ const (
 truncate -s 20G sparse && echo end >>sparse
 echo text >file && ln file hard && ln -s file soft && mkfifo pipe && mkdir -m 1770 dir
 chown 1234:5678 file dir && chmod 4750 file && touch -d '2001-02-03 04:05:06.789' file dir`
-	// describeVolume prints content, metadata and disk usage.
+	// describeVolume is a script that prints a volume's content, metadata and disk usage.
 	describeVolume = `cd /var/local-path-provisioner/v
 find . -printf '%p %y %m %U:%G %n %T@ %l\n' | sort; find . -type f -printf '%p %s %b\n' | sort; cat file; tail -c 4 sparse`
 )

@@ -15,7 +15,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// largeStack has 20 Deployments, a StatefulSet of three and 500 MB of images.
+// largeStack returns a stack with 20 Deployments, a three-replica StatefulSet and 500 MB of images.
 func largeStack(ctx context.Context) stack { return newStack(ctx, 20, 3, 500) }
 
 // mayBuild is the timeout for a spec that may build another node image.
@@ -99,10 +99,10 @@ var _ = It("a snapshot in a registry is restored on other container runtimes", h
 		ref := registry.Address + "/snapshots:" + c.Name
 		Expect(save(ctx, c, "--volumes", "--to", ref).Images).To(HaveLen(1))
 		c.Delete(ctx)
-		k.Must(ctx, "build", "node-image", "--runtime", runtime) // or an older one would do
+		k.Must(ctx, "build", "node-image", "--runtime", runtime) // otherwise an older node image would be used
 		c = create(ctx, k, "--from", ref, "--runtime", runtime)
 		app.expectRestored(ctx, c, was)
-		c.Must(ctx, "load", "--cluster", c.Name, "--verify", "--archive", app.archive) // so that the runtime's own store is read, too
+		c.Must(ctx, "load", "--cluster", c.Name, "--verify", "--archive", app.archive) // verify the runtime's own image store too
 	}
 }, mayBuild)
 

@@ -15,15 +15,16 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// ofMachines matches the objects that are replaced with the nodes, like static and DaemonSet pods.
+// ofMachines matches the objects that are recreated along with the nodes, as static pods and
+// DaemonSet pods are.
 var ofMachines = regexp.MustCompile(`^(events|nodes|csinodes|leases|componentstatuses|servicel2statuses|configurationstates)/` +
 	`|^endpoints(lices)?/default/kubernetes$|^secrets/kube-system/bootstrap-token-`)
 
 // ofCA matches the objects that are recreated for a new CA.
 var ofCA = regexp.MustCompile(`^clustertrustbundles/|/extension-apiserver-authentication$`)
 
-// objects are all but ofMachines, of every resource: their UIDs and generations, and the content of
-// those in the namespace "default", without what depends on the node.
+// objects returns the UID and generation of every API object that ofMachines does not match. For
+// objects in the default namespace it also returns the content, without node-specific fields.
 func objects(ctx context.Context, c *harness.Cluster) map[string]any {
 	GinkgoHelper()
 	conf := rest.CopyConfig(c.Config)

@@ -59,7 +59,7 @@ var _ = Describe("a snapshot of a hardened cluster", Ordered, ContinueOnFailure,
 	DescribeTable("leaves no partial snapshot and keeps pods running", func(ctx SpecContext, signal syscall.Signal, code int) {
 		before, name := belongings(ctx, engine), "it-"+rand.Text()
 		node := must(c.Client.CoreV1().Pods("default").Get(ctx, "db-0", metav1.GetOptions{})).Spec.NodeName
-		// A blocking tar pauses the save while the pods are frozen.
+		// Install a fake tar that blocks, to pause the save while the pods are frozen.
 		c.MustExec(ctx, node, "sh", "-c", `echo 'touch /tmp/copying; while [ -e $0 ]; do sleep 0.1; done' >/usr/local/bin/tar; chmod +x /usr/local/bin/tar`)
 		DeferCleanup(func(ctx context.Context) { c.MustExec(ctx, node, "rm", "/usr/local/bin/tar", "/tmp/copying") })
 		p := must(k.Start(ctx, nil, "snapshot", "save", name, "--cluster", c.Name, "--volumes"))

@@ -128,7 +128,7 @@ func (s stack) expectRestored(ctx context.Context, c *harness.Cluster, was state
 	}
 }
 
-// expectBalancer checks that the Service's address responds to the host.
+// expectBalancer checks that the host can reach the LoadBalancer Service.
 func expectBalancer(ctx context.Context, c *harness.Cluster) {
 	GinkgoHelper()
 	addr := harness.BalancerIP(must(c.Client.CoreV1().Services("default").Get(ctx, "web", metav1.GetOptions{})))

@@ -24,7 +24,7 @@ func init() { harness.GatherOnFailure() }
 
 var inTime = NodeTimeout(harness.CreateTimeout)
 
-// saved is what "snapshot save -o json" prints.
+// saved is the output of "kluster snapshot save -o json".
 type saved struct {
 	Name                        string
 	Revision, Bytes, AddedBytes int64

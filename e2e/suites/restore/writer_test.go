@@ -15,7 +15,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// writer makes ten ConfigMaps a second until the spec ends.
+// writer creates ten ConfigMaps a second until the spec ends.
 type writer struct {
 	ns   string
 	mu   sync.Mutex

@@ -12,8 +12,9 @@ import (
 )
 
 const (
-	// lostTimeout is how long a run may continue after a permanent failure: one minute until a node
-	// is noticed to be down, five until the run gives up, and three for its specs to clean up.
+	// lostTimeout is how long a run may continue after a permanent failure. Detecting that a node
+	// is down takes one minute, the run gives up after five more, and its specs get three to clean
+	// up.
 	lostTimeout = 10 * time.Minute
 	// backTimeout is the timeout for a component to recover and for the run to finish.
 	backTimeout = 5 * time.Minute

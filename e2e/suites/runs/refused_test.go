@@ -15,7 +15,7 @@ import (
 // refusedWithin is the time limit for rejecting an invalid run.
 const refusedWithin = 20 * time.Second
 
-// expectRefused checks that a run ends soon, and started nothing.
+// expectRefused checks that a run exits quickly without starting anything.
 func expectRefused(ctx SpecContext, r *run, code int, why string) {
 	GinkgoHelper()
 	result := r.wait()

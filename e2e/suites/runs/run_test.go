@@ -19,12 +19,11 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// quick picks specs of a few seconds each, with a pod of its own that may be on
-// either worker.
+// quick selects specs that take a few seconds each. Each spec runs a pod on either worker.
 const (
 	quick      = `\[sig-storage\] EmptyDir volumes should support `
 	quickSpecs = 12
-	// many picks more specs than can fail in the time after which a cluster is lost.
+	// many selects so many specs that they cannot all fail before the run gives up on the cluster.
 	many      = `\[sig-storage\] `
 	manySpecs = 80 // at least
 )
@@ -44,14 +43,13 @@ const markEnv = "KLUSTER_IT_RUN"
 // run is a running "kluster e2e run" process.
 type run struct {
 	*harness.Process
-	dir  string // of its report
-	tmp  string // its private temporary directory
+	dir  string // the report directory
+	tmp  string // the run's private temporary directory
 	mark string
 	args []string
 }
 
-// start starts a run of the quick specs, on the suite's cluster unless the flags name
-// another.
+// start starts a run of the quick specs. It uses the suite's cluster unless the flags name another.
 func start(ctx context.Context, flags ...string) *run {
 	GinkgoHelper()
 	tmp := GinkgoT().TempDir()
@@ -65,7 +63,7 @@ func start(ctx context.Context, flags ...string) *run {
 	return r
 }
 
-// begin starts the command line of the run.
+// begin starts the run's kluster process.
 func (r *run) begin(ctx context.Context, more ...string) {
 	GinkgoHelper()
 	k := *c.Kluster
@@ -83,7 +81,7 @@ func (r *run) wait() harness.Result {
 	return result
 }
 
-// report reads the report that the run has left.
+// report reads the run's report.
 func (r *run) report() *report.Report {
 	GinkgoHelper()
 	data, err := os.ReadFile(filepath.Join(r.dir, report.FileName))
@@ -103,8 +101,8 @@ func (r *run) report() *report.Report {
 	return &got
 }
 
-// journal returns the names of the specs that have begun and that have passed so far, according to
-// the run's journal.
+// journal returns the names of the specs that have started and of those that have passed, according
+// to the run's journal file.
 func (r *run) journal() (begun, passed []string) {
 	data, err := os.ReadFile(filepath.Join(r.dir, "events.jsonl"))
 	if err != nil {
@@ -113,7 +111,7 @@ func (r *run) journal() (begun, passed []string) {
 	for lines := bufio.NewScanner(bytes.NewReader(data)); lines.Scan(); {
 		var e struct{ Kind, Spec, State string }
 		if err := json.Unmarshal(lines.Bytes(), &e); err != nil {
-			continue // it is being written
+			continue // the line is still being written
 		}
 		switch {
 		case e.Kind == "start":
@@ -135,7 +133,7 @@ func (r *run) interrupted() bool {
 // preflight checks, and each process loading thousands of specs.
 const startTimeout = 4 * time.Minute
 
-// awaitSpecs waits until a spec has passed and others run.
+// awaitSpecs waits until one spec has passed and others are running.
 func (r *run) awaitSpecs(ctx context.Context) {
 	GinkgoHelper()
 	Eventually(ctx, func(g Gomega) {
@@ -145,7 +143,7 @@ func (r *run) awaitSpecs(ctx context.Context) {
 	}).WithTimeout(startTimeout).WithPolling(50 * time.Millisecond).Should(Succeed())
 }
 
-// awaitBegin waits until specs run.
+// awaitBegin waits until specs are running.
 func (r *run) awaitBegin(ctx context.Context) {
 	GinkgoHelper()
 	Eventually(ctx, func() []string {
@@ -164,7 +162,7 @@ func (r *run) processes() ([]string, error) {
 	for _, file := range files {
 		env, err := os.ReadFile(file)
 		if err != nil || !bytes.Contains(append(env, 0), append([]byte(r.mark), 0)) {
-			continue // it has ended, or is not ours
+			continue // the process has exited or belongs to another user
 		}
 		cmdline, err := os.ReadFile(filepath.Join(filepath.Dir(file), "cmdline"))
 		if err == nil && len(cmdline) > 0 {

@@ -19,12 +19,12 @@ func init() { harness.GatherOnFailure() }
 
 var engine = harness.SpecEngine
 
-// c is the suite's cluster: one control plane that takes no pods and two workers,
-// the least that conformance runs on. Its node image holds the specs' images.
+// c is the suite's cluster: a tainted control plane and two workers, which is the minimum for the
+// conformance suite. Its node image includes the images that the specs use.
 var c *harness.Cluster
 
-// buildTimeout is the timeout for building that image and the test binaries, which happens once per
-// host.
+// buildTimeout is the timeout for building the node image and the test binaries, which happens once
+// per host.
 const buildTimeout = time.Hour
 
 var _ = BeforeSuite(func(ctx SpecContext) {

@@ -15,16 +15,15 @@ import (
 )
 
 const (
-	// figureTime bounds the time until a pod that has just started has figures: a
-	// look at the kubelets every 10 s, two looks, and what a kubelet knows is as old
-	// as 10 s again.
+	// figureTime is the timeout for a new pod to get metrics. metrics-server needs two scrapes, 10
+	// s apart, and a kubelet's own data can be another 10 s old.
 	figureTime = 90 * time.Second
-	// scaleTime bounds the time until a HorizontalPodAutoscaler, which looks every 15 s,
-	// has made all pods that it is to make.
+	// scaleTime is the timeout for a HorizontalPodAutoscaler, which syncs every 15 s, to scale up
+	// fully.
 	scaleTime = 3 * time.Minute
 )
 
-// measures: metrics-server has figures of every node and of pods on each.
+// measures checks that metrics-server has metrics for every node and for pods on each node.
 func measures(ctx SpecContext, m *made) {
 	m.Must(ctx, "addon", "install", "metrics-server", "--cluster", m.Name)
 	m.eachNode(ctx, func(n corev1.Node) {
@@ -40,7 +39,7 @@ func measures(ctx SpecContext, m *made) {
 	})
 }
 
-// burner takes all CPU time that it may, which is a little.
+// burner returns a container that runs a busy loop under a low CPU limit.
 func burner(image string) corev1.Container {
 	c := harness.Command(image, "sh", "-c", "while :; do :; done")
 	c.Resources.Requests = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("50m")}
@@ -48,7 +47,7 @@ func burner(image string) corev1.Container {
 	return c
 }
 
-// autoscales: a Deployment under load gets more pods, and its autoscaler says why.
+// autoscales checks that a Deployment under load scales up, and that its autoscaler reports why.
 func autoscales(ctx SpecContext, m *made) {
 	const name, most = "grows", 3
 	m.Deploy(ctx, m.ns, harness.Deployment(name, 1, burner(m.busybox)))

@@ -9,7 +9,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// Kernels say what they are: gVisor's log begins with "Starting gVisor...".
+// A pod can detect gVisor from the kernel log, which begins with "Starting gVisor...".
 var _ = Describe("A cluster with gVisor", harness.Long, func() {
 	It("runs the pods in it that ask for it, behind a Service", func(ctx SpecContext) {
 		m := create(ctx, "", "--nodes", "1", "--oci-runtime", "runsc")

@@ -20,19 +20,19 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// loading is what a node runs while it takes images, as pgrep -f finds it.
+// loading is a "pgrep -f" pattern for the processes that load images in a node.
 const loading = "^kluster-containerd|^kluster-images|^kluster-node docker-load|images/load"
 
-// staged lists the directories in which a node stages images during a load.
+// staged is a command that lists the directories in which a node stages images during a load.
 const staged = "ls -d /var/lib/containerd/kluster-load /var/lib/containers/kluster-load /var/lib/docker/tmp/docker-import-* 2> /dev/null || true"
 
-// imageFile writes an archive with an image of this platform and so many bytes.
+// imageFile writes an archive that holds an image of the given architecture and size.
 func imageFile(ref, arch string, size int64) string {
 	GinkgoHelper()
 	return archived(ref, imageOf(arch, size))
 }
 
-// imageOf is an image of two layers.
+// imageOf returns an image with two layers.
 func imageOf(arch string, size int64) v1.Image {
 	GinkgoHelper()
 	img, err := random.Image(size, 2)
@@ -46,7 +46,7 @@ func imageOf(arch string, size int64) v1.Image {
 	return img
 }
 
-// archived writes an archive with an image.
+// archived writes img to an archive and returns the archive's path.
 func archived(ref string, img v1.Image) string {
 	GinkgoHelper()
 	tag, err := name.NewTag(ref)
@@ -61,7 +61,7 @@ func (m *made) holds(ctx context.Context, node corev1.Node, ref string) bool {
 	return m.Exec(ctx, node.Name, "crictl", "inspecti", "-q", ref).Code == 0
 }
 
-// interruptsLoads interrupts loads at the first sign of them in a node, and ever later.
+// interruptsLoads interrupts "kluster load" at increasing delays after a node starts loading.
 func interruptsLoads(ctx SpecContext, m *made) {
 	const ref = "kluster.test/it-interrupted:v1"
 	nodes := m.Nodes(ctx)
@@ -72,7 +72,7 @@ func interruptsLoads(ctx SpecContext, m *made) {
 		Expect(err).NotTo(HaveOccurred())
 		Eventually(ctx, func() int { return m.Exec(ctx, nodes[0].Name, "pgrep", "-f", loading).Code }).
 			WithTimeout(reach).WithPolling(20 * time.Millisecond).Should(BeZero())
-		timer := time.NewTimer(after) // of which moment is the question
+		timer := time.NewTimer(after) // each iteration interrupts at a different moment
 		<-timer.C
 		Expect(p.Signal(syscall.SIGINT)).To(Succeed())
 		r := p.Wait()
@@ -88,8 +88,8 @@ func interruptsLoads(ctx SpecContext, m *made) {
 	}
 }
 
-// loadsAtOnce loads three images into all nodes at the same time: the same one twice, and
-// one on the same layers.
+// loadsAtOnce runs three loads into all nodes concurrently: two of the same image, and one of
+// another image with the same layers.
 func loadsAtOnce(ctx SpecContext, m *made) {
 	const ref, other = "kluster.test/at-once:v1", "kluster.test/at-once:v2"
 	base := imageOf(m.Nodes(ctx)[0].Status.NodeInfo.Architecture, 60<<20)
@@ -121,7 +121,7 @@ func refusesLoads(ctx SpecContext, m *made) {
 	damaged := imageFile(ref, arch, 1<<20)
 	text, err := os.ReadFile(damaged)
 	Expect(err).NotTo(HaveOccurred())
-	text[len(text)/4] ^= 0xff // in the content of the first layer
+	text[len(text)/4] ^= 0xff // corrupt the first layer's content
 	Expect(os.WriteFile(damaged, text, 0o600)).To(Succeed())
 	for file, says := range map[string]string{
 		imageFile(ref, "s390x", 1000): "is built for linux/s390x, but the nodes run linux/" + arch,

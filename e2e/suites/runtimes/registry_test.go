@@ -10,8 +10,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// Registries outlive clusters: a second one has what the first has pulled, on every
-// runtime, when upstream has gone.
+// Registries outlive clusters. On every runtime, a second cluster can pull the images that the
+// first one pulled, even after the upstream registry is gone.
 var _ = Describe("Shared registries", harness.Long, func() {
 	It("serve every runtime, and a second cluster without the upstream", createLimit, func(ctx SpecContext) {
 		k, e := harness.New(), harness.SpecEngine(ctx)

@@ -29,7 +29,7 @@ var _ = func() bool {
 	return true
 }()
 
-// specs are what every cluster must be able to do.
+// specs lists the checks that every cluster must pass.
 var specs = []struct {
 	about string
 	run   func(SpecContext, *made)
@@ -58,7 +58,7 @@ var specs = []struct {
 	{"is the same after its nodes were killed", survives},
 }
 
-// reports looks whether "kubectl get nodes -o wide" shows the truth.
+// reports checks that the nodes are Ready, and that they report and run the expected runtimes.
 func (m *made) reports(ctx context.Context, want []string) {
 	GinkgoHelper()
 	var got []string
@@ -90,8 +90,7 @@ func deploys(ctx SpecContext, m *made) {
 func execs(ctx SpecContext, m *made) {
 	m.eachNode(ctx, func(n corev1.Node) {
 		m.RunPod(ctx, m.ns, harness.Pod("shell-"+n.Name, n.Name, harness.Idle(m.busybox)))
-		// An apiserver whose certificates have been renewed drops its connections
-		// to kubelets once.
+		// Retry, because the API server drops its kubelet connections after a certificate renewal.
 		Eventually(ctx, func(ctx context.Context) harness.Result {
 			return m.kubectl(ctx, "over there", "exec", "-i", "shell-"+n.Name, "--", "sh", "-c", "cat; echo aside >&2; exit 7")
 		}).WithTimeout(reach).Should(And(
@@ -107,7 +106,8 @@ func attaches(ctx SpecContext, m *made) {
 		m.RunPod(ctx, m.ns, harness.Pod(name, n.Name, c))
 		bounded, stop := context.WithTimeout(ctx, 15*time.Second)
 		defer stop()
-		// attach exits when the pod is deleted; its output until then is checked.
+		// "kubectl attach" exits when the pod is deleted. The spec checks its output up to that
+		// point.
 		go func() {
 			defer GinkgoRecover()
 			Eventually(ctx, func(ctx context.Context) string { return m.kubectl(ctx, "", "logs", name).Stdout }).
@@ -156,7 +156,7 @@ func loads(ctx SpecContext, m *made) {
 	})
 }
 
-// survives comes last: it kills all nodes at once.
+// survives must run last, because it kills all nodes at once.
 func survives(ctx SpecContext, m *made) {
 	e := harness.SpecEngine(ctx)
 	nodes := m.Nodes(ctx)

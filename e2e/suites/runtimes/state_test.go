@@ -14,7 +14,7 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
-// has is what "kluster runtime list" says of a node.
+// has is a node's entry in the output of "kluster runtime list".
 type has struct {
 	Node, Runtime, OCIRuntime string
 	Runtimes, OCIRuntimes     []string
@@ -27,8 +27,8 @@ func (m *made) has(ctx context.Context) []has {
 	return all
 }
 
-// untouched is what a swap that is refused leaves alone: what each node has, whether it
-// is cordoned, and the processes of its kubelet and of its container runtime.
+// untouched returns the state that a rejected swap must not change: each node's runtimes, whether
+// the node is cordoned, and its kubelet and container runtime processes.
 func (m *made) untouched(ctx context.Context) []string {
 	GinkgoHelper()
 	var all []string
@@ -76,17 +76,18 @@ func refusesSwaps(ctx SpecContext, m *made) {
 	Expect(m.Client.CoreV1().Pods(m.ns).Get(ctx, alone.Name, metav1.GetOptions{})).To(HaveField("UID", alone.UID))
 }
 
-// stateFiles are the files that OCI runtimes keep in a directory named after the container ID.
+// stateFiles maps each OCI runtime to its state file, which is stored in a directory named after
+// the container ID.
 var stateFiles = map[string]string{"runc": "state.json", "crun": "status"}
 
-// runBy names the OCI runtimes that keep state of each container that runs in a node's
-// pods ("NAMESPACE/POD/CONTAINER").
+// runBy maps each running container on a node ("NAMESPACE/POD/CONTAINER") to the OCI runtimes that
+// have a state file for it.
 func (m *made) runBy(ctx context.Context, node string) (map[string][]string, error) {
 	pods, err := m.Client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + node})
 	if err != nil {
 		return nil, err
 	}
-	// Files that come and go meanwhile are none of a container that runs.
+	// Ignore files that vanish during the search: they do not belong to a running container.
 	find := m.Exec(ctx, node, "find", "/run", "-ignore_readdir_race", "-type", "f", "(", "-name", "state.json", "-o", "-name", "status", ")")
 	all := map[string][]string{}
 	for _, p := range pods.Items {
@@ -107,7 +108,7 @@ func (m *made) runBy(ctx context.Context, node string) (map[string][]string, err
 	return all, nil
 }
 
-// allRunBy waits until an OCI runtime runs every container of every pod.
+// allRunBy waits until every container of every pod runs under the given OCI runtime.
 func (m *made) allRunBy(ctx context.Context, oci string) {
 	GinkgoHelper()
 	for _, n := range m.Nodes(ctx) {
@@ -116,7 +117,7 @@ func (m *made) allRunBy(ctx context.Context, oci string) {
 	}
 }
 
-// lasting is what a swap must not change.
+// lasting is the state that a runtime swap must preserve.
 type lasting struct {
 	members      []harness.Member
 	certificates map[string]string // a node's files, with their digests

@@ -21,18 +21,18 @@ func TestRuntimes(t *testing.T) { harness.RunSuite(t, "kluster: container runtim
 
 func init() { harness.GatherOnFailure() }
 
-// createLimit bounds a create that builds its node image first.
+// createLimit is the timeout for creating a cluster, including building its node image.
 var createLimit = NodeTimeout(harness.CreateTimeout + 30*time.Minute)
 
-// reach bounds the time until something is programmed on all nodes.
+// reach is the timeout for a change to take effect on all nodes.
 const reach = time.Minute
 
-// cases are the clusters, by what they are called in the specs.
+// cases lists the clusters to test, with the names that the specs use for them.
 var cases = []struct {
 	name string
 	args []string
-	file string // a configuration instead of args
-	// runtimes are the nodes' in the order of their names.
+	file string // a config file to use instead of args
+	// runtimes lists each node's runtime, ordered by node name.
 	runtimes []string
 }{
 	{"containerd", []string{"--nodes", "3", "--runtime", "containerd"}, "", []string{"containerd", "containerd", "containerd"}},
@@ -44,7 +44,7 @@ var cases = []struct {
 	{"all runtimes", nil, mixed, []string{"containerd", "cri-dockerd", "cri-o"}},
 }
 
-// mixed is a cluster with one node of each runtime.
+// mixed is the config of a cluster with one node per runtime.
 const mixed = `apiVersion: kluster.dev/v1alpha1
 kind: Cluster
 nodes:
@@ -62,7 +62,7 @@ type made struct {
 	busybox     string
 }
 
-// create makes a cluster that goes when the specs of its container have ended.
+// create creates a cluster that is deleted when the Ordered container ends.
 func create(ctx SpecContext, file string, args ...string) *made {
 	GinkgoHelper()
 	k, name := harness.New(), harness.Name("runtime")
@@ -76,13 +76,13 @@ func create(ctx SpecContext, file string, args ...string) *made {
 	return m
 }
 
-// kubectl runs the cluster's own kubectl in the namespace of the specs.
+// kubectl runs the cluster's own kubectl in the specs' namespace.
 func (m *made) kubectl(ctx context.Context, stdin string, args ...string) harness.Result {
 	user := &harness.Kluster{Bin: m.kubectlPath, Kubeconfig: m.Kubeconfig}
 	return user.RunIn(ctx, strings.NewReader(stdin), append([]string{"--namespace", m.ns}, args...)...)
 }
 
-// on is a runtime as a node reports it.
+// on returns the container runtime that a node reports.
 func on(n corev1.Node) cri.Runtime {
 	GinkgoHelper()
 	runtime, ok := cri.Reported(n.Status.NodeInfo.ContainerRuntimeVersion)
@@ -90,7 +90,7 @@ func on(n corev1.Node) cri.Runtime {
 	return runtime
 }
 
-// eachNode names the nodes for a spec that looks at every one.
+// eachNode calls a function for every node, and logs the node's name and runtime as a Ginkgo step.
 func (m *made) eachNode(ctx context.Context, do func(n corev1.Node)) {
 	GinkgoHelper()
 	for _, n := range m.Nodes(ctx) {

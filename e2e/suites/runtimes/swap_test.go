@@ -16,17 +16,18 @@ import (
 )
 
 const (
-	// swapGap bounds the time without an acknowledged write while nodes are swapped.
+	// swapGap is the longest allowed time without an acknowledged write during a runtime swap.
 	swapGap = 5 * time.Second
-	// swapLimit bounds the swap of all nodes.
+	// swapLimit is the timeout for swapping the runtime of all nodes.
 	swapLimit = NodeTimeout(15 * time.Minute)
 )
 
-// ways are the swaps of a chain, each from what the one before left: first the container
-// runtime changes, to one that the nodes lack and back, and then the OCI runtime alone.
+// ways lists swaps that run in sequence on one cluster. The first swaps change the container
+// runtime, including to one that is not installed and back. The last changes only the OCI runtime.
 var ways = []way{{"cri-o", ""}, {"containerd", ""}, {"cri-dockerd", ""}, {"containerd", "crun"}, {"containerd", "runc"}}
 
-// way is a container runtime, with an OCI runtime unless nodes keep their own.
+// way is the target of a swap: a container runtime and an OCI runtime. If oci is empty, the nodes
+// keep their OCI runtime.
 type way struct{ to, oci string }
 
 func (w way) String() string {
@@ -36,7 +37,7 @@ func (w way) String() string {
 	return w.to + " with " + w.oci
 }
 
-// swap is the command that swaps nodes ("--all") to it.
+// swap returns the kluster arguments that swap nodes to w. nodes holds flags such as "--all".
 func (w way) swap(cluster string, nodes ...string) []string {
 	args := append([]string{"runtime", "swap", "--cluster", cluster, "--to", w.to}, nodes...)
 	if w.oci == "" {
@@ -52,7 +53,7 @@ var _ = Describe("Three control planes whose runtimes are swapped", Ordered, har
 	BeforeAll(func(ctx SpecContext) {
 		*m = *create(ctx, "", "--nodes", "3")
 		web := harness.Deployment("web", 3, harness.Web(m.agnhost))
-		// It can run on fewer nodes, and stays away from those that are cordoned.
+		// Let the pods run on fewer nodes, and keep them off cordoned nodes.
 		web.Spec.Template.Spec.TopologySpreadConstraints, web.Spec.Template.Spec.Tolerations = nil, nil
 		m.Deploy(ctx, m.ns, web)
 		m.DeployEverywhere(ctx, m.ns, harness.DaemonSet("everywhere", harness.Idle(m.busybox)))
@@ -113,7 +114,7 @@ var _ = Describe("Three control planes whose runtimes are swapped", Ordered, har
 		e, down := harness.SpecEngine(ctx), m.Nodes(ctx)[2].Name
 		Expect(e.Kill(ctx, down)).To(Succeed())
 		w.Mark()
-		w.AwaitMore(ctx, 10, time.Minute) // the load balancer knows of it
+		w.AwaitMore(ctx, 10, time.Minute) // give the load balancer time to notice the dead node
 		m.refuses(ctx, 4, "node "+down+": the node is stopped", way{to: "cri-dockerd"}.swap(m.Name, "--node", down)...)
 		m.refuses(ctx, 4, "control plane "+down+" is stopped", way{to: "cri-dockerd"}.swap(m.Name, "--all")...)
 		Expect(e.Start(ctx, down)).To(Succeed())
@@ -133,7 +134,7 @@ var _ = Describe("Three control planes whose runtimes are swapped", Ordered, har
 			_, err := e.Inspect(ctx, lock)
 			return err
 		}).WithTimeout(reach).WithPolling(20 * time.Millisecond).Should(Succeed())
-		// Stopped before it comes to stop anything itself.
+		// Suspend the first swap before it stops anything on the node.
 		Expect(first.Signal(syscall.SIGSTOP)).To(Succeed())
 		m.refuses(ctx, 4, "are being swapped by process", way{to: "cri-dockerd"}.swap(m.Name, "--all")...)
 		m.refuses(ctx, 4, "are being swapped by process", "delete", m.Name)
@@ -144,7 +145,7 @@ var _ = Describe("Three control planes whose runtimes are swapped", Ordered, har
 		Expect(next.Stderr).To(And(ContainSubstring("removing a stale lock"), ContainSubstring("swapped the runtime of 0 nodes")))
 		_, err = e.Inspect(ctx, lock)
 		Expect(err).To(Satisfy(errdefs.IsNotFound))
-		Expect(m.kubectl(ctx, "", "uncordon", n.Name).Code).To(Equal(0)) // the first may have come to its cordon
+		Expect(m.kubectl(ctx, "", "uncordon", n.Name).Code).To(Equal(0)) // the first swap may have cordoned the node
 		Expect(m.untouched(ctx)).To(Equal(before))
 		m.AwaitDeployment(ctx, m.ns, "web")
 	}, swapLimit)

@@ -51,7 +51,7 @@ func copies(ctx SpecContext, m *made) {
 	})
 }
 
-// probe runs a command every second.
+// probe returns a probe that runs a command every second.
 func probe(cmd ...string) *corev1.Probe {
 	return &corev1.Probe{PeriodSeconds: 1, FailureThreshold: 2, ProbeHandler: corev1.ProbeHandler{Exec: &corev1.ExecAction{Command: cmd}}}
 }
@@ -128,7 +128,7 @@ func limited(c corev1.Container, name corev1.ResourceName, amount string) corev1
 
 func limitsMemory(ctx SpecContext, m *made) {
 	m.eachNode(ctx, func(n corev1.Node) {
-		// tail keeps a line without an end in memory.
+		// tail buffers the endless line from /dev/zero, so its memory usage grows without limit.
 		hungry := limited(harness.Command(m.busybox, "tail", "/dev/zero"), corev1.ResourceMemory, "32Mi")
 		pod := harness.Pod("hungry-"+n.Name, n.Name, hungry)
 		_, err := m.Client.CoreV1().Pods(m.ns).Create(ctx, pod, metav1.CreateOptions{})
@@ -143,7 +143,7 @@ func limitsMemory(ctx SpecContext, m *made) {
 	})
 }
 
-// spent is the time that a shell's children were on a CPU, in the words of "times".
+// spent matches the CPU time of a shell's children in the output of "times".
 var spent = regexp.MustCompile(`(?m)^0m([0-9.]+)s 0m([0-9.]+)s$`)
 
 func limitsCPU(ctx SpecContext, m *made) {

@@ -14,12 +14,12 @@ nodes:
 networking: {ipFamily: ipv6}
 `
 
-// kinds are clusters of one node unlike the usual one.
+// kinds lists single-node clusters with non-default configurations.
 var kinds = []struct {
 	name string
 	args []string
-	file string // a configuration instead of args
-	// runtime is what all nodes have.
+	file string // a config file to use instead of args
+	// runtime is the container runtime of all nodes.
 	runtime string
 }{
 	{"of cri-dockerd", []string{"--nodes", "1", "--runtime", "cri-dockerd"}, "", "docker"},
@@ -28,7 +28,7 @@ var kinds = []struct {
 	{"that is hardened", []string{"--nodes", "1", "--hardened"}, "", "containerd"},
 }
 
-// A worker and a control plane come and go in each of them.
+// Each spec adds and removes a worker and a control plane.
 var _ = Describe("Adding nodes to a cluster", harness.Long, func() {
 	for _, kind := range kinds {
 		It(kind.name, func(ctx SpecContext) {

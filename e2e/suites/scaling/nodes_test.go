@@ -19,7 +19,7 @@ var _ = Describe("A cluster of one node", Ordered, harness.Short, func() {
 		before := m.things(ctx, e, first)
 		Expect(m.node(ctx, "add")).To(Equal([]string{m.Name + "-worker-1"}))
 		m.usable(ctx, m.Name+"-worker-1")
-		m.node(ctx, "remove", "worker-1", "--force") // with the pod that was tried
+		m.node(ctx, "remove", "worker-1", "--force") // --force because the node still has the test pod
 		Expect(m.things(ctx, e, first)).To(Equal(before))
 
 		r := m.Run(ctx, "node", "remove", "--cluster", m.Name, "control-plane-1", "--force")
@@ -40,7 +40,7 @@ var _ = Describe("A cluster that grows from one node", Ordered, harness.Long, fu
 	}, createLimit)
 
 	name := func(role string) string { return m.Name + "-" + role }
-	// verify checks the writes since the last mark.
+	// verify checks the writes since the last call to Counter.Mark.
 	verify := func(ctx context.Context, about string) {
 		GinkgoHelper()
 		w.AwaitMore(ctx, 10, time.Minute)
@@ -133,7 +133,7 @@ var _ = Describe("A cluster that grows from one node", Ordered, harness.Long, fu
 	It("has nothing of an add that was killed, once there is another one", func(ctx SpecContext) {
 		e, via := harness.SpecEngine(ctx), name("control-plane-2")
 		before := m.things(ctx, e, via)
-		k := m.KilledAt("readiness") // its member of etcd votes by then
+		k := m.KilledAt("readiness") // at this step the new etcd member is already a voter
 		Expect(k.Run(ctx, "node", "add", "--cluster", m.Name, "--role", "control-plane").Code).To(Equal(-1))
 		Expect(m.things(ctx, e, via)).NotTo(Equal(before))
 		m.node(ctx, "add")

@@ -26,13 +26,14 @@ func TestScaling(t *testing.T) { harness.RunSuite(t, "kluster: scaling") }
 func init() { harness.GatherOnFailure() }
 
 const (
-	// gap bounds the time without an acknowledged write while control planes come and go.
+	// gap is the longest allowed time without an acknowledged write while control planes are added
+	// or removed.
 	gap = 5 * time.Second
-	// reach bounds the time until something holds on all nodes.
+	// reach is the timeout for a change to take effect on all nodes.
 	reach = 2 * time.Minute
 )
 
-// createLimit bounds a create that builds its node image first, and limit any other spec.
+// Spec timeouts. createLimit includes the time to build a node image.
 var (
 	createLimit = NodeTimeout(harness.CreateTimeout + 30*time.Minute)
 	limit       = NodeTimeout(10 * time.Minute)
@@ -44,7 +45,7 @@ type made struct {
 	busybox string
 }
 
-// create makes a cluster that goes with its container of specs.
+// create creates a cluster that is deleted when the Ordered container ends.
 func create(ctx SpecContext, args ...string) *made {
 	GinkgoHelper()
 	k, name := harness.SuiteKluster(), harness.Name("nodes")
@@ -54,8 +55,8 @@ func create(ctx SpecContext, args ...string) *made {
 	return m
 }
 
-// severalRuntimes returns a node image with two container runtimes: KLUSTER_TEST_NODES_IMAGE if
-// set, or else one that it builds.
+// severalRuntimes returns a node image with two container runtimes. It uses
+// KLUSTER_TEST_NODES_IMAGE if set, and otherwise builds the image.
 func severalRuntimes(ctx context.Context) string {
 	GinkgoHelper()
 	if ref := os.Getenv("KLUSTER_TEST_NODES_IMAGE"); ref != "" {
@@ -66,7 +67,7 @@ func severalRuntimes(ctx context.Context) string {
 	return image.Ref
 }
 
-// node runs "kluster node", which must succeed, and gives the names that it prints.
+// node runs "kluster node", fails the spec on error, and returns the printed node names.
 func (m *made) node(ctx context.Context, args ...string) []string {
 	GinkgoHelper()
 	r := m.Must(ctx, append([]string{"node", args[0], "--cluster", m.Name}, args[1:]...)...)
@@ -74,7 +75,7 @@ func (m *made) node(ctx context.Context, args ...string) []string {
 	return r.Lines()
 }
 
-// usable checks that pods of a node reach cluster DNS through the pod network.
+// usable checks that pods on the given nodes can reach cluster DNS over the pod network.
 func (m *made) usable(ctx context.Context, nodes ...string) {
 	GinkgoHelper()
 	ns := m.Namespace(ctx)
@@ -87,8 +88,7 @@ func (m *made) usable(ctx context.Context, nodes ...string) {
 	}
 }
 
-// voters waits until that many members of etcd vote and answer, as every control plane
-// sees it.
+// voters waits until every control plane sees the given number of healthy, voting etcd members.
 func (m *made) voters(ctx context.Context, want int) {
 	GinkgoHelper()
 	for _, n := range m.controlPlanes(ctx) {
@@ -108,7 +108,7 @@ func (m *made) controlPlanes(ctx context.Context) []string {
 	return names
 }
 
-// runtimes are the nodes' container runtimes by name.
+// runtimes returns the container runtime of each node, keyed by node name.
 func (m *made) runtimes(ctx context.Context) map[string]string {
 	GinkgoHelper()
 	all := map[string]string{}
@@ -139,7 +139,7 @@ func (m *made) told(ctx context.Context, e *harness.Engine) {
 	Expect(strings.Fields(r.Stdout)).To(ConsistOf(want), "what the load balancer knows")
 }
 
-// things are all that a change which is taken back must leave as it was.
+// things is the cluster state that a rollback must restore.
 type things struct{ Containers, Volumes, Nodes, Members []string }
 
 func (m *made) things(ctx context.Context, e *harness.Engine, via string) things {
@@ -166,7 +166,7 @@ func (m *made) things(ctx context.Context, e *harness.Engine, via string) things
 	return now
 }
 
-// tokens are the cluster's bootstrap tokens.
+// tokens returns the cluster's bootstrap tokens.
 func (m *made) tokens(ctx context.Context) []string {
 	GinkgoHelper()
 	list, err := m.Client.CoreV1().Secrets(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{

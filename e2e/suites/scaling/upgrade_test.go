@@ -10,7 +10,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-// upgradeLimit bounds an upgrade of all nodes for which a node image is built first.
+// upgradeLimit is the timeout for upgrading all nodes, including building the node image.
 const upgradeLimit = NodeTimeout(time.Hour)
 
 var _ = Describe("Three control planes that are upgraded", Ordered, harness.Long, func() {
@@ -22,7 +22,7 @@ var _ = Describe("Three control planes that are upgraded", Ordered, harness.Long
 		*m = *create(ctx, "--nodes", "3", "--kubernetes-version", old)
 		ns = m.Namespace(ctx)
 		web := harness.Deployment("web", 3, harness.Idle(m.busybox))
-		web.Spec.Template.Spec.TopologySpreadConstraints = nil // it can run on fewer nodes
+		web.Spec.Template.Spec.TopologySpreadConstraints = nil // let the pods run on fewer nodes
 		m.Deploy(ctx, ns, web)
 		w = m.StartCounter(ctx)
 	}, createLimit)
@@ -65,7 +65,7 @@ var _ = Describe("Three control planes that are upgraded", Ordered, harness.Long
 	}, upgradeLimit)
 })
 
-// versions are those of the nodes' kubelets, by name.
+// versions returns the kubelet version of each node, keyed by node name.
 func (m *made) versions(ctx context.Context) map[string]string {
 	GinkgoHelper()
 	all := map[string]string{}

@@ -19,7 +19,8 @@ var _ = Describe("Traefik", Ordered, harness.Long, func() {
 	var ns, address string
 
 	BeforeAll(func(ctx SpecContext) {
-		// The host port forwards only to the first addresses.
+		// Wait for earlier Services to be deleted: the host port forwards only to the first few
+		// addresses of the LoadBalancer pool.
 		Eventually(ctx, balanced).WithTimeout(harness.BalancerTimeout).Should(BeEmpty(), "Services of earlier specs")
 		c.Must(ctx, "addon", "install", "--cluster", c.Name, "traefik")
 		DeferCleanup(func(ctx context.Context) { c.Must(ctx, "addon", "uninstall", "--cluster", c.Name, "traefik") })
@@ -80,8 +81,8 @@ func balanced(ctx context.Context) ([]corev1.Service, error) {
 	return list.Items, err
 }
 
-// servesFor waits until the address serves the given Host header, and checks that it does not serve
-// another.
+// servesFor waits until the address serves requests with the given Host header, and checks that it
+// does not serve a different host.
 func servesFor(ctx context.Context, address, host string) {
 	GinkgoHelper()
 	Eventually(ctx, func(ctx context.Context) (int, error) { return status(ctx, address, host) }).

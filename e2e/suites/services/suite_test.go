@@ -15,10 +15,10 @@ import (
 
 func TestServices(t *testing.T) { harness.RunSuite(t, "kluster: Services, from the host") }
 
-// c has a free host port that forwards to port 80 of LoadBalancer Services.
+// c is the suite's cluster. A free host port forwards to port 80 of its LoadBalancer Services.
 var c = harness.Shared("services", "--nodes", "1", "--port", "0:80")
 
-// hostPort returns the address of that port.
+// hostPort returns the host address that forwards to port 80 of the LoadBalancer Services.
 func hostPort(ctx SpecContext) string {
 	GinkgoHelper()
 	lb, err := harness.SpecEngine(ctx).Inspect(ctx, c.Name+"-lb")

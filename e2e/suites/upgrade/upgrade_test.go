@@ -25,11 +25,11 @@ func TestUpgrade(t *testing.T) { harness.RunSuite(t, "kluster: an upgrade of Kub
 
 func init() { harness.GatherOnFailure() }
 
-// gap bounds the time without an acknowledged write, and that without an answer of the Service,
-// where several nodes serve them.
+// gap is the longest allowed time without an acknowledged write or a response from the Service. It
+// applies when several nodes serve the API or the Service.
 const gap = 5 * time.Second
 
-// limit bounds a create or an upgrade for which a node image is built first.
+// limit is the timeout for creating or upgrading a cluster, including building the node image.
 const limit = NodeTimeout(90 * time.Minute)
 
 var _ = Describe("A cluster that is upgraded to the next minor version", Ordered, harness.Long, func() {
@@ -88,7 +88,7 @@ var _ = Describe("A cluster that is upgraded to the next minor version", Ordered
 	})
 })
 
-// next is the newest known patch release of the minor version after another.
+// next returns the newest known patch release of the minor version that follows the given version.
 func next(ctx context.Context, c *harness.Cluster, from string) string {
 	GinkgoHelper()
 	var known struct{ Kubernetes []string }
@@ -103,11 +103,11 @@ func next(ctx context.Context, c *harness.Cluster, from string) string {
 	return slices.MaxFunc(wanted, semver.Compare)
 }
 
-// serve makes a Deployment behind a Service, and gives the URL by which a node answers for it.
+// serve creates a Deployment and a NodePort Service, and returns the Service's URL on one node.
 func serve(ctx context.Context, c *harness.Cluster, ns string) string {
 	GinkgoHelper()
 	web := harness.Deployment("web", 3, harness.Web(c.Image(ctx, "agnhost")))
-	// It can run on fewer nodes, and stays away from those that are cordoned.
+	// Let the pods run on fewer nodes, and keep them off cordoned nodes.
 	web.Spec.Template.Spec.TopologySpreadConstraints[0].WhenUnsatisfiable = corev1.ScheduleAnyway
 	web.Spec.Template.Spec.Tolerations = []corev1.Toleration{{Key: controlPlaneLabel, Operator: corev1.TolerationOpExists}}
 	c.Deploy(ctx, ns, web)

@@ -41,6 +41,6 @@ var _ = Describe("A cluster of Kubernetes", harness.Long, func() {
 			Eventually(ctx, func() string {
 				return c.PodExec(ctx, ns, "client", "wget", "-qO-", "-T", "5", "http://web/hostname").Stdout
 			}).WithTimeout(2 * time.Minute).Should(HavePrefix("web-"))
-		}, NodeTimeout(90*time.Minute)) // the node image may be compiled first
+		}, NodeTimeout(90*time.Minute)) // the node image may need to be built first
 	}
 })

@@ -29,7 +29,8 @@ import (
 // Bed is a test bed server together with the content that it serves.
 type Bed struct {
 	*testbed.Server
-	// Patch is the Kubernetes version added by the "patch" part. It is not in the version table.
+	// Patch is the Kubernetes patch release that is served when "patch" is passed to Open. This
+	// release is not in kluster's version table.
 	Patch string
 
 	log     io.Writer
@@ -40,8 +41,9 @@ type Bed struct {
 	served  map[string]bool // URLs and image references
 }
 
-// Open returns a test bed with the default node image's downloads and the named Parts. It builds
-// anything that is not cached, which requires a container engine, and logs its progress.
+// Open returns a test bed that serves the default node image's downloads and the named optional
+// content (see Parts). It builds anything that is not cached, which requires a container engine,
+// and logs its progress.
 func Open(ctx context.Context, log io.Writer, names ...string) (_ *Bed, err error) {
 	table, err := parts()
 	if err != nil {
@@ -127,7 +129,7 @@ func (b *Bed) tempDir() (string, error) {
 // format is part of the cache key. Increment it when the same inputs produce different content.
 const format = 1
 
-// publish adds the content that fill writes to a store. The store is cached, keyed by inputs.
+// publish serves the content that the fill function writes. The content is cached, keyed by inputs.
 func (b *Bed) publish(ctx context.Context, name string, inputs any, fill func(testbed.Store) error) error {
 	dir, err := b.cache.Get(ctx, cache.OutputName("testbed-"+name, []any{format, inputs}), func(dir string) error {
 		fmt.Fprintln(b.log, "publishing", name)

@@ -26,7 +26,7 @@ type binary struct {
 	read   func() ([]byte, error)
 }
 
-// addBinaries publishes the files that hold a recipe's downloaded binaries.
+// addBinaries publishes the files from which a node image recipe downloads its binaries.
 func (b *Bed) addBinaries(ctx context.Context, components []nodeimage.Program, binaries map[string]binary, version stamp) error {
 	for _, p := range components {
 		if p.Kind != nodeimage.KindRelease || b.served[p.URL] {
@@ -75,8 +75,8 @@ func addFile(store testbed.Store, url string, members map[string]binary, version
 	return err
 }
 
-// addChecksum publishes the checksum that the catalog expects for a file, or pins the file if
-// upstream's is pinned or signed.
+// addChecksum publishes the checksum that the catalog expects for a file. If the real upstream file
+// is pinned or signed, addChecksum pins the stand-in instead.
 func (b *Bed) addChecksum(p nodeimage.Program) error {
 	pinned, algorithm := p.Sums == nil || p.Sums.Signature != "", digest.SHA256
 	if !pinned && strings.HasSuffix(p.Sums.URL, ".sha512") {

@@ -26,10 +26,10 @@ import (
 	"github.com/kluster-project/kluster/node-image/build"
 )
 
-// addImages publishes the images that a recipe pulls. Source-built images from archive stand in for
-// upstream's.
+// addImages publishes the images that a node image recipe pulls. It uses the source-built images in
+// the archive in place of the upstream images.
 func (b *Bed) addImages(ctx context.Context, wanted []nodeimage.ContainerImage, archive *build.Archive, version stamp) error {
-	standIns := map[string]string{} // manifest digests by upstream's reference
+	standIns := map[string]string{} // manifest digests, keyed by upstream image reference
 	var first string
 	for _, image := range wanted {
 		if image.Upstream == "" || b.served[image.Upstream] {
@@ -110,7 +110,7 @@ func (b *Bed) copyImages(store testbed.Store, archive *build.Archive, standIns m
 	return nil
 }
 
-// addImage publishes an image with the settings of config and these layers.
+// addImage publishes an image with the given config and layers.
 func addImage(store testbed.Store, ref string, config *v1.ConfigFile, layers ...v1.Layer) error {
 	config = config.DeepCopy()
 	config.RootFS, config.History = v1.RootFS{Type: "layers"}, nil

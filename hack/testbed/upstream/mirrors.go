@@ -35,7 +35,7 @@ func (b *Bed) addMirrors(ctx context.Context) error {
 	return nil
 }
 
-// debianMirrors returns the URLs of Debian's archives that the source build uses, by name.
+// debianMirrors returns the URLs of the Debian archives that the source build uses, keyed by name.
 func debianMirrors(ctx context.Context) (map[string]string, error) {
 	sources, err := nodeimage.Env{}.Mirrors(ctx, "stable")
 	mirrors := map[string]string{}

@@ -157,7 +157,8 @@ func (b *Bed) addPatch(ctx context.Context) error {
 	return b.addNode(ctx, nodeimage.Spec{}, version)
 }
 
-// addMarkers points Kubernetes' version markers at the patch release, or else the default version.
+// addMarkers publishes Kubernetes' version markers. They name the patch release if there is one,
+// and otherwise the default version.
 func (b *Bed) addMarkers(context.Context) error {
 	catalog, err := nodeimage.LoadCatalog()
 	if err != nil {

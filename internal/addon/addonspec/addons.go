@@ -19,8 +19,8 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
-// OCILabel is a node label prefix. Followed by the name of an OCI runtime, it marks the nodes on
-// which pods can use that runtime.
+// OCILabel is a node label prefix. A node has the label OCILabel+NAME if its pods can use the OCI
+// runtime NAME.
 const OCILabel = "oci.kluster.dev/"
 
 // Values are the inputs to the manifest templates.
@@ -68,7 +68,7 @@ func (v Values) expand(name, text string) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// BuiltIn returns the objects of the built-in add-ons in a part, in apply order.
+// BuiltIn returns the objects of the built-in add-ons for one installation phase, in apply order.
 func (t *Table) BuiltIn(part Part, v Values) ([]*unstructured.Unstructured, error) {
 	var out []*unstructured.Unstructured
 	for _, a := range t.all {
@@ -89,8 +89,8 @@ func (t *Table) RuntimeClasses(names []string) ([]*unstructured.Unstructured, er
 	return t.find("runtime-classes").Render(Values{OCIRuntimes: names}, nil)
 }
 
-// Render returns an add-on's objects in apply order. files holds the contents for each entry of
-// Files, with several for an entry that is a glob.
+// Render returns an add-on's objects in apply order. files[i] holds the contents of the files that
+// a.Files[i] matches; a glob can match several.
 func (a *Addon) Render(v Values, files [][][]byte) ([]*unstructured.Unstructured, error) {
 	if len(files) != len(a.Files) {
 		return nil, fmt.Errorf("add-on %s needs %d files, got %d", a.Name, len(a.Files), len(files))

@@ -37,8 +37,7 @@ func builtIn(t *testing.T, part Part, v Values) []*unstructured.Unstructured {
 	return objects
 }
 
-// rendered are all objects of a cluster with these values, and fails where one
-// comes twice.
+// rendered returns all objects rendered with the given values. It fails the test on a duplicate.
 func rendered(t *testing.T, v Values) map[string]*unstructured.Unstructured {
 	t.Helper()
 	objects := append(builtIn(t, Early, v), builtIn(t, Late, v)...)
@@ -71,7 +70,7 @@ func TestRender(t *testing.T) {
 	if diff := cmp.Diff("example.com/provisioner:1", containers[0].(map[string]any)["image"]); diff != "" {
 		t.Error(diff)
 	}
-	// The service account that helper pods get must be one that is made here.
+	// The helper pods' service account must be among the rendered objects.
 	account, _, err := unstructured.NestedString(deployment.Object, "spec", "template", "spec", "serviceAccountName")
 	if _, ok := all["ServiceAccount "+account]; err != nil || !ok {
 		t.Errorf("service account %q is not made: %v", account, err)

@@ -13,7 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// upstreamsFlannel is what the patches rely on of Flannel's own manifest.
+// upstreamsFlannel holds the parts of Flannel's upstream manifest that the patches rely on.
 const upstreamsFlannel = `
 kind: ConfigMap
 metadata: {name: kube-flannel-cfg}
@@ -72,7 +72,8 @@ func TestFlannelsNetwork(t *testing.T) {
 	}
 }
 
-// TestFlannelsPlugins runs what writes a node's CNI configuration, and its rules for Services.
+// TestFlannelsPlugins runs the postStart hook that writes a node's CNI configuration and its
+// nftables rules for Services.
 func TestFlannelsPlugins(t *testing.T) {
 	_, daemons := flannel(t, "10.244.0.0/16")
 	containers, _, _ := unstructured.NestedSlice(daemons.Object, "spec", "template", "spec", "containers")
@@ -98,7 +99,7 @@ func TestFlannelsPlugins(t *testing.T) {
 			if err := os.WriteFile(filepath.Join(dir, "subnet.env"), []byte(test.env+"FLANNEL_MTU=1450\n"), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			// Not the host's own: it keeps the rules.
+			// Use a fake nft that saves the rules to a file instead of applying them to the host.
 			if err := os.WriteFile(filepath.Join(dir, "nft"), []byte("#!/bin/sh\ncat > "+dir+"/rules\n"), 0o700); err != nil {
 				t.Fatal(err)
 			}

@@ -11,7 +11,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// kwok finds its nodes by this annotation. Their taint uses the same key and value.
+// kwok identifies its nodes by this annotation. The nodes' taint uses the same key and value.
 const kwokKey, kwokValue = "kwok.x-k8s.io/node", "fake"
 
 // SimulatedNode returns the Node object of the simulated node with the given number.
@@ -42,15 +42,16 @@ func (v Values) SimulatedNode(number int) *corev1.Node {
 		},
 		Status: corev1.NodeStatus{
 			Capacity: size, Allocatable: size,
-			// kubeadm upgrade cannot parse the version that kwok would write.
+			// Set the version explicitly, because "kubeadm upgrade" cannot parse kwok's default.
 			NodeInfo: corev1.NodeSystemInfo{KubeletVersion: v.Kubernetes},
 		},
 	}
 }
 
-// upperHalves returns the upper half of each pod subnet, which all simulated nodes share as their
-// pod CIDRs. Without a CIDR, each would be allocated one until none is left for real nodes. With a
-// CIDR outside the pod subnets, the controller manager would fail to restart.
+// upperHalves returns the upper half of each pod subnet. All simulated nodes share these as their
+// pod CIDRs. Otherwise the controller manager would allocate a CIDR to each simulated node and
+// leave none for real nodes. A CIDR outside the pod subnets would keep the controller manager from
+// restarting.
 func upperHalves(subnets []netip.Prefix) []string {
 	var halves []string
 	for _, s := range subnets {

@@ -23,7 +23,7 @@ type Part string
 // The installation phases.
 const (
 	Early Part = "early" // needed for nodes to become Ready
-	Late  Part = "late"  // can wait until the cluster DNS pods are running
+	Late  Part = "late"  // installed once the cluster DNS pods are running
 )
 
 // Addon is an entry in the add-on table.
@@ -180,7 +180,7 @@ func (t *Table) unknown(name string) error {
 
 // Artifacts lists the images and files that add-ons need and that are not embedded in kluster.
 type Artifacts struct {
-	Images []string // by the last element of the repository, without duplicates
+	Images []string // last elements of the repository names, without duplicates
 	Files  []File   // without duplicates
 }
 

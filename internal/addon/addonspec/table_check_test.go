@@ -22,7 +22,7 @@ func TestEmbeddedTableIsValid(t *testing.T) {
 
 var nameForm = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`)
 
-// check finds every problem of a table.
+// check validates the table and reports all problems.
 func (t *Table) check(files fs.FS) error {
 	var errs []error
 	seen := map[string]bool{}
@@ -30,7 +30,7 @@ func (t *Table) check(files fs.FS) error {
 		if !nameForm.MatchString(a.Name) || seen[a.Name] {
 			errs = append(errs, fmt.Errorf("%q: not a name, or twice", a.Name))
 		}
-		// Only earlier add-ons can be required, which rules out cycles.
+		// An add-on may require only earlier add-ons, which rules out cycles.
 		for _, r := range a.Requires {
 			if before := t.find(r); !seen[r] || before.BuiltIn != "" {
 				errs = append(errs, fmt.Errorf("%s: requires %q, which is not an optional add-on listed before it", a.Name, r))

@@ -28,7 +28,7 @@ addons:
       - {op: replace, path: /spec/image, value: '{{image "app"}}'}
 `
 
-// some is a table of a test's own, with more manifests.
+// some parses and validates a test table. The second argument holds additional manifest files.
 func some(text string, more map[string]string) (*Table, error) {
 	files := fstest.MapFS{"base/a.yaml": {Data: []byte("kind: A\nmetadata: {name: a}\n")}}
 	for name, data := range more {
@@ -127,8 +127,8 @@ func TestRenderFiles(t *testing.T) {
 	}
 }
 
-// TestImagesAreListed checks that templates use only listed images, because bundles contain only
-// those.
+// TestImagesAreListed checks that templates use only the images listed in the table, because
+// bundles contain no others.
 func TestImagesAreListed(t *testing.T) {
 	_, err := some("addons:\n- {name: x, description: d}\n", map[string]string{
 		"base/a.yaml": "", "x/a.yaml": `{kind: A, metadata: {name: '{{image "app"}}'}}`,

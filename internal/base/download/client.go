@@ -31,11 +31,11 @@ type Client struct {
 	Offline bool
 	// Upstream names the mirrors that replace upstream's servers.
 	Upstream Upstream
-	// HubMirrors are the container engine's Docker Hub mirrors. Each is tried once before
-	// Docker Hub, unless Upstream has a mirror for docker.io.
+	// HubMirrors are the container engine's Docker Hub mirrors. Each is tried once before Docker
+	// Hub. They are not used if the Upstream field has a mirror for docker.io.
 	HubMirrors []string
-	// Login returns the credentials for the registry that is contacted (host[:port], or
-	// "docker.io"). If it is nil or fails, the pull is anonymous.
+	// Login returns the credentials for a registry (host[:port], or "docker.io"). If Login is nil
+	// or fails, the pull is anonymous.
 	Login func(ctx context.Context, registry string) (authn.AuthConfig, error)
 	// HTTP provides the transport. The default honors HTTPS_PROXY and NO_PROXY.
 	HTTP *http.Client
@@ -75,8 +75,8 @@ func (c *Client) Disabled() string {
 	return ""
 }
 
-// begin initializes the Client on first use. If downloads are disabled, it returns an error about
-// the file or image named by what.
+// begin initializes the Client on first use. If downloads are disabled, it returns an error that
+// names the requested file or image.
 func (c *Client) begin(what string) error {
 	c.once.Do(func() {
 		c.slots = make(chan struct{}, parallel)

@@ -6,9 +6,9 @@ import (
 )
 
 var (
-	// ErrUnavailable matches errors after which the caller may compile an artifact instead:
-	// downloads are disabled, the connection failed, or the server denied access or does not have
-	// the artifact.
+	// ErrUnavailable means that the caller may compile an artifact instead of downloading it. It
+	// matches when downloads are disabled, the connection fails, or the server denies access or
+	// does not have the artifact.
 	ErrUnavailable = errors.New("not available from upstream")
 	// ErrNotFound matches the ErrUnavailable errors caused by HTTP 404 or 410.
 	ErrNotFound = errors.New("not found upstream")

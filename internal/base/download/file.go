@@ -22,8 +22,8 @@ type Progress func(done, total int64)
 // textLimit is the largest response that Text accepts.
 const textLimit = 1 << 20
 
-// File downloads a URL to path, which appears only once the content matches want. If want
-// is empty, the caller verifies the content. An interrupted download remains in
+// File downloads a URL to path. The file is created only once its content matches the digest. If
+// the digest is empty, the caller must verify the content. An interrupted download remains in
 // path+".partial" and is resumed by the next call. The caller must hold a lock on path.
 func (c *Client) File(ctx context.Context, url string, want digest.Digest, path string, progress Progress) error {
 	from, err := c.fileSource(url)
@@ -52,8 +52,8 @@ func (c *Client) fileSource(address string) (source, error) {
 	}}, c.begin(display(u))
 }
 
-// read downloads into memory. If want is empty, it verifies the registry's Docker-Content-Digest
-// header, if any.
+// read downloads into memory. If no digest is given, it verifies the content against the registry's
+// Docker-Content-Digest header, if there is one.
 func (c *Client) read(ctx context.Context, from source, limit int64, want digest.Digest) (data []byte, err error) {
 	err = c.retry(ctx, from, func(func()) error {
 		resp, err := from.get(ctx, 0)

@@ -29,7 +29,8 @@ const fileURL = "https://files.example/release/kubelet"
 var (
 	content = bytes.Repeat([]byte("0123456789"), 10_000)
 	sum     = digest.FromBytes(content)
-	// quick retries without pauses. Stalls are tested with the real timing on a fake clock.
+	// quick is a retry policy without pauses. Stalls are tested with the real policy on a fake
+	// clock.
 	quick = timing{stall: time.Hour, backoff: time.Nanosecond, maxPause: time.Nanosecond, timeout: 24 * time.Hour}
 )
 

@@ -28,7 +28,7 @@ type Image struct {
 	Digest v1.Hash
 	// Config is the raw, verified config file.
 	Config []byte
-	// Layers can be downloaded with Blob.
+	// Layers describes the image's layers. Download them with Client.Blob.
 	Layers []v1.Descriptor
 }
 
@@ -125,8 +125,8 @@ func (r repository) image(ctx context.Context, ref, id string, pin digest.Digest
 	if err := json.Unmarshal(config, &platform); err != nil {
 		return Image{}, fmt.Errorf("invalid config in %s: %w", ref, err)
 	}
-	// Trust the index if there is one: the config of a cross-built image often has the builder's
-	// architecture.
+	// Check the config's platform only if there is no index: the config of a cross-built image
+	// often has the builder's architecture.
 	if top.Manifests == nil && (platform.OS != "linux" || platform.Architecture != arch) {
 		return Image{}, otherArch
 	}

@@ -84,7 +84,8 @@ func TestImageIsVerified(t *testing.T) {
 		"blobs/":                               pin,
 	} {
 		bed.Inject(fault(testbed.Corrupt, 1, path))
-		// Without the header, only the pin and the parent's descriptor can reveal the change.
+		// Remove the digest header, so that only the pin and the parent's descriptor can reveal the
+		// corruption.
 		c := client(bed.URL)
 		c.HTTP = &http.Client{Transport: roundTripper(func(r *http.Request) (*http.Response, error) {
 			resp, err := defaultTransport.RoundTrip(r)
@@ -122,7 +123,7 @@ func TestLogin(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			bed := testbed.Start(t)
 			must(bed.AddImage(imageRef, image("amd64")))
-			// The storage rejects requests that still carry the registry's token.
+			// The blob storage server rejects requests that still carry the registry's token.
 			bed.Username, bed.Password, bed.Storage = tc.required, tc.required, serve(t, bed)
 			c := client(bed.URL)
 			var asked []string

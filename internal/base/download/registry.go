@@ -22,7 +22,7 @@ type repository struct {
 	optional bool // one of the container engine's Docker Hub mirrors
 }
 
-// eachRepository calls try for each server of an image until one succeeds.
+// eachRepository tries each server that may have an image, until one succeeds.
 func (c *Client) eachRepository(ctx context.Context, image name.Repository, try func(repository) error) error {
 	host, repo := canonicalHost(image.RegistryStr()), image.RepositoryStr()
 	if mirror := c.Upstream.mirror(host); mirror != nil {
@@ -50,7 +50,7 @@ func (c *Client) eachRepository(ctx context.Context, image name.Repository, try 
 // path returns the repository's name on its server.
 func (r repository) path() string { return path.Join("/", r.server.Path, r.name)[1:] }
 
-// source locates a manifest or a blob; kind is "manifests" or "blobs".
+// source returns the location of a manifest or a blob. kind is "manifests" or "blobs".
 func (r repository) source(kind, id, accept string) source {
 	base := r.server.Scheme + "://" + r.server.Host + "/v2/" + r.path()
 	address := base + "/" + kind + "/" + id
@@ -87,7 +87,7 @@ func (r repository) authenticate(ctx context.Context) (http.RoundTripper, error)
 	session, err := transport.NewWithContext(ctx, registry, login, inner, scopes)
 	var refused *transport.Error
 	if login != authn.Anonymous && errors.As(err, &refused) {
-		// An expired login must not block a public image.
+		// Fall back to anonymous access, so that an expired login does not block a public image.
 		return transport.NewWithContext(ctx, registry, authn.Anonymous, inner, scopes)
 	}
 	return session, err

@@ -56,9 +56,9 @@ type source struct {
 	dockerHub bool
 }
 
-// retry runs attempt until it succeeds, fails permanently or stops making progress.
-// attempt calls advanced whenever it has downloaded more than any earlier attempt, which resets the
-// retry count.
+// retry repeats an attempt until it succeeds, fails permanently or stops making progress. An
+// attempt calls advanced() when it gets further than any earlier attempt, which resets the retry
+// count.
 func (c *Client) retry(ctx context.Context, from source, attempt func(advanced func()) error) error {
 	since, retries := time.Now(), 0
 	for {
@@ -105,10 +105,10 @@ func (s source) describe(err error) error {
 		return err
 	case errors.As(err, &registry):
 		err = statusError(registry.StatusCode)
-	case errors.As(err, &request): // drop the URL from the message: it may be signed
+	case errors.As(err, &request): // omit the URL from the message, because it may contain a signature
 		err = request.Err
 	case errors.As(err, new(StatusError)):
-	default: // later lines may quote a token response
+	default: // keep only the first line, because later lines may contain a token
 		line, _, _ := strings.Cut(err.Error(), "\n")
 		err = errors.New(line)
 	}

@@ -31,7 +31,7 @@ func (p pipes) Close() error { close(p); return nil }
 
 func (p pipes) Addr() net.Addr { return &net.UnixAddr{} }
 
-// inMemory returns a client that reaches h, whichever host it asks for.
+// inMemory returns a client that sends all requests to h, regardless of their host.
 func inMemory(t *testing.T, h http.Handler) *http.Client {
 	t.Helper()
 	listener, server := make(pipes), &http.Server{Handler: h}

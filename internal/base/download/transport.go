@@ -80,13 +80,13 @@ func checkRedirect(req *http.Request) error {
 	return nil
 }
 
-// get requests a URL from an offset and follows redirects.
+// get requests a URL's content, starting at a byte offset, and follows redirects.
 func get(ctx context.Context, t http.RoundTripper, url, accept string, offset int64) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return nil, err
 	}
-	// Checksums and offsets refer to the stored bytes.
+	// Disable compression, because checksums and offsets refer to the stored bytes.
 	req.Header.Set("Accept-Encoding", "identity")
 	req.Header.Set("User-Agent", "kluster")
 	if accept != "" {

@@ -29,7 +29,7 @@ func ParseUpstream(value string) (Upstream, error) {
 	u := Upstream{mirrors: map[string]*url.URL{}}
 	for i, entry := range strings.Split(value, ",") {
 		if err := u.add(strings.TrimSpace(entry)); err != nil {
-			// The entry is not quoted because it may contain a password.
+			// Keep the entry out of the message, because it may contain a password.
 			return Upstream{}, failure.With(fmt.Errorf("invalid %s: entry %d: %w", UpstreamVariable, i+1, err),
 				failure.Exit(failure.CodeUsage),
 				failure.Hint(`use "off", a URL, or a comma-separated list of HOST=URL`))
@@ -77,7 +77,7 @@ func canonicalHost(host string) string {
 	return host
 }
 
-// mirror returns the URL that replaces the root of host, or nil.
+// mirror returns the base URL of the mirror for host, or nil if there is none.
 func (u Upstream) mirror(host string) *url.URL {
 	host = canonicalHost(host)
 	if m := u.mirrors[host]; m != nil {

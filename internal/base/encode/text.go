@@ -8,7 +8,8 @@ import (
 	"unicode/utf8"
 )
 
-// isControl reports whether a character changes how a terminal or a line-based file is read.
+// isControl reports whether r is a control character, which could affect a terminal or break a
+// line-based file.
 func isControl(r rune) bool {
 	return unicode.IsControl(r) || unicode.In(r, unicode.Bidi_Control, unicode.Zl, unicode.Zp)
 }
@@ -55,7 +56,7 @@ func quoted(r rune) string {
 	return string(r)
 }
 
-// escape maps each rune of text through of. Invalid UTF-8 becomes U+FFFD.
+// escape applies a function to each rune of text. Invalid UTF-8 becomes U+FFFD.
 func escape(text string, of func(rune) string) string {
 	var b strings.Builder
 	for _, r := range text {

@@ -16,7 +16,7 @@ func seed(f *testing.F) {
 	}
 }
 
-// valid is text with each invalid byte replaced.
+// valid returns text with each invalid byte replaced by U+FFFD.
 func valid(text string) string { return string([]rune(text)) }
 
 func FuzzTOML(f *testing.F) {
@@ -37,7 +37,7 @@ func FuzzSystemd(f *testing.F) {
 		if !IsLine(word) || strings.Contains(strings.ReplaceAll(word, "%%", ""), "%") {
 			t.Fatalf("%q has a control character or a specifier", word)
 		}
-		// systemd's C escapes are Go's.
+		// systemd uses the same C-style escapes as Go, so strconv can unquote the word.
 		if got, err := strconv.Unquote(strings.ReplaceAll(word, "%%", "%")); err != nil || got != valid(text) {
 			t.Errorf("%s reads as %q: %v", word, got, err)
 		}

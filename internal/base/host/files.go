@@ -13,8 +13,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// WriteAtomic writes a file atomically: it appears under name only if write succeeds. Package
-// atomicwriter would also commit the file when write fails halfway.
+// WriteAtomic creates the named file atomically, and only if the write function succeeds. It does
+// not use package atomicwriter, which commits the file even after a partial write.
 func WriteAtomic(name string, mode os.FileMode, write func(io.Writer) error) (err error) {
 	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
 		return failure.With(fmt.Errorf("%s exists and is not a regular file", name), failure.Exit(failure.CodeUsage))

@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// createHidden creates an unnamed file that appears at name when link is called, so that a killed
-// process leaves nothing behind.
+// createHidden creates an unnamed file, so that a killed process leaves nothing behind. Calling the
+// returned link function gives the file its name.
 func createHidden(name string) (f *os.File, link func() error, err error) {
 	if f, err = os.OpenFile(filepath.Dir(name), os.O_WRONLY|unix.O_TMPFILE, 0o600); err != nil {
 		return createNamed(name) // not every filesystem supports O_TMPFILE

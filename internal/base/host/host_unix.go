@@ -86,7 +86,7 @@ func Names(info fs.FileInfo) (file, names uint64, ok bool) {
 	return st.Ino, uint64(st.Nlink), true //nolint:unconvert // narrower on other systems
 }
 
-// OnResize sends terminal resize signals to changed until signal.Stop is called.
+// OnResize relays terminal resize signals to the channel until signal.Stop is called.
 func OnResize(changed chan<- os.Signal) { signal.Notify(changed, syscall.SIGWINCH) }
 
 func openScratch(name string) (*os.File, error) {

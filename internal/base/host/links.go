@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// maxLinks is the number of symlinks that Linux follows.
+// maxLinks is the maximum number of symlinks that Linux follows in one path.
 const maxLinks = 40
 
 // Resolve returns the file that the kernel would open or create for path. Unlike
@@ -33,7 +33,7 @@ func resolve(path string, links int) (string, error) {
 	}
 	if !filepath.IsAbs(target) {
 		dir, _ := filepath.Split(path)
-		target = dir + target // Join would apply ".." before the symlinks in target
+		target = dir + target // filepath.Join would collapse ".." before the symlinks in target are resolved
 	}
 	return resolve(target, links-1)
 }

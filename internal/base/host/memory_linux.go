@@ -10,8 +10,8 @@ import (
 )
 
 // PassFile passes content to cmd as a private in-memory file and returns the path at which cmd can
-// open it. Call it before cmd starts. The file is in no directory, so it disappears with its last
-// open descriptor, even after a crash. free closes this process's descriptor.
+// open it. Call PassFile before cmd starts. The file has no directory entry, so it disappears when
+// its last descriptor is closed, even after a crash. Calling free closes this process's descriptor.
 func PassFile(cmd *exec.Cmd, name string, content []byte) (path string, free func(), err error) {
 	fd, err := unix.MemfdCreate(name, unix.MFD_CLOEXEC)
 	if err != nil {

@@ -17,13 +17,14 @@ import (
 // Limits that several formats share.
 const (
 	quantityLength = 64
-	// JSONObjects limits the objects in a document, because "{}" can decode to hundreds of bytes.
+	// JSONObjects limits the number of objects in a document, because decoding even "{}" can
+	// allocate hundreds of bytes.
 	JSONObjects = 100_000
 	// PatchedSize limits a document's size after each JSON patch operation, because "copy" can
 	// double it.
 	PatchedSize = 4 << 20
-	// ZstdWindow limits the window size, which the decoder allocates based on the header alone. It
-	// matches the zstd command's default.
+	// ZstdWindow limits the zstd window size, because the decoder allocates as much as the header
+	// requests. The value matches the zstd command's default.
 	ZstdWindow = 128 << 20
 )
 

@@ -34,7 +34,8 @@ var frames = [...]string{"⠋", "⠙", "⠹", "⠸", "⠼", "⠴", "⠦", "⠧",
 // Next advances the spinners by one frame.
 func (s *Screen) Next() { s.frame++ }
 
-// Spinner returns the current spinner frame, offset by i so that lines can spin out of phase.
+// Spinner returns the current spinner frame, offset by i so that different lines show different
+// frames.
 func (s *Screen) Spinner(i int) string { return frames[(s.frame+i)%len(frames)] }
 
 // Print erases the live area and prints permanent text. Call Draw to restore the live area.

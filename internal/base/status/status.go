@@ -9,8 +9,9 @@ import "time"
 
 // Reporter receives the steps of a long operation.
 type Reporter interface {
-	// Start begins a step and returns a function that ends it; repeated calls to done are ignored.
-	// name describes the step in a few words. estimate is the expected duration, or 0 if unknown.
+	// Start begins a step and returns a function that ends it. Repeated calls to that function are
+	// ignored. name describes the step in a few words. estimate is the expected duration, or 0 if
+	// unknown.
 	Start(name string, estimate time.Duration) (done func(error))
 	// Step is like Start, for a step that reports progress or has substeps.
 	Step(name string, estimate time.Duration) Step
@@ -21,7 +22,7 @@ type Reporter interface {
 // Step is a running step. Steps started on it are shown as its substeps.
 type Step interface {
 	Reporter
-	// Progress reports that done of total units (such as bytes) are complete, which refines the
+	// Progress reports how many units (such as bytes) of the total are complete. This refines the
 	// initial estimate.
 	Progress(done, total int64)
 	// Detail sets a short description of the step's current activity.
@@ -42,8 +43,8 @@ func (discard) Progress(int64, int64)                   {}
 func (discard) Detail(string)                           {}
 func (discard) End(error)                               {}
 
-// Hidden returns a Step that has no line of its own. Its notes and substeps go to parent, and so do
-// its details if parent is a Step.
+// Hidden returns a Step that prints no line of its own. It forwards notes and substeps to parent.
+// If parent is a Step, it also forwards calls to Detail.
 func Hidden(parent Reporter) Step { return hidden{parent} }
 
 type hidden struct{ Reporter }

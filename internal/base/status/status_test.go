@@ -114,8 +114,8 @@ func TestLogger(t *testing.T) {
 	}
 }
 
-// screen replays what was written to a terminal: text, newlines and the one
-// sequence the display uses, "up N lines and clear to the end".
+// screen emulates a terminal and returns the lines that remain visible. It supports text, newlines
+// and the display's only escape sequence, "move up N lines and clear to the end".
 func screen(t *testing.T, written string) []string {
 	t.Helper()
 	var lines []string
@@ -174,8 +174,8 @@ func TestTerminal(t *testing.T) {
 	}
 }
 
-// Half a refresh interval keeps what a test does away from a refresh, which
-// could come before or after it in the same instant.
+// Tests offset their actions by half a refresh interval. An action at the same instant as a refresh
+// would race with it.
 const (
 	plainHalfTick    = 500 * time.Millisecond
 	terminalHalfTick = 50 * time.Millisecond

@@ -9,7 +9,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/encode"
 )
 
-// Without a terminal, a long step prints a heartbeat line after firstHeartbeat and then every heartbeatEvery.
+// Without a terminal, a long step prints periodic heartbeat lines. These constants are the delay
+// before the first line and the interval between lines.
 const (
 	firstHeartbeat = 15 * time.Second
 	heartbeatEvery = 30 * time.Second
@@ -120,8 +121,8 @@ func (s *step) state(now time.Time) string {
 	return text
 }
 
-// left estimates the remaining time: from the progress once it reaches 10%, and from the initial
-// estimate until then.
+// left estimates the remaining time. It uses the initial estimate until the step is 10% complete,
+// and the measured progress after that.
 func (s *step) left(now time.Time) (time.Duration, bool) {
 	took := now.Sub(s.began)
 	if s.total > 0 && s.done >= s.total/10 && s.done > 0 {

@@ -21,7 +21,7 @@ import (
 
 // Step is one step of a plan that operates on a T.
 type Step[T any] struct {
-	// Name identifies the step in After, traces and crash tests.
+	// Name identifies the step in other steps' After lists, in traces and in crash tests.
 	Name string
 	// Title is the step's progress line, such as "Starting 3 nodes". A step without a title is shown
 	// only if debug logging is on (-v), or if no step of the plan has a title.
@@ -29,8 +29,8 @@ type Step[T any] struct {
 	// After names the steps that must succeed first. It defaults to the previous step in the plan.
 	// Names that are not in the plan are ignored.
 	After []string
-	// When, if set, is called when the step is due and reports whether to run it. A skipped step
-	// counts as successful and is not reported.
+	// When, if set, reports whether the step should run. It is called once the step's dependencies
+	// have succeeded. A skipped step counts as successful and is not reported.
 	When func(T) bool
 	// Limit, if set, applies a timeout to the step's context.
 	Limit func(T, context.Context) (context.Context, context.CancelFunc)
@@ -40,12 +40,12 @@ type Step[T any] struct {
 	// NoReturn marks the point of no return: once this step succeeds, the plan can no longer be
 	// interrupted or rolled back.
 	NoReturn bool
-	// Optional, if set, reports whether a failure should skip only the dependent steps instead of
-	// canceling the plan.
+	// Optional, if set, reports whether the step may fail without canceling the plan. The steps
+	// that depend on a failed optional step are skipped.
 	Optional func(T) bool
 }
 
-// Quiet adapts a function that reports no progress for use as Step.Run.
+// Quiet adapts a function that does not report progress, so that it can be used as Step.Run.
 func Quiet[T any](run func(T, context.Context) error) func(T, context.Context, status.Step) error {
 	return func(of T, ctx context.Context, _ status.Step) error { return run(of, ctx) }
 }
@@ -75,8 +75,8 @@ type Back struct {
 	// Time is the timeout for the rollback, which runs even if the plan's context is canceled. It
 	// also applies to each step after the point of no return.
 	Time time.Duration
-	// Untouched is appended to the error if there was nothing to roll back, and Undone if the
-	// rollback succeeded.
+	// Untouched and Undone are appended to the error message: Untouched if there was nothing to
+	// roll back, and Undone if the rollback succeeded.
 	Untouched, Undone string
 }
 
@@ -103,8 +103,8 @@ func isTimeout(err error) bool {
 	return is
 }
 
-// WithCause prefixes err with the cause of ctx's cancellation, if it is missing. Libraries report
-// only "context canceled" or "deadline exceeded".
+// WithCause prefixes err with the cause of ctx's cancellation, unless err already includes it.
+// Libraries report only "context canceled" or "deadline exceeded".
 func WithCause(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); err != nil && cause != nil && !errors.Is(err, cause) {
 		return fmt.Errorf("%w: %w", cause, err)
@@ -121,8 +121,8 @@ func OnStep(ctx context.Context, hook func(ctx context.Context, step string)) co
 
 // Run runs each step of a plan as soon as its dependencies have succeeded. If a step fails or ctx
 // is canceled, Run cancels the running steps, starts no more, and undoes all started steps in
-// reverse order. It returns the first error, prefixed with its step, or after a timeout the
-// errors of all steps that timed out.
+// reverse order. It returns the first error, prefixed with the failed step. After a timeout, it
+// returns the errors of all steps that timed out.
 func Run[T any](ctx context.Context, of T, reporter status.Reporter, back Back, plan []Step[T]) error {
 	r := &run[T]{of: of, reporter: reporter, back: back, plan: plan, ends: map[string]*end{}}
 	err := r.forward(ctx)
@@ -145,7 +145,7 @@ type run[T any] struct {
 	committed bool // past the point of no return
 }
 
-// end is the result of a step. ok may be read once done is closed.
+// end is the result of a step. Read the ok field only after the done channel is closed.
 type end struct {
 	done chan struct{}
 	ok   bool

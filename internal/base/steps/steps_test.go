@@ -52,7 +52,7 @@ func taking(name string, d time.Duration, err error, after ...string) step {
 	}
 }
 
-// with changes a step.
+// with returns a copy of s, modified by f.
 func with(s step, f func(*step)) step {
 	f(&s)
 	return s

@@ -16,7 +16,7 @@ import (
 // Kind is the category of a span.
 type Kind string
 
-// Span kinds. A step contains acts, and an act contains details.
+// Span kinds, which nest: a Step contains Acts, and an Act contains Details.
 const (
 	// Detail is part of an Act.
 	Detail Kind = "detail"
@@ -32,7 +32,7 @@ type Span struct {
 	// Lane is the track on which the span is shown: the name of a node, or a label such as "plan"
 	// if the span is not about a node.
 	Lane, Name string
-	// Within is the step that an act belongs to, or "" if unknown.
+	// Within names the step that an Act span belongs to. It is "" if the step is unknown.
 	Within     string
 	Start, End time.Time
 	Args       map[string]string
@@ -106,8 +106,8 @@ func FromContext(ctx context.Context) *Recorder {
 	return r
 }
 
-// Within returns a context whose spans are attributed to step, since several steps may run at once.
-// Without a Recorder it returns ctx.
+// Within returns a context whose spans are attributed to the given step. This is needed because
+// several steps may run at once. If ctx has no Recorder, Within returns ctx unchanged.
 func Within(ctx context.Context, step string) context.Context {
 	if FromContext(ctx) == nil {
 		return ctx

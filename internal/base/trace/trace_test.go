@@ -141,7 +141,7 @@ func TestWrite(t *testing.T) {
 	}
 }
 
-// Spans of one lane that overlap go to threads of their own; nested ones stay.
+// Overlapping spans in a lane get separate threads. Nested spans stay in the same thread.
 func TestOverlappingSpansGetSeparateRows(t *testing.T) {
 	r := recorded(t, func(r *trace.Recorder) {
 		at := func(ms int) time.Time { return time.Now().Add(time.Duration(ms) * time.Millisecond) }

@@ -8,20 +8,20 @@ import (
 )
 
 const (
-	// rest is the ratio of the pause to the cost of a poll. It limits polling to 1/30 of a CPU,
-	// which leaves the CPUs to the work being waited for.
+	// rest is the length of a pause as a multiple of the poll's cost. It limits polling to 1/30 of
+	// a CPU, so that polling does not slow down the awaited work.
 	rest = 29
-	// slowRest replaces rest once a wait has lasted longer than brief, which happens only on a slow
-	// or busy host. Up to five processes poll during a create, some for several conditions, and
-	// together they should use at most 1/20 of a CPU.
+	// After a wait has lasted "brief", the pause is computed with slowRest instead of "rest". This
+	// happens only on a slow or busy host. Up to five processes poll while a cluster is created,
+	// some for several conditions, and together they should use at most 1/20 of a CPU.
 	brief    = 20 * time.Second
 	slowRest = 199
-	// waitedPerPause makes the pause at least 1/200 of the time waited so far: 0.3 s after a minute. This
-	// is capped at longestOthers, so that nodes notice quickly when the API server returns after an
-	// hour's outage.
+	// waitedPerPause makes the pause at least 1/200 of the time waited so far: 0.3 s after a
+	// minute. This minimum is capped at longestOthers, so that nodes notice quickly when the API
+	// server returns after an hour's outage.
 	waitedPerPause = 200
-	// longest caps the pause due to this process's CPU time, and longestOthers the pause due to
-	// load on other processes.
+	// These cap the pause. The first applies to the pause computed from this process's CPU time,
+	// and the second to the pause that limits the load on other processes.
 	longest, longestOthers = 10 * time.Second, 2 * time.Second
 )
 
@@ -35,7 +35,7 @@ type Pacer struct {
 	used  time.Duration
 }
 
-// Every returns a Pacer, with the given minimum pause, for polls that involve only this process.
+// Every returns a Pacer with the given minimum pause. Use it for polls that load only this process.
 func Every(pause time.Duration) *Pacer {
 	return (&Pacer{every: pause, first: time.Now()}).start()
 }
@@ -63,8 +63,8 @@ func (p *Pacer) ForOr(ctx context.Context, nudge <-chan struct{}) bool {
 	return ok
 }
 
-// pause returns the delay after a poll, given its wall-clock time (took) and CPU time (used). The
-// CPU time is capped at the wall-clock time, because it includes other goroutines.
+// pause returns the delay after a poll, given the poll's wall-clock time (took) and CPU time
+// (used). The CPU time includes other goroutines, so it is capped at the wall-clock time.
 func (p *Pacer) pause(waited, took, used time.Duration) time.Duration {
 	times := time.Duration(rest)
 	if waited > brief {

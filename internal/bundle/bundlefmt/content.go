@@ -174,7 +174,8 @@ func (l layer) DiffID() (v1.Hash, error)            { return l.diffID, nil }
 func (l layer) Size() (int64, error)                { return l.d.Size, nil }
 func (l layer) MediaType() (types.MediaType, error) { return l.d.MediaType, nil }
 
-// UncompressedSize saves package partial from decompressing the layer to find its size.
+// UncompressedSize returns the recorded size, so that the "partial" package need not decompress the
+// layer to measure it.
 func (l layer) UncompressedSize() (int64, error) { return l.plain, nil }
 
 func (l layer) Compressed() (io.ReadCloser, error) { return l.from(l.d.Digest) }

@@ -25,7 +25,7 @@ import (
 
 const outputName = "suite-0123456789abcdef0123"
 
-// bundle writes a bundle of two images that share layers, and of one output.
+// bundle returns a bundle that has two images with shared layers, and one build output.
 func bundle(tb testing.TB) (data []byte, images map[string]v1.Image) {
 	tb.Helper()
 	dir := tb.TempDir()
@@ -229,7 +229,8 @@ func TestLayersAreDeduplicated(t *testing.T) {
 			blobs++
 		}
 	}
-	// Two layers, a configuration and a manifest; an empty configuration, two files and a manifest.
+	// The images need two layers, a config and a manifest. The build output needs an empty config,
+	// two files and a manifest.
 	if blobs != 8 {
 		t.Errorf("%d blobs: %q", blobs, names)
 	}
@@ -238,7 +239,7 @@ func TestLayersAreDeduplicated(t *testing.T) {
 func TestDamageIsFound(t *testing.T) {
 	data, _ := bundle(t)
 	_, content := members(t, data)
-	end := bytes.Index(data, content[sumsFile]) + len(content[sumsFile]) // what follows is empty
+	end := bytes.Index(data, content[sumsFile]) + len(content[sumsFile]) // only padding follows
 	for cut := 0; cut < end; cut += 97 {
 		if _, err := read(data[:cut]); err == nil {
 			t.Fatalf("cut off after %d of %d bytes, and read", cut, len(data))

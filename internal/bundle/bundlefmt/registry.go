@@ -25,7 +25,7 @@ type Registry struct {
 	repo name.Repository
 	// Login holds the user's credentials for Host. The zero value is anonymous.
 	Login provider.Credentials
-	// Fetch downloads a blob from the repository. Image and Output require it.
+	// Fetch downloads a blob from the repository. The Image and Output methods require it.
 	Fetch func(ctx context.Context, blob v1.Hash) (io.ReadCloser, error)
 
 	scheme atomic.Pointer[string] // URL scheme of the last manifest request
@@ -45,8 +45,8 @@ func (r *Registry) String() string { return r.repo.Name() }
 // Host returns the registry's host name, such as "ghcr.io".
 func (r *Registry) Host() string { return r.repo.RegistryStr() }
 
-// URL returns the registry's base URL. Call it only after Image or Output has found something,
-// because a private registry may use either HTTP or HTTPS.
+// URL returns the registry's base URL. Call it only after a successful lookup with the Image or
+// Output method, which determines whether the registry uses HTTP or HTTPS.
 func (r *Registry) URL() string { return *r.scheme.Load() + "://" + r.Host() }
 
 // RoundTrip records the URL scheme of manifest requests.

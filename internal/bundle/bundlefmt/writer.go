@@ -53,7 +53,7 @@ func NewWriter(w io.Writer, tmp string, contents Contents, binary string) (*Writ
 	return b, b.text(layoutFile, []byte(layoutText))
 }
 
-// Is reports whether r starts like a bundle.
+// Is reports whether the data in r begins like a bundle.
 func Is(r io.Reader) bool {
 	first, err := tar.NewReader(r).Next()
 	return err == nil && first.Name == contentsFile
@@ -190,7 +190,7 @@ func (b *Writer) manifest(m v1.Manifest, annotations map[string]string, platform
 	return err
 }
 
-// Output adds the files in dir as an output. It calls progress with the size of each read.
+// Output adds the files in dir as a build output. It calls progress with the size of each read.
 func (b *Writer) Output(name, dir string, progress func(n int64)) error {
 	if !outputPattern.MatchString(name) {
 		return fmt.Errorf("invalid output name %q", name)

@@ -30,7 +30,7 @@ func (c *Cluster) Expose(ctx context.Context, ns string, s *corev1.Service) *cor
 // BalancerIP returns the first address of a Service returned by Expose.
 func BalancerIP(s *corev1.Service) string { return s.Status.LoadBalancer.Ingress[0].IP }
 
-// Answers waits until a GET of url from the host returns a body that matches text.
+// Answers polls url from the host until the response body matches text.
 func Answers(ctx context.Context, url string, text gomega.OmegaMatcher) {
 	ginkgo.GinkgoHelper()
 	gomega.Eventually(ctx, func(ctx context.Context) (string, error) {

@@ -26,7 +26,7 @@ const CreateTimeout = 10 * time.Minute
 // spec times out.
 const requestTimeout = 15 * time.Second
 
-// Cluster is a kluster cluster, accessed the way a user would.
+// Cluster is a cluster under test. Specs access it the way a user would.
 type Cluster struct {
 	*Kluster
 	Name   string
@@ -55,8 +55,8 @@ func Connect(k *Kluster, name string) (*Cluster, error) {
 	return connect(k, name, "kluster-"+name, nil)
 }
 
-// Given returns the cluster provided by "kluster e2e run", or nil if the specs were started
-// directly.
+// Given returns the cluster that "kluster e2e run" provides. It returns nil if the specs were
+// started directly.
 func Given() *Cluster {
 	ginkgo.GinkgoHelper()
 	name := os.Getenv(plan.ClusterEnv)
@@ -130,9 +130,9 @@ func (k *Kluster) Delete(ctx context.Context, name string) {
 	k.Must(ctx, "delete", name)
 }
 
-// Shared declares a cluster for the whole suite. The first parallel process creates it before the
-// first spec and deletes it after the last. Logs are collected when a spec fails. Call Shared once,
-// at package level; the result is filled in before the specs run.
+// Shared declares a cluster for the whole suite. Ginkgo's first parallel process creates the
+// cluster before the first spec and deletes it after the last. Logs are collected when a spec
+// fails. Call Shared once, at package level; the result is filled in before the specs run.
 func Shared(kind string, createArgs ...string) *Cluster {
 	type address struct {
 		Bin, Kubeconfig, Name string

@@ -45,7 +45,8 @@ type Counter struct {
 
 // Writes summarizes the writes of a Counter.
 type Writes struct {
-	// Unanswered writes may or may not have been stored.
+	// Acknowledged counts successful writes. Unanswered counts writes that got no response and may
+	// or may not have been stored.
 	Acknowledged, Unanswered int
 	// Gap is the longest time without an acknowledged write.
 	Gap time.Duration
@@ -135,7 +136,7 @@ func numberOf(cm *corev1.ConfigMap) (int, error) {
 	return n, nil
 }
 
-// holds records a lost write if n is less than a previously acknowledged value.
+// holds checks the stored value n. If n is below the acknowledged value, it records a lost write.
 func (w *Counter) holds(n, acknowledged int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -201,7 +202,7 @@ func (w *Counter) Verify(ctx context.Context, about string) Writes {
 	return writes
 }
 
-// verify reads the number while the next write may be in flight.
+// verify checks the stored number. The next write may already be in flight.
 func (w *Counter) verify(ctx context.Context) (Writes, error) {
 	acknowledged := w.lastNumber()
 	cm, err := w.reader.CoreV1().ConfigMaps(w.ns).Get(ctx, counterName, metav1.GetOptions{})

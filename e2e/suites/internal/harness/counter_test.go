@@ -23,19 +23,19 @@ type counted struct {
 	api *fake.Clientset
 
 	mu sync.Mutex
-	// A broken verb ("get") fails, and a mute one is done without an answer.
+	// Requests with the verb in broken (such as "get") fail. Requests with the verb in mute are
+	// executed, but their response is lost.
 	broken, mute string
 }
 
-// becomes breaks a verb or makes one mute; "" for none.
+// becomes sets c.broken and c.mute. An empty string matches no verb.
 func (c *counted) becomes(broken, mute string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.broken, c.mute = broken, mute
 }
 
-// count runs a Counter for ten writes and half the time to the next, and then what a
-// test does to it.
+// count runs a Counter for ten and a half write intervals, and then passes it to the test function.
 func count(t *testing.T, do func(c *counted)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -87,7 +87,7 @@ func (c *counted) store(n string) {
 	}
 }
 
-// says checks the statistics and the error, "" for none.
+// says checks the statistics and the error. An empty problem means that no error is expected.
 func (c *counted) says(want Writes, problem string) {
 	c.t.Helper()
 	got, err := c.verify(c.t.Context())
@@ -144,7 +144,7 @@ func TestCounterWithoutAnswers(t *testing.T) {
 	})
 }
 
-// TestCounterSeesAnOutageThatLasts: the time since the last acknowledgement counts.
+// TestCounterSeesAnOutageThatLasts checks that Gap includes an outage that is still ongoing.
 func TestCounterSeesAnOutageThatLasts(t *testing.T) {
 	count(t, func(c *counted) {
 		c.Mark()

@@ -28,13 +28,14 @@ var crashable = sync.OnceValues(func() (string, error) {
 	return bin, nil
 })
 
-// InterruptedAt returns a kluster that gets Ctrl-C before a step.
+// InterruptedAt returns a Kluster that receives SIGINT before the named step.
 func (k *Kluster) InterruptedAt(step string) *Kluster { return k.hooked("CRASH_INTERRUPT_AT=" + step) }
 
-// KilledAt returns a kluster that is killed before a step.
+// KilledAt returns a Kluster that is killed before the named step.
 func (k *Kluster) KilledAt(step string) *Kluster { return k.hooked("CRASH_KILL_AT=" + step) }
 
-// HeldAt returns a kluster that creates a file before a step and waits until the file is removed.
+// HeldAt returns a Kluster that pauses before the named step: it creates file and waits until the
+// file is removed.
 func (k *Kluster) HeldAt(step, file string) *Kluster {
 	return k.hooked("CRASH_HOLD_AT=" + step).hooked("CRASH_HOLD_FILE=" + file)
 }

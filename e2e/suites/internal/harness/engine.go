@@ -54,7 +54,7 @@ type Container struct {
 	Labels   map[string]string
 	// Address is the container's static IP on the cluster network.
 	Address string
-	// Ports maps "16443/tcp" to "127.0.0.1:40123".
+	// Ports maps container ports to host addresses, such as "16443/tcp" to "127.0.0.1:40123".
 	Ports map[string]string
 	// Volumes are the names of the container's volumes.
 	Volumes []string

@@ -38,8 +38,8 @@ func EvidenceDir(title string) (string, error) {
 	return os.MkdirTemp(base, unsafeChars.ReplaceAllString(title, "-")+"-")
 }
 
-// gather exports the logs of this process's clusters to a new directory and returns its path. For a
-// cluster that was deleted or is on another engine, it only logs a message.
+// gather exports the logs of this process's clusters to a new directory and returns its path. It
+// skips, with a message, any cluster that was deleted or is on another engine.
 func gather(ctx context.Context, title string) (string, error) {
 	dir, err := EvidenceDir(title)
 	if err != nil {

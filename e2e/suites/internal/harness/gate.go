@@ -41,7 +41,7 @@ func RunSuite(t *testing.T, name string) {
 	gomega.SetDefaultEventuallyPollingInterval(250 * time.Millisecond)
 	gomega.SetDefaultConsistentlyPollingInterval(500 * time.Millisecond)
 	suite, reporter := ginkgo.GinkgoConfiguration()
-	suite.Timeout = max(suite.Timeout, 2*time.Hour) // leave the timeout to "go test -timeout"
+	suite.Timeout = max(suite.Timeout, 2*time.Hour) // let "go test -timeout" set the limit
 	ginkgo.RunSpecs(t, name, suite, reporter)
 }
 
@@ -81,7 +81,7 @@ func moduleRoot() (string, error) {
 	}
 }
 
-// names holds the cluster names that this process has seen, for gather.
+// names holds the names of the clusters whose logs are exported when a spec fails.
 var names struct {
 	sync.Mutex
 	all []string

@@ -43,14 +43,14 @@ type daemon struct {
 	err   error // set before ended is closed
 }
 
-// roomBinaries lists the host binaries that a room requires.
+// roomBinaries lists the host binaries that a Room requires.
 var roomBinaries = []string{"dockerd", "unshare", "nsenter", "ip", "env"}
 
-// initScript is the room's init. It reaps orphans until it gets SIGTERM.
+// initScript runs as PID 1 in a Room. It reaps orphaned processes until it receives SIGTERM.
 const initScript = "trap exit TERM; ip link set lo up && while :; do sleep 1 & wait $!; done"
 
-// NewRoom creates a room with a running engine, and removes it when the spec or Ordered container
-// ends. It skips the spec when not run as root.
+// NewRoom creates a Room with a running engine, and removes it when the spec or Ordered container
+// ends. It skips the spec unless the tests run as root.
 func NewRoom(ctx context.Context) *Room {
 	ginkgo.GinkgoHelper()
 	return NewSmallRoom(ctx, 0)
@@ -99,7 +99,7 @@ func (r *Room) Open(ctx context.Context) {
 		WithTimeout(10*time.Second).Should(gomega.Succeed(), "the room's namespaces should be ready")
 }
 
-// EndTime is the timeout for a room's processes to exit.
+// EndTime is how long End waits for a Room's processes to exit.
 const EndTime = 30 * time.Second
 
 // End stops the init process, which makes the kernel SIGKILL all other processes in the room, and
@@ -110,7 +110,7 @@ func (r *Room) End() {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), EndTime) // the spec's context may be done
 	defer cancel()
-	// Ignore the error: kill itself may die with the room before it exits.
+	// Ignore the error: the kill command runs inside the room, so it may be killed too.
 	_ = r.Command(ctx, "kill", "-TERM", "1").Run()
 	defer context.AfterFunc(ctx, func() { _ = r.first.Process.Kill() })()
 	_ = r.first.Wait() // the exit status is irrelevant
@@ -206,7 +206,7 @@ func (r *Room) Kluster(bin string, env ...string) *Kluster {
 	return &Kluster{Bin: path, Kubeconfig: r.Path("kubeconfig")}
 }
 
-// Connect is like the Connect function, for a cluster in the room.
+// Connect is like the package-level Connect, for a cluster in the room.
 func (r *Room) Connect(k *Kluster, name string) (*Cluster, error) {
 	return connect(k, name, "kluster-"+name, r.Dial)
 }

@@ -7,7 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// grace keeps pods that ignore SIGTERM from holding up a spec.
+// grace is a short termination grace period, so that pods that ignore SIGTERM do not delay a spec.
 var grace int64 = 1
 
 // WebPort is the HTTP port of the Web container.

@@ -44,14 +44,14 @@ func (c *Cluster) Namespace(ctx context.Context) string {
 	return ns.Name
 }
 
-// Image returns the full name, as reported by the nodes, of the preloaded image whose repository
-// ends in name ("agnhost", "busybox").
+// Image returns the full reference of a preloaded image, as the nodes report it. name is the last
+// element of the repository, such as "agnhost" or "busybox".
 func (c *Cluster) Image(ctx context.Context, name string) string {
 	ginkgo.GinkgoHelper()
 	return c.ImageOn(ctx, "", name)
 }
 
-// ImageOn is like Image for one node. An empty node matches any node.
+// ImageOn is like Image, but searches only the given node, or all nodes if node is "".
 func (c *Cluster) ImageOn(ctx context.Context, node, name string) string {
 	ginkgo.GinkgoHelper()
 	for _, n := range c.Nodes(ctx) {
@@ -164,8 +164,8 @@ func (c *Cluster) DeletePod(ctx context.Context, ns, name string) {
 	}).WithTimeout(PodTimeout).Should(gomega.BeTrue(), "pod %s/%s should be deleted", ns, name)
 }
 
-// Logs returns the logs of a pod's only container. It retries, because the API server drops its
-// kubelet connections after a certificate renewal, which fails requests in flight with a 500.
+// Logs returns the logs of a pod's only container. It retries because requests can fail with status
+// 500 when the API server drops its kubelet connections after a certificate renewal.
 func (c *Cluster) Logs(ctx context.Context, ns, pod string) string {
 	ginkgo.GinkgoHelper()
 	var logs []byte

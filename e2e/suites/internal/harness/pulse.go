@@ -16,8 +16,8 @@ type Pulse struct {
 	failures map[string]int // count by error message
 }
 
-// Follow calls ask repeatedly with a one-second timeout. It stops with the spec, or with the
-// Ordered container if called from BeforeAll.
+// Follow runs the given probe repeatedly, with a one-second timeout for each call. It stops when
+// the spec ends, or when the Ordered container ends if called from BeforeAll.
 func Follow(ctx context.Context, ask func(context.Context) error) *Pulse {
 	p := &Pulse{at: time.Now(), failures: map[string]int{}}
 	repeatInBackground(ctx, func(ctx context.Context) { p.beat(ctx, ask) })

@@ -30,8 +30,9 @@ func NodeReady(n corev1.Node) corev1.NodeCondition {
 	return corev1.NodeCondition{}
 }
 
-// unready returns the reason why a node is not Ready or has not reported Ready after since, or "".
-// It also checks the not-ready and unreachable taints, which are removed slightly later.
+// unready returns "" if a node is Ready and has reported so after the given time. Otherwise it
+// returns the reason. It also checks the not-ready and unreachable taints, which are removed
+// slightly after the node becomes Ready.
 func unready(n corev1.Node, since time.Time) string {
 	r := NodeReady(n)
 	since = since.Truncate(time.Second) // heartbeats have one-second precision
@@ -51,8 +52,8 @@ func (c *Cluster) NotReady(ctx context.Context) ([]string, error) {
 	return c.unready(ctx, func(context.Context, string) (time.Time, error) { return time.Time{}, nil })
 }
 
-// Unheard returns the nodes that have not reported Ready since their container last started. This
-// ignores the stale status that the API server keeps for a killed node.
+// Unheard returns the nodes that have not reported Ready since their container last started. The
+// Ready condition alone is not enough, because the API server keeps a killed node's stale status.
 func (c *Cluster) Unheard(ctx context.Context, e *Engine) ([]string, error) {
 	return c.unready(ctx, func(ctx context.Context, name string) (time.Time, error) {
 		machine, err := e.Inspect(ctx, name)
@@ -85,7 +86,7 @@ func (c *Cluster) AwaitNodes(ctx context.Context, e *Engine, within time.Duratio
 		WithTimeout(within).Should(gomega.BeEmpty(), "all nodes should be Ready")
 }
 
-// AwaitNode waits until a node's kubelet has reported Ready after since.
+// AwaitNode waits until a node's kubelet has reported Ready after the given time.
 func (c *Cluster) AwaitNode(ctx context.Context, name string, since time.Time, within time.Duration) {
 	ginkgo.GinkgoHelper()
 	gomega.Eventually(ctx, func(ctx context.Context) (string, error) {

@@ -52,7 +52,8 @@ func (k *Kluster) LocalRegistry(ctx context.Context) Registry {
 type Upstream struct {
 	engine *Engine
 	id     string
-	// URL is the address for containers. Address is for the host ("localhost:40123").
+	// URL is the registry's address for containers. Address is its address for the host, such as
+	// "localhost:40123".
 	URL, Address string
 }
 

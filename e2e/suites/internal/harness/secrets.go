@@ -23,22 +23,22 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// Secret is a value that must not leak. A text leaks it if the text contains one of Forms or
-// matches Like.
+// Secret is a value that must not leak. A text leaks the secret if it contains one of the strings
+// in Forms or matches the pattern in Like.
 type Secret struct {
 	Name  string
 	Forms []string
 	Like  *regexp.Regexp
 }
 
-// Planted holds one fake secret per entry in shapes, to check that the search finds it.
+// Planted holds one fake secret per entry in secretPatterns, to check that the search finds them.
 var Planted = []Place{
 	{"a service account token", "eyJhbGciOiJSUzI1NiIsImtpZCI6InBsYW50ZWQifQ.eyJpc3MiOiJwbGFudGVkIiwic3ViIjoicGxhbnRlZCJ9.cGxhbnRlZC1wbGFudGVkLXBsYW50ZWQ"},
 	{"registry credentials", `{"auths":{"planted.example":{"auth":"cGxhbnRlZDpwbGFudGVk"}}}`},
 	{"a password in a URL", "http://planted:planted@proxy.example:3128"},
 }
 
-// in reports whether text contains the secret.
+// in reports whether the secret occurs in text.
 func (s Secret) in(text string) bool {
 	return slices.ContainsFunc(s.Forms, func(form string) bool { return strings.Contains(text, form) }) ||
 		s.Like != nil && s.Like.MatchString(text)
@@ -49,7 +49,7 @@ func (s Secret) in(text string) bool {
 var secretPatterns = []Secret{
 	// A JWT: header, claims and signature. The first two are encoded JSON.
 	{Name: "a service account token", Like: regexp.MustCompile(`\beyJ[A-Za-z0-9_-]{10,}\.eyJ[A-Za-z0-9_-]{10,}\.[A-Za-z0-9_-]{20,}`)},
-	// As in Docker's config.json, also when escaped inside other JSON.
+	// Match the format of Docker's config.json, even when it is escaped inside other JSON.
 	{Name: "registry credentials", Like: regexp.MustCompile(`\\?"(?:auth|identitytoken|registrytoken)\\?":\s*\\?"[A-Za-z0-9+/=_.-]{8,}\\?"`)},
 	{Name: "a password in a URL", Like: regexp.MustCompile(`[a-z0-9+]://[^/\s:@"']+:[^/\s@"']+@[A-Za-z0-9\[]`)},
 }
@@ -123,8 +123,7 @@ func (c *Cluster) machines(ctx context.Context, e *Engine) []string {
 	return names
 }
 
-// nodePlaces holds commands that print the data visible to a node's processes or to readers of its
-// logs.
+// nodePlaces holds commands that print the data exposed on a node, to its processes or in its logs.
 var nodePlaces = map[string]string{
 	"arguments":    `for p in /proc/[0-9]*; do tr '\0' ' ' < $p/cmdline; echo; done 2>/dev/null; true`,
 	"environments": `for p in /proc/[0-9]*; do tr '\0' '\n' < $p/environ; done 2>/dev/null; true`,

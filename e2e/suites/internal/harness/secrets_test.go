@@ -10,8 +10,8 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/pki"
 )
 
-// TestSeen: a key is seen in the forms that it is kept in, and a certificate of it is
-// no secret.
+// TestSeen checks that a key is detected in each form in which it is stored, and that its
+// certificate is not reported as a secret.
 func TestSeen(t *testing.T) {
 	ca, err := pki.New(time.Now(), nil, pki.ECDSA)
 	if err != nil {
@@ -48,8 +48,8 @@ func TestSeen(t *testing.T) {
 	}
 }
 
-// TestSecretPatterns: what nobody can list beforehand is seen by its look, and what only resembles
-// it is not.
+// TestSecretPatterns checks that the patterns detect secrets that are not known in advance, and do
+// not match harmless text that looks similar.
 func TestSecretPatterns(t *testing.T) {
 	for _, planted := range Planted {
 		if seen := Seen(secretPatterns, []Place{{"it", "before " + planted.Text + " after"}}); !slices.Equal(seen, []string{planted.Name + " in it"}) {
