@@ -61,7 +61,7 @@ func Show(ctx context.Context, env *cluster.Env, name, node string, opt LogOptio
 	})
 }
 
-// tail applies opt.Tail to a log that can only be read from its start.
+// tail applies opt.Tail to a log that can only be read from the beginning.
 func tail(opt LogOptions, stdout io.Writer, read func(follow bool, w io.Writer) error) error {
 	if opt.Tail == nil {
 		return read(opt.Follow, stdout)
@@ -90,18 +90,18 @@ func (s *skipWriter) Write(p []byte) (int, error) {
 	return skipped + n, err
 }
 
-// listUnits prints one unit name at the start of each line. The journal also has entries of
-// transient units that no longer exist.
+// listUnits is a shell command that prints one unit name at the start of each line. The names
+// include transient units that no longer exist but still have journal entries.
 const listUnits = `systemctl list-unit-files --no-legend --plain && systemctl list-units --all --no-legend --plain &&
 journalctl --field=_SYSTEMD_UNIT && journalctl --field=UNIT`
 
-// checkUnits returns an error for a unit name or pattern that matches nothing on the node, for
-// which journalctl would silently print nothing.
+// checkUnits returns an error if a unit name or pattern matches no unit on the node. journalctl
+// would silently print nothing in that case.
 func checkUnits(ctx context.Context, env *cluster.Env, n provider.Node, units []string) error {
 	var out strings.Builder
 	listed := env.Provider.Exec(ctx, n.ID, provider.Command{Args: []string{"sh", "-c", listUnits}, Stdout: &out}) == nil
 	if !listed || out.Len() == 0 {
-		return nil // the journal of a node whose systemd is broken must remain readable
+		return nil // skip the check, so that the journal stays readable if systemd is broken
 	}
 	var known []string
 	for line := range strings.Lines(out.String()) {

@@ -25,8 +25,9 @@ type AddOptions struct {
 	Cluster string
 	Role    nodespec.Role
 	Count   int
-	// Runtime and OCIRuntime default to those of the first running control plane. Image defaults to
-	// a suitable image that the cluster already uses, or else to the one that create would pick.
+	// Runtime and OCIRuntime default to the runtimes of the first running control plane. Image
+	// defaults to a suitable image that the cluster already uses, or else to the image that
+	// "kluster create" would pick.
 	Runtime, OCIRuntime, Image string
 	// Wait is the timeout for each step, including the wait for the nodes to become ready.
 	Wait time.Duration
@@ -40,23 +41,24 @@ type Added struct {
 	Seconds float64            `json:"seconds"`
 }
 
-// addition is the state of a running Add. It provisions nodes the same way as create.
+// addition is the state of one Add call. It provisions nodes the same way as "kluster create".
 type addition struct {
 	*provision.Batch
 	add      AddOptions
-	change   string // unique ID of this add
+	change   string // unique ID of this Add call
 	machines []provider.Node
-	existing []cluster.Member // the nodes before the add
+	existing []cluster.Member // the nodes that existed before Add
 	source   cluster.Member   // the control plane that new nodes copy their files from
 	cluster  clusterDocs
 	shared   *cluster.Shared
 	joins    map[string]nodespec.File // nodespec.JoinFile of each new control plane
-	// expectReady is set if new nodes should become Ready, which they do not without a pod network.
+	// expectReady is true if the new nodes should become Ready. Without a pod network, nodes never
+	// become Ready.
 	expectReady bool
 }
 
 func (a *addition) plan() []steps.Step[*addition] {
-	var joining string // workers have nothing to do in that step
+	var joining string // the step has no title if only workers are added
 	if a.controlPlanesAdded() {
 		joining = "Joining the control plane"
 	}
@@ -88,7 +90,7 @@ func Add(ctx context.Context, env *cluster.Env, opt AddOptions) (*Added, error) 
 	if err != nil {
 		return nil, err
 	}
-	// Do this before locking, so that an image build does not block other commands.
+	// Get the image before taking the lock, so that an image build does not block other commands.
 	if err := ensureImage(ctx, env, &opt, machines); err != nil {
 		return nil, err
 	}
@@ -153,7 +155,7 @@ func (o AddOptions) validate() error {
 
 func (a *addition) controlPlanesAdded() bool { return a.add.Role == nodespec.RoleControlPlane }
 
-// removeNodes removes the nodes that this add created.
+// removeNodes removes the nodes that this Add call created.
 func (a *addition) removeNodes(ctx context.Context) error {
 	nodes, err := a.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: a.Cfg.Name, cluster.AddedLabel: a.change})
 	if err != nil {

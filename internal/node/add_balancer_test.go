@@ -9,7 +9,7 @@ import (
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 )
 
-// TestVirtualAddressIsSharedByControlPlanesThatAreAdded: the load balancer still forwards to it.
+// Added control planes share the virtual address, and the load balancer keeps forwarding to it.
 func TestVirtualAddressIsSharedByControlPlanesThatAreAdded(t *testing.T) {
 	g := growBehind(t, "keepalived", 1)
 	before := g.file("c-lb", nodespec.LoadBalancerConfig)

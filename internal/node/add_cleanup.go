@@ -13,9 +13,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// clearAdded removes the nodes left by killed adds and returns their names. The caller holds the
-// lock, so no add is running. Such a node may have become Ready and been used since; it is kept if
-// removing it would require --force.
+// clearAdded removes the nodes that a killed "kluster node add" left behind, and returns their
+// names. The caller holds the cluster lock, so no Add call is running. A leftover node may have
+// become Ready and been used since. Such a node is kept if removing it would require --force.
 func clearAdded(ctx context.Context, env *cluster.Env, name string) ([]string, error) {
 	nodes, err := env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: name, cluster.AddedLabel: ""})
 	if err != nil {
@@ -58,8 +58,8 @@ func checkUnused(ctx context.Context, env *cluster.Env, name string, n provider.
 	return (&drain.Node{Env: env, Machine: n, Client: client}).LosesPods(ctx)
 }
 
-// removeAdded removes nodes whose add did not complete. It removes their etcd members first, while
-// there is still a quorum, and then their containers and Node objects.
+// removeAdded removes the nodes of an Add call that did not complete. It removes their etcd members
+// first, while etcd still has a quorum, and then their containers and Node objects.
 func removeAdded(ctx context.Context, env *cluster.Env, name string, nodes []provider.Node) error {
 	if len(nodes) == 0 {
 		return nil

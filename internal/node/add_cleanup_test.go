@@ -18,7 +18,7 @@ import (
 
 const halfAdded = "c-worker-1"
 
-// killAdd leaves a running worker that its add has not recorded.
+// killAdd simulates a killed Add: it starts a worker that is not recorded as a cluster member.
 func (g *growing) killAdd(t *testing.T) {
 	t.Helper()
 	n, err := g.CreateNode(t.Context(), provider.NodeSpec{

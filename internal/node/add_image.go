@@ -24,7 +24,7 @@ func ensureImage(ctx context.Context, env *cluster.Env, opt *AddOptions, machine
 	}
 	want := clusterconfig.Node{Runtime: opt.Runtime, OCIRuntime: opt.OCIRuntime}
 	if want.Runtime == "" {
-		// Ask the node, since a runtime swap may have installed a runtime that its image lacks.
+		// Query the node, because a runtime swap may have installed a runtime that its image lacks.
 		now, err := env.RuntimeOf(ctx, machines[controlPlane])
 		if err != nil {
 			return nil

@@ -8,9 +8,10 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// turnOnElection enables leader election in the controller manager and scheduler manifests, which
-// makes the kubelet restart them, and waits for the old processes to exit. The pattern is anchored
-// because a node also sees its pods' processes, which may use the same flag.
+// turnOnElection is a script that enables leader election in the controller manager and scheduler
+// manifests. The kubelet then restarts both, and the script waits for the old processes to exit.
+// The process pattern is anchored because a node also sees its pods' processes, which may use the
+// same flag.
 const turnOnElection = `flag=--` + kubeadm.LeaderElection + `
 cd /etc/kubernetes
 umask 077
@@ -24,8 +25,8 @@ while pgrep -f -- '` + electionOff + `' >/dev/null; do sleep 0.1; done`
 
 const electionOff = `^kube-(controller-manager|scheduler) .*--` + kubeadm.LeaderElection + `=false`
 
-// electLeaders enables leader election on a single control plane before others join. This is
-// harmless, so it is not rolled back.
+// electLeaders enables leader election on the cluster's only control plane before more control
+// planes join. The change is harmless, so it is not rolled back.
 func (a *addition) electLeaders(ctx context.Context) error {
 	if !a.controlPlanesAdded() {
 		return nil

@@ -120,8 +120,8 @@ func (a *addition) nodeConf(n clusterconfig.Node) nodespec.Node {
 	return conf
 }
 
-// common returns the values that all nodes share, in the first node's order. This separates
-// cluster-wide patches from per-node ones.
+// common returns the values that all nodes share, ordered as on the first node. It is used to tell
+// cluster-wide patches from per-node patches.
 func common(nodes []cluster.Member, of func(nodespec.Node) []string) []string {
 	all := slices.Clone(of(nodes[0].NodeConf))
 	for _, n := range nodes[1:] {
@@ -130,8 +130,8 @@ func common(nodes []cluster.Member, of func(nodespec.Node) []string) []string {
 	return all
 }
 
-// bounded applies the timeout to a step, so that a hung engine or node cannot hold the cluster lock
-// forever.
+// bounded applies the timeout to a step, so that a hung container engine or node cannot keep the
+// cluster locked forever.
 func (a *addition) bounded(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(ctx, a.add.Wait, cluster.ReadyTimeoutError(a.add.Wait))
 }
@@ -181,7 +181,7 @@ func (a *addition) labelNodes(ctx context.Context) error {
 	return addon.ApplyRuntimeClasses(ctx, a.Dynamic, a.Classes())
 }
 
-// announce adds the new API servers to all nodes and the load balancer.
+// announce adds the new API servers to every node's API proxy and to the load balancer.
 func (a *addition) announce(ctx context.Context) error {
 	if !a.controlPlanesAdded() {
 		return status.Skip("unchanged")
@@ -203,7 +203,7 @@ func (a *addition) announce(ctx context.Context) error {
 	return a.SetAPIServers(ctx, all, cluster.Balancers(a.machines), servers)
 }
 
-// restoreAPIServers rolls back announce.
+// restoreAPIServers undoes the changes that the announce method made.
 func (a *addition) restoreAPIServers(ctx context.Context) error {
 	if !a.controlPlanesAdded() {
 		return nil

@@ -79,7 +79,7 @@ func TestWorkersAreAdded(t *testing.T) {
 		t.Error("the lock is left")
 	}
 
-	// The next ones get names and addresses that are free then.
+	// Nodes that are added later reuse the names and addresses that have become free.
 	if _, err := g.remove(t.Context(), RemoveOptions{Nodes: []string{"c-worker-1"}}); err != nil {
 		t.Fatal(err)
 	}
@@ -92,7 +92,7 @@ func TestWorkersAreAdded(t *testing.T) {
 	}
 }
 
-// TestAWorkerOfAnotherRuntime: the engine has an image for it, though the cluster has none.
+// The container engine has an image with the requested runtime, but no node uses that image.
 func TestAWorkerOfAnotherRuntime(t *testing.T) {
 	g := grow(t, 1)
 	g.HostInfo.Arch = runtime.GOARCH
@@ -107,7 +107,7 @@ func TestAWorkerOfAnotherRuntime(t *testing.T) {
 	}
 }
 
-// TestAWorkerLikeAControlPlaneThatWasSwapped: the image of that holds another runtime.
+// After a swap, the control plane's image lacks its runtime, so the worker needs another image.
 func TestAWorkerLikeAControlPlaneThatWasSwapped(t *testing.T) {
 	g := grow(t, 1)
 	g.HostInfo.Arch = runtime.GOARCH
@@ -198,7 +198,7 @@ func TestControlPlanesAreAdded(t *testing.T) {
 	}
 }
 
-// TestKeysAreNotExposed: keys and access are files of the node alone.
+// Keys and credentials must reach a node only as files, never in labels or command lines.
 func TestKeysAreNotExposed(t *testing.T) {
 	g := grow(t, 1)
 	if _, err := g.add(t.Context(), AddOptions{Role: nodespec.RoleControlPlane, Count: 2}); err != nil {
@@ -255,7 +255,7 @@ func TestAddInterruptedAtEveryStepLeavesNothing(t *testing.T) {
 			clustertest.InBubble(t, string(role)+" "+step, func(t *testing.T) {
 				t.Helper()
 				g := grow(t, 1)
-				g.madeFor(t, nodespec.NoNetwork) // which has all steps
+				g.madeFor(t, nodespec.NoNetwork) // with this CNI setting, Add runs every step
 				before := g.state(t)
 				ctx, cancel := context.WithCancelCause(t.Context())
 				_, err := g.add(steps.OnStep(ctx, func(_ context.Context, name string) {
@@ -274,7 +274,7 @@ func TestAddInterruptedAtEveryStepLeavesNothing(t *testing.T) {
 	}
 }
 
-// TestAddStepsTimeOut: a step whose node or engine hangs ends, and is taken back.
+// A step times out and is rolled back if the node or the container engine hangs.
 func TestAddStepsTimeOut(t *testing.T) {
 	for hangs, step := range map[string]string{"env --null": "starting 1 node", "api-servers": `step "API servers"`} {
 		clustertest.InBubble(t, step, func(t *testing.T) {
@@ -301,7 +301,7 @@ func TestAddStepsTimeOut(t *testing.T) {
 	}
 }
 
-// TestAddThatWasKilled: what it has left the next change of the cluster removes.
+// The next operation that changes the cluster removes the leftovers of a killed Add.
 func TestAddThatWasKilled(t *testing.T) {
 	g := grow(t, 1)
 	before := g.state(t)
@@ -320,7 +320,7 @@ func TestAddThatWasKilled(t *testing.T) {
 	if err := g.WriteFile(n.ID, nodespec.NodeFile, []byte(`{"name":"c-control-plane-2"}`)); err != nil {
 		t.Fatal(err)
 	}
-	// It has come to be a member that has no name yet.
+	// The node has been added to etcd as a learner, but its member has no name yet.
 	g.join(n)
 	g.members[1].Name, g.members[1].IsLearner = "", true
 	if _, err := clearAdded(t.Context(), g.env, "c"); err != nil {
@@ -387,12 +387,12 @@ func TestAddsThatAreRefused(t *testing.T) {
 func TestAddressesAreBelowThoseOfServices(t *testing.T) {
 	for _, tt := range []struct {
 		subnet string
-		nodes  int // of the create
+		nodes  int // initial node count
 		want   int
 	}{
-		{"10.0.0.0/24", 1, 32}, // .2 to .126 but for one, less than looked at
-		{"10.0.0.0/28", 1, 4},  // .3 to .6: .7 is a registry's, from .8 on they are Services'
-		{"10.0.0.0/28", 7, 0},  // the last ones have taken of the Services'
+		{"10.0.0.0/24", 1, 32}, // .2 to .126 minus one node, but the search stops earlier
+		{"10.0.0.0/28", 1, 4},  // .3 to .6; .7 is for a registry, .8 and up for Services
+		{"10.0.0.0/28", 7, 0},  // the last nodes already use part of the Service range
 	} {
 		p := netip.MustParsePrefix(tt.subnet)
 		a := &addition{Batch: &provision.Batch{Facts: cluster.Facts{Subnets: []netip.Prefix{p}}}}

@@ -25,7 +25,8 @@ func deletion(env *cluster.Env, t *testing.T) clustertest.Command {
 	}
 }
 
-// world runs a command on a cluster that must have so many machines afterwards, each a member of etcd if it is a control plane.
+// world returns a clustertest.World that runs a command. Afterwards, the cluster must have the
+// given number of machines, and every control plane must be an etcd member.
 func (g *growing) world(t *testing.T, run clustertest.Command, machines int) clustertest.World {
 	t.Helper()
 	inner := g.Handle

@@ -73,8 +73,8 @@ func (e etcd) remove(ctx context.Context, member etcdMember) error {
 	return nil
 }
 
-// transferLeadership moves the leadership to another member if member is the leader. Errors are
-// ignored, since they only cost an election.
+// transferLeadership makes another member the etcd leader if the given member is the leader. Errors
+// are ignored, because a failed transfer only causes an election.
 func (e etcd) transferLeadership(ctx context.Context, from netip.Addr, member etcdMember, to string) {
 	var state struct {
 		Leader string `json:"leader"`

@@ -35,8 +35,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// growing is a cluster "c" of a lab, made by a create, whose etcd and nodes do what they
-// are told.
+// growing is a fake cluster named "c", created by create.Run in a clustertest.Lab. It simulates
+// etcd and the commands that run on nodes.
 type growing struct {
 	*clustertest.Lab
 	env    *cluster.Env
@@ -44,22 +44,23 @@ type growing struct {
 
 	mu       sync.Mutex
 	members  []etcdMember
-	silent   map[string]bool // members that do not answer though their machine runs
-	commands []string        // "NODE: COMMAND" of those that change something
-	broken   string          // a command that fails
-	deleted  []string        // nodes of the API
-	left     map[string]bool // IDs of their machines: a new one of that name registers again
+	silent   map[string]bool // etcd members that do not respond although their node runs
+	commands []string        // the commands that change state, as "NODE: COMMAND"
+	broken   string          // commands that contain this text fail
+	deleted  []string        // names of the deleted Node objects
+	left     map[string]bool // container IDs of deleted Nodes; a new container registers again
 	bare     map[string]bool // nodes whose kubelet was stopped
-	unknown  map[string]bool // nodes whose kubelet is silent
+	unknown  map[string]bool // nodes whose kubelet has stopped posting status
 }
 
-// grow makes it with so many nodes: three of them are control planes from three on.
+// grow creates a fake cluster with the given number of nodes. A cluster with three or more nodes
+// has three control planes.
 func grow(t *testing.T, nodes int, objects ...runtime.Object) *growing {
 	t.Helper()
 	return growBehind(t, "", nodes, objects...)
 }
 
-// growBehind is grow with a load balancer.
+// growBehind is like grow, but uses the given kind of load balancer.
 func growBehind(t *testing.T, balancer string, nodes int, objects ...runtime.Object) *growing {
 	t.Helper()
 	l := clustertest.NewLab(t)
@@ -90,7 +91,8 @@ func growBehind(t *testing.T, balancer string, nodes int, objects ...runtime.Obj
 	return g
 }
 
-// documents are what the create's first control plane was given, which kubeadm uploads.
+// documents returns the ClusterConfiguration and KubeletConfiguration of the first control plane.
+// In a real cluster, kubeadm uploads them to ConfigMaps.
 func (g *growing) documents(t *testing.T) (cluster, kubelet string) {
 	t.Helper()
 	text, err := g.ReadFile("c-control-plane-1", "/etc/kluster/kubeadm.yaml")
@@ -122,7 +124,7 @@ func (g *growing) controlPlanes(t *testing.T) []provider.Node {
 	return slices.DeleteFunc(g.machinesNow(t), func(n provider.Node) bool { return !cluster.IsControlPlane(n) })
 }
 
-// join gives a control plane its member.
+// join adds an etcd member for a control plane.
 func (g *growing) join(n provider.Node) {
 	g.members = append(g.members, etcdMember{
 		ID: fmt.Sprint(100 + len(g.members)), Name: n.Name,
@@ -130,7 +132,8 @@ func (g *growing) join(n provider.Node) {
 	})
 }
 
-// nodeObjects is the API's view: machines that run and whose kubelet does.
+// nodeObjects is a reactor that derives Node objects from the containers. A Node is Ready if its
+// container and its kubelet are running.
 func (g *growing) nodeObjects(a ktesting.Action) (bool, runtime.Object, error) {
 	machines, err := g.Nodes(context.Background(), provider.Selector{nodespec.LabelCluster: "c"})
 	if err != nil {
@@ -174,7 +177,7 @@ func (g *growing) nodeObjects(a ktesting.Action) (bool, runtime.Object, error) {
 	return true, &list.Items[i], nil
 }
 
-// handle is what machines do.
+// handle simulates a command that runs on a node.
 func (g *growing) handle(ctx context.Context, n provider.Node, cmd provider.Command) int {
 	line := strings.Join(cmd.Args, " ")
 	g.mu.Lock()
@@ -212,7 +215,7 @@ func (g *growing) handle(ctx context.Context, n provider.Node, cmd provider.Comm
 	return 0
 }
 
-// bootstrap is a control plane that joins when it is its turn.
+// bootstrap simulates a control plane's join. It fails unless it is the node's turn to join.
 func (g *growing) bootstrap(n provider.Node) int {
 	for _, file := range []string{nodespec.JoinFile, nodespec.JoinConf, nodespec.JoinTurn} {
 		if _, err := g.ReadFile(n.Name, file); err != nil {
@@ -229,7 +232,7 @@ func (g *growing) bootstrap(n provider.Node) int {
 	return 0
 }
 
-// curl is etcd's answer.
+// curl simulates etcd's response to a request.
 func (g *growing) curl(ctx context.Context, cmd provider.Command) int {
 	at, err := url.Parse(cmd.Args[len(cmd.Args)-1])
 	if err != nil {
@@ -290,8 +293,8 @@ func (g *growing) seen() []string {
 	return slices.Clone(g.commands)
 }
 
-// state is all that a change must leave as it was when it fails: machines, what they are
-// told, etcd's members, the load balancer's backends.
+// state describes everything that a failed operation must leave unchanged: the containers, their
+// configuration, the etcd members and the load balancer's backends.
 func (g *growing) state(t *testing.T) string {
 	t.Helper()
 	var lines []string
@@ -361,7 +364,7 @@ func (g *growing) remove(ctx context.Context, opt RemoveOptions) ([]Removed, err
 	return Remove(ctx, g.env, opt)
 }
 
-// file is a file of a node, "" if there is none.
+// file returns the content of a file on a node, or "" if the file does not exist.
 func (g *growing) file(name, path string) string {
 	text, err := g.ReadFile(name, path)
 	if err != nil {
@@ -370,7 +373,7 @@ func (g *growing) file(name, path string) string {
 	return string(bytes.TrimSpace(text))
 }
 
-// evict ends a pod.
+// evict is a reactor that handles an eviction by deleting the pod.
 func (g *growing) evict(a ktesting.Action) (bool, runtime.Object, error) {
 	if a.GetSubresource() != "eviction" {
 		return false, nil, nil
@@ -379,7 +382,7 @@ func (g *growing) evict(a ktesting.Action) (bool, runtime.Object, error) {
 	return true, nil, g.client.Tracker().Delete(corev1.SchemeGroupVersion.WithResource("pods"), a.GetNamespace(), name)
 }
 
-// oneNode is an API that knows of a node whose machine has gone.
+// oneNode returns a reactor that serves the Node object of a node whose container is gone.
 func oneNode(name string) ktesting.ReactionFunc {
 	return func(a ktesting.Action) (bool, runtime.Object, error) {
 		if a.(ktesting.GetAction).GetName() != name {

@@ -18,7 +18,7 @@ func TestStopAgainstNodeAdd(t *testing.T) {
 	for _, step := range steps.Names(new(addition).plan()) {
 		t.Run("a stop at "+step, func(t *testing.T) {
 			g := grow(t, 1)
-			g.madeFor(t, nodespec.NoNetwork) // which has all steps
+			g.madeFor(t, nodespec.NoNetwork) // with this CNI setting, Add runs every step
 			tried := false
 			_, err := g.add(steps.OnStep(t.Context(), func(ctx context.Context, name string) {
 				if name != step {
@@ -60,7 +60,7 @@ func TestStopAgainstNodeAdd(t *testing.T) {
 	})
 }
 
-// lives are machines with their states.
+// lives returns the name and state of each node.
 func lives(nodes []provider.Node) []string {
 	var out []string
 	for _, n := range nodes {

@@ -13,8 +13,8 @@ import (
 // add-on images, so they must be loaded into new nodes.
 func (a *addition) mayNeedNetwork() bool { return addon.MayBeNetwork(a.source.NodeConf.CNI) }
 
-// loadNetwork loads the pod network's images into the new nodes before starting their kubelets,
-// because its pods are the first to be scheduled there.
+// loadNetwork loads the pod network's images into the new nodes before it starts their kubelets.
+// The pod network's pods are the first to be scheduled on a new node.
 func (a *addition) loadNetwork(ctx context.Context, step status.Step) error {
 	for _, n := range a.Nodes {
 		if err := a.WaitBooted(ctx, n); err != nil {

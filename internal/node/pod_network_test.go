@@ -9,7 +9,7 @@ import (
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 )
 
-// madeFor makes it a cluster whose only control plane was made for another pod network.
+// madeFor sets the CNI in the config of the cluster's only control plane.
 func (g *growing) madeFor(t *testing.T, cni string) {
 	t.Helper()
 	first := g.controlPlanes(t)[0]
@@ -27,8 +27,7 @@ func (g *growing) madeFor(t *testing.T, cni string) {
 	}
 }
 
-// TestKubeletsWaitForThePodNetwork: nodes of a cluster that may have one as an add-on get its
-// images before anything asks for them.
+// If the pod network may be an add-on, new nodes get its images before their kubelets start.
 func TestKubeletsWaitForThePodNetwork(t *testing.T) {
 	const started = "c-worker-1: systemctl start kubelet"
 	for cni, waits := range map[string]bool{nodespec.OwnNetwork: false, nodespec.NoNetwork: true} {

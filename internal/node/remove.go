@@ -73,10 +73,11 @@ func removePlan() []steps.Step[*removal] {
 	}
 }
 
-// Remove removes nodes from a cluster, one at a time, and returns the removed nodes even on error.
-// A failure or interruption is rolled back, except for pod evictions, until the node's etcd member
-// has been removed; after that the removal runs to completion. Calling Remove again finishes a
-// removal that was killed.
+// Remove removes nodes from a cluster, one at a time. It returns the removed nodes even on error.
+//
+// If a removal fails or is interrupted before the node's etcd member is removed, Remove rolls it
+// back, except for pod evictions. After that point, the removal runs to completion. If the process
+// is killed, calling Remove again finishes the removal.
 func Remove(ctx context.Context, env *cluster.Env, opt RemoveOptions) (done []Removed, err error) {
 	machines, err := env.Existing(ctx, opt.Cluster)
 	if err != nil {
@@ -112,7 +113,8 @@ func Remove(ctx context.Context, env *cluster.Env, opt RemoveOptions) (done []Re
 	return done, nil
 }
 
-// clearForRemoval removes the nodes left by killed adds, and returns those that opt names.
+// clearForRemoval removes the nodes that a killed "kluster node add" left behind. It returns the
+// removed nodes that are listed in opt.
 func clearForRemoval(ctx context.Context, env *cluster.Env, opt RemoveOptions, machines []provider.Node) (done []Removed, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, opt.Timeout, cluster.ChangeTimeoutError(opt.Timeout))
 	defer cancel()

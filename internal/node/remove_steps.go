@@ -56,9 +56,9 @@ func (r *removal) returnToAPI(ctx context.Context) error {
 // sweepTime is the timeout for the final cleanup in the API.
 const sweepTime = 30 * time.Second
 
-// apiServerGrace is the API server's shutdown grace period in seconds. It finishes pending requests
-// quickly but then waits for open watches, and some clients on its own node have no other server to
-// move to.
+// apiServerGrace is the API server's shutdown grace period in seconds. The server finishes pending
+// requests quickly, but then waits for open watches. Some watches stay open, because some clients
+// on the same node cannot switch to another server.
 const apiServerGrace = "5"
 
 // stopServices stops the kubelet, so that it cannot re-register the node or restart containers, and

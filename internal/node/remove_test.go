@@ -70,7 +70,7 @@ func TestControlPlaneIsRemoved(t *testing.T) {
 		}
 		return i
 	}
-	// Others go elsewhere before it ends, and are cut off last.
+	// New connections go to other servers before the API server stops. Old ones are closed last.
 	order := []int{at("balancer"), at("c-control-plane-1: systemctl stop kubelet"), at("stop --timeout"), at("hands over"), at("balancer cut")}
 	if !slices.IsSorted(order) {
 		t.Errorf("order %v of %q", order, commands)
@@ -80,7 +80,7 @@ func TestControlPlaneIsRemoved(t *testing.T) {
 	}
 }
 
-// TestNodeThatDoesNotRunIsRemoved: nothing is asked of it, and its pods go at once.
+// No commands run on a stopped node, and its pods are deleted immediately.
 func TestNodeThatDoesNotRunIsRemoved(t *testing.T) {
 	for _, name := range []string{"c-control-plane-2", "c-worker-1"} {
 		g := grow(t, 4, clustertest.Pod("web", name, "ReplicaSet"), clustertest.Pod("alone", name, "ReplicaSet"))
@@ -101,7 +101,7 @@ func TestNodeThatDoesNotRunIsRemoved(t *testing.T) {
 	}
 }
 
-// TestRemovalThatWasKilled: the same again removes what is left.
+// Running the removal again removes whatever the killed removal left behind.
 func TestRemovalThatWasKilled(t *testing.T) {
 	for _, member := range []bool{true, false} {
 		g := grow(t, 3)
@@ -134,7 +134,7 @@ func TestRemovalsThatAreRefused(t *testing.T) {
 		prepare func(t *testing.T, g *growing)
 		code    int
 		err     string
-		forced  bool // may be forced
+		forced  bool // whether --force overrides the error
 	}{
 		"the last control plane": {[]string{"c-control-plane-1", "c-control-plane-2", "c-control-plane-3"}, nil, failure.CodeUsage, "cannot remove the last control plane", false},
 		"the load balancer":      {[]string{"c-lb"}, nil, failure.CodeUsage, "cannot remove c-lb: it is the cluster's API load balancer", false},
@@ -229,7 +229,7 @@ func TestRemovalRollsBack(t *testing.T) {
 	}
 }
 
-// TestRemovalContinuesAfterEtcdMemberIsRemoved: after that step it cannot be rolled back.
+// A removal cannot be rolled back once the etcd member has been removed.
 func TestRemovalContinuesAfterEtcdMemberIsRemoved(t *testing.T) {
 	names := steps.Names(removePlan())
 	for _, step := range names[slices.Index(names, "etcd")+1:] {
@@ -246,7 +246,7 @@ func TestRemovalContinuesAfterEtcdMemberIsRemoved(t *testing.T) {
 	}
 }
 
-// TestRemoveNodeThatPublishesTheAPI: with kind's names that is the first control plane.
+// In a cluster with kind's node names, the first control plane publishes the API port.
 func TestRemoveNodeThatPublishesTheAPI(t *testing.T) {
 	machines := []provider.Node{{Name: "c-external-load-balancer", Labels: map[string]string{nodespec.LabelRole: string(nodespec.RoleLoadBalancer)}}}
 	for _, name := range []string{"c-control-plane", "c-control-plane2"} {

@@ -25,7 +25,8 @@ func evenNote(name string, controlPlanes int) string {
 		controlPlanes, controlPlanes-1, name)
 }
 
-// syncAPIServers makes the machines route API traffic to the control planes among them.
+// syncAPIServers configures the given machines to route API traffic to the control planes in the
+// same list.
 func syncAPIServers(ctx context.Context, env *cluster.Env, machines []provider.Node) error {
 	members, err := env.Members(ctx, machines)
 	if err != nil {

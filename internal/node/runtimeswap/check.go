@@ -31,7 +31,8 @@ func (s *swap) preflight(ctx context.Context) error {
 	return nil
 }
 
-// check runs preflight and then waits for PodDisruptionBudgets that temporarily block the drain.
+// check runs the preflight checks. It then waits until no PodDisruptionBudget temporarily blocks
+// the drain.
 func (s *swap) check(ctx context.Context, step status.Step) error {
 	if err := s.preflight(ctx); err != nil {
 		return err

@@ -16,8 +16,8 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// donors holds the node images that provide the requested runtime, keyed by donorOf. Nodes with the
-// same Kubernetes version and runtimes share a donor.
+// donors holds the donor images, which are node images that the target runtime is copied from. The
+// key comes from donorOf: nodes with the same Kubernetes version and runtimes share a donor.
 type donors map[string]*nodeimages.Parts
 
 func (d donors) close() {
@@ -38,7 +38,8 @@ func (s *swap) donor() nodeimages.Options {
 
 func donorOf(s *swap) string { return fmt.Sprint(s.donor()) }
 
-// findDonors finds or builds the donor images for the nodes that lack the target runtime.
+// findDonors finds or builds the images to copy the target runtime from, for the nodes that lack
+// it.
 func findDonors(ctx context.Context, env *cluster.Env, swaps []*swap) (donors, error) {
 	catalog, err := nodeimage.LoadCatalog()
 	if err != nil {
@@ -81,7 +82,7 @@ func installRuntime(ctx context.Context, env *cluster.Env, swaps []*swap, from d
 	return nil
 }
 
-// withRuntime returns a node's manifest with a runtime from another image added.
+// withRuntime returns a node's manifest, extended with a runtime from another image's manifest.
 func withRuntime(holds, from nodespec.Manifest, runtime cri.Runtime) nodespec.Manifest {
 	holds.Runtimes = append(slices.Clone(holds.Runtimes), runtime.Name)
 	holds.Components = slices.Clone(holds.Components)
@@ -93,8 +94,8 @@ func withRuntime(holds, from nodespec.Manifest, runtime cri.Runtime) nodespec.Ma
 	return holds
 }
 
-// checkCustomBinaries rejects a node that needs a donor but whose image was built with custom
-// binaries. No donor would have the same container images.
+// checkCustomBinaries rejects a node that lacks the target runtime if its image was built with
+// custom binaries. No image that provides the runtime would have the same container images.
 func (s *swap) checkCustomBinaries(context.Context) error {
 	own, err := nodeimages.CustomBinaries(s.holds)
 	if err != nil || len(own) == 0 || !s.needsInstall() {
@@ -105,8 +106,8 @@ func (s *swap) checkCustomBinaries(context.Context) error {
 		failure.Hint("rebuild the image with --runtime %s, and create a cluster from it", strings.Join(s.donor().Runtimes, ",")))}
 }
 
-// checkOCI checks that the node has the target OCI runtime, and that it works with the target
-// runtime.
+// checkOCI checks that the target OCI runtime is installed on the node and works with the target
+// container runtime.
 func (s *swap) checkOCI(context.Context) error {
 	if want := ociName(s.to.oci); !slices.Contains(s.classes, want) {
 		return &cluster.InputError{Err: fmt.Errorf("image %q does not contain the OCI runtime %s (available: %s)", s.Machine.Image, want, strings.Join(s.classes, ", "))}

@@ -23,7 +23,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// leaveLock is a swap that did not remove its lock.
+// leaveLock simulates a swap that did not release the cluster lock.
 func (s *swapping) leaveLock(t *testing.T, by cluster.Creator, until time.Duration) {
 	t.Helper()
 	_, err := s.CreateNode(t.Context(), provider.NodeSpec{Name: cluster.LockName("c"), Image: clustertest.Image, Labels: map[string]string{
@@ -84,7 +84,7 @@ func TestOneSwapOfAClusterAtATime(t *testing.T) {
 			if state := s.state(t); !strings.Contains(state, "c-1 cri-o") || !strings.Contains(state, "c-2 containerd") {
 				t.Error(state)
 			}
-			// Both succeed now.
+			// The swap and the delete both succeed now.
 			if _, err := s.swap(t.Context(), Options{Nodes: []string{"c-2"}, Runtime: "cri-dockerd"}); err != nil {
 				t.Error(err)
 			}
@@ -181,7 +181,7 @@ func TestLockUnavailable(t *testing.T) {
 	}
 }
 
-// TestSwapSucceedsIfUnlockFails: a lock that stays does no harm once its process ends.
+// A leftover lock is harmless once the process that holds it has exited.
 func TestSwapSucceedsIfUnlockFails(t *testing.T) {
 	s := newSwapping(t, clustertest.ThreeControlPlanes)
 	s.Fail = func(op, _ string) error {
@@ -195,7 +195,8 @@ func TestSwapSucceedsIfUnlockFails(t *testing.T) {
 	}
 }
 
-// TestUnlockOfALockThatAnotherHas: two changes may clear away the same lock of a dead one.
+// Two operations may try to clear the same stale lock, so RemoveLock must not remove a lock that
+// has a different ID.
 func TestUnlockOfALockThatAnotherHas(t *testing.T) {
 	s := newSwapping(t, clustertest.ThreeControlPlanes)
 	self, _ := clustertest.Creators(t)
@@ -214,7 +215,7 @@ func TestNodeThatIsNamedTwice(t *testing.T) {
 	}
 }
 
-// TestSwapOfUnresponsiveCluster: the look before anything is touched has an end too.
+// The timeout also applies to the preflight checks.
 func TestSwapOfUnresponsiveCluster(t *testing.T) {
 	s := newSwapping(t, clustertest.ThreeControlPlanes)
 	s.Client.PrependReactor("get", "nodes", func(ktesting.Action) (bool, runtime.Object, error) {
@@ -227,7 +228,7 @@ func TestSwapOfUnresponsiveCluster(t *testing.T) {
 	}
 }
 
-// TestWorks: the error names the running operation and the effect of interrupting it.
+// A LockedError names the running operation and the effect of interrupting it.
 func TestWorks(t *testing.T) {
 	for _, w := range append(slices.Clone(cluster.Works), cluster.WorkNamed("of tomorrow")) {
 		e := &cluster.LockedError{Cluster: "c", Work: w, By: cluster.Holder{PID: 7}}

@@ -13,8 +13,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Recover returns running nodes to service after a killed swap, using the runtime recorded in their
-// configuration.
+// Recover puts running nodes back into service after a swap was killed. Each node gets the runtime
+// that is recorded in its configuration.
 func Recover(ctx context.Context, env *cluster.Env, name string, machines []provider.Node) error {
 	for _, n := range machines {
 		if n.State != provider.StateRunning {

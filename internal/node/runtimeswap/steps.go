@@ -30,7 +30,8 @@ func (s *swap) stopKubelet(ctx context.Context) error {
 	return s.Do(ctx, "systemctl", "stop", "kubelet")
 }
 
-// release uncordons the node, even if a killed swap cordoned it, and clears its in-progress marker.
+// release uncordons the node, even if an earlier, killed swap cordoned it. It also clears the
+// marker that shows that a swap is in progress.
 func (s *swap) release(ctx context.Context) error {
 	if err := s.Release(ctx); err != nil {
 		return err
@@ -57,7 +58,7 @@ func (s *swap) startRuntime(ctx context.Context) error { return s.act(ctx, "star
 func (s *swap) isUpgraded() bool { return s.holds.Kubernetes != s.image.Kubernetes }
 
 // loadImages loads the images of the node's Kubernetes version into the new runtime. Static pods
-// need them, and the preloaded ones predate the upgrade.
+// need these images, and an upgraded node only has the old version's images preloaded.
 func (s *swap) loadImages(ctx context.Context, step status.Step) error {
 	release, err := cache.UseCache(ctx, s.CacheDir)
 	if err != nil {

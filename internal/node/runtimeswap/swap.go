@@ -81,8 +81,8 @@ type swap struct {
 	started time.Time // when the kubelet was last started
 }
 
-// swapPlan returns the steps to swap one node. Until the record step, restarting the node restores
-// its old runtime.
+// swapPlan returns the steps to swap one node. Until the "record" step has run, restarting the node
+// restores its old runtime.
 func swapPlan() []steps.Step[*swap] {
 	return []steps.Step[*swap]{
 		{Name: "check", Title: "Running preflight checks", Run: (*swap).check},

@@ -40,7 +40,7 @@ func (s *swapping) swap(ctx context.Context, opt Options) ([]Swapped, error) {
 	return Run(ctx, s.Env, opt)
 }
 
-// state is what the cluster looks like: records, labels, cordons.
+// state describes each node's recorded runtimes, labels and cordon status.
 func (s *swapping) state(t *testing.T) string {
 	t.Helper()
 	all, err := List(t.Context(), s.Env, "c")
@@ -98,7 +98,8 @@ func TestSwapOfANode(t *testing.T) {
 		t.Errorf("%+v, %v", infos, err)
 	}
 
-	// Again is nothing; to a runtime without classes takes the labels away.
+	// Repeating a swap does nothing. Swapping to a runtime without RuntimeClasses removes the
+	// labels.
 	before := len(s.Commands)
 	if got, err := s.swap(t.Context(), Options{Nodes: []string{"c-2"}, Runtime: "cri-o"}); err != nil || got[0].Swapped || len(s.Commands) != before {
 		t.Errorf("a second time: %+v, %v, %q", got, err, s.Commands[before:])
@@ -111,7 +112,7 @@ func TestSwapOfANode(t *testing.T) {
 	}
 }
 
-// addSmall adds two nodes of an image with one container runtime.
+// addSmall adds two nodes whose image contains only one container runtime.
 func (s *swapping) addSmall(t *testing.T, components ...nodespec.ComponentRecord) {
 	t.Helper()
 	small := nodespec.Manifest{Kubernetes: "v1.36.3", Runtimes: []string{"containerd"}, Components: components}
@@ -119,7 +120,7 @@ func (s *swapping) addSmall(t *testing.T, components ...nodespec.ComponentRecord
 	s.AddNode(t, "c-2", nodespec.RoleWorker, small)
 }
 
-// TestSwapToARuntimeThatNodesLack: it comes from another image, which stays where it is.
+// The runtime is copied from another image, and that image is left in place.
 func TestSwapToARuntimeThatNodesLack(t *testing.T) {
 	s := newSwapping(t, nil)
 	s.HostInfo.Arch = goruntime.GOARCH
@@ -149,7 +150,7 @@ func TestSwapToARuntimeThatNodesLack(t *testing.T) {
 	if err != nil || now[0].Runtime != "cri-o" || !slices.Equal(now[0].Runtimes, []string{"containerd", "cri-o"}) || !slices.Equal(now[0].OCIRuntimes, []string{"runc"}) {
 		t.Errorf("%+v, %v", now, err)
 	}
-	// What the nodes have is not brought again.
+	// A runtime that the nodes already have is not installed again.
 	if err := s.RemoveImage(t.Context(), nodespec.ImageRepository+":donor"); err != nil {
 		t.Fatal(err)
 	}
@@ -196,7 +197,7 @@ func TestSwapRollsBack(t *testing.T) {
 			if err == nil || len(done) != 0 || !strings.Contains(err.Error(), "the node was rolled back to containerd with runc") || failure.Code(err) != failure.CodeFailed {
 				t.Errorf("%v, %v", done, err)
 			}
-			after := strings.ReplaceAll(s.state(t), " truetrue ", "  ") // labels of the former runtime
+			after := strings.ReplaceAll(s.state(t), " truetrue ", "  ") // ignore the old runtime's labels
 			if diff := cmp.Diff(before, after); diff != "" || s.Locked(t.Context(), t) {
 				t.Errorf("locked %v: %s", s.Locked(t.Context(), t), diff)
 			}

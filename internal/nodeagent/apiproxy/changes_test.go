@@ -7,14 +7,14 @@ import (
 	"time"
 )
 
-// changing is a proxy whose servers change.
+// changing starts a proxy and returns it with a channel that updates its server list.
 func changing(t *testing.T, own string, addrs ...string) (*proxy, chan<- []string) {
 	t.Helper()
 	changes := make(chan []string)
 	return startWith(t, Config{Own: own, Servers: addrs, Timing: timing, Changes: changes}, true), changes
 }
 
-// ended says in a channel how a session's next read ends.
+// ended returns a channel that receives the error of the session's next read.
 func ended(session io.Reader) <-chan error {
 	read := make(chan error, 1)
 	go func() { _, err := session.Read(make([]byte, 1)); read <- err }()
@@ -36,7 +36,7 @@ func TestServersChange(t *testing.T) {
 		t.Fatalf("the session with the server that went ended: %v", err)
 	default:
 	}
-	// It is watched as long as somebody talks to it.
+	// A removed server is still health-checked while it has sessions.
 	a.unready.Store(true)
 	p.until(t, dead, a)
 	if err := <-read; err == nil {
@@ -82,14 +82,15 @@ func TestEmptyServerListIsIgnored(t *testing.T) {
 	p.until(t, ready, a)
 	changes <- nil
 	select {
-	case changes <- []string{a.addr}: // it still listens
+	case changes <- []string{a.addr}: // the proxy still receives updates
 	case <-time.After(10 * time.Second):
 		t.Fatal("changes are not heard any more")
 	}
 	p.wantName(t, "a")
 }
 
-// On a slow host, clients fail to connect many times before a server is up.
+// A failed dial only triggers a check of a ready server. On a slow host, many dials fail before a
+// server is up.
 func TestFailedDialTriggersCheck(t *testing.T) {
 	pool := newPool(Config{Servers: []string{"a"}, Timing: timing})
 	s := pool.servers[0]

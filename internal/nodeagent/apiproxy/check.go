@@ -39,11 +39,12 @@ func (p *pool) watch(ctx context.Context, s *server, c *checker) {
 	}
 }
 
-// spareIntervals is the number of intervals between checks of a spare server.
+// spareIntervals is the number of check intervals between checks of a spare server, which is a
+// server on another node that this proxy has no sessions with.
 const spareIntervals = 10
 
 // checkDelay returns the delay before the next check, or 0 to retry quickly. Checks are infrequent
-// because each costs the API server and etcd a request, and every node checks every server.
+// because every node checks every server, and each check loads the API server and etcd.
 func (p *pool) checkDelay(s *server, passed bool) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -59,8 +60,8 @@ func (p *pool) checkDelay(s *server, passed bool) time.Duration {
 // spare reports whether s is on another node and has no sessions from this one.
 func (s *server) spare() bool { return !s.own && len(s.sessions) == 0 }
 
-// recheckSpares triggers a check of all spare servers. Their last results may be stale, so none
-// counts as healthy until it passes again. The caller must hold mu.
+// recheckSpares triggers a check of all spare (remote and unused) servers. Their last results may
+// be stale, so each must pass a new check to count as healthy. The caller must hold mu.
 func (p *pool) recheckSpares() {
 	for _, s := range p.servers {
 		if s.spare() {

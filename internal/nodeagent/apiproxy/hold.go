@@ -21,16 +21,15 @@ import (
 const (
 	// holdQueue is the NFQUEUE number for held connections.
 	holdQueue = 27642
-	// mark ("kl" in ASCII) is the fwmark that exempts the proxy's own connections from being held.
-	// kube-proxy uses mark bits 14 and 15, but not on packets from a socket that connects to the
-	// node itself.
+	// mark ("kl" in ASCII) is the fwmark that exempts the proxy's own connections from Hold.
+	// kube-proxy also uses fwmark bits 14 and 15, but not for connections from the node to itself.
 	mark = 0x6b6c
 )
 
-// Hold delays local connections to the node's own API server until release is called, each for at
-// most delay.MaxDelay. The kubelet, controller manager and scheduler connect to that server
-// directly. Only their SYN packets are queued in the kernel, so later traffic does not pass through
-// this process.
+// Hold delays local connections to the node's own API server until release is called. Each
+// connection is delayed by at most delay.MaxDelay. The kubelet, controller manager and scheduler
+// connect to that server directly. Only their SYN packets are queued in the kernel, so later
+// traffic does not pass through this process.
 func Hold(ctx context.Context, own netip.AddrPort) (release func(context.Context) error, err error) {
 	holding, cancel := context.WithCancel(ctx)
 	bound, failed := make(chan struct{}), make(chan error, 1)
@@ -79,8 +78,8 @@ func Dialer(timeout time.Duration) *net.Dialer {
 	return &net.Dialer{Timeout: timeout, Control: markSocket}
 }
 
-// markSocket is a net.Dialer Control function. It ignores errors: a process that may not set marks,
-// such as a test, cannot hold connections either.
+// markSocket is a net.Dialer Control function that sets the fwmark. It ignores errors, because a
+// process without permission to set marks, such as a test, cannot use Hold either.
 func markSocket(_, _ string, c syscall.RawConn) error {
 	return c.Control(func(fd uintptr) {
 		_ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_MARK, mark)

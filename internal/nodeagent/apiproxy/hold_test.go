@@ -18,8 +18,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-// inOwnNetwork runs a test again in a process with its own network namespace, and reports
-// whether it is that one.
+// inOwnNetwork reruns the test in a child process with its own network namespace. It returns true
+// in the child and false in the parent.
 func inOwnNetwork(t *testing.T) bool {
 	t.Helper()
 	const mark = "KLUSTER_TEST_OWN_NETWORK"
@@ -43,14 +43,14 @@ func inOwnNetwork(t *testing.T) bool {
 	return false
 }
 
-// queued reports whether a packet waits in the queue of held connections.
+// queued reports whether a packet is waiting in the NFQUEUE that Hold uses.
 func queued(t *testing.T) bool {
 	t.Helper()
 	text, err := os.ReadFile("/proc/net/netfilter/nfnetlink_queue")
 	if err != nil {
 		t.Fatal(err)
 	}
-	f := strings.Fields(string(text)) // of the only queue: its number, its listener and how many wait
+	f := strings.Fields(string(text)) // fields: queue number, listener, number of queued packets
 	return len(f) > 2 && f[2] != "0"
 }
 
@@ -94,7 +94,7 @@ func testHold(t *testing.T, server string) {
 		t.Errorf("%s: not held: %v", server, err)
 	default:
 	}
-	for range 2 { // the second time it has nothing to do
+	for range 2 { // the second call is a no-op
 		if err := release(t.Context()); err != nil {
 			t.Error(err)
 		}

@@ -29,8 +29,9 @@ type server struct {
 	// nudge triggers an immediate check.
 	nudge chan struct{}
 
-	// retired servers get no new sessions. They are still checked until their last session ends, so
-	// that no client stays connected to a dead server.
+	// retired is true if the server was removed from the list. A retired server gets no new
+	// sessions. It is checked until its last session ends, so that no client stays connected to a
+	// dead server.
 	retired  bool
 	health   health
 	fails    int
@@ -95,8 +96,8 @@ func (p *pool) removeRetired(s *server) bool {
 	return true
 }
 
-// candidates returns the servers in the order to try them: ready servers first, the node's own
-// before the others, and the others round-robin.
+// candidates returns the servers in the order in which to try them. Ready servers come first. The
+// node's own server precedes the others, which rotate round-robin.
 func (p *pool) candidates() []*server {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -155,8 +156,8 @@ func (p *pool) recheck(s *server) {
 	}
 }
 
-// join registers a session. It returns false if the pool is closed, or if s died or was retired
-// during the dial and another server is ready.
+// join registers a session with s. It returns false if the pool is closed. It also returns false if
+// s died or was retired during the dial, provided that another server is ready.
 func (p *pool) join(s *server, session *session) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -164,7 +165,7 @@ func (p *pool) join(s *server, session *session) bool {
 		return false
 	}
 	if p.own != "" && s.spare() {
-		wait.Nudge(s.nudge) // no longer spare: resume frequent checks
+		wait.Nudge(s.nudge) // s is now in use, so resume frequent checks
 	}
 	s.sessions[session] = struct{}{}
 	return true
@@ -176,8 +177,8 @@ func (p *pool) leave(s *server, session *session) {
 	delete(s.sessions, session)
 }
 
-// whenReady calls f once the node's own server is ready, or any server if the node has none. It
-// does not call f if ctx is done first.
+// whenReady calls f once the node's own API server is ready. On a node without an API server, it
+// waits for any server. It does not call f if ctx is done first.
 func (p *pool) whenReady(ctx context.Context, f func(context.Context)) {
 	ready := p.firstReady
 	if p.own != "" {
@@ -215,8 +216,8 @@ func closeOnce(c chan struct{}) {
 	}
 }
 
-// report records the result of a check, and closes the sessions of the servers that unusable
-// returns.
+// report records the result of a check, and closes all sessions with the servers that have become
+// unusable.
 func (p *pool) report(s *server, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

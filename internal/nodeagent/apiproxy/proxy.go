@@ -38,8 +38,8 @@ type Config struct {
 	// CAFile is the PEM bundle that verifies the servers. It may be created later; until then,
 	// readiness is unknown and servers are tried in order.
 	CAFile string
-	// Ready, if not nil, is called when the node's own server first becomes ready, or any server if
-	// the node has none.
+	// Ready, if not nil, is called when the node's own API server first becomes ready. On a node
+	// without an API server, it is called when any server first becomes ready.
 	Ready  func(context.Context)
 	Timing Timing
 	Log    *slog.Logger

@@ -20,7 +20,7 @@ import (
 	"time"
 )
 
-// timing is short, but long enough for a busy machine to answer in time.
+// timing has short intervals, but still gives a busy host enough time to respond.
 var timing = Timing{Interval: 20 * time.Millisecond, Retry: 10 * time.Millisecond, Timeout: 400 * time.Millisecond, Fails: 2, Hold: 100 * time.Millisecond}
 
 // apiServer is an API server that can be made unready, frozen or dead.
@@ -31,8 +31,8 @@ type apiServer struct {
 	gate    gate
 }
 
-// gate holds back what is read from connections while it is shut, as a frozen
-// process does: the kernel keeps accepting connections.
+// gate simulates a frozen process. While the gate is shut, reads from connections block, but the
+// kernel keeps accepting new connections.
 type gate struct {
 	mu   sync.Mutex
 	shut chan struct{}
@@ -79,8 +79,8 @@ func (c gatedConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// startServer serves /readyz, /name (the server's name) and /hang, which never
-// answers but sends its header.
+// startServer starts a server with three endpoints: /readyz, /name, which returns the server's
+// name, and /hang, which sends the response header and then blocks.
 func startServer(t *testing.T, name string) *apiServer {
 	t.Helper()
 	s := &apiServer{}
@@ -105,7 +105,7 @@ func startServer(t *testing.T, name string) *apiServer {
 	return s
 }
 
-// events tells tests when the proxy changes its mind about a server.
+// events is a log handler that reports each change in a server's health to the test.
 type events struct {
 	slog.Handler
 	seen chan string
@@ -125,7 +125,7 @@ func (e events) Handle(_ context.Context, r slog.Record) error {
 
 func (e events) Enabled(context.Context, slog.Level) bool { return true }
 
-// patient holds clients for longer than a test takes.
+// patient is a Timing whose Hold is longer than any test.
 var patient = func() Timing { t := timing; t.Hold = time.Hour; return t }()
 
 type proxy struct {
@@ -137,7 +137,7 @@ type proxy struct {
 	client   *http.Client
 }
 
-// start runs a proxy for servers; trusted reports whether it knows their CA.
+// start runs a proxy for the given servers. If trusted is true, the proxy has their CA.
 func start(t *testing.T, own string, trusted bool, addrs ...string) *proxy {
 	t.Helper()
 	return startWith(t, Config{Own: own, Servers: addrs, Timing: timing}, trusted)
@@ -175,7 +175,7 @@ func startWith(t *testing.T, config Config, trusted bool) *proxy {
 	return p
 }
 
-// testCert is the certificate that httptest's servers all have.
+// testCert returns the certificate that all httptest servers use.
 func testCert(t *testing.T) *x509.Certificate {
 	t.Helper()
 	s := httptest.NewTLSServer(nil)
@@ -198,7 +198,7 @@ func (p *proxy) reloadCA(t *testing.T) {
 	}
 }
 
-// until waits for the proxy to find each server in the state.
+// until waits until the proxy reports the given state for all of the servers.
 func (p *proxy) until(t *testing.T, state health, servers ...*apiServer) {
 	t.Helper()
 	waiting := map[string]bool{}
@@ -215,7 +215,7 @@ func (p *proxy) until(t *testing.T, state health, servers ...*apiServer) {
 	}
 }
 
-// get opens a session, which ends with the test.
+// get sends a request and returns the response body, which is closed when the test ends.
 func (p *proxy) get(t *testing.T, path string) io.ReadCloser {
 	t.Helper()
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "https://"+p.addr+path, nil)
@@ -230,7 +230,7 @@ func (p *proxy) get(t *testing.T, path string) io.ReadCloser {
 	return response.Body
 }
 
-// ask is name for goroutines: it gives errors as text.
+// ask is like the name method, but returns errors as text so that goroutines can call it.
 func (p *proxy) ask(ctx context.Context) string {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+p.addr+"/name", nil)
 	if err != nil {
@@ -248,7 +248,7 @@ func (p *proxy) ask(ctx context.Context) string {
 	return string(text)
 }
 
-// name asks who answers.
+// name returns the name of the server that the proxy forwards a request to.
 func (p *proxy) name(t *testing.T) string {
 	t.Helper()
 	body := p.get(t, "/name")
@@ -267,7 +267,7 @@ func (p *proxy) wantName(t *testing.T, want string) {
 	}
 }
 
-// hang opens a session that lasts.
+// hang opens a session that stays open.
 func (p *proxy) hang(t *testing.T) io.Reader {
 	t.Helper()
 	return p.get(t, "/hang")
@@ -321,7 +321,7 @@ func TestFailover(t *testing.T) {
 	}
 }
 
-// With nowhere better to go, sessions stay.
+// Sessions with a dead server stay open if no other server is ready.
 func TestSessionsStayWhenNoServerIsReady(t *testing.T) {
 	a, b := startServer(t, "a"), startServer(t, "b")
 	p := start(t, a.addr, true, a.addr, b.addr)
@@ -349,7 +349,7 @@ func TestSessionsStayWhenNoServerIsReady(t *testing.T) {
 func TestWithoutCAServersAreTriedInOrder(t *testing.T) {
 	a, b := startServer(t, "a"), startServer(t, "b")
 	p := start(t, b.addr, false, a.addr, b.addr)
-	p.wantName(t, "b") // the own one first
+	p.wantName(t, "b") // the node's own server is tried first
 	b.Listener.Close()
 	p.wantName(t, "a")
 	p.reloadCA(t)
@@ -357,8 +357,8 @@ func TestWithoutCAServersAreTriedInOrder(t *testing.T) {
 	p.wantName(t, "a")
 }
 
-// A client that comes before any server is ready gets its answer from the first
-// that is, without asking twice.
+// A client that connects before any server is ready gets a response from the first ready server,
+// without having to retry.
 func TestClientsAreHeldUntilAServerIsReady(t *testing.T) {
 	a, b := startServer(t, "a"), startServer(t, "b")
 	a.unready.Store(true)
@@ -387,7 +387,7 @@ func TestClientsAreHeldUntilAServerIsReady(t *testing.T) {
 	<-p.released
 }
 
-// A client that has said all it has to say still gets its answer.
+// A client that has closed its side for writing still receives the response.
 func TestHalfClose(t *testing.T) {
 	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {

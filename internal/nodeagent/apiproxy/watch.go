@@ -13,8 +13,8 @@ import (
 const resendInterval = 5 * time.Second
 
 // Watch health-checks the servers for an external load balancer until ctx is done. It calls exclude
-// with the servers to disconnect and take out of rotation. These are the dead servers, provided
-// that another server is ready or none has been ready yet.
+// with the dead servers, which the caller should disconnect and take out of rotation. Dead servers
+// are only excluded if another server is ready, or if no server has been ready yet.
 func Watch(ctx context.Context, config Config, exclude func(ctx context.Context, addrs []string) error) {
 	pool := newPool(config)
 	var checks sync.WaitGroup
@@ -56,6 +56,6 @@ func (p *pool) unusable() []*server {
 	return p.dead()
 }
 
-// healthy reports whether s is ready and passed its latest check. The second condition matters on an
-// overloaded host, where all servers fail but one is marked dead slightly earlier.
+// healthy reports whether s is ready and passed its latest check. The latest check matters on an
+// overloaded host: all servers fail there, but they are not all marked dead at the same moment.
 func (s *server) healthy() bool { return s.health == ready && s.fails == 0 && !s.retired }

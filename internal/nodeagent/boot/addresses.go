@@ -11,8 +11,9 @@ import (
 )
 
 // keepAddresses adds the node's static addresses if the container engine assigned different ones,
-// as on networks without static IP support. Certificates, etcd members and other nodes' proxies
-// depend on these addresses. They are outside the range that engines assign dynamically.
+// which happens on networks without static IP support. Certificates, etcd members and other nodes'
+// proxies depend on the static addresses. These addresses are outside the range that container
+// engines assign dynamically.
 func keepAddresses(ctx context.Context, m *Machine) error {
 	if len(m.Node.Addrs) == 0 {
 		return nil
@@ -37,8 +38,8 @@ func keepAddresses(ctx context.Context, m *Machine) error {
 	return nil
 }
 
-// addAddress adds an address to an interface. For IPv4 it also becomes the source address, because
-// etcd rejects peers whose address does not match their certificate.
+// addAddress adds an address to an interface. An IPv4 address also becomes the source address of
+// outgoing traffic, because etcd rejects peers whose address does not match their certificate.
 func (m *Machine) addAddress(ctx context.Context, addr netip.Addr, iface string) error {
 	bits, err := interfaceBits(iface, addr.Is4())
 	if err != nil {

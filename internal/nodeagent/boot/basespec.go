@@ -24,8 +24,8 @@ func (m *Machine) hasProductFiles() bool {
 	return slices.ContainsFunc(slices.Collect(maps.Keys(ProductFiles)), m.exists)
 }
 
-// baseSpec writes the base OCI spec for containers and returns its path. command prints the
-// runtime's default spec. If command is empty, baseSpec returns "".
+// baseSpec writes the base OCI spec for containers and returns its path. The command argument is a
+// command line that prints the runtime's default spec. If it is empty, baseSpec returns "".
 func (m *Machine) baseSpec(ctx context.Context, command, hook []string) (string, error) {
 	if len(command) == 0 {
 		return "", nil
@@ -40,8 +40,8 @@ func (m *Machine) baseSpec(ctx context.Context, command, hook []string) (string,
 	return baseSpecPath, m.writeChanged(baseSpecPath, text, 0o644)
 }
 
-// adaptSpec adds the hook, if any, and removes the limit of 1,024 open files, as containerd does
-// when it has no base spec.
+// adaptSpec adds the hook, if any, to an OCI spec. It also removes the limit of 1,024 open files,
+// as containerd does when it has no base spec.
 func adaptSpec(spec string, hook []string) (string, error) {
 	var fields, process map[string]json.RawMessage
 	if err := json.Unmarshal([]byte(spec), &fields); err != nil {

@@ -20,8 +20,8 @@ type Step struct {
 	Name string
 	// Why describes what goes wrong without the step.
 	Why string
-	// Required steps abort the boot when they fail. Other failures are only logged, since the node
-	// still works for most uses.
+	// Required is true if a failure of the step aborts the boot. Failures of other steps are only
+	// logged, since the node still works for most uses.
 	Required bool
 	// When, if not nil, reports whether this machine needs the step.
 	When func(*Machine) bool

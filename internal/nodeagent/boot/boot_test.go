@@ -9,8 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// repairs are the steps that a node must go through, by what breaks without
-// them; taking one out needs a reason.
+// repairs lists the boot steps that every node needs. Each step prevents a failure, so do not
+// remove one without a reason.
 var repairs = []string{
 	"user-namespace", "cgroup-mounts-writable", "mount-setuid", "shared-mounts", "cgroup-v1-unscoped",
 	"cgroup-v1-misc", "cgroup-v1-unified", "cgroup-v1-kubelet", "booted-mark", "machine-id", "product-files", "kernel-log", "devices",
@@ -51,8 +51,7 @@ func TestRun(t *testing.T) {
 	}
 }
 
-// A node boots, and boots again with what the first boot left; the second time
-// nothing is mounted twice.
+// A second boot succeeds with the state that the first boot left, and mounts nothing twice.
 func TestAllStepsTwice(t *testing.T) {
 	m, kernel := newMachine(t, dockerV1)
 	if err := Run(t.Context(), m, Steps); err != nil {

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// dockerV1 is a container of Docker on cgroup v1, not privileged, with a cgroup
-// namespace, as its files show it.
+// dockerV1 holds the files of an unprivileged Docker container on cgroup v1 that has its own cgroup
+// namespace.
 var dockerV1 = map[string]string{
 	"/proc/self/mountinfo": `69 45 0:39 / / rw,nodev - fuse.fuse-overlayfs fuse-overlayfs rw
 73 69 0:44 / /sys ro,nosuid,nodev,noexec,relatime - sysfs sysfs ro
@@ -66,7 +66,7 @@ func TestCgroupV2IsMadeWritable(t *testing.T) {
 		"mount -o remount,nosuid /sys", "mount -o remount,bind,nosuid /sys/fs/cgroup", "mount -o remount,ro,nosuid /sys")
 }
 
-// A user namespace may not remount /sys; elsewhere that is an error.
+// A failure to remount /sys is ignored in a user namespace, and is an error otherwise.
 func TestSysThatCannotBeRemounted(t *testing.T) {
 	const table = "73 69 0:44 / /sys ro,nosuid - sysfs sysfs ro\n"
 	for _, uidMap := range []string{"0 0 4294967295", "0 1000 1\n1 100000 65536"} {
@@ -144,8 +144,8 @@ func TestMiscIsDropped(t *testing.T) {
 	wantCalls(t, kernel, "umount /proc/cgroups")
 }
 
-// Without a cgroup namespace, controllers that show the host's root go, and the
-// others show the node's cgroup at its own path too.
+// Without a cgroup namespace, controllers that expose the host's root cgroup are unmounted. In the
+// other controllers, the node's cgroup is also bind-mounted at its full path.
 func TestUnscopedControllers(t *testing.T) {
 	table := `75 74 0:29 /docker/abc /sys/fs/cgroup/cpu rw - cgroup cgroup rw,cpu
 76 74 0:30 / /sys/fs/cgroup/rdma rw - cgroup cgroup rw,rdma

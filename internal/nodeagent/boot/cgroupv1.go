@@ -48,8 +48,8 @@ func (m *Machine) controllers() ([]*mountinfo.Info, error) {
 }
 
 // scopeCgroups fixes up a node that has no cgroup namespace. It unmounts controllers that expose
-// the host's root cgroup. In the others, it bind-mounts the node's cgroup at the path listed in
-// /proc/PID/cgroup, as on a real machine.
+// the host's root cgroup. In the remaining controllers, it bind-mounts the node's cgroup at the
+// path listed in /proc/PID/cgroup, where the cgroup would be on a real machine.
 func scopeCgroups(_ context.Context, m *Machine) error {
 	m.Log.Warn("the node has no cgroup namespace; use cgroup v2, or cgroup v1 with private cgroup namespaces")
 	controllers, err := m.controllers()
@@ -86,7 +86,7 @@ func (m *Machine) dropMount(target string) error {
 
 func dropUnified(_ context.Context, m *Machine) error { return m.dropMount(cgroupDir + "/unified") }
 
-// fakeCgroups is /proc/cgroups without the misc controller.
+// fakeCgroups is the path of a copy of /proc/cgroups that omits the misc controller.
 const fakeCgroups = "/etc/kluster/proc-cgroups"
 
 // dropMisc unmounts the misc controller. It also hides the controller in /proc/cgroups until
@@ -119,8 +119,9 @@ func withoutController(table, name string) string {
 	return out.String()
 }
 
-// createKubeletCgroup creates the kubelet's root cgroup in every controller and bind-mounts it onto
-// itself, so that systemd cannot remove it while it is empty. gVisor cannot handle two such mounts.
+// createKubeletCgroup creates the kubelet's root cgroup in every controller. It bind-mounts the
+// cgroup onto itself, so that systemd cannot remove it while it is empty. Only one cgroup is
+// mounted this way, because gVisor cannot handle two such mounts.
 func createKubeletCgroup(_ context.Context, m *Machine) error {
 	if err := m.Kernel.Mount("", m.path(cgroupDir), "", unix.MS_PRIVATE|unix.MS_REC, ""); err != nil {
 		return err

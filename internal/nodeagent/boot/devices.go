@@ -10,9 +10,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// provideKmsg creates /dev/kmsg if the container engine did not, which happens when kluster could
-// not check whether the engine's host has one. If mknod is not permitted, it symlinks /dev/kmsg to
-// the console.
+// provideKmsg creates /dev/kmsg if the container engine did not provide it. That happens when
+// kluster could not check whether the device exists on the engine's host. If mknod is not
+// permitted, provideKmsg symlinks /dev/kmsg to the console.
 func provideKmsg(_ context.Context, m *Machine) error {
 	if m.exists("/dev/kmsg") || !m.exists("/dev") {
 		return nil
@@ -26,8 +26,8 @@ func provideKmsg(_ context.Context, m *Machine) error {
 	return nil
 }
 
-// devices lists the devices that pods commonly need, by the sysfs file that holds their device
-// numbers. The node gets the loop devices that exist on the host at boot.
+// devices lists the devices that pods commonly need. Each entry names the sysfs files that hold the
+// device numbers. The node gets the loop devices that exist on the host when the node boots.
 var devices = []struct{ numbers, dir string }{
 	{"/sys/class/misc/fuse/dev", "/dev"},
 	{"/sys/class/misc/tun/dev", "/dev/net"},

@@ -19,9 +19,10 @@ const (
 	dnsChain   = "KLUSTER_DNS"
 )
 
-// exposeDNS makes the container engine's DNS server reachable from pods. It redirects DNS traffic
-// for the node's gateway (or the node's own address if there is no gateway) to the server, and
-// writes that address to resolv.conf. The server's ports are random and change on every start.
+// exposeDNS makes the container engine's DNS server reachable from pods. It writes the node's
+// gateway address to resolv.conf and redirects DNS traffic for that address to the server. A node
+// without a gateway uses its own address instead. The server's ports are random and change on every
+// start.
 func exposeDNS(ctx context.Context, m *Machine) error {
 	text, err := os.ReadFile(m.path(resolvConf))
 	if err != nil {
@@ -72,10 +73,12 @@ func (m *Machine) redirectDNS(ctx context.Context, server netip.Addr, ports host
 	return err
 }
 
-// dnsRules returns iptables-restore input that redirects DNS queries for server, from both the node
-// and its pods, to the container engine's DNS server. now is the current NAT table, used to avoid
-// duplicate jumps. The rules are written from scratch because copies of the engine's rules lose
-// their port when the host and the node have different iptables versions.
+// dnsRules returns iptables-restore input that redirects DNS queries to the container engine's DNS
+// server. The rules match queries that the node and its pods send to the server address. The now
+// argument is the current NAT table, which is used to avoid duplicate jumps.
+//
+// The rules are not copied from the engine's rules, because such copies lose their port when the
+// host and the node have different iptables versions.
 func dnsRules(now string, server netip.Addr, ports hostnet.Ports) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "*nat\n:%s - [0:0]\n", dnsChain)
@@ -97,8 +100,9 @@ func dnsRules(now string, server netip.Addr, ports hostnet.Ports) string {
 	return b.String()
 }
 
-// rewriteResolvConf replaces the container engine's DNS server with server. Unless keepSearch is
-// set, it also replaces the search list; an empty list removes it.
+// rewriteResolvConf replaces the address of the container engine's DNS server with the given
+// address. Unless keepSearch is set, it also replaces the search list, or removes the list if
+// search is empty.
 func rewriteResolvConf(text string, server netip.Addr, search []string, keepSearch bool) string {
 	var out strings.Builder
 	if !keepSearch && len(search) > 0 {

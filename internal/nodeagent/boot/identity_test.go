@@ -30,7 +30,7 @@ func TestMachineID(t *testing.T) {
 	}
 }
 
-// dmi is a machine that shows its DMI, with the link of a real sysfs.
+// dmi creates DMI product files under root, with the same symlink as in a real sysfs.
 func dmi(t *testing.T, root string) {
 	t.Helper()
 	put(t, root, "/sys/devices/virtual/dmi/id/product_uuid", "host\n")
@@ -46,14 +46,14 @@ func dmi(t *testing.T, root string) {
 func TestProductFiles(t *testing.T) {
 	m, kernel := newMachine(t, nil)
 	mustStep(t, m, "product-files")
-	wantCalls(t, kernel) // nothing to hide here
+	wantCalls(t, kernel) // there are no DMI files to hide yet
 	dmi(t, m.Root)
 	mustStep(t, m, "product-files")
 	uuid := m.text(t, productUUIDFile)
 	if !regexp.MustCompile(`^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}\n$`).MatchString(uuid) {
 		t.Errorf("UUID %q", uuid)
 	}
-	// The two paths of the UUID are one file: it is hidden once.
+	// Both UUID paths resolve to the same file, so the file is mounted over only once.
 	if len(kernel.calls) != 4 {
 		t.Errorf("calls %q", kernel.calls)
 	}
@@ -255,7 +255,7 @@ func TestLacksCapabilities(t *testing.T) {
 		{"000001fffdffffff", "40\n", true}, // SYS_TIME
 		{"0000003fffffffff", "37\n", false},
 		{"0000003fffffffff", "40\n", true},
-		{"0000003fffffffff", "", false}, // not to be told
+		{"0000003fffffffff", "", false}, // the last capability is unknown
 	} {
 		m, _ := newMachine(t, map[string]string{"/proc/self/status": "CapBnd:\t" + tc.bounding + "\n", "/proc/sys/kernel/cap_last_cap": tc.last})
 		if got := m.lacksCapabilities(); got != tc.want {

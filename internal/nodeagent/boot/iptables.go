@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// chooseIptables selects the iptables backend that already has more rules, which are the container
-// engine's DNS rules. A tie goes to nft.
+// chooseIptables selects the iptables backend that already has more rules, or nft on a tie. The
+// existing rules are the container engine's DNS rules.
 func chooseIptables(ctx context.Context, m *Machine) error {
 	kind := "nft"
 	if m.countRules(ctx, "legacy") > m.countRules(ctx, "nft") {

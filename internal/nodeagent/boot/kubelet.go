@@ -21,7 +21,7 @@ var kubeletFiles = []string{
 const kubeletFlags = "/var/lib/kubelet/kubeadm-flags.env"
 
 // setKubeletRuntime configures the kubelet to use the node's container runtime. It does nothing if
-// the kubelet already does, or if kubeadm has not configured it yet.
+// the kubelet already uses that runtime, or if kubeadm has not configured the kubelet yet.
 func setKubeletRuntime(ctx context.Context, m *Machine) error {
 	runtime, err := cri.Get(m.Node.Runtime)
 	if err != nil {
@@ -41,8 +41,8 @@ func setKubeletRuntime(ctx context.Context, m *Machine) error {
 	return m.writeKubeletGates(ctx, runtime)
 }
 
-// replaceSocket replaces any other runtime's socket in file with runtime's socket. It reports whether
-// the file exists.
+// replaceSocket edits a file so that it names the given runtime's socket instead of another
+// runtime's socket. It reports whether the file exists.
 func (m *Machine) replaceSocket(file string, runtime cri.Runtime) (bool, error) {
 	text, err := os.ReadFile(m.path(file))
 	if errors.Is(err, os.ErrNotExist) {
@@ -62,9 +62,9 @@ func (m *Machine) replaceSocket(file string, runtime cri.Runtime) (bool, error) 
 	return true, m.write(file, replaced, 0o644)
 }
 
-// writeKubeletGates writes the drop-in with the kubelet feature gates that runtime needs, or removes
-// it if runtime needs none. An existing drop-in is assumed to be correct, which avoids running
-// "kubelet --version".
+// writeKubeletGates writes a kubelet drop-in with the feature gates that the runtime needs, or
+// removes the drop-in if the runtime needs none. An existing drop-in is assumed to be correct,
+// which avoids running "kubelet --version".
 func (m *Machine) writeKubeletGates(ctx context.Context, runtime cri.Runtime) error {
 	if len(runtime.Gates) == 0 {
 		return m.remove(nodespec.RuntimeDropIn)

@@ -16,17 +16,17 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// fake is a Kernel that keeps a record in the words of mount(8), and keeps the
-// mount table of the machine's root up to date.
+// fake is a Kernel that records its calls as mount(8) command lines. It also updates the mount
+// table under the machine's root.
 type fake struct {
 	root   string
-	mu     sync.Mutex // of calls
+	mu     sync.Mutex // guards calls
 	calls  []string
 	files  uint64
 	fsType int64
-	// outputs are what commands print, by command line; others print nothing.
+	// outputs maps command lines to their output. Other commands print nothing.
 	outputs map[string]string
-	// broken makes calls that contain it fail.
+	// Calls that contain this text fail.
 	broken string
 }
 
@@ -102,7 +102,7 @@ func (f *fake) Output(_ context.Context, stdin, name string, args ...string) (st
 	return f.outputs[line], nil
 }
 
-// newMachine makes a machine of the given files.
+// newMachine returns a Machine whose root directory contains the given files.
 func newMachine(t *testing.T, files map[string]string) (*Machine, *fake) {
 	t.Helper()
 	root := t.TempDir()

@@ -26,7 +26,7 @@ func TestMirrorsFollowTheNode(t *testing.T) {
 	if a < 0 || b < a || strings.Count(text, `"http://a"`) != 1 {
 		t.Errorf("of docker.io:\n%s", text)
 	}
-	// On a node that runs, without a boot.
+	// Mirrors can be changed on a running node, without a reboot.
 	put(t, m.Root, source, `[]`)
 	if err := ConfigureMirrors(m); err != nil {
 		t.Fatal(err)
@@ -40,7 +40,7 @@ func TestMirrorsFollowTheNode(t *testing.T) {
 	if m.text(t, of("users.own")) != users {
 		t.Error("a user's own file was touched")
 	}
-	// The next runtime knows the same.
+	// After a swap, the new runtime has the same mirrors.
 	next, err := cri.Get("cri-o")
 	if err != nil {
 		t.Fatal(err)

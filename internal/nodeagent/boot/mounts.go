@@ -83,9 +83,10 @@ func fixMountBinaries(_ context.Context, m *Machine) error {
 	return nil
 }
 
-// shareMounts makes all of the node's mounts shared. It first makes the node's volumes private: if
-// any mount propagates to the host, the container engine lets the volumes propagate too. Pod mounts
-// inside them would then leak to the host and block removal of the volumes.
+// shareMounts makes all of the node's mounts shared. It first makes the node's volumes private.
+// This is needed because the container engine lets the volumes propagate to the host if any other
+// mount does. Pod mounts in the volumes would then leak to the host and block removal of the
+// volumes.
 func shareMounts(_ context.Context, m *Machine) error {
 	mounts, err := m.mounts()
 	if err != nil {

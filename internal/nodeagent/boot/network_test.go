@@ -12,7 +12,8 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/hostnet"
 )
 
-// routed is a machine behind 172.30.0.1 with the engine's DNS server.
+// routed holds the files of a node that has the gateway 172.30.0.1 and the container engine's DNS
+// server.
 var routed = map[string]string{
 	"/proc/net/route":         "head\neth0\t00000000\t01001EAC\t0003\t0\t0\t0\t00000000\n",
 	"/sys/class/net/eth0/mtu": "1450\n",
@@ -106,7 +107,7 @@ func TestIptables(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			m, kernel := newMachine(t, map[string]string{"/proc/net/ip_tables_names": tc.tables})
 			kernel.outputs["iptables-nft-save"], kernel.outputs["iptables-legacy-save"] = tc.nft, tc.legacy
-			// The image's choice is nft for one of the two.
+			// The image already uses nft for iptables, but not for ip6tables.
 			if err := os.Symlink("/usr/sbin/iptables-nft", m.path("/etc/alternatives/iptables")); err != nil {
 				t.Fatal(err)
 			}
@@ -133,7 +134,7 @@ func TestKernelParameters(t *testing.T) {
 	for _, p := range kernelParameters {
 		files["/proc/sys/"+p.path] = "5\n"
 	}
-	delete(files, "/proc/sys/net/ipv6/conf/default/forwarding") // a kernel without it
+	delete(files, "/proc/sys/net/ipv6/conf/default/forwarding") // simulate a kernel without this sysctl
 	m, _ := newMachine(t, files)
 	mustStep(t, m, "kernel-parameters")
 	if got := m.text(t, "/proc/sys/net/ipv4/ip_forward"); got != "1\n" {
@@ -151,7 +152,7 @@ func TestKernelParameters(t *testing.T) {
 
 func TestAddresses(t *testing.T) {
 	m, kernel := newMachine(t, routed)
-	m.Node.Addrs = []netip.Addr{netip.MustParseAddr("127.0.0.1")} // on every machine
+	m.Node.Addrs = []netip.Addr{netip.MustParseAddr("127.0.0.1")} // an address that every machine has
 	mustStep(t, m, "addresses")
 	wantCalls(t, kernel)
 	put(t, m.Root, "/proc/net/route", "head\nlo\t00000000\t01001EAC\t0003\t0\t0\t0\t00000000\n")
@@ -260,5 +261,5 @@ func TestDebiansOverlayInUserNamespace(t *testing.T) {
 	if err := m.tryOverlay("/var/lib/containerd"); err == nil {
 		t.Error("it was taken")
 	}
-	wantCalls(t, kernel) // not even tried
+	wantCalls(t, kernel) // nothing was attempted
 }

@@ -21,8 +21,8 @@ var cgroupDrivers = map[int]string{1: "cgroupfs", 2: "systemd"}
 
 func (m *Machine) inPod() bool { return m.exists(nodespec.PodFile) }
 
-// configureKubeletInPod sets the kubelet flags that depend on the host node that the pod was
-// scheduled to, which is unknown at create time.
+// configureKubeletInPod sets the kubelet flags that depend on the host node, for a node that runs
+// as a pod. The host node is unknown until the pod is scheduled.
 func configureKubeletInPod(_ context.Context, m *Machine) error {
 	var pod nodespec.Pod
 	var all unix.Sysinfo_t
@@ -36,8 +36,8 @@ func configureKubeletInPod(_ context.Context, m *Machine) error {
 	return m.writeChanged(kubeletDefaults, "KUBELET_EXTRA_ARGS="+flags+"\n", 0o644)
 }
 
-// beyondLimits returns a --system-reserved value for the host node's CPU and memory in excess of
-// the pod's limits.
+// beyondLimits returns a value for the kubelet's --system-reserved flag. The value reserves the
+// part of the host node's CPU and memory that exceeds the pod's limits.
 func beyondLimits(pod nodespec.Pod, cpus int, memory int64) string {
 	var rest []string
 	if pod.CPUs > 0 && pod.CPUs < float64(cpus) {

@@ -6,9 +6,9 @@ import (
 	"path/filepath"
 )
 
-// HideProductIn mounts the node's DMI product files over those of the container at root. The
-// container's /sys must already be mounted. Each container gets its own copy, because thousands of
-// mounts of one file slow down the host.
+// HideProductIn mounts the node's DMI product files over the DMI files of the container whose root
+// file system is at root. The container's /sys must already be mounted. Each container gets its own
+// copy of the files, because thousands of mounts of one file slow down the host.
 func HideProductIn(m *Machine, root string) error {
 	for target, source := range ProductFiles {
 		inside := filepath.Join(root, target)

@@ -13,7 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/ocishim"
 )
 
-// enabled lists the units that systemd starts with the machine.
+// enabled lists the systemd units that start at boot.
 func (m *Machine) enabled(t *testing.T) []string {
 	t.Helper()
 	entries, err := os.ReadDir(m.path(wantsDir))
@@ -29,7 +29,7 @@ func (m *Machine) enabled(t *testing.T) []string {
 
 func TestUnitsOfTheRuntime(t *testing.T) {
 	m, _ := newMachine(t, nil)
-	for _, name := range append(cri.Names(), cri.Names()...) { // every one after every other
+	for _, name := range append(cri.Names(), cri.Names()...) { // switch through all runtimes twice
 		m.Node.Runtime = name
 		mustStep(t, m, "runtime-configuration")
 		runtime, err := cri.Get(name)
@@ -49,8 +49,8 @@ func TestUnitsOfTheRuntime(t *testing.T) {
 	}
 }
 
-// TestEditedConfiguration: what somebody changes in a node outlives its restart. A change of the OCI
-// runtime takes effect all the same, and the edited file is kept.
+// A user's edit of the runtime config survives a node restart. Changing the OCI runtime still takes
+// effect, and the edited file is kept as a backup.
 func TestEditedConfiguration(t *testing.T) {
 	const file, edit = "/etc/containerd/config.toml", "# mine"
 	m, _ := newMachine(t, map[string]string{"/usr/bin/crun": "", "/usr/local/sbin/runc": ""})
@@ -99,8 +99,8 @@ func TestOCIRuntimesOfTheNode(t *testing.T) {
 	}
 }
 
-// Pods that ask for no sandbox get none, whatever the node's choice is, and there is none on
-// container runtimes that know no sandboxes.
+// A sandboxed OCI runtime is never the default, even if the node's config selects it. It is omitted
+// for container runtimes that do not support sandboxes.
 func TestSandboxIsNeverTheDefault(t *testing.T) {
 	m, _ := newMachine(t, map[string]string{"/usr/local/sbin/runsc": "", "/usr/local/sbin/runc": ""})
 	for _, choice := range []string{"runc", "runsc"} {

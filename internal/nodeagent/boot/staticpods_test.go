@@ -17,7 +17,7 @@ func TestManifestsDir(t *testing.T) {
 				steps = append(steps, s)
 			}
 		}
-		for range 2 { // every start of the node does it again
+		for range 2 { // the step runs on every boot
 			if err := Run(t.Context(), m, steps); err != nil {
 				t.Fatal(err)
 			}

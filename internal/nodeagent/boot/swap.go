@@ -20,8 +20,8 @@ import (
 
 const (
 	kubeletUnit = "kubelet.service"
-	// apiServer matches the container that is stopped first, so that clients fail over before the
-	// local etcd stops.
+	// apiServer matches the API server's container name. That container is stopped first, so that
+	// clients fail over before the local etcd stops.
 	apiServer = "^kube-apiserver$"
 	// stopGrace is the container stop grace period, in seconds.
 	stopGrace = "10"
@@ -128,7 +128,7 @@ func RestoreRuntime(ctx context.Context, m *Machine) error {
 			continue
 		}
 		if err := StopRuntime(ctx, m, other); err != nil {
-			// Stop it anyway: leftovers from its pods are harmless.
+			// Stop the runtime anyway. Leftovers from its pods are harmless.
 			err = errors.Join(err, m.controlRuntime(ctx, "stop", other))
 			m.Log.Warn("cannot stop an unused container runtime cleanly", "error", err)
 		}

@@ -15,7 +15,7 @@ import (
 
 const dropIn = "ExtendWebSocketsToKubelet: false"
 
-// swappable is a node of a runtime that has booted, with a kubelet of v1.36.
+// swappable returns a booted node with the named runtime and kubelet v1.36.
 func swappable(t *testing.T, name string) (*Machine, *fake, cri.Runtime) {
 	t.Helper()
 	runtime, err := cri.Get(name)
@@ -49,7 +49,7 @@ func swappable(t *testing.T, name string) (*Machine, *fake, cri.Runtime) {
 	return m, kernel, runtime
 }
 
-// Files of containerd's store.
+// The metadata files of containerd's image store.
 const (
 	bolt  = "io.containerd.metadata.v1.bolt/meta.db"
 	state = "io.containerd.snapshotter.v1.overlayfs/metadata.db"
@@ -64,7 +64,7 @@ func mustGet(t *testing.T, name string) cri.Runtime {
 	return runtime
 }
 
-// mustPoint checks that all of the kubelet's configuration is for a runtime.
+// mustPoint checks that all of the kubelet's config files refer to the given runtime.
 func mustPoint(t *testing.T, m *Machine, runtime cri.Runtime) {
 	t.Helper()
 	for _, file := range kubeletFiles {
@@ -144,7 +144,7 @@ func TestImagesForRuntimeWithSharedStateDir(t *testing.T) {
 	if got := m.text(t, "/var/lib/containerd/"+bolt); got != "preloaded" {
 		t.Errorf("containerd starts with %q", got)
 	}
-	// What it has got since then is its own.
+	// Later swaps must not overwrite the changes made to containerd's store since then.
 	put(t, m.Root, "/var/lib/containerd/"+bolt, "loaded by the user")
 	for _, name := range []string{"cri-dockerd", "containerd"} {
 		if err := UseRuntime(t.Context(), m, mustGet(t, name), ""); err != nil {

@@ -12,7 +12,7 @@ import (
 // kernelParameter is a path under /proc/sys and its required value.
 type kernelParameter struct {
 	path, value string
-	// ipv6Only parameters are set only on nodes that have IPv6 addresses.
+	// ipv6Only is true if the parameter is only set on nodes that have IPv6 addresses.
 	ipv6Only bool
 }
 
@@ -33,7 +33,7 @@ var kernelParameters = []kernelParameter{
 }
 
 // setKernelParameters sets sysctls in the node's network namespace. It skips parameters that do not
-// exist or already have the right value, so those may be read-only.
+// exist or already have the right value, so a correct read-only parameter is not an error.
 func setKernelParameters(_ context.Context, m *Machine) error {
 	ipv6 := slices.ContainsFunc(m.Node.Addrs, netip.Addr.Is6)
 	var problems []error

@@ -14,8 +14,8 @@ const (
 	wantsDir = "/etc/systemd/system/multi-user.target.wants/"
 )
 
-// needRuntime maps the units that start after the container runtime to their dependency type. A
-// node does not count as booted without a runtime.
+// needRuntime lists the systemd units that start after the container runtime, with the type of
+// their dependency on it. A node does not count as booted without a runtime.
 var needRuntime = map[string]string{"kubelet.service": "Wants", "kluster-booted.service": "Requires"}
 
 // enableUnits enables a runtime's units, disables those of other runtimes, and orders dependent
@@ -32,7 +32,7 @@ func (m *Machine) enableUnits(runtime cri.Runtime) error {
 		return fmt.Errorf("creating the directory for enabled units: %w", err)
 	}
 	for i, unit := range runtime.Units {
-		if err := os.Symlink(unitDir+unit, m.path(wantsDir+unit)); err != nil && !os.IsExist(err) { // may exist in a user mount
+		if err := os.Symlink(unitDir+unit, m.path(wantsDir+unit)); err != nil && !os.IsExist(err) { // the link may already exist in a directory that the user mounted
 			return fmt.Errorf("enabling %s: %w", unit, err)
 		}
 		if err := m.orderUnit(unit, "Wants", runtime.Units[:i]); err != nil {
@@ -47,7 +47,7 @@ func (m *Machine) enableUnits(runtime cri.Runtime) error {
 	return nil
 }
 
-// orderUnit writes a drop-in that makes unit depend on, and start after, the units in after.
+// orderUnit writes a drop-in that makes a unit depend on the given units and start after them.
 func (m *Machine) orderUnit(unit, need string, after []string) error {
 	text := ""
 	if len(after) > 0 {

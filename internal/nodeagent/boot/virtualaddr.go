@@ -9,13 +9,13 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/hostnet"
 )
 
-// keepalivedFile exists on control planes that share a virtual address. keepalived.service only
-// starts if it exists.
+// keepalivedFile is keepalived's config file. It only exists on control planes that share a virtual
+// address, and keepalived.service does not start without it.
 const keepalivedFile = "/etc/keepalived/keepalived.conf"
 
-// keepalivedText gives all control planes the same priority, so the holder keeps the address unless
-// its API server is unready and another is ready. Failover happens 1.8 seconds after the holder's
-// last advertisement.
+// keepalivedText is the template for keepalived's config. All control planes have the same
+// priority, so the virtual address only moves if its holder's API server is unready and another one
+// is ready. Failover happens 1.8 seconds after the holder's last advertisement.
 const keepalivedText = `# Made by kluster. What is changed here stays: systemctl reload keepalived
 global_defs {
   script_user root
@@ -62,8 +62,8 @@ func shareAddress(_ context.Context, m *Machine) error {
 	return m.writeChanged(keepalivedFile, text, 0o644)
 }
 
-// routerID returns a VRRP router ID, from 1 to 255, that distinguishes clusters on the same
-// network. Their address ranges differ in one of the last bytes.
+// routerID derives a VRRP router ID, from 1 to 255, from a virtual address. Clusters on the same
+// network get different IDs, because their address ranges differ in one of the last bytes.
 func routerID(addr netip.Addr) int {
 	var id byte
 	for _, b := range addr.AsSlice() {

@@ -33,7 +33,7 @@ func TestVirtualAddress(t *testing.T) {
 	}
 }
 
-// TestRouterIDs: clusters that share a network have parts of it of one size.
+// Clusters that share a network get equally sized address ranges. Their router IDs must differ.
 func TestRouterIDs(t *testing.T) {
 	seen := map[int]string{}
 	for _, addr := range []string{"172.18.128.191", "172.18.129.191", "172.18.191.191", "fd00::ffff", "172.18.130.191"} {

@@ -12,11 +12,11 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
 )
 
-// writtenDir holds kluster's last written version of each file that users may edit or mount.
+// writtenDir holds a copy of each file that users may edit or mount, as kluster last wrote it.
 const writtenDir = stateDir + "/written"
 
-// checkedDirs hold files that "kluster create" writes. That command rejects mounts that would
-// shadow these files, so the files always belong to kluster.
+// checkedDirs lists the directories that "kluster create" writes files to. That command rejects
+// mounts that would shadow these files, so the files always belong to kluster.
 var checkedDirs = []string{stateDir, "/etc/kubernetes", "/var/lib/kubelet"}
 
 // write creates or replaces a file atomically, unless the user mounted it.

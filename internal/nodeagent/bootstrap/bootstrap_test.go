@@ -15,7 +15,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// node makes the root of a node with these commands.
+// node creates a node's root directory that contains the given bootstrap commands.
 func node(t *testing.T, commands ...[]string) string {
 	t.Helper()
 	root := t.TempDir()
@@ -39,7 +39,7 @@ func TestRunsOnceInOrder(t *testing.T) {
 		t.Error("not pending before it ran")
 	}
 	var out bytes.Buffer
-	for range 2 { // the second time is a restart of the node
+	for range 2 { // the second run simulates a node restart
 		if err := Run(t.Context(), root, &out); err != nil {
 			t.Fatal(err)
 		}
@@ -90,7 +90,7 @@ func TestANodeWithoutBootstrap(t *testing.T) {
 	}
 }
 
-// logs leaves those of a container's last runs, from the first on.
+// logs writes one log file for each run of a container. The files are numbered starting at first.
 func logs(t *testing.T, root, container string, first int, runs ...string) {
 	t.Helper()
 	dir := filepath.Join(root, "var/log/pods/kube-system_"+container+"-n_1", container)
@@ -130,7 +130,7 @@ func TestAComponentThatCannotStart(t *testing.T) {
 	}
 }
 
-// TestBootstrapFailsOnCrashLoop: nobody waits for what cannot come.
+// The bootstrap fails early instead of waiting for a component that cannot start.
 func TestBootstrapFailsOnCrashLoop(t *testing.T) {
 	root := node(t, []string{"sleep", "600"})
 	line := "2026-01-01T00:00:01Z stderr F unknown flag\n"

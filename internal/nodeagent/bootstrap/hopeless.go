@@ -16,15 +16,15 @@ import (
 )
 
 // A misconfigured component, such as one with an unknown feature gate, crash-loops forever.
-// Detecting this reports the cause without waiting for the create to time out.
+// Detecting the crash loop lets "kluster create" report the cause instead of timing out.
 
 const (
 	checkInterval = time.Second
-	// crashWindow is the longest run that counts as a crash on startup. A component that times out waiting
-	// for another runs longer.
+	// crashWindow is the longest run time that counts as a crash on startup. A component that times
+	// out while waiting for another component runs longer than this.
 	crashWindow = 3 * time.Second
-	// restarts is the kubelet restart count that indicates a crash loop. A slow container runtime
-	// causes fewer restarts.
+	// restarts is the number of kubelet restarts that indicates a crash loop. It is higher than the
+	// number of restarts that a slow container runtime causes.
 	restarts = 10
 	// logLines is the number of log lines to include in the error.
 	logLines = 5

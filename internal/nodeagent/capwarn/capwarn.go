@@ -65,7 +65,8 @@ func (w Warner) Run(ctx context.Context) {
 	}
 }
 
-// summarize reduces a pod to its identity, with the warning (if any) as its status message.
+// summarize strips a pod down to its identity, and stores the warning, if any, in its status
+// message.
 func (w Warner) summarize(object any) (any, error) {
 	pod, ok := object.(*corev1.Pod)
 	if !ok || len(pod.Spec.Containers) == 0 { // already summarized
@@ -104,7 +105,7 @@ func (w Warner) dropped(spec *corev1.PodSpec) []string {
 func (w Warner) warn(ctx context.Context, pod *corev1.Pod) bool {
 	now := metav1.Now()
 	err := w.Post(ctx, &corev1.Event{
-		// A fixed name keeps a restart from repeating the event.
+		// The name is fixed, so that the event is not posted again after this process restarts.
 		ObjectMeta:     metav1.ObjectMeta{Namespace: pod.Namespace, Name: string(pod.UID) + ".capabilities"},
 		InvolvedObject: corev1.ObjectReference{APIVersion: "v1", Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name, UID: pod.UID},
 		Type:           corev1.EventTypeWarning, Reason: Reason, Message: pod.Status.Message,

@@ -15,7 +15,7 @@ import (
 )
 
 // runAPIServers records new API server addresses and reloads the proxy. It also restarts the pod
-// network if that was using a removed server.
+// network service if the service was using a removed server.
 func runAPIServers(ctx context.Context, log *slog.Logger, args []string) error {
 	if len(args) == 0 {
 		return errors.New("usage: kluster-node api-servers ADDRESS [ADDRESS ...]")

@@ -19,7 +19,7 @@ import (
 
 const (
 	awaitPoll = 50 * time.Millisecond
-	// awaitLimit only ends waits whose caller has died. Callers set their own timeouts.
+	// awaitLimit is a fallback timeout in case the caller has died. Callers set their own timeouts.
 	awaitLimit = 24 * time.Hour
 )
 

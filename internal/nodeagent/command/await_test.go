@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// waits says that the command waits for something that does not come.
+// waits checks that the await command returns an error if it is canceled before its condition is
+// met.
 func waits(t *testing.T, args ...string) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())

@@ -25,7 +25,8 @@ var errFaultUsage = errors.New("usage: kluster-node fault check | start | undo I
 // maxOrderSize limits the size of a faultspec.Order, in bytes. Real ones are far smaller.
 const maxOrderSize = 1 << 20
 
-// runFault runs a fault subcommand. check and start read a faultspec.Order from stdin.
+// runFault runs a fault subcommand. The "check" and "start" subcommands read a faultspec.Order from
+// stdin.
 func runFault(ctx context.Context, log *slog.Logger, args []string) error {
 	m := &inject.Machine{
 		Self: nodespec.NodeBinary, Output: boot.Linux{}.Output, Log: log,
@@ -59,7 +60,7 @@ func printJSON(v any, err error) error {
 	return json.NewEncoder(os.Stdout).Encode(v)
 }
 
-// withOrder calls do with the faultspec.Order from stdin.
+// withOrder reads a faultspec.Order from stdin and passes it to the callback.
 func withOrder(ctx context.Context, do func(context.Context, faultspec.Order) error) error {
 	var o faultspec.Order
 	text, err := io.ReadAll(io.LimitReader(os.Stdin, maxOrderSize))

@@ -20,8 +20,8 @@ import (
 // balancerTimeout is the timeout for updating the load balancer's backends.
 const balancerTimeout = 15 * time.Second
 
-// engineStop is SIGRTMIN+3, which halts systemd and is therefore the stop signal of node images.
-// Load balancers do not handle it.
+// engineStop is the signal that the container engine sends to stop a node: SIGRTMIN+3, which halts
+// systemd. Load balancers do not handle this signal.
 const engineStop = unix.Signal(37)
 
 // initPID is the PID of the process that health-checks the API servers in the load balancer

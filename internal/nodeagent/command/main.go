@@ -75,7 +75,8 @@ func Main() {
 	}
 }
 
-// codeOf returns the exit status for err, which is 1 unless the node refused a fault.
+// codeOf returns the exit status for err. The status is 1, unless the node rejected a fault
+// injection request.
 func codeOf(err error) int {
 	if refused, ok := errors.AsType[*inject.RefusedError](err); ok {
 		return refused.ExitCode()

@@ -15,7 +15,8 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/podagent"
 )
 
-// runPod exits directly, because the provider interprets its output and exit status.
+// runPod runs "kluster-node pod". It calls os.Exit instead of returning an error, because the
+// provider interprets the command's output and exit status.
 func runPod(ctx context.Context, _ *slog.Logger, args []string) error {
 	os.Exit(podagent.Main(ctx, args))
 	return nil

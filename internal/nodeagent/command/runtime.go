@@ -10,7 +10,8 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/boot"
 )
 
-// runRuntime runs one phase of a swap. "restore" rolls back all phases, unless "record" has run.
+// runRuntime runs one phase of a container runtime swap. The "restore" phase rolls back the swap,
+// unless the "record" phase has already run.
 func runRuntime(ctx context.Context, log *slog.Logger, args []string) error {
 	machine, err := newMachine(log)
 	if err != nil {

@@ -68,7 +68,7 @@ func runAPIProxy(ctx context.Context, log *slog.Logger, node nodespec.Node) erro
 	if err != nil {
 		return err
 	}
-	// These tasks run in the proxy's process, which exists on every node, to save memory.
+	// To save memory, these tasks share the proxy's process, which runs on every node.
 	go warnAboutCapabilities(ctx, log, node)
 	go keepTimerSlack(ctx, log, node)
 	release := holdAPIClients(ctx, node, log)
@@ -105,12 +105,12 @@ func warnAboutCapabilities(ctx context.Context, log *slog.Logger, node nodespec.
 	warner.Run(ctx)
 }
 
-// holdAPIClients delays connections to this node's API server until release is called. If that
-// fails, the node only starts more slowly.
+// holdAPIClients delays connections to this node's API server until release is called. If the
+// connections cannot be delayed, the node still starts, but more slowly.
 //
-// It applies to the first boot only. On later boots connections must be refused: a kubelet with
-// existing pods queries the API for their volumes before it starts any pod, including the API
-// server, and only skips the query if the connection is refused.
+// Connections are only delayed on the first boot. On later boots they must be refused, because the
+// kubelet queries the API for the volumes of its existing pods before it starts any pod, including
+// the API server. The kubelet only skips that query if the connection is refused.
 func holdAPIClients(ctx context.Context, node nodespec.Node, log *slog.Logger) (release func(context.Context)) {
 	addr, err := netip.ParseAddrPort(ownServer(node))
 	if err != nil || node.KubeadmDefaults || !bootstrap.Pending("") {
@@ -151,7 +151,7 @@ func nearServer(node nodespec.Node) netip.AddrPort {
 
 // runNetwork runs the default pod network and its NetworkPolicy enforcement, unless the cluster
 // uses another CNI. On control planes it also serves LoadBalancer Services. It returns nil
-// immediately if neither applies.
+// immediately if the node needs neither service.
 func runNetwork(ctx context.Context, log *slog.Logger, node nodespec.Node) error {
 	group, ctx := errgroup.WithContext(ctx)
 	if node.CNI == nodespec.OwnNetwork {

@@ -56,8 +56,8 @@ func Run(ctx context.Context, c Config, ready func()) error {
 	return run(ctx, c, q)
 }
 
-// run implements Run on an open queue. One goroutine receives packets while the caller's releases
-// them. The caller must close q to stop the receiver.
+// run implements Run on an open queue. A new goroutine receives packets, and the calling goroutine
+// releases them. The caller must close q to stop the new goroutine.
 func run(ctx context.Context, c Config, q kernelQueue) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	waiting := make(chan held, maxPackets)
@@ -77,7 +77,8 @@ func run(ctx context.Context, c Config, q kernelQueue) error {
 	return nil
 }
 
-// receive assigns each packet a release time that is never earlier than its predecessor's.
+// receive reads packets from the queue and assigns each a release time. A packet is never released
+// before the previous packet.
 func receive(ctx context.Context, c Config, q kernelQueue, waiting chan<- held) error {
 	var latest time.Time
 	for {
@@ -99,13 +100,13 @@ func receive(ctx context.Context, c Config, q kernelQueue, waiting chan<- held) 
 	}
 }
 
-// jitter returns a random duration between -most and most.
+// jitter returns a random duration between -limit and limit.
 func jitter(limit time.Duration) time.Duration {
 	return rand.N(2*limit+1) - limit
 }
 
-// release accepts packets when they are due, batching them into one verdict. It returns the packet
-// that it was waiting on when ctx was canceled, if any.
+// release accepts packets when they are due, with one netfilter verdict per batch. If ctx is
+// canceled while it waits for a packet to become due, it returns that packet.
 func release(ctx context.Context, q kernelQueue, waiting <-chan held) (*held, error) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -127,7 +128,7 @@ func release(ctx context.Context, q kernelQueue, waiting <-chan held) (*held, er
 		}
 		last := next.id
 		next = nil
-		for now := time.Now(); next == nil && len(waiting) > 0; { // there is no other receiver
+		for now := time.Now(); next == nil && len(waiting) > 0; { // only this goroutine reads the channel
 			if p := <-waiting; p.due.After(now) {
 				next = &p
 			} else {
@@ -140,7 +141,7 @@ func release(ctx context.Context, q kernelQueue, waiting <-chan held) (*held, er
 	}
 }
 
-// drain empties waiting and returns the ID of the last queued packet, if any.
+// drain empties the channel of waiting packets and returns the ID of the last packet, if any.
 func drain(waiting <-chan held, next *held) (last uint32, waits bool) {
 	if next != nil {
 		last, waits = next.id, true

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// arrivals is a kernel's queue of a test: packets come when it says so.
+// arrivals is a fake kernelQueue. The test decides when packets arrive.
 type arrivals struct {
 	come   chan []uint32
 	closed chan struct{}
@@ -24,7 +24,7 @@ type arrivals struct {
 	err  error
 }
 
-// gone is a word by which packets went.
+// gone records one accept call: the last packet ID that it released, and when.
 type gone struct {
 	last uint32
 	at   time.Time
@@ -68,7 +68,8 @@ func TestPacketsAreReleasedWhenDue(t *testing.T) {
 			t.Error(err)
 		}
 		close(a.closed)
-		// Two at a time, and at the end what still waits.
+		// Packets 1 and 2 are released together. Packets that are still waiting are released on
+		// exit.
 		want := []gone{{2, began.Add(100 * time.Millisecond)}, {3, began.Add(130 * time.Millisecond)}, {4, began.Add(1040 * time.Millisecond)}}
 		if !slices.EqualFunc(a.gone, want, func(x, y gone) bool { return x.last == y.last && x.at.Equal(y.at) }) {
 			t.Errorf("got %v, want %v", a.gone, want)
@@ -132,7 +133,7 @@ func TestMessages(t *testing.T) {
 	}
 }
 
-// FuzzMessages: whatever the kernel says, reading it ends.
+// FuzzMessages checks that packetIDs terminates on any input.
 func FuzzMessages(f *testing.F) {
 	f.Add(message(messagePacket, 0, 5, nl.NewRtAttr(attrPacketHeader, be32(3))).Serialize())
 	f.Add(append(message(messageConfig, 1, 2).Serialize(), 1, 0, 0, 0))

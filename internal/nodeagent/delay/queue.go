@@ -32,8 +32,8 @@ const (
 	verdictAccept = 1
 )
 
-// receiveBuffer holds the kernel's notifications, about 200 bytes per packet, while this process is
-// not scheduled.
+// receiveBuffer is the size of the socket's receive buffer. The buffer holds the kernel's
+// notifications, about 200 bytes per packet, while this process waits for CPU time.
 const receiveBuffer = maxPackets * 1 << 10
 
 // queue is a netlink socket bound to a netfilter queue.
@@ -44,7 +44,7 @@ type queue struct {
 	ids    []uint32
 }
 
-// open binds the queue. It must have no other listener.
+// open binds to a netfilter queue. The queue must have no other listener.
 func open(number uint16) (*queue, error) {
 	socket, err := nl.Subscribe(unix.NETLINK_NETFILTER)
 	if err != nil {
@@ -63,7 +63,8 @@ func open(number uint16) (*queue, error) {
 }
 
 func bind(socket *nl.NetlinkSocket, number uint16) error {
-	// Force the buffer size if permitted. The default limit is enough for a slow network.
+	// Exceed the system's buffer size limit if permitted. The default limit is enough for a slow
+	// network.
 	if unix.SetsockoptInt(socket.GetFd(), unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, receiveBuffer) != nil {
 		_ = unix.SetsockoptInt(socket.GetFd(), unix.SOL_SOCKET, unix.SO_RCVBUF, receiveBuffer)
 	}

@@ -1,16 +1,17 @@
 // Package dockerload loads an imagestream.Stream into Docker Engine while the stream is still
 // arriving.
 //
-// Normally Docker extracts a whole archive to disk before it reads the layers from there. But a
-// layer in the archive may be a named pipe, which Docker opens when it reaches that layer, and only
-// if the layer is missing. Layers are therefore unpacked as they arrive, with far fewer passes
-// through memory.
+// Normally Docker extracts a whole archive to disk and then reads the layers from disk. But a layer
+// in the archive may be a named pipe. Docker opens the pipe when it reaches that layer, and only if
+// it lacks the layer. With pipes, layers are unpacked as they arrive, and their data is copied far
+// less often.
 //
-// Each image in the stream becomes an archive of pipes with one extra top layer, on which Docker
-// blocks; see session. The blocked load creates no image but protects its layers from garbage
-// collection. Once all layers are unpacked, the rest of the stream is loaded as is: Docker finds
-// every layer and tags the images. The blocked loads are then aborted. They also abort if this
-// process dies, because its pipes close. Docker cleans up all temporary files itself.
+// For each image in the stream, this package sends Docker an archive of pipes with an extra top
+// layer. Docker blocks on that layer (see the session type). The blocked load creates no image, but
+// it protects its layers from garbage collection. Once all layers are unpacked, the rest of the
+// stream is loaded as is: Docker finds every layer and tags the images. The blocked loads are then
+// aborted. They also abort if this process dies, because its pipes close. Docker cleans up all
+// temporary files itself.
 package dockerload
 
 import (
@@ -66,7 +67,7 @@ type load struct {
 	// error is stored in failed.
 	requests     chan *layerRequest
 	failed       error
-	stopSessions func() // stops the ask goroutine
+	stopSessions func() // stops the goroutine that runs the sessions
 	now          *layerRequest
 	// saved maps layer names to the temporary files of layers that Docker has not requested yet.
 	saved map[string]string
@@ -103,7 +104,7 @@ func (l *load) read(ctx context.Context) error {
 	}
 }
 
-// text buffers a non-layer file in memory.
+// text reads a file that is not a layer into memory.
 func (l *load) text(f imagestream.Received) error {
 	left := int64(maxMetadataSize) - f.Size
 	for _, t := range l.texts {
@@ -121,7 +122,7 @@ func (l *load) text(f imagestream.Received) error {
 	return nil
 }
 
-// begin reads the plan and starts loading its images.
+// begin reads the stream's load plan and starts loading the images that the plan lists.
 func (l *load) begin(ctx context.Context, f imagestream.Received) error {
 	if err := l.text(f); err != nil {
 		return err
@@ -160,7 +161,7 @@ func (l *load) layer(f imagestream.Received) error {
 	}
 	switch {
 	case want == nil || !l.needed(f.Name, want.place):
-		_, err = io.CopyN(io.Discard, l.in, f.Size) // Docker got it from another source in the meantime
+		_, err = io.CopyN(io.Discard, l.in, f.Size) // Docker has since got the layer from another source
 		return err
 	case want.file == f.Name && !l.needed(f.Name, want.place+1):
 		return l.sendLayer(l.in, f.Size)
@@ -168,8 +169,8 @@ func (l *load) layer(f imagestream.Received) error {
 	return l.save(f)
 }
 
-// feed serves Docker's requests from saved layers. It returns the first request that it cannot
-// serve, or nil if there are no more.
+// feed sends Docker the requested layers that were saved earlier. It returns the first request for
+// a layer that is not saved, or nil if there are no more requests.
 func (l *load) feed() (*layerRequest, error) {
 	for {
 		if l.now == nil {
@@ -188,7 +189,8 @@ func (l *load) feed() (*layerRequest, error) {
 	}
 }
 
-// needed reports whether Docker may still request file at index at or later.
+// needed reports whether Docker may still request a layer file, starting from the given index in
+// l.places.
 func (l *load) needed(file string, at int) bool {
 	return slices.Contains(l.places[at:], place{file: file, again: false})
 }
@@ -272,7 +274,7 @@ func tarOf(entries []entry) ([]byte, error) {
 	return archive.Bytes(), err
 }
 
-// end aborts the blocked loads.
+// end aborts the Docker loads that are blocked on their dummy top layer.
 func (l *load) end() {
 	if l.now != nil {
 		l.now.pipe.Close()

@@ -19,7 +19,7 @@ import (
 	"github.com/kluster-project/kluster/internal/load/imagestream"
 )
 
-// layerSize is more than a pipe holds.
+// layerSize is larger than a pipe's capacity.
 const layerSize = 3 << 19
 
 func layers(t *testing.T, n int) (all []v1.Layer) {
@@ -34,7 +34,7 @@ func layers(t *testing.T, n int) (all []v1.Layer) {
 	return all
 }
 
-// image is one of these layers, as a source of streams has it.
+// image returns an imagestream.Image with the given layers.
 func image(t *testing.T, name string, layers ...v1.Layer) *imagestream.Image {
 	t.Helper()
 	img, err := mutate.AppendLayers(mutate.MediaType(emptyImage(t), types.DockerManifestSchema2), layers...)
@@ -65,7 +65,7 @@ func emptyImage(t *testing.T) v1.Image {
 	return img
 }
 
-// described is a layer that is not compressed.
+// described returns the description of l as an uncompressed layer.
 func described(t *testing.T, l v1.Layer) imagestream.Layer {
 	t.Helper()
 	diffID, err := l.DiffID()
@@ -90,7 +90,7 @@ func content(t *testing.T, l v1.Layer) []byte {
 	return text
 }
 
-// stream is one of images, with some layers.
+// stream returns a stream that describes the images but contains only the given layers.
 func stream(t *testing.T, images []*imagestream.Image, sent ...v1.Layer) []byte {
 	t.Helper()
 	var text bytes.Buffer
@@ -110,7 +110,7 @@ func stream(t *testing.T, images []*imagestream.Image, sent ...v1.Layer) []byte 
 	return text.Bytes()
 }
 
-// into loads what a pipe brings.
+// into loads a stream into the fake engine through a pipe.
 func into(t *testing.T, e *fakeEngine, text []byte) error {
 	t.Helper()
 	r, w, err := os.Pipe()
@@ -149,7 +149,7 @@ func TestLoad(t *testing.T) {
 	}
 }
 
-// What the engine has is not in the stream, or is there for nothing.
+// The stream may omit the layers that Docker already has. If it includes them, they are ignored.
 func TestLoadMore(t *testing.T) {
 	e, all := newEngine(t), layers(t, 3)
 	if err := into(t, e, stream(t, []*imagestream.Image{image(t, "a:1", all[:2]...)}, all[:2]...)); err != nil {
@@ -171,7 +171,7 @@ func TestLoadMore(t *testing.T) {
 	}
 }
 
-// A layer at several places is in the stream once.
+// A layer that occurs several times in the images is sent only once.
 func TestLoadOneLayerTwice(t *testing.T) {
 	e, all := newEngine(t), layers(t, 2)
 	twice := []*imagestream.Image{image(t, "a:1", all[0], all[1], all[0]), image(t, "b:1", all[1], all[0])}
@@ -183,7 +183,7 @@ func TestLoadOneLayerTwice(t *testing.T) {
 	}
 }
 
-// Another load brings a layer that this one has begun with.
+// A concurrent load may supply a layer that this load has already started on.
 func TestLoadBesideAnother(t *testing.T) {
 	e, all := newEngine(t), layers(t, 3)
 	images := []*imagestream.Image{image(t, "a:1", all...)}
@@ -238,8 +238,8 @@ func TestNothingIsLeft(t *testing.T) {
 	}
 }
 
-// The pipes of a process that was killed are opened by the next load, so that the
-// engine does not wait for ever; those of one that lives are not.
+// The next load opens the pipes of a killed process, so that Docker does not block forever. It
+// leaves the pipes of a live process alone.
 func TestSweep(t *testing.T) {
 	e, all := newEngine(t), layers(t, 1)
 	s, err := e.begin(t.Context(), []imagestream.Planned{{File: "a", DiffID: described(t, all[0]).DiffID}})
@@ -261,7 +261,8 @@ func TestSweep(t *testing.T) {
 	}
 	s.lock.Close()
 	for deadline := time.Now().Add(abortTimeout); ; {
-		// Again, since the engine may have written the mark after it appeared. It goes with the load.
+		// Backdate the marker file again, because the engine may have written to it after creating
+		// it. The file is deleted when the load ends.
 		_ = os.Chtimes(filepath.Join(s.dir, s.mark), old, old)
 		e.sweep()
 		select {

@@ -21,19 +21,19 @@ import (
 	"github.com/kluster-project/kluster/internal/load/imagestream"
 )
 
-// fakeEngine loads archives in the way of Docker Engine: unpacks all, opens the file of a
-// layer that it lacks, names images last, and then forgets layers that no image has.
+// fakeEngine loads archives the way Docker Engine does. It extracts the whole archive, opens the
+// files of the missing layers, tags the images, and then drops the layers that no image uses.
 type fakeEngine struct {
 	t *testing.T
 	Engine
-	// full: it has no disk for a layer.
+	// full simulates a disk that has no space for a layer.
 	full bool
 
 	mu     sync.Mutex
-	layers map[string]int      // references, by chain ID
-	names  map[string]string   // IDs of images
+	layers map[string]int      // reference counts by chain ID
+	names  map[string]string   // image IDs by name
 	opened []string            // diff IDs of layers whose files were opened
-	before func(diffID string) // is called before a layer is looked for
+	before func(diffID string) // called before each layer lookup
 }
 
 func newEngine(t *testing.T) *fakeEngine {
@@ -103,7 +103,7 @@ func (f *fakeEngine) load(body io.Reader) error {
 		for _, name := range e.RepoTags {
 			f.names[name] = e.Config
 		}
-		held = nil // the image has them
+		held = nil // the image now holds the references to these layers
 		f.mu.Unlock()
 	}
 	return nil
@@ -160,7 +160,7 @@ func (f *fakeEngine) release(chains []string) {
 	}
 }
 
-// has says which images the engine has by name, and how many layers.
+// has returns the names of the engine's images and its number of layers.
 func (f *fakeEngine) has() (names []string, layers int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -22,8 +22,8 @@ import (
 )
 
 const (
-	// poll is how often to check whether Docker has opened the next pipe. All remaining pipes are
-	// checked once every allPolls polls.
+	// poll is how often to check whether Docker has opened the next pipe. allPolls is the number of
+	// polls between checks of all remaining pipes.
 	poll     = 4 * time.Millisecond
 	allPolls = 8
 	// abortTimeout is how long to wait for an aborted load to finish.
@@ -44,7 +44,7 @@ type session struct {
 	temp, mark string
 	// dir is the directory where Docker extracted the archive, or "" until it is found.
 	dir string
-	// lock shows other processes that the session's owner is alive.
+	// lock is the locked marker file. It shows other processes that the session's owner is alive.
 	lock *os.File
 	// pipes lists the pipes that Docker has not opened yet, in layer order. The last one is the
 	// dummy layer.
@@ -87,8 +87,8 @@ func (l *load) runSessions(ctx context.Context, plan [][]imagestream.Planned) {
 	}
 }
 
-// serve forwards Docker's layer requests until it blocks on the dummy layer. at is the index in
-// l.places of the session's first layer.
+// serve forwards Docker's layer requests until Docker blocks on the dummy layer. The session's
+// first layer is l.places[at].
 func (l *load) serve(ctx context.Context, s *session, at int) error {
 	for {
 		i, pipe, err := s.next(ctx)
@@ -124,8 +124,8 @@ func (e Engine) begin(ctx context.Context, layers []imagestream.Planned) (*sessi
 	return s, nil
 }
 
-// archive returns a tar archive with the pipes and an image config and manifest that reference
-// them. The marker file comes last.
+// archive returns a tar archive that contains the pipes, plus an image config and a manifest that
+// reference them. The marker file is the last entry.
 func (s *session) archive(layers []imagestream.Planned) ([]byte, error) {
 	var ids []string
 	for _, l := range layers {
@@ -165,8 +165,8 @@ func (s *session) next(ctx context.Context) (int, *os.File, error) {
 	}
 }
 
-// open opens the pipe that Docker is waiting on. It tries only the next pipe unless all is set.
-// Docker skips the pipes of layers that it already has.
+// open opens the pipe that Docker is waiting on. Normally it tries only the next pipe. If all is
+// true, it tries every remaining pipe, because Docker skips the layers that it already has.
 func (s *session) open(all bool) (int, *os.File, error) {
 	if !s.found() {
 		return 0, nil, nil

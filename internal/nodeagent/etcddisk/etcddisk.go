@@ -40,8 +40,8 @@ const (
 	newImage, image, oldImage = "new-image", "image", "old-image"
 	newMember                 = "new-member"
 
-	// volume is where the volume stays accessible while the image is mounted over it. copyMount is
-	// where the image is mounted for copying.
+	// volume is a second mount point of etcd's volume, which stays accessible while the image
+	// covers DataDir. copyMount is where the image is mounted for copying.
 	volume    = "/run/kluster/etcd-volume"
 	copyMount = "/run/kluster/etcd-image"
 	// Filler is the file that uses up the image's free space.
@@ -49,8 +49,8 @@ const (
 )
 
 const (
-	// headroom is the image's size in excess of the data. etcd preallocates a 64 MiB WAL segment when
-	// it starts. The image is sparse, so unused space costs the host nothing.
+	// headroom is how much larger the image is than etcd's data. etcd preallocates a 64 MiB WAL
+	// segment when it starts. The image is sparse, so unused space costs the host nothing.
 	headroom = 256 << 20
 	// HostReserve is the space that must remain free on the volume's file system.
 	HostReserve = 2 << 30
@@ -104,9 +104,9 @@ func (d Disk) Check() error {
 	return checkLoop()
 }
 
-// MoveToImage moves the data into an image and mounts the image over the volume. Just before the
-// image becomes authoritative it calls checkStopped, which must return an error if etcd is running.
-// After an error or interruption, MoveBack restores the original state.
+// MoveToImage moves etcd's data into a disk image and mounts the image over the volume. Just before
+// the image becomes the authoritative copy, MoveToImage calls checkStopped, which must return an
+// error if etcd is running. After an error or interruption, MoveBack restores the original state.
 func (d Disk) MoveToImage(ctx context.Context, checkStopped func() error) error {
 	if d.Moved() {
 		return errors.New("etcd's data is already on a temporary file system")
@@ -239,7 +239,8 @@ func (d Disk) copy(ctx context.Context, from, to string) error {
 	return err
 }
 
-// Other processes release a mount soon after etcd exits. busyTimeout is how long to wait for them.
+// busyTimeout is how long to wait for a busy mount. Other processes release the mount soon after
+// etcd exits.
 const (
 	busyTimeout = 5 * time.Second
 	busyPoll    = 50 * time.Millisecond

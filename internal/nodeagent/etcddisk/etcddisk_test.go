@@ -20,7 +20,7 @@ import (
 
 var errCut = errors.New("cut short")
 
-// inOwnMounts runs the test with mounts that nobody else sees, and that end with it.
+// inOwnMounts moves the test into a private mount namespace, which is destroyed when the test ends.
 func inOwnMounts(t *testing.T) {
 	t.Helper()
 	if os.Getuid() != 0 {
@@ -41,7 +41,7 @@ func inOwnMounts(t *testing.T) {
 	}
 }
 
-// node is a root with data of etcd in it.
+// node returns a Disk whose root directory contains etcd data.
 func node(t *testing.T) Disk {
 	t.Helper()
 	d := Disk{Root: t.TempDir(), Output: output}
@@ -54,7 +54,7 @@ func node(t *testing.T) Disk {
 			t.Fatal(err)
 		}
 	}
-	// As a node has it: shared, and a file system of its own.
+	// Make the data directory a separate, shared mount, as it is on a node.
 	if err := unix.Mount(d.path(DataDir), d.path(DataDir), "", unix.MS_BIND, ""); err != nil {
 		t.Fatal(err)
 	}
@@ -83,7 +83,7 @@ func output(ctx context.Context, stdin, name string, args ...string) (string, er
 	return string(out), err
 }
 
-// reboot ends all mounts but the volume's own.
+// reboot simulates a node restart by unmounting everything except the volume.
 func reboot(d Disk) {
 	if d.covered() {
 		_ = unix.Unmount(d.path(DataDir), unix.MNT_DETACH)
@@ -95,7 +95,7 @@ func reboot(d Disk) {
 	}
 }
 
-// has says that the data is there, with what was changed, and nothing else is.
+// has checks that each original file has its original content, or the content given in changed.
 func has(t *testing.T, d Disk, changed map[string][]byte) {
 	t.Helper()
 	for name, want := range content {
@@ -149,7 +149,7 @@ func TestFullAndBack(t *testing.T) {
 	if _, err := log.WriteAt(bytes.Repeat([]byte("x"), 2*block), 3000); !errors.Is(err, unix.ENOSPC) {
 		t.Errorf("writing on a full disk: %v", err)
 	}
-	// What fits into the last block is still written, and not lost.
+	// A write that fits into the last allocated block still succeeds, and must not be lost.
 	if _, err := log.WriteAt([]byte("acknowledged"), 3000); err != nil {
 		t.Error(err)
 	}
@@ -172,12 +172,11 @@ func TestFullAndBack(t *testing.T) {
 	has(t, d, map[string][]byte{"wal/0.wal": now})
 }
 
-// imageName is image, which a variable hides.
+// imageName is an alias of the image constant, for code in which a variable shadows it.
 const imageName = image
 
-// TestInterrupted cuts a fault short before each of its commands and at the check before the
-// image counts, with and without a reboot then, and the way back before each of its own,
-// too: the data is there, and what was written in between is never lost.
+// TestInterrupted interrupts MoveToImage and MoveBack before each of their commands, with and
+// without a reboot afterwards. The data must survive, including writes made between the two calls.
 func TestInterrupted(t *testing.T) {
 	inOwnMounts(t)
 	for give := 0; ; give++ {
@@ -196,11 +195,11 @@ func TestInterrupted(t *testing.T) {
 	}
 }
 
-// gaveAll says that the last Give was not cut short.
+// gaveAll is true if the last MoveToImage call was not interrupted.
 var gaveAll bool
 
-// cutShort cuts Give before its give-th command, and the first MoveBack before its
-// back-th; ended says that it was not.
+// cutShort interrupts MoveToImage and the first MoveBack call. The give and back arguments are the
+// numbers of commands that each may run. It reports whether MoveBack finished uninterrupted.
 func cutShort(t *testing.T, give, back int, boots bool) (ended bool) {
 	t.Helper()
 	d := node(t)
@@ -244,7 +243,7 @@ func cutShort(t *testing.T, give, back int, boots bool) (ended bool) {
 	return ended
 }
 
-// TestRecoveryFromEachImageName begins the way back from each state that a kill can leave behind.
+// TestRecoveryFromEachImageName runs MoveBack from each state that a killed process can leave.
 func TestRecoveryFromEachImageName(t *testing.T) {
 	inOwnMounts(t)
 	for _, tc := range []struct {

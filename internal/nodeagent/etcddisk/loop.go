@@ -16,7 +16,8 @@ const (
 	loopControlMinor = 237
 	miscMajor        = 10
 	loopMajor        = 7
-	// loopTries limits the attempts when other processes win the race for a free device.
+	// loopTries limits the attempts to claim a free loop device, which another process may take
+	// first.
 	loopTries = 20
 )
 

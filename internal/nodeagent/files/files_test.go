@@ -8,7 +8,7 @@ import (
 
 func TestWriteAndRemove(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "a", "b")
-	for _, mode := range []os.FileMode{0o444, 0o666} { // more than a umask leaves, and over a file that nobody may write
+	for _, mode := range []os.FileMode{0o444, 0o666} { // the second write must bypass the umask and replace a read-only file
 		if err := Write(path, []byte(mode.String()), mode); err != nil {
 			t.Fatal(err)
 		}

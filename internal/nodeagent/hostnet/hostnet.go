@@ -64,7 +64,7 @@ func defaultIPv4(root string) (Route, error) {
 		return Route{}, err
 	}
 	for _, f := range lines {
-		// Iface Destination Gateway Flags RefCnt Use Metric Mask
+		// The columns are: Iface Destination Gateway Flags RefCnt Use Metric Mask.
 		if len(f) >= 8 && f[1] == "00000000" && f[7] == "00000000" {
 			addr, err := hexAddr(f[2])
 			return Route{Interface: f[0], Gateway: addr}, err
@@ -83,7 +83,8 @@ func defaultIPv6(root string) (Route, error) {
 	}
 	zero := strings.Repeat("0", 32)
 	for _, f := range lines {
-		// destination length source length next-hop metric refs use flags device
+		// The columns are: destination, length, source, length, next hop, metric, refs, use, flags,
+		// device.
 		if len(f) < 10 || f[0] != zero || f[1] != "00" || f[4] == zero {
 			continue
 		}

@@ -33,7 +33,7 @@ func portOn(root, path string, addr netip.Addr, state string) (uint16, error) {
 		return 0, err
 	}
 	for _, f := range rows {
-		// sl local_address rem_address st
+		// The columns are: sl local_address rem_address st.
 		if len(f) < 4 || state != "" && f[3] != state {
 			continue
 		}

@@ -20,7 +20,8 @@ const (
 	rateQueue, rateClass = "1f:", "1f:1"
 	// burst is the burst size in bytes. Packets between containers can be up to 64 KiB.
 	burst = 64 << 10
-	// The queue holds 1/queueDivisor seconds of traffic, but at least minQueueBytes.
+	// The queue holds the traffic of one second divided by queueDivisor, but at least
+	// minQueueBytes.
 	queueDivisor  = 4
 	minQueueBytes = 2 * burst
 )
@@ -111,11 +112,11 @@ func undoBandwidth(ctx context.Context, m *Machine, o faultspec.Order) error {
 	return nil
 }
 
-// withQueue returns the links that have the fault's qdisc in the output of "tc qdisc show".
+// withQueue parses the output of "tc qdisc show" and returns the links that have the fault's qdisc.
 func withQueue(text string) []string {
 	var links []string
 	for line := range strings.Lines(text) {
-		// qdisc htb 1f: dev eth0 root ...
+		// A matching line looks like "qdisc htb 1f: dev eth0 root ...".
 		if f := strings.Fields(line); len(f) > 5 && f[1] == "htb" && f[2] == rateQueue && f[5] == "root" {
 			links = append(links, f[4])
 		}

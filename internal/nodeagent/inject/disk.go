@@ -61,13 +61,13 @@ func fillDisk(ctx context.Context, m *Machine, _ faultspec.Order) error {
 	return m.whileEtcdPaused(ctx, m.disk().Fill)
 }
 
-// emptyDisk moves etcd's data back. The kubelet, and therefore etcd, stays stopped until that
-// succeeds. Restarting the kubelet also resets etcd's CrashLoopBackOff.
+// emptyDisk moves etcd's data back to its volume. The kubelet, and therefore etcd, stays stopped
+// until the move succeeds. Restarting the kubelet also resets etcd's CrashLoopBackOff.
 func emptyDisk(ctx context.Context, m *Machine, _ faultspec.Order) error {
 	return m.withoutEtcd(ctx, func() error { return m.disk().MoveBack(ctx) })
 }
 
-// withoutEtcd calls do while the kubelet and etcd are stopped.
+// withoutEtcd runs the callback while the kubelet and etcd are stopped.
 func (m *Machine) withoutEtcd(ctx context.Context, do func() error) error {
 	if err := m.run(ctx, "systemctl", "stop", kubelet); err != nil {
 		return err
@@ -84,9 +84,9 @@ func (m *Machine) withoutEtcd(ctx context.Context, do func() error) error {
 	return m.run(ctx, "systemctl", "start", kubelet)
 }
 
-// killAPIServer kills the node's API server, which is useless without the local etcd. Otherwise
-// etcd's shutdown would wait for its connections, and the restarted kubelet would hang on its Node
-// request instead of starting etcd.
+// killAPIServer kills the node's API server, which is useless without the local etcd. If the API
+// server kept running, etcd would wait for its connections before shutting down. The restarted
+// kubelet would also hang on its Node request instead of starting etcd.
 func (m *Machine) killAPIServer() error {
 	pids, err := m.pidsOf("apiserver")
 	return errors.Join(err, m.killAll(pids))
@@ -144,7 +144,7 @@ func (m *Machine) awaitEtcd(ctx context.Context) error {
 	}
 }
 
-// whileEtcdPaused calls do while all of etcd's threads are paused with SIGSTOP.
+// whileEtcdPaused runs the callback while all of etcd's threads are paused with SIGSTOP.
 func (m *Machine) whileEtcdPaused(ctx context.Context, do func() error) error {
 	pids, err := m.pidsOf("etcd")
 	if err != nil {

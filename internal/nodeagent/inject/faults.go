@@ -52,8 +52,8 @@ func refuse(format string, args ...any) error {
 type kind struct {
 	// check returns an error if the node cannot apply the fault. It runs before any change.
 	check func(ctx context.Context, m *Machine, o faultspec.Order) error
-	// apply injects the fault. work, if not nil, runs in a separate process until the fault is
-	// undone, and calls m.Ready once it is in effect.
+	// The apply function injects the fault. The optional work function runs in a separate process
+	// until the fault is undone, and calls m.Ready once the fault is in effect.
 	apply func(ctx context.Context, m *Machine, o faultspec.Order) error
 	work  func(ctx context.Context, m *Machine, o faultspec.Order) error
 	// undo reverts the fault. It must handle a partially applied or already reverted fault.
@@ -80,7 +80,8 @@ func kindOf(o faultspec.Order) (kind, error) {
 	return k, nil
 }
 
-// Check returns an error if the node cannot apply a fault or already has one of the same kind.
+// Check returns an error if the node cannot apply a fault, or if a fault of the same kind is
+// already active.
 func (m *Machine) Check(ctx context.Context, o faultspec.Order) error {
 	k, err := kindOf(o)
 	if err != nil {
@@ -104,7 +105,8 @@ func (m *Machine) Check(ctx context.Context, o faultspec.Order) error {
 	return k.check(ctx, m, o)
 }
 
-// Start schedules a fault's undo and then injects it. On failure it rolls back immediately.
+// Start schedules the undo of a fault and then injects the fault. On failure it rolls back
+// immediately.
 func (m *Machine) Start(ctx context.Context, o faultspec.Order) error {
 	// One-shot faults need no record, and the load balancer has nowhere to store one.
 	if !o.Lasts() {
@@ -124,7 +126,7 @@ func (m *Machine) Start(ctx context.Context, o faultspec.Order) error {
 	})
 }
 
-// do records a fault, schedules its undo and then injects it.
+// do records a fault, schedules its undo, and then injects the fault.
 func (m *Machine) do(ctx context.Context, k kind, o faultspec.Order) error {
 	if err := m.record(o); err != nil {
 		return err
@@ -177,8 +179,8 @@ func (m *Machine) undo(ctx context.Context, o faultspec.Order) error {
 	return m.removeRecord(o.ID)
 }
 
-// Work is the body of the worker process that startWork launches. It returns when the fault
-// expires, even if nothing stops it.
+// Work is the main function of the worker process that startWork launches. It returns when the
+// fault expires, even if the worker is never told to stop.
 func (m *Machine) Work(ctx context.Context, id string) error {
 	if err := faultspec.CheckID(id); err != nil {
 		return err

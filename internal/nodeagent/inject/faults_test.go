@@ -24,11 +24,11 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/nft"
 )
 
-// fakeNode is a Machine that keeps a record of what it runs.
+// fakeNode is a Machine that records the commands that it runs.
 type fakeNode struct {
 	*Machine
 	calls []string
-	// broken makes calls that contain it fail; outputs are what others print.
+	// Calls that contain the text in broken fail. Other calls print their entry in outputs.
 	broken  string
 	outputs map[string]string
 	killed  []int
@@ -75,7 +75,7 @@ func (f *fakeNode) run(_ context.Context, stdin, name string, args ...string) (s
 	return "", nil
 }
 
-// short are the calls without their flags.
+// short returns the recorded calls without their systemd flags.
 func (f *fakeNode) short() []string {
 	var all []string
 	for _, call := range f.calls {
@@ -165,7 +165,7 @@ func TestTheUndoIsArmedFirst(t *testing.T) {
 	}
 }
 
-// TestTimes sees when the timer and the limit of the process come.
+// TestTimes checks the delay of the undo timer and the run time limit of the worker process.
 func TestTimes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newNode(t)
@@ -252,7 +252,7 @@ func TestHostileIDs(t *testing.T) {
 	}
 }
 
-// processes are a node's: name, cgroup by PID.
+// processes creates fake /proc entries from a map of PIDs to process names and cgroups.
 func (f *fakeNode) processes(t *testing.T, all map[int][2]string) {
 	t.Helper()
 	for pid, p := range all {
@@ -289,7 +289,7 @@ func TestPIDsToKill(t *testing.T) {
 	}
 }
 
-// TestOnce checks that what happens once needs neither timer nor record.
+// TestOnce checks that a one-shot fault creates neither an undo timer nor a record.
 func TestOnce(t *testing.T) {
 	f := newNode(t)
 	f.outputs["MainPID"] = "77"
@@ -306,7 +306,7 @@ func TestOnce(t *testing.T) {
 	}
 }
 
-// TestWorkEnds runs the processes of faults until their time is up.
+// TestWorkEnds checks that worker processes exit when their fault expires.
 func TestWorkEnds(t *testing.T) {
 	for name, o := range map[string]faultspec.Order{
 		"cpu": order(faultspec.CPU, map[string]string{"cpus": "1"}), "memory": order(faultspec.Memory, map[string]string{"size": "1Mi"}),
@@ -358,8 +358,8 @@ func TestSizes(t *testing.T) {
 	}
 }
 
-// TestPartitionRules has the real nft look at the rules, where it is, in a network of
-// its own.
+// TestPartitionRules validates the rules with the real nft, if it is installed, in a separate
+// network namespace.
 func TestPartitionRules(t *testing.T) {
 	newNode(t)
 	routesVia = func(via []netip.Addr) ([]netip.Prefix, error) {
@@ -408,7 +408,8 @@ table inet kluster_fault_abcd2345 {
 	}
 }
 
-// TestEveryKindIsImplemented checks that the table's kinds that nodes undo are all here.
+// TestEveryKindIsImplemented checks that this package implements every fault kind that faultspec
+// marks as undone by the node.
 func TestEveryKindIsImplemented(t *testing.T) {
 	var want []faultspec.Kind
 	for _, info := range faultspec.Kinds() {

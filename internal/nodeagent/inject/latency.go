@@ -12,15 +12,15 @@ import (
 )
 
 // Latency is added to incoming packets: an NFQUEUE rule passes them to a process that delays them
-// (see package delay). sch_netem is available in fewer kernels, affects a whole interface, and only
-// delays outgoing packets. Queueing outgoing packets would not work either, because TCP sends only
-// about two packets until they have left the machine.
+// (see package delay). sch_netem is not used, because fewer kernels have it, it affects a whole
+// interface, and it only delays outgoing packets. Queueing outgoing packets would not work either:
+// TCP stops sending while about two of its packets have not left the machine.
 
 // delayQueue is the NFQUEUE number. A node has at most one latency fault at a time.
 const delayQueue = 27641
 
-// delayChain returns the name of a fault's chain. It is in the raw table, ahead of conntrack, which
-// would otherwise treat the queued packets as lost.
+// delayChain returns the name of a fault's iptables chain. The chain is in the raw table, ahead of
+// conntrack, because conntrack would otherwise treat the queued packets as lost.
 func delayChain(id string) string { return "KLUSTER-LATENCY-" + short(id) }
 
 // short truncates an ID to fit in chain and link names.
@@ -65,8 +65,8 @@ func applyLatency(ctx context.Context, m *Machine, o faultspec.Order) error {
 	return nil
 }
 
-// delayRules returns iptables-restore input, or "" if from has no prefix in the IP family. Packets
-// bypass the queue while it has no listener.
+// delayRules returns iptables-restore input that queues packets from the given prefixes. It returns
+// "" if no prefix is in the IP family. Packets bypass the queue while it has no listener.
 func delayRules(id string, from []netip.Prefix, v4 bool) string {
 	var b strings.Builder
 	for _, p := range from {

@@ -15,9 +15,9 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/nft"
 )
 
-// Packet loss must be invisible to the sender. A drop rule on egress is reported to local senders:
-// UDP gets an error, and TCP does not count the packet as sent. Outgoing packets are therefore
-// forwarded to the sink, a link that is down.
+// Packet loss must be invisible to the sender, but local senders notice a drop rule on egress: UDP
+// gets an error, and TCP does not count the packet as sent. Outgoing packets are therefore
+// discarded by forwarding them to the sink, which is a link that is down.
 const (
 	sink    = "kluster-sink"
 	sinkEnd = "kluster-sink-e" // the sink's veth peer
@@ -29,11 +29,12 @@ func deleteLossTables(id string) string {
 	return nft.Without("inet "+faultTable(id)) + nft.Without("netdev "+faultTable(id))
 }
 
-// lossParts is the range of the random number, for a resolution of 0.01%.
+// The loss rules draw a random number below lossParts for each packet, so the loss rate can be set
+// in steps of 0.01%.
 const lossParts = 10_000
 
-// lossRules returns nft input that drops a percentage of the traffic to and from the peers. away is
-// the link that discards outgoing packets.
+// lossRules returns nft input that drops a percentage of the traffic to and from the peers.
+// sinkLink is the link that discards outgoing packets.
 func lossRules(o faultspec.Order, sinkLink string) (string, error) {
 	percent, err := strconv.ParseFloat(o.Params[faultspec.ParamPercent], 64)
 	if err != nil {
@@ -67,8 +68,8 @@ func lossRules(o faultspec.Order, sinkLink string) (string, error) {
 	return b.String(), nil
 }
 
-// checkLoss validates the rules with the kernel. The sink does not exist yet, so lo stands in for
-// it.
+// checkLoss validates the rules with the kernel. The sink link does not exist yet, so the check
+// uses the loopback interface instead.
 func checkLoss(ctx context.Context, m *Machine, o faultspec.Order) error {
 	text, err := lossRules(o, "lo")
 	if err != nil {

@@ -46,7 +46,7 @@ func matchPrefixes(field string, prefixes []netip.Prefix) []string {
 	return matches
 }
 
-// rules writes a chain with a rule for each match.
+// rules writes an nftables chain to b, with one rule for each match expression.
 func rules(b *strings.Builder, name, hook string, matches []string, verdict string) {
 	if len(matches) == 0 {
 		return

@@ -22,13 +22,14 @@ import (
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
 )
 
-// The network of these tests: a node, whose network the test's thread has, and a peer.
+// These tests connect a node to one peer. The test's thread runs in the node's network namespace.
 const (
 	nearAddr = "10.99.7.1"
 	farAddr  = "10.99.7.2"
 )
 
-// between is the test's node with a network to a peer, whose handle it gives.
+// betweenTwo creates a node and a connected peer. It returns the node and the peer's network
+// namespace.
 func betweenTwo(t *testing.T) (m *Machine, far netns.NsHandle) {
 	t.Helper()
 	if os.Getuid() != 0 {
@@ -86,7 +87,7 @@ func commandOutput(ctx context.Context, stdin, name string, args ...string) (str
 	return string(out), err
 }
 
-// order is one of a fault between the two.
+// networkOrder returns a request for a fault between the node and its peer.
 func networkOrder(t *testing.T, kind faultspec.Kind, params map[string]string) faultspec.Order {
 	t.Helper()
 	spec, err := (&faultspec.Spec{Kind: kind, Nodes: []string{"near"}, Params: params}).Complete()
@@ -97,7 +98,7 @@ func networkOrder(t *testing.T, kind faultspec.Kind, params map[string]string) f
 	return o
 }
 
-// holding does a fault, then f, and checks that nothing of it is left.
+// holding injects a fault, calls f, undoes the fault, and checks that nothing is left behind.
 func holding(t *testing.T, m *Machine, o faultspec.Order, f func()) {
 	t.Helper()
 	k, err := kindOf(o)
@@ -134,13 +135,13 @@ func holding(t *testing.T, m *Machine, o faultspec.Order, f func()) {
 	}
 	f()
 	must(t, k.undo(t.Context(), m, o))
-	must(t, k.undo(t.Context(), m, o)) // what was undone already
+	must(t, k.undo(t.Context(), m, o)) // a second undo must succeed too
 	if now := networkState(t); now != before {
 		t.Errorf("something is left:\n%s", now)
 	}
 }
 
-// networkState is all that faults of the network could leave.
+// networkState describes the links, rules and qdiscs that a network fault could leave behind.
 func networkState(t *testing.T) string {
 	t.Helper()
 	var all strings.Builder
@@ -154,7 +155,7 @@ func networkState(t *testing.T) string {
 		out, err := commandOutput(t.Context(), "", args[0], args[1:]...)
 		must(t, err)
 		for line := range strings.Lines(out) {
-			// Made by iptables itself at its first look, with nothing in them.
+			// Skip the empty tables that iptables itself creates on first use.
 			if !strings.HasPrefix(line, "table ip") || strings.Contains(line, "kluster") {
 				all.WriteString(line)
 			}
@@ -163,8 +164,8 @@ func networkState(t *testing.T) string {
 	return all.String()
 }
 
-// echoes answers what comes to the peer's port over UDP, and takes and gives as much as
-// it can over TCP: it sends when the first byte is an 'r'.
+// echoes starts two servers on the peer. The UDP server echoes packets. The TCP server sends as
+// fast as it can if the client's first byte is 'r', and otherwise receives as fast as it can.
 func echoes(t *testing.T, far netns.NsHandle) {
 	t.Helper()
 	type servers struct {
@@ -227,8 +228,7 @@ func echoes(t *testing.T, far netns.NsHandle) {
 	}()
 }
 
-// pings sends n packets, each after the answer to the one before, and gives the times
-// that answers took, sorted.
+// pings sends n packets, one at a time, and returns the sorted round-trip times of the replies.
 func pings(t *testing.T, n int, patience time.Duration) []time.Duration {
 	t.Helper()
 	conn, err := new(net.Dialer).DialContext(t.Context(), "udp4", farAddr+":7")
@@ -273,7 +273,7 @@ func TestLatency(t *testing.T) {
 	}
 }
 
-// TestLatencyWithoutItsProcess: while nobody delays, packets pass.
+// Packets pass undelayed while the worker process is not running.
 func TestLatencyWithoutItsProcess(t *testing.T) {
 	m, far := betweenTwo(t)
 	echoes(t, far)
@@ -317,7 +317,8 @@ func TestBandwidth(t *testing.T) {
 		defer conn.Close()
 		_, err = conn.Write([]byte("r"))
 		must(t, err)
-		// After the first second, in which the kernel's limit is generous.
+		// Measure after the first second, because the kernel's rate limit allows a burst at the
+		// start.
 		read := func(d time.Duration) int64 {
 			must(t, conn.SetReadDeadline(time.Now().Add(d)))
 			n, _ := io.Copy(io.Discard, conn)
@@ -343,7 +344,7 @@ func TestBandwidth(t *testing.T) {
 				break
 			}
 		}
-		// The sender's own buffer holds a few MiB.
+		// Do not count the data that is still in the send buffer, which holds a few MiB.
 		if unsent, err := unsentBytes(conn); err == nil {
 			sent -= unsent
 		}
@@ -355,7 +356,7 @@ func TestBandwidth(t *testing.T) {
 	})
 }
 
-// unsentBytes is what a connection has not sent, or not heard of.
+// unsentBytes returns the number of bytes on a connection that are unsent or unacknowledged.
 func unsentBytes(conn net.Conn) (n int, err error) {
 	raw, err := conn.(*net.TCPConn).SyscallConn()
 	if err != nil {

@@ -23,8 +23,8 @@ const (
 	onLeaving = 450
 )
 
-// routesVia returns the prefixes routed through the given gateways, which are those nodes' pod
-// CIDRs.
+// routesVia returns the prefixes that are routed through the given nodes. These prefixes are the
+// nodes' pod CIDRs.
 var routesVia = func(via []netip.Addr) ([]netip.Prefix, error) {
 	routes, err := netlink.RouteList(nil, netlink.FAMILY_ALL)
 	if err != nil {
@@ -68,8 +68,8 @@ func partitionRules(o faultspec.Order) (string, error) {
 	return filterRules(o, "counter drop", "counter drop")
 }
 
-// filterRules returns nft input that applies the arrival statement to traffic from the peers and
-// their pods, and the leaving statement to traffic to them.
+// filterRules returns nft input for two nftables statements. The arrival statement applies to
+// traffic from the peers and their pods, and the leaving statement applies to traffic to them.
 func filterRules(o faultspec.Order, arrival, leaving string) (string, error) {
 	from, to, err := peerPrefixes(o)
 	if err != nil {

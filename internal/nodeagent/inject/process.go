@@ -18,7 +18,7 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/boot"
 )
 
-// killPause is the poll interval for killing a process each time it restarts.
+// killPause is how often killAgain checks whether the process has restarted.
 const killPause = 200 * time.Millisecond
 
 // staticPod matches the cgroup of a static pod's container. The kubelet generates static pod UIDs
@@ -60,8 +60,8 @@ func killAgain(ctx context.Context, m *Machine, o faultspec.Order) error {
 	return nil
 }
 
-// restart brings a repeatedly killed process back immediately. systemd gives up on some units, and
-// the kubelet backs off for up to five minutes unless it is restarted.
+// restart immediately restarts a process that was killed repeatedly. Otherwise systemd would give
+// up on some units, and the kubelet would back off for up to five minutes.
 func restart(ctx context.Context, m *Machine, o faultspec.Order) error {
 	p, _ := faultspec.GetProcess(o.Params[faultspec.ParamProcess])
 	units, err := m.unitsOf(p)

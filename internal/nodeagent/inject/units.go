@@ -12,10 +12,11 @@ import (
 func workUnit(id string) string { return "kluster-fault-" + id + ".service" }
 
 const (
-	// undoRetry is the delay before a failed undo is retried. It stays under systemd's limit of
-	// five starts in ten seconds.
+	// undoRetry is the delay before a failed undo is retried. It keeps the retries under systemd's
+	// limit of five starts in ten seconds.
 	undoRetry = 3 * time.Second
-	// workerGrace is how long after a fault expires systemd kills its worker, if the undo has not.
+	// workerGrace is how long a worker may outlive its fault. If the undo has not stopped the
+	// worker by then, systemd kills it.
 	workerGrace = 5 * time.Second
 	// workerStartTimeout is the timeout for the worker to report readiness.
 	workerStartTimeout = "20s"
@@ -36,8 +37,8 @@ func (m *Machine) disarm(ctx context.Context, o faultspec.Order) {
 	_ = m.run(ctx, "systemctl", "stop", faultspec.UndoUnit(o.ID)+".timer")
 }
 
-// startWork starts a fault's worker and waits until it is ready. The worker is the OOM killer's
-// first choice.
+// startWork starts a fault's worker process and waits until it is ready. If memory runs out, the
+// OOM killer kills the worker first.
 func (m *Machine) startWork(ctx context.Context, o faultspec.Order) error {
 	longest := time.Until(o.Until) + workerGrace
 	return m.run(ctx, "systemd-run", "--quiet", "--collect", "--unit="+workUnit(o.ID),

@@ -63,7 +63,7 @@ func decode(t *testing.T, text string) (v map[string]any) {
 	return v
 }
 
-// The ranges appear while a pod is waiting for its address.
+// The pod CIDRs are published while a pod is waiting for its address.
 func TestAddWaits(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "ranges.json")

@@ -9,8 +9,8 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/netpol"
 )
 
-// Start builds a netpol.Start from the pod identity in CNI_ARGS ("K=V;K=V", set by every runtime)
-// and the addresses in the plugin's result.
+// Start builds a netpol.Start from a pod's identity and addresses. The identity comes from CNI_ARGS
+// ("K=V;K=V"), which every runtime sets. The addresses come from the plugin's result.
 func Start(args string, result []byte) (netpol.Start, error) {
 	pod := map[string]string{}
 	for word := range strings.SplitSeq(args, ";") {

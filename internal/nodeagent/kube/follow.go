@@ -35,8 +35,9 @@ type Objects[T runtime.Object] struct {
 	Stop func()
 }
 
-// Follow lists and watches objects until ctx is done or Stop is called. It caches each object as
-// transformed by keep. It signals wake after each list and whenever a cached object changes.
+// Follow lists and watches objects until ctx is done or Stop is called. It transforms each object
+// with the keep function before caching it. It signals the wake channel after each list and
+// whenever a cached object changes.
 func Follow[T runtime.Object](ctx context.Context, source cache.ListerWatcher, keep cache.TransformFunc, wake chan<- struct{}, log *slog.Logger) *Objects[T] {
 	ctx, cancel := context.WithCancel(ctx)
 	o := &Objects[T]{Store: cache.NewStore(cache.DeletionHandlingMetaNamespaceKeyFunc), keep: keep, wake: wake}

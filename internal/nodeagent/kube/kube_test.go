@@ -36,8 +36,8 @@ func object(name, addr string, ranges ...string) *corev1.Node {
 	}
 }
 
-// apiServer refuses the first list, answers the second, and gives a test's
-// events to watchers, one watch per channel in turn.
+// apiServer starts a fake API server that rejects the first list request and answers the second.
+// Each watch request streams the events from the next of the given channels.
 func apiServer(t *testing.T, watches ...chan metav1.WatchEvent) *httptest.Server {
 	t.Helper()
 	lists := 0
@@ -91,7 +91,7 @@ func event(t *testing.T, kind string, obj any) metav1.WatchEvent {
 	return e
 }
 
-// names keeps of a node its name and its ranges.
+// names strips a Node down to its name and its spec, which holds the pod CIDRs.
 func names(o any) (any, error) {
 	n := o.(*corev1.Node)
 	return &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: n.Name}, Spec: n.Spec}, nil
@@ -131,7 +131,7 @@ func TestFollow(t *testing.T) {
 	if _, listed := nodes.All(); listed {
 		t.Error("all is known before anything was heard")
 	}
-	want("a[]")                                              // after a refusal
+	want("a[]")                                              // the first list was rejected
 	first <- event(t, "MODIFIED", object("a", "172.30.0.2")) // a heartbeat: nothing new
 	first <- event(t, "MODIFIED", object("a", "172.30.0.2", "10.244.0.0/24"))
 	want("a[10.244.0.0/24]")
@@ -154,7 +154,7 @@ func TestClientWaitsAsLongAsItsContext(t *testing.T) {
 	}
 }
 
-// TestFollowBacksOff: on a slow machine an API that tells nothing takes long to say so.
+// Follow must back off even if each failing request is slow, as on an overloaded host.
 func TestFollowBacksOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var tries atomic.Int32

@@ -19,7 +19,7 @@ import (
 // target is the registry that a client addressed.
 type target struct {
 	scheme, host string // "https", "registry.example:5000"
-	of           string // its name in image references
+	of           string // the registry's name in image references
 	endpoints    []cri.Endpoint
 }
 
@@ -61,8 +61,8 @@ func (p *proxy) target(scheme, host string) (target, error) {
 // scheme.
 const api = "/v2/"
 
-// serveRegistry serves a registry request from the mirrors, falling back to the registry. Writes go
-// only to the registry, and pings try the registry first.
+// serveRegistry serves a registry request from the mirrors, and falls back to the registry. Write
+// requests go only to the registry. Ping requests go to the registry first.
 func (p *proxy) serveRegistry(w http.ResponseWriter, r *http.Request, t target) {
 	var failures []string
 	try := func(ctx context.Context, e *cri.Endpoint, good func(code int) bool) bool {

@@ -21,8 +21,8 @@ import (
 // Timing holds the proxy's timeouts.
 type Timing struct {
 	// Dial limits connection setup. Response limits the wait for response headers from a mirror,
-	// which may have to fetch the content first. Probe limits the ping to the registry, after which
-	// the mirrors answer the ping instead.
+	// which may have to fetch the content first. Probe limits the wait for the registry to answer a
+	// ping. After that timeout, the ping is sent to the mirrors.
 	Dial, Response, Probe time.Duration
 }
 

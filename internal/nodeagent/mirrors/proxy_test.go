@@ -23,7 +23,7 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/pki"
 )
 
-// server notes what it is asked, and answers with its name.
+// server records the requests that it receives, and responds with its name.
 type server struct {
 	*httptest.Server
 	name string
@@ -65,8 +65,8 @@ func (s *server) answers(code int) {
 	s.code = code
 }
 
-// proxied is a client of a proxy which knows mirrors of "registry.example", whose name
-// routes to upstream.
+// proxied starts a proxy with mirrors for "registry.example" and returns a client of the proxy.
+// Connections to "registry.example" go to the upstream address.
 func proxied(t *testing.T, upstream string, mirrors ...string) *http.Client {
 	t.Helper()
 	authority, err := pki.NewServers("test", time.Now())
@@ -95,7 +95,7 @@ func proxied(t *testing.T, upstream string, mirrors ...string) *http.Client {
 	return clientOf(t, p, roots)
 }
 
-// clientOf runs a proxy until the test ends.
+// clientOf runs a proxy until the test ends, and returns a client that uses it.
 func clientOf(t *testing.T, p *proxy, roots *x509.CertPool) *http.Client {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0") //nolint:noctx // bound at once
@@ -119,7 +119,7 @@ func clientOf(t *testing.T, p *proxy, roots *x509.CertPool) *http.Client {
 	return &http.Client{Transport: transport}
 }
 
-// get is the answer's code and text.
+// get sends a request and returns the response's status code and body.
 func get(t *testing.T, c *http.Client, method, url string) (int, string) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, url, http.NoBody)
@@ -184,8 +184,8 @@ func TestUnreachableMirrors(t *testing.T) {
 	}
 }
 
-// TestPing: whether a registry wants to know who asks it says itself; when it cannot,
-// mirrors do, which do not want to.
+// The registry answers pings itself, so that it can ask for authentication. If the registry is
+// down, a mirror answers, without asking for authentication.
 func TestPing(t *testing.T) {
 	upstream, first := newServer(t, "upstream", true), newServer(t, "first", false)
 	c := proxied(t, host(upstream), first.URL)
@@ -199,7 +199,7 @@ func TestPing(t *testing.T) {
 	}
 }
 
-// TestSilentRegistry: a packet filter that drops all must not hold up what a mirror has.
+// A firewall that drops all packets to the registry must not stall pulls from a mirror.
 func TestSilentRegistry(t *testing.T) {
 	first := newServer(t, "first", false)
 	silent, err := net.Listen("tcp", "127.0.0.1:0") //nolint:noctx // bound at once
@@ -233,8 +233,7 @@ func TestDockerHub(t *testing.T) {
 	}
 }
 
-// TestOtherHostsAreForwarded: end to end, so that only a client that trusts the server's own
-// certificate is content.
+// Hosts without mirrors are tunneled end to end, so the client sees the server's own certificate.
 func TestOtherHostsAreForwarded(t *testing.T) {
 	other, plain := newServer(t, "other", true), newServer(t, "plain", false)
 	p := newProxy(Config{
@@ -254,7 +253,7 @@ func TestOtherHostsAreForwarded(t *testing.T) {
 	}
 }
 
-// TestThroughTheNodesProxy: the proxy of the user stands between.
+// The mirror proxy forwards requests through the user's own proxy.
 func TestThroughTheNodesProxy(t *testing.T) {
 	other := newServer(t, "other", true)
 	direct := newProxy(Config{

@@ -92,7 +92,7 @@ func sendConnect(conn net.Conn, user *url.Userinfo, host string, within time.Dur
 	if err := serveRegistry.Write(conn); err != nil {
 		return err
 	}
-	// The client speaks first in the tunnel, so the reader buffers no tunnel data.
+	// The client sends the first bytes in the tunnel, so this reader cannot buffer any tunnel data.
 	resp, err := http.ReadResponse(bufio.NewReader(conn), serveRegistry)
 	if err != nil {
 		return err

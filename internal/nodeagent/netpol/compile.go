@@ -48,7 +48,7 @@ type Group struct {
 type Rule struct {
 	// Peers is the name of a set of peer addresses.
 	Peers string
-	// Block is the peer's CIDR, excluding Except.
+	// Block is the peer's CIDR. The CIDRs in Except are excluded from it.
 	Block  netip.Prefix
 	Except []netip.Prefix
 	// Protocol and Ports match the packet's protocol and destination port.
@@ -161,7 +161,7 @@ func applies(p *networkingv1.NetworkPolicy, direction networkingv1.PolicyType) b
 	return direction == networkingv1.PolicyTypeIngress || len(p.Spec.Egress) > 0
 }
 
-// isolate puts a pod into the group of the policies that select it.
+// isolate assigns a pod to the Group of the policies that select the pod.
 func (c *compiler) isolate(p pod, direction networkingv1.PolicyType, into map[netip.Addr]string) {
 	var by []policy
 	for _, policy := range c.policies {
@@ -195,7 +195,8 @@ func (c *compiler) group(by []policy, direction networkingv1.PolicyType) string 
 	return name
 }
 
-// name returns kind plus a short hash of the other arguments, since nftables limits name length.
+// name returns an nftables object name that consists of the kind and a short hash of the other
+// arguments. It uses a hash because nftables limits the length of names.
 func name(kind string, of ...string) string {
 	sum := sha256.Sum256([]byte(strings.Join(of, "\n")))
 	return kind + "-" + hex.EncodeToString(sum[:6])
@@ -321,8 +322,8 @@ func (c *compiler) peerSet(namespace string, peer networkingv1.NetworkPolicyPeer
 	return set, nil
 }
 
-// ports returns rules without peers: one per protocol for numeric ports, one for each entry without
-// a port, and one for each named port.
+// ports converts a policy's ports to rules that match any peer. The numeric ports of a protocol
+// share one rule. Each named port, and each entry without a port, gets its own rule.
 func (c *compiler) ports(p policy, ports []networkingv1.NetworkPolicyPort) []Rule {
 	numbers := map[corev1.Protocol][]PortRange{}
 	var rules []Rule
@@ -376,9 +377,9 @@ func merge(ranges []PortRange) []PortRange {
 	return merged
 }
 
-// portSet returns the name of the set of address and port pairs for a named port, creating the set
-// if needed. The set serves both directions, because a named port always refers to the destination
-// pod.
+// portSet returns the name of the nftables set for a named port, and creates the set if needed. The
+// set holds address and port pairs. Ingress and egress share it, because a named port always refers
+// to the destination pod.
 func (c *compiler) portSet(protocol corev1.Protocol, port string) string {
 	set := strings.ToLower(string(protocol)) + "-" + port
 	if _, known := c.plan.Ports[set]; known {

@@ -19,7 +19,7 @@ func ns(name string, labels ...string) *corev1.Namespace {
 	return &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: pairs(labels)}}
 }
 
-// pairs makes a map of "k=v" words.
+// pairs converts "k=v" strings to a map.
 func pairs(words []string) map[string]string {
 	m := map[string]string{}
 	for _, w := range words {
@@ -29,7 +29,7 @@ func pairs(words []string) map[string]string {
 	return m
 }
 
-// podOf makes a pod that runs, with two named ports.
+// podOf returns a running pod with two named ports.
 func podOf(path, node string, ips []string, labels ...string) *corev1.Pod {
 	namespace, name, _ := strings.Cut(path, "/")
 	p := &corev1.Pod{
@@ -47,7 +47,8 @@ func podOf(path, node string, ips []string, labels ...string) *corev1.Pod {
 
 func ips(words ...string) []string { return words }
 
-// town is three namespaces with pods on two nodes, of which "here" is compiled for.
+// town returns a State with three namespaces and pods on two nodes. Policies are compiled for the
+// node named "here".
 func town() State {
 	host := podOf("x/host", "here", ips("172.18.0.2"), "app=web")
 	host.Spec.HostNetwork = true
@@ -77,7 +78,7 @@ var places = map[string]string{
 	"x/web6": "fd00::2", "x/db6": "fd00::3", "x/far6": "fd00:1::2", "y/web6": "fd00:1::3", "z/web6": "fd00::5", "world6": "2001:db8::7",
 }
 
-// flow reads "y/web > x/web tcp 80".
+// flow parses a packet description such as "y/web > x/web tcp 80".
 func flow(t *testing.T, text string) packet {
 	t.Helper()
 	var from, to, protocol string
@@ -103,7 +104,7 @@ func policies(t *testing.T, text string) []*networkingv1.NetworkPolicy {
 	return all
 }
 
-// Each case is policies of namespace x, and what they let pass and what not.
+// Each case lists policies in namespace x, and the packets that they must allow and drop.
 var cases = []struct {
 	name, policies string
 	pass, drop     []string
@@ -113,7 +114,7 @@ var cases = []struct {
 	[]string{"x/db > x/web tcp 80", "world > x/web tcp 80", "node > x/web tcp 80", "world6 > x/web6 udp 1", "y/web > x/web sctp 80"},
 }, {
 	"types say the directions", `{podSelector: {}, policyTypes: [Egress]}`,
-	[]string{"y/web > x/web tcp 80", "world > x/db tcp 1", "x/far > y/web tcp 80"}, // x/far is not of this node
+	[]string{"y/web > x/web tcp 80", "world > x/db tcp 1", "x/far > y/web tcp 80"}, // x/far runs on another node
 	[]string{"x/web > x/db tcp 80", "x/db > world tcp 80", "x/web6 > world6 tcp 80", "x/web > node tcp 6443"},
 }, {
 	"rules for what goes out isolate for it without types, too", `{podSelector: {matchLabels: {app: web}}, egress: [{ports: [{protocol: UDP, port: 53}]}]}`,
@@ -217,7 +218,7 @@ func TestCompile(t *testing.T) {
 	}
 }
 
-// What cannot be understood allows nothing, and is told.
+// An invalid part of a policy allows no traffic, and is reported in Plan.Problems.
 func TestCompileFaults(t *testing.T) {
 	for _, spec := range []string{
 		`{podSelector: {}, ingress: [{from: [{ipBlock: {cidr: nowhere}}]}]}`,
@@ -239,7 +240,7 @@ func TestCompileFaults(t *testing.T) {
 	}
 }
 
-// Pods that the same policies select share their rules.
+// Pods that are selected by the same policies share their rules.
 func TestGroups(t *testing.T) {
 	w := town()
 	w.Policies = policies(t, `{podSelector: {}}`)
@@ -249,7 +250,8 @@ func TestGroups(t *testing.T) {
 	}
 }
 
-// maker makes worlds and packets of few words, so that these meet.
+// maker generates random cluster states and packets. It draws from a small set of values, so that
+// they often match each other.
 type maker struct{ *rand.Rand }
 
 func pick[T any](m maker, from ...T) T { return from[m.IntN(len(from))] }
@@ -289,7 +291,7 @@ func (m maker) state() State {
 	for _, name := range []string{"x", "y", "z"} {
 		w.Namespaces = append(w.Namespaces, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: m.labels()}})
 	}
-	// No two pods have the same address, unless one has ended.
+	// Only a terminated pod may have the same address as another pod.
 	for i, addr := range someAddrs {
 		if m.IntN(4) == 0 {
 			continue
@@ -370,8 +372,8 @@ func (m maker) ports() (ports []networkingv1.NetworkPolicyPort) {
 	return ports
 }
 
-// FuzzCompile compares rules with the API's text, for every packet there can be
-// in worlds that come from a seed.
+// FuzzCompile generates a cluster state from a seed. For every possible packet, it compares the
+// compiled rules with a naive implementation of the NetworkPolicy specification.
 func FuzzCompile(f *testing.F) {
 	for seed := range uint64(300) {
 		f.Add(seed)

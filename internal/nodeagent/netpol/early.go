@@ -12,14 +12,15 @@ const (
 	// lookupAfter is how long to wait for a starting pod to appear in the watch before querying
 	// the API directly.
 	lookupAfter = 5 * time.Second
-	// abandonAfter is when such a pod is dropped, because its CNI call has timed out.
+	// abandonAfter is how long to track a starting pod that never appears in the API. By then, the
+	// pod's CNI call has timed out.
 	abandonAfter = time.Minute
 	// hashKey is the mirror pod annotation that holds the static pod's UID on the node.
 	hashKey = "kubernetes.io/config.hash"
 )
 
-// startingPods holds the pods that have reached the gate but whose IPs are not in the API yet,
-// keyed by namespace/name.
+// startingPods holds the pods that have contacted the Gate but whose IPs are not in the API yet.
+// The key is "namespace/name".
 type startingPods map[string]*startingPod
 
 func (e startingPods) add(a *startingPod) {
@@ -30,7 +31,7 @@ func (e startingPods) add(a *startingPod) {
 	e[key] = a
 }
 
-// waiting reports whether any pod is still blocked at the gate.
+// waiting reports whether the Gate is still blocking any pod.
 func (e startingPods) waiting() bool {
 	for _, a := range e {
 		if !a.released {
@@ -40,8 +41,8 @@ func (e startingPods) waiting() bool {
 	return false
 }
 
-// join adds the IPs that the API does not report yet to pods. It drops entries once the API has
-// caught up or the pod is deleted.
+// join returns the given pods, with the IPs added that the API does not report yet. It stops
+// tracking a starting pod once the API reports its IPs or the pod is deleted.
 func (e startingPods) join(pods []*corev1.Pod) []*corev1.Pod {
 	if len(e) == 0 {
 		return pods
@@ -90,7 +91,7 @@ func (e startingPods) addLookedUp(pods []*corev1.Pod) []*corev1.Pod {
 	return pods
 }
 
-// is reports whether p is the starting pod.
+// The is method reports whether p has the UID of this starting pod.
 func (a *startingPod) is(p *corev1.Pod) bool {
 	return a.UID == "" || a.UID == string(p.UID) || a.UID == p.Annotations[hashKey]
 }
@@ -110,8 +111,8 @@ func (a *startingPod) missing(p *corev1.Pod) []corev1.PodIP {
 	return all
 }
 
-// settle releases the pods whose policies are now enforced. If none is true, there are no policies,
-// and all pods are released.
+// settle releases the pods whose policies are now enforced. The none argument means that the
+// cluster has no policies, in which case all pods are released.
 func (e startingPods) settle(none bool) {
 	for _, a := range e {
 		if none || a.seen {

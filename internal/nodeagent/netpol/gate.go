@@ -21,12 +21,12 @@ import (
 )
 
 // Gate blocks pod startup until the pod's policies are enforced. The API only reports a pod's IPs
-// after it is running, so the IPAM plugin reports them earlier over a Unix socket. The socket only
-// exists while there are policies, so clusters without policies see no delay.
+// after the pod is running, so the IPAM plugin sends them to the Gate earlier, over a Unix socket.
+// The socket only exists while the cluster has policies, so other clusters see no delay.
 type Gate struct {
-	// Socket is the socket's path. Mark is the path of a file that exists whenever the socket
-	// should. It survives node restarts, after which pods start before the policies have been
-	// listed.
+	// Socket is the socket's path. Mark is the path of a marker file that exists while the gate is
+	// enabled. The marker survives a node restart, which matters because pods then start before the
+	// policies have been listed.
 	Socket, Mark string
 	Log          *slog.Logger
 
@@ -42,15 +42,15 @@ type Start struct {
 	Addrs     []netip.Addr `json:"addrs"`
 }
 
-// startingPod is a pod that is blocked at the gate.
+// startingPod is a pod whose startup the Gate is blocking.
 type startingPod struct {
 	Start
 	since time.Time
 	// enforced is closed when the pod's policies are enforced.
 	enforced chan struct{}
 	released bool
-	// seen is true once the pod is known from the API. lookingUp is true while a direct lookup is
-	// in flight, and pod is its result.
+	// seen is true once the pod has appeared in the API. lookingUp is true while a direct lookup is
+	// in flight. The pod field holds the result of that lookup.
 	seen, lookingUp bool
 	pod             *corev1.Pod
 }
@@ -62,7 +62,8 @@ func (a *startingPod) answer() {
 	}
 }
 
-// NewGate returns a Gate. It starts out blocking pods if policies existed when the node last ran.
+// NewGate returns a Gate. The Gate is enabled from the start if policies existed when the node last
+// ran.
 func NewGate(socket, mark string, log *slog.Logger) (*Gate, error) {
 	g := &Gate{Socket: socket, Mark: mark, Log: log, arrivals: make(chan *startingPod)}
 	if _, err := os.Stat(mark); errors.Is(err, fs.ErrNotExist) {
@@ -135,8 +136,8 @@ func (g *Gate) serve(listener *net.UnixListener) {
 	}
 }
 
-// answer reads a Start and replies once the pod's policies are enforced. It returns early if the
-// client disconnects.
+// answer reads a Start request and replies once the pod's policies are enforced. It returns early
+// if the client disconnects.
 func (g *Gate) answer(conn net.Conn, closed <-chan struct{}) {
 	defer conn.Close()
 	a := &startingPod{since: time.Now(), enforced: make(chan struct{})}

@@ -18,7 +18,7 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/nft"
 )
 
-// inPod runs f with a pod's network; sockets that f makes stay there.
+// inPod runs f in a pod's network namespace. Sockets that f creates stay in that namespace.
 func inPod[T any](ns netns.NsHandle, f func() (T, error)) (T, error) {
 	type result struct {
 		value T
@@ -26,7 +26,7 @@ func inPod[T any](ns netns.NsHandle, f func() (T, error)) (T, error) {
 	}
 	done := make(chan result)
 	go func() {
-		runtime.LockOSThread() // never unlocked: the thread ends with this
+		runtime.LockOSThread() // never unlocked: the thread ends with this goroutine
 		var r result
 		if r.err = netns.Set(ns); r.err == nil {
 			r.value, r.err = f()
@@ -37,8 +37,8 @@ func inPod[T any](ns netns.NsHandle, f func() (T, error)) (T, error) {
 	return r.value, r.err
 }
 
-// join gives the test's network, which is the node, a pod with addresses, by a
-// route to it alone, as the plugin ptp does.
+// join creates a network namespace for a pod with the given addresses. Like the ptp CNI plugin, it
+// connects the pod to the node with host routes. The test's own namespace acts as the node.
 func join(t *testing.T, name string, addrs ...string) netns.NsHandle {
 	t.Helper()
 	must := func(err error) {
@@ -85,7 +85,7 @@ func join(t *testing.T, name string, addrs ...string) netns.NsHandle {
 	return ns
 }
 
-// echo serves in a pod what comes to its ports, over TCP and UDP.
+// echo runs TCP and UDP echo servers on a port in a pod.
 func echo(t *testing.T, ns netns.NsHandle, port int) {
 	t.Helper()
 	addr := fmt.Sprintf("[::]:%d", port)
@@ -122,11 +122,11 @@ func echo(t *testing.T, ns netns.NsHandle, port int) {
 	}()
 }
 
-// heard is how long an answer that shall not come is waited for. Nothing is on the
-// way but the kernel.
+// heard is how long to wait for a reply that must not arrive. A short wait is enough, because
+// packets only pass through the local kernel.
 const heard = 300 * time.Millisecond
 
-// say reports whether what is said comes back.
+// say sends a message on conn and reports whether it is echoed in time.
 func say(conn net.Conn, within time.Duration) bool {
 	if err := conn.SetDeadline(time.Now().Add(within)); err != nil {
 		return false
@@ -138,7 +138,7 @@ func say(conn net.Conn, within time.Duration) bool {
 	return err == nil
 }
 
-// TestPackets sends real ones, of both families.
+// TestPackets checks the rules with real IPv4 and IPv6 packets.
 func TestPackets(t *testing.T) {
 	inNamespace(t)
 	for _, path := range []string{"/proc/sys/net/ipv4/ip_forward", "/proc/sys/net/ipv6/conf/all/forwarding"} {
@@ -215,7 +215,7 @@ func TestPackets(t *testing.T) {
 		if enforce(deny); say(conn, heard) {
 			t.Errorf("%s: goes on without leave", to)
 		}
-		// What was said meanwhile is sent again, after a second or so.
+		// TCP retransmits the blocked data after about a second.
 		if enforce(allow); !say(conn, patience) {
 			t.Errorf("%s: does not go on", to)
 		}

@@ -11,16 +11,15 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
-// packet is the first of a connection.
+// packet is the first packet of a connection.
 type packet struct {
 	from, to netip.Addr
 	protocol corev1.Protocol
 	port     uint16
 }
 
-// naive says what the API's text says of a packet that passes the node of w, one
-// sentence after the other, without any thought of rules. It shares no code with
-// the compiler.
+// naive reports whether the policies allow a packet that passes through the node w.Node. It follows
+// the NetworkPolicy API documentation sentence by sentence, and shares no code with Compile.
 func naive(w State, p packet) bool {
 	if p.from == p.to {
 		return true // "a Pod cannot block access to itself"
@@ -28,7 +27,7 @@ func naive(w State, p packet) bool {
 	return naiveSide(w, p, networkingv1.PolicyTypeEgress) && naiveSide(w, p, networkingv1.PolicyTypeIngress)
 }
 
-// naivePod is the pod that has an address, nil if there is none on the pod network.
+// naivePod returns the pod with the given address, or nil if no pod on the pod network has it.
 func naivePod(w State, addr netip.Addr) *corev1.Pod {
 	for _, p := range w.Pods {
 		if p.Spec.HostNetwork || p.Status.Phase == corev1.PodSucceeded || p.Status.Phase == corev1.PodFailed {
@@ -171,8 +170,7 @@ func naivePorts(w State, ports []networkingv1.NetworkPolicyPort, p packet) bool 
 	return false
 }
 
-// passes says what a plan's rules do with a packet: it reads them as the kernel
-// would.
+// passes reports whether the plan allows a packet. It evaluates the rules as the kernel would.
 func (plan Plan) passes(p packet) bool {
 	if p.from == p.to {
 		return true

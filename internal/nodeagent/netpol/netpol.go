@@ -26,8 +26,8 @@ const (
 	resync = 30 * time.Second
 	// retry is the delay before a failed update is retried.
 	retry = time.Second
-	// linger is how long pods stay watched after the last policy is deleted, so that a new policy
-	// takes effect quickly.
+	// linger is how long the pod watch keeps running after the last policy is deleted, so that a
+	// new policy takes effect quickly.
 	linger = time.Minute
 )
 
@@ -93,7 +93,7 @@ func (s *Service) Run(ctx context.Context) {
 const lookupTimeout = 5 * time.Second
 
 // ask looks up a pod that has not appeared in the watch, which can lag after an API outage. The pod
-// is released without policies only if the API does not have it, as with a static pod.
+// may start without policies only if it does not exist in the API, like a new static pod.
 func (s *Service) ask(ctx context.Context, a *startingPod) {
 	lookups, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
@@ -108,12 +108,13 @@ func (s *Service) ask(ctx context.Context, a *startingPod) {
 	}
 }
 
-// view holds the watches: always policies, and pods and namespaces while policies exist.
+// view holds the API watches. Policies are always watched. Pods and namespaces are only watched
+// while policies exist.
 type view struct {
 	policies   *kube.Objects[*networkingv1.NetworkPolicy]
 	pods       *kube.Objects[*corev1.Pod]
 	namespaces *kube.Objects[*corev1.Namespace]
-	// unused is when the last policy was deleted.
+	// unused is the time at which the last policy was deleted.
 	unused time.Time
 }
 
@@ -143,7 +144,8 @@ func (s *Service) currentState(ctx context.Context, v *view, wake chan<- struct{
 	return w, true
 }
 
-// stopIdleWatches stops the pod and namespace watches once they have been unused for linger.
+// stopIdleWatches stops the pod and namespace watches once they have been unused for the linger
+// period.
 func (v *view) stopIdleWatches() {
 	switch {
 	case v.pods == nil:
@@ -208,7 +210,8 @@ func (s *Service) setRules(ctx context.Context, w State) bool {
 	return true
 }
 
-// forget makes the next update replace the whole table, if there is one.
+// forget discards the cached content of the nftables table, so that the next update replaces the
+// whole table. It does nothing if no table exists.
 func (s *Service) forget() {
 	if s.set != nil && !s.set.Empty() {
 		s.set = nil

@@ -19,10 +19,10 @@ import (
 	source "k8s.io/client-go/tools/cache/testing"
 )
 
-// patience bounds what must happen at once.
+// patience is the timeout for events that should happen immediately.
 const patience = 10 * time.Second
 
-// counted counts how often something is listed.
+// counted is a fake API source that counts list requests.
 type counted struct {
 	*source.FakeControllerSource
 	lists *atomic.Int32
@@ -33,12 +33,12 @@ func (c counted) List(o metav1.ListOptions) (runtime.Object, error) {
 	return c.FakeControllerSource.List(o)
 }
 
-// running is a service that a test plays the API of.
+// running is a running Service with a fake API that the test controls.
 type running struct {
 	t                          *testing.T
 	policies, pods, namespaces *source.FakeControllerSource
 	applied                    chan string
-	fail                       atomic.Bool // the next to be applied
+	fail                       atomic.Bool // makes the next Apply call fail
 	podLists                   atomic.Int32
 	gate                       *Gate
 	find                       func() (*corev1.Pod, error)
@@ -58,7 +58,7 @@ func start(t *testing.T) *running {
 	s := &Service{
 		Node: "here", Policies: r.policies, Pods: counted{r.pods, &r.podLists}, Namespaces: r.namespaces,
 		Apply: func(ctx context.Context, text string) error {
-			// Before the test knows, or what it says of the next would be taken.
+			// Read the flag before notifying the test, which may then set it for the next call.
 			var err error
 			if r.fail.CompareAndSwap(true, false) {
 				err = errors.New("nft is out of sorts")
@@ -82,7 +82,7 @@ func start(t *testing.T) *running {
 	return r
 }
 
-// next is what nft is given next.
+// next waits for the next Apply call and returns its nft input.
 func (r *running) next() string {
 	r.t.Helper()
 	select {
@@ -104,7 +104,7 @@ func (r *running) want(words ...string) {
 	}
 }
 
-// until waits for something that no rules tell of.
+// until polls for a condition that is not signaled by an Apply call.
 func (r *running) until(what string, is func() bool) {
 	r.t.Helper()
 	for deadline := time.Now().Add(patience); !is(); {
@@ -135,16 +135,16 @@ func TestRun(t *testing.T) {
 	if n := r.podLists.Load(); n != 1 {
 		t.Errorf("pods were listed %d times", n)
 	}
-	// Only what changed is changed.
+	// An update contains only the changes.
 	r.pods.Add(town().Pods[0])
 	r.want("add element inet kluster-policy ingress4 { 10.244.0.2 : jump ingress-")
-	// What a policy has no interest in is none.
+	// A change to a field that policies do not depend on causes no update.
 	noise := db.DeepCopy()
 	noise.Status.Message = "healthy"
 	r.pods.Modify(noise)
 	r.pods.Delete(town().Pods[0])
 	r.want("delete element inet kluster-policy ingress4 { 10.244.0.2 }")
-	// What failed is tried again, as a whole.
+	// A failed update is retried by replacing the whole table.
 	r.fail.Store(true)
 	r.pods.Add(town().Pods[0])
 	r.want("add element")
@@ -155,8 +155,8 @@ func TestRun(t *testing.T) {
 	}
 }
 
-// A pod that starts waits for its rules, and its addresses are known before the API
-// tells them.
+// A starting pod waits for its rules. The rules use the pod's addresses before the API reports
+// them.
 func TestGate(t *testing.T) {
 	r := start(t)
 	r.want(fresh)
@@ -184,7 +184,8 @@ func TestGate(t *testing.T) {
 	if err := <-answer; err != nil {
 		t.Error(err)
 	}
-	// The API tells the same: nothing changes. A next sandbox has another address.
+	// Nothing changes when the API reports the same address. A new pod sandbox then gets a
+	// different address.
 	db = db.DeepCopy()
 	db.Status.PodIPs = []corev1.PodIP{{IP: "10.244.0.3"}}
 	r.pods.Modify(db)
@@ -200,8 +201,8 @@ func TestGate(t *testing.T) {
 	r.until("the gate is gone", func() bool { return !there(r.gate.Socket) && !there(r.gate.Mark) })
 }
 
-// A node that had policies holds pods up from its start on, and a pod that asks
-// while the service is away waits for it.
+// A node that had policies before a restart blocks pods from the start. A pod that contacts the
+// gate while the service is down waits for the service.
 func TestGateAtStart(t *testing.T) {
 	dir := t.TempDir()
 	socket, mark := filepath.Join(dir, "s"), filepath.Join(dir, "mark")
@@ -212,7 +213,7 @@ func TestGateAtStart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g.close() // as if it crashed
+	g.close() // simulate a crash
 	if _, err := os.Stat(socket); err != nil {
 		t.Fatalf("pods would not wait: %v", err)
 	}
@@ -239,8 +240,8 @@ func TestGateAtStart(t *testing.T) {
 	}
 }
 
-// A pod that the watch does not tell of is asked for. It waits as long as the API does not
-// answer, and starts when there is no such pod.
+// A pod that does not appear in the watch is looked up directly. The pod waits while the API is
+// unavailable, and starts if it does not exist in the API.
 func TestUnwatchedPod(t *testing.T) {
 	static := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "x", Name: "db", UID: "mirror", Annotations: map[string]string{hashKey: "1"}}}
 	for name, tc := range map[string]struct {
@@ -285,7 +286,7 @@ func TestUnwatchedPod(t *testing.T) {
 	}
 }
 
-// A pod of which the watch does not tell, since the API was away, starts with its rules.
+// A pod that the watch missed during an API outage still starts with its policies enforced.
 func TestUnwatchedPodWithPolicies(t *testing.T) {
 	r := start(t)
 	r.want(fresh)
@@ -337,7 +338,7 @@ func TestStrip(t *testing.T) {
 	}
 }
 
-// A service that starts again never leaves a moment in which pods are let through.
+// Pods stay blocked at every moment of a service restart.
 func TestGateIsNeverOpen(t *testing.T) {
 	dir := t.TempDir()
 	socket, mark := filepath.Join(dir, "s"), filepath.Join(dir, "mark")

@@ -30,9 +30,9 @@ type set struct {
 	elements  map[string]string
 }
 
-// entry is the only base chain; it jumps to the per-group chains. Traffic between a node and its
-// own pods does not traverse it, so policies never block the kubelet. It runs after kube-proxy's
-// DNAT.
+// entry is the name of the only base chain, which jumps to the per-group chains. The chain runs
+// after kube-proxy's DNAT. Traffic between a node and its own pods does not traverse it, so
+// policies never block the kubelet.
 const (
 	entry     = "forward"
 	entryHook = "{ type filter hook forward priority filter; policy accept; }"
@@ -89,7 +89,8 @@ func (r Rules) set(name, kind, typ string) map[string]string {
 	return s.elements
 }
 
-// chain returns a group's rules: return if any rule allows the packet, and drop otherwise.
+// chain returns the nftables rules of a group's chain. The chain returns if any rule allows the
+// packet, and drops the packet otherwise.
 func (r Rules) chain(p Plan, g Group) []string {
 	var lines []string
 	for _, rule := range g.Allow {
@@ -211,8 +212,9 @@ func (r Rules) Replace() string {
 	return text + fmt.Sprintf("add table inet %s\n", Table) + r.Update(Rules{})
 }
 
-// Update returns "nft -f -" input that changes the table from before to r in one transaction, or ""
-// if they are equal. The table must exist in both states.
+// Update returns "nft -f -" input that changes the table from the previous rules to r in one
+// transaction. It returns "" if nothing changed. Neither set of rules may be empty, since the table
+// must exist in both states.
 func (r Rules) Update(before Rules) string {
 	var b strings.Builder
 	say := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
@@ -226,7 +228,8 @@ func (r Rules) Update(before Rules) string {
 		}
 		say("add chain inet %s %s%s", Table, name, hook)
 	}
-	// Order matters: rules can only reference existing sets, and verdicts existing chains.
+	// Order matters: a set must exist before a rule references it, and a chain must exist before a
+	// verdict jumps to it.
 	for _, name := range slices.Sorted(maps.Keys(r.chains)) {
 		if slices.Equal(before.chains[name], r.chains[name]) {
 			continue

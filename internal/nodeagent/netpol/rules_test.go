@@ -13,7 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/nft"
 )
 
-// render makes the rules of some policies of namespace x in town.
+// render returns the rules for the given policies, which apply to namespace x of the town fixture.
 func render(t *testing.T, text string) Rules {
 	t.Helper()
 	w := town()
@@ -53,7 +53,7 @@ func TestRender(t *testing.T) {
 	}
 }
 
-// Elements and chains of what did not change are not touched.
+// An update does not touch unchanged set elements or chains.
 func TestUpdate(t *testing.T) {
 	w := town()
 	w.Policies = policies(t, `{podSelector: {matchLabels: {app: db}}, ingress: [{from: [{podSelector: {matchLabels: {app: far}}}]}]}`)
@@ -79,15 +79,15 @@ func TestUpdate(t *testing.T) {
 	}
 }
 
-// A comment may name more policies than fit.
+// A comment that lists too many policies is truncated.
 func TestComment(t *testing.T) {
 	if got := comment(slices.Repeat([]string{"namespace/name"}, 50)); len(got) != commentMax {
 		t.Errorf("%d bytes", len(got))
 	}
 }
 
-// inNamespace gives the test a network of its own; it skips where that may not be
-// made, or there is no nft.
+// inNamespace moves the test into a new network namespace. It skips the test if that is not
+// permitted, or if nft is not installed.
 func inNamespace(t *testing.T) {
 	t.Helper()
 	if _, err := exec.LookPath("nft"); err != nil {
@@ -110,8 +110,8 @@ func table(t *testing.T) string {
 	return string(out)
 }
 
-// nft understands the rules of every case, and a table that was updated step by
-// step holds what one made at once does.
+// TestKernel checks that nft accepts the rules of every case, and that incremental updates produce
+// the same table as a full replacement.
 func TestKernel(t *testing.T) {
 	inNamespace(t)
 	var worlds []State
@@ -147,8 +147,8 @@ func TestKernel(t *testing.T) {
 	}
 }
 
-// sorted gives a table's text in an order of its own: nft lists objects in that of
-// their making. Elements of a set are one after the other, over lines.
+// sorted normalizes nft's listing of a table by sorting its objects and set elements. nft lists
+// objects in creation order, and wraps set elements over several lines.
 func sorted(text string) string {
 	text = strings.ReplaceAll(text, ",\n", ", ")
 	objects := strings.Split(text, "\n\n")

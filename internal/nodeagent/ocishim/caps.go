@@ -51,8 +51,8 @@ func MissingCapabilities() []string {
 	return slices.DeleteFunc(slices.Clone(capabilityNames), ownCapabilities())
 }
 
-// dropCapabilities removes the capabilities that this node lacks from every set, so a privileged
-// container gets all that are available.
+// dropCapabilities removes the capabilities that this node lacks from each of the process's
+// capability sets. A privileged container thus gets all available capabilities.
 func dropCapabilities(process object, allowed func(string) bool) {
 	sets, _ := process["capabilities"].(object)
 	for name, set := range sets {

@@ -1,7 +1,7 @@
-// Package ocishim implements kluster-oci, a wrapper that removes the settings that a node cannot
-// support from the OCI spec and then execs runc. Container runtimes use it instead of runc when the
-// node lacks a capability. Docker Engine and CRI-O also use it when a cgroup controller is missing,
-// since they have no setting for that.
+// Package ocishim implements kluster-oci, a wrapper around runc. The wrapper removes the settings
+// that the node cannot support from the OCI spec and then execs runc. Container runtimes use it
+// instead of runc when the node lacks a capability. Docker Engine and CRI-O also use it when a
+// cgroup controller is missing, since they cannot be configured to skip a controller.
 package ocishim
 
 import (
@@ -57,7 +57,8 @@ func Process(args []string) (file string, ok bool) {
 	return flag(rest, "process", "p")
 }
 
-// after returns the arguments after the subcommand, if it is one of commands.
+// after returns the arguments that follow the subcommand, if the subcommand is one of the given
+// commands.
 func after(args []string, commands ...string) (rest []string, ok bool) {
 	i := 0
 	for i < len(args) && strings.HasPrefix(args[i], "-") {
@@ -118,7 +119,8 @@ func rewrite(path string, l Limits, adapt func([]byte, Limits) ([]byte, error)) 
 // object is a JSON object.
 type object = map[string]any
 
-// changed applies change to a JSON object and returns the result, or nil if nothing changed.
+// changed applies a function to a JSON object and returns the modified JSON, or nil if nothing
+// changed.
 func changed(text []byte, change func(object) error) ([]byte, error) {
 	var all object
 	decoder := json.NewDecoder(bytes.NewReader(text))

@@ -100,8 +100,7 @@ func TestAdaptRefusesDamage(t *testing.T) {
 	}
 }
 
-// decode keeps numbers as they are written: limits are larger than a float64
-// can tell apart.
+// decode parses JSON and keeps numbers as text, because rlimits exceed float64 precision.
 func decode(t *testing.T, text string) any {
 	t.Helper()
 	var v any

@@ -24,7 +24,8 @@ func Run(args []string) error {
 	return fmt.Errorf("running %s: %w", all[i].Binary, syscall.Exec(all[i].Binary, append([]string{all[i].Name}, args[1:]...), os.Environ()))
 }
 
-// adaptFiles adapts the bundle or process file that args refers to. Most commands have neither.
+// adaptFiles adapts the OCI bundle or process file that args refers to. Most runtime commands refer
+// to neither.
 func adaptFiles(args []string, spec string) error {
 	bundle, creates := Bundle(args)
 	process, starts := Process(args)

@@ -39,9 +39,10 @@ func ownCgroups() error {
 	return leaveRootCgroup()
 }
 
-// leaveRootCgroup moves all processes to systemd's init.scope and then enables a controller, which
-// bars new processes from the root cgroup. An exec that started there later would stop systemd from
-// delegating controllers. Runtimes now put execs in PID 1's cgroup instead.
+// leaveRootCgroup moves all processes to systemd's init.scope. It then enables a controller in the
+// root cgroup, which stops new processes from entering the root. Container runtimes then put exec
+// processes in PID 1's cgroup instead. An exec process in the root cgroup would stop systemd from
+// delegating controllers.
 func leaveRootCgroup() (err error) {
 	const scope, tries = cgroupDir + "/init.scope", 100
 	if err := os.MkdirAll(scope, 0o755); err != nil {

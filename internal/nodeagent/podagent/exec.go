@@ -27,8 +27,8 @@ const idVariable = "KLUSTER_EXEC="
 // notFound is the shell's exit status for "command not found".
 const notFound = 127
 
-// execIn execs "[NAME=VALUE...] -- COMMAND..." in dir. The Kubernetes exec API cannot set the
-// environment or working directory.
+// execIn execs a command in dir. args has the form "[NAME=VALUE...] -- COMMAND...". This is needed
+// because the Kubernetes exec API cannot set the environment or working directory.
 func execIn(id, dir string, args []string) error {
 	i := slices.Index(args[:len(args)-1], "--")
 	if i < 0 {
@@ -80,8 +80,9 @@ func killMarked(id string) (killed int) {
 	return killed
 }
 
-// crash simulates a power cut by taking the overlay link down and killing every process except PID
-// 1, which cannot be killed from inside. Deleting the pod would allow a graceful shutdown.
+// crash simulates a power cut. It takes the overlay link down and kills every process except PID 1,
+// which cannot be killed from inside the pod. It does not delete the pod, because that would allow
+// a graceful shutdown.
 func crash() error {
 	if link, err := netlink.LinkByName(nodespec.OverlayLink); err == nil {
 		if err := netlink.LinkSetDown(link); err != nil {

@@ -23,11 +23,12 @@ import (
 // serialFile holds the highest nodespec.PodSerial that has been restored to the disk.
 const serialFile = "/.kluster/serial"
 
-// errDiskLost prevents control planes that have all lost their disks from forming a new, empty
-// cluster.
+// errDiskLost stops a control plane that has lost its disk from starting. If all control planes
+// lost their disks, they would otherwise form a new, empty cluster.
 var errDiskLost = errors.New("this control plane has lost its disk and cannot rejoin etcd; replace it with \"kluster node remove\" and \"kluster node add\"")
 
-// restore extracts the files from the pod's Secret that the disk at root has not received yet.
+// restore extracts files from the pod's Secret to the disk at root. It skips the files that were
+// restored earlier.
 func restore(root string, archive []byte, voted bool) error {
 	mark := filepath.Join(root, serialFile)
 	empty, had := !files.Exists(mark), number(mark, "")

@@ -25,8 +25,9 @@ import (
 // static addresses on a VXLAN overlay, and discover their peers through a headless Service.
 // Certificates, etcd and the pod network never see a pod IP.
 const (
-	// overlayPort avoids Flannel's port, since Flannel may run in the node, and the standard VXLAN
-	// port, which Calico blocks for traffic from pods.
+	// overlayPort is the overlay's UDP port. It differs from Flannel's port, since Flannel may run
+	// in the node. It also differs from the standard VXLAN port, which Calico blocks for pod
+	// traffic.
 	overlayPort = 16445
 	// overhead is the VXLAN encapsulation overhead in bytes.
 	overhead = 50
@@ -67,8 +68,8 @@ func hardwareAddr(fixed netip.Addr) net.HardwareAddr {
 	return append(net.HardwareAddr{0x0e, 0x6b}, all[12:]...)
 }
 
-// fullName returns the FQDN of a Service in the pod's namespace, using the first search domain. The
-// node's search list may change later.
+// fullName returns the FQDN of a Service in the pod's namespace, using the first search domain. An
+// FQDN is needed because the node's search list may change later.
 func fullName(service, resolver string) string {
 	for line := range strings.Lines(resolver) {
 		if f := strings.Fields(line); service != "" && len(f) > 1 && f[0] == "search" {

@@ -20,7 +20,8 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
 )
 
-// archiveOf has a file for each "name=text=serial", which is the test's user's.
+// archiveOf returns a tar archive with one file for each "name=text=serial" argument. The current
+// user owns the files.
 func archiveOf(t *testing.T, all ...string) []byte {
 	t.Helper()
 	var out bytes.Buffer
@@ -64,7 +65,7 @@ func TestRestoreWritesEachFileOnce(t *testing.T) {
 
 func TestEtcdMemberWithLostDiskDoesNotStart(t *testing.T) {
 	root := t.TempDir()
-	for range 2 { // its container is started again
+	for range 2 { // the second run simulates a container restart
 		if err := restore(root, archiveOf(t, "a=text=1"), true); !errors.Is(err, errDiskLost) || files.Exists(root+"/a") {
 			t.Fatalf("got %v", err)
 		}

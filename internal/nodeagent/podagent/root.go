@@ -14,8 +14,9 @@ import (
 // newRoot is where the root file system is assembled.
 const newRoot = "/.kluster/root"
 
-// mountRoot switches the root to an overlay of the image with its upper layer on the node's volume.
-// All writes then survive pod recreation, as they survive a container stop.
+// mountRoot switches the root file system to an overlayfs. The lower layer is the image, and the
+// upper layer is on the node's volume. Writes then survive pod recreation, just as they survive the
+// restart of a Docker container.
 func (m *machine) mountRoot() error {
 	if err := unix.Mount("", "/", "", unix.MS_PRIVATE|unix.MS_REC, ""); err != nil {
 		return err
@@ -48,7 +49,8 @@ func (m *machine) mountDirs() error {
 	for _, dir := range []string{"/proc", "/sys", "/dev"} {
 		errs = append(errs, mount(dir, dir, "", unix.MS_BIND|unix.MS_REC, ""))
 	}
-	// The kernel limits file system stacking to two levels, and the new root already uses both.
+	// The kernel allows only two levels of stacked file systems, and the new root already uses
+	// both.
 	for _, dir := range m.FromImage {
 		errs = append(errs, mount(dir, dir, "", unix.MS_BIND, ""), mount("", dir, "", unix.MS_REMOUNT|unix.MS_BIND|unix.MS_RDONLY, ""))
 	}

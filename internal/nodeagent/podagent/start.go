@@ -80,8 +80,8 @@ func (m *machine) lockDisk() (err error) {
 	return host.Lock{Wait: true}.Take(m.lock)
 }
 
-// setNames sets the node's host name, which would otherwise be the StatefulSet pod's name, and
-// writes /etc/hosts and /etc/resolv.conf.
+// setNames sets the node's host name and writes /etc/hosts and /etc/resolv.conf. The host name
+// would otherwise be the name of the StatefulSet's pod.
 func (m *machine) setNames() error {
 	hosts := m.hosts
 	for _, p := range m.Addrs {
@@ -98,8 +98,9 @@ func (m *machine) setNames() error {
 	return unix.Sethostname([]byte(m.Hostname))
 }
 
-// startPeers starts the peer discovery process, which runs for the life of the container. It also
-// holds the disk lock, because systemd closes inherited file descriptors.
+// startPeers starts the peer discovery process, which runs for the life of the container. That
+// process also holds the disk lock. PID 1 cannot, because systemd closes inherited file
+// descriptors.
 func (m *machine) startPeers() error {
 	_, err := os.StartProcess(nodespec.NodeBinary, []string{nodespec.NodeBinary, "pod", "peers", fullName(m.Peers, m.resolver)},
 		&os.ProcAttr{Files: []*os.File{os.Stdin, os.Stdout, os.Stderr, m.lock}, Sys: &syscall.SysProcAttr{Setsid: true}})

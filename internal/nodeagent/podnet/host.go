@@ -40,7 +40,7 @@ func (h LinuxHost) Publish(ranges []netip.Prefix) error {
 // Filter applies nftables rules.
 func (LinuxHost) Filter(ctx context.Context, rules string) error { return nft.Apply(ctx, rules) }
 
-// Route reconciles the kernel's routing table with want.
+// Route reconciles the kernel's routing table with the desired routes.
 func (LinuxHost) Route(want []Route) error {
 	have, err := netlink.RouteListFiltered(netlink.FAMILY_ALL,
 		&netlink.Route{Protocol: routeProtocol, Table: unix.RT_TABLE_MAIN}, netlink.RT_FILTER_PROTOCOL|netlink.RT_FILTER_TABLE)
@@ -66,8 +66,8 @@ func (LinuxHost) Route(want []Route) error {
 	return errors.Join(problems...)
 }
 
-// diff returns the indexes of the routes to remove from have, and the routes to add. A route whose
-// gateway changed is replaced, not removed.
+// diff compares the current routes with the desired routes. It returns the indexes of the current
+// routes to remove, and the routes to add. A route whose gateway changed is replaced, not removed.
 func diff(have, want []Route) (remove []int, add []Route) {
 	wanted, kept := map[netip.Prefix]netip.Addr{}, map[Route]bool{}
 	for _, r := range want {
