@@ -34,7 +34,7 @@ func newAddonListCmd(a *app) *cobra.Command {
 		if err == nil || wanted != "" || ctx.Err() != nil {
 			return infos, err
 		}
-		// No cluster was requested, so list what can be installed.
+		// The user did not name a cluster, so fall back to listing the available add-ons.
 		if failure.Code(err) != failure.CodeUsage {
 			a.Reporter().Note("cannot determine which add-ons are installed: %v", err)
 		}

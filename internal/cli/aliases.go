@@ -8,8 +8,8 @@ import (
 	"github.com/kluster-project/kluster/internal/cli/command"
 )
 
-// aliases lists the other names of commands. A key is either a command's path, or a name that
-// applies to every command of that name.
+// aliases maps commands to their aliases. A key is either the path of one command, or a bare name
+// that matches every command with that name.
 var aliases = map[string][]string{
 	"list":      {"ls"},
 	"delete":    {"remove", "rm"},
@@ -40,8 +40,8 @@ var aliases = map[string][]string{
 	"versions": {"version"},
 }
 
-// addAliases adds the command aliases to cmd and its subcommands, and accepts kind's --name for
-// --cluster wherever --name has no other meaning.
+// addAliases adds aliases to cmd and its subcommands. It also makes kind's --name an alias for
+// --cluster on commands that have no --name flag of their own.
 func addAliases(cmd *cobra.Command) {
 	for _, key := range []string{cmd.Name(), pathOf(cmd)} {
 		if names, ok := aliases[key]; ok {
@@ -71,7 +71,8 @@ func (a *app) addClusterArg(cmd *cobra.Command, name *string) {
 	command.Complete(cmd, "cluster", a.ClusterNames)
 }
 
-// clusterArg stores the optional NAME argument in name, unless a flag has set a different name.
+// clusterArg stores the optional NAME argument in *name. It fails if a flag has already set a
+// different name.
 func clusterArg(name *string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if err := command.AtMost(1)(cmd, args); err != nil || len(args) == 0 {
@@ -88,13 +89,14 @@ func clusterArg(name *string) cobra.PositionalArgs {
 	}
 }
 
-// emptyClusterName keeps an unset shell variable from selecting the default cluster.
+// emptyClusterName returns the error for an empty cluster name. Without this error, an unset shell
+// variable would select the default cluster.
 func emptyClusterName(cmd *cobra.Command) error {
 	return command.UsageError(cmd, "the cluster name must not be empty")
 }
 
-// clusterWord drops a leading "cluster" argument, as in "kind create cluster", and passes the other
-// arguments to check.
+// clusterWord drops a leading "cluster" argument, as in "kind create cluster", and then calls check
+// with the remaining arguments.
 func clusterWord(check cobra.PositionalArgs) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) > 0 && args[0] == "cluster" {
@@ -104,7 +106,8 @@ func clusterWord(check cobra.PositionalArgs) cobra.PositionalArgs {
 	}
 }
 
-// notAGroup keeps "kluster create registry" from creating a cluster named "registry".
+// notAGroup rejects "kluster create registry" and similar commands, where the user probably meant
+// "kluster registry create" rather than a cluster named "registry".
 func notAGroup(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil

@@ -89,7 +89,7 @@ func newBundleSaveCmd(a *app) *cobra.Command {
 	return cmd
 }
 
-// oneFile requires exactly one file name. what describes the file in the error message.
+// oneFile requires exactly one file name. The what parameter describes the file in the error.
 func oneFile(what string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) != 1 || args[0] == "" {
@@ -141,7 +141,8 @@ func runBundleSave(ctx context.Context, a *app, opts *bundleOptions) error {
 	return a.printBundle(opts.output.Value, opts.file, info)
 }
 
-// thisVersion returns kluster's version, followed by the commit unless the version contains it.
+// thisVersion returns kluster's version. It appends the commit hash if the version does not already
+// include it.
 func thisVersion() string {
 	b := thisBuild()
 	if len(b.Commit) > 12 && !strings.Contains(b.Version, b.Commit[:7]) {
@@ -206,9 +207,10 @@ func newBundlePushCmd(a *app) *cobra.Command {
 	return cmd
 }
 
-// withBundle opens the bundle in opts, passes it to use, and prints the result.
+// withBundle opens the bundle file, calls the use function with it, and prints the result.
 func (a *app) withBundle(ctx context.Context, opts *bundleOptions, use func(*cluster.Env, *os.File, int64) (*bundle.Info, error)) error {
-	// A bundle is verified before it is used, so piped input is copied to an unlinked file.
+	// The bundle must be verified before it is used, and a pipe can be read only once. Piped input
+	// is therefore copied to an unlinked temporary file.
 	f, temporary, err := a.KeepStream(ctx, opts.file, "the bundle")
 	if err == nil && temporary {
 		err = os.Remove(f.Name())

@@ -14,8 +14,8 @@ import (
 	"github.com/kluster-project/kluster/internal/create"
 )
 
-// dryRun runs the preflight checks of create, and prints the cluster name or, for JSON and YAML,
-// the configuration.
+// dryRun runs the preflight checks of "kluster create". It prints the configuration if the output
+// format is JSON or YAML, and the cluster name otherwise.
 func (a *app) dryRun(ctx context.Context, env *cluster.Env, opt create.Options, format string) error {
 	if err := create.Check(ctx, env, opt); err != nil {
 		return err

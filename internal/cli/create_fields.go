@@ -13,8 +13,8 @@ import (
 	"github.com/kluster-project/kluster/internal/cli/command"
 )
 
-// addFields adds a flag for each field with a "flag" tag in a configuration struct and its nested
-// structs. The tag holds the usage text, and the flag is named after the field.
+// addFields adds a flag for each struct field that has a "flag" tag, including the fields of nested
+// structs. The flag is named after the field, and the tag holds its usage text.
 func addFields(cmd *cobra.Command, value reflect.Value) {
 	for i := range value.NumField() {
 		field := value.Type().Field(i)
@@ -45,7 +45,7 @@ func addFields(cmd *cobra.Command, value reflect.Value) {
 				return errors.Unwrap(err) // drop the "strconv.Atoi" prefix
 			})
 		default:
-			panic(fmt.Sprintf("field %s has an unsupported flag type", field.Name)) // any test of create catches this
+			panic(fmt.Sprintf("field %s has an unsupported flag type", field.Name)) // caught by any test of "kluster create"
 		}
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/kluster-project/kluster/internal/cli/command"
 )
 
-// traced runs create with a trace recorder in its context, and writes the trace to out even if
-// create fails. If out has no path, it only runs create.
+// traced calls the create function with a trace recorder in its context, and writes the trace file
+// even if the call fails. If no trace file was requested, nothing is recorded.
 func (a *app) traced(ctx context.Context, out command.OutFile, create func(context.Context) error) error {
 	file := out.Path
 	if file == "" {
@@ -61,7 +61,7 @@ func writeTrace(f *os.File, r *trace.Recorder) error {
 	return nil
 }
 
-// traceStep starts a trace span for a step of the command itself.
+// traceStep starts a trace span for a step that the CLI performs itself.
 func traceStep(ctx context.Context, name string) trace.Open {
 	return trace.Start(ctx, trace.Step, "command", name)
 }

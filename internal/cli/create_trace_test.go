@@ -15,7 +15,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cli/command"
 )
 
-// The trace file is written and world-readable, whether or not the create succeeds.
+// TestTraceFile checks that a world-readable trace file is written even if cluster creation fails.
 func TestTraceFile(t *testing.T) {
 	broken := errors.New("broken")
 	for _, want := range []error{nil, broken} {

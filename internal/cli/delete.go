@@ -66,7 +66,8 @@ func runDelete(ctx context.Context, a *app, opts *deleteOptions) error {
 	if err != nil {
 		return err
 	}
-	// The current context does not select the cluster, because deletion cannot be undone.
+	// Unlike other commands, delete does not default to the cluster of the current kubeconfig
+	// context, because deletion cannot be undone.
 	name := opts.name
 	switch {
 	case name != "":
@@ -100,9 +101,9 @@ func runDelete(ctx context.Context, a *app, opts *deleteOptions) error {
 	return a.PrintNames([]string{name}, nil)
 }
 
-// safeToDeleteUnnamed reports whether the only cluster is safe to delete without being named. In a shared host
-// cluster, it may belong to someone else. In the container engine, it may be hosting the cluster of
-// the current context.
+// safeToDeleteUnnamed reports whether the only existing cluster may be deleted when the user did
+// not name it. A cluster whose nodes are pods may belong to another user of the host cluster. A
+// cluster in the container engine may be the host of the cluster that the user means to delete.
 func safeToDeleteUnnamed(only, current string, pods bool) bool {
 	host := naming.HostOf(current)
 	if pods {

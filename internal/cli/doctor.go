@@ -75,7 +75,7 @@ func certChecks(ctx context.Context, a *app) (checks []doctor.Check) {
 	return checks
 }
 
-// checkTable prints advice on a separate row because it is long.
+// checkTable returns a table of check results. Advice is long, so it gets its own row.
 func checkTable(checks []doctor.Check) command.Table {
 	t := command.Table{Head: []string{"CHECK", "RESULT", "FOUND"}}
 	for _, c := range checks {

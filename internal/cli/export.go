@@ -144,15 +144,15 @@ func defaultLogDir(cluster string) string {
 	return fmt.Sprintf("kluster-logs-%s-%s", cluster, time.Now().UTC().Format("20060102T150405"))
 }
 
-// printCauses prints the likely causes of problems, unless --quiet is set.
+// printCauses prints the likely causes of the problems found in the logs, unless --quiet is set.
 func (a *app) printCauses(s *logdump.Summary) {
 	if !a.Quiet {
 		fmt.Fprint(a.Streams.Err, s.CausesText())
 	}
 }
 
-// exportTar exports to a temporary directory and archives it to DIR.tar or to standard output.
-// DIR.tar is created only once it is complete.
+// exportTar exports the logs to a temporary directory, and writes a tar archive of it to DIR.tar or
+// standard output. DIR.tar does not appear until the archive is complete.
 func (a *app) exportTar(ctx context.Context, env *cluster.Env, opt logs.ExportOptions) (err error) {
 	target, parent, name := opt.Dir, "", defaultLogDir(opt.Cluster) // "" is the default temporary directory
 	if target != "" {

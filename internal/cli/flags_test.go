@@ -59,7 +59,7 @@ func TestCreateFlags(t *testing.T) {
 				got = o
 				return nil
 			})
-			cmd.SetArgs(command.ListOf(test.args)) // nil would select os.Args
+			cmd.SetArgs(command.ListOf(test.args)) // with nil, cobra would use os.Args
 			if err := cmd.ExecuteContext(t.Context()); err != nil {
 				t.Fatal(err)
 			}
@@ -90,7 +90,7 @@ func TestDeleteFlags(t *testing.T) {
 				got = *o
 				return nil
 			})
-			cmd.SetArgs(command.ListOf(test.args)) // nil would select os.Args
+			cmd.SetArgs(command.ListOf(test.args)) // with nil, cobra would use os.Args
 			if err := cmd.ExecuteContext(t.Context()); err != nil {
 				t.Fatal(err)
 			}

@@ -115,8 +115,8 @@ var contextName = regexp.MustCompile(`^\S*(kluster|kind)-\S+\n$`)
 
 func isContextName(f *os.File) bool { return contextName.MatchReader(bufio.NewReader(f)) }
 
-// mergeKubeconfig merges conf into the file at path. It reports the merge even with --quiet,
-// because the user may be about to share a file that holds other credentials.
+// mergeKubeconfig merges conf into the kubeconfig file at path. It prints a notice even with
+// --quiet, because the file holds other credentials and the user may be about to share it.
 func (a *app) mergeKubeconfig(ctx context.Context, path string, conf []byte) error {
 	warning, err := kubeconfig.Merge(ctx, path, conf)
 	if warning != "" {

@@ -21,7 +21,8 @@ const kindExample = `  kluster kind create cluster --name dev --image kindest/no
   kluster kind load docker-image app:dev --name dev
   kluster kind install ~/bin`
 
-// newKindCmd disables flag parsing because kind's flags differ from kluster's.
+// newKindCmd returns the "kind" command. It disables flag parsing, because kind's flags differ from
+// kluster's.
 func newKindCmd(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:                "kind ...",

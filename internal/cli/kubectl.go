@@ -107,8 +107,9 @@ func runKubectl(ctx context.Context, a *app, opts *kubectlOptions) error {
 	return a.execIn(ctx, env, name, node, process, tty)
 }
 
-// kubectlCluster selects the cluster like Existing, but also honors kubectl's own --cluster flag.
-// kubectl receives that flag too, so runHostKubectl adds that name to the kubeconfig.
+// kubectlCluster selects the cluster like App.Existing, but also honors a --cluster flag among the
+// kubectl arguments. That flag is still passed to kubectl, so runHostKubectl adds a cluster with
+// that name to the kubeconfig.
 func (a *app) kubectlCluster(ctx context.Context, opts *kubectlOptions) (*cluster.Env, string, error) {
 	env, err := a.Env(ctx)
 	if err != nil {
@@ -128,10 +129,11 @@ func (a *app) kubectlCluster(ctx context.Context, opts *kubectlOptions) (*cluste
 	return env, name, err
 }
 
-// saveKubectl writes a kubectl that matches the cluster's version. The file is created only once it
-// is complete.
+// saveKubectl saves a kubectl binary that matches the cluster's version. The file does not appear
+// until it is complete.
 func saveKubectl(ctx context.Context, a *app, opts *kubectlOptions) error {
-	// A symlink usually points to a kubectl that Docker Desktop or Homebrew owns.
+	// Do not overwrite a symlink: it usually points to a kubectl managed by Docker Desktop or
+	// Homebrew.
 	if target, err := os.Readlink(opts.save.Path); err == nil && !opts.save.Force {
 		return command.BadInput("%s is a symlink to %s; choose another file, or overwrite the target with --force", opts.save.Path, target)
 	}
@@ -161,7 +163,8 @@ func saveKubectl(ctx context.Context, a *app, opts *kubectlOptions) error {
 	return a.Print(command.FormatName, nil, opts.save.Path)
 }
 
-// isKubectl also recognizes the combined kubelet and kubectl of earlier source builds.
+// isKubectl reports whether f is a kubectl binary. This includes the combined kubelet and kubectl
+// binary that earlier source builds produced.
 func isKubectl(f *os.File) bool {
 	info, err := buildinfo.Read(f)
 	return err == nil && (info.Path == "k8s.io/kubernetes/cmd/kubectl" || strings.HasPrefix(info.Path, "kluster.dev/build/kubernetes"))

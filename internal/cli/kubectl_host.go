@@ -24,7 +24,7 @@ import (
 type hostKubectl struct{ path, version string }
 
 // hostKubectls returns the host's kubectl binaries and their versions. It is slow, so the caller
-// runs it while it looks up the cluster's version.
+// runs it in parallel with the lookup of the cluster's version.
 func hostKubectls(ctx context.Context) []hostKubectl {
 	var found []hostKubectl
 	if self, err := os.Executable(); err == nil {

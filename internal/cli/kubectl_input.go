@@ -26,8 +26,8 @@ func clusterFlag(args []string) (value string) {
 	return value
 }
 
-// wantsInput reports whether the arguments make kubectl read standard input. Otherwise, the input
-// must be left unread for later commands, as in a shell's "while read" loop.
+// wantsInput reports whether the arguments make kubectl read standard input. If they do not,
+// kluster must leave the input unread for later commands, such as a shell's "while read" loop.
 func wantsInput(args []string) bool { return slices.ContainsFunc(kubectlArgs(args), asksForInput) }
 
 func asksForInput(arg string) bool {

@@ -97,7 +97,8 @@ func runLogs(ctx context.Context, a *app, opts *logsOptions) error {
 	return err
 }
 
-// unitNames completes the systemd units of the node in args, or of all runtimes if there is none.
+// unitNames completes the systemd units of the node in args. If no node is given, it offers the
+// units of all container runtimes.
 func (a *app) unitNames(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 	if len(args) == 0 {
 		return cri.LogUnits(cri.All()...), cobra.ShellCompDirectiveNoFileComp

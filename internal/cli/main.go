@@ -20,8 +20,8 @@ import (
 	"github.com/kluster-project/kluster/internal/cli/command"
 )
 
-// Main runs kluster with args, which exclude the binary name, and returns the exit code. If the
-// command fails after ctx is canceled with cause failure.ErrInterrupted, the code is 130.
+// Main runs kluster and returns the exit code. args must not include the binary name. The exit code
+// is 130 if the command fails after ctx was canceled with the cause failure.ErrInterrupted.
 func Main(ctx context.Context, args []string, streams command.Streams, deps command.Deps) int {
 	a := newApp(streams, deps)
 	root := newRootCmd(a)

@@ -109,7 +109,7 @@ func (a *app) confirm(ctx context.Context, found *cleanup.Pruned) error {
 	}
 }
 
-// printPruned prints the removed items, even if pruning then failed with err.
+// printPruned prints the removed items, even if err reports that pruning failed partway.
 func (a *app) printPruned(format string, p *cleanup.Pruned, err error) error {
 	a.Close()
 	if p == nil || err != nil && len(p.Items) == 0 {
@@ -122,7 +122,8 @@ func (a *app) printPruned(format string, p *cleanup.Pruned, err error) error {
 	return errors.Join(err, printErr)
 }
 
-// prunedText formats one line per node image, one line per other kind of item, and a total.
+// prunedText returns the prune report. It has a line for each node image, a line for each other
+// kind of item, and a total.
 func prunedText(p *cleanup.Pruned) string {
 	type sum struct {
 		items int

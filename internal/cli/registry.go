@@ -158,8 +158,8 @@ registries.credentials in the configuration file.`,
 	}, registry.SetCredentials)
 }
 
-// newRegistryUseCmd makes cmd call do with the selected cluster and the registry names in its
-// arguments, and print the result.
+// newRegistryUseCmd sets up cmd to call the do function and print its result. The function receives
+// the selected cluster and the registry names from the arguments.
 func newRegistryUseCmd(a *app, cmd *cobra.Command, do func(context.Context, *cluster.Env, string, []string) ([]string, error)) *cobra.Command {
 	var name string
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

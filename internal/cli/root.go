@@ -71,14 +71,14 @@ func newRootCmd(a *app) *cobra.Command {
 	cmd.Flags().BoolVar(&showVersion, "version", false, "print the kluster version")
 	cmd.SetFlagErrorFunc(command.FlagError)
 	cmd.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
-	cmd.Flags().SetInterspersed(false) // report an unknown command, not the flags after it
+	cmd.Flags().SetInterspersed(false) // report an unknown command rather than its unknown flags
 	addCommands(cmd, a)
 	addAliases(cmd)
 	command.WrapHelp(cmd)
 	cmd.SetIn(a.Streams.In)
 	cmd.SetOut(a.Streams.Out)
 	cmd.SetErr(a.Streams.Err)
-	cmd.InitDefaultCompletionCmd() // must follow SetOut, because it captures the writer
+	cmd.InitDefaultCompletionCmd() // call after SetOut, because it captures the writer
 	return cmd
 }
 
@@ -107,8 +107,8 @@ func isCompletion(cmd *cobra.Command) bool {
 	return cmd.Name() == cobra.ShellCompRequestCmd || cmd.Name() == cobra.ShellCompNoDescRequestCmd
 }
 
-// engineCommands lists the commands that manage the host's images and registries, and so always use the
-// container engine.
+// engineCommands lists the commands that always use the container engine, because they manage the
+// host's images and registries.
 var engineCommands = []string{"build", "bundle", "prune", "get images", "registry create", "registry list", "registry delete"}
 
 // chooseProvider validates the provider flags, and overrides them for the commands in engineCommands.

@@ -84,7 +84,7 @@ func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata/script",
 		Setup: func(env *testscript.Env) error {
-			// $BIN and $OLDPATH are for scripts that change $PATH.
+			// Scripts that change $PATH can use $BIN and $OLDPATH to find the original executables.
 			bin, _, _ := strings.Cut(env.Getenv("PATH"), string(os.PathListSeparator))
 			env.Setenv("BIN", bin)
 			env.Setenv("OLDPATH", env.Getenv("PATH"))
@@ -119,7 +119,7 @@ func freePort(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("usage: freeport VAR...")
 	}
 	for _, name := range args {
-		defer takePort(ts, name)() // hold all ports until the end, so that they differ
+		defer takePort(ts, name)() // hold every port until all are chosen, to avoid duplicates
 	}
 }
 
@@ -130,7 +130,7 @@ func listen(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Defer(takePort(ts, args[0]))
 }
 
-// takePort listens on a free port and stores its number in a variable.
+// takePort listens on a free port and stores the port number in the named script variable.
 func takePort(ts *testscript.TestScript, variable string) (release func()) {
 	l, err := new(net.ListenConfig).Listen(context.Background(), "tcp", "127.0.0.1:0")
 	ts.Check(err)

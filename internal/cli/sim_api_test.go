@@ -42,11 +42,12 @@ import (
 // object is a decoded JSON object.
 type object = map[string]any
 
-// simAPI is a cluster's API server. It stores objects of any kind by their URL path, and gives them
-// the status that their controller would eventually report. It does not support watches.
+// simAPI is a simulated API server. It stores objects of any kind by URL path, and immediately
+// gives each object the status that its controller would eventually set. It does not support
+// watches.
 type simAPI map[string]object
 
-// api returns the API of a container's cluster. The caller must hold s.mu.
+// api returns the API server of the cluster that n belongs to. The caller must hold s.mu.
 func (s *simulation) api(n provider.Node) simAPI {
 	id := n.Labels[nodespec.LabelCreation]
 	if s.apis[id] == nil {
@@ -65,7 +66,8 @@ func (s *simulation) clients(conf []byte) (kubernetes.Interface, dynamic.Interfa
 	return kubernetes.NewForConfigOrDie(config), dynamic.NewForConfigOrDie(config), nil
 }
 
-// RoundTrip sends a request to the cluster whose running container publishes the request's port.
+// RoundTrip routes a request to a simulated API server. It selects the cluster by finding the
+// running container that publishes the port in the request's URL.
 func (s *simulation) RoundTrip(req *http.Request) (*http.Response, error) {
 	all := s.containers(nil)
 	i := slices.IndexFunc(all, func(n provider.Node) bool {
@@ -99,7 +101,7 @@ func apiStatus(code int, reason metav1.StatusReason, message string) object {
 	return object{"kind": "Status", "apiVersion": "v1", "status": "Failure", "code": code, "reason": reason, "message": message}
 }
 
-// serveAPI handles a request to the cluster that a container belongs to.
+// serveAPI handles an API request for the cluster that the container belongs to.
 func (s *simulation) serveAPI(container provider.Node, req *http.Request) (code int, response []byte) {
 	body := object{}
 	if req.Body != nil {
@@ -196,7 +198,7 @@ func (api simAPI) create(collection string, body object) object {
 	return body
 }
 
-// reconcile gives a new object its final status. A pod succeeds unless it already has a phase.
+// reconcile gives a new object its final status. A pod's phase defaults to Succeeded.
 func reconcile(o unstructured.Unstructured) {
 	switch o.GetKind() {
 	case "Pod":
@@ -246,7 +248,7 @@ func (api simAPI) list(group, namespace, resource string, query url.Values) obje
 	return object{"apiVersion": version, "kind": kind + "List", "items": items}
 }
 
-// field returns the string at a dotted path, or "".
+// field returns the string at a path such as "metadata.name", or "" if there is none.
 func field(o object, dotted string) string {
 	value, _, _ := unstructured.NestedString(o, strings.Split(dotted, ".")...)
 	return value

@@ -74,7 +74,8 @@ func (s *simulation) exec(ctx context.Context, n provider.Node, cmd provider.Com
 	return 0
 }
 
-// run simulates the commands whose output or effect the operations depend on.
+// run simulates a command in a node. It implements only the commands whose output or side effects
+// kluster depends on.
 func (s *simulation) run(container provider.Node, cmd provider.Command) error {
 	input, err := io.ReadAll(cmd.Stdin)
 	if err != nil {
@@ -183,11 +184,11 @@ func (s *simulation) changeNodeConf(n *simNode, change func(*nodespec.Node)) err
 	return s.engine.WriteFile(n.ID, nodespec.NodeFile, encode.JSON(conf))
 }
 
-// bootstrap simulates kubeadm on a control plane: it joins etcd, uploads its configuration and writes
-// admin.conf.
+// bootstrap simulates kubeadm on a control plane. It adds the node to etcd, uploads the kubeadm
+// configuration and writes admin.conf.
 func (s *simulation) bootstrap(n *simNode) error {
 	n.etcdID = strings.TrimPrefix(n.ID, "node-")
-	// A node that joins later has neither file.
+	// Ignore errors, because a node that is added after cluster creation has neither file.
 	config, _ := s.engine.ReadFile(n.ID, "/etc/kluster/kubeadm.yaml")
 	ca, _ := s.engine.ReadFile(n.ID, pki.Dir+"/ca.crt")
 	for doc := range strings.SplitSeq(string(config), "---\n") {

@@ -25,7 +25,8 @@ type rule struct {
 	code   int
 }
 
-// rules records the calls that reach the simulation and applies a script's rules to them.
+// rules holds the rules that a test script has set. It records each call to the simulation and
+// applies the matching rule.
 type rules struct {
 	mu      sync.Mutex
 	calls   []string
@@ -43,7 +44,8 @@ func newRules() *rules {
 	return &rules{hanging: make(chan struct{}), cleared: make(chan struct{})}
 }
 
-// add adds a rule. args are the regular expression, and optionally the text and the exit status.
+// add adds a rule. The first argument is a regular expression. It may be followed by the output
+// text and the exit status.
 func (r *rules) add(action string, args []string) error {
 	args = slices.Concat(args, []string{"", ""})
 	match, badMatch := regexp.Compile(args[0])
@@ -70,7 +72,7 @@ func (r *rules) setCommand(ctx context.Context) {
 	r.command = ctx.Done()
 }
 
-// takeCalls returns and forgets the recorded calls.
+// takeCalls returns the recorded calls and clears the list.
 func (r *rules) takeCalls() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -79,7 +81,7 @@ func (r *rules) takeCalls() []string {
 	return calls
 }
 
-// await waits until a call hangs.
+// await waits until a "sim hang" rule blocks a call.
 func (r *rules) await(ctx context.Context) error {
 	r.mu.Lock()
 	hanging := r.hanging
@@ -92,8 +94,8 @@ func (r *rules) await(ctx context.Context) error {
 	}
 }
 
-// apply records a call. It returns an error if the call must fail, and a rule if the call has a
-// scripted answer.
+// apply records a call and applies the matching rule. It returns an error if the rule makes the
+// call fail, or the rule itself if the rule supplies the call's output.
 func (r *rules) apply(ctx context.Context, call string) (*rule, error) {
 	found := r.record(call)
 	if found == nil {
@@ -108,7 +110,7 @@ func (r *rules) apply(ctx context.Context, call string) (*rule, error) {
 	return found, nil
 }
 
-// record records a call and returns the newest rule that matches it.
+// record adds a call to the list and returns the newest matching rule.
 func (r *rules) record(call string) *rule {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -124,7 +126,7 @@ func (r *rules) record(call string) *rule {
 	return found
 }
 
-// block waits until the call or its command is canceled, or the rules are reset.
+// block waits until the call is canceled, the kluster command is canceled, or the rules are reset.
 func (r *rules) block(ctx context.Context, by *rule) error {
 	r.mu.Lock()
 	command, cleared := r.command, r.cleared
@@ -137,7 +139,7 @@ func (r *rules) block(ctx context.Context, by *rule) error {
 	if by.action == "interrupt" {
 		check(syscall.Kill(os.Getpid(), syscall.SIGINT))
 	}
-	if ctx.Done() != nil { // engine calls have no context and use the command's instead
+	if ctx.Done() != nil { // engine calls have no context, so they use the kluster command's
 		command = ctx.Done()
 	}
 	select {

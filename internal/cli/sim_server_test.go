@@ -2,9 +2,10 @@
 
 package cli
 
-// The simulation is kept in memory but must outlive each command. Every script therefore has a server
-// process that holds it and runs the commands. The kluster and sim executables are clients that pass
-// their arguments, environment, working directory, open files and signals to that server.
+// The simulation is kept in memory but must outlive each command. Each script therefore has a
+// server process, which holds the simulation and runs the commands. The kluster and sim executables
+// are only clients. They forward their arguments, environment, working directory, open files and
+// signals to the server.
 
 import (
 	"context"
@@ -42,7 +43,7 @@ func isGuard(args []string) bool {
 	return len(args) > 2 && slices.Equal(args[1:3], fault.GuardArgs)
 }
 
-// check ends a client or server process if err is not nil.
+// check exits the client or server process if err is not nil.
 func check(err error) {
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "simulation:", err)
@@ -77,11 +78,11 @@ func startSimServer(env *testscript.Env) error {
 			env.T().Fatal("simulation server: ", err)
 		}
 	})
-	_, err = stdout.Read(make([]byte, 1)) // the server is listening
+	_, err = stdout.Read(make([]byte, 1)) // wait until the server is listening
 	return err
 }
 
-// simClient runs this process's command line in the server.
+// simClient asks the server to run this process's command line.
 func simClient() {
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, interruptSignals...)
@@ -168,9 +169,9 @@ func (s *simulation) serve(conn *net.UnixConn) {
 	exit(code)
 }
 
-// runAside runs a sim command or a fault guard. They leave the process's state alone, because they
-// run next to a kluster command. A guard is called directly because its answers are not on the
-// server's file descriptor 3.
+// runAside runs a sim command or a fault guard. These run concurrently with a kluster command, so
+// they must not change process-wide state. fault.Guard is called directly because the guard command
+// would reply on the server's file descriptor 3 instead of the client's.
 func (s *simulation) runAside(ctx context.Context, inv invocation, streams command.Streams, answers *os.File) int {
 	var err error
 	if isGuard(inv.Args) {

@@ -47,7 +47,8 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest"
 )
 
-// simulation is a container engine with Kubernetes nodes. See script_test.go for its commands.
+// simulation is a fake container engine with Kubernetes nodes. script_test.go documents the sim
+// commands that control it.
 type simulation struct {
 	engine *providertest.Provider
 	rules  *rules
@@ -68,7 +69,7 @@ func newSimulation(binary string) *simulation {
 	return s
 }
 
-// deps returns the production dependencies, without those that use or change the host.
+// deps returns the production dependencies, except for those that would use or change the host.
 func (s *simulation) deps() command.Deps {
 	deps := RealDeps()
 	deps.Connect = func(context.Context) (provider.Provider, error) {
@@ -102,7 +103,7 @@ var nodeImageRef = regexp.MustCompile(`^` + nodespec.ImageRepository + `:(v.+)-[
 // engineCall runs before every engine operation. A node image is added when it is first looked up,
 // so that nothing is ever built.
 func (s *simulation) engineCall(op, object string) error {
-	if op == "Exec" || op == "Nodes" { // exec has its own line, and the simulation itself lists nodes
+	if op == "Exec" || op == "Nodes" { // Exec is recorded separately; the simulation calls Nodes itself
 		return nil
 	}
 	if _, err := s.rules.apply(context.Background(), strings.TrimSpace("engine "+op+" "+object)); err != nil {
@@ -293,8 +294,8 @@ func (s *simulation) writeCertificate(node, path, lifetime string) error {
 	return s.engine.WriteFile(node, path, issue(&x509.Certificate{NotAfter: time.Now().Add(d)}, nil))
 }
 
-// issue returns a PEM certificate for a public key, or for a new key if public is nil. No CA has
-// signed it.
+// issue returns a PEM certificate that is not signed by a CA. If no public key is given, it
+// generates one.
 func issue(template *x509.Certificate, public any) []byte {
 	own, key, err := ed25519.GenerateKey(rand.Reader)
 	check(err)

@@ -15,12 +15,12 @@ func allBut(refused ...cluster.State) []cluster.State {
 
 // Sets of cluster states that several commands accept.
 var (
-	// anyState is also used for commands that do not act on an existing cluster.
+	// anyState is for commands that work in every state or do not act on an existing cluster.
 	anyState = cluster.States
-	// filesOnly is for commands that only read or write node files, which works on stopped nodes.
+	// filesOnly is for commands that only read or write files in nodes. The nodes may be stopped.
 	filesOnly = allBut(cluster.Creating)
-	// someNode is for commands that run a process in a node, including to debug a create in
-	// progress.
+	// someNode is for commands that run a process in a node. They are allowed during cluster
+	// creation, for debugging.
 	someNode = allBut(cluster.Stopped, cluster.Paused)
 	// liveNodes is for commands that need running nodes, but not the API server.
 	liveNodes = allBut(cluster.Stopping, cluster.Stopped, cluster.Paused)
@@ -36,8 +36,8 @@ var (
 	powerUnlessStopped = allBut(cluster.Creating, cluster.Locked, cluster.Stopping, cluster.Stopped)
 )
 
-// accepted lists the cluster states that each command accepts. command.App rejects any other state
-// before the command changes anything. docs/states.md has the table for users.
+// accepted maps each command to the cluster states in which it may run. command.App rejects any
+// other state before the command changes anything. docs/states.md shows the same table to users.
 var accepted = map[string][]cluster.State{
 	"addon install": usesAPI, "addon uninstall": usesAPI, "addon list": usesAPI,
 	"build node-image": anyState,
@@ -55,7 +55,7 @@ var accepted = map[string][]cluster.State{
 	"forward":      anyState,
 	"get clusters": anyState, "get images": anyState, "get nodes": anyState, "get versions": anyState,
 	"get kubeconfig": filesOnly,
-	"kind":           anyState, // kind only exits with status 0 or 1
+	"kind":           anyState, // the kind command may only exit with status 0 or 1
 	"kubectl":        liveNodes,
 	"list":           anyState, "status": anyState, "node list": anyState,
 	"load":     liveNodes,
@@ -77,8 +77,8 @@ var accepted = map[string][]cluster.State{
 	"version":       anyState,
 }
 
-// acceptedBy returns cmd's entry in accepted, falling back to its group's "GROUP *" entry, or nil
-// if there is neither.
+// acceptedBy returns the cluster states in which cmd may run. It looks up cmd in the accepted map,
+// and then the wildcard entry of its group ("GROUP *"). It returns nil if neither entry exists.
 func acceptedBy(cmd *cobra.Command) []cluster.State {
 	path := pathOf(cmd)
 	if states, ok := accepted[path]; ok {

@@ -50,7 +50,7 @@ func TestEveryCommandDeclaresItsStates(t *testing.T) {
 	}
 }
 
-// inState returns an engine with cluster "c" in the given state.
+// inState returns a fake container engine that has a cluster named "c" in the given state.
 func inState(t *testing.T, state cluster.State) *providertest.Provider {
 	t.Helper()
 	p, ctx := clustertest.Engine(t), t.Context()
@@ -92,7 +92,8 @@ func inState(t *testing.T, state cluster.State) *providertest.Provider {
 	return p
 }
 
-// runUntilChange runs a command and cancels it when it first uses a node or changes the engine.
+// runUntilChange runs a command, and cancels it as soon as it accesses a node or changes anything
+// in the container engine.
 func runUntilChange(t *testing.T, p *providertest.Provider, args []string) (code int, stderr string, canceled bool) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -141,7 +142,7 @@ func TestEveryCommandInEveryState(t *testing.T) {
 	for path, cmd := range leaves() {
 		states := acceptedBy(cmd)
 		if len(states) == len(cluster.States) {
-			continue // nothing to refuse
+			continue // the command accepts every state
 		}
 		for _, state := range cluster.States {
 			t.Run(path+"/"+string(state), func(t *testing.T) {
@@ -167,7 +168,7 @@ var nextStep = map[cluster.State]string{
 	cluster.Unreachable: "kluster start c", cluster.Stopping: "kluster start c", cluster.Stopped: "kluster start c",
 }
 
-// TestDocsOfStates keeps the table at the end of docs/states.md current.
+// TestDocsOfStates checks that the table at the end of docs/states.md is up to date.
 func TestDocsOfStates(t *testing.T) {
 	const file, head = "../../docs/states.md", "| commands | refused in these states |\n|---|---|\n"
 	rows := map[string][]string{}

@@ -29,8 +29,9 @@ func plural(n int, noun string) string {
 	return fmt.Sprintf("%d %s", n, noun)
 }
 
-// advice returns a command that lists the nodes of a new cluster, using the host's kubectl if it
-// has one. kubeconfig is the value of --kubeconfig, or "" for the default file.
+// advice returns a suggested command for listing the nodes of a new cluster. The command uses the
+// host's kubectl if one is installed. The kubeconfig parameter is the value of --kubeconfig, or ""
+// for the default file.
 func advice(s *cluster.Summary, kubeconfig string) string {
 	if _, err := exec.LookPath("kubectl"); err != nil {
 		if host := naming.HostOf(s.Context); host != "" {

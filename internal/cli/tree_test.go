@@ -10,7 +10,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cli/command"
 )
 
-// TestTree checks that the help of every command and flag has the same format.
+// TestTree checks that the help text of all commands and flags follows the same conventions.
 func TestTree(t *testing.T) {
 	eachCommand(newRootCmd(quietApp()), func(cmd *cobra.Command) {
 		if cmd.Short == "" || strings.HasSuffix(cmd.Short, ".") {

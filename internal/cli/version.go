@@ -22,7 +22,8 @@ type buildInfo struct {
 	Commit   string `json:"commit,omitempty"`
 	Go       string `json:"go"`
 	Platform string `json:"platform"`
-	// Protocol is the protocol version that node images must support.
+	// Protocol is the version of the contract between kluster and node images; see
+	// nodespec.Protocol.
 	Protocol int `json:"protocol"`
 	// Kubernetes lists the known Kubernetes versions, with the default first.
 	Kubernetes []string `json:"kubernetes"`

@@ -62,8 +62,8 @@ func AddrsOf(servers []loadbalancer.Backend) []string {
 	return xslices.Map(servers, func(s loadbalancer.Backend) string { return s.Addr.String() })
 }
 
-// SetAPIServers sets the API server list of every node's proxy and of the load balancer. The list
-// persists across restarts. A removed server keeps its open connections but gets no new ones.
+// SetAPIServers tells the load balancer and each node's local proxy which API servers to use. The
+// list persists across restarts. A removed server keeps its open connections but gets no new ones.
 func (env *Env) SetAPIServers(ctx context.Context, members []Member, balancer []provider.Node, servers []loadbalancer.Backend) error {
 	addrs := AddrsOf(servers)
 	var group sync.WaitGroup // not an errgroup: one failure must not cancel the other updates
@@ -80,8 +80,8 @@ func (env *Env) SetAPIServers(ctx context.Context, members []Member, balancer []
 	return errors.Join(errs...)
 }
 
-// Unpaused returns an error if any machine is paused. A paused proxy cannot be given a new API
-// server list and would keep using the old one when resumed.
+// Unpaused returns an error if any machine is paused. The proxy on a paused machine cannot receive
+// a new API server list, so it would keep using the old list after resuming.
 func Unpaused(cluster string, machines []provider.Node) error {
 	paused := xslices.Filter(machines, func(n provider.Node) bool { return n.State == provider.StatePaused })
 	if len(paused) == 0 {
@@ -102,8 +102,8 @@ func (env *Env) setNodeServers(ctx context.Context, n Member, servers []string) 
 	return env.PutFiles(ctx, n.Node, nodespec.File{Path: nodespec.NodeFile, Mode: 0o644, Data: encode.Indented(nodeConf)})
 }
 
-// SendClientsTo makes the load balancers route only to the given API servers, also after a restart.
-// Connections to other servers are closed.
+// SendClientsTo makes the load balancers route only to the given API servers, and closes
+// connections to all others. The change persists across restarts.
 func (env *Env) SendClientsTo(ctx context.Context, balancers []provider.Node, servers []loadbalancer.Backend) error {
 	for _, lb := range balancers {
 		if err := env.setBalancerServers(ctx, lb, servers, "cut"); err != nil {
@@ -113,8 +113,8 @@ func (env *Env) SendClientsTo(ctx context.Context, balancers []provider.Node, se
 	return nil
 }
 
-// setBalancerServers rewrites the load balancer's configuration file and applies it. how is passed
-// to SettleBalancer.
+// setBalancerServers rewrites the load balancer's configuration file and applies it. See
+// SettleBalancer for the how parameter.
 func (env *Env) setBalancerServers(ctx context.Context, lb provider.Node, servers []loadbalancer.Backend, how ...string) error {
 	kind := BalancerKind(lb)
 	config, err := env.ReadFile(ctx, lb.ID, kind.File)
@@ -130,8 +130,8 @@ func (env *Env) setBalancerServers(ctx context.Context, lb provider.Node, server
 	return env.SettleBalancer(ctx, lb, how...)
 }
 
-// SettleBalancer makes a running load balancer apply its configuration file. If how is "cut", it
-// also closes connections to servers that are no longer listed.
+// SettleBalancer makes a running load balancer apply its configuration file. With the argument
+// "cut", it also closes connections to servers that are no longer listed.
 func (env *Env) SettleBalancer(ctx context.Context, lb provider.Node, how ...string) error {
 	if lb.State != provider.StateRunning {
 		return nil
@@ -156,8 +156,8 @@ func (env *Env) PutFiles(ctx context.Context, n provider.Node, files ...nodespec
 	return env.Provider.CopyTo(ctx, n.ID, "/", archive)
 }
 
-// Balancers returns the load balancers that kluster configures, which excludes Services in a host
-// cluster.
+// Balancers returns the load balancer machines that kluster configures. It omits load balancers
+// that are Services in a host cluster.
 func Balancers(machines []provider.Node) []provider.Node {
 	return xslices.Filter(machines, func(n provider.Node) bool { return IsLoadBalancer(n) && n.Service == "" })
 }
@@ -173,7 +173,7 @@ func (env *Env) OwnAPIServes(ctx context.Context, n provider.Node) error {
 	return env.RunIn(ctx, n, "kubectl", "--kubeconfig", AdminConf, "--server", "https://127.0.0.1:6443", "get", "--raw", "/readyz")
 }
 
-// WaitOwnAPI waits until OwnAPIServes succeeds. check is passed to Until.
+// WaitOwnAPI waits until OwnAPIServes succeeds. See Until for the check parameter.
 func (env *Env) WaitOwnAPI(ctx context.Context, n provider.Node, check func(context.Context) error) error {
 	var last error
 	if err := Until(ctx, func(ctx context.Context) bool { last = env.OwnAPIServes(ctx, n); return last == nil }, check); err != nil {

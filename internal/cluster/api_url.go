@@ -14,8 +14,9 @@ import (
 
 var errNoAPIPort = errors.New("the container that publishes the API server port no longer exists")
 
-// apiOf returns the machine that publishes the cluster's API, and its port. That machine is the
-// load balancer, or the only control plane of a cluster that uses kind's naming scheme.
+// apiOf returns the machine that publishes the API server port on the host, and that port. The
+// machine is usually the load balancer. With kind's naming scheme and a single control plane, it is
+// the control plane.
 func apiOf(nodes []provider.Node) (provider.Node, provider.Port, error) {
 	for _, role := range []nodespec.Role{nodespec.RoleLoadBalancer, nodespec.RoleControlPlane} {
 		for _, n := range nodes {
@@ -35,8 +36,8 @@ func PublishesAPI(n provider.Node, machines []provider.Node) bool {
 	return err == nil && at.Name == n.Name
 }
 
-// ServerOf returns the API server URL for this process: the published host port, or the internal
-// address if the process runs on the cluster's network.
+// ServerOf returns the URL at which this process can reach the API server. The URL uses the
+// published host port, or the internal address if this process runs on the cluster's network.
 func ServerOf(nodes []provider.Node, from provider.Access) (string, error) {
 	if from.Machine != "" || from.Inside {
 		return InternalServer(nodes)
@@ -52,7 +53,7 @@ func ServerOf(nodes []provider.Node, from provider.Access) (string, error) {
 // virtual IP, if the cluster has one.
 func InternalServer(nodes []provider.Node) (string, error) {
 	for _, n := range nodes {
-		f, _ := FactsOf([]provider.Node{n}) // check every machine: the load balancer's facts predate the network
+		f, _ := FactsOf([]provider.Node{n}) // try every machine: the load balancer is labeled before the network exists
 		if addr := f.VirtualAddr(); addr.IsValid() {
 			return urlOf(addr.String(), nodespec.APIServerPort), nil
 		}
@@ -65,8 +66,8 @@ func urlOf(host string, port int) string {
 	return "https://" + net.JoinHostPort(host, strconv.Itoa(port))
 }
 
-// reachable returns the address to dial for a listen address. A wildcard address maps to loopback,
-// which the API server's certificate covers.
+// reachable converts a listen address to an address that clients can dial. It maps a wildcard
+// address to loopback, for which the API server's certificate is valid.
 func reachable(addr netip.Addr) netip.Addr {
 	switch addr {
 	case netip.IPv4Unspecified():
@@ -77,8 +78,8 @@ func reachable(addr netip.Addr) netip.Addr {
 	return addr
 }
 
-// JoinNetwork connects the container that this process runs in, if any, to the cluster's network so
-// that it can reach the API server.
+// JoinNetwork connects kluster's own container to the cluster's network, so that kluster can reach
+// the API server. It does nothing if kluster is not running in a container.
 func (env *Env) JoinNetwork(ctx context.Context, network string, from provider.Access) error {
 	if from.Machine == "" {
 		return nil

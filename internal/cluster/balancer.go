@@ -7,15 +7,17 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// BalancerKind returns the load balancer implementation that a load balancer or port machine runs.
+// BalancerKind returns the load balancer implementation that runs on n. The machine must be a load
+// balancer or a port machine (see IsPort).
 func BalancerKind(n provider.Node) loadbalancer.Kind { return loadbalancer.Get(balancerName(n)) }
 
 func balancerName(n provider.Node) string {
-	f, _ := FactsOf([]provider.Node{n}) // port machines have no facts and run the default
+	f, _ := FactsOf([]provider.Node{n}) // port machines have no Facts label, so they get the default
 	return f.APIBalancer
 }
 
-// BalancerSpec returns the spec of a load balancer machine. The name is taken from labels.
+// BalancerSpec returns the spec of a load balancer machine. It reads the machine's name from the
+// labels.
 func BalancerSpec(labels map[string]string, network, image string, ports []provider.Port) provider.NodeSpec {
 	return provider.NodeSpec{
 		Name: labels[nodespec.LabelNode], Image: image, Labels: labels,
@@ -24,8 +26,8 @@ func BalancerSpec(labels map[string]string, network, image string, ports []provi
 	}
 }
 
-// nobody is the load balancer's user and group. It only reads its configuration and listens on
-// unprivileged ports.
+// nobody is the UID and GID that the load balancer runs as. The load balancer needs no privileges,
+// because it only reads its configuration and listens on unprivileged ports.
 const nobody = "65534:65534"
 
 // BalancerFiles returns the files that make a machine run a load balancer instead of systemd.

@@ -16,8 +16,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// bootPoll is the interval between checks for a node's boot marker file. It can be long because it
-// only delays the report of a failed boot.
+// bootPoll is the interval between checks for a node's boot marker file. A long interval is
+// harmless, because it only delays the error when a boot fails.
 const bootPoll = 500 * time.Millisecond
 
 // WaitBooted waits until systemd and the container runtime of a node are up.
@@ -52,17 +52,17 @@ func (env *Env) stillRuns(ctx context.Context, n provider.Node) error {
 	return nil
 }
 
-// ExitedError returns the error for a machine that exited unexpectedly, with the last minute of its
-// console output attached.
+// ExitedError returns the error for a machine that exited unexpectedly. The error includes the last
+// minute of the machine's console output.
 func (env *Env) ExitedError(ctx context.Context, n provider.Node) error {
 	var console bytes.Buffer
-	_ = env.Provider.Logs(ctx, n.ID, provider.LogOptions{Since: time.Now().Add(-time.Minute)}, &console) // the error is useful without it
+	_ = env.Provider.Logs(ctx, n.ID, provider.LogOptions{Since: time.Now().Add(-time.Minute)}, &console) // the console output is optional
 	err := fmt.Errorf("%s is %s: its init process exited with status %d", n.Name, n.State, n.ExitCode)
 	return failure.With(err, failure.Output(string(redact.Text(console.Bytes()))))
 }
 
-// PollUntil polls ask until it returns true or an error, or ctx is done. It polls less often on a
-// busy host, to leave CPU time for the work it is waiting for.
+// PollUntil calls the ask function repeatedly until it returns true or an error, or until ctx is
+// done. On a busy host, PollUntil polls less often to leave CPU time for the work being awaited.
 func PollUntil(ctx context.Context, every time.Duration, ask func(context.Context) (bool, error)) error {
 	for pace := wait.EveryExpensive(every); ; {
 		ok, err := ask(ctx)

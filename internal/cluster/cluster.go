@@ -37,15 +37,17 @@ type Env struct {
 type Options struct {
 	// Reporter receives the progress of long operations.
 	Reporter status.Reporter
-	// CacheDir holds built components and the logs of failed creates.
+	// CacheDir holds built components and the logs of clusters that failed to be created.
 	CacheDir string
 	// Images is the repository of published node images, such as "ghcr.io/kluster-project/node".
 	// Empty means none.
 	Images string
-	// Binary is the path of the kluster binary. It runs the guard process for faults that nodes
-	// cannot undo themselves; if it is empty, such faults are unavailable.
+	// Binary is the path of the kluster binary. Some faults cannot be undone from inside a node, so
+	// kluster starts a background process to undo them. Those faults are unavailable if Binary is
+	// empty.
 	Binary string
-	// LookupEnv reads the download settings. If it is nil, nothing is downloaded from upstream.
+	// LookupEnv reads the environment variables that configure downloads. If it is nil, nothing is
+	// downloaded from upstream.
 	LookupEnv func(name string) (string, bool)
 }
 
@@ -100,7 +102,7 @@ type Info struct {
 	Server     string     `json:"server"`
 	Created    time.Time  `json:"created"`
 	Ephemeral  bool       `json:"ephemeral"`     // may not survive a power failure of the host
-	CNI        string     `json:"cni,omitempty"` // pod network at creation; empty for clusters from older releases
+	CNI        string     `json:"cni,omitempty"` // pod network chosen at creation; empty if an older kluster created the cluster
 	Nodes      []NodeInfo `json:"nodes"`
 }
 
@@ -120,10 +122,10 @@ type NodeInfo struct {
 // APIHost returns the host name that nodes use for their cluster's API endpoint.
 func APIHost(cluster string) string { return cluster + "-api" }
 
-// RollbackTimeout is the timeout for cleaning up after a failed operation. Cleanup needs its own
-// context because the operation's may be canceled.
+// RollbackTimeout is the timeout for cleaning up after a failed operation. The cleanup needs its
+// own context, because the operation's context may already be canceled.
 const RollbackTimeout = 2 * time.Minute
 
-// InspectTimeout is the timeout for inspecting a node, so that one stuck node does not block commands
-// that cover other nodes too.
+// InspectTimeout is the timeout for inspecting one node, so that a stuck node does not block a
+// command that inspects several.
 const InspectTimeout = 10 * time.Second

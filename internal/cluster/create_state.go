@@ -15,8 +15,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// PortError converts a failure to listen on a requested address into an error for the user. It
-// returns nil if permission was denied.
+// PortError converts an error from listening on a requested address into a user-facing error. It
+// returns nil for a permission error.
 func PortError(what string, err error) error {
 	switch {
 	case errors.Is(err, syscall.EACCES): // the container engine may bind ports that this user cannot
@@ -48,8 +48,8 @@ func (e *ExistsError) Hint() string {
 // ExitCode returns failure.CodeHost.
 func (e *ExistsError) ExitCode() int { return failure.CodeHost }
 
-// LostName returns the error for a create whose first container name was already taken. If another
-// create won a race for the name, the error identifies its process.
+// LostName returns the error to report when the name of a new cluster's first container is already
+// taken. If another process is creating the same cluster, the error identifies that process.
 func (env *Env) LostName(ctx context.Context, name string, taken error) error {
 	for began := time.Now(); time.Since(began) < raceTime && wait.For(ctx, racePoll); {
 		if _, err := env.DeadCreations(ctx, name); err != nil {
@@ -84,8 +84,9 @@ func (env *Env) DeadCreations(ctx context.Context, name string) ([]string, error
 	return dead, nil
 }
 
-// ClearName removes the leftovers of the creates that DeadCreations returns. It selects objects by
-// creation ID, so a create that starts in the meantime is not affected.
+// ClearName removes everything left by abandoned attempts to create the named cluster (see
+// DeadCreations). It selects objects by creation ID, so it does not affect a concurrent new
+// attempt.
 func (env *Env) ClearName(ctx context.Context, name string) error {
 	dead, err := env.DeadCreations(ctx, name)
 	if err != nil {
@@ -101,12 +102,12 @@ func (env *Env) ClearName(ctx context.Context, name string) error {
 	return nil
 }
 
-// creations groups a cluster's machines by creation ID. A create that left only a network maps to
-// nil.
+// creations groups a cluster's machines by creation ID. An ID maps to nil if only its network
+// remains.
 func (env *Env) creations(ctx context.Context, name string) (map[string][]provider.Node, error) {
 	sel := provider.Selector{nodespec.LabelCluster: name}
-	// List networks first. A create makes its first machine before its network, so in this order a
-	// create that is just starting is not mistaken for a leftover network.
+	// List networks before machines. A new cluster gets its first machine before its network, so
+	// this order never mistakes the network of a new cluster for a leftover.
 	nets, err := env.Provider.Networks(ctx, sel)
 	if err != nil {
 		return nil, err
@@ -136,13 +137,13 @@ type CreateState int
 // Values of CreateState.
 const (
 	CreateNone      CreateState = iota // no machines exist
-	CreateDone                         // the create succeeded
+	CreateDone                         // creation succeeded
 	CreateRuns                         // the creating process may still be running
 	CreateAbandoned                    // the creating process exited before the cluster was ready
 )
 
-// StateOf returns the creation state of a cluster's machines and, if the create is still running,
-// its process.
+// StateOf returns the creation state of a cluster's machines. If creation is still in progress, it
+// also returns the creating process.
 func (env *Env) StateOf(ctx context.Context, nodes []provider.Node) (CreateState, *Holder, error) {
 	if len(nodes) == 0 {
 		return CreateNone, nil, nil
@@ -154,7 +155,7 @@ func (env *Env) StateOf(ctx context.Context, nodes []provider.Node) (CreateState
 	if made {
 		return CreateDone, nil, nil
 	}
-	i := slices.IndexFunc(nodes, IsLoadBalancer) // the load balancer holds the lease
+	i := slices.IndexFunc(nodes, IsLoadBalancer) // the creating process keeps its lease on the load balancer
 	if i < 0 {
 		i = slices.IndexFunc(nodes, isMachine)
 	}
@@ -168,8 +169,8 @@ func (env *Env) StateOf(ctx context.Context, nodes []provider.Node) (CreateState
 	return CreateRuns, by, nil
 }
 
-// IsMade reports whether any control plane has the marker file that a successful create writes
-// last.
+// IsMade reports whether cluster creation completed. It looks on the control planes for the marker
+// file that is written as the last step.
 func (env *Env) IsMade(ctx context.Context, nodes []provider.Node) (bool, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, InspectTimeout, fmt.Errorf("the container engine did not respond within %v", InspectTimeout))
 	defer cancel()
@@ -181,8 +182,8 @@ func (env *Env) IsMade(ctx context.Context, nodes []provider.Node) (bool, error)
 	return false, nil
 }
 
-// LabelsOfCreate returns the labels that identify the create operation of n. Machines added later get
-// the same labels, so that they are removed with the rest of the cluster.
+// LabelsOfCreate returns the labels that identify the operation that created n. Machines that are
+// added later get the same labels, so that they are removed with the rest of the cluster.
 func LabelsOfCreate(n provider.Node) map[string]string {
 	labels := map[string]string{}
 	for _, name := range []string{nodespec.LabelCluster, nodespec.LabelCreation, nodespec.LabelCreator} {

@@ -12,9 +12,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Creator identifies the process that creates a cluster. Its string form, "<boot id>/<pid
-// namespace>/<pid>/<start time>", lets another process on the same host check whether it is still
-// running.
+// Creator identifies the process that creates a cluster. Its string form is "<boot id>/<pid
+// namespace>/<pid>/<start time>". Other processes on the same host use it to check whether the
+// creator is still running.
 type Creator struct {
 	Boot, PIDNamespace string
 	PID                int

@@ -11,9 +11,9 @@ import (
 
 const etcdClientPort = 2379
 
-// EtcdRequest returns a command, to run on a control plane, that sends a request to the etcd member
-// at the given address. It calls etcd's HTTP gateway with curl, so it works with any container
-// runtime. A nil body means GET.
+// EtcdRequest returns a command line that sends a request to the etcd member at the given address.
+// Run it on a control plane. It calls etcd's HTTP gateway with curl, so it works with any container
+// runtime. If body is nil, the request is a GET.
 func EtcdRequest(at netip.Addr, path string, body any, limit time.Duration) []string {
 	files := pki.Dir + "/etcd/"
 	args := []string{

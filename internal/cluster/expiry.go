@@ -15,7 +15,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// ExpiryWarning is how long before a certificate expires kluster warns about it.
+// ExpiryWarning is the remaining certificate lifetime at which kluster starts to warn.
 const ExpiryWarning = 30 * 24 * time.Hour
 
 // Expiry is the expiration time of a node's certificate. The zero value means that no certificate
@@ -45,9 +45,9 @@ func (e Expiry) String() string {
 // Advice returns a hint on how to renew the certificate.
 func (e Expiry) Advice() string { return "renew it: kluster certs renew --cluster " + e.Cluster }
 
-// FirstExpiry returns the most urgent certificate expiry of the nodes, which need not be running.
-// kubeadm renews a control plane's certificates together, so the API server's certificate
-// represents them all.
+// FirstExpiry returns the most urgent certificate expiry among the nodes, which need not be
+// running. kubeadm renews all certificates of a control plane together, so the API server's
+// certificate is checked in place of the others.
 func (env *Env) FirstExpiry(ctx context.Context, nodes []provider.Node) Expiry {
 	ctx, cancel := context.WithTimeout(ctx, InspectTimeout)
 	defer cancel()
@@ -61,8 +61,8 @@ func (env *Env) FirstExpiry(ctx context.Context, nodes []provider.Node) Expiry {
 	return first
 }
 
-// expiriesOf skips unreadable certificates, because checking for a warning must not fail the
-// command.
+// expiriesOf returns the expiry times of a node's certificates. It skips unreadable certificates,
+// because the result is only used for a warning and must not fail the command.
 func (env *Env) expiriesOf(ctx context.Context, n provider.Node) (all []Expiry) {
 	files, _ := env.readTree(ctx, n.ID, path.Dir(pki.KubeletClientPEM))
 	if IsControlPlane(n) {

@@ -25,17 +25,18 @@ type Facts struct {
 	// CNI is the pod network that the cluster was created with; see nodespec.Node.
 	CNI string `json:"cni,omitempty"`
 	// Naming is the naming scheme of the cluster's machines and kubeconfig context. Network is the
-	// shared network that the nodes use, or empty if the cluster has its own network, named after
-	// the cluster.
+	// name of a network shared with other clusters. If Network is empty, the cluster has its own
+	// network with the same name as the cluster.
 	Naming  naming.Scheme `json:"naming,omitempty"`
 	Network string        `json:"network,omitempty"`
 	// APIBalancer names the load balancer implementation (see internal/kube/loadbalancer). Empty
 	// means the default.
 	APIBalancer string `json:"apiBalancer,omitempty"`
-	// Kubeconfig is the absolute path of the kubeconfig file that the cluster's entry was merged
-	// into at creation.
+	// Kubeconfig is the absolute path of the kubeconfig file that was updated when the cluster was
+	// created.
 	Kubeconfig string `json:"kubeconfig,omitempty"`
-	// Unpacked lists the image volumes of the snapshot that the cluster was restored from.
+	// Unpacked is set if the cluster was restored from a snapshot. It lists the volumes that hold
+	// the snapshot's container images.
 	Unpacked []Unpacked `json:"unpacked,omitempty"`
 }
 
@@ -64,7 +65,7 @@ func NetworkOf(machines []provider.Node) string {
 	return f.NetworkOf(machines[0].Labels[nodespec.LabelCluster])
 }
 
-// FactsOf decodes the facts from the first node that has the label.
+// FactsOf decodes the Facts from the first node that has the label nodespec.LabelSpec.
 func FactsOf(nodes []provider.Node) (Facts, error) {
 	for _, n := range nodes {
 		if s, ok := n.Labels[nodespec.LabelSpec]; ok {

@@ -17,8 +17,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// A fault that nodes cannot undo themselves is recorded as a container that is never started, so
-// that any later kluster process can undo it.
+// Some faults must be undone from outside the node. A background process, the guard, normally does
+// this. Each such fault is also recorded as a container that is never started, so that any later
+// kluster process can undo the fault if the guard dies.
 
 // Labels of a fault record. FaultLabel holds the fault's ID, and FaultSpecLabel holds the
 // GuardedFault as JSON.
@@ -30,11 +31,12 @@ const (
 // RecordName returns the name of the container that records a fault.
 func RecordName(cluster, id string) string { return cluster + "-fault-" + id }
 
-// GuardedFault is a fault that a guard process will undo, as stored in the fault's record.
+// GuardedFault is the content of a fault record. It describes a fault that a background process
+// (the guard) will undo.
 type GuardedFault struct {
 	faultspec.Active
-	// Targets are the IDs of the affected nodes. IDs, unlike names, cannot match a later cluster of
-	// the same name.
+	// Targets are the IDs of the affected nodes. Names are not used, because they could match the
+	// nodes of a later cluster with the same name.
 	Targets []string `json:"targets"`
 	// Image is the node image that the record container is created from. Creation is the cluster's
 	// creation ID.
@@ -49,7 +51,7 @@ func (g GuardedFault) Later(other GuardedFault) bool {
 	return cmp.Or(g.record.Created.Compare(other.record.Created), cmp.Compare(g.ID, other.ID)) > 0
 }
 
-// RecordFault creates the record of a fault, with this process as its guard.
+// RecordFault creates the record of a fault, and names this process as responsible for undoing it.
 func (env *Env) RecordFault(ctx context.Context, g GuardedFault) error {
 	labels, err := HolderLabels()
 	if err != nil {
@@ -73,15 +75,15 @@ func (env *Env) ForgetFault(ctx context.Context, cluster, id string) error {
 	return env.Provider.Remove(ctx, provider.Selector{nodespec.LabelCluster: cluster, FaultLabel: id})
 }
 
-// Guarded returns the recorded faults of a cluster, including those whose guard has died. It skips
-// unreadable records, which UndoOverdue reports.
+// Guarded returns the recorded faults of a cluster, even if the process that should undo them has
+// died. It skips unreadable records, which UndoOverdue reports.
 func (env *Env) Guarded(ctx context.Context, cluster string) ([]GuardedFault, error) {
 	all, _, err := env.recorded(ctx, cluster)
 	return all, err
 }
 
-// recorded returns the recorded faults of a cluster, or of all clusters if cluster is empty, and an
-// error for each unreadable record. It makes a single provider call.
+// recorded returns the recorded faults of the named cluster, or of all clusters if the name is
+// empty. It also returns an error for each unreadable record. It makes a single provider call.
 func (env *Env) recorded(ctx context.Context, cluster string) (all []GuardedFault, bad []error, err error) {
 	records, err := env.Provider.Nodes(ctx, provider.Selector{
 		nodespec.LabelRole: string(nodespec.RoleFault), nodespec.LabelCluster: cluster,
@@ -101,16 +103,16 @@ func guardedOf(n provider.Node) (g GuardedFault, err error) {
 	if err := json.Unmarshal([]byte(n.Labels[FaultSpecLabel]), &g); err != nil {
 		return g, fmt.Errorf("reading label %s of %s: %w", FaultSpecLabel, n.Name, err)
 	}
-	// The labels take precedence over the JSON, because they select the objects to change.
+	// The labels take precedence over the JSON, because labels determine which objects are changed.
 	g.ID, g.Cluster, g.record = n.Labels[FaultLabel], n.Labels[nodespec.LabelCluster], n
 	return g, nil
 }
 
-// overdueAfter is the grace period after a fault's end before other processes undo it in place of
-// its guard.
+// overdueAfter is how long a fault's background process has to undo the fault once it expires.
+// After that, any kluster process may undo it.
 const overdueAfter = 5 * time.Second
 
-// overdue reports whether a fault's guard is late or dead.
+// overdue reports whether the process that should undo a fault is late or has died.
 func (env *Env) overdue(ctx context.Context, g GuardedFault) bool {
 	if time.Now().After(g.Until.Add(overdueAfter)) {
 		return true
@@ -119,8 +121,8 @@ func (env *Env) overdue(ctx context.Context, g GuardedFault) bool {
 	return err == nil && guard == nil
 }
 
-// UndoOverdue undoes the faults of all clusters whose guard is dead or late, continuing after
-// errors. If no faults are recorded, it makes a single provider call.
+// UndoOverdue undoes every fault, in any cluster, whose background process is late or has died. It
+// continues after errors. If no faults are recorded, it makes a single provider call.
 func (env *Env) UndoOverdue(ctx context.Context) error {
 	all, bad, err := env.recorded(ctx, "")
 	for _, err := range bad {
@@ -142,8 +144,8 @@ func (env *Env) UndoOverdue(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// UndoGuarded undoes the fault with the given ID. The guard process notices that the record was
-// removed.
+// UndoGuarded undoes the fault with the given ID. The fault's background process needs no signal,
+// because it notices that the record is gone.
 func (env *Env) UndoGuarded(ctx context.Context, cluster, id string) error {
 	all, err := env.Guarded(ctx, cluster)
 	if err != nil {
@@ -165,7 +167,7 @@ type remedy struct {
 	undo    func(ctx context.Context, p provider.Provider, id string) error
 }
 
-// Remedies maps each kind of guarded fault to its implementation.
+// Remedies maps each kind of fault that is injected from outside a node to its implementation.
 var Remedies = map[faultspec.Kind]remedy{
 	faultspec.Kill:  {Unstoppable, kill, provider.StateStopped, start},
 	faultspec.Pause: {Unpausable, pause, provider.StatePaused, unpause},

@@ -14,8 +14,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Only returns name if that cluster exists. If name is empty, it returns the only cluster or, if
-// several exist, the cluster of the current kubeconfig context.
+// Only resolves a cluster name. If a name is given, that cluster must exist. If the name is empty,
+// Only returns the sole cluster, or the cluster of the current kubeconfig context if there are
+// several.
 func (env *Env) Only(ctx context.Context, name string) (string, error) {
 	names, err := env.Names(ctx)
 	if err != nil {

@@ -22,7 +22,7 @@ func TestOnly(t *testing.T) {
 		t.Errorf("with one: %q, %v", name, err)
 	}
 	clustertest.Running(t, p, "b")
-	// The current context is set in one file and defined in another.
+	// One kubeconfig file sets current-context, and another file defines that context.
 	dir := t.TempDir()
 	files := []string{filepath.Join(dir, "none"), filepath.Join(dir, "current"), filepath.Join(dir, "contexts")}
 	t.Setenv("KUBECONFIG", strings.Join(files, string(os.PathListSeparator)))

@@ -19,8 +19,8 @@ import (
 // ForwardVerb is the kluster subcommand that runs Env.Forward.
 const ForwardVerb = "forward"
 
-// Forward forwards the local port in a cluster's kubeconfig to its API server in the host cluster,
-// until the cluster is deleted or ctx is done.
+// Forward runs a port forward to the API server of a cluster whose nodes are pods. It listens on
+// the local port named in the cluster's kubeconfig, until the cluster is deleted or ctx is done.
 func (env *Env) Forward(ctx context.Context, name string) error {
 	if env.HostCluster() == nil {
 		return &InputError{Err: errors.New("forward requires --provider kubernetes; the container engine already publishes the API server port")}
@@ -42,8 +42,8 @@ func (env *Env) Forward(ctx context.Context, name string) error {
 	return env.HostCluster().Forward(ctx, balancer.ID, listener)
 }
 
-// KeepForward starts the port forward to a cluster's API server if it is needed and not running,
-// for example after a reboot or on another user's host.
+// KeepForward starts the port forward to a cluster's API server if the cluster needs one and none
+// is running. This happens after a reboot, for example, or on another user's host.
 func (env *Env) KeepForward(ctx context.Context, machines []provider.Node, from provider.Access) error {
 	balancer, port, err := apiOf(machines)
 	if err != nil || balancer.Service == "" || from.Inside {
@@ -57,7 +57,8 @@ func (env *Env) KeepForward(ctx context.Context, machines []provider.Node, from 
 	ended := make(chan error, 1)
 	go func() { ended <- env.runForward(context.WithoutCancel(ctx), name) }()
 	return PollUntil(ctx, PollEvery/2, func(ctx context.Context) (bool, error) {
-		// If our forwarder exited, another command's forwarder may have bound the port first.
+		// Our forwarder also exits if another command's forwarder bound the port first. That is not
+		// an error, so check the port even after an exit.
 		if over, up := len(ended) > 0, listens(ctx, at); up || !over {
 			return up, nil
 		}
@@ -75,8 +76,8 @@ func (env *Env) runForward(ctx context.Context, name string) error {
 	return env.Background(ForwardVerb, name).Run()
 }
 
-// Background returns a command that runs kluster with the same provider in a new session, where the
-// terminal's signals do not reach it.
+// Background returns a command that runs kluster with the same provider as env. The command runs in
+// a new session, so that signals from the terminal do not reach it.
 func (env *Env) Background(args ...string) *exec.Cmd {
 	cmd := exec.Command(env.Binary, args...) //nolint:noctx // it outlives this process
 	cmd.Dir, cmd.Env = "/", append(os.Environ(), provider.Variable+"=")

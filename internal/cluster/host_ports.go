@@ -13,7 +13,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// CheckBalancerPorts checks that the host ports to be forwarded to Services are free.
+// CheckBalancerPorts checks that the host ports requested for LoadBalancer Services are free.
 func CheckBalancerPorts(ctx context.Context, wanted []clusterconfig.PortMapping) error {
 	for _, m := range wanted {
 		addr, err := netip.ParseAddr(m.ListenAddress)
@@ -44,8 +44,9 @@ func CheckPort(ctx context.Context, what string, addr netip.Addr, port int) erro
 // chosen port before the node starts.
 const PortTries = 5
 
-// OnFreePorts calls start. If kluster chose the host ports and one turns out to be taken, it calls
-// undo and retries, for at most PortTries attempts. Ports that the user chose are never replaced.
+// OnFreePorts calls the start function. If a host port that kluster chose turns out to be taken, it
+// calls undo and tries again, up to PortTries times in total. It does not retry if the user chose
+// the ports.
 func OnFreePorts(ctx context.Context, chosen bool, undo, start func(context.Context) error) error {
 	for try := 1; ; try++ {
 		err := start(ctx)
@@ -58,11 +59,12 @@ func OnFreePorts(ctx context.Context, chosen bool, undo, start func(context.Cont
 	}
 }
 
-// maxFirstAddrs limits the number of Service addresses that the load balancer probes. Each costs
-// one connection per second.
+// maxFirstAddrs limits the number of Service addresses that the load balancer probes, because each
+// address costs one connection per second.
 const maxFirstAddrs = 8
 
-// FirstAddrs returns the addresses that are assigned to Services first.
+// FirstAddrs returns up to maxFirstAddrs addresses from the start of the first range. Services are
+// assigned these addresses first.
 func FirstAddrs(ranges []nodespec.AddrRange) []netip.Addr {
 	var addrs []netip.Addr
 	for _, r := range ranges[:min(1, len(ranges))] {
@@ -126,8 +128,9 @@ func ListenablePort(ctx context.Context, addr netip.Addr) (int, error) {
 	return l.Addr().(*net.TCPAddr).Port, nil
 }
 
-// Exposed returns a warning for each port that listens on a non-loopback address. Nodes have
-// root-equivalent access to the host, and so does any cluster administrator.
+// Exposed returns a warning for each port that listens on a non-loopback address. Such ports are a
+// risk because nodes, and therefore cluster administrators, have root-equivalent access to the
+// host.
 func Exposed(net clusterconfig.Networking) []string {
 	var notes []string
 	warn := func(addr netip.Addr, what, risk string) {

@@ -11,7 +11,7 @@ import (
 func TestExposed(t *testing.T) {
 	for _, test := range []struct {
 		api, port string
-		want      []string // what the warnings begin with
+		want      []string // prefixes of the expected warnings
 	}{
 		{"127.0.0.1", "127.0.0.1", nil},
 		{"127.0.0.2", "::1", nil},

@@ -23,8 +23,8 @@ func (env *Env) CheckIPVS(host provider.Host) error {
 	return nil
 }
 
-// hasModule reports whether a module is loaded, built in or loadable in the nodes' kernel. root is
-// the client's file system.
+// hasModule reports whether a module is loaded, built in or loadable in the nodes' kernel. The root
+// parameter is the file system that kluster runs on.
 func hasModule(host provider.Host, root fs.FS, module string) (has, known bool) {
 	if _, err := fs.Stat(root, "sys/module/"+module); err == nil && host.SharesKernel {
 		return true, true
@@ -33,7 +33,7 @@ func hasModule(host provider.Host, root fs.FS, module string) (has, known bool) 
 		return false, false
 	}
 	for _, list := range []string{"modules.builtin", "modules.dep"} {
-		// A host without these lists has no modules to load.
+		// If these files are missing, the host has no loadable modules.
 		names, err := fs.ReadFile(root, path.Join("lib/modules", host.Kernel, list))
 		if err == nil && bytes.Contains(names, []byte("/"+module+".ko")) {
 			return true, true

@@ -30,8 +30,8 @@ func ApplyObject(ctx context.Context, client dynamic.Interface, o *unstructured.
 	return err
 }
 
-// ResourceOf returns the resource for a kind. It corrects the plurals of UnsafeGuessKindToResource,
-// which turns Gateway into "gatewaies".
+// ResourceOf returns the API resource for a kind. It corrects the wrong plurals that
+// UnsafeGuessKindToResource produces, such as "gatewaies" for Gateway.
 func ResourceOf(kind schema.GroupVersionKind) schema.GroupVersionResource {
 	guess, _ := meta.UnsafeGuessKindToResource(kind)
 	if stem, ok := strings.CutSuffix(guess.Resource, "ies"); ok && strings.ContainsAny(stem[len(stem)-1:], "aeiou") {
@@ -108,15 +108,15 @@ func NotReady(n *corev1.Node) string {
 	return "no status yet"
 }
 
-// DeletedPollInterval is how often code that polls the API server checks that the cluster still exists. An
-// unresponsive cluster may have been deleted.
+// DeletedPollInterval is the interval between checks that a cluster still exists. The checks run
+// while polling the API server, which may be unresponsive because the cluster was deleted.
 const DeletedPollInterval = 2 * time.Second
 
 // RequestTimeout is the timeout for a single API request, since the server may go down while handling
 // it.
 const RequestTimeout = 5 * time.Second
 
-// rbacSyncTime is how long a starting API server may deny requests before it has loaded the RBAC
+// rbacSyncTime is how long an API server may deny requests after starting, while it loads the RBAC
 // rules.
 const rbacSyncTime = 30 * time.Second
 
@@ -126,7 +126,8 @@ func deniedByRBAC(err error) bool {
 	return apierrors.IsForbidden(err) && strings.Contains(err.Error(), `" cannot `)
 }
 
-// Persist retries do until it succeeds, fails with a permanent error, or ctx is done.
+// Persist calls the do function until it succeeds or returns a permanent error, or until ctx is
+// done.
 func Persist(ctx context.Context, what string, do func(context.Context) error) error {
 	var firstDenied time.Time
 	for {

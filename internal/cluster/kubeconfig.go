@@ -26,8 +26,8 @@ import (
 // AdminConf is the path of kubeadm's admin kubeconfig on every control plane.
 const AdminConf = nodespec.AdminConf
 
-// Kubeconfig returns a cluster's kubeconfig for use on the host or, if internal is set, in
-// containers on the cluster's network.
+// Kubeconfig returns a cluster's kubeconfig for use on the host. If internal is true, the
+// kubeconfig is for containers on the cluster's network instead.
 func (env *Env) Kubeconfig(ctx context.Context, cluster string, internal bool) ([]byte, error) {
 	nodes, err := env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: cluster})
 	if err != nil {
@@ -58,7 +58,8 @@ func (env *Env) Kubeconfig(ctx context.Context, cluster string, internal bool) (
 	return nil, fmt.Errorf("cluster %q has no control plane", cluster)
 }
 
-// ShareKubeconfig stores a cluster's kubeconfig for the host cluster's pods, if there is a host cluster.
+// ShareKubeconfig stores a cluster's kubeconfig in the host cluster, so that pods there can use it.
+// It does nothing if there is no host cluster.
 func (env *Env) ShareKubeconfig(ctx context.Context, cluster string, machines []provider.Node) error {
 	i := slices.IndexFunc(machines, IsLoadBalancer)
 	if env.HostCluster() == nil || i < 0 {
@@ -99,8 +100,8 @@ func (env *Env) ReadFile(ctx context.Context, id, path string) ([]byte, error) {
 	return files[0].Data, nil
 }
 
-// RemoveEntry removes a cluster's entry from the kubeconfig files in paths, if it belongs to one of
-// the given creation IDs. Missing files are skipped.
+// RemoveEntry removes a cluster's entry from the given kubeconfig files, but only if the entry has
+// one of the given creation IDs. It skips missing files.
 func (env *Env) RemoveEntry(ctx context.Context, paths []string, cluster string, creations []string) error {
 	var errs []error
 	for _, p := range paths {
@@ -115,8 +116,8 @@ func (env *Env) RemoveEntry(ctx context.Context, paths []string, cluster string,
 	return errors.Join(errs...)
 }
 
-// entriesIn returns the context names that may belong to the cluster in a kubeconfig file. A
-// context with a kind-style name belongs to kind unless it records a kluster creation ID.
+// entriesIn returns the context names in a kubeconfig file that may belong to the cluster. A
+// context with a kind-style name is assumed to belong to kind, unless it has a kluster creation ID.
 func (env *Env) entriesIn(path, cluster string) []string {
 	conf, _ := os.ReadFile(path) // a missing file has no entries
 	return slices.DeleteFunc(env.contextsOf(cluster), func(entry string) bool {
@@ -124,14 +125,14 @@ func (env *Env) entriesIn(path, cluster string) []string {
 	})
 }
 
-// CandidateKubeconfigs returns the files that may hold a cluster's entry: explicit if it is set,
-// otherwise every file that kubectl reads. Finding none is not an error, so that the cluster can
-// still be deleted.
+// CandidateKubeconfigs returns the files that may hold a cluster's entry. If a path is given, it is
+// the only candidate. Otherwise, all files that kubectl reads are candidates. An empty result is
+// not an error, so that the cluster can still be deleted.
 func CandidateKubeconfigs(explicit string) []string {
 	if explicit != "" {
 		return []string{explicit}
 	}
-	paths, _ := kubeconfig.Paths(os.Getenv) // there are none without a home directory
+	paths, _ := kubeconfig.Paths(os.Getenv) // no home directory means no kubeconfig
 	return paths
 }
 
@@ -150,8 +151,8 @@ func (env *Env) EntryCreations(paths []string, cluster string) []string {
 	return ids
 }
 
-// WithRecordedKubeconfig adds to paths the kubeconfig file that was written when the nodes were
-// created.
+// WithRecordedKubeconfig returns the given paths plus the kubeconfig file that was updated when the
+// cluster was created.
 func WithRecordedKubeconfig(paths []string, nodes []provider.Node) []string {
 	f, err := FactsOf(nodes)
 	if err != nil || f.Kubeconfig == "" || slices.ContainsFunc(paths, sameFile(f.Kubeconfig)) {
@@ -160,7 +161,8 @@ func WithRecordedKubeconfig(paths []string, nodes []provider.Node) []string {
 	return append(paths, f.Kubeconfig)
 }
 
-// sameFile returns a function that reports whether a path, made absolute, equals abs.
+// sameFile returns a function that reports whether its argument resolves to the given absolute
+// path.
 func sameFile(abs string) func(path string) bool {
 	return func(path string) bool {
 		path, err := filepath.Abs(path)

@@ -11,7 +11,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// CheckKVM returns an error if any of the OCI runtimes needs KVM and the nodes would not have it.
+// CheckKVM returns an error if one of the OCI runtimes needs KVM and KVM is not available to nodes.
 func (env *Env) CheckKVM(ctx context.Context, ociRuntimes ...string) error {
 	i := slices.IndexFunc(ociRuntimes, needsKVM)
 	if i < 0 {
@@ -36,9 +36,9 @@ func needsKVM(name string) bool {
 	return err == nil && oci.Sandbox != nil && oci.Sandbox.KVM
 }
 
-// hasKVM reports whether KVM is available, which is known only if the client shares the nodes'
-// kernel. Like the nodes, it checks sysfs: kluster may run in a container without /dev/kvm while
-// nodes still get the device.
+// hasKVM reports whether KVM is available. The answer is known only if kluster runs on the same
+// kernel as the nodes. Like the nodes, hasKVM checks sysfs rather than /dev/kvm, because kluster
+// may run in a container that lacks the device even though nodes get it.
 func hasKVM(host provider.Host, root fs.FS) (has, known bool) {
 	if !host.SharesKernel {
 		return false, false

@@ -15,14 +15,15 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Some containers represent a running process: a lock, a fault record, a helper, and the load
-// balancer during a create. A process on another host or in another PID namespace cannot be checked
-// by PID, so it holds a lease on its container. Labels are immutable, so a label holds the initial
-// expiry and renewals are written to a file in the container.
+// Some containers are valid only while the process that created them is alive: locks, fault
+// records, helpers, and the load balancer during cluster creation. A process on another host or in
+// another PID namespace cannot be checked by PID, so each process also holds a lease on its
+// container. A label holds the initial expiry time. Labels are immutable, so renewals are written
+// to a file in the container.
 const (
-	// HolderLabel holds USER@HOST.
+	// HolderLabel identifies the process's user and host, as USER@HOST.
 	HolderLabel = "io.kluster.holder"
-	// LeaseLabel holds the initial expiry, in RFC 3339 format.
+	// LeaseLabel holds the lease's initial expiry time, in RFC 3339 format.
 	LeaseLabel = "io.kluster.lease"
 	leaseFile  = "/.kluster-lease"
 
@@ -31,7 +32,7 @@ const (
 	renewEvery = 15 * time.Second
 )
 
-// Holder is the live process that a container represents.
+// Holder is a live process that holds a container, such as a cluster's lock.
 type Holder struct {
 	Name string // USER@HOST; empty if the holder is an older kluster release
 	PID  int
@@ -46,7 +47,7 @@ func (h Holder) String() string {
 	return fmt.Sprintf("process %d of %s", h.PID, h.Name)
 }
 
-// Wait returns the hint for a user who is blocked by the holder.
+// Wait returns the hint to show when the holder blocks another command.
 func (h Holder) Wait() string {
 	if h.Until.IsZero() {
 		return "wait until it finishes"
@@ -54,8 +55,8 @@ func (h Holder) Wait() string {
 	return fmt.Sprintf("wait until it finishes; if it was killed, its lease expires at %s", h.Until.Local().Format(time.TimeOnly))
 }
 
-// HolderLabels returns the labels for a container that represents this process. Use Hold to renew
-// its lease.
+// HolderLabels returns the labels that mark a container as held by this process. Use Hold to renew
+// the lease.
 func HolderLabels() (map[string]string, error) {
 	self, err := ThisProcess()
 	if err != nil {
@@ -70,7 +71,7 @@ func HolderLabels() (map[string]string, error) {
 
 func expiry() string { return time.Now().Add(LeaseTime).UTC().Format(time.RFC3339) }
 
-// HolderOf returns the process that a container represents, or nil if the process has exited or its
+// HolderOf returns the process that holds a container, or nil if the process has exited or its
 // lease has expired.
 func (env *Env) HolderOf(ctx context.Context, n provider.Node) (*Holder, error) {
 	self, err := ThisProcess()
@@ -112,8 +113,8 @@ func (env *Env) leaseOf(ctx context.Context, n provider.Node) (time.Time, error)
 	return until, nil
 }
 
-// olderLeaseTime is the lease assumed for kluster releases that predate leases. It is longer than a
-// create takes.
+// olderLeaseTime is the lease duration assumed for containers from older kluster releases, which
+// did not use leases. It is longer than cluster creation takes.
 const olderLeaseTime = 10 * time.Minute
 
 func olderLease(n provider.Node) time.Time {
@@ -124,8 +125,8 @@ func olderLease(n provider.Node) time.Time {
 }
 
 // Hold renews the leases of the containers that match sel until release is called. It continues
-// after ctx is canceled, because a rollback needs the leases too. If no container matches, it calls
-// lost, unless that is nil.
+// after ctx is canceled, because a rollback also needs the leases. If no container matches, Hold
+// calls the optional lost callback.
 func (env *Env) Hold(ctx context.Context, sel provider.Selector, lost func()) (release func()) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var renewing sync.WaitGroup

@@ -10,8 +10,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// TestHolderOnAnotherHost checks that a create or lock from another host counts only while its
-// lease is valid.
+// TestHolderOnAnotherHost checks that a process on another host is considered alive only until its
+// lease expires, both when it creates a cluster and when it holds the lock.
 func TestHolderOnAnotherHost(t *testing.T) {
 	other, _ := clustertest.Creators(t)
 	other.Boot = "another"

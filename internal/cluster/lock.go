@@ -16,8 +16,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// LockName returns the name of a cluster's lock: a container that never runs and exists only while
-// a process changes the cluster. The container engine assigns names atomically, so only one process
+// LockName returns the name of a cluster's lock. The lock is a container that never runs, and
+// exists only while a process changes the cluster. Container names are unique, so only one process
 // can create it.
 func LockName(cluster string) string { return cluster + "-lock" }
 
@@ -26,23 +26,24 @@ const (
 	LockLabel = "io.kluster.lock"
 	// LockWorkLabel holds the Name of the Work in progress.
 	LockWorkLabel = "io.kluster.lock.work"
-	// LockUntilLabel holds an RFC 3339 expiry time for kluster releases that predate leases.
+	// LockUntilLabel holds the lock's expiry time in RFC 3339 format. It is for older kluster
+	// releases, which do not understand leases.
 	LockUntilLabel = "io.kluster.lock.until"
 	olderLockTime  = time.Hour
 )
 
-// The container engine reserves a container's name before it lists the container. The loser of a
-// race polls for up to raceTime to find out who won.
+// The container engine reserves a container's name before the container appears in listings. A
+// process that loses the race for a name therefore polls for up to raceTime to identify the winner.
 const raceTime, racePoll = 5 * time.Second, 50 * time.Millisecond
 
 // Work is an operation that requires the cluster's lock.
 type Work struct {
 	Name string
-	// format describes the operation in progress. Its argument is the cluster name.
+	// format is a format string that describes the operation. Its argument is the cluster name.
 	format string
 	// End describes what happens if the operation is interrupted.
 	End string
-	// Yields is set if delete does not wait for the operation.
+	// Yields is true if "kluster delete" may proceed without waiting for the operation.
 	Yields bool
 }
 
@@ -58,8 +59,8 @@ var (
 	Works        = slices.AppendSeq([]Work{SwapWork, AddWork, RemoveWork, UpgradeWork, PortWork, SnapshotWork, CertsWork}, maps.Values(LifecycleWorks))
 )
 
-// LifecycleWorks are the lifecycle operations, such as stop and start, by name. Delete does not wait for
-// them.
+// LifecycleWorks maps names such as "stop" and "start" to lifecycle operations. Deleting a cluster
+// does not wait for these operations.
 var LifecycleWorks = map[string]Work{
 	"stop":    {"stop", "machines of cluster %q are being stopped", "stopped machines stay stopped", true},
 	"start":   {"start", "machines of cluster %q are being started", "started machines keep running", true},
@@ -69,8 +70,8 @@ var LifecycleWorks = map[string]Work{
 	"resume":  {"resume", "machines of cluster %q are being resumed", "resumed machines keep running", true},
 }
 
-// WorkNamed returns the Work with the given name. For an unknown name, which comes from a newer
-// kluster, it returns a generic Work.
+// WorkNamed returns the Work with the given name. If the name is unknown, such as one from a newer
+// kluster release, it returns a generic Work.
 func WorkNamed(name string) Work {
 	if i := slices.IndexFunc(Works, func(w Work) bool { return w.Name == name }); i >= 0 {
 		return Works[i]
@@ -104,9 +105,9 @@ func (e *LockedError) Hint() string {
 // ErrLockLost is the cancellation cause of an operation whose lock was removed.
 var ErrLockLost = errors.New("lost the cluster lock: the cluster was deleted, or the lease expired while the container engine was unreachable")
 
-// Lock takes the cluster's lock until unlock is called, replacing the lock of a dead process. The
-// returned context is canceled if the lock is lost. On error, Lock returns ctx itself and an unlock
-// that does nothing.
+// Lock acquires the cluster's lock and holds it until unlock is called. It takes over the lock if
+// the previous holder has died. The returned context is canceled if the lock is lost. On error,
+// Lock returns ctx itself and a no-op unlock function.
 func (env *Env) Lock(ctx context.Context, w Work, cluster string, nodes []provider.Node) (locked context.Context, unlock func(), err error) {
 	id := rand.Text()
 	if err := env.takeLock(ctx, w, cluster, id, nodes[0]); err != nil {
@@ -146,7 +147,7 @@ func (env *Env) takeLock(ctx context.Context, w Work, cluster, id string, like p
 	if err == nil {
 		return nil
 	}
-	env.RemoveLock(ctx, cluster, id) // an interrupted call may have created it
+	env.RemoveLock(ctx, cluster, id) // an interrupted call may still have created the lock
 	err = fmt.Errorf("locking cluster %q: %w; nothing was changed", cluster, err)
 	switch {
 	case errors.Is(err, provider.ErrNameTaken):
@@ -157,7 +158,8 @@ func (env *Env) takeLock(ctx context.Context, w Work, cluster, id string, like p
 	return err
 }
 
-// RemoveLock removes the lock with this ID. If that fails, the next command removes it.
+// RemoveLock removes the lock with the given ID. If removal fails, the next kluster command removes
+// the lock.
 func (env *Env) RemoveLock(ctx context.Context, cluster, id string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), RollbackTimeout)
 	defer cancel()
@@ -166,8 +168,8 @@ func (env *Env) RemoveLock(ctx context.Context, cluster, id string) {
 	}
 }
 
-// SweepLocks removes the locks of dead processes from a cluster, or from all clusters if cluster is
-// empty. If a lock is still held, held describes it.
+// SweepLocks removes locks whose process has died. It checks the named cluster, or all clusters if
+// the name is empty. If a live process holds a lock, the first result describes that lock.
 func (env *Env) SweepLocks(ctx context.Context, cluster string) (held *LockedError, err error) {
 	locks, err := env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: cluster, nodespec.LabelRole: string(nodespec.RoleLock)})
 	if err != nil {

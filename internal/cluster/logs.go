@@ -39,17 +39,17 @@ func (i NodeInfo) LogRuntime() cri.Runtime {
 	return cri.All()[0]
 }
 
-// LogDirTimeLayout is the time layout of the suffix of a failed create's log directory. The suffix is
-// the time when the create started.
+// LogDirTimeLayout is the format of the timestamp at the end of a log directory's name. The
+// timestamp is the start time of the cluster creation that failed.
 const LogDirTimeLayout = "20060102T150405"
 
-// FailedCreate is the log directory of a failed create.
+// FailedCreate is the log directory of a failed cluster creation.
 type FailedCreate struct {
 	Path  string
 	Began time.Time
 }
 
-// FailuresIn returns the log directories of failed creates in dir, oldest first.
+// FailuresIn lists the log directories in dir that failed cluster creations left, oldest first.
 func FailuresIn(dir string) ([]FailedCreate, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {

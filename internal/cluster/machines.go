@@ -16,8 +16,8 @@ func (env *Env) Names(ctx context.Context) ([]string, error) {
 	return env.ValuesOf(ctx, provider.Selector{nodespec.LabelCluster: ""}, nodespec.LabelCluster)
 }
 
-// ValuesOf returns the sorted, distinct values of a label on the containers and networks that match
-// sel.
+// ValuesOf returns the values that a label has on the containers and networks selected by sel. The
+// values are sorted and have no duplicates.
 func (env *Env) ValuesOf(ctx context.Context, sel provider.Selector, label string) ([]string, error) {
 	nodes, err := env.Provider.Nodes(ctx, sel)
 	if err != nil {
@@ -98,8 +98,8 @@ func (env *Env) MachinesOf(ctx context.Context, cluster string) ([]provider.Node
 		return nil, Facts{}, env.NoSuchCluster(ctx, cluster)
 	}
 	f, err := FactsOf(nodes)
-	// An upgrade cannot change labels, so read the version from the first control plane, which is
-	// upgraded first.
+	// Labels are immutable and so are stale after an upgrade. Read the version from the first
+	// control plane instead, because that node is upgraded first.
 	if i := slices.IndexFunc(nodes, IsControlPlane); i >= 0 {
 		f.Kubernetes = cmp.Or(env.versionOf(ctx, nodes[i]), f.Kubernetes)
 	}
@@ -119,8 +119,8 @@ func Unpausable(p provider.Provider, _ provider.Node) error {
 	return provider.Lacks(p.Abilities().Pauser)
 }
 
-// ServiceError returns the error for stopping a load balancer that is a Service in the host
-// cluster.
+// ServiceError returns the error for an attempt to stop a load balancer that is a Service in the
+// host cluster.
 func ServiceError(n provider.Node) error {
 	return provider.Unable(n.Name + " is a Service in the host cluster and has no process to stop")
 }

@@ -17,13 +17,13 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// NodeConf reads a node's boot configuration. The node need not be running. Unlike the labels, the
-// configuration reflects container runtime swaps.
+// NodeConf reads a node's boot configuration. The node need not be running. Unlike the node's
+// labels, the configuration is updated by "kluster runtime swap".
 func (env *Env) NodeConf(ctx context.Context, n provider.Node) (nodespec.Node, error) {
 	return readJSON[nodespec.Node](ctx, env, n, nodespec.NodeFile, "the configuration of "+n.Name)
 }
 
-// readJSON decodes a file in a node. what names the file in errors.
+// readJSON decodes a JSON file in a node. The what parameter describes the file in errors.
 func readJSON[T any](ctx context.Context, env *Env, n provider.Node, file, what string) (value T, err error) {
 	data, err := env.ReadFile(ctx, n.ID, file)
 	if err != nil {
@@ -35,14 +35,15 @@ func readJSON[T any](ctx context.Context, env *Env, n provider.Node, file, what 
 	return value, nil
 }
 
-// InstalledManifest returns the manifest of a node that had components installed after its creation. For
-// other nodes it returns provider.ErrNotFound. The node need not be running.
+// InstalledManifest returns the manifest that was written when components were installed in an
+// existing node. It returns provider.ErrNotFound if none were installed. The node need not be
+// running.
 func (env *Env) InstalledManifest(ctx context.Context, n provider.Node) (nodespec.Manifest, error) {
 	return readJSON[nodespec.Manifest](ctx, env, n, nodespec.ManifestFile, "the component manifest of node "+n.Name)
 }
 
-// versionOf returns a node's current kubelet version, falling back to the version it was created
-// with, or "" if neither is known. On a control plane, this is the cluster's version.
+// versionOf returns a node's current kubelet version. It falls back to the version that the node
+// was created with, and then to "". On a control plane, the result is the cluster's version.
 func (env *Env) versionOf(ctx context.Context, n provider.Node) string {
 	if now, err := env.InstalledManifest(ctx, n); err == nil {
 		return KubeletOf(now)

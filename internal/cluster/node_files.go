@@ -53,7 +53,8 @@ func (env *Env) readTree(ctx context.Context, id, at string) ([]nodespec.File, e
 
 // Shared holds the files that a cluster's nodes have in common, read from one control plane.
 type Shared struct {
-	// AllNodes is for every node. CAFiles and ControlPlanes are for control planes only.
+	// AllNodes holds the files that every node needs. CAFiles and ControlPlanes hold the files that
+	// only control planes need.
 	AllNodes, CAFiles, ControlPlanes []nodespec.File
 	// Admin is the admin kubeconfig for use inside the cluster.
 	Admin []byte
@@ -83,8 +84,8 @@ func (env *Env) ReadKeys(ctx context.Context, from provider.Node) (map[string]no
 	return byName, err
 }
 
-// ReadShared reads the shared files from a control plane. mounted lists additional paths that the
-// control plane components read.
+// ReadShared reads the shared files from a control plane. The mounted parameter lists additional
+// paths that the control plane components read.
 func (env *Env) ReadShared(ctx context.Context, from provider.Node, mounted []string) (*Shared, error) {
 	read := func(at string) ([]nodespec.File, error) {
 		files, err := env.readTree(ctx, from.ID, at)
@@ -110,7 +111,7 @@ func (env *Env) ReadShared(ctx context.Context, from provider.Node, mounted []st
 		}
 		s.AllNodes = append(s.AllNodes, slices.DeleteFunc(files, func(f nodespec.File) bool { return !common.match(path.Base(f.Path)) })...)
 	}
-	// Skip the PKI directory and paths outside /etc: each node has its own.
+	// Skip the PKI directory and paths outside /etc, because their contents differ between nodes.
 	mounted = slices.DeleteFunc(slices.Clone(mounted), func(at string) bool { return Within(at, pki.Dir) || !Within(at, "/etc") })
 	for _, at := range append(mounted, nodespec.RecordFile, nodespec.ReadyFile) {
 		files, err := read(at)
@@ -123,5 +124,5 @@ func (env *Env) ReadShared(ctx context.Context, from provider.Node, mounted []st
 	return s, err
 }
 
-// Within reports whether the path at is dir or is under dir.
+// Within reports whether a path is equal to dir or inside it.
 func Within(at, dir string) bool { return at == dir || strings.HasPrefix(at, dir+"/") }

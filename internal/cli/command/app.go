@@ -25,14 +25,14 @@ type App struct {
 	Deps           Deps
 	Verbose, Quiet bool
 	Target         setup.Target
-	// Accepts lists the cluster states that the command accepts. If nil, as during shell
-	// completion, all states are accepted.
+	// Accepts lists the cluster states in which the command may run. Nil allows all states, and is
+	// used during shell completion.
 	Accepts []cluster.State
 
 	ctx           context.Context    //nolint:containedctx // the command's context, used to report interrupts
 	labels        kubeversion.Lookup // resolves labels such as "stable"; nil during shell completion
 	display       *status.Display
-	restoreOutput func() // stops reporting interrupts through the display
+	restoreOutput func() // stops sending interrupt messages to the progress display
 	env           *cluster.Env
 }
 
@@ -63,7 +63,7 @@ func (a *App) Begin(ctx context.Context) {
 	a.restoreOutput = a.RedirectMessages(func(text string) { a.display.Note("%s", text) })
 }
 
-// Screen returns the options for a progress display. With --quiet, its output is discarded.
+// Screen returns the options for a progress display. With --quiet, the display prints nothing.
 func (a *App) Screen() status.Options {
 	if a.Quiet {
 		return status.Options{Out: io.Discard}
@@ -72,7 +72,8 @@ func (a *App) Screen() status.Options {
 	return status.Options{Out: a.Streams.Err, Terminal: status.Smart(a.Streams.Err, a.Deps.LookupEnv), Width: a.width, Color: !noColor}
 }
 
-// RedirectMessages sends interrupt messages to say until restore is called. With --quiet it does nothing.
+// RedirectMessages passes the messages about an interrupt (Ctrl-C) to the say function until
+// restore is called. With --quiet, it does nothing.
 func (a *App) RedirectMessages(say func(string)) (restore func()) {
 	if a.Quiet || a.ctx == nil {
 		return func() {}
@@ -93,8 +94,8 @@ func (a *App) Close() {
 	}
 }
 
-// Env returns the environment that operations run in. The first call connects to the provider and
-// cleans up after killed commands.
+// Env returns the cluster.Env for this invocation. The first call connects to the provider and
+// cleans up anything that killed commands left behind.
 func (a *App) Env(ctx context.Context) (*cluster.Env, error) {
 	if a.env != nil {
 		return a.env, nil
@@ -113,8 +114,8 @@ func (a *App) Connect(ctx context.Context) (provider.Provider, error) {
 	return a.Target.Connect(ctx, a.Reporter(), a.Deps.Connect)
 }
 
-// InHostCluster reports whether nodes run as pods. An invalid provider selection is reported by
-// Connect instead.
+// InHostCluster reports whether nodes run as pods in another Kubernetes cluster. It ignores an
+// invalid provider selection, which Connect reports.
 func (a *App) InHostCluster() bool {
 	pods, _ := a.Target.InHostCluster()
 	return pods
@@ -141,8 +142,8 @@ func (a *App) Reporter() status.Reporter {
 	return a.display
 }
 
-// sweep cleans up after killed commands. Errors are only printed, because the leftovers may be
-// unrelated to this command.
+// sweep cleans up anything that killed commands left behind. It prints errors instead of returning
+// them, because the leftovers may be unrelated to this command.
 func (a *App) sweep(ctx context.Context) {
 	if a.display == nil {
 		return // shell completion

@@ -53,8 +53,8 @@ func FlagError(cmd *cobra.Command, err error) error {
 	return UsageError(cmd, "%w", err)
 }
 
-// describeParseError replaces the parse errors of built-in flag types with plain text. It returns "" for
-// custom types, which have their own messages.
+// describeParseError returns a readable message for a parse error from a built-in flag type. It
+// returns "" for custom flag types, which have their own messages.
 func describeParseError(value *pflag.InvalidValueError) string {
 	switch value.GetFlag().Value.Type() {
 	case "int", "int64":
@@ -73,7 +73,7 @@ func describeParseError(value *pflag.InvalidValueError) string {
 	return ""
 }
 
-// DidYouMean returns an error message suffix that suggests near, or "" if near is empty.
+// DidYouMean returns a "did you mean" suffix for an error message, or "" if there is no suggestion.
 func DidYouMean(near string) string {
 	if near == "" {
 		return ""
@@ -81,8 +81,8 @@ func DidYouMean(near string) string {
 	return "; did you mean " + near + "?"
 }
 
-// nearestFlag returns the flag most similar to written, including its dashes, or "" if none is
-// similar.
+// nearestFlag returns the flag, with its dashes, that is most similar to the one the user typed. It
+// returns "" if no flag is similar.
 func nearestFlag(cmd *cobra.Command, written string) string {
 	var names []string
 	cmd.Flags().VisitAll(func(f *pflag.Flag) { // includes the inherited flags, once parsing has begun
@@ -123,8 +123,8 @@ func AddChoice(cmd *cobra.Command, c *Choice, name, short, usage string, allowed
 	Complete(cmd, name, cobra.FixedCompletions(allowed, cobra.ShellCompDirectiveNoFileComp))
 }
 
-// Complete registers shell completion for a flag. It panics if the flag does not exist, which any
-// test of the command tree catches.
+// Complete registers shell completion for a flag. It panics if the flag does not exist, so any test
+// that builds the command tree catches the mistake.
 func Complete(cmd *cobra.Command, flag string, f cobra.CompletionFunc) {
 	if err := cmd.RegisterFlagCompletionFunc(flag, f); err != nil {
 		panic(err)
@@ -151,7 +151,7 @@ func NewGroupCmd(use, short string, children ...*cobra.Command) *cobra.Command {
 			return UsageError(cmd, "%s requires a subcommand: %s", cmd.CommandPath(), strings.Join(childNames(cmd), ", "))
 		},
 	}
-	cmd.Flags().SetInterspersed(false) // report an unknown subcommand, not the flags after it
+	cmd.Flags().SetInterspersed(false) // report an unknown subcommand rather than its unknown flags
 	cmd.AddCommand(children...)
 	return cmd
 }

@@ -44,8 +44,8 @@ func (a *App) NodeNames(cmd *cobra.Command, args []string, _ string) ([]string, 
 	})
 }
 
-// Ask returns the completions that f produces, or none if the provider is unreachable. Partial
-// results are offered even if f fails.
+// Ask calls f to get shell completions from the provider. It returns none if the provider is
+// unreachable. If f fails, Ask still returns any partial results.
 func (a *App) Ask(cmd *cobra.Command, f func(context.Context, *cluster.Env) ([]string, error)) ([]string, cobra.ShellCompDirective) {
 	ctx, cancel := context.WithTimeout(cmd.Context(), completionTimeout)
 	defer cancel()

@@ -11,8 +11,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// explanations maps provider errors to exit codes and hints, which the providers do not set
-// themselves.
+// explanations maps provider errors to exit codes and hints, because providers set neither.
 var explanations = []struct {
 	err  error
 	code int

@@ -8,11 +8,12 @@ import (
 	"github.com/kluster-project/kluster/internal/fault"
 )
 
-// faultsTimeout keeps an unresponsive node from delaying the status of the others.
+// faultsTimeout limits the query for faults, so that an unresponsive node does not delay the
+// output.
 const faultsTimeout = 3 * time.Second
 
-// FaultsByNode returns the kinds of a cluster's active faults, by node name. It omits nodes that do
-// not respond; "kluster fault list" reports those.
+// FaultsByNode maps each node name to the kinds of fault that are active on that node. It omits
+// unresponsive nodes, which "kluster fault list" reports.
 func FaultsByNode(ctx context.Context, env *cluster.Env, name string) map[string][]string {
 	ctx, cancel := context.WithTimeout(ctx, faultsTimeout)
 	defer cancel()

@@ -8,9 +8,9 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// Existing connects to the provider, resolves *name to an existing cluster and checks its state. An
-// empty *name defaults to the cluster that owns nodes, then to the only cluster, then to the
-// current context's.
+// Existing connects to the provider, resolves *name to an existing cluster and checks its state. If
+// *name is empty, the default is the cluster that the given nodes belong to, or else the only
+// cluster, or else the cluster of the current kubeconfig context.
 func (a *App) Existing(ctx context.Context, name *string, nodes ...string) (*cluster.Env, error) {
 	env, err := a.Env(ctx)
 	if err != nil {
@@ -29,7 +29,8 @@ func (a *App) Existing(ctx context.Context, name *string, nodes ...string) (*clu
 	return env, a.CheckState(ctx, *name)
 }
 
-// CheckState returns an error if the command does not accept the cluster's state. Call Env first.
+// CheckState returns an error if the command cannot run in the cluster's current state. Env must be
+// called first.
 func (a *App) CheckState(ctx context.Context, name string) error {
 	if a.Accepts == nil {
 		return nil
@@ -58,8 +59,9 @@ func (a *App) ExistingNodes(ctx context.Context, name *string, nodes []string) (
 	return env, nil
 }
 
-// ownerOf infers a cluster from the first full node name in nodes, such as "dev-worker-3". The node
-// does not have to exist. It returns "" if all names are short.
+// ownerOf returns the cluster of the first full node name in the list, such as "dev" for
+// "dev-worker-3". That node does not have to exist. ownerOf returns "" if all the names are short,
+// such as "worker-3".
 func ownerOf(machines []cluster.NodeInfo, nodes []string) string {
 	for _, node := range nodes {
 		stem := strings.TrimRight(node, "0123456789")
@@ -74,7 +76,7 @@ func ownerOf(machines []cluster.NodeInfo, nodes []string) string {
 	return ""
 }
 
-// Node is like Existing, but also returns the node named wanted.
+// Node is like Existing, but also looks up one of the cluster's nodes by name.
 func (a *App) Node(ctx context.Context, name, wanted string) (*cluster.Env, cluster.NodeInfo, error) {
 	env, err := a.Existing(ctx, &name, wanted)
 	if err != nil {

@@ -13,9 +13,9 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// Interruptible returns a context that the first SIGINT, SIGTERM or SIGHUP cancels with cause
-// failure.ErrInterrupted, so that operations can clean up. A second signal calls exit(130) without
-// waiting for that cleanup. stop removes the signal handler.
+// Interruptible returns a context that is canceled on the first SIGINT, SIGTERM or SIGHUP, so that
+// operations can clean up. The cause is failure.ErrInterrupted. A second signal calls exit(130)
+// without waiting for the cleanup. Call stop to remove the signal handler.
 func Interruptible(parent context.Context, w io.Writer, exit func(code int)) (ctx context.Context, stop func()) {
 	state := &interruptState{kill: make(chan struct{})}
 	ctx, cancel := context.WithCancelCause(context.WithValue(parent, interruptKey{}, state))
@@ -50,14 +50,15 @@ func Interruptible(parent context.Context, w io.Writer, exit func(code int)) (ct
 	}
 }
 
-// interruptState lets a forced exit kill child processes that run in their own process groups and
-// would otherwise outlive kluster. It also routes interrupt messages to the active display.
+// interruptState tracks child processes that run in their own process groups, so that a forced exit
+// can kill them. They would otherwise outlive kluster. It also routes interrupt messages to the
+// active progress display.
 type interruptState struct {
 	kill  chan struct{}
 	group sync.WaitGroup
 
 	mu  sync.Mutex
-	say func(text string) // nil without a live display
+	say func(text string) // nil if no progress display is active
 }
 
 // print prints a line through the active display, or to w if there is none.
@@ -71,8 +72,8 @@ func (s *interruptState) print(w io.Writer, text string) {
 	_, _ = fmt.Fprintln(w, "\n"+text) // the newline ends the terminal's ^C echo
 }
 
-// sayThrough sends interrupt messages to say until restore is called. Call restore before closing
-// the display.
+// sayThrough passes interrupt messages to the say function until restore is called. Call restore
+// before closing the progress display.
 func sayThrough(ctx context.Context, say func(string)) (restore func()) {
 	s, ok := ctx.Value(interruptKey{}).(*interruptState)
 	if !ok {
@@ -94,7 +95,8 @@ type interruptKey struct{}
 // killTimeout is how long a forced exit waits for child processes to be killed.
 const killTimeout = 5 * time.Second
 
-// killChildren notifies all callers of Killed and waits up to killTimeout for them to finish.
+// killChildren closes the channel that Killed returns, and waits up to killTimeout for the
+// receivers to finish.
 func (s *interruptState) killChildren() {
 	close(s.kill)
 	done := make(chan struct{})
@@ -105,8 +107,9 @@ func (s *interruptState) killChildren() {
 	}
 }
 
-// Killed returns a channel that is closed on the second interrupt. The process then waits for done
-// to be called before it exits. If ctx is not from Interruptible, the channel is nil.
+// Killed returns a channel that is closed on the second interrupt. The caller should then kill its
+// child process and call done, which kluster waits for before exiting. The channel is nil if ctx
+// does not come from Interruptible.
 func Killed(ctx context.Context) (kill <-chan struct{}, done func()) {
 	s, ok := ctx.Value(interruptKey{}).(*interruptState)
 	if !ok {

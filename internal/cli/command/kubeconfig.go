@@ -30,7 +30,7 @@ func (a *App) ExportKubeconfig(ctx context.Context, name, file string, internal 
 	if err != nil {
 		return "", err
 	}
-	// The creation ID lets "kluster delete" recognize and remove the entry.
+	// Record the cluster's creation ID in the entry, so that "kluster delete" can recognize it.
 	if conf, err = kubeconfig.Mark(conf, machines[0].Labels[nodespec.LabelCreation]); err != nil {
 		return "", err
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// OutFile is a command's output file. An existing file is overwritten only if it is empty, if it
-// has the same format, or with --force.
+// OutFile is a command's output file. Without --force, an existing file is overwritten only if it
+// is empty or has the same format as the output.
 type OutFile struct {
 	Path  string
 	Force bool
@@ -23,8 +23,9 @@ func AddForce(cmd *cobra.Command, force *bool, what string) {
 	cmd.Flags().BoolVar(force, "force", false, "overwrite "+what+" regardless of its contents")
 }
 
-// Check refuses to replace a file unless isKind recognizes it. kind names what the command writes,
-// such as "a kubeconfig". Devices, pipes and unusable paths are left to the writer.
+// Check returns an error if the file exists and isKind does not recognize its format. The kind
+// parameter names the expected format, such as "a kubeconfig". Devices, pipes and invalid paths
+// pass the check, and any problem with them is reported when the file is written.
 func (o OutFile) Check(kind string, isKind func(*os.File) bool) error {
 	if info, err := os.Stat(o.Path); o.Force || err != nil || !info.Mode().IsRegular() || info.Size() == 0 {
 		return nil
@@ -41,7 +42,7 @@ func (o OutFile) Check(kind string, isKind func(*os.File) bool) error {
 		failure.Exit(failure.CodeUsage), failure.Hint("choose another file, or overwrite this one with --force"))
 }
 
-// Marked returns a function that reports whether a file's first kilobyte contains mark.
+// Marked returns a function that reports whether the given text is in a file's first kilobyte.
 func Marked(mark string) func(*os.File) bool {
 	return func(f *os.File) bool {
 		head, err := io.ReadAll(io.LimitReader(f, 1024))

@@ -27,7 +27,7 @@ func AddOutput(cmd *cobra.Command, c *Choice) {
 	AddChoice(cmd, c, "output", "o", "output format", FormatTable, FormatJSON, FormatName, FormatWide)
 }
 
-// Show prints items in the given format. render builds the table for all formats but JSON.
+// Show prints items in the given format. Except for JSON, it calls render to build a table.
 func Show[T any](w io.Writer, format string, items T, render func(T) Table) error {
 	switch format {
 	case FormatJSON:
@@ -72,7 +72,8 @@ func ListOf[T any](items []T) []T {
 // OrDash returns text, or "-" if it is empty, so that no table cell is blank.
 func OrDash(text string) string { return cmp.Or(text, "-") }
 
-// Print stops the progress display and prints result for -o json, or otherwise names, one per line.
+// Print stops the progress display and prints the command's output. With -o json it prints the
+// result as JSON. Otherwise it prints the names, one per line.
 func (a *App) Print(format string, result any, names ...string) error {
 	a.Close()
 	if format == FormatJSON {

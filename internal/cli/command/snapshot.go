@@ -28,7 +28,8 @@ func (a *App) AddFrom(cmd *cobra.Command, from *From) {
 	Complete(cmd, "from", a.SnapshotsOrFiles)
 }
 
-// Check rejects an empty --from, and --identity or any flag in others without --from.
+// Check returns an error if --from is set but empty. It also rejects --identity and the other given
+// flags if --from is not set.
 func (f *From) Check(cmd *cobra.Command, others ...string) error {
 	for _, name := range append(others, "identity", "from") {
 		if f.Ref == "" && cmd.Flags().Changed(name) {
@@ -70,7 +71,7 @@ func (a *App) passphrase(ctx context.Context, prompt string) (string, error) {
 	if set || a.Terminal() == nil {
 		return phrase, nil
 	}
-	// Raw mode turns Ctrl-C into EOF instead of a signal, so terminal echo is always restored.
+	// In raw mode, Ctrl-C causes EOF instead of a signal, so terminal echo is always restored.
 	fd := int(a.Terminal().Fd())
 	before, err := term.MakeRaw(fd)
 	if err != nil {
@@ -86,8 +87,8 @@ func (a *App) passphrase(ctx context.Context, prompt string) (string, error) {
 	return phrase, errors.Join(err, term.Restore(fd, before), context.Cause(ctx))
 }
 
-// OpenSnapshot opens the snapshot that from selects, or returns nil if it selects none. The caller
-// must close it.
+// OpenSnapshot opens the snapshot named by --from, or returns nil if that flag is not set. The
+// caller must close the snapshot.
 func (a *App) OpenSnapshot(ctx context.Context, from From) (*snapshotfmt.Snapshot, error) {
 	if from.Ref == "" {
 		return nil, nil
@@ -101,8 +102,8 @@ func (a *App) OpenSnapshot(ctx context.Context, from From) (*snapshotfmt.Snapsho
 	})
 }
 
-// ConfigFrom is like LoadConfig, but uses the configuration saved in s if file is empty. s may be
-// nil.
+// ConfigFrom is like LoadConfig, but uses the snapshot's configuration if no file is given. The
+// snapshot may be nil.
 func (a *App) ConfigFrom(s *snapshotfmt.Snapshot, flags clusterconfig.Flags, file string) (*clusterconfig.Cluster, error) {
 	if s == nil {
 		return a.LoadConfig(flags, file)

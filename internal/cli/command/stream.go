@@ -12,9 +12,9 @@ import (
 // StandardStream is the file name that means standard input or output.
 const StandardStream = "-"
 
-// KeepStream opens a file so that it can be read more than once. A pipe or standard input ("-") is
-// first copied to a temporary file in the cache. In that case kept is true, and the caller must
-// remove the file.
+// KeepStream opens a file so that it can be read more than once. If the input is a pipe or standard
+// input ("-"), KeepStream copies it to a temporary file in the cache and sets kept to true. The
+// caller must then remove that file.
 func (a *App) KeepStream(ctx context.Context, name, what string) (_ *os.File, kept bool, err error) {
 	in := a.Streams.In
 	if name != StandardStream {
@@ -32,7 +32,7 @@ func (a *App) KeepStream(ctx context.Context, name, what string) (_ *os.File, ke
 	if err != nil {
 		return nil, false, err
 	}
-	dir = filepath.Join(dir, "tmp") // leftovers of killed commands are removed after a day
+	dir = filepath.Join(dir, "tmp") // files left here are removed after a day
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, false, fmt.Errorf("creating the cache directory: %w", err)
 	}

@@ -16,7 +16,8 @@ const Width = 100
 
 const (
 	columnGap = 3
-	// minWrapWidth keeps a wrapped column readable when the other columns leave it no room.
+	// minWrapWidth is the minimum width of a wrapped column, even if the table then becomes too
+	// wide.
 	minWrapWidth = 18
 )
 
@@ -54,8 +55,9 @@ func (t Table) Lines() []string {
 	return lines
 }
 
-// Fit narrows the table to width. It omits optional columns as needed, and then wraps the widest
-// column. It never truncates or splits a word, so very long names can still exceed width.
+// Fit narrows the table to the given width. It omits optional columns as needed, and then wraps the
+// widest column. It never truncates or splits a word, so a table with very long names can still be
+// too wide.
 func (t Table) Fit(width int) Table {
 	for _, header := range t.Optional {
 		if _, total := t.widths(); total > width {
@@ -101,8 +103,9 @@ func (t Table) widths() (widths []int, total int) {
 	return widths, total - columnGap
 }
 
-// wrap splits text into lines of at most width bytes, after a space or comma. It prefers to split
-// after a colon in the second half of a line, to keep a suggested command in one piece.
+// wrap splits text into lines of at most width bytes, breaking after a space or comma. If the
+// second half of a line has a colon, wrap breaks there, so that a command after it stays on one
+// line.
 func wrap(text string, width int) (lines []string) {
 	for len(text) > width {
 		end := strings.LastIndex(text[:width+1], ": ") + 1

@@ -15,8 +15,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// AttachTerminal puts the user's terminal in raw mode and forwards its size and resize events to
-// command. Call restore after the command exits.
+// AttachTerminal puts the user's terminal in raw mode, and sends the terminal's size to the command
+// now and after each resize. Call restore after the command exits.
 func (a *App) AttachTerminal(ctx context.Context, command *provider.Command) (restore func(), err error) {
 	in := a.Terminal()
 	if in == nil {

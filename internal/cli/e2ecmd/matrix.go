@@ -94,7 +94,7 @@ func newE2EMatrixCmd(a *app, run func(context.Context, *app, *e2eMatrixOptions) 
 	return cmd
 }
 
-// matrixFlags apply to the matrix as a whole and are not passed on to its runs.
+// matrixFlags lists the flags that apply to the whole matrix and are not passed to individual runs.
 var matrixFlags = []string{"runtimes", "oci-runtimes", "over", "at-once", "name"}
 
 // check validates the flags and parses the matrix fields.
@@ -146,7 +146,7 @@ func runE2EMatrix(ctx context.Context, a *app, opts *e2eMatrixOptions) error {
 	return errors.Join(matrixVerdict(got, opts.allowFlaky), printErr, err)
 }
 
-// plannedCombination is a combination in the --dry-run output.
+// plannedCombination describes one combination of matrix values in the --dry-run output.
 type plannedCombination struct {
 	Name       string            `json:"name"`
 	Fields     map[string]string `json:"fields"`

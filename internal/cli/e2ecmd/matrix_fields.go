@@ -20,12 +20,12 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
-// matrixField is a configuration field that a matrix varies.
+// matrixField is a cluster configuration field whose value differs between the runs of a matrix.
 type matrixField struct {
 	// name is the field name as the user typed it. It also appears in the reports.
 	name   string
 	values []string
-	flag   string // the flag it came from, for error messages
+	flag   string // the flag that specified the field, for error messages
 }
 
 // fieldFlag is an "e2e run" flag that sets a configuration field.
@@ -35,7 +35,7 @@ type fieldFlag struct {
 	known func(string) error // validates a value; may be nil
 }
 
-// fieldFlags maps fields to their dedicated flags. All other fields use --set.
+// fieldFlags maps configuration fields to the flags that set them. Other fields are set with --set.
 var fieldFlags = map[string]fieldFlag{
 	"runtime": {
 		"runtime", func(f *clusterconfig.Flags) *string { return &f.Runtime },
@@ -153,7 +153,7 @@ func (a *app) combination(opts *e2eMatrixOptions, values []string) e2e.Combinati
 
 var notInLabels = regexp.MustCompile(`[^a-z0-9]+`)
 
-// label converts a value for use in cluster and directory names, such as "cri-o", "v1-37-3" or
+// label formats a field value for use in cluster and directory names, such as "cri-o", "v1-37-3" or
 // "hardened-true".
 func (f matrixField) label(value string) string {
 	if _, err := strconv.ParseBool(value); err == nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/kluster-project/kluster/internal/e2e"
 )
 
-// combined returns the combinations for a command line.
+// combined parses "e2e matrix" arguments and returns the resulting combinations.
 func combined(t *testing.T, args ...string) []e2e.Combination {
 	t.Helper()
 	a := quietApp()
@@ -57,8 +57,8 @@ func TestCombinations(t *testing.T) {
 	}
 }
 
-// TestMatrixRunCanBeResumed: "e2e run --resume" resolves the same cluster from the
-// recorded flags.
+// TestMatrixRunCanBeResumed checks that "e2e run --resume" derives the same cluster configuration
+// from the flags that the matrix recorded.
 func TestMatrixRunCanBeResumed(t *testing.T) {
 	c := combined(t, "--runtimes", "cri-o", "--workers", "3", "--focus", "Pods")[0]
 	dir := recordedRun(t, e2e.Record{Suite: "smoke", Flags: c.Flags})
@@ -88,7 +88,8 @@ func TestARefusedCombinationIsShown(t *testing.T) {
 	}
 }
 
-// TestSpecsInASandbox: test pods do not set a RuntimeClass, so the add-on must set it.
+// TestSpecsInASandbox checks that selecting the runsc OCI runtime enables the gvisor add-on. Test
+// pods do not set a RuntimeClass, so the add-on must set it for them.
 func TestSpecsInASandbox(t *testing.T) {
 	all := combined(t, "--over", "oci-runtime=runc,runsc")
 	if diff := cmp.Diff([][]string{nil, {"gvisor"}}, [][]string{all[0].Cluster.Addons, all[1].Cluster.Addons}); diff != "" {

@@ -15,14 +15,15 @@ import (
 )
 
 var (
-	// runFlags select specs or control the run as a whole. They are omitted from the command that
-	// reruns a single spec.
+	// runFlags lists the flags that select specs or control the whole run. They are omitted from
+	// the suggested command for rerunning a single spec.
 	runFlags = []string{
 		"focus", "skip", "label-filter", "procs", "seed", "timeout", "rerun-failed", "allow-flaky", "resume", "dry-run",
 		"report-dir", "output", "clusters", "certification-bundle", "product", "keep-namespace-on-failure", "expectations", "quiet", "verbose",
 		"keep-failed", "encrypt",
 	}
-	// invocationFlags affect only the current invocation and are not recorded.
+	// invocationFlags lists the flags that affect only this invocation and are not saved for
+	// --resume.
 	invocationFlags = []string{"resume", "dry-run", "report-dir", "output", "quiet", "verbose"}
 	// existingFlags select an existing cluster. createFlags configure the clusters that the run
 	// creates.
@@ -30,8 +31,8 @@ var (
 	createFlags   = []string{"create", "name", "clusters", "config", "control-planes", "workers", "kubernetes-version", "runtime", "oci-runtime", "set", "from", "identity"}
 )
 
-// givenFlags returns the flags set on the command line, except those in without. Paths are made
-// absolute.
+// givenFlags returns the flags that were set on the command line, except the excluded ones. It
+// makes paths absolute.
 func givenFlags(cmd *cobra.Command, without []string) map[string][]string {
 	given := map[string][]string{}
 	cmd.Flags().Visit(func(f *pflag.Flag) {
@@ -61,8 +62,8 @@ func valuesOf(f *pflag.Flag) []string {
 	return []string{value}
 }
 
-// commandLine returns an "e2e run" command line with the flags that were set, except those in
-// without. Paths are made absolute so that the command works from any directory.
+// commandLine returns an "e2e run" command line with the flags that were set, except the excluded
+// ones. It makes paths absolute, so that the command works from any directory.
 func commandLine(cmd *cobra.Command, suite string, without []string) []string {
 	words := []string{"kluster", "e2e", "run"}
 	if strings.ContainsRune(suite, filepath.Separator) || suite == "." {
@@ -84,9 +85,9 @@ func commandLine(cmd *cobra.Command, suite string, without []string) []string {
 	return words
 }
 
-// restoreFlags fills in unset flags from the run record in the report directory. Flags that were
-// set are checked against the record later, once they are resolved. suiteIsDir is true if the suite
-// was given as a directory argument.
+// restoreFlags sets each flag that the user omitted to the value recorded in the report directory.
+// Flags that the user did set are compared with the record later, after they are resolved.
+// suiteIsDir is true if the suite was given as a directory argument.
 func (o *e2eRunOptions) restoreFlags(cmd *cobra.Command, suiteIsDir bool) error {
 	record, err := e2e.LoadRecord(o.Dir)
 	if err != nil {
@@ -130,8 +131,9 @@ func (o *e2eRunOptions) recordedFlags() map[string][]string {
 		flags["cluster"] = []string{o.Cluster}
 	}
 	if len(o.Create) > 0 {
-		// Pin the version, because a label such as "stable" can move. Do not pin a version from a
-		// kindest/node tag that kluster may substitute, because the flag disables substitution.
+		// Pin the version, because a label such as "stable" may resolve differently later. Skip
+		// this if the version comes from a kindest/node tag and kluster may substitute another
+		// version, because --kubernetes-version disables substitution.
 		if cfg := o.Create[0]; cfg.KubernetesVersion != "" && cfg.Substitutes[cfg.KubernetesVersion] == "" {
 			flags["kubernetes-version"] = []string{cfg.KubernetesVersion}
 		}

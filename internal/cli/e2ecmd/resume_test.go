@@ -30,7 +30,7 @@ func recordedRun(t *testing.T, x e2e.Record) string {
 	return dir
 }
 
-// TestResumeTakesFlagsFromTheRecord: flags that are not set come from the record.
+// TestResumeTakesFlagsFromTheRecord checks that omitted flags default to their recorded values.
 func TestResumeTakesFlagsFromTheRecord(t *testing.T) {
 	created := e2e.Record{Suite: "conformance", Flags: map[string][]string{
 		"suite": {"conformance"}, "create": {"true"}, "clusters": {"2"}, "workers": {"3"}, "kubernetes-version": {"v1.35.4"},
@@ -40,7 +40,7 @@ func TestResumeTakesFlagsFromTheRecord(t *testing.T) {
 	for name, test := range map[string]struct {
 		record e2e.Record
 		args   []string
-		want   []string // the resume command
+		want   []string // the expected command line for resuming the run
 	}{
 		"all of them": {created, nil, []string{
 			"--clusters", "2", "--create", "--focus", "Pods", "--focus", "a,b", "--kubernetes-version", "v1.35.4",
@@ -101,7 +101,8 @@ func TestResumeErrors(t *testing.T) {
 	}
 }
 
-// TestRecordedFlags: the given flags with absolute paths, and the resolved cluster and version.
+// TestRecordedFlags checks that the run record holds the user's flags with absolute paths, plus the
+// resolved cluster name and Kubernetes version.
 func TestRecordedFlags(t *testing.T) {
 	var got *e2eRunOptions
 	cmd := newE2ERunCmd(quietApp(), func(_ context.Context, _ *app, o *e2eRunOptions) error { got = o; return nil })

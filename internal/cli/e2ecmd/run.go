@@ -43,7 +43,8 @@ type e2eRunOptions struct {
 	dryRun     bool
 	allowFlaky bool
 	bundle     string
-	// expectations holds known-failure files, or the keywords "builtin" and "none".
+	// expectations holds paths of files that list known failures, or the keywords "builtin" and
+	// "none".
 	expectations []string
 	product      string
 	output       command.Choice
@@ -173,8 +174,8 @@ func (o *e2eRunOptions) addSpecFlags(cmd *cobra.Command) {
 	command.Complete(cmd, "suite", suiteNames)
 }
 
-// addClusterFlags adds the flags that configure the clusters a run creates. when is a prefix for
-// their usage text.
+// addClusterFlags adds the flags that configure the clusters created for a run. The when parameter
+// is prepended to their usage text.
 func (o *e2eRunOptions) addClusterFlags(a *app, cmd *cobra.Command, when string) {
 	f := cmd.Flags()
 	f.StringVarP(&o.file, "config", "f", "", when+"cluster config `FILE`")
@@ -227,7 +228,7 @@ func (o *e2eRunOptions) applySuiteCluster(cmd *cobra.Command) error {
 	return nil
 }
 
-// applyGiven copies the flags that take effect only when set explicitly.
+// applyGiven copies the values of flags that take effect only if the user set them explicitly.
 func (o *e2eRunOptions) applyGiven(cmd *cobra.Command) {
 	o.flags.ControlPlanes = command.Given(cmd, "control-planes", &o.controlPlanes)
 	o.flags.Workers = command.Given(cmd, "workers", &o.workers)
@@ -357,7 +358,7 @@ func (o *e2eRunOptions) resolveDir(kind string) {
 	o.Dir = absolute(cmp.Or(o.Dir, generated))
 }
 
-// showSpecs starts the spec progress display on the screen that showed the setup steps.
+// showSpecs starts the display of spec progress, on the same screen as the setup steps.
 func (a *app) showSpecs(seconds map[string]float64) e2e.Shown {
 	d := progress.New(a.Screen(), seconds)
 	return &specDisplay{d, a.RedirectMessages(d.Note)}
@@ -425,7 +426,7 @@ func (a *app) resolveCluster(from *snapshotfmt.Snapshot, file string, flags clus
 	if err != nil {
 		return nil, err
 	}
-	for name, oci := range table.OCIRuntimes() { // test pods do not set a RuntimeClass
+	for name, oci := range table.OCIRuntimes() { // needed because test pods do not set a RuntimeClass
 		if oci == flags.OCIRuntime {
 			flags.Addons = append(slices.Clone(flags.Addons), name)
 		}
@@ -467,8 +468,8 @@ func (a *app) notePlan(planned e2e.Planned) {
 // stepSummary is the environment variable that names the GitHub Actions job summary file.
 const stepSummary = "GITHUB_STEP_SUMMARY"
 
-// printOutcome prints a report or comparison and the path of its HTML page. On GitHub Actions it
-// also appends markdown to the job summary.
+// printOutcome prints a report or comparison, and the path of its HTML page. On GitHub Actions, it
+// also appends the Markdown version to the job summary.
 func (a *app) printOutcome(opts *e2eRunOptions, d document, page, markdown string) error {
 	err := a.printDocument(opts.output.Value, d)
 	if err == nil && opts.output.Value != command.FormatJSON {

@@ -59,7 +59,8 @@ func TestASuiteOfOneNodeHasACluster(t *testing.T) {
 	}
 }
 
-// TestTheUpgradeHasACluster: a new cluster at the previous minor version, or an existing one.
+// TestTheUpgradeHasACluster checks that the upgrade suite either creates a cluster at the previous
+// minor version or uses the cluster in --cluster.
 func TestTheUpgradeHasACluster(t *testing.T) {
 	run := func(args ...string) (got *e2eRunOptions, err error) {
 		cmd := newE2ERunCmd(quietApp(), func(_ context.Context, _ *app, o *e2eRunOptions) error { got = o; return nil })
@@ -92,8 +93,8 @@ func quietApp() *app {
 	return &app{command.NewApp(command.Streams{Out: io.Discard, Err: io.Discard}, command.Deps{})}
 }
 
-// TestKubeconfigWithoutEngine checks that a Kubernetes suite on an external cluster reports the
-// missing container engine.
+// TestKubeconfigWithoutEngine checks the error for running a Kubernetes suite with --kubeconfig
+// when no container engine is available.
 func TestKubeconfigWithoutEngine(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprint(w, `{"gitVersion": "v1.36.3"}`)

@@ -9,9 +9,9 @@ import (
 	"github.com/kluster-project/kluster/internal/fault"
 )
 
-// newFaultGuardCmd returns the hidden command that kluster spawns to undo a fault even if the
-// parent process dies. NAME only labels the process in ps; the guard reads its instructions from
-// stdin.
+// newFaultGuardCmd returns the hidden command that runs a guard: a background process that undoes a
+// fault even if its parent process dies. The guard reads its instructions from stdin. The NAME
+// argument only identifies the process in ps output.
 func newFaultGuardCmd(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:    "guard [NAME]",

@@ -181,7 +181,7 @@ func (a *app) awaitFault(ctx context.Context, env *cluster.Env, active faultspec
 		defer cancel()
 		_, undone := fault.Clear(undo, env, active.Cluster, active.ID)
 		if _, gone := errors.AsType[*cluster.NotFoundError](undone); gone {
-			undone = nil // the fault had just expired
+			undone = nil // the fault expired just before the interrupt
 		}
 		err = errors.Join(context.Cause(ctx), undone)
 	}

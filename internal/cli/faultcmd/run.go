@@ -148,7 +148,7 @@ func runFaultRun(ctx context.Context, a *app, opts *faultRunOptions) error {
 	return errors.Join(err, command.Show(a.Streams.Out, opts.output.Value, report, scenarioTable))
 }
 
-// planTable is the first column of scenarioTable.
+// planTable returns a table of a scenario's steps, without their results.
 func planTable(steps []*scenario.StepReport) command.Table {
 	t := command.Table{Head: []string{"STEP"}}
 	addSteps(&t, steps, "")

@@ -86,8 +86,8 @@ func (a *app) isNodeImage(ctx context.Context, ref string) bool {
 	return err == nil && image.Labels[nodespec.LabelManifest] != ""
 }
 
-// specOf returns the build spec for source, which is a version, a checkout directory, or the path
-// or URL of a server archive. Archives are unpacked into dir.
+// specOf returns the build spec for a source, which may be a version, a checkout directory, or the
+// path or URL of a server archive. It unpacks archives into dir.
 func (a *app) specOf(ctx context.Context, source, arch, dir string) (nodeimage.Spec, error) {
 	spec := nodeimage.Spec{Source: nodeimage.SourceAuto, Arch: arch}
 	var err error
@@ -132,7 +132,8 @@ func (a *app) resolveSpecVersion(spec *nodeimage.Spec) error {
 	return err
 }
 
-// substitute returns the fallback for a version that kluster does not know, or "" if there is none.
+// substitute returns the Kubernetes version to use in place of an unknown one, or "" if there is
+// none.
 func (a *app) substitute(version string) string {
 	options, _ := a.Deps.Config() // ResolveVersion reports the error
 	if slices.Contains(options.KubernetesVersions, version) {

@@ -16,7 +16,7 @@ import (
 	"github.com/kluster-project/kluster/internal/create"
 )
 
-// createTimeout is the timeout for creating a cluster. It is generous because kind has none.
+// createTimeout is the timeout for creating a cluster. It is long because kind has no timeout.
 const createTimeout = 15 * time.Minute
 
 // createOptions holds the flags of "create cluster".
@@ -26,8 +26,8 @@ type createOptions struct {
 	wait                          time.Duration
 }
 
-// timeout returns the time after which the create fails and deletes the cluster. It always exceeds
-// --wait, which keeps the cluster when it expires.
+// timeout returns how long creation may take before the cluster is deleted. It always exceeds
+// --wait, because the cluster must be kept when --wait expires.
 func (o *createOptions) timeout() time.Duration { return createTimeout + max(0, o.wait) }
 
 func newCreateCmd(a *app) *cobra.Command {

@@ -113,8 +113,9 @@ func (a *app) delete(ctx context.Context, name, file string) ([]string, error) {
 // isForeign reports whether a node was created by kind rather than kluster.
 func isForeign(n provider.Node) bool { return n.Labels[nodespec.LabelCluster] == "" }
 
-// usesKindNames returns false for a cluster from "kluster create", which the kind command must not
-// touch. It returns true if kluster has no containers for that cluster.
+// usesKindNames reports whether a cluster uses kind's naming scheme. The kind command must not
+// touch clusters from "kluster create", which do not. The result is also true if kluster has no
+// containers for the cluster.
 func (a *app) usesKindNames(ctx context.Context, name string) (bool, error) {
 	p, err := a.provider(ctx)
 	if err != nil {
@@ -122,7 +123,7 @@ func (a *app) usesKindNames(ctx context.Context, name string) (bool, error) {
 	}
 	machines, err := p.Nodes(ctx, provider.Selector{nodespec.LabelCluster: name})
 	if err != nil || len(machines) == 0 {
-		return err == nil, err // volumes or a kubeconfig entry may remain
+		return err == nil, err // leftover volumes or a kubeconfig entry may need deleting
 	}
 	f, err := cluster.FactsOf(machines)
 	return err == nil && f.Naming == naming.Kind, err

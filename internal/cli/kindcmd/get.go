@@ -23,7 +23,7 @@ func newGetClustersCmd(a *app) *cobra.Command {
 	}
 }
 
-// printLines prints lines to stdout, or the message none to stderr if lines is empty.
+// printLines prints lines to stdout. If there are no lines, it prints the given message to stderr.
 func (a *app) printLines(lines []string, none string) error {
 	if len(lines) == 0 {
 		a.say("%s", none)

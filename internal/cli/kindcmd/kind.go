@@ -107,7 +107,7 @@ func newRootCmd(a *app) *cobra.Command {
 	cmd.SetIn(a.Streams.In)
 	cmd.SetOut(a.Streams.Out)
 	cmd.SetErr(a.Streams.Err)
-	cmd.InitDefaultCompletionCmd() // must follow SetOut, because it captures the writer
+	cmd.InitDefaultCompletionCmd() // call after SetOut, because it captures the writer
 	return cmd
 }
 
@@ -160,7 +160,8 @@ func (a *app) addName(cmd *cobra.Command, name *string) {
 	})
 }
 
-// clusterName returns flag if set, otherwise $KIND_CLUSTER_NAME or kind's default name.
+// clusterName returns the --name value if it is set, or else $KIND_CLUSTER_NAME, or else kind's
+// default name.
 func (a *app) clusterName(flag string) string {
 	return cmp.Or(flag, a.env("KIND_CLUSTER_NAME", naming.Kind.DefaultCluster()))
 }

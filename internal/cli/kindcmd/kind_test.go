@@ -24,10 +24,10 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest"
 )
 
-// unavailable is a version that cannot be downloaded.
+// unavailable is a Kubernetes version that cannot be downloaded.
 const unavailable = "v1.36.2"
 
-// kind runs the kind command on an in-memory engine.
+// kind is a test fixture that runs the kind command against an in-memory container engine.
 type kind struct {
 	t      *testing.T
 	engine *clustertest.Lab
@@ -107,8 +107,8 @@ func (k *kind) create(names ...string) {
 // progress matches the lines that report finished steps.
 var progress = regexp.MustCompile(`(?m)^[✓✗] .*\n`)
 
-// TestCommands checks the exit statuses and output that scripts written for kind rely on. The
-// clusters "a" and "kind" exist unless none is set.
+// TestCommands checks the exit statuses and output that scripts written for kind rely on. Each case
+// starts with two clusters, "a" and "kind", unless its none field is true.
 func TestCommands(t *testing.T) {
 	for _, test := range []struct {
 		args, env   string
@@ -190,7 +190,8 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-// Clusters that kind itself created are listed and deleted. Those with kluster's naming are left alone.
+// TestForeignClusters checks that the kind command lists and deletes clusters created by kind
+// itself, and ignores clusters that use kluster's naming scheme.
 func TestForeignClusters(t *testing.T) {
 	k := newKind(t)
 	for name, labels := range map[string]map[string]string{
@@ -217,7 +218,7 @@ func TestForeignClusters(t *testing.T) {
 
 func TestInstall(t *testing.T) {
 	dir := t.TempDir()
-	for range 2 { // the link exists the second time
+	for range 2 { // the second run must accept the existing symlink
 		if link, err := install([]string{dir}); err != nil || link != filepath.Join(dir, "kind") {
 			t.Fatal(link, err)
 		}
@@ -231,7 +232,8 @@ func TestInstall(t *testing.T) {
 	}
 }
 
-// An empty name, such as an unset variable, must not select all clusters.
+// TestDeleteWithEmptyName checks that an empty name, such as from an unset shell variable, does not
+// select all clusters.
 func TestDeleteWithEmptyName(t *testing.T) {
 	k := newKind(t)
 	k.create("a")

@@ -89,7 +89,7 @@ func (a *app) exportLogs(ctx context.Context, name, dir string, nodes []provider
 		os.WriteFile(filepath.Join(staging, "kind-version.txt"), []byte(a.version()+"\n"), 0o600),
 	}
 	if err := os.Remove(filepath.Join(staging, "index.html")); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		errs = append(errs, err) // the index is removed because its links break when the files move
+		errs = append(errs, err) // index.html is removed because moving the files breaks its links
 	}
 	machines, err := os.ReadDir(filepath.Join(staging, "nodes"))
 	errs = append(errs, err)

@@ -51,8 +51,9 @@ func nodeNames(nodes []provider.Node) []string {
 	return names
 }
 
-// nativeHint explains why the kind command does not see a cluster from "kluster create", and
-// suggests the equivalent kluster command. It returns "" if name is not such a cluster.
+// nativeHint returns a hint if the named cluster was created by "kluster create", and "" otherwise.
+// The hint explains that the kind command cannot see the cluster, and suggests the equivalent
+// kluster command.
 func (a *app) nativeHint(ctx context.Context, name, equivalent string) string {
 	if kindNames, err := a.usesKindNames(ctx, name); kindNames || err != nil {
 		return ""
@@ -60,7 +61,7 @@ func (a *app) nativeHint(ctx context.Context, name, equivalent string) string {
 	return fmt.Sprintf(`cluster %q was created by "kluster create", and kind commands only see clusters from "kind create cluster"; run: kluster %s --cluster %[1]s`, name, equivalent)
 }
 
-// notFound adds nativeHint to err, which is kind's error for a cluster that does not exist.
+// notFound adds the hint from nativeHint to a "cluster not found" error.
 func (a *app) notFound(ctx context.Context, err error, name, equivalent string) error {
 	if hint := a.nativeHint(ctx, name, equivalent); hint != "" {
 		return failure.With(err, failure.Hint("%s", hint))
@@ -68,7 +69,8 @@ func (a *app) notFound(ctx context.Context, err error, name, equivalent string) 
 	return err
 }
 
-// sayNativeHint prints nativeHint, for the commands that succeed if the cluster does not exist.
+// sayNativeHint prints the hint from nativeHint. It is for commands that succeed even if the
+// cluster does not exist.
 func (a *app) sayNativeHint(ctx context.Context, name, equivalent string) {
 	if hint := a.nativeHint(ctx, name, equivalent); hint != "" {
 		a.say("hint: %s", hint)

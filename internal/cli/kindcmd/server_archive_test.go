@@ -48,7 +48,8 @@ func serverArchive(t *testing.T, version string, without ...string) []byte {
 	return b.Bytes()
 }
 
-// The image uses the binaries from a local or remote archive. A corrupt archive is rejected.
+// TestBuildFromArchive checks that the node image uses the binaries from a local or remote archive,
+// and that a corrupt archive is rejected.
 func TestBuildFromArchive(t *testing.T) {
 	good := serverArchive(t, "v1.37.9-rc.1_1234")
 	published := map[string][]byte{

@@ -14,7 +14,7 @@ type fullScreen struct {
 	open bool
 }
 
-// Escape sequences that switch to the alternate screen and hide the cursor, and that switch back.
+// These escape sequences enter and leave the alternate screen, and hide and show the cursor.
 const (
 	enterScreen = "\x1b[?1049h\x1b[?25l"
 	leaveScreen = "\x1b[?25h\x1b[?1049l"
@@ -37,7 +37,7 @@ func (p *fullScreen) draw(lines []string) {
 		text.WriteString(status.Cut(line, columns) + "\x1b[K")
 	}
 	text.WriteString("\x1b[J")
-	_, _ = io.WriteString(p.out, text.String()) // a broken terminal cannot show the error either
+	_, _ = io.WriteString(p.out, text.String()) // a write error cannot be shown on a broken terminal
 }
 
 func (p *fullScreen) close() {

@@ -73,11 +73,11 @@ func New(all *command.App) *cobra.Command {
 	return cmd
 }
 
-// minInterval limits the load on the container engine, which needs a few milliseconds per node for
-// each sample.
+// minInterval is the shortest allowed interval between samples. It limits the load on the container
+// engine, which takes a few milliseconds to sample each node.
 const minInterval = 500 * time.Millisecond
 
-// sampleFunc takes one sample of a cluster.
+// sampleFunc measures a cluster's resource usage once.
 type sampleFunc func(context.Context) (*top.Use, error)
 
 func runTop(ctx context.Context, a *app, opts *topOptions) error {
@@ -121,8 +121,8 @@ func runTop(ctx context.Context, a *app, opts *topOptions) error {
 	return err
 }
 
-// sampleTwice returns the second of two samples, because CPU usage is computed from their
-// difference.
+// sampleTwice takes two samples and returns the second. CPU usage is computed from the difference
+// between samples, so the first one has none.
 func sampleTwice(ctx context.Context, sample sampleFunc) (*top.Use, error) {
 	if _, err := sample(ctx); err != nil {
 		return nil, err
@@ -210,11 +210,11 @@ func (a *app) keys() (quit <-chan struct{}, restore func()) {
 			}
 		}
 	}()
-	return pressed, func() { _ = term.Restore(int(in.Fd()), state) } // fails only if the terminal is notFound
+	return pressed, func() { _ = term.Restore(int(in.Fd()), state) } // fails only if the terminal is gone
 }
 
-// lines returns the cluster summary line followed by the node table, fitted to width unless the
-// format is wide.
+// lines returns the cluster summary line and the node table. Except with -o wide, the table is
+// narrowed to the given width.
 func (o *topOptions) lines(u *top.Use, width int) []string {
 	lines := []string{fmt.Sprintf("%s: %.2f of %d CPUs, %s of %s, at %s", u.Cluster, u.CPU, u.CPUs,
 		mebibytes(u.Memory), mebibytes(u.HostMemory), u.Time.Format(time.TimeOnly))}

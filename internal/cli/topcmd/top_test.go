@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// A frame is a single write and does not clear the screen first, which would flicker.
+// TestFrameOverwritesPreviousFrame checks that each frame is drawn with a single write and without
+// clearing the screen, which would cause flicker.
 func TestFrameOverwritesPreviousFrame(t *testing.T) {
 	var out writes
 	p := &fullScreen{out: &out}
@@ -39,7 +40,7 @@ func TestFrameFitsTerminalHeight(t *testing.T) {
 	}
 }
 
-// writes records each write separately.
+// writes is an io.Writer that records each write separately.
 type writes []string
 
 func (w *writes) Write(p []byte) (int, error) {

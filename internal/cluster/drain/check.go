@@ -70,7 +70,7 @@ func (d *Node) checkQuorum(ctx context.Context) error {
 	return nil
 }
 
-// ErrWouldBeLost is wrapped by the errors that refuse to discard pods or volumes without --force.
+// ErrWouldBeLost means that an operation would discard pods or volumes, and so requires --force.
 var ErrWouldBeLost = errors.New("would be lost")
 
 // LosesPods returns an error if a drain would evict pods that no controller recreates, unless Force
@@ -116,8 +116,8 @@ func (d *Node) checkBudgets(ctx context.Context) error {
 	return nil
 }
 
-// strictBudget returns the name of a PodDisruptionBudget that matches p and allows no disruption
-// even when all its pods are healthy, or "" if there is none.
+// strictBudget returns the name of a PodDisruptionBudget that can never allow p to be evicted, even
+// when all of its pods are healthy. It returns "" if there is no such budget.
 func (d *Node) strictBudget(ctx context.Context, p corev1.Pod) (string, error) {
 	list, err := cluster.Fetch(ctx, "listing PodDisruptionBudgets", func(ctx context.Context) (*policyv1.PodDisruptionBudgetList, error) {
 		return d.Client.PolicyV1().PodDisruptionBudgets(p.Namespace).List(ctx, metav1.ListOptions{})

@@ -33,8 +33,8 @@ type Node struct {
 	cordoned bool // cordoned by kluster, not by the user
 }
 
-// cordonedFor is the annotation that records which Work cordoned a node. It lets a later operation
-// recognize a cordon that a killed one left behind.
+// cordonedFor is the annotation that records which operation cordoned a node. If that operation is
+// killed, the annotation lets a later one recognize the leftover cordon.
 const cordonedFor = "kluster.dev/cordoned-for"
 
 // Cordon marks the node unschedulable and remembers whether the user had already cordoned it.
@@ -59,7 +59,8 @@ func (d *Node) Uncordon(ctx context.Context) error {
 	return d.setCordon(ctx, nil, nil)
 }
 
-// Release is like Uncordon but also removes a cordon left by a killed operation of the same kind.
+// Release is like Uncordon, but also uncordons the node if an earlier run of the same operation
+// cordoned it and was killed.
 func (d *Node) Release(ctx context.Context) error {
 	left, err := d.Left(ctx)
 	if err != nil {
@@ -76,7 +77,7 @@ func (d *Node) setCordon(ctx context.Context, cordon, mark any) error {
 	})
 }
 
-// Left reports whether a killed operation of the same kind left the node cordoned.
+// Left reports whether an earlier run of the same operation was killed and left the node cordoned.
 func (d *Node) Left(ctx context.Context) (bool, error) {
 	n, err := d.Object(ctx)
 	return err == nil && n.Annotations[cordonedFor] == d.Work, err
@@ -108,8 +109,9 @@ func (d *Node) Do(ctx context.Context, args ...string) error {
 	return d.RunIn(ctx, d.Machine, args...)
 }
 
-// Await waits until the kubelet has reported Ready after started, and differs returns "" for the
-// node's system info. On a control plane, it also waits until the local API server is ready.
+// Await waits until the node is back in service. The kubelet must have reported Ready since the
+// given start time, and the differs function must return "" for the node's system info. On a
+// control plane, the local API server must also be ready.
 func (d *Node) Await(ctx context.Context, step status.Step, started time.Time, differs func(corev1.NodeSystemInfo) string) error {
 	why := "no response from the API server yet"
 	err := cluster.Until(ctx, func(ctx context.Context) bool {
@@ -133,8 +135,8 @@ func (d *Node) Await(ctx context.Context, step status.Step, started time.Time, d
 	return d.WaitOwnAPI(ctx, d.Machine, nil)
 }
 
-// notReadySince returns the reason why a node is not Ready, or "" if it is. A heartbeat older than
-// since does not count.
+// notReadySince returns the reason why a node is not Ready, or "" if it is Ready. It ignores
+// heartbeats from before the given time.
 func notReadySince(n *corev1.Node, since time.Time) string {
 	for _, c := range n.Status.Conditions {
 		if c.Type == corev1.NodeReady && c.LastHeartbeatTime.Time.Before(since.Truncate(time.Second)) {

@@ -26,8 +26,8 @@ import (
 const pollEvery = 500 * time.Millisecond
 
 // Drain evicts the node's pods, respecting PodDisruptionBudgets, and waits until they are gone. It
-// ignores DaemonSet pods and pods scheduled after the drain began: those tolerate the cordon and
-// would keep coming back. ctx should carry the operation's --timeout.
+// ignores DaemonSet pods and pods scheduled after the drain began, because they tolerate the cordon
+// and would keep coming back. The deadline of ctx should be the operation's --timeout.
 func (d *Node) Drain(ctx context.Context, step status.Step) error {
 	var left, refused []string
 	first, err := d.pods(ctx)
@@ -81,8 +81,8 @@ func (d *Node) evict(ctx context.Context, p corev1.Pod, options ...string) error
 	return cluster.Ignore(err, IsGone)
 }
 
-// IsGone reports whether err, from a request with a UID precondition, means that the pod was
-// deleted or replaced.
+// IsGone reports whether err means that a pod was deleted or replaced. The error must come from a
+// request with a UID precondition.
 func IsGone(err error) bool { return apierrors.IsNotFound(err) || apierrors.IsConflict(err) }
 
 // forbidden reports whether a PodDisruptionBudget currently blocks the eviction of p.

@@ -7,7 +7,8 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// kind's container labels, which its library and other tools use to find nodes.
+// These are the container labels that kind sets. kind's Go library and other tools use them to find
+// nodes.
 const (
 	KindClusterLabel = "io.x-k8s.kind.cluster"
 	kindRoleLabel    = "io.x-k8s.kind.role"

@@ -19,13 +19,14 @@ const (
 	Kind    Scheme = "kind"
 )
 
-// names defines a Scheme.
+// names holds the settings of one Scheme.
 type names struct {
 	cluster, contextPrefix, balancerSuffix string
 	node                                   func(cluster string, role nodespec.Role, number int) string
 	// apiPort is the load balancer's API port.
 	apiPort int
-	// publishesOnNode is set if a single control plane node publishes the API port itself.
+	// publishesOnNode is true if a cluster with one control plane publishes the API port on that
+	// node instead of on the load balancer.
 	publishesOnNode bool
 	// labels and files return the machine labels and node files that third-party tools expect.
 	labels func(cluster string, role nodespec.Role) map[string]string
@@ -62,7 +63,8 @@ func (s Scheme) Context(cluster string) string { return schemes[s].contextPrefix
 // because both clusters may have the same name.
 func Hosted(cluster, hostContext string) string { return Kluster.Context(cluster) + "@" + hostContext }
 
-// HostOf returns the host cluster's context from a name built by Hosted, or "" for any other name.
+// HostOf extracts the host cluster's context name from a name that Hosted returned. It returns ""
+// for any other name.
 func HostOf(context string) string {
 	if !strings.HasPrefix(context, Kluster.Context("")) {
 		return ""
@@ -71,7 +73,8 @@ func HostOf(context string) string {
 	return host
 }
 
-// Node returns the name of a node and its machine. number starts at 1 for each role.
+// Node returns the name of a node, which is also its machine's name. Numbers start at 1 for each
+// role.
 func (s Scheme) Node(cluster string, role nodespec.Role, number int) string {
 	return schemes[s].node(cluster, role, number)
 }

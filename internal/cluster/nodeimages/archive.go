@@ -20,7 +20,7 @@ type Archive interface {
 }
 
 // BuildArchive returns an archive of the given test images for a Kubernetes version. The caller
-// must hold the cache (see cache.UseCache).
+// must keep the cache locked with cache.UseCache.
 func BuildArchive(ctx context.Context, env *cluster.Env, kubernetes string, refs []string, step status.Step) (*build.Archive, error) {
 	opts, err := BuildOptions(ctx, env, step)
 	if err != nil {
@@ -29,8 +29,8 @@ func BuildArchive(ctx context.Context, env *cluster.Env, kubernetes string, refs
 	return build.MakeArchive(ctx, nodeimage.Spec{Kubernetes: kubernetes}, refs, opts)
 }
 
-// PreloadedArchive returns a node image's preloaded container images as an archive that any
-// container runtime can load. The caller must hold the cache (see cache.UseCache).
+// PreloadedArchive returns the container images that are preloaded in a node image, as an archive
+// that any container runtime can load. The caller must keep the cache locked with cache.UseCache.
 func PreloadedArchive(ctx context.Context, env *cluster.Env, image nodespec.Manifest, step status.Step) (*build.Archive, error) {
 	opts, err := BuildOptions(ctx, env, step)
 	if err != nil {

@@ -25,7 +25,7 @@ func imageExists(ctx context.Context, env *cluster.Env, ref string) (bool, error
 	return err == nil, err
 }
 
-// buildImage builds the image in the cache.
+// buildImage builds the node image and stores it in kluster's cache.
 func (r *request) buildImage(ctx context.Context) (*found, error) {
 	if err := SweepBuilds(ctx, r.Env); err != nil {
 		return nil, err
@@ -48,8 +48,8 @@ func (r *request) buildImage(ctx context.Context) (*found, error) {
 // cacheNeed is the cache space needed to build all components.
 const cacheNeed = "5 GB"
 
-// isDiskFull reports whether err means that a host disk, rather than the container engine's, is
-// full. It also searches the output of build tools.
+// isDiskFull reports whether err means that a disk on the host is full. It returns false if the
+// container engine's disk is full. It also checks any build tool output attached to err.
 func isDiskFull(err error) bool {
 	var inMachine *provider.ExecError
 	if err == nil || errors.Is(err, provider.ErrNoSpace) || errors.As(err, &inMachine) {

@@ -34,7 +34,7 @@ func TestIsDiskFull(t *testing.T) {
 
 type quietStep = status.Step
 
-// shownStep is a step that records its details and progress.
+// shownStep is a fake status.Step that records the details and progress reported to it.
 type shownStep struct {
 	quietStep
 	details []string

@@ -40,8 +40,7 @@ var (
 	exactSources = []imageSource{fromEngine, fromRegistry, fromBuild}
 )
 
-// buildSources maps the --image-from values that choose how the image is built to their build
-// source.
+// buildSources maps the --image-from values that select a build method to nodeimage sources.
 var buildSources = map[string]string{"release": nodeimage.SourceRelease, "source": nodeimage.SourceModules}
 
 // Sources returns the valid values of --image-from.
@@ -49,10 +48,11 @@ func Sources() []string {
 	return append([]string{fromEngine.name, fromRegistry.name}, slices.Sorted(maps.Keys(buildSources))...)
 }
 
-// Find returns a reference to an image that matches spec. It tries the container engine, then the
-// repository of published images, and then builds the image from upstream releases or from source.
-// A non-empty from restricts it to one of Sources. On return, the image is in the container engine,
-// or in a registry that the host cluster can pull from.
+// Find returns a reference to a node image that matches spec. It tries the container engine, then
+// the repository of published images, and then builds the image from upstream releases or from
+// source. The from parameter, if not empty, restricts the search to one of the values in Sources.
+// The returned image is in the container engine, or in a registry that the host cluster can pull
+// from.
 func Find(ctx context.Context, env *cluster.Env, spec Options, from string, step status.Step) (string, error) {
 	sources := allSources
 	if source := buildSources[from]; source != "" {
@@ -102,8 +102,9 @@ func (r *request) hosted(ctx context.Context) (string, error) {
 	return "", nil
 }
 
-// find passes the first image that it finds to use. If a source or use fails, find prints a warning
-// and tries the next source, except after a checksum mismatch.
+// find tries the sources in order, and calls the use function with the first image that it finds.
+// If the source or the use function fails, find prints a warning and tries the next source. A
+// checksum mismatch stops the search.
 func (r *request) find(ctx context.Context, sources []imageSource, use func(context.Context, *found, status.Step) error) (*found, error) {
 	if _, err := r.refs(ctx, nil); err != nil {
 		if bad, ok := errors.AsType[*nodeimage.SpecError](err); ok && bad.Field == nodeimage.FieldKubernetes {
@@ -146,8 +147,8 @@ type unavailableError struct{ error }
 func (e unavailableError) Unwrap() error      { return e.error }
 func (unavailableError) Is(target error) bool { return target == download.ErrUnavailable }
 
-// findLocal looks in the container engine for this release's image, whether its components were
-// downloaded, compiled or both.
+// findLocal looks in the container engine for an image built by this kluster release. The image's
+// components may have been downloaded, compiled or both.
 func (r *request) findLocal(ctx context.Context) (*found, error) {
 	mixes := [][]string{nil}
 	if r.spec.Source == nodeimage.SourceAuto {
@@ -162,7 +163,7 @@ func (r *request) findLocal(ctx context.Context) (*found, error) {
 		}
 	}
 	for _, unavailable := range mixes {
-		refs, _ := r.refs(ctx, unavailable) // a list from another version's image may not resolve
+		refs, _ := r.refs(ctx, unavailable) // ignore errors: the list may be for another Kubernetes version
 		for _, ref := range refs {
 			if exists, err := imageExists(ctx, r.Env, ref); exists || err != nil {
 				return &found{ref: ref}, err
@@ -172,7 +173,7 @@ func (r *request) findLocal(ctx context.Context) (*found, error) {
 	return nil, nil
 }
 
-// findPublished looks for this release's image in the repository of published images.
+// findPublished looks in the repository of published images for this kluster release's image.
 func (r *request) findPublished(ctx context.Context) (*found, error) {
 	if r.opts.Offline || r.spec.Source != nodeimage.SourceAuto {
 		return nil, nil
@@ -265,13 +266,13 @@ func CustomBinaries(m nodespec.Manifest) ([]string, error) {
 	return names, nil
 }
 
-// containsAll reports whether have contains every non-empty element of wanted.
+// containsAll reports whether every non-empty string in the second slice is also in the first.
 func containsAll(have, wanted []string) bool {
 	return !slices.ContainsFunc(wanted, func(w string) bool { return w != "" && !slices.Contains(have, w) })
 }
 
-// NodeHas reports whether the image of node n has the given Kubernetes version and the runtimes
-// that want requires.
+// NodeHas reports whether the image of node n has the given Kubernetes version and all runtimes
+// that the node configuration requires.
 func NodeHas(n provider.Node, want clusterconfig.Node, kubernetes string) bool {
 	manifest, err := ManifestOf(provider.Image{Labels: n.Labels})
 	if err != nil || manifest.Kubernetes != kubernetes {

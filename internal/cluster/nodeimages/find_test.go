@@ -37,7 +37,7 @@ func (e otherArch) Host(ctx context.Context) (provider.Host, error) {
 	return host, err
 }
 
-// finder is a host without Go and without access to upstream.
+// finder is a test fixture that simulates a host with no Go toolchain and no access to upstream.
 type finder struct {
 	*cluster.Env
 	t   *testing.T
@@ -55,7 +55,8 @@ func newFinder(t *testing.T) *finder {
 	return f
 }
 
-// image returns the name and a small stand-in for the node image of spec.
+// image returns the reference of the node image for spec, and a small fake image to use in its
+// place.
 func (f *finder) image(spec Options) (string, v1.Image, nodespec.Manifest) {
 	f.t.Helper()
 	spec.Arch = engineArch

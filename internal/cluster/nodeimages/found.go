@@ -10,15 +10,16 @@ import (
 	"github.com/kluster-project/kluster/node-image/build"
 )
 
-// found is a node image that is in the container engine or can be loaded into it. It must be
-// closed; loadImage does that.
+// found is a node image that is in the container engine or can be loaded into it. The caller must
+// close it, either directly or by calling loadImage.
 type found struct {
 	ref          string
 	otherRelease bool     // built by another kluster release
 	content      v1.Image // nil if the image is already in the container engine
-	// registry is the source of content, or nil if content comes from the cache.
+	// registry is the repository that the image content is read from, or nil if it is read from the
+	// cache.
 	registry *repository
-	// release releases the cache. It is nil if the cache is not used.
+	// release unlocks the cache. It is nil if the image does not use the cache.
 	release func()
 }
 

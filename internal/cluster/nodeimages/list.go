@@ -13,7 +13,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Preloaded returns the reference of the preloaded image whose repository ends in name.
+// Preloaded returns the reference of the preloaded image whose repository ends in the given name.
 func Preloaded(m nodespec.Manifest, name string) (string, error) {
 	i := slices.IndexFunc(m.Images, func(r nodespec.ImageRecord) bool { return strings.Contains(r.Ref, "/"+name+":") })
 	if i < 0 {
@@ -24,7 +24,7 @@ func Preloaded(m nodespec.Manifest, name string) (string, error) {
 
 // HasConformance reports whether a node image includes the container images for conformance tests.
 func HasConformance(m nodespec.Manifest) bool {
-	_, err := Preloaded(m, "nautilus") // only conformance images include it
+	_, err := Preloaded(m, "nautilus") // only the conformance tests use this image
 	return err == nil
 }
 
@@ -44,8 +44,8 @@ func ManifestOf(img provider.Image) (nodespec.Manifest, error) {
 	return m, nil
 }
 
-// LayersOf returns the directories of an image that each consist of a single layer, mapped to that
-// layer's diff ID.
+// LayersOf maps directories in an image to the diff IDs of their layers. It includes only
+// directories that consist of a single layer.
 func LayersOf(img provider.Image) (map[string]string, error) {
 	text, ok := img.Labels[nodespec.LabelLayers]
 	if !ok {

@@ -25,9 +25,9 @@ const PinsVariable = "KLUSTER_PINS"
 // the container engine's architecture.
 type Options = nodeimage.Spec
 
-// BuildOptions returns the options common to all builds. With these options, a build looks for an
-// artifact in the cache, the repository of published images and upstream, in that order, before
-// compiling it.
+// BuildOptions returns the options that all builds share. With these options, a build compiles an
+// artifact only as a last resort. It first tries the cache, then the repository of published
+// images, and then upstream.
 func BuildOptions(ctx context.Context, env *cluster.Env, step status.Step) (build.Options, error) {
 	opts := build.Options{CacheDir: env.CacheDir, Sandbox: Sandbox{env.Provider}, Progress: &buildLine{step: step}, Reporter: step, Source: nodeimage.SourceAuto}
 	host, err := env.Provider.Host(ctx)
@@ -48,8 +48,8 @@ func BuildOptions(ctx context.Context, env *cluster.Env, step status.Step) (buil
 	return opts, err
 }
 
-// envLookup returns the function that reads download settings. If env has none, upstream downloads
-// are disabled.
+// envLookup returns the function that reads download settings from the environment. If
+// env.LookupEnv is nil, the returned function disables upstream downloads.
 func envLookup(env *cluster.Env) func(string) (string, bool) {
 	if env.LookupEnv != nil {
 		return env.LookupEnv
@@ -99,9 +99,9 @@ func newRequest(ctx context.Context, env *cluster.Env, spec Options, step status
 	return &request{env, spec, opts, step}, err
 }
 
-// refs returns the references that this release uses for the requested image, the downloaded
-// variant first. unavailable lists the artifacts that were compiled because they could not be
-// downloaded.
+// refs returns the references that this kluster release may give the requested image. The variant
+// with downloaded components comes before the compiled variant. The unavailable parameter lists the
+// artifacts that were compiled because they could not be downloaded.
 func (r *request) refs(ctx context.Context, unavailable []string) ([]string, error) {
 	spec := r.spec
 	spec.Unavailable = unavailable
@@ -119,8 +119,8 @@ func (r *request) refs(ctx context.Context, unavailable []string) ([]string, err
 	return refs, nil
 }
 
-// CurrentRefs returns the references that this release uses for images with the version and
-// runtimes in manifest.
+// CurrentRefs returns the references that this kluster release would give an image with the same
+// Kubernetes version and runtimes as the manifest.
 func CurrentRefs(ctx context.Context, env *cluster.Env, manifest nodespec.Manifest) ([]string, error) {
 	spec := Options{Kubernetes: manifest.Kubernetes, Arch: manifest.Arch, Runtimes: manifest.Runtimes, Extra: ExtraOf(manifest)}
 	r, err := newRequest(ctx, env, spec, status.Discard)

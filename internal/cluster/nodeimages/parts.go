@@ -15,10 +15,10 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Parts gives read access to directories of a node image that each consist of a single layer. The
-// image need not be in the container engine. The caller must call Close.
+// Parts gives read access to selected directories of a node image. Each directory must consist of a
+// single layer. The image need not be in the container engine. The caller must call Close.
 type Parts struct {
-	Manifest nodespec.Manifest // of the whole image
+	Manifest nodespec.Manifest // describes the whole image
 	Layers   []Layer
 
 	env *cluster.Env
@@ -32,8 +32,8 @@ type Layer struct {
 	Size   int64  // approximate size in bytes; 0 if unknown
 }
 
-// OpenParts finds an image for spec like Find, without loading it into the container engine, and
-// opens the given directories.
+// OpenParts opens the given directories of a node image. It locates the image as Find does, but
+// does not load it into the container engine.
 func OpenParts(ctx context.Context, env *cluster.Env, spec Options, dirs []string, step status.Step) (*Parts, error) {
 	r, err := newRequest(ctx, env, spec, step)
 	if err != nil {
@@ -55,7 +55,7 @@ func OpenParts(ctx context.Context, env *cluster.Env, spec Options, dirs []strin
 	return opened, err
 }
 
-// Close releases the cache, if the parts are read from it.
+// Close unlocks the cache, if the image is read from there.
 func (p *Parts) Close() { p.f.close() }
 
 // findLayers looks up the layer of each directory.
@@ -117,7 +117,8 @@ func (p *Parts) describe(ctx context.Context) (img provider.Image, sizes map[str
 	return img, sizes, nil
 }
 
-// Read calls put with the uncompressed tar stream of each layer whose diff ID is in wanted.
+// Read calls the put function for each layer whose diff ID is in the wanted set. The function
+// receives the layer's uncompressed tar stream.
 func (p *Parts) Read(ctx context.Context, wanted map[string]bool, put func(ctx context.Context, l Layer, r io.Reader) error) error {
 	if p.f.content == nil {
 		_, err := p.env.ImageStore().ReadImage(ctx, p.f.ref, wanted, func(l provider.ImageLayer, r io.Reader) error {

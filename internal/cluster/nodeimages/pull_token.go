@@ -9,9 +9,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// onlyPulls reports whether a bearer token is a JWT that grants nothing but pulls from
-// repository and does not contain the login. An opaque token may be the login itself: ghcr.io
-// accepts a personal access token in base64.
+// onlyPulls reports whether a bearer token is safe to share. The token must be a JWT that only
+// allows pulls from the repository and does not contain the user's credentials. An opaque token is
+// not safe, because it may be the credentials: ghcr.io accepts a base64 personal access token.
 func onlyPulls(token, repository string, login provider.Credentials) bool {
 	parts := strings.Split(token, ".")
 	if len(parts) != 3 {
@@ -27,7 +27,7 @@ func onlyPulls(token, repository string, login provider.Credentials) bool {
 		!containsLogin(token+string(payload), login)
 }
 
-// tokenGrant is an entry of the access claim in the distribution project's token format.
+// tokenGrant is an entry in the "access" claim of a Docker registry token.
 type tokenGrant struct {
 	Type, Name string
 	Actions    []string

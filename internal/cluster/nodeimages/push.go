@@ -61,7 +61,7 @@ func Offer(ctx context.Context, env *cluster.Env, ref string, to status.Reporter
 	}
 	local, err := env.ImageStore().Image(ctx, ref)
 	if errors.Is(err, provider.ErrNotFound) || err == nil && local.Labels[nodespec.LabelProtocol] == "" {
-		return nil // the registry may have it, and a mistyped name must not publish an unrelated image
+		return nil // not a local node image; a mistyped name must not publish an unrelated one
 	}
 	if err != nil {
 		return err
@@ -79,8 +79,8 @@ func Offer(ctx context.Context, env *cluster.Env, ref string, to status.Reporter
 	return nil
 }
 
-// has reports whether the repository has an image. kluster's own tags describe the image's content,
-// so for those an image pushed by another user also counts.
+// has reports whether the repository already has the local image. kluster's own tags are derived
+// from the image's content, so any image with such a tag matches, even if another user pushed it.
 func (r *HostRepository) has(ref string, local provider.Image) bool {
 	img, err := remote.Image(r.ref, r.options...)
 	if err != nil {
@@ -94,8 +94,8 @@ var layerMedia = map[provider.Compression]types.MediaType{
 	provider.Plain: types.OCIUncompressedLayer, provider.Gzip: types.OCILayer, provider.Zstd: types.OCILayerZStd,
 }
 
-// push uploads the layers in the form that the container engine stores them. Their digests are then
-// known in advance, so layers that the registry already has are not uploaded.
+// push uploads an image's layers exactly as the container engine stores them. This way their
+// digests are known in advance, and push can skip layers that the registry already has.
 func (r *HostRepository) push(ctx context.Context, store provider.ImageStore, ref string, local provider.Image, step status.Step) error {
 	wanted := map[string]bool{}
 	for _, id := range local.DiffIDs {
@@ -135,12 +135,12 @@ func (r *HostRepository) Put(d v1.Descriptor, content io.Reader) error {
 	if err != nil {
 		return err
 	}
-	// Do not retry: content can be read only once.
+	// Do not retry, because the content can be read only once.
 	once := remote.WithRetryBackoff(remote.Backoff{Steps: 1})
 	if err := remote.WriteLayer(r.ref.Context(), layer, append(slices.Clip(r.options), once)...); err != nil {
 		return err
 	}
-	_, err = io.Copy(io.Discard, content) // the source verifies the checksum at EOF
+	_, err = io.Copy(io.Discard, content) // read to EOF, where the reader verifies the checksum
 	return err
 }
 
@@ -155,8 +155,8 @@ func (b blob) MediaType() (types.MediaType, error) { return b.d.MediaType, nil }
 func (b blob) Compressed() (io.ReadCloser, error)  { return io.NopCloser(b.content), nil }
 
 // ForPods returns the URL and credentials that pods use to pull blobs. Pods get the user's token
-// only if it is verifiably limited to pulls from this repository; otherwise they get anonymous
-// access.
+// only if kluster can verify that it allows nothing but pulls from this repository. Otherwise, pods
+// pull anonymously.
 func (r *HostRepository) ForPods() (imagestream.Pull, error) {
 	pull, err := r.pullAs(r.login.Authenticator())
 	if err != nil || onlyPulls(strings.TrimPrefix(pull.Authorization, "Bearer "), r.ref.Context().RepositoryStr(), r.login) {

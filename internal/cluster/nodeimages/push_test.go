@@ -22,7 +22,7 @@ func (h hostWithRegistry) Registry(context.Context) (provider.Registry, error) {
 	return provider.Registry{Here: h.at, InPods: h.at, Plain: true}, nil
 }
 
-// loggedIn returns an environment whose user has a login for the host cluster's registry.
+// loggedIn returns an Env that has credentials for the host cluster's registry.
 func loggedIn(at string, login provider.Credentials) *cluster.Env {
 	p := providertest.New()
 	p.HostCluster, p.Auth = hostWithRegistry{at: at}, map[string]provider.Credentials{at: login}

@@ -22,8 +22,8 @@ type repository struct {
 	to  status.Reporter
 }
 
-// openRepository returns nil if no repository is configured. The caller must hold the cache (see
-// cache.UseCache) while reading from it.
+// openRepository opens the repository of published images, or returns nil if none is configured.
+// The caller must keep the cache locked with cache.UseCache while reading from the repository.
 func openRepository(ctx context.Context, env *cluster.Env, to status.Reporter) (*repository, error) {
 	if env.Repository == "" {
 		return nil, nil

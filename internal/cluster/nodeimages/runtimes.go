@@ -14,15 +14,16 @@ import (
 
 // Runs describes the container and OCI runtimes available on a node.
 type Runs struct {
-	// Runtime is the node's container runtime. Held names all container runtimes in its image.
+	// Runtime is the container runtime that the node uses. Held lists all container runtimes in the
+	// node's image.
 	Runtime cri.Runtime
 	Held    []string
 	// OCI names the OCI runtimes in the image.
 	OCI []string
 }
 
-// RunsOf returns the runtimes that a node would have with an image. It returns an error if the
-// image lacks a runtime that the node requires.
+// RunsOf returns the runtimes that a node would have if it were created from the image with
+// manifest m. It returns an error if the image lacks a runtime that the node requires.
 func RunsOf(n clusterconfig.Node, m nodespec.Manifest) (Runs, error) {
 	r := Runs{Held: m.Runtimes, OCI: OCIOf(m)}
 	if !slices.Contains(r.Held, n.Runtime) {
@@ -69,8 +70,8 @@ func ExtraOf(m nodespec.Manifest) []string {
 	return extra
 }
 
-// CheckControlPlane checks that a control plane's image includes the load balancer, if that load
-// balancer runs on the control planes.
+// CheckControlPlane checks that a control plane's image includes the named load balancer. The check
+// applies only to load balancers that run on the control planes.
 func CheckControlPlane(balancer string, m nodespec.Manifest) error {
 	if !loadbalancer.Get(balancer).Virtual {
 		return nil

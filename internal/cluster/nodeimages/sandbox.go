@@ -16,8 +16,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// sandboxRepository is the repository name for the images of build containers. Each tag is removed
-// when its run ends.
+// sandboxRepository is the image repository for temporary build containers. Each tag is removed
+// when its build step ends.
 const sandboxRepository = "kluster/sandbox"
 
 // Sandbox runs steps of an image build in temporary containers.

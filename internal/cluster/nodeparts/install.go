@@ -1,6 +1,7 @@
-// Package nodeparts installs parts of another node image in running nodes. It unpacks the image's
-// layers next to the node's own files and adds symlinks to them. Running processes are not
-// affected, and the installed parts survive restarts.
+// Package nodeparts installs parts of a node image, such as a container runtime, in running nodes
+// that were created from a different image. It unpacks the layers next to the node's own files and
+// adds symlinks to them. Running processes are not affected, and the installed parts survive
+// restarts.
 package nodeparts
 
 import (
@@ -19,20 +20,20 @@ type Target struct {
 	Node provider.Node
 	// Volumes lists directories to place on a volume.
 	Volumes []string
-	// Holds is the node's manifest after the installation.
+	// Holds is the manifest that the node will have after the installation.
 	Holds nodespec.Manifest
 }
 
-// Install installs parts in running nodes in parallel, sending each node only the layers it lacks.
-// title names the parts in progress output. If Install fails, the nodes keep working as before, and
-// a retry reuses the layers already sent.
+// Install installs parts in running nodes in parallel. It sends each node only the layers that the
+// node lacks. The title describes the parts in progress output. If Install fails, the nodes keep
+// working as before, and a retry reuses the layers already sent.
 func Install(ctx context.Context, env *cluster.Env, title string, parts *nodeimages.Parts, to ...Target) error {
 	return send(ctx, env, title, parts, to, (*node).withoutOwn, (*node).activate)
 }
 
-// Unpack is like Install for parts that will replace a node's existing binaries. The parts stay
-// unused until Replace is called. Unpack also sends layers of the node's own image, because an
-// earlier Replace may have superseded them.
+// Unpack is like Install, but for parts that will replace a node's existing binaries. The parts are
+// not used until Replace is called. Unlike Install, Unpack also sends layers that are in the node's
+// own image, because an earlier Replace may have superseded them.
 func Unpack(ctx context.Context, env *cluster.Env, title string, parts *nodeimages.Parts, nodes ...provider.Node) error {
 	to := xslices.Map(nodes, func(n provider.Node) Target { return Target{Node: n} })
 	nothing := func(*node, context.Context) error { return nil }
@@ -75,7 +76,7 @@ func install(ctx context.Context, env *cluster.Env, parts *nodeimages.Parts, nod
 	return parts.Read(ctx, s.wanted(parts.Layers), s.layer)
 }
 
-// each calls do for all nodes in parallel.
+// each calls a function for all nodes in parallel.
 func each(ctx context.Context, nodes []*node, do func(*node, context.Context) error) error {
 	return xslices.Parallel(ctx, nodes, func(ctx context.Context, n *node) error {
 		if err := do(n, ctx); err != nil {

@@ -31,15 +31,16 @@ const (
 	common   = "/opt/kluster/programs/containerd"
 )
 
-// lab is a fake provider with one node that really runs this package's scripts. All paths in the
-// node and in the source image are under a temporary directory.
+// lab is a test fixture: a fake provider with one node. It runs this package's scripts on the host,
+// so all paths in the node and the source image are under a temporary directory.
 type lab struct {
 	*providertest.Provider
 	env   *cluster.Env
 	node  provider.Node
 	root  string
 	parts *nodeimages.Parts
-	// unpacked counts the layers sent to the node. broken, if not nil, is called before each.
+	// unpacked counts the layers sent to the node. The optional broken hook is called before each
+	// layer is unpacked.
 	unpacked int
 	broken   func() error
 }
@@ -83,7 +84,7 @@ func (l *lab) write(t *testing.T, path, text string) {
 	}
 }
 
-// hold loads an image with parts that the node lacks.
+// hold loads an image that has components which the node lacks.
 func (l *lab) hold(t *testing.T) {
 	t.Helper()
 	file := func(name, text string) providertest.File {
@@ -218,7 +219,7 @@ func TestBinariesAreReplacedAndRestored(t *testing.T) {
 			t.Errorf("the node finds %q", got)
 		}
 	}
-	for range 2 { // as after a kill
+	for range 2 { // the second call simulates a retry after kluster was killed
 		if err := Replace(t.Context(), l.env, l.node, l.parts); err != nil {
 			t.Fatal(err)
 		}
@@ -271,7 +272,8 @@ func TestAFullDiskIsRefused(t *testing.T) {
 	l.check(t, before)
 }
 
-// A directory that contains files is not moved to a volume: the files may be the user's.
+// TestDirectoryWithFilesIsKept checks that a non-empty directory is not moved to a volume, because
+// its files may belong to the user.
 func TestDirectoryWithFilesIsKept(t *testing.T) {
 	l := newLab(t)
 	l.write(t, "/var/lib/containers/file", "somebody's")

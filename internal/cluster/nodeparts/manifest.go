@@ -26,7 +26,8 @@ func Manifest(ctx context.Context, env *cluster.Env, n provider.Node) (nodespec.
 	return now, err
 }
 
-// With returns holds with the components selected by match replaced by their records in from.
+// With returns a copy of the first manifest in which some components are replaced by their records
+// from the second manifest. The match function selects those components by name.
 func With(holds, from nodespec.Manifest, match func(component string) bool) nodespec.Manifest {
 	holds.Components = slices.Clone(holds.Components)
 	for i, own := range holds.Components {

@@ -51,7 +51,7 @@ func layerDir(l nodeimages.Layer) string {
 	return path.Join(layersDir, strings.TrimPrefix(l.DiffID, "sha256:"))
 }
 
-// withoutOwn skips the layers that the node's own image contains.
+// withoutOwn removes from n.layers the layers that the node's own image already contains.
 func (n *node) withoutOwn(context.Context) error {
 	own, err := nodeimages.LayersOf(provider.Image{Labels: n.Node.Labels})
 	n.layers = slices.DeleteFunc(slices.Clone(n.layers), func(l nodeimages.Layer) bool { return own[l.Dir] == l.DiffID })

@@ -21,13 +21,13 @@ var (
 	restoreScript string
 )
 
-// Replace points a node's symlinks at the unpacked parts instead of its current binaries of the
+// Replace points a node's symlinks at the unpacked binaries, replacing the current binaries of the
 // same names. Running processes are not affected.
 func Replace(ctx context.Context, env *cluster.Env, n provider.Node, parts *nodeimages.Parts) error {
 	return nodeOf(env, n).run(ctx, replaceScript, append([]string{beforeDir}, xslices.Map(parts.Layers, layerDir)...)...)
 }
 
-// Restore undoes Replace, even if a killed process called it.
+// Restore undoes Replace. It works even if the process that called Replace was killed.
 func Restore(ctx context.Context, env *cluster.Env, n provider.Node) error {
 	return nodeOf(env, n).run(ctx, restoreScript, beforeDir)
 }

@@ -41,8 +41,7 @@ func (s *stream) lacking(l nodeimages.Layer) []*node {
 	return xslices.Filter(s.nodes, func(n *node) bool { return n.lacks(l) })
 }
 
-// checkDisk checks that the container engine's disk has room for a separate copy of the layers in
-// each node.
+// checkDisk checks that the container engine's disk has room for one copy of the layers per node.
 func (s *stream) checkDisk(host provider.Host, layers []nodeimages.Layer) error {
 	var need int64
 	for _, l := range layers {

@@ -6,7 +6,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/encode"
 )
 
-// MirrorsFile returns the file in MirrorsDir that lists the registry mirrors from source.
+// MirrorsFile returns the file in MirrorsDir that lists the registry mirrors of the given source.
 func MirrorsFile(source string, list []Mirror) (File, error) {
 	if list == nil {
 		list = []Mirror{}

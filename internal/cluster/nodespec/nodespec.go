@@ -12,27 +12,27 @@ import (
 const (
 	// LabelCluster holds the cluster name. Every object of a cluster has it.
 	LabelCluster = "io.kluster.cluster"
-	// LabelCreation holds the random ID of the create operation that created the object, so that a
-	// rollback removes only its own objects.
+	// LabelCreation holds a random ID that is unique to each attempt to create a cluster. A
+	// rollback uses it to remove only the objects of its own attempt.
 	LabelCreation = "io.kluster.creation"
 	// LabelCreator identifies the process that created the object; see cluster.Creator.
 	LabelCreator = "io.kluster.creator"
 	// LabelRole holds a Role.
 	LabelRole = "io.kluster.role"
-	// LabelNode holds the node name, on a node and on the objects that belong to it.
+	// LabelNode holds a node's name. It is set on the node and on the objects that belong to it.
 	LabelNode = "io.kluster.node"
-	// LabelSpec, on each node, holds the resolved settings that later commands need (version, API
+	// LabelSpec is set on each node. It holds the settings that later commands need (version, API
 	// port, subnets) as JSON. It contains no secrets.
 	LabelSpec = "io.kluster.spec"
 	// LabelManifest, on images, holds a Manifest as JSON.
 	LabelManifest = "io.kluster.manifest"
 	// LabelProtocol, on images, holds the Protocol version of the image's kluster-node.
 	LabelProtocol = "io.kluster.protocol"
-	// LabelLayers, on images, holds a JSON object that maps directories to layer diff IDs. It lists
-	// each directory that comes from a single layer (those in StoreDir and those of large
-	// binaries), for container engines that mount such layers separately.
+	// LabelLayers, on images, holds a JSON object that maps directories to layer diff IDs, so that
+	// a container engine can mount those layers separately. It lists the directories that come from
+	// a single layer: the ones in StoreDir, and the ones that hold large binaries.
 	LabelLayers = "io.kluster.layers"
-	// LabelKubernetes, on images, holds the Kubernetes version, "v1.36.3".
+	// LabelKubernetes, on images, holds the Kubernetes version, such as "v1.36.3".
 	LabelKubernetes = "io.kluster.kubernetes"
 )
 
@@ -47,7 +47,8 @@ const Protocol = 6
 // Role is the role of a machine in a cluster.
 type Role string
 
-// Roles. Those from RoleRegistry on belong to auxiliary containers, not to cluster members.
+// Machine roles. RoleRegistry and the roles after it are for auxiliary containers that are not
+// cluster members.
 const (
 	RoleControlPlane Role = "control-plane"
 	RoleWorker       Role = "worker"
@@ -79,8 +80,8 @@ const (
 	FirstServicePort = 20000
 )
 
-// InternalDomain is the DNS suffix of services that clusters share. These names bypass HTTP
-// proxies.
+// InternalDomain is the DNS suffix of services that are shared between clusters. Requests to these
+// names bypass HTTP proxies.
 const InternalDomain = ".kluster.internal"
 
 // Paths in a node.
@@ -89,25 +90,25 @@ const (
 	NodeFile = "/etc/kluster/node.json"
 	// ManifestFile holds the node's Manifest if the node has more components than its image.
 	ManifestFile = "/etc/kluster/manifest.json"
-	// RecordFile, on control plane nodes, records the configuration that the cluster was created
-	// with, for snapshots.
+	// RecordFile holds the configuration that the cluster was created with. It is stored on control
+	// plane nodes and used for snapshots.
 	RecordFile = "/etc/kluster/cluster.json"
 	// KubeadmFile is the node's kubeadm configuration.
 	KubeadmFile = "/etc/kluster/kubeadm.yaml"
-	// ReadyFile is written on the first control plane node when a create succeeds. A cluster
-	// without it is incomplete.
+	// ReadyFile is written on the first control plane node when cluster creation succeeds. A
+	// cluster without it is incomplete.
 	ReadyFile = "/etc/kluster/created"
 	// BootedFile is written once systemd and the container runtime are up. It is a regular file on
-	// the root filesystem so that it can be checked without an exec: on cgroup v2, starting a
-	// process in the node before systemd has moved to its own cgroup would break the hierarchy.
+	// the root filesystem, so that kluster can check it without an exec. On cgroup v2, an exec
+	// would break the node's cgroup hierarchy if systemd had not yet moved to its own cgroup.
 	BootedFile = "/etc/kluster/booted"
 	// BootstrapFile holds the commands that bootstrap a control plane node, as a JSON array of
 	// argument lists. BootstrapResult holds their result.
 	BootstrapFile   = "/etc/kluster/bootstrap.json"
 	BootstrapResult = "/etc/kluster/bootstrapped.json"
-	// JoinFile is the kubeadm join configuration of an added control plane node, and JoinConf its
-	// discovery kubeconfig. Both are written when it is the node's turn to join, followed by the
-	// empty marker JoinTurn. All three are removed after the join.
+	// JoinFile is the kubeadm join configuration of a control plane node that is being added.
+	// JoinConf is its discovery kubeconfig. When it is the node's turn to join, kluster writes both
+	// files and then the empty marker file JoinTurn. All three are removed after the join.
 	JoinFile = "/etc/kluster/join.yaml"
 	JoinConf = "/etc/kluster/join.conf"
 	JoinTurn = "/etc/kluster/join"
@@ -116,16 +117,16 @@ const (
 	// StoreDir holds the preloaded images in the node image's read-only layers, with one directory
 	// per runtime ("/opt/kluster/store/containerd").
 	StoreDir = "/opt/kluster/store"
-	// SnapshotStoreDir is like StoreDir, for the images of the snapshot that the cluster was
-	// restored from. A runtime's directory is used only if it contains SnapshotStoreMark.
+	// SnapshotStoreDir is like StoreDir, but holds the container images restored from a snapshot. A
+	// runtime's subdirectory is used only if it contains the file SnapshotStoreMark.
 	SnapshotStoreDir  = "/opt/kluster/snapshot"
 	SnapshotStoreMark = ".complete"
 	// NetworkFile holds the node's pod CIDRs as PodRanges JSON. The pod network service writes it
 	// for the CNI plugin.
 	NetworkFile = "/run/kluster/pod-ranges.json"
-	// PolicySocket is where the IPAM plugin waits for a new pod's NetworkPolicies to be enforced.
-	// It and PolicyMark exist while the cluster has policies; PolicyMark also survives a node
-	// restart.
+	// PolicySocket is the socket on which the IPAM plugin waits until a new pod's NetworkPolicies
+	// are enforced. The socket and the PolicyMark file exist while the cluster has NetworkPolicies.
+	// PolicyMark also survives a node restart.
 	PolicySocket = "/run/kluster/policy.sock"
 	PolicyMark   = "/var/lib/kluster/policies"
 	// BootRecord holds the timings of kluster-node's steps during the last boot, as one JSON object
@@ -146,8 +147,9 @@ const (
 	// MirrorsDir holds the node's registry mirrors: one NAME.json per source, containing a list of
 	// Mirror. Mirrors are tried in file name order.
 	MirrorsDir = "/etc/kluster/mirrors.d"
-	// MirrorsTrusted contains only MirrorsAuthority, the CA of the mirror proxy. Runtimes that
-	// cannot be configured with mirrors trust it in addition to the system CAs.
+	// MirrorsTrusted is a directory that contains only MirrorsAuthority, the CA certificate of the
+	// mirror proxy. Runtimes that cannot be configured with mirrors trust this CA in addition to
+	// the system CAs.
 	MirrorsTrusted   = "/run/kluster/mirrors/trusted"
 	MirrorsAuthority = MirrorsTrusted + "/kluster-mirrors.pem"
 	// BalancerManifests is the kustomization directory for MetalLB, which implements Services of
@@ -159,10 +161,10 @@ const (
 	LoadBalancerConfig = "/etc/haproxy/haproxy.cfg"
 )
 
-// Volumes are the write-heavy directories of a node, which must not be on the container's root
+// Volumes lists the write-heavy directories of a node, which must not be on the container's root
 // filesystem. Container runtime directories also get volumes, because overlayfs cannot keep its
-// upper layers on overlayfs. The PVC directory gets one for the same reason: PVCs may be the node
-// disks of a nested cluster.
+// upper layers on overlayfs. The PVC directory is listed for the same reason, because a PVC may be
+// the disk of a node in a nested cluster.
 var Volumes = []string{"/var/lib/kubelet", "/var/lib/etcd", "/var/log", "/var/local-path-provisioner"}
 
 // Pod networks that are not provided by an add-on.
@@ -171,8 +173,8 @@ const (
 	NoNetwork  = "none"    // the user may install a CNI plugin
 )
 
-// AddonNetwork returns the name of the add-on that provides the pod network cni, or "" if there is
-// none.
+// AddonNetwork returns the name of the add-on that provides the given pod network, or "" if no
+// add-on does.
 func AddonNetwork(cni string) string {
 	if cni == OwnNetwork || cni == NoNetwork {
 		return ""
@@ -202,8 +204,8 @@ type Node struct {
 	// APIHost is the hostname of the cluster's API endpoint. It resolves to 127.0.0.1 (or ::1) on
 	// every node.
 	APIHost string `json:"apiHost"`
-	// APIServers lists the "host:port" of every kube-apiserver, for the node-local proxy, which
-	// prefers the node's own.
+	// APIServers lists the "host:port" of every kube-apiserver. The node-local proxy forwards to
+	// them, and prefers the server on its own node.
 	APIServers []string `json:"apiServers"`
 	// PodSubnets and ServiceSubnets are the cluster's CIDRs, the primary family first.
 	PodSubnets     []netip.Prefix `json:"podSubnets"`
@@ -219,8 +221,8 @@ type Node struct {
 	VirtualAddr netip.Addr `json:"virtualAddr,omitzero"`
 	// CNIFile is the name of the CNI configuration file, or "" for the default.
 	CNIFile string `json:"cniFile,omitempty"`
-	// BalancerAddrs are the address pools for Services of type LoadBalancer. It is empty if kluster
-	// does not implement them.
+	// BalancerAddrs are the address pools for Services of type LoadBalancer. The list is empty if
+	// kluster does not implement such Services for this cluster.
 	BalancerAddrs []AddrRange `json:"balancerAddrs,omitempty"`
 	// DNSSearch, if not nil, replaces the search list of resolv.conf.
 	DNSSearch []string `json:"dnsSearch,omitempty"`
@@ -237,9 +239,11 @@ type Node struct {
 	// patches, they are kept in case the node switches runtimes later.
 	RuntimePatches     []string `json:"runtimePatches,omitempty"`
 	RuntimeJSONPatches []string `json:"runtimeJSONPatches,omitempty"`
-	// KubeadmDefaults turns off the node's tuning.
+	// KubeadmDefaults makes the node use kubeadm's default settings instead of kluster's tuned
+	// ones.
 	KubeadmDefaults bool `json:"kubeadmDefaults,omitempty"`
-	// SelfSignedKubelet is set if the kubelet signs its own serving certificate, as with kubeadm.
+	// SelfSignedKubelet is true if the kubelet signs its own serving certificate, as it does by
+	// default with kubeadm.
 	SelfSignedKubelet bool `json:"selfSignedKubelet,omitempty"`
 	// Mounts are the paths at which the user mounted files and directories.
 	Mounts []string `json:"mounts,omitempty"`
@@ -254,12 +258,12 @@ const (
 
 // Mirror lists the mirrors of one registry.
 type Mirror struct {
-	// Of is the registry host as it appears in image references, with the port unless it is 443:
-	// "docker.io", "registry.example:5000".
+	// Of is the host of the mirrored registry, as it appears in image references. It includes the
+	// port unless that is 443. Examples are "docker.io" and "registry.example:5000".
 	Of string `json:"of"`
-	// Endpoints are the mirror URLs, tried in order before the registry itself:
-	// "http://cache.example:5000", or "https://mirror.example/hub" if the mirror prefixes
-	// repository names with "hub/".
+	// Endpoints are the mirror URLs, such as "http://cache.example:5000". They are tried in order
+	// before the registry itself. A URL path is a prefix for repository names:
+	// "https://mirror.example/hub" adds "hub/".
 	Endpoints []string `json:"endpoints"`
 }
 
@@ -287,8 +291,8 @@ type Manifest struct {
 	Components []ComponentRecord `json:"components"`
 	Packages   []PackageRecord   `json:"packages"` // Debian packages in the base image
 	Images     []ImageRecord     `json:"images"`   // preloaded container images
-	// Unavailable lists the URLs and image references that could not be downloaded and were built
-	// from source instead.
+	// Unavailable lists the URLs and image references that could not be downloaded. Those artifacts
+	// were built from source instead.
 	Unavailable []string `json:"unavailable,omitempty"`
 	// KubeadmDefaults is set if the image honours Node.KubeadmDefaults.
 	KubeadmDefaults bool `json:"kubeadmDefaults,omitempty"`
@@ -300,8 +304,8 @@ type ComponentRecord struct {
 	Version string `json:"version"`
 	Source  string `json:"source"` // "module example.com/x@v1", "release URL", "debian", "file"
 	Digest  string `json:"digest"` // "sha256:..." of the binary or its layer
-	// Differs describes how the binary differs from upstream's. If it is set, Version ends in
-	// Modified.
+	// Differs describes how the binary differs from the upstream release. If Differs is set,
+	// Version ends in the suffix "+kluster" (the constant Modified).
 	Differs string `json:"differs,omitempty"`
 }
 
@@ -322,11 +326,11 @@ type ImageRecord struct {
 	Ref    string `json:"ref"` // "registry.k8s.io/pause:3.10.2"
 	Digest string `json:"digest"`
 	Size   int64  `json:"size"` // bytes, unpacked
-	// Upstream and ID are set for a pulled image. Upstream is its published digest, and ID the
-	// digest of its config.
+	// Upstream and ID are set only for a pulled image. Upstream is the image's published digest. ID
+	// is the digest of its config.
 	Upstream string `json:"upstream,omitempty"`
 	ID       string `json:"id,omitempty"`
-	// Without lists the container runtimes for which the image is not preloaded. Their nodes pull
-	// it.
+	// Without lists the container runtimes for which the image is not preloaded. Nodes that use
+	// those runtimes pull the image instead.
 	Without []string `json:"without,omitempty"`
 }

@@ -12,18 +12,19 @@ type Pod struct {
 	// Command runs as PID 1.
 	Command []string              `json:"command"`
 	Hosts   map[string]netip.Addr `json:"hosts,omitempty"`
-	// Volumes are mounted from the disk, Tmpfs from memory, and FromImage read-only from the image.
+	// Volumes, Tmpfs and FromImage list directories to mount. Volumes are stored on the pod's disk,
+	// Tmpfs directories are in memory, and FromImage directories come read-only from the image.
 	Volumes   []string `json:"volumes,omitempty"`
 	Tmpfs     []string `json:"tmpfs,omitempty"`
 	FromImage []string `json:"fromImage,omitempty"`
-	// Confined drops all capabilities from Command.
+	// Confined runs Command without any Linux capabilities.
 	Confined bool `json:"confined,omitempty"`
 	// CPUs and Memory (in bytes) are the pod's limits; 0 means unlimited.
 	CPUs   float64 `json:"cpus,omitempty"`
 	Memory int64   `json:"memory,omitempty"`
 
-	// Addrs are the pod's addresses on the overlay network. VNI is the overlay's VXLAN ID, and
-	// Peers the headless Service that lists its pods.
+	// Addrs are the pod's addresses on the overlay network. VNI is the overlay's VXLAN ID. Peers is
+	// the headless Service that lists the pods on the overlay.
 	Addrs []netip.Prefix `json:"addrs,omitempty"`
 	VNI   int            `json:"vni,omitempty"`
 	Peers string         `json:"peers,omitempty"`
@@ -36,12 +37,13 @@ const (
 
 	// PodKey holds a Pod as JSON.
 	PodKey = "pod.json"
-	// PodFilesKey holds a tar archive. An empty disk receives all of its files; otherwise only the
-	// files whose PodSerial PAX record is higher than at the last start are extracted.
+	// PodFilesKey holds a tar archive. If the pod's disk is empty, all files are extracted.
+	// Otherwise, a file is extracted only if its serial number (the PAX record PodSerial) has
+	// increased since the pod last started.
 	PodFilesKey = "files.tar"
 	PodSerial   = "KLUSTER.serial"
-	// PodVotedKey is set once a quorum member has run. From then on, the member must not start with
-	// an empty disk.
+	// PodVotedKey is set once the pod has run as a member of a quorum. From then on, the pod must
+	// not start with an empty disk.
 	PodVotedKey = "voted"
 )
 

@@ -1,6 +1,7 @@
 package nodespec
 
-// Simulated nodes are Node objects without a machine. They carry kwok's conventional label.
+// Simulated nodes are Node objects that have no container or pod. They have the label that kwok
+// conventionally uses.
 const (
 	// SimulatedLabel is set to SimulatedValue on simulated nodes.
 	SimulatedLabel = "type"
@@ -8,6 +9,6 @@ const (
 	// SimulatedNodes and RealNodes are label selectors.
 	SimulatedNodes = SimulatedLabel + "=" + SimulatedValue
 	RealNodes      = SimulatedLabel + "!=" + SimulatedValue
-	// SimulatedAddon is the add-on that simulates their kubelets.
+	// SimulatedAddon is the add-on that acts as the kubelet of simulated nodes.
 	SimulatedAddon = "kwok"
 )

@@ -22,7 +22,8 @@ import (
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
-// Poll calls done until it returns true or an error, ctx is done, or the cluster is deleted.
+// Poll calls a function repeatedly until it returns true or an error. Poll also stops if ctx is
+// done or the cluster is deleted.
 func (b *Batch) Poll(ctx context.Context, done func(context.Context) (bool, error)) error {
 	checked := time.Now()
 	return cluster.PollUntil(ctx, cluster.PollEvery, func(ctx context.Context) (bool, error) {
@@ -37,7 +38,7 @@ func (b *Batch) Poll(ctx context.Context, done func(context.Context) (bool, erro
 	})
 }
 
-// WaitNodes waits until all nodes are registered and, if ready is set, Ready.
+// WaitNodes waits until all nodes are registered. If ready is true, they must also be Ready.
 func (b *Batch) WaitNodes(ctx context.Context, step status.Step, ready bool) error {
 	defer trace.Start(ctx, trace.Act, "API", "wait for the nodes").End()
 	var missing []string
@@ -59,7 +60,7 @@ func (b *Batch) WaitNodes(ctx context.Context, step status.Step, ready bool) err
 	return nil
 }
 
-// Persist retries do until it succeeds or fails with a permanent error.
+// Persist calls the do function until it succeeds or returns a permanent error.
 func (b *Batch) Persist(ctx context.Context, what string, do func(context.Context) error) error {
 	return b.Poll(ctx, func(ctx context.Context) (bool, error) {
 		err := do(ctx)
@@ -78,8 +79,8 @@ func (b *Batch) Apply(ctx context.Context, o *unstructured.Unstructured) error {
 	})
 }
 
-// ExcludeLabel excludes a node from LoadBalancer Services. kubeadm sets it on control planes, which
-// is wrong for control planes that run workloads.
+// ExcludeLabel excludes a node from LoadBalancer Services. kubeadm sets it on all control planes,
+// but control planes that run workloads should not have it.
 const ExcludeLabel = "node.kubernetes.io/exclude-from-external-load-balancers"
 
 // LabelNodes labels every node as soon as it is registered.
@@ -99,8 +100,8 @@ func (b *Batch) LabelNodes(ctx context.Context) error {
 	})
 }
 
-// metadataPatch returns the metadata of a merge patch. It omits empty maps, because null would
-// remove values set by others, such as the kubelet.
+// metadataPatch returns the metadata field of a merge patch. It omits empty maps, because a null
+// value would remove the labels or annotations that others, such as the kubelet, have set.
 func metadataPatch(labels map[string]any, annotations map[string]string) map[string]any {
 	patch := map[string]any{}
 	if len(labels) > 0 {

@@ -50,7 +50,7 @@ func TestClassesOfSomeNode(t *testing.T) {
 	}
 }
 
-// TestMountInPlaceOfVolume checks that a directory that the user mounts gets no volume.
+// TestMountInPlaceOfVolume checks that no volume is created for a directory that the user mounts.
 func TestMountInPlaceOfVolume(t *testing.T) {
 	n := clusterconfig.Node{Role: nodespec.RoleControlPlane, Mounts: []clusterconfig.Mount{{HostPath: "/x", ContainerPath: "/var/lib/containerd"}}}
 	if got := ownVolumes(n, []string{"containerd"}); slices.Contains(got, "/var/lib/containerd") || !slices.Contains(got, "/var/lib/etcd") {

@@ -27,7 +27,7 @@ type Batch struct {
 	Began   time.Time
 	Image   map[string]string            // node name to image
 	Runs    map[string]nodeimages.Runs   // node name to its container and OCI runtimes
-	Layers  map[string]map[string]string // image to its single-layer directories; see nodeimages.LayersOf
+	Layers  map[string]map[string]string // image to the result of nodeimages.LayersOf
 	Facts   cluster.Facts
 	Labels  map[string]string // set on every machine
 	Addrs   map[string][]netip.Addr

@@ -11,7 +11,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// IsDeleted reports whether the load balancer, which reserves the cluster's name, has been removed.
+// IsDeleted reports whether the cluster has been deleted. It checks for the load balancer, because
+// that machine reserves the cluster's name.
 func (b *Batch) IsDeleted(ctx context.Context) bool {
 	if _, made := b.Nodes[b.Balancer()]; !made {
 		return false
@@ -30,7 +31,8 @@ func (b *Batch) IsDeleted(ctx context.Context) bool {
 		if slices.ContainsFunc(nodes, isRemoving) || !slices.EqualFunc(nodes, last, sameState) {
 			last, changed = nodes, time.Now()
 		}
-		// Delete removes machines in parallel, so the load balancer may disappear after the others.
+		// "kluster delete" removes machines in parallel, so the load balancer may be the last to
+		// go.
 		if !b.anyRemoved(nodes) || time.Since(changed) >= removalSettleTime || !wait.For(ctx, removalPoll) {
 			return false
 		}
@@ -50,7 +52,8 @@ func sameState(a, b provider.Node) bool {
 
 func isRemoving(n provider.Node) bool { return n.Removing }
 
-// anyRemoved reports whether any of the batch's machines is being removed or is missing from now.
+// anyRemoved reports whether any of the batch's machines is missing from the given list or is being
+// removed.
 func (b *Batch) anyRemoved(now []provider.Node) bool {
 	for _, n := range b.Nodes {
 		if !slices.ContainsFunc(now, func(other provider.Node) bool { return other.ID == n.ID }) {

@@ -13,13 +13,14 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 )
 
-// FollowNodes calls done with all nodes, keyed by name, whenever a node changes. It stops when done
-// returns true or a permanent error.
+// FollowNodes calls the done function whenever a Node changes, passing all Nodes keyed by name. It
+// stops when the function returns true or a permanent error.
 func (b *Batch) FollowNodes(ctx context.Context, done func(map[string]*corev1.Node) (bool, error)) error {
 	return b.Poll(ctx, follow(b.Client.CoreV1().Nodes(), metav1.ListOptions{}, done))
 }
 
-// FollowPods is like FollowNodes for the pods that match which, keyed by "namespace/name".
+// FollowPods is like FollowNodes, but watches the pods that the list options select. The map keys
+// are "namespace/name".
 func (b *Batch) FollowPods(ctx context.Context, namespace string, which metav1.ListOptions, done func(map[string]*corev1.Pod) (bool, error)) error {
 	return b.Poll(ctx, follow(b.Client.CoreV1().Pods(namespace), which, done))
 }
@@ -34,9 +35,9 @@ type watchable[L objectList] interface {
 	Watch(context.Context, metav1.ListOptions) (watch.Interface, error)
 }
 
-// follow returns a condition for Poll that lists objects and then watches them until the watch
-// ends. Plain polling lags by up to two seconds on a busy host, and informers back off for even
-// longer.
+// follow returns a condition function for Poll. The function lists objects and then watches them
+// until the watch ends. Plain polling would lag by up to two seconds on a busy host, and an
+// informer would back off for even longer.
 func follow[O metav1.Object, L objectList](api watchable[L], which metav1.ListOptions, done func(map[string]O) (bool, error)) func(context.Context) (bool, error) {
 	return func(ctx context.Context) (bool, error) {
 		list, err := api.List(ctx, which)

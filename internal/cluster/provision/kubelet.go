@@ -14,8 +14,8 @@ import (
 // does not start.
 func startsKubelet(f nodespec.File) bool { return f.Path == "/var/lib/kubelet/config.yaml" }
 
-// WithoutKubelet removes the kubelet's configuration from files, so that the node boots without a
-// kubelet. StartKubelet starts it later.
+// WithoutKubelet returns the files without the kubelet's configuration, so that the node boots
+// without a kubelet. Use StartKubelet to start the kubelet later.
 func WithoutKubelet(files []nodespec.File) []nodespec.File {
 	return slices.DeleteFunc(files, startsKubelet)
 }

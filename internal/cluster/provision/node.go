@@ -104,8 +104,8 @@ func (b *Batch) NodeSpec(ctx context.Context, n clusterconfig.Node, env map[stri
 }
 
 // layerMounts returns the directories of an image that a node may mount read-only. In a container
-// engine, directories with binaries stay writable so that "docker cp" can replace one; a host
-// cluster has no such command.
+// engine, it omits directories with binaries, so that users can replace a binary with "docker cp".
+// A host cluster has no such command, so nothing is omitted there.
 func (b *Batch) layerMounts(image string) map[string]string {
 	mounts := maps.Clone(b.Layers[image])
 	if b.HostCluster() == nil {

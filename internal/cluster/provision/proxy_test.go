@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// fakeCurl stands in for the node: each curl prints the next file.
+// fakeCurl defines shell functions that replace a node's commands. Successive calls to curl print
+// the files named 0, 1, 2 and so on.
 const fakeCurl = `pgrep() { [ -e 0 ]; }; sleep() { :; }
 curl() { n=$(wc -l <asked); echo >>asked; cat "$n"; }; : >asked
 `

@@ -37,13 +37,13 @@ type Workloads struct {
 	Expected func(*corev1.Pod) bool
 	// Serving holds the pods that must also be endpoints of a Service.
 	Serving sets.Set[types.UID]
-	// BootedAt holds the boot times of restarted nodes, by name. The API keeps showing the old
-	// status and endpoints of their pods for a while.
+	// BootedAt maps the names of restarted nodes to their boot times. It is needed because the API
+	// server keeps showing the old status and endpoints of their pods for a while.
 	BootedAt map[string]time.Time
 }
 
-// WaitWorkloads waits until the expected pods are Ready and, if they serve, are Service endpoints.
-// Pods that cannot be scheduled become notes.
+// WaitWorkloads waits until the expected pods are Ready, and the pods in w.Serving are also Service
+// endpoints. An unschedulable pod produces a note for the user instead of an error.
 func (b *Batch) WaitWorkloads(ctx context.Context, step status.Step, w Workloads) error {
 	var now pendingPods
 	began, active := time.Now(), metav1.ListOptions{FieldSelector: "status.phase!=Succeeded,status.phase!=Failed"}
@@ -76,8 +76,8 @@ type pendingPods struct {
 	notServing              map[types.UID]*corev1.Pod // Ready, but not yet seen in an EndpointSlice
 }
 
-// reasons lists the pods as "name: reason". Pods that only lack endpoints are listed once all
-// others are Ready.
+// reasons returns a "name: reason" line for each pending pod. Pods that are Ready but not yet
+// Service endpoints are included only when no other pod is waiting to become Ready.
 func (p pendingPods) reasons() []string {
 	if len(p.notReady) > 0 {
 		return slices.Concat(p.notReady, p.unschedulable)
@@ -115,8 +115,8 @@ func (w Workloads) isStale(p *corev1.Pod) bool {
 	})
 }
 
-// dropServing removes the pods that are Service endpoints from the map. A pod on a restarted node
-// must be listed with its current address.
+// dropServing deletes from the map each pod that is already a Service endpoint. If the pod's node
+// was restarted, the endpoint must have the pod's current address.
 func (b *Batch) dropServing(ctx context.Context, w Workloads, pods map[types.UID]*corev1.Pod) {
 	endpoints, err := b.Client.DiscoveryV1().EndpointSlices(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {
