@@ -24,7 +24,7 @@ func (env *Env) OutputOf(ctx context.Context, n provider.Node, args ...string) (
 }
 
 // RunScript runs a bash script in a machine, with cmd.Args as its arguments. If the script fails,
-// the error contains its output but not its source.
+// the error contains the script's output but not the script itself.
 func (env *Env) RunScript(ctx context.Context, id, script string, cmd provider.Command) error {
 	cmd.Args, cmd.Env = append([]string{"bash", "-c", `eval "$SCRIPT"`, "kluster"}, cmd.Args...), append(cmd.Env, "SCRIPT="+script)
 	err := env.Provider.Exec(ctx, id, cmd)
@@ -39,5 +39,5 @@ func (env *Env) RunScript(ctx context.Context, id, script string, cmd provider.C
 	return errors.New(output)
 }
 
-// noSpace matches messages about a full disk. The second alternative is tar's.
+// noSpace matches error messages about a full disk. tar reports a full disk as "wrote only N of".
 var noSpace = regexp.MustCompile(`(?i)no space left on device|wrote only \d+ of`)

@@ -15,8 +15,9 @@ var sharedPools = []netip.Prefix{
 	netip.MustParsePrefix("172.24.0.0/13"), netip.MustParsePrefix("192.168.0.0/16"),
 }
 
-// SharedCandidates yields free subnets for a network that clusters share. It yields /16s first,
-// because users' scripts take load balancer addresses from the last /24 of a /16.
+// SharedCandidates yields free subnets for a network that several clusters share. It yields /16
+// subnets first, because users' scripts expect a /16 and take load balancer addresses from its last
+// /24.
 func SharedCandidates(pools, taken []netip.Prefix) iter.Seq[netip.Prefix] {
 	pools = append(slices.Clone(pools), sharedPools...)
 	return func(yield func(netip.Prefix) bool) {
@@ -30,8 +31,8 @@ func SharedCandidates(pools, taken []netip.Prefix) iter.Seq[netip.Prefix] {
 	}
 }
 
-// SharedDynamic returns the range of a shared network that the container engine allocates from: the
-// first half, or the first /96 of a large IPv6 network (see dynamicBits).
+// SharedDynamic returns the part of a shared network from which the container engine assigns
+// addresses. This is the first half, or the first /96 of a large IPv6 network (see dynamicBits).
 func SharedDynamic(p netip.Prefix) netip.Prefix {
 	bits := p.Bits() + 1
 	if p.Addr().Is6() {
@@ -43,9 +44,9 @@ func SharedDynamic(p netip.Prefix) netip.Prefix {
 // smallestPart is the longest prefix length that leaves room for a few nodes and Services.
 const smallestPart = 28
 
-// Parts yields the ranges of a shared network that a cluster may claim, in an order derived from
-// seed. IPv4 ranges come from the third quarter, because container engines allocate from the bottom
-// and users take load balancer addresses from the top.
+// Parts yields the address ranges that a cluster may claim in a shared network. seed determines
+// their order. IPv4 ranges are in the network's third quarter, because container engines assign the
+// lowest addresses and users take the highest ones for load balancers.
 func Parts(p netip.Prefix, seed string) iter.Seq[netip.Prefix] {
 	if p.Addr().Is6() {
 		return parts6(p, seed)
@@ -69,8 +70,8 @@ func Parts(p netip.Prefix, seed string) iter.Seq[netip.Prefix] {
 // partBits6 is the prefix length of a cluster's range in an IPv6 network.
 const partBits6 = 112
 
-// parts6 yields one range of an IPv6 network, which must be a /64 or larger. One is enough because
-// collisions are negligible in a space that large.
+// parts6 yields a single range of an IPv6 network, which must be a /64 or larger. The network is so
+// large that two clusters are very unlikely to pick the same range.
 func parts6(p netip.Prefix, seed string) iter.Seq[netip.Prefix] {
 	return func(yield func(netip.Prefix) bool) {
 		if p.Bits() > 64 {

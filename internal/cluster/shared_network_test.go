@@ -30,8 +30,8 @@ func TestSharedCandidates(t *testing.T) {
 	}
 }
 
-// TestParts checks that no part overlaps the container engine's range, or the last quarter,
-// which users take for their own load balancers.
+// TestParts checks that a cluster's range overlaps neither the container engine's range nor the
+// network's last quarter, which users need for their own load balancers.
 func TestParts(t *testing.T) {
 	for text, count := range map[string]int{"172.18.0.0/16": 64, "172.19.0.0/24": 2, "10.0.0.0/20": 4, "10.0.0.0/27": 0, "fd00:1::/64": 1, "fd00:1::/96": 0} {
 		whole := netip.MustParsePrefix(text)

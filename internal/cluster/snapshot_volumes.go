@@ -11,9 +11,9 @@ import (
 const (
 	// SnapshotsLabel marks the volume that stores snapshots.
 	SnapshotsLabel = "io.kluster.snapshots"
-	// UnpackedLabel marks a volume of container images that is shared by the clusters restored from
-	// a snapshot. Its value is the ID of the images if the snapshot is stored in the container
-	// engine, and NotStored otherwise.
+	// UnpackedLabel marks a volume that holds a snapshot's container images. All clusters restored
+	// from the snapshot share the volume. The value is the ID of the image set, or NotStored if the
+	// snapshot is not stored in the container engine.
 	UnpackedLabel = "io.kluster.snapshot.images"
 	NotStored     = "-"
 )
@@ -32,8 +32,8 @@ func (env *Env) StoresSnapshots(ctx context.Context) (bool, error) {
 	return len(found) > 0, err
 }
 
-// RemoveUnpacked removes the image volumes that no cluster uses, unless kept returns true for their
-// ID.
+// RemoveUnpacked removes the image volumes that no cluster uses. It skips a volume if kept(id)
+// returns true.
 func (env *Env) RemoveUnpacked(ctx context.Context, kept func(id string) bool) error {
 	engine := env.Provider.Abilities().Volumes
 	all, err := engine.Volumes(ctx, provider.Selector{UnpackedLabel: ""})

@@ -11,29 +11,29 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// State is a condition of a cluster that commands accept or refuse.
+// State is a cluster's lifecycle state. Each command accepts only certain states.
 type State string
 
 // A cluster is in exactly one of these states, and may be Locked as well.
 const (
 	Creating   State = "creating"
-	Incomplete State = "incomplete" // its create failed or was killed
+	Incomplete State = "incomplete" // creation failed or was killed
 	Running    State = "running"
 	Degraded   State = "degraded" // some machines are not running
-	// Unreachable is Degraded without a working API: the machine that publishes the API is down, or
-	// the control planes have lost quorum.
+	// Unreachable means that some machines are down and the API is unavailable: either the machine
+	// that publishes the API port is down, or etcd has lost quorum.
 	Unreachable State = "unreachable"
 	Stopping    State = "stopping"
 	Stopped     State = "stopped"
 	Paused      State = "paused"
-	Locked      State = "locked" // another command is changing it
+	Locked      State = "locked" // another command is changing the cluster
 )
 
 // States lists all states.
 var States = []State{Creating, Incomplete, Running, Degraded, Unreachable, Stopping, Stopped, Paused, Locked}
 
-// refusals holds, for each state, the reason that a command is refused and a hint on how to leave
-// the state.
+// refusals holds the error text for each state: why a command cannot run, and a hint on what to do
+// next.
 var refusals = map[State]struct{ is, next string }{
 	Incomplete:  {"incomplete: its creation failed or was interrupted", "create it again, or remove it: kluster delete %s"},
 	Degraded:    {"degraded: some of its nodes are not running", "start them: kluster start %s"},
@@ -43,9 +43,9 @@ var refusals = map[State]struct{ is, next string }{
 	Paused:      {"paused", "resume it: kluster resume %s"},
 }
 
-// CheckState returns an error with exit status 4 unless the cluster is in an accepted state.
-// Running is always accepted. It makes only the provider calls that the result depends on, and
-// never calls the cluster's API server.
+// CheckState returns an error with exit status 4 unless the cluster is in an accepted state. The
+// Running state is always accepted. CheckState makes as few provider calls as possible and never
+// contacts the API server.
 func (env *Env) CheckState(ctx context.Context, name string, accepted []State) error {
 	refuses := func(s State) bool { return s != Running && !slices.Contains(accepted, s) }
 	if !slices.ContainsFunc(States, refuses) {
@@ -108,7 +108,7 @@ func statusOf(create CreateState, machines []provider.Node) State {
 	return Degraded
 }
 
-// machineState is like statusOf but splits Degraded into Stopping, Unreachable and Degraded.
+// machineState is like statusOf, but also distinguishes Stopping and Unreachable from Degraded.
 func (env *Env) machineState(ctx context.Context, machines []provider.Node) State {
 	if state := statusOf(CreateDone, machines); state != Degraded {
 		return state
@@ -125,12 +125,14 @@ func (env *Env) machineState(ctx context.Context, machines []provider.Node) Stat
 	return Degraded
 }
 
-// countControlPlanes omits nodes that never ran, because they are not etcd members.
+// countControlPlanes counts the control plane nodes. It skips nodes that never ran, because they
+// are not etcd members.
 func countControlPlanes(nodes []provider.Node) int {
 	return len(xslices.Filter(nodes, func(n provider.Node) bool { return IsControlPlane(n) && n.State != provider.StateCreated }))
 }
 
-// IsShuttingDown reports whether a running node's systemd is stopping, as after an interrupted stop.
+// IsShuttingDown reports whether systemd is shutting down in a node that is still running. This
+// happens after an interrupted "kluster stop".
 func (env *Env) IsShuttingDown(ctx context.Context, n provider.Node) bool {
 	ctx, cancel := context.WithTimeout(ctx, InspectTimeout)
 	defer cancel()

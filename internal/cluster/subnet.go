@@ -24,16 +24,17 @@ var SubnetPool = netip.MustParsePrefix("172.28.0.0/14")
 // subnetBits is the default prefix length of a node network.
 const subnetBits = 24
 
-// Candidates yields, in order, the /24s of pools and then of SubnetPool that do not overlap taken.
+// Candidates yields the /24 subnets that do not overlap any prefix in taken. It searches pools
+// first, and then SubnetPool.
 func Candidates(pools, taken []netip.Prefix) iter.Seq[netip.Prefix] {
 	return freeIn(append(slices.Clone(pools), SubnetPool), subnetBits, taken)
 }
 
-// sparePools supply pod and Service subnets when the defaults are taken.
+// sparePools are the ranges to pick pod and Service subnets from if the default subnets are in use.
 var sparePools = []netip.Prefix{netip.MustParsePrefix("10.248.0.0/13"), netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("100.64.0.0/10")}
 
-// SpareSubnet returns a subnet with the given prefix length that does not overlap taken, or the
-// zero value if there is none.
+// SpareSubnet returns a subnet of the given prefix length that overlaps no prefix in taken. It
+// returns the zero value if no such subnet exists.
 func SpareSubnet(bits int, taken []netip.Prefix) netip.Prefix {
 	for p := range freeIn(sparePools, bits, taken) {
 		return p
@@ -41,8 +42,8 @@ func SpareSubnet(bits int, taken []netip.Prefix) netip.Prefix {
 	return netip.Prefix{}
 }
 
-// freeIn yields, in order, the IPv4 subnets of pools that have the given prefix length and do not
-// overlap taken.
+// freeIn splits pools into IPv4 subnets of the given prefix length and yields them in order. It
+// skips subnets that overlap a prefix in taken.
 func freeIn(pools []netip.Prefix, bits int, taken []netip.Prefix) iter.Seq[netip.Prefix] {
 	return func(yield func(netip.Prefix) bool) {
 		for _, pool := range pools {
@@ -83,9 +84,9 @@ func Subnet6(creation string) netip.Prefix {
 // the network ("invalid bit range" in Docker 20.10).
 const dynamicBits = 96
 
-// DynamicRange returns the range of a subnet that the container engine allocates from: the last
-// quarter, or the second /96 of a large IPv6 subnet. Static addresses come from below this range,
-// so a container that starts earlier cannot take one.
+// DynamicRange returns the part of a subnet from which the container engine assigns addresses. This
+// is the last quarter, or the second /96 of a large IPv6 subnet. Static addresses are below this
+// range, so the engine never assigns them to another container.
 func DynamicRange(p netip.Prefix) netip.Prefix {
 	bits, set := p.Bits()+2, 2
 	if p.Addr().Is6() && bits < dynamicBits {
@@ -115,9 +116,8 @@ func BalancerRange(p netip.Prefix) netip.Prefix {
 // BalancerRange.
 func virtualAddr(p netip.Prefix) netip.Addr { return DynamicRange(p).Addr().Prev() }
 
-// BalancerAddrs returns the address ranges available to LoadBalancer Services, excluding the
-// addresses of the given number of nodes and the virtual IP. Subnets with no addresses left are
-// omitted.
+// BalancerAddrs returns the address ranges available to LoadBalancer Services. The ranges exclude
+// the nodes' addresses and the virtual IP. Subnets with no addresses left are omitted.
 func BalancerAddrs(subnets []netip.Prefix, nodes int, virtual netip.Addr) []nodespec.AddrRange {
 	var ranges []nodespec.AddrRange
 	for _, p := range subnets {
@@ -145,9 +145,9 @@ func NodeAddr(p netip.Prefix, i int) netip.Addr {
 	return a
 }
 
-// HostPrefixes returns the prefixes that a new network must not shadow: the host's own networks and
-// its name servers. Routes are ignored, because VPN routes often cover whole private ranges or
-// everything, and the more specific network takes precedence.
+// HostPrefixes returns the host's own networks and name server addresses, which a new network must
+// not overlap. It ignores routes, because a VPN often routes whole private ranges or all traffic,
+// and the new network's more specific route takes precedence.
 func HostPrefixes() ([]netip.Prefix, error) {
 	addrs, err := net.InterfaceAddrs()
 	if err != nil {
@@ -184,8 +184,8 @@ func Joined(prefixes []netip.Prefix) string {
 	return strings.Join(xslices.Map(prefixes, netip.Prefix.String), ", ")
 }
 
-// FreeSubnets returns up to ten subnets for a new cluster that overlap neither taken nor the host's
-// networks. pools are the container engine's address pools.
+// FreeSubnets returns up to ten candidate subnets for a new cluster. They avoid the host's networks
+// and the prefixes in taken. pools holds the container engine's address pools.
 func FreeSubnets(pools, taken []netip.Prefix) ([]netip.Prefix, error) {
 	host, err := HostPrefixes()
 	if err != nil {

@@ -8,8 +8,8 @@ import (
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 )
 
-// transient matches the errors of an API that is still starting, for example while the load
-// balancer fails over from a restarting server or etcd has no quorum.
+// transient matches the errors that occur while the API is starting. For example, etcd may have no
+// quorum yet, or the load balancer may be failing over from a restarting API server.
 var transient = []func(error) bool{
 	utilnet.IsConnectionRefused, utilnet.IsConnectionReset, utilnet.IsProbableEOF, isCutShort, utilnet.IsTimeout,
 	apierrors.IsConflict, apierrors.IsInternalError, apierrors.IsServerTimeout, apierrors.IsServiceUnavailable,
@@ -20,7 +20,7 @@ var transient = []func(error) bool{
 // connections when one server dies.
 func isCutShort(err error) bool { return errors.Is(err, io.ErrUnexpectedEOF) }
 
-// Permanent returns err, or nil if err is transient and a retry may succeed.
+// Permanent filters out transient errors. It returns nil if a retry may succeed, and err otherwise.
 func Permanent(err error) error {
 	for _, is := range transient {
 		if is(err) {

@@ -11,7 +11,6 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// TestTruncatedResponsesAreTransient checks that a truncated response is a transient error.
 func TestTruncatedResponsesAreTransient(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Length", "100")

@@ -12,18 +12,19 @@ import (
 // only its own nodes.
 const AddedLabel = "io.kluster.added"
 
-// ChangingFile holds the name of the Work that stopped a node's kubelet, or is empty. It is stored
-// in the node because the API server, a static pod of that kubelet, may be down.
+// ChangingFile holds the name of the operation (a Work) that stopped the node's kubelet, or is
+// empty. The file is stored on the node because the API server may be down while the kubelet is
+// stopped.
 const ChangingFile = "/etc/kluster/changing"
 
-// MarkChanging records in a node that the named Work has stopped its kubelet. An empty name clears
-// the mark.
+// MarkChanging records on a node that the named operation has stopped the node's kubelet. An empty
+// name clears the record.
 func (env *Env) MarkChanging(ctx context.Context, n provider.Node, work string) error {
 	return env.PutFiles(ctx, n, nodespec.File{Path: ChangingFile, Mode: 0o644, Data: []byte(work)})
 }
 
-// Unfinished returns the name of the Work that left a node partly changed, or "". The caller must
-// hold the cluster's lock.
+// Unfinished returns the name of the operation that left a node partly changed, or "". The caller
+// must hold the cluster's lock.
 func (env *Env) Unfinished(ctx context.Context, n provider.Node) (string, error) {
 	if IsLoadBalancer(n) {
 		return "", nil

@@ -32,7 +32,8 @@ func kluster(rest string) string {
 	return "apiVersion: kluster.dev/v1alpha1\nkind: Cluster\n" + rest
 }
 
-// TestBadContent checks one problem per file, including content that is not a configuration.
+// TestBadContent checks the errors for files that have a single problem, including files that are
+// not configuration files at all.
 func TestBadContent(t *testing.T) {
 	deep := strings.Repeat("[", 500) + strings.Repeat("]", 500)
 	bomb := "a: &a [x,x,x,x,x,x,x,x,x]\n"

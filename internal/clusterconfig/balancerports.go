@@ -35,7 +35,8 @@ func balancerPorts(w *rawConfig, balancer string, p *problems) []PortMapping {
 	if kind := loadbalancer.Get(w.Networking.APIBalancer); len(specs) > 0 && !kind.Services {
 		p.add(item(balancerPortsField, 0), "add them afterwards with kluster port add", "cannot publish Service ports during cluster creation when networking.apiBalancer is %s", kind.Name)
 	}
-	// kind has no such ports, so its default of listening on all addresses does not apply.
+	// Default to loopback even in a kind file. kind listens on all addresses by default, but it has
+	// no load balancer ports.
 	native := *w
 	native.kind = false
 	out := ports(&native, specs, balancerPortsField, p)
@@ -58,8 +59,8 @@ func (w *rawConfig) portsFromFlags(flags []string, p *problems) {
 	}
 }
 
-// addPort parses port and appends it to the load balancer's ports. Problems are reported under
-// field and quote written, the text that the user typed.
+// addPort parses a port and appends it to the load balancer's ports. Error messages name the given
+// field and quote the user's original text, which is passed in written.
 func (w *rawConfig) addPort(field, written, port string, p *problems) {
 	m, complaint := parsePort(port)
 	if complaint != "" {
@@ -73,8 +74,8 @@ func (w *rawConfig) addPort(field, written, port string, p *problems) {
 // ServicePort is a host port to add to a running cluster.
 type ServicePort struct {
 	PortMapping
-	// Service is the target. If its name is empty, the target is the first LoadBalancer Service
-	// that has the port.
+	// Service is the Service to forward to. If its name is empty, the first LoadBalancer Service
+	// that exposes the port is used.
 	Service types.NamespacedName
 }
 
@@ -82,7 +83,7 @@ type ServicePort struct {
 var serviceInPort = regexp.MustCompile(`(?:^|:)(?:svc|services?)/([^:]*)`)
 
 // CheckPorts parses ports of the form "[ADDRESS:]HOSTPORT:[svc/[NAMESPACE/]NAME:]PORT" for an
-// existing cluster. namespace applies to Services that have none. An omitted listen address stays
+// existing cluster. The namespace argument is the default for NAMESPACE. An omitted ADDRESS stays
 // empty, because its default depends on the cluster. The error is an *Invalid.
 func CheckPorts(texts []string, namespace string) ([]ServicePort, error) {
 	p, c, w := &problems{}, Cluster{}, rawConfig{}
@@ -111,7 +112,7 @@ func CheckPorts(texts []string, namespace string) ([]ServicePort, error) {
 	return out, nil
 }
 
-// serviceName parses NAME, NAMESPACE/NAME, or NAME.NAMESPACE as in the cluster's DNS.
+// serviceName parses a Service reference: NAME, NAMESPACE/NAME, or the DNS form NAME.NAMESPACE.
 func serviceName(text, namespace, field string, p *problems) types.NamespacedName {
 	s := types.NamespacedName{Namespace: namespace, Name: text}
 	if namespace, name, ok := strings.Cut(text, "/"); ok {

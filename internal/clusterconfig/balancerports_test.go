@@ -130,7 +130,7 @@ func TestBalancerPorts(t *testing.T) {
 	}
 }
 
-// FuzzPort checks that any flag is either rejected or yields valid ports.
+// FuzzPort checks that every --port value is either rejected or parsed into valid ports.
 func FuzzPort(f *testing.F) {
 	for _, s := range []string{"8080:80", "[::1]:1:2/tcp@loadbalancer", "a:b:c", "::", "@", "0:65535/"} {
 		f.Add(s)

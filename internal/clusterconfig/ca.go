@@ -11,7 +11,7 @@ import (
 // CAFile is a file of CA certificates.
 type CAFile struct {
 	Path string // absolute
-	PEM  []byte // the certificates only
+	PEM  []byte // the file's certificates, without any other text
 }
 
 // readCAs reads and validates the files listed in certificateAuthorities.

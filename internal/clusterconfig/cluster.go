@@ -21,14 +21,15 @@ type Cluster struct {
 	// cluster gets its own network.
 	SharedNetwork string `json:",omitempty"`
 	// KubernetesVersion is a full version such as "v1.36.3". Image, if set, overrides the default
-	// image for that version. If only Image is set, the version comes from the image's label; if
+	// image for that version. If only Image is set, the version comes from the image's label. If
 	// both are set, they must agree.
 	KubernetesVersion string
 	Image             string
-	// Substitutes maps versions that came from kindest/node tags to the patch release that may
-	// replace each if it cannot be downloaded.
+	// Substitutes maps a requested version to the patch release to use if that version cannot be
+	// downloaded. Only versions taken from kindest/node tags have a substitute.
 	Substitutes map[string]string `json:"-"`
-	// ImageFrom is the source of the node image, or "" for the fastest one available.
+	// ImageFrom selects where the node image comes from. If empty, the fastest available source is
+	// used.
 	ImageFrom string `json:",omitempty"`
 	// Runtime and OCIRuntime are the defaults for nodes that do not set their own.
 	Runtime, OCIRuntime string
@@ -52,14 +53,14 @@ type Cluster struct {
 	// RuntimeConfig is kube-apiserver's --runtime-config.
 	RuntimeConfig map[string]string
 	Patches       Patches
-	// SimulatedNodes is the number of kwok nodes in addition to Nodes.
+	// SimulatedNodes is the number of nodes that kwok simulates. They are not listed in Nodes.
 	SimulatedNodes int `json:",omitempty"`
 	// Addons are the names of the requested add-ons, without duplicates.
 	Addons []string `json:",omitempty"`
 	// Notes are messages for the user about how the configuration was interpreted.
 	Notes []string `json:"-"`
-	// Asked is the file merged with the flags, before defaults. Fields that need no resolving can
-	// be read from here.
+	// Asked is the configuration as the user requested it: the file merged with the flags, without
+	// defaults. Fields that need no further processing can be read from here.
 	Asked v1alpha1.Cluster `json:"-"`
 }
 
@@ -73,8 +74,8 @@ func (c *Cluster) OCIRuntimes() []string {
 	return c.defaultImageValues(c.OCIRuntime, func(n Node) string { return n.OCIRuntime })
 }
 
-// defaultImageValues returns the distinct values that get returns for the nodes that use the default
-// image. If no node uses that image, it returns fallback.
+// defaultImageValues calls get for each node that uses the default image, and returns the distinct
+// results. If no node uses that image, it returns fallback.
 func (c *Cluster) defaultImageValues(fallback string, get func(Node) string) []string {
 	var names []string
 	for _, n := range c.Nodes {

@@ -18,8 +18,8 @@ const (
 	criRuntime = "io.containerd.cri.v1.runtime"
 )
 
-// criMove maps a version 2 CRI setting to its version 3 location; "*" matches any key. Settings
-// without a move go to the runtime plugin under the same name.
+// criMove maps a CRI setting from its version 2 path to its version 3 path. "*" matches any key.
+// Settings that have no criMove keep their name and move to the runtime plugin.
 type criMove struct{ from, plugin, to string }
 
 var criMoves = []criMove{
@@ -74,8 +74,9 @@ type tomlPatch struct {
 	text    string
 }
 
-// containerdPatches validates TOML patches and converts them to version 3. If the list has patches
-// for several versions, only the newest version's and the unversioned ones are kept, as in kind.
+// containerdPatches validates TOML patches and converts them to version 3. Like kind, it drops the
+// patches for older versions if the list also has patches for a newer version. Patches without a
+// version are always kept.
 func containerdPatches(texts []patchText, p *problems) []string {
 	var list []tomlPatch
 	newest := int64(0)
@@ -95,8 +96,8 @@ func containerdPatches(texts []patchText, p *problems) []string {
 	return out
 }
 
-// readTOMLPatch returns an empty patch if t is invalid. It records problems that have a hint in p,
-// and returns the others.
+// readTOMLPatch parses and validates a TOML patch, and returns an empty patch if it is invalid.
+// Problems that come with a hint are added to p. Other problems are returned as the error.
 func readTOMLPatch(t patchText, p *problems) (tomlPatch, error) {
 	if err := p.budget.checkTOMLText(t.text); err != nil {
 		return tomlPatch{}, err
@@ -177,7 +178,8 @@ func preferMirrors(plugins table) {
 	}
 }
 
-// eachLeaf calls f, in key order, for every value other than a non-empty table.
+// eachLeaf walks a table recursively in key order and calls f for each leaf value. An empty table
+// counts as a leaf.
 func eachLeaf(t table, path []string, f func([]string, any)) {
 	for _, key := range slices.Sorted(maps.Keys(t)) {
 		at := append(slices.Clone(path), key)
@@ -189,7 +191,8 @@ func eachLeaf(t table, path []string, f func([]string, any)) {
 	}
 }
 
-// put sets the value at path unless one is already set, so that version 3 settings take precedence.
+// put sets the value at path. It keeps an existing value, so that a version 3 setting takes
+// precedence over a converted version 2 setting.
 func put(t table, path []string, value any) {
 	for _, key := range path[:len(path)-1] {
 		sub, ok := t[key].(table)

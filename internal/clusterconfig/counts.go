@@ -49,8 +49,8 @@ func givenCounts(f Flags) []string {
 	return given
 }
 
-// bounded returns *given, or fallback if it is nil. An out-of-range value is reported and replaced by
-// fallback, so that a huge count allocates nothing.
+// bounded returns *given, or fallback if given is nil. For an out-of-range value, it records a
+// problem and returns fallback, so that a huge count cannot cause a huge allocation.
 func bounded(field string, given *int, minimum, maximum, fallback int, p *problems) int {
 	switch {
 	case given == nil:

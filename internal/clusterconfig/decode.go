@@ -14,9 +14,9 @@ import (
 	"github.com/kluster-project/kluster/configs/v1alpha1"
 )
 
-// decode fills out, a pointer to a struct with json tags, from a YAML tree. Fields missing from the
-// tree are left unchanged. It records each field's position, and reports unknown fields, duplicate
-// keys and values of the wrong type.
+// decode decodes a YAML tree into out, which must point to a struct with json tags. Fields missing
+// from the tree are left unchanged. decode records each field's position, and reports unknown
+// fields, duplicate keys and values of the wrong type.
 func decode(root *yaml.Node, out any, p *problems) {
 	p.at, p.broken = map[string]position{}, map[string]bool{}
 	decodeValue(root, reflect.ValueOf(out).Elem(), "", p)
@@ -29,7 +29,7 @@ func decodeValue(n *yaml.Node, v reflect.Value, path string, p *problems) {
 		p.at[path] = position{n.Line, n.Column}
 	}
 	if isNull(n) {
-		return // null is the same as omitted
+		return // treat null like an omitted field
 	}
 	if v.Type() == documentType {
 		decodeDocument(n, v, path, p)

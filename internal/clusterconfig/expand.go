@@ -18,8 +18,8 @@ const (
 	maxPatchOps  = 1000
 )
 
-// budget tracks usage of each limit. A file and its patches share one budget; otherwise each of a
-// thousand patches could use the full limit.
+// budget tracks how much of each size limit has been used. A file and its patches share one budget,
+// so that a file cannot bypass the limits by having many patches.
 type budget struct{ nodes, bytes, tomlKeys, tomlPaths, patchOps int }
 
 func (s *budget) checkYAML(at position) error {
@@ -60,8 +60,8 @@ func (s *budget) expand(n *yaml.Node, depth int) (*yaml.Node, error) {
 	return out, mergeKeys(out)
 }
 
-// checkTOMLText limits the number of keys before parsing, which takes quadratic time. It
-// overestimates by counting every character that can introduce a key.
+// checkTOMLText rejects TOML with too many keys, because parse time is quadratic in their number.
+// It counts every character that can introduce a key, so it overestimates.
 func (s *budget) checkTOMLText(text string) error {
 	for _, mark := range []string{".", "=", "[", "{"} {
 		s.tomlKeys += strings.Count(text, mark)
@@ -72,8 +72,8 @@ func (s *budget) checkTOMLText(text string) error {
 	return nil
 }
 
-// checkTOML limits the total length of qualified keys before encoding, because the encoder repeats
-// a table's full name for each subtable.
+// checkTOML rejects a document whose fully qualified keys are too long in total. The encoder
+// repeats a table's full name for each subtable, so its output could be huge.
 func (s *budget) checkTOML(value any, path int) error {
 	if s.tomlPaths += path; s.tomlPaths > maxTOMLPaths {
 		return fmt.Errorf("too large: the full names of the TOML keys exceed %d MiB", maxTOMLPaths>>20)
@@ -92,8 +92,8 @@ func (s *budget) checkTOML(value any, path int) error {
 	return err
 }
 
-// mergeKeys resolves "<<" in a mapping. The mapping's own keys take precedence, then earlier
-// sources.
+// mergeKeys resolves the merge key "<<" in a mapping. The mapping's own keys take precedence over
+// merged keys, and earlier merged mappings take precedence over later ones.
 func mergeKeys(n *yaml.Node) error {
 	own := n.Content
 	n.Content = nil

@@ -98,8 +98,8 @@ func arg(name string, value *yaml.Node) *yaml.Node {
 	return &yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{text("name"), text(name), text("value"), value}}
 }
 
-// nodeMask returns the prefix length of each node's pod CIDR, from the kube-controller-manager
-// patches or kubeadm's default. ok is false if it cannot be determined.
+// nodeMask returns the prefix length of each node's pod CIDR. This is kubeadm's default unless a
+// kube-controller-manager patch overrides it. ok is false if the length cannot be determined.
 func nodeMask(c *Cluster, v6 bool) (bits int, ok bool) {
 	bits, names := 24, map[string]bool{"node-cidr-mask-size": true, "node-cidr-mask-size-ipv4": true}
 	if v6 {

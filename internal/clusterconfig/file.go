@@ -32,7 +32,8 @@ func (c *Cluster) File() (v1alpha1.Cluster, error) {
 	return file, nil
 }
 
-// appendNode appends n, or increments the last entry's count if the two are identical.
+// appendNode appends n to nodes. If n equals the last entry, it increments that entry's count
+// instead.
 func appendNode(nodes []v1alpha1.Node, n v1alpha1.Node) []v1alpha1.Node {
 	if len(nodes) > 0 {
 		last := &nodes[len(nodes)-1]

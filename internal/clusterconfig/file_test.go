@@ -14,7 +14,7 @@ import (
 	"github.com/kluster-project/kluster/configs"
 )
 
-// TestFileRoundTrip writes each cluster as a file and reads that again.
+// TestFileRoundTrip converts each cluster to a configuration file and parses the file again.
 func TestFileRoundTrip(t *testing.T) {
 	for name, f := range map[string]Flags{
 		"nothing": {}, "nodes": {Nodes: number(5)}, "workers": {Workers: number(2)}, "control planes": {ControlPlanes: number(3)},

@@ -11,9 +11,9 @@ import (
 
 // Flags are the command-line settings. A flag that is set overrides the file.
 type Flags struct {
-	// Fields overrides the file's fields with its non-zero values.
+	// Fields holds overrides for the file. Only its non-zero fields are applied.
 	Fields v1alpha1.Cluster
-	// An empty string means the flag is not set.
+	// Each of these fields is empty if its flag is not set.
 	Name, Image, KubernetesVersion, Runtime, OCIRuntime string
 	// Nodes is the total number of nodes (--nodes); ControlPlanes and Workers are the counts per
 	// role. Each is nil if not set.
@@ -23,13 +23,13 @@ type Flags struct {
 	// Ports (--port) forward host ports to LoadBalancer Services, each as
 	// "[ADDRESS:]HOSTPORT:PORT". They are added to the file's ports.
 	Ports []string
-	// Registry enables the local registry. Caches, each REGISTRY or REGISTRY=URL, replace the
-	// file's caches.
+	// Registry enables the local registry. Caches replaces the file's caches. Each entry has the
+	// form REGISTRY or REGISTRY=URL.
 	Registry bool
 	Caches   []string
-	// Mirrors, each REGISTRY=URL, replace the file's mirrors for the same registry.
+	// Mirrors holds REGISTRY=URL entries. They replace the file's mirrors for the same registry.
 	Mirrors []string
-	// Set overrides individual fields, each as FIELD=VALUE.
+	// Set holds FIELD=VALUE entries that override individual fields.
 	Set []string
 }
 
@@ -40,8 +40,8 @@ type Options struct {
 	// KubernetesVersions are the versions in the version table, such as "v1.36.3". The first is the
 	// default.
 	KubernetesVersions []string
-	// LookupVersion resolves labels such as "stable"; nil rejects them. Its failures are returned
-	// as they are, not as an *Invalid.
+	// LookupVersion resolves version labels such as "stable". If it is nil, labels are rejected.
+	// Its errors are returned directly, not wrapped in an *Invalid.
 	LookupVersion kubeversion.Lookup
 	// Runtimes are the supported container runtimes. The first is the default.
 	Runtimes []string
@@ -54,11 +54,12 @@ type Options struct {
 	Addons, PodNetworks []string
 	// AddonOCIRuntimes maps an add-on name to the OCI runtime that the add-on requires.
 	AddonOCIRuntimes map[string]string
-	// IsNodeImage reports whether the container engine has a kluster node image named ref, which
-	// may be a kindest/node name. A nil func means false.
+	// IsNodeImage reports whether the container engine has a kluster node image named ref. Such an
+	// image may be named kindest/node. If IsNodeImage is nil, no image is assumed to exist.
 	IsNodeImage func(ref string) bool
-	// PathExists checks a mount's host path; nil skips the check. Host paths in a kind file are not
-	// checked, because the container engine creates missing ones, as it does for kind.
+	// PathExists reports whether a mount's host path exists. If it is nil, paths are not checked.
+	// Paths in a kind file are never checked, because the container engine creates missing paths,
+	// as it does for kind.
 	PathExists func(path string) bool
 	// ReadFile reads a CA certificate file. If it is nil, the files are skipped.
 	ReadFile func(path string) ([]byte, error)
@@ -74,8 +75,8 @@ func FromFlags(f Flags, o Options) (*Cluster, error) {
 	return resolve(w, o, p)
 }
 
-// overlay copies the non-zero fields of from into to, which has the same type. Nested structs are
-// merged field by field.
+// overlay copies the non-zero fields of one struct to another struct of the same type. Nested
+// structs are merged field by field.
 func overlay(to, from reflect.Value) {
 	for i := range from.NumField() {
 		switch field := from.Field(i); {

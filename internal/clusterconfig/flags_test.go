@@ -11,8 +11,8 @@ import (
 
 func number(n int) *int { return &n }
 
-// shape formats nodes by name, with "!" for a tainted node and "x" for one that is excluded from
-// load balancers.
+// shape returns a cluster's node names as one string. "!" marks a tainted node, and "x" marks a
+// node that is excluded from load balancers.
 func shape(c *Cluster) string {
 	var out []string
 	for _, n := range c.Nodes {

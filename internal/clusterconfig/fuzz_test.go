@@ -15,7 +15,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// FuzzParse checks that any input yields a valid cluster or problems with valid positions.
+// FuzzParse checks that Parse returns either a valid cluster or errors with valid positions.
 func FuzzParse(f *testing.F) {
 	for _, pattern := range []string{"testdata/kind/*.yaml", "testdata/bad/*.yaml"} {
 		files, _ := filepath.Glob(pattern)
@@ -98,7 +98,7 @@ func checkDisjoint(t *testing.T, n Networking) {
 	}
 }
 
-// checkPatches checks that accepted patches are accepted again unchanged.
+// checkPatches checks that parsing already converted patches succeeds and does not change them.
 func checkPatches(t *testing.T, patches Patches) {
 	t.Helper()
 	p := &problems{}
@@ -111,7 +111,8 @@ func checkPatches(t *testing.T, patches Patches) {
 	for _, j := range patches.KubeadmJSON6902 {
 		specs = append(specs, kindJSON6902{Group: j.Group, Version: j.Version, Kind: j.Kind, Patch: j.Patch})
 	}
-	// A list with a version of its own each would lose the older ones.
+	// Parse the patches one at a time. In a single list, patches for older API versions would be
+	// dropped.
 	for _, spec := range specs {
 		again.KubeadmJSON6902 = append(again.KubeadmJSON6902, kubeadmJSONPatches([]kindJSON6902{spec}, "json6902", p)...)
 	}
@@ -122,7 +123,8 @@ func checkPatches(t *testing.T, patches Patches) {
 	}
 }
 
-// FuzzPatches checks that a patch is either rejected or converted to a stable form.
+// FuzzPatches checks that a patch is either rejected or converted to a form that a second
+// conversion does not change.
 func FuzzPatches(f *testing.F) {
 	f.Add("kind: ClusterConfiguration\napiServer: {extraArgs: {v: 4, w: null}}\n---\nkind: KubeletConfiguration\n",
 		`[{"op": "add", "path": "/apiServer/extraArgs/v", "value": "2"}]`, "[plugins.cri.containerd]\nsnapshotter = 'native'\n")

@@ -22,8 +22,7 @@ func testOptions() Options {
 	}
 }
 
-// TestKindFiles resolves kind configuration files and compares with the
-// resolved form beside each.
+// TestKindFiles resolves kind configuration files and compares each result with its golden file.
 func TestKindFiles(t *testing.T) {
 	files, err := filepath.Glob("testdata/kind/*.yaml")
 	if err != nil || len(files) < 12 {

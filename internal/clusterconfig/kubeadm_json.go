@@ -60,9 +60,9 @@ func readJSONPatch(spec kindJSON6902, field string, p *problems) (jsonPatch, boo
 	return jsonPatch{field, spec.Kind, age, ops}, ok
 }
 
-// version returns the API version to apply the patch with. That is v1beta3 for a kubeadm patch that
-// targets v1beta3 or older, or that is unversioned and uses argument maps. Otherwise it is the
-// newest version.
+// version returns the kubeadm API version that the patch is applied to. It returns v1beta3 if the
+// patch targets v1beta3 or older, or if it has no version and treats extraArgs as a map. Otherwise
+// it returns the newest version.
 func (j jsonPatch) version() string {
 	known := patchKinds[j.kind].versions
 	newest := len(known) - 1

@@ -10,7 +10,7 @@ import (
 
 const clusterHead = "apiVersion: kluster.dev/v1alpha1\nkind: Cluster\n"
 
-// bombs are small files that expand enormously, each with its expected error.
+// bombs returns small files that expand to a huge size, each with its expected error message.
 func bombs() map[string]struct{ file, says string } {
 	r := strings.Repeat
 	laughs := "{kind: KubeletConfiguration, a: &a [" + r("1,", 30) + "], b: &b [" + r("*a,", 30) + "], c: [" + r("*b,", 30) + "]}"

@@ -34,7 +34,7 @@ func mirrors(w *rawConfig, p *problems) []nodespec.Mirror {
 	return all
 }
 
-// checkEndpoint validates a mirror URL. The complaint never includes the password.
+// checkEndpoint validates a mirror URL. The returned message never includes the URL's password.
 func checkEndpoint(text string) (complaint, hint string) {
 	e, err := cri.ParseEndpoint(text)
 	switch {

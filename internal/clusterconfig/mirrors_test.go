@@ -101,7 +101,7 @@ func TestProxyOfNodes(t *testing.T) {
 	}
 }
 
-// somePEM is a certificate, and its key.
+// somePEM returns a PEM-encoded certificate and its key.
 func somePEM(t *testing.T) (cert, key string) {
 	t.Helper()
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

@@ -45,9 +45,9 @@ func containerPath(written, field string, p *problems) string {
 	return clean
 }
 
-// hostPath resolves a mount's host path, expanding "~/" to the home directory. The path must be
-// absolute and exist, except in a kind file, where it may be relative to the working directory and
-// the container engine creates it if necessary.
+// hostPath resolves a mount's host path and expands "~/" to the home directory. In a kluster file,
+// the path must be absolute and exist. In a kind file, it may be relative to the working directory,
+// and the container engine creates it if necessary.
 func hostPath(w *rawConfig, written, field string, o Options, p *problems) string {
 	if below, ok := strings.CutPrefix(written, "~/"); ok {
 		home, err := os.UserHomeDir()

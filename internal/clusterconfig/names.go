@@ -31,7 +31,7 @@ func checkName(c *Cluster, p *problems) {
 }
 
 var (
-	// namePattern is kind's pattern, restricted to valid hostnames.
+	// namePattern is kind's pattern for cluster names, restricted to valid hostnames.
 	namePattern = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$`)
 	notInName   = regexp.MustCompile(`[^a-z0-9]+`)
 )

@@ -50,7 +50,7 @@ func dnsSearch(domains *[]string, p *problems) *[]string {
 	return domains
 }
 
-// choice validates written against the known values and defaults to the first one.
+// choice checks that the user's value is one of the known values. The default is known[0].
 func choice(written string, known []string, field string, p *problems) string {
 	if written == "" {
 		return known[0]

@@ -125,7 +125,8 @@ func TestPodNetworkOfFileAndFlag(t *testing.T) {
 	}
 }
 
-// Nodes need the pod network to become Ready, and add-ons are installed only after that.
+// A pod network cannot be listed as an add-on. Add-ons are installed after the nodes are Ready, but
+// nodes need the pod network to become Ready.
 func TestPodNetworkIsRejectedAsAddon(t *testing.T) {
 	_, err := Parse("f", []byte(kluster("addons: [figures, overlay]\n")), Flags{}, testOptions())
 	if err == nil || !strings.Contains(err.Error(), "addons[1]: overlay is a pod network (set networking.cni instead, or pass --cni overlay)") {

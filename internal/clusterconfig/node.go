@@ -40,7 +40,8 @@ func checkLabels(labels map[string]string, field string, p *problems) {
 	}
 }
 
-// reason returns the first Kubernetes validation error, without its examples.
+// reason returns the first message from a Kubernetes validation function, without the example
+// values.
 func reason(errs []string) string {
 	first, _, _ := strings.Cut(errs[0], " (e.g.")
 	return first
@@ -87,7 +88,8 @@ func taints(specs []v1alpha1.Taint, field string, p *problems) []Taint {
 	return out
 }
 
-// Bounds for a node's resource limits. A node cannot start with less, and more is probably a typo.
+// Minimum and maximum resource limits for a node. A node cannot start below the minimum, and a
+// value above the maximum is probably a typo.
 const (
 	minCPUs, maxCPUs = 0.1, 4096
 	minMemory        = 256 << 20

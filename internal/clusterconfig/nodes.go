@@ -53,8 +53,8 @@ func checkCounts(controlPlanes, workers int, p *problems) {
 	}
 }
 
-// schedule adds the default taint to control plane nodes, unless open is true. Nodes with an
-// explicit taint list keep it.
+// schedule adds the default NoSchedule taint to control plane nodes, unless the open argument is
+// true. It does not change nodes that have an explicit taint list.
 func schedule(nodes []Node, open bool) {
 	for i := range nodes {
 		n := &nodes[i]

@@ -9,7 +9,7 @@ import (
 	"github.com/kluster-project/kluster/configs/v1alpha1"
 )
 
-// patchKinds lists the API group and versions, oldest first, of each kubeadm configuration kind.
+// patchKinds maps each kubeadm configuration kind to its API group and versions, oldest first.
 // Patches are converted to the newest version.
 var patchKinds = map[string]patchKind{
 	"InitConfiguration":      kubeadmKind,
@@ -31,8 +31,8 @@ func (k patchKind) newest() string { return k.group + "/" + k.versions[len(k.ver
 // kubePatch is one YAML document of a kubeadm patch.
 type kubePatch struct {
 	kind string
-	// age is the index of the patch's API version, or -1 for an unversioned patch, which applies to
-	// every version.
+	// age is the index of the patch's API version in patchKinds. It is -1 if the patch has no
+	// version and therefore applies to all versions.
 	age  int
 	node *yaml.Node
 }
@@ -69,8 +69,8 @@ func patchTarget(kind, apiVersion, field string, p *problems) (age int, ok bool)
 	return 0, false
 }
 
-// newestOnly drops patches if the list has one for a newer API version of the same kind, since such
-// lists repeat the same change for each version.
+// newestOnly drops a patch if the list has a patch of the same kind for a newer API version. Such
+// lists repeat the same change once per version.
 func newestOnly[T any](list []T, of func(T) (kind string, age int)) []T {
 	newest := map[string]int{}
 	for _, x := range list {
@@ -140,8 +140,8 @@ func numbered[S ~string](list []S, field string) []patchText {
 	return out
 }
 
-// typedPatch sets the kind implied by the patch's field, unless the patch already sets it. For an
-// invalid patch, it records a problem and returns "".
+// typedPatch returns the patch with its "kind" key set, if the key was missing. For an invalid
+// patch, it records a problem and returns "".
 func typedPatch(written, kind, field string, p *problems) string {
 	roots, err := p.budget.parseYAML([]byte(written))
 	switch {

@@ -31,7 +31,7 @@ func ports(w *rawConfig, specs []v1alpha1.PortMapping, field string, p *problems
 	return out
 }
 
-// hostPort validates a host port. 0 means a free port, as does -1 in a kind file.
+// hostPort validates a host port. Port 0 requests any free port. In a kind file, so does -1.
 func hostPort(w *rawConfig, port int, field string, p *problems) int {
 	if w.kind && port == -1 {
 		return 0
@@ -42,8 +42,8 @@ func hostPort(w *rawConfig, port int, field string, p *problems) int {
 	return port
 }
 
-// listenAddress validates a listen address. The default is the loopback address, or all addresses
-// in a kind file, as in kind.
+// listenAddress validates a listen address. The default is the loopback address. In a kind file,
+// the default is all addresses, to match kind.
 func listenAddress(w *rawConfig, written, field string, p *problems) string {
 	if written == "" {
 		defaults := map[bool]string{true: "127.0.0.1", false: "::1"}
@@ -93,7 +93,7 @@ func checkHostPorts(w *rawConfig, c *Cluster, p *problems) {
 	for i, m := range c.Networking.LoadBalancerPorts {
 		take(binding{item(balancerPortsField, i), m.ListenAddress, m.HostPort, m.Protocol})
 	}
-	var quiet problems // resolveNode already reported these
+	var quiet problems // discarded, because resolveNode has already reported these problems
 	for i, spec := range w.Nodes {
 		field := item("nodes", i) + ".extraPortMappings"
 		for j, m := range ports(w, spec.ExtraPortMappings, field, &quiet) {

@@ -13,8 +13,8 @@ type Problem struct {
 	File string
 	// Line and Column are 1-based, or 0 if unknown.
 	Line, Column int
-	// Field is a path such as "nodes[1].role", or a flag such as "--nodes";
-	// "" for the file as a whole.
+	// Field is a path such as "nodes[1].role", or a flag such as "--nodes". It is empty if the
+	// problem concerns the whole file.
 	Field string
 	// Message describes the error. Hint, which is optional, suggests a fix.
 	Message, Hint string
@@ -71,11 +71,11 @@ type problems struct {
 	flags  map[string]string
 	list   []Problem
 	budget budget
-	// failed is an error that is not the configuration's fault, such as a failed download.
+	// failed holds an error that is not caused by the configuration, such as a failed download.
 	failed error
 }
 
-// given records that a flag set a field.
+// given records that a field's value came from a command-line flag.
 func (p *problems) given(field, flag string) {
 	if p.flags == nil {
 		p.flags = map[string]string{}
@@ -83,8 +83,8 @@ func (p *problems) given(field, flag string) {
 	p.flags[field] = flag
 }
 
-// displayName returns the name to use for a field in messages: the flag that set it or one of its
-// parents, or else its path.
+// displayName returns a field's name for use in messages. If a flag set the field or one of its
+// parents, the name is that flag. Otherwise it is the field's path.
 func (p *problems) displayName(field string) string {
 	for at := field; at != ""; at = parentField(at) {
 		if flag := p.flags[at]; flag != "" {
@@ -97,13 +97,14 @@ func (p *problems) displayName(field string) string {
 // parentField returns the path of a field's parent, or "" for a top-level field.
 func parentField(field string) string { return field[:max(strings.LastIndexAny(field, ".["), 0)] }
 
-// add records a problem at the position of a field, or of its nearest parent in the file.
+// add records a problem at a field's position in the file. If the file omits the field, add uses
+// the position of the nearest parent field.
 func (p *problems) add(field, hint, format string, args ...any) {
 	if field = p.displayName(field); p.broken[field] {
 		return
 	}
 	at, file := p.find(field), p.file
-	// A file may have keys that look like flags.
+	// A name that starts with "--" is a flag, unless the file has a key with that name.
 	if _, inFile := p.at[field]; !inFile && strings.HasPrefix(field, "--") {
 		file = ""
 	}

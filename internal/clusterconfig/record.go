@@ -15,7 +15,8 @@ import (
 // Record is the cluster configuration that is stored on control plane nodes and in snapshots. It is
 // a persistent format, so fields may be added but never changed.
 type Record struct {
-	// Cluster omits the fields below, and the add-ons, which already exist as API objects.
+	// Cluster is the configuration without the data in the fields below. It also omits add-ons,
+	// because they already exist as API objects.
 	Cluster     v1alpha1.Cluster `json:"cluster"`
 	Patches     Patches          `json:"patches"`
 	Authorities []CAFile         `json:"authorities,omitempty"`
@@ -29,8 +30,8 @@ type RecordedNode struct {
 	Patches Patches       `json:"patches"`
 }
 
-// Record returns the configuration to store. It spells out the defaults that the cluster's API
-// objects depend on, so that a later release with other defaults can still restore it.
+// Record returns the configuration to store. Defaults that the cluster's API objects depend on are
+// stored explicitly, so that a later release with different defaults can still restore the cluster.
 func (c *Cluster) Record() Record {
 	file, _ := c.File() // fails only for JSON patches, which are recorded separately
 	file.Nodes, file.Patches, file.CertificateAuthorities = nil, v1alpha1.Patches{}, nil
@@ -59,8 +60,8 @@ func written(subnets []netip.Prefix) string {
 	return strings.Join(texts, ",")
 }
 
-// Another returns the configuration for an additional node with the given role. A control plane
-// node is copied from the first one, because its components may need the same mounts.
+// Another returns the configuration for an additional node with the given role. A new control plane
+// node copies the first node's configuration, because its components may need the same mounts.
 func (r Record) Another(role nodespec.Role) RecordedNode {
 	if role != nodespec.RoleControlPlane || len(r.Nodes) == 0 {
 		return RecordedNode{Spec: v1alpha1.Node{Role: string(role)}}
@@ -98,8 +99,8 @@ func (r Record) Resolve(f Flags, o Options) (*Cluster, error) {
 	return c, nil
 }
 
-// resized returns the recorded nodes, adjusted to the counts in the flags. A count that is not set
-// is unchanged.
+// resized returns the recorded nodes, adjusted to the node counts in the flags. If the flags set no
+// count for a role, that role keeps its nodes.
 func (r Record) resized(f Flags, p *problems) []RecordedNode {
 	workers := len(r.withRole(nodespec.RoleWorker))
 	if f.Nodes == nil {

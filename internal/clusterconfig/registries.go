@@ -18,17 +18,18 @@ type Registries struct {
 	Caches []Cache
 	// Mirrors are sorted by registry name.
 	Mirrors []nodespec.Mirror
-	// Credentials are the registries whose credentials nodes may use, sorted.
+	// Credentials is the sorted list of registries whose credentials are passed to the nodes.
 	Credentials []string
 }
 
-// These types need no resolving.
+// These settings are used exactly as they appear in the configuration file.
 type (
 	// LocalRegistry is the registry on the host. A HostPort of 0 means the default port.
 	LocalRegistry = v1alpha1.LocalRegistry
 	// Cache is a pull-through cache. An empty URL means the registry's default URL.
 	Cache = v1alpha1.Cache
-	// Proxy is the nodes' HTTP proxy. Its No field does not yet include cluster-internal addresses.
+	// Proxy is the nodes' HTTP proxy. Proxy.No, the NO_PROXY list, does not yet include the
+	// cluster's own addresses.
 	Proxy = v1alpha1.Proxy
 )
 

@@ -14,9 +14,10 @@ import (
 // rawConfig is the requested configuration from any source, before defaults are applied.
 type rawConfig struct {
 	v1alpha1.Cluster
-	// kind is true for a kind file, where kind's defaults and rules apply.
+	// kind is true if the configuration came from a kind file. kind's defaults and rules then
+	// apply.
 	kind bool
-	// shorthand is true for --nodes, which makes control plane nodes schedulable.
+	// shorthand is true if --nodes was used. That flag makes control plane nodes schedulable.
 	shorthand bool
 	// patches apply to all nodes, and nodePatches[i] applies to Nodes[i].
 	patches     Patches
@@ -25,8 +26,8 @@ type rawConfig struct {
 	notes []string
 }
 
-// resolve defaults and validates a configuration. The error is an *Invalid that includes the
-// problems already in p.
+// resolve applies defaults to a configuration and validates it. The error is an *Invalid that
+// includes the problems already in p.
 func resolve(w rawConfig, o Options, p *problems) (*Cluster, error) {
 	c := &Cluster{
 		Naming:       o.Naming,

@@ -23,7 +23,7 @@ nodes:
 - {role: worker, runtime: cri-o, image: "mine:1"}
 `
 
-// runtimesOf are the runtimes of a cluster's nodes, as "cri-o/crun".
+// runtimesOf returns each node's container runtime and OCI runtime, in the form "cri-o/crun".
 func runtimesOf(c *Cluster) []string {
 	var all []string
 	for _, n := range c.Nodes {
@@ -55,7 +55,7 @@ func TestRuntimeFlagsAreForAllNodes(t *testing.T) {
 	}
 }
 
-// The error names the source of the OCI runtime: a node, the file or a flag.
+// The error must say where the OCI runtime was set: on a node, in the file or by a flag.
 func TestIncompatibleRuntimes(t *testing.T) {
 	const node = "apiVersion: kluster.dev/v1alpha1\nkind: Cluster\nnodes: [{runtime: cri-dockerd, ociRuntime: runsc}]\n"
 	for _, tc := range []struct {

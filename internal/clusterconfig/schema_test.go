@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// schema is the part of JSON Schema that the configuration's schema uses.
+// schema models the subset of JSON Schema that kluster's configuration schema uses.
 type schema struct {
 	Ref        string            `json:"$ref"`
 	Type       string            `json:"type"`
@@ -22,7 +22,7 @@ type schema struct {
 	Properties map[string]schema `json:"properties"`
 	Required   []string          `json:"required"`
 	OneOf      []schema          `json:"oneOf"`
-	// Additional is false, a schema, or not there.
+	// Additional holds either false or a schema. It is empty if the keyword is absent.
 	Additional json.RawMessage `json:"additionalProperties"`
 }
 

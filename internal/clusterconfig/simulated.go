@@ -26,7 +26,7 @@ func resolveSimulated(w *rawConfig, c *Cluster, p *problems) {
 	}
 	for _, s := range c.Networking.PodSubnets {
 		mask, known := nodeMask(c, s.Addr().Is6())
-		// The other half of the subnet must have room for MaxNodes real nodes.
+		// Simulated nodes use half of the pod subnet. The other half must fit MaxNodes real nodes.
 		if longest := mask - bits.Len(2*MaxNodes-1); known && s.Bits() > longest {
 			p.add("networking.podSubnet", "", "%s is too small: simulated nodes use half of it, so it must be /%d or larger", s, longest)
 		}

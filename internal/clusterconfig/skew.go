@@ -29,7 +29,7 @@ func CheckSkew(kubelet, apiserver string) error {
 	return nil
 }
 
-// minor returns the minor number of a valid version.
+// minor returns the minor number of a valid version, such as 36 for "v1.36.3".
 func minor(version string) int {
 	n, _ := strconv.Atoi(strings.TrimPrefix(semver.MajorMinor(version), semver.Major(version)+"."))
 	return n

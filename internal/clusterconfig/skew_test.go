@@ -16,8 +16,8 @@ func TestCheckSkew(t *testing.T) {
 	}
 }
 
-// TestKubeletVersions checks that workers may have older kubelets, which kind files select by
-// image.
+// TestKubeletVersions checks that workers may run older kubelets. In a kind file, a worker's image
+// selects its kubelet version.
 func TestKubeletVersions(t *testing.T) {
 	fromKindImage := func(images ...string) string {
 		file := "apiVersion: kind.x-k8s.io/v1alpha4\nkind: Cluster\nnodes:\n"

@@ -34,7 +34,7 @@ func subnetUses(spec v1alpha1.Networking, net *Networking) []subnetUse {
 	}
 }
 
-// resolveSubnets parses, defaults and validates the cluster's subnets, and checks them for
+// resolveSubnets parses and validates the cluster's subnets, applies defaults, and checks for
 // overlaps.
 func resolveSubnets(spec v1alpha1.Networking, c *Cluster, p *problems) {
 	uses := subnetUses(spec, &c.Networking)
@@ -53,8 +53,8 @@ func resolveSubnets(spec v1alpha1.Networking, c *Cluster, p *problems) {
 	checkOverlaps(uses, p)
 }
 
-// startsWithIPv6 reports whether IPv6 is the primary family. The first dual-stack setting decides,
-// or else the first single subnet.
+// startsWithIPv6 reports whether IPv6 is the primary IP family. It looks at the first setting that
+// lists both families or, if there is none, at the first setting that lists one subnet.
 func startsWithIPv6(uses []subnetUse) bool {
 	var primary netip.Prefix
 	maximum := 0
@@ -196,8 +196,8 @@ func checkNodeSubnet(s netip.Prefix, c *Cluster) string {
 	if need := len(c.Nodes) + extraNodeAddrs; 1<<host < need {
 		return fmt.Sprintf("is too small: %d addresses are needed (%d for nodes, %d reserved)", need, len(c.Nodes), extraNodeAddrs)
 	}
-	// The container engine allocates from the last quarter, and the virtual IP comes just before
-	// it.
+	// Node addresses must stay below the virtual IP, which is the address just before the subnet's
+	// last quarter. The container engine assigns the addresses in that quarter.
 	if maximum := 3<<host/4 - 3; loadbalancer.Get(c.Networking.APIBalancer).Virtual && len(c.Nodes) > maximum {
 		return fmt.Sprintf("is too small: the %s virtual IP leaves room for only %d nodes", c.Networking.APIBalancer, maximum)
 	}

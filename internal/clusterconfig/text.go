@@ -37,8 +37,8 @@ var pasteMistakes = []struct {
 
 func isFullWidth(text string) bool { return width.Fold.String(text) != text }
 
-// pasteHint returns a hint for a YAML syntax error on the given 1-based line, or "". It also
-// checks the previous line, where some errors originate.
+// pasteHint returns a hint for a YAML syntax error on the given 1-based line, or "". It also checks
+// the previous line, because the parser reports some errors one line late.
 func pasteHint(data []byte, line int) string {
 	lines := bytes.Split(data, []byte("\n"))
 	if line < 1 || line > len(lines) {
@@ -62,7 +62,8 @@ func nearestOrAll(written string, known []string) string {
 	return "known: " + strings.Join(known, ", ")
 }
 
-// nearest returns a `did you mean "x"?` hint, a workaround for an unsupported value, or "".
+// nearest returns a hint for an unknown value: either `did you mean "x"?` or a workaround for a
+// value that kluster does not support. It returns "" if it has no hint.
 func nearest(written string, known []string) string {
 	if hint := unsupportedHints[written]; hint != "" {
 		return hint

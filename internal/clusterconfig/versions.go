@@ -84,8 +84,9 @@ func resolveVersion(w *rawConfig, c *Cluster, o Options, p *problems) {
 	}
 }
 
-// kindKubelet returns the kubelet version of a worker with a kindest/node image, which is how kind
-// users select an older kubelet. It returns "" for the cluster's version.
+// kindKubelet returns the kubelet version for a worker that has a kindest/node image. kind users
+// set such an image to get an older kubelet. The result is "" if the worker runs the cluster's
+// version.
 func (w *rawConfig) kindKubelet(v versionRequest, cluster string, c *Cluster, o Options) string {
 	if v.version == cluster || semver.Compare(v.version, cluster) > 0 && w.overridden(v, cluster) {
 		return ""
@@ -94,8 +95,8 @@ func (w *rawConfig) kindKubelet(v versionRequest, cluster string, c *Cluster, o 
 	return v.version
 }
 
-// overridden reports whether the cluster's version replaces v, and warns if so. kind configuration
-// files may mix patch releases, because kind allows that.
+// overridden reports whether the cluster's version is used instead of the requested version v, and
+// warns if so. This lets a kind file mix patch releases of one minor version, as kind allows.
 func (w *rawConfig) overridden(v versionRequest, cluster string) bool {
 	if !v.fromKindImage || semver.MajorMinor(v.version) != semver.MajorMinor(cluster) {
 		return false
@@ -110,8 +111,8 @@ func (w *rawConfig) note(text string) {
 	}
 }
 
-// allowSubstitute lets the newest patch release in the version table replace a version that is not
-// in the table.
+// allowSubstitute records a fallback for a version that is not in the version table. The fallback
+// is the table's newest patch release of the same minor version.
 func (c *Cluster) allowSubstitute(version string, o Options) {
 	row := kubeversion.NewestOfMinor(version, o.KubernetesVersions)
 	if row == "" || slices.Contains(o.KubernetesVersions, version) {
@@ -135,7 +136,7 @@ func givenVersion(w *rawConfig, o Options, p *problems) string {
 	return checkedVersion(w.KubernetesVersion, "kubernetesVersion", o, p)
 }
 
-// checkedVersion returns the full version for a request, or "" if there is none.
+// checkedVersion resolves a requested version to a full version. It returns "" if it cannot.
 func checkedVersion(request, field string, o Options, p *problems) string {
 	version, err := kubeversion.Resolve(request, o.KubernetesVersions, o.lookupVersion)
 	if bad, ok := errors.AsType[*kubeversion.Error](err); ok {
@@ -168,7 +169,7 @@ func (w *rawConfig) versionOfImage(image *string, field string, o Options, p *pr
 }
 
 func (w *rawConfig) versionOfKindTag(tag, field string, o Options, p *problems) string {
-	version := kubeversion.Normalize(tag) // the tag may lack the "v", since it is ignored when a digest follows
+	version := kubeversion.Normalize(tag) // accept a tag without "v": container engines ignore the tag if a digest follows it
 	switch row := kubeversion.NewestOfMinor(version, o.KubernetesVersions); {
 	case !semver.IsValid(version):
 		p.add(field, "pass --kubernetes-version", "kindest/node images only select a Kubernetes version, and this one has no version tag")
@@ -198,7 +199,7 @@ func nodeRuntimes(spec v1alpha1.Node, c *Cluster, field string, o Options, p *pr
 	return runtime, oci
 }
 
-// oneOf validates name against the known values and defaults to the first one.
+// oneOf checks that name is one of the known values. The default is known[0].
 func oneOf(what, name string, known []string, field string, p *problems) string {
 	switch {
 	case name == "" && len(known) > 0:

@@ -13,7 +13,7 @@ func TestVersions(t *testing.T) {
 		name, file  string
 		flags       Flags
 		version     string
-		image       string // of the cluster
+		image       string // expected Cluster.Image
 		note        string
 		substitutes map[string]string
 		err         string

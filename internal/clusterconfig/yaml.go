@@ -62,7 +62,8 @@ func encodeYAML(n *yaml.Node) string {
 	return string(text)
 }
 
-// valueIndex returns the index in n.Content of the value of a mapping's key, or -1.
+// valueIndex looks up a key in the mapping n and returns the index of its value in n.Content, or
+// -1.
 func valueIndex(n *yaml.Node, key string) int {
 	for i := 1; n != nil && n.Kind == yaml.MappingNode && i < len(n.Content); i += 2 {
 		if n.Content[i-1].Value == key {
@@ -88,7 +89,7 @@ func scalar(n *yaml.Node, key string) string {
 	return ""
 }
 
-// set sets a key in a mapping. A new key is inserted first.
+// set sets a key in a mapping. A new key is inserted at the beginning.
 func set(n *yaml.Node, key string, value *yaml.Node) {
 	if i := valueIndex(n, key); i >= 0 {
 		n.Content[i] = value

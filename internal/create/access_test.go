@@ -29,8 +29,8 @@ func TestServerFromWhereTheCommandRuns(t *testing.T) {
 	}
 }
 
-// TestAPIWhereItCanBeReached: an API on the loopback address of another machine is of no
-// use, and one that cannot be reached ends the create before anything is made.
+// TestAPIWhereItCanBeReached checks that the API does not listen on a remote host's loopback
+// address, and that checkAccess fails if kluster could not reach the API.
 func TestAPIWhereItCanBeReached(t *testing.T) {
 	local, chosen := netip.MustParseAddr("127.0.0.1"), netip.MustParseAddr("10.0.0.7")
 	for name, tt := range map[string]struct {
@@ -58,7 +58,8 @@ func TestAPIWhereItCanBeReached(t *testing.T) {
 	}
 }
 
-// TestLoopbackProxies: in a node they would be the node itself.
+// TestLoopbackProxies checks the warning about a proxy on a loopback address. Inside a node, that
+// address would refer to the node itself.
 func TestLoopbackProxies(t *testing.T) {
 	c := creating(nil, &clusterconfig.Cluster{})
 	c.host.ProxyEnv = map[string]string{

@@ -20,11 +20,11 @@ func (c *creation) installAddons(ctx context.Context) error {
 	return c.installBuiltIn(ctx, addonspec.Early)
 }
 
-// installLate applies the remaining built-in add-ons once the cluster DNS pods are running. Any
-// earlier, they would compete with DNS for CPU. By now the cluster is mostly idle until the first
-// readiness probe, and the provisioner can reach the API as soon as it starts.
+// installLate applies the remaining built-in add-ons once the cluster DNS pods are running, so that
+// they do not compete with DNS for CPU. At that point the cluster is mostly idle while it waits for
+// the first readiness probe, and the storage provisioner can reach the API as soon as it starts.
 func (c *creation) installLate(ctx context.Context) error {
-	if c.restores() { // the snapshot has the add-ons, including the user's changes
+	if c.restores() { // the snapshot already contains the add-ons, including the user's changes to them
 		return c.announceRegistry(ctx)
 	}
 	if c.expectsDNS() {
@@ -68,8 +68,8 @@ func (c *creation) addonValues() addonspec.Values {
 	}
 }
 
-// publishCluster writes the kubeconfig. Add-ons can take several more minutes, so it tells the user that
-// the cluster is already usable.
+// publishCluster writes the kubeconfig and tells the user that the cluster is already usable,
+// because installing add-ons can take several more minutes.
 func (c *creation) publishCluster(ctx context.Context, step status.Step) error {
 	c.endTurn()
 	if err := c.writeKubeconfig(ctx, step); err != nil || !c.opt.KeepReady {
@@ -84,7 +84,7 @@ func (c *creation) publishCluster(ctx context.Context, step status.Step) error {
 	return nil
 }
 
-// withoutAddons wraps err for a cluster that is kept although its add-ons were not installed.
+// withoutAddons wraps err to explain that the cluster was kept but its add-ons were not installed.
 func (c *creation) withoutAddons(err error) error {
 	if c.Cfg.SimulatedNodes > 0 { // simulated nodes cannot be added later
 		return failure.With(fmt.Errorf("cluster %q is ready, but its add-ons or simulated nodes were not installed: %w", c.Cfg.Name, err),
@@ -102,8 +102,8 @@ func (c *creation) prepareAddons(ctx context.Context, step status.Step) (err err
 	return c.addons.Prepare(ctx, c.addons.Refs, step)
 }
 
-// installChosen installs the requested add-ons. It starts a new Options.Wait timeout, because
-// building their images may have used up the first one.
+// installChosen installs the requested add-ons. It restarts the Options.Wait timeout, because
+// building the add-ons' images may have used it up.
 func (c *creation) installChosen(ctx context.Context, step status.Step) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, c.opt.Wait, cluster.ReadyTimeoutError(c.opt.Wait))
 	defer cancel()

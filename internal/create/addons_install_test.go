@@ -17,7 +17,7 @@ import (
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 )
 
-// withAddon is a create of a cluster with an add-on, which no test can build.
+// withAddon returns the options for a cluster with an add-on whose build always fails.
 func withAddon(t *testing.T, l *clustertest.Lab) Options {
 	t.Helper()
 	l.Cache = filepath.Join(t.TempDir(), "file")
@@ -53,8 +53,8 @@ func TestAddonThatFailsLeavesTheCluster(t *testing.T) {
 	}
 }
 
-// TestCreateWithAddonInterrupted: an interruption before the cluster is ready leaves
-// nothing, and one after that the cluster.
+// TestCreateWithAddonInterrupted checks that an interrupt removes a cluster that is not ready yet,
+// but keeps a cluster that is ready.
 func TestCreateWithAddonInterrupted(t *testing.T) {
 	for name, at := range map[string]string{"before": "readiness", "after": ""} {
 		t.Run(name, func(t *testing.T) {
@@ -67,7 +67,7 @@ func TestCreateWithAddonInterrupted(t *testing.T) {
 					if step == at {
 						cancel(failure.ErrInterrupted)
 					}
-					if step == "artifacts of add-ons" { // a build that takes longer than all else
+					if step == "artifacts of add-ons" { // simulate a build that outlasts all other steps
 						wait.For(ctx, time.Hour)
 						cancel(failure.ErrInterrupted)
 					}

@@ -12,7 +12,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// labWith is a lab whose node image holds a load balancer, and a create that asks for it.
+// labWith returns a lab whose node image contains the given load balancer, and create options that
+// select that load balancer.
 func labWith(t *testing.T, balancer string) (*clustertest.Lab, Options) {
 	t.Helper()
 	l := clustertest.NewLab(t)
@@ -46,8 +47,8 @@ func TestCreateWithNginx(t *testing.T) {
 	}
 }
 
-// TestCreateWithKeepalived: what comes from the host goes to the address that the control planes
-// share, and is served there by its name.
+// TestCreateWithKeepalived checks that traffic from the host is forwarded to the control planes'
+// virtual IP, and that the API is served under that address.
 func TestCreateWithKeepalived(t *testing.T) {
 	l, opt := labWith(t, "keepalived")
 	env := l.Env(t, l)
@@ -90,7 +91,8 @@ func TestCreateWithKeepalived(t *testing.T) {
 	}
 }
 
-// TestImageWithoutTheLoadBalancer is refused before anything is made.
+// TestImageWithoutTheLoadBalancer checks that Run fails without creating anything if the node image
+// lacks the requested load balancer.
 func TestImageWithoutTheLoadBalancer(t *testing.T) {
 	l := clustertest.NewLab(t)
 	opt := labCreate(t, l, "a")

@@ -15,8 +15,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// waitControlPlanes waits until kubeadm has bootstrapped every control plane. No node joins
-// another: each starts with the full etcd member list, so they can come up in any order.
+// waitControlPlanes waits until kubeadm has bootstrapped every control plane node. The nodes do not
+// use "kubeadm join". Each starts with the full etcd member list, so they can start in any order.
 func (c *creation) waitControlPlanes(ctx context.Context) error {
 	err := c.eachNode(ctx, nodespec.RoleControlPlane, func(ctx context.Context, n provider.Node) error {
 		if err := c.WaitBooted(ctx, n); err != nil {

@@ -26,7 +26,7 @@ func Check(ctx context.Context, env *cluster.Env, opt Options) error {
 		return err
 	}
 	dead, err := env.DeadCreations(ctx, cfg.Name)
-	if err == nil && len(dead) == 0 { // otherwise Run would first free the ports and subnets of a killed create
+	if err == nil && len(dead) == 0 { // skip the check if a killed create left containers, because Run would remove them first
 		err = c.checkFree(ctx)
 	}
 	if err == nil {
@@ -41,8 +41,8 @@ func Check(ctx context.Context, env *cluster.Env, opt Options) error {
 	return nil
 }
 
-// checkHost runs the preflight checks and removes the leftovers of a killed create with the same
-// name.
+// checkHost runs the preflight checks. It also removes anything left behind by a killed attempt to
+// create a cluster with the same name.
 func (c *creation) checkHost(ctx context.Context) error {
 	return steps.InOrder(ctx, c.checkRequirements, func(ctx context.Context) error { return c.ClearName(ctx, c.Cfg.Name) }, c.checkFree)
 }
@@ -89,7 +89,7 @@ func (c *creation) checkIPVS(context.Context) error {
 	return c.CheckIPVS(c.host)
 }
 
-// checkKubeconfig selects and validates the kubeconfig file for the cluster's entry.
+// checkKubeconfig chooses the kubeconfig file to add the cluster to, and validates that file.
 func (c *creation) checkKubeconfig(context.Context) error {
 	if c.opt.NoKubeconfig {
 		return nil

@@ -9,15 +9,15 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// removeNode returns a function that removes one node of this create and its volumes.
+// removeNode returns a function that removes the named node and its volumes.
 func (c *creation) removeNode(name string) func(context.Context) error {
 	return func(ctx context.Context) error {
 		return c.Provider.Remove(ctx, provider.Selector{nodespec.LabelCreation: c.ID, nodespec.LabelNode: name})
 	}
 }
 
-// moveLoadBalancer recreates the load balancer with new host ports. It fails if another create
-// takes the cluster name in between.
+// moveLoadBalancer recreates the load balancer with new host ports. It fails if another process
+// takes the cluster name while the container is gone.
 func (c *creation) moveLoadBalancer(ctx context.Context) error {
 	if err := c.removeNode(c.Balancer())(ctx); err != nil {
 		return err

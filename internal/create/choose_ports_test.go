@@ -21,8 +21,8 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest"
 )
 
-// takenAtStart makes the first starts of a node fail because a port of it is
-// taken, and counts the starts.
+// takenAtStart makes starting the named node fail with ErrPortTaken the given number of times. It
+// returns a counter of the start attempts.
 func takenAtStart(p *providertest.Provider, name string, times int) *int {
 	starts := 0
 	p.Fail = func(op, n string) error {
@@ -37,8 +37,8 @@ func takenAtStart(p *providertest.Provider, name string, times int) *int {
 	return &starts
 }
 
-// retained runs a create up to where the fake engine has no API, and gives the
-// machines it made, by name.
+// retained calls Run with Retain set and returns the created machines by name. Run always fails,
+// because the fake engine has no API server.
 func retained(ctx context.Context, t *testing.T, p *providertest.Provider, opt Options) (map[string]provider.Node, error) {
 	t.Helper()
 	opt.Retain = true
@@ -126,7 +126,7 @@ func TestRequestedPortIsCheckedFirst(t *testing.T) {
 	}
 	defer l.Close()
 	taken := l.Addr().(*net.TCPAddr).AddrPort()
-	elsewhere := netip.MustParseAddrPort("192.0.2.1:6443") // for documentation only: no host has it
+	elsewhere := netip.MustParseAddrPort("192.0.2.1:6443") // reserved for documentation, so no host has this address
 	for at, code := range map[netip.AddrPort]int{taken: failure.CodeFailed, elsewhere: failure.CodeUsage} {
 		opt := wanted(t, "c", 1)
 		opt.Config.Networking.APIServerAddress, opt.Config.Networking.APIServerPort = at.Addr(), int(at.Port())

@@ -29,7 +29,7 @@ import (
 // Options configures Run and Check.
 type Options struct {
 	Config *clusterconfig.Cluster
-	// Wait is the timeout from starting the nodes until the cluster is ready.
+	// Wait limits the time from starting the nodes until the cluster is ready.
 	Wait time.Duration
 	// ReadyLimit, if set, limits the wait for readiness. When it expires, Run warns and continues
 	// instead of failing.
@@ -49,35 +49,35 @@ type Options struct {
 	NewCA bool
 }
 
-// creation is the state of a running create.
+// creation holds the state of one Run call.
 type creation struct {
 	*provision.Batch
 	opt Options
-	// waitCtx returns the context that limits the waiting steps; see limit.
+	// waitCtx returns the context that enforces the timeout on waiting steps. See creation.limit.
 	waitCtx     func() context.Context
 	diskWatcher sync.WaitGroup // the goroutine that polls free disk space
-	releaseTurn func()         // nil unless this create holds a turn
+	releaseTurn func()         // releases the concurrency slot (see turn.go); nil if none is held
 	created     bool           // there may be containers or networks to roll back
 	kept        bool           // keep the cluster even if its add-ons fail
 
 	host            provider.Host
-	hostRanges      []netip.Prefix // address ranges of the host cluster
+	hostRanges      []netip.Prefix // address ranges of the cluster in which the nodes run as pods
 	access          provider.Access
 	pauseImage      string
 	mirrors         map[string][]nodespec.Mirror // by source, such as nodespec.MirrorsOfUser
 	images          ownImages
 	secrets         []nodespec.File // registry credentials for every node
-	kubeconfig      string          // absolute path of the file to merge the entry into
+	kubeconfig      string          // absolute path of the kubeconfig file to add the cluster to
 	entry           []byte          // the cluster's own kubeconfig
-	merged          bool            // the kubeconfig file may contain the entry
-	publishesOnNode bool            // the single control plane publishes the API port instead of the load balancer
+	merged          bool            // the cluster may have been added to the kubeconfig file
+	publishesOnNode bool            // the only control plane node, not the load balancer, publishes the API port
 	server          string          // URL of the API as seen from the host
 	dnsRuns         chan struct{}   // closed once the cluster DNS pods are running
 
 	addons  *addon.Job // the requested add-ons, or nil
 	network *addon.Job // the pod network add-on, or nil
 
-	kubelets map[string]*nodeimages.Parts // kubelets older than the cluster, by version
+	kubelets map[string]*nodeimages.Parts // kubelets that are older than the cluster's version, keyed by version
 	restored restoration
 }
 
@@ -88,8 +88,8 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) (*cluster.Summary, 
 	if err != nil {
 		return nil, err
 	}
-	// Stop a concurrent prune from removing the node image. Failing to lock is harmless, because
-	// such a cache cannot be pruned either.
+	// Lock the cache so that a concurrent prune cannot remove the node image. If locking fails,
+	// pruning would fail too, so the error is ignored.
 	if release, err := cache.UseCache(ctx, env.CacheDir); err == nil {
 		defer release()
 	}
@@ -110,7 +110,8 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) (*cluster.Summary, 
 	}()
 	c.waitCtx = c.limit(bounded)
 	var s *cluster.Summary
-	// The steps have no undo actions: fail collects logs first and then removes everything at once.
+	// The steps do not undo themselves. On failure, c.fail collects the logs and then removes
+	// everything at once.
 	if err = steps.Run(ctx, c, c.Reporter, steps.Back{}, c.plan()); err == nil {
 		s, err = c.summary(ctx)
 		err = steps.WithCause(ctx, err)
@@ -128,8 +129,8 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) (*cluster.Summary, 
 }
 
 const (
-	// engineRestartTimeout is how long a rollback waits for an unreachable engine. A restarted
-	// engine would bring the half-created cluster back.
+	// engineRestartTimeout is how long a rollback waits for an unreachable container engine.
+	// Without the wait, the half-created cluster would reappear when the engine restarts.
 	engineRestartTimeout = time.Minute
 	enginePollInterval   = 500 * time.Millisecond
 )
@@ -168,8 +169,8 @@ func (c *creation) summary(ctx context.Context) (*cluster.Summary, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Detect a concurrent delete. If it began before the kubeconfig was written, only the rollback
-	// can remove the entry.
+	// Fail if the cluster was deleted concurrently. The deletion may have started before the
+	// kubeconfig entry was written, in which case the rollback must remove the entry.
 	if len(nodes) <= len(c.Cfg.Nodes) {
 		return nil, fmt.Errorf("only %d of the cluster's %d containers still exist", len(nodes), len(c.Cfg.Nodes)+1)
 	}

@@ -72,7 +72,7 @@ func TestCreateThatFailsLeavesNothing(t *testing.T) {
 	}
 }
 
-// TestMissingEngineFeatures: a create says what is missing, and makes nothing.
+// TestMissingEngineFeatures checks that Run names the missing feature and creates no nodes.
 func TestMissingEngineFeatures(t *testing.T) {
 	for missing, change := range map[string]func(*provider.Host, *clusterconfig.Cluster){
 		"CAP_SYS_RESOURCE": func(h *provider.Host, cfg *clusterconfig.Cluster) {
@@ -93,7 +93,7 @@ func TestMissingEngineFeatures(t *testing.T) {
 
 func TestLoadBalancerStartsAfterTheNodes(t *testing.T) {
 	p := clustertest.Engine(t)
-	_, _ = Run(t.Context(), clustertest.Env(t, p), wanted(t, "c", 3)) // it ends where kubeadm would run
+	_, _ = Run(t.Context(), clustertest.Env(t, p), wanted(t, "c", 3)) // fails at the kubeadm step
 	starts := slices.DeleteFunc(p.Calls(), func(call string) bool { return !strings.HasPrefix(call, "StartNode ") })
 	if len(starts) != 4 || starts[3] != "StartNode c-lb" {
 		t.Errorf("starts: %q", starts)
@@ -112,7 +112,7 @@ func TestKubeletAsksForNoOOMScoreThatItCannotHave(t *testing.T) {
 	} {
 		p, opt := clustertest.Engine(t), wanted(t, "c", 1)
 		p.HostInfo.MissingCaps, p.HostInfo.Rootless, opt.Retain = host.missing, host.rootless, true
-		_, _ = Run(t.Context(), clustertest.Env(t, p), opt) // it ends where kubeadm would run
+		_, _ = Run(t.Context(), clustertest.Env(t, p), opt) // fails at the kubeadm step
 		text, err := p.ReadFile("c-control-plane-1", "/var/lib/kubelet/config.yaml")
 		if err != nil || strings.Contains(string(text), "oomScoreAdj: 0") != host.restrict {
 			t.Errorf("%s: %v\n%s", name, err, text)
@@ -129,7 +129,8 @@ func TestCreateNamesTheStepThatFailed(t *testing.T) {
 	}
 }
 
-// The steps after these need an API; the lifecycle suite walks them all.
+// This test stops at the "control plane" step, because later steps need an API server. The
+// lifecycle suite covers all steps.
 func TestCreateInterruptedAtEveryStepBeforeTheAPI(t *testing.T) {
 	for _, step := range Steps()[:slices.Index(Steps(), "control plane")+1] {
 		t.Run(step, func(t *testing.T) {
@@ -206,7 +207,7 @@ func TestCreateClearsLeftoversOfKilledCreate(t *testing.T) {
 	self, dead := clustertest.Creators(t)
 	for _, tc := range []struct {
 		by   cluster.Creator
-		want bool // the name is free
+		want bool // whether the cluster name is available
 	}{{dead, true}, {self, false}} {
 		if _, err := p.CreateNode(t.Context(), provider.NodeSpec{Name: "c-lb", Image: clustertest.Image, Labels: map[string]string{
 			nodespec.LabelCluster: "c", nodespec.LabelRole: string(nodespec.RoleLoadBalancer),
@@ -223,7 +224,7 @@ func TestCreateClearsLeftoversOfKilledCreate(t *testing.T) {
 
 func TestTwoCreatesOfOneName(t *testing.T) {
 	p := clustertest.Engine(t)
-	// Both are past the look at the name before either reserves it.
+	// Make both Run calls pass the name check before either one reserves the name.
 	var gate sync.WaitGroup
 	gate.Add(2)
 	errs := make([]error, 2)
@@ -311,7 +312,7 @@ func TestImageOfAnotherVersion(t *testing.T) {
 func TestCreateThatIsNotReadyInTime(t *testing.T) {
 	p := clustertest.EngineWith(t, "never/booted")
 	opt := wanted(t, "c", 1)
-	opt.Wait = 2 * time.Second // enough to come as far as the boot on a busy machine
+	opt.Wait = 2 * time.Second // long enough to reach the boot step on a busy host
 	_, err := Run(t.Context(), clustertest.Env(t, p), opt)
 	var late *steps.TimeoutError
 	if !errors.As(err, &late) || !strings.Contains(err.Error(), "booting node c-control-plane-1") {

@@ -16,14 +16,14 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// slowlyGone is an engine that a delete begins on when the control plane boots, and that
-// removes the load balancer later than that.
+// slowlyGone is a provider that simulates a slow, concurrent deletion of the cluster. The control
+// plane is removed first, and the load balancer after a delay.
 type slowlyGone struct {
 	provider.Provider
-	began atomic.Pointer[time.Time] // the delete
-	seen  bool                      // the control plane is seen to go, and has not gone at once
-	later time.Duration             // the load balancer
-	looks atomic.Int32              // since it began
+	began atomic.Pointer[time.Time] // when the deletion started
+	seen  bool                      // list the control plane as Removing instead of dropping it immediately
+	later time.Duration             // delay until the load balancer disappears
+	looks atomic.Int32              // number of Nodes calls since the deletion started
 }
 
 func (s *slowlyGone) Nodes(ctx context.Context, sel provider.Selector) ([]provider.Node, error) {
@@ -62,7 +62,8 @@ func TestCreateDetectsSlowDelete(t *testing.T) {
 	}
 }
 
-// TestCreateThatLosesAMachine: when the others stay, it is not waited long for their end.
+// TestCreateThatLosesAMachine checks that IsDeleted gives up quickly if one machine disappears but
+// the others remain.
 func TestCreateThatLosesAMachine(t *testing.T) {
 	for name, test := range map[string]struct {
 		seen   bool

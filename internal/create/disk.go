@@ -14,7 +14,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// diskNeed is the number of bytes that a node writes until it is Ready, by role. etcd alone
+// diskNeed maps each role to the number of bytes that a node writes before it is Ready. etcd alone
 // preallocates 128 MB.
 var diskNeed = map[nodespec.Role]int64{nodespec.RoleControlPlane: 200e6, nodespec.RoleWorker: 50e6}
 
@@ -37,8 +37,8 @@ func (c *creation) checkDisk(context.Context) error {
 }
 
 const (
-	// diskFullThreshold is the free space below which the disk counts as full. etcd preallocates
-	// four times as much for each new WAL file.
+	// diskFullThreshold is the free space, in bytes, below which the disk counts as full. etcd
+	// needs four times this amount for each new WAL file.
 	diskFullThreshold = 16e6
 	diskPollInterval  = 2 * time.Second
 )
@@ -75,8 +75,8 @@ func (c *creation) cancelOnFullDisk(ctx context.Context) context.Context {
 	return ctx
 }
 
-// withDiskFull adds a disk-full cause and a hint to err if the engine's disk is full and err lacks
-// them.
+// withDiskFull adds a "disk full" cause and hint to err if the container engine's disk is full. It
+// does not add them twice.
 func (c *creation) withDiskFull(ctx context.Context, err error) error {
 	full := errors.Is(err, provider.ErrNoSpace)
 	if full && failure.Code(err) == failure.CodeHost {

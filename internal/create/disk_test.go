@@ -28,11 +28,11 @@ func TestCreateOnAFullDisk(t *testing.T) {
 	}
 }
 
-// filling is an engine whose disk is full from the first start of a machine on.
+// filling is a provider whose disk becomes full when the first machine starts.
 type filling struct {
 	provider.Provider
 	full  atomic.Bool
-	start error // what a start then gives; nil if it does not end by itself
+	start error // error that StartNode returns; if nil, StartNode blocks until canceled
 }
 
 func (f *filling) StartNode(ctx context.Context, _ string) error {

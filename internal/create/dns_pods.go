@@ -15,7 +15,7 @@ const dnsPods = "k8s-app=kube-dns"
 // awaitDNSPods closes c.dnsRuns when all cluster DNS pods are running or ctx is done.
 func (c *creation) awaitDNSPods(ctx context.Context) {
 	defer close(c.dnsRuns)
-	// Any error here also fails waitProbe, which reports it.
+	// Ignore the error: waitProbe fails in the same way and reports it.
 	_ = c.FollowPods(ctx, metav1.NamespaceSystem, metav1.ListOptions{LabelSelector: dnsPods}, func(pods map[string]*corev1.Pod) (bool, error) {
 		return len(pods) > 0 && !slices.ContainsFunc(slices.Collect(maps.Values(pods)), notRunning), nil
 	})

@@ -11,7 +11,7 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 )
 
-// dnsPod is a pod of cluster DNS whose container runs, or not, and is ready, or not.
+// dnsPod returns a cluster DNS pod with the given container status.
 func dnsPod(name string, running, ready bool) *corev1.Pod {
 	status := corev1.ContainerStatus{Ready: ready}
 	if running {

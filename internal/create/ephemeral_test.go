@@ -9,7 +9,7 @@ import (
 
 func TestEphemeralIsMarkedFromTheStart(t *testing.T) {
 	for _, ephemeral := range []bool{true, false} {
-		p := clustertest.Engine(t) // in which creates fail after the nodes have been made
+		p := clustertest.Engine(t) // with this fake engine, Run fails after creating the nodes
 		opt := wanted(t, "c", 1)
 		opt.Config.Ephemeral, opt.Retain = ephemeral, true
 		env := clustertest.Env(t, p)

@@ -19,7 +19,7 @@ import (
 // logTimeout limits log collection, because an unhealthy node may not respond.
 const logTimeout = 30 * time.Second
 
-// logDirsKept is the number of failed creates whose logs are kept.
+// logDirsKept is how many log directories of failed creations are kept.
 const logDirsKept = 10
 
 // withLogs exports the nodes' logs before the rollback, and attaches the log directory and the
@@ -50,13 +50,14 @@ func (c *creation) withLogs(ctx context.Context, err error) error {
 		return err
 	}
 	options := []failure.Option{failure.Log(dir)}
-	if len(s.Causes) > 0 && !errors.Is(err, provider.ErrNoSpace) { // on a full disk, the findings are only symptoms
+	if len(s.Causes) > 0 && !errors.Is(err, provider.ErrNoSpace) { // if the disk is full, the problems in the logs are only symptoms
 		options = append(options, failure.Output(findings(s.Causes)))
 	}
 	return failure.With(err, options...)
 }
 
-// findings quotes the first few problems in the logs. Which of them caused the failure is not known.
+// findings formats the first few problems found in the logs. It lists several because the root
+// cause is unknown.
 func findings(causes []logdump.Cause) string {
 	text := "found in the logs:\n"
 	for _, c := range causes[:min(len(causes), 3)] {

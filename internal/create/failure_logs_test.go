@@ -22,7 +22,7 @@ func TestOldLogsAreRemoved(t *testing.T) {
 	logs := filepath.Join(env.CacheDir, "logs")
 	own := []string{"mine", "mine-2001"} // somebody else's
 	for i := range logDirsKept + 3 {
-		// Names sort the other way round than times.
+		// Choose names whose alphabetical order is the reverse of their timestamp order.
 		own = append(own, fmt.Sprintf("%c-b-200101%02dT101112", 'z'-i, i+1))
 	}
 	for _, name := range own {
@@ -50,8 +50,8 @@ func TestOldLogsAreRemoved(t *testing.T) {
 	}
 }
 
-// A failed create exports the logs, and its error names their directory and the first finding.
-// No command runs in the load balancer.
+// If Run fails, it exports the logs. The error names the log directory and the first problem found
+// in the logs. Log collection runs no commands in the load balancer.
 func TestFailedCreateExportsLogs(t *testing.T) {
 	p := clustertest.Engine(t)
 	var mu sync.Mutex

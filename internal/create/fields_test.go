@@ -25,7 +25,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// recorder keeps all that a create sends to the engine.
+// recorder is a provider that records the node specs and files that Run sends to it.
 type recorder struct {
 	provider.Provider
 	mu   sync.Mutex
@@ -47,7 +47,8 @@ func (r *recorder) CopyTo(ctx context.Context, id, dir string, tar io.Reader) er
 
 const fullImage, otherImage = "kluster/node:full", "kluster/node:other"
 
-// labFor returns a lab whose images hold every runtime and load balancer, and the create that a file asks for.
+// labFor returns a lab whose images contain every runtime and load balancer, and the create options
+// for the given configuration file.
 func labFor(t *testing.T, file string) (*clustertest.Lab, Options) {
 	t.Helper()
 	l := clustertest.NewLab(t)
@@ -83,7 +84,8 @@ func sentFor(t *testing.T, file string) string {
 	return r.sent.String()
 }
 
-// effects has, for each field, a file that sets it and what the engine or a node gets only then.
+// effects maps each configuration field to two strings: a file that sets the field, and text that
+// is sent to the provider only if the field is set.
 func effects(t *testing.T) map[string][2]string {
 	t.Helper()
 	ca, err := pki.NewServers("test", time.Now())
@@ -163,7 +165,8 @@ func effects(t *testing.T) map[string][2]string {
 	return all
 }
 
-// shownElsewhere are the fields that build or download something, each with the test of its effect.
+// shownElsewhere lists the fields that trigger a build or download and cannot be tested here. It
+// maps each field to the file that tests it.
 var shownElsewhere = map[string]string{
 	"kubernetesVersion": "e2e/suites/versions/versions_test.go", "imageFrom": "e2e/suites/fetching/downloads_test.go",
 	"simulatedNodes": "e2e/suites/configs/simulated_test.go", "addons": "internal/create/addons_install_test.go",
@@ -172,7 +175,7 @@ var shownElsewhere = map[string]string{
 	"registries.caches.registry": "internal/create/use_registries_test.go", "registries.caches.url": "e2e/suites/runtimes/registry_test.go",
 }
 
-// fieldsOf returns the paths of all fields that hold a value.
+// fieldsOf returns the paths of all leaf fields of a type.
 func fieldsOf(of reflect.Type, path string) (all []string) {
 	for of.Kind() == reflect.Pointer || of.Kind() == reflect.Slice {
 		of = of.Elem()

@@ -13,8 +13,8 @@ import (
 	"github.com/kluster-project/kluster/internal/registry"
 )
 
-// unsupportedInPods lists the features that nodes in a host cluster do not support, each with an
-// alternative.
+// unsupportedInPods lists the features that are unavailable when nodes run as pods, each with a
+// suggested alternative.
 var unsupportedInPods = []struct {
 	what, instead string
 	asked         func(*clusterconfig.Cluster) bool
@@ -34,8 +34,8 @@ var unsupportedInPods = []struct {
 	{"IPv6", "omit ipFamily", func(c *clusterconfig.Cluster) bool { return c.Networking.IPFamily != "ipv4" }},
 }
 
-// fitHostCluster rejects features that nodes running as pods do not support, and keeps the
-// cluster's subnets from overlapping the host cluster's.
+// fitHostCluster adapts the configuration for nodes that run as pods in a host cluster. It rejects
+// unsupported features and avoids subnets that overlap the host cluster's subnets.
 func (c *creation) fitHostCluster(ctx context.Context) (err error) {
 	if c.HostCluster() == nil {
 		return nil

@@ -13,7 +13,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// usualHost has the subnets that a cluster has by default.
+// usualHost is a host cluster that uses the default pod and Service subnets.
 type usualHost struct{ provider.HostCluster }
 
 func (usualHost) Ranges(context.Context) ([]netip.Prefix, error) {

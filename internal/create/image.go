@@ -17,7 +17,7 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
 )
 
-// ownImages holds the references of the preloaded images that create itself uses.
+// ownImages holds the references of the preloaded images that this package uses.
 type ownImages struct{ agnhost, busybox, provisioner string }
 
 // ensureImage resolves each node's image. It builds the image for the cluster's Kubernetes version
@@ -42,8 +42,8 @@ func (c *creation) ensureImage(ctx context.Context, step status.Step) error {
 	if err := c.checkImages(ctx); err != nil || c.access.SeesFiles() {
 		return err
 	}
-	// If the engine's files are not visible from here, some host details are only available once it
-	// has an image to run.
+	// If this process cannot see the container engine's files, the provider needs an image to find
+	// some host details. Query the host again now that an image exists.
 	var err error
 	c.host, err = c.Provider.Host(ctx)
 	return err
@@ -108,7 +108,7 @@ func (c *creation) checkImages(ctx context.Context) error {
 	return nil
 }
 
-// findPreloaded looks up the preloaded images that create itself uses.
+// findPreloaded looks up the preloaded images that this package uses.
 func (c *creation) findPreloaded(m nodespec.Manifest) error {
 	var errs [4]error
 	c.pauseImage, errs[0] = nodeimages.Preloaded(m, "pause")

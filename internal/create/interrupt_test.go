@@ -42,8 +42,8 @@ func TestCreateInterruptedAtEveryStep(t *testing.T) {
 	}
 }
 
-// walk calls f for each engine call of a create, with its number from 1 on. There are as
-// many as a create that is left alone makes.
+// walk counts the provider calls of a successful Run. It then calls f once for each call number,
+// starting at 1, with a new lab each time.
 func walk(t *testing.T, f func(t *testing.T, l *clustertest.Lab, call int)) {
 	t.Helper()
 	calls := 0
@@ -70,7 +70,7 @@ func TestCreateInterruptedAtEveryCallOfTheEngine(t *testing.T) {
 		l.AtCall(call, func() error { cancel(failure.ErrInterrupted); return nil })
 		_, err := Run(ctx, l.Env(t, l), labCreate(t, l, "c"))
 		l.Fail = nil
-		if err == nil { // it came when all had been made
+		if err == nil { // the interrupt arrived after the cluster was complete
 			l.CheckComplete(t, "c")
 			return
 		}
@@ -81,7 +81,7 @@ func TestCreateInterruptedAtEveryCallOfTheEngine(t *testing.T) {
 	})
 }
 
-// doomed is an engine whose nodes say that their creator has died.
+// doomed is a provider that labels new nodes as created by a process that has died.
 type doomed struct {
 	provider.Provider
 	by string
@@ -92,8 +92,8 @@ func (d doomed) CreateNode(ctx context.Context, spec provider.NodeSpec) (provide
 	return d.Provider.CreateNode(ctx, spec)
 }
 
-// killCreate runs a create whose process dies before a call of the engine: none of what
-// it does from then on has an effect. It reports whether the create was complete by then.
+// killCreate simulates killing Run just before the given provider call, by failing that call and
+// all later ones. It reports whether Run had already finished.
 func killCreate(t *testing.T, l *clustertest.Lab, call int) (complete bool) {
 	t.Helper()
 	_, dead := clustertest.Creators(t)
@@ -132,7 +132,7 @@ func TestCreateKilledAtEveryCallOfTheEngine(t *testing.T) {
 			killCreate(t, l, call)
 			_, err := Run(t.Context(), l.Env(t, l), labCreate(t, l, "c"))
 			if exists := (*cluster.ExistsError)(nil); errors.As(err, &exists) {
-				return // it was marked as made: a cluster that works, of which its user learns
+				return // the cluster was already marked as created, so it works and the user is told that it exists
 			}
 			if err != nil {
 				t.Fatal(err)
@@ -164,7 +164,7 @@ func TestKilledCreateDoesNotKeepItsSubnet(t *testing.T) {
 func TestRollbackWaitsForAnEngineThatIsRestarted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := clustertest.NewLab(t)
-		var mu sync.Mutex // nodes are made side by side
+		var mu sync.Mutex // nodes are created concurrently
 		down := 0
 		l.Fail = func(op, _ string) error {
 			mu.Lock()

@@ -24,7 +24,7 @@ func TestKubeadmDefaultsHaveRSAKeys(t *testing.T) {
 	}
 }
 
-// The node agent of an older image would keep its tuning without a word.
+// The node agent in an older image would silently ignore --kubeadm-defaults.
 func TestKubeadmDefaultsRefuseOlderImages(t *testing.T) {
 	opt := wanted(t, "c", 1)
 	opt.Config.KubeadmDefaults = true

@@ -20,7 +20,7 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest"
 )
 
-// withEntry makes a kubeconfig that holds a cluster's entry.
+// withEntry adds the named cluster to the kubeconfig at path.
 func withEntry(t *testing.T, path, name string) {
 	t.Helper()
 	conf, err := kubeconfig.Render(kubeconfig.Entry{Name: naming.Kluster.Context(name), Server: "https://127.0.0.1:1"})
@@ -41,7 +41,7 @@ func holdsEntry(t *testing.T, path, name string) bool {
 	return strings.Contains(string(data), naming.Kluster.Context(name))
 }
 
-// madeWith puts a node into the engine whose cluster's entry went into path.
+// madeWith creates a node whose labels record path as the cluster's kubeconfig file.
 func madeWith(t *testing.T, p *providertest.Provider, name, path string) {
 	t.Helper()
 	label, err := cluster.Facts{Kubeconfig: path}.Label()
@@ -123,7 +123,8 @@ func TestDeleteWithoutAHome(t *testing.T) {
 	}
 }
 
-// A second delete finds no node whose labels name the file.
+// A failed Delete must still remove the kubeconfig entry. A retry might find no node whose labels
+// name the kubeconfig file.
 func TestDeleteThatFailsRemovesTheEntry(t *testing.T) {
 	p := clustertest.Engine(t)
 	recorded := filepath.Join(t.TempDir(), "config")

@@ -42,8 +42,8 @@ func (c *creation) findKubelets(ctx context.Context, step status.Step) error {
 	})
 }
 
-// settleKubelets calls open for each kubelet version that differs from the cluster's, and records
-// the resolved version in each node's configuration.
+// settleKubelets resolves the nodes' kubelet versions and stores them in the nodes' configuration.
+// It calls the open function for each version that differs from the cluster's.
 func (c *creation) settleKubelets(open func(version, runtime string) error) error {
 	used := map[string]string{}
 	c.Cfg.Nodes = slices.Clone(c.Cfg.Nodes) // do not modify the caller's slice
@@ -60,8 +60,9 @@ func (c *creation) settleKubelets(open func(version, runtime string) error) erro
 	return nil
 }
 
-// settleKubelet returns the version of a node's kubelet, or "" for the cluster's. Either version may
-// have been substituted, and a kubelet must not be newer than the cluster.
+// settleKubelet returns a node's kubelet version, or "" if it is the cluster's version. A
+// substitute may have replaced either version, so it ensures that the kubelet is not newer than the
+// cluster.
 func (c *creation) settleKubelet(n clusterconfig.Node, open func(version, runtime string) error) (string, error) {
 	own, asked, substitute := c.Cfg.KubernetesVersion, n.KubernetesVersion, c.Cfg.Substitutes[n.KubernetesVersion]
 	if semver.Compare(asked, own) > 0 {

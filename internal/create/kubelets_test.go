@@ -20,7 +20,8 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest"
 )
 
-// TestOlderKubelets: a worker gets an older one before it starts, and nothing else of that version.
+// TestOlderKubelets checks that a worker gets the older kubelet before the kubelet starts, and gets
+// no other component of the older version.
 func TestOlderKubelets(t *testing.T) {
 	const older = "v1.35.4"
 	l := clustertest.NewLab(t)
@@ -39,7 +40,7 @@ func TestOlderKubelets(t *testing.T) {
 		Images:     []nodespec.ImageRecord{{Ref: "a/pause:1"}, {Ref: "a/agnhost:1"}, {Ref: "a/busybox:1"}, {Ref: "a/local-path-provisioner:1"}},
 	})
 	var mu sync.Mutex
-	var did []string // to kubelets
+	var did []string // actions performed on kubelets
 	handle := l.Handle
 	l.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
 		line := strings.Join(cmd.Args, " ")

@@ -14,8 +14,7 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest"
 )
 
-// layered is an engine whose images have a LabelLayers. It notes what nodes
-// are asked for.
+// layered is a provider that sets LabelLayers on every image and records the spec of each new node.
 type layered struct {
 	*providertest.Provider
 
@@ -48,7 +47,7 @@ func TestNodesMountTheStoresOfTheImage(t *testing.T) {
 	nodes := 0
 	for _, spec := range p.specs {
 		if !spec.System {
-			continue // the load balancer
+			continue // skip the load balancer
 		}
 		nodes++
 		if diff := cmp.Diff(map[string]string{"/opt/kluster/store/containerd": "sha256:1"}, spec.LayerMounts); diff != "" {

@@ -52,7 +52,8 @@ func (c *creation) createCAs(context.Context) error {
 	return err
 }
 
-// readMounted returns the content of a node's file if a user mount provides it, or nil.
+// readMounted returns the content of a file in a node if the file comes from a user's mount, and
+// nil otherwise.
 func (c *creation) readMounted(n clusterconfig.Node, at string) ([]byte, error) {
 	m, host := mountOf(n, at)
 	if host == "" {
@@ -71,8 +72,8 @@ func (c *creation) readMounted(n clusterconfig.Node, at string) ([]byte, error) 
 	return text, nil
 }
 
-// mountOf returns the user mount that contains a path in a node, and the corresponding host path.
-// host is "" if there is no such mount.
+// mountOf finds the user's mount that contains a path in a node. It returns the mount and the
+// matching path on the host, which is "" if no mount contains the path.
 func mountOf(n clusterconfig.Node, at string) (m clusterconfig.Mount, host string) {
 	for _, other := range n.Mounts {
 		if cluster.Within(at, other.ContainerPath) && len(other.ContainerPath) > len(m.ContainerPath) {
@@ -83,9 +84,9 @@ func mountOf(n clusterconfig.Node, at string) (m clusterconfig.Mount, host strin
 	return m, host
 }
 
-// withoutMounted filters out the files that a user mount already provides, so that user files are
-// never overwritten. A configuration file that is mounted individually replaces kluster's; any
-// other conflict is an error.
+// withoutMounted drops the files that a user's mount already provides, so that user files are never
+// overwritten. The user may replace a configuration file by mounting that single file. Any other
+// conflict is an error.
 func (c *creation) withoutMounted(n clusterconfig.Node, files []nodespec.File) ([]nodespec.File, error) {
 	var kept []nodespec.File
 	for _, f := range files {
@@ -103,7 +104,8 @@ func (c *creation) withoutMounted(n clusterconfig.Node, files []nodespec.File) (
 		_, err := os.Lstat(host)
 		switch {
 		case err == nil && slices.Contains(pki.Shared, strings.TrimPrefix(f.Path, pki.Dir+"/")):
-			// createCAs has read this file, and all nodes use it.
+			// Skip the file: createCAs has already read the user's copy, and all nodes use that
+			// copy.
 		case errors.Is(err, fs.ErrNotExist) && !m.ReadOnly:
 			kept = append(kept, f)
 		case err != nil && !errors.Is(err, fs.ErrNotExist):

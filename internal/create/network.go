@@ -14,9 +14,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// reserveName creates the load balancer's container without starting it. The engine assigns
-// container names atomically, so only one of two concurrent creates with the same name gets past
-// this step, and the other has nothing to clean up.
+// reserveName claims the cluster name by creating the load balancer's container without starting
+// it. Container names are unique, so if two processes create the same cluster concurrently, one
+// fails here and has nothing to clean up.
 func (c *creation) reserveName(ctx context.Context) error {
 	unpacked, err := c.nameUnpacked(ctx)
 	if err != nil {
@@ -48,7 +48,7 @@ func (c *creation) createLoadBalancer(ctx context.Context) error {
 		return err
 	}
 	maps.Copy(labels, holder)
-	if !c.publishesOnNode { // otherwise hide the load balancer from tools that look for kind's labels
+	if !c.publishesOnNode { // if a node publishes the API, omit kind's labels so that tools ignore the load balancer
 		maps.Copy(labels, c.Cfg.Naming.Labels(c.Cfg.Name, nodespec.RoleLoadBalancer))
 	}
 	// Set this first, because an interrupted call may still create the container.
@@ -92,7 +92,7 @@ func (c *creation) allocateNetwork(ctx context.Context) (provider.Network, error
 	}
 	for p := range cluster.Candidates(c.host.AddressPools, taken) {
 		net, err := c.tryNetwork(ctx, c.withFamilies(p, cluster.Subnet6(c.ID)))
-		// If a concurrent create has taken the subnet, try the next one.
+		// If another process has just taken the subnet, try the next one.
 		if !errors.Is(err, provider.ErrSubnetTaken) {
 			return net, err
 		}
@@ -133,8 +133,8 @@ func (c *creation) takenPrefixes(ctx context.Context) ([]netip.Prefix, error) {
 	return append(host, own...), err
 }
 
-// ownPrefixes is takenPrefixes without the host's networks. Not even a user-chosen subnet may
-// overlap these.
+// ownPrefixes is like takenPrefixes but omits the host's networks. Even a subnet that the user
+// chose must not overlap these prefixes.
 func (c *creation) ownPrefixes(ctx context.Context) ([]netip.Prefix, error) {
 	taken := slices.Concat(c.Cfg.Networking.PodSubnets, c.Cfg.Networking.ServiceSubnets, c.hostRanges)
 	if c.HostCluster() != nil {

@@ -18,8 +18,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// createNodes creates each container, copies its files in and starts it. The load balancer starts
-// last, while the nodes boot, because the API servers take several seconds to come up.
+// createNodes creates each container, copies its files into it and starts it. The load balancer
+// starts last, because it is not needed until the API servers come up several seconds later.
 func (c *creation) createNodes(ctx context.Context) error {
 	if err := c.CreateNodes(ctx, c.createNode); err != nil {
 		return err
@@ -126,8 +126,9 @@ func (c *creation) nodeConf(n clusterconfig.Node) nodespec.Node {
 	return conf
 }
 
-// selfSignedKubelets reports whether kubelets use self-signed serving certificates, as with
-// kubeadm's defaults. They cannot in a hardened cluster, whose API servers verify them.
+// selfSignedKubelets reports whether kubelets use self-signed serving certificates, which is
+// kubeadm's default. A hardened cluster never does, because its API servers verify the
+// certificates.
 func (c *creation) selfSignedKubelets() bool { return c.Cfg.KubeadmDefaults && !c.Cfg.Hardened }
 
 // balancerAddrs returns the address pool for LoadBalancer Services.
@@ -138,8 +139,8 @@ func (c *creation) balancerAddrs() []nodespec.AddrRange {
 	return cluster.BalancerAddrs(c.Facts.Subnets, len(c.Cfg.Nodes), c.Facts.VirtualAddr())
 }
 
-// nodeEnv returns a node's environment: the proxy variables, with the cluster's own addresses in
-// NO_PROXY, and the user's variables.
+// nodeEnv returns a node's environment variables: the proxy settings and the user's variables. It
+// adds the cluster's own addresses to NO_PROXY.
 func (c *creation) nodeEnv(n clusterconfig.Node) map[string]string {
 	env := map[string]string{}
 	for k, v := range c.proxyEnv() {

@@ -11,7 +11,7 @@ import (
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 )
 
-// creating is a create of a cluster that has made nothing yet.
+// creating returns a creation on which no step has run yet.
 func creating(env *cluster.Env, cfg *clusterconfig.Cluster) *creation {
 	return &creation{Batch: provision.New(env, cfg)}
 }
@@ -21,7 +21,7 @@ func wanted(t *testing.T, name string, nodes int) Options {
 	return Options{Config: clustertest.Config(t, name, nodes), Wait: 10 * time.Second, Kubeconfig: filepath.Join(t.TempDir(), "config")}
 }
 
-// labCreate is a create of a cluster of two nodes.
+// labCreate returns the options for creating a two-node cluster in a lab.
 func labCreate(t *testing.T, l *clustertest.Lab, name string) Options {
 	t.Helper()
 	opt := wanted(t, name, 2)

@@ -13,8 +13,8 @@ import (
 	"github.com/kluster-project/kluster/internal/registry"
 )
 
-// plan returns the steps of a create. Independent steps run concurrently, because most of the
-// time is spent waiting for components to start.
+// plan returns the steps that create a cluster. Independent steps run concurrently, because most of
+// the time is spent waiting for components to start.
 func (c *creation) plan() []steps.Step[*creation] {
 	readiness := "Waiting for nodes"
 	if c.reachesServices() && !c.restores() {
@@ -24,7 +24,7 @@ func (c *creation) plan() []steps.Step[*creation] {
 		{Name: "host", Title: "Running preflight checks", Run: steps.Quiet((*creation).checkHost)},
 		{Name: "node image", Title: "Preparing the node image", Run: (*creation).ensureImage},
 		{Name: "older kubelets", Title: "Preparing older kubelets", When: (*creation).hasOlderKubelets, Run: (*creation).findKubelets},
-		// The load balancer's container is the lock on the cluster's name.
+		// Creating the load balancer's container reserves the cluster name.
 		{Name: "name", Run: steps.Quiet((*creation).reserveName)},
 		{Name: "network", Run: steps.Quiet((*creation).createNetwork)},
 		// Generate all certificates up front, so that no node has to wait for another.
@@ -34,7 +34,8 @@ func (c *creation) plan() []steps.Step[*creation] {
 		{Name: "saved images", Title: "Unpacking the snapshot's images", After: []string{"name"}, When: (*creation).restoresImages, Run: (*creation).unpackImages},
 		{Name: "artifacts of the pod network", Title: "Preparing the pod network", After: []string{"host"}, When: (*creation).addsNetwork, Run: (*creation).prepareNetwork},
 		{Name: "turn", Title: "Waiting for other clusters to start", After: []string{"certificates", "artifacts of the pod network", "saved objects", "saved images"}, When: (*creation).lacksTurn, Run: (*creation).awaitTurn},
-		// Fetching artifacts and waiting for a turn can take minutes, so the timeout starts here.
+		// The timeout starts at this step, because earlier steps can spend minutes fetching
+		// artifacts or waiting for other clusters to be created.
 		{Name: "nodes", Title: "Starting " + status.Count(len(c.Cfg.Nodes), "node"), Limit: (*creation).withTimeout, Run: steps.Quiet((*creation).createNodes)},
 		{Name: "control plane", Title: "Starting the control plane", Limit: (*creation).withTimeout, Run: steps.Quiet((*creation).waitControlPlanes)},
 		{Name: "saved volumes", Title: "Restoring volumes", After: []string{"nodes"}, When: (*creation).restoresVolumes, Limit: (*creation).withTimeout, Run: steps.Quiet((*creation).restoreVolumes)},
@@ -46,8 +47,8 @@ func (c *creation) plan() []steps.Step[*creation] {
 		{Name: "storage", After: []string{"API"}, Limit: (*creation).withTimeout, Run: steps.Quiet((*creation).installLate)},
 		{Name: "registries", Title: "Starting registries", After: []string{"network"}, When: (*creation).sharesRegistries, Run: (*creation).shareRegistries},
 		{Name: "artifacts of add-ons", Title: "Preparing add-ons", After: []string{"host"}, When: (*creation).wantsAddons, Optional: (*creation).keepsReady, Run: (*creation).prepareAddons},
-		// Apply the labels that a kubelet may not set on its own node, after kubeadm has applied
-		// its labels.
+		// Apply the labels that a kubelet is not allowed to set on its own node. This must happen
+		// after kubeadm has applied its labels.
 		{Name: "labels", After: []string{"control plane", "API"}, Limit: (*creation).withTimeout, Run: steps.Quiet((*creation).LabelNodes)},
 		{Name: "workloads", Title: "Waiting for pods", After: []string{"readiness"}, When: (*creation).restores, Optional: (*creation).keepsReady, Limit: (*creation).withTimeout, Run: (*creation).waitWorkloads},
 		// Write the kubeconfig as soon as the cluster is usable.
@@ -60,23 +61,24 @@ func (c *creation) sharesRegistries() bool { return len(registry.Specs(c.Cfg.Reg
 func (c *creation) wantsAddons() bool      { return len(c.Cfg.Addons) > 0 }
 func (c *creation) keepsReady() bool       { return c.opt.KeepReady }
 
-// Steps returns the names of the unconditional steps of a create, in order.
+// Steps returns, in order, the names of the steps that run for every cluster.
 func Steps() []string {
 	c := &creation{Batch: &provision.Batch{Cfg: &clusterconfig.Cluster{}}}
 	return steps.Names(slices.DeleteFunc(c.plan(), func(s steps.Step[*creation]) bool { return s.When != nil }))
 }
 
-// limit returns a function that returns the context shared by all waiting steps. The context is
-// canceled Options.Wait after the first call, or when the engine's disk fills up.
+// limit returns a function that provides the context shared by all waiting steps. The first call
+// starts a timeout of Options.Wait. The context is also canceled if the container engine's disk
+// fills up.
 func (c *creation) limit(ctx context.Context) func() context.Context {
 	return sync.OnceValue(func() context.Context {
 		late, cancel := context.WithTimeoutCause(ctx, c.opt.Wait, cluster.ReadyTimeoutError(c.opt.Wait))
-		context.AfterFunc(late, cancel) // canceling when ctx ends could replace the cause with context.Canceled
+		context.AfterFunc(late, cancel) // wait until late is done, because an earlier cancel could hide the real cause
 		return c.cancelOnFullDisk(late)
 	})
 }
 
-// withTimeout applies the shared limit to a step's context.
+// withTimeout applies the shared timeout (see limit) to a step's context.
 func (c *creation) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, end := context.WithCancelCause(ctx)
 	limit := c.waitCtx()

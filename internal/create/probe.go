@@ -23,9 +23,10 @@ const (
 	probeNamespace = metav1.NamespaceSystem
 )
 
-// probeScript uses only bash builtins: it resolves the name by opening a UDP socket, and sleeps by
-// reading from an empty pipe. It queries both address families at once, so that no lookup falls
-// through to the host's search domains, whose servers may not respond.
+// probeScript loops until kubernetes.default resolves. It uses only bash builtins: opening a UDP
+// socket does the lookup, and reading from an empty pipe sleeps. The lookup asks for IPv4 and IPv6
+// addresses at once, so it never falls through to the host's search domains, whose servers may not
+// respond.
 const probeScript = `exec 3<> <(:); until : 2>/dev/null >/dev/udp/kubernetes.default/443; do read -t 0.1 -u 3; done; echo resolved`
 
 // verifyDNS runs a probe pod until it resolves kubernetes.default, and then deletes it.
@@ -33,8 +34,8 @@ func (c *creation) verifyDNS(ctx context.Context, step status.Step) error {
 	return steps.InOrder(ctx, c.startProbe, func(ctx context.Context) error { return c.waitServing(ctx, step) }, c.removeProbe)
 }
 
-// startProbe creates the probe pod. It has its own service account, because "default" does not
-// exist until the controller manager has started.
+// startProbe creates the probe pod. The pod gets its own service account, because the "default"
+// account does not exist until the controller manager has started.
 func (c *creation) startProbe(ctx context.Context) error {
 	defer trace.Start(ctx, trace.Act, "API", "create the pod that proves DNS").End()
 	account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Name: probeName}}
@@ -63,7 +64,7 @@ func (c *creation) probe() *corev1.Pod {
 			RestartPolicy:                 corev1.RestartPolicyOnFailure,
 			TerminationGracePeriodSeconds: new(int64(0)),
 			Tolerations:                   []corev1.Toleration{{Operator: corev1.TolerationOpExists}},
-			// Retry lost queries quickly.
+			// Use a short timeout, so that a lost DNS query is retried quickly.
 			DNSConfig: &corev1.PodDNSConfig{Options: []corev1.PodDNSConfigOption{{Name: "timeout", Value: new("1")}, {Name: "attempts", Value: new("1")}}},
 			Containers: []corev1.Container{{
 				Name: "resolve", Image: c.images.agnhost, ImagePullPolicy: corev1.PullNever, // the only preloaded upstream image with bash

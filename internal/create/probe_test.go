@@ -6,8 +6,8 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// The test bed's images all have bash, so only this test notices a probe in one that upstream
-// ships without it, such as kube-proxy.
+// The probe needs bash, which upstream images such as kube-proxy lack. All images in the test
+// environment have bash, so no other test would notice a wrong image.
 func TestTheDNSProbeRunsInAgnhost(t *testing.T) {
 	var m nodespec.Manifest
 	for _, name := range []string{"kube-proxy", "pause", "busybox", "agnhost", "local-path-provisioner"} {

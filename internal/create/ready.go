@@ -59,8 +59,8 @@ func (c *creation) reachesServices() bool {
 	return c.Cfg.Networking.CNI != nodespec.NoNetwork && c.Cfg.Networking.KubeProxyMode != "none"
 }
 
-// markCreated writes the marker file that tells later commands that the create succeeded. Every
-// control plane gets a copy, so that it survives the removal of any one.
+// markCreated writes a marker file that tells later commands that the cluster was fully created.
+// Every control plane node gets a copy, so that removing a node does not lose the marker.
 func (c *creation) markCreated(ctx context.Context) error {
 	return c.eachNode(ctx, nodespec.RoleControlPlane, func(ctx context.Context, n provider.Node) error {
 		return c.PutFiles(ctx, n, nodespec.File{Path: nodespec.ReadyFile, Mode: 0o644, Data: []byte(c.ID + "\n")})

@@ -18,9 +18,9 @@ import (
 // Placeholders for node subnets that have not been chosen yet (RFC 5737 and RFC 3849).
 var exampleV4, exampleV6 = netip.MustParsePrefix("192.0.2.0/24"), netip.MustParsePrefix("2001:db8::/64")
 
-// rehearse renders the nodes' kubeadm and runtime configuration with placeholder addresses, to
-// reject bad patches before anything is built or created. It returns the copy of c that it rendered
-// with, or nil if the Kubernetes version is not known yet.
+// rehearse rejects bad patches before anything is built or created. It does so by rendering the
+// nodes' kubeadm and runtime configuration on a copy of c, with placeholder addresses. It returns
+// that copy, or nil if the Kubernetes version is not known yet.
 func (c *creation) rehearse(ctx context.Context) (*creation, error) {
 	cfg := *c.Cfg
 	if cfg.KubernetesVersion == "" {
@@ -46,7 +46,8 @@ func (c *creation) rehearse(ctx context.Context) (*creation, error) {
 	return r, nil
 }
 
-// renderRuntime checks that a node's container runtime patches apply, as they must when it boots.
+// renderRuntime checks that a node's container runtime patches can be applied. Otherwise the node
+// would fail to boot.
 func (c *creation) renderRuntime(n clusterconfig.Node) error {
 	conf := c.nodeConf(n)
 	runtime, err := cri.Get(n.Runtime)
@@ -59,15 +60,16 @@ func (c *creation) renderRuntime(n clusterconfig.Node) error {
 	}
 	_, err = runtime.Configure(cri.Settings{
 		CgroupVersion: c.host.CgroupVersion, OCI: []cri.OCI{oci}, Untuned: c.Cfg.KubeadmDefaults,
-		// Set these because a patch may replace the keys that they generate.
+		// Use placeholder values so that the generated configuration has these keys. A patch may
+		// need to replace them.
 		PauseImage: "pause", BaseSpec: "spec.json",
 		Patches: conf.RuntimePatches, JSONPatches: conf.RuntimeJSONPatches,
 	})
 	return err
 }
 
-// rehearseFiles dry-runs the remaining work that precedes starting nodes: it checks the configured
-// images, reads the snapshot's etcd data and renders all files.
+// rehearseFiles does a dry run of the remaining steps before the nodes start. It checks the
+// configured images, reads the snapshot's etcd data and renders all files.
 func (c *creation) rehearseFiles(ctx context.Context) error {
 	c.forgetSavedImage(ctx)
 	for _, n := range c.Cfg.Nodes {

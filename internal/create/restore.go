@@ -27,15 +27,15 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// A restore is a create whose etcd is seeded from a snapshot. The cluster state carries over, but
-// the nodes are new.
+// Restoring a snapshot creates a cluster whose etcd starts with the snapshot's data. The API
+// objects are preserved, but the nodes are new.
 
-// restoration is the extra state of a create that restores a snapshot.
+// restoration holds the additional state needed to create a cluster from a snapshot.
 type restoration struct {
 	move    *relocate.Move
 	db      *etcddb.DB
 	etcd    []byte               // the etcd snapshot, rewritten for the new nodes
-	helpers []*nodeimages.Helper // keep the image volumes in use until nodes mount them
+	helpers []*nodeimages.Helper // containers that keep the image volumes in use until the nodes mount them
 	usable  bool                 // keep the cluster for debugging if its workloads do not recover
 	partial string               // name of an image volume that was only partly filled
 }
@@ -69,8 +69,8 @@ func (c *creation) savedKeys() map[string][]byte {
 	return keys
 }
 
-// forgetSavedImage falls back to the default node image if the kluster image recorded in the
-// snapshot is missing or lacks the nodes' runtimes.
+// forgetSavedImage switches to the default node image if the snapshot's node image is missing or
+// lacks a runtime that the nodes need.
 func (c *creation) forgetSavedImage(ctx context.Context) {
 	ref := c.Cfg.Image
 	if !c.restores() || ref != c.opt.From.Setup.Config.Cluster.Image || !strings.HasPrefix(ref, nodespec.ImageRepository+":") {

@@ -97,7 +97,7 @@ func (c *creation) unpack(ctx context.Context, u cluster.Unpacked, step status.S
 	})
 }
 
-// savedImages returns a snapshot's images, under the names that the runtime can import.
+// savedImages returns a snapshot's images. It omits image names that the runtime cannot import.
 func savedImages(ctx context.Context, from *snapshotfmt.Snapshot, runtime cri.Runtime, step status.Step) (all []*imagestream.Image, err error) {
 	for _, saved := range from.Content.Images {
 		img := &imagestream.Image{Names: saved.Tags}
@@ -142,7 +142,7 @@ func writeLayout(ctx context.Context, w io.Writer, from *snapshotfmt.Snapshot, a
 	return stream.Close(all)
 }
 
-// releaseImages removes the unused image volumes of a failed create. Call it after removing the
+// releaseImages removes unused image volumes after creation fails. Call it after removing the
 // nodes.
 func (c *creation) releaseImages(ctx context.Context) error {
 	err := c.ReleaseUnpacked(ctx, c.Facts)

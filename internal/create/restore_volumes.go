@@ -17,7 +17,7 @@ import (
 
 func (c *creation) restoresVolumes() bool { return c.restores() && len(c.opt.From.Content.Volumes) > 0 }
 
-// volumesOf returns the saved volumes that a node inherits.
+// volumesOf returns the snapshot's volumes that are restored to the given node.
 func (c *creation) volumesOf(n clusterconfig.Node) []snapshotfmt.Volume {
 	return xslices.Filter(c.opt.From.Content.Volumes, func(v snapshotfmt.Volume) bool { return c.restored.move.Heirs[v.Node].Name == n.Name })
 }
@@ -38,7 +38,8 @@ func (c *creation) checkVolumes() error {
 	return nil
 }
 
-// extractVolume runs tar inside the node, because the engine's copy does not preserve sparse files.
+// extractVolume is the tar command that extracts a volume inside a node. The container engine's
+// copy API is not used, because it does not preserve sparse files.
 const extractVolume = `tar --extract --numeric-owner --same-owner --preserve-permissions --delay-directory-restore ` +
 	`--xattrs --xattrs-include='*' --xattrs-exclude=security.selinux --warning=no-timestamp --no-unquote -C / -- "$1" && cat >/dev/null`
 

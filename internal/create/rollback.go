@@ -53,8 +53,8 @@ func (c *creation) rollback(ctx context.Context) error {
 	return nil
 }
 
-// removeCreated removes all engine objects of this create. It retries while the engine is
-// unreachable.
+// removeCreated removes everything that this Run call created in the container engine. It retries
+// while the engine is unreachable.
 func (c *creation) removeCreated(ctx context.Context) error {
 	remove := func() error { return c.Provider.Remove(ctx, provider.Selector{nodespec.LabelCreation: c.ID}) }
 	err := remove()

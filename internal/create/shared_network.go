@@ -13,10 +13,10 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// reserveSubnets allocates the cluster's subnets within the shared network, if it uses one. reserve
-// creates the container that claims the cluster name, whose label also announces the subnets to
-// other creates. If two creates pick the same subnet at once, they see each other's container
-// afterwards and pick again.
+// reserveSubnets allocates the cluster's subnets if the cluster uses a shared network. The reserve
+// function creates the container that claims the cluster name. A label on that container tells
+// other processes which subnets are in use. If two processes pick the same subnet at once, they see
+// each other's labels afterwards and pick again.
 func (c *creation) reserveSubnets(ctx context.Context, reserve func(context.Context) error) error {
 	if c.Cfg.SharedNetwork == "" {
 		return reserve(ctx)
@@ -101,7 +101,7 @@ func (c *creation) sharedNetwork(ctx context.Context) (provider.Network, error) 
 			return nets[i], nil
 		}
 		net, err := c.createSharedNetwork(ctx)
-		if !errors.Is(err, provider.ErrNameTaken) { // otherwise a concurrent create has just created it
+		if !errors.Is(err, provider.ErrNameTaken) { // ErrNameTaken means that another process has just created the network
 			return net, err
 		}
 	}

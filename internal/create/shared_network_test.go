@@ -16,7 +16,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// onShared gives a create of a cluster on the network "kind" that has found its image.
+// onShared returns a creation for a cluster on the shared network "kind". Its node image is already
+// resolved.
 func onShared(t *testing.T, p provider.Provider, name string, nodes int) *creation {
 	t.Helper()
 	cfg := clustertest.Config(t, name, nodes)
@@ -33,7 +34,8 @@ func onShared(t *testing.T, p provider.Provider, name string, nodes int) *creati
 	return c
 }
 
-// TestClustersShareANetwork has as many clusters made at the same time as the network has parts.
+// TestClustersShareANetwork concurrently creates as many clusters as the shared network has room
+// for.
 func TestClustersShareANetwork(t *testing.T) {
 	p := clustertest.Engine(t)
 	subnet := netip.MustParsePrefix("172.19.0.0/20")
@@ -68,7 +70,8 @@ func TestClustersShareANetwork(t *testing.T) {
 	}
 }
 
-// TestSharedNetworkIsCreatedAndKept: the first create makes it, and no delete removes it.
+// TestSharedNetworkIsCreatedAndKept checks that the first cluster creates the shared network, and
+// that removing the cluster keeps the network.
 func TestSharedNetworkIsCreatedAndKept(t *testing.T) {
 	p := clustertest.Engine(t)
 	c := onShared(t, p, "c", 3)
@@ -84,8 +87,8 @@ func TestSharedNetworkIsCreatedAndKept(t *testing.T) {
 	}
 }
 
-// TestWhoPublishesTheAPI: with kind's names the only control plane does, at kind's port, and
-// of several the load balancer.
+// TestWhoPublishesTheAPI checks which container publishes the API when kind's naming is used. A
+// single control plane node publishes it on kind's port. With several, the load balancer does.
 func TestWhoPublishesTheAPI(t *testing.T) {
 	for nodes, want := range map[int]string{1: "c-control-plane", 3: "c-external-load-balancer"} {
 		p := clustertest.Engine(t)

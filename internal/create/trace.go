@@ -14,8 +14,8 @@ import (
 // engineLane is the trace lane for calls that do not concern a single node.
 const engineLane = "engine"
 
-// tracedProvider records each provider call as a span in the lane of the affected node, using the
-// recorder in the call's context.
+// tracedProvider records each provider call as a trace span in the affected node's lane. It gets
+// the recorder from the call's context.
 type tracedProvider struct {
 	provider.Provider
 	names sync.Map // node ID to name
@@ -113,7 +113,8 @@ func (p *tracedProvider) Exec(ctx context.Context, id string, cmd provider.Comma
 	return p.Provider.Exec(ctx, id, cmd)
 }
 
-// maxWord is the longest argument to include in a span name. It excludes inline scripts.
+// maxWord is the maximum length of an argument in a span name. The limit keeps inline scripts out
+// of the name.
 const maxWord = 30
 
 // execName returns a short span name for a command, without flags and paths.

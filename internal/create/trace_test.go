@@ -15,10 +15,10 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// A create that fails is traced as far as it came: its steps, and what was done to each node.
+// If Run fails, the trace still contains the steps and node operations up to the failure.
 func TestTraceOfACreateThatFails(t *testing.T) {
 	p := clustertest.Engine(t)
-	// All nodes have come as far before one of them ends the create.
+	// Wait until all three nodes reach this command before any of them fails.
 	var gate sync.WaitGroup
 	gate.Add(3)
 	p.Handle = func(_ context.Context, _ provider.Node, cmd provider.Command) int {
@@ -53,7 +53,7 @@ func TestTraceOfACreateThatFails(t *testing.T) {
 	}
 }
 
-// Requests of a create that nobody traces go by untouched.
+// A request is traced only if its context has a recorder.
 func TestTracedTransport(t *testing.T) {
 	server := httptest.NewServer(http.NotFoundHandler())
 	defer server.Close()

@@ -10,15 +10,16 @@ import (
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
-// Concurrent creates take turns, with one running per CPU of the engine. A starting cluster polls
-// and retries until it is up, so a slow start costs more CPU time in total.
+// Concurrent "kluster create" commands take turns: at most one runs per CPU of the container
+// engine. A starting cluster polls and retries until it is up, so starting too many at once wastes
+// CPU time.
 
 const (
 	turnTimeout      = time.Minute
 	turnPollInterval = 200 * time.Millisecond
 )
 
-// lacksTurn tries to take a turn and reports whether none was free.
+// lacksTurn tries to acquire a turn without blocking. It returns true if all turns are in use.
 func (c *creation) lacksTurn() bool {
 	c.releaseTurn = cache.Turns{Dir: c.CacheDir, Of: c.host.Endpoint, AtOnce: c.host.CPUs, Patience: turnTimeout}.Take()
 	return c.releaseTurn == nil

@@ -13,7 +13,8 @@ import (
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 )
 
-// startStuck begins a create that stops before its nodes until the result is called, which gives its error.
+// startStuck calls Run in the background and blocks it before the "nodes" step. The returned
+// function unblocks Run and returns its error.
 func startStuck(t *testing.T, l *clustertest.Lab, name string) (goOn func() error) {
 	t.Helper()
 	gate, ended := make(chan struct{}), make(chan error)
@@ -31,7 +32,7 @@ func startStuck(t *testing.T, l *clustertest.Lab, name string) (goOn func() erro
 }
 
 func TestCreatesTakeTurns(t *testing.T) {
-	const waited = turnTimeout / 2 // longer than Options.Wait, which must not count yet
+	const waited = turnTimeout / 2 // longer than Options.Wait, which must not include the wait for a turn
 	for name, tc := range map[string]struct {
 		then     func(cancel context.CancelCauseFunc, endFirst func())
 		want     error

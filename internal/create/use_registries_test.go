@@ -21,7 +21,7 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest"
 )
 
-// asking is a create that wants the credentials of registries.
+// asking returns a creation that requests credentials for the given registries.
 func asking(t *testing.T, p *providertest.Provider, registries ...string) *creation {
 	t.Helper()
 	c := creating(clustertest.Env(t, p), wanted(t, "c", 1).Config)
@@ -57,7 +57,7 @@ func TestCredentialsForKubelets(t *testing.T) {
 	}
 }
 
-// TestInvalidCredentials: nothing may have been made by then.
+// TestInvalidCredentials checks that Run rejects unusable credentials before it creates anything.
 func TestInvalidCredentials(t *testing.T) {
 	broken := errors.New("the helper failed")
 	for name, test := range map[string]struct {
@@ -101,7 +101,8 @@ func TestNodesTrustExtraCAs(t *testing.T) {
 	opt.Retain, opt.Wait = true, time.Second
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
-	// The fake nodes have no API: what they were given is of interest.
+	// Run fails because the fake nodes have no API server. Only the files copied to the nodes
+	// matter here.
 	_, _ = Run(ctx, clustertest.Env(t, p), opt)
 	for file, want := range map[string]string{
 		"/usr/local/share/ca-certificates/kluster-1.crt": "A", "/usr/local/share/ca-certificates/kluster-2.crt": "B",

@@ -36,7 +36,7 @@ type binary struct {
 // binaryEnv is the environment variable that points kluster's own specs to the binary under test.
 const binaryEnv = "KLUSTER_BIN"
 
-// Names of suite components in the catalog.
+// Names of the test suites' components in the catalog.
 const (
 	partGinkgo  = "ginkgo"
 	partKubectl = "kubectl"
@@ -116,8 +116,8 @@ func (r *run) buildSuite(ctx context.Context, opts build.Options) (build.Suite, 
 	return built, err
 }
 
-// knownPatchRelease returns the version table's patch release for the same minor version. It
-// returns "" if version itself is in the table or its minor version is not.
+// knownPatchRelease looks in the version table for another patch release of the same minor version.
+// It returns "" if the table contains the exact version, or has no release of that minor version.
 func knownPatchRelease(version string) string {
 	catalog, err := nodeimage.LoadCatalog()
 	if err != nil {
@@ -132,9 +132,9 @@ func knownPatchRelease(version string) string {
 // kubernetesBinaries maps each kind of Kubernetes test binary to its file name.
 var kubernetesBinaries = map[plan.Program]string{plan.Own: build.PartMain, plan.Stock: build.PartTests}
 
-// kubernetesArgs returns the flags for the Kubernetes test binaries. The skeleton provider assumes
-// no cloud. The framework's log dump is disabled because kluster collects evidence at the moment of
-// failure.
+// kubernetesArgs returns the flags for the Kubernetes test binaries. They select the "skeleton"
+// provider, which needs no cloud. They also disable the framework's log dump, because kluster
+// collects its own diagnostics when a spec fails.
 func (r *run) kubernetesArgs(kubectl string) []string {
 	args := []string{"--provider=skeleton", "--disable-log-dump", "--kubectl-path=" + kubectl}
 	for _, d := range r.drivers {

@@ -44,9 +44,9 @@ func (r *run) checkCertification() error {
 	return nil
 }
 
-// checkImagesVerifiable fails a certification run early if its images cannot be verified as
-// upstream's. kluster clusters must be able to download the images; other clusters must list them
-// with their published digests.
+// checkImagesVerifiable fails a certification run early if kluster will be unable to verify that
+// the test images match upstream's. A kluster cluster must be able to download the images. An
+// external cluster must list them with their published digests.
 func (r *run) checkImagesVerifiable(ctx context.Context) error {
 	if r.opt.Certification == nil {
 		return nil
@@ -82,7 +82,7 @@ func (r *run) checkNoSourceBuild(ctx context.Context, images []nodeimage.Conform
 	return r.checkNoStandIns()
 }
 
-// checkUpstreamImages returns an error that lists the upstream test images that no node has.
+// checkUpstreamImages returns an error if any upstream test image is missing from all nodes.
 func (r *run) checkUpstreamImages() error {
 	images, err := nodeimage.ConformanceImages(r.version)
 	if err != nil {

@@ -15,13 +15,13 @@ import (
 	"github.com/kluster-project/kluster/node-image/build"
 )
 
-// BuildOptions are those of a host that does not download from upstream.
+// BuildOptions returns options that disable upstream downloads.
 func (*fakeClusters) BuildOptions(context.Context, status.Step) (build.Options, error) {
 	off, err := download.ParseUpstream("off")
 	return build.Options{Downloads: &download.Client{Upstream: off}}, err
 }
 
-// holding are clusters with internet access whose nodes hold some images.
+// holding is a fake Clusters that allows downloads and reports the given images on its nodes.
 type holding struct {
 	Clusters
 	placed []testimages.Placed

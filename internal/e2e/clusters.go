@@ -32,15 +32,15 @@ type Clusters interface {
 	PrepareConformance(ctx context.Context, name string) error
 	// ConformanceImages lists the conformance images on a cluster's nodes.
 	ConformanceImages(ctx context.Context, name string) ([]testimages.Placed, error)
-	// PrepareCRI serves the cri-tools test images from each node and returns the images. Afterwards
-	// the cluster is only usable for the cri-tools specs.
+	// PrepareCRI starts a registry for the cri-tools test images on each node and returns the
+	// images. Afterwards the cluster is only usable for the cri-tools specs.
 	PrepareCRI(ctx context.Context, name string) ([]testimages.Placed, error)
 	// BuildOptions returns the options for downloading or building the test binaries.
 	BuildOptions(ctx context.Context, step status.Step) (build.Options, error)
 }
 
-// WithoutEngine returns the Clusters for a run on an external cluster when no container engine is
-// available. Such a run calls only BuildOptions, which fails with cause.
+// WithoutEngine returns a Clusters for testing an external cluster when no container engine is
+// available. Such a run calls only BuildOptions, which returns an error that wraps cause.
 func WithoutEngine(cause error) Clusters { return noEngine{cause: cause} }
 
 type noEngine struct {

@@ -29,7 +29,8 @@ func criSuite(t *testing.T) plan.Suite {
 	return suite
 }
 
-// criSpecs lists critest specs, with a keyword from the reason for each excluded one.
+// criSpecs maps critest spec names to a word from the reason why the spec is excluded, or to "" if
+// the spec runs.
 var criSpecs = map[string]string{
 	"[k8s.io] AppArmor runtime should support apparmor field should fail with an unloaded apparmor_profile":                           "AppArmor",
 	"[k8s.io] Container runtime should support basic operations on container runtime should support creating container [Conformance]": "",
@@ -69,7 +70,7 @@ func TestExcludedCRISpecsAreReported(t *testing.T) {
 type nodeCommands struct {
 	Clusters
 	told []string
-	in   map[string]int // bytes of input
+	in   map[string]int // size of stdin in bytes, keyed by script
 	fail string
 }
 
@@ -151,8 +152,8 @@ func TestPrepareCRINode(t *testing.T) {
 	}
 }
 
-// TestScriptCopiesReport: critest gets the arguments, and its report and exit code
-// come back.
+// TestScriptCopiesReport checks that the wrapper script passes its arguments to critest, and
+// returns critest's report and exit status.
 func TestScriptCopiesReport(t *testing.T) {
 	dir, node := t.TempDir(), t.TempDir()
 	write := func(path, text string) {

@@ -1,6 +1,6 @@
 // Package e2e runs test suites on clusters. It builds the test binaries, creates the clusters, runs
-// preflight checks and specs, and writes the reports. It connects cluster management to the
-// packages under the top-level e2e directory, which do not depend on how clusters are created.
+// preflight checks and specs, and writes the reports. The packages in the top-level e2e directory
+// do not depend on how clusters are created; this package connects them to kluster's clusters.
 package e2e
 
 import (
@@ -38,12 +38,12 @@ type Options struct {
 	// Resume continues the run recorded in Dir. The other options must match the record, except
 	// that Seed may be 0.
 	Resume bool
-	// Flags holds the command-line flags by name, for the run record.
+	// Flags holds the command-line flags by name. They are saved in the run record.
 	Flags map[string][]string
 	// Resumed is the command line that resumes the run.
 	Resumed []string
-	// Source selects where the test binaries come from, as for node images. If it is empty, they
-	// are downloaded when possible.
+	// Source selects where the test binaries come from. It takes the same values as the node image
+	// source. If it is empty, the binaries are downloaded when possible.
 	Source string
 	// Command is the base command line for rerunning a single spec, such as "kluster e2e run
 	// --cluster c".
@@ -57,7 +57,7 @@ type Options struct {
 	Expectations expect.Table
 	// Certification, if set, requests a certification bundle.
 	Certification *Certification
-	// Kill stops the suite immediately when closed.
+	// Closing Kill stops the suite immediately.
 	Kill <-chan struct{}
 }
 
@@ -99,5 +99,5 @@ type Planned struct {
 	LeftOut  []report.Spec
 	Estimate time.Duration // 0 if unknown
 
-	expected expect.Table // for a matrix: the known failures that apply to Suite
+	expected expect.Table // known failures that apply to Suite; used by matrix runs
 }

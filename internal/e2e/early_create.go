@@ -20,9 +20,9 @@ type earlyCreate struct {
 	cancel context.CancelFunc
 }
 
-// createEarly starts creating the run's clusters in the background. It overlaps with linking the
-// last test binary and listing the specs, which use only one CPU. Starting earlier slows the run
-// down, because compiling and creating a cluster each use every CPU.
+// createEarly starts creating the run's clusters in the background. It runs while the last test
+// binary is linked and the specs are listed, because those steps use only one CPU. Starting earlier
+// would slow the run down, because compiling and creating a cluster each use every CPU.
 func (r *run) createEarly(ctx context.Context, _ status.Step) error {
 	if r.earlyCreate != nil || !r.starts || len(r.opt.Create) == 0 || r.mayFailPlanning() {
 		return nil
@@ -41,7 +41,8 @@ func (r *run) mayFailPlanning() bool {
 		f.Labels != "" || len(f.Focus) > 0 || len(f.Skip) > 0
 }
 
-// ensureClusters creates the run's temporary clusters, or waits for them if createEarly has started.
+// ensureClusters creates the run's temporary clusters. If createEarly is already creating them, it
+// waits for them instead.
 func (r *run) ensureClusters(ctx context.Context, _ status.Step) error {
 	if r.earlyCreate != nil {
 		return r.earlyCreate.Wait()

@@ -40,7 +40,7 @@ func TestClusterIsCreatedDuringPlanning(t *testing.T) {
 				t.Fatal(err)
 			}
 			if x.earlyCreate != nil {
-				_ = x.earlyCreate.Wait() // ensureClusters has the error
+				_ = x.earlyCreate.Wait() // ensureClusters reports the error
 			}
 			if made := len(clusters.created) == 1; made != test.want {
 				t.Errorf("made beside the plan: %t, want %t", made, test.want)
@@ -64,7 +64,7 @@ func (endless) Create(ctx context.Context, _ create.Options) (*cluster.Summary, 
 	return nil, context.Cause(ctx)
 }
 
-// TestEarlyCreateIsCanceled checks that cluster creation is canceled.
+// TestEarlyCreateIsCanceled checks that ending a run cancels the background cluster creation.
 func TestEarlyCreateIsCanceled(t *testing.T) {
 	r, clusters := newRunner(t)
 	r.Clusters = endless{clusters}

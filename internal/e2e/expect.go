@@ -57,8 +57,8 @@ func (r *run) allNames() []string {
 	return xslices.FlatMap(r.binaries, func(p binary) []string { return p.plan.All })
 }
 
-// runtimes returns the container runtimes of the run's nodes. An existing cluster contributes none
-// until preflight has inspected it.
+// runtimes returns the container runtimes of the run's nodes. The runtimes of an existing cluster
+// are included only after the preflight checks have run.
 func (r *run) runtimes() []string {
 	names := expect.Runtimes(r.clusterFacts())
 	for _, cfg := range r.opt.Create {

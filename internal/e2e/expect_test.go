@@ -11,7 +11,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// knownFailure is a list with one spec.
+// knownFailure returns a known-failure table that lists one spec.
 func knownFailure(t *testing.T, runtime, spec string) expect.Table {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "known.yaml")

@@ -97,8 +97,8 @@ func (r *run) recordListedImages(ctx context.Context) error {
 	return nil
 }
 
-// listedPart returns the report entry for an image, given its names in node status. names holds
-// tags and the "name@sha256:..." digests that the image was pulled by.
+// listedPart returns the report entry for an image that a Node's status lists. The names argument
+// holds the image's tags and any "name@sha256:..." digests.
 func listedPart(ref string, names []string) report.Part {
 	var digests []string
 	for _, name := range names {

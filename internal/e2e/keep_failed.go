@@ -26,8 +26,8 @@ import (
 // FailedFile is the snapshot that Options.KeepFailed writes to the report directory.
 const FailedFile = "failed.kluster"
 
-// keepFailed saves a snapshot of a cluster, at most once per run. It ignores known failures. when
-// is a phrase for the message, such as "after the run".
+// keepFailed saves a snapshot of a cluster, at most once per run. It ignores known failures. The
+// when argument is a phrase for the message, such as "after the run".
 func (r *run) keepFailed(ctx context.Context, name, spec, when string) {
 	if !r.opt.KeepFailed || ctx.Err() != nil || r.isKnown(spec) || r.failedOnce.Swap(true) {
 		return
@@ -36,7 +36,7 @@ func (r *run) keepFailed(ctx context.Context, name, spec, when string) {
 	_, err := r.Clusters.SaveSnapshot(ctx, snapshot.SaveOptions{
 		Cluster: name, Name: "failed", To: file, Volumes: true, Broken: true, Quiet: true, Recipients: r.opt.Recipients,
 	})
-	r.deferCleanup(func() { // the progress display owns the terminal until the run ends
+	r.deferCleanup(func() { // print the message after the run, because the progress display is using the terminal
 		if err != nil {
 			r.Reporter.Note("failed to save cluster %s %s: %v", name, when, err)
 			return
@@ -59,7 +59,7 @@ func (r *run) keepOnFailure(ctx context.Context, part *runner.Options) error {
 	failed := func(spec string) { r.keepFailed(ctx, name, spec, fmt.Sprintf("when %q failed", spec)) }
 	part.Evidence = func(short context.Context, failing event.Event, began time.Time) (string, error) {
 		var saving sync.WaitGroup
-		saving.Go(func() { failed(failing.Spec) }) // saving images can outlast the evidence timeout
+		saving.Go(func() { failed(failing.Spec) }) // run in the background, because saving images can exceed the timeout for diagnostics
 		defer saving.Wait()
 		return collect(short, failing, began)
 	}

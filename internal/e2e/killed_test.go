@@ -9,7 +9,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 )
 
-// notes keeps what a run notes.
+// notes is a Reporter that records the messages passed to Note.
 type notes struct {
 	status.Reporter
 	mu    sync.Mutex
@@ -22,7 +22,8 @@ func (n *notes) Note(format string, args ...any) {
 	n.texts = append(n.texts, fmt.Sprintf(format, args...))
 }
 
-// TestAKilledRunNamesItsCluster: the temporary cluster is not in the user's kubeconfig.
+// TestAKilledRunNamesItsCluster checks that a killed run prints the name of its temporary cluster.
+// The user could not find the cluster in their kubeconfig.
 func TestAKilledRunNamesItsCluster(t *testing.T) {
 	const named = `temporary cluster "c" may be left behind; to delete it, run: kluster delete c`
 	for name, kill := range map[string]bool{"killed": true, "not killed": false} {

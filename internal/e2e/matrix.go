@@ -17,7 +17,7 @@ import (
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
-// Comparison files, written next to the report directories of a matrix's runs.
+// Names of the files that compare a matrix's runs. They are written next to the report directories.
 const (
 	ComparisonFile     = "comparison.json"
 	ComparisonHTMLFile = "comparison.html"
@@ -26,7 +26,8 @@ const (
 
 // Combination is one cluster configuration in a matrix.
 type Combination struct {
-	// Name identifies the combination and names its report directory, such as "cri-o-crun".
+	// Name identifies the combination, such as "cri-o-crun". It is also the name of the report
+	// directory.
 	Name string
 	// Fields maps each field that the matrix varies to this combination's value.
 	Fields map[string]string

@@ -18,7 +18,7 @@ import (
 	"github.com/kluster-project/kluster/internal/create"
 )
 
-// matrixOf is a matrix of some runtimes, on clusters with their names.
+// matrixOf returns a matrix with one cluster per runtime. Each cluster is named after its runtime.
 func matrixOf(t *testing.T, runtimes ...string) MatrixOptions {
 	t.Helper()
 	opt := MatrixOptions{Options: Options{Suite: specs, Dir: filepath.Join(t.TempDir(), "matrix")}}
@@ -33,7 +33,7 @@ func matrixOf(t *testing.T, runtimes ...string) MatrixOptions {
 	return opt
 }
 
-// TestMatrix: one of the specs passes on the cluster of that name alone.
+// TestMatrix runs a suite in which one spec passes only on the cluster named by WANT_CLUSTER.
 func TestMatrix(t *testing.T) {
 	t.Setenv("WANT_CLUSTER", "containerd")
 	r, clusters := newRunner(t)
@@ -71,7 +71,8 @@ func TestMatrix(t *testing.T) {
 	}
 }
 
-// TestInvalidMatrixStartsNothing: an error that affects all runs is reported once.
+// TestInvalidMatrixStartsNothing checks that an error that affects all runs is reported once,
+// before any cluster is created.
 func TestInvalidMatrixStartsNothing(t *testing.T) {
 	r, clusters := newRunner(t)
 	for name, change := range map[string]func(*MatrixOptions){

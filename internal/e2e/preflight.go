@@ -13,8 +13,8 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// preflightFirst checks an existing cluster before the slow build steps. It skips the test images,
-// which are loaded into kluster clusters later.
+// preflightFirst checks an existing cluster before the slow build steps. It does not check for the
+// test images, because they are loaded into kluster clusters later.
 func (r *run) preflightFirst(ctx context.Context, _ status.Step) error {
 	if len(r.clusters) == 0 {
 		return nil // new clusters are checked after they are created

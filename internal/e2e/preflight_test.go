@@ -44,7 +44,8 @@ func cordoned(n corev1.Node) corev1.Node {
 	return n
 }
 
-// standIn is an image that never came from a registry, and pulled one that did.
+// The standIn image has no digest, because it did not come from a registry. The pulled image has
+// one.
 var (
 	standIn = corev1.ContainerImage{Names: []string{"registry.k8s.io/e2e-test-images/agnhost:2.63.0"}}
 	pulled  = corev1.ContainerImage{Names: []string{
@@ -52,13 +53,13 @@ var (
 	}}
 )
 
-// TestPreflightFailsEarly: nothing is built or loaded if the cluster or the report directory is
-// unusable.
+// TestPreflightFailsEarly checks that nothing is built or loaded if the cluster or the report
+// directory is unusable.
 func TestPreflightFailsEarly(t *testing.T) {
 	two := []corev1.Node{worker("a"), worker("b")}
 	for name, test := range map[string]struct {
 		api        http.HandlerFunc
-		kubeconfig bool // not a cluster of kluster's own
+		kubeconfig bool // use an external cluster
 		certified  bool
 		dir        string
 		code       int
@@ -158,7 +159,8 @@ func TestListedPart(t *testing.T) {
 	}
 }
 
-// TestEachImageMustMatchUpstream: an image that no node lists cannot be verified.
+// TestEachImageMustMatchUpstream checks that certification fails if an image is not listed on any
+// node, because the image cannot be verified.
 func TestEachImageMustMatchUpstream(t *testing.T) {
 	r := &run{version: "v1.36.3", opt: Options{Certification: &Certification{}}}
 	for _, ref := range []string{"registry.k8s.io/pause:3.10.2", "registry.k8s.io/etcd:3.6.8-0"} {

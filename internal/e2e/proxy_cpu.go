@@ -13,9 +13,9 @@ import (
 // proxyCPUPatch is a patch that adds a CPU request to kube-proxy. kubeadm does not set one.
 const proxyCPUPatch = `{"spec": {"template": {"spec": {"containers": [{"name": "kube-proxy", "resources": {"requests": {"cpu": "100m"}}}]}}}}`
 
-// reserveProxyCPU keeps kube-proxy responsive while specs saturate the CPUs. Without a CPU request,
-// kube-proxy is starved by pods that have one, and a new Service can be unreachable for 30 seconds,
-// which is the timeout of some specs.
+// reserveProxyCPU gives kube-proxy a CPU request, so that it stays responsive while specs saturate
+// the CPUs. Otherwise pods with CPU requests starve kube-proxy. A new Service can then be
+// unreachable for 30 seconds, which makes some specs time out.
 func reserveProxyCPU(ctx context.Context, client kubernetes.Interface) error {
 	_, err := client.AppsV1().DaemonSets(metav1.NamespaceSystem).Patch(
 		ctx, "kube-proxy", types.StrategicMergePatchType, []byte(proxyCPUPatch), metav1.PatchOptions{},

@@ -64,8 +64,8 @@ type recordedCluster struct {
 	Name string `json:"name"`
 	// Kubeconfig is the absolute path of an external cluster's kubeconfig.
 	Kubeconfig string `json:"kubeconfig,omitempty"`
-	// Nodes (the node count per role) and Configuration (a digest of the configuration) are set
-	// only for clusters that the run creates.
+	// Nodes is the node count per role, and Configuration is a digest of the cluster's
+	// configuration. Both are set only for clusters that the run creates.
 	Nodes         string `json:"nodes,omitempty"`
 	Configuration string `json:"configuration,omitempty"`
 	// CA is a digest of the cluster's CA certificate. It identifies a cluster that a killed run
@@ -80,7 +80,7 @@ type recordedPart struct {
 	Cluster string      `json:"cluster,omitempty"`
 	Dir     string      `json:"dir,omitempty"` // relative to the report directory
 	Plan    runner.Plan `json:"plan"`
-	// Exact is true if Plan is a subset of the specs that the filter selects.
+	// Exact is true if Plan contains only some of the specs that the filter selects.
 	Exact bool `json:"exact,omitempty"`
 }
 
@@ -175,7 +175,8 @@ func (c recordedCluster) describe() string {
 	}
 }
 
-// recorded returns a Record with the settings that are known so far.
+// recorded returns a Record of the run's current settings. Settings that are not known yet are
+// empty.
 func (r *run) recorded() (*Record, error) {
 	x := &Record{
 		Begun: time.Now(), Flags: r.opt.Flags, Suite: r.opt.Suite, Filter: r.opt.Filter,
@@ -228,7 +229,7 @@ func (r *run) checkSameRun(context.Context, status.Step) error {
 	if r.record != nil && r.opt.Seed == 0 {
 		r.opt.Seed = r.record.Seed
 	}
-	now, err := r.recorded() // also for new runs, to hash the configuration before Create modifies it
+	now, err := r.recorded() // new runs need this too: it hashes the configuration before Create modifies it
 	if err != nil || r.record == nil {
 		return err
 	}
@@ -242,8 +243,8 @@ func (r *run) checkSameRun(context.Context, status.Step) error {
 	return nil
 }
 
-// finishIfComplete ends a resumed run early if all its specs have finished, and rebuilds the report
-// from the journals. This happens when kluster was killed before it wrote the report.
+// finishIfComplete handles a resumed run whose specs have all finished, which happens if kluster
+// was killed before writing the report. It rebuilds the report from the journals and ends the run.
 func (r *run) finishIfComplete(context.Context, status.Step) error {
 	if r.record == nil {
 		return nil
@@ -314,7 +315,7 @@ func (r *run) shards() []recordedPart {
 	return slices.DeleteFunc(parts, func(p recordedPart) bool { return len(p.Plan.Specs) == 0 })
 }
 
-// resumable adds the resume command as a hint to the error of an unfinished run.
+// resumable adds a hint with the resume command to err if the run is unfinished.
 func (r *run) resumable(err error) error {
 	var incomplete *runner.IncompleteError
 	switch {

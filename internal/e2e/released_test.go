@@ -9,10 +9,10 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 )
 
-// TestReleasedRecords: runs recorded by earlier releases can be resumed and their reports read.
-// Each directory is named after the commit that wrote it.
+// TestReleasedRecords checks that kluster can resume the runs of earlier releases and read their
+// reports. Each test directory is named after the commit that wrote it.
 func TestReleasedRecords(t *testing.T) {
-	t.Setenv("WAITING", t.TempDir()) // nothing waits
+	t.Setenv("WAITING", t.TempDir()) // the path already exists, so no spec blocks
 	releases, err := filepath.Glob("testdata/released/*")
 	if err != nil || len(releases) == 0 {
 		t.Fatal(releases, err)
@@ -40,7 +40,7 @@ func TestReleasedRecords(t *testing.T) {
 	}
 }
 
-// namesThisSuite writes the suite's absolute path into a record.
+// namesThisSuite replaces the "SUITE" placeholder in a run record with the suite's absolute path.
 func namesThisSuite(t *testing.T, record string) {
 	t.Helper()
 	text, err := os.ReadFile(record)

@@ -28,11 +28,11 @@ import (
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
-// cutOff is a package one of whose four specs waits when it runs for the first time.
+// cutOff is a suite of four specs. One spec blocks the first time it runs.
 const cutOff = "./testdata/resumes"
 
-// helperEnv makes the test binary run cutOff on two fake clusters. Its value is a helped struct
-// encoded as JSON.
+// helperEnv is an environment variable that makes the test binary run the cutOff suite on two fake
+// clusters. Its value is the JSON encoding of the struct below.
 const helperEnv = "E2E_TEST_HELPER"
 
 type helped struct{ API, Cache, Dir string }
@@ -51,8 +51,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// TestKilledRunIsResumed: one of its parts waits when the runner is killed, and the
-// other, as far as anybody can tell, had not begun.
+// TestKilledRunIsResumed kills a run while one shard is blocked in a spec. It deletes the other
+// shard's directory, so that shard appears not to have started, and then resumes the run.
 func TestKilledRunIsResumed(t *testing.T) {
 	r, clusters := newRunner(t)
 	waiting, dir := filepath.Join(t.TempDir(), "waiting"), filepath.Join(t.TempDir(), "report")
@@ -127,10 +127,11 @@ func awaitUnlocked(t *testing.T, dir string) {
 	}
 }
 
-// ended returns a finished run of the package.
+// ended runs the cutOff suite to completion and returns the runner, clusters and options for
+// resuming it.
 func ended(t *testing.T) (*Runner, *fakeClusters, Options) {
 	t.Helper()
-	t.Setenv("WAITING", t.TempDir()) // nothing waits
+	t.Setenv("WAITING", t.TempDir()) // the path already exists, so no spec blocks
 	r, clusters := newRunner(t)
 	opt := Options{Suite: cutOff, Dir: filepath.Join(t.TempDir(), "report"), Target: toCreate("a", "b"), Seed: 7}
 	if _, err := r.Run(t.Context(), opt); err != nil {
@@ -140,7 +141,8 @@ func ended(t *testing.T) (*Runner, *fakeClusters, Options) {
 	return r, clusters, opt
 }
 
-// TestResumeOfFinishedRunWritesReport: kluster may have been killed before writing it.
+// TestResumeOfFinishedRunWritesReport covers a run that was killed after its last spec but before
+// the report was written.
 func TestResumeOfFinishedRunWritesReport(t *testing.T) {
 	r, clusters, opt := ended(t)
 	if err := os.Remove(filepath.Join(opt.Dir, report.FileName)); err != nil {
@@ -229,7 +231,8 @@ func TestADirectoryIsForOneRun(t *testing.T) {
 	}
 }
 
-// TestInterruptedRunHasResumeHint, and its clusters are recreated.
+// TestInterruptedRunHasResumeHint checks that an interrupted run prints the resume command, and
+// that resuming recreates the clusters.
 func TestInterruptedRunHasResumeHint(t *testing.T) {
 	r, clusters := newRunner(t)
 	server := httptest.NewTLSServer(http.HandlerFunc(api))
@@ -281,7 +284,7 @@ func TestInterruptedRunHasResumeHint(t *testing.T) {
 	}
 }
 
-// TestInvalidOptionsFailEarly: before anything is built.
+// TestInvalidOptionsFailEarly checks that invalid options are rejected before anything is built.
 func TestInvalidOptionsFailEarly(t *testing.T) {
 	tainted := func(effects ...string) Target {
 		target := toCreate("c")
@@ -313,7 +316,8 @@ func TestInvalidOptionsFailEarly(t *testing.T) {
 	}
 }
 
-// TestGoEndsWithItsChildren: compilers would keep running for minutes.
+// TestGoEndsWithItsChildren checks that canceling the go command also kills its child processes.
+// Otherwise compilers would keep running for minutes.
 func TestGoEndsWithItsChildren(t *testing.T) {
 	bin, dir := t.TempDir(), t.TempDir()
 	script := "#!/bin/sh\nsleep 60 & echo $! >pid.tmp; mv pid.tmp pid; wait\n"
@@ -346,7 +350,8 @@ func TestGoEndsWithItsChildren(t *testing.T) {
 	}
 }
 
-// TestTheDryRunWritesNoReport: its junit_01.xml would be that of a certification.
+// TestTheDryRunWritesNoReport checks that listing the specs does not use --report-dir. The
+// resulting junit_01.xml would be mistaken for the certification result.
 func TestTheDryRunWritesNoReport(t *testing.T) {
 	r := &run{Runner: &Runner{}, suite: plan.Suite{Program: plan.Stock}, opt: Options{Dir: "/report", Certification: &Certification{}}}
 	p := binary{Program: runner.Program{Args: r.kubernetesArgs("/parts")}}
@@ -388,8 +393,8 @@ func TestTheRecordIsReadAsItWasWritten(t *testing.T) {
 	}
 }
 
-// TestResumeIgnoresChosenImage: one is chosen when clusters are made, and a run
-// that is taken up has not chosen yet.
+// TestResumeIgnoresChosenImage checks that the automatically chosen node image does not count as a
+// changed setting. A resumed run compares settings before it has chosen an image.
 func TestResumeIgnoresChosenImage(t *testing.T) {
 	r, _ := newRunner(t)
 	x := r.newRun(Options{Target: toCreate("c")})

@@ -65,9 +65,9 @@ type step struct {
 	run  func(*run, context.Context, status.Step) error
 }
 
-// The phases of a run, in order. A dry run has only the finding and planning phases, which read
-// nothing from a cluster except its version. The checking phase precedes planning, so that an
-// unsuitable cluster is rejected before the slow build.
+// The phases of a run, in order. A dry run executes only the "finding" and "planning" phases, which
+// read nothing from a cluster except its version. The "checking" phase comes before "planning", so
+// that an unsuitable cluster is rejected before the slow build.
 var (
 	finding = []step{
 		{"", (*run).findSuite},

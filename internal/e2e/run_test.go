@@ -30,12 +30,12 @@ import (
 // specs is a package with one spec that passes and one that fails.
 const specs = "./testdata/specs"
 
-// fakeClusters are clusters whose API is a server that knows one node.
+// fakeClusters is a fake Clusters. All its clusters use one fake API server that reports one node.
 type fakeClusters struct {
 	Clusters
 	api     string
 	ca      []byte           // PEM
-	refuse  map[string]error // by name
+	refuse  map[string]error // errors that Create returns, keyed by cluster name
 	created []string
 	deleted []string
 }
@@ -125,8 +125,8 @@ func TestRunOnTemporaryCluster(t *testing.T) {
 	}
 }
 
-// TestOnlyCreatedClustersAreDeleted: a cluster of that name may be somebody else's, and
-// a create that fails removes its own.
+// TestOnlyCreatedClustersAreDeleted checks that the run does not delete a cluster that it failed to
+// create. The name may belong to someone else's cluster, and Create cleans up after itself.
 func TestOnlyCreatedClustersAreDeleted(t *testing.T) {
 	r, clusters := newRunner(t)
 	clusters.refuse = map[string]error{"b": errors.New("it exists")}
@@ -222,7 +222,8 @@ func TestLogUnitsAreThoseOfTheRuntimes(t *testing.T) {
 	}
 }
 
-// TestClustersShareTheCPUs: more clusters do not mean more specs at once on the host.
+// TestClustersShareTheCPUs checks that adding clusters does not increase the total number of
+// parallel specs.
 func TestClustersShareTheCPUs(t *testing.T) {
 	one, two := &run{clusters: make([]*target, 1)}, &run{clusters: make([]*target, 2)}
 	if got, all := 2*two.procs(), one.procs(); got > max(all, 4) {

@@ -18,8 +18,8 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
-// procsPerCPU is the number of parallel specs per CPU. Specs mostly wait: on two CPUs, 8 processes
-// took half as long as 4, and 12 were no faster.
+// procsPerCPU is the number of parallel specs per CPU. Specs spend most of their time waiting. On
+// two CPUs, 8 processes took half as long as 4, and 12 were no faster than 8.
 const procsPerCPU = 4
 
 // procs returns the number of test processes per cluster. All clusters share the host's CPUs.
@@ -143,7 +143,8 @@ func (r *run) runBinary(ctx context.Context, p binary, parts []recordedPart) (*r
 	return runner.RunAll(ctx, whole.Dir, all)
 }
 
-// attach points a shard at its cluster and sets up monitoring and evidence collection.
+// attach configures a shard to use its cluster, and sets up monitoring and the collection of
+// diagnostics.
 func (r *run) attach(ctx context.Context, part *runner.Options, t *target) error {
 	part.Cluster, part.Clusters = t.name, []report.Cluster{t.facts}
 	if r.suite.Program == plan.CRI {

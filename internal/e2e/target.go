@@ -163,8 +163,8 @@ func (r *run) createClusters(ctx context.Context) error {
 			return err
 		}
 		r.deferCleanup(r.warnIfKilled(cfg.Name))
-		// Do not delete on failure: Create rolls itself back, and the name may belong to another
-		// cluster.
+		// If Create fails, do not delete the cluster. Create cleans up after itself, and the name
+		// may belong to someone else's cluster.
 		if _, err := r.Clusters.Create(ctx, create.Options{Config: cfg, Wait: createWait, Kubeconfig: kubeconfig, From: r.opt.From}); err != nil {
 			return err
 		}
@@ -198,8 +198,9 @@ func (r *run) removeLeftover(ctx context.Context, i int, kubeconfig string) erro
 	return err
 }
 
-// identity returns a digest that distinguishes clusters with the same name. Clusters restored from
-// one snapshot share a CA, so they use the client certificate instead.
+// identity returns a digest that distinguishes clusters with the same name. It normally hashes the
+// CA certificate. Clusters restored from one snapshot share a CA, so for those it hashes the client
+// certificate.
 func (r *run) identity(t *target) string {
 	if r.opt.From != nil {
 		return digest(t.config.CertData)

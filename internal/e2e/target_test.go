@@ -11,7 +11,7 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// builtFor records the spec of the requested node image.
+// builtFor is a fake Clusters that records which node image was requested.
 type builtFor struct {
 	Clusters
 	spec nodeimage.Spec
@@ -22,7 +22,8 @@ func (b *builtFor) FindImage(_ context.Context, spec nodeimage.Spec, _ string, _
 	return "node", nil
 }
 
-// TestNodeImageSupportsAllClusters, including components that default node images lack.
+// TestNodeImageSupportsAllClusters checks that the requested node image has the components that all
+// clusters need, including those that the default image lacks.
 func TestNodeImageSupportsAllClusters(t *testing.T) {
 	clusters := &builtFor{}
 	other := &clusterconfig.Cluster{Runtime: "cri-o", Networking: clusterconfig.Networking{APIBalancer: "nginx"}}

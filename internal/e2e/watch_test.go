@@ -17,11 +17,11 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-// waiting is a package whose first spec waits for its end, and whose second comes
-// after it.
+// waiting is a suite of two specs. The first spec blocks until it is interrupted.
 const waiting = "./testdata/waiting"
 
-// waitingRun is a run of it on a cluster whose API is asked by the test, too.
+// waitingRun prepares a run of the waiting suite. The cluster's /readyz requests go to the given
+// handler.
 func waitingRun(t *testing.T, readyz http.HandlerFunc) (*Runner, Options, *waitingFiles) {
 	t.Helper()
 	files := &waitingFiles{filepath.Join(t.TempDir(), "waiting"), filepath.Join(t.TempDir(), "clean")}
@@ -41,8 +41,8 @@ func waitingRun(t *testing.T, readyz http.HandlerFunc) (*Runner, Options, *waiti
 
 // waitingFiles are the files through which the suite and the test synchronize.
 type waitingFiles struct {
-	waiting string // exists when the first spec waits
-	clean   string // the spec has cleaned up when it exists, if it is told its name
+	waiting string // created when the first spec starts to block
+	clean   string // if CLEAN_WHEN is set to this path, the spec's cleanup blocks until the file exists
 }
 
 func exists(path string) bool {
@@ -64,7 +64,7 @@ func TestALostAPIEndsTheRun(t *testing.T) {
 	var files *waitingFiles
 	r, opt, made := waitingRun(t, func(http.ResponseWriter, *http.Request) {
 		if files != nil && exists(files.waiting) {
-			panic(http.ErrAbortHandler) // the connection is cut off
+			panic(http.ErrAbortHandler) // drop the connection
 		}
 	})
 	files, r.LostAfter = made, 2*time.Second
@@ -83,14 +83,14 @@ func TestALostAPIEndsTheRun(t *testing.T) {
 	}
 }
 
-// TestClustersAreWatchedToTheEnd: an interrupted spec keeps running until the API was asked
-// again, which only a watch that outlives the interruption does.
+// TestClustersAreWatchedToTheEnd checks that monitoring continues after an interrupt. The
+// interrupted spec's cleanup blocks until the monitor polls /readyz again.
 func TestClustersAreWatchedToTheEnd(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(t.Context())
 	var files *waitingFiles
-	var after atomic.Int32 // times that the API was asked after the interruption
+	var after atomic.Int32 // number of /readyz requests after the interrupt
 	r, opt, made := waitingRun(t, func(http.ResponseWriter, *http.Request) {
-		if ctx.Err() != nil && after.Add(1) == 2 { // the first was perhaps on its way
+		if ctx.Err() != nil && after.Add(1) == 2 { // the first request may have been sent before the interrupt
 			if err := os.WriteFile(files.clean, nil, 0o644); err != nil {
 				t.Error(err)
 			}

@@ -74,7 +74,7 @@ func inject(ctx context.Context, env *cluster.Env, start guardStarter, name stri
 		ID: newFaultID(), Cluster: name, Kind: spec.Kind, Nodes: cluster.NodeNames(targets), Params: spec.Params,
 		Since: now, Until: now.Add(spec.For), Undo: info.Undo,
 	}}
-	apply := h.inNodes // both return once the fault is in effect, and roll back on failure
+	apply := h.inNodes // either method returns once the fault is in effect, and rolls back on failure
 	if info.Undo == faultspec.ByGuard {
 		apply = h.underGuard
 	}
@@ -169,7 +169,7 @@ func List(ctx context.Context, env *cluster.Env, cluster string) ([]faultspec.Ac
 	return all, err
 }
 
-// listGuarded returns the cluster's faults that have a guard.
+// listGuarded returns the cluster's faults that are undone by a guard process on the host.
 func listGuarded(ctx context.Context, env *cluster.Env, cluster string) ([]faultspec.Active, error) {
 	records, err := env.Guarded(ctx, cluster)
 	var all []faultspec.Active
@@ -189,7 +189,8 @@ func Clear(ctx context.Context, env *cluster.Env, cluster string, ids ...string)
 	if err := checkIDs(ctx, env, cluster, guarded, ids); err != nil {
 		return nil, err
 	}
-	// Clear guarded faults first, because commands cannot run in a paused node.
+	// Clear the faults of guard processes first. They may have paused a node, and commands cannot
+	// run in a paused node.
 	cleared, errs := clearAll(ctx, env, guarded, ids)
 	if onlyGuarded(guarded, ids) {
 		return cleared, errors.Join(errs...)
@@ -199,8 +200,8 @@ func Clear(ctx context.Context, env *cluster.Env, cluster string, ids ...string)
 	return append(cleared, more...), errors.Join(slices.Concat(errs, failed, []error{err})...)
 }
 
-// checkIDs checks that all IDs exist before any fault is undone. It queries the nodes only if some
-// ID is not a guarded fault.
+// checkIDs checks that all fault IDs exist, before any fault is undone. It queries the nodes only
+// if an ID is not in the guarded list.
 func checkIDs(ctx context.Context, env *cluster.Env, name string, guarded []faultspec.Active, ids []string) error {
 	if len(ids) == 0 || onlyGuarded(guarded, ids) {
 		return nil
@@ -222,7 +223,7 @@ func checkIDs(ctx context.Context, env *cluster.Env, name string, guarded []faul
 	return nil
 }
 
-// onlyGuarded reports whether ids is non-empty and contains only guarded faults.
+// onlyGuarded reports whether ids is non-empty and every ID is in the guarded list.
 func onlyGuarded(guarded []faultspec.Active, ids []string) bool {
 	return len(ids) > 0 && !slices.ContainsFunc(ids, func(id string) bool {
 		return !slices.ContainsFunc(guarded, hasID(id))
@@ -308,8 +309,8 @@ func exists(ctx context.Context, env *cluster.Env, a faultspec.Active) (bool, er
 	return isPaused(ctx, env, a)
 }
 
-// isPaused reports whether a node that may have the fault is paused. A paused node can neither be
-// queried nor undo the fault.
+// isPaused reports whether any node that the fault may affect is paused. A paused node cannot
+// answer queries or undo the fault.
 func isPaused(ctx context.Context, env *cluster.Env, a faultspec.Active) (bool, error) {
 	nodes, err := env.Machines(ctx, a.Cluster)
 	return slices.ContainsFunc(nodes, func(n provider.Node) bool { return n.State == provider.StatePaused && mayHaveFault(n, a) }), err

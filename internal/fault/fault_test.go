@@ -28,18 +28,18 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest"
 )
 
-// testCluster is a fake cluster "c" with three control planes, a worker and a load balancer.
-// Its guards are goroutines, and its nodes record the orders they receive.
+// testCluster is a fake cluster "c" with three control planes, a worker and a load balancer. It
+// runs guard processes as goroutines, and records the fault requests sent to each node.
 type testCluster struct {
 	*providertest.Provider
 	env *cluster.Env
 
 	mu       sync.Mutex
 	commands []string                              // "NODE: ACT ID-or-kind"
-	orders   map[string]map[string]faultspec.Order // by node and ID
+	orders   map[string]map[string]faultspec.Order // keyed by node name, then by fault ID
 	refuse   map[string]string                     // by "NODE: ACT"
 	guards   sync.WaitGroup
-	slow     time.Duration // how long an undo by systemd takes
+	slow     time.Duration // how long systemd takes to undo a fault
 }
 
 func newTestCluster(t *testing.T) *testCluster {
@@ -75,7 +75,7 @@ func (h *testCluster) add(t *testing.T, name string, role nodespec.Role, addrs [
 	}
 }
 
-// agent is "kluster-node fault" of a node.
+// agent simulates the "kluster-node fault" command in a node.
 func (h *testCluster) agent(_ context.Context, n provider.Node, cmd provider.Command) int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -122,7 +122,7 @@ func (h *testCluster) systemctl(n provider.Node, args []string) int {
 	h.commands = append(h.commands, n.Name+": systemctl "+strings.Join(args, " "))
 	id := strings.TrimSuffix(strings.TrimPrefix(unit, faultspec.UndoUnit("")), ".service")
 	if _, active := h.orders[n.Name][id]; !active {
-		return 5 // as systemctl has it where there is no such unit
+		return 5 // systemctl's exit status for an unknown unit
 	}
 	time.AfterFunc(h.slow, func() {
 		h.mu.Lock()
@@ -157,7 +157,8 @@ func (h *testCluster) state(t *testing.T, name string) provider.State {
 	return nodes[i].State
 }
 
-// changes are the operations that change something, without the IDs of faults.
+// changes returns the provider calls that modify state, starting at the given call index. Names
+// that contain a fault ID are replaced with "record".
 func (h *testCluster) changes(since int) []string {
 	var all []string
 	for _, call := range h.Calls()[since:] {
@@ -169,7 +170,7 @@ func (h *testCluster) changes(since int) []string {
 			all = append(all, strings.TrimSpace(op+" "+object))
 		}
 	}
-	return slices.Compact(all) // a lease is renewed many times
+	return slices.Compact(all) // collapse repeated calls, such as lease renewals
 }
 
 func TestGuardedFaults(t *testing.T) {
@@ -213,7 +214,7 @@ func TestGuardedFaults(t *testing.T) {
 	}
 }
 
-// killedGuard creates the state that a guard leaves if it is killed during its fault.
+// killedGuard simulates a guard process that was killed while its fault was active.
 func (h *testCluster) killedGuard(t *testing.T, kind faultspec.Kind, until time.Time) string {
 	t.Helper()
 	const id = "orphan"
@@ -251,13 +252,13 @@ func TestOverdueFaultsAreUndone(t *testing.T) {
 	}
 }
 
-// TestBrokenFaultDoesNotBlockOthers checks that a fault that cannot be undone, or whose record cannot
-// be read, leaves no other node frozen.
+// TestBrokenFaultDoesNotBlockOthers checks that other nodes are still unpaused if one fault cannot
+// be undone or has an unreadable record.
 func TestBrokenFaultDoesNotBlockOthers(t *testing.T) {
 	for name, test := range map[string]struct {
 		first func(*testCluster) error
 		notes string
-		want  string // of the error; "" for none
+		want  string // expected error text, or "" for no error
 	}{
 		"of an unknown kind": {first: func(h *testCluster) error { return h.record("a-first", "melt", time.Now()) }, want: `does not support fault kind "melt"`},
 		"unreadable":         {first: func(h *testCluster) error { return h.recordText("a-first", "{") }, notes: "skipping an unreadable fault record: reading label"},
@@ -325,13 +326,13 @@ func TestGuardedFaultThatFails(t *testing.T) {
 	}
 }
 
-// TestGuardsUndoOnlyTheirOwn checks that a failing guard does not undo identical changes made by
-// others.
+// TestGuardsUndoOnlyTheirOwn checks that a guard process that fails rolls back only its own
+// changes, even if another process made the same change.
 func TestGuardsUndoOnlyTheirOwn(t *testing.T) {
 	for name, test := range map[string]struct {
 		kind   faultspec.Kind
-		before func(*testCluster) error // just before the guard records its fault
-		answer error                    // to the pause of worker-1, which it does all the same
+		before func(*testCluster) error // called just before the guard process records its fault
+		answer error                    // error returned for pausing worker-1; the node is paused anyway
 		says   string
 		want   provider.State // of worker-1
 	}{
@@ -369,7 +370,7 @@ func TestGuardsUndoOnlyTheirOwn(t *testing.T) {
 	}
 }
 
-// racingProvider simulates concurrent changes: it calls before just before a fault is recorded, and
+// racingProvider simulates concurrent changes. It runs a hook just before a fault is recorded, and
 // overrides the result of pausing worker-1.
 type racingProvider struct {
 	provider.Provider
@@ -410,7 +411,7 @@ func (h *testCluster) id(name string) string {
 	return nodes[0].ID
 }
 
-// record records a fault on worker-1 whose guard has died.
+// record stores a fault record for worker-1, as if its guard process had died.
 func (h *testCluster) record(id string, kind faultspec.Kind, until time.Time) error {
 	text, err := json.Marshal(cluster.GuardedFault{Image: clustertest.Image, Creation: "made", Targets: []string{h.id("c-worker-1")}, Active: faultspec.Active{
 		ID: id, Cluster: "c", Kind: kind, Nodes: []string{"c-worker-1"}, Since: time.Now(), Until: until, Undo: faultspec.ByGuard,
@@ -614,7 +615,7 @@ func TestPartitionPeers(t *testing.T) {
 func TestClearWithUnresponsiveNode(t *testing.T) {
 	for name, test := range map[string]struct {
 		code int
-		want string // of the error; "" for none
+		want string // expected error text, or "" for no error
 	}{
 		"it does not answer": {1, "c-control-plane-2: broken"},
 		"it is too old":      {agentUnknown, ""},
@@ -654,8 +655,8 @@ func TestClearWithUnresponsiveNode(t *testing.T) {
 	}
 }
 
-// TestListWithUnresponsiveNode checks that the other faults are listed and awaited when a node
-// hangs.
+// TestListWithUnresponsiveNode checks that List and Await still work for other nodes' faults when
+// one node hangs.
 func TestListWithUnresponsiveNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestCluster(t)
@@ -700,8 +701,8 @@ func TestListWithUnresponsiveNode(t *testing.T) {
 	})
 }
 
-// TestAwaitQueriesOnlyAffectedNodes checks that a hung node delays only the faults that it may
-// have.
+// TestAwaitQueriesOnlyAffectedNodes checks that a hung node does not delay Await for faults that do
+// not involve it.
 func TestAwaitQueriesOnlyAffectedNodes(t *testing.T) {
 	const undone, answers = 10 * time.Second, 50 * time.Second
 	cpu := faultspec.Spec{Kind: faultspec.CPU, Nodes: []string{"control-plane-1"}}
@@ -746,11 +747,12 @@ func TestAwaitQueriesOnlyAffectedNodes(t *testing.T) {
 	}
 }
 
-// TestUndoOfAFullDisk checks that the node runs the undo, however long it takes.
+// TestUndoOfAFullDisk checks that the node finishes undoing a full-disk fault, however long that
+// takes.
 func TestUndoOfAFullDisk(t *testing.T) {
 	for name, test := range map[string]struct {
 		slow time.Duration
-		want string // of the error
+		want string // expected error text
 	}{
 		"quick":    {time.Second, ""},
 		"slow":     {undoTimeout + 30*time.Second, ""},
@@ -765,7 +767,7 @@ func TestUndoOfAFullDisk(t *testing.T) {
 				h.Handle = func(at context.Context, n provider.Node, cmd provider.Command) int {
 					code := inner(at, n, cmd)
 					if cmd.Args[0] != "systemctl" && cmd.Args[2] == "start" {
-						cancel(failure.ErrInterrupted) // the fault goes on in the node
+						cancel(failure.ErrInterrupted) // the fault stays active in the node
 						return 130
 					}
 					return code
@@ -814,15 +816,15 @@ func TestInterruptedBeforeFaultTakesEffect(t *testing.T) {
 	h.guards.Wait()
 }
 
-// TestLifecycleCommandsEndFaults checks that a guard does not restart a node that the user stopped,
-// and that the fault's other nodes are restored.
+// TestLifecycleCommandsEndFaults checks that a guard process does not restart a node that the user
+// stopped, and that the fault is undone on its other nodes.
 func TestLifecycleCommandsEndFaults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestCluster(t)
 		if _, err := inject(t.Context(), h.env, h.startGuard, "c", faultspec.Spec{Kind: faultspec.Kill, Nodes: []string{"worker-1", "lb"}}); err != nil {
 			t.Fatal(err)
 		}
-		guarded, err := h.env.Guarded(t.Context(), "c") // what a stop does
+		guarded, err := h.env.Guarded(t.Context(), "c") // "kluster stop" does the same
 		if err != nil || len(guarded) != 1 {
 			t.Fatal(guarded, err)
 		}

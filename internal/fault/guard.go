@@ -18,22 +18,22 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// States that a guard reports. Once the guard is armed, the fault will be undone even if its parent
-// process exits before reading guardHolds.
+// States that a guard process reports to its parent. After guardArmed, the guard undoes the fault
+// even if the parent exits. guardHolds means that the fault is in effect.
 const (
 	guardArmed = "armed"
 	guardHolds = "holds"
 )
 
-// guardAnswer is one JSON line that a guard sends to its parent.
+// guardAnswer is a status message that a guard process sends to its parent as one line of JSON.
 type guardAnswer struct {
 	State string `json:"state,omitempty"`
 	Error string `json:"error,omitempty"`
 	Code  int    `json:"code,omitempty"` // exit status for Error
 }
 
-// guardRetryLimit is how long after expiry a guard keeps retrying the undo if the container engine
-// is unresponsive. After that, the next kluster command undoes the fault.
+// guardRetryLimit is how long a guard process retries undoing an expired fault while the container
+// engine is unresponsive. After that, the next kluster command undoes the fault.
 const guardRetryLimit = time.Hour
 
 // Intervals for polling the fault's record and for retrying the undo.
@@ -69,7 +69,7 @@ func (h *injection) underGuard(ctx context.Context) error {
 	return err
 }
 
-// awaitGuard reads the guard's answers until the fault is in effect.
+// awaitGuard reads the guard process's status messages until the fault is in effect.
 func awaitGuard(answers io.ReadCloser) error {
 	defer answers.Close()
 	armed := false
@@ -107,9 +107,10 @@ func checkDuplicate(ctx context.Context, env *cluster.Env, a faultspec.Active) e
 	return nil
 }
 
-// Guard is the main function of a guard process. It reads a fault from order, records it and
-// applies it, reporting progress on answers, which it then closes. It undoes the fault on expiry or
-// when ctx is canceled, and returns early if another process undoes the fault.
+// Guard is the main function of a guard process. It reads a fault from the order stream, records
+// the fault and applies it. It writes its progress to the answers stream and then closes that
+// stream. Guard undoes the fault when the fault expires or ctx is canceled. It returns early if
+// another process undoes the fault.
 func Guard(ctx context.Context, env *cluster.Env, order io.Reader, answers io.WriteCloser) error {
 	var g cluster.GuardedFault
 	err := json.NewDecoder(order).Decode(&g)
@@ -126,8 +127,8 @@ func Guard(ctx context.Context, env *cluster.Env, order io.Reader, answers io.Wr
 	return endGuarded(ctx, env, g)
 }
 
-// reply sends an answer to the parent process. It ignores write errors because the parent may have
-// exited.
+// reply sends a status message to the parent process. It ignores write errors because the parent
+// may have exited.
 func reply(answers io.Writer, a guardAnswer) { _ = json.NewEncoder(answers).Encode(a) }
 
 // beginGuarded records a fault and then applies it. On failure it rolls back only the nodes that it
@@ -143,7 +144,7 @@ func beginGuarded(ctx context.Context, env *cluster.Env, g cluster.GuardedFault,
 			return context.Cause(ctx)
 		}
 		err := remedy.Hit(ctx, env.Provider, id)
-		// With any other error, the fault may still have taken effect.
+		// Unless the node is stopped or gone, the fault may have taken effect despite the error.
 		if !errors.Is(err, provider.ErrNotRunning) && !errors.Is(err, provider.ErrNotFound) {
 			hit = append(hit, id)
 		}

@@ -48,7 +48,7 @@ func checkExitCode(err error) int {
 	return failure.Code(err)
 }
 
-// sendOrders sends each node its order in parallel.
+// sendOrders sends the fault requests to their nodes in parallel.
 func (h *injection) sendOrders(ctx context.Context, act string, orders []faultspec.Order) error {
 	errs := make([]error, len(orders))
 	var group sync.WaitGroup
@@ -63,7 +63,8 @@ func (h *injection) node(name string) provider.Node {
 	return h.machines[slices.IndexFunc(h.machines, func(n provider.Node) bool { return n.Name == name })]
 }
 
-// agentUnknown is the exit status of a kluster-node that has no fault command.
+// agentUnknown is the exit status of a kluster-node binary that is too old to have the "fault"
+// command.
 const agentUnknown = 2
 
 var errFaultsUnsupported = errors.New("the node image is too old to support faults")
@@ -120,7 +121,7 @@ func logMessage(output string) string {
 	return text
 }
 
-// orders returns one order for each node that must apply the fault.
+// orders returns one request for each node that must apply the fault.
 func (h *injection) orders(ctx context.Context) ([]faultspec.Order, error) {
 	if h.info.Between {
 		return h.ordersBetween(ctx)
@@ -132,9 +133,9 @@ func (h *injection) orders(ctx context.Context) ([]faultspec.Order, error) {
 	return orders, nil
 }
 
-// ordersBetween returns the orders for a network fault between the targets and their peers.
-// Normally the targets apply it. The load balancer is not permitted to change its own network, so
-// its peers apply the fault instead, with the directions reversed.
+// ordersBetween returns the per-node requests for a network fault. Normally the target nodes apply
+// the fault. The load balancer lacks permission to change its network settings, so its peers apply
+// the fault instead, with the directions reversed.
 func (h *injection) ordersBetween(ctx context.Context) ([]faultspec.Order, error) {
 	others, err := h.otherSide()
 	if err != nil {
@@ -173,8 +174,8 @@ func (h *injection) ordersBetween(ctx context.Context) ([]faultspec.Order, error
 	return orders, nil
 }
 
-// mayHaveFault reports whether a node may have received an order for the fault, either as a target or on
-// behalf of the load balancer.
+// mayHaveFault reports whether a node may have applied the fault, either as a target or on behalf
+// of the load balancer.
 func mayHaveFault(n provider.Node, a faultspec.Active) bool {
 	facts, _ := cluster.FactsOf([]provider.Node{n}) // on error, the default naming applies
 	switch info, err := faultspec.Get(a.Kind); {
@@ -203,8 +204,8 @@ func (h *injection) otherSide() ([]provider.Node, error) {
 	return others, err
 }
 
-// addrsOf returns a machine's addresses. The load balancer gets dynamic addresses when it starts,
-// so it must be queried, and it has none while stopped.
+// addrsOf returns a machine's IP addresses. The load balancer's addresses are assigned when it
+// starts, so addrsOf must query them. A stopped load balancer has no addresses.
 func (h *injection) addrsOf(ctx context.Context, n provider.Node) ([]netip.Addr, error) {
 	if len(n.Addrs) > 0 || n.State != provider.StateRunning {
 		return n.Addrs, nil
@@ -240,7 +241,7 @@ func faultsIn(ctx context.Context, env *cluster.Env, nodes []provider.Node) ([]f
 	return all, err
 }
 
-// inEach calls do in parallel for each running machine except load balancers.
+// inEach runs a function in parallel for each running machine except load balancers.
 func inEach(ctx context.Context, env *cluster.Env, machines []provider.Node, do func(i int, n provider.Node) error) error {
 	errs := make([]error, len(machines))
 	var group sync.WaitGroup

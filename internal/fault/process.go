@@ -14,7 +14,7 @@ import (
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
 )
 
-// guardProcess is a handle to a running guard.
+// guardProcess is a handle to a guard, the background process that applies and undoes a fault.
 type guardProcess struct {
 	answers io.ReadCloser
 	// stop asks the guard to undo its fault and exit.
@@ -23,13 +23,13 @@ type guardProcess struct {
 	ended <-chan struct{}
 }
 
-// GuardArgs are the kluster arguments that run [Guard], which reads standard input and answers on
-// file descriptor GuardAnswers. The cluster name is appended only to identify the process in ps
-// output.
+// GuardArgs are the arguments that make kluster run [Guard]. The process reads the fault from
+// standard input and writes its status to file descriptor GuardAnswers. The cluster name is
+// appended to the arguments only to identify the process in ps output.
 var GuardArgs = []string{"fault", "guard"}
 
-// GuardAnswers is the file descriptor for a guard's answers. Standard output is not used because
-// writing to it after the parent exits would kill the guard with SIGPIPE.
+// GuardAnswers is the file descriptor on which a guard process reports its status. Standard output
+// is not used, because writing to it after the parent exits would kill the guard with SIGPIPE.
 const GuardAnswers = 3
 
 // startGuardProcess starts kluster as a guard in a new session, detached from the terminal and its
@@ -55,7 +55,7 @@ func startGuardProcess(env *cluster.Env, order []byte) (guardProcess, error) {
 		answers.Close()
 		return guardProcess{}, fmt.Errorf("starting the guard process: %w", err)
 	}
-	// Reap the guard in case this process outlives it.
+	// Wait for the guard in the background, so that it does not become a zombie process.
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)

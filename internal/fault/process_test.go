@@ -12,7 +12,8 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest"
 )
 
-// guardScript is a fake guard that records its state and its exit in files next to it.
+// guardScript is a fake guard process. It writes files to its own directory to record its state and
+// its exit.
 const guardScript = `#!/bin/sh
 cd "$(dirname "$0")"
 cat > order
@@ -29,7 +30,7 @@ for i in $(seq 1000); do sleep 0.01; done
 
 const theOrder = `{"cluster":"c"}`
 
-// guardIn starts the script as a guard in a new directory, which it returns.
+// guardIn starts guardScript in a new directory and returns that directory.
 func guardIn(t *testing.T, answer string) (string, guardProcess, error) {
 	t.Helper()
 	dir := t.TempDir()

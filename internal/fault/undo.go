@@ -22,7 +22,8 @@ const (
 	slowUndoPoll = 500 * time.Millisecond
 )
 
-// UndoTimeout returns the timeout for undoing a failed or canceled fault of the given kind.
+// UndoTimeout returns the timeout for rolling back a fault of the given kind after its injection
+// fails or is canceled.
 func UndoTimeout(kind faultspec.Kind) time.Duration {
 	if faultspec.UndoesSlowly(kind) {
 		return slowUndoTimeout + undoTimeout
@@ -49,7 +50,7 @@ func undoIn(ctx context.Context, env *cluster.Env, n provider.Node, a faultspec.
 		if _, noUnit := errors.AsType[*provider.ExecError](err); !noUnit {
 			return err
 		}
-		// The unit does not exist: the fault was not armed yet or is already undone.
+		// The undo unit does not exist, so the fault has not been set up yet or is already undone.
 	}
 	return runAgent(ctx, env, n, nil, nil, "undo", a.ID)
 }

@@ -22,7 +22,8 @@ import (
 )
 
 const (
-	// portTimeout limits adding one port, and portPoll is the interval between readiness checks.
+	// portTimeout is the timeout for adding one port. portPoll is the interval between readiness
+	// checks.
 	portTimeout = 2 * time.Minute
 	portPoll    = 50 * time.Millisecond
 )
@@ -75,7 +76,7 @@ func Add(ctx context.Context, env *cluster.Env, name string, ports []clusterconf
 	return added, nil
 }
 
-// clearPorts removes containers left behind by a killed Add.
+// clearPorts removes the containers left behind by a process that was killed during Add.
 func clearPorts(ctx context.Context, env *cluster.Env, name string) error {
 	nodes, err := env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: name, cluster.PortLabel: ""})
 	for _, n := range nodes {
@@ -217,8 +218,8 @@ func awaitPort(ctx context.Context, env *cluster.Env, n provider.Node) error {
 }
 
 // Remove removes host ports from a cluster and returns their names. A port without an address
-// matches every address. Ports published at cluster creation cannot be removed; if one is named,
-// nothing is removed.
+// matches every address. Ports that were published when the cluster was created cannot be removed.
+// If the list includes such a port, Remove fails without removing anything.
 func Remove(ctx context.Context, env *cluster.Env, name string, ports []netip.AddrPort) ([]string, error) {
 	machines, err := env.Existing(ctx, name)
 	if err != nil {
@@ -247,7 +248,7 @@ func Remove(ctx context.Context, env *cluster.Env, name string, ports []netip.Ad
 	return gone, nil
 }
 
-// portsNamed returns the ports that match wanted. It fails if one is missing or not removable.
+// portsNamed looks up the requested ports. It fails if any of them is missing or cannot be removed.
 func portsNamed(have []Info, wanted []netip.AddrPort) ([]Info, error) {
 	var names []string
 	for _, p := range have {

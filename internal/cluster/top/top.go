@@ -28,8 +28,8 @@ type NodeUse struct {
 	CPU         float64 `json:"cpu"`
 	Memory      int64   `json:"memory"`      // working set in bytes
 	MemoryLimit int64   `json:"memoryLimit"` // bytes
-	// Pods is the number of unfinished pods on the node, or nil if the API server does not report
-	// it.
+	// Pods is the number of pods on the node that have not terminated, or nil if the API server
+	// does not report it.
 	Pods *int `json:"pods"`
 	// Ready is the status of the node's Ready condition: "True", "False", "Unknown", or "" if the
 	// API server does not report it. Conditions lists the other true conditions, such as

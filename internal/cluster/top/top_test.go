@@ -46,7 +46,7 @@ func TestTop(t *testing.T) {
 			t.Fatal(err)
 		}
 		if n.name == "c-worker-2" {
-			continue // it is down
+			continue // leave this node stopped
 		}
 		if err := p.StartNode(t.Context(), node.ID); err != nil {
 			t.Fatal(err)
@@ -55,7 +55,7 @@ func TestTop(t *testing.T) {
 	began, samples := time.Now(), 0
 	p.Uses = func(provider.Node) provider.Use {
 		samples++
-		turn := time.Duration((samples - 1) / 3) // three nodes run
+		turn := time.Duration((samples - 1) / 3) // each round samples the three running nodes
 		return provider.Use{At: began.Add(turn * time.Second), CPU: turn * 250 * time.Millisecond, Memory: 100, MemoryLimit: 1000}
 	}
 	client := fake.NewClientset(
@@ -91,12 +91,12 @@ func TestTop(t *testing.T) {
 		t.Errorf("%+v", n)
 	}
 
-	// When the API fails, the provider's figures remain.
+	// If the API server fails, the sample still contains the usage that the provider reports.
 	client.PrependReactor("list", "nodes", func(k8stesting.Action) (bool, runtime.Object, error) { return true, nil, errors.New("refused") })
 	if u, err = sampler.Sample(t.Context()); err != nil || !strings.Contains(u.Problem, "refused") || u.Memory != 300 || u.Nodes[0].Ready != "" {
 		t.Errorf("%+v, %v", u, err)
 	}
-	// The next sample tries a new client.
+	// After an API error, the next sample creates a new client.
 	env.Clients = func([]byte) (kubernetes.Interface, dynamic.Interface, error) {
 		return nil, nil, errors.New("no client")
 	}

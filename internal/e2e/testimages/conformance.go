@@ -141,8 +141,8 @@ func ConformanceImages(ctx context.Context, env *cluster.Env, cluster string) ([
 	return placed, err
 }
 
-// recordsOf returns the image records for placed. They come from the node image manifests or, for
-// images loaded later, from the image archive.
+// recordsOf returns the records of the given images. For preloaded images, it reads the node image
+// manifests. For images loaded later, it reads the image archive.
 func recordsOf(ctx context.Context, env *cluster.Env, c conformance, placed []Placed) ([]nodespec.ImageRecord, error) {
 	var known []nodespec.ImageRecord
 	for _, n := range c.nodes {
@@ -216,8 +216,8 @@ func (img NodeImage) is(name string) bool {
 	})
 }
 
-// provideImages builds an archive of the missing images and loads it into every node that is
-// missing any.
+// provideImages builds an archive of the missing images and loads it into each node that lacks at
+// least one of them.
 func provideImages(ctx context.Context, env *cluster.Env, nodes []provider.Node, f cluster.Facts, lacking map[string][]string, step status.Step) error {
 	release, err := cache.UseCache(ctx, env.CacheDir)
 	if err != nil {

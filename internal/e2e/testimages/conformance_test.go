@@ -14,7 +14,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// crictlImages is what "crictl images --output json" prints, cut short.
+// crictlImages is shortened output of "crictl images --output json".
 const crictlImages = `{"images": [
   {"id": "sha256:1", "repoTags": ["registry.k8s.io/pause:3.10.2"], "repoDigests": [], "size": "756224", "pinned": true},
   {"id": "sha256:2", "repoTags": ["a:1", "b:1"], "repoDigests": ["a@sha256:3"], "size": "1", "pinned": false}
@@ -70,7 +70,7 @@ func TestLackingImages(t *testing.T) {
 	wanted := []string{a, c}
 	held := map[string][]NodeImage{
 		"all":    {{Refs: []string{a, "b:1"}}, {Refs: []string{c}}},
-		"engine": {{Refs: []string{"x/a:1"}}, {Refs: []string{c}}}, // as Docker Engine names it
+		"engine": {{Refs: []string{"x/a:1"}}, {Refs: []string{c}}}, // Docker Engine omits the docker.io prefix
 		"some":   {{Refs: []string{c, "<none>"}}},
 		"none":   {},
 	}
@@ -94,7 +94,7 @@ func TestPlacedImages(t *testing.T) {
 	}
 }
 
-// FuzzParseImages: invalid output must cause an error, not a panic.
+// FuzzParseImages checks that invalid output causes an error, not a panic.
 func FuzzParseImages(f *testing.F) {
 	for _, text := range []string{crictlImages, "", "null", `{"images": [null, {"repoTags": [1]}]}`} {
 		f.Add(text)

@@ -57,7 +57,8 @@ func PrepareCRI(ctx context.Context, env *cluster.Env, name string) (placed []Pl
 	return placed, nil
 }
 
-// serveInNode starts a registry in a node that replaces the given registries.
+// serveInNode starts a registry in a node. The node then pulls from it instead of from the given
+// upstream registries.
 func serveInNode(ctx context.Context, env *cluster.Env, n provider.Node, archive nodeimages.Archive, registries []string) error {
 	stream := nodeimages.StreamOf(archive)
 	defer stream.Close()

@@ -13,8 +13,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// servedIn serves an archive in the node of a cluster that has a runtime, and gives
-// what the node was told to run.
+// servedIn calls serveInNode on a fake node with the given runtime. It returns a function that
+// reads the node's files, and the commands that ran in the node.
 func servedIn(t *testing.T, runtime string, handle func(command string) int) (read func(string) (string, error), commands []string, err error) {
 	t.Helper()
 	p := clustertest.Connected(t, strings.TrimPrefix(registry.ImagesDir, "/")+"/none")
@@ -46,7 +46,7 @@ func TestInNodeRegistry(t *testing.T) {
 		asked := 0
 		read, commands, err := servedIn(t, runtime, func(command string) int {
 			if asked++; strings.HasPrefix(command, "curl") && asked < 7 {
-				return 7 // it is not up yet
+				return 7 // curl's exit status when the registry is not listening yet
 			}
 			return 0
 		})

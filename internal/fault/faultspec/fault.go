@@ -37,14 +37,15 @@ type Undo string
 
 // The undo mechanisms.
 const (
-	// ByNode is a systemd timer on the node.
+	// ByNode means that a systemd timer on the node undoes the fault.
 	ByNode Undo = "node"
-	// ByGuard is a process on the host, for faults that a node cannot undo itself.
+	// ByGuard means that a background process on the host (the guard) undoes the fault, because the
+	// node cannot.
 	ByGuard Undo = "guard"
 )
 
-// Fault durations. Info.Shortest can raise the minimum for a kind. Longest limits the damage from a
-// forgotten fault.
+// Fault durations. Info.Shortest overrides the minimum for some kinds. The maximum limits the
+// damage from a forgotten fault.
 const (
 	DefaultFor = 30 * time.Second
 	Shortest   = time.Second
@@ -61,16 +62,16 @@ type Info struct {
 	Undone string
 	// Takes lists the node roles that the fault can target.
 	Takes []nodespec.Role
-	// Between is true for faults that affect traffic between the target nodes and their peers. They
-	// can be applied on either side.
+	// Between is true for faults that affect the traffic between the target nodes and their peers.
+	// Either the targets or the peers can apply such a fault.
 	Between bool
 	// Once is true for one-shot faults, which need no undo unless a duration is requested.
 	Once bool
 	// Shortest raises the minimum duration for a fault that is slow to set up. The duration
 	// includes the setup, so a shorter fault would expire before it takes effect.
 	Shortest time.Duration
-	// SlowUndo is true if the undo is slow and must finish even if the caller exits. systemd on the
-	// node then runs it, as it does when the fault expires.
+	// SlowUndo is true if undoing the fault is slow and must finish even if the caller exits. The
+	// undo then always runs as a systemd unit on the node, just as it does on expiry.
 	SlowUndo bool
 	Params   []Param
 	// Limits describes the fault's limitations, for help text.
@@ -84,7 +85,8 @@ type Param struct {
 	// nil if they cannot be listed.
 	Word  string
 	Words []string
-	// Default is used if the parameter is omitted. If it is empty, Help describes the behavior.
+	// Default is the value to use if the parameter is omitted. If Default is empty, Help explains
+	// what omitting the parameter does.
 	Default string
 	// Needed is true for a required parameter.
 	Needed bool
@@ -93,7 +95,7 @@ type Param struct {
 	Check func(value string) error
 }
 
-// Names of the parameters shared by kinds with Between set.
+// Names of the parameters that all network faults (Info.Between) accept.
 const (
 	ParamFrom      = "from"
 	ParamDirection = "direction"
@@ -109,7 +111,7 @@ const (
 // fromParam selects the peers of the target nodes.
 var fromParam = Param{Name: ParamFrom, Word: "NODE,...", Help: "peers whose traffic with the target nodes is affected (default: all other nodes)", Check: checkNames}
 
-// between holds the parameters shared by kinds with Between set.
+// between holds the parameters that all network faults (Info.Between) accept.
 var between = []Param{
 	fromParam,
 	{Name: ParamDirection, Words: []string{Both, In, Out}, Default: Both, Help: "direction of the affected traffic, as seen from the target nodes"},

@@ -14,7 +14,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// TestTable checks that every row is well formed, because help text is generated from it.
+// TestTable checks that every entry in the table of fault kinds is well formed, because help text
+// is generated from the table.
 func TestTable(t *testing.T) {
 	var seen []Kind
 	for _, info := range Kinds() {

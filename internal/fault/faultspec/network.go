@@ -17,8 +17,8 @@ const (
 	ParamRate    = "rate"
 )
 
-// LongestDelay is the maximum packet delay. Up to this delay, the traffic of a fast connection
-// still fits in the queue.
+// LongestDelay is the maximum packet delay. With a longer delay, a fast connection could overflow
+// the queue of delayed packets.
 const LongestDelay = 10 * time.Second
 
 func checkDelay(value string) error {
@@ -46,7 +46,8 @@ var (
 	rateUnits = map[string]int64{"kbit": 1e3, "mbit": 1e6, "gbit": 1e9}
 )
 
-// Rate limits in bits per second. At much lower rates, a single packet takes minutes.
+// Minimum and maximum rates, in bits per second. Far below the minimum, sending a single packet
+// takes minutes.
 const (
 	minRate = 64e3
 	maxRate = 100e9

@@ -30,12 +30,12 @@ func (a Active) String() string {
 	return fmt.Sprintf("%s of %s", a.Kind, strings.Join(a.Nodes, ", "))
 }
 
-// Order instructs a node to apply its part of a fault.
+// Order is a request to one node to apply its part of a fault.
 type Order struct {
 	Active
-	// Node is the node that receives the order.
+	// Node is the name of the node that must apply the fault.
 	Node string `json:"node"`
-	// Peers are the nodes on the other side, for kinds with Between set.
+	// Peers are the nodes on the other side of a network fault (Info.Between).
 	Peers []Peer `json:"peers,omitempty"`
 }
 
@@ -48,8 +48,8 @@ type Peer struct {
 	Out   bool         `json:"out"`
 }
 
-// OverdueTimeout limits how long a process spends, before its own work, on undoing expired faults
-// that another process failed to undo.
+// OverdueTimeout limits the cleanup of overdue faults: faults that have expired but were never
+// undone. A process does this cleanup before its own work.
 const OverdueTimeout = 30 * time.Second
 
 // UndoUnit returns the name, without suffix, of the systemd timer and service that undo a fault on
@@ -67,7 +67,7 @@ func CheckID(id string) error {
 	return nil
 }
 
-// Check validates an order without trusting its sender.
+// Check validates an Order, which is treated as untrusted input.
 func (o Order) Check() error {
 	if err := CheckID(o.ID); err != nil {
 		return err
@@ -82,6 +82,6 @@ func (o Order) Check() error {
 	return err
 }
 
-// CodeRefused is the exit status of "kluster-node fault" if the node cannot apply the fault, or
-// cannot apply it now. The node is left unchanged.
+// CodeRefused is the exit status of "kluster-node fault" if the node is temporarily or permanently
+// unable to apply the fault. The node is left unchanged.
 const CodeRefused = 3

@@ -114,8 +114,8 @@ func (p Param) check(value string) error {
 	return nil
 }
 
-// nodeName matches a valid node name. It only serves to reject bad input early: a name reaches
-// packet filter rules and command lines only after it has been matched to a node of the cluster.
+// nodeName matches a valid node name. It rejects bad input early but is not a security check. A
+// name is used in packet filter rules and commands only if it belongs to a node of the cluster.
 var nodeName = regexp.MustCompile(`^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$`)
 
 func checkName(name string) error {

@@ -81,8 +81,8 @@ var table = []Info{
 // Process is a process that the kill-process fault can target.
 type Process struct {
 	Name string
-	// Unit is the systemd unit whose main process this is, if any. Runtime selects the unit of the
-	// node's container runtime instead.
+	// Unit is the systemd unit that runs the process, if any. If Runtime is true, the unit of the
+	// node's container runtime is used instead.
 	Unit    string
 	Runtime bool
 	// Pod is the static pod that runs the process. Binary is the name of its binary.
@@ -94,7 +94,8 @@ type Process struct {
 	ControlPlane bool
 }
 
-// processes is ordered for help text, with the most common targets first.
+// processes lists the targets of kill-process. Help text uses this order, so the most common
+// targets come first.
 var processes = []Process{
 	{Name: "kubelet", Unit: "kubelet.service"},
 	{Name: "runtime", Runtime: true},

@@ -38,8 +38,8 @@ func (r *run) until(ctx context.Context, c Condition, limit time.Duration, progr
 	}
 }
 
-// keepsHolding checks that a condition keeps holding for the given duration. Each check may take as long
-// as the first one was allowed to.
+// keepsHolding checks that a condition stays true for the given duration. Each poll gets the same
+// timeout as the first check.
 func (r *run) keepsHolding(ctx context.Context, c Condition, within, during time.Duration) error {
 	for began := time.Now(); time.Since(began) < during; {
 		if !wait.For(ctx, r.timing.Poll) {
@@ -52,8 +52,9 @@ func (r *run) keepsHolding(ctx context.Context, c Condition, within, during time
 	return nil
 }
 
-// holds returns nil if a condition holds, or else the reason. A command may do its own waiting, so
-// it gets the step's remaining time if that is longer than Timing.Ask.
+// holds returns nil if a condition is true, and otherwise an error that explains why not. The
+// timeout is Timing.Ask. A command may itself wait for something, so it gets the step's remaining
+// time if that is longer.
 func (r *run) holds(ctx context.Context, c Condition, left time.Duration) error {
 	timeout := r.timing.Ask
 	if c.Command != nil {
@@ -104,7 +105,7 @@ func (r *run) ready(ctx context.Context, selectors []string, want bool) error {
 	return errors.Join(errs...)
 }
 
-// each calls ask concurrently for all selected machines.
+// each runs a check concurrently on all selected machines.
 func (r *run) each(ctx context.Context, selectors []string, ask func(context.Context, Machine) error) error {
 	machines, err := r.find(ctx, selectors)
 	if err != nil {
@@ -123,7 +124,7 @@ func (r *run) each(ctx context.Context, selectors []string, ask func(context.Con
 	return errors.Join(errs...)
 }
 
-// fails inverts a check.
+// fails returns a check that succeeds only if the given check fails.
 func fails(does string, ask func(context.Context, Machine) error) func(context.Context, Machine) error {
 	return func(ctx context.Context, m Machine) error {
 		if ask(ctx, m) == nil {

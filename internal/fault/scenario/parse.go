@@ -183,7 +183,8 @@ func (c *checker) fault(path string, f *Fault) {
 	if !c.time(path+".for", f.For) {
 		return
 	}
-	// The node is a placeholder, because selectors are resolved when the step starts.
+	// Validate with a placeholder node name, because selectors are not resolved until the step
+	// starts.
 	spec := faultspec.Spec{Kind: info.Kind, Nodes: []string{"node"}, For: duration(f.For), Params: f.Params}
 	if _, err := spec.Complete(); err != nil {
 		for line := range strings.Lines(err.Error()) {
@@ -192,7 +193,8 @@ func (c *checker) fault(path string, f *Fault) {
 	}
 }
 
-// selection is a Condition field that holds selectors, with the format string of its title.
+// selection pairs the node selectors of a Condition field with the format string for the step's
+// title.
 type selection struct {
 	field, titleFormat string
 	selectors          []string
@@ -245,7 +247,7 @@ func (c *checker) selectors(path string, all []string) {
 	}
 }
 
-// time checks that text is empty or a valid duration.
+// time checks that the text argument is empty or a valid duration.
 func (c *checker) time(path, text string) bool {
 	if text == "" {
 		return true

@@ -150,7 +150,7 @@ steps:
 	}
 }
 
-// FuzzParse checks that any input yields either a usable scenario or problems with valid positions.
+// FuzzParse checks that Parse returns either a usable scenario or errors with valid positions.
 func FuzzParse(f *testing.F) {
 	files, err := fs.Glob(configs.Scenarios(), "*.yaml")
 	if err != nil {

@@ -79,8 +79,8 @@ func (r *Real) Machines(ctx context.Context) ([]Machine, error) {
 	return all, nil
 }
 
-// etcdMetrics fetches etcd's metrics on a control plane. They show whether the member is the
-// leader.
+// etcdMetrics is the command that fetches etcd's metrics on a control plane node. The metrics show
+// whether that etcd member is the leader.
 var etcdMetrics = []string{"curl", "--silent", "--max-time", "3", "http://127.0.0.1:2381/metrics"}
 
 const leaderMetric = "\netcd_server_is_leader 1\n"
@@ -189,7 +189,8 @@ func hasAPI(m Machine) error {
 	return nil
 }
 
-// Write tests API writes by updating this annotation on a namespace that every cluster has.
+// To test that the API accepts writes, Real.Write updates this annotation on a namespace that
+// exists in every cluster.
 const (
 	writeAnnotation = "kluster.dev/scenario"
 	writeNamespace  = "default"

@@ -43,7 +43,7 @@ type StepReport struct {
 	Steps   []*StepReport `json:"steps,omitempty"`
 }
 
-// Plan returns the reports of steps that have not run, all marked Skipped.
+// Plan returns an initial report for each step, with the state Skipped.
 func Plan(steps []Step) []*StepReport {
 	var all []*StepReport
 	for i := range steps {
@@ -63,7 +63,7 @@ func (s *StepReport) end(began time.Time, err error) {
 	}
 }
 
-// seconds returns the time since began, rounded to two decimals.
+// seconds returns the seconds elapsed since the given time, rounded to two decimals.
 func seconds(began time.Time) float64 {
 	return math.Round(time.Since(began).Seconds()*100) / 100
 }

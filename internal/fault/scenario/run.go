@@ -28,10 +28,11 @@ type Cluster interface {
 	// Clear undoes faults, ignoring any that are already undone.
 	Clear(ctx context.Context, ids []string) error
 
-	// Unready maps each Node that is not Ready to the reason.
+	// Unready returns the Nodes that are not Ready, as a map from name to reason.
 	Unready(ctx context.Context) (map[string]string, error)
-	// Answers returns nil if the API reports ready through a control-plane node or the load
-	// balancer. Write returns nil if the API acknowledges a write through it.
+	// Answers returns nil if a readiness request through the given machine succeeds. Write returns
+	// nil if an API write through the machine succeeds. The machine is a control plane node or the
+	// load balancer.
 	Answers(ctx context.Context, by Machine) error
 	Write(ctx context.Context, by Machine) error
 	// PodsReady returns nil if at least one pod matches and all matching pods are Ready.
@@ -42,8 +43,8 @@ type Cluster interface {
 	CleanUp(ctx context.Context) error
 }
 
-// Timing holds the poll interval and the timeouts for a single check and for cleanup. A command
-// gets its step's timeout if that is longer than Ask.
+// Timing holds the poll interval (Poll), the timeout for one check (Ask) and the timeout for
+// cleanup (CleanUp). A command uses its step's timeout instead of Ask if that is longer.
 type Timing struct {
 	Poll, Ask, CleanUp time.Duration
 }
@@ -58,7 +59,7 @@ type run struct {
 
 	mu       sync.Mutex
 	injected []string            // IDs of injected faults
-	names    map[string][]string // node names by Fault.As
+	names    map[string][]string // names of the selected nodes, keyed by Fault.As
 	wrote    bool
 }
 

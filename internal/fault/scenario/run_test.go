@@ -124,7 +124,7 @@ func (f *fake) Command(ctx context.Context, _ []string) (int, string, error) {
 
 func (f *fake) CleanUp(context.Context) error { f.cleaned = true; return nil }
 
-// runs parses and runs a scenario on a fake cluster, in no time.
+// runs parses a scenario with the given steps and runs it on a fake cluster.
 func runs(t *testing.T, f *fake, steps string) (*Report, error) {
 	t.Helper()
 	return runsIn(t.Context(), t, f, steps)
@@ -184,8 +184,8 @@ func TestRunPasses(t *testing.T) {
 	})
 }
 
-// TestRunFails checks that a failing step ends the scenario, is reported, and that the faults are
-// undone.
+// TestRunFails checks that a failing step is reported and ends the scenario, and that the faults
+// are undone.
 func TestRunFails(t *testing.T) {
 	for _, tc := range []struct {
 		name, step, want string
@@ -226,7 +226,8 @@ func TestRunFails(t *testing.T) {
 	}
 }
 
-// TestCommandsThatWait checks that a command gets its step's timeout, but at least Timing.Ask.
+// TestCommandsThatWait checks that a command's timeout is the longer of its step's timeout and
+// Timing.Ask.
 func TestCommandsThatWait(t *testing.T) {
 	for _, tc := range []struct {
 		name, step, want string
@@ -283,7 +284,7 @@ func TestParallelContinuesAfterFailure(t *testing.T) {
 	})
 }
 
-// TestInterrupted: an interruption ends the step and undoes the faults at once.
+// TestInterrupted checks that an interrupt ends the current step and undoes the faults immediately.
 func TestInterrupted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFake()

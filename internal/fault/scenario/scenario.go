@@ -42,11 +42,11 @@ type Fault struct {
 	Kind string `json:"kind"`
 	// Nodes are node selectors, such as "leader" or "worker/any".
 	Nodes []string `json:"nodes"`
-	// As names the selected nodes, so that later steps can select them with "$NAME".
+	// As assigns a name to the selected nodes, so that later steps can refer to them as "$NAME".
 	As string `json:"as"`
-	// For is the duration. If empty, the default for the kind is used.
+	// For is the fault's duration. If empty, the default for the fault kind is used.
 	For string `json:"for"`
-	// From selects the peers for a network fault. Nodes selected by Nodes are excluded.
+	// From selects the peers for a network fault. The fault's target nodes are never peers.
 	From []string `json:"from"`
 	// Params are the other parameters of the kind.
 	Params map[string]string `json:"params"`
@@ -76,11 +76,12 @@ type Condition struct {
 	// Ready.
 	Ready    []string `json:"ready"`
 	NotReady []string `json:"notReady"`
-	// Answers selects control-plane nodes or the load balancer, through which the API must report
-	// ready. Silent is the opposite.
+	// Answers selects control plane nodes or the load balancer. A readiness request to the API must
+	// succeed through each of them. Silent selects machines through which it must fail.
 	Answers []string `json:"answers"`
 	Silent  []string `json:"silent"`
-	// Writes selects the machines through which a write must succeed. Refuses is the opposite.
+	// Writes selects the machines through which an API write must succeed. Refuses selects the
+	// machines through which it must fail.
 	Writes  []string `json:"writes"`
 	Refuses []string `json:"refuses"`
 	// Pods selects pods that must all be Ready. At least one pod must match.

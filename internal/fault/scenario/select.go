@@ -18,7 +18,8 @@ const (
 	selLeader    = "leader"
 	selFollowers = "followers"
 	selAll       = "all" // all nodes except the load balancer
-	// selAny follows "ROLE/" and selects a random node. "all" or a 1-based index can follow too.
+	// selAny selects a random node of a role, as in "worker/any". The other forms are "worker/all"
+	// and a 1-based index, as in "worker/2".
 	selAny = "any"
 )
 
@@ -34,7 +35,7 @@ type Machine struct {
 	Running bool
 }
 
-// find resolves selectors against the current cluster state, without duplicates.
+// find returns the machines that currently match the selectors, without duplicates.
 func (r *run) find(ctx context.Context, selectors []string) ([]Machine, error) {
 	machines, err := r.cluster.Machines(ctx)
 	if err != nil {
