@@ -23,7 +23,8 @@ type Info struct {
 	HostPort int    `json:"hostPort"`
 	Port     int    `json:"port"` // Service port
 	// Service is the NAMESPACE/NAME of the Service that currently receives the connections. It is
-	// empty if no Service does, or if the API server is unavailable and no Service was named.
+	// empty if there is no such Service, or if the API server is unavailable and the user did not
+	// name a Service.
 	Service string `json:"service,omitempty"`
 	// Removable is false for ports published at cluster creation.
 	Removable bool `json:"removable"`
@@ -52,7 +53,7 @@ func servesAPI(n provider.Node) bool {
 	return cluster.IsControlPlane(n) && n.State == provider.StateRunning
 }
 
-// configured returns a cluster's ports without contacting the API server.
+// configured returns a cluster's forwarded host ports without contacting the API server.
 func configured(ctx context.Context, env *cluster.Env, name string, machines []provider.Node) ([]Info, error) {
 	added, err := env.PortMachines(ctx, name)
 	if err != nil {

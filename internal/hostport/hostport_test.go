@@ -24,7 +24,8 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest"
 )
 
-// lab is a cluster "c" with a LoadBalancer address pool, created with --port 40080:80.
+// lab is a test cluster named "c". It has a LoadBalancer address pool and was created with --port
+// 40080:80.
 type lab struct {
 	*providertest.Provider
 	env *cluster.Env
@@ -75,7 +76,7 @@ func (l *lab) add(t *testing.T, name string, role nodespec.Role, files map[strin
 	}
 }
 
-// free returns a free host port.
+// free returns an unused host port.
 func free(t *testing.T) int {
 	t.Helper()
 	port, err := cluster.ListenablePort(t.Context(), netip.MustParseAddr("127.0.0.1"))
@@ -136,7 +137,7 @@ func TestPortsThatCannotBeAdded(t *testing.T) {
 	defer taken.Close()
 	for name, test := range map[string]struct {
 		last int
-		fail string // an operation of the engine
+		fail string // the provider method that fails
 		is   error
 	}{
 		"taken":             {taken.Addr().(*net.TCPAddr).Port, "", provider.ErrPortTaken},

@@ -18,12 +18,12 @@ import (
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
-// serviceLabel is the label of a port container that holds the NAMESPACE/NAME of its Service, if
-// the user named one.
+// serviceLabel is a label on a port-forwarding container. Its value is the NAMESPACE/NAME of the
+// target Service, if the user named a Service.
 const serviceLabel = "io.kluster.port-service"
 
 const (
-	// lookupTimeout limits the Service lookup that only adds information to the output.
+	// lookupTimeout is the timeout for the optional Service lookup in findServices.
 	lookupTimeout = 5 * time.Second
 	// addressPoll is the interval between checks for a Service's load balancer address.
 	addressPoll = 500 * time.Millisecond
@@ -67,8 +67,9 @@ func listServices(ctx context.Context, env *cluster.Env, name string) ([]service
 	return all, nil
 }
 
-// serviceAddrs returns the load balancer addresses of the Service that p names. It waits for them,
-// because MetalLB is only installed once the first LoadBalancer Service exists.
+// serviceAddrs returns the load balancer addresses of the Service named in p. It waits until the
+// addresses are assigned, because MetalLB is installed only after the first LoadBalancer Service is
+// created.
 func serviceAddrs(ctx context.Context, env *cluster.Env, name string, p clusterconfig.ServicePort) ([]netip.Addr, error) {
 	for {
 		all, err := listServices(ctx, env, name)
@@ -101,9 +102,9 @@ func names(services []service) string {
 	return strings.Join(all, ", ")
 }
 
-// findServices sets each port's Service to the one that receives its connections, and warns about
-// ports that probably do not reach the intended Service. It does nothing if the API server does not
-// respond, since ports can be managed without it.
+// findServices fills in the Service field of each port, and warns about ports that probably do not
+// reach the intended Service. It does nothing if the API server does not respond, because ports can
+// be managed without the API.
 func findServices(ctx context.Context, env *cluster.Env, name string, ports []Info) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
@@ -120,7 +121,8 @@ func findServices(ctx context.Context, env *cluster.Env, name string, ports []In
 	}
 }
 
-// receiver returns the name of the Service that has the first of addrs, or "".
+// receiver returns the name of the Service that receives a port's connections, or "". It tries
+// addrs in order and picks the first Service that owns one of them.
 func receiver(addrs []netip.Addr, services []service) string {
 	for _, addr := range addrs {
 		if i := slices.IndexFunc(services, func(s service) bool { return slices.Contains(s.addrs, addr) }); i >= 0 {
@@ -130,8 +132,8 @@ func receiver(addrs []netip.Addr, services []service) string {
 	return ""
 }
 
-// warning describes the problem with a port, or returns "". requested is the Service that the user
-// named, if any, and candidates are the Services that have the port.
+// warning describes the problem with a port, or returns "". The requested argument is the Service
+// that the user named, if any. The candidates are the Services that expose the port.
 func warning(p Info, requested string, candidates []service) string {
 	switch {
 	case requested != "" && requested != p.Service:

@@ -39,7 +39,8 @@ func TestCrashesOfSwap(t *testing.T) {
 	clustertest.Crashes(t, func(t *testing.T) clustertest.World {
 		t.Helper()
 		l := newLiving(t, clustertest.ThreeControlPlanes)
-		// to checks that the node is in service with the runtime, whatever it went through.
+		// The command checks that the node ends up working with the given runtime, regardless of
+		// earlier interruptions.
 		to := func(runtime string) clustertest.Command {
 			return func(ctx context.Context) error {
 				_, err := runtimeswap.Run(ctx, l.Env, runtimeswap.Options{Cluster: "c", Timeout: 10 * time.Second, Nodes: []string{"c-2"}, Runtime: runtime})
@@ -115,7 +116,8 @@ func TestCrashesOfStopAndStart(t *testing.T) {
 	}
 }
 
-// An interrupted stop continues in the engine, and the node still counts as running.
+// After "kluster stop" is interrupted, the container engine continues to stop the node but still
+// reports it as running.
 func TestStartOfANodeThatIsShuttingDown(t *testing.T) {
 	clustertest.InBubble(t, "start", func(t *testing.T) {
 		t.Helper()
@@ -134,7 +136,7 @@ func TestStartOfANodeThatIsShuttingDown(t *testing.T) {
 	})
 }
 
-// The node may also be past the point at which its systemd answers.
+// A node that is shutting down may be so far along that its systemd no longer responds.
 func TestStartOfANodeThatFinishesStoppingLater(t *testing.T) {
 	clustertest.InBubble(t, "start", func(t *testing.T) {
 		t.Helper()
@@ -142,7 +144,7 @@ func TestStartOfANodeThatFinishesStoppingLater(t *testing.T) {
 		inner := l.Handle
 		l.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
 			if n.Name == "c-1" && l.boots[n.Name] == 0 && slices.Contains(cmd.Args, "/readyz") {
-				_ = l.StopNode(ctx, n.ID, 0) // the result below shows whether it worked
+				_ = l.StopNode(ctx, n.ID, 0) // the final assertion catches a failure
 				return 1
 			}
 			return inner(ctx, n, cmd)

@@ -39,7 +39,7 @@ type Options struct {
 	Cluster string
 	// Nodes names the nodes to act on. If empty, the verb applies to the whole cluster.
 	Nodes []string
-	// Force allows breaking the etcd quorum.
+	// Force allows an operation that makes etcd lose quorum.
 	Force bool
 	// Timeout limits the whole operation, including waits. Zero means no limit.
 	Timeout time.Duration
@@ -61,7 +61,7 @@ type NodeResult struct {
 	State   string `json:"state"`
 	Changed bool   `json:"changed"`
 	Ready   bool   `json:"ready"` // the operation waited for the node, and it became Ready
-	// Seconds is measured from the first step that involved the node.
+	// Seconds is the time elapsed since the first step that involved the node.
 	Seconds float64 `json:"seconds"`
 }
 
@@ -70,7 +70,7 @@ func (r *Result) Changed() bool {
 	return slices.ContainsFunc(r.Nodes, func(n NodeResult) bool { return n.Changed })
 }
 
-// operation is the state of a running verb.
+// operation holds the state of one call to Run.
 type operation struct {
 	env      *cluster.Env
 	opt      Options
@@ -83,17 +83,19 @@ type operation struct {
 	client   kubernetes.Interface
 }
 
-// machine is a node or load balancer, with its result so far.
+// machine is a node or a load balancer, together with the operation's result for it.
 type machine struct {
 	provider.Node
 	result NodeResult
 	began  time.Time
-	// since is when this operation started or resumed the machine, or zero.
+	// since is the time at which this operation started or resumed the machine. It is zero if the
+	// operation did neither.
 	since   time.Time
 	resumed bool // unpaused, so its processes did not restart
-	// leaving is set for a node whose add or removal was killed. It may never become Ready.
+	// leaving is true if a "node add" or "node remove" command for this node was killed. Such a
+	// node may never become Ready.
 	leaving bool
-	downs   int // number of readiness polls that found it stopped
+	downs   int // number of readiness polls that found the machine stopped
 }
 
 const timeoutHint = "check the nodes with kluster get nodes and kluster logs NODE, or increase --timeout"
@@ -231,8 +233,8 @@ func (l *operation) target() string {
 	return strings.Join(namesOf(l.batch), ", ")
 }
 
-// each calls do concurrently for the machines in the current batch that match. A failure on one
-// machine does not cancel the others.
+// each calls the do function concurrently for every matching machine in the current batch. A
+// failure on one machine does not cancel the other calls.
 func (l *operation) each(match func(*machine) bool, do func(*machine) error) error {
 	return errors.Join(xslices.ParallelMap(xslices.Filter(l.batch, match), func(n *machine) error {
 		n.began = cmp.Or(n.began, time.Now())

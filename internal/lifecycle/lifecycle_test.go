@@ -29,12 +29,12 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// living is a cluster "c" whose kubelets report when they start or resume.
+// living is a fake cluster named "c". Its kubelets report their status when they start or resume.
 type living struct {
 	*clustertest.Cluster
 
 	mu    sync.Mutex
-	boots map[string]int // how often each node has begun
+	boots map[string]int // number of boots per node
 	mute  map[string]bool
 }
 
@@ -75,8 +75,8 @@ func newLiving(t *testing.T, nodes map[string]nodespec.Role) *living {
 	return l
 }
 
-// boot simulates a node booting. Its kubelet reports a second later, which is the resolution
-// of status timestamps.
+// boot simulates a node booting. The kubelet reports its status one second later, because status
+// timestamps have one-second resolution.
 func (l *living) boot(name string) {
 	l.mu.Lock()
 	l.boots[name]++
@@ -103,8 +103,8 @@ func (l *living) renew(name string) error {
 	return err
 }
 
-// do does something, and gives what has become of each machine: "NAME STATE", with "!"
-// where it has changed and "ready" where it was waited for.
+// do calls Run and returns "NAME STATE" for each machine. It appends "!" if the machine changed,
+// and "ready" if Run waited for the machine to become Ready.
 func (l *living) do(t *testing.T, opt Options) ([]string, error) {
 	t.Helper()
 	opt.Cluster = "c"
@@ -129,7 +129,7 @@ func (l *living) do(t *testing.T, opt Options) ([]string, error) {
 	return out, err
 }
 
-// states are those of the machines.
+// states returns the name and state of every machine as one string.
 func (l *living) states(t *testing.T) string {
 	t.Helper()
 	infos, err := l.Env.Nodes(t.Context(), "c")
@@ -186,8 +186,8 @@ func TestClusterLifecycle(t *testing.T) {
 	}
 }
 
-// TestStopSurvivesEngineRestart: what was stopped stays so, also what was down by way of the
-// engine before; that alone does not.
+// A machine that kluster stopped stays stopped when the container engine restarts, even if the
+// machine had already been killed through the engine. A machine that was only killed comes back.
 func TestStopSurvivesEngineRestart(t *testing.T) {
 	l := newLiving(t, map[string]nodespec.Role{"c-1": nodespec.RoleControlPlane, "c-2": nodespec.RoleWorker, "c-3": nodespec.RoleWorker})
 	restart := func() string {
@@ -200,8 +200,8 @@ func TestStopSurvivesEngineRestart(t *testing.T) {
 	for _, step := range []struct {
 		verb  Verb
 		nodes []string
-		kill  string // by way of the engine, before
-		want  string // after the engine has come back
+		kill  string // node to kill through the engine first
+		want  string // machine states after the engine restarts
 	}{
 		{Stop, []string{"c-3"}, "c-2", "c-1 running, c-2 running, c-3 stopped, c-lb running"},
 		{Stop, []string{"c-2"}, "c-2", "c-1 running, c-2 stopped, c-3 stopped, c-lb running"},
@@ -224,7 +224,7 @@ func TestStopSurvivesEngineRestart(t *testing.T) {
 	}
 }
 
-// indexes are where calls were made last.
+// indexes returns the position of the last occurrence of each wanted call.
 func indexes(calls []string, wanted ...string) []int {
 	var out []int
 	for _, w := range wanted {
@@ -260,7 +260,7 @@ func TestNodeLifecycle(t *testing.T) {
 			t.Errorf("%s (-want +got):\n%s", step.verb, diff)
 		}
 	}
-	// A restart of several takes one after the other.
+	// The nodes must be restarted one at a time.
 	calls := l.Calls()
 	first, second := indexes(calls, "StartNode c-1")[0], indexes(calls, "StopNode c-2")[0]
 	if first > second {
@@ -274,10 +274,10 @@ func TestNodeLifecycle(t *testing.T) {
 func TestLifecycleKeepsTheQuorum(t *testing.T) {
 	for name, test := range map[string]struct {
 		nodes  map[string]nodespec.Role
-		down   string // is stopped before
+		down   string // node to stop first
 		broken string // runs, and its API server does not answer
 		opt    Options
-		want   string // of the error; "" for none
+		want   string // expected error text, or "" for success
 	}{
 		"one of three":              {nodes: clustertest.ThreeControlPlanes, opt: Options{Verb: Stop, Nodes: []string{"c-1"}}},
 		"two of three":              {nodes: clustertest.ThreeControlPlanes, opt: Options{Verb: Stop, Nodes: []string{"c-1", "c-3"}}, want: "leaves 1 of 3 control planes, but etcd needs 2"},
@@ -319,7 +319,7 @@ func TestLifecycleKeepsTheQuorum(t *testing.T) {
 	}
 }
 
-// breakAPI lets the API server of a node fail until the node is started again.
+// breakAPI makes a node's API server fail until the node is started again.
 func (l *living) breakAPI(node string) {
 	inner, since := l.Handle, len(l.Calls())
 	l.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
@@ -488,7 +488,8 @@ func TestStartBringsRegistriesBack(t *testing.T) {
 	}
 }
 
-// TestLifecycleUndoesFaults checks that nobody starts again what was stopped.
+// Stopping a machine undoes its faults first, so that undoing them later cannot restart the
+// machine.
 func TestLifecycleUndoesFaults(t *testing.T) {
 	l := newLiving(t, clustertest.ThreeControlPlanes)
 	n, err := l.Env.Machine(t.Context(), "c", "c-2")

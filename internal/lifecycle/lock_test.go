@@ -12,7 +12,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// TestQuorumAgainstTwoStops: each of two stops leaves a majority, but both do not.
+// Each of the two stop operations would keep the etcd quorum on its own, but together they would
+// break it.
 func TestQuorumAgainstTwoStops(t *testing.T) {
 	l := newLiving(t, clustertest.ThreeControlPlanes)
 	_, err := Run(steps.OnStep(t.Context(), func(ctx context.Context, _ string) {
@@ -24,8 +25,8 @@ func TestQuorumAgainstTwoStops(t *testing.T) {
 	}
 }
 
-// TestLifecycleLeavesNoLock also where the verb is refused or interrupted, or the cluster has
-// never become ready.
+// The lock is always released, even if the operation is rejected or interrupted, or the cluster
+// never became ready.
 func TestLifecycleLeavesNoLock(t *testing.T) {
 	for name, test := range map[string]struct {
 		prepare func(t *testing.T, l *living)

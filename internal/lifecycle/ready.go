@@ -19,8 +19,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// waitReady waits until each node in the batch has reported Ready since it was started, and each
-// control plane's API server is ready, which implies that etcd has a quorum.
+// waitReady waits until each node in the batch has posted a Ready status since it started. It also
+// waits for the API server of each control plane node, which is ready only if etcd has a quorum.
 func (l *operation) waitReady(ctx context.Context, step status.Step) error {
 	if err := l.connect(ctx); err != nil {
 		return err
@@ -49,11 +49,11 @@ func (l *operation) waitReady(ctx context.Context, step status.Step) error {
 
 func isControlPlaneMachine(n *machine) bool { return cluster.IsControlPlane(n.Node) && !n.leaving }
 
-// findUnfinished handles nodes left behind by a killed add, remove or runtime swap, which would
-// make the wait time out.
+// findUnfinished handles nodes on which an add, remove or runtime swap was killed partway. Waiting
+// for such a node would time out.
 func (l *operation) findUnfinished(ctx context.Context) error {
 	_ = l.each(isNode, func(n *machine) error {
-		work, _ := l.env.Unfinished(ctx, n.Node) // wait for an unreadable node as usual
+		work, _ := l.env.Unfinished(ctx, n.Node) // on error, wait for the node as usual
 		if n.leaving = work == cluster.AddWork.Name || work == cluster.RemoveWork.Name; n.leaving {
 			l.env.Reporter.Note("not waiting for %s, whose %q did not finish; remove it with: kluster node remove %[1]s", n.Name, "node "+work)
 		}
@@ -62,7 +62,8 @@ func (l *operation) findUnfinished(ctx context.Context) error {
 	if l.opt.Verb != Start && l.opt.Verb != Resume {
 		return nil
 	}
-	// A node that boots rolls back an unfinished swap by itself.
+	// A node rolls back an unfinished runtime swap when it boots, so recover only the nodes that
+	// did not boot.
 	notBooted := xslices.Filter(l.machines, func(n *machine) bool { return n.since.IsZero() || n.resumed })
 	return runtimeswap.Recover(ctx, l.env, l.opt.Cluster, nodesOf(notBooted))
 }
@@ -98,12 +99,13 @@ func (l *operation) checkMachines(ctx context.Context) error {
 	return nil
 }
 
-// downPolls is the number of polls that may find a machine stopped before the wait fails. The
-// engine needs a moment to restart a machine that exits.
+// downPolls is the number of polls that must find a machine stopped before the wait fails. One poll
+// is not enough, because the container engine needs a moment to restart a machine that exits.
 const downPolls = 5
 
-// exited handles a machine that stopped during the wait. If it was already running when a start
-// began, it was still shutting down from an interrupted stop, so exited starts it.
+// exited handles a machine that stopped during the wait. If the Start verb skipped the machine
+// because it appeared to be running, the machine was really still shutting down after an
+// interrupted stop. In that case, exited starts the machine.
 func (l *operation) exited(ctx context.Context, n *machine, now provider.Node) error {
 	if l.opt.Verb == Start && n.since.IsZero() {
 		n.since, n.result.Changed, n.result.Ready = time.Now(), true, false
@@ -170,9 +172,9 @@ func (l *operation) whyNot(ctx context.Context, m *machine, n *corev1.Node, leas
 	return why
 }
 
-// reportedSince reports whether the kubelet has posted the node's status after since. Status
-// timestamps have one-second resolution, which is enough because a kubelet takes longer than that
-// to start.
+// reportedSince reports whether the kubelet has posted the node's status after the given time.
+// Status timestamps have one-second resolution, which is enough because a kubelet takes more than a
+// second to start.
 func reportedSince(n *corev1.Node, since time.Time) bool {
 	for _, c := range n.Status.Conditions {
 		if c.Type == corev1.NodeReady {
@@ -182,8 +184,8 @@ func reportedSince(n *corev1.Node, since time.Time) bool {
 	return false
 }
 
-// renewedSince reports whether the kubelet has renewed its lease after since. A resumed kubelet
-// posts an unchanged status only every few minutes.
+// renewedSince reports whether the kubelet has renewed its lease after the given time. Resumed
+// nodes are checked by lease, because a kubelet posts an unchanged status only every few minutes.
 func renewedSince(lease *coordinationv1.Lease, since time.Time) bool {
 	return lease != nil && lease.Spec.RenewTime != nil && lease.Spec.RenewTime.After(since)
 }

@@ -22,29 +22,32 @@ import (
 // verbPlan describes how to carry out a verb.
 type verbPlan struct {
 	doing string // for messages, such as "stopping"
-	// rolling is set if named nodes go through the steps one at a time.
+	// rolling is true if nodes that the user names are processed one at a time.
 	rolling bool
 	// disruptive is set if the verb makes nodes unavailable, even temporarily.
 	disruptive bool
 	steps      []steps.Step[*operation]
 }
 
-// verbPlans returns the plan of each verb. target names the cluster or nodes in progress lines.
+// verbPlans returns the plan for each verb. The target argument is the name that progress messages
+// use for the cluster or nodes.
 func verbPlans(target string) map[Verb]verbPlan {
 	type plan = []steps.Step[*operation]
 	var (
 		// A paused machine cannot handle signals, so it must be resumed before it can stop.
 		resume = steps.Step[*operation]{Name: "resume", Title: "Resuming " + target, When: some(isPaused), Run: steps.Quiet((*operation).resume)}
-		// Stop all machines at once, so that none waits for another. Include stopped machines,
-		// which an engine restart might otherwise bring back.
+		// Stop all machines at once, so that none waits for another. Include machines that are
+		// already down, or a restart of the container engine might start them again.
 		down = steps.Step[*operation]{Name: "stop", Title: "Stopping " + target, Run: steps.Quiet((*operation).stop)}
 		stop = steps.Step[*operation]{Name: "stop", Title: "Stopping " + target, When: some(isUp), Run: steps.Quiet((*operation).stop)}
 		// Start all machines at once, because etcd needs a quorum before it responds. This step
 		// also starts the registries, so it runs even if the cluster is up.
 		start = steps.Step[*operation]{Name: "start", Title: "Starting " + target, Run: steps.Quiet((*operation).start)}
-		// An interrupted stop continues in the engine.
+		// The container engine may still be stopping nodes for an earlier command that was
+		// interrupted.
 		settle = steps.Step[*operation]{Name: "finish stopping", When: some(isUp), Run: steps.Quiet((*operation).finishStopping)}
-		// With expired certificates the wait for readiness could only time out.
+		// Check the certificates first. If they have expired, the wait for readiness would time
+		// out.
 		expiry    = steps.Step[*operation]{Name: "certificates", Run: steps.Quiet((*operation).checkCerts)}
 		readiness = steps.Step[*operation]{Name: "readiness", Title: "Waiting for nodes", Run: (*operation).waitReady}
 		workloads = steps.Step[*operation]{Name: "workloads", Title: "Waiting for pods", When: (*operation).bootedCluster, Run: (*operation).waitWorkloads}
@@ -71,8 +74,8 @@ func isUp(n *machine) bool     { return n.State == provider.StateRunning }
 func isPaused(n *machine) bool { return n.State == provider.StatePaused }
 func isDown(n *machine) bool   { return !isUp(n) && !isPaused(n) }
 
-// become records a machine's new state if the call that changes it succeeded. It returns err, the
-// result of that call.
+// become records a machine's new state if err is nil. Pass the result of the call that changed the
+// state as err; become returns it unchanged.
 func (n *machine) become(state provider.State, err error) error {
 	if err == nil {
 		n.State, n.result.Changed = state, true
@@ -96,8 +99,8 @@ func (l *operation) pause(ctx context.Context) error {
 // stopGrace is how long a node may take to stop before it is killed.
 const stopGrace = 20 * time.Second
 
-// stop stops all machines in the batch, even stopped ones. If a machine was killed through the
-// engine, an engine restart would otherwise bring it back.
+// stop stops all machines in the batch, including those that are already down. Otherwise, a machine
+// that was killed through the container engine would start again when the engine restarts.
 func (l *operation) stop(ctx context.Context) error {
 	return l.each(anyMachine, func(n *machine) error {
 		err := l.env.Provider.Abilities().Stopper.StopNode(ctx, n.ID, stopGrace)
@@ -108,7 +111,8 @@ func (l *operation) stop(ctx context.Context) error {
 	})
 }
 
-// finishStopping waits for nodes that are shutting down, so that they are started too.
+// finishStopping waits until nodes that are shutting down have stopped, so that the start step
+// includes them.
 func (l *operation) finishStopping(ctx context.Context) error {
 	return l.each(func(n *machine) bool { return isUp(n) && isNode(n) }, func(n *machine) error {
 		if !l.env.IsShuttingDown(ctx, n.Node) {
@@ -120,8 +124,8 @@ func (l *operation) finishStopping(ctx context.Context) error {
 
 func isNode(n *machine) bool { return !cluster.IsLoadBalancer(n.Node) && !cluster.IsPort(n.Node) }
 
-// checkCerts warns about certificates that expire soon, and fails if the nodes cannot run with
-// their current ones.
+// checkCerts warns about certificates that expire soon. It fails if the nodes cannot run with their
+// current certificates.
 func (l *operation) checkCerts(ctx context.Context) error {
 	switch first := l.env.FirstExpiry(ctx, nodesOf(xslices.Filter(l.batch, isNode))); {
 	case first.Fatal():
@@ -132,8 +136,8 @@ func (l *operation) checkCerts(ctx context.Context) error {
 	return nil
 }
 
-// startRegistries starts the cluster's registries, which are shared and so not stopped with the
-// cluster. A failure is only a warning, because it affects nothing but image pulls.
+// startRegistries starts the cluster's registries. They are shared between clusters, so stopping a
+// cluster leaves them running. A failure is only a warning, because it affects only image pulls.
 func (l *operation) startRegistries(ctx context.Context) {
 	started, err := registry.Servers(l.env).StartFor(ctx, l.network)
 	for _, name := range started {
@@ -150,7 +154,8 @@ func (l *operation) start(ctx context.Context) error {
 	if len(l.opt.Nodes) == 0 {
 		registries.Go(func() { l.startRegistries(ctx) })
 	}
-	// A killed add may have left a container without its files.
+	// If "node add" was killed, it may have created a container without copying in the node's
+	// files.
 	complete := func(n *machine) bool { return n.State != provider.StateCreated || n.Labels[cluster.AddedLabel] == "" }
 	return l.each(func(n *machine) bool { return isDown(n) && complete(n) }, func(n *machine) error {
 		n.since = time.Now()
@@ -183,7 +188,7 @@ func (l *operation) reboot(ctx context.Context, step status.Step) error {
 		n.since = time.Now()
 		err = l.env.RunIn(ctx, n.Node, "systemctl", "--no-block", "reboot")
 		if ended := (*provider.ExecError)(nil); err != nil && (!errors.As(err, &ended) || ended.Code < 128) {
-			return err // ignore only an exit by signal, which the reboot itself causes
+			return err // only death by signal is ignored, because the reboot causes it
 		}
 		n.result.Changed = true
 		step.Detail(n.Name + " is rebooting")
@@ -230,7 +235,7 @@ func (l *operation) initStartTime(ctx context.Context, n *machine) (string, erro
 	return fields[19], nil
 }
 
-// checkQuorum checks that the operation does not cost etcd its quorum, if it currently has one.
+// checkQuorum returns an error if etcd has a quorum now and the operation would break it.
 func (l *operation) checkQuorum(ctx context.Context) error {
 	leaving := namesOf(xslices.Filter(l.chosen, func(n *machine) bool { return cluster.IsControlPlane(n.Node) && isUp(n) }))
 	if !l.plan.disruptive || len(l.opt.Nodes) == 0 || l.opt.Force || len(leaving) == 0 {
@@ -266,8 +271,8 @@ func (l *operation) quorumHint(members []*machine, healthy []string) string {
 	return hint
 }
 
-// serving returns the names of the control planes whose API server is ready, which includes an etcd
-// check.
+// serving returns the names of the control plane nodes whose API server is ready. The API server's
+// readiness check also covers etcd.
 func (l *operation) serving(ctx context.Context, members []*machine) []string {
 	serves := xslices.ParallelMap(members, func(n *machine) bool { return isUp(n) && l.env.OwnAPIServes(ctx, n.Node) == nil })
 	var names []string

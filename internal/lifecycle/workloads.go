@@ -18,7 +18,8 @@ import (
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
-// workloadsTimeout limits the wait for pods, which may have been failing before the stop.
+// workloadsTimeout limits the wait for pods, because a pod that was failing before the cluster
+// stopped may never become Ready.
 const workloadsTimeout = time.Minute
 
 // booted reports whether this operation booted a node, which restarts all its containers.
@@ -27,7 +28,8 @@ func booted(n *machine) bool { return isNode(n) && !n.since.IsZero() && !n.resum
 func (l *operation) bootedCluster() bool { return len(l.opt.Nodes) == 0 && some(booted)(l) }
 
 // waitWorkloads waits until the pods that ran on the booted nodes are Ready again and their
-// Services route to them. Pods that do not recover are only a warning, because the cluster works.
+// Services route to them. If a pod does not recover, it only warns, because the cluster itself
+// works.
 func (l *operation) waitWorkloads(ctx context.Context, step status.Step) error {
 	bounded, cancel := context.WithTimeoutCause(ctx, workloadsTimeout, fmt.Errorf("timed out after %v", workloadsTimeout))
 	defer cancel()
@@ -54,8 +56,8 @@ func (l *operation) waitWorkloads(ctx context.Context, step status.Step) error {
 	return status.Skip("some pods are not ready")
 }
 
-// ranBefore reports whether a pod ran a container before its node booted, and has not finished.
-// Static pods are excluded, because waitReady covers the control plane.
+// ranBefore reports whether a pod was running before its node booted and has not finished. It
+// returns false for static pods, because waitReady already waits for the control plane.
 func ranBefore(p *corev1.Pod, boot time.Time) bool {
 	_, static := p.Annotations[corev1.MirrorPodAnnotationKey]
 	if static || p.Status.StartTime == nil || !p.Status.StartTime.Time.Before(boot) || p.Status.Phase == corev1.PodSucceeded || p.Status.Phase == corev1.PodFailed {

@@ -40,7 +40,7 @@ func TestStartWaitsForPods(t *testing.T) {
 	for name, test := range map[string]struct {
 		opt           Options
 		neverRan      bool
-		pod, endpoint time.Duration // when each is updated
+		pod, endpoint time.Duration // delays until the pod and its endpoint are updated
 		waits         time.Duration
 		warning       string
 	}{
@@ -56,7 +56,7 @@ func TestStartWaitsForPods(t *testing.T) {
 			l := newLiving(t, map[string]nodespec.Role{"c-1": nodespec.RoleControlPlane})
 			handle := l.Handle
 			l.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
-				if cmd.Args[0] == "bash" { // the wait for kube-proxy
+				if cmd.Args[0] == "bash" { // the script that waits for kube-proxy
 					return 0
 				}
 				return handle(ctx, n, cmd)

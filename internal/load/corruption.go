@@ -15,9 +15,10 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// findCorruptLayers verifies the digests of the layers sent to nodes that failed for no clear reason,
-// since a runtime's error may not identify a corrupt layer. Each layer is checked at most once per
-// load. If reading the source fails, that error is joined with the nodes' errors.
+// findCorruptLayers looks for corrupt layers after a node fails for no clear reason, because a
+// runtime's error may not mention the corruption. It verifies the digests of the layers sent to
+// such nodes, each at most once per load. If it cannot read the source, it returns that error
+// together with the nodes' errors.
 func (l *loader) findCorruptLayers(ctx context.Context, targets []*target) error {
 	suspect := missing(slices.DeleteFunc(slices.Clone(targets), (*target).hasClearResult))
 	maps.DeleteFunc(suspect, func(h v1.Hash, _ bool) bool { return l.checked[h] })

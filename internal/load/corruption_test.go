@@ -16,7 +16,7 @@ import (
 	"github.com/kluster-project/kluster/internal/load/imagestream"
 )
 
-// readHere is a source that records the layers that are read for verification on the host.
+// readHere wraps a source and records which layers the host reads to verify them.
 type readHere struct {
 	imagestream.Source
 	opened bool
@@ -43,10 +43,11 @@ func (s *readHere) Read(ctx context.Context, wanted map[v1.Hash]bool, put func(i
 // that node is read once, regardless of retries.
 func TestLoadFindsCorruptLayers(t *testing.T) {
 	lost, broken := errors.New("the engine is gone"), errors.New("broken disk")
-	// The worker has the first layer of three, until all are sent to it.
+	// The worker already has the first of the three layers, so that layer is sent only when the
+	// load falls back to sending all layers.
 	for name, tt := range map[string]struct {
-		words  string // of the worker's command
-		lost   error  // instead of words
+		words  string // error message from the worker's import command
+		lost   error  // container engine error that replaces the message
 		broken error
 		want   []int // layers
 		says   []string

@@ -9,8 +9,8 @@ import (
 	"github.com/kluster-project/kluster/internal/load/splice"
 )
 
-// sendEach reads the layer files separately for each node, so that no node waits for another.
-// Digests are verified by the nodes, not here. It returns only errors from reading the source.
+// sendEach reads the layer files separately for each node, so that no node waits for another. The
+// nodes verify the digests. sendEach returns only errors from reading the source.
 func (l *loader) sendEach(ctx context.Context, targets []*target) error {
 	read := make([]error, len(targets))
 	var all sync.WaitGroup

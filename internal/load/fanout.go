@@ -37,7 +37,8 @@ func (l *loader) sendAll(ctx context.Context, targets []*target) error {
 	}
 	for _, t := range targets {
 		if err == nil {
-			// Close fails only if the node's command has exited, which reports its own error.
+			// Close fails only if the node's import command has exited. That command's error is
+			// reported separately.
 			t.feed.end(t.stream.Close(all))
 		} else {
 			t.feed.end(err)
@@ -60,7 +61,7 @@ func (f *fanOut) layer(ctx context.Context, l imagestream.Layer, r io.Reader) er
 		if t.feed.left() || !t.missing[l.Digest] && !t.missing[l.DiffID] {
 			continue
 		}
-		// A failed node reports its own error.
+		// Skip a node that has failed. Its error is reported separately.
 		if w, err := t.stream.Layer(l); err == nil {
 			to = append(to, w)
 		}

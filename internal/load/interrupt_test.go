@@ -16,7 +16,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// atOnce is larger than the data in flight to a node, and much smaller than a big layer.
+// atOnce is the most data that a node may receive if a load stops immediately. It is larger than
+// the data in flight to a node, and much smaller than a big layer.
 const atOnce = 4 << 20
 
 // An interrupted load stops immediately, even within a layer. The node's import command is not
@@ -57,14 +58,15 @@ func interruptsLoad(t *testing.T, give giver, after int64) {
 	}
 }
 
-// giver passes stdin to a command. ended returns the error that ended the stream.
+// giver simulates how a provider passes stdin to a command. It returns the stream that the command
+// reads, and a function that returns the error that ended the stream.
 type giver func(t *testing.T, stdin io.Reader) (stream io.Reader, ended func() error)
 
 func asItIs(_ *testing.T, stdin io.Reader) (io.Reader, func() error) {
 	return stdin, func() error { return nil }
 }
 
-// byPipe writes it to a pipe, as providers may.
+// byPipe passes stdin through a pipe, as some providers do.
 func byPipe(t *testing.T, stdin io.Reader) (io.Reader, func() error) {
 	t.Helper()
 	from, to, err := os.Pipe()
@@ -94,7 +96,7 @@ func (s interrupted) Read(ctx context.Context, wanted map[v1.Hash]bool, put func
 	return err
 }
 
-// An interrupted load from a sequential source creates no images either.
+// An interrupted load from a sequential source creates no images, even if every layer was sent.
 func TestLoadInterruptedAfterLastLayer(t *testing.T) {
 	env, p, l := loading(t)
 	src, err := loadSource(t.Context(), env, Options{Archive: l.archive(t, l.image(t, "app:1", 2))})

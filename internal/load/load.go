@@ -30,11 +30,12 @@ type Options struct {
 	Cluster string
 	// Nodes are the target nodes. Empty means all nodes except load balancers.
 	Nodes []string
-	// Images names images in the container engine. Archive is an image archive, and Layout is an
-	// OCI layout directory. Name is assigned to an untagged image in either.
+	// Images lists names of images in the container engine. Archive is the path of an image
+	// archive, and Layout is the path of an OCI layout directory. Name is the name to give to an
+	// untagged image in the archive or layout.
 	Images                []string
 	Archive, Layout, Name string
-	// Verify checks afterwards that the nodes have the images.
+	// Verify enables a check, after loading, that the nodes have the images.
 	Verify bool
 }
 
@@ -54,7 +55,7 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) (err error) {
 		return err
 	}
 	for _, img := range src.Images() {
-		// An image with another tag as well can be used under that tag.
+		// Warn only if every tag is "latest". Otherwise pods can use the image's other tag.
 		if len(img.Names) > 0 && !slices.ContainsFunc(img.Names, func(name string) bool { return !strings.HasSuffix(name, ":latest") }) {
 			env.Reporter.Note(latestWarning, img.Names[0])
 		}
@@ -71,8 +72,8 @@ func Send(ctx context.Context, env *cluster.Env, targets []provider.Node, src im
 	return l.load(ctx, targets, check)
 }
 
-// SendToRuntime is like Send for a runtime that the node has not recorded yet, as during a runtime
-// swap.
+// SendToRuntime is like Send, but loads the images into the given runtime instead of the node's
+// recorded runtime. It is used while a node is switching runtimes.
 func SendToRuntime(ctx context.Context, env *cluster.Env, n provider.Node, runtime cri.Runtime, src imagestream.Source, reporter status.Reporter) error {
 	runtimeOf := func(context.Context, provider.Node) (cri.Runtime, error) { return runtime, nil }
 	l := &loader{env: env, runtimeOf: runtimeOf, src: src, checked: map[v1.Hash]bool{}, reporter: reporter}
@@ -111,8 +112,8 @@ func (l *loader) load(ctx context.Context, targets []provider.Node, check bool) 
 	return l.failures()
 }
 
-// orInterrupted replaces err with the cancellation cause if ctx is done. The container engine's
-// error for an aborted call would be misleading.
+// orInterrupted replaces err with the cancellation cause if ctx is done, because the container
+// engine's error for an aborted call would be misleading.
 func orInterrupted(ctx context.Context, err error) error {
 	if err != nil && ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -180,7 +181,7 @@ type loader struct {
 	reporter status.Reporter
 }
 
-// target is a node to load into.
+// target is a node that receives images.
 type target struct {
 	node    provider.Node
 	runtime cri.Runtime
@@ -189,7 +190,7 @@ type target struct {
 	missing map[v1.Hash]bool // layer digests
 	// upToDate is true if the node already has all the images.
 	upToDate bool
-	// imports is true if the node uses its runtime's native import command.
+	// imports is true if the node uses its runtime's native import command instead of Runtime.Load.
 	imports bool
 	err     error
 
@@ -256,8 +257,8 @@ func (l *loader) held(ctx context.Context, t *target) (imagestream.Held, error) 
 	return held, nil
 }
 
-// spaceFactor allows for a runtime storing each layer twice, at least temporarily: as a blob and
-// unpacked.
+// spaceFactor is the ratio of required disk space to layer size. A runtime may store each layer
+// twice, at least temporarily: once as a blob and once unpacked.
 const spaceFactor = 2
 
 // checkSpace checks that every node has enough disk space before anything is sent.
@@ -272,7 +273,7 @@ func (l *loader) checkSpace() error {
 	return nil
 }
 
-// abort ends every node's step with err, before anything has been sent.
+// abort marks every node's progress step as failed with err. It is called before anything is sent.
 func (l *loader) abort(err error) error {
 	for _, t := range l.targets {
 		t.step.End(err)
@@ -352,8 +353,8 @@ func (l *loader) send(ctx context.Context, targets []*target) error {
 	return err
 }
 
-// run runs the node's import command on stream. If ctx is canceled, the command gets exitGrace to
-// exit.
+// run runs the node's import command with the stream as stdin. If ctx is canceled, the command has
+// until exitGrace elapses to exit.
 func (l *loader) run(ctx context.Context, t *target, stream io.Reader) error {
 	ending, end := withGracePeriod(ctx, exitGrace)
 	defer end()
@@ -365,7 +366,8 @@ func (l *loader) run(ctx context.Context, t *target, stream io.Reader) error {
 // short. If the command is killed instead, the next load has to clean up.
 const exitGrace = 10 * time.Second
 
-// withGracePeriod returns a context that is canceled the given duration after ctx.
+// withGracePeriod returns a context that outlives ctx. When ctx is canceled, the returned context
+// is canceled after the given delay.
 func withGracePeriod(ctx context.Context, by time.Duration) (later context.Context, end func()) {
 	later, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() {
@@ -387,8 +389,8 @@ func importError(node string, err error) error {
 	return wrapped
 }
 
-// retryTargets applies a fallback to the failed nodes and returns the nodes for which it changes
-// the plan. Nodes that ran out of disk space are not retried.
+// retryTargets applies a fallback to each failed node and returns the nodes to retry. It omits
+// nodes for which the fallback changes nothing, and nodes that ran out of disk space.
 func (l *loader) retryTargets(fallback func(*target, *loader)) []*target {
 	var again []*target
 	for _, t := range l.targets {
@@ -403,7 +405,8 @@ func (l *loader) retryTargets(fallback func(*target, *loader)) []*target {
 	return again
 }
 
-// plan summarizes what is sent to a node and how, for comparison.
+// plan summarizes the node's missing layers and import command, so that retryTargets can detect a
+// change.
 func (t *target) plan() string { return fmt.Sprint(len(t.missing), t.command()) }
 
 // useNativeImport falls back to the runtime's native import, which some layers require.
@@ -413,7 +416,7 @@ func (t *target) useNativeImport(*loader) { t.imports = true }
 // the load.
 func (t *target) useAllLayers(l *loader) { t.missing = imagestream.Held{}.Missing(l.src.Images()) }
 
-// Verification polls because some runtimes register images asynchronously.
+// The timing of verify, which has to poll because some runtimes register images asynchronously.
 const (
 	verifyTime = 15 * time.Second
 	verifyPoll = 250 * time.Millisecond

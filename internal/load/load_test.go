@@ -39,13 +39,14 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest"
 )
 
-// loadNodes simulates the image import of nodes.
+// loadNodes simulates nodes that import images.
 type loadNodes struct {
 	arch string
 	mu   sync.Mutex
 	// got holds the layers that each node received.
 	got map[string][]string
-	// blobs, names and free are each node's layers, image IDs by name, and free disk space.
+	// For each node, blobs holds its layers, names maps its image names to IDs, and free holds its
+	// free disk space.
 	blobs map[string]map[string]bool
 	names map[string]map[string]string
 	free  string
@@ -196,7 +197,7 @@ type tagged struct {
 	v1.Image
 }
 
-// more returns the image with one more layer.
+// more returns a copy of the image with one additional layer.
 func (i tagged) more(t *testing.T, ref string) tagged {
 	t.Helper()
 	layer, err := random.Layer(500, types.DockerLayer)
@@ -258,7 +259,7 @@ func (l *loadNodes) archive(t *testing.T, img tagged) string {
 	return file
 }
 
-// loading starts nodes of two clusters.
+// loading sets up two fake clusters with running nodes.
 func loading(t *testing.T) (*cluster.Env, *providertest.Provider, *loadNodes) {
 	t.Helper()
 	p := clustertest.Engine(t)
@@ -298,7 +299,7 @@ func TestLoadSendsOnlyMissingLayers(t *testing.T) {
 	}
 }
 
-// Images are loaded both from shared files and from a single stream.
+// Loading from the container engine works both with shared layer files and with a single stream.
 func TestLoadFromTheEngine(t *testing.T) {
 	for _, local := range []bool{true, false} {
 		for _, manifests := range []bool{true, false} {
@@ -377,7 +378,7 @@ func TestLoadFallsBackToNativeImport(t *testing.T) {
 	}
 }
 
-// A failing node does not affect the other one.
+// A failure on one node does not affect the other node.
 func TestLoadFailsInOneNode(t *testing.T) {
 	env, _, l := loading(t)
 	l.fail = func(node string, _ map[string][]byte) string {
@@ -399,7 +400,7 @@ func TestLoadFailsInAllNodesAtOnce(t *testing.T) {
 	env, p, l := loading(t)
 	p.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
 		if readsStream(cmd) {
-			return 1 // before it has read anything
+			return 1 // fail without reading the stream
 		}
 		return l.handle(ctx, n, cmd)
 	}
@@ -427,8 +428,9 @@ func TestLoadOfADamagedArchive(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Corrupt the checksum at the end of the last layer. gzip may ignore a bit elsewhere, and the
-	// archive only has digests of uncompressed layers.
+	// Corrupt the gzip checksum at the end of the last layer. A flipped bit elsewhere might go
+	// undetected, because gzip ignores some bits and the archive only has digests of uncompressed
+	// layers.
 	layers, err := img.Layers()
 	if err != nil {
 		t.Fatal(err)
@@ -471,7 +473,8 @@ func corrupt(t *testing.T, file string, at int) {
 	}
 }
 
-// A node that waits for another node to finish does not block it.
+// A stalled node must not block other nodes. In this test, the first node reads nothing until the
+// second node has finished.
 func TestSlowNodeDoesNotBlockOthers(t *testing.T) {
 	env, p, l := loading(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

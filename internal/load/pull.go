@@ -18,13 +18,13 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// layerRepository holds uploaded layers in the host cluster's registry. No manifest references
-// them, so the registry's garbage collector eventually removes them.
+// layerRepository is the repository in the host cluster's registry to which layers are uploaded. No
+// manifest references the layers, so the registry's garbage collector eventually removes them.
 const layerRepository = "kluster/layers"
 
-// sendByRegistry uploads each layer once and has the nodes pull it, which avoids streaming it
-// through the host cluster's API server once per node. It returns the nodes that still need the
-// images.
+// sendByRegistry uploads each layer to a registry once, and the nodes pull it from there. This
+// avoids streaming the layer through the host cluster's API server for every node. It returns the
+// nodes that still need the images.
 func (l *loader) sendByRegistry(ctx context.Context) []*target {
 	outdated := slices.DeleteFunc(slices.Clone(l.targets), func(t *target) bool { return t.upToDate })
 	repository, err := nodeimages.OpenHostRepository(ctx, l.env, layerRepository)
@@ -56,7 +56,7 @@ func (l *loader) upload(ctx context.Context, to *nodeimages.HostRepository, targ
 	return to.ForPods()
 }
 
-// pullAll has the targets pull the images. It returns the failed targets and the first error.
+// pullAll makes each target pull the images. It returns the failed targets and the first error.
 func (l *loader) pullAll(ctx context.Context, pull imagestream.Pull, targets []*target) ([]*target, error) {
 	var all errgroup.Group
 	for _, t := range targets {

@@ -28,8 +28,8 @@ func (h hostWith) Registry(context.Context) (provider.Registry, error) {
 	return provider.Registry{Here: h.at, InPods: h.at, Plain: true}, nil
 }
 
-// TestLoadByRegistry has nodes pull from a registry with tokens. From one that wants the user's
-// password they cannot, and are sent the images.
+// Nodes pull the images from a registry that uses token authentication. They cannot pull from a
+// registry that requires the user's password, so kluster streams the images to them instead.
 func TestLoadByRegistry(t *testing.T) {
 	for scheme, wantPulled := range map[string]int32{"Bearer": 2, "Basic": 0} {
 		env, p, nodes := loading(t)

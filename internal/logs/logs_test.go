@@ -27,7 +27,8 @@ func TestExportLogs(t *testing.T) {
 		_, _ = io.WriteString(cmd.Stdout, strings.Join(cmd.Args, " ")+"\n")
 		return 0
 	}
-	// The node's current runtime counts, not the one it was created with.
+	// The export must use the node's current runtime, not the runtime that the node was created
+	// with.
 	if err := p.WriteFile("c-worker-1", nodespec.NodeFile, []byte(`{"runtime":"cri-o"}`)); err != nil {
 		t.Fatal(err)
 	}

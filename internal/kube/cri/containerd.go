@@ -44,8 +44,8 @@ var containerd = Runtime{
 // containerdConfig is the path of containerd's configuration file.
 const containerdConfig = "/etc/containerd/config.toml"
 
-// Version 3 of containerd's configuration splits the CRI plugin into three. The streaming server
-// keeps the version 2 plugin name.
+// Version 3 of containerd's configuration splits the CRI plugin into three plugins. The plugin for
+// the streaming server keeps the name from version 2.
 const (
 	pluginRuntime = "io.containerd.cri.v1.runtime"
 	pluginImages  = "io.containerd.cri.v1.images"
@@ -84,8 +84,8 @@ func containerdTree(s Settings) (tomlTree, error) {
 	return patched(base, s.Patches, s.JSONPatches)
 }
 
-// handlers returns a node's runtime handlers: one per OCI runtime, plus test-handler, an alias of
-// the default that the Kubernetes conformance tests use.
+// handlers returns a node's runtime handlers: one per OCI runtime, plus "test-handler". The
+// Kubernetes conformance tests use "test-handler", which is an alias of the default handler.
 func handlers(s Settings) tomlTree {
 	handler := func(o OCI) tomlTree {
 		if o.Sandbox != nil {
@@ -125,7 +125,7 @@ func containerdRuntime(s Settings) tomlTree {
 		"cni":                                 defaultCNI(),
 	}
 	if !s.Untuned {
-		t["stats_collect_period"] = "10s" // matches the kubelet; the default wakes every shim each second
+		t["stats_collect_period"] = "10s" // matches the kubelet; the default wakes every shim once a second
 	}
 	return t
 }

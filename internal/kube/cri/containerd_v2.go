@@ -29,8 +29,8 @@ func asVersion2(conf tomlTree) tomlTree {
 	return conf
 }
 
-// dropDefaults removes tables that only repeat containerd's defaults. TOML forbids defining a
-// table twice, so users could not append them otherwise.
+// dropDefaults removes tables that only repeat containerd's defaults, so that users can append
+// their own versions of those tables. TOML forbids defining a table twice.
 func dropDefaults(runtime, images tomlTree) {
 	if reflect.DeepEqual(runtime["cni"], defaultCNI()) {
 		delete(runtime, "cni")

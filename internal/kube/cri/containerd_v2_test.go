@@ -6,7 +6,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// Scripts written for kind append these tables. TOML refuses a table that is defined twice.
+// Scripts written for kind append these tables to containerd's configuration. The file must not
+// already contain them, because TOML forbids defining a table twice.
 func TestTablesOfVersion2CanBeAppended(t *testing.T) {
 	text := files(t, containerd, Settings{PauseImage: "pause"})[containerdConfig] + `
 [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.second]

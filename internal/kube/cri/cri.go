@@ -22,14 +22,15 @@ const Default = "containerd"
 type Runtime struct {
 	// Name identifies the runtime in configuration files and in node.json.
 	Name string
-	// Reports is the runtime's name in a Node's status ("containerd" in "containerd://2.4.2").
+	// Reports is the name that appears in a Node's status, such as "containerd" in
+	// "containerd://2.4.2".
 	Reports string
 	// Socket is the CRI endpoint as a URL ("unix:///run/...").
 	Socket string
-	// Units are the runtime's systemd units in start order; Socket is ready once the last one is
+	// Units are the runtime's systemd units in start order. Socket is ready once the last unit is
 	// up. LogUnits are the units whose journals help with debugging.
 	Units, LogUnits []string
-	// Configure returns the files that a node needs before Units start.
+	// Configure returns the files that must exist on a node before the runtime's units start.
 	Configure func(Settings) ([]nodespec.File, error)
 	// TakesPatches is true if the user's containerd patches (Settings.Patches) apply to this
 	// runtime.
@@ -39,15 +40,19 @@ type Runtime struct {
 	DefaultSpec []string
 	// Debug is the crictl command line for this runtime.
 	Debug []string
-	// Holds is the command that lists the node's images and layers for imagestream.ParseInventory. Load
-	// imports an imagestream.Stream from stdin, which may omit the layers that Holds listed. It
-	// imports either all images or, if it fails or is killed, none. Import is a slower fallback for
-	// streams that Load does not accept, and may be nil.
+	// These three fields are commands that run on a node.
+	//
+	// Holds lists the node's images and layers, in the format of imagestream.ParseInventory.
+	//
+	// Load imports an imagestream.Stream from stdin. The stream may omit layers that the node
+	// already has. If the command fails or is killed, it imports no images.
+	//
+	// Import is a slower fallback for streams that Load rejects. It may be nil.
 	Holds, Load, Import []string
-	// Pin is the command that protects the images named after it from being pruned; nil if the
-	// runtime cannot do that.
+	// Pin is the command that protects images from being pruned. The caller appends the image
+	// names. Pin is nil if the runtime cannot protect images.
 	Pin []string
-	// Read is a script that defines bash functions for locating image content; see ReadScript.
+	// Read is a bash script that defines functions for locating image content. See ReadScript.
 	Read string
 	// TakesDigestNames is true if an imported image can be named REPOSITORY@DIGEST, even if its
 	// actual digest differs.
@@ -55,11 +60,11 @@ type Runtime struct {
 	// Mirrors describes how to configure registry mirrors.
 	Mirrors Mirrors
 	// StateDir is the directory that stores images and containers. Volumes are the directories that
-	// must not be on the node's root file system, starting with the one that contains StateDir.
+	// must not be on the node's root file system. The first volume contains StateDir.
 	StateDir string
 	Volumes  []string
-	// StateAt returns a configuration file that sets the real path of StateDir. It is nil unless
-	// the runtime cannot follow symlinks to that directory.
+	// StateAt returns a configuration file that points the runtime at dir, the real path of
+	// StateDir. Only runtimes that cannot follow a symlink to StateDir set this field.
 	StateAt func(dir string) nodespec.File
 	// Store describes how preloaded images get into StateDir.
 	Store Store
@@ -70,11 +75,11 @@ type Runtime struct {
 	Classes bool
 	// Sandboxes is true if the runtime supports OCI runtimes that have a Sandbox.
 	Sandboxes bool
-	// Limits describes the runtime's limitations to users.
+	// Limits lists the runtime's limitations, as text to show to users.
 	Limits []string
-	// KubeletArgs are the kubelet flags for a runtime whose CRI is built into the kubelet, in which
-	// case Socket only works while the kubelet runs. Last is the last Kubernetes minor version that
-	// supports the runtime ("v1.23"), or "".
+	// KubeletArgs are the kubelet flags for a runtime whose CRI is built into the kubelet. For such
+	// a runtime, Socket works only while the kubelet runs. Last is the last Kubernetes minor
+	// version that supports the runtime ("v1.23"), or "".
 	KubeletArgs map[string]string
 	Last        string
 }
@@ -82,7 +87,7 @@ type Runtime struct {
 // ReadScript returns a script preamble that defines these functions. Digests omit the "sha256:"
 // prefix.
 //
-//	preloaded                    lists IDs that include those of all preloaded images
+//	preloaded                    lists the IDs of all preloaded images, and possibly other IDs
 //	config ID                    prints an image's configuration
 //	layer CHAIN-ID DIFF-ID...    prints the directory of the last of these layers
 func (r Runtime) ReadScript() string {
@@ -100,7 +105,7 @@ func (r Runtime) Fits(kubernetes string) error {
 	return fmt.Errorf("%s is not available in Kubernetes %s: it was removed after %s", r.Name, kubernetes, r.Last)
 }
 
-// Gate is a kubelet feature gate that exists since the given minor version ("v1.36").
+// Gate is a kubelet feature gate. Since is the minor version that introduced it, such as "v1.36".
 type Gate struct {
 	Name  string
 	Value bool
@@ -128,13 +133,15 @@ type Store struct {
 	// Parts are the entries of StateDir that make up the store. All paths in Store are relative to
 	// StateDir.
 	Parts []string
-	// Layers is the directory of layers, and Blobs is a directory of other immutable files; a node
-	// symlinks each of their entries. Copied are the files and directories that each node copies.
-	// Once the last one exists, the store counts as complete.
+	// Layers is the directory of layers, and Blobs is a directory of other immutable files. A node
+	// creates a symlink for each entry in these two directories. Copied lists the files and
+	// directories that a node copies instead. The store is complete once the last entry of Copied
+	// exists.
 	Layers, Blobs string
 	Copied        []string
-	// Inner is the subdirectory of a layer that contains its files, or "" for the layer directory
-	// itself. Only Inner is linked, because the runtime writes next to it.
+	// Inner is the subdirectory of a layer that contains the layer's files, or "" for the layer
+	// directory itself. A node symlinks only this subdirectory, because the runtime writes other
+	// files next to it.
 	Inner string
 	// InPlace is true if the runtime reads the store directly from Settings.Store, so no links are
 	// needed.
@@ -166,7 +173,8 @@ func Get(name string) (Runtime, error) {
 	return all[i], nil
 }
 
-// Reported returns the runtime for a Node's containerRuntimeVersion ("docker://28.5.2").
+// Reported returns the runtime that matches a Node's containerRuntimeVersion, such as
+// "docker://28.5.2".
 func Reported(version string) (Runtime, bool) {
 	name, _, _ := strings.Cut(version, "://")
 	i := slices.IndexFunc(table, func(r Runtime) bool { return r.Reports == name })
@@ -215,18 +223,19 @@ type Settings struct {
 	// RestrictOOM is true if processes on the node cannot lower their oom_score_adj, so the runtime
 	// must not try. NoHugetlb is true if the hugetlb cgroup controller is missing.
 	RestrictOOM, NoHugetlb bool
-	// LacksCaps is true if the node lacks some of the kernel's capabilities. Runtimes request all
-	// of them for privileged containers, so they need the OCI shim.
+	// LacksCaps is true if the node lacks some Linux capabilities. Runtimes request every
+	// capability for privileged containers, so such a node needs the OCI shim.
 	LacksCaps bool
-	// Untuned keeps the runtime's default settings, except for those that a node cannot work with.
+	// Untuned is true if the runtime keeps its default settings. Defaults that do not work inside a
+	// node are still overridden.
 	Untuned bool
 	// BaseSpec is the path of the base OCI spec for containers, or "" for the runtime's default.
-	// Hook is an optional command to run after a container is created. Each runtime supports only
-	// one of the two.
+	// Hook is an optional command to run after a container is created. A runtime supports either
+	// BaseSpec or Hook, but not both.
 	BaseSpec string
 	Hook     []string
-	// Store is the directory of preloaded images to read in place, or ""; see Store.InPlace.
-	// SnapshotStore is the same for a snapshot's images.
+	// Store is the directory from which the runtime reads preloaded images directly, or "" (see
+	// Store.InPlace). SnapshotStore is the equivalent directory for a snapshot's images.
 	Store, SnapshotStore string
 	// Patches are merged into the configuration, and then JSONPatches (RFC 6902, as JSON or YAML)
 	// are applied.
@@ -240,7 +249,8 @@ func (s Settings) restricted() bool { return s.RestrictOOM || s.NoHugetlb || s.L
 //go:embed fill load read
 var scripts embed.FS
 
-// scriptText returns an embedded shell script. A wrong name panics when the package is initialized.
+// scriptText returns an embedded shell script. It panics on an unknown name, which happens during
+// package initialization.
 func scriptText(name string) string {
 	text, err := scripts.ReadFile(name)
 	if err != nil {

@@ -35,7 +35,7 @@ func TestGet(t *testing.T) {
 	}
 }
 
-// at looks a value up in TOML by its path of keys.
+// at returns the value at the given key path in a TOML document.
 func at(t *testing.T, text string, path ...string) any {
 	t.Helper()
 	var tree map[string]any
@@ -154,7 +154,7 @@ func TestTestHandlerIsTheDefaultHandler(t *testing.T) {
 	}
 }
 
-// The streaming server is the one part of the CRI plugin that keeps its old name.
+// The streaming server is the only part of the CRI plugin that keeps its version 2 name.
 func TestPatchOfTheStreamingServer(t *testing.T) {
 	const streaming = "io.containerd.grpc.v1.cri"
 	text := render(t, Settings{CgroupVersion: 1, Patches: []string{

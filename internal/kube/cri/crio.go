@@ -47,8 +47,8 @@ func configureCRIO(s Settings) ([]nodespec.File, error) {
 	conf, err := encodeTOML(tomlTree{"crio": tomlTree{
 		"root": crioStorage, "runroot": crioRun, "storage_driver": "overlay",
 		"log_dir": "/var/log/crio/pods",
-		// Stop CRI-O from wiping images. Killing a node loses no data in the page cache, and a new
-		// node's images come from its own node image.
+		// Stop CRI-O from wiping images at startup. Wiping is unnecessary: killing a node does not
+		// lose data in the page cache, and a new node gets its images from its own node image.
 		"version_file_persist": "", "clean_shutdown_file": "", "internal_repair": false,
 		"api":     tomlTree{"listen": "/var/run/crio/crio.sock", "stream_address": "127.0.0.1", "stream_port": "0"},
 		"runtime": crioRuntime(s),
@@ -95,7 +95,8 @@ func crioStateAt(dir string) nodespec.File {
 func crioRuntime(s Settings) tomlTree {
 	runtimes := tomlTree{}
 	handler := func(o OCI) tomlTree {
-		// Run conmon in the pod's cgroup, since systemd may not be available to create another one.
+		// Run conmon in the pod's cgroup, because systemd may not be available to create a separate
+		// cgroup.
 		return tomlTree{
 			"runtime_path": o.binary(s.restricted()), "runtime_type": "oci", "runtime_root": "/run/" + o.Name,
 			"monitor_path": "/usr/bin/conmon", "monitor_cgroup": "pod",
@@ -138,7 +139,7 @@ func crioStores(s Settings) tomlTree {
 	}}
 }
 
-// crioHook returns an OCI hook that makes CRI-O run command for every new container.
+// crioHook returns an OCI hook that makes CRI-O run the given command for every new container.
 func crioHook(command []string) nodespec.File {
 	hook := map[string]any{
 		"version": "1.0.0",

@@ -25,7 +25,7 @@ var dockerd = Runtime{
 	Read:      scriptText("read/dockerd.sh"),
 	Debug:     []string{"crictl", "--runtime-endpoint", dockerdSocket},
 	StateDir:  "/var/lib/docker",
-	// containerd keeps the state of Docker's containers.
+	// Docker stores the state of its containers in containerd's directory.
 	Volumes: []string{"/var/lib/docker", "/var/lib/containerd"},
 	Store: Store{
 		Fill:   scriptText("fill/dockerd.sh"),
@@ -52,8 +52,8 @@ func configureDockerd(s Settings) ([]nodespec.File, error) {
 	return append(engineFiles(s), textFile("/etc/default/cri-docker", "CRI_DOCKERD_FLAGS="+flags+"\n"), crictlFile(dockerdSocket)), nil
 }
 
-// engineFiles returns the configuration of Docker Engine and its containerd, for both cri-dockerd
-// and dockershim.
+// engineFiles returns the configuration files for Docker Engine and its containerd. Both
+// cri-dockerd and dockershim use these files.
 func engineFiles(s Settings) []nodespec.File {
 	runtimes := map[string]any{}
 	for _, o := range s.allOCI() {
@@ -66,7 +66,7 @@ func engineFiles(s Settings) []nodespec.File {
 		// CNI manages the pod network, so Docker must not create networks or iptables rules.
 		"bridge": "none", "iptables": false, "ip6tables": false, "ip-masq": false, "userland-proxy": false,
 		"live-restore": true, "max-concurrent-downloads": 3,
-		// The names are prefixed because Docker reserves "runc".
+		// The OCI runtime names have a prefix because Docker reserves the name "runc".
 		"default-runtime": dockerRuntime(s.defaultOCI()), "runtimes": runtimes,
 	})
 	return []nodespec.File{

@@ -13,15 +13,15 @@ import (
 )
 
 // takeHosts removes containerd 1.x registry settings from conf and returns them as hosts.toml
-// files. containerd 2 does not support the old TLS settings, or the old mirror settings together
-// with config_path.
+// files. containerd 2 does not support the old TLS settings at all, and does not support the old
+// mirror settings when config_path is set.
 func takeHosts(conf tomlTree) []nodespec.File {
 	registry := tableIn(conf, "plugins", pluginImages, "registry")
 	if at, _ := registry["config_path"].(string); at != "" && at != containerdHosts {
 		return nil
 	}
 	mirrors, configs := tableIn(registry, "mirrors"), tableIn(registry, "configs")
-	named := map[string][]string{} // registry to endpoints
+	named := map[string][]string{} // endpoints, keyed by registry
 	for name := range mirrors {
 		named[name] = texts(tableIn(mirrors, name)["endpoint"])
 	}

@@ -8,7 +8,7 @@ import (
 
 const registryV1 = "[plugins.'" + pluginImages + "'.registry"
 
-// TestContainerd1RegistrySettings: what people copy from guides works with containerd 2.
+// Registry settings for containerd 1.x, which users copy from guides, must work with containerd 2.
 func TestContainerd1RegistrySettings(t *testing.T) {
 	for name, tt := range map[string]struct {
 		patch string

@@ -2,8 +2,9 @@ package cri
 
 import "sigs.k8s.io/yaml"
 
-// KubeletDropIn returns a kubelet drop-in with the feature gates that the runtime requires in a
-// Kubernetes version ("v1.36.3"), or nil if it requires none.
+// KubeletDropIn returns a kubelet configuration drop-in that sets the feature gates from
+// KubeletGates. It returns nil if the runtime needs no gates in the given Kubernetes version, such
+// as "v1.36.3".
 func (r Runtime) KubeletDropIn(kubernetes string) ([]byte, error) {
 	gates := r.KubeletGates(kubernetes)
 	if len(gates) == 0 {

@@ -10,17 +10,20 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// Mark is the first line of the registry configuration files that kluster manages and may delete.
+// Mark is the first line of every registry configuration file that kluster manages. kluster may
+// delete files that start with this line.
 const Mark = "# Written by kluster; it will be written again.\n"
 
 // Mirrors describes how to configure a runtime's registry mirrors. Changes take effect on the next
 // pull. The zero value means that the runtime has no mirror support, so it pulls through a proxy on
 // the node (nodeagent/mirrors).
 type Mirrors struct {
-	// Files returns all configuration files for a list of mirrors with one entry per registry.
+	// Files returns the configuration files for the given mirrors. The list must have one entry per
+	// registry.
 	Files func([]nodespec.Mirror) ([]nodespec.File, error)
-	// Glob matches files that may be stale. Matches that start with Mark and are not returned by
-	// Files are deleted. It is empty if Files always returns the same paths.
+	// Glob is a pattern for finding stale configuration files. A matching file is deleted if its
+	// first line is Mark and Files no longer returns it. Glob is empty if Files always returns the
+	// same paths.
 	Glob string
 }
 

@@ -11,8 +11,9 @@ type OCI struct {
 	// Name identifies the runtime in configuration files. Binary is the path of its executable on a
 	// node.
 	Name, Binary string
-	// Shim is the path of a wrapper that drops settings that the node cannot apply, for container
-	// runtimes that cannot be configured to omit them. It is empty for a Sandbox.
+	// Shim is the path of a wrapper around Binary that drops settings the node cannot apply. It is
+	// used with container runtimes that cannot be configured to omit those settings. Shim is empty
+	// if Sandbox is set.
 	Shim string
 	// Spec is the OCI runtime spec version to write into each container's configuration, or "" if
 	// the runtime accepts newer versions. If it is set, the runtime is always invoked through Shim.
@@ -111,8 +112,9 @@ func (s Settings) allOCI() []OCI {
 
 func (s Settings) defaultOCI() OCI { return s.allOCI()[0] }
 
-// binary returns the path that a container runtime must execute. restricted is true if the node has
-// restrictions that the container runtime cannot be configured for, so that the shim must apply them.
+// binary returns the executable that a container runtime must call: o.Shim or o.Binary. Pass
+// restricted=true if the node has restrictions that the container runtime has no settings for. The
+// shim then applies those restrictions.
 func (o OCI) binary(restricted bool) string {
 	if restricted || o.Spec != "" {
 		return o.Shim

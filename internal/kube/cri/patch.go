@@ -15,7 +15,7 @@ import (
 // tomlTree is an untyped TOML table, since patches may set any field that the runtime supports.
 type tomlTree = map[string]any
 
-// patched merges TOML documents over base and applies RFC 6902 patches to the result.
+// patched merges the given TOML documents into base, and then applies the RFC 6902 patches.
 func patched(base tomlTree, merges, jsonPatches []string) (tomlTree, error) {
 	for i, text := range merges {
 		var over tomlTree
@@ -41,7 +41,8 @@ func encodeTOML(tree tomlTree) ([]byte, error) {
 	return out.Bytes(), nil
 }
 
-// merge merges over into base. Tables are merged recursively, and other values are replaced.
+// merge copies the values of the second table into base. Nested tables are merged recursively, and
+// other values are replaced.
 func merge(base, over tomlTree) {
 	for key, value := range over {
 		below, isTable := base[key].(tomlTree)

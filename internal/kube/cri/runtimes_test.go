@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// files are a runtime's files by path.
+// files returns the contents of a runtime's configuration files, keyed by path.
 func files(t *testing.T, r Runtime, s Settings) map[string]string {
 	t.Helper()
 	list, err := r.Configure(s)
@@ -88,7 +88,7 @@ func TestDockerdPauseImage(t *testing.T) {
 	}
 }
 
-// Docker's containerd must leave the CRI to cri-dockerd.
+// Docker's containerd must not serve the CRI, because cri-dockerd serves it.
 func TestDockersContainerd(t *testing.T) {
 	text := files(t, dockerd, Settings{CgroupVersion: 2})[containerdConfig]
 	if diff := cmp.Diff([]any{pluginImages, pluginRuntime, pluginGRPC}, at(t, text, "disabled_plugins")); diff != "" {

@@ -11,7 +11,8 @@ import (
 // arg is a command-line flag of a component. A flag may be repeated.
 type arg struct{ name, value string }
 
-// argLists are the fields that contain flags: name/value lists in v1beta4, and maps in v1beta3.
+// argLists names the configuration fields that contain flags. These fields are name/value lists in
+// v1beta4, and maps in v1beta3.
 var argLists = map[string]bool{"extraArgs": true, "kubeletExtraArgs": true}
 
 // argsOf parses flags in list or map form. ok is false for any other value.
@@ -67,7 +68,8 @@ func argMap(args []arg) object {
 	return m
 }
 
-// override merges over into base. A flag in over replaces all flags with the same name in base.
+// override merges two flag lists. A flag in the second list replaces all flags with the same name
+// in base.
 func override(base, over []arg) []arg {
 	out := slices.DeleteFunc(slices.Clone(base), func(b arg) bool {
 		return slices.ContainsFunc(over, func(o arg) bool { return o.name == b.name })
@@ -75,8 +77,8 @@ func override(base, over []arg) []arg {
 	return append(out, over...)
 }
 
-// nulls returns the names of the flags that v, a list or map, sets to null. Null removes a flag,
-// while an empty value keeps it.
+// nulls returns the names of the flags that are null in v, which is a list or a map. In a patch,
+// null removes a flag, but an empty value does not.
 func nulls(v any) map[string]bool {
 	names := map[string]bool{}
 	switch v := v.(type) {
@@ -97,7 +99,7 @@ func nulls(v any) map[string]bool {
 	return names
 }
 
-// without returns args without the named flags.
+// without returns a copy of args that omits the named flags.
 func without(args []arg, names map[string]bool) []arg {
 	return slices.DeleteFunc(slices.Clone(args), func(a arg) bool { return names[a.name] })
 }

@@ -20,8 +20,8 @@ const (
 	auditPolicyFile = PolicyDir + "/audit-policy.yaml"
 )
 
-// auditArgs enable the audit log, with size limits that are small compared to the cluster's other
-// disk usage.
+// auditArgs are the flags that enable the audit log. The size limits keep the log small compared to
+// the cluster's other disk usage.
 var auditArgs = []arg{
 	{"audit-policy-file", auditPolicyFile},
 	{"audit-log-path", AuditLog},
@@ -45,7 +45,7 @@ var auditPolicy = object{
 	},
 }
 
-// apiServerVolumes mount the node directories that kluster's kube-apiserver flags refer to.
+// apiServerVolumes are the mounts for the node directories that kluster's kube-apiserver flags use.
 var apiServerVolumes = []object{
 	{"name": "kluster-policies", "hostPath": PolicyDir, "mountPath": PolicyDir, "readOnly": true, "pathType": "Directory"},
 	{"name": "kluster-audit", "hostPath": AuditDir, "mountPath": AuditDir, "readOnly": false, "pathType": "DirectoryOrCreate"},

@@ -26,26 +26,28 @@ var (
 		"upload-certs",      // every control plane node already has the certificates
 		"show-join-command", // the output is unused
 	}
-	// skipOthers run once per cluster, on the first control plane node.
+	// skipOthers lists the phases that run only on the first control plane node. The other nodes
+	// skip them.
 	skipOthers = []string{"upload-config", "bootstrap-token", "addon"}
-	// lastPhases run once per cluster, after the add-ons, because the bootstrap token waits for a
-	// namespace that the API server is slow to create. (The add-ons cannot be deferred instead:
-	// kubeadm records skipped add-ons as disabled.)
+	// lastPhases lists the phases that run once per cluster, after the add-ons are installed. The
+	// bootstrap-token phase is slow because it waits for the API server to create a namespace, so
+	// it must not delay the add-ons. The add-on phase itself has to stay in the main "kubeadm
+	// init", because kubeadm records skipped add-ons as disabled.
 	lastPhases = [][]string{{"bootstrap-token", "--skip-token-print"}}
 	// dnsPhases are the phases that cluster DNS depends on.
 	dnsPhases = []string{"addon", "addon/all", "addon/coredns", "addon/kube-proxy"}
 )
 
-// dnsPatch probes CoreDNS readiness every second instead of every ten. A newly started kubelet
-// delays the first probe by up to one period.
+// dnsPatch shortens the period of the CoreDNS readiness probe from ten seconds to one. This speeds
+// up startup, because a newly started kubelet delays the first probe by up to one period.
 var dnsPatch = nodespec.File{
 	Path: "/etc/kluster/patches/corednsdeployment+strategic.yaml", Mode: 0o644,
 	Data: []byte("spec: {template: {spec: {containers: [{name: coredns, readinessProbe: {periodSeconds: 1}}]}}}\n"),
 }
 
-// controlPlane adds kubeadm's configuration and commands to out, and the kubelet's files unless
-// kubeadm must write them. With those files the kubelet starts at boot, and runs each static pod as
-// soon as its manifest exists.
+// controlPlane adds kubeadm's configuration and commands to out. It also adds the kubelet's files,
+// unless kubeadm has to write them. With those files in place, the kubelet starts at boot and runs
+// each static pod as soon as its manifest exists.
 func (r *renderer) controlPlane(out *Node, reg object, first bool) {
 	conf, skip := initFrom(reg, first), slices.Clone(skipAlways)
 	if !first {
@@ -61,7 +63,7 @@ func (r *renderer) controlPlane(out *Node, reg object, first bool) {
 		conf["patches"] = object{"directory": path.Dir(dnsPatch.Path)}
 		out.Files = append(out.Files, dnsPatch)
 	}
-	// --skip-phases overrides skipPhases in the configuration, so merge the two.
+	// The --skip-phases flag overrides skipPhases in the configuration, so merge the two lists.
 	user := takeSkipped(conf)
 	skip = append(skip, user...)
 	config, phases := ConfigFile, lastPhases
@@ -103,16 +105,16 @@ func (r *renderer) controlPlane(out *Node, reg object, first bool) {
 	out.Commands = append(r.startCommands(child(conf, "localAPIEndpoint"), etcd, kubelet), all)
 	out.Commands = append(out.Commands, last...)
 	if !first {
-		// Every control plane node may need this file during startup, but a real join does not
-		// create it.
+		// Remove super-admin.conf to match "kubeadm join", which does not create it. The node may
+		// have needed the file during startup.
 		out.Commands = append(out.Commands, []string{"rm", "-f", superAdminConf})
 	}
 }
 
 // startCommands returns the commands that run before the main "kubeadm init". If the kubelet is
-// already running, they start etcd and then kube-apiserver, each just before it is needed, so that
-// components do not compete for CPU. An API server that cannot reach etcd waits a second to retry,
-// and the controller manager is idle until the API is up.
+// already running, the commands start etcd first and kube-apiserver second, so that the components
+// do not compete for CPU. Starting everything at once would not help: the API server waits a second
+// to retry if etcd is not up, and the controller manager is idle until the API is up.
 func (r *renderer) startCommands(endpoint object, etcdConfig string, kubelet bool) [][]string {
 	commands := [][]string{phaseCommand(ConfigFile, "certs", "all")}
 	if child(r.cluster, "etcd")["external"] == nil {
@@ -133,7 +135,7 @@ func phaseCommand(config string, names ...string) []string {
 	return slices.Concat([]string{"kubeadm", "init", "phase"}, names, []string{"--config", config})
 }
 
-// takeSkipped removes skipPhases from an InitConfiguration and returns it.
+// takeSkipped removes the skipPhases field from an InitConfiguration and returns the field's value.
 func takeSkipped(conf object) []string {
 	var names []string
 	list, _ := conf["skipPhases"].([]any)
@@ -144,8 +146,8 @@ func takeSkipped(conf object) []string {
 	return names
 }
 
-// initFrom returns the InitConfiguration for a control plane node. reg is an InitConfiguration for
-// the first node, and a JoinConfiguration to convert for the others.
+// initFrom returns the InitConfiguration for a control plane node. For the first node, reg already
+// is an InitConfiguration. For other nodes, reg is a JoinConfiguration, which initFrom converts.
 func initFrom(reg object, first bool) object {
 	if first {
 		return clone(reg)
@@ -185,9 +187,9 @@ func (r *renderer) etcdPeer(node string) string {
 const LeaderElection = "leader-elect"
 
 // withoutElection returns the ClusterConfiguration for a single control plane node, with leader
-// election disabled. Otherwise the controller manager and scheduler exit if a slow host keeps them
-// from renewing their lease for ten seconds, and wait for the old lease after a restart. Adding a
-// control plane node enables leader election again.
+// election disabled. With leader election, the controller manager and the scheduler exit if a slow
+// host delays their lease renewal by ten seconds. After a restart, they also have to wait for the
+// old lease. Adding a control plane node enables leader election again.
 func (r *renderer) withoutElection() object {
 	doc := clone(r.cluster)
 	for _, name := range []string{"controllerManager", "scheduler"} {

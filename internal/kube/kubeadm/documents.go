@@ -67,7 +67,7 @@ func (r *renderer) clusterConfiguration() object {
 		setArg(child(doc, "apiServer"), "runtime-config", joinPairs(c.RuntimeConfig))
 	}
 	if c.Networking.KubeProxyMode == "none" {
-		// Unlike a skipped phase, this setting is stored, so upgrades respect it.
+		// kubeadm stores this setting in the cluster, so upgrades also leave kube-proxy disabled.
 		doc["proxy"] = object{"disabled": true}
 	}
 	return doc
@@ -90,8 +90,8 @@ func (r *renderer) restoreRequired(doc object) {
 	}
 	addAPIServerVolumes(api)
 	if etcd := child(doc, "etcd"); r.in.Cluster.Ephemeral && etcd["external"] != nil {
-		// kubeadm rejects local together with external, and the fsync flag only applies to local
-		// etcd.
+		// kubeadm rejects a configuration with both local and external etcd. The fsync flag applies
+		// only to local etcd.
 		delete(etcd, "local")
 	}
 	for _, name := range components {
@@ -138,7 +138,7 @@ func (r *renderer) kubeletConfiguration() object {
 		doc["failCgroupV1"] = false
 	}
 	if r.in.RestrictOOM {
-		doc["oomScoreAdj"] = 0 // a kubelet that cannot set its default, -999, retries for 0.2 s
+		doc["oomScoreAdj"] = 0 // the kubelet retries for 0.2 s if it cannot set the default, -999
 	}
 	if r.in.Cluster.Ephemeral {
 		doc["containerLogMaxSize"], doc["containerLogMaxFiles"] = shortLogSize, shortLogFiles
@@ -197,7 +197,8 @@ func (r *renderer) registration(n clusterconfig.Node, first bool, own patches) (
 	return doc, nil
 }
 
-// nodeIP returns the kubelet's --node-ip, which has both families in a dual-stack cluster.
+// nodeIP returns the value of the kubelet's --node-ip flag. In a dual-stack cluster, the value has
+// an address of each IP family.
 func (r *renderer) nodeIP(node string) string {
 	addrs := r.in.Addrs[node]
 	if r.in.Cluster.Networking.IPFamily != "dual" {

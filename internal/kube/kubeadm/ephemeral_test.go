@@ -9,8 +9,8 @@ func ephemeral(in *Input) { in.Cluster.Ephemeral = true }
 
 const noFsyncTrue = "- name: unsafe-no-fsync\n      value: \"true\"\n"
 
-// ephemeralConfig is kubeadm's configuration, as the first control plane gets it,
-// of an ephemeral cluster with a patch.
+// ephemeralConfig renders an ephemeral cluster with the given patch. It returns the kubeadm
+// configuration file at path on the first control plane node.
 func ephemeralConfig(t *testing.T, path string, controlPlanes int, patch string) string {
 	t.Helper()
 	in := input("v1.33.13", controlPlanes, 0)

@@ -30,7 +30,8 @@ var strongCiphers = []string{
 var hardenedArgs = map[string][]arg{
 	"apiServer": {
 		{"admission-control-config-file", admissionFile},
-		// kubeadm's default plugin, plus one that stops Services from hijacking external IPs.
+		// NodeRestriction is kubeadm's default. DenyServiceExternalIPs stops Services from
+		// hijacking external IPs.
 		{"enable-admission-plugins", "NodeRestriction,DenyServiceExternalIPs"},
 		{"authentication-config", authenticationFile},
 		{"encryption-provider-config", EncryptionFile},
@@ -56,11 +57,12 @@ var hardenedKubelet = object{
 	"tlsMinVersion":          "VersionTLS12",
 }
 
-// exempt are the system namespaces that are exempt from Pod Security.
+// exempt lists the system namespaces to which Pod Security admission does not apply.
 var exempt = []string{"kube-system", "local-path-storage", "metallb-system"}
 
-// admission enforces the Pod Security "baseline" level unless a namespace's labels override it, and
-// records violations of "restricted" in the audit log.
+// admission is the API server's admission configuration. It enforces the Pod Security "baseline"
+// level unless a namespace's labels set another level. Violations of the "restricted" level are
+// recorded in the audit log.
 var admission = object{
 	"apiVersion": "apiserver.config.k8s.io/v1", "kind": "AdmissionConfiguration",
 	"plugins": []any{object{
@@ -77,7 +79,8 @@ var admission = object{
 	}},
 }
 
-// healthPaths allow anonymous access, because load balancers have no client certificate.
+// healthPaths are the endpoints that allow anonymous access, because load balancers have no client
+// certificate.
 var healthPaths = []string{"/healthz", "/livez", "/readyz"}
 
 func (r *renderer) authentication() object {
@@ -107,9 +110,9 @@ func encryption(key []byte) object {
 }
 
 // resolveAuthentication resolves conflicts between the user's flags and kluster's authentication
-// file, which kube-apiserver rejects in combination. It replaces --anonymous-auth=false with the
-// file, which still allows healthPaths. The flag would also reject the API server's own probes, and
-// the kubelet would keep restarting it.
+// file, because kube-apiserver refuses to start with both. If the user sets --anonymous-auth=false,
+// the file is used instead, so that healthPaths stay reachable. With the flag, the API server would
+// reject the kubelet's probes and be restarted endlessly.
 func resolveAuthentication(api object) {
 	args, ok := argsOf(api["extraArgs"])
 	if !ok {
@@ -130,8 +133,8 @@ func resolveAuthentication(api object) {
 	api["extraArgs"] = argList(args)
 }
 
-// enableAnonymousGate adds the feature gate that kluster's authentication file requires to the
-// user's gates.
+// enableAnonymousGate enables the feature gate that kluster's authentication file requires. It
+// keeps the user's other feature gates.
 func (r *renderer) enableAnonymousGate(api object) {
 	args, _ := argsOf(api["extraArgs"])
 	if file, _ := valueOf(args, "authentication-config"); file != authenticationFile || r.release.anonymousGate == "" {

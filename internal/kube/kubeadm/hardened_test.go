@@ -16,8 +16,8 @@ var testKey = bytes.Repeat([]byte{7}, EncryptionKeySize)
 
 func hardened(in *Input) { in.Cluster.Hardened, in.EncryptionKey = true, testKey }
 
-// apiServerOf renders a cluster with a patch and gives kube-apiserver's part of the
-// first control plane's ClusterConfiguration.
+// apiServerOf renders a cluster with the given patch. It returns the apiServer section of the first
+// control plane node's ClusterConfiguration.
 func apiServerOf(t *testing.T, with func(*Input), patch string) object {
 	t.Helper()
 	in := input("v1.36.3", 1, 0)
@@ -49,8 +49,8 @@ func mountPaths(api object) []string {
 	return paths
 }
 
-// TestUsersAuditWins: the user's audit settings take precedence, and a directory is mounted
-// only if a flag refers to a file in it.
+// The user's audit settings take precedence over kluster's. A directory is mounted only if a flag
+// refers to a file in it.
 func TestUsersAuditWins(t *testing.T) {
 	const kinds = `kind: ClusterConfiguration
 apiServer:
@@ -86,7 +86,7 @@ apiServer:
 	}
 }
 
-// TestNoProfiles: no component shows profiles, unless somebody asks for them.
+// Profiling is disabled in every component unless the user enables it.
 func TestNoProfiles(t *testing.T) {
 	in := input("v1.36.3", 1, 0)
 	nodes, err := Render(in)
@@ -106,8 +106,8 @@ func TestNoProfiles(t *testing.T) {
 	}
 }
 
-// TestConflictingAuthenticationFlags: kube-apiserver does not start with a file of authentication
-// and flags that say the same.
+// kube-apiserver refuses to start if it gets both an authentication file and flags that configure
+// the same settings.
 func TestConflictingAuthenticationFlags(t *testing.T) {
 	for patch, want := range map[string]string{
 		"": authenticationFile,
@@ -123,8 +123,7 @@ func TestConflictingAuthenticationFlags(t *testing.T) {
 	}
 }
 
-// TestAnonymousAuthDisabled: who turns anonymous requests off still has a server that can be asked
-// whether it is well.
+// The API server's health endpoints stay reachable when the user disables anonymous requests.
 func TestAnonymousAuthDisabled(t *testing.T) {
 	in := input("v1.36.3", 1, 0)
 	in.Cluster.Patches.Kubeadm = []string{"kind: ClusterConfiguration\napiServer: {extraArgs: {anonymous-auth: 'false'}}"}
@@ -141,7 +140,7 @@ func TestAnonymousAuthDisabled(t *testing.T) {
 	}
 }
 
-// TestEncryptionKey: the key is in one file of control planes, which only root reads.
+// The encryption key is stored in a single root-only file, and only on control plane nodes.
 func TestEncryptionKey(t *testing.T) {
 	in := input("v1.36.3", 3, 2)
 	hardened(&in)
@@ -175,8 +174,8 @@ func TestEncryptionKey(t *testing.T) {
 	}
 }
 
-// TestAnonymousGate: v1.31 refuses the file of authentication unless a gate is on, which
-// newer versions have on by themselves, and the newest do not know.
+// Kubernetes v1.31 rejects the authentication file unless a feature gate is enabled. Later versions
+// enable the gate by default, and the newest versions have removed it.
 func TestAnonymousGate(t *testing.T) {
 	for name, test := range map[string]struct {
 		version string

@@ -20,8 +20,8 @@ type JoinInput struct {
 	// Kubernetes is the version of the node's binaries.
 	Kubernetes string
 	Node       clusterconfig.Node
-	// Addrs are the node's static IPs, primary family first. DualStack is true if pods get both
-	// families.
+	// Addrs are the node's static IPs, with the primary IP family first. DualStack is true if pods
+	// get both IPv4 and IPv6 addresses.
 	Addrs     []netip.Addr
 	DualStack bool
 	// KubeadmDefaults is the cluster's kubeadmDefaults setting.
@@ -34,8 +34,8 @@ type JoinInput struct {
 // Joining holds the files and commands for a node that joins a cluster.
 type Joining struct {
 	Node
-	// Join is nodespec.JoinFile for a control plane node. Control plane nodes join one at a time,
-	// and the file is written just before this node joins.
+	// Join is the kubeadm configuration (nodespec.JoinFile) for a control plane node. Control plane
+	// nodes join one at a time, so the file is written only when it is this node's turn.
 	Join nodespec.File
 }
 
@@ -46,10 +46,11 @@ var (
 		"kubelet-start",          // the kubelet is already configured and running
 		"kubelet-wait-bootstrap", // the kubelet already has its certificate
 	}
-	// joinSkipFirst are deferred until etcd has joined, because an API server without etcd backs
-	// off exponentially.
+	// joinSkipFirst lists the phases that the first "kubeadm join" skips. They run after etcd has
+	// joined, because an API server that cannot reach etcd backs off exponentially.
 	joinSkipFirst = []string{"control-plane-prepare/control-plane", "control-plane-join/mark-control-plane", "wait-control-plane"}
-	// joinSkipThen were completed by the first "kubeadm join".
+	// joinSkipThen lists the phases that the second "kubeadm join" skips, because the first run
+	// completed them.
 	joinSkipThen = []string{
 		"control-plane-prepare/download-certs", "control-plane-prepare/certs", "control-plane-prepare/kubeconfig", "check-etcd", "etcd-join",
 	}
@@ -107,8 +108,8 @@ func joinRenderer(in JoinInput) (*renderer, error) {
 	return r, r.expandKubelet()
 }
 
-// joinCommands returns commands that wait for the node's turn and then join in two passes. The
-// kubelet starts etcd's static pod between them.
+// joinCommands returns commands that wait for the node's turn and then run "kubeadm join" twice.
+// The kubelet starts etcd's static pod between the two runs.
 func (r *renderer) joinCommands() [][]string {
 	join := func(skip []string) []string {
 		skip = r.release.named(slices.Concat(skip, joinSkipAlways))
@@ -122,8 +123,9 @@ func (r *renderer) joinCommands() [][]string {
 	}
 }
 
-// joinFile returns the kubeadm configuration for a joining control plane node. It uses kubeconfig
-// discovery, which avoids a bootstrap token that others could use.
+// joinFile returns the kubeadm configuration for a joining control plane node. The node discovers
+// the cluster through a kubeconfig, so kluster does not have to create a bootstrap token that
+// someone else could use.
 func (r *renderer) joinFile(reg object) nodespec.File {
 	doc := clone(reg)
 	doc["discovery"] = object{"file": object{"kubeConfigPath": nodespec.JoinConf}}
@@ -135,7 +137,7 @@ type ClusterFacts struct {
 	Kubernetes string // "v1.36.3"
 	// ExternalEtcd is true if control plane nodes do not run etcd.
 	ExternalEtcd bool
-	// Mounted are the node paths that control plane components mount read-only.
+	// Mounted lists the node paths that control plane components mount read-only.
 	Mounted []string
 }
 

@@ -11,7 +11,8 @@ import (
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
-// keptBy is what a cluster keeps of its configuration, as kubeadm uploads it.
+// keptBy returns the ClusterConfiguration and KubeletConfiguration that kubeadm would store in the
+// cluster.
 func keptBy(t *testing.T, in Input) (cluster, kubelet []byte) {
 	t.Helper()
 	r, err := newRenderer(in)
@@ -21,7 +22,7 @@ func keptBy(t *testing.T, in Input) (cluster, kubelet []byte) {
 	return encode(headed(clusterKind, r.cluster)), encode(headed(kubeletKind, r.expanded))
 }
 
-// joinOf is a node of a cluster as one that is added to it.
+// joinOf returns the JoinInput for adding node n to the cluster.
 func joinOf(t *testing.T, in Input, n clusterconfig.Node) JoinInput {
 	t.Helper()
 	cluster, kubelet := keptBy(t, in)
@@ -42,8 +43,8 @@ func mountedIn(t *testing.T, in Input, path string) bool {
 	return slices.ContainsFunc(f.Mounted, func(at string) bool { return path == at || strings.HasPrefix(path, at+"/") })
 }
 
-// TestJoinMatchesCreate: a node that is added later has the files that it would have
-// had from the create, for every version and with every patch of the whole cluster.
+// A node that is added later gets the same files as a node that was created with the cluster. This
+// holds for every version and every cluster-wide patch.
 func TestJoinMatchesCreate(t *testing.T) {
 	for name, tt := range map[string]struct {
 		in   Input
@@ -73,8 +74,8 @@ func TestJoinMatchesCreate(t *testing.T) {
 					t.Fatal(err)
 				}
 				want := made[n.Name]
-				// What only the bootstrap of a create reads, and what is taken from another
-				// control plane.
+				// Ignore the files that only cluster creation needs, and the files that are copied
+				// from another control plane node.
 				files := slices.DeleteFunc(slices.Clone(want.Files), func(f nodespec.File) bool {
 					return f.Path == ConfigFile || f.Path == EtcdConfigFile || mountedIn(t, tt.in, f.Path)
 				})
@@ -113,7 +114,7 @@ func TestJoinOfAControlPlane(t *testing.T) {
 	if !slices.Contains(last, nodespec.JoinConf) {
 		t.Errorf("the access stays: %q", last)
 	}
-	// Each phase is done once.
+	// Each phase must run exactly once.
 	for _, phase := range slices.Concat(joinSkipFirst, []string{"control-plane-prepare/certs", "control-plane-prepare/kubeconfig", "etcd-join"}) {
 		n := 0
 		for _, c := range got.Commands[1:3] {

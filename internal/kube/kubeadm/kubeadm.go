@@ -15,16 +15,16 @@ import (
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
-// Input is a cluster's configuration plus the values determined during creation. Only EncryptionKey
-// and EtcdToken are secret, and the token only guards against mistakes.
+// Input is a cluster's configuration plus the values determined during creation. Its only secrets
+// are EncryptionKey and EtcdToken, and EtcdToken protects against accidents, not attacks.
 type Input struct {
 	Cluster *clusterconfig.Cluster
 	// Addrs maps each node name to its static IPs, primary family first.
 	Addrs map[string][]netip.Addr
 	// APIHost is the hostname of the control plane endpoint.
 	APIHost string
-	// SANs are additional names and IPs for the API server certificate, such as the load balancer
-	// and the host's listen address.
+	// SANs are additional names and IPs for the API server certificate, such as the addresses of
+	// the load balancer and the host.
 	SANs []string
 	// Runtimes maps each node name to its container runtime.
 	Runtimes map[string]Runtime
@@ -35,8 +35,8 @@ type Input struct {
 	Rootless bool
 	// RestrictOOM is true if processes on the nodes cannot lower their oom_score_adj.
 	RestrictOOM bool
-	// HostCPUs and HostMemory (in bytes) are the capacity that every kubelet detects, regardless of
-	// its node's limits.
+	// HostCPUs and HostMemory (in bytes) are the host's capacity. Every kubelet detects these
+	// values, regardless of its node's resource limits.
 	HostCPUs   int
 	HostMemory int64
 	// CA is the PEM-encoded cluster CA certificate.
@@ -48,7 +48,7 @@ type Input struct {
 	EncryptionKey []byte
 	// Restored is true if etcd is restored from EtcdSnapshotFile.
 	Restored bool
-	// AwaitsVolumes keeps a restored etcd from starting until VolumesRestoredFile exists.
+	// AwaitsVolumes is true if a restored etcd must not start until VolumesRestoredFile exists.
 	AwaitsVolumes bool
 }
 
@@ -81,8 +81,9 @@ type Node struct {
 const (
 	// ConfigFile is kubeadm's configuration.
 	ConfigFile = nodespec.KubeadmFile
-	// EtcdConfigFile is ConfigFile plus the etcd member list, for the etcd phase only. If the
-	// stored configuration had the list, later joins would use stale members.
+	// EtcdConfigFile is a copy of ConfigFile that also lists the etcd members. Only the etcd phase
+	// uses it. The list must stay out of the configuration that kubeadm stores in the cluster, or
+	// later joins would use an outdated list.
 	EtcdConfigFile = "/etc/kluster/kubeadm-etcd.yaml"
 	// AloneConfigFile is ConfigFile with leader election disabled, for a single control plane node;
 	// see withoutElection.

@@ -15,7 +15,7 @@ import (
 
 var controlPlaneTaint = []clusterconfig.Taint{{Key: "node-role.kubernetes.io/control-plane", Effect: "NoSchedule"}}
 
-// input is a cluster of so many control planes and workers on IPv4.
+// input returns the Input for an IPv4 cluster with the given numbers of nodes.
 func input(version string, controlPlanes, workers int) Input {
 	c := &clusterconfig.Cluster{
 		Name: "demo", KubernetesVersion: version, Runtime: "containerd",
@@ -87,13 +87,13 @@ func TestRenderGolden(t *testing.T) {
 
 func kubeadmDefaults(in *Input) { in.Cluster.KubeadmDefaults = true }
 
-// limited gives a worker less than the host has, and a kubelet configuration of its own.
+// limited gives one worker a CPU limit and its own kubelet configuration.
 func limited(in *Input) {
 	worker := &in.Cluster.Nodes[3]
 	worker.CPUs, worker.Patches.Kubeadm = 2, []string{"kind: KubeletConfiguration\nmaxPods: 20\n"}
 }
 
-// withDockershim has kubelets of all nodes but the worker's speak CRI for Docker Engine.
+// withDockershim makes every node except the worker use dockershim.
 func withDockershim(in *Input) {
 	for _, n := range in.Cluster.Nodes[:3] {
 		in.Runtimes[n.Name] = Runtime{
@@ -112,7 +112,7 @@ func dualStack(in *Input) {
 	}
 }
 
-// everything sets what a cluster can ask for at once.
+// everything enables all cluster options at once.
 func everything(in *Input) {
 	c := in.Cluster
 	in.Rootless = true
@@ -148,8 +148,8 @@ conntrack: {maxPerCore: 1}
 	}}
 }
 
-// print writes nodes for people to compare, all but the third control plane,
-// which would repeat the second.
+// print formats the rendered nodes as readable text. It omits the third control plane node, which
+// would repeat the second.
 func print(in Input, nodes map[string]Node) string {
 	var b strings.Builder
 	for _, n := range in.Cluster.Nodes {
@@ -178,8 +178,7 @@ func file(t *testing.T, n Node, path string) string {
 	return string(n.Files[i].Data)
 }
 
-// runtimes gives two nodes other runtimes than the rest has, one of a control plane
-// and one of a worker.
+// runtimes switches one control plane node to cri-dockerd and one worker to CRI-O.
 func runtimes(in *Input) {
 	in.Runtimes["demo-control-plane-1"] = Runtime{
 		Socket: "unix:///run/cri-dockerd.sock", DropIn: dropIn(),
@@ -187,7 +186,7 @@ func runtimes(in *Input) {
 	in.Runtimes["demo-worker-1"] = Runtime{Socket: "unix:///var/run/crio/crio.sock"}
 }
 
-// dropIn is what cri-dockerd gives the kubelet beside it.
+// dropIn returns the kubelet drop-in that cri-dockerd requires.
 func dropIn() []byte {
 	return []byte("apiVersion: kubelet.config.k8s.io/v1beta1\nfeatureGates:\n  ExtendWebSocketsToKubelet: false\nkind: KubeletConfiguration\n")
 }

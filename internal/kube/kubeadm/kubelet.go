@@ -16,7 +16,7 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/pki"
 )
 
-// kubeletZero are the KubeletConfiguration fields that kubeadm writes even when they are unset.
+// kubeletZero holds the KubeletConfiguration fields that kubeadm writes even when they are unset.
 var kubeletZero = object{
 	"authentication": object{"webhook": object{"cacheTTL": "0s"}},
 	"authorization": object{"webhook": object{
@@ -36,9 +36,9 @@ var kubeletZero = object{
 	"syncFrequency": "0s", "volumeStatsAggPeriod": "0s",
 }
 
-// forNode returns a copy of r with one node's kubelet settings. They go into drop-ins, because
-// "kubeadm upgrade" overwrites config.yaml. For a kubelet without drop-in support, they go into
-// config.yaml.
+// forNode returns a copy of r with one node's kubelet settings. The settings are written to
+// drop-ins, because "kubeadm upgrade" overwrites config.yaml. If the kubelet does not support
+// drop-ins, they are written to config.yaml instead.
 func (r *renderer) forNode(n clusterconfig.Node, own patches) (*renderer, error) {
 	mine := *r
 	limits := object{}
@@ -80,7 +80,7 @@ func (r *renderer) forNode(n clusterconfig.Node, own patches) (*renderer, error)
 }
 
 // reserved returns the systemReserved values that make a node's allocatable resources equal its
-// limits. A kubelet in a container detects the capacity of the whole host.
+// limits. This is needed because a kubelet in a container detects the capacity of the whole host.
 func (r *renderer) reserved(n clusterconfig.Node) object {
 	out := object{}
 	if n.CPUs > 0 && n.CPUs < float64(r.in.HostCPUs) {
@@ -92,7 +92,7 @@ func (r *renderer) reserved(n clusterconfig.Node) object {
 	return out
 }
 
-// difference returns the merge patch that turns from into to.
+// difference returns the merge patch that turns the first object into the second.
 func difference(from, to object) (object, error) {
 	patch, err := jsonpatch.CreateMergePatch(encoded(from, json.Marshal), encoded(to, json.Marshal))
 	if err != nil {
@@ -102,8 +102,9 @@ func difference(from, to object) (object, error) {
 	return out, json.Unmarshal(patch, &out)
 }
 
-// kubeletConf renders the kubelet's kubeconfig. Its entry names match "kubeadm init" on the first
-// control plane node, and the kubelet's TLS bootstrap on other nodes.
+// kubeletConf renders the kubelet's kubeconfig. On the first control plane node, the entries are
+// named as "kubeadm init" names them. On other nodes, they are named as the kubelet's TLS bootstrap
+// names them.
 func (r *renderer) kubeletConf(n clusterconfig.Node, first bool) (nodespec.File, error) {
 	server := "https://" + str(r.cluster, "controlPlaneEndpoint")
 	if n.Role == nodespec.RoleControlPlane && gate(r.cluster, gateLocalKubelet, r.release.localKubelet) {

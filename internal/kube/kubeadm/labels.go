@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// takeRestrictedLabels merges wanted into the --node-labels flag of a node's registration. It leaves
-// out and returns the labels that a kubelet cannot set on its own Node.
+// takeRestrictedLabels adds the given labels to the kubelet's --node-labels flag. Labels that a
+// kubelet may not set on its own Node are removed from the flag and returned.
 func takeRestrictedLabels(registration object, wanted map[string]string) map[string]string {
 	all := map[string]string{}
 	maps.Copy(all, wanted)
@@ -62,7 +62,7 @@ func kubeletMaySet(key string) bool {
 	return !within(ns, "kubernetes.io") && !within(ns, "k8s.io")
 }
 
-// within reports whether the label prefix ns is domain or one of its subdomains.
+// within reports whether the label prefix ns equals the given domain or is a subdomain of it.
 func within(ns, domain string) bool {
 	return ns == domain || strings.HasSuffix(ns, "."+domain)
 }

@@ -8,13 +8,13 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// object is an untyped JSON document. Typed structs would drop patched fields from versions that
-// kluster does not know.
+// object is an untyped JSON document. Typed structs would drop any patched field that belongs to a
+// Kubernetes version unknown to kluster.
 type object = map[string]any
 
 type kind string
 
-// The kinds that are rendered or patched.
+// The kinds of configuration document that this package renders or patches.
 const (
 	initKind    kind = "InitConfiguration"
 	joinKind    kind = "JoinConfiguration"
@@ -23,7 +23,8 @@ const (
 	proxyKind   kind = "KubeProxyConfiguration"
 )
 
-// apiVersions are the versions in which documents are rendered internally; see release.api.
+// apiVersions maps each kind to the API version that this package uses internally. See release.api
+// for the version that kubeadm reads.
 var apiVersions = map[kind]string{
 	initKind:    "kubeadm.k8s.io/v1beta4",
 	joinKind:    "kubeadm.k8s.io/v1beta4",
@@ -79,7 +80,8 @@ func encode(docs ...object) []byte {
 	return bytes.Join(texts, []byte("---\n"))
 }
 
-// encoded marshals o. Objects are decoded documents or literals, so marshaling cannot fail.
+// encoded marshals o with the given function. Marshaling cannot fail, because every object is a
+// decoded document or a literal.
 func encoded(o object, as func(any) ([]byte, error)) []byte {
 	text, err := as(o)
 	if err != nil {

@@ -70,7 +70,8 @@ func checkKind(k kind) error {
 	return fmt.Errorf("unknown kind %s: must be one of %s", k, known)
 }
 
-// apply returns a copy of doc with the patches for kind k applied, merge patches first.
+// apply returns a copy of doc with the patches for kind k applied. Merge patches are applied before
+// JSON patches.
 func (p patches) apply(k kind, doc object) (object, error) {
 	doc = clone(doc)
 	for _, m := range p.merges {
@@ -114,8 +115,9 @@ func merge(doc, patch object) {
 	}
 }
 
-// applyJSON6902 returns doc with an RFC 6902 patch (JSON or YAML) applied. For a v1beta3 or older
-// patch, flag lists are temporarily converted to maps so that its paths match.
+// applyJSON6902 applies an RFC 6902 patch (JSON or YAML) to doc and returns the result. A patch for
+// v1beta3 or older expects flags to be maps, so flag lists are converted to maps while the patch is
+// applied.
 func applyJSON6902(p clusterconfig.JSON6902, doc object) (object, error) {
 	text, err := yaml.YAMLToJSON([]byte(p.Patch))
 	if err != nil {

@@ -87,7 +87,7 @@ func TestJSON6902(t *testing.T) {
 	}
 }
 
-// TestKindPatches are patches as kind's users have them.
+// TestKindPatches checks patches that were written for kind.
 func TestKindPatches(t *testing.T) {
 	in := input("v1.36.3", 1, 1)
 	in.Cluster.Nodes[0].Patches.Kubeadm = []string{`
@@ -167,7 +167,8 @@ func TestRenderErrors(t *testing.T) {
 	}
 }
 
-// TestNewerVersion: a checkout's version, newer than any known, is like the last.
+// A version built from source can be newer than every known version. It is treated like the newest
+// known version.
 func TestNewerVersion(t *testing.T) {
 	in := input("v1.37.0-alpha.1.42+abcdef", 1, 1)
 	if _, err := Render(in); err != nil {
@@ -175,7 +176,7 @@ func TestNewerVersion(t *testing.T) {
 	}
 }
 
-// TestRenderKeepsInput: what is rendered is the caller's to keep and to use again.
+// Render must not modify its input, so rendering twice gives the same result.
 func TestRenderKeepsInput(t *testing.T) {
 	in := input("v1.36.3", 3, 1)
 	everything(&in)

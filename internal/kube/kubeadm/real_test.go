@@ -17,12 +17,12 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/pki"
 )
 
-// firstValidator is the first kubeadm that validates configurations.
+// firstValidator is the oldest kubeadm version that can validate a configuration.
 const firstValidator = "v1.26"
 
-// TestRealKubeadm lets a real kubeadm judge what is rendered for its version. It runs as
-// root, since kubeadm's dry run works below /etc/kubernetes: a spec of the suite
-// e2e/suites/cluster runs it in a node.
+// TestRealKubeadm checks the rendered files with a real kubeadm binary. It needs root, because
+// kubeadm's dry run writes to /etc/kubernetes. A spec in e2e/suites/cluster runs this test inside a
+// node.
 func TestRealKubeadm(t *testing.T) {
 	bin := os.Getenv("KLUSTER_TEST_KUBEADM")
 	if bin == "" {
@@ -38,7 +38,7 @@ func TestRealKubeadm(t *testing.T) {
 		if err != nil {
 			t.Fatalf("kubeadm %s: %v\n%s", strings.Join(args, " "), err, out)
 		}
-		if bytes.Contains(out, []byte("unknown field")) { // which is a warning
+		if bytes.Contains(out, []byte("unknown field")) { // kubeadm only warns about this
 			t.Errorf("kubeadm %s:\n%s", strings.Join(args, " "), out)
 		}
 		return string(out)
@@ -75,8 +75,8 @@ func TestRealKubeadm(t *testing.T) {
 	}
 }
 
-// checkCertificates lets kubeadm make the rest of the certificates, which it must
-// sign with our CAs, and look at a kubelet.conf, which it must leave.
+// checkCertificates has kubeadm create the remaining certificates. It checks that kubeadm signs
+// them with kluster's CAs and leaves kubelet.conf unchanged.
 func checkCertificates(t *testing.T, run func(*testing.T, ...string) string, ca *pki.CAs, nodes map[string]Node, conf string) {
 	t.Helper()
 	root := t.TempDir()
@@ -95,7 +95,7 @@ func checkCertificates(t *testing.T, run func(*testing.T, ...string) string, ca 
 			write(t, filepath.Join(root, f.Path), f.Data)
 		}
 	}
-	// kubeadm takes no --cert-dir beside --config.
+	// kubeadm does not accept --cert-dir together with --config.
 	text, err := os.ReadFile(conf)
 	if err != nil {
 		t.Fatal(err)
@@ -121,14 +121,16 @@ func checkCertificates(t *testing.T, run func(*testing.T, ...string) string, ca 
 	}
 }
 
-// checkKubelet compares the files of a node without settings of its own with those that kubeadm itself writes.
+// checkKubelet compares the rendered kubelet files with the files that kubeadm writes. The node
+// must not have any node-specific settings.
 func checkKubelet(t *testing.T, run func(*testing.T, ...string) string, version string, node Node, conf string) {
 	t.Helper()
 	dir := t.TempDir()
 	t.Setenv("KUBEADM_INIT_DRYRUN_DIR", dir)
 	names := []string{"config.yaml", "instance-config.yaml"}
 	if semver.Compare(version, firstValidator) < 0 {
-		// This phase has no dry run of its own, and the whole one ends for want of a cluster.
+		// Before v1.26, the kubelet-start phase has no --dry-run flag. Run all of "kubeadm init"
+		// instead, and ignore its failure to reach a cluster.
 		phases := "preflight,certs,kubeconfig,control-plane,etcd,wait-control-plane,upload-config,upload-certs,mark-control-plane,bootstrap-token,kubelet-finalize,addon"
 		out, _ := exec.CommandContext(t.Context(), os.Getenv("KLUSTER_TEST_KUBEADM"), "init", "--dry-run", "--config", conf, "--skip-phases="+phases).CombinedOutput()
 		t.Logf("%s", out)
@@ -149,7 +151,7 @@ func checkKubelet(t *testing.T, run func(*testing.T, ...string) string, version 
 		}
 		rendered := slices.ContainsFunc(node.Files, func(f nodespec.File) bool { return f.Path == kubeletDir+name })
 		if name == "instance-config.yaml" && got == nil && !rendered {
-			continue // neither writes it before v1.34
+			continue // neither kubeadm nor kluster writes this file before v1.34
 		}
 		if diff := cmp.Diff(string(got), file(t, node, kubeletDir+name)); diff != "" {
 			t.Errorf("%s differs from kubeadm's (-kubeadm +kluster):\n%s", name, diff)

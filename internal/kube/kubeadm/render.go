@@ -21,8 +21,8 @@ type renderer struct {
 	dropIns       []nodespec.File // one node's kubelet drop-ins; see forNode
 }
 
-// newRenderer renders the cluster-wide documents. As with a real kubeadm join, they come from the
-// first control plane node, so its patches affect all nodes.
+// newRenderer renders the cluster-wide documents. As in a cluster built with "kubeadm join", these
+// documents come from the first control plane node, so that node's patches affect all nodes.
 func newRenderer(in Input) (*renderer, error) {
 	r := &renderer{in: in}
 	var err error

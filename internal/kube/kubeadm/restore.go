@@ -16,7 +16,8 @@ const EtcdSnapshotFile = "/var/lib/kubelet/etcd-snapshot.db"
 // VolumesRestoredFile is created on control plane nodes once the volumes of all nodes are restored.
 const VolumesRestoredFile = "/etc/kluster/volumes-restored"
 
-// restoreScript runs etcdutl from the preloaded etcd image, or etcdctl for old images.
+// restoreScript runs etcdutl from the preloaded etcd image. For old images, it runs etcdctl
+// instead.
 const restoreScript = `for tool in ` + nodespec.StoreDir + `/*/*/*/{diff,*/fs}/usr/local/bin/etcd{utl,ctl}; do
   [ -x "$tool" ] || continue
   "$tool" snapshot restore "$@" && rm "$1"
@@ -35,8 +36,8 @@ func (r *renderer) restoreEtcd(node string) [][]string {
 	if r.in.AwaitsVolumes {
 		commands = append(commands, []string{"kluster-node", "await", "file", VolumesRestoredFile})
 	}
-	// A member with data checks it against every peer before serving. Members that start together
-	// would wait 7 s for each other, so start them one at a time.
+	// A restored etcd member compares its data with every peer before it serves requests. Members
+	// that start together would wait 7 s for each other, so start them one at a time.
 	if i := slices.IndexFunc(r.controlPlanes, func(n clusterconfig.Node) bool { return n.Name == node }); i > 0 {
 		commands = append(commands, []string{"kluster-node", "await", "tls", strings.TrimPrefix(r.etcdPeer(r.controlPlanes[i-1].Name), "https://")})
 	}

@@ -2,11 +2,11 @@ package kubeadm
 
 import "maps"
 
-// This file holds the settings that clusterconfig.Cluster.KubeadmDefaults turns off. Each needs a
-// row in docs/differences.md.
+// This file holds kluster's tuning settings, which clusterconfig.Cluster.KubeadmDefaults turns off.
+// Each setting must be listed in docs/differences.md.
 
 const (
-	// ecdsa keys are much faster to generate than RSA keys.
+	// ecdsa selects ECDSA keys, which are much faster to generate than RSA keys.
 	ecdsa = "ECDSA-P256"
 	// noTimeout effectively disables kubeadm's timeouts. kluster has its own timeout, and detects
 	// components that fail to start.
@@ -28,7 +28,7 @@ var (
 // At the default 20 QPS, it creates no pods for ten seconds.
 var speedArgs = map[string][]arg{"controllerManager": {{"kube-api-burst", "400"}, {"kube-api-qps", "200"}}}
 
-// securityArgs stay in a hardened cluster even without tuning.
+// securityArgs are flags that a hardened cluster gets even if tuning is off.
 var securityArgs = map[string][]arg{
 	"apiServer":         append([]arg{{"profiling", "false"}}, auditArgs...),
 	"controllerManager": {{"profiling", "false"}},

@@ -7,10 +7,10 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// UpgradeCommand returns the kubeadm command that upgrades a node to the given version, whose
-// kubeadm binary must already be installed. The first control plane node also upgrades the
-// cluster's configuration. downgrade allows an older version. config is the content of the node's
-// ConfigFile, or nil.
+// UpgradeCommand returns the kubeadm command that upgrades a node to the given version. That
+// version's kubeadm binary must already be installed. On the first control plane node, the command
+// also upgrades the cluster's configuration. If downgrade is true, an older version is allowed. The
+// config argument is the content of the node's ConfigFile, or nil.
 func UpgradeCommand(to string, first, downgrade bool, config []byte) ([]string, error) {
 	command := []string{"kubeadm", "upgrade", "node"}
 	if first {

@@ -28,8 +28,8 @@ func (r *renderer) document(k kind, o object) object {
 	return o
 }
 
-// checkRepeated rejects repeated flags for v1beta3, which stores flags in a map and would keep only
-// one value.
+// checkRepeated returns an error if a v1beta3 document repeats a flag. That API version stores
+// flags in a map, so it would keep only one of the values.
 func (r *renderer) checkRepeated(k kind, doc object) error {
 	if _, converted := inV1beta3[k]; !converted || r.release.api != v1beta3 {
 		return nil
@@ -45,7 +45,8 @@ func (r *renderer) checkRepeated(k kind, doc object) error {
 	return nil
 }
 
-// inV1beta3 converts or drops the v1beta4 fields that differ in v1beta3, by kind.
+// inV1beta3 maps each kind to a function that converts a v1beta4 document to v1beta3. The function
+// changes or drops the fields that differ.
 var inV1beta3 = map[kind]func(object){
 	initKind: func(o object) { delete(o, "timeouts") },
 	joinKind: func(o object) { delete(o, "timeouts") },

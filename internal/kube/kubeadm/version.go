@@ -22,7 +22,7 @@ type release struct {
 	noDropIns bool
 	// gates are the kubeadm feature gates to set in every cluster.
 	gates object
-	// unknown are the KubeletConfiguration fields that this release does not support.
+	// unknown lists the KubeletConfiguration fields that this release does not support.
 	unknown []string
 	// instanceConfig is true if the CRI socket is stored in instance-config.yaml instead of a
 	// kubelet flag and a Node annotation (feature gate NodeLocalCRISocket).
@@ -32,8 +32,8 @@ type release struct {
 	localKubelet bool
 	// authentication is the AuthenticationConfiguration API version, or "" if it is not supported.
 	authentication string
-	// anonymousGate is the feature gate that kube-apiserver needs to limit anonymous access by
-	// path, if it is off by default in this release.
+	// anonymousGate is the feature gate that lets kube-apiserver limit anonymous access to certain
+	// paths. It is set only for releases in which the gate is off by default.
 	anonymousGate string
 	// pause is the pause image tag for the kubelet's flags, or "" if the flag was removed.
 	pause string
@@ -109,7 +109,7 @@ func (r release) named(phases []string) []string {
 	return names
 }
 
-// known removes the fields that this release does not support from a KubeletConfiguration.
+// known strips a KubeletConfiguration of the fields that this release does not support.
 func (r release) known(doc object) object {
 	for _, field := range r.unknown {
 		in, path := doc, strings.Split(field, ".")

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Kubelets before v1.30 refuse --config-dir, also as workers of a newer cluster.
+// Kubelets before v1.30 reject --config-dir, even when they join a newer cluster as workers.
 func TestOlderKubeletGetsNoDropIns(t *testing.T) {
 	for version, dropIns := range map[string]bool{"v1.29.0": false, "v1.30.0": true} {
 		in := input("v1.31.14", 1, 1)

@@ -31,7 +31,8 @@ func check(path, name string) error {
 	if _, err := withEntry(old.data, Entry{Name: name}); err != nil {
 		return err
 	}
-	// Lock files are created in both directories, and the new file in the target's directory.
+	// Merge creates a lock file next to both the symlink and its target, and writes the new
+	// kubeconfig next to the target. Both directories must therefore be writable.
 	for _, p := range []string{path, target} {
 		if err := checkDir(filepath.Dir(p)); err != nil {
 			return err

@@ -59,7 +59,7 @@ func TestCheckPermissions(t *testing.T) {
 	if err := os.Chmod(dir, 0o555); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = os.Chmod(dir, 0o755) }) // else an ordinary user cannot remove it
+	t.Cleanup(func() { _ = os.Chmod(dir, 0o755) }) // so that a non-root user can remove dir
 	for name, path := range map[string]string{
 		"file":   secret,
 		"folder": filepath.Join(dir, "config"),
@@ -71,7 +71,7 @@ func TestCheckPermissions(t *testing.T) {
 	}
 }
 
-// withoutRoot calls f, as a user without rights if the tests are root's.
+// withoutRoot calls f. If the tests run as root, f runs as an unprivileged user.
 func withoutRoot(t *testing.T, f func() error) error {
 	t.Helper()
 	if os.Getuid() != 0 {
@@ -80,8 +80,8 @@ func withoutRoot(t *testing.T, f func() error) error {
 	const nobody = 65534
 	done := make(chan error)
 	go func() {
-		// The thread is never unlocked, and so ends with the goroutine: no other
-		// gets its user.
+		// Never unlock the thread. It then exits with this goroutine, so no other goroutine runs
+		// with the changed user ID.
 		runtime.LockOSThread()
 		if _, _, errno := unix.RawSyscall(unix.SYS_SETRESUID, nobody, nobody, nobody); errno != 0 {
 			done <- errno

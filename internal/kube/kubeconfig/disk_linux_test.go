@@ -17,8 +17,8 @@ import (
 // mountsVariable tells the test binary that it may mount file systems.
 const mountsVariable = "KLUSTER_TEST_MOUNTS"
 
-// inMountNamespace runs the test again in a mount namespace of its own, as root there,
-// and reports whether this is that run.
+// inMountNamespace reruns the test as root in a new mount namespace. It returns true in the rerun
+// and false in the original process.
 func inMountNamespace(t *testing.T) bool {
 	t.Helper()
 	if os.Getenv(mountsVariable) != "" {

@@ -11,7 +11,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/naming"
 )
 
-// lists are the kubeconfig fields that contain named entries.
+// lists names the kubeconfig fields that contain named entries.
 var lists = []string{"clusters", "contexts", "users"}
 
 // withEntry returns data with e added and set as the current context. It replaces any entry with
@@ -71,8 +71,9 @@ func withoutEntry(data []byte, name string) ([]byte, error) {
 	return out, nil
 }
 
-// hostIn returns the context of a nested cluster's host cluster if the kubeconfig has it, so that
-// the next command can use it.
+// hostIn returns the context of the cluster that hosts the named nested cluster, or "" if the
+// kubeconfig has no such context. That context becomes current when the nested cluster is removed,
+// so that the next command can use it.
 func hostIn(data []byte, name string) string {
 	if c, err := clientcmd.Load(data); err != nil || c.Contexts[naming.HostOf(name)] == nil {
 		return ""

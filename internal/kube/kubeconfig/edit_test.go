@@ -14,7 +14,7 @@ var entry = Entry{
 	CA: []byte("ca"), ClientCertificate: []byte("cert"), ClientKey: []byte("key"),
 }
 
-// theirs is somebody's file, with what a careless editor would lose.
+// theirs is a user's kubeconfig, with content that a careless edit would lose.
 const theirs = `# my clusters
 apiVersion: v1
 kind: Config
@@ -183,8 +183,8 @@ func load(t *testing.T, data []byte) *api.Config {
 	return c
 }
 
-// FuzzMerge: whatever is in the file, merging fails or leaves all that was there
-// and the entry; and removing the entry again leaves what was there.
+// FuzzMerge checks that, for any file, a merge either fails or adds the entry without losing
+// existing content. Removing the entry afterwards must also keep the existing content.
 func FuzzMerge(f *testing.F) {
 	for _, seed := range []string{
 		theirs, "", "apiVersion: v1\nkind: Config\nclusters: [{name: kluster-demo, cluster: {}}, {name: kluster-demo}]\n",

@@ -17,9 +17,9 @@ import (
 	"github.com/kluster-project/kluster/internal/base/host"
 )
 
-// Merge adds the current context of conf, with its cluster and user, to the file at path and makes
-// it current. It creates the file if necessary, and restricts its mode to 0600 or stricter. A
-// warning for the user may be returned even with an error.
+// Merge copies the current context of conf, including its cluster and user, into the file at path
+// and switches the file to that context. It creates the file if necessary, and sets its mode to
+// 0600 or stricter. Merge may return a warning for the user even if it fails.
 func Merge(ctx context.Context, path string, conf []byte) (warning string, err error) {
 	e, err := Parse(conf)
 	if err != nil {
@@ -35,9 +35,9 @@ func Merge(ctx context.Context, path string, conf []byte) (warning string, err e
 }
 
 // Remove deletes the named cluster, user and context from the file at path, and resets
-// current-context if it pointed to them. It keeps an entry whose creation ID is set but not listed
-// in creations. A file that is missing or does not mention name is not touched. See Merge for the
-// warning.
+// current-context if it pointed to them. If the entry has a creation ID, Remove deletes it only if
+// creations contains that ID. Remove does not touch a file that is missing or lacks the name. Like
+// Merge, it may return a warning even if it fails.
 func Remove(ctx context.Context, path, name string, creations []string) (warning string, err error) {
 	old, err := os.ReadFile(path)
 	// ENOTDIR means that a parent of path is a file.
@@ -109,7 +109,8 @@ func change(ctx context.Context, path string, f func(old []byte) ([]byte, error)
 	return warning, replace(target, old)
 }
 
-// locate returns path with its directory resolved, and the file that it links to.
+// locate resolves symlinks. In the link result, only the directory of path is resolved. The target
+// result is the file that path finally points to.
 func locate(path string) (link, target string, err error) {
 	if link, err = host.ResolveDir(path); err != nil {
 		return "", "", err

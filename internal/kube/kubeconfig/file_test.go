@@ -42,8 +42,8 @@ func readFile(t *testing.T, path string) []byte {
 	return b
 }
 
-// TestConcurrentWriters: none loses what another wrote, though a dead process has
-// left its lock; that one is told of once.
+// Concurrent writers do not lose each other's changes, even if a dead process left a lock behind.
+// The stale lock is reported only once.
 func TestConcurrentWriters(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "sub", "config")
 	if err := os.Mkdir(filepath.Dir(path), 0o700); err != nil {
@@ -78,7 +78,7 @@ func TestConcurrentWriters(t *testing.T) {
 	checkTidy(t, path)
 }
 
-// TestFreshLock: a lock that is held is waited for, as long as the caller wants.
+// A writer waits for a held lock until its context is done.
 func TestFreshLock(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "config")
 	leaveLock(t, path, 0)
@@ -107,7 +107,7 @@ func leaveLock(t *testing.T, path string, age time.Duration) {
 	}
 }
 
-// checkTidy: nothing but the file is left in its directory.
+// checkTidy checks that the file at path is the only file in its directory.
 func checkTidy(t *testing.T, path string) {
 	t.Helper()
 	entries, err := os.ReadDir(filepath.Dir(path))
@@ -192,10 +192,10 @@ func TestSymlinkInLinkedDirectory(t *testing.T) {
 	if _, err := os.Stat("secret"); err == nil {
 		t.Error("the key was written to an unrelated directory")
 	}
-	mergeInto(t, ".kube/plain", "kluster-b") // one file by two paths must be locked once
+	mergeInto(t, ".kube/plain", "kluster-b") // a file with two paths must be locked only once
 }
 
-// TestUntouched: what cannot be changed is left as it is, and the error names it.
+// A file that cannot be edited is left unchanged, and the error names the file.
 func TestUntouched(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "config")
 	const broken = "apiVersion: v1\nclusters: [\n"
@@ -302,7 +302,7 @@ func TestSave(t *testing.T) {
 	}
 }
 
-// A link stays one, and what is no file stays what it is.
+// Save writes through a symlink or a named pipe instead of replacing it.
 func TestSaveElsewhere(t *testing.T) {
 	dir := t.TempDir()
 	link, target := filepath.Join(dir, "link"), filepath.Join(dir, "target")

@@ -22,8 +22,8 @@ type Entry struct {
 	Server string // "https://127.0.0.1:40123"
 	// CA, ClientCertificate and ClientKey are PEM-encoded.
 	CA, ClientCertificate, ClientKey []byte
-	// Creation is the cluster's creation ID, if known. It keeps the deletion of a cluster from
-	// removing the entry of a newer cluster with the same name.
+	// Creation is the cluster's creation ID, if known. The ID ensures that deleting a cluster does
+	// not remove the entry of a newer cluster with the same name.
 	Creation string
 }
 
@@ -86,8 +86,8 @@ func Parse(data []byte) (Entry, error) {
 	}, nil
 }
 
-// Rewrite returns a kubeconfig with only the current context of conf, such as kubeadm's admin.conf,
-// using a new name and server.
+// Rewrite returns a kubeconfig that contains only the current context of conf, with the given name
+// and server. A typical conf is kubeadm's admin.conf.
 func Rewrite(conf []byte, name, server string) ([]byte, error) {
 	e, err := Parse(conf)
 	if err != nil {
@@ -97,7 +97,8 @@ func Rewrite(conf []byte, name, server string) ([]byte, error) {
 	return Render(e)
 }
 
-// WithAlias returns conf with a copy of the current context's cluster added under name.
+// WithAlias returns conf with one more cluster entry: a copy of the current context's cluster under
+// the given name.
 func WithAlias(conf []byte, name string) ([]byte, error) {
 	c, err := clientcmd.Load(conf)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd/api"
 )
 
-// TestWithAlias: kubectl's --cluster takes either name.
+// kubectl's --cluster flag must accept both the original name and the alias.
 func TestWithAlias(t *testing.T) {
 	conf, err := WithAlias(rendered(t, "kluster-a"), "a")
 	if err != nil {

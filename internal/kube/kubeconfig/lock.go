@@ -15,17 +15,17 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-// Locking follows client-go, which creates "PATH.lock" exclusively. Other tools leave that file
-// empty, so its owner is unknown. They only hold it for milliseconds, so a lock older than
-// staleAfter is considered stale.
+// kluster locks a kubeconfig as client-go does, by creating "PATH.lock" exclusively. Other tools
+// leave the lock file empty, so its owner is unknown. They hold the lock for only milliseconds, so
+// a lock older than staleAfter is considered stale.
 //
-// kluster also takes an advisory lock on the file and writes heldByKluster into it. The kernel
-// releases the advisory lock when the process exits, so other kluster processes can detect a dead
-// holder immediately and never break the lock of a slow one.
+// kluster also takes an advisory lock on the lock file and writes heldByKluster into it. The kernel
+// releases the advisory lock when the process exits. Other kluster processes can therefore detect a
+// dead holder immediately, and never break the lock of a holder that is only slow.
 const (
 	staleAfter = 30 * time.Second
-	// lockWait exceeds staleAfter, so that a recently abandoned lock does not fail cluster
-	// creation.
+	// lockWait is how long to wait for a lock. It is longer than staleAfter, so that a recently
+	// abandoned lock does not make cluster creation fail.
 	lockWait = 40 * time.Second
 	// The retry delay starts at firstPause and doubles up to maxPause.
 	firstPause = 5 * time.Millisecond
@@ -78,17 +78,18 @@ func lock(ctx context.Context, path string) (unlock func(), notes []string, err 
 	}
 }
 
-// sign marks a lock file as kluster's. If that fails, for example on a full disk, the file acts as
-// a plain client-go lock.
+// sign marks a lock file as held by kluster. If marking fails, for example on a full disk, the file
+// still works as a plain client-go lock.
 func sign(f *os.File) {
-	// Wait, because holderDied in another process may hold the advisory lock briefly.
+	// Wait for the advisory lock, because another process may hold it briefly in holderDied.
 	if (host.Lock{Wait: true}).Take(f) == nil {
 		_, _ = f.WriteString(heldByKluster)
 	}
 }
 
 // breakStale removes the named lock file if it is stale, and returns its age. An advisory lock on
-// the directory serializes callers, so that one cannot remove a fresh lock that another just took.
+// the directory serializes callers, so that a process cannot remove a lock that another process has
+// just taken.
 func breakStale(name string) (age time.Duration, broken bool, err error) {
 	if _, stale := staleAge(name); !stale {
 		return 0, false, nil
@@ -124,8 +125,8 @@ func staleAge(name string) (age time.Duration, stale bool) {
 	return age, age > staleAfter
 }
 
-// holderDied reports whether the kluster process that created a lock file has exited. known is
-// false for locks of other tools or other users.
+// holderDied reports whether the kluster process that created a lock file has exited. It returns
+// known=false if the lock belongs to another tool or another user.
 func holderDied(name string) (died, known bool) {
 	f, err := os.Open(name)
 	if err != nil {

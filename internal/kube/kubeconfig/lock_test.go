@@ -11,10 +11,12 @@ import (
 	"time"
 )
 
-// holdVariable makes the test binary lock a file, report that, and hold the lock.
+// holdVariable is the environment variable that makes the test binary lock a file, report success,
+// and keep holding the lock.
 const holdVariable = "KLUSTER_TEST_HOLD_LOCK"
 
-// unlockHeld keeps the lock's file open: a collected one is closed, which lets go of the lock.
+// unlockHeld keeps the lock file reachable. Otherwise the garbage collector would close the file
+// and release the lock.
 var unlockHeld func()
 
 func TestMain(m *testing.M) {
@@ -30,8 +32,8 @@ func TestMain(m *testing.M) {
 	select {}
 }
 
-// heldByAnother has another process hold the lock of a file; kill ends it as SIGKILL
-// does.
+// heldByAnother starts a process that holds the lock for path. The returned function kills that
+// process with SIGKILL.
 func heldByAnother(t *testing.T, path string) (kill func()) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), os.Args[0])
@@ -78,7 +80,7 @@ func TestLockOfLiveProcessIsNeverStale(t *testing.T) {
 	}
 }
 
-// TestLockIsWaitedFor: a write blocked by client-go's lock continues once it is released.
+// A write that is blocked by a client-go lock continues once the lock is released.
 func TestLockIsWaitedFor(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "config")
 	leaveLock(t, path, 0)
@@ -100,7 +102,7 @@ func TestLockIsWaitedFor(t *testing.T) {
 	}
 }
 
-// TestLeftoverTemporaryFile: what a process that was killed has left of the new file goes.
+// A temporary file left behind by a killed process is removed.
 func TestLeftoverTemporaryFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "config")
 	if err := os.WriteFile(filepath.Join(filepath.Dir(path), ".config.kluster"), []byte("half"), 0o600); err != nil {

@@ -23,7 +23,7 @@ func field(m *yaml.Node, key string) *yaml.Node {
 	return nil
 }
 
-// set sets key to value in a mapping.
+// set stores a value under a key in a YAML mapping.
 func set(m *yaml.Node, key string, value *yaml.Node) {
 	for i := 0; i+1 < len(m.Content); i += 2 {
 		if m.Content[i].Value == key {

@@ -27,8 +27,8 @@ func Paths(getenv func(string) string) ([]string, error) {
 	return []string{filepath.Join(home, ".kube", "config")}, nil
 }
 
-// Path returns the absolute path of the kubeconfig to write to. If explicit is empty, it follows
-// kubectl and uses the first of Paths that exists, or else the last.
+// Path returns the absolute path of the kubeconfig to write to. If no explicit path is given, it
+// chooses as kubectl does: the first existing file in Paths, or the last file if none exists.
 func Path(explicit string, getenv func(string) string) (string, error) {
 	if explicit == "" {
 		list, err := Paths(getenv)

@@ -17,7 +17,7 @@ func HasAdminOf(conf []byte, e Entry) bool {
 }
 
 // UpdateUser replaces e's user in the file at path. It does not change contexts, their namespaces
-// or current-context. See Merge for the warning.
+// or current-context. Like Merge, it may return a warning even if it fails.
 func UpdateUser(ctx context.Context, path string, e Entry) (warning string, err error) {
 	rendered, err := Render(e)
 	if err != nil {

@@ -15,8 +15,8 @@ import (
 type content struct {
 	data []byte
 	mode fs.FileMode
-	// uid and gid are the file's owner. owned is false if the file is missing or the OS has no
-	// numeric owners.
+	// uid and gid identify the file's owner. They are valid only if owned is true, which requires
+	// an existing file and an OS with numeric owners.
 	uid, gid int
 	owned    bool
 }
@@ -72,9 +72,9 @@ func writeTo(path string, conf []byte) error {
 	return errors.Join(err, f.Close())
 }
 
-// replace atomically replaces path by writing a temporary file and renaming it, so that even a
-// power failure leaves either the old or the new file. The lock excludes other writers, so the
-// temporary name is fixed, and a leftover from a killed process is removed.
+// replace atomically replaces the file at path by writing a temporary file and renaming it. Even a
+// power failure leaves either the old or the new file. The temporary file can have a fixed name,
+// because the lock excludes other writers. A temporary file left by a killed process is removed.
 func replace(path string, c content) (err error) {
 	dir := filepath.Dir(path)
 	name := filepath.Join(dir, "."+filepath.Base(path)+".kluster")
@@ -105,7 +105,7 @@ func replace(path string, c content) (err error) {
 	return nil
 }
 
-// noSpace adds a hint with the required space to a disk-full error.
+// noSpace adds a hint to a disk-full error that says how much space is needed.
 func noSpace(err error, dir string, bytes int) error {
 	if !host.DiskFull(err) {
 		return err

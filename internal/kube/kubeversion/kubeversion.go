@@ -12,8 +12,8 @@ import (
 // Oldest is the oldest minor version for which all releases are supported.
 const Oldest = "v1.25"
 
-// full matches releases, pre-releases and CI builds: v1.36.1, v1.38.0-rc.1,
-// v1.38.0-alpha.0.123+0123456789abcd and v1.36.2-12+0123456789abcd.
+// full matches a full version: a release, a pre-release or a CI build. Examples are v1.36.1,
+// v1.38.0-rc.1, v1.38.0-alpha.0.123+0123456789abcd and v1.36.2-12+0123456789abcd.
 var full = regexp.MustCompile(`^v1\.(\d{1,4})\.(\d{1,4})(-(alpha|beta|rc)\.\d+|-((alpha|beta|rc)\.\d+\.)?\d+\+[0-9a-f]{7,40})?$`)
 
 // Normalize adds the leading "v" if it is missing, and restores the "+" that image tags write as "_".
@@ -32,7 +32,7 @@ func Parse(version string) (minor, patch int, ok bool) {
 	return minor, patch, true
 }
 
-// Supported reports whether version is a full version of Oldest or a later minor version.
+// Supported reports whether version is a full version whose minor version is Oldest or later.
 func Supported(version string) bool {
 	_, _, ok := Parse(version)
 	return ok && semver.Compare(semver.MajorMinor(version), Oldest) >= 0

@@ -21,7 +21,7 @@ var labelForm = regexp.MustCompile(`^(ci/latest|latest|stable)(?:-(1(?:\.[1-9]\d
 // IsLabel reports whether request is a label such as "stable-1.30" or "ci/latest".
 func IsLabel(request string) bool { return labelForm.MatchString(request) }
 
-// Error reports a request that does not resolve to a supported version.
+// Error means that the requested version does not resolve to a supported version.
 type Error struct{ Message, Hint string }
 
 func (e *Error) Error() string { return e.Message + " (" + e.Hint + ")" }
@@ -36,9 +36,10 @@ func unsupported(version string) error {
 // Lookup returns the version that a label such as "stable-1.30" points to.
 type Lookup func(label string) (string, error)
 
-// Resolve returns the full version for a request, which is a full version, a minor version or a
-// label. rows are the versions in the version table. A minor version resolves to its newest row, or
-// to its latest stable release if it has no row. An invalid request returns an *Error.
+// Resolve converts a full version, a minor version or a label to a full version. The rows argument
+// lists the versions in kluster's version table. A minor version resolves to its newest entry in
+// the table, or to its latest stable release if the table has no entry. For an invalid request,
+// Resolve returns an *Error.
 func Resolve(request string, rows []string, lookup Lookup) (string, error) {
 	if m := labelForm.FindStringSubmatch(request); m != nil {
 		if minor := "v" + m[2]; strings.Contains(minor, ".") && semver.Compare(minor, Oldest) < 0 {
@@ -63,8 +64,9 @@ func Resolve(request string, rows []string, lookup Lookup) (string, error) {
 	return Resolve(label, rows, lookup)
 }
 
-// Upstream returns a Lookup that reads the version markers on dl.k8s.io, as kubeadm does. It reads
-// each label once, so that one command sees one version. It is not safe for concurrent use.
+// Upstream returns a Lookup that reads the version markers on dl.k8s.io, as kubeadm does. The
+// Lookup caches its results, so a label resolves to the same version throughout a command. It is
+// not safe for concurrent use.
 func Upstream(ctx context.Context) Lookup {
 	seen := map[string]string{}
 	return func(label string) (version string, err error) {

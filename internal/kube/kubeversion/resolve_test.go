@@ -18,7 +18,7 @@ const ciBuild = "v1.38.0-alpha.0.123+0123456789abcd"
 
 var rows = []string{"v1.37.3", "v1.36.3", "v1.36.8", "v1.23.17"}
 
-// serveMarkers replaces dl.k8s.io and returns the number of requests.
+// serveMarkers starts a fake dl.k8s.io and returns its request counter.
 func serveMarkers(t *testing.T) *atomic.Int32 {
 	t.Helper()
 	markers := map[string]string{

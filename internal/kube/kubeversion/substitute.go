@@ -9,7 +9,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/download"
 )
 
-// NewestOfMinor returns the newest of rows with the same minor version as version, or "".
+// NewestOfMinor returns the newest entry in rows that belongs to the same minor release as the
+// given version, or "".
 func NewestOfMinor(version string, rows []string) string {
 	newest := ""
 	for _, row := range rows {
@@ -20,13 +21,14 @@ func NewestOfMinor(version string, rows []string) string {
 	return newest
 }
 
-// Substitution returns the warning that substitute is used in place of version.
+// Substitution returns the warning to show when a substitute replaces the requested version.
 func Substitution(version, substitute string, reason any) string {
 	return fmt.Sprintf("WARNING: using Kubernetes %s instead of %s: %v", substitute, version, reason)
 }
 
-// OrSubstitute calls get with version. If upstream cannot provide that version and substitute is
-// not empty, it warns and calls get with substitute. It returns the version that it used.
+// OrSubstitute calls the get function with the requested version. If that version is not available
+// upstream and a substitute is given, it warns and tries again with the substitute. It returns the
+// version that it used.
 func OrSubstitute(version, substitute string, warn func(string, ...any), get func(version string) error) (string, error) {
 	err := get(version)
 	if substitute == "" || substitute == version || !errors.Is(err, download.ErrUnavailable) {

@@ -15,7 +15,8 @@ var ErrNoAPI = errors.New("load balancer: configuration has no backend named " +
 // apiBackend is the name of the haproxy backend section for the API servers.
 const apiBackend = "apiservers"
 
-// apiSection matches that section: shared settings, followed by one line per server.
+// apiSection matches the backend section for the API servers, which has shared settings followed by
+// one line per server.
 var apiSection = regexp.MustCompile(`(?m)^backend ` + apiBackend + `((?:\n  .*)*)`)
 
 const (
@@ -23,8 +24,8 @@ const (
 	defaultsLine = "\n  default-server "
 )
 
-// split divides a configuration into the text before the API server lines, "NAME ADDRESS" for each
-// server, and the text after them.
+// split divides a configuration into three parts: the text before the API server lines, the servers
+// as "NAME ADDRESS" strings, and the remaining text.
 func split(config []byte) (before string, servers []string, after string, err error) {
 	at := apiSection.FindSubmatchIndex(config)
 	if at == nil {

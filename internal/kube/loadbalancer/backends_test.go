@@ -44,8 +44,8 @@ func TestBackendsAreSet(t *testing.T) {
 	}
 }
 
-// TestReleasedConfigurations: nodes can be added to clusters that earlier releases have made. A file
-// has the name of the commit that wrote it.
+// Nodes can be added to clusters that were created by earlier kluster releases. Each test file is
+// named after the commit that generated it.
 func TestReleasedConfigurations(t *testing.T) {
 	text, err := os.ReadFile("testdata/released/02ea510.cfg")
 	if err != nil {

@@ -23,8 +23,8 @@ import (
 	"time"
 )
 
-// TestFailover checks that sessions to an API server that fails its check are closed, even if it
-// accepts connections, and that new sessions reach the other one.
+// TestFailover checks that an API server's sessions are closed when it fails its health check, even
+// if it still accepts connections. New sessions must reach the other API server.
 func TestFailover(t *testing.T) { eachKind(t, testFailover) }
 
 func testFailover(t *testing.T, kind string) {
@@ -38,8 +38,8 @@ func testFailover(t *testing.T, kind string) {
 	b.serve(t, 1-by)
 }
 
-// The last backend keeps its sessions, because there is no alternative. nginx has already closed
-// them.
+// The last backend keeps its sessions when it fails, because no other backend could take over. The
+// test skips nginx, which closes all sessions when the first backend fails.
 func TestLastBackendKeepsItsSessions(t *testing.T) {
 	b := startBalancer(t, "haproxy", 2, 0, 1)
 	var sessions [2]*tls.Conn
@@ -72,7 +72,7 @@ func TestSlowHandshakes(t *testing.T) {
 			}
 			session.Close()
 			session, _ = b.open(t)
-			// Two checks that fail would end it.
+			// Two failed health checks would close the session within this time.
 			if !lasts(t, session, 7*time.Second) {
 				t.Error("the session was cut")
 			}
@@ -80,8 +80,7 @@ func TestSlowHandshakes(t *testing.T) {
 	}
 }
 
-// TestVerifiesBackends: a backend whose certificate is not the cluster's gets no
-// traffic.
+// A backend gets no traffic unless its certificate is signed by the cluster CA.
 func TestVerifiesBackends(t *testing.T) { eachKind(t, testVerifiesBackends) }
 
 func testVerifiesBackends(t *testing.T, kind string) {
@@ -91,7 +90,7 @@ func testVerifiesBackends(t *testing.T, kind string) {
 	b.servers = append(b.servers, newAPIServer(t, "1", other))
 	b.apply(t, false, 0, 1)
 	b.until(t, "unknown dead")
-	// It gets sessions until haproxy has been told.
+	// The untrusted backend still gets sessions until the load balancer is told to stop using it.
 	for streak := 0; streak < 10; {
 		if err := b.ctx.Err(); err != nil {
 			t.Fatalf("the backend with another certificate still gets sessions: %v", err)
@@ -106,7 +105,8 @@ func testVerifiesBackends(t *testing.T, kind string) {
 	}
 }
 
-// apiserver answers /readyz as ready says, and everything else with its name.
+// apiserver is a fake API server. Its ready field controls the response to /readyz. It responds to
+// all other requests with its name.
 type apiserver struct {
 	name   string
 	ready  atomic.Bool
@@ -156,8 +156,8 @@ func newAPIServer(t *testing.T, name string, cert tls.Certificate) *apiserver {
 	return s
 }
 
-// open opens a session once the load balancer listens, and returns its backend. The session stays
-// open.
+// open waits until the load balancer listens and then connects to it. It returns the open session
+// and the index of the backend that serves it.
 func open(ctx context.Context, t *testing.T, addr string, ca []byte) (*tls.Conn, int) {
 	t.Helper()
 	var conn *tls.Conn
@@ -197,12 +197,12 @@ func dial(ctx context.Context, addr string, ca []byte) (*tls.Conn, error) {
 	return conn.(*tls.Conn), nil
 }
 
-// run runs a load balancer until the test ends.
+// run starts a load balancer and stops it when the test ends.
 func run(t *testing.T, command []string) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // nginx ends its others
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // so nginx stops its workers
 	cmd.Stdout, cmd.Stderr = t.Output(), t.Output()
 	if err := cmd.Start(); err != nil {
 		cancel()

@@ -16,19 +16,20 @@ const CAFile = "/etc/haproxy/cluster-ca.crt"
 type Config struct {
 	// Port is the API port to listen on, on all addresses. If it is 0, only Services are forwarded.
 	Port int
-	// IPv6 also listens on IPv6, which requires kernel support.
+	// IPv6 makes the load balancer listen on IPv6 as well, which requires kernel support.
 	IPv6 bool
-	// CAFile overrides the default CAFile if set.
+	// CAFile, if set, overrides the package's CAFile constant.
 	CAFile string
-	// Socket overrides the default Socket if set.
+	// Socket, if set, overrides the package's Socket constant.
 	Socket   string
 	Backends []Backend
 	// Services are additional ports that forward to LoadBalancer Services.
 	Services []Service
 }
 
-// Service forwards a port to the first of Addrs that accepts connections. The addresses are
-// health-checked continuously, because Services come and go.
+// Service is a port that forwards to the first address in Addrs that accepts connections. The
+// addresses are health-checked continuously, because Services can be created and deleted at any
+// time.
 type Service struct {
 	Listen int // the port to listen on, on all addresses
 	Port   int // the target port on Addrs

@@ -21,14 +21,14 @@ const Socket = "/tmp/kluster-haproxy.sock"
 const (
 	// commandTimeout is the timeout for one haproxy command.
 	commandTimeout = 5 * time.Second
-	// retry is the polling interval for connecting to haproxy and for deleting a server with open
-	// sessions.
+	// retry is the delay between attempts to connect to haproxy, or to delete a server that still
+	// has open sessions.
 	retry = 50 * time.Millisecond
 )
 
 // HAProxy updates the backends of a running haproxy one at a time, without affecting other
-// sessions. It avoids reloads, because the old process would stop its health checks and keep
-// sessions open to backends that fail later.
+// sessions. It never reloads haproxy. After a reload, the old process would stop its health checks,
+// so its sessions would stay open even if their backend failed.
 type HAProxy struct {
 	// Socket is the path of haproxy's admin socket.
 	Socket string
@@ -75,8 +75,8 @@ func (l HAProxy) Apply(ctx context.Context, config []byte, cut bool) error {
 	return nil
 }
 
-// Leave implements Live. It disables haproxy's own health checks, which judge each backend in
-// isolation and would also mark the last one down.
+// Leave implements Live. It disables haproxy's own health checks, because they would mark a failing
+// backend as down even if it is the last one.
 func (l HAProxy) Leave(ctx context.Context, addrs []string) error {
 	now, err := l.servers(ctx)
 	if err != nil {
@@ -125,12 +125,12 @@ func (l HAProxy) remove(ctx context.Context, b Backend) error {
 	}
 }
 
-// do runs a command for one server, whose name replaces the %s.
+// do runs a haproxy command for one server. The server's name replaces the %s in the command.
 func (l HAProxy) do(ctx context.Context, command string, b Backend) error {
 	return l.run(ctx, fmt.Sprintf(command, apiBackend+"/"+b.Name))
 }
 
-// run runs a command. Any output from haproxy is an error.
+// run sends a command that prints nothing on success. It treats any response as an error.
 func (l HAProxy) run(ctx context.Context, command string) error {
 	response, err := l.send(ctx, command)
 	if response = strings.TrimSpace(response); err == nil && response != "" {
@@ -147,7 +147,7 @@ func (l HAProxy) servers(ctx context.Context) ([]Backend, error) {
 	}
 	var found []Backend
 	for line := range strings.SplitSeq(response, "\n") {
-		// "apiservers/NAME 3/1 ADDRESS PORT ..."
+		// Each line has the form "apiservers/NAME 3/1 ADDRESS PORT ...".
 		words := strings.Fields(line)
 		if len(words) < 4 || !strings.HasPrefix(words[0], apiBackend+"/") {
 			continue

@@ -30,7 +30,8 @@ type balancer struct {
 	health  chan string // "unknown ready" and the like
 }
 
-// inTempDir runs a kind in a temporary directory, where its configuration is "config".
+// inTempDir has a function for each load balancer kind that makes the kind run in a temporary
+// directory. The configuration file there is named "config".
 var inTempDir = map[string]func(k *Kind, dir string){
 	"haproxy": func(k *Kind, dir string) {
 		k.Live = HAProxy{Socket: filepath.Join(dir, "s")}
@@ -43,8 +44,8 @@ var inTempDir = map[string]func(k *Kind, dir string){
 	},
 }
 
-// eachKind tests all installed kinds. keepalived is covered by haproxy, which runs in front of its
-// virtual IP.
+// eachKind runs a test for each installed load balancer kind. It skips keepalived, because that
+// kind uses haproxy in front of its virtual IP.
 func eachKind(t *testing.T, test func(t *testing.T, kind string)) {
 	t.Helper()
 	for _, name := range Names() {
@@ -103,7 +104,7 @@ func (b *balancer) watch(t *testing.T) {
 		})
 	}()
 	t.Cleanup(func() { cancel(); <-done })
-	<-told // from now on haproxy's own checks have no say
+	<-told // haproxy's own health checks are now disabled
 }
 
 // write writes a configuration without applying it.
@@ -147,7 +148,7 @@ func (l healthLog) Handle(_ context.Context, r slog.Record) error {
 	return nil
 }
 
-// until waits for a change of health.
+// until waits for the given change in a backend's health.
 func (b *balancer) until(t *testing.T, change string) {
 	t.Helper()
 	for {
@@ -171,7 +172,7 @@ func (b *balancer) backends(of ...int) []Backend {
 	return out
 }
 
-// apply makes the balancer serve these.
+// apply configures the load balancer to use the backends with the given indexes.
 func (b *balancer) apply(t *testing.T, cut bool, of ...int) {
 	t.Helper()
 	c := b.config
@@ -182,13 +183,13 @@ func (b *balancer) apply(t *testing.T, cut bool, of ...int) {
 	b.changes <- addresses(c.Backends)
 }
 
-// open opens a session and returns its backend.
+// open starts a session and returns it with the index of its backend.
 func (b *balancer) open(t *testing.T) (*tls.Conn, int) {
 	t.Helper()
 	return open(b.ctx, t, b.at, b.ca)
 }
 
-// serve checks that exactly these backends serve new sessions.
+// serve checks that new sessions reach all of the given backends and no others.
 func (b *balancer) serve(t *testing.T, want ...int) {
 	t.Helper()
 	var got []int
@@ -202,7 +203,7 @@ func (b *balancer) serve(t *testing.T, want ...int) {
 	}
 }
 
-// has checks the load balancer's backends, including draining ones.
+// has checks that the load balancer has exactly the given backends, including draining ones.
 func (b *balancer) has(t *testing.T, want ...int) {
 	t.Helper()
 	var got []Backend
@@ -221,7 +222,7 @@ func (b *balancer) has(t *testing.T, want ...int) {
 	}
 }
 
-// lasts reports whether a session is still open.
+// lasts reports whether a session stays open for the given duration.
 func lasts(t *testing.T, session *tls.Conn, within time.Duration) bool {
 	t.Helper()
 	if err := session.SetReadDeadline(time.Now().Add(within)); err != nil {
@@ -244,7 +245,7 @@ func testBackendsChangeWhileItRuns(t *testing.T, kind string) {
 	if !lasts(t, first, 200*time.Millisecond) {
 		t.Error("the session with a backend that goes was cut")
 	}
-	b.apply(t, false, 0, 1) // it comes back before it has gone
+	b.apply(t, false, 0, 1) // add backend 0 again while it is still draining
 	b.serve(t, 0, 1)
 	b.has(t, 0, 1)
 }
@@ -261,7 +262,7 @@ func testBackendThatGoesIsCut(t *testing.T, kind string) {
 	}
 	b.serve(t, 1)
 	b.has(t, 1)
-	b.apply(t, true, 1) // again is nothing
+	b.apply(t, true, 1) // applying the same backends again changes nothing
 }
 
 // TestAddedBackendIsChecked checks that a backend added at runtime gets health checks.

@@ -32,7 +32,7 @@ var configs = map[string]Config{
 	"ipv6": {Port: nodespec.APIPort, IPv6: true, Backends: []Backend{backend("a", "[fd00:1::3]:6443"), backend("b", "[fd00:1::4]:6443")}},
 }
 
-// allConfigs are configs and one without the API.
+// allConfigs returns the test configurations, plus one that forwards only Services.
 func allConfigs() map[string]Config {
 	all := maps.Clone(configs)
 	all["ports"] = Config{Services: configs["services"].Services}
@@ -72,7 +72,7 @@ func TestServices(t *testing.T) {
 	}
 }
 
-// installed skips the test of a kind that is not installed on the host.
+// installed skips the test if the given load balancer is not installed on the host.
 func installed(t *testing.T, kind string) {
 	t.Helper()
 	if _, err := exec.LookPath(Get(kind).Command[0]); err != nil {
@@ -80,7 +80,8 @@ func installed(t *testing.T, kind string) {
 	}
 }
 
-// TestRenderedConfigIsValid runs each load balancer's own check on its configuration.
+// TestRenderedConfigIsValid validates each rendered configuration with the load balancer's own
+// binary.
 func TestRenderedConfigIsValid(t *testing.T) { eachKind(t, testTheyTakeIt) }
 
 func testTheyTakeIt(t *testing.T, name string) {

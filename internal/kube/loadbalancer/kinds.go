@@ -18,12 +18,13 @@ import (
 // Kind is an implementation of the API load balancer.
 type Kind struct {
 	Name string
-	// Package is the Debian package that the node image must list, or "" if every node image
-	// includes this kind.
+	// Package is the Debian package that this load balancer needs in the node image. It is "" if
+	// every node image includes the load balancer.
 	Package string
 	// File is the path of the configuration file in the load balancer container.
 	File string
-	// Command runs the load balancer. Check, followed by a file name, validates a configuration.
+	// Command is the command line that runs the load balancer. Check is the command line that
+	// validates a configuration file; the caller appends the file name.
 	Command, Check []string
 	// Finish is the signal for a graceful shutdown, and Reload is the signal to reload the
 	// configuration.
@@ -39,7 +40,7 @@ type Kind struct {
 	Render      func(Config) ([]byte, error)
 	Backends    func(config []byte) ([]Backend, error)
 	SetBackends func(config []byte, backends []Backend) ([]byte, error)
-	// Live controls the instance that runs in the current container.
+	// Live controls the load balancer process that runs in the current container.
 	Live Live
 }
 
@@ -50,8 +51,8 @@ type Live interface {
 	// Apply updates the backends to match a configuration. Removed backends get no new sessions,
 	// and if cut is true, their existing sessions are closed.
 	Apply(ctx context.Context, config []byte, cut bool) error
-	// Leave closes the sessions of the given backends and stops using them. All other backends are
-	// enabled. It is idempotent.
+	// Leave takes the given backends out of service and closes their sessions. It enables all other
+	// backends. Leave is idempotent.
 	Leave(ctx context.Context, addrs []string) error
 }
 
@@ -74,8 +75,8 @@ var kinds = []Kind{
 	keepalived(),
 }
 
-// keepalived runs on the control plane nodes. haproxy forwards from the host to their virtual IP,
-// so its only backend never changes.
+// keepalived returns the kind in which keepalived manages a virtual IP on the control plane nodes.
+// haproxy forwards from the host to that IP, so haproxy has a single backend that never changes.
 func keepalived() Kind {
 	k := haproxy
 	k.Name, k.Package, k.Virtual = "keepalived", "keepalived", true

@@ -25,12 +25,13 @@ var nginxSource string
 
 var nginxTemplate = template.Must(template.New("nginx.conf").Parse(nginxSource))
 
-// nginxConfig is the input for nginx.conf, which also stores it as JSON in a comment.
+// nginxConfig is the data for the nginx.conf template. The rendered file also contains this data as
+// JSON in a comment.
 type nginxConfig struct {
 	Port     int       `json:"port"`
 	IPv6     bool      `json:"ipv6,omitempty"`
 	Backends []Backend `json:"backends"`
-	// Left are the addresses of the backends that are marked down.
+	// Left lists the addresses of the backends that are marked down.
 	Left []string `json:"left,omitempty"`
 }
 

@@ -16,9 +16,10 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-// Nginx controls a running nginx. nginx has no active health checks, so failed servers are marked
-// down with a reload. Old workers keep their sessions after a reload, so closing the sessions to
-// one server means closing all of them.
+// Nginx controls a running nginx. Because nginx has no active health checks, kluster marks failed
+// servers as down in the configuration and reloads it. Old workers keep their sessions after a
+// reload. The only way to close the sessions to one server is to stop those workers, which closes
+// all sessions.
 type Nginx struct {
 	// File is the configuration file. Run is the copy that nginx reads, in which servers may be
 	// marked down. PID is the PID file.
@@ -66,8 +67,8 @@ func (n Nginx) now() (nginxConfig, error) {
 	return readNginx(text)
 }
 
-// change reloads nginx with config, marking the servers in left as down. If two processes race, the
-// next Leave corrects the result.
+// change reloads nginx with a new configuration, in which the given servers are marked down. If two
+// processes race, the next call to Leave corrects the result.
 func (n Nginx) change(ctx context.Context, config []byte, left []string, cut bool) error {
 	c, err := readNginx(config)
 	if err != nil {
@@ -101,8 +102,8 @@ func (n Nginx) write(text []byte) error {
 	return os.Rename(n.Run+".new", n.Run)
 }
 
-// reload waits until only new workers accept connections. If cut is true, it then terminates the
-// old workers.
+// reload signals nginx to reload, and waits until the old workers stop accepting connections. If
+// cut is true, it then terminates the old workers.
 func (n Nginx) reload(ctx context.Context, cut bool) error {
 	master, err := n.master(ctx)
 	if err != nil {
@@ -151,7 +152,8 @@ func (n Nginx) master(ctx context.Context) (*os.Process, error) {
 // serving is the process title of an nginx worker that accepts new connections.
 const serving = "nginx: worker process"
 
-// workers maps the PID of each child of master to whether it accepts new connections.
+// workers returns the PIDs of the master's child processes. A PID maps to true if that worker
+// accepts new connections.
 func workers(master int) map[int]bool {
 	files, _ := filepath.Glob("/proc/[0-9]*/stat") // the pattern is valid
 	found := map[int]bool{}
@@ -161,7 +163,7 @@ func workers(master int) map[int]bool {
 		if err != nil || titleErr != nil {
 			continue // the process exited
 		}
-		// "PID (NAME) STATE PARENT ...", where NAME may contain spaces
+		// The format is "PID (NAME) STATE PARENT ...", where NAME may contain spaces.
 		words := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
 		if len(words) > 1 && words[1] == strconv.Itoa(master) {
 			pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(file))) // /proc only has numeric names that match the glob

@@ -15,8 +15,8 @@ import (
 const (
 	// kubeletDir is where a kubelet keeps and rotates its certificates.
 	kubeletDir = "/var/lib/kubelet/pki"
-	// KubeletClientPEM is the symlink to the current client certificate and key, which kubelet.conf
-	// refers to.
+	// KubeletClientPEM is a symlink to the kubelet's current client certificate and key.
+	// kubelet.conf refers to this path.
 	KubeletClientPEM = kubeletDir + "/kubelet-client-current.pem"
 	// KubeletServingCert is the kubelet's serving certificate. The kubelet generates a self-signed
 	// one if the file is missing.
@@ -27,9 +27,9 @@ const (
 	APIServerCert = Dir + "/apiserver.crt"
 )
 
-// KubeletFiles returns a node's client certificate and key in the kubelet's own layout: a
-// timestamped file, and KubeletClientPEM as a symlink to it. A regular file at that path would
-// permanently break rotation.
+// KubeletFiles returns a node's client certificate and key in the layout that the kubelet uses: a
+// timestamped file, and a symlink to it at KubeletClientPEM. A regular file in place of the symlink
+// would permanently break certificate rotation.
 func (a *CAs) KubeletFiles(node string) ([]nodespec.File, error) {
 	c, err := a.leaf("system:node:"+node, "system:nodes", x509.ExtKeyUsageClientAuth, &x509.Certificate{})
 	if err != nil {
@@ -63,9 +63,9 @@ func (a *CAs) KubeletServingFiles(node string, addrs []netip.Addr) ([]nodespec.F
 // Credentials are a PEM-encoded certificate and key.
 type Credentials struct{ Certificate, Key []byte }
 
-// SuperAdmin issues a system:masters certificate like the one in kubeadm's super-admin.conf, which
-// works before any RBAC roles exist. It cannot be revoked, so it is only used during cluster
-// creation and is never stored.
+// SuperAdmin issues a system:masters certificate, like the one in kubeadm's super-admin.conf. The
+// certificate works before any RBAC roles exist. It cannot be revoked, so kluster uses it only
+// during cluster creation and never stores it.
 func (a *CAs) SuperAdmin() (Credentials, error) {
 	c, err := a.leaf("kubernetes-super-admin", "system:masters", x509.ExtKeyUsageClientAuth, &x509.Certificate{})
 	if err != nil {
@@ -74,7 +74,8 @@ func (a *CAs) SuperAdmin() (Credentials, error) {
 	return c, nil
 }
 
-// leaf signs a certificate with kubeadm's validity period. c supplies the SANs, if any.
+// leaf signs a certificate with kubeadm's validity period. The template c supplies the SANs, if
+// any.
 func (a *CAs) leaf(user, group string, usage x509.ExtKeyUsage, c *x509.Certificate) (Credentials, error) {
 	c.Subject = pkix.Name{CommonName: user, Organization: []string{group}}
 	c.KeyUsage, c.ExtKeyUsage = x509.KeyUsageKeyEncipherment|x509.KeyUsageDigitalSignature, []x509.ExtKeyUsage{usage}
@@ -87,8 +88,8 @@ func (a *CAs) leaf(user, group string, usage x509.ExtKeyUsage, c *x509.Certifica
 	return Credentials{Certificate: certPEM(signed.cert), Key: key}, err
 }
 
-// NewRequest generates a key and a CSR for a client certificate with the given user and groups,
-// both PEM-encoded. The signer never sees the key.
+// NewRequest returns a PEM-encoded private key and CSR for a client certificate with the given user
+// and groups. The signer never sees the key.
 func NewRequest(user string, groups []string) (request, key []byte, err error) {
 	k, err := ECDSA()
 	if err != nil {

@@ -19,7 +19,8 @@ import (
 )
 
 const (
-	// backdate allows for nodes and clients whose clock is behind the host's.
+	// backdate is subtracted from each certificate's start time, in case the clock of a node or
+	// client is behind the host's clock.
 	backdate = time.Hour
 	// caValidity and leafValidity match kubeadm's defaults.
 	caValidity   = 10 * 365 * 24 * time.Hour
@@ -37,13 +38,15 @@ type CAs struct {
 	now                       time.Time
 }
 
-// Shared are the files in Dir that all control plane nodes share. Workers only have ca.crt.
+// Shared lists the files in Dir that are the same on all control plane nodes. Workers only have
+// ca.crt.
 var Shared = []string{
 	"ca.crt", "ca.key", "etcd/ca.crt", "etcd/ca.key", "front-proxy-ca.crt", "front-proxy-ca.key", "sa.key", "sa.pub",
 }
 
 // New generates the CAs and the service account key for a new cluster. The CAs are backdated by an
-// hour and valid for ten years. Any Shared files in given are used instead of generated ones.
+// hour and valid for ten years. The caller can supply existing files in the given map, keyed by the
+// names in Shared. New uses those files instead of generating them.
 func New(now time.Time, given map[string][]byte, caKeys KeyType) (*CAs, error) {
 	a := &CAs{now: now.UTC().Truncate(time.Second)}
 	for _, ca := range []struct {

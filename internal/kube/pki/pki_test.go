@@ -55,7 +55,7 @@ func TestControlPlaneFiles(t *testing.T) {
 	checkPair(t, data[Dir+"/sa.key"], data[Dir+"/sa.pub"])
 }
 
-// checkAuthority compares c with what kubeadm's pkiutil makes.
+// checkAuthority checks that c matches a CA certificate created by kubeadm's pkiutil package.
 func checkAuthority(t *testing.T, c *x509.Certificate, name string) {
 	t.Helper()
 	type facts struct {

@@ -25,8 +25,8 @@ func NewServers(name string, now time.Time) (*Servers, error) {
 // Certificate returns the PEM-encoded CA certificate.
 func (s *Servers) Certificate() []byte { return certPEM(s.ca.cert) }
 
-// For issues a server certificate with a new key for a hostname or IP address. It expires with the
-// CA.
+// For issues a server certificate and a new key for the given hostname or IP address. The
+// certificate expires when the CA does.
 func (s *Servers) For(host string, now time.Time) (*tls.Certificate, error) {
 	template := &x509.Certificate{
 		Subject:     pkix.Name{CommonName: host},

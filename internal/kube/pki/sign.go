@@ -50,7 +50,7 @@ func sign(ca *pair, newKey KeyType, c *x509.Certificate, now time.Time) (*pair, 
 	return &pair{cert, key}, err
 }
 
-// KeyType generates a key.
+// KeyType is a function that generates a private key, such as RSA or ECDSA.
 type KeyType func() (crypto.Signer, error)
 
 // RSA generates a key of kubeadm's default type.

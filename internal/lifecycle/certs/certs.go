@@ -21,8 +21,8 @@ import (
 // Options configures Renew.
 type Options struct {
 	Cluster string
-	// Kubeconfig is a file to update instead of the default ones. The file that create wrote is
-	// always updated.
+	// Kubeconfig is a file to update instead of the default kubeconfig files. The file that
+	// "kluster create" wrote is always updated.
 	Kubeconfig string
 	Timeout    time.Duration
 }
@@ -45,8 +45,8 @@ type renewal struct {
 	result        Renewed
 }
 
-// plan needs no rollback: old and new certificates work together, and every step can be repeated.
-// Only the last step needs the API.
+// plan lists the steps of a renewal. It needs no rollback, because old and new certificates work
+// together and every step can be repeated. Only the last step needs the API server.
 var plan = []steps.Step[*renewal]{
 	{Name: "check", Title: "Running preflight checks", Run: steps.Quiet((*renewal).check)},
 	{Name: "control plane certificates", Title: "Renewing control plane certificates", Run: steps.Quiet((*renewal).renewControlPlanes)},
@@ -130,7 +130,8 @@ func (r *renewal) renewControlPlanes(ctx context.Context) error {
 	return nil
 }
 
-// updateKubeconfigs puts the new admin certificate into the kubeconfig entries that create wrote.
+// updateKubeconfigs puts the new admin certificate into the kubeconfig entries that "kluster
+// create" wrote.
 func (r *renewal) updateKubeconfigs(ctx context.Context) error {
 	conf, err := r.Kubeconfig(ctx, r.opt.Cluster, false)
 	if err != nil {
@@ -183,8 +184,8 @@ func (r *renewal) renewKubelets(ctx context.Context) error {
 	return nil
 }
 
-// stopStaticPods stops the control plane containers, which the kubelet then restarts. Its arguments
-// are the runtime's crictl command.
+// stopStaticPods is a script that stops the control plane containers, so that the kubelet restarts
+// them. The script takes the runtime's crictl command line as its arguments.
 const stopStaticPods = `"$@" ps --quiet --label io.kubernetes.pod.namespace=kube-system \
   --name '^(etcd|kube-apiserver|kube-controller-manager|kube-scheduler)$' | xargs -r "$@" stop --timeout 5`
 

@@ -38,8 +38,8 @@ const (
 	maxUserLifetime = 365 * 24 * time.Hour
 )
 
-// mastersGroup bypasses RBAC, and only replacing the CA revokes its access. The API server refuses
-// to sign certificates for it.
+// mastersGroup is the group that bypasses RBAC. Its access can be revoked only by replacing the CA,
+// and the API server refuses to sign certificates for it.
 const mastersGroup = "system:masters"
 
 // Timeout and poll interval for signing a CertificateSigningRequest.
@@ -106,8 +106,8 @@ func UserKubeconfig(ctx context.Context, env *cluster.Env, opt UserOptions) ([]b
 	return kubeconfig.Render(entry)
 }
 
-// signed returns the certificate for a request. It creates and approves a
-// CertificateSigningRequest, and deletes it afterwards.
+// signed has the cluster sign a CSR and returns the certificate. It creates and approves a
+// CertificateSigningRequest object, and deletes the object afterwards.
 func signed(ctx context.Context, client kubernetes.Interface, request []byte, expires time.Duration) (certificate []byte, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, signTime, fmt.Errorf("timed out after %v; check that kube-controller-manager is running", signTime))
 	defer cancel()

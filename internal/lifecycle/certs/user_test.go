@@ -49,7 +49,8 @@ func TestUserOptions(t *testing.T) {
 	}
 }
 
-// signer is an API that gives requests a name and, once they are approved, a status.
+// signer returns a fake client that generates a name for each CSR, and sets the given status once
+// the CSR is approved.
 func signer(status certificates.CertificateSigningRequestStatus) *fake.Clientset {
 	client := fake.NewClientset()
 	client.PrependReactor("create", "certificatesigningrequests", func(a clienttesting.Action) (bool, runtime.Object, error) {

@@ -31,7 +31,7 @@ import (
 
 var amd64 = v1.Platform{OS: "linux", Architecture: "amd64"}
 
-// imageOf is an image of random layers for a platform.
+// imageOf returns an image with random layers for the given architecture.
 func imageOf(t *testing.T, layers int64, arch string) v1.Image {
 	t.Helper()
 	img, err := random.Image(300, layers)
@@ -50,7 +50,7 @@ func imageOf(t *testing.T, layers int64, arch string) v1.Image {
 	return img
 }
 
-// tarOf writes files as a tar file; a value "-> X" is a link to X.
+// tarOf writes the files to a tar archive. A file with the content "-> X" becomes a link to X.
 func tarOf(t *testing.T, files map[string]string) string {
 	t.Helper()
 	var out bytes.Buffer
@@ -101,7 +101,8 @@ func zipped(t *testing.T, data []byte) []byte {
 
 func sha(text string) string { return digest.FromString(text).String() }
 
-// saved returns an archive as Docker before version 25 saves it: a repeated layer is a link.
+// saved returns the files of a "docker save" archive from before Docker 25. That format stores a
+// repeated layer as a link.
 func saved(t *testing.T) map[string]string {
 	t.Helper()
 	config := `{"os":"linux","architecture":"amd64","rootfs":{"type":"layers","diff_ids":["` + sha("one") + `","` + sha("two") + `","` + sha("one") + `"]}}`
@@ -111,7 +112,7 @@ func saved(t *testing.T) map[string]string {
 	}
 }
 
-// read returns the content of layers by digest.
+// read returns the content of the wanted layers, keyed by digest.
 func read(t *testing.T, s Source, wanted map[v1.Hash]bool) (map[string]string, error) {
 	t.Helper()
 	got := map[string]string{}
@@ -175,7 +176,8 @@ func TestArchiveWithCompressedLayers(t *testing.T) {
 	}
 }
 
-// An index of images for two platforms, beside an attestation, without a name.
+// layoutOf writes an OCI layout with an unnamed index. The index lists an image for each
+// architecture, and an attestation.
 func layoutOf(t *testing.T, archs ...string) string {
 	t.Helper()
 	index := mutate.AppendManifests(empty.Index, mutate.IndexAddendum{
@@ -221,7 +223,8 @@ func TestLayout(t *testing.T) {
 	}
 }
 
-// TestImageWithoutPlatform: "crane append" without a base writes none.
+// An image with no platform is accepted. "crane append" creates such images if it has no base
+// image.
 func TestImageWithoutPlatform(t *testing.T) {
 	if err := CheckPlatform("app", v1.Platform{}, amd64); err != nil {
 		t.Error(err)
@@ -349,7 +352,7 @@ func TestParseHeld(t *testing.T) {
 	}
 }
 
-// A stream is an archive that this package can read, but only once it is complete.
+// A complete stream can be read as an archive, but an incomplete stream cannot.
 func TestStream(t *testing.T) {
 	s, err := Archive(t.Context(), tarOf(t, saved(t)), "", amd64)
 	if err != nil {
@@ -591,7 +594,7 @@ func FuzzArchive(f *testing.F) {
 	})
 }
 
-// FuzzHeld checks that any node output is either parsed or rejected.
+// FuzzHeld checks that any image inventory from a node is either parsed or rejected.
 func FuzzHeld(f *testing.F) {
 	f.Add("chain " + sha("1") + "\nfree -1\nimages\n{}")
 	f.Add("images\n" + `{"images":[{"id":"","repoTags":["","a@sha256:0"]}]}`)

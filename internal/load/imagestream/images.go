@@ -36,8 +36,8 @@ type Image struct {
 type Layer struct {
 	// DiffID is the digest of the uncompressed layer.
 	DiffID v1.Hash
-	// Digest, Size (in bytes) and Media describe the layer as stored in the source, possibly
-	// compressed. Size is -1 while unknown.
+	// Digest, Size (in bytes) and Media describe the layer as the source stores it, which may be
+	// compressed. Size is -1 until it is known.
 	Digest v1.Hash
 	Size   int64
 	Media  types.MediaType
@@ -45,12 +45,12 @@ type Layer struct {
 
 // Source provides images.
 type Source interface {
-	// Images returns the images. Some sources leave the config and the layer sizes unset until
-	// Read.
+	// Images returns the images. Some sources fill in the config and the layer sizes only when Read
+	// is called.
 	Images() []*Image
-	// Read calls put once for each wanted layer, in any order. wanted is keyed by the digests that
-	// Images returned. Reading a corrupt layer ends in an error. After Read, the images are fully
-	// populated.
+	// Read calls the put function once for each wanted layer, in any order. The keys of the wanted
+	// map are layer digests from Images. The reader of a corrupt layer ends with an error. After
+	// Read returns, the images are fully populated.
 	Read(ctx context.Context, wanted map[v1.Hash]bool, put func(l Layer, r io.Reader) error) error
 }
 
@@ -63,8 +63,8 @@ func Bytes(all []*Image, wanted map[v1.Hash]bool) (sum int64, known bool) {
 	return sum, known
 }
 
-// Chain returns the chain ID of a layer, which identifies it together with the layers below it.
-// below is the parent's chain ID, or "" for the base layer.
+// Chain returns the chain ID of a layer, which identifies the layer together with all of its
+// parents. The first argument is the parent's chain ID, or "" for the base layer.
 func Chain(below string, diffID v1.Hash) string {
 	if below == "" {
 		return diffID.String()
@@ -72,8 +72,8 @@ func Chain(below string, diffID v1.Hash) string {
 	return digest.FromString(below + " " + diffID.String()).String()
 }
 
-// setConfig sets the image's config. The config must match the image's layers, its ID if that is
-// set, and the platform want unless that is nil.
+// setConfig validates and sets the image's config. The config must match the image's layers. It
+// must also match img.ID and the wanted platform, if those are set.
 func (img *Image) setConfig(text []byte, want *v1.Platform) error {
 	got := hashOf(text)
 	if img.ID = cmp.Or(img.ID, got); got != img.ID {
@@ -122,8 +122,8 @@ func (e *PlatformError) Hint() string {
 	return "build or pull the image with --platform " + e.Want
 }
 
-// CheckPlatform returns an error unless an image built for have can run on want. Like containerd,
-// it accepts an image that declares no platform.
+// CheckPlatform returns an error if the image's platform (have) does not match the nodes' platform
+// (want). Like containerd, it accepts an image that declares no platform.
 func CheckPlatform(name string, have, want v1.Platform) error {
 	if have.OS+have.Architecture == "" || have.Satisfies(v1.Platform{OS: want.OS, Architecture: want.Architecture}) {
 		return nil
@@ -202,7 +202,7 @@ func New(name, id string, diffIDs []string) (*Image, error) {
 	return img, nil
 }
 
-// Complete fills in an Image from New with its config and the layers that were read.
+// Complete adds the config and the layer details to an Image that was created by New.
 func (img *Image) Complete(config []byte, layers []Layer) error {
 	for _, l := range layers {
 		for i := range img.Layers {

@@ -15,8 +15,8 @@ import (
 
 // Held describes the images and layers on a node.
 type Held struct {
-	// Chains are the chain IDs of the node's layers. A layer need not be sent if the node has its
-	// chain.
+	// Chains holds the chain IDs of the node's layers. A layer whose chain ID is listed does not
+	// need to be sent.
 	Chains map[string]bool
 	// Blobs are the digests of layers that the node can reuse on top of any parent.
 	Blobs map[string]bool
@@ -28,7 +28,7 @@ type Held struct {
 	Free int64
 }
 
-// Listed is an image as listed by a container runtime, with fully qualified names.
+// Listed is an entry in a container runtime's image list. Its names are fully qualified.
 type Listed struct {
 	ID            string
 	Tags, Digests []string
@@ -37,12 +37,13 @@ type Listed struct {
 // importName is the prefix of the digest references that containerd generates on import.
 const importName = "docker.io/library/import-"
 
-// imagesLine starts the last section of ParseInventory's input.
+// imagesLine is the line that precedes crictl's image list in the input of ParseInventory.
 const imagesLine = "images"
 
-// ParseInventory parses a node's image inventory. The input has lines of the form "chain DIGEST", "blob
-// DIGEST", "free BYTES" and "name NAME ID" (which selects one of several images with the same
-// name), then the line "images", then crictl's image list as JSON. Other lines are ignored.
+// ParseInventory parses a node's image inventory. The input starts with lines of the form "chain
+// DIGEST", "blob DIGEST", "free BYTES" or "name NAME ID"; other lines are ignored. A "name" line
+// says which image a name refers to if several images have that name. The input ends with the line
+// "images", followed by crictl's image list as JSON.
 func ParseInventory(text string) (Held, error) {
 	h := Held{Chains: map[string]bool{}, Blobs: map[string]bool{}, Names: map[string]string{}, Free: -1}
 	read := 0
@@ -125,7 +126,8 @@ func (h Held) Missing(all []*Image) map[v1.Hash]bool {
 	return missing
 }
 
-// base returns how many of the image's layers, from the base layer up, the node has as a chain.
+// base returns the number of the image's lowest layers that the node already has, matched by chain
+// ID.
 func (h Held) base(img *Image) int {
 	most, at := 0, ""
 	for i, l := range img.Layers {

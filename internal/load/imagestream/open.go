@@ -27,8 +27,9 @@ type Opened interface {
 	io.Closer
 }
 
-// Pieces returns the output of a Stream with the wanted layers, ordered from each image's base
-// layer up. If ctx is canceled, the manifests are omitted, so the receiver creates no images.
+// Pieces returns the same content as a Stream of the wanted layers. Each image's layers are ordered
+// from the base layer up. If ctx is canceled, the manifests are omitted, so the receiver creates no
+// images.
 func Pieces(ctx context.Context, all []*Image, wanted map[v1.Hash]bool, from Opened) splice.Seq {
 	return func(yield func(splice.Piece, error) bool) {
 		var text bytes.Buffer
@@ -50,8 +51,8 @@ func Pieces(ctx context.Context, all []*Image, wanted map[v1.Hash]bool, from Ope
 	}
 }
 
-// layer yields the pieces of a layer until ctx is canceled, and checks that they add up to its
-// size.
+// layer yields the pieces of a layer, and checks that their total size equals the layer's size. It
+// stops early if ctx is canceled.
 func layer(ctx context.Context, l Layer, content splice.Seq, yield func(splice.Piece, error) bool) bool {
 	left := l.Size
 	for p, err := range content {

@@ -15,8 +15,8 @@ type Pull struct {
 	Images []*Image
 	// Layers are the digests or diff IDs of the layers to fetch.
 	Layers []v1.Hash
-	// Blobs is the URL prefix to which a digest is appended. Authorization is the optional header
-	// value for those requests.
+	// Blobs is a URL prefix. Appending a digest to it gives the URL of a layer. Authorization is
+	// the value of the Authorization header for those requests, or "".
 	Blobs, Authorization string
 }
 

@@ -32,9 +32,9 @@ type Received struct {
 	Layer bool
 }
 
-// Next returns the next file. The caller must then read exactly Size bytes from the underlying
-// reader. Next returns io.EOF at the end. A truncated stream may also end in io.EOF, but lacks
-// ManifestFile.
+// Next advances to the next file. The caller must then read exactly Size bytes from the underlying
+// reader. Next returns io.EOF at the end of the stream. It may also return io.EOF for a truncated
+// stream, so the caller must check that it received ManifestFile.
 func (c *Receiver) Next() (Received, error) {
 	if _, err := io.CopyN(io.Discard, c.r, c.rest); err != nil {
 		return Received{}, fmt.Errorf("reading the stream: %w", err)

@@ -17,7 +17,7 @@ import (
 	"github.com/opencontainers/go-digest"
 )
 
-// files is a Source backed by a tree.
+// files is a Source that reads images from an archive or a directory.
 type files struct {
 	tree   tree
 	images []*Image
@@ -26,8 +26,8 @@ type files struct {
 }
 
 // Archive opens a "docker save" archive or a tar file of an OCI image layout, optionally compressed
-// with gzip. From a multi-platform image it selects want. name, if not empty, is given to an
-// unnamed image.
+// with gzip. For a multi-platform image, it selects the given platform. If the image has no name,
+// it gets the given name.
 func Archive(ctx context.Context, file, name string, want v1.Platform) (Source, error) {
 	if info, err := os.Stat(file); err == nil && info.IsDir() {
 		return nil, fmt.Errorf("reading archive %s: is a directory; use --oci-layout for an OCI layout", file)
@@ -96,7 +96,8 @@ func (s *files) Read(ctx context.Context, wanted map[v1.Hash]bool, put func(l La
 	})
 }
 
-// name assigns name to a single unnamed image, and fails if any image is left unnamed.
+// name assigns the given name if the source has a single, unnamed image. It fails if any image is
+// left without a name.
 func (s *files) name(name string) error {
 	if len(s.images) == 0 {
 		return errors.New("no images found")
@@ -225,7 +226,7 @@ func (s *files) hash(ctx context.Context, name string, diffID v1.Hash) (v1.Hash,
 	return v1.NewHash(packed.Digest().String())
 }
 
-// addDockerNames names the unnamed images of an OCI layout from Docker's manifest.json.
+// addDockerNames looks up names in Docker's manifest.json for the unnamed images of an OCI layout.
 func (s *files) addDockerNames() {
 	entries, err := s.entries()
 	if err != nil {

@@ -22,15 +22,15 @@ const (
 	layoutText = `{"imageLayoutVersion":"1.0.0"}`
 )
 
-// PlanFile is the first file of a stream that has layers. ManifestFile is the last file of every
-// stream.
+// PlanFile is the first file in a stream, unless the stream has no layers. ManifestFile is always
+// the last file.
 const (
 	PlanFile     = "layers.json"
 	ManifestFile = "manifest.json"
 )
 
-// LayerMark is the tar owner name of layer files, so that a receiver can recognize layers before it
-// has seen the manifests.
+// LayerMark is the owner name in the tar header of every layer file. It lets a receiver recognize
+// layers before it has seen the manifests.
 const LayerMark = "layer"
 
 // Stream writes images for a node as a tar file that is both an OCI image layout and a Docker
@@ -40,7 +40,7 @@ type Stream struct {
 	w    io.Writer
 	plan []*Image
 	done map[string]bool
-	rest int64 // padding owed after the previous file
+	rest int64 // padding still to be written after the previous file
 }
 
 // NewStream starts a stream of images. The images need not be fully populated until Close.
@@ -48,8 +48,8 @@ func NewStream(w io.Writer, all []*Image) *Stream {
 	return &Stream{w: w, plan: all, done: map[string]bool{}}
 }
 
-// Planned is a layer in PlanFile, which lists each image's layers from the base layer up so that
-// the receiver knows each layer's parent.
+// Planned is an entry in PlanFile. That file lists each image's layers from the base layer up, so
+// that the receiver knows the parent of each layer.
 type Planned struct {
 	File   string  `json:"file"`
 	DiffID v1.Hash `json:"diffID"`
@@ -140,7 +140,7 @@ func (img *Image) manifest() ([]byte, types.MediaType) {
 	return encode.JSON(m), m.MediaType
 }
 
-// once writes a file unless it was already written.
+// once writes a file to the stream, unless the file was already written.
 func (s *Stream) once(name string, text []byte) error {
 	if s.done[name] {
 		return nil
@@ -158,7 +158,7 @@ func (s *Stream) header(name string, size int64, owner string) error {
 		return err
 	}
 	s.rest = padding(size)
-	// Use a new tar.Writer for each header, because the content bypasses it.
+	// Use a new tar.Writer for each header, because the file content is written directly to s.w.
 	return tar.NewWriter(s.w).WriteHeader(&tar.Header{
 		Typeflag: tar.TypeReg, Name: name, Mode: 0o644, Size: size, ModTime: time.Unix(0, 0), Uname: owner,
 	})

@@ -22,10 +22,10 @@ import (
 type tree interface {
 	// size returns the size of a file, or false if it does not exist.
 	size(name string) (int64, bool)
-	// text reads a small file. head reads the first bytes of any file.
+	// The text method reads a whole small file. The head method reads the first bytes of any file.
 	text(name string) ([]byte, error)
 	head(name string) ([]byte, error)
-	// read calls do once for each named file, in the most efficient order.
+	// read calls the do function once for each named file, in the most efficient order.
 	read(ctx context.Context, names map[string]bool, do func(name string, r io.Reader) error) error
 	// share opens the tree for concurrent reads. It returns errors.ErrUnsupported if the files can
 	// only be read sequentially.
@@ -33,11 +33,11 @@ type tree interface {
 }
 
 const (
-	// maxText limits the size of a small file, and maxTexts the total size of an archive's small
-	// files.
+	// maxText is the size limit for a small file. maxTexts is the limit for the total size of an
+	// archive's small files.
 	maxText  = 4 << 20
 	maxTexts = 64 << 20
-	// headSize is enough bytes to detect a file's compression.
+	// headSize is the number of bytes needed to detect a file's compression format.
 	headSize = 8
 	// maxLinks limits the length of a chain of links.
 	maxLinks = 8
@@ -51,14 +51,15 @@ type archiveTree struct {
 	path  string
 	files map[string]archived
 	links map[string]string
-	// once is set if any file is compressed or sparse, which rules out random access.
+	// once is true if the archive can only be read sequentially, because a file is compressed or
+	// sparse.
 	once bool
 }
 
 type archived struct {
 	size int64
 	at   int64  // offset of the content, if the archive is uncompressed
-	text []byte // the whole content of a small file, otherwise its head
+	text []byte // all of a small file, or the first bytes of a large one
 }
 
 // openArchive indexes a tar file.
@@ -98,8 +99,8 @@ func openArchive(ctx context.Context, file string) (*archiveTree, error) {
 	return t, nil
 }
 
-// each calls do for every entry with the offset of its content in the file, or -1 if the content is
-// compressed or sparse.
+// each calls the do function for every tar entry. It passes the offset of the entry's content in
+// the archive, or -1 if the content is compressed or sparse.
 func (t *archiveTree) each(ctx context.Context, do func(h *tar.Header, at int64, r io.Reader) error) error {
 	f, err := os.Open(t.path)
 	if err != nil {
@@ -168,7 +169,8 @@ func plain(f *os.File) (io.Reader, error) {
 	}
 }
 
-// compression returns the compression format that head indicates, or "" if there is none.
+// compression detects the compression format from a file's first bytes. It returns "" for an
+// uncompressed file.
 func compression(head []byte) string {
 	for _, c := range []struct{ name, magic string }{
 		{"gzip", "\x1f\x8b"}, {"zstd", "\x28\xb5\x2f\xfd"}, {"xz", "\xfd7zXZ\x00"}, {"bzip2", "BZh"},
@@ -180,7 +182,7 @@ func compression(head []byte) string {
 	return ""
 }
 
-// real resolves links in name.
+// real follows links in the archive and returns the name of the target file.
 func (t *archiveTree) real(name string) string {
 	name = path.Clean(name)
 	for range maxLinks {
@@ -233,9 +235,9 @@ func (t *archiveTree) read(ctx context.Context, names map[string]bool, do func(n
 	})
 }
 
-// dirTree is a directory. It follows symlinks that point outside it, because Bazel writes
-// layouts that consist of symlinks. This is safe because the content must match the digests in the
-// layout.
+// dirTree is a tree backed by a directory. It follows symlinks even if they point outside the
+// directory, because Bazel writes layouts that consist of symlinks. This is safe because the
+// content must match the digests in the layout.
 type dirTree string
 
 func (t dirTree) path(name string) string {

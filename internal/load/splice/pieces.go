@@ -106,7 +106,8 @@ func (r *Reader) checkAborted() error {
 	return context.Cause(r.ctx)
 }
 
-// failed returns err, and records it for Err unless it was a write error.
+// failed returns err. It also records err for the Err method, unless the failure came from writing
+// to the destination.
 func (r *Reader) failed(err, written error) error {
 	if written == nil {
 		r.err = err
@@ -139,7 +140,7 @@ func (r *Reader) Read(p []byte) (int, error) {
 	return n, r.failed(err, nil)
 }
 
-// take reads from the piece and advances it.
+// take reads from the piece into the given buffer, and advances the piece past those bytes.
 func (p *Piece) take(to []byte) (int, error) {
 	if p.File == nil {
 		n := copy(to, p.Text)

@@ -102,7 +102,7 @@ func blockingPipe() (from, to *os.File, err error) {
 	return os.NewFile(uintptr(fds[0]), "from"), os.NewFile(uintptr(fds[1]), "to"), nil
 }
 
-// piped reads through a pipe.
+// piped copies r into a pipe and returns the data read from the other end.
 func piped(t *testing.T, r *Reader) ([]byte, error) {
 	t.Helper()
 	return pipedBy(t, r, os.Pipe)
@@ -124,7 +124,7 @@ func pipedBy(t *testing.T, r *Reader, pipe func() (from, to *os.File, err error)
 	return got, errors.Join(err, <-done)
 }
 
-// A file error is a stream error, however the stream is read.
+// Err reports a truncated file, regardless of how the stream is read.
 func TestTruncatedFile(t *testing.T) {
 	for name, size := range map[string]int64{"long": 1 << 20, "small": 10} {
 		seq := of(Piece{File: fileOf(t, make([]byte, size)), Size: size + 1}, Piece{Text: []byte("never")})
@@ -149,7 +149,7 @@ func TestStreamError(t *testing.T) {
 	}
 }
 
-// A write error is not a stream error.
+// Err does not report a failure to write to the destination.
 func TestPipeReaderExits(t *testing.T) {
 	seq, _ := stream(t)
 	from, to, err := os.Pipe()
@@ -171,7 +171,7 @@ func TestPipeReaderExits(t *testing.T) {
 	}
 }
 
-// Closing a pipe ends a write that waits for room.
+// Closing a full pipe unblocks a pending write.
 func TestClose(t *testing.T) {
 	seq, _ := stream(t)
 	from, to, err := os.Pipe()

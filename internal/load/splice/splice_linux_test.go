@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// A full pipe must never block in the kernel, however it was opened, because closing it would not
-// interrupt the call.
+// Splicing into a full pipe must never block, even if the pipe is in blocking mode. Closing the
+// pipe would not interrupt a blocked system call.
 func TestSpliceIntoAFullPipe(t *testing.T) {
 	from, to, err := os.Pipe()
 	if err != nil {
@@ -24,18 +24,18 @@ func TestSpliceIntoAFullPipe(t *testing.T) {
 	if err := blocking(conn); err != nil {
 		t.Fatal(err)
 	}
-	// Fail instead of hanging.
+	// Close the pipe after a timeout, so that the test fails instead of hanging.
 	defer time.AfterFunc(10*time.Second, func() { from.Close() }).Stop()
 	p := Piece{File: fileOf(t, make([]byte, 1<<20)), Size: 1 << 20}
 	for err == nil {
-		_, err = splice(conn, &p) // the pipe has less room than that
+		_, err = splice(conn, &p) // the piece is larger than the pipe's buffer
 	}
 	if !errors.Is(err, errFull) {
 		t.Errorf("err = %v", err)
 	}
 }
 
-// blocking puts a pipe in blocking mode without the Go runtime's knowledge.
+// blocking switches a pipe to blocking mode without telling the Go runtime.
 func blocking(conn syscall.RawConn) (err error) {
 	held := conn.Control(func(fd uintptr) { err = syscall.SetNonblock(int(fd), false) })
 	return errors.Join(err, held)

@@ -11,16 +11,16 @@ import (
 )
 
 const (
-	// bufferSize is the size of the buffer that batches small pieces. A pipe has a fixed number of
-	// slots, and even a small write can take one.
+	// bufferSize is the size of the buffer that batches small pieces. Batching helps because a pipe
+	// has a fixed number of slots, and even a small write can use up a whole slot.
 	bufferSize = 256 << 10
 	// minSplice is the smallest file range that is worth its own system call.
 	minSplice = 64 << 10
 	// maxSplice limits a single splice, so that progress is reported even if the pipe never fills.
 	maxSplice = 4 << 20
-	// fullPause is how long to sleep when the pipe is full; a node reads a few hundred kB in that
-	// time. Blocking instead would wake the writer for every page read, about 100,000 times a
-	// second with three nodes.
+	// fullPause is how long to sleep when the pipe is full. A node reads a few hundred kB in that
+	// time. A blocking write would instead wake up each time the node reads a page, which is about
+	// 100,000 times a second with three nodes.
 	fullPause = 2 * time.Millisecond
 )
 
@@ -35,14 +35,14 @@ type writer struct {
 	to io.Writer
 	// pipe is the destination's raw connection, or nil if it does not support splice.
 	pipe syscall.RawConn
-	// checkAborted is called before each write and aborts it by returning an error. onProgress is
-	// called after each write with its size.
+	// checkAborted is called before each write, and an error from it aborts the write. onProgress
+	// is called after each write with the number of bytes written.
 	checkAborted func() error
 	onProgress   func(n int64)
 
 	buf    []byte
 	sum    int64
-	failed error // error from to or checkAborted
+	failed error // error from the destination or from checkAborted
 }
 
 func newWriter(to io.Writer, checkAborted func() error, onProgress func(n int64)) *writer {
@@ -140,7 +140,7 @@ func (w *writer) splice(p *Piece) error {
 			return p.short()
 		}
 		p.Offset, p.Size = p.Offset+n, p.Size-n
-		_ = w.wrote(n, nil) // returns its nil argument
+		_ = w.wrote(n, nil) // wrote only returns the error it is given
 	}
 	return nil
 }

@@ -32,8 +32,8 @@ type File struct {
 	Cut bool `json:"cut,omitempty"`
 }
 
-// Open opens the existing directory dir. New files get mode, such as 0600, and new subdirectories
-// get mode plus the matching execute bits.
+// Open opens an existing directory. New files are created with the given mode, such as 0600. New
+// subdirectories get the same mode plus the matching execute bits.
 func Open(dir string, mode os.FileMode) (*Dir, error) {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
@@ -83,8 +83,8 @@ type Share struct {
 	errs []error
 }
 
-// Put redacts data, truncates it to the given size or the remaining quota, writes it and returns
-// the written content. It skips empty files.
+// Put writes a file and returns the content that it wrote. It first redacts the data and truncates
+// it to the limit or the remaining quota, whichever is smaller. It skips empty files.
 func (s *Share) Put(name string, data []byte, limit int, keep Part) []byte {
 	data = redact.Text(data)
 	if len(data) == 0 {
@@ -105,7 +105,7 @@ func (s *Share) Put(name string, data []byte, limit int, keep Part) []byte {
 	return data
 }
 
-// maxRequiredFileSize limits the size of a file written by Must.
+// maxRequiredFileSize limits the size of a file written by Share.Must.
 const maxRequiredFileSize = 2 << 20
 
 // Must redacts and writes a required file, even if the quota is used up.

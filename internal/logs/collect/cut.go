@@ -20,8 +20,8 @@ const (
 	headTruncated = "(earlier output was truncated)\n"
 )
 
-// Cut truncates data to the given size in bytes, including a truncation marker. It keeps the given
-// end and cuts at a line boundary if possible.
+// Cut truncates data to at most limit bytes, including a truncation marker. The keep argument
+// selects the head or the tail. The cut is made at a line boundary if possible.
 func Cut(data []byte, limit int, keep Part) []byte {
 	if len(data) <= limit {
 		return data
@@ -48,11 +48,11 @@ func Cut(data []byte, limit int, keep Part) []byte {
 	return slices.Concat(kept, note)
 }
 
-// maxKeySize exceeds the size of any private key.
+// maxKeySize is an upper bound on the size of a private key.
 const maxKeySize = 16 << 10
 
-// End is a writer that keeps the last Most bytes, plus a margin so that a secret that spans the cut
-// can still be redacted.
+// End is a writer that keeps only the end of its input. It keeps the number of bytes in the Most
+// field, plus a margin so that a secret at the truncation point can still be redacted.
 type End struct {
 	Most int
 	kept []byte
@@ -60,7 +60,7 @@ type End struct {
 
 func (e *End) Write(p []byte) (int, error) {
 	e.kept = append(e.kept, p...)
-	// Let the buffer grow to twice the size, so that not every write has to shift it.
+	// Let the buffer grow to twice the needed size, so that the data is not shifted on every write.
 	if keep := e.Most + maxKeySize; len(e.kept) > 2*keep {
 		e.kept = append(e.kept[:0], e.kept[len(e.kept)-keep:]...)
 	}

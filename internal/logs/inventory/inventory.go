@@ -65,7 +65,8 @@ func (a *API) Kinds(ctx context.Context) ([]Kind, error) {
 	return kinds, nil
 }
 
-// aggregated is the media type of aggregated discovery, which returns all groups in one response.
+// aggregated is the media type that requests aggregated discovery, which returns all API groups in
+// one response.
 const aggregated = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList"
 
 // discover requests aggregated discovery directly, because client-go's discovery methods take no

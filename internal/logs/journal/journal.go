@@ -14,8 +14,8 @@ type Query struct {
 	Since, Until time.Time
 	// Follow keeps streaming new entries.
 	Follow bool
-	// Lines, if not nil, limits the existing entries to the newest ones. Do not combine it with
-	// Since: some versions of journalctl then print the oldest ones.
+	// Lines, if not nil, is the number of most recent entries to print. Do not combine it with
+	// Since, because some versions of journalctl then print the oldest entries instead.
 	Lines *int
 }
 

@@ -100,7 +100,7 @@ func (e *export) allKinds(ctx context.Context, share *collect.Share) {
 	all.Wait()
 }
 
-// bounded runs request with the requestTimeout timeout.
+// bounded calls the request function with a context that expires after requestTimeout.
 func bounded(ctx context.Context, request func(context.Context) error) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, requestTimeout, fmt.Errorf("timed out after %s", requestTimeout))
 	defer cancel()

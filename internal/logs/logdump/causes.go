@@ -11,7 +11,7 @@ import (
 // Kind is the category of a Cause.
 type Kind string
 
-// Kinds of causes. Earlier kinds may be the root cause of later ones.
+// The kinds of Cause. A problem of an earlier kind can lead to problems of the later kinds.
 const (
 	KindNodeStopped   Kind = "node-stopped"
 	KindDiskPressure  Kind = "disk-pressure"
@@ -50,8 +50,9 @@ type Cause struct {
 	// File is the exported file that has the details.
 	File string `json:"file,omitempty"`
 
-	// redundantWithAPI drops the cause if the API server is available. kernel drops it if another OOM kill is
-	// reported for the node.
+	// If redundantWithAPI is true, the cause is dropped when the API server is available. The
+	// kernel field marks an OOM kill from the kernel log, which is dropped if another source
+	// reports an OOM kill on the same node.
 	redundantWithAPI, kernel bool
 }
 

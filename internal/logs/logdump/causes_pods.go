@@ -8,7 +8,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// pressures maps the node conditions that indicate a problem when True to their cause kinds.
+// pressures maps node conditions to cause kinds. Each of these conditions indicates a problem when
+// its status is True.
 var pressures = map[corev1.NodeConditionType]Kind{
 	corev1.NodeDiskPressure:       KindDiskPressure,
 	corev1.NodeMemoryPressure:     KindPressure,
@@ -39,7 +40,8 @@ func nodeCauses(nodes []corev1.Node) []Cause {
 	return causes
 }
 
-// waits maps the container waiting reasons that do not resolve on their own to their cause kinds.
+// waits maps the reasons for which a container is waiting to cause kinds. It includes only reasons
+// that do not resolve on their own.
 var waits = map[string]Kind{
 	"ErrImagePull": KindImagePull, "ImagePullBackOff": KindImagePull, "InvalidImageName": KindImagePull,
 	"ErrImageNeverPull": KindImagePull, "ImageInspectError": KindImagePull, "RegistryUnavailable": KindImagePull,
@@ -58,7 +60,7 @@ const justStarted = time.Minute
 
 const reasonOOM = "OOMKilled"
 
-// podCauses returns the problems reported in pod statuses as of now.
+// podCauses returns the problems reported in pod statuses at the given time.
 func podCauses(pods []corev1.Pod, now time.Time) []Cause {
 	var causes []Cause
 	for i := range pods {

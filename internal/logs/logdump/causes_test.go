@@ -12,7 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// podWith returns the API's list of one pod, x/p, with the given container status.
+// podWith returns a PodList response that contains one pod, x/p, with the given container status.
 func podWith(text string) string {
 	return `{"kind":"PodList","apiVersion":"v1","items":[{"metadata":{"name":"p","namespace":"x"},"spec":{"nodeName":"a"},"status":{"containerStatuses":[` + text + `]}}]}`
 }
@@ -30,7 +30,7 @@ func TestCauses(t *testing.T) {
 		// pods and nodes are API responses; if both are "", the API server is unavailable.
 		pods, nodes string
 		want        []string
-		line        string // of the first cause
+		line        string // expected Line of the first cause
 	}{
 		"a crash loop": {
 			say:  output{"a: cd /var/log/pods": podTar(t, plain("./x_p_uid/c/3.log", ""), plain("./x_p_uid/c/2.log", "2026-01-02T03:04:05Z stderr F panic: boom\n"), plain("./x_p_uid/c/1.log", "older\n"))},
@@ -162,7 +162,7 @@ func TestEveryKindIsOrdered(t *testing.T) {
 	}
 }
 
-// The statuses of system pods come before those of others.
+// Causes in kube-system pods are listed before causes in other pods.
 func TestSystemFirst(t *testing.T) {
 	var pods []corev1.Pod
 	text := strings.Replace(podWith(`{"name":"c","restartCount":3,"state":{"terminated":{"exitCode":7}}}`), `"namespace":"x"`, `"namespace":"NS"`, 1)

@@ -38,7 +38,7 @@ const (
 	running = "CONTAINER_RUNNING"
 )
 
-// inspected is the subset of the "crictl inspect" output that is used.
+// inspected holds the fields of the "crictl inspect" output that this package uses.
 type inspected struct {
 	Status struct {
 		ID       string `json:"id"`

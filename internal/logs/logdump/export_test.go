@@ -34,20 +34,21 @@ var planted = []string{
 	"abcdef.0123456789planted", "cGxhbnRlZC1zZWNyZXQ=", "planted-variable", "LS0tLS1CRUdJTiBSU0EgUFJJVkFURSBLRVktLS0tLXBsYW50ZWQ=",
 }
 
-// secrets is a text with most of them.
+// secrets is a text that contains most of the planted secrets.
 var secrets = fmt.Sprintf("token: %s\n-----BEGIN RSA PRIVATE KEY-----\n%s\n-----END RSA PRIVATE KEY-----\nproxy http://me:%s@proxy:3128\nclient-key-data: %s\n",
 	planted[0], planted[1], planted[2], planted[6])
 
-// lab is a cluster of a control plane "a", a worker "b" and a load balancer "lb".
+// lab is a fake cluster with a control plane node "a", a worker "b" and a load balancer "lb".
 type lab struct {
 	*providertest.Provider
 
 	machines []Machine
-	api      http.Handler // nil if there is none
+	api      http.Handler // nil if there is no API server
 	dir      string
 }
 
-// output maps "NODE: part of a command" to its output. The longest match wins.
+// output holds fake command output. Each key has the form "NODE: part of a command", and the
+// longest matching key wins.
 type output map[string]string
 
 // newLab returns a lab whose commands print the given outputs.
@@ -144,7 +145,7 @@ func (l *lab) options(t *testing.T) Options {
 	return o
 }
 
-// export returns the summary and the files.
+// export calls Export and returns the summary and the exported files.
 func (l *lab) export(t *testing.T, change ...func(*Options)) (*Summary, map[string]string) {
 	t.Helper()
 	o := l.options(t)
@@ -207,7 +208,7 @@ func link(kind byte, name, target string) providertest.File {
 
 const crashLog = "./x_p_uid/c/2.log"
 
-// A healthy cluster exports all files and has no causes.
+// The export of a healthy cluster contains all files and reports no causes.
 func TestExport(t *testing.T) {
 	l := newLab(t, output{
 		"a: systemctl show":       "Id=kubelet.service\nLoadState=loaded\nActiveState=active\nNRestarts=0\n",
@@ -278,7 +279,7 @@ func (a answers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, _ = io.WriteString(w, answer)
 }
 
-// cluster is an API that holds a pod and a Secret.
+// cluster returns the API responses of a cluster with one pod and one Secret.
 func cluster() answers {
 	kinds := func(names ...string) string {
 		var list []string
@@ -334,7 +335,7 @@ func TestUnavailableSourcesAreReported(t *testing.T) {
 	}
 }
 
-// A container that is removed after being listed does not cause a missing file.
+// The export reports nothing as missing if a container is removed between listing and inspection.
 func TestContainerRemovedDuringExport(t *testing.T) {
 	l := newLab(t, output{"a: ps --all --quiet": "c1\n", "a: inspect": inspect("c", 1, exited, "Error", 3)})
 	handle, asked := l.Handle, new(atomic.Int32)
@@ -352,7 +353,7 @@ func TestContainerRemovedDuringExport(t *testing.T) {
 	}
 }
 
-// A node's files are written inside its directory or not at all.
+// A tar archive from a node cannot write files outside that node's export directory.
 func TestHostileTar(t *testing.T) {
 	outside := filepath.Join(t.TempDir(), "outside")
 	l := newLab(t, output{"a: cd /var/log/pods": podTar(t,
@@ -385,7 +386,7 @@ func TestHostileTar(t *testing.T) {
 	}
 }
 
-// A truncated tar archive yields the files before the cut.
+// If a tar archive is truncated, the files before the truncation are still exported.
 func TestBrokenTar(t *testing.T) {
 	whole := podTar(t, plain("x_p_uid/c/0.log", "good\n"), plain("x_p_uid/c/1.log", strings.Repeat("line\n", 1000)))
 	l := newLab(t, output{"a: cd /var/log/pods": whole[:2000], "b: cd /var/log/pods": "this is no tar"})
@@ -398,7 +399,7 @@ func TestBrokenTar(t *testing.T) {
 	}
 }
 
-// A node has a size limit, and the summary lists the truncated and skipped files.
+// Each node's export has a size limit. The summary lists the truncated and skipped files.
 func TestSizeCap(t *testing.T) {
 	long := strings.Repeat("a line of the kubelet\n", 2000)
 	l := newLab(t, output{

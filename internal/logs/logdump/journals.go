@@ -12,8 +12,8 @@ import (
 // pattern recognizes a cause in a journal line.
 type pattern struct {
 	kind Kind
-	// line matches the log line. Its first group, if any, is the affected object. Lines with the
-	// same object are merged into one cause.
+	// line is the regular expression for the log line. Its first group, if any, captures the
+	// affected object. Lines about the same object are merged into one cause.
 	line *regexp.Regexp
 	text string // "%s" is replaced with the object
 	// redundantWithAPI is set if the API server, when available, reports this cause in more detail.
@@ -84,8 +84,8 @@ const fullDisk = 97
 // watchedMounts are the mount points that a node writes to.
 var watchedMounts = []string{"/", "/var", "/var/log", "/var/lib/kubelet", "/var/lib/etcd", "/var/lib/containerd", "/var/lib/docker", "/var/lib/containers"}
 
-// readDisks records the full filesystems in df output, whose columns are filesystem, blocks, used,
-// available, capacity and mount point.
+// readDisks records a cause for each full filesystem in the output of df. The columns are
+// filesystem, blocks, used, available, capacity and mount point.
 func (n *nodeExport) readDisks(text []byte) {
 	seen := map[string]bool{} // report a filesystem once, even if it has several mounts
 	for _, mount := range watchedMounts {

@@ -49,7 +49,7 @@ type Options struct {
 	Cluster  string
 	Provider provider.Provider
 	Machines []Machine
-	// API is the cluster's API client. If it is nil, APIError holds the reason, or is also nil if
+	// API is the cluster's API client. If API is nil, APIError holds the reason. Both are nil if
 	// the cluster never had an API server.
 	API      *inventory.API
 	APIError error
@@ -57,7 +57,7 @@ type Options struct {
 	Since time.Time
 	// Dir is the output directory. It must be empty or not exist.
 	Dir string
-	// Reporter, if not nil, receives a step for each machine.
+	// Reporter, if not nil, shows a progress step for each machine.
 	Reporter status.Reporter
 	// MaxNodeSize is the size limit per machine, in bytes. The default is 64 MiB.
 	MaxNodeSize int
@@ -156,7 +156,7 @@ func (e *export) miss(what string, err error) {
 	}
 	text := oneLine(err.Error())
 	if ended := e.ended(); ended != nil && isCancellation(err, ended) {
-		text = ended.Error() // the interrupted operation does not matter
+		text = ended.Error() // report only the reason for the cancellation
 	} else if failed, ok := errors.AsType[*provider.ExecError](err); ok {
 		text = fmt.Sprintf("command exited with status %d: %s", failed.Code, oneLine(failed.Output))
 	}

@@ -30,7 +30,8 @@ type nodeExport struct {
 	mu sync.Mutex
 	// lastLines holds each container's last log line, keyed by podKey.
 	lastLines map[string]lastLine
-	// containers are the runtime's container statuses. asked is set if the query succeeded.
+	// containers holds the container statuses from the runtime. The asked field is true if the
+	// runtime returned them successfully.
 	containers []container
 	asked      bool
 }
@@ -46,7 +47,7 @@ func (n *nodeExport) gather(ctx context.Context) {
 	}
 	var background sync.WaitGroup
 	if n.State == provider.StateRunning {
-		// Run this concurrently, because the container runtime may hang.
+		// Query the container runtime in the background, because it may hang.
 		background.Go(func() { n.containerStates(ctx) })
 		for _, s := range sources(n.ID, *n.Runtime, n.Since) {
 			n.command(ctx, s)
@@ -86,7 +87,7 @@ func (n *nodeExport) command(ctx context.Context, s source) {
 	}
 }
 
-// run runs a command in the node with the commandTimeout timeout.
+// run executes a command in the node, and gives up after commandTimeout.
 func (n *nodeExport) run(ctx context.Context, args []string, stdout io.Writer) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, commandTimeout, fmt.Errorf("%s timed out after %s", args[0], commandTimeout))
 	defer cancel()
@@ -101,9 +102,9 @@ func (n *nodeExport) configuration(ctx context.Context, paths []string) {
 	}
 }
 
-// podScript streams the logs in /var/log/pods as a tar archive, newest first. It follows symlinks,
-// which Docker uses, only into a runtime's log directory, because a pod may be able to create
-// symlinks there.
+// podScript streams the logs in /var/log/pods as a tar archive, newest first. With Docker, these
+// logs are symlinks. The script follows a symlink only if it points into a runtime's log directory,
+// because a pod may be able to create its own symlinks in /var/log/pods.
 const podScript = `cd /var/log/pods 2>/dev/null || exit 0
 find . -name '*.log*' ! -name '*.gz' -printf '%T@ %p\n' | sort -rn | cut -d' ' -f2- | while IFS= read -r f; do
 	[ -f "$f" ] || continue
@@ -152,8 +153,8 @@ func (n *nodeExport) unpackRun(ctx context.Context, below string, args []string)
 	return cmp.Or(err, <-ended)
 }
 
-// unpackCopy is like unpack for a path in the machine, which need not be running. It ignores a
-// missing path.
+// unpackCopy copies a path out of the machine and extracts it as unpack does. The machine does not
+// need to be running. A missing path is ignored.
 func (n *nodeExport) unpackCopy(ctx context.Context, file, below string, take wanted, limit int64) error {
 	stream, err := n.Provider.CopyFrom(ctx, n.ID, file)
 	if errors.Is(err, provider.ErrNotFound) {
@@ -188,7 +189,7 @@ func (n *nodeExport) containerStates(ctx context.Context) {
 	n.containers, n.asked = found, err == nil
 }
 
-// inspectAll writes the "crictl inspect" output of all containers to states.
+// inspectAll runs "crictl inspect" on all containers and writes the output to the given buffer.
 func (n *nodeExport) inspectAll(ctx context.Context, states *bytes.Buffer) error {
 	var ids bytes.Buffer
 	if err := n.run(ctx, slices.Concat(n.Runtime.Debug, []string{"ps", "--all", "--quiet"}), &ids); err != nil {

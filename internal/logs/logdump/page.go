@@ -21,7 +21,8 @@ type page struct {
 	Groups []pageGroup
 }
 
-// pageGroup holds the files of one machine or of the API.
+// pageGroup is a section of the HTML page. It lists the files exported from one machine or from the
+// API server.
 type pageGroup struct {
 	Title string
 	Node  *NodeSummary

@@ -32,25 +32,25 @@ const (
 	auditFile      = "audit.log"
 )
 
-// source is an exported file and the command that produces it on a running node.
+// source describes a file to export and the command that produces its content on a running node.
 type source struct {
 	file  string
 	args  []string
 	limit int
-	// read, if not nil, scans the file's content for causes.
+	// read, if not nil, scans the file's content for likely causes of a failure.
 	read func(n *nodeExport, text []byte)
 }
 
-// kernelScript prints the kernel's OOM kills in the machine whose ID is $1, matched by cgroup name.
-// The rest of the kernel log belongs to the host and must not be exported.
+// kernelScript prints the kernel's OOM kill messages for one machine. It looks for the machine's ID
+// ($1) in the cgroup name. The rest of the kernel log belongs to the host and must not be exported.
 const kernelScript = `dmesg --time-format=iso 2>/dev/null | grep oom-kill: | grep -F "$1" | tail -n 1000; true`
 
-// auditScript prints the last $2 bytes of the audit log $1, which exists only on control plane
-// nodes.
+// auditScript prints the last $2 bytes of the audit log at path $1. Only control plane nodes have
+// an audit log.
 const auditScript = `[ ! -f "$1" ] || tail -c "$2" "$1"`
 
-// sources returns the files to export from a running node, most useful first, because the last ones
-// are dropped when the size limit is reached.
+// sources returns the files to export from a running node. The most useful files come first,
+// because later files are dropped once the size limit is reached.
 func sources(id string, runtime cri.Runtime, since time.Time) []source {
 	units := func(names ...string) []string { return journal.Query{Units: names, Since: since}.Args() }
 	states := append([]string{"systemctl", "show", "--property=" + unitProperties, cri.KubeletUnit}, runtime.Units...) // units that must be running

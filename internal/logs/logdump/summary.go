@@ -37,7 +37,7 @@ type NodeSummary struct {
 	Role    string `json:"role"`
 	State   string `json:"state"`
 	Runtime string `json:"runtime,omitempty"`
-	// Bytes is the total size of the machine's files, and Cut the number of truncated files.
+	// Bytes is the total size of the machine's files. Cut is the number of truncated files.
 	Bytes int `json:"bytes"`
 	Cut   int `json:"cut,omitempty"`
 }
@@ -133,7 +133,8 @@ func (s *Summary) CausesText() string {
 	return encode.Terminal(b.String())
 }
 
-// Said formats the cause as one line, prefixed with the node name unless the text includes it.
+// Said formats the cause as one line. It prepends the node name unless the text already includes
+// it.
 func (c Cause) Said() string {
 	text := c.Text
 	if c.Node != "" && !slices.Contains(strings.Fields(text), c.Node) {

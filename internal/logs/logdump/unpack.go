@@ -17,7 +17,7 @@ import (
 	"github.com/kluster-project/kluster/internal/logs/collect"
 )
 
-// wanted reports whether to extract a file from a tar archive.
+// wanted is a filter that selects the files to extract from a tar archive.
 type wanted func(name string) bool
 
 func anyFile(string) bool { return true }
@@ -27,9 +27,9 @@ func logsOnly(name string) bool {
 	return strings.Contains(base, ".log") && !strings.HasSuffix(base, ".gz")
 }
 
-// unpack extracts a tar archive from a machine into a subdirectory (below) of the machine's
-// directory. The archive is untrusted, so unpack skips links, devices and paths that escape the
-// directory. limit is the maximum number of bytes to read; 0 means no limit.
+// unpack extracts a tar archive into the given subdirectory of the machine's export directory. The
+// archive is untrusted, so unpack skips links, devices and paths that escape the directory. It
+// reads at most limit bytes; 0 means no limit.
 func (n *nodeExport) unpack(stream io.Reader, below string, take wanted, limit int64) error {
 	limited := &io.LimitedReader{R: stream, N: cmp.Or(limit, 1<<62)}
 	for archive := tar.NewReader(limited); ; {
@@ -81,14 +81,15 @@ func isPodLog(name string) bool {
 // podKey returns the key that identifies a container in a pod.
 func podKey(namespace, pod, container string) string { return namespace + "/" + pod + "/" + container }
 
-// lastLine is the last line of a container's log. attempt is the restart count that the log file
-// belongs to.
+// lastLine is the last line of a container's log. Its attempt field identifies the run that wrote
+// the line, by restart count.
 type lastLine struct {
 	attempt    int
 	file, text string
 }
 
-// remember records a container's last log line, from its latest run that logged anything.
+// remember records a container's last log line. If the container has restarted, it keeps the line
+// from the most recent run that has any output.
 func (n *nodeExport) remember(name string, text []byte) {
 	parts := strings.Split(name, "/")
 	who := strings.Split(parts[1], "_")
@@ -154,7 +155,8 @@ func lineTime(line []byte) (time.Time, bool) {
 	return at, err == nil
 }
 
-// sinceWriter discards lines until it sees one with a timestamp at or after since.
+// sinceWriter drops old log lines. It starts to pass lines through at the first timestamp that is
+// not earlier than its since field.
 type sinceWriter struct {
 	since time.Time
 	w     io.Writer
@@ -162,7 +164,7 @@ type sinceWriter struct {
 	line  []byte // incomplete line
 }
 
-// maxLineLength exceeds the longest log line that a runtime writes.
+// maxLineLength is an upper bound on the length of a log line written by a container runtime.
 const maxLineLength = 64 << 10
 
 func (s *sinceWriter) Write(p []byte) (int, error) {

@@ -18,8 +18,8 @@ var (
 	hidden   [][]byte // longest first, so that no value is only partly redacted
 )
 
-// Hide registers values for Text to redact for the lifetime of the process, both verbatim and in
-// their JSON, URL and base64 encodings. It ignores values shorter than four bytes.
+// Hide registers secret values that the Text function must redact from now on. Text also redacts
+// their JSON, URL and base64 encodings. Hide ignores values shorter than four bytes.
 func Hide(values ...string) {
 	hiddenMu.Lock()
 	defer hiddenMu.Unlock()

@@ -11,9 +11,9 @@ import (
 // lastApplied is the annotation in which kubectl keeps a copy of an object.
 const lastApplied = "kubectl.kubernetes.io/last-applied-configuration"
 
-// Object removes managedFields from a Kubernetes object and redacts its secrets: a Secret's data
-// and, in other objects, name/value pairs (such as env entries) whose name suggests a secret. The
-// serialized object must still be passed through Text.
+// Object removes managedFields from a Kubernetes object and redacts its secrets. In a Secret, it
+// redacts the data. In other objects, it redacts name/value pairs, such as env entries, whose name
+// suggests a secret. The caller must still pass the serialized object to Text.
 func Object(object *unstructured.Unstructured) {
 	object.SetManagedFields(nil)
 	if object.GetKind() != "Secret" {

@@ -21,11 +21,11 @@ type rule struct {
 // characters, such as "false", are not redacted.
 const named = `client-key-data|certificate-?key|[a-z0-9_-]*(?:token|api[-_]?key|access[-_]?key|secret[-_]?key|client[-_]?secret)`
 
-// passwords matches the names whose values are redacted regardless of length.
+// passwords matches the names of password fields, whose values are redacted regardless of length.
 const passwords = `[a-z0-9_-]*(?:password|passwd|passphrase)`
 
-// whole are the rules applied to the entire text, because a match may span lines. hint is a
-// substring of every match, which allows most texts to be skipped cheaply.
+// whole lists the rules that run on the entire text, because their matches may span lines. Each
+// rule has a hint, a substring of every match, so that most texts can be skipped cheaply.
 var whole = []struct {
 	hint string
 	rule
@@ -40,8 +40,8 @@ var whole = []struct {
 	{"LS0tLS1CRUdJTiB", rule{regexp.MustCompile(`LS0tLS1CRUdJTiB(?:QUklWQVRF|SU0EgUFJJVkFURS|FQyBQUklWQVRF|FTkNSWVBURUQgUFJJVkFURS)[A-Za-z0-9+/=]*`), "(private key)"}},
 }
 
-// inLines are the rules for secrets that span one or two lines. The first line always contains one
-// of words, ignoring case.
+// inLines lists the rules for secrets that span one or two lines. The first line of a match always
+// contains a keyword from the words list, ignoring case.
 var inLines = []rule{
 	{regexp.MustCompile(`(?i)\b(bearer|basic)\s+[A-Za-z0-9+/=._~-]{8,}`), "$1 (credentials)"},
 	// YAML and JSON fields, flags, variables and name/value pairs.
@@ -73,8 +73,8 @@ func Text(text []byte) []byte {
 	return lines(bootstrapTokens(text))
 }
 
-// lines applies inLines only to lines that contain one of words, and to the following line, because
-// the regular expressions are slow.
+// lines applies the inLines rules to text. The regular expressions are slow, so they run only on
+// each line that contains a keyword and on the line after it.
 func lines(text []byte) []byte {
 	var out []byte
 	done, from := 0, -1 // text[:done] is already copied; the pending lines start at from
@@ -113,8 +113,8 @@ const (
 	tokenSecret = 16
 )
 
-// bootstrapTokens redacts bootstrap tokens that appear as separate words. Event names have the same
-// format, but usually follow a dash or a slash.
+// bootstrapTokens redacts bootstrap tokens that appear as separate words. It skips matches that
+// follow a dash or a slash, because those are usually Event names, which have the same format.
 func bootstrapTokens(text []byte) []byte {
 	var out []byte
 	done := 0
