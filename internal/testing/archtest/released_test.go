@@ -50,7 +50,8 @@ func TestNothingReleasedIsGone(t *testing.T) {
 	}
 }
 
-var flagLine = regexp.MustCompile(`(?m)^\s+(?:-\w, )?(--[\w-]+)(?: (\w+))?  `)
+// flagLine captures a flag and its type. An uppercase placeholder such as DIR is only help text.
+var flagLine = regexp.MustCompile(`(?m)^\s+(?:-\w, )?(--[\w-]+)(?: ([a-z]\w*)| [A-Z]\w*)?  `)
 
 // commands lists the commands and flags in docs/cli, which a test in internal/cli keeps current.
 func commands(t *testing.T) []string {
