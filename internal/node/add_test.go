@@ -280,14 +280,14 @@ func TestAddStepsTimeOut(t *testing.T) {
 		clustertest.InBubble(t, step, func(t *testing.T) {
 			t.Helper()
 			g := grow(t, 1)
-			before, checkHealth := g.state(t), g.Handle
+			before, handle := g.state(t), g.Handle
 			var hung atomic.Bool // hang only once, since the rollback runs the same command
 			g.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
 				if strings.Contains(strings.Join(cmd.Args, " "), hangs) && hung.CompareAndSwap(false, true) {
 					<-ctx.Done()
 					return 1
 				}
-				return checkHealth(ctx, n, cmd)
+				return handle(ctx, n, cmd)
 			}
 			began := time.Now()
 			_, err := g.add(t.Context(), AddOptions{Role: nodespec.RoleControlPlane, Wait: time.Minute})

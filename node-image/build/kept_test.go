@@ -84,13 +84,13 @@ func TestImportedOutputsNeedNoGo(t *testing.T) {
 	if fresh.Digest() != taken.Digest() || len(taken.Images()) != len(refs) {
 		t.Errorf("images %v with digest %s, not %s", taken.Images(), taken.Digest(), fresh.Digest())
 	}
-	if a, b := archiveText(t, fresh), archiveText(t, taken); !slices.Equal(a, b) {
+	if a, b := blobDigests(t, fresh), archiveText(t, taken); !slices.Equal(a, b) {
 		t.Errorf("the archives hold %q and %q", a, b)
 	}
 }
 
-// archiveText returns the sorted digests of an archive's blobs.
-func archiveText(t *testing.T, a *Archive) []string {
+// blobDigests returns the sorted digests of an archive's blobs.
+func blobDigests(t *testing.T, a *Archive) []string {
 	t.Helper()
 	var names []string
 	for _, b := range a.layout.blobs {

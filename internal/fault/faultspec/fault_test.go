@@ -49,7 +49,7 @@ func TestTable(t *testing.T) {
 func TestProcesses(t *testing.T) {
 	for _, name := range ProcessNames() {
 		p, ok := GetProcess(name)
-		if !ok || (p.Program == "") == (p.Unit == "" && !p.Runtime) {
+		if !ok || (p.Binary == "") == (p.Unit == "" && !p.Runtime) {
 			t.Errorf("%s: it is found in one way: %+v", name, p)
 		}
 	}

@@ -84,16 +84,16 @@ func sendConnect(conn net.Conn, user *url.Userinfo, host string, within time.Dur
 	if err := conn.SetDeadline(time.Now().Add(within)); err != nil {
 		return err
 	}
-	serveRegistry := &http.Request{Method: http.MethodConnect, URL: &url.URL{Opaque: host}, Host: host, Header: http.Header{}}
+	request := &http.Request{Method: http.MethodConnect, URL: &url.URL{Opaque: host}, Host: host, Header: http.Header{}}
 	if user != nil {
 		password, _ := user.Password()
-		serveRegistry.Header.Set("Proxy-Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(user.Username()+":"+password)))
+		request.Header.Set("Proxy-Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(user.Username()+":"+password)))
 	}
-	if err := serveRegistry.Write(conn); err != nil {
+	if err := request.Write(conn); err != nil {
 		return err
 	}
 	// The client sends the first bytes in the tunnel, so this reader cannot buffer any tunnel data.
-	resp, err := http.ReadResponse(bufio.NewReader(conn), serveRegistry)
+	resp, err := http.ReadResponse(bufio.NewReader(conn), request)
 	if err != nil {
 		return err
 	}
