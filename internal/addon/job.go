@@ -75,7 +75,7 @@ func (j *Job) Close() {
 	}
 }
 
-// Prepare fetches the manifests and the images in refs. It does not modify the cluster.
+// Prepare fetches the add-ons' manifests and the given images. It does not modify the cluster.
 func (j *Job) Prepare(ctx context.Context, refs []string, step status.Step) error {
 	release, err := cache.UseCache(ctx, j.env.CacheDir)
 	if err != nil {

@@ -22,11 +22,11 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// A cluster's pod network cannot be replaced: it leaves devices, routes and configuration on the
-// nodes that last until the nodes are deleted.
+// A cluster's pod network cannot be replaced, because its devices, routes and configuration stay on
+// the nodes until the nodes are deleted.
 
-// MayBeNetwork reports whether nodes with the given CNI setting (nodespec.Node.CNI) can get their
-// pod network from an add-on.
+// MayBeNetwork reports whether an add-on can provide the pod network for nodes with the given CNI
+// setting (nodespec.Node.CNI).
 func MayBeNetwork(cni string) bool {
 	return cni == nodespec.NoNetwork || nodespec.AddonNetwork(cni) != ""
 }
@@ -67,7 +67,7 @@ func daemonImages(ctx context.Context, client dynamic.Interface, addon string) (
 	return images, nil
 }
 
-// LoadInstalled loads the images of a cluster's add-ons into nodes, except the pod network's.
+// LoadInstalled loads the images of installed add-ons into nodes. It skips the pod network add-on.
 func LoadInstalled(ctx context.Context, env *cluster.Env, client dynamic.Interface, nodes []provider.Node, step status.Step) error {
 	table, err := addonspec.Load()
 	if err != nil {
@@ -86,9 +86,9 @@ func LoadInstalled(ctx context.Context, env *cluster.Env, client dynamic.Interfa
 	return loadImages(ctx, env, names, nil, nodes, step)
 }
 
-// loadImages loads the images of the named add-ons, under the references in inUse where they match.
-// The references can differ because the cluster may have been created with an upstream image while
-// only kluster's substitute image is available now, or vice versa.
+// loadImages loads the images of the named add-ons and renames them to match the references in
+// inUse. Renaming is needed if the cluster was created with an upstream image but only kluster's
+// substitute image is available now, or vice versa.
 func loadImages(ctx context.Context, env *cluster.Env, names, inUse []string, nodes []provider.Node, step status.Step) error {
 	j, err := NewJob(env, names)
 	if err != nil || len(j.Refs) == 0 {
@@ -147,8 +147,8 @@ func (j *Job) checkNetwork(ctx context.Context, cni string, client kubernetes.In
 		"create a new cluster with it: kluster create --cni %s", j.All[i].Name)
 }
 
-// nonAddonNetwork describes the cluster's pod network when it is not an add-on. It returns "" if
-// the cluster has no pod network.
+// nonAddonNetwork describes a pod network that was not installed as an add-on. It returns "" if the
+// cluster has no pod network.
 func nonAddonNetwork(ctx context.Context, cni string, client kubernetes.Interface) (string, error) {
 	if cni != nodespec.NoNetwork {
 		return "kluster's built-in pod network", nil

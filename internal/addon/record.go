@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	// addonLabel is the label that holds the add-on's name on each of its objects.
+	// addonLabel is set on every object of an add-on. Its value is the add-on's name.
 	addonLabel = "kluster.dev/addon"
 	// Each add-on's record is stored as JSON in a ConfigMap. These constants give the ConfigMap's
 	// name prefix, namespace and data key.
@@ -160,8 +160,8 @@ func (r record) uninstall(ctx context.Context, client dynamic.Interface, step st
 	return remove(ctx, client, own, step)
 }
 
-// remove deletes the objects stage by stage, in reverse order. It waits until a stage's objects and
-// their dependents are gone, because their finalizers may need pods from an earlier stage.
+// remove deletes the objects stage by stage, last stage first. Finalizers may need pods from an
+// earlier stage, so remove waits until each stage's objects and their dependents are gone.
 func remove(ctx context.Context, client dynamic.Interface, stages [][]objectReference, step status.Step) error {
 	foreground := metav1.DeletePropagationForeground
 	for _, stage := range slices.Backward(stages) {

@@ -20,8 +20,8 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// Simulate adds simulated nodes to a cluster that has the kwok add-on and waits until all of them
-// are schedulable.
+// Simulate adds simulated nodes to a cluster and waits until all of them are schedulable. The
+// cluster must have the kwok add-on.
 func Simulate(ctx context.Context, client kubernetes.Interface, v addonspec.Values, count int, reporter status.Reporter) (err error) {
 	step := reporter.Step("simulated nodes", 0)
 	defer func() { step.End(err) }()
@@ -42,12 +42,12 @@ func Simulate(ctx context.Context, client kubernetes.Interface, v addonspec.Valu
 	return waitSimulated(ctx, client, count, step)
 }
 
-// parallelCreates is the number of Nodes created at once. It limits the load on the API server in
-// place of the client's rate limit, which is tuned for polling.
+// parallelCreates limits concurrent Node creations, to protect the API server. The client's rate
+// limit is not used for this, because it is tuned for polling.
 const parallelCreates = 4
 
-// ownerOfSimulated returns a reference to one of kwok's objects, so that uninstalling the add-on
-// garbage-collects the nodes.
+// ownerOfSimulated returns the owner reference for simulated nodes. The owner is an object of the
+// kwok add-on, so uninstalling the add-on garbage-collects the nodes.
 func ownerOfSimulated(ctx context.Context, client kubernetes.Interface) (owner metav1.OwnerReference, err error) {
 	err = cluster.Persist(ctx, "getting the kwok-controller ClusterRole", func(ctx context.Context) error {
 		role, err := client.RbacV1().ClusterRoles().Get(ctx, "kwok-controller", metav1.GetOptions{})

@@ -20,7 +20,7 @@ import (
 // SuiteSource returns the source files of a Kubernetes version's e2e test binary, keyed by name.
 type SuiteSource func(kubernetes string) map[string][]byte
 
-// request describes what a bundle must support.
+// request lists the versions and features that a bundle must support.
 type request struct {
 	kubernetes []string
 	runtimes   []string
@@ -71,10 +71,10 @@ func resolveRequest(env *cluster.Env, kubernetes, runtimes []string, e2e bool, s
 	return req, nil
 }
 
-// images returns the node images that "kluster create" and the e2e runner will look for. There is
-// one image per container runtime and, if there are several runtimes, one that has them all. If e2e
-// tests are requested, each image also has a variant with the conformance images. One more image
-// per version contains the registry binary.
+// images returns the node images that "kluster create" and the e2e runner need. Each container
+// runtime gets its own image. Several runtimes also get a combined image. If e2e tests are
+// requested, each image has a variant that includes the conformance images. Each Kubernetes version
+// also gets an image with the registry binary.
 func (req request) images() []nodeimages.Options {
 	sets := xslices.Map(req.runtimes, func(r string) []string { return []string{r} })
 	if len(req.runtimes) > 1 {

@@ -20,7 +20,6 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// bundleLoad holds the state of a Load call.
 type bundleLoad struct {
 	env *cluster.Env
 	b   *bundlefmt.Bundle
@@ -114,8 +113,8 @@ func (l *bundleLoad) images(ctx context.Context, step status.Step) error {
 	return nil
 }
 
-// sameImage reports whether two images are identical. It compares config digests, or layers if the
-// engine does not report a config digest.
+// sameImage reports whether two images are identical. It compares their config digests. If the
+// container engine does not report a config digest, it compares their layers instead.
 func sameImage(existing provider.Image, other v1.Image) (bool, error) {
 	if existing.Config != "" {
 		id, err := other.ConfigName()

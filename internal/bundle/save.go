@@ -37,7 +37,6 @@ type Info struct {
 	Seconds float64 `json:"seconds"`
 }
 
-// bundleSave holds the state of a Save call.
 type bundleSave struct {
 	env      *cluster.Env
 	opt      SaveOptions
@@ -200,7 +199,7 @@ func (s *bundleSave) total() (bytes int64, err error) {
 	return bytes, nil
 }
 
-// image writes an image's manifest, after any of its layers that are not yet in the bundle.
+// image writes the image layers that the bundle does not have yet, and then the image manifest.
 func (s *bundleSave) image(ctx context.Context, b *bundlefmt.Writer, ref string, img provider.Image, report func(n int64)) error {
 	wanted := map[string]bool{}
 	for _, id := range img.DiffIDs {

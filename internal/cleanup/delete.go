@@ -46,17 +46,17 @@ func Delete(ctx context.Context, env *cluster.Env, name, kubeconfigPath string) 
 		return len(left) > 0, err
 	}
 	ids = append(ids, created...)
-	// Remove the kubeconfig entry even if removing the nodes fails, and vice versa. The kubeconfig
-	// path is recorded only on the nodes.
+	// Try both removals even if one of them fails. The kubeconfig path is recorded only on the
+	// nodes, so it is lost once they are gone.
 	err = errors.Join(removeCreated(ctx, env, sel, created), env.RemoveEntry(ctx, cluster.WithRecordedKubeconfig(paths, nodes), name, ids))
-	if facts, _ := cluster.FactsOf(nodes); len(facts.Unpacked) > 0 { // the helper container of a killed restore may still use these volumes
+	if facts, _ := cluster.FactsOf(nodes); len(facts.Unpacked) > 0 { // an interrupted snapshot restore may have left a container that uses these volumes
 		err = errors.Join(err, nodeimages.SweepBuilds(ctx, env), env.ReleaseUnpacked(ctx, facts))
 	}
 	return len(left) > 0, err
 }
 
-// checkUnlocked fails if another process is changing the cluster. It waits to see whether that
-// process renews its lease, so that CI cleanup can delete the cluster of a killed job.
+// checkUnlocked fails if another process is changing the cluster. It first waits to see whether
+// that process renews its lease. CI cleanup can therefore delete a cluster whose job was killed.
 func checkUnlocked(ctx context.Context, env *cluster.Env, nodes []provider.Node) error {
 	first, err := env.Underway(ctx, nodes)
 	if first == nil || first.Work.Yields {
@@ -83,7 +83,7 @@ func checkUnlocked(ctx context.Context, env *cluster.Env, nodes []provider.Node)
 }
 
 // removeCreated removes the resources with the given creation IDs. It then removes anything else
-// that matches sel, such as orphaned volumes, unless a new cluster is being created by then.
+// that matches sel, such as orphaned volumes. It skips that step if a new cluster has appeared.
 func removeCreated(ctx context.Context, env *cluster.Env, sel provider.Selector, ids []string) error {
 	remove := func(id string) error { return env.Provider.Remove(ctx, withCreation(sel, id)) }
 	if err := errors.Join(xslices.Map(ids, remove)...); err != nil {

@@ -22,8 +22,8 @@ import (
 
 // PruneOptions configures Prune.
 type PruneOptions struct {
-	// Unused is how long an item must have been unused to be pruned. Zero prunes everything that no
-	// cluster uses, including current node images and the contents of loaded bundles.
+	// Unused is the minimum time since an item's last use. If it is zero, Prune removes everything
+	// that no cluster uses, even up-to-date node images and the contents of loaded bundles.
 	Unused time.Duration
 	DryRun bool // only report what would be removed
 }
@@ -54,9 +54,9 @@ type Pruned struct {
 	CacheBytes int64 `json:"cacheBytes"`
 }
 
-// Prune removes unused data from the container engine and the cache: outdated node images that did
-// not come from a bundle, leftovers of killed builds, build outputs, and logs of failed creates. On
-// error, the result lists the items removed so far.
+// Prune removes unused data from the container engine and the cache. This covers outdated node
+// images (except images from bundles), leftovers of killed builds, build outputs, and the logs of
+// failed cluster creations. On error, the result lists the items removed so far.
 func Prune(ctx context.Context, env *cluster.Env, opt PruneOptions) (*Pruned, error) {
 	p := &pruner{env: env, opt: opt, result: &Pruned{Items: []PrunedItem{}, DryRun: opt.DryRun}}
 	release, err := cache.Alone(env.CacheDir) // blocks concurrent cluster creation, which also uses the cache
@@ -75,7 +75,6 @@ func Prune(ctx context.Context, env *cluster.Env, opt PruneOptions) (*Pruned, er
 	return p.result, nil
 }
 
-// pruner holds the state of a Prune call.
 type pruner struct {
 	env    *cluster.Env
 	opt    PruneOptions
@@ -130,8 +129,8 @@ func (p *pruner) failures(context.Context) error {
 	return nil
 }
 
-// images removes node images that no node uses. If Unused is set, it keeps current images and
-// images loaded from a bundle.
+// images removes unused node images. Up-to-date images and images from a bundle are removed only if
+// PruneOptions.Unused is zero.
 func (p *pruner) images(ctx context.Context) error {
 	held, err := p.env.ImageStore().Images(ctx, provider.Selector{nodespec.LabelManifest: ""})
 	if err != nil {
@@ -171,7 +170,7 @@ func (p *pruner) images(ctx context.Context) error {
 	return nil
 }
 
-// fromBundle reports whether the image was loaded from a bundle of any kluster version.
+// fromBundle reports whether the image came from a bundle, whichever kluster version wrote it.
 func (p *pruner) fromBundle(img provider.Image) (bool, error) {
 	for _, ref := range img.Refs {
 		if yes, err := build.Brought(p.env.CacheDir, ref); yes || err != nil {
@@ -197,8 +196,8 @@ func (p *pruner) usedImages(ctx context.Context) (map[string]bool, error) {
 	return used, nil
 }
 
-// current reports whether img is up to date: this kluster version might build the same image for
-// img's Kubernetes version and container runtimes.
+// current reports whether img is up to date, meaning that this kluster version might build the same
+// image for the same Kubernetes version and container runtimes.
 func (p *pruner) current(ctx context.Context, img provider.Image) bool {
 	manifest, err := nodeimages.ManifestOf(img)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cli/command"
 )
 
-// aliases maps commands to their aliases. A key is either the path of one command, or a bare name
+// aliases maps commands to their aliases. A key is either a full command path, or a single word
 // that matches every command with that name.
 var aliases = map[string][]string{
 	"list":      {"ls"},
@@ -40,8 +40,8 @@ var aliases = map[string][]string{
 	"versions": {"version"},
 }
 
-// addAliases adds aliases to cmd and its subcommands. It also makes kind's --name an alias for
-// --cluster on commands that have no --name flag of their own.
+// addAliases adds aliases to cmd and its subcommands. For compatibility with kind, it also makes
+// --name an alias for --cluster, unless the command has its own --name flag.
 func addAliases(cmd *cobra.Command) {
 	for _, key := range []string{cmd.Name(), pathOf(cmd)} {
 		if names, ok := aliases[key]; ok {
@@ -106,8 +106,8 @@ func clusterWord(check cobra.PositionalArgs) cobra.PositionalArgs {
 	}
 }
 
-// notAGroup rejects "kluster create registry" and similar commands, where the user probably meant
-// "kluster registry create" rather than a cluster named "registry".
+// notAGroup rejects a cluster name that is also a command group. For example, a user who types
+// "kluster create registry" probably means "kluster registry create".
 func notAGroup(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil

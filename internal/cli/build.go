@@ -20,7 +20,6 @@ func newBuildCmd(a *app) *cobra.Command {
 	return command.NewGroupCmd("build", "Build node images", newBuildNodeImageCmd(a))
 }
 
-// buildNodeImageOptions are the flags of "build node-image".
 type buildNodeImageOptions struct {
 	version     string
 	runtimes    []string

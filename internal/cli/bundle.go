@@ -22,7 +22,6 @@ func newBundleCmd(a *app) *cobra.Command {
 	return command.NewGroupCmd("bundle", "Save, load and push bundles for offline use", newBundleSaveCmd(a), newBundleLoadCmd(a), newBundlePushCmd(a))
 }
 
-// bundleOptions are the flags and argument of "bundle save".
 type bundleOptions struct {
 	file     string
 	versions []string
@@ -89,7 +88,7 @@ func newBundleSaveCmd(a *app) *cobra.Command {
 	return cmd
 }
 
-// oneFile requires exactly one file name. The what parameter describes the file in the error.
+// oneFile requires exactly one file name. Its argument describes the file in the error message.
 func oneFile(what string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) != 1 || args[0] == "" {

@@ -16,7 +16,6 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
-// createOptions are the flags of "create".
 type createOptions struct {
 	flags      clusterconfig.Flags
 	file       string

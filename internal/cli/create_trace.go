@@ -10,8 +10,8 @@ import (
 	"github.com/kluster-project/kluster/internal/cli/command"
 )
 
-// traced calls the create function with a trace recorder in its context, and writes the trace file
-// even if the call fails. If no trace file was requested, nothing is recorded.
+// traced calls the create function and records a trace of the call. It writes the trace file even
+// if the call fails. If no trace file was requested, nothing is recorded.
 func (a *app) traced(ctx context.Context, out command.OutFile, create func(context.Context) error) error {
 	file := out.Path
 	if file == "" {

@@ -17,7 +17,6 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
 )
 
-// deleteOptions are the flags and argument of "delete".
 type deleteOptions struct {
 	name       string
 	all        bool
@@ -101,9 +100,9 @@ func runDelete(ctx context.Context, a *app, opts *deleteOptions) error {
 	return a.PrintNames([]string{name}, nil)
 }
 
-// safeToDeleteUnnamed reports whether the only existing cluster may be deleted when the user did
-// not name it. A cluster whose nodes are pods may belong to another user of the host cluster. A
-// cluster in the container engine may be the host of the cluster that the user means to delete.
+// safeToDeleteUnnamed reports whether "kluster delete" without a name may delete the only cluster.
+// There are two risks. If the nodes are pods, the cluster may belong to another user. If the nodes
+// are containers, the cluster may be hosting the cluster that the user meant to delete.
 func safeToDeleteUnnamed(only, current string, pods bool) bool {
 	host := naming.HostOf(current)
 	if pods {

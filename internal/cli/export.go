@@ -21,7 +21,6 @@ import (
 	"github.com/kluster-project/kluster/internal/logs/logdump"
 )
 
-// formatTar is the output format that writes a tar archive.
 const formatTar = "tar"
 
 func newExportCmd(a *app) *cobra.Command {
@@ -56,7 +55,6 @@ func newExportKubeconfigCmd(a *app) *cobra.Command {
 	return cmd
 }
 
-// exportOptions are the flags and argument of "export logs".
 type exportOptions struct {
 	cluster, dir string
 	since        time.Duration
@@ -151,8 +149,8 @@ func (a *app) printCauses(s *logdump.Summary) {
 	}
 }
 
-// exportTar exports the logs to a temporary directory, and writes a tar archive of it to DIR.tar or
-// standard output. DIR.tar does not appear until the archive is complete.
+// exportTar exports the logs to a temporary directory, and then archives that directory to DIR.tar
+// or standard output. DIR.tar does not appear until the archive is complete.
 func (a *app) exportTar(ctx context.Context, env *cluster.Env, opt logs.ExportOptions) (err error) {
 	target, parent, name := opt.Dir, "", defaultLogDir(opt.Cluster) // "" is the default temporary directory
 	if target != "" {

@@ -37,7 +37,6 @@ const getKubeconfigExample = `  # Save the admin kubeconfig to a file
   # Create a kubeconfig for the user "dev" that expires in 8 hours
   kluster get kubeconfig --user dev --group readers --expires 8h --out dev.conf`
 
-// kubeconfigOptions are the flags of "get kubeconfig".
 type kubeconfigOptions struct {
 	user   certs.UserOptions
 	out    command.OutFile

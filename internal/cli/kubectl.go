@@ -19,7 +19,6 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// kubectlOptions are the flags and arguments of "kubectl".
 type kubectlOptions struct {
 	cluster string
 	save    command.OutFile
@@ -108,8 +107,8 @@ func runKubectl(ctx context.Context, a *app, opts *kubectlOptions) error {
 }
 
 // kubectlCluster selects the cluster like App.Existing, but also honors a --cluster flag among the
-// kubectl arguments. That flag is still passed to kubectl, so runHostKubectl adds a cluster with
-// that name to the kubeconfig.
+// kubectl arguments. kubectl receives that flag too, so runHostKubectl adds a matching cluster
+// entry to the kubeconfig.
 func (a *app) kubectlCluster(ctx context.Context, opts *kubectlOptions) (*cluster.Env, string, error) {
 	env, err := a.Env(ctx)
 	if err != nil {

@@ -20,7 +20,7 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
 )
 
-// hostKubectl is a kubectl next to the kluster binary or on the PATH.
+// hostKubectl is a kubectl binary found in kluster's own directory or on the PATH.
 type hostKubectl struct{ path, version string }
 
 // hostKubectls returns the host's kubectl binaries and their versions. It is slow, so the caller

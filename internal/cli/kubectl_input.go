@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// kubectlArgs returns the kubectl arguments before "--". The rest is a command for a container.
+// kubectlArgs returns the arguments before "--". Later arguments form a container's command.
 func kubectlArgs(args []string) []string {
 	if i := slices.Index(args, "--"); i >= 0 {
 		return args[:i]
@@ -43,8 +43,8 @@ func asksForInput(arg string) bool {
 	return ok && strings.HasPrefix(strings.TrimLeft(short, "qt"), "i") && !strings.HasSuffix(arg, "=false")
 }
 
-// wantsTerminal reports whether standard input is a terminal and kubectl needs one: for edit, or
-// for exec, run and attach with -t.
+// wantsTerminal reports whether standard input is a terminal and the kubectl command needs a
+// terminal. "edit" always does; "exec", "run" and "attach" do with -t.
 func (a *app) wantsTerminal(args []string) bool {
 	isTTYFlag := func(arg string) bool {
 		return arg == "--tty" || arg == "--tty=true" || arg == "-t" || strings.HasPrefix(arg, "-it") || strings.HasPrefix(arg, "-ti")

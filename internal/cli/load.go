@@ -79,8 +79,9 @@ func newLoadCmd(a *app) *cobra.Command {
 	return cmd
 }
 
-// loadSources returns the image sources that the flags or arguments select. If there are positional
-// arguments, --name means the cluster name, as in kind, and is copied to opts.Cluster.
+// loadSources returns the image sources that the flags or arguments select. With positional
+// arguments, it follows kind and treats --name as the cluster name, which it copies to
+// opts.Cluster.
 func loadSources(cmd *cobra.Command, opts *load.Options, args []string) ([]load.Options, error) {
 	hasFlag := opts.Archive != "" || opts.Layout != ""
 	switch {
@@ -106,8 +107,8 @@ var (
 	archiveName  = regexp.MustCompile(`\.(tar|tar\.gz|tgz)$`)
 )
 
-// sourcesOfArgs converts arguments to image sources. Each archive or OCI layout is its own source,
-// and all image names together form one more.
+// sourcesOfArgs converts arguments to image sources. Each archive or OCI layout becomes a separate
+// source. All image names are grouped into a single source.
 func sourcesOfArgs(args []string) []load.Options {
 	form := "" // kind's subcommand
 	if len(args) > 0 && (args[0] == "docker-image" || args[0] == "image-archive") {

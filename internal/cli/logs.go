@@ -14,7 +14,6 @@ import (
 	"github.com/kluster-project/kluster/internal/logs"
 )
 
-// logsOptions are the flags and argument of "logs".
 type logsOptions struct {
 	cluster, node string
 	units         []string

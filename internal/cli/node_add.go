@@ -16,7 +16,6 @@ import (
 	"github.com/kluster-project/kluster/internal/node"
 )
 
-// nodeAddOptions are the flags of "node add".
 type nodeAddOptions struct {
 	node.AddOptions
 	role, output command.Choice

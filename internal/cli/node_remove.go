@@ -12,7 +12,6 @@ import (
 	"github.com/kluster-project/kluster/internal/node"
 )
 
-// nodeRemoveOptions are the flags of "node remove".
 type nodeRemoveOptions struct {
 	node.RemoveOptions
 	output command.Choice

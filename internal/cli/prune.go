@@ -19,7 +19,6 @@ import (
 // pruneAfter is how long unused cache entries are kept.
 const pruneAfter = 14 * 24 * time.Hour
 
-// pruneOptions are the flags of "prune".
 type pruneOptions struct {
 	all, dryRun, yes bool
 	output           command.Choice
@@ -109,7 +108,7 @@ func (a *app) confirm(ctx context.Context, found *cleanup.Pruned) error {
 	}
 }
 
-// printPruned prints the removed items, even if err reports that pruning failed partway.
+// printPruned prints the removed items, even if pruning failed partway.
 func (a *app) printPruned(format string, p *cleanup.Pruned, err error) error {
 	a.Close()
 	if p == nil || err != nil && len(p.Items) == 0 {

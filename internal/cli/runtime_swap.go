@@ -14,7 +14,6 @@ import (
 	"github.com/kluster-project/kluster/internal/node/runtimeswap"
 )
 
-// runtimeSwapOptions are the flags of "runtime swap".
 type runtimeSwapOptions struct {
 	runtimeswap.Options
 	all    bool

@@ -13,7 +13,7 @@ func allBut(refused ...cluster.State) []cluster.State {
 	return slices.DeleteFunc(slices.Clone(cluster.States), func(s cluster.State) bool { return slices.Contains(refused, s) })
 }
 
-// Sets of cluster states that several commands accept.
+// These variables are the sets of cluster states that several commands share.
 var (
 	// anyState is for commands that work in every state or do not act on an existing cluster.
 	anyState = cluster.States
@@ -26,13 +26,14 @@ var (
 	liveNodes = allBut(cluster.Stopping, cluster.Stopped, cluster.Paused)
 	// usesAPI is for commands that need the API server.
 	usesAPI = []cluster.State{cluster.Running, cluster.Degraded, cluster.Incomplete, cluster.Locked}
-	// changes is for commands that take the cluster lock and need the API server.
+	// "changes" is for commands that take the cluster lock and need the API server.
 	changes = []cluster.State{cluster.Running, cluster.Degraded}
-	// repairs is for commands that work without etcd quorum, or explain how to restore it.
+	// "repairs" is for commands that work without etcd quorum or that explain how to restore
+	// quorum.
 	repairs = []cluster.State{cluster.Running, cluster.Degraded, cluster.Unreachable}
-	// power is for commands that stop or start nodes.
+	// "power" is for commands that stop or start nodes.
 	power = allBut(cluster.Creating, cluster.Locked)
-	// powerUnlessStopped is like power, for commands that cannot act on a stopped cluster.
+	// powerUnlessStopped is like "power", but for commands that cannot act on a stopped cluster.
 	powerUnlessStopped = allBut(cluster.Creating, cluster.Locked, cluster.Stopping, cluster.Stopped)
 )
 

@@ -113,8 +113,8 @@ func (env *Env) SendClientsTo(ctx context.Context, balancers []provider.Node, se
 	return nil
 }
 
-// setBalancerServers rewrites the load balancer's configuration file and applies it. See
-// SettleBalancer for the how parameter.
+// setBalancerServers rewrites the load balancer's configuration file and applies it. It passes its
+// variadic arguments to SettleBalancer.
 func (env *Env) setBalancerServers(ctx context.Context, lb provider.Node, servers []loadbalancer.Backend, how ...string) error {
 	kind := BalancerKind(lb)
 	config, err := env.ReadFile(ctx, lb.ID, kind.File)
@@ -156,8 +156,8 @@ func (env *Env) PutFiles(ctx context.Context, n provider.Node, files ...nodespec
 	return env.Provider.CopyTo(ctx, n.ID, "/", archive)
 }
 
-// Balancers returns the load balancer machines that kluster configures. It omits load balancers
-// that are Services in a host cluster.
+// Balancers returns the load balancer machines that kluster configures. It omits any load balancer
+// that is implemented as a Service in a host cluster.
 func Balancers(machines []provider.Node) []provider.Node {
 	return xslices.Filter(machines, func(n provider.Node) bool { return IsLoadBalancer(n) && n.Service == "" })
 }
@@ -165,8 +165,8 @@ func Balancers(machines []provider.Node) []provider.Node {
 // ErrNoAPI is returned when a cluster has no running control plane.
 var ErrNoAPI = errors.New("the cluster has no running control plane")
 
-// OwnAPIServes checks that the API server on control plane n is ready. That server uses only its
-// local etcd member, so readiness implies that the member has quorum.
+// OwnAPIServes checks that the API server on control plane n is ready. Each API server uses only
+// its local etcd member, so success also means that this etcd member has quorum.
 func (env *Env) OwnAPIServes(ctx context.Context, n provider.Node) error {
 	ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
 	defer cancel()

@@ -14,9 +14,9 @@ import (
 
 var errNoAPIPort = errors.New("the container that publishes the API server port no longer exists")
 
-// apiOf returns the machine that publishes the API server port on the host, and that port. The
-// machine is usually the load balancer. With kind's naming scheme and a single control plane, it is
-// the control plane.
+// apiOf returns the machine that publishes the API server port on the host, and that port. This is
+// usually the load balancer. A cluster with kind's naming scheme and a single control plane
+// publishes the port on the control plane instead.
 func apiOf(nodes []provider.Node) (provider.Node, provider.Port, error) {
 	for _, role := range []nodespec.Role{nodespec.RoleLoadBalancer, nodespec.RoleControlPlane} {
 		for _, n := range nodes {
@@ -53,7 +53,7 @@ func ServerOf(nodes []provider.Node, from provider.Access) (string, error) {
 // virtual IP, if the cluster has one.
 func InternalServer(nodes []provider.Node) (string, error) {
 	for _, n := range nodes {
-		f, _ := FactsOf([]provider.Node{n}) // try every machine: the load balancer is labeled before the network exists
+		f, _ := FactsOf([]provider.Node{n}) // check each machine, because the load balancer's labels predate the network
 		if addr := f.VirtualAddr(); addr.IsValid() {
 			return urlOf(addr.String(), nodespec.APIServerPort), nil
 		}
@@ -66,8 +66,8 @@ func urlOf(host string, port int) string {
 	return "https://" + net.JoinHostPort(host, strconv.Itoa(port))
 }
 
-// reachable converts a listen address to an address that clients can dial. It maps a wildcard
-// address to loopback, for which the API server's certificate is valid.
+// reachable converts a listen address to an address that clients can dial. A wildcard address
+// becomes the loopback address, which the API server's certificate covers.
 func reachable(addr netip.Addr) netip.Addr {
 	switch addr {
 	case netip.IPv4Unspecified():

@@ -61,8 +61,8 @@ func (env *Env) ExitedError(ctx context.Context, n provider.Node) error {
 	return failure.With(err, failure.Output(string(redact.Text(console.Bytes()))))
 }
 
-// PollUntil calls the ask function repeatedly until it returns true or an error, or until ctx is
-// done. On a busy host, PollUntil polls less often to leave CPU time for the work being awaited.
+// PollUntil calls the given function repeatedly until it returns true or an error, or until ctx is
+// done. On a busy host, it polls less often to leave CPU time for the awaited work.
 func PollUntil(ctx context.Context, every time.Duration, ask func(context.Context) (bool, error)) error {
 	for pace := wait.EveryExpensive(every); ; {
 		ok, err := ask(ctx)

@@ -37,7 +37,7 @@ type Env struct {
 type Options struct {
 	// Reporter receives the progress of long operations.
 	Reporter status.Reporter
-	// CacheDir holds built components and the logs of clusters that failed to be created.
+	// CacheDir holds built components and the logs of failed cluster creations.
 	CacheDir string
 	// Images is the repository of published node images, such as "ghcr.io/kluster-project/node".
 	// Empty means none.

@@ -15,8 +15,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// PortError converts an error from listening on a requested address into a user-facing error. It
-// returns nil for a permission error.
+// PortError converts a failure to listen on a requested address into a user-facing error. It
+// returns nil if the failure is a permission error.
 func PortError(what string, err error) error {
 	switch {
 	case errors.Is(err, syscall.EACCES): // the container engine may bind ports that this user cannot
@@ -48,8 +48,8 @@ func (e *ExistsError) Hint() string {
 // ExitCode returns failure.CodeHost.
 func (e *ExistsError) ExitCode() int { return failure.CodeHost }
 
-// LostName returns the error to report when the name of a new cluster's first container is already
-// taken. If another process is creating the same cluster, the error identifies that process.
+// LostName returns the error to report when a new cluster's first container has a name conflict. If
+// another process is creating the same cluster, the error identifies that process.
 func (env *Env) LostName(ctx context.Context, name string, taken error) error {
 	for began := time.Now(); time.Since(began) < raceTime && wait.For(ctx, racePoll); {
 		if _, err := env.DeadCreations(ctx, name); err != nil {
@@ -84,9 +84,8 @@ func (env *Env) DeadCreations(ctx context.Context, name string) ([]string, error
 	return dead, nil
 }
 
-// ClearName removes everything left by abandoned attempts to create the named cluster (see
-// DeadCreations). It selects objects by creation ID, so it does not affect a concurrent new
-// attempt.
+// ClearName removes the leftovers of abandoned attempts to create the named cluster (see
+// DeadCreations). It selects objects by creation ID, so a concurrent new attempt is not affected.
 func (env *Env) ClearName(ctx context.Context, name string) error {
 	dead, err := env.DeadCreations(ctx, name)
 	if err != nil {
@@ -102,12 +101,13 @@ func (env *Env) ClearName(ctx context.Context, name string) error {
 	return nil
 }
 
-// creations groups a cluster's machines by creation ID. An ID maps to nil if only its network
-// remains.
+// creations groups a cluster's machines by creation ID. An ID that has a network but no machines
+// maps to nil.
 func (env *Env) creations(ctx context.Context, name string) (map[string][]provider.Node, error) {
 	sel := provider.Selector{nodespec.LabelCluster: name}
-	// List networks before machines. A new cluster gets its first machine before its network, so
-	// this order never mistakes the network of a new cluster for a leftover.
+	// List networks before machines. A new cluster's first machine is created before its network.
+	// With this order, a new network is always seen with its machine and cannot look like a
+	// leftover.
 	nets, err := env.Provider.Networks(ctx, sel)
 	if err != nil {
 		return nil, err
@@ -169,8 +169,8 @@ func (env *Env) StateOf(ctx context.Context, nodes []provider.Node) (CreateState
 	return CreateRuns, by, nil
 }
 
-// IsMade reports whether cluster creation completed. It looks on the control planes for the marker
-// file that is written as the last step.
+// IsMade reports whether cluster creation completed. The last step of creation writes a marker file
+// on the control planes, and IsMade checks for that file.
 func (env *Env) IsMade(ctx context.Context, nodes []provider.Node) (bool, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, InspectTimeout, fmt.Errorf("the container engine did not respond within %v", InspectTimeout))
 	defer cancel()
@@ -182,8 +182,8 @@ func (env *Env) IsMade(ctx context.Context, nodes []provider.Node) (bool, error)
 	return false, nil
 }
 
-// LabelsOfCreate returns the labels that identify the operation that created n. Machines that are
-// added later get the same labels, so that they are removed with the rest of the cluster.
+// LabelsOfCreate returns the labels that identify the operation that created n. Machines added
+// later get the same labels, so that deleting the cluster removes them too.
 func LabelsOfCreate(n provider.Node) map[string]string {
 	labels := map[string]string{}
 	for _, name := range []string{nodespec.LabelCluster, nodespec.LabelCreation, nodespec.LabelCreator} {

@@ -1,6 +1,6 @@
-// Package download fetches files and container images from upstream's servers or
-// their mirrors. It retries, resumes and verifies, and its errors distinguish an
-// artifact that is unavailable from a transfer that failed.
+// Package download fetches files and container images from upstream servers or their mirrors. It
+// retries, resumes and verifies downloads. Its errors distinguish unavailable artifacts from failed
+// transfers.
 package download
 
 import (
@@ -64,7 +64,7 @@ func FromEnv(lookup func(string) (string, bool)) (*Client, error) {
 	return c, nil
 }
 
-// Disabled returns the reason why nothing can be downloaded, or "".
+// Disabled returns the reason why downloads are disabled, or "" if they are enabled.
 func (c *Client) Disabled() string {
 	switch {
 	case c.Offline:

@@ -6,11 +6,12 @@ import (
 )
 
 var (
-	// ErrUnavailable means that the caller may compile an artifact instead of downloading it. It
-	// matches when downloads are disabled, the connection fails, or the server denies access or
-	// does not have the artifact.
+	// ErrUnavailable means that an artifact cannot be downloaded, so the caller may compile it
+	// instead. The possible causes are disabled downloads, a failed connection, denied access and a
+	// missing artifact.
 	ErrUnavailable = errors.New("not available from upstream")
-	// ErrNotFound matches the ErrUnavailable errors caused by HTTP 404 or 410.
+	// ErrNotFound means that the server returned HTTP 404 or 410. Such errors also match
+	// ErrUnavailable.
 	ErrNotFound = errors.New("not found upstream")
 )
 

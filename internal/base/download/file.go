@@ -52,8 +52,8 @@ func (c *Client) fileSource(address string) (source, error) {
 	}}, c.begin(display(u))
 }
 
-// read downloads into memory. If no digest is given, it verifies the content against the registry's
-// Docker-Content-Digest header, if there is one.
+// read downloads a file into memory and verifies it. If no digest is given, it uses the registry's
+// Docker-Content-Digest header, when present.
 func (c *Client) read(ctx context.Context, from source, limit int64, want digest.Digest) (data []byte, err error) {
 	err = c.retry(ctx, from, func(func()) error {
 		resp, err := from.get(ctx, 0)
@@ -92,7 +92,7 @@ func compare(what string, got, want digest.Digest) error {
 	return &ChecksumError{What: what, Err: fmt.Errorf("its %s is %s, expected %s", want.Algorithm(), got.Encoded(), want.Encoded())}
 }
 
-// save downloads to path. size is 0 if it is unknown.
+// save downloads a file to path. The size parameter is 0 if the size is unknown.
 func (c *Client) save(ctx context.Context, from source, want digest.Digest, size int64, path string, progress Progress) error {
 	if err := want.Validate(); want != "" && err != nil {
 		return fmt.Errorf("invalid digest %q for %s: %w", want, from.name, err)
@@ -160,7 +160,7 @@ func (t *transfer) run(ctx context.Context, c *Client) error {
 	})
 }
 
-// adopt keeps the bytes from an earlier run if a digest is available to verify them.
+// adopt resumes from the bytes that an earlier run downloaded, if a digest can verify them.
 func (t *transfer) adopt() (err error) {
 	if t.want == "" {
 		t.hash = digest.Canonical.Hash()

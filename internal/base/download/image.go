@@ -13,8 +13,7 @@ import (
 	"github.com/opencontainers/go-digest"
 )
 
-// manifestLimit is the manifest size that the OCI distribution spec expects registries to
-// accept.
+// manifestLimit is the maximum manifest size. The value comes from the OCI distribution spec.
 const manifestLimit = 4 << 20
 
 var manifestTypes = strings.Join([]string{
@@ -24,7 +23,7 @@ var manifestTypes = strings.Join([]string{
 
 // Image describes a container image for one architecture.
 type Image struct {
-	// Digest identifies the index or manifest that the tag or pin resolves to.
+	// Digest identifies the index or manifest that the tag or pinned digest resolves to.
 	Digest v1.Hash
 	// Config is the raw, verified config file.
 	Config []byte
@@ -32,8 +31,8 @@ type Image struct {
 	Layers []v1.Descriptor
 }
 
-// Image downloads the manifest and config of an image for linux/arch. A non-empty pin overrides the
-// digest or tag in ref.
+// Image downloads the manifest and config of an image for linux/arch. If the pin parameter is set,
+// it overrides the digest or tag in ref.
 func (c *Client) Image(ctx context.Context, ref string, pin digest.Digest, arch string) (image Image, err error) {
 	parsed, err := c.parse(ref)
 	if err != nil {
@@ -56,7 +55,7 @@ func (c *Client) Image(ctx context.Context, ref string, pin digest.Digest, arch 
 	return image, err
 }
 
-// Blob downloads a layer of the image ref to path, in the same way as File.
+// Blob is like File, but downloads one layer of an image to path.
 func (c *Client) Blob(ctx context.Context, ref string, layer v1.Descriptor, path string, progress Progress) error {
 	parsed, err := c.parse(ref)
 	if err != nil {
@@ -125,8 +124,8 @@ func (r repository) image(ctx context.Context, ref, id string, pin digest.Digest
 	if err := json.Unmarshal(config, &platform); err != nil {
 		return Image{}, fmt.Errorf("invalid config in %s: %w", ref, err)
 	}
-	// Check the config's platform only if there is no index: the config of a cross-built image
-	// often has the builder's architecture.
+	// The config of a cross-built image often names the builder's architecture, so check the
+	// config's platform only if the image has no index.
 	if top.Manifests == nil && (platform.OS != "linux" || platform.Architecture != arch) {
 		return Image{}, otherArch
 	}

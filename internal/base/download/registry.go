@@ -115,8 +115,8 @@ func (r repository) login(ctx context.Context) authn.Authenticator {
 	return lookup.(func() authn.Authenticator)()
 }
 
-// fixedScheme keeps go-containerregistry from guessing a registry's scheme: it would
-// fall back to http for any private address.
+// fixedScheme forces a registry's URL scheme. Without it, go-containerregistry would fall back to
+// http for any private address.
 type fixedScheme struct {
 	server *url.URL
 	inner  http.RoundTripper

@@ -16,7 +16,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-// timing is the retry policy.
 type timing struct {
 	stall    time.Duration // a request fails after this long without data
 	backoff  time.Duration // initial delay, doubled on each retry
@@ -26,7 +25,7 @@ type timing struct {
 
 var defaultTiming = timing{stall: 15 * time.Second, backoff: 500 * time.Millisecond, maxPause: 15 * time.Second, timeout: 50 * time.Second}
 
-// maxRetries is the number of retries without progress.
+// maxRetries limits consecutive retries that make no progress.
 const maxRetries = 5
 
 // transient is a failure that a retry may fix.
@@ -56,9 +55,8 @@ type source struct {
 	dockerHub bool
 }
 
-// retry repeats an attempt until it succeeds, fails permanently or stops making progress. An
-// attempt calls advanced() when it gets further than any earlier attempt, which resets the retry
-// count.
+// retry calls the attempt function until it succeeds, fails permanently or stops making progress.
+// That function calls advanced() to reset the retry count when it gets further than before.
 func (c *Client) retry(ctx context.Context, from source, attempt func(advanced func()) error) error {
 	since, retries := time.Now(), 0
 	for {

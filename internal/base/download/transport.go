@@ -52,7 +52,7 @@ func (g guard) RoundTrip(req *http.Request) (*http.Response, error) {
 		if connected.Load() || req.Context().Err() != nil {
 			return nil, &transient{error: w.explain(err)}
 		}
-		// DNS, the dial, the proxy or the TLS handshake failed.
+		// No connection was established: the DNS lookup, dial, proxy or TLS handshake failed.
 		err = unavailable{error: fmt.Errorf("cannot connect to %s: %w", req.URL.Host, w.explain(err))}
 		g.c.unreachable.Store(server, err)
 		return nil, err

@@ -9,16 +9,17 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// dockerHub is the name of Docker Hub in KLUSTER_UPSTREAM and for Client.Login.
+// dockerHub is the host name that identifies Docker Hub in KLUSTER_UPSTREAM and Client.Login.
 const dockerHub = "docker.io"
 
-// Upstream is a parsed KLUSTER_UPSTREAM. The zero value means upstream's own servers.
+// Upstream holds the mirrors listed in KLUSTER_UPSTREAM. The zero value uses no mirrors.
 type Upstream struct {
 	off     bool
 	mirrors map[string]*url.URL // by host; "" is the mirror of all other hosts
 }
 
-// ParseUpstream parses "", "off", or a comma-separated list of HOST=URL and at most one bare URL.
+// ParseUpstream parses a KLUSTER_UPSTREAM value: "", "off", or a comma-separated list of HOST=URL
+// entries. At most one entry may be a URL without "HOST=".
 func ParseUpstream(value string) (Upstream, error) {
 	switch strings.TrimSpace(value) {
 	case "":
@@ -60,7 +61,6 @@ func (u Upstream) add(entry string) error {
 	return fmt.Errorf("%s already has a mirror", host)
 }
 
-// parseServer parses the URL of a mirror.
 func parseServer(address string) (*url.URL, error) {
 	u, err := url.Parse(strings.TrimRight(address, "/"))
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.RawQuery != "" || u.Fragment != "" {

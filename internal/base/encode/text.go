@@ -20,8 +20,8 @@ func IsLine(text string) bool {
 	return utf8.ValidString(text) && !strings.ContainsFunc(text, isControl)
 }
 
-// Terminal makes text safe to print: control characters become Go escapes, except for tabs and line
-// breaks. Use it for anything that a pod, a node, a registry or a file may have written.
+// Terminal makes text safe to print. It escapes all control characters except tabs and line breaks,
+// using Go syntax. Use it for any text that comes from a pod, node, registry or file.
 func Terminal(text string) string {
 	return escape(strings.ReplaceAll(text, "\r\n", "\n"), func(r rune) string {
 		if r == '\n' || r == '\t' || !isControl(r) {
@@ -31,8 +31,8 @@ func Terminal(text string) string {
 	})
 }
 
-// TerminalLine is like Terminal, but also replaces tabs and line breaks with spaces, for a table
-// cell or status line.
+// TerminalLine is like Terminal, but also replaces tabs and line breaks with spaces. Use it for
+// table cells and status lines.
 func TerminalLine(text string) string {
 	return strings.NewReplacer("\n", " ", "\t", " ").Replace(Terminal(text))
 }

@@ -20,7 +20,7 @@ const (
 	CodeInterrupted = 130 // Ctrl-C
 )
 
-// ErrInterrupted is the cause of a context that was canceled by a signal.
+// ErrInterrupted is the context cancellation cause when kluster receives a signal.
 var ErrInterrupted = errors.New("interrupted")
 
 // Error is an error with user-facing details. Create one with New or With.
@@ -38,8 +38,8 @@ type Option func(*Error)
 // Exit sets the exit code. The default is the wrapped error's code, or 1.
 func Exit(code int) Option { return func(e *Error) { e.code = code } }
 
-// Hint adds a suggestion for what to try next, written without a final period. An error may have
-// several hints.
+// Hint adds a suggestion for what to try next. Omit the final period from the text. An error may
+// have several hints.
 func Hint(format string, args ...any) Option {
 	return func(e *Error) { e.hints = append(e.hints, fmt.Sprintf(format, args...)) }
 }

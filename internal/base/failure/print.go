@@ -35,7 +35,6 @@ func Print(w io.Writer, err error) {
 	_, _ = io.WriteString(w, encode.Terminal(b.String())) // a write error on stderr cannot be reported
 }
 
-// writeTail writes the last lines of out, indented.
 func writeTail(b *strings.Builder, out string) {
 	lines := strings.Split(strings.TrimRight(out, "\n"), "\n")
 	if cut := len(lines) - maxOutputLines; cut > 0 {

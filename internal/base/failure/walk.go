@@ -2,8 +2,8 @@ package failure
 
 import "slices"
 
-// Code returns the exit code for err: 0 for nil, otherwise the outermost positive ExitCode in its
-// tree, or 1 if there is none.
+// Code returns the exit code for err, or 0 if err is nil. It uses the outermost error in err's tree
+// that has a positive ExitCode, and defaults to 1.
 func Code(err error) int {
 	if err == nil {
 		return CodeOK

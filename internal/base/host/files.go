@@ -47,7 +47,7 @@ func tempPrefix(target string) string {
 	return filepath.Join(filepath.Dir(target), "."+filepath.Base(target)+".kluster-")
 }
 
-// removeStale removes the temporary files that killed processes left while writing target.
+// removeStale removes temporary copies of the target file that killed processes left behind.
 func removeStale(target string) {
 	dir, prefix := filepath.Split(tempPrefix(target))
 	entries, _ := os.ReadDir(cmp.Or(dir, ".")) // the caller gets the error when it creates the file

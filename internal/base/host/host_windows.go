@@ -68,7 +68,7 @@ func DiskFull(err error) bool {
 	return errors.Is(err, windows.ERROR_DISK_FULL) || errors.Is(err, windows.ERROR_DISK_QUOTA_EXCEEDED)
 }
 
-// MayWrite always returns nil: on Windows, only the write itself can check permissions.
+// MayWrite always returns nil, because on Windows only an actual write can test permissions.
 func MayWrite(string) error { return nil }
 
 // Owner always returns false: Windows has no UIDs or GIDs.

@@ -20,8 +20,8 @@ const (
 	// JSONObjects limits the number of objects in a document, because decoding even "{}" can
 	// allocate hundreds of bytes.
 	JSONObjects = 100_000
-	// PatchedSize limits a document's size after each JSON patch operation, because "copy" can
-	// double it.
+	// PatchedSize limits a document's size after each JSON patch operation, because a "copy"
+	// operation can double the size.
 	PatchedSize = 4 << 20
 	// ZstdWindow limits the zstd window size, because the decoder allocates as much as the header
 	// requests. The value matches the zstd command's default.

@@ -21,7 +21,7 @@ type Display struct {
 
 var _ Reporter = (*Display)(nil)
 
-// Refresh intervals. A spinner needs frequent updates; plain output does not.
+// These are the display's refresh intervals. A spinner needs more updates than plain output.
 const (
 	terminalTick = 100 * time.Millisecond
 	plainTick    = time.Second
@@ -69,7 +69,8 @@ func (d *Display) line(text string) {
 	d.draw()
 }
 
-// refresh draws the next frame on a terminal, or otherwise prints the heartbeat lines that are due.
+// refresh draws the next frame on a terminal. Without a terminal, it prints any heartbeat lines
+// that are due.
 func (d *Display) refresh() {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -18,8 +18,8 @@ type Options struct {
 	Color    bool       // enables colors on a terminal
 }
 
-// Screen prints permanent lines and, on a terminal, a live area below them that is redrawn in
-// place. It is not safe for concurrent use.
+// Screen prints permanent lines. On a terminal, it also shows a live area: the lines at the bottom
+// that are redrawn in place. A Screen is not safe for concurrent use.
 type Screen struct {
 	Options
 
@@ -28,7 +28,7 @@ type Screen struct {
 	closed bool
 }
 
-// frames are the spinner's frames. Braille dots are one column wide on every terminal.
+// frames holds the spinner animation. Braille characters are one column wide on every terminal.
 var frames = [...]string{"⠋", "⠙", "⠹", "⠸", "⠼", "⠴", "⠦", "⠧", "⠇", "⠏"}
 
 // Next advances the spinners by one frame.

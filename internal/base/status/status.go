@@ -22,8 +22,8 @@ type Reporter interface {
 // Step is a running step. Steps started on it are shown as its substeps.
 type Step interface {
 	Reporter
-	// Progress reports how many units (such as bytes) of the total are complete. This refines the
-	// initial estimate.
+	// Progress reports how much of the work is complete, in any unit (such as bytes). The display
+	// uses it to refine the estimated duration.
 	Progress(done, total int64)
 	// Detail sets a short description of the step's current activity.
 	Detail(text string)

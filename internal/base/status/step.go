@@ -19,10 +19,10 @@ const (
 // ErrSkipped marks a step as skipped rather than failed. Use Skip to wrap it with a reason.
 var ErrSkipped = errors.New("skipped")
 
-// Skip returns the error with which to end a step that was not needed.
+// Skip returns an error that marks a step as skipped. Pass the error to Step.End.
 func Skip(reason string) error { return fmt.Errorf("%w: %s", ErrSkipped, reason) }
 
-// step is a Display's Step. Its fields are guarded by d.mu.
+// step implements Step for a Display. Its fields are guarded by d.mu.
 type step struct {
 	d             *Display
 	parent        *step

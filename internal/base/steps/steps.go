@@ -23,14 +23,14 @@ import (
 type Step[T any] struct {
 	// Name identifies the step in other steps' After lists, in traces and in crash tests.
 	Name string
-	// Title is the step's progress line, such as "Starting 3 nodes". A step without a title is shown
-	// only if debug logging is on (-v), or if no step of the plan has a title.
+	// Title is the step's progress line, such as "Starting 3 nodes". Untitled steps are hidden,
+	// unless debug logging is on (-v) or the whole plan has no titles.
 	Title string
 	// After names the steps that must succeed first. It defaults to the previous step in the plan.
 	// Names that are not in the plan are ignored.
 	After []string
-	// When, if set, reports whether the step should run. It is called once the step's dependencies
-	// have succeeded. A skipped step counts as successful and is not reported.
+	// When is an optional condition for running the step. It is called after the step's
+	// dependencies succeed. A skipped step counts as successful and is not reported.
 	When func(T) bool
 	// Limit, if set, applies a timeout to the step's context.
 	Limit func(T, context.Context) (context.Context, context.CancelFunc)
@@ -75,8 +75,8 @@ type Back struct {
 	// Time is the timeout for the rollback, which runs even if the plan's context is canceled. It
 	// also applies to each step after the point of no return.
 	Time time.Duration
-	// Untouched and Undone are appended to the error message: Untouched if there was nothing to
-	// roll back, and Undone if the rollback succeeded.
+	// These texts are appended to the error message. Untouched is used if there was nothing to roll
+	// back, and Undone is used if the rollback succeeded.
 	Untouched, Undone string
 }
 
@@ -103,8 +103,8 @@ func isTimeout(err error) bool {
 	return is
 }
 
-// WithCause prefixes err with the cause of ctx's cancellation, unless err already includes it.
-// Libraries report only "context canceled" or "deadline exceeded".
+// WithCause prefixes err with the cause of ctx's cancellation, unless err already includes it. This
+// is needed because libraries report only "context canceled" or "deadline exceeded".
 func WithCause(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); err != nil && cause != nil && !errors.Is(err, cause) {
 		return fmt.Errorf("%w: %w", cause, err)
@@ -231,7 +231,6 @@ func (r *run[T]) hasTitles() bool {
 	return slices.ContainsFunc(r.plan, func(s Step[T]) bool { return s.Title != "" })
 }
 
-// report starts the progress line of a step.
 func (r *run[T]) report(ctx context.Context, s Step[T]) status.Step {
 	if s.Title == "" && r.hasTitles() && !slog.Default().Enabled(ctx, slog.LevelDebug) {
 		return status.Hidden(r.reporter)
@@ -239,7 +238,7 @@ func (r *run[T]) report(ctx context.Context, s Step[T]) status.Step {
 	return r.reporter.Step(cmp.Or(s.Title, s.Name), 0)
 }
 
-// errorPrefix returns the words that name a step in an error.
+// errorPrefix returns the step's name as it appears in error messages.
 func (r *run[T]) errorPrefix(s Step[T]) string {
 	switch {
 	case s.Title != "":

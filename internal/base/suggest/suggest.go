@@ -3,9 +3,9 @@ package suggest
 
 import "strings"
 
-// Nearest returns the known word that is closest to the written word, or "" if none is close. It
-// ignores case, and the first word wins a tie. Up to a third of the letters may differ (one letter
-// in a short word), but never all of them.
+// Nearest returns the known word that is closest to the input, or "" if none is close. It ignores
+// case and prefers the earlier word in a tie. Two words are close if at most a third of their
+// letters differ. Short words may differ in one letter, unless that is their only letter.
 func Nearest(written string, known []string) string {
 	best, distance := "", min(max(1, len(written)/3)+1, len(written))
 	for _, k := range known {

@@ -10,8 +10,8 @@ import (
 	"os"
 )
 
-// Each calls visit with the header and content of each entry in r, and returns its first error.
-// visit can return fs.SkipAll to stop without an error.
+// Each calls the visit function with the header and content of each entry in r, and stops at the
+// first error. The function can return fs.SkipAll to stop without an error.
 func Each(r io.Reader, visit func(*tar.Header, io.Reader) error) error {
 	for entries := tar.NewReader(r); ; {
 		h, err := entries.Next()

@@ -66,7 +66,7 @@ func named(what string, tid int, name string) event {
 	return event{Name: what, Phase: "M", Process: host, Thread: tid, Args: map[string]string{"name": name}}
 }
 
-// sorted returns the event that sets the position of a process or thread in the viewer.
+// sorted returns a metadata event that sets the display order of a process or thread.
 func sorted(what string, tid, place int) event {
 	return event{Name: what, Phase: "M", Process: host, Thread: tid, Args: map[string]int{"sort_index": place}}
 }
@@ -121,8 +121,8 @@ func byLane(spans []Span) [][]Span {
 	return lanes
 }
 
-// rows distributes a lane's spans, sorted by start time, over as few rows as possible. The spans in
-// a row must be disjoint or nested, because viewers cannot show partial overlaps.
+// rows splits a lane's spans into as few rows as possible. The input must be sorted by start time.
+// Viewers cannot show partial overlaps, so the spans in each row are disjoint or nested.
 func rows(spans []Span, began time.Time) [][]Span {
 	var out [][]Span
 	var open [][]int64 // end times of the open spans in each row

@@ -16,7 +16,7 @@ import (
 // Kind is the category of a span.
 type Kind string
 
-// Span kinds, which nest: a Step contains Acts, and an Act contains Details.
+// These are the kinds of span. They nest: a Step contains Acts, and an Act contains Details.
 const (
 	// Detail is part of an Act.
 	Detail Kind = "detail"
@@ -29,8 +29,8 @@ const (
 // Span is a timed operation.
 type Span struct {
 	Kind Kind
-	// Lane is the track on which the span is shown: the name of a node, or a label such as "plan"
-	// if the span is not about a node.
+	// Lane is the track that shows the span. It is a node name, or a label such as "plan" for a
+	// span that is not about a node.
 	Lane, Name string
 	// Within names the step that an Act span belongs to. It is "" if the step is unknown.
 	Within     string

@@ -8,20 +8,20 @@ import (
 )
 
 const (
-	// rest is the length of a pause as a multiple of the poll's cost. It limits polling to 1/30 of
-	// a CPU, so that polling does not slow down the awaited work.
+	// rest is the ratio of the pause to the time that a poll takes. Polling therefore uses at most
+	// 1/30 of a CPU and does not slow down the awaited work.
 	rest = 29
-	// After a wait has lasted "brief", the pause is computed with slowRest instead of "rest". This
-	// happens only on a slow or busy host. Up to five processes poll while a cluster is created,
-	// some for several conditions, and together they should use at most 1/20 of a CPU.
+	// slowRest replaces "rest" once a wait lasts longer than "brief", which happens only on a slow
+	// or busy host. The goal is at most 1/20 of a CPU for all polling during cluster creation, when
+	// up to five processes each poll one or more conditions.
 	brief    = 20 * time.Second
 	slowRest = 199
-	// waitedPerPause makes the pause at least 1/200 of the time waited so far: 0.3 s after a
-	// minute. This minimum is capped at longestOthers, so that nodes notice quickly when the API
-	// server returns after an hour's outage.
+	// waitedPerPause makes the pause at least 1/200 of the time waited so far (0.3 s after a
+	// minute). This minimum is capped at longestOthers, so that nodes quickly detect a recovered
+	// API server even after a long outage.
 	waitedPerPause = 200
-	// These cap the pause. The first applies to the pause computed from this process's CPU time,
-	// and the second to the pause that limits the load on other processes.
+	// "longest" caps a pause that is based on this process's CPU time. longestOthers caps a pause
+	// that is meant to reduce the load on other processes.
 	longest, longestOthers = 10 * time.Second, 2 * time.Second
 )
 
@@ -35,7 +35,8 @@ type Pacer struct {
 	used  time.Duration
 }
 
-// Every returns a Pacer with the given minimum pause. Use it for polls that load only this process.
+// Every returns a Pacer with the given minimum pause. Use it if polling uses CPU time only in this
+// process.
 func Every(pause time.Duration) *Pacer {
 	return (&Pacer{every: pause, first: time.Now()}).start()
 }
@@ -54,7 +55,7 @@ func (p *Pacer) start() *Pacer {
 // For waits until the next poll is due. It returns false if ctx is done first.
 func (p *Pacer) For(ctx context.Context) bool { return p.ForOr(ctx, nil) }
 
-// ForOr is like For, but returns early when it receives from nudge.
+// ForOr is like For, but returns early if a value arrives on the nudge channel.
 func (p *Pacer) ForOr(ctx context.Context, nudge <-chan struct{}) bool {
 	waited := time.Since(p.first)
 	pause := max(p.pause(waited, time.Since(p.began), host.CPUTime()-p.used), min(waited/waitedPerPause, longestOthers))

@@ -9,7 +9,7 @@ import (
 // For sleeps for d. It returns false as soon as ctx is done.
 func For(ctx context.Context, d time.Duration) bool { return ForOr(ctx, d, nil) }
 
-// ForOr is like For, but returns true early when it receives from nudge.
+// ForOr is like For, but returns true early if a value arrives on the nudge channel.
 func ForOr(ctx context.Context, d time.Duration, nudge <-chan struct{}) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

@@ -45,7 +45,6 @@ type Contents struct {
 	Outputs    []string `json:"outputs"`
 }
 
-// Names of the metadata members.
 const (
 	contentsFile = "kluster.json"
 	layoutFile   = "oci-layout"
@@ -56,7 +55,8 @@ const (
 // binaryFile is the name of the member that holds the kluster binary.
 const binaryFile = "kluster"
 
-// Older bundles had a second binary. A stub remains because scripts extract it by name.
+// Older bundles contained a second binary, kluster-node. Bundles still include a stub with that
+// name, because existing scripts extract it.
 const (
 	stubFile = "kluster-node"
 	stubText = "#!/bin/sh\necho 'kluster-node is no longer needed: kluster is a single binary' >&2\n"

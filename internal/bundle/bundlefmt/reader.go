@@ -111,7 +111,6 @@ func (b *Bundle) open(name string) (*io.SectionReader, error) {
 	return io.NewSectionReader(b.r, m.at, m.size), nil
 }
 
-// text reads a small member into memory.
 func (b *Bundle) text(name string) ([]byte, error) {
 	r, err := b.open(name)
 	if err != nil {

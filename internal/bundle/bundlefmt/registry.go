@@ -25,7 +25,7 @@ type Registry struct {
 	repo name.Repository
 	// Login holds the user's credentials for Host. The zero value is anonymous.
 	Login provider.Credentials
-	// Fetch downloads a blob from the repository. The Image and Output methods require it.
+	// Fetch downloads a blob from the repository. Set it before calling Image or Output.
 	Fetch func(ctx context.Context, blob v1.Hash) (io.ReadCloser, error)
 
 	scheme atomic.Pointer[string] // URL scheme of the last manifest request
@@ -45,8 +45,8 @@ func (r *Registry) String() string { return r.repo.Name() }
 // Host returns the registry's host name, such as "ghcr.io".
 func (r *Registry) Host() string { return r.repo.RegistryStr() }
 
-// URL returns the registry's base URL. Call it only after a successful lookup with the Image or
-// Output method, which determines whether the registry uses HTTP or HTTPS.
+// URL returns the registry's base URL. Call it only after the Image or Output method has succeeded,
+// because those methods detect whether the registry uses HTTP or HTTPS.
 func (r *Registry) URL() string { return *r.scheme.Load() + "://" + r.Host() }
 
 // RoundTrip records the URL scheme of manifest requests.
@@ -57,7 +57,7 @@ func (r *Registry) RoundTrip(req *http.Request) (*http.Response, error) {
 	return remote.DefaultTransport.RoundTrip(req)
 }
 
-// manifestTimeout is the timeout for a registry that accepts connections but does not respond.
+// manifestTimeout limits a manifest request, in case the registry connects but never responds.
 const manifestTimeout = 30 * time.Second
 
 // tagOf returns the tag under which an image or output is stored in a repository.
@@ -110,7 +110,6 @@ func (r *Registry) manifest(ctx context.Context, ref string) (*v1.Manifest, []by
 	return m, d.Manifest, err
 }
 
-// blobs returns a blobOpener that downloads from the repository.
 func (r *Registry) blobs(ctx context.Context) blobOpener {
 	return func(digest v1.Hash) (io.ReadCloser, error) { return r.Fetch(ctx, digest) }
 }

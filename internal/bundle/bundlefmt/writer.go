@@ -53,7 +53,7 @@ func NewWriter(w io.Writer, tmp string, contents Contents, binary string) (*Writ
 	return b, b.text(layoutFile, []byte(layoutText))
 }
 
-// Is reports whether the data in r begins like a bundle.
+// Is reports whether r starts with the header of a bundle.
 func Is(r io.Reader) bool {
 	first, err := tar.NewReader(r).Next()
 	return err == nil && first.Name == contentsFile
@@ -114,8 +114,8 @@ func (b *Writer) blob(media types.MediaType, data []byte) (v1.Descriptor, error)
 	return d, b.text(blobName(d.Digest), data)
 }
 
-// compressed compresses r and writes it as a blob. It uses a temporary file because the tar header
-// needs the compressed size up front. size is the uncompressed size.
+// compressed writes r as a compressed blob, and also returns the uncompressed size. It uses a
+// temporary file, because the tar header needs the compressed size in advance.
 func (b *Writer) compressed(media types.MediaType, r io.Reader) (d v1.Descriptor, size int64, err error) {
 	f, err := os.CreateTemp(b.tmp, "bundle-")
 	if err != nil {

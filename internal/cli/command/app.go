@@ -25,8 +25,8 @@ type App struct {
 	Deps           Deps
 	Verbose, Quiet bool
 	Target         setup.Target
-	// Accepts lists the cluster states in which the command may run. Nil allows all states, and is
-	// used during shell completion.
+	// Accepts lists the cluster states in which the command may run. Nil allows all states. The
+	// field is nil during shell completion.
 	Accepts []cluster.State
 
 	ctx           context.Context    //nolint:containedctx // the command's context, used to report interrupts
@@ -72,8 +72,8 @@ func (a *App) Screen() status.Options {
 	return status.Options{Out: a.Streams.Err, Terminal: status.Smart(a.Streams.Err, a.Deps.LookupEnv), Width: a.width, Color: !noColor}
 }
 
-// RedirectMessages passes the messages about an interrupt (Ctrl-C) to the say function until
-// restore is called. With --quiet, it does nothing.
+// RedirectMessages sends interrupt (Ctrl-C) messages to the given function until restore is called.
+// With --quiet, it does nothing.
 func (a *App) RedirectMessages(say func(string)) (restore func()) {
 	if a.Quiet || a.ctx == nil {
 		return func() {}
@@ -114,8 +114,8 @@ func (a *App) Connect(ctx context.Context) (provider.Provider, error) {
 	return a.Target.Connect(ctx, a.Reporter(), a.Deps.Connect)
 }
 
-// InHostCluster reports whether nodes run as pods in another Kubernetes cluster. It ignores an
-// invalid provider selection, which Connect reports.
+// InHostCluster reports whether nodes run as pods in another Kubernetes cluster. It does not fail
+// on an invalid provider setting, because Connect reports that error.
 func (a *App) InHostCluster() bool {
 	pods, _ := a.Target.InHostCluster()
 	return pods
@@ -155,8 +155,8 @@ func (a *App) sweep(ctx context.Context) {
 	}
 }
 
-// RaiseInotify raises the host's inotify limits if the nodes share its kernel, and reports any
-// change.
+// RaiseInotify raises the host's inotify limits and reports any change. It does nothing unless the
+// nodes share the host's kernel.
 func (a *App) RaiseInotify(ctx context.Context) error {
 	if _, err := a.Env(ctx); err != nil || a.Deps.RaiseInotify == nil {
 		return err

@@ -24,7 +24,7 @@ func NoArgs(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// SubcommandNeeded rejects any argument as an unknown subcommand, and suggests similar ones.
+// SubcommandNeeded reports any argument as an unknown subcommand and suggests similar commands.
 func SubcommandNeeded(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil

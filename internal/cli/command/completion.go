@@ -25,7 +25,7 @@ func (a *App) ClusterNames(cmd *cobra.Command, args []string, _ string) ([]strin
 	})
 }
 
-// NodeNames completes node names, limited to the cluster in --cluster if that is set.
+// NodeNames completes node names. If --cluster is set, it offers only that cluster's nodes.
 func (a *App) NodeNames(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 	if len(args) > 0 {
 		return nil, cobra.ShellCompDirectiveDefault

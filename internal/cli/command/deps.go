@@ -17,7 +17,8 @@ type Deps struct {
 	Connect func(ctx context.Context) (provider.Provider, error)
 	// Env returns the environment that operations run in.
 	Env func(p provider.Provider, r status.Reporter) (*cluster.Env, error)
-	// FreeSubnets returns subnets from pools that do not overlap with taken.
+	// FreeSubnets returns subnets from the given pools, avoiding the prefixes that are already
+	// taken.
 	FreeSubnets func(pools, taken []netip.Prefix) ([]netip.Prefix, error)
 	// Config returns the supported Kubernetes versions, runtimes and add-ons.
 	Config func() (clusterconfig.Options, error)

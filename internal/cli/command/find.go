@@ -9,8 +9,8 @@ import (
 )
 
 // Existing connects to the provider, resolves *name to an existing cluster and checks its state. If
-// *name is empty, the default is the cluster that the given nodes belong to, or else the only
-// cluster, or else the cluster of the current kubeconfig context.
+// *name is empty, Existing tries these defaults in order: the cluster of the given nodes, the only
+// existing cluster, and the cluster of the current kubeconfig context.
 func (a *App) Existing(ctx context.Context, name *string, nodes ...string) (*cluster.Env, error) {
 	env, err := a.Env(ctx)
 	if err != nil {
@@ -59,9 +59,9 @@ func (a *App) ExistingNodes(ctx context.Context, name *string, nodes []string) (
 	return env, nil
 }
 
-// ownerOf returns the cluster of the first full node name in the list, such as "dev" for
-// "dev-worker-3". That node does not have to exist. ownerOf returns "" if all the names are short,
-// such as "worker-3".
+// ownerOf derives a cluster name from the first full node name in the list: "dev-worker-3" gives
+// "dev". The node does not have to exist. ownerOf returns "" if all the names are short, such as
+// "worker-3".
 func ownerOf(machines []cluster.NodeInfo, nodes []string) string {
 	for _, node := range nodes {
 		stem := strings.TrimRight(node, "0123456789")

@@ -72,7 +72,7 @@ func (s *interruptState) print(w io.Writer, text string) {
 	_, _ = fmt.Fprintln(w, "\n"+text) // the newline ends the terminal's ^C echo
 }
 
-// sayThrough passes interrupt messages to the say function until restore is called. Call restore
+// sayThrough sends interrupt messages to the given function until restore is called. Call restore
 // before closing the progress display.
 func sayThrough(ctx context.Context, say func(string)) (restore func()) {
 	s, ok := ctx.Value(interruptKey{}).(*interruptState)
@@ -108,8 +108,8 @@ func (s *interruptState) killChildren() {
 }
 
 // Killed returns a channel that is closed on the second interrupt. The caller should then kill its
-// child process and call done, which kluster waits for before exiting. The channel is nil if ctx
-// does not come from Interruptible.
+// child process and call done. kluster waits for that call before exiting. The channel is nil if
+// ctx does not come from Interruptible.
 func Killed(ctx context.Context) (kill <-chan struct{}, done func()) {
 	s, ok := ctx.Value(interruptKey{}).(*interruptState)
 	if !ok {

@@ -15,8 +15,8 @@ func AddKubeconfig(cmd *cobra.Command, file *string) {
 	cmd.Flags().StringVar(file, "kubeconfig", "", "kubeconfig `FILE` to update (default: $KUBECONFIG or ~/.kube/config)")
 }
 
-// ExportKubeconfig merges a cluster's admin credentials into file, or into the user's kubeconfig if
-// file is empty, and switches to the cluster's context. It returns the name of the context.
+// ExportKubeconfig merges a cluster's admin credentials into a kubeconfig file, switches to the
+// cluster's context and returns the context name. An empty file name selects the user's kubeconfig.
 func (a *App) ExportKubeconfig(ctx context.Context, name, file string, internal bool) (string, error) {
 	env, err := a.Env(ctx)
 	if err != nil {
@@ -30,7 +30,8 @@ func (a *App) ExportKubeconfig(ctx context.Context, name, file string, internal 
 	if err != nil {
 		return "", err
 	}
-	// Record the cluster's creation ID in the entry, so that "kluster delete" can recognize it.
+	// Record the cluster's creation ID, so that "kluster delete" can recognize this kubeconfig
+	// entry.
 	if conf, err = kubeconfig.Mark(conf, machines[0].Labels[nodespec.LabelCreation]); err != nil {
 		return "", err
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 )
 
-// NewListCmd turns cmd into a list command. If the list function fails, the command still prints
-// any partial results. It does not print an empty table, which would suggest that nothing exists.
+// NewListCmd turns cmd into a list command. If listing fails, the command prints any partial
+// results. If there are none, it omits the table, because an empty table would be misleading.
 func NewListCmd[T any](a *App, cmd *cobra.Command, list func(context.Context, *cluster.Env) ([]T, error), table func([]T) Table) *cobra.Command {
 	var output Choice
 	cmd.Args = NoArgs

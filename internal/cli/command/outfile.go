@@ -24,8 +24,8 @@ func AddForce(cmd *cobra.Command, force *bool, what string) {
 }
 
 // Check returns an error if the file exists and isKind does not recognize its format. The kind
-// parameter names the expected format, such as "a kubeconfig". Devices, pipes and invalid paths
-// pass the check, and any problem with them is reported when the file is written.
+// parameter names the expected format, such as "a kubeconfig". Check accepts devices, pipes and
+// invalid paths, because writing the file reports any problem with them.
 func (o OutFile) Check(kind string, isKind func(*os.File) bool) error {
 	if info, err := os.Stat(o.Path); o.Force || err != nil || !info.Mode().IsRegular() || info.Size() == 0 {
 		return nil

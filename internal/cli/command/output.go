@@ -27,7 +27,8 @@ func AddOutput(cmd *cobra.Command, c *Choice) {
 	AddChoice(cmd, c, "output", "o", "output format", FormatTable, FormatJSON, FormatName, FormatWide)
 }
 
-// Show prints items in the given format. Except for JSON, it calls render to build a table.
+// Show prints items in the given format. For all formats but JSON, the render function builds the
+// table.
 func Show[T any](w io.Writer, format string, items T, render func(T) Table) error {
 	switch format {
 	case FormatJSON:

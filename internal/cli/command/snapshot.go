@@ -28,8 +28,8 @@ func (a *App) AddFrom(cmd *cobra.Command, from *From) {
 	Complete(cmd, "from", a.SnapshotsOrFiles)
 }
 
-// Check returns an error if --from is set but empty. It also rejects --identity and the other given
-// flags if --from is not set.
+// Check returns an error if --from is set but empty. Without --from, it rejects --identity and the
+// flags named in the "others" parameter.
 func (f *From) Check(cmd *cobra.Command, others ...string) error {
 	for _, name := range append(others, "identity", "from") {
 		if f.Ref == "" && cmd.Flags().Changed(name) {
@@ -71,7 +71,8 @@ func (a *App) passphrase(ctx context.Context, prompt string) (string, error) {
 	if set || a.Terminal() == nil {
 		return phrase, nil
 	}
-	// In raw mode, Ctrl-C causes EOF instead of a signal, so terminal echo is always restored.
+	// Raw mode turns Ctrl-C into EOF instead of a signal, so the terminal's echo is always
+	// restored.
 	fd := int(a.Terminal().Fd())
 	before, err := term.MakeRaw(fd)
 	if err != nil {

@@ -12,9 +12,9 @@ import (
 // StandardStream is the file name that means standard input or output.
 const StandardStream = "-"
 
-// KeepStream opens a file so that it can be read more than once. If the input is a pipe or standard
-// input ("-"), KeepStream copies it to a temporary file in the cache and sets kept to true. The
-// caller must then remove that file.
+// KeepStream opens a file so that it can be read more than once. It copies a pipe or standard input
+// ("-") to a temporary file in the cache. In that case the "kept" result is true, and the caller
+// must remove the temporary file.
 func (a *App) KeepStream(ctx context.Context, name, what string) (_ *os.File, kept bool, err error) {
 	in := a.Streams.In
 	if name != StandardStream {

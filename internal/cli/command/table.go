@@ -16,8 +16,8 @@ const Width = 100
 
 const (
 	columnGap = 3
-	// minWrapWidth is the minimum width of a wrapped column, even if the table then becomes too
-	// wide.
+	// minWrapWidth is the minimum width of a wrapped column. It applies even if the table does not
+	// fit.
 	minWrapWidth = 18
 )
 
@@ -103,9 +103,8 @@ func (t Table) widths() (widths []int, total int) {
 	return widths, total - columnGap
 }
 
-// wrap splits text into lines of at most width bytes, breaking after a space or comma. If the
-// second half of a line has a colon, wrap breaks there, so that a command after it stays on one
-// line.
+// wrap splits text into lines of at most width bytes, breaking after a space or comma. It prefers a
+// colon in the second half of a line, so that a command following the colon is not split.
 func wrap(text string, width int) (lines []string) {
 	for len(text) > width {
 		end := strings.LastIndex(text[:width+1], ": ") + 1

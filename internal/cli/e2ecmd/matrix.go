@@ -20,7 +20,6 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
-// e2eMatrixOptions holds the flags and arguments of "e2e matrix".
 type e2eMatrixOptions struct {
 	e2eRunOptions
 	runtimes, ociRuntimes, over []string

@@ -8,8 +8,8 @@ import (
 // procsFlag is the value of --procs. 0 means auto.
 type procsFlag int
 
-// maxProcs is the maximum value of --procs. Each test process loads all Kubernetes specs, so no
-// host can run more processes than this.
+// maxProcs is the maximum value of --procs. No host can run more test processes than this, because
+// each process loads all Kubernetes specs.
 const maxProcs = 256
 
 func (p *procsFlag) String() string {

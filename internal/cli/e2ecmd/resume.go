@@ -25,8 +25,8 @@ var (
 	// invocationFlags lists the flags that affect only this invocation and are not saved for
 	// --resume.
 	invocationFlags = []string{"resume", "dry-run", "report-dir", "output", "quiet", "verbose"}
-	// existingFlags select an existing cluster. createFlags configure the clusters that the run
-	// creates.
+	// existingFlags lists the flags that select an existing cluster. createFlags lists the flags
+	// that configure new clusters.
 	existingFlags = []string{"cluster", "kubeconfig"}
 	createFlags   = []string{"create", "name", "clusters", "config", "control-planes", "workers", "kubernetes-version", "runtime", "oci-runtime", "set", "from", "identity"}
 )
@@ -85,9 +85,9 @@ func commandLine(cmd *cobra.Command, suite string, without []string) []string {
 	return words
 }
 
-// restoreFlags sets each flag that the user omitted to the value recorded in the report directory.
-// Flags that the user did set are compared with the record later, after they are resolved.
-// suiteIsDir is true if the suite was given as a directory argument.
+// restoreFlags fills in the flags that the user omitted, using the run record in the report
+// directory. Flags that the user set are resolved and compared with the record later. suiteIsDir is
+// true if the suite was given as a directory argument.
 func (o *e2eRunOptions) restoreFlags(cmd *cobra.Command, suiteIsDir bool) error {
 	record, err := e2e.LoadRecord(o.Dir)
 	if err != nil {
@@ -123,17 +123,17 @@ func (o *e2eRunOptions) restoreFlags(cmd *cobra.Command, suiteIsDir bool) error 
 	return nil
 }
 
-// recordedFlags returns the flags to store in the run record: the flags that were set, plus the
-// resolved cluster name and Kubernetes version, which must not change on resume.
+// recordedFlags returns the flags to store in the run record. Besides the flags that were set, it
+// includes the resolved cluster name and Kubernetes version, so that a resumed run keeps them.
 func (o *e2eRunOptions) recordedFlags() map[string][]string {
 	flags := o.given
 	if _, given := flags["cluster"]; !given && o.Cluster != "" {
 		flags["cluster"] = []string{o.Cluster}
 	}
 	if len(o.Create) > 0 {
-		// Pin the version, because a label such as "stable" may resolve differently later. Skip
-		// this if the version comes from a kindest/node tag and kluster may substitute another
-		// version, because --kubernetes-version disables substitution.
+		// Pin the version, because a label such as "stable" may resolve differently later. The
+		// exception is a version from a kindest/node tag that kluster may need to replace:
+		// --kubernetes-version would disable the replacement.
 		if cfg := o.Create[0]; cfg.KubernetesVersion != "" && cfg.Substitutes[cfg.KubernetesVersion] == "" {
 			flags["kubernetes-version"] = []string{cfg.KubernetesVersion}
 		}

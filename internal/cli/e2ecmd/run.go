@@ -31,7 +31,6 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// e2eRunOptions holds the flags and arguments of "e2e run".
 type e2eRunOptions struct {
 	e2e.Options
 	create     bool
@@ -174,8 +173,8 @@ func (o *e2eRunOptions) addSpecFlags(cmd *cobra.Command) {
 	command.Complete(cmd, "suite", suiteNames)
 }
 
-// addClusterFlags adds the flags that configure the clusters created for a run. The when parameter
-// is prepended to their usage text.
+// addClusterFlags adds the flags that configure the clusters created for a run. The string argument
+// is a prefix for each flag's usage text.
 func (o *e2eRunOptions) addClusterFlags(a *app, cmd *cobra.Command, when string) {
 	f := cmd.Flags()
 	f.StringVarP(&o.file, "config", "f", "", when+"cluster config `FILE`")
@@ -198,8 +197,8 @@ func (o *e2eRunOptions) setSuite(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// applySuiteCluster sets --create and the default cluster flags for a suite that defines its own
-// cluster. An unknown suite is reported later, with a suggestion.
+// applySuiteCluster sets --create and the default cluster flags if the suite defines its own
+// cluster. It ignores an unknown suite, because a later check reports it with a suggestion.
 func (o *e2eRunOptions) applySuiteCluster(cmd *cobra.Command) error {
 	suite, err := plan.Load().Find(o.Suite)
 	switch {
@@ -241,7 +240,7 @@ func suiteNames(*cobra.Command, []string, string) ([]string, cobra.ShellCompDire
 	return plan.Load().Names(), cobra.ShellCompDirectiveNoFileComp
 }
 
-// dirOf returns arg in a form that cannot be mistaken for a suite name, by adding "./" if needed.
+// dirOf adds "./" to arg if needed, so that the directory cannot be mistaken for a suite name.
 func dirOf(arg string) string {
 	if filepath.IsAbs(arg) || arg == "." {
 		return arg
@@ -392,8 +391,8 @@ func (a *app) resolveTarget(ctx context.Context, env *cluster.Env, opts *e2eRunO
 	return a.CheckState(ctx, opts.Cluster)
 }
 
-// createsClusters reports whether the suite creates its own clusters. An unknown suite is reported
-// later, with a suggestion.
+// createsClusters reports whether the suite creates its own clusters. It ignores an unknown suite,
+// because a later check reports it with a suggestion.
 func (o *e2eRunOptions) createsClusters() bool {
 	suite, err := plan.Load().Find(o.Suite)
 	return err == nil && suite.MakesClusters

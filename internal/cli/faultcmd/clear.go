@@ -11,7 +11,6 @@ import (
 	"github.com/kluster-project/kluster/internal/fault"
 )
 
-// faultClearOptions holds the flags and arguments of "fault clear".
 type faultClearOptions struct {
 	cluster string
 	ids     []string

@@ -16,7 +16,6 @@ import (
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
 )
 
-// faultOptions holds the flags and arguments of "fault KIND".
 type faultOptions struct {
 	faultspec.Spec
 	cluster string

@@ -13,7 +13,6 @@ import (
 	"github.com/kluster-project/kluster/internal/fault/scenario"
 )
 
-// faultRunOptions holds the flags and argument of "fault run".
 type faultRunOptions struct {
 	file, cluster       string
 	list, print, dryRun bool

@@ -22,7 +22,6 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// buildOptions holds the flags of "build node-image".
 type buildOptions struct{ image, kind, arch, base string }
 
 func newBuildCmd(a *app) *cobra.Command {
@@ -86,8 +85,8 @@ func (a *app) isNodeImage(ctx context.Context, ref string) bool {
 	return err == nil && image.Labels[nodespec.LabelManifest] != ""
 }
 
-// specOf returns the build spec for a source, which may be a version, a checkout directory, or the
-// path or URL of a server archive. It unpacks archives into dir.
+// specOf returns the build spec for a Kubernetes source. The source is a version, a checkout
+// directory, or the path or URL of a server archive. An archive is unpacked into dir.
 func (a *app) specOf(ctx context.Context, source, arch, dir string) (nodeimage.Spec, error) {
 	spec := nodeimage.Spec{Source: nodeimage.SourceAuto, Arch: arch}
 	var err error
@@ -118,8 +117,8 @@ func (a *app) checkout(spec nodeimage.Spec, dir string) (nodeimage.Spec, error) 
 	return spec, err
 }
 
-// resolveSpecVersion resolves spec.Kubernetes. A version that upstream does not publish, such as a
-// custom build, is replaced by the newest known patch release of the same minor version.
+// resolveSpecVersion resolves spec.Kubernetes. If upstream does not publish that version (a custom
+// build, for example), it uses the newest known patch release of the same minor version.
 func (a *app) resolveSpecVersion(spec *nodeimage.Spec) error {
 	version, err := a.ResolveVersion(spec.Kubernetes)
 	if fallback := a.substitute(spec.Kubernetes); err != nil && fallback != "" {

@@ -19,15 +19,14 @@ import (
 // createTimeout is the timeout for creating a cluster. It is long because kind has no timeout.
 const createTimeout = 15 * time.Minute
 
-// createOptions holds the flags of "create cluster".
 type createOptions struct {
 	name, file, image, kubeconfig string
 	retain                        bool
 	wait                          time.Duration
 }
 
-// timeout returns how long creation may take before the cluster is deleted. It always exceeds
-// --wait, because the cluster must be kept when --wait expires.
+// timeout returns the time limit for creating the cluster, after which the cluster is deleted. The
+// limit always exceeds --wait, because an expired --wait must not delete the cluster.
 func (o *createOptions) timeout() time.Duration { return createTimeout + max(0, o.wait) }
 
 func newCreateCmd(a *app) *cobra.Command {

@@ -113,9 +113,9 @@ func (a *app) delete(ctx context.Context, name, file string) ([]string, error) {
 // isForeign reports whether a node was created by kind rather than kluster.
 func isForeign(n provider.Node) bool { return n.Labels[nodespec.LabelCluster] == "" }
 
-// usesKindNames reports whether a cluster uses kind's naming scheme. The kind command must not
-// touch clusters from "kluster create", which do not. The result is also true if kluster has no
-// containers for the cluster.
+// usesKindNames reports whether a cluster uses kind's naming scheme. Clusters from "kluster create"
+// use another scheme, and the kind command must not touch them. The result is also true if kluster
+// has no containers for the cluster.
 func (a *app) usesKindNames(ctx context.Context, name string) (bool, error) {
 	p, err := a.provider(ctx)
 	if err != nil {
@@ -129,9 +129,9 @@ func (a *app) usesKindNames(ctx context.Context, name string) (bool, error) {
 	return err == nil && f.Naming == naming.Kind, err
 }
 
-// removeContext removes a cluster's context from the kubeconfig files regardless of which tool
-// wrote it, as kind does. It keeps a context that belongs to a different kluster cluster of the
-// same name.
+// removeContext removes a cluster's context from the kubeconfig files. Like kind, it does so even
+// if another tool wrote the context. However, it keeps the context of a different kluster cluster
+// with the same name.
 func removeContext(ctx context.Context, name, file string) error {
 	paths := []string{file}
 	if file == "" {

@@ -89,7 +89,7 @@ func newGetKubeconfigCmd(a *app) *cobra.Command {
 	return cmd
 }
 
-// checkExists returns the same error as kind if the cluster does not exist.
+// checkExists returns an error with kind's wording if the cluster does not exist.
 func (a *app) checkExists(ctx context.Context, name, equivalent string) error {
 	nodes, err := a.nodes(ctx, name)
 	if err != nil || len(nodes) > 0 {

@@ -172,7 +172,7 @@ var fixedVariables = []struct{ variable, value, why string }{
 	{"KIND_EXPERIMENTAL_CONTAINERD_SNAPSHOTTER", "overlayfs", "preloaded images are unpacked for overlayfs"},
 }
 
-// warnAboutIgnoredEnv warns about each of fixedVariables that is set to an unsupported value.
+// warnAboutIgnoredEnv warns if a variable in fixedVariables has an unsupported value.
 func (a *app) warnAboutIgnoredEnv() {
 	for _, o := range fixedVariables {
 		if requested := a.env(o.variable, o.value); requested != o.value {

@@ -11,8 +11,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// nodes returns the containers with kind's label for the named cluster, or for all clusters if name
-// is empty. The result is sorted newest first and includes nodes created by kind itself.
+// nodes returns the named cluster's containers that have kind's label, newest first. An empty name
+// selects all clusters. The result includes nodes created by kind itself.
 func (a *app) nodes(ctx context.Context, name string) ([]provider.Node, error) {
 	p, err := a.provider(ctx)
 	if err != nil {

@@ -22,7 +22,6 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/top"
 )
 
-// topOptions holds the flags of "top".
 type topOptions struct {
 	cluster     string
 	once, watch bool
@@ -121,8 +120,8 @@ func runTop(ctx context.Context, a *app, opts *topOptions) error {
 	return err
 }
 
-// sampleTwice takes two samples and returns the second. CPU usage is computed from the difference
-// between samples, so the first one has none.
+// sampleTwice takes two samples and returns the second. Two samples are needed because CPU usage is
+// computed from their difference.
 func sampleTwice(ctx context.Context, sample sampleFunc) (*top.Use, error) {
 	if _, err := sample(ctx); err != nil {
 		return nil, err
@@ -188,8 +187,8 @@ func (a *app) topLive(ctx context.Context, sample sampleFunc, opts *topOptions) 
 	}
 }
 
-// keys puts the terminal in raw mode until restore is called. quit is closed when the user presses
-// q, Ctrl-C or Ctrl-D.
+// keys puts the terminal in raw mode until restore is called. The returned channel is closed when
+// the user presses q, Ctrl-C or Ctrl-D.
 func (a *app) keys() (quit <-chan struct{}, restore func()) {
 	in := a.Terminal()
 	if in == nil {
