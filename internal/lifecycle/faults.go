@@ -9,8 +9,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// endFaults undoes the injected faults on the selected machines that would otherwise be undone
-// later in the background. Undoing a fault later could restart a machine that this operation stops.
+// endFaults undoes the injected faults on the selected machines now. Otherwise a background process
+// would undo them later, and might restart a machine that this operation has stopped.
 func (l *operation) endFaults(ctx context.Context) error {
 	all, err := l.env.Guarded(ctx, l.opt.Cluster)
 	if err != nil {
@@ -34,8 +34,8 @@ func (l *operation) endFaults(ctx context.Context) error {
 	return l.refresh(ctx, began)
 }
 
-// refresh rereads the state of all machines. If a machine's state has changed, refresh records the
-// given time as the time when the machine was started or resumed.
+// refresh rereads the state of all machines. For each machine whose state has changed, it records
+// the given time as the start or resume time.
 func (l *operation) refresh(ctx context.Context, since time.Time) error {
 	now, err := l.env.Existing(ctx, l.opt.Cluster)
 	if err != nil {

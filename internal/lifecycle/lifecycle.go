@@ -61,7 +61,7 @@ type NodeResult struct {
 	State   string `json:"state"`
 	Changed bool   `json:"changed"`
 	Ready   bool   `json:"ready"` // the operation waited for the node, and it became Ready
-	// Seconds is the time elapsed since the first step that involved the node.
+	// Seconds is the elapsed time, measured from the first step that acted on the node.
 	Seconds float64 `json:"seconds"`
 }
 
@@ -92,8 +92,8 @@ type machine struct {
 	// operation did neither.
 	since   time.Time
 	resumed bool // unpaused, so its processes did not restart
-	// leaving is true if a "node add" or "node remove" command for this node was killed. Such a
-	// node may never become Ready.
+	// leaving is true if "kluster node add" or "kluster node remove" was killed while working on this
+	// node. Such a node may never become Ready.
 	leaving bool
 	downs   int // number of readiness polls that found the machine stopped
 }
@@ -181,7 +181,6 @@ func nodesOf(machines []*machine) []provider.Node {
 	return xslices.Map(machines, func(n *machine) provider.Node { return n.Node })
 }
 
-// check runs the preflight checks.
 func (l *operation) check(ctx context.Context) error {
 	for _, n := range l.chosen {
 		if err := l.checkMachine(n); err != nil {
@@ -225,7 +224,7 @@ func (l *operation) run(ctx context.Context) error {
 	return nil
 }
 
-// target names the cluster, or the nodes in the current batch.
+// target returns a display name for the cluster, or for the nodes in the current batch.
 func (l *operation) target() string {
 	if len(l.opt.Nodes) == 0 {
 		return "cluster " + l.opt.Cluster

@@ -21,8 +21,8 @@ func (l *operation) lock(ctx context.Context) (locked context.Context, unlock fu
 	locked, unlock, err = l.env.Lock(ctx, cluster.LifecycleWorks[string(l.opt.Verb)], l.opt.Cluster, nodesOf(l.machines))
 	switch {
 	case errors.Is(err, provider.ErrNotFound), errors.Is(err, provider.ErrNoSpace):
-		// Taking the lock creates a container, which needs the node image and disk space. Continue
-		// without the lock: existing machines do not need the image, and stopping them frees space.
+		// The lock is a container, so taking it fails if the node image is missing or the disk is full.
+		// Continue anyway: existing machines do not need the image, and stopping them frees space.
 		l.env.Reporter.Note("continuing without a lock: %v", err)
 	case err != nil:
 		return locked, unlock, err

@@ -19,8 +19,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// waitReady waits until each node in the batch has posted a Ready status since it started. It also
-// waits for the API server of each control plane node, which is ready only if etcd has a quorum.
+// waitReady waits until each node in the batch has posted a new Ready status after starting. For
+// control plane nodes, it also waits for the API server, which needs an etcd quorum to be ready.
 func (l *operation) waitReady(ctx context.Context, step status.Step) error {
 	if err := l.connect(ctx); err != nil {
 		return err
@@ -49,8 +49,8 @@ func (l *operation) waitReady(ctx context.Context, step status.Step) error {
 
 func isControlPlaneMachine(n *machine) bool { return cluster.IsControlPlane(n.Node) && !n.leaving }
 
-// findUnfinished handles nodes on which an add, remove or runtime swap was killed partway. Waiting
-// for such a node would time out.
+// findUnfinished handles nodes that a killed command left half added, half removed or in the middle
+// of a runtime swap. Waiting for such a node would time out.
 func (l *operation) findUnfinished(ctx context.Context) error {
 	_ = l.each(isNode, func(n *machine) error {
 		work, _ := l.env.Unfinished(ctx, n.Node) // on error, wait for the node as usual
@@ -99,13 +99,13 @@ func (l *operation) checkMachines(ctx context.Context) error {
 	return nil
 }
 
-// downPolls is the number of polls that must find a machine stopped before the wait fails. One poll
-// is not enough, because the container engine needs a moment to restart a machine that exits.
+// downPolls is how many polls must find a machine stopped before the readiness wait fails. One poll
+// is not enough, because the container engine needs a moment to restart an exited machine.
 const downPolls = 5
 
-// exited handles a machine that stopped during the wait. If the Start verb skipped the machine
-// because it appeared to be running, the machine was really still shutting down after an
-// interrupted stop. In that case, exited starts the machine.
+// exited handles a machine that stopped during the wait. As a special case, it starts a machine
+// that the Start verb skipped as already running. Such a machine was in fact still shutting down
+// after an interrupted stop.
 func (l *operation) exited(ctx context.Context, n *machine, now provider.Node) error {
 	if l.opt.Verb == Start && n.since.IsZero() {
 		n.since, n.result.Changed, n.result.Ready = time.Now(), true, false
@@ -184,8 +184,8 @@ func reportedSince(n *corev1.Node, since time.Time) bool {
 	return false
 }
 
-// renewedSince reports whether the kubelet has renewed its lease after the given time. Resumed
-// nodes are checked by lease, because a kubelet posts an unchanged status only every few minutes.
+// renewedSince reports whether the kubelet has renewed its lease after the given time. It is used
+// for resumed nodes, because their kubelets may take minutes to post an unchanged status again.
 func renewedSince(lease *coordinationv1.Lease, since time.Time) bool {
 	return lease != nil && lease.Spec.RenewTime != nil && lease.Spec.RenewTime.After(since)
 }

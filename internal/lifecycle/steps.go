@@ -22,7 +22,7 @@ import (
 // verbPlan describes how to carry out a verb.
 type verbPlan struct {
 	doing string // for messages, such as "stopping"
-	// rolling is true if nodes that the user names are processed one at a time.
+	// rolling is true if explicitly named nodes are processed one at a time.
 	rolling bool
 	// disruptive is set if the verb makes nodes unavailable, even temporarily.
 	disruptive bool
@@ -36,15 +36,14 @@ func verbPlans(target string) map[Verb]verbPlan {
 	var (
 		// A paused machine cannot handle signals, so it must be resumed before it can stop.
 		resume = steps.Step[*operation]{Name: "resume", Title: "Resuming " + target, When: some(isPaused), Run: steps.Quiet((*operation).resume)}
-		// Stop all machines at once, so that none waits for another. Include machines that are
-		// already down, or a restart of the container engine might start them again.
+		// Stop all machines at once, so that no machine waits for another. Also stop machines that are
+		// already down; otherwise they might start again when the container engine restarts.
 		down = steps.Step[*operation]{Name: "stop", Title: "Stopping " + target, Run: steps.Quiet((*operation).stop)}
 		stop = steps.Step[*operation]{Name: "stop", Title: "Stopping " + target, When: some(isUp), Run: steps.Quiet((*operation).stop)}
 		// Start all machines at once, because etcd needs a quorum before it responds. This step
 		// also starts the registries, so it runs even if the cluster is up.
 		start = steps.Step[*operation]{Name: "start", Title: "Starting " + target, Run: steps.Quiet((*operation).start)}
-		// The container engine may still be stopping nodes for an earlier command that was
-		// interrupted.
+		// If an earlier command was interrupted, the container engine may still be stopping nodes.
 		settle = steps.Step[*operation]{Name: "finish stopping", When: some(isUp), Run: steps.Quiet((*operation).finishStopping)}
 		// Check the certificates first. If they have expired, the wait for readiness would time
 		// out.
@@ -74,8 +73,8 @@ func isUp(n *machine) bool     { return n.State == provider.StateRunning }
 func isPaused(n *machine) bool { return n.State == provider.StatePaused }
 func isDown(n *machine) bool   { return !isUp(n) && !isPaused(n) }
 
-// become records a machine's new state if err is nil. Pass the result of the call that changed the
-// state as err; become returns it unchanged.
+// become records a machine's new state, unless err shows that the state change failed. It returns
+// err unchanged.
 func (n *machine) become(state provider.State, err error) error {
 	if err == nil {
 		n.State, n.result.Changed = state, true
@@ -172,8 +171,8 @@ func (l *operation) start(ctx context.Context) error {
 
 const (
 	rebootPoll = 500 * time.Millisecond
-	// rebootTime is how long to wait for the engine to restart a rebooting node before starting it
-	// explicitly.
+	// rebootTime is how long the container engine gets to restart a rebooting node. After that,
+	// kluster starts the node itself.
 	rebootTime = 5 * time.Second
 )
 
@@ -188,7 +187,7 @@ func (l *operation) reboot(ctx context.Context, step status.Step) error {
 		n.since = time.Now()
 		err = l.env.RunIn(ctx, n.Node, "systemctl", "--no-block", "reboot")
 		if ended := (*provider.ExecError)(nil); err != nil && (!errors.As(err, &ended) || ended.Code < 128) {
-			return err // only death by signal is ignored, because the reboot causes it
+			return err // exit codes of 128 and up are ignored: the reboot may kill the command
 		}
 		n.result.Changed = true
 		step.Detail(n.Name + " is rebooting")

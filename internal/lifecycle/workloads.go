@@ -22,14 +22,13 @@ import (
 // stopped may never become Ready.
 const workloadsTimeout = time.Minute
 
-// booted reports whether this operation booted a node, which restarts all its containers.
+// booted reports whether this operation booted the node. A boot restarts all of its containers.
 func booted(n *machine) bool { return isNode(n) && !n.since.IsZero() && !n.resumed && !n.leaving }
 
 func (l *operation) bootedCluster() bool { return len(l.opt.Nodes) == 0 && some(booted)(l) }
 
-// waitWorkloads waits until the pods that ran on the booted nodes are Ready again and their
-// Services route to them. If a pod does not recover, it only warns, because the cluster itself
-// works.
+// waitWorkloads waits until the pods on the booted nodes are Ready again and receive Service
+// traffic. A pod that does not recover causes only a warning, because the cluster itself works.
 func (l *operation) waitWorkloads(ctx context.Context, step status.Step) error {
 	bounded, cancel := context.WithTimeoutCause(ctx, workloadsTimeout, fmt.Errorf("timed out after %v", workloadsTimeout))
 	defer cancel()
@@ -68,8 +67,8 @@ func ranBefore(p *corev1.Pod, boot time.Time) bool {
 	})
 }
 
-// endpointPods returns the pods that are endpoints of a Service, ready or not. After an API error
-// it returns none, so that the caller waits only for the pods themselves.
+// endpointPods returns the pods that are endpoints of a Service, ready or not. If the API request
+// fails, it returns an empty set, and the caller then does not wait for Service endpoints.
 func (l *operation) endpointPods(ctx context.Context) sets.Set[types.UID] {
 	pods := sets.New[types.UID]()
 	list, err := l.client.DiscoveryV1().EndpointSlices(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})

@@ -15,10 +15,10 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// findCorruptLayers looks for corrupt layers after a node fails for no clear reason, because a
-// runtime's error may not mention the corruption. It verifies the digests of the layers sent to
-// such nodes, each at most once per load. If it cannot read the source, it returns that error
-// together with the nodes' errors.
+// findCorruptLayers verifies the digests of the layers sent to nodes that failed for no clear
+// reason. A runtime's error does not always say that a layer was corrupt. Each layer is verified at
+// most once per load. If the source cannot be read, the result joins the read error with the nodes'
+// errors.
 func (l *loader) findCorruptLayers(ctx context.Context, targets []*target) error {
 	suspect := missing(slices.DeleteFunc(slices.Clone(targets), (*target).hasClearResult))
 	maps.DeleteFunc(suspect, func(h v1.Hash, _ bool) bool { return l.checked[h] })
@@ -36,8 +36,8 @@ func (l *loader) findCorruptLayers(ctx context.Context, targets []*target) error
 	return errors.Join(fmt.Errorf("reading the images: %w", err), l.failures())
 }
 
-// hasClearResult reports whether the node needs no further diagnosis: it succeeded, failed outside
-// its import command, or failed with an error that has a hint.
+// hasClearResult reports whether the node needs no further diagnosis. That is the case if the load
+// succeeded, if the error did not come from the import command, or if the error has a hint.
 func (t *target) hasClearResult() bool {
 	var failed *provider.ExecError
 	return !errors.As(t.err, &failed) || len(failure.Hints(t.err)) > 0

@@ -21,7 +21,7 @@ func (l *loader) sendEach(ctx context.Context, targets []*target) error {
 	return cmp.Or(read...)
 }
 
-// sendOne sends a node its missing layers. It returns the node's error and the source's error.
+// sendOne sends a node its missing layers. It returns import errors and read errors separately.
 func (l *loader) sendOne(ctx context.Context, t *target) (failed, read error) {
 	images := l.src.Images()
 	total, _ := imagestream.Bytes(images, t.missing)

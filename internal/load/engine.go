@@ -74,7 +74,6 @@ func (s *engineSource) Read(ctx context.Context, wanted map[v1.Hash]bool, put fu
 	return nil
 }
 
-// complete fills in the config and layers of the image at index i.
 func (s *engineSource) complete(i int, content provider.ImageContent) error {
 	var layers []imagestream.Layer
 	for _, l := range content.Layers {

@@ -131,7 +131,7 @@ func newFeed(step status.Step) *feed {
 	return f
 }
 
-// left reports whether the reader is done.
+// left reports whether the reading side of the pipe has finished.
 func (f *feed) left() bool {
 	select {
 	case <-f.gone:
@@ -141,7 +141,8 @@ func (f *feed) left() bool {
 	}
 }
 
-// Write retains full-size chunks without copying them, so the caller must not modify p afterwards.
+// Write must be given buffers that are never modified again, because it queues full-size chunks
+// without copying them.
 func (f *feed) Write(p []byte) (int, error) {
 	chunk := p
 	if len(p) < chunkSize {

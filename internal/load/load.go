@@ -35,7 +35,7 @@ type Options struct {
 	// untagged image in the archive or layout.
 	Images                []string
 	Archive, Layout, Name string
-	// Verify enables a check, after loading, that the nodes have the images.
+	// Verify enables a final check that the nodes have the images.
 	Verify bool
 }
 
@@ -55,7 +55,7 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) (err error) {
 		return err
 	}
 	for _, img := range src.Images() {
-		// Warn only if every tag is "latest". Otherwise pods can use the image's other tag.
+		// Warn about the "latest" tag only if the image has no other tag that pods could use.
 		if len(img.Names) > 0 && !slices.ContainsFunc(img.Names, func(name string) bool { return !strings.HasSuffix(name, ":latest") }) {
 			env.Reporter.Note(latestWarning, img.Names[0])
 		}
@@ -173,7 +173,7 @@ type loader struct {
 	runtimeOf func(context.Context, provider.Node) (cri.Runtime, error)
 	env       *cluster.Env
 	src       imagestream.Source
-	// files is non-nil if the source lets each node read the layers independently.
+	// files holds the open layer files. It is nil unless the source supports concurrent reads.
 	files   imagestream.Opened
 	targets []*target
 	// checked holds the layers whose digests were already verified on the host.
@@ -190,7 +190,7 @@ type target struct {
 	missing map[v1.Hash]bool // layer digests
 	// upToDate is true if the node already has all the images.
 	upToDate bool
-	// imports is true if the node uses its runtime's native import command instead of Runtime.Load.
+	// The imports field selects the runtime's native import command instead of Runtime.Load.
 	imports bool
 	err     error
 
@@ -289,7 +289,7 @@ func withSpaceHints(err error, node string) error {
 // Size formats a byte count for display.
 func Size(n int64) string { return fmt.Sprintf("%.1f MB", float64(n)/1e6) }
 
-// open opens the missing layers if the source lets each node read them independently.
+// open opens the missing layers, if the source supports concurrent reads.
 func (l *loader) open(ctx context.Context, targets []*target) error {
 	l.close()
 	src, ok := l.src.(imagestream.Opener)
@@ -323,7 +323,6 @@ func missing(targets []*target) map[v1.Hash]bool {
 	return all
 }
 
-// send sends each target its missing layers.
 func (l *loader) send(ctx context.Context, targets []*target) error {
 	targets = slices.DeleteFunc(slices.Clone(targets), func(t *target) bool { return t.upToDate })
 	if len(targets) == 0 {
@@ -353,8 +352,8 @@ func (l *loader) send(ctx context.Context, targets []*target) error {
 	return err
 }
 
-// run runs the node's import command with the stream as stdin. If ctx is canceled, the command has
-// until exitGrace elapses to exit.
+// run runs the node's import command with the stream as stdin. If ctx is canceled, the command gets
+// a grace period (exitGrace) before it is killed.
 func (l *loader) run(ctx context.Context, t *target, stream io.Reader) error {
 	ending, end := withGracePeriod(ctx, exitGrace)
 	defer end()
@@ -362,8 +361,8 @@ func (l *loader) run(ctx context.Context, t *target, stream io.Reader) error {
 	return importError(t.node.Name, err)
 }
 
-// exitGrace is how long a node's import command has to clean up and exit after its stream is cut
-// short. If the command is killed instead, the next load has to clean up.
+// exitGrace is how long a node's import command may take to clean up and exit after its stream is
+// interrupted. A command that is killed leaves the cleanup to the next load.
 const exitGrace = 10 * time.Second
 
 // withGracePeriod returns a context that outlives ctx. When ctx is canceled, the returned context
@@ -389,8 +388,8 @@ func importError(node string, err error) error {
 	return wrapped
 }
 
-// retryTargets applies a fallback to each failed node and returns the nodes to retry. It omits
-// nodes for which the fallback changes nothing, and nodes that ran out of disk space.
+// retryTargets applies a fallback to each failed node and returns the nodes to retry. A node is not
+// retried if it ran out of disk space, or if the fallback would only repeat the same attempt.
 func (l *loader) retryTargets(fallback func(*target, *loader)) []*target {
 	var again []*target
 	for _, t := range l.targets {
@@ -409,14 +408,15 @@ func (l *loader) retryTargets(fallback func(*target, *loader)) []*target {
 // change.
 func (t *target) plan() string { return fmt.Sprint(len(t.missing), t.command()) }
 
-// useNativeImport falls back to the runtime's native import, which some layers require.
+// useNativeImport falls back to the runtime's native import command. Some layers can only be
+// imported that way.
 func (t *target) useNativeImport(*loader) { t.imports = true }
 
 // useAllLayers falls back to sending every layer, in case a skipped layer was garbage-collected during
 // the load.
 func (t *target) useAllLayers(l *loader) { t.missing = imagestream.Held{}.Missing(l.src.Images()) }
 
-// The timing of verify, which has to poll because some runtimes register images asynchronously.
+// Timing for the verify method. It polls because some runtimes register images asynchronously.
 const (
 	verifyTime = 15 * time.Second
 	verifyPoll = 250 * time.Millisecond

@@ -18,8 +18,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// layerRepository is the repository in the host cluster's registry to which layers are uploaded. No
-// manifest references the layers, so the registry's garbage collector eventually removes them.
+// layerRepository is the repository that stores uploaded layers in the host cluster's registry. No
+// manifest references the layers, so the registry eventually garbage-collects them.
 const layerRepository = "kluster/layers"
 
 // sendByRegistry uploads each layer to a registry once, and the nodes pull it from there. This

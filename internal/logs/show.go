@@ -23,7 +23,7 @@ type LogOptions struct {
 	// Units are systemd units. The default is the kubelet and the container runtime.
 	Units []string
 	Since time.Time
-	// Tail, if not nil, is the number of existing lines to show, counted from the end.
+	// Tail, if not nil, limits the output to this many of the most recent existing lines.
 	Tail *int
 	// Follow streams new entries until the context is canceled.
 	Follow bool

@@ -26,8 +26,8 @@ type AddOptions struct {
 	Role    nodespec.Role
 	Count   int
 	// Runtime and OCIRuntime default to the runtimes of the first running control plane. Image
-	// defaults to a suitable image that the cluster already uses, or else to the image that
-	// "kluster create" would pick.
+	// defaults to a suitable image that the cluster already uses. If no such image exists, Image has
+	// the same default as in "kluster create".
 	Runtime, OCIRuntime, Image string
 	// Wait is the timeout for each step, including the wait for the nodes to become ready.
 	Wait time.Duration
@@ -71,7 +71,7 @@ func (a *addition) plan() []steps.Step[*addition] {
 		// Join one at a time, because etcd accepts only one learner at a time.
 		{Name: "control plane", Title: joining, Limit: (*addition).bounded, Run: (*addition).joinControlPlanes},
 		{Name: "readiness", Title: "Waiting for nodes", Limit: (*addition).bounded, Run: (*addition).waitReady},
-		// Apply the labels that a kubelet may not set on its own node.
+		// Apply the labels that a kubelet is not allowed to set on its own node.
 		{Name: "labels", Limit: (*addition).bounded, Run: steps.Quiet((*addition).labelNodes)},
 		// Add the new control planes to the nodes' API proxies and to the load balancer.
 		{Name: "API servers", Limit: (*addition).bounded, Run: steps.Quiet((*addition).announce), Undo: (*addition).restoreAPIServers},

@@ -144,8 +144,8 @@ func (a *addition) chooseImage(ctx context.Context) error {
 	return nil
 }
 
-// imageWith returns the image of an existing node that has the requested runtimes. It prefers the
-// source node's image, and also returns that image if no node has the runtimes.
+// imageWith returns the image of an existing node that has the requested runtimes. The source
+// node's image is both the first choice and the fallback if no node has them.
 func (a *addition) imageWith(want clusterconfig.Node) string {
 	for _, n := range append([]cluster.Member{a.source}, a.existing...) {
 		if nodeimages.NodeHas(n.Node, want, a.cluster.facts.Kubernetes) {
@@ -215,8 +215,8 @@ func (a *addition) checkPodCIDRs() error {
 	return nil
 }
 
-// controlPlaneTaints returns the source node's control-plane taints, and whether that node is
-// excluded from the backends of LoadBalancer Services.
+// controlPlaneTaints returns the source node's control-plane taints. keepExclude reports whether
+// that node is excluded from the backends of LoadBalancer Services.
 func (a *addition) controlPlaneTaints() (taints []clusterconfig.Taint, keepExclude bool) {
 	i := slices.IndexFunc(a.cluster.nodes, func(n corev1.Node) bool { return n.Name == a.source.Name })
 	if i < 0 {
@@ -246,8 +246,8 @@ func (a *addition) freeNames() []string {
 	return names
 }
 
-// freeAddrs returns the unused static addresses. Each element has one address per IP family, for
-// one node. All addresses are below the LoadBalancer pool, which never changes.
+// freeAddrs returns the unused static addresses, grouped by node with one address per IP family.
+// The addresses all come before the LoadBalancer address pool, whose range is fixed.
 func (a *addition) freeAddrs() [][]netip.Addr {
 	taken := sets.New[netip.Addr]()
 	for _, n := range a.machines {
@@ -268,8 +268,8 @@ func (a *addition) freeAddrs() [][]netip.Addr {
 	return free
 }
 
-// endOfNodes returns the first address in a subnet that is past the range for nodes. The address
-// just before the LoadBalancer pool is reserved for a registry.
+// endOfNodes returns the exclusive upper bound of the node addresses in a subnet. The address just
+// before the LoadBalancer pool is not available, because it is reserved for a registry.
 func (a *addition) endOfNodes(p netip.Prefix) netip.Addr {
 	for _, r := range a.source.NodeConf.BalancerAddrs {
 		if p.Contains(r.First) {

@@ -14,8 +14,8 @@ import (
 )
 
 // clearAdded removes the nodes that a killed "kluster node add" left behind, and returns their
-// names. The caller holds the cluster lock, so no Add call is running. A leftover node may have
-// become Ready and been used since. Such a node is kept if removing it would require --force.
+// names. The caller must hold the cluster lock, so that no Add call is running. A leftover node may
+// be in use by now, so it is kept if removing it would require --force.
 func clearAdded(ctx context.Context, env *cluster.Env, name string) ([]string, error) {
 	nodes, err := env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: name, cluster.AddedLabel: ""})
 	if err != nil {
@@ -109,8 +109,8 @@ func forgetMember(ctx context.Context, env *cluster.Env, left []provider.Node, n
 	return nil
 }
 
-// deleteNodeObjects deletes the Node objects and pods of removed nodes. Kubernetes would take
-// minutes to clean up the pods.
+// deleteNodeObjects deletes the Node objects and pods of removed nodes. It deletes the pods
+// explicitly because Kubernetes would take minutes to garbage-collect them.
 func deleteNodeObjects(ctx context.Context, env *cluster.Env, cluster string, names []string) error {
 	client, _, err := env.ClientsOf(ctx, cluster)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 )
 
 // ensureImage finds or builds a node image if none of the cluster's images has the requested
-// runtimes. It leaves other problems for the check step to report.
+// runtimes. It ignores other problems, because the check step reports them later.
 func ensureImage(ctx context.Context, env *cluster.Env, opt *AddOptions, machines []provider.Node) error {
 	if err := env.CheckKVM(ctx, opt.OCIRuntime); err != nil {
 		return err

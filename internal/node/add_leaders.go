@@ -10,8 +10,8 @@ import (
 
 // turnOnElection is a script that enables leader election in the controller manager and scheduler
 // manifests. The kubelet then restarts both, and the script waits for the old processes to exit.
-// The process pattern is anchored because a node also sees its pods' processes, which may use the
-// same flag.
+// The search pattern is anchored so that it does not match other pods' processes with the same
+// flag.
 const turnOnElection = `flag=--` + kubeadm.LeaderElection + `
 cd /etc/kubernetes
 umask 077

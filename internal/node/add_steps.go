@@ -120,8 +120,8 @@ func (a *addition) nodeConf(n clusterconfig.Node) nodespec.Node {
 	return conf
 }
 
-// common returns the values that all nodes share, ordered as on the first node. It is used to tell
-// cluster-wide patches from per-node patches.
+// common returns the values that all nodes share, in the first node's order. A patch that all nodes
+// share is assumed to be cluster-wide rather than specific to one node.
 func common(nodes []cluster.Member, of func(nodespec.Node) []string) []string {
 	all := slices.Clone(of(nodes[0].NodeConf))
 	for _, n := range nodes[1:] {
@@ -203,7 +203,7 @@ func (a *addition) announce(ctx context.Context) error {
 	return a.SetAPIServers(ctx, all, cluster.Balancers(a.machines), servers)
 }
 
-// restoreAPIServers undoes the changes that the announce method made.
+// restoreAPIServers undoes the announce method.
 func (a *addition) restoreAPIServers(ctx context.Context) error {
 	if !a.controlPlanesAdded() {
 		return nil

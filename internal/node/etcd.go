@@ -34,10 +34,10 @@ type etcd struct {
 	via provider.Node
 }
 
-// findEtcd returns a client on the first running control plane with a healthy etcd member, skipping
-// the nodes named in except.
+// findEtcd returns an etcd client that uses the first running control plane whose etcd member is
+// healthy. Nodes listed in the except argument are skipped.
 func findEtcd(ctx context.Context, env *cluster.Env, machines []provider.Node, except ...string) (etcd, error) {
-	last := errors.New("none is running")
+	last := errors.New("no eligible control plane node is running")
 	for _, n := range machines {
 		if !cluster.IsControlPlane(n) || slices.Contains(except, n.Name) || n.State != provider.StateRunning {
 			continue
@@ -73,8 +73,8 @@ func (e etcd) remove(ctx context.Context, member etcdMember) error {
 	return nil
 }
 
-// transferLeadership makes another member the etcd leader if the given member is the leader. Errors
-// are ignored, because a failed transfer only causes an election.
+// transferLeadership moves etcd leadership away from the given member, if it is the leader. Errors
+// are ignored, because at worst etcd holds an election.
 func (e etcd) transferLeadership(ctx context.Context, from netip.Addr, member etcdMember, to string) {
 	var state struct {
 		Leader string `json:"leader"`

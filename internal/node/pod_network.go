@@ -9,12 +9,12 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 )
 
-// mayNeedNetwork reports whether the pod network may be an add-on. Node images do not include
-// add-on images, so they must be loaded into new nodes.
+// mayNeedNetwork reports whether the pod network may be an add-on. If so, its images must be loaded
+// into new nodes, because node images do not include them.
 func (a *addition) mayNeedNetwork() bool { return addon.MayBeNetwork(a.source.NodeConf.CNI) }
 
-// loadNetwork loads the pod network's images into the new nodes before it starts their kubelets.
-// The pod network's pods are the first to be scheduled on a new node.
+// loadNetwork loads the pod network's images into the new nodes and then starts their kubelets. The
+// images must come first, because the network's pods are the first to run on a new node.
 func (a *addition) loadNetwork(ctx context.Context, step status.Step) error {
 	for _, n := range a.Nodes {
 		if err := a.WaitBooted(ctx, n); err != nil {

@@ -20,8 +20,8 @@ import (
 // RemoveOptions configures Remove.
 type RemoveOptions struct {
 	Cluster string
-	// Nodes names the nodes to remove. A node whose container is gone may still have a Node object
-	// or an etcd member.
+	// Nodes names the nodes to remove. It may include nodes whose container is gone, because their
+	// Node object or etcd member may remain.
 	Nodes []string
 	// Force allows breaking the etcd quorum, deleting pods that have no controller, and losing
 	// local volumes.
@@ -113,8 +113,8 @@ func Remove(ctx context.Context, env *cluster.Env, opt RemoveOptions) (done []Re
 	return done, nil
 }
 
-// clearForRemoval removes the nodes that a killed "kluster node add" left behind. It returns the
-// removed nodes that are listed in opt.
+// clearForRemoval removes the nodes that a killed "kluster node add" left behind. It returns
+// results only for the nodes in opt.Nodes.
 func clearForRemoval(ctx context.Context, env *cluster.Env, opt RemoveOptions, machines []provider.Node) (done []Removed, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, opt.Timeout, cluster.ChangeTimeoutError(opt.Timeout))
 	defer cancel()
@@ -142,7 +142,7 @@ func noteEvenLeft(env *cluster.Env, name string, existing []provider.Node, gone 
 	}
 }
 
-// checkRemovable rejects the removals that not even --force allows.
+// checkRemovable rejects removals that are not allowed even with --force.
 func checkRemovable(machines []provider.Node, names []string) error {
 	left := 0
 	for _, n := range machines {

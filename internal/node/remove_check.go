@@ -117,8 +117,8 @@ func (r *removal) memberOf(members []etcdMember) (etcdMember, bool) {
 	return memberOf(members, provider.Node{Name: r.name})
 }
 
-// checkQuorum returns an error if etcd has no quorum now, or would lose its quorum without the
-// node's own member.
+// checkQuorum returns an error if etcd has no quorum now, or would lose it when this node's member
+// is removed.
 func (r *removal) checkQuorum(voters []etcdMember, healthy map[string]bool, own etcdMember) error {
 	isHealthy := func(m etcdMember) bool { return healthy[m.ID] }
 	others := xslices.Filter(voters, func(m etcdMember) bool { return m.ID != own.ID })

@@ -56,13 +56,13 @@ func (r *removal) returnToAPI(ctx context.Context) error {
 // sweepTime is the timeout for the final cleanup in the API.
 const sweepTime = 30 * time.Second
 
-// apiServerGrace is the API server's shutdown grace period in seconds. The server finishes pending
-// requests quickly, but then waits for open watches. Some watches stay open, because some clients
-// on the same node cannot switch to another server.
+// apiServerGrace is the API server's shutdown grace period in seconds. It is short because the
+// server finishes pending requests quickly and then only waits for open watches. Some watches never
+// close, because their clients on the same node cannot switch to another server.
 const apiServerGrace = "5"
 
-// stopServices stops the kubelet, so that it cannot re-register the node or restart containers, and
-// then shuts down the API server gracefully.
+// stopServices stops the kubelet and then shuts down the API server gracefully. The kubelet stops
+// first so that it cannot re-register the node or restart containers.
 func (r *removal) stopServices(ctx context.Context) error {
 	if !r.isRunning() {
 		return status.Skip("the node is not running")
@@ -104,8 +104,8 @@ func (r *removal) startServices(ctx context.Context) error {
 	return errors.Join(r.env.RunIn(ctx, r.node.Node, "systemctl", "start", "kubelet"), r.env.MarkChanging(ctx, r.node.Node, ""))
 }
 
-// leaveEtcd removes the node's etcd member. It ignores cancellation once started, because the
-// outcome decides whether to roll back.
+// leaveEtcd removes the node's etcd member. Once started, it ignores cancellation, because the
+// caller needs the outcome to decide whether to roll back.
 func (r *removal) leaveEtcd(ctx context.Context, step status.Step) error {
 	if r.etcd == nil {
 		return status.Skip("the node has no etcd member")

@@ -15,8 +15,8 @@ const rollbackTimeout = 3 * time.Minute
 // rollback configures how Add and Remove roll back.
 var rollback = steps.Back{Title: "Rolling back", Time: rollbackTimeout, Untouched: "nothing was changed", Undone: "the changes were rolled back"}
 
-// evenNote returns a warning for an even number of control planes, or "". It is not an error,
-// because scaling and replacing a broken node both pass through an even count.
+// evenNote returns a warning if the number of control planes is even, and "" otherwise. An even
+// number is allowed, because it occurs temporarily while scaling or replacing a broken node.
 func evenNote(name string, controlPlanes int) string {
 	if controlPlanes%2 != 0 {
 		return ""
@@ -25,8 +25,8 @@ func evenNote(name string, controlPlanes int) string {
 		controlPlanes, controlPlanes-1, name)
 }
 
-// syncAPIServers configures the given machines to route API traffic to the control planes in the
-// same list.
+// syncAPIServers configures every given machine to route API traffic to the control planes among
+// those machines.
 func syncAPIServers(ctx context.Context, env *cluster.Env, machines []provider.Node) error {
 	members, err := env.Members(ctx, machines)
 	if err != nil {

@@ -11,11 +11,11 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/naming"
 )
 
-// lists names the kubeconfig fields that contain named entries.
+// lists holds the names of the kubeconfig fields that are lists of named entries.
 var lists = []string{"clusters", "contexts", "users"}
 
-// withEntry returns data with e added and set as the current context. It replaces any entry with
-// the same name.
+// withEntry adds e to the kubeconfig in data and makes e the current context. An existing entry
+// with the same name is replaced.
 func withEntry(data []byte, e Entry) ([]byte, error) {
 	rendered, err := Render(e)
 	if err != nil {
@@ -71,9 +71,9 @@ func withoutEntry(data []byte, name string) ([]byte, error) {
 	return out, nil
 }
 
-// hostIn returns the context of the cluster that hosts the named nested cluster, or "" if the
-// kubeconfig has no such context. That context becomes current when the nested cluster is removed,
-// so that the next command can use it.
+// hostIn returns the context of a nested cluster's host cluster, or "" if that context is missing.
+// When the nested cluster is removed, the host's context becomes current, so that the next command
+// still has a context to use.
 func hostIn(data []byte, name string) string {
 	if c, err := clientcmd.Load(data); err != nil || c.Contexts[naming.HostOf(name)] == nil {
 		return ""

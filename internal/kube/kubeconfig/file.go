@@ -35,9 +35,9 @@ func Merge(ctx context.Context, path string, conf []byte) (warning string, err e
 }
 
 // Remove deletes the named cluster, user and context from the file at path, and resets
-// current-context if it pointed to them. If the entry has a creation ID, Remove deletes it only if
-// creations contains that ID. Remove does not touch a file that is missing or lacks the name. Like
-// Merge, it may return a warning even if it fails.
+// current-context if it pointed to them. An entry with a creation ID is deleted only if that ID is
+// in the creations argument. If the file or the entry does not exist, nothing is written. Like
+// Merge, Remove may return a warning even if it fails.
 func Remove(ctx context.Context, path, name string, creations []string) (warning string, err error) {
 	old, err := os.ReadFile(path)
 	// ENOTDIR means that a parent of path is a file.
@@ -57,8 +57,8 @@ func Remove(ctx context.Context, path, name string, creations []string) (warning
 	return warning, nil
 }
 
-// CreationIn returns the creation ID of the named kubeconfig entry, or "" if the entry is missing
-// or has none.
+// CreationIn returns the creation ID of the named kubeconfig entry. It returns "" if the entry does
+// not exist or has no ID.
 func CreationIn(conf []byte, name string) string {
 	c, err := clientcmd.Load(conf)
 	if err != nil || c.Contexts[name] == nil {
@@ -109,8 +109,8 @@ func change(ctx context.Context, path string, f func(old []byte) ([]byte, error)
 	return warning, replace(target, old)
 }
 
-// locate resolves symlinks. In the link result, only the directory of path is resolved. The target
-// result is the file that path finally points to.
+// locate resolves the symlinks in path and returns two results: link has only the parent
+// directories resolved, and target is fully resolved.
 func locate(path string) (link, target string, err error) {
 	if link, err = host.ResolveDir(path); err != nil {
 		return "", "", err

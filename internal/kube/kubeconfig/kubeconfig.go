@@ -97,8 +97,7 @@ func Rewrite(conf []byte, name, server string) ([]byte, error) {
 	return Render(e)
 }
 
-// WithAlias returns conf with one more cluster entry: a copy of the current context's cluster under
-// the given name.
+// WithAlias adds a copy of the current context's cluster entry to conf, under the given name.
 func WithAlias(conf []byte, name string) ([]byte, error) {
 	c, err := clientcmd.Load(conf)
 	if err != nil {

@@ -24,8 +24,8 @@ import (
 // dead holder immediately, and never break the lock of a holder that is only slow.
 const (
 	staleAfter = 30 * time.Second
-	// lockWait is how long to wait for a lock. It is longer than staleAfter, so that a recently
-	// abandoned lock does not make cluster creation fail.
+	// lockWait is how long to wait for a lock. It is longer than staleAfter, so that an abandoned lock
+	// becomes stale and is removed before the wait times out.
 	lockWait = 40 * time.Second
 	// The retry delay starts at firstPause and doubles up to maxPause.
 	firstPause = 5 * time.Millisecond
@@ -78,8 +78,8 @@ func lock(ctx context.Context, path string) (unlock func(), notes []string, err 
 	}
 }
 
-// sign marks a lock file as held by kluster. If marking fails, for example on a full disk, the file
-// still works as a plain client-go lock.
+// sign marks a lock file as held by kluster. A failure, such as a full disk, is harmless, because
+// the file still works as a plain client-go lock.
 func sign(f *os.File) {
 	// Wait for the advisory lock, because another process may hold it briefly in holderDied.
 	if (host.Lock{Wait: true}).Take(f) == nil {
@@ -87,9 +87,9 @@ func sign(f *os.File) {
 	}
 }
 
-// breakStale removes the named lock file if it is stale, and returns its age. An advisory lock on
-// the directory serializes callers, so that a process cannot remove a lock that another process has
-// just taken.
+// breakStale removes the named lock file if it is stale, and returns the file's age. It holds an
+// advisory lock on the directory, so that it cannot remove a lock file that another process has
+// just created.
 func breakStale(name string) (age time.Duration, broken bool, err error) {
 	if _, stale := staleAge(name); !stale {
 		return 0, false, nil

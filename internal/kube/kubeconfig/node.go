@@ -34,8 +34,8 @@ func set(m *yaml.Node, key string, value *yaml.Node) {
 	m.Content = append(m.Content, text(key), value)
 }
 
-// liftComment moves a key's trailing comment to the line above. Otherwise the encoder puts an empty
-// list on the next line, which is invalid YAML.
+// liftComment moves a key's trailing comment to the line above. With a trailing comment, the
+// encoder would write an empty list ("[]") on the next line, producing invalid YAML.
 func liftComment(m *yaml.Node, key string) {
 	for i := 0; i+1 < len(m.Content); i += 2 {
 		k := m.Content[i]

@@ -15,8 +15,8 @@ import (
 type content struct {
 	data []byte
 	mode fs.FileMode
-	// uid and gid identify the file's owner. They are valid only if owned is true, which requires
-	// an existing file and an OS with numeric owners.
+	// uid and gid identify the file's owner. They are valid only if the owned field is true, that is,
+	// if the file exists and the OS has numeric user IDs.
 	uid, gid int
 	owned    bool
 }
@@ -105,7 +105,7 @@ func replace(path string, c content) (err error) {
 	return nil
 }
 
-// noSpace adds a hint to a disk-full error that says how much space is needed.
+// noSpace adds the required space to err as a hint, if err means that the disk is full.
 func noSpace(err error, dir string, bytes int) error {
 	if !host.DiskFull(err) {
 		return err
@@ -118,7 +118,7 @@ func fill(f *os.File, c content) error {
 	if _, err := f.Write(c.data); err != nil {
 		return err
 	}
-	// Keep the owner when root edits a user's file under sudo.
+	// Preserve the file's owner, in case a user runs kluster with sudo.
 	if c.owned && os.Geteuid() == 0 {
 		if err := f.Chown(c.uid, c.gid); err != nil {
 			return err

@@ -8,8 +8,8 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// HasOthers reports whether the file at path is a kubeconfig that also has entries for other
-// clusters. Entries named CONTEXT or USER@CONTEXT belong to the given context's cluster.
+// HasOthers reports whether the file at path is a kubeconfig with entries that do not belong to the
+// given context. An entry belongs to the context if it is named CONTEXT or USER@CONTEXT.
 func HasOthers(path, context string) bool {
 	names, ok := entryNames(path)
 	other := func(name string) bool { return clusterOf(name) != clusterOf(context) }
@@ -24,8 +24,7 @@ func Is(path string) bool {
 
 func clusterOf(context string) string { return context[strings.LastIndex(context, "@")+1:] }
 
-// maxSize is the size of the largest file to parse, so that a large unrelated file is not read into
-// memory.
+// maxSize is the size limit for parsing a file. It keeps large unrelated files out of memory.
 const maxSize = 64 << 20
 
 // entryNames returns the names of a kubeconfig's clusters, users and contexts.

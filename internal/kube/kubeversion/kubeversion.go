@@ -16,7 +16,8 @@ const Oldest = "v1.25"
 // v1.38.0-rc.1, v1.38.0-alpha.0.123+0123456789abcd and v1.36.2-12+0123456789abcd.
 var full = regexp.MustCompile(`^v1\.(\d{1,4})\.(\d{1,4})(-(alpha|beta|rc)\.\d+|-((alpha|beta|rc)\.\d+\.)?\d+\+[0-9a-f]{7,40})?$`)
 
-// Normalize adds the leading "v" if it is missing, and restores the "+" that image tags write as "_".
+// Normalize adds the leading "v" if it is missing. It also replaces "_" with "+", because image
+// tags use "_" in place of "+".
 func Normalize(version string) string {
 	return "v" + strings.ReplaceAll(strings.TrimPrefix(version, "v"), "_", "+")
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/download"
 )
 
-// NewestOfMinor returns the newest entry in rows that belongs to the same minor release as the
-// given version, or "".
+// NewestOfMinor returns the newest version in rows with the same minor version as the given one. It
+// returns "" if no version matches.
 func NewestOfMinor(version string, rows []string) string {
 	newest := ""
 	for _, row := range rows {

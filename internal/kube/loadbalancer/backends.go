@@ -15,8 +15,8 @@ var ErrNoAPI = errors.New("load balancer: configuration has no backend named " +
 // apiBackend is the name of the haproxy backend section for the API servers.
 const apiBackend = "apiservers"
 
-// apiSection matches the backend section for the API servers, which has shared settings followed by
-// one line per server.
+// apiSection matches the backend section for the API servers. The section contains shared settings,
+// followed by one line per server.
 var apiSection = regexp.MustCompile(`(?m)^backend ` + apiBackend + `((?:\n  .*)*)`)
 
 const (
@@ -63,8 +63,8 @@ func setHAProxyBackends(config []byte, backends []Backend) ([]byte, error) {
 	return []byte(updated + after), err
 }
 
-// serverOptions returns the default-server options, which haproxy does not apply to servers added
-// at runtime.
+// serverOptions returns the options on the default-server line. haproxy does not apply these
+// defaults to servers added at runtime, so they must be passed explicitly.
 func serverOptions(config []byte) (string, error) {
 	before, _, _, err := split(config)
 	if err != nil {

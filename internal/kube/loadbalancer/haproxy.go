@@ -14,7 +14,8 @@ const CAFile = "/etc/haproxy/cluster-ca.crt"
 
 // Config describes a load balancer's ports and backends.
 type Config struct {
-	// Port is the API port to listen on, on all addresses. If it is 0, only Services are forwarded.
+	// Port is the API port, which is bound on all addresses. If Port is 0, the load balancer forwards
+	// only Services.
 	Port int
 	// IPv6 makes the load balancer listen on IPv6 as well, which requires kernel support.
 	IPv6 bool
@@ -27,9 +28,8 @@ type Config struct {
 	Services []Service
 }
 
-// Service is a port that forwards to the first address in Addrs that accepts connections. The
-// addresses are health-checked continuously, because Services can be created and deleted at any
-// time.
+// Service describes a forwarded port. Connections go to the first reachable address in Addrs. The
+// addresses are health-checked continuously, because Kubernetes Services come and go.
 type Service struct {
 	Listen int // the port to listen on, on all addresses
 	Port   int // the target port on Addrs

@@ -21,14 +21,14 @@ const Socket = "/tmp/kluster-haproxy.sock"
 const (
 	// commandTimeout is the timeout for one haproxy command.
 	commandTimeout = 5 * time.Second
-	// retry is the delay between attempts to connect to haproxy, or to delete a server that still
-	// has open sessions.
+	// retry is the delay before retrying a connection to haproxy or the deletion of a server. A
+	// deletion fails while the server has open sessions.
 	retry = 50 * time.Millisecond
 )
 
 // HAProxy updates the backends of a running haproxy one at a time, without affecting other
-// sessions. It never reloads haproxy. After a reload, the old process would stop its health checks,
-// so its sessions would stay open even if their backend failed.
+// sessions. It never reloads haproxy, because a reload leaves existing sessions in the old process.
+// That process runs no health checks, so it would not close sessions to a failed backend.
 type HAProxy struct {
 	// Socket is the path of haproxy's admin socket.
 	Socket string

@@ -31,8 +31,8 @@ type Kind struct {
 	Finish, Reload syscall.Signal
 	// Services is true if this kind can also forward host ports to Services.
 	Services bool
-	// Virtual is true if this kind forwards to a virtual IP that moves between control plane nodes,
-	// instead of to each node.
+	// Virtual is true if this kind forwards to a single virtual IP instead of to each control plane
+	// node. The virtual IP moves between those nodes.
 	Virtual bool
 
 	// Render returns a configuration. Backends returns the API servers in a configuration, and
@@ -75,8 +75,8 @@ var kinds = []Kind{
 	keepalived(),
 }
 
-// keepalived returns the kind in which keepalived manages a virtual IP on the control plane nodes.
-// haproxy forwards from the host to that IP, so haproxy has a single backend that never changes.
+// keepalived returns a Kind that uses keepalived to manage a virtual IP on the control plane nodes.
+// haproxy forwards from the host to that IP, so its only backend never changes.
 func keepalived() Kind {
 	k := haproxy
 	k.Name, k.Package, k.Virtual = "keepalived", "keepalived", true

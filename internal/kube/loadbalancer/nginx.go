@@ -25,8 +25,8 @@ var nginxSource string
 
 var nginxTemplate = template.Must(template.New("nginx.conf").Parse(nginxSource))
 
-// nginxConfig is the data for the nginx.conf template. The rendered file also contains this data as
-// JSON in a comment.
+// nginxConfig is the data for the nginx.conf template. It is also embedded in the rendered file as
+// a JSON comment, so that it can be read back.
 type nginxConfig struct {
 	Port     int       `json:"port"`
 	IPv6     bool      `json:"ipv6,omitempty"`

@@ -21,8 +21,8 @@ import (
 // reload. The only way to close the sessions to one server is to stop those workers, which closes
 // all sessions.
 type Nginx struct {
-	// File is the configuration file. Run is the copy that nginx reads, in which servers may be
-	// marked down. PID is the PID file.
+	// File is the path of the configuration file. Run is the path of the copy that nginx reads; only
+	// the copy has servers marked down. PID is the path of the PID file.
 	File, Run, PID string
 }
 
@@ -67,8 +67,8 @@ func (n Nginx) now() (nginxConfig, error) {
 	return readNginx(text)
 }
 
-// change reloads nginx with a new configuration, in which the given servers are marked down. If two
-// processes race, the next call to Leave corrects the result.
+// change marks the given servers as down in config and reloads nginx with the result. A race
+// between two processes is harmless, because the next call to Leave corrects the configuration.
 func (n Nginx) change(ctx context.Context, config []byte, left []string, cut bool) error {
 	c, err := readNginx(config)
 	if err != nil {

@@ -42,9 +42,9 @@ func (a *CAs) KubeletFiles(node string) ([]nodespec.File, error) {
 	}, nil
 }
 
-// KubeletServingFiles returns a kubelet's serving certificate and key. They take the place of the
-// kubelet's self-signed certificate, so clients that trust the cluster CA can verify the kubelet.
-// The subject matches the kubelet's own CSRs.
+// KubeletServingFiles returns a kubelet's serving certificate and key. Unlike the kubelet's default
+// self-signed certificate, this certificate can be verified with the cluster CA. Its subject is the
+// same as in the kubelet's own CSRs.
 func (a *CAs) KubeletServingFiles(node string, addrs []netip.Addr) ([]nodespec.File, error) {
 	template := &x509.Certificate{DNSNames: []string{node}}
 	for _, addr := range addrs {
@@ -74,8 +74,7 @@ func (a *CAs) SuperAdmin() (Credentials, error) {
 	return c, nil
 }
 
-// leaf signs a certificate with kubeadm's validity period. The template c supplies the SANs, if
-// any.
+// leaf signs a certificate with kubeadm's validity period. Any SANs come from the template c.
 func (a *CAs) leaf(user, group string, usage x509.ExtKeyUsage, c *x509.Certificate) (Credentials, error) {
 	c.Subject = pkix.Name{CommonName: user, Organization: []string{group}}
 	c.KeyUsage, c.ExtKeyUsage = x509.KeyUsageKeyEncipherment|x509.KeyUsageDigitalSignature, []x509.ExtKeyUsage{usage}

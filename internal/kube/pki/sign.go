@@ -50,7 +50,7 @@ func sign(ca *pair, newKey KeyType, c *x509.Certificate, now time.Time) (*pair, 
 	return &pair{cert, key}, err
 }
 
-// KeyType is a function that generates a private key, such as RSA or ECDSA.
+// KeyType is a function that generates a private key. The RSA and ECDSA functions are KeyTypes.
 type KeyType func() (crypto.Signer, error)
 
 // RSA generates a key of kubeadm's default type.

@@ -28,11 +28,11 @@ type UserOptions struct {
 	Groups  []string
 	// Expires is the lifetime of the certificate.
 	Expires time.Duration
-	// Internal selects the API address for containers on the cluster's network.
+	// Internal selects the API address that is reachable from containers on the cluster's network.
 	Internal bool
 }
 
-// The range of certificate lifetimes that a cluster signs.
+// Minimum and maximum lifetime of a user certificate.
 const (
 	minUserLifetime = 10 * time.Minute
 	maxUserLifetime = 365 * 24 * time.Hour
@@ -66,9 +66,9 @@ func (o UserOptions) check() error {
 	return nil
 }
 
-// UserKubeconfig returns a kubeconfig for a user who has only the permissions that RBAC grants to
-// the given name and groups. The cluster signs the certificate. The private key is generated
-// locally and exists only in the result.
+// UserKubeconfig returns a kubeconfig for the given user name and groups. The user has no
+// permissions beyond those granted through RBAC. The cluster signs the certificate. The private key
+// is generated locally and is stored only in the returned kubeconfig.
 func UserKubeconfig(ctx context.Context, env *cluster.Env, opt UserOptions) ([]byte, error) {
 	if err := opt.check(); err != nil {
 		return nil, err
@@ -106,7 +106,7 @@ func UserKubeconfig(ctx context.Context, env *cluster.Env, opt UserOptions) ([]b
 	return kubeconfig.Render(entry)
 }
 
-// signed has the cluster sign a CSR and returns the certificate. It creates and approves a
+// signed submits a CSR to the cluster and returns the signed certificate. It creates and approves a
 // CertificateSigningRequest object, and deletes the object afterwards.
 func signed(ctx context.Context, client kubernetes.Interface, request []byte, expires time.Duration) (certificate []byte, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, signTime, fmt.Errorf("timed out after %v; check that kube-controller-manager is running", signTime))

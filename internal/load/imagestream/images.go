@@ -22,7 +22,7 @@ import (
 type Image struct {
 	// Names are fully qualified ("docker.io/library/app:dev").
 	Names []string
-	// ID is the digest of Config, which runtimes use to identify the image.
+	// ID is the digest of Config. Runtimes identify the image by this digest.
 	ID     v1.Hash
 	Config []byte
 	// Manifest is the original manifest, or nil if the source has none. Media is its media type.
@@ -48,9 +48,9 @@ type Source interface {
 	// Images returns the images. Some sources fill in the config and the layer sizes only when Read
 	// is called.
 	Images() []*Image
-	// Read calls the put function once for each wanted layer, in any order. The keys of the wanted
-	// map are layer digests from Images. The reader of a corrupt layer ends with an error. After
-	// Read returns, the images are fully populated.
+	// Read calls the put function once for each wanted layer, in any order. The map is keyed by the
+	// layer digests that Images reports. If a layer is corrupt, its reader returns an error instead of
+	// io.EOF. After Read returns, the images are fully populated.
 	Read(ctx context.Context, wanted map[v1.Hash]bool, put func(l Layer, r io.Reader) error) error
 }
 
@@ -63,8 +63,8 @@ func Bytes(all []*Image, wanted map[v1.Hash]bool) (sum int64, known bool) {
 	return sum, known
 }
 
-// Chain returns the chain ID of a layer, which identifies the layer together with all of its
-// parents. The first argument is the parent's chain ID, or "" for the base layer.
+// Chain returns a layer's chain ID. A chain ID identifies a layer together with all layers below
+// it. The first argument is the parent's chain ID, or "" for the base layer.
 func Chain(below string, diffID v1.Hash) string {
 	if below == "" {
 		return diffID.String()
@@ -176,8 +176,8 @@ func (img *Image) label() string {
 	return img.ID.String()
 }
 
-// New returns an Image from the metadata that a container engine reports: the name, the config
-// digest ("" if not yet known) and the diff IDs from the base layer up.
+// New returns an Image from a container engine's metadata. The id argument is the config digest, or
+// "" if it is not known yet. diffIDs is ordered from the base layer up.
 func New(name, id string, diffIDs []string) (*Image, error) {
 	whole, err := QualifiedName(name)
 	if err != nil {

@@ -18,7 +18,7 @@ type Held struct {
 	// Chains holds the chain IDs of the node's layers. A layer whose chain ID is listed does not
 	// need to be sent.
 	Chains map[string]bool
-	// Blobs are the digests of layers that the node can reuse on top of any parent.
+	// Blobs holds the digests of the layers that the node can reuse regardless of their parent layer.
 	Blobs map[string]bool
 	// Names maps fully qualified names to image IDs.
 	Names map[string]string
@@ -37,13 +37,13 @@ type Listed struct {
 // importName is the prefix of the digest references that containerd generates on import.
 const importName = "docker.io/library/import-"
 
-// imagesLine is the line that precedes crictl's image list in the input of ParseInventory.
+// imagesLine marks the start of crictl's image list in the input of ParseInventory.
 const imagesLine = "images"
 
 // ParseInventory parses a node's image inventory. The input starts with lines of the form "chain
-// DIGEST", "blob DIGEST", "free BYTES" or "name NAME ID"; other lines are ignored. A "name" line
-// says which image a name refers to if several images have that name. The input ends with the line
-// "images", followed by crictl's image list as JSON.
+// DIGEST", "blob DIGEST", "free BYTES" or "name NAME ID"; other lines are ignored. If several
+// images have the same name, the "name" line decides which image the name refers to. The input ends
+// with the line "images", followed by crictl's image list as JSON.
 func ParseInventory(text string) (Held, error) {
 	h := Held{Chains: map[string]bool{}, Blobs: map[string]bool{}, Names: map[string]string{}, Free: -1}
 	read := 0
@@ -126,8 +126,8 @@ func (h Held) Missing(all []*Image) map[v1.Hash]bool {
 	return missing
 }
 
-// base returns the number of the image's lowest layers that the node already has, matched by chain
-// ID.
+// base returns how many of the image's layers the node already has, counting from the base layer
+// up. Layers are matched by chain ID.
 func (h Held) base(img *Image) int {
 	most, at := 0, ""
 	for i, l := range img.Layers {

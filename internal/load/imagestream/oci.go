@@ -11,7 +11,7 @@ import (
 	"github.com/opencontainers/go-digest"
 )
 
-// maxDepth limits the nesting of indexes.
+// maxDepth limits how deeply OCI image indexes may be nested.
 const maxDepth = 4
 
 // readIndex reads the index of an OCI layout.
@@ -43,7 +43,7 @@ func (s *files) readIndex(want v1.Platform) error {
 	return nil
 }
 
-// namesOf returns the image name from an index entry's annotations. A bare tag is not a name.
+// namesOf returns the image name from an index entry's annotations. It ignores a bare tag.
 func namesOf(d v1.Descriptor) ([]string, error) {
 	name := d.Annotations[nameKey]
 	if ref := d.Annotations[tagKey]; name == "" && strings.ContainsAny(ref, ":/") {
@@ -94,8 +94,8 @@ func (s *files) pick(d v1.Descriptor, want v1.Platform, name string, depth int) 
 	return nil, wrong
 }
 
-// isAttestation reports whether d is a BuildKit attestation, which is listed next to the images but
-// has no platform.
+// isAttestation reports whether d is a BuildKit attestation. An index lists attestations alongside
+// images, but attestations have no platform.
 func isAttestation(d v1.Descriptor) bool {
 	return d.Platform != nil && d.Platform.OS == "unknown" || d.Annotations["vnd.docker.reference.type"] != ""
 }

@@ -13,23 +13,23 @@ import (
 	"github.com/kluster-project/kluster/internal/load/splice"
 )
 
-// Opener is a Source whose layers may be stored in files that several readers can share.
+// Opener is a Source that may be able to open its layers as files, for concurrent reading.
 type Opener interface {
 	// Open opens the wanted layers. It returns errors.ErrUnsupported if they are only available
 	// through Read. After Open, the images are fully populated.
 	Open(ctx context.Context, wanted map[v1.Hash]bool) (Opened, error)
 }
 
-// Opened is a set of open layer files. It does not verify digests; the receiver must.
+// Opened is a set of open layer files. The receiver of the layers must verify their digests.
 type Opened interface {
 	// Layer returns the content of a wanted layer.
 	Layer(ctx context.Context, l Layer) splice.Seq
 	io.Closer
 }
 
-// Pieces returns the same content as a Stream of the wanted layers. Each image's layers are ordered
-// from the base layer up. If ctx is canceled, the manifests are omitted, so the receiver creates no
-// images.
+// Pieces returns the bytes that a Stream would write for the wanted layers, as a splice.Seq. Each
+// image's layers are ordered from the base layer up. If ctx is canceled, the manifests are omitted,
+// so that the receiver creates no images.
 func Pieces(ctx context.Context, all []*Image, wanted map[v1.Hash]bool, from Opened) splice.Seq {
 	return func(yield func(splice.Piece, error) bool) {
 		var text bytes.Buffer

@@ -10,7 +10,7 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 )
 
-// Pull instructs a node to fetch its missing layers from a registry.
+// Pull is a request for a node to fetch its missing layers from a registry.
 type Pull struct {
 	Images []*Image
 	// Layers are the digests or diff IDs of the layers to fetch.

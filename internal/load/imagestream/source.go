@@ -96,8 +96,8 @@ func (s *files) Read(ctx context.Context, wanted map[v1.Hash]bool, put func(l La
 	})
 }
 
-// name assigns the given name if the source has a single, unnamed image. It fails if any image is
-// left without a name.
+// name gives the name to the source's image, provided that there is only one image and it is
+// unnamed. It returns an error if any image remains unnamed.
 func (s *files) name(name string) error {
 	if len(s.images) == 0 {
 		return errors.New("no images found")
@@ -226,7 +226,7 @@ func (s *files) hash(ctx context.Context, name string, diffID v1.Hash) (v1.Hash,
 	return v1.NewHash(packed.Digest().String())
 }
 
-// addDockerNames looks up names in Docker's manifest.json for the unnamed images of an OCI layout.
+// addDockerNames names the unnamed images of an OCI layout, using Docker's manifest.json.
 func (s *files) addDockerNames() {
 	entries, err := s.entries()
 	if err != nil {

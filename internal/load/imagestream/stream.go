@@ -29,13 +29,13 @@ const (
 	ManifestFile = "manifest.json"
 )
 
-// LayerMark is the owner name in the tar header of every layer file. It lets a receiver recognize
-// layers before it has seen the manifests.
+// LayerMark is stored as the owner name in the tar header of every layer file, so that a receiver
+// can recognize layers before the manifests arrive.
 const LayerMark = "layer"
 
-// Stream writes images for a node as a tar file that is both an OCI image layout and a Docker
-// archive, but may omit layers. The manifests come last, so that no runtime imports an image from a
-// truncated stream.
+// Stream writes images to a tar stream for a node. The stream is both an OCI image layout and a
+// Docker archive, except that layers may be omitted. The manifests come last, so that a truncated
+// stream cannot be imported.
 type Stream struct {
 	w    io.Writer
 	plan []*Image
@@ -140,7 +140,7 @@ func (img *Image) manifest() ([]byte, types.MediaType) {
 	return encode.JSON(m), m.MediaType
 }
 
-// once writes a file to the stream, unless the file was already written.
+// once writes a file to the stream, skipping duplicates.
 func (s *Stream) once(name string, text []byte) error {
 	if s.done[name] {
 		return nil

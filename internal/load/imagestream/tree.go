@@ -51,8 +51,8 @@ type archiveTree struct {
 	path  string
 	files map[string]archived
 	links map[string]string
-	// once is true if the archive can only be read sequentially, because a file is compressed or
-	// sparse.
+	// The once field is true if the archive must be read sequentially, because it is compressed or
+	// contains a sparse file.
 	once bool
 }
 
@@ -62,7 +62,6 @@ type archived struct {
 	text []byte // all of a small file, or the first bytes of a large one
 }
 
-// openArchive indexes a tar file.
 func openArchive(ctx context.Context, file string) (*archiveTree, error) {
 	t := &archiveTree{path: file, files: map[string]archived{}, links: map[string]string{}}
 	const entryCost = 512 // a tar header

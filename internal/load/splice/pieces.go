@@ -14,8 +14,8 @@ import (
 	"sync"
 )
 
-// Piece is a part of a stream: either Text, or Size bytes of File starting at Offset. It is valid
-// until the next piece is requested.
+// Piece is a part of a stream. It is either in-memory data (Text) or a file range (File, Offset and
+// Size). A Piece is valid until the next one is requested.
 type Piece struct {
 	Text []byte
 
@@ -34,8 +34,8 @@ func Fail(err error) Seq {
 // errClosed is returned by a closed Reader.
 var errClosed = errors.New("the stream was closed")
 
-// Reader reads a Seq. WriteTo copies the whole stream, with only a few system calls if the
-// destination is a pipe. Read reads it incrementally.
+// Reader reads a Seq. Its Read method reads incrementally. Its WriteTo method copies the whole
+// stream, and needs only a few system calls if the destination is a pipe.
 type Reader struct {
 	ctx context.Context
 	end context.CancelCauseFunc // cancels ctx
@@ -106,8 +106,8 @@ func (r *Reader) checkAborted() error {
 	return context.Cause(r.ctx)
 }
 
-// failed returns err. It also records err for the Err method, unless the failure came from writing
-// to the destination.
+// failed records err for the Err method and returns it. Errors from writing to the destination are
+// not recorded.
 func (r *Reader) failed(err, written error) error {
 	if written == nil {
 		r.err = err
@@ -158,7 +158,7 @@ func (p *Piece) take(to []byte) (int, error) {
 	return n, err
 }
 
-// short returns the error for a file that ends before the piece does.
+// short returns the error to report when the file is too short to contain the piece.
 func (p *Piece) short() error {
 	return fmt.Errorf("%s is truncated by %d bytes: %w", p.File.Name(), p.Size, io.ErrUnexpectedEOF)
 }

@@ -14,13 +14,14 @@ const (
 	// bufferSize is the size of the buffer that batches small pieces. Batching helps because a pipe
 	// has a fixed number of slots, and even a small write can use up a whole slot.
 	bufferSize = 256 << 10
-	// minSplice is the smallest file range that is worth its own system call.
+	// minSplice is the minimum size of a file range to splice. Smaller ranges are not worth a separate
+	// system call.
 	minSplice = 64 << 10
 	// maxSplice limits a single splice, so that progress is reported even if the pipe never fills.
 	maxSplice = 4 << 20
 	// fullPause is how long to sleep when the pipe is full. A node reads a few hundred kB in that
-	// time. A blocking write would instead wake up each time the node reads a page, which is about
-	// 100,000 times a second with three nodes.
+	// time. Sleeping is cheaper than a blocking write, which wakes up for every page that the node
+	// reads (about 100,000 times a second with three nodes).
 	fullPause = 2 * time.Millisecond
 )
 

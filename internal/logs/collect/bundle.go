@@ -42,7 +42,6 @@ func Open(dir string, mode os.FileMode) (*Dir, error) {
 	return &Dir{root: root, mode: mode}, nil
 }
 
-// Close closes the directory.
 func (f *Dir) Close() error { return f.root.Close() }
 
 // Files returns the files written so far, sorted by name.
@@ -83,8 +82,8 @@ type Share struct {
 	errs []error
 }
 
-// Put writes a file and returns the content that it wrote. It first redacts the data and truncates
-// it to the limit or the remaining quota, whichever is smaller. It skips empty files.
+// Put redacts and truncates data, writes it to a file, and returns the bytes written. The maximum
+// size is the limit argument or the remaining quota, whichever is smaller. Empty files are skipped.
 func (s *Share) Put(name string, data []byte, limit int, keep Part) []byte {
 	data = redact.Text(data)
 	if len(data) == 0 {

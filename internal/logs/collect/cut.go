@@ -51,8 +51,8 @@ func Cut(data []byte, limit int, keep Part) []byte {
 // maxKeySize is an upper bound on the size of a private key.
 const maxKeySize = 16 << 10
 
-// End is a writer that keeps only the end of its input. It keeps the number of bytes in the Most
-// field, plus a margin so that a secret at the truncation point can still be redacted.
+// End is a writer that keeps only the last End.Most bytes of its input, plus a margin. The margin
+// allows a secret that spans the truncation point to be recognized and redacted.
 type End struct {
 	Most int
 	kept []byte

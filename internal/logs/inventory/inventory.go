@@ -49,8 +49,8 @@ type Kind struct {
 	Namespaced bool
 }
 
-// Kinds discovers the listable resources, including custom resources. It omits events, which
-// EventTable formats. On error it also returns the resources found so far.
+// Kinds discovers the listable resources, including custom resources. Events are omitted, because
+// EventTable formats them separately. On error, Kinds also returns the resources found so far.
 func (a *API) Kinds(ctx context.Context) ([]Kind, error) {
 	var kinds []Kind
 	for _, path := range []string{"/api", "/apis"} {

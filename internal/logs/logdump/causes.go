@@ -11,7 +11,7 @@ import (
 // Kind is the category of a Cause.
 type Kind string
 
-// The kinds of Cause. A problem of an earlier kind can lead to problems of the later kinds.
+// The kinds of Cause, in causal order: a problem can lead to the problems listed after it.
 const (
 	KindNodeStopped   Kind = "node-stopped"
 	KindDiskPressure  Kind = "disk-pressure"
@@ -50,9 +50,9 @@ type Cause struct {
 	// File is the exported file that has the details.
 	File string `json:"file,omitempty"`
 
-	// If redundantWithAPI is true, the cause is dropped when the API server is available. The
-	// kernel field marks an OOM kill from the kernel log, which is dropped if another source
-	// reports an OOM kill on the same node.
+	// These flags mark possible duplicates. A cause with redundantWithAPI is dropped if the API server
+	// is available. The kernel flag marks an OOM kill from the kernel log. Such a cause is dropped if
+	// another source reports an OOM kill on the same node.
 	redundantWithAPI, kernel bool
 }
 
@@ -112,7 +112,6 @@ func inOrder(all []Cause) []Cause {
 	})
 }
 
-// inKubeSystem returns 1 for a cause in kube-system and 0 otherwise.
 func inKubeSystem(c Cause) int {
 	if strings.HasPrefix(c.Object, "kube-system/") {
 		return 1

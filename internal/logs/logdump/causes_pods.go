@@ -40,8 +40,7 @@ func nodeCauses(nodes []corev1.Node) []Cause {
 	return causes
 }
 
-// waits maps the reasons for which a container is waiting to cause kinds. It includes only reasons
-// that do not resolve on their own.
+// waits maps a container's Waiting reason to a cause kind. Transient reasons are not listed.
 var waits = map[string]Kind{
 	"ErrImagePull": KindImagePull, "ImagePullBackOff": KindImagePull, "InvalidImageName": KindImagePull,
 	"ErrImageNeverPull": KindImagePull, "ImageInspectError": KindImagePull, "RegistryUnavailable": KindImagePull,
@@ -160,8 +159,8 @@ func containerCauses(node, file string, all []container) []Cause {
 // controlPlane lists the containers that must run for a control plane node to serve the API.
 var controlPlane = []string{"etcd", "kube-apiserver"}
 
-// controlPlaneCauses returns a cause for each controlPlane container that is not running. It is
-// used when the API server is unavailable.
+// controlPlaneCauses returns a cause for etcd and for kube-apiserver if their containers are not
+// running. It is used when the API server is unavailable.
 func controlPlaneCauses(node, file string, all []container) []Cause {
 	var causes []Cause
 	for _, name := range controlPlane {

@@ -32,7 +32,7 @@ var patterns = []pattern{
 func (n *nodeExport) readKubelet(text []byte) { n.findLines(kubeletFile, text) }
 func (n *nodeExport) readRuntime(text []byte) { n.findLines(runtimeFile, text) }
 
-// findLines records each distinct cause in a file, with its last matching line.
+// findLines scans a log file for causes. It records each cause once, with its last matching line.
 func (n *nodeExport) findLines(file string, text []byte) {
 	for _, p := range patterns {
 		var found []Cause
@@ -59,11 +59,11 @@ func (n *nodeExport) findLines(file string, text []byte) {
 	}
 }
 
-// oomKill matches the kernel's OOM kill message. It captures the cgroup, which contains the
-// machine's ID, and the process name.
+// oomKill matches the kernel's OOM kill message. The first group is the cgroup, which contains the
+// machine's ID. The second group is the process name.
 var oomKill = regexp.MustCompile(`oom-kill:.*task_memcg=([^,]*).*task=([^,]*)`)
 
-// readKernel records the OOM kills in this machine. The kernel log covers the whole host.
+// readKernel records this machine's OOM kills from the kernel log, which the whole host shares.
 func (n *nodeExport) readKernel(text []byte) {
 	for line := range bytes.Lines(text) {
 		match := oomKill.FindSubmatch(line)

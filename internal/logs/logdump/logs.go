@@ -27,7 +27,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Size limits, in bytes, for the files of one machine and for the API objects.
+// Total size limits, in bytes, for each machine's logs and for the exported API objects.
 const (
 	maxNodeSize = 64 << 20
 	maxAPISize  = 64 << 20
@@ -64,8 +64,8 @@ type Options struct {
 }
 
 // Export writes the cluster's diagnostics to o.Dir. Items that cannot be collected are listed in
-// the summary. It returns an error if the directory cannot be written or ctx is canceled; after a
-// cancellation it still returns a summary, marked as incomplete.
+// the summary. Export fails if the directory cannot be written or ctx is canceled. A canceled
+// export still returns a summary, marked as incomplete.
 func Export(ctx context.Context, o Options) (*Summary, error) {
 	if err := createOutputDir(o.Dir); err != nil {
 		return nil, err
@@ -79,7 +79,7 @@ func Export(ctx context.Context, o Options) (*Summary, error) {
 		o.Reporter = status.Discard
 	}
 	e := &export{Options: o, out: out, taken: time.Now(), ended: func() error { return context.Cause(ctx) }}
-	// This placeholder remains if the export is killed.
+	// Write a placeholder summary, in case the export is killed before it finishes.
 	e.out.Share(0).Must(summaryFile, "This export is still running or was killed. Files may be missing or truncated.\n", 0o600)
 	e.gather(ctx)
 	s := e.summary(ctx)

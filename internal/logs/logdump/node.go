@@ -153,8 +153,8 @@ func (n *nodeExport) unpackRun(ctx context.Context, below string, args []string)
 	return cmp.Or(err, <-ended)
 }
 
-// unpackCopy copies a path out of the machine and extracts it as unpack does. The machine does not
-// need to be running. A missing path is ignored.
+// unpackCopy copies a file or directory out of the machine and passes the archive to unpack. The
+// machine does not need to be running. A missing path is ignored.
 func (n *nodeExport) unpackCopy(ctx context.Context, file, below string, take wanted, limit int64) error {
 	stream, err := n.Provider.CopyFrom(ctx, n.ID, file)
 	if errors.Is(err, provider.ErrNotFound) {

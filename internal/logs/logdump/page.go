@@ -49,7 +49,6 @@ func below(files []collect.File, dir string) []collect.File {
 	return slices.DeleteFunc(slices.Clone(files), func(f collect.File) bool { return !strings.HasPrefix(f.Name, dir+"/") })
 }
 
-// size formats a byte count for display.
 func size(bytes int) string {
 	switch {
 	case bytes < 1<<10:

@@ -75,7 +75,6 @@ func nodeSummary(n *nodeExport, files []collect.File) NodeSummary {
 	return s
 }
 
-// writeSummary writes summary.txt, summary.json and index.html.
 func (e *export) writeSummary(s *Summary) error {
 	page, err := s.page(e)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 // unitProperties are the properties requested from "systemctl show".
 const unitProperties = "Id,LoadState,ActiveState,SubState,Result,ExecMainStatus,NRestarts,StateChangeTimestamp"
 
-// manyRestarts is the restart count at which even an active unit is reported.
+// manyRestarts is the restart count at which a unit is considered unhealthy even if it is active.
 const manyRestarts = 5
 
 // readStates records a cause for each unhealthy kubelet or runtime unit.

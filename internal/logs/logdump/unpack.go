@@ -38,7 +38,7 @@ func (n *nodeExport) unpack(stream io.Reader, below string, take wanted, limit i
 			return nil
 		}
 		if limited.N <= 0 {
-			return fmt.Errorf("exceeds %d MiB; the remaining files were skipped", limit>>20)
+			return fmt.Errorf("the archive exceeds %d MiB; the remaining files were skipped", limit>>20)
 		}
 		if err != nil {
 			return err
@@ -81,8 +81,8 @@ func isPodLog(name string) bool {
 // podKey returns the key that identifies a container in a pod.
 func podKey(namespace, pod, container string) string { return namespace + "/" + pod + "/" + container }
 
-// lastLine is the last line of a container's log. Its attempt field identifies the run that wrote
-// the line, by restart count.
+// lastLine is the last line of a container's log. The attempt field is the container's restart
+// count at the time when the line was written.
 type lastLine struct {
 	attempt    int
 	file, text string
@@ -155,8 +155,8 @@ func lineTime(line []byte) (time.Time, bool) {
 	return at, err == nil
 }
 
-// sinceWriter drops old log lines. It starts to pass lines through at the first timestamp that is
-// not earlier than its since field.
+// sinceWriter drops log lines until it sees a timestamp at or after the cutoff (the since field).
+// From then on, it passes all lines through.
 type sinceWriter struct {
 	since time.Time
 	w     io.Writer

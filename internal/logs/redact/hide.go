@@ -18,8 +18,8 @@ var (
 	hidden   [][]byte // longest first, so that no value is only partly redacted
 )
 
-// Hide registers secret values that the Text function must redact from now on. Text also redacts
-// their JSON, URL and base64 encodings. Hide ignores values shorter than four bytes.
+// Hide registers secret values, so that later calls to Text redact them. Their JSON, URL and base64
+// encodings are redacted too. Values shorter than four bytes are ignored.
 func Hide(values ...string) {
 	hiddenMu.Lock()
 	defer hiddenMu.Unlock()

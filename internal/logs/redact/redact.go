@@ -24,8 +24,8 @@ const named = `client-key-data|certificate-?key|[a-z0-9_-]*(?:token|api[-_]?key|
 // passwords matches the names of password fields, whose values are redacted regardless of length.
 const passwords = `[a-z0-9_-]*(?:password|passwd|passphrase)`
 
-// whole lists the rules that run on the entire text, because their matches may span lines. Each
-// rule has a hint, a substring of every match, so that most texts can be skipped cheaply.
+// whole lists the rules whose matches may span lines, and which therefore run on the entire text.
+// Each rule has a hint string that occurs in every match. Texts without the hint are skipped.
 var whole = []struct {
 	hint string
 	rule
@@ -73,8 +73,8 @@ func Text(text []byte) []byte {
 	return lines(bootstrapTokens(text))
 }
 
-// lines applies the inLines rules to text. The regular expressions are slow, so they run only on
-// each line that contains a keyword and on the line after it.
+// lines applies the inLines rules to text. Because the regular expressions are slow, they run only
+// on lines that contain a keyword and on the lines that directly follow them.
 func lines(text []byte) []byte {
 	var out []byte
 	done, from := 0, -1 // text[:done] is already copied; the pending lines start at from
@@ -113,8 +113,8 @@ const (
 	tokenSecret = 16
 )
 
-// bootstrapTokens redacts bootstrap tokens that appear as separate words. It skips matches that
-// follow a dash or a slash, because those are usually Event names, which have the same format.
+// bootstrapTokens redacts bootstrap tokens that appear as separate words. Event names can look like
+// tokens, so it skips matches that follow a dash or a slash, as Event names usually do.
 func bootstrapTokens(text []byte) []byte {
 	var out []byte
 	done := 0

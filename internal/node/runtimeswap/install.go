@@ -16,8 +16,8 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// donors holds the donor images, which are node images that the target runtime is copied from. The
-// key comes from donorOf: nodes with the same Kubernetes version and runtimes share a donor.
+// donors holds the donor images: the node images from which the target runtime is copied. It is
+// keyed by donorOf, so nodes with the same Kubernetes version and runtimes share a donor image.
 type donors map[string]*nodeimages.Parts
 
 func (d donors) close() {
@@ -94,8 +94,8 @@ func withRuntime(holds, from nodespec.Manifest, runtime cri.Runtime) nodespec.Ma
 	return holds
 }
 
-// checkCustomBinaries rejects a node that lacks the target runtime if its image was built with
-// custom binaries. No image that provides the runtime would have the same container images.
+// checkCustomBinaries refuses to install a runtime on a node whose image has custom binaries. The
+// runtime would come from another node image, which would not have the same container images.
 func (s *swap) checkCustomBinaries(context.Context) error {
 	own, err := nodeimages.CustomBinaries(s.holds)
 	if err != nil || len(own) == 0 || !s.needsInstall() {

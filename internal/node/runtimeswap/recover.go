@@ -52,8 +52,8 @@ func finishSwap(ctx context.Context, env *cluster.Env, name string, n provider.N
 	return steps.Run(ctx, s, step, steps.Back{}, rest)
 }
 
-// isRepaired reports whether the user has already uncordoned the node, in which case its pods must
-// not be restarted.
+// isRepaired reports whether the user has already uncordoned the node. If so, its pods must not be
+// restarted.
 func (s *swap) isRepaired(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout) // the API may be down along with this node
 	defer cancel()

@@ -30,8 +30,8 @@ func (s *swap) stopKubelet(ctx context.Context) error {
 	return s.Do(ctx, "systemctl", "stop", "kubelet")
 }
 
-// release uncordons the node, even if an earlier, killed swap cordoned it. It also clears the
-// marker that shows that a swap is in progress.
+// release uncordons the node and clears its swap-in-progress marker. It does so even if the node
+// was cordoned by an earlier swap that was killed.
 func (s *swap) release(ctx context.Context) error {
 	if err := s.Release(ctx); err != nil {
 		return err
@@ -57,8 +57,8 @@ func (s *swap) startRuntime(ctx context.Context) error { return s.act(ctx, "star
 // isUpgraded reports whether the node's Kubernetes version differs from its image's.
 func (s *swap) isUpgraded() bool { return s.holds.Kubernetes != s.image.Kubernetes }
 
-// loadImages loads the images of the node's Kubernetes version into the new runtime. Static pods
-// need these images, and an upgraded node only has the old version's images preloaded.
+// loadImages loads the static pod images for the node's current Kubernetes version into the new
+// runtime. An upgraded node needs this step, because its preloaded images are for the old version.
 func (s *swap) loadImages(ctx context.Context, step status.Step) error {
 	release, err := cache.UseCache(ctx, s.CacheDir)
 	if err != nil {

@@ -64,7 +64,6 @@ func ociName(name string) string {
 	return oci.Name
 }
 
-// same reports whether two choices name the same runtimes.
 func (c choice) same(other choice) bool { return c.String() == other.String() }
 
 // swap is the state of swapping one node's runtime.
@@ -195,7 +194,6 @@ func (o Options) validate() (cri.Runtime, error) {
 	return runtime, nil
 }
 
-// planSwaps prepares a swap for each target node.
 func planSwaps(ctx context.Context, env *cluster.Env, opt Options, runtime cri.Runtime, targets, machines []provider.Node) ([]*swap, error) {
 	client, other, err := env.ClientsOf(ctx, opt.Cluster)
 	if err != nil {

@@ -39,12 +39,12 @@ func (p *pool) watch(ctx context.Context, s *server, c *checker) {
 	}
 }
 
-// spareIntervals is the number of check intervals between checks of a spare server, which is a
-// server on another node that this proxy has no sessions with.
+// spareIntervals is the factor by which checks of a spare server are less frequent. A server is
+// spare if it runs on another node and this proxy has no sessions with it.
 const spareIntervals = 10
 
-// checkDelay returns the delay before the next check, or 0 to retry quickly. Checks are infrequent
-// because every node checks every server, and each check loads the API server and etcd.
+// checkDelay returns the delay before the next check, or 0 to retry quickly. It keeps checks
+// infrequent to limit the load on the API servers and etcd, since every node checks every server.
 func (p *pool) checkDelay(s *server, passed bool) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -19,17 +19,17 @@ import (
 )
 
 const (
-	// holdQueue is the NFQUEUE number for held connections.
+	// holdQueue is the NFQUEUE number for the connections that Hold delays.
 	holdQueue = 27642
-	// mark ("kl" in ASCII) is the fwmark that exempts the proxy's own connections from Hold.
-	// kube-proxy also uses fwmark bits 14 and 15, but not for connections from the node to itself.
+	// mark ("kl" in ASCII) is the fwmark that exempts the proxy's own connections from Hold. It does
+	// not conflict with kube-proxy, which uses bits 14 and 15, but not on node-local connections.
 	mark = 0x6b6c
 )
 
-// Hold delays local connections to the node's own API server until release is called. Each
-// connection is delayed by at most delay.MaxDelay. The kubelet, controller manager and scheduler
-// connect to that server directly. Only their SYN packets are queued in the kernel, so later
-// traffic does not pass through this process.
+// Hold delays local connections to the node's own API server until release is called, but for no
+// longer than delay.MaxDelay each. It is meant for the kubelet, controller manager and scheduler,
+// which bypass the proxy. The kernel queues only the SYN packets, so established connections do not
+// pass through this process.
 func Hold(ctx context.Context, own netip.AddrPort) (release func(context.Context) error, err error) {
 	holding, cancel := context.WithCancel(ctx)
 	bound, failed := make(chan struct{}), make(chan error, 1)
@@ -78,8 +78,8 @@ func Dialer(timeout time.Duration) *net.Dialer {
 	return &net.Dialer{Timeout: timeout, Control: markSocket}
 }
 
-// markSocket is a net.Dialer Control function that sets the fwmark. It ignores errors, because a
-// process without permission to set marks, such as a test, cannot use Hold either.
+// markSocket is a net.Dialer Control function that sets the fwmark. Errors are harmless: a process
+// that may not set marks, such as a test, cannot call Hold and so needs no exemption.
 func markSocket(_, _ string, c syscall.RawConn) error {
 	return c.Control(func(fd uintptr) {
 		_ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_MARK, mark)

@@ -29,9 +29,9 @@ type server struct {
 	// nudge triggers an immediate check.
 	nudge chan struct{}
 
-	// retired is true if the server was removed from the list. A retired server gets no new
-	// sessions. It is checked until its last session ends, so that no client stays connected to a
-	// dead server.
+	// retired is true if the server was removed from the list. A retired server gets no new sessions.
+	// Its health checks continue until its last session ends, so that its clients are disconnected if
+	// it dies.
 	retired  bool
 	health   health
 	fails    int
@@ -44,8 +44,8 @@ type pool struct {
 	log    *slog.Logger
 	dialer *net.Dialer
 	own    string
-	// firstReady is closed when any server first becomes ready, and ownReady when the node's own
-	// server does.
+	// firstReady is closed when the first server becomes ready. ownReady is closed when this node's
+	// own server becomes ready.
 	firstReady, ownReady chan struct{}
 	// changed is signaled when a server's health changes.
 	changed chan struct{}
@@ -128,7 +128,7 @@ func (p *pool) anyReady() bool {
 // serve proxies a client to the first server that accepts the connection.
 func (p *pool) serve(ctx context.Context, client net.Conn) {
 	defer client.Close()
-	// Until a check has passed, there is no way to pick a working server.
+	// Wait for the first successful health check, because no server is known to work before then.
 	wait.ForOr(ctx, p.timing.Hold, p.firstReady)
 	for _, s := range p.candidates() {
 		upstream, err := p.dialer.DialContext(ctx, "tcp", s.addr)
@@ -156,8 +156,8 @@ func (p *pool) recheck(s *server) {
 	}
 }
 
-// join registers a session with s. It returns false if the pool is closed. It also returns false if
-// s died or was retired during the dial, provided that another server is ready.
+// join registers a session with s, and returns false if it rejects the session. It rejects the
+// session if the pool is closed, or if s is now dead or retired and another server is ready.
 func (p *pool) join(s *server, session *session) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -35,8 +35,8 @@ type Config struct {
 	// Changes delivers updated server lists; empty lists are ignored. Sessions with a removed
 	// server stay open while it is healthy. Changes may be nil.
 	Changes <-chan []string
-	// CAFile is the PEM bundle that verifies the servers. It may be created later; until then,
-	// readiness is unknown and servers are tried in order.
+	// CAFile is the path of the PEM bundle that verifies the servers. The file need not exist yet.
+	// Until it does, the proxy cannot check readiness and tries the servers in order.
 	CAFile string
 	// Ready, if not nil, is called when the node's own API server first becomes ready. On a node
 	// without an API server, it is called when any server first becomes ready.
@@ -96,8 +96,8 @@ func closeAll(listeners []net.Listener) error {
 	return errors.Join(problems...)
 }
 
-// Serve runs the proxy until ctx is done, which is not an error. It closes the listeners and all
-// sessions before it returns.
+// Serve runs the proxy until ctx is done. Cancellation is not reported as an error. Serve closes
+// the listeners and all sessions before it returns.
 func Serve(ctx context.Context, config Config, listeners []net.Listener) error {
 	if len(config.Servers) == 0 {
 		return errors.New("no API servers to proxy to")

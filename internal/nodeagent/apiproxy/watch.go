@@ -27,8 +27,8 @@ func Watch(ctx context.Context, config Config, exclude func(ctx context.Context,
 	}
 }
 
-// excluded returns the servers to take out of rotation. Until a server has been ready, there are no
-// sessions to lose, so clients are refused rather than kept waiting.
+// excluded returns the servers to take out of rotation. Before the first server is ready, this may
+// be all of them: no sessions can be lost yet, and clients are refused instead of left waiting.
 func (p *pool) excluded() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -47,8 +47,8 @@ func (p *pool) dead() []*server {
 	return slices.DeleteFunc(slices.Clone(p.servers), func(s *server) bool { return s.health != dead })
 }
 
-// unusable returns the dead servers if at least one server is healthy. Otherwise it returns nil,
-// because existing sessions may still work and have nowhere better to go. The caller must hold mu.
+// unusable returns the dead servers. If no server is healthy, it returns nil, because existing
+// sessions may still work and their clients have no alternative. The caller must hold mu.
 func (p *pool) unusable() []*server {
 	if !slices.ContainsFunc(p.servers, (*server).healthy) {
 		return nil
@@ -56,6 +56,6 @@ func (p *pool) unusable() []*server {
 	return p.dead()
 }
 
-// healthy reports whether s is ready and passed its latest check. The latest check matters on an
-// overloaded host: all servers fail there, but they are not all marked dead at the same moment.
+// healthy reports whether s is ready and passed its latest check. On an overloaded host, all
+// servers fail their checks, but some are marked dead later than others and still look ready.
 func (s *server) healthy() bool { return s.health == ready && s.fails == 0 && !s.retired }

@@ -10,10 +10,10 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/hostnet"
 )
 
-// keepAddresses adds the node's static addresses if the container engine assigned different ones,
-// which happens on networks without static IP support. Certificates, etcd members and other nodes'
-// proxies depend on the static addresses. These addresses are outside the range that container
-// engines assign dynamically.
+// keepAddresses adds the node's static addresses if the container engine assigned different ones.
+// That happens on networks without static IP support. Certificates, etcd members and other nodes'
+// proxies depend on the static addresses. Adding them is safe, because they are outside the range
+// that container engines assign dynamically.
 func keepAddresses(ctx context.Context, m *Machine) error {
 	if len(m.Node.Addrs) == 0 {
 		return nil

@@ -16,8 +16,8 @@ func RecordAPIServers(m *Machine, servers []string) error {
 	return m.recordNode(m.Node)
 }
 
-// ReloadAPIServers makes the node's proxy reload the API server list. If network is true, it also
-// restarts the pod network service, which does not affect running pods.
+// ReloadAPIServers makes the node's proxy reload the API server list. If the network argument is
+// true, it also restarts the pod network service. Running pods are not affected.
 func ReloadAPIServers(ctx context.Context, m *Machine, network bool) error {
 	if err := m.systemctl(ctx, "try-reload-or-restart", proxyUnit); err != nil {
 		return fmt.Errorf("reloading the API proxy: %w", err)

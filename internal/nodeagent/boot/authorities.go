@@ -13,8 +13,8 @@ import (
 // nodespec.AuthoritiesDir.
 const systemCertificates = "/etc/ssl/certs"
 
-// hasNewCAs reports whether the node has CA certificates that it does not trust yet. A
-// system bundle mounted by the user takes precedence.
+// hasNewCAs reports whether the node has CA certificates that it does not trust yet. It returns
+// false if the user mounted their own system CA bundle, which takes precedence.
 func (m *Machine) hasNewCAs() bool {
 	if m.isMounted(systemCertificates + "/ca-certificates.crt") {
 		return false
