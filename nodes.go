@@ -78,7 +78,7 @@ func (c *Cluster) Resume(ctx context.Context) error { return c.run(ctx, lifecycl
 
 // StopOptions configures [Cluster.StopNodes].
 type StopOptions struct {
-	// Force stops control planes even if etcd would lose quorum.
+	// Force allows stopping control planes even if etcd would lose quorum.
 	Force bool
 }
 
@@ -133,7 +133,7 @@ type AddOptions struct {
 	Role  Role
 	Count int
 	// Runtime and OCIRuntime default to the runtimes of the first control plane. Image is the node
-	// image, and defaults to one the cluster already uses.
+	// image. It defaults to an image that the cluster already uses.
 	Runtime, OCIRuntime, Image string
 	// Timeout is how long the nodes may take to become Ready after they start. It defaults to five
 	// minutes.

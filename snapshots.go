@@ -19,8 +19,8 @@ type SnapshotOptions struct {
 	// To is the destination: a file or REGISTRY/REPOSITORY:TAG. If it is empty, the snapshot is
 	// stored in the container engine. An existing snapshot is never overwritten.
 	To string
-	// Volumes includes the data of local PersistentVolumes. Pods that use them are frozen during
-	// the copy.
+	// Volumes, if true, includes the data of local PersistentVolumes. Pods that use them are frozen
+	// during the copy.
 	Volumes bool
 	// Recipients are age public keys to encrypt the snapshot for. Alternatively, set Passphrase.
 	// Only files can be encrypted.

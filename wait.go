@@ -6,9 +6,8 @@ import (
 	"github.com/kluster-project/kluster/internal/lifecycle"
 )
 
-// WaitReady blocks until all nodes are running and Ready and every control plane's API server
-// responds. Kubernetes can take up to 50 seconds to notice a failed node whose container is still
-// running.
+// WaitReady blocks until all nodes are running and Ready, and all API servers respond. If a node
+// fails but its container keeps running, Kubernetes may still report it Ready for up to 50 seconds.
 func (c *Cluster) WaitReady(ctx context.Context) error {
 	return markNotFound(lifecycle.WaitReady(ctx, c.engine.env, c.name))
 }

@@ -44,8 +44,8 @@ func openCheckout(ctx context.Context, dir string) (*checkout, error) {
 	return c, c.describe(ctx)
 }
 
-// checkTopLevel checks that the directory is the top level of a git work tree. Otherwise it could
-// be an ignored subdirectory of another work tree, where git would never report changes.
+// checkTopLevel checks that the directory is the root of a git work tree. A subdirectory is
+// rejected because git might ignore it and so never report its changes.
 func (c *checkout) checkTopLevel(ctx context.Context) error {
 	var out strings.Builder
 	err := git(ctx, c.Dir, &out, "rev-parse", "--show-toplevel")
@@ -62,7 +62,7 @@ func (c *checkout) checkTopLevel(ctx context.Context) error {
 	return nil
 }
 
-// read records the current commit and computes the digest.
+// read records the current commit and computes c.digest.
 func (c *checkout) read(ctx context.Context) error {
 	var commit, list strings.Builder
 	if err := git(ctx, c.Dir, &commit, "rev-parse", "HEAD"); err != nil {
@@ -87,7 +87,6 @@ func (c *checkout) read(ctx context.Context) error {
 	return nil
 }
 
-// hashUntracked adds an untracked file to h.
 func hashUntracked(h hash.Hash, dir, name string) error {
 	path := filepath.Join(dir, name)
 	info, err := os.Lstat(path)
@@ -116,7 +115,8 @@ func (c *checkout) Unchanged(ctx context.Context) error {
 	return nil
 }
 
-// Source returns the value of the manifest's source field for binaries built from the checkout.
+// Source returns the "source" value that the image manifest records for binaries built from this
+// checkout.
 func (c *checkout) Source() string {
 	if c.changed {
 		return SourceCheckout + c.commit + " with changes"

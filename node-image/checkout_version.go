@@ -50,8 +50,8 @@ func DescribedVersion(text string, changed bool) string {
 	return version
 }
 
-// entryFor returns the version table row for a checkout's minor version. A checkout that is newer
-// than every row uses the newest row.
+// entryFor returns the row of the Kubernetes version table that matches the checkout's minor
+// version. If the checkout is newer than every row, it returns the newest row.
 func (c *Catalog) entryFor(tree *checkout) (KubernetesVersion, error) {
 	if tree.version == "" {
 		return c.Kubernetes[0], nil

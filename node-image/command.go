@@ -12,7 +12,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/host"
 )
 
-// CommandError is a failed command, with the tail of its output.
+// CommandError reports a failed command and includes the end of its output.
 type CommandError struct {
 	Command string
 	Err     error

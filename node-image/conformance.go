@@ -10,7 +10,7 @@ import (
 // ConformanceImage is a container image that Kubernetes' conformance tests use.
 type ConformanceImage struct {
 	Ref string
-	// StandIn describes how the source-built image differs from upstream's.
+	// StandIn describes how the image differs from the upstream image when it is built from source.
 	StandIn string
 	// Pulled is set if a test pulls the image even when the node already has it.
 	Pulled bool
@@ -50,9 +50,8 @@ func (img *ContainerImage) pulledBy(version string) bool {
 	return img.Pulled || img.PulledSince != "" && semver.Compare(version, img.PulledSince) >= 0
 }
 
-// Uses reports whether Kubernetes version k uses img. That is the case if k has a value for every
-// version placeholder in the image's reference. Every version uses the images that all node images
-// include.
+// Uses reports whether Kubernetes version k uses img. The result is true if k defines a value for
+// every version placeholder in img.Ref. An image that is part of every node image is always used.
 func (c *Catalog) Uses(k KubernetesVersion, img ContainerImage) bool {
 	for _, m := range versionOf.FindAllString(img.Ref, -1) {
 		if name := m[1 : len(m)-1]; c.VersionOf(name, k) == "" {

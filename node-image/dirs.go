@@ -7,12 +7,11 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// binariesDir is the directory for binaries that nodes can share. It has one subdirectory per
-// layer.
+// binariesDir holds the binaries that nodes can share, in one subdirectory per image layer.
 //
-// Some storage drivers give each node its own file system, so each node keeps its own copy of every
-// running binary in memory. A directory that comes from a single layer can instead be mounted from
-// the container engine's layer storage, so that all nodes share one copy.
+// With some storage drivers, each node loads its own copy of every running binary into memory. To
+// avoid this, a subdirectory can be mounted directly from the container engine's layer storage, so
+// that all nodes share one copy. This works only if the subdirectory comes from a single layer.
 const binariesDir = "/opt/kluster/programs"
 
 // ProgramFolder returns the directory that holds a layer's shared binaries.

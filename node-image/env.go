@@ -22,8 +22,8 @@ type Env struct {
 	Gpgv string
 	HTTP *http.Client
 	Keys fs.FS // public keys that verify upstream signatures
-	// HugePages reports whether transparent huge pages are in madvise mode, in which a process must
-	// request them.
+	// HugePages reports whether the host's transparent huge pages are in madvise mode. In that mode, a
+	// process gets huge pages only if it requests them.
 	HugePages func() bool
 	// Sources lists the host's configured package sources.
 	Sources func() ([]AptSource, error)
@@ -43,8 +43,8 @@ func (e Env) WithDefaults() Env {
 	return e
 }
 
-// GoEnv returns the environment for go commands. It is the host's environment, with overrides for
-// the settings that would affect the build output.
+// GoEnv returns the environment for running the go command. It starts from the host's environment
+// and overrides the variables that would affect the build output.
 func GoEnv(more ...string) []string {
 	env := append(os.Environ(), "GOTOOLCHAIN=local", "GOWORK=off", "GOFLAGS=", "GOEXPERIMENT=", "GO111MODULE=on", "LC_ALL=C")
 	return append(env, more...)

@@ -18,7 +18,7 @@ import (
 type Spec struct {
 	Kubernetes string   // "v1.36.3"; "" for the default
 	Runtimes   []string // "containerd"
-	// Conformance also preloads the images that the Kubernetes conformance tests use.
+	// Conformance, if true, also preloads the images that the Kubernetes conformance tests use.
 	Conformance bool
 	// Extra lists optional layers to include; see Component.OnDemand.
 	Extra []string
@@ -40,7 +40,7 @@ type Spec struct {
 	OS       string // GOOS; "" for linux
 }
 
-// Sources of binaries and images.
+// Values of Spec.Source, which selects where binaries and images come from.
 const (
 	SourceModules = "modules"
 	SourceRelease = "release"
@@ -49,11 +49,11 @@ const (
 	SourceAuto = "auto"
 )
 
-// Sources are the values of Spec.Source.
+// Sources lists the valid values of Spec.Source.
 var Sources = []string{SourceAuto, SourceRelease, SourceModules}
 
-// Values of the manifest's source field for locally supplied binaries. SourceCheckout is a prefix
-// that is followed by the commit hash.
+// These values appear in the manifest's "source" field for binaries that the user supplies.
+// SourceCheckout is a prefix; the commit hash follows it.
 const (
 	SourceFile     = "file"
 	SourceCheckout = "checkout "
@@ -75,12 +75,12 @@ type Recipe struct {
 	Roots      []Root
 	Images     []ContainerImage
 	RootFS     string // digest of the embedded files
-	// AskKubeadm is set if the Kubernetes version is not in the version table. In that case,
-	// kubeadm determines which etcd, CoreDNS and pause images to use. See WithImages.
+	// AskKubeadm is true if the Kubernetes version is not in the version table. The build then asks
+	// kubeadm which etcd, CoreDNS and pause images to use. See WithImages.
 	AskKubeadm bool `json:",omitempty"`
 
-	// Base is the Debian image used to install the root file systems. Neither this image nor the
-	// Debian package versions affect the recipe's digest.
+	// Base is the Debian image in which the root file systems are installed. The recipe's digest does
+	// not depend on this image or on the Debian package versions.
 	Base ContainerImage `json:"-"`
 	// Unavailable is a copy of Spec.Unavailable, to be recorded in the manifest.
 	Unavailable []string `json:"-"`
@@ -105,11 +105,11 @@ type GraphInput struct {
 	LDFlags       string
 	Packages      []string
 	Own           map[string]string `json:",omitempty"` // source digests of the kluster binaries, by name
-	// Schema is the package that generates the OpenAPI schema if the module lacks the schema. See
-	// KubernetesVersion.Schema.
+	// Schema is the Go package that generates the OpenAPI schema. It is needed only if the module does
+	// not include the schema. See KubernetesVersion.Schema.
 	Schema string `json:",omitempty"`
-	// Checkout is the digest of the local source tree, if one is built instead of the published
-	// modules.
+	// Checkout is the digest of the local Kubernetes source tree. It is empty when the build uses the
+	// published modules.
 	Checkout string
 
 	ModFile, SumFile []byte            `json:"-"`
@@ -133,7 +133,7 @@ const (
 	KindText Kind = "text"
 )
 
-// Program is a component with its source resolved.
+// Program is a component, together with the source that it is built or downloaded from.
 type Program struct {
 	Name, Version string
 	Kind          Kind
@@ -213,7 +213,7 @@ const SignatureInside = "clearsigned"
 // SumForm matches a hex-encoded sha256.
 var SumForm = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
-// trust returns a description of how s verifies a download, to be recorded in the manifest.
+// trust describes how s verifies a download. The description is recorded in the manifest.
 func (s *SumFile) trust() string {
 	if s.Signature == "" {
 		return "upstream's checksum"

@@ -111,8 +111,8 @@ type Resolver struct {
 	R    *Recipe
 	tree *checkout // nil unless Spec.Checkout is set
 
-	// Components and Containers are the selected catalog entries. Compiled lists the components
-	// that are compiled when their graph is built.
+	// Components and Containers are the catalog entries selected for the recipe. Compiled lists the
+	// components to compile when a module graph is built.
 	Components, Compiled []Component
 	Containers           []ContainerImage
 }
@@ -147,8 +147,8 @@ func (c *Catalog) Begin(ctx context.Context, spec Spec, env Env) (*Resolver, err
 	return x, nil
 }
 
-// Pin pins the inputs of the selected components, the selected images and the named root file
-// systems.
+// Pin records the exact inputs of the selected components and images in the recipe. It does the
+// same for the root file systems named in roots.
 func (x *Resolver) Pin(roots ...string) error {
 	for _, comp := range x.Components {
 		p, err := x.program(comp)
@@ -174,8 +174,8 @@ func (x *Resolver) onNode(comp Component) bool {
 	return comp.Target != "" && (len(comp.Runtimes) == 0 || slices.ContainsFunc(comp.Runtimes, wanted))
 }
 
-// use selects the components that the selected images contain, plus any component for which the
-// callback returns true.
+// use selects every component that is part of a selected image. It also selects each component c
+// for which also(c) is true.
 func (x *Resolver) use(also func(Component) bool) {
 	used := map[string]bool{}
 	for _, img := range x.Containers {
@@ -191,8 +191,8 @@ func (x *Resolver) use(also func(Component) bool) {
 	x.Compiled = x.Components
 }
 
-// version selects the version table row for the requested Kubernetes version. If none was
-// requested, a checkout's minor version determines the row.
+// version looks up the requested Kubernetes version in the version table. If the spec names a
+// checkout but no version, the checkout's minor version is used.
 func (x *Resolver) version(ctx context.Context) (err error) {
 	if x.Spec.Checkout != "" {
 		if x.tree, err = openCheckout(ctx, x.Spec.Checkout); err != nil {
@@ -232,8 +232,8 @@ func (x *Resolver) Expand(s, name, version string) string {
 // triplets maps GOARCH to Debian's multiarch triplet.
 var triplets = map[string]string{"amd64": "x86_64-linux-gnu", "arm64": "aarch64-linux-gnu"}
 
-// versionOf matches a placeholder that names a module graph or a version table entry. The
-// placeholder expands to the corresponding version, without the leading "v".
+// versionOf matches a version placeholder: the name of a module graph or version table entry in
+// braces. The placeholder expands to that item's version, without the leading "v".
 var versionOf = regexp.MustCompile(`\{[a-z-]+\}`)
 
 func (x *Resolver) program(comp Component) (Program, error) {
@@ -277,7 +277,8 @@ func (x *Resolver) program(comp Component) (Program, error) {
 	return p, nil
 }
 
-// differs describes how the source build of a graph differs from upstream's, or returns "".
+// differs describes how a graph's binaries differ from the upstream ones when built from source. It
+// returns "" if they do not differ.
 func (x *Resolver) differs(g *Graph) string {
 	if !g.Staging || len(x.K.Staging) == 0 || x.fromTree(g) {
 		return g.Differs
@@ -293,7 +294,7 @@ func (x *Resolver) versionOf(comp Component) string {
 	return x.C.VersionOf(cmp.Or(comp.Version, comp.Graph), x.K)
 }
 
-// sourceOf returns the manifest's source field for a component built from module.
+// sourceOf returns the manifest's "source" value for a component built from the given module.
 func (x *Resolver) sourceOf(g *Graph, module string) string {
 	if x.fromTree(g) {
 		return x.tree.Source()
@@ -320,8 +321,8 @@ func moduleOf(g *Graph, pkg string) string {
 	return best
 }
 
-// graphs pins the module graphs that the recipe needs. A graph is built in full even if one of its
-// binaries is overridden, so that its cached output can be reused.
+// graphs pins the module graphs that the recipe needs. Overriding a binary does not remove it from
+// its graph, so the graph's cached build output stays usable.
 func (x *Resolver) graphs() error {
 	needed := map[string]bool{}
 	for _, p := range x.R.Programs {
@@ -387,8 +388,8 @@ func (x *Resolver) Graph(g Graph) (GraphInput, error) {
 
 func modulesDir(graph, version string) string { return path.Join("modules", graph+"-"+version) }
 
-// ownOf returns kluster's main packages that must be compiled with a graph. A package is included
-// if a component uses it and that component is not downloaded from upstream.
+// ownOf returns kluster's own main packages that must be compiled as part of graph g. It skips
+// packages that no component uses, and packages whose component is downloaded from upstream.
 func (x *Resolver) ownOf(g Graph) []string {
 	return slices.DeleteFunc(slices.Clone(g.Own), func(own string) bool {
 		return !slices.ContainsFunc(x.Compiled, func(c Component) bool {
@@ -420,8 +421,8 @@ func (x *Resolver) ldflags(g Graph, version string) string {
 	return strings.Join(flags, " ")
 }
 
-// roots selects the root file systems to build. These are the named ones, those that components or
-// images copy files from, and BuilderRoot if a C compiler is needed.
+// roots selects the root file systems to build: those in names, plus any that a component or image
+// copies files from. It adds BuilderRoot if a C compiler is needed.
 func (x *Resolver) roots(names []string) {
 	used := map[string]bool{BuilderRoot: slices.ContainsFunc(x.R.Graphs, func(g GraphInput) bool { return g.CGO && len(g.Packages) > 0 })}
 	for _, name := range names {

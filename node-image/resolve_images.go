@@ -33,9 +33,9 @@ func (x *Resolver) Pick(images ...ContainerImage) {
 	}
 }
 
-// PickImages selects the images named by refs, and their base images. The "among" callback reports
-// which catalog images refs may name. The kind argument describes those images in error messages,
-// as in "add-on images".
+// PickImages selects the images named by refs, and their base images. A ref may name a catalog
+// image only if among(image) is true. Error messages use kind to describe the allowed images, for
+// example "add-on images".
 func (x *Resolver) PickImages(refs []string, kind string, among func(ContainerImage) bool) error {
 	wanted := map[string]bool{}
 	var known []string
@@ -59,8 +59,8 @@ func (x *Resolver) PickImages(refs []string, kind string, among func(ContainerIm
 	return nil
 }
 
-// pulledOrBuilt returns an entry that pulls img from upstream, or img itself if it must be built
-// from source.
+// pulledOrBuilt returns img unchanged if it must be built from source. Otherwise it returns a
+// catalog entry that pulls the image from upstream.
 func (x *Resolver) pulledOrBuilt(img ContainerImage) ContainerImage {
 	ref := x.Expand(img.Ref, "", x.K.Version)
 	if channel(x.K.Version) == ciChannel && strings.Contains(img.Ref, "{kubernetes}") {
@@ -72,8 +72,7 @@ func (x *Resolver) pulledOrBuilt(img ContainerImage) ContainerImage {
 	return x.R.pulled(img, ref)
 }
 
-// isLocal reports whether f is a component that the user supplies, either as a binary or as source
-// in a checkout.
+// isLocal reports whether the user supplies f, either as a binary or as source in a checkout.
 func (x *Resolver) isLocal(f ImageFile) bool {
 	comp := x.C.Component(f.Component)
 	return comp != nil && (x.Spec.Overrides[comp.Name] != "" || x.fromTree(x.C.Graph(comp.Graph)))
@@ -89,7 +88,7 @@ func (r *Recipe) pulled(img ContainerImage, upstream string) ContainerImage {
 }
 
 // WithImages returns a copy of the recipe that pulls the images in refs. Each reference replaces
-// the pulled image with the same name.
+// the recipe's image of the same name, unless that image is built from source.
 func (r *Recipe) WithImages(refs []string) *Recipe {
 	out := *r
 	out.Images = slices.Clone(r.Images)

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// Published reports whether a component is downloaded instead of compiled. If the download cannot
-// be verified, the component is compiled, unless Release.Required is set.
+// Published reports whether a component is downloaded instead of compiled. A component whose
+// download cannot be verified is compiled, unless Release.Required is set.
 func (x *Resolver) Published(comp Component) bool {
 	if !x.downloads() || comp.Release == "" || x.fromTree(x.C.Graph(comp.Graph)) {
 		return false
@@ -50,8 +50,8 @@ func (x *Resolver) pin(comp Component) string {
 	return sum
 }
 
-// release configures p to be downloaded. The download is verified against its pinned checksum or,
-// if it has none, against upstream's checksum file.
+// release configures p to be downloaded. The download is verified against its pinned checksum. If
+// no checksum is pinned, upstream's checksum file is used instead.
 func (x *Resolver) release(p *Program, comp Component) error {
 	rel := x.C.Release(comp.Release)
 	p.Kind, p.Version = KindRelease, x.releaseVersion(comp)

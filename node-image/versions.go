@@ -16,17 +16,17 @@ type KubernetesVersion struct {
 	Versions map[string]string `yaml:"versions"`
 	// Without lists the module graphs that cannot be built for this Kubernetes version.
 	Without []string `yaml:"without"`
-	// Staging lists the staging modules that the module proxy does not serve at this version. It
-	// maps each module to the patch release to use instead.
+	// Staging lists the Kubernetes staging modules that the module proxy lacks for this version. Each
+	// module maps to the patch release to use instead.
 	Staging map[string]string `yaml:"staging"`
-	// Schema is the package that generates the OpenAPI schema, for versions whose module lacks it.
+	// Schema is the Go package that generates the OpenAPI schema, if this version does not ship it.
 	Schema string `yaml:"schema"`
 	// Conformance is set if the catalog has all images that this version's conformance tests use.
 	Conformance bool `yaml:"conformance"`
 	// Tested lists the test suites that have been run against this version.
 	Tested []string `yaml:"tested"`
-	// Like is set only for a version that is not in the table. It holds the version of the row that
-	// the other fields were copied from. An unlisted version can be downloaded but not compiled.
+	// Like is empty for versions in the table. For any other version, it names the table row that the
+	// other fields were copied from. Such a version can be downloaded but not compiled.
 	Like string `yaml:"-"`
 }
 

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// Abilities holds a provider's optional features. Unless noted otherwise, the field for an
-// unsupported feature holds an [Unable] value, whose methods return an error that explains why.
-// Call [Lacks] to check whether a feature is supported.
+// Abilities holds a provider's optional features. Call [Lacks] on a field to check whether that
+// feature is supported. Unless noted otherwise, an unsupported feature is set to an [Unable] value,
+// whose methods all return an explanatory error.
 type Abilities struct {
 	Images    ImageStore
 	Stopper   Stopper
@@ -28,13 +28,12 @@ type Abilities struct {
 // Stopper stops nodes without deleting their files.
 type Stopper interface {
 	// StopNode asks a node to shut down and kills it after the grace period. The node stays stopped
-	// until StartNode is called, even if the engine restarts. Stopping a node that is not running
-	// succeeds and gives the same guarantee.
+	// until StartNode is called, even if the engine restarts. If the node is not running, StopNode
+	// succeeds and still keeps the node from restarting.
 	StopNode(ctx context.Context, id string, grace time.Duration) error
 	// KillNode sends a signal ("KILL", "TERM", ...) to a node's init process. KILL also works on a
-	// paused node. A killed node stays stopped until StartNode is called. If NodeSpec.Restart is
-	// set, an engine restart also starts the node. KillNode returns ErrNotRunning if the node is
-	// not running.
+	// paused node. A killed node stays stopped until StartNode is called or, if NodeSpec.Restart is
+	// set, until the engine restarts. KillNode returns ErrNotRunning if the node is not running.
 	KillNode(ctx context.Context, id, signal string) error
 }
 
@@ -69,7 +68,7 @@ type Connector interface {
 	Disconnect(ctx context.Context, id, network string) error
 }
 
-// Volumes manages the named volumes that nodes share and that outlive those nodes. See
+// Volumes manages named volumes. Several nodes can share such a volume, and it outlives them. See
 // NodeSpec.Shared.
 type Volumes interface {
 	// Volumes lists the volumes whose labels match sel.

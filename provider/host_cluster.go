@@ -9,8 +9,8 @@ import (
 // Variable is the environment variable that selects the provider.
 const Variable = "KLUSTER_PROVIDER"
 
-// HostCluster is a shared Kubernetes cluster in which a provider runs nodes as pods. The host
-// cluster load-balances the API servers of each nested cluster (see Node.Service). Nodes that run
+// HostCluster is a shared Kubernetes cluster whose pods serve as kluster nodes. A Service in the
+// host cluster load-balances each nested cluster's API servers (see Node.Service). Nodes that run
 // as pods cannot publish ports on the local machine or mount local directories.
 type HostCluster interface {
 	// Name returns the host cluster's context name in the user's kubeconfig.
@@ -27,15 +27,15 @@ type HostCluster interface {
 	// Forward forwards the listener's connections to the API servers behind a load balancer. It
 	// runs until the load balancer is removed or ctx is done, and then closes the listener.
 	Forward(ctx context.Context, balancerID string, from net.Listener) error
-	// ShareKubeconfig stores a kubeconfig in a load balancer's namespace, for use by jobs in the
-	// host cluster.
+	// ShareKubeconfig stores a kubeconfig in the load balancer's namespace, where jobs that run in the
+	// host cluster can read it.
 	ShareKubeconfig(ctx context.Context, balancerID string, conf []byte) error
 	// Examine checks whether the host cluster meets kluster's requirements. It changes nothing.
 	Examine(ctx context.Context) []Finding
 }
 
-// Finding is the result of a check. If Fatal is set, the check failed. Otherwise the finding is a
-// warning if Advice is not empty.
+// Finding is the result of a check. It is a failure if Fatal is set, and a warning if only Advice
+// is set.
 type Finding struct {
 	Name, Found, Advice string
 	Fatal               bool

@@ -23,8 +23,8 @@ type ImageStore interface {
 	//
 	// If progress is not nil, it is called with the bytes sent so far and the total.
 	LoadImage(ctx context.Context, ref string, img v1.Image, progress func(done, total int64)) error
-	// ReadImage calls the put callback once for each layer whose diff ID ("sha256:...") is in the
-	// wanted set, in no particular order. It then returns the image's metadata. It returns
+	// ReadImage calls put once for each layer whose diff ID ("sha256:...") is a key of the wanted map.
+	// The order of the calls is unspecified. ReadImage then returns the image's metadata, or
 	// ErrNotFound if the image is not in the store.
 	ReadImage(ctx context.Context, ref string, wanted map[string]bool, put func(ImageLayer, io.Reader) error) (ImageContent, error)
 	// OpenImage opens an image whose layers are stored in local files, for concurrent reading. It
@@ -75,7 +75,7 @@ type ImageContent struct {
 // ImageFiles is an image whose layers are stored in local files.
 type ImageFiles interface {
 	Content() ImageContent
-	// Layer streams the layer with the given diff ID, which must be among those passed to
-	// OpenImage. The stream fails once ctx is done.
+	// Layer streams the layer with the given diff ID. The layer must have been requested in the call
+	// to OpenImage. The stream fails once ctx is done.
 	Layer(ctx context.Context, diffID string) splice.Seq
 }

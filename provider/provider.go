@@ -86,8 +86,8 @@ type Provider interface {
 	// Logs writes the output of a node's init process to w. The node need not be running.
 	Logs(ctx context.Context, id string, opt LogOptions, w io.Writer) error
 
-	// Remove kills and removes all nodes (with their volumes), volumes and networks whose labels
-	// match sel. The selector must not be empty. It is not an error if nothing matches.
+	// Remove removes all nodes, volumes and networks whose labels match sel. Nodes are killed, and
+	// their own volumes are removed too. sel must not be empty. It is not an error if nothing matches.
 	Remove(ctx context.Context, sel Selector) error
 	// Leftovers lists the remaining nodes, volumes and networks that match sel. Each entry is a
 	// kind and a name, such as "volume x".
@@ -152,8 +152,8 @@ type Host struct {
 	// CgroupVersion is 1 or 2, or 0 if each node detects the version at boot.
 	CgroupVersion int
 	StorageDriver string
-	// MissingCgroups lists which of the cpu, memory and pids cgroup controllers the engine cannot
-	// delegate to a node.
+	// MissingCgroups lists the cgroup controllers that the engine cannot delegate to a node. Only cpu,
+	// memory and pids are checked.
 	MissingCgroups []string
 	// DataRoot is the engine's data directory. DataFree is the free space there in bytes, or 0 if
 	// unknown.
@@ -171,8 +171,8 @@ type Host struct {
 	HubMirrors []string
 	// AddressPools are the ranges that the engine allocates subnets from, if any are configured.
 	AddressPools []netip.Prefix
-	// Prune and PruneNetworks are commands that kluster suggests to the user for freeing disk space
-	// and subnets, respectively. kluster never runs them. They must not delete anything that
+	// Prune is a command that frees disk space, and PruneNetworks is a command that frees subnets.
+	// kluster only suggests them to the user and never runs them. They must not delete anything that
 	// stopped nodes need.
 	Prune, PruneNetworks string
 }
@@ -216,14 +216,14 @@ type NodeSpec struct {
 	Command []string
 	// StopSignal is the signal that stops the init process. Empty selects the image's default.
 	StopSignal string
-	// System grants everything that systemd and a container runtime need: devices, a private cgroup
-	// namespace, and the required capabilities that the engine has. It also disables seccomp,
-	// AppArmor and SELinux confinement. If System is false, the node is an ordinary container.
+	// System, if true, grants what systemd and a container runtime need: devices, a private cgroup
+	// namespace and capabilities (limited to those the engine has). It also disables seccomp, AppArmor
+	// and SELinux confinement. If System is false, the node is an ordinary container.
 	System bool
-	// Privileged gives a node that has System set full root privileges on the engine's machine.
+	// Privileged gives the node full root privileges on the engine's machine. It requires System.
 	Privileged bool
-	// Confined drops all capabilities and sets no-new-privileges. It suits a node whose only
-	// process just reads files and uses the network.
+	// Confined drops all capabilities and sets no-new-privileges. Use it for a node that only needs to
+	// read files and use the network.
 	Confined bool
 	// User is the "UID:GID" that the node's processes run as. Empty selects the image's default.
 	User string
@@ -233,11 +233,11 @@ type NodeSpec struct {
 	// Shared lists named volumes to mount. Each volume starts empty and is created with the first
 	// node that uses it. The provider must support Abilities.Volumes.
 	Shared []SharedVolume
-	// LayerMounts lists directories whose content comes entirely from one image layer, and maps
-	// each to that layer's diff ID ("sha256:..."). The node stacks its own file systems on these
-	// directories or runs large binaries from them. An engine with a user-space storage driver
-	// bind-mounts the directories read-only from its layer store, so that all nodes share one copy
-	// in memory. Other engines may ignore this field.
+	// LayerMounts maps directories to the diff ID ("sha256:...") of the single image layer that holds
+	// their content. The node mounts its own file systems on top of these directories or runs large
+	// binaries from them. An engine with a user-space storage driver bind-mounts them read-only from
+	// its layer store, so that all nodes share one copy in memory. Other engines may ignore this
+	// field.
 	LayerMounts map[string]string
 	// Tmpfs lists paths at which to mount a tmpfs.
 	Tmpfs  []string
@@ -246,8 +246,8 @@ type NodeSpec struct {
 	// CPUs and Memory (in bytes) are hard limits; 0 means unlimited.
 	CPUs   float64
 	Memory int64
-	// Restart makes the engine restart the node whenever the node exits on its own or the engine
-	// restarts, even after a crash. A node stopped with StopNode stays stopped.
+	// Restart makes the engine start the node again after the node exits on its own, and after the
+	// engine restarts or crashes. A node stopped with StopNode stays stopped.
 	Restart bool
 	// Ephemeral allows the provider to use cheaper storage that is lost when the node stops.
 	Ephemeral bool
@@ -299,13 +299,13 @@ type Node struct {
 	Created    time.Time
 	// Ephemeral is true if the node would lose its disk when stopped.
 	Ephemeral bool `json:",omitempty"`
-	// Service is the DNS name of the host cluster Service that implements this node. It is set only
-	// for a load balancer. Such a load balancer discovers the control planes itself, has no files
-	// and cannot run commands.
+	// Service is set only for a load balancer that is implemented as a Service in the host cluster. It
+	// holds the Service's DNS name. Such a load balancer discovers the control planes itself, has no
+	// files and cannot run commands.
 	Service string `json:",omitempty"`
-	// HeldUntil is the time when the lease on a load balancer, lock or fault record expires. The
-	// process that created the node renews the lease until that process exits. HeldUntil is zero if
-	// the provider does not use leases.
+	// HeldUntil is when the node's lease expires. Only load balancers, locks and fault records have
+	// leases. The process that created the node keeps renewing the lease while it runs. HeldUntil is
+	// zero if the provider does not use leases.
 	HeldUntil time.Time `json:",omitzero"`
 }
 
@@ -319,7 +319,7 @@ func (n Node) Stoppable() error {
 }
 
 // Credentials are a user's registry credentials: either a username and password, or an identity
-// token, which only a token server accepts.
+// token. An identity token works only with the registry's token server.
 type Credentials struct {
 	Username, Password string
 	IdentityToken      string
@@ -341,8 +341,8 @@ type Command struct {
 	Env   []string // "K=V"
 	Dir   string
 	Stdin io.Reader
-	// Bulk hints that Stdin is large enough to justify setting up a faster transport. With this
-	// hint, a Stdin that implements io.WriterTo may write directly to the command's stdin pipe.
+	// Bulk is a hint that Stdin is large, so a faster transport is worth its setup cost. If Stdin
+	// implements io.WriterTo, it may then write directly to the command's stdin pipe.
 	Bulk bool
 	// Stdout and Stderr may be nil. With TTY, the command's stderr goes to Stdout.
 	Stdout, Stderr io.Writer

@@ -9,9 +9,9 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 )
 
-// Registry is a registry host with an optional path, such as "registry.example/team". It has three
-// addresses, which can differ: this process uses the Here field, the host cluster's nodes use
-// OnMachines, and the host cluster's pods use InPods.
+// Registry is a registry host with an optional path, such as "registry.example/team". Its address
+// can depend on the client. Registry.Here is for this process, Registry.OnMachines is for the host
+// cluster's nodes, and Registry.InPods is for the host cluster's pods.
 type Registry struct {
 	Here, OnMachines, InPods string
 	// Plain allows HTTP without TLS.

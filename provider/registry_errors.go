@@ -16,21 +16,21 @@ import (
 
 // Many registries answer 401 or 403 instead of 404 for a repository that does not exist.
 
-// NotPublished reports whether an error from reading a manifest means that the image is not
-// published. Status 401 or 403 has that meaning only for anonymous requests, so that rejected
-// credentials are still reported as an error.
+// NotPublished reports whether a failed manifest request means that the image is not published. For
+// an anonymous request, status 401 or 403 also counts as not published. For an authenticated
+// request it does not, because the credentials may be wrong.
 func NotPublished(err error, anonymous bool) bool {
 	return registryStatus(err) == http.StatusNotFound || anonymous && denied(err)
 }
 
-// NotPushedYet reports whether an error from reading a manifest means that the user has not pushed
-// the image yet. For status 401 or 403, the result is true only if the user may push to repo.
+// NotPushedYet reports whether a failed manifest request means that the user has not pushed the
+// image yet. Status 401 or 403 counts as not pushed only if the user is allowed to push to repo.
 func NotPushedYet(err error, repo name.Repository, options []remote.Option) bool {
 	if !denied(err) {
 		return registryStatus(err) == http.StatusNotFound
 	}
-	// Probe with an upload, because remote.CheckPushPermission would not use the caller's options
-	// and context.
+	// Test push access by starting an upload. remote.CheckPushPermission is unsuitable, because it
+	// does not use the caller's options and context.
 	probe := uploadProbe{static.NewLayer([]byte(rand.Text()), types.OCILayer)}
 	return errors.Is(remote.WriteLayer(repo, probe, options...), errUploadAccepted)
 }

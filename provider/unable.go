@@ -9,11 +9,12 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// Unable is the placeholder for a feature that a provider does not support. The string explains
-// why, and every method of the feature returns it as an error.
+// Unable stands in for a feature that a provider does not support. Its value is the reason. All of
+// its feature methods return that reason as an error.
 type Unable string
 
-// Lacks returns the reason why a field of Abilities is unsupported, or nil if it is supported.
+// Lacks takes a field of Abilities. It returns nil if the feature is supported, and otherwise an
+// error that explains why not.
 func Lacks(ability any) error {
 	if why, ok := ability.(Unable); ok {
 		return why

@@ -18,7 +18,7 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// job identifies a module graph and the version to generate it for.
+// job is one version of a module graph, for which modgen generates a go.mod and go.sum.
 type job struct {
 	graph    nodeimage.Graph
 	version  string
@@ -26,7 +26,7 @@ type job struct {
 	tests    []string // packages that are compiled to test binaries
 }
 
-// jobs returns a job for each version of each module graph that any Kubernetes version needs.
+// jobs returns one job for each (module graph, version) pair that a Kubernetes version needs.
 func jobs(c *nodeimage.Catalog) []job {
 	var out []job
 	seen := map[string]bool{}
@@ -117,9 +117,9 @@ func tidy(ctx context.Context, dir string) error {
 	return err
 }
 
-// importTests updates the go.mod in dir so that tests in the main module can import the same
-// packages as pkg's tests. This is necessary because go.mod must list more dependencies when the
-// main module imports a package directly.
+// importTests adds the dependencies of pkg's tests to the go.mod in dir. Tests in the main module
+// import those packages directly, and Go requires go.mod to list more dependencies for a direct
+// import than for an indirect one.
 func importTests(ctx context.Context, dir, pkg string) error {
 	out, err := goRun(ctx, dir, "list", "-mod=readonly", "-f", `{{join .TestImports "\n"}}{{"\n"}}{{join .XTestImports "\n"}}`, pkg)
 	if err != nil {
@@ -140,9 +140,9 @@ func importTests(ctx context.Context, dir, pkg string) error {
 	return tidy(ctx, dir)
 }
 
-// module returns the initial go.mod. For a graph based on kluster, this is kluster's own go.mod.
-// Otherwise the file requires the graph's modules and copies their replace directives, except those
-// that point to directories.
+// module returns the initial go.mod. A graph based on kluster starts from kluster's own go.mod. For
+// any other graph, the go.mod requires the graph's modules and copies their replace directives.
+// Directives that point to local directories are skipped.
 func (j job) module(ctx context.Context) ([]byte, error) {
 	f := &modfile.File{}
 	steps := []error{f.AddModuleStmt("kluster.dev/build/" + j.graph.Name)}

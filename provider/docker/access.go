@@ -33,7 +33,7 @@ func (p *Provider) Access(ctx context.Context) (provider.Access, error) {
 	if err != nil {
 		return provider.Access{}, fmt.Errorf("getting Docker system info: %w", explain(err))
 	}
-	// Rootless Docker always has its own network namespace, but it forwards published ports.
+	// Rootless Docker is exempt: it has its own network namespace, but forwards published ports.
 	apart := !isRootless(info) && inOtherNetwork(p.daemonPID(ctx))
 	return provider.Access{Apart: apart, Unrouted: apart || !routesToContainers(info, shared)}, nil
 }
@@ -53,8 +53,8 @@ func containerOf(mountinfo string) string {
 	return ""
 }
 
-// networkOwner returns the container that owns the given container's network namespace. It returns
-// "" if the given container uses the host network or belongs to another Docker daemon.
+// networkOwner returns the container whose network namespace is used by container id. It returns ""
+// if container id uses the host network or belongs to another Docker daemon.
 func (p *Provider) networkOwner(ctx context.Context, id string) (string, error) {
 	found, err := p.api.ContainerInspect(ctx, id)
 	switch {

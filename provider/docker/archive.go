@@ -31,9 +31,8 @@ type manifestEntry struct {
 	Layers   []string
 }
 
-// newArchive reads an image's metadata without reading its layers.
-//
-// It validates ref up front, because Docker does so only after it has stored the image.
+// newArchive reads an image's metadata without reading its layers. It also validates ref, because
+// Docker would reject an invalid reference only after storing the image.
 func newArchive(ref string, img v1.Image) (*archive, error) {
 	named, err := reference.ParseNormalizedNamed(ref)
 	if err != nil {
@@ -106,9 +105,9 @@ func (plan archivePlan) size() (bytes int64) {
 
 func layerFile(diffID string) string { return strings.TrimPrefix(diffID, digestPrefix) + ".tar" }
 
-// layerEntry returns the archive entry for a layer. It leaves the layer compressed, so that the
-// size is known without reading the data. Only zstd layers are decompressed, because older Docker
-// versions cannot read them.
+// layerEntry returns the archive entry for a layer. The layer stays compressed, so that its size is
+// known without reading the data. The exception is zstd: older Docker versions cannot read it, so
+// those layers are decompressed.
 func layerEntry(name string, layer v1.Layer) (entry, error) {
 	mediaType, err := layer.MediaType()
 	if err != nil {

@@ -17,8 +17,8 @@ import (
 
 const procDir = "/proc"
 
-// readProc returns the content of a file in /proc, or nil if it is unreadable, as on macOS and
-// Windows or after a process has exited.
+// readProc returns the content of a file in /proc, or nil if the file is unreadable. That happens
+// on macOS and Windows, and for the files of a process that has exited.
 func readProc(name string) []byte {
 	data, _ := os.ReadFile(filepath.Join(procDir, name))
 	return data
@@ -27,10 +27,10 @@ func readProc(name string) []byte {
 // processFile is like readProc for the file /proc/PID/name.
 func processFile(pid int, name string) []byte { return readProc(strconv.Itoa(pid) + "/" + name) }
 
-// findMissingCaps returns the capabilities that the Docker daemon lacks. It reads them from /proc
-// if the daemon is visible there. Otherwise it probes by starting containers, which fails if Docker
-// has no image yet. API 1.42 and later need no probe, because Docker then grants only the
-// capabilities that it has.
+// findMissingCaps returns the capabilities that the Docker daemon lacks. If the daemon's process is
+// visible, they are read from /proc. Otherwise they are found by starting probe containers, which
+// requires at least one image. API 1.42 and later need no probe, because those versions skip the
+// capabilities that the daemon lacks.
 func (p *Provider) findMissingCaps(ctx context.Context) ([]string, error) {
 	if pid := p.daemonPID(ctx); pid != 0 {
 		missing, _ := parseMissing(processFile(pid, "status"), readProc("sys/kernel/cap_last_cap")) // on error, assume none
@@ -55,11 +55,11 @@ func (p *Provider) findMissingCaps(ctx context.Context) ([]string, error) {
 	return refusedCaps(wanted, func(caps []string) bool { return p.canGrantCaps(ctx, images[0].ID, caps) }), nil
 }
 
-// oldCaps is the number of capabilities that Docker knows by name before API 1.42.
+// oldCaps is the number of Linux capabilities that Docker recognizes before API 1.42.
 const oldCaps = 38
 
-// oftenMissing is usually the only capability that Docker-in-Docker lacks. Probing it separately
-// saves probes, each of which takes up to a second.
+// oftenMissing is usually the only capability that Docker-in-Docker lacks. Testing it separately
+// reduces the number of probe containers, which take up to a second each.
 const oftenMissing = "CAP_SYS_RESOURCE"
 
 // refusedCaps bisects caps to find the ones that prevent a container from starting. Usually there
@@ -78,9 +78,9 @@ func refusedCaps(caps []string, canGrant func([]string) bool) []string {
 	return append(refusedCaps(caps[:half], canGrant), refusedCaps(caps[half:], canGrant)...)
 }
 
-// canGrantCaps reports whether Docker can grant caps to a container. The probe container has a
-// nonexistent entrypoint. That is enough, because runc applies capabilities before it looks for the
-// binary.
+// canGrantCaps reports whether Docker can grant caps to a container. The probe container never has
+// to run, because runc applies capabilities before it looks for the entrypoint. The probe therefore
+// uses an entrypoint that does not exist.
 func (p *Provider) canGrantCaps(ctx context.Context, id string, caps []string) bool {
 	created, err := p.api.ContainerCreate(ctx, &container.Config{Image: id, Entrypoint: []string{"/none"}},
 		&container.HostConfig{NetworkMode: network.NetworkNone, CapDrop: []string{"ALL"}, CapAdd: caps}, nil, nil, "")
@@ -95,8 +95,8 @@ func (p *Provider) canGrantCaps(ctx context.Context, id string, caps []string) b
 	return err == nil || !strings.Contains(err.Error(), "unable to apply caps")
 }
 
-// parseMissing reads the capability bounding set from a /proc/PID/status file and returns the
-// capabilities that the set lacks. lastCap is the content of cap_last_cap.
+// parseMissing returns the capabilities that are absent from the bounding set in a /proc/PID/status
+// file. lastCap is the content of /proc/sys/kernel/cap_last_cap.
 func parseMissing(status, lastCap []byte) ([]string, error) {
 	last, err := strconv.Atoi(string(bytes.TrimSpace(lastCap)))
 	if err != nil {
@@ -129,9 +129,8 @@ func statusField(status []byte, name string) (string, bool) {
 	return "", false
 }
 
-// daemonPID returns the Docker daemon's PID, or 0 if the process is not visible. It searches only
-// if the daemon runs on this kernel. If the daemon is in a VM, any local dockerd process is
-// unrelated.
+// daemonPID returns the Docker daemon's PID, or 0 if the process is not visible. It also returns 0
+// if the daemon runs on another kernel, as in a VM, because any local dockerd is then unrelated.
 func (p *Provider) daemonPID(ctx context.Context) int {
 	if shared, err := p.shared(ctx); err != nil || !shared.kernel {
 		return 0
@@ -139,9 +138,9 @@ func (p *Provider) daemonPID(ctx context.Context) int {
 	return enginePID(p.endpoint.host)
 }
 
-// enginePID returns the PID of the daemon at the given address, or 0 if it is not found. It first
-// checks the process that listens on the socket. With socket activation, the listener is systemd,
-// so enginePID then looks for a dockerd process that runs as the same user.
+// enginePID returns the PID of the daemon at the given address, or 0 if it is not found. The daemon
+// is usually the process that listens on the socket. With socket activation, systemd listens
+// instead, so enginePID looks for a dockerd process that runs as the same user as systemd.
 func enginePID(host string) int {
 	user := ""
 	if path, ok := socketPath(host); ok {

@@ -3,7 +3,8 @@ package docker
 // capability describes a Linux capability and whether nodes are granted it.
 type capability struct {
 	name string
-	// withheld is true if the capability affects only the host and no node component needs it.
+	// withheld is true if nodes do not get the capability, because it affects only the host and no
+	// node component needs it.
 	withheld bool
 	// The why field explains why nodes need the capability. For a withheld capability, it explains
 	// what granting it would expose.
@@ -11,9 +12,9 @@ type capability struct {
 }
 
 // capabilities lists the Linux capabilities, indexed by number. A node gets the capabilities that
-// systemd, the container runtime and the kubelet need. Because users also test privileged pods, a
-// node gets every capability that a pod may have, provided that its effect is limited to the node.
-// docs/security.md contains a copy of this table.
+// systemd, the container runtime and the kubelet need. To support privileged pods, it also gets
+// every other capability whose effect is limited to the node. docs/security.md has a copy of this
+// table.
 var capabilities = []capability{
 	{"CHOWN", false, "runtimes unpack images; containers have it by default"},
 	{"DAC_OVERRIDE", false, "root in the node writes other users' files; containers have it by default"},

@@ -42,8 +42,8 @@ func (p *Provider) CreateNode(ctx context.Context, spec provider.NodeSpec) (prov
 	return p.node(ctx, id)
 }
 
-// create creates the container. If Docker rejects an unknown capability in CapDrop or a missing
-// host directory, create removes the rejected item and retries.
+// create creates the container. Docker may reject the request because CapDrop names an unknown
+// capability or a host directory is missing. In that case, create retries without that item.
 func (p *Provider) create(ctx context.Context, name string, req *request) (id string, err error) {
 	for h := req.host; ; {
 		created, err := p.api.ContainerCreate(ctx, req.config, h, req.network, nil, name)
@@ -82,8 +82,8 @@ type request struct {
 	network *network.NetworkingConfig
 }
 
-// newRequest converts spec to a request for an ordinary container. See request.system for system
-// nodes.
+// newRequest converts spec to a request for an ordinary container. To run systemd, the node also
+// needs the privileges that request.system adds.
 func newRequest(spec provider.NodeSpec) (*request, error) {
 	exposed, bindings, err := portBindings(spec.Ports)
 	if err != nil {
@@ -113,8 +113,8 @@ func newRequest(spec provider.NodeSpec) (*request, error) {
 		req.host.RestartPolicy.Name = policyUp
 	}
 	if len(spec.Mounts) > 0 {
-		// SELinux blocks containers from reading home directories, and kluster must not relabel the
-		// user's files.
+		// Disable SELinux labeling. It would block the container from reading home directories, and
+		// kluster must not relabel the user's files.
 		req.host.SecurityOpt = []string{"label=disable"}
 	}
 	if spec.Confined {

@@ -77,8 +77,8 @@ func openDisk(info system.Info, held image.InspectResponse, wanted map[string]bo
 
 const digestPrefix = "sha256:"
 
-// scan computes the size of the layer's tar file from its tar-split metadata. If wanted is true,
-// scan also fills l.parts and checks that every file exists and has the recorded size.
+// scan computes the size of the layer's tar file from its tar-split metadata. If the wanted flag is
+// set, scan also fills l.parts and checks that every file exists and has the recorded size.
 func (l *diskLayer) scan(wanted bool) error {
 	err := l.withRecipe(func(entry *storage.Entry) {
 		if l.Size += entry.Size; entry.Type == storage.SegmentType {

@@ -57,7 +57,7 @@ func (l *diskLayer) pieces(ctx context.Context) splice.Seq {
 	}
 }
 
-// open yields the part's file after checking its type and size.
+// open checks the type and size of the part's file, and then passes the open file to yield.
 func (p diskPart) open(dir *os.Root, yield func(splice.Piece, error) bool) bool {
 	f, err := dir.Open(p.file)
 	if err != nil {

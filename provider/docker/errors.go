@@ -40,9 +40,9 @@ func (e *engineError) Unwrap() []error {
 	return []error{e.kind, e.err}
 }
 
-// phrases lists the message fragments that distinguish Docker errors with the same status code.
-// Matching is case-sensitive, because the capitalized "Address already in use" refers to an IP
-// address, not a host port.
+// phrases lists message fragments that tell apart Docker errors with the same status code. Matching
+// is case-sensitive: "address already in use" means a host port conflict, but "Address already in
+// use" means an IP address conflict.
 var phrases = []struct {
 	message *regexp.Regexp
 	kind    error

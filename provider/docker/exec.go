@@ -15,8 +15,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// detachKeys is a key sequence that is unlikely to be typed. Docker's default, ctrl-p ctrl-q, would
-// swallow ctrl-p in a node's shell.
+// detachKeys is the key sequence that detaches from an exec, chosen so that nobody types it. With
+// Docker's default (ctrl-p ctrl-q), ctrl-p would not reach the node's shell.
 const detachKeys = "ctrl-^,ctrl-_,ctrl-^,ctrl-@"
 
 // Exec implements provider.Provider. When ctx is done, it kills the command's process group. If
@@ -55,7 +55,7 @@ func consoleSize(cmd provider.Command) *[2]uint {
 	return &[2]uint{cmd.Rows, cmd.Cols}
 }
 
-// runExec starts an exec, copies its streams and returns its exit code.
+// runExec starts a Docker exec instance, copies its streams and returns its exit code.
 func (p *Provider) runExec(ctx context.Context, execID string, cmd provider.Command, out *outputs) (int, error) {
 	conn, err := p.api.ContainerExecAttach(ctx, execID, container.ExecAttachOptions{Tty: cmd.TTY, ConsoleSize: consoleSize(cmd)})
 	if err != nil {
@@ -114,8 +114,8 @@ func (o *outputs) receive(r io.Reader, tty bool) error {
 	return err
 }
 
-// exitCode waits until Docker reports that the exec has exited, which may be shortly after the
-// streams close.
+// exitCode waits for the command to exit and returns its exit code. Docker may report the exit
+// slightly after the streams close.
 func (p *Provider) exitCode(ctx context.Context, execID string) (int, error) {
 	state, err := p.pollExec(ctx, execID, 200*time.Millisecond, func(container.ExecInspect) bool { return false })
 	return state.ExitCode, err

@@ -13,8 +13,8 @@ import (
 // cleanupTimeout is the timeout for cleanup after an interrupt.
 const cleanupTimeout = 5 * time.Second
 
-// killExec kills an abandoned command, because Docker leaves it running when the client
-// disconnects. This is best effort. If the container's processes are not visible, as with Docker in
+// killExec kills a canceled command, because Docker leaves it running when the client disconnects.
+// The kill is best effort. If this process cannot see the container's processes, as with Docker in
 // a VM, the command keeps running with its streams closed.
 func (p *Provider) killExec(ctx context.Context, execID string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)

@@ -14,13 +14,12 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// addrsLabel is the label that records a container's fixed addresses if its network does not
-// support fixed addresses. The node then configures the addresses itself at boot.
+// addrsLabel records a container's fixed IP addresses when Docker cannot assign them on the
+// container's network. The node then configures the addresses itself at boot.
 const addrsLabel = "io.kluster.docker.addresses"
 
-// fixAddrs moves the fixed addresses in req to addrsLabel if the network may reject them. Docker
-// before 29.1 rejects fixed addresses on a network created without an explicit subnet, such as
-// kind's.
+// fixAddrs moves the fixed IP addresses from req to addrsLabel if Docker might reject them. Before
+// 29.1, Docker rejects them if the network was created without an explicit subnet, as kind's is.
 func (p *Provider) fixAddrs(ctx context.Context, spec provider.NodeSpec, req *request) error {
 	if len(spec.Addrs) == 0 || spec.Network == "" {
 		return nil
@@ -44,9 +43,9 @@ func (p *Provider) fixAddrs(ctx context.Context, spec provider.NodeSpec, req *re
 	return nil
 }
 
-// allowsFixedAddrs reports whether a network is known to have a user-configured subnet. A subnet
-// chosen by Docker always has a gateway and no IP range. A user-configured subnet can look the
-// same. The result is then false, and nodes configure their addresses themselves.
+// allowsFixedAddrs reports whether a network's subnet was definitely configured by the user. A
+// subnet with a gateway and no IP range is ambiguous, because Docker's automatic subnets look like
+// that. The result is then false, which is safe: nodes configure their addresses themselves.
 func allowsFixedAddrs(n network.Inspect) bool {
 	return slices.ContainsFunc(n.IPAM.Config, func(pool network.IPAMConfig) bool {
 		subnet, err := netip.ParsePrefix(pool.Subnet)

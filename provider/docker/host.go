@@ -96,7 +96,7 @@ func addressPools(pools []system.NetworkAddressPool) []netip.Prefix {
 	return out
 }
 
-// podman is the prefix of the component name that Podman's Docker-compatible API reports.
+// podman identifies Podman: its Docker-compatible API reports a component name with this prefix.
 const podman = "Podman"
 
 // engineName returns the engine's product name, distinguishing Podman from Docker.

@@ -36,8 +36,8 @@ func listenerPID(path string) int {
 	return pid
 }
 
-// freeBytes returns the number of bytes available to non-root users at path. It returns 0 if the
-// amount is unknown, so a full disk is reported as 1.
+// freeBytes returns the number of bytes available to non-root users at path, or 0 if unknown.
+// Because 0 means unknown, it returns 1 for a full disk.
 func freeBytes(path string) int64 {
 	var fs unix.Statfs_t
 	if err := unix.Statfs(path, &fs); err != nil || fs.Blocks == 0 {

@@ -53,7 +53,7 @@ func (p *Provider) Image(ctx context.Context, ref string) (provider.Image, error
 }
 
 // byManifest reports whether an image's ID is its manifest or index digest, as in the containerd
-// image store. Before API 1.48, this can be detected only from the snapshotter name.
+// image store. Before API 1.48, the snapshotter name is the only way to detect that store.
 func byManifest(held image.InspectResponse) bool {
 	return held.Descriptor != nil || held.GraphDriver.Name == "overlayfs"
 }

@@ -25,7 +25,7 @@ import (
 // own copy of a binary in memory.
 var userSpaceDrivers = []string{"fuse-overlayfs"}
 
-// layerBinds returns bind mounts for spec.LayerMounts that bypass a user-space storage driver.
+// layerBinds returns bind mounts for spec.LayerMounts, to bypass a user-space storage driver.
 func (p *Provider) layerBinds(ctx context.Context, spec provider.NodeSpec) ([]string, error) {
 	if len(spec.LayerMounts) == 0 {
 		return nil, nil

@@ -31,7 +31,7 @@ func (p *Provider) LoadImage(ctx context.Context, ref string, img v1.Image, prog
 	}
 	err = p.send(ctx, a, held, progress)
 	if err != nil && held > 0 && ctx.Err() == nil && !errors.Is(err, provider.ErrNoSpace) {
-		// Send the whole image, because the skipped layers may have been deleted in the meantime.
+		// Retry with the whole image, because the skipped layers may have been deleted meanwhile.
 		err = p.send(ctx, a, 0, progress)
 	}
 	if errors.Is(err, provider.ErrNoSpace) {
@@ -57,9 +57,9 @@ func (p *Provider) withSpaceHint(ctx context.Context, err error, a *archive, hel
 		2*float64(plan.size())/gb, host.DataRoot, float64(host.DataFree)/gb, host.Prune))
 }
 
-// existingLayers returns how many of an image's base layers can be skipped because Docker already
-// has them. The classic store looks layers up by chain ID and never opens the file of a known
-// layer. The containerd store needs every file.
+// existingLayers returns how many of an image's base layers Docker already has, so that the upload
+// can omit them. Only the classic image store allows this: it finds known layers by chain ID and
+// never opens their files. The containerd store needs every file.
 func (p *Provider) existingLayers(ctx context.Context, diffIDs []string) (int, error) {
 	info, err := p.info(ctx)
 	if err != nil {

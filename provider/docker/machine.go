@@ -10,9 +10,9 @@ import (
 	"github.com/docker/docker/api/types/system"
 )
 
-// sharing records whether this process is known to share a kernel and files with the Docker daemon.
-// A local socket does not prove either: it may forward to a VM or another machine, or be mounted
-// into a container.
+// sharing records whether this process is known to share a kernel and a file system with the Docker
+// daemon. A local socket proves neither, because the socket may be forwarded from a VM or another
+// machine, or be mounted into a container.
 type sharing struct {
 	kernel bool // /proc and /sys describe the daemon's kernel
 	files  bool // /dev, /lib/modules and the data root are shared too
@@ -26,8 +26,8 @@ type clientFacts struct {
 	seesDataRoot     bool
 }
 
-// sharedWith determines what this process shares with a daemon at a local endpoint. Equal kernel
-// releases do not prove that the kernel is shared: Docker Desktop uses the WSL 2 kernel, and a VM
+// sharedWith determines whether this process shares a kernel and files with a local daemon.
+// Comparing kernel releases is not enough, because Docker Desktop uses the WSL 2 kernel, and a VM
 // may run the same release as its host.
 func (c clientFacts) sharedWith(info system.Info, socket bool) sharing {
 	if c.kernel == "" || c.kernel != info.KernelVersion {
@@ -69,9 +69,9 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// routesToContainers reports whether the host can reach the container addresses of a daemon at a
-// local endpoint. OrbStack sets up routes into its VM; Docker Desktop and Colima do not. Rootless
-// Docker keeps its bridges in its own network namespace.
+// routesToContainers reports whether the host can connect directly to a local daemon's container
+// IPs. That works with OrbStack, which sets up routes into its VM, but not with Docker Desktop or
+// Colima. It also fails with rootless Docker, whose bridges are in a separate network namespace.
 func routesToContainers(info system.Info, shared sharing) bool {
 	return info.OperatingSystem == "OrbStack" || shared.kernel && !isRootless(info)
 }

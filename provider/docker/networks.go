@@ -36,7 +36,6 @@ func (p *Provider) Networks(ctx context.Context, sel provider.Selector) ([]provi
 	return networks, nil
 }
 
-// networkOf converts a Docker network to a provider.Network.
 func networkOf(n network.Inspect) provider.Network {
 	out := provider.Network{ID: n.ID, Name: n.Name, Labels: n.Labels}
 	for _, pool := range n.IPAM.Config {
@@ -83,7 +82,7 @@ func (p *Provider) Connect(ctx context.Context, id, name string, names []string)
 	if err != nil {
 		return err
 	}
-	// Check that the network exists: for a stopped node, Docker only records the name.
+	// Check that the network exists, because Docker skips that check for a stopped node.
 	existing, err := p.api.NetworkInspect(ctx, name, network.InspectOptions{})
 	if err != nil {
 		return fmt.Errorf("connecting node %q to network %q: %w", node.Name, name, explain(err))

@@ -54,7 +54,6 @@ func (p *Provider) node(ctx context.Context, id string) (provider.Node, error) {
 	return nodeOf(c), nil
 }
 
-// nodeOf converts a Docker container to a provider.Node.
 func nodeOf(c container.InspectResponse) provider.Node {
 	node := provider.Node{ID: c.ID, Name: strings.TrimPrefix(c.Name, "/")}
 	if c.Config != nil {

@@ -106,7 +106,7 @@ func (p *Provider) Leftovers(ctx context.Context, sel provider.Selector) ([]stri
 
 type lister func(ctx context.Context, sel provider.Selector) ([]object, error)
 
-// kinds returns a lister for each kind of object, in removal order.
+// kinds returns the functions that list each kind of object, in removal order.
 func (p *Provider) kinds() []lister {
 	return []lister{p.nodeObjects, p.volumeObjects, p.networkObjects}
 }
@@ -155,9 +155,9 @@ func (p *Provider) networkObjects(ctx context.Context, sel provider.Selector) ([
 	return objects, err
 }
 
-// removeNetwork disconnects any remaining containers and then removes the network. Docker refuses
-// to remove a network that has running containers. A stopped container that stayed attached could
-// never start again.
+// removeNetwork disconnects any remaining containers and then removes the network. Running
+// containers would block the removal. Stopped containers would not, but they could never start
+// again if they stayed attached.
 func (p *Provider) removeNetwork(ctx context.Context, id, name string) error {
 	attached, err := p.api.ContainerList(ctx, container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("network", id), filters.Arg("network", name))})
 	if err != nil {
@@ -171,9 +171,9 @@ func (p *Provider) removeNetwork(ctx context.Context, id, name string) error {
 		if end := on[name]; end != nil && end.NetworkID != "" && end.NetworkID != id {
 			continue // another network of the same name
 		}
-		// If this is the container's only network, attach the container to the default bridge.
-		// Otherwise it would try to start on its original network. Errors are ignored, because
-		// NetworkRemove fails if a container is still in the way.
+		// Move a container with no other network to the default bridge. Otherwise it would still try to
+		// start on the removed network. Errors are ignored here, because NetworkRemove fails below if a
+		// container still blocks the removal.
 		if len(on) == 1 {
 			_ = p.api.NetworkConnect(ctx, network.NetworkBridge, c.ID, nil)
 		}

@@ -11,17 +11,16 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// restartLabel marks a container whose restart policy kluster changes whenever it starts or stops
-// the container. Containers created by older kluster versions lack the label and keep their policy.
+// restartLabel marks containers whose restart policy kluster updates on every start and stop.
+// Containers created by older kluster versions lack the label and keep their policy.
 const restartLabel = "io.kluster.docker.restart"
 
 // Restart policies for containers with restartLabel.
 //
-// If the daemon is killed while its containers keep running, the next daemon stops them and treats
-// that as a manual stop. Only the "always" policy restarts them in that case. But "always" also
-// restarts containers that really were stopped manually, so stopped nodes need another policy. They
-// use "unless-stopped" rather than "no", so that a node started with "docker start" still recovers
-// from a crash.
+// Running nodes use "always". After a daemon crash, the new daemon stops the surviving containers
+// as if the user had stopped them, and no other policy restarts them. Stopped nodes cannot use
+// "always", because Docker would restart them too. They use "unless-stopped" rather than "no", so
+// that a node started with "docker start" still recovers from a crash.
 const (
 	policyUp   = container.RestartPolicyAlways
 	policyDown = container.RestartPolicyUnlessStopped
@@ -45,9 +44,8 @@ func (p *Provider) setPolicy(ctx context.Context, id string, policy container.Re
 	return explain(err)
 }
 
-// needsPolicyUpdate reports whether a container's restart policy can and should be changed to the
-// given policy. If the current policy is neither policyUp nor policyDown, the user set it, and it
-// is kept.
+// needsPolicyUpdate reports whether kluster should change a container's restart policy to the given
+// one. Any policy other than policyUp and policyDown was set by the user, so it is left alone.
 func needsPolicyUpdate(c container.InspectResponse, policy container.RestartPolicyMode) bool {
 	if c.Config == nil || c.HostConfig == nil || c.State == nil {
 		return false
@@ -57,8 +55,8 @@ func needsPolicyUpdate(c container.InspectResponse, policy container.RestartPoli
 	return ours && has != policy && (has == policyUp || has == policyDown) && !c.State.Running && !removing
 }
 
-// disableRestart prevents Docker from restarting a stopped container. It runs after the stop, so
-// that an interruption never leaves a running container without policyUp.
+// disableRestart prevents Docker from restarting a stopped container. Call it only after the stop,
+// so that a running container keeps policyUp even if kluster is interrupted.
 func (p *Provider) disableRestart(ctx context.Context, id string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), policyTimeout)
 	defer cancel()

@@ -22,7 +22,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// maxMetadataSize is the size of the largest metadata file that is read into memory.
+// maxMetadataSize limits the size of the metadata files that are read into memory.
 const maxMetadataSize = 4 << 20
 
 // ReadImage implements provider.ImageStore. It reads layers directly from Docker's data root if it
@@ -119,7 +119,7 @@ type saved struct {
 	texts  map[string][]byte // small files read by collectMetadata
 }
 
-// file processes one file in the archive.
+// file processes one file of the "docker save" archive.
 func (s *saved) file(h *tar.Header, r io.Reader) error {
 	if l, ok := s.layerOf(h.Name); ok {
 		return s.layer(l, h.Size, r)
@@ -164,16 +164,16 @@ func (s *saved) layerOf(name string) (provider.ImageLayer, bool) {
 	return provider.ImageLayer{}, false
 }
 
-// Names of the files in each layer's directory, in archives saved by Docker versions before 25.
+// Before Docker 25, "docker save" writes one directory per layer, with files of these names.
 const (
 	legacyMetadata = "json"
 	legacyLayer    = "layer.tar"
 )
 
-// legacy determines which layer a directory holds, using the directory's "json" metadata file. The
-// directory name is a digest of that metadata, the layer's chain ID and the parent layer's
-// directory name. The digest of the top layer also covers the whole image config, so that layer is
-// identified by elimination.
+// legacy identifies the layer in a directory of a pre-25 archive, using its "json" metadata file.
+// The directory name is a digest of that metadata, the layer's chain ID and the parent's directory
+// name, so it can be recomputed. The top layer is the exception: its digest also covers the image
+// config, so it is identified by elimination.
 func (s *saved) legacy(dir string, text []byte) (provider.ImageLayer, error) {
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal(text, &fields); err != nil {
@@ -210,7 +210,6 @@ func plainLayer(diffID string) provider.ImageLayer {
 	return provider.ImageLayer{DiffID: diffID, Digest: diffID}
 }
 
-// collectMetadata collects the small files in an archive.
 func (s *saved) collectMetadata(h *tar.Header, r io.Reader) error {
 	if h.Size > maxMetadataSize || len(s.texts) > 1000 {
 		return nil
@@ -223,7 +222,7 @@ func (s *saved) collectMetadata(h *tar.Header, r io.Reader) error {
 	return err
 }
 
-// findManifest finds the image's manifest among the files that collectMetadata collected.
+// findManifest finds the image's manifest among the files that collectMetadata read.
 func (s *saved) findManifest() error {
 	for _, text := range s.texts {
 		var m struct {

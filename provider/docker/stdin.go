@@ -21,9 +21,9 @@ const (
 	pipeTimeout = 2 * time.Second
 )
 
-// pipeOf opens a started command's stdin pipe through /proc. Writing to the pipe directly is about
-// three times as fast as going through Docker, which copies the data seven times. pipeOf returns
-// nil if cmd.Bulk is not set, or if the process is on another machine or inaccessible to this user.
+// pipeOf opens a running command's stdin pipe through /proc. Writing to the pipe is about three
+// times as fast as going through Docker, which copies the data seven times. pipeOf returns nil if
+// cmd.Bulk is false, or if this user cannot access the process on this machine.
 func (p *Provider) pipeOf(ctx context.Context, execID string, cmd provider.Command) *os.File {
 	if !cmd.Bulk || cmd.TTY || !p.endpoint.isSocket() {
 		return nil
@@ -45,8 +45,8 @@ func (p *Provider) pipeOf(ctx context.Context, execID string, cmd provider.Comma
 	return pipe
 }
 
-// openPipe opens the write end of a pipe that has a reader. It uses O_NONBLOCK so that Close
-// interrupts a pending write.
+// openPipe opens a pipe for writing. The pipe must already have a reader. O_NONBLOCK allows Close
+// to interrupt a pending write.
 func openPipe(path string) (*os.File, error) {
 	pipe, err := os.OpenFile(path, os.O_WRONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {

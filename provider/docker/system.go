@@ -12,22 +12,22 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// facts holds the host properties that affect how a system node is created.
+// facts holds the host properties needed to create a node with NodeSpec.System set.
 type facts struct {
-	// rootless is true for rootless Docker, where pods can mount /sys only if the node is
-	// privileged. The node still has only the privileges of the daemon's user.
+	// rootless is true for rootless Docker. The node must then be privileged, or its pods cannot mount
+	// /sys. This is safe, because the node has no more privileges than the daemon's user.
 	rootless bool
-	// dropCaps lists the capabilities to drop after adding ALL.
+	// dropCaps lists the capabilities to drop from a container that starts with "ALL".
 	dropCaps []string
-	// devices lists the devices known to exist on the Docker host. A container fails to start if it
-	// requests a missing device, so the node creates any other devices itself at boot.
+	// devices lists the devices known to exist on the Docker host. Only these are requested, because a
+	// missing device makes the container fail to start. The node creates the others at boot.
 	devices []string
 	// noCgroupNS is true if the daemon's kernel is known to lack cgroup namespaces.
 	noCgroupNS bool
 }
 
-// systemFacts inspects the daemon and its host. In API 1.42 and later, the capability name "ALL"
-// covers only the capabilities that the daemon has, and dropping any other capability is an error.
+// systemFacts inspects the daemon and its host. Before API 1.42, the capabilities that the daemon
+// lacks must be dropped explicitly. In later versions, dropping them is an error.
 func (p *Provider) systemFacts(ctx context.Context) facts {
 	f := facts{dropCaps: withheldCaps()}
 	shared, _ := p.shared(ctx) // on error, assume nothing is shared
@@ -51,8 +51,8 @@ func union(a, b []string) []string {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
 }
 
-// grant is a privilege or resource, other than a capability, that a system node gets.
-// docs/security.md contains a copy of the tables below.
+// grant is a privilege or resource given to nodes that have NodeSpec.System set. Capabilities are
+// listed separately. docs/security.md contains a copy of the tables below.
 type grant struct {
 	what string // in Docker's syntax
 	why  string
@@ -107,8 +107,8 @@ func grantValues(grants []grant) []string {
 	return all
 }
 
-// system adds the privileges that systemd and a container runtime need, except for privileges that
-// affect only the host. By default it avoids --privileged, which grants more than necessary and
+// system adds the privileges that systemd and a container runtime need, but none that affect only
+// the host. It avoids --privileged by default, because that flag grants more than necessary and
 // fails if the daemon itself lacks a capability.
 func (r *request) system(spec provider.NodeSpec, f facts) {
 	h := r.host

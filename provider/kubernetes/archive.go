@@ -52,9 +52,9 @@ func (t tree) archive(from string) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// merge extracts the given archive under dir and adds its files to the archive stored in a node's
-// Secret. If pending is true, the files are not yet on the node's disk, and they get the next
-// serial number. Otherwise they keep their previous number, so serial numbers never decrease.
+// merge adds the files of an archive, under dir, to the archive stored in a node's Secret. Each
+// file has a serial number. If pending is true, the files are not yet on the node's disk, and they
+// get a new, higher number. Otherwise they keep their old number, so numbers never decrease.
 func merge(stored []byte, dir string, archive []byte, pending bool) ([]byte, error) {
 	all, err := readTree(stored, "/")
 	if err != nil {
@@ -80,7 +80,7 @@ func merge(stored []byte, dir string, archive []byte, pending bool) ([]byte, err
 	return all.archive("/")
 }
 
-// extract returns a file or directory from the archive in a node's Secret, in CopyFrom's format.
+// extract returns a tar stream of one file or directory from the archive in a node's Secret.
 func extract(stored []byte, file string) ([]byte, error) {
 	all, err := readTree(stored, "/")
 	if err != nil {

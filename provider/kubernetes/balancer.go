@@ -11,11 +11,11 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// Names of the Service and Secret that jobs in the host cluster use to reach a cluster.
+// Jobs in the host cluster reach a nested cluster through the Service and Secret with these names.
 const apiService, kubeconfigSecret = "api", "kubeconfig"
 
-// startBalancer creates the Service that load-balances the cluster's API servers. kluster does not
-// use an HAProxy pod here, because the pod's host node would be a single point of failure.
+// startBalancer creates the Service that load-balances the cluster's API servers. An HAProxy pod
+// would be worse, because the host node that runs it would be a single point of failure.
 func (p *Provider) startBalancer(ctx context.Context, r *record) error {
 	service := &corev1.Service{ObjectMeta: r.owned(apiService), Spec: corev1.ServiceSpec{
 		Selector: controlPlanes, Ports: []corev1.ServicePort{{Name: "https", Port: nodespec.APIPort, TargetPort: intstr.FromInt32(nodespec.APIServerPort)}},

@@ -16,12 +16,12 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// maxStoredSize is the size of the largest archive stored in a node's Secret. Secrets are limited
-// to 1 MiB.
+// maxStoredSize limits the size of an archive stored in a node's Secret, because Kubernetes limits
+// Secrets to 1 MiB.
 const maxStoredSize = 512 << 10
 
-// mutableFiles lists the files that a node modifies itself and that kluster reads while the node is
-// stopped.
+// mutableFiles lists files that a running node may change. kluster must be able to read them after
+// the node has stopped.
 var mutableFiles = []string{nodespec.NodeFile, nodespec.ManifestFile, nodespec.AdminConf}
 
 // CopyTo implements provider.Provider. It also stores small archives in the node's Secret. A

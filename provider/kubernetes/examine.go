@@ -96,9 +96,9 @@ func (p *Provider) denied(ctx context.Context, rule rbacv1.PolicyRule, kind stri
 	return verbs, nil
 }
 
-// checkAdmission dry-runs the creation of a namespace and a pod. The pod needs an existing
-// namespace, so the check uses "default". Pod Security may reject the pod there even though the
-// namespace that kluster creates would allow it.
+// checkAdmission dry-runs the creation of a namespace and a pod. A dry run does not create the
+// namespace, so the pod is tried in "default" instead. Pod Security may reject the pod there even
+// though it would be allowed in kluster's own namespace.
 func (p *Provider) checkAdmission(ctx context.Context) (found, warning string, err error) {
 	_, err = p.api.CoreV1().Namespaces().Create(ctx, newNamespace(namespacePrefix+"doctor"), metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
 	if ignore(err, apierrors.IsAlreadyExists) != nil {
@@ -112,8 +112,8 @@ func (p *Provider) checkAdmission(ctx context.Context) (found, warning string, e
 	return "privileged pods are admitted", "", err
 }
 
-// oldestKernel is the first version that supports the overlayfs options used for a node's root file
-// system.
+// oldestKernel is the minimum kernel version. Older kernels lack the overlayfs options that a
+// node's root file system needs.
 const oldestKernel = "4.19"
 
 // kernelRelease matches the major and minor version of a kernel, as in "3.10.0-1160.el7.x86_64".

@@ -27,7 +27,7 @@ import (
 // maxOutputSize is the number of bytes of stderr to keep in a failed command's error.
 const maxOutputSize = 4 << 10
 
-// agent returns a command line that runs internal/nodeagent/podagent.
+// agent returns the command line that runs the pod agent (internal/nodeagent/podagent) with args.
 func agent(args ...string) []string { return append([]string{nodespec.NodeBinary, "pod"}, args...) }
 
 // Exec implements provider.Provider.
@@ -89,8 +89,8 @@ func (p *Provider) stream(ctx context.Context, r *record, args []string, cmd pro
 	return err
 }
 
-// session records whether the kubelet sent the command's exit status, because client-go treats a
-// broken connection as success.
+// session records whether the kubelet sent the command's exit status. This is how a broken
+// connection is detected, because client-go reports it as success.
 type session struct {
 	spdy.Upgrader
 	httpstream.Connection

@@ -31,8 +31,8 @@ const (
 	// forwardTimeout is how long the host cluster may be unreachable before forwarding stops. The
 	// next kluster command restarts forwarding.
 	forwardTimeout = 10 * time.Minute
-	// headStart is how long to wait for one control plane before also dialing the next. Readiness
-	// alone is not reliable, because a pod on a dead host node stays Ready for almost a minute.
+	// headStart is how long to wait for one control plane before also dialing the next. Even a Ready
+	// pod may not answer: it stays Ready for almost a minute after its host node dies.
 	headStart = time.Second
 )
 
@@ -102,9 +102,9 @@ func (f *forwarder) serve(ctx context.Context, client net.Conn) error {
 	return errorOf(io.Copy(client, server))
 }
 
-// ready returns the names of the Ready control plane pods, starting with the most recently used
-// pod. If no pod is Ready but an earlier connection succeeded, it returns all running pods, because
-// all readiness probes can fail at once on a busy host.
+// ready returns the names of the Ready control plane pods, most recently used first. On a busy
+// host, all readiness probes can fail at once. So if no pod is Ready but an earlier connection
+// succeeded, it returns all running pods instead.
 func (f *forwarder) ready(ctx context.Context) ([]string, error) {
 	list, err := f.p.api.CoreV1().Pods(f.namespace).List(ctx, listOptions(controlPlanes))
 	if err != nil {

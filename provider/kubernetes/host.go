@@ -42,8 +42,8 @@ func (p *Provider) listMachines(ctx context.Context) ([]corev1.Node, error) {
 	return list.Items, nil
 }
 
-// schedulable returns the schedulable Linux host nodes. Checking taints also excludes nodes that
-// are NotReady or cordoned.
+// schedulable returns the Linux host nodes that can run pods. NotReady and cordoned nodes have
+// taints, so the taint check excludes them too.
 func schedulable(all []corev1.Node) []corev1.Node {
 	return slices.DeleteFunc(slices.Clone(all), func(n corev1.Node) bool {
 		return n.Status.NodeInfo.OperatingSystem != "linux" ||
@@ -55,8 +55,8 @@ func schedulable(all []corev1.Node) []corev1.Node {
 // individual addresses.
 const assumedPrefixBits = 16
 
-// Ranges implements provider.HostCluster. No API lists all ranges, so it infers them from the
-// nodes, the pods and Services in kube-system, and any ServiceCIDRs.
+// Ranges implements provider.HostCluster. No API lists all address ranges, so they are inferred
+// from Nodes, ServiceCIDRs, and the addresses of pods and Services in kube-system.
 func (p *Provider) Ranges(ctx context.Context) ([]netip.Prefix, error) {
 	all, err := p.machines(ctx)
 	pods, podsErr := p.api.CoreV1().Pods(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{})

@@ -34,9 +34,9 @@ func (p *Provider) Image(ctx context.Context, ref string) (provider.Image, error
 	return img.Image, err
 }
 
-// resolve looks an image up in the registries and then in the local container engine, because the
-// user may have preloaded a local image on the host nodes. An image found only locally gets the
-// PullNever policy, so that a privileged pod never runs an unrelated Docker Hub image with the same
+// resolve looks for an image in the registries first. It falls back to the local container engine,
+// because the user may have preloaded a local image on the host nodes. A local image gets the
+// PullNever policy. Otherwise a privileged pod could run an unrelated Docker Hub image of that
 // name.
 func (p *Provider) resolve(ctx context.Context, ref string) (image, error) {
 	if known, ok := p.images.Load(ref); ok {
@@ -92,8 +92,8 @@ func (p *Provider) locationsOf(ctx context.Context, ref string) ([]location, err
 	return locations, err
 }
 
-// pulled looks an image up in a registry. The result is pinned by digest, because a node's disk
-// stores only an overlay that depends on that exact image.
+// pulled looks up an image in a registry and pins it by digest. The image must never change,
+// because a node's disk holds only an overlay on top of it.
 func (p *Provider) pulled(ctx context.Context, at location) (image, error) {
 	h, err := p.Host(ctx)
 	if err != nil {

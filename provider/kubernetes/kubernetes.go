@@ -67,8 +67,8 @@ type Options struct {
 	Reporter status.Reporter
 	// Published is the repository of released node images. It may be empty.
 	Published string
-	// ClusterLabel is the label whose value determines an object's namespace. It defaults to the
-	// cluster name label.
+	// ClusterLabel is the key of the label that decides which namespace an object is created in. It
+	// defaults to the label that holds the cluster name.
 	ClusterLabel string
 }
 
@@ -132,9 +132,9 @@ func (p *Provider) connect(ctx context.Context) (err error) {
 	return err
 }
 
-// loadConfig selects the kubeconfig context and loads its client config. Creating a cluster
-// switches the current context to the new cluster. So if the current context points to a nested
-// cluster, loadConfig uses the context of that cluster's host cluster instead.
+// loadConfig selects the kubeconfig context and loads its client config. The current context may
+// point to a nested cluster, because creating a cluster switches to it. In that case, loadConfig
+// uses the context of the host cluster that runs the nested cluster.
 func (p *Provider) loadConfig() (*rest.Config, error) {
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()
 	if list := os.Getenv(kubeconfigVariable); list != "" {
@@ -209,7 +209,6 @@ func explain(err error, doing string, args ...any) error {
 	return fmt.Errorf("%s: %w", fmt.Sprintf(doing, args...), err)
 }
 
-// ignore returns nil if kind(err) is true, and err otherwise.
 func ignore(err error, kind func(error) bool) error {
 	if kind(err) {
 		return nil
@@ -229,5 +228,4 @@ func pollUntil(ctx context.Context, done func() (bool, error)) error {
 	}
 }
 
-// errorOf discards the first result of a call and returns its error.
 func errorOf[T any](_ T, err error) error { return err }

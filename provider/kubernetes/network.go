@@ -16,8 +16,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// peersService is the name of the headless Service that nodes use to discover each other. The
-// namespace's single network record has the same name.
+// peersService is the name of the headless Service that nodes use to discover each other. It is
+// also the name of the record (ConfigMap) that describes the cluster's network.
 const peersService = "nodes"
 
 // Networks implements provider.Provider.
@@ -37,8 +37,8 @@ func (r *record) network() provider.Network {
 }
 
 // CreateNetwork implements provider.Provider. Each network is a separate overlay, so subnets never
-// conflict. A random VXLAN network identifier (VNI) keeps out packets from another cluster when a
-// pod IP is reused.
+// conflict. Each also gets a random VXLAN network identifier (VNI), so that a pod that reuses an IP
+// address drops packets meant for another cluster.
 func (p *Provider) CreateNetwork(ctx context.Context, spec provider.NetworkSpec) (provider.Network, error) {
 	r := &record{Name: spec.Name, Labels: spec.Labels, Subnets: spec.Subnets, VNI: 1 + rand.IntN(1<<24-1)}
 	err := p.createRecord(ctx, r, peersService)
@@ -66,8 +66,8 @@ func (r *record) peers() *corev1.Service {
 	}}
 }
 
-// isolation returns a NetworkPolicy that allows other namespaces to reach only the API server port,
-// because the overlay network has no authentication.
+// isolation returns a NetworkPolicy that blocks traffic from other namespaces, except to the API
+// server port. The policy is needed because the overlay network has no authentication.
 func (r *record) isolation() *networkingv1.NetworkPolicy {
 	return &networkingv1.NetworkPolicy{ObjectMeta: r.meta(), Spec: networkingv1.NetworkPolicySpec{
 		PodSelector: metav1.LabelSelector{MatchLabels: allNodes},
@@ -78,9 +78,8 @@ func (r *record) isolation() *networkingv1.NetworkPolicy {
 	}}
 }
 
-// budget returns a PodDisruptionBudget that allows only one control plane at a time to be evicted
-// when host nodes are drained. Unhealthy pods can always be evicted, so a broken test cluster never
-// blocks a drain.
+// budget returns a PodDisruptionBudget, so that draining host nodes evicts only one control plane
+// at a time. Unhealthy pods can always be evicted, so a broken test cluster never blocks a drain.
 func (r *record) budget() *policyv1.PodDisruptionBudget {
 	return &policyv1.PodDisruptionBudget{ObjectMeta: r.meta(), Spec: policyv1.PodDisruptionBudgetSpec{
 		Selector: &metav1.LabelSelector{MatchLabels: controlPlanes}, MaxUnavailable: new(intstr.FromInt32(1)),
@@ -88,7 +87,7 @@ func (r *record) budget() *policyv1.PodDisruptionBudget {
 	}}
 }
 
-// onNetwork returns a node's agent config with its overlay addresses filled in.
+// onNetwork returns the config of a node's pod agent, with the overlay addresses filled in.
 func (p *Provider) onNetwork(ctx context.Context, r *record) (nodespec.Pod, error) {
 	pod := *r.Pod
 	if r.Network == "" {

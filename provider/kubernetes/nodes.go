@@ -16,7 +16,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// withoutPod lists the roles that need only a record or a Service, and no pod.
+// withoutPod lists the node roles that run no pod. They consist only of a record or a Service.
 var withoutPod = []nodespec.Role{nodespec.RoleLock, nodespec.RoleFault, nodespec.RoleLoadBalancer}
 
 // CreateNode implements provider.Provider.
@@ -36,7 +36,7 @@ func (p *Provider) CreateNode(ctx context.Context, spec provider.NodeSpec) (prov
 	return r.node(nil), explain(err, "creating node %q", spec.Name)
 }
 
-// createLeased creates a record with a lease that this process renews.
+// createLeased creates a record and keeps renewing its lease while this process runs.
 func (p *Provider) createLeased(ctx context.Context, r *record, part string) error {
 	r.HeldUntil = time.Now().Add(leaseDuration)
 	if err := p.createRecord(ctx, r, part); err != nil {
@@ -65,8 +65,8 @@ func (p *Provider) createWithPod(ctx context.Context, r *record, part string, sp
 		return err
 	}
 	set, ns, create := r.statefulSet(spec, img), r.at.Namespace, metav1.CreateOptions{}
-	// Dry-run the pod's creation first. Otherwise only the StatefulSet controller would see an
-	// admission error.
+	// Dry-run the pod's creation to catch admission errors. The real pod is created by the StatefulSet
+	// controller, so kluster would not see them.
 	if err = p.admits(ctx, ns, set.Spec.Template.Spec); err == nil && r.Claim {
 		err = errorOf(p.api.CoreV1().PersistentVolumeClaims(ns).Create(ctx, r.claim(class, p.diskSize), create))
 	}
@@ -79,8 +79,8 @@ func (p *Provider) createWithPod(ctx context.Context, r *record, part string, sp
 	)
 }
 
-// admits dry-runs the creation of a pod. It retries until a new namespace has its default service
-// account.
+// admits dry-runs the creation of a pod. In a new namespace, it retries until the default service
+// account exists.
 func (p *Provider) admits(ctx context.Context, ns string, spec corev1.PodSpec) error {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{GenerateName: "kluster-"}, Spec: spec}
 	return pollUntil(ctx, func() (bool, error) {
@@ -146,8 +146,8 @@ func (p *Provider) lookUp(ctx context.Context, id string) (*record, *corev1.Pod,
 	return r, pod, nil
 }
 
-// isRunning reports whether commands can run in a pod. It also checks the pod's Ready condition,
-// because that is the only part of the status that changes when a host node dies.
+// isRunning reports whether commands can run in a pod. The container status is not enough: when a
+// host node dies, only the pod's Ready condition changes.
 func isRunning(pod *corev1.Pod) bool {
 	if c := containerOf(pod); c.State.Running == nil || c.Started == nil || !*c.Started || pod.DeletionTimestamp != nil {
 		return false

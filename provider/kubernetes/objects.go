@@ -22,7 +22,7 @@ const (
 	evictionGrace = 20
 )
 
-// Resource requests for nodes without limits, sized for an idle node.
+// Default resource requests for a node that has no limits. They are enough for an idle node.
 var (
 	controlPlaneRequests = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("250m"), corev1.ResourceMemory: resource.MustParse("512Mi")}
 	otherRequests        = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("100m"), corev1.ResourceMemory: resource.MustParse("192Mi")}
@@ -108,8 +108,8 @@ func (r *record) container(spec provider.NodeSpec, img image) corev1.Container {
 	return c
 }
 
-// resourcesOf returns a node's resource requirements. Where the spec sets a limit, the request
-// equals the limit, because the nested cluster's scheduler can allocate all of it.
+// resourcesOf returns a node's resource requirements. If the spec sets a limit, the pod requests
+// that full amount, because the nested cluster's scheduler may allocate all of it.
 func resourcesOf(spec provider.NodeSpec, usual corev1.ResourceList) corev1.ResourceRequirements {
 	limits, requests := corev1.ResourceList{}, usual.DeepCopy()
 	if spec.CPUs > 0 {

@@ -15,8 +15,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Logs implements provider.Provider. The saved output of earlier pods has no timestamps, so it is
-// omitted if opt.Since is set.
+// Logs implements provider.Provider. If opt.Since is set, it omits the output saved from the node's
+// earlier pods, because that output has no timestamps.
 func (p *Provider) Logs(ctx context.Context, id string, opt provider.LogOptions, w io.Writer) error {
 	r, pod, err := p.lookUp(ctx, id)
 	if err != nil {

@@ -38,8 +38,8 @@ var indexed = []string{nodespec.LabelCluster, nodespec.LabelCreation, nodespec.L
 // recordKey is the ConfigMap key that holds a record. It includes the format version.
 const recordKey = "record.v1.json"
 
-// record holds the persistent state of a node or network, which exists even when no pod is running.
-// It is stored in a ConfigMap, whose unique name also serves as a lock.
+// record holds the state of a node or network. It is stored in a ConfigMap, so it persists while no
+// pod is running. ConfigMap names are unique, so creating a record also acts as a lock.
 type record struct {
 	Name   string            `json:"name"`
 	Labels map[string]string `json:"labels"`
@@ -106,8 +106,8 @@ func (p *Provider) createRecord(ctx context.Context, r *record, part string) err
 	return err
 }
 
-// find returns the record with the given ID. It returns ErrNotFound if the name now belongs to a
-// record with a different UID.
+// find returns the record with the given ID. It returns ErrNotFound if that record has been
+// replaced by a new one with the same name.
 func (p *Provider) find(ctx context.Context, id string) (*record, error) {
 	parts := strings.SplitN(id, "/", 3)
 	if len(parts) < 2 {
@@ -160,7 +160,7 @@ func (p *Provider) records(ctx context.Context, sel provider.Selector) ([]*recor
 	return found, nil
 }
 
-// listOptions returns list options for the part of sel that the API server can evaluate.
+// listOptions converts sel to list options. It omits labels that the API server cannot filter by.
 func listOptions(sel provider.Selector) metav1.ListOptions {
 	terms := managed
 	for _, key := range indexed {

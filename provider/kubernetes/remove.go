@@ -83,7 +83,7 @@ func (r *record) holds() []string {
 	return []string{"node " + r.Name}
 }
 
-// Remove implements provider.Provider. It deletes a namespace together with its last record.
+// Remove implements provider.Provider. If no record would remain, it deletes the whole namespace.
 func (p *Provider) Remove(ctx context.Context, sel provider.Selector) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, removeTimeout, fmt.Errorf("timed out after %v waiting for deletion; check for stuck finalizers with kubectl describe", removeTimeout))
 	defer cancel()
@@ -105,8 +105,8 @@ func (p *Provider) Remove(ctx context.Context, sel provider.Selector) error {
 }
 
 // removeNamespace deletes the namespace and then kills its pods, to skip their graceful shutdown.
-// The namespace is deleted first so that controllers cannot recreate the pods, and so that the host
-// cluster finishes the removal if this process exits.
+// Deleting the namespace first stops controllers from recreating the pods. It also means that the
+// host cluster finishes the removal even if this process exits.
 func (p *Provider) removeNamespace(ctx context.Context, s namespaceRecords) error {
 	namespaces := p.api.CoreV1().Namespaces()
 	if err := namespaces.Delete(ctx, s.namespace, metav1.DeleteOptions{}); err != nil {

@@ -102,8 +102,7 @@ func pendingReason(pod *corev1.Pod) string {
 	return "host node " + pod.Spec.NodeName + " is pulling the image and starting the pod"
 }
 
-// noImage lists the reasons in a container's Waiting state that mean the kubelet cannot get the
-// image.
+// noImage lists the container Waiting reasons that indicate an unavailable image.
 var noImage = []string{"ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName"}
 
 // rebooted lists the exit codes of a node that has rebooted or halted.

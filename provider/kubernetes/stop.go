@@ -20,8 +20,8 @@ const (
 	killed = 137
 	// maxSavedLog is the number of bytes of a node's log to save when its pod is deleted.
 	maxSavedLog = 16 << 10
-	// requestTimeout is the timeout for requests to a pod that is about to be deleted, since its
-	// host node may be dead.
+	// requestTimeout limits requests to a pod that is about to be deleted. Such requests could
+	// otherwise hang, because the pod's host node may be dead.
 	requestTimeout = 10 * time.Second
 )
 
@@ -68,8 +68,8 @@ func (p *Provider) stop(ctx context.Context, r *record, pod *corev1.Pod, grace t
 	return p.deletePods(ctx, r.at.Namespace, partLabel+"="+r.at.Name, grace)
 }
 
-// saveState saves the files that kluster reads while a node is stopped, and returns the tail of its
-// log. Errors are only logged, so that an unresponsive node can still be stopped.
+// saveState saves the node's files that must stay readable after it stops, and returns the tail of
+// its log. Errors are only logged, so that an unresponsive node can still be stopped.
 func (p *Provider) saveState(ctx context.Context, r *record, crash bool) string {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

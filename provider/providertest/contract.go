@@ -26,8 +26,8 @@ type Options struct {
 	Prefix string
 	// Image is the image for the test nodes; see the Image function.
 	Image v1.Image
-	// Offer, if not nil, is called to make an image in the provider's store available to the
-	// machines that run the nodes.
+	// Offer, if not nil, publishes an image from the provider's store, so that the machines that run
+	// the nodes can use it.
 	Offer func(ref string) error
 }
 
@@ -132,7 +132,6 @@ func (s *suite) create(t *testing.T, spec provider.NodeSpec) provider.Node {
 	return node
 }
 
-// start creates and starts a node.
 func (s *suite) start(t *testing.T, name string) provider.Node {
 	t.Helper()
 	node := s.create(t, s.spec(name))
@@ -187,7 +186,6 @@ func (s *suite) networkSpec(name string, third byte) provider.NetworkSpec {
 	}
 }
 
-// wantIs fails the test unless errors.Is(err, kind).
 func wantIs(t *testing.T, err, kind error) {
 	t.Helper()
 	if !errors.Is(err, kind) {

@@ -16,7 +16,7 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest/program"
 )
 
-// TestExec runs commands that succeed.
+// TestExec checks the output of commands that succeed.
 func (s *suite) TestExec(t *testing.T) {
 	id := s.start(t, "a").ID
 	big := strings.Repeat("0123456789", 100_000)
@@ -44,7 +44,7 @@ func (s *suite) TestExec(t *testing.T) {
 	}
 }
 
-// TestExecErrors runs commands that fail.
+// TestExecErrors checks the errors that Exec returns for commands that fail.
 func (s *suite) TestExecErrors(t *testing.T) {
 	node := s.start(t, "a")
 	for _, test := range []struct {

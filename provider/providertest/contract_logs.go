@@ -33,7 +33,7 @@ func (s *suite) TestLogs(t *testing.T) {
 	}
 }
 
-// follow starts following a node's log and returns once it has read the greeting.
+// follow starts streaming a node's log and returns once the log contains program.Greeting.
 func (s *suite) follow(ctx context.Context, t *testing.T, id string) <-chan error {
 	t.Helper()
 	log, w := io.Pipe()

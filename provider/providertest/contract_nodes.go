@@ -76,9 +76,8 @@ func (s *suite) TestRestart(t *testing.T) {
 	}
 }
 
-// waitForGreetings waits until the greeting appears the given number of times in a node's log. The
-// init process prints the greeting once it is ready for signals, and the log persists across
-// restarts.
+// waitForGreetings waits until a node's log contains program.Greeting the given number of times.
+// The log persists across restarts, and each start adds a greeting once init can handle signals.
 func (s *suite) waitForGreetings(t *testing.T, id string, want int) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

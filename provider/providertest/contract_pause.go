@@ -41,7 +41,6 @@ func (s *suite) TestPause(t *testing.T) {
 	s.wantNode(t, spec, provider.StateRunning)
 }
 
-// do fails the test if err is not nil.
 func (s *suite) do(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {

@@ -17,11 +17,10 @@ import (
 // Provider is an in-memory fake of provider.Provider. Set its fields before use. Its nodes can
 // store files (see ReadFile), and they run commands by calling the Handle function.
 type Provider struct {
-	// HostInfo is the value that the Host method returns. The From field is the value that the
-	// Access method returns.
+	// HostInfo is returned by the Host method, and the From field by the Access method.
 	HostInfo provider.Host
 	From     provider.Access
-	// HostCluster is returned in Abilities.
+	// HostCluster is returned as Abilities.HostCluster.
 	HostCluster provider.HostCluster
 	// Fail, if not nil, is called before every operation. It receives the method name, such as
 	// "CreateNode", and the object's name ("" for list operations). If it returns an error, the
@@ -115,7 +114,7 @@ func (p *Provider) begin(ctx context.Context, op, object string) error {
 	return nil
 }
 
-// on records the operation and then calls the given function for the node, with p.mu held.
+// on records a call to op, and then runs the callback on the node while holding p.mu.
 func (p *Provider) on(ctx context.Context, op, id string, do func(node *fakeNode) error) error {
 	if err := p.begin(ctx, op, p.name(id)); err != nil {
 		return err

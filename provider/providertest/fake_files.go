@@ -21,7 +21,7 @@ import (
 // fileTree holds files and directories, keyed by absolute path.
 type fileTree map[string]File
 
-// treeOf unpacks an image.
+// treeOf returns the files in an image.
 func treeOf(img v1.Image) (fileTree, error) {
 	tree := fileTree{"/": {Header: tar.Header{Typeflag: tar.TypeDir, Mode: 0o755}}}
 	stream := mutate.Extract(img)
@@ -115,7 +115,7 @@ func (p *Provider) ReadFile(id, name string) ([]byte, error) {
 	return slices.Clone(f.Data), nil
 }
 
-// WriteFile writes a file in a node, as a command running there would.
+// WriteFile writes a file in a node, to simulate a command that does so.
 func (p *Provider) WriteFile(id, name string, data []byte) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -79,7 +79,7 @@ func (p *Provider) find(id string) (*fakeNode, error) {
 	return nil, fmt.Errorf("node %q: %w", id, provider.ErrNotFound)
 }
 
-// name resolves a node's ID or name to its name, which is how p.Fail and p.Calls identify nodes.
+// name returns the name of the node with the given ID or name. p.Fail and p.Calls use node names.
 func (p *Provider) name(id string) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -13,9 +13,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// PrivateRegistry starts a registry on loopback that accepts only the given credentials, and
-// returns its address. Like Quay, the registry rejects manifest requests until a blob has been
-// pushed. It uses the given HTTP status for those rejections.
+// PrivateRegistry starts a registry on loopback and returns its address. The registry accepts only
+// the given credentials. Like Quay, it rejects manifest requests until a blob has been pushed. The
+// status argument is the HTTP status of those rejections.
 func PrivateRegistry(t *testing.T, login provider.Credentials, status int) string {
 	t.Helper()
 	var exists atomic.Bool
