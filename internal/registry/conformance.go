@@ -26,7 +26,7 @@ import (
 func Name(cluster string) string { return cluster + "-registry" }
 
 const (
-	// mirroredRegistry is the upstream registry that the cluster's registry mirrors.
+	// mirroredRegistry is the upstream registry for which the conformance registry is a mirror.
 	mirroredRegistry = "registry.k8s.io"
 	registryPort     = 5000
 	// ImagesDir is the directory that holds the served images. It exists in every node image.
@@ -41,10 +41,10 @@ const (
 	registryLabel = "io.kluster.registry"
 )
 
-// EnsureRegistry starts a registry and configures it as a mirror on the nodes. The registry serves
-// the conformance images that tests pull even when the nodes have them. An existing registry is
-// reused. EnsureRegistry does nothing if the tests of the cluster's Kubernetes version pull no
-// images.
+// EnsureRegistry starts a registry and configures it as a mirror on the nodes. Some conformance
+// tests pull images even if the nodes already have them, and this registry serves those images. An
+// existing registry is reused. EnsureRegistry does nothing if the cluster's Kubernetes version has
+// no such tests.
 func EnsureRegistry(ctx context.Context, env *cluster.Env, cluster string) (err error) {
 	step := env.Reporter.Step("registry", 0)
 	defer func() { step.End(err) }()
@@ -209,9 +209,9 @@ func (r *registry) checkRunning(ctx context.Context, n provider.Node) error {
 	return err
 }
 
-// addrs returns the registry's static addresses: in each subnet, the address just below the range
-// for LoadBalancer Services. Static addresses survive restarts and bypass HTTP proxies. If a node
-// already uses one of them, addrs returns nil and the container engine assigns addresses.
+// addrs returns the registry's static addresses, one per subnet. Each is just below the subnet's
+// LoadBalancer range. Static addresses survive restarts and bypass HTTP proxies. If a node already
+// uses one of them, addrs returns nil and the container engine assigns addresses.
 func (r *registry) addrs() []netip.Addr {
 	var addrs []netip.Addr
 	for _, p := range r.facts.Subnets {

@@ -136,8 +136,7 @@ func parseSecretsFile(text []byte) (s secretsFile, err error) {
 	return s, err
 }
 
-// with returns a copy of the file in which the "auths" field is replaced. All other fields are
-// unchanged.
+// The with method returns a copy of the file in which only the "auths" field is replaced.
 func (s secretsFile) with(auths map[string]json.RawMessage) nodespec.File {
 	fields := map[string]json.RawMessage{}
 	maps.Copy(fields, s.fields)

@@ -68,8 +68,8 @@ func Delete(ctx context.Context, env *cluster.Env, names []string, force bool) (
 	return Servers(env).Delete(ctx, names, force)
 }
 
-// Connect connects an existing cluster to the named registries, or to all of them if names is
-// empty, and returns their names. The change applies to later pulls.
+// Connect connects an existing cluster to the named registries and returns their names. An empty
+// list selects all registries. The change applies to later pulls.
 func Connect(ctx context.Context, env *cluster.Env, cluster string, names []string) ([]string, error) {
 	if err := provider.Lacks(env.Provider.Abilities().Connector); err != nil {
 		return nil, err
@@ -88,8 +88,8 @@ func Connect(ctx context.Context, env *cluster.Env, cluster string, names []stri
 	return forEach(ctx, env, cluster, nodes, infos, "connecting %s to cluster %q: %w", connectRegistry)
 }
 
-// forEach calls do for each registry, updates the nodes' mirrors, and returns the names of the
-// registries that succeeded.
+// forEach runs the callback for each registry and then updates the nodes' mirrors. It returns the
+// names of the registries for which the callback succeeded.
 func forEach(
 	ctx context.Context, env *cluster.Env, name string, nodes []provider.Node, infos []registryserver.Info,
 	failed string, do func(context.Context, *cluster.Env, string, registryserver.Spec, []provider.Node) error,
@@ -134,8 +134,8 @@ func connectRegistry(ctx context.Context, env *cluster.Env, name string, s regis
 	return cluster.ApplyObject(ctx, client, hosting)
 }
 
-// Disconnect disconnects a cluster from the named registries, or from all of them if names is
-// empty, and returns their names. The registries keep running.
+// Disconnect disconnects a cluster from the named registries and returns their names. An empty list
+// selects all registries. The registries keep running.
 func Disconnect(ctx context.Context, env *cluster.Env, cluster string, names []string) ([]string, error) {
 	nodes, err := env.Existing(ctx, cluster)
 	if err != nil {
@@ -193,7 +193,6 @@ func closeRegistrySockets(ctx context.Context, env *cluster.Env, s registryserve
 	})
 }
 
-// inNode runs commands in a node sequentially.
 func inNode(ctx context.Context, env *cluster.Env, n provider.Node, commands ...[]string) error {
 	for _, args := range commands {
 		if err := env.Provider.Exec(ctx, n.ID, provider.Command{Args: args}); err != nil {
@@ -236,8 +235,9 @@ func Servers(env *cluster.Env) *registryserver.Manager {
 }
 
 // ServerImage returns a function that finds a node image containing the registry binary. The
-// function first tries the preferred image. If no image has the binary, it builds one with the
-// preferred image's Kubernetes version and runtimes, so that the two share layers.
+// function first tries the preferred image. If no image has the binary, it builds one. The new
+// image uses the same Kubernetes version and runtimes as the preferred image, so that they share
+// layers.
 func ServerImage(env *cluster.Env, prefer string, to status.Reporter) func(context.Context) (string, error) {
 	return func(ctx context.Context) (ref string, err error) {
 		held, err := nodeimages.List(ctx, env)
@@ -286,7 +286,7 @@ func MirrorsOf(specs []registryserver.Spec) []nodespec.Mirror {
 }
 
 // registrySocket returns the systemd socket unit that exposes the local registry on a node's
-// loopback interface, at the same address as on the host.
+// loopback interface. The address is the same as on the host.
 func registrySocket(s registryserver.Spec) string {
 	return "kluster-registry@" + strconv.Itoa(s.HostPort) + ".socket"
 }

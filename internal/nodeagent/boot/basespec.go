@@ -11,21 +11,20 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// baseSpecPath is the same path as in kind. Users edit the file and reference it from their own
+// baseSpecPath matches kind's path, because users edit this file and refer to it in their own
 // runtime handlers.
 const baseSpecPath = "/etc/containerd/cri-base.json"
 
-// productHook is the OCI hook that hides the host's DMI product files in a container. Each
-// container mounts a fresh /sys, which would expose them.
+// productHook is the OCI hook that hides the host's DMI product files from a container. It is
+// needed because each container mounts a fresh /sys, which contains the host's files.
 var productHook = []string{nodespec.NodeBinary, "hide-product"}
 
-// hasProductFiles reports whether sysfs has any DMI product files.
 func (m *Machine) hasProductFiles() bool {
 	return slices.ContainsFunc(slices.Collect(maps.Keys(ProductFiles)), m.exists)
 }
 
 // baseSpec writes the base OCI spec for containers and returns its path. The command argument is a
-// command line that prints the runtime's default spec. If it is empty, baseSpec returns "".
+// command line that prints the runtime's default spec. If command is empty, baseSpec returns "".
 func (m *Machine) baseSpec(ctx context.Context, command, hook []string) (string, error) {
 	if len(command) == 0 {
 		return "", nil
@@ -41,7 +40,7 @@ func (m *Machine) baseSpec(ctx context.Context, command, hook []string) (string,
 }
 
 // adaptSpec adds the hook, if any, to an OCI spec. It also removes the limit of 1,024 open files,
-// as containerd does when it has no base spec.
+// to match containerd's behavior without a base spec.
 func adaptSpec(spec string, hook []string) (string, error) {
 	var fields, process map[string]json.RawMessage
 	if err := json.Unmarshal([]byte(spec), &fields); err != nil {

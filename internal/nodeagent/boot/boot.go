@@ -1,7 +1,7 @@
-// Package boot prepares a node for systemd. A container differs from the machine that systemd, a
-// container runtime and the kubelet expect: its cgroups are read-only, it shares its machine-id
-// with other nodes, and pods cannot reach its DNS server. Steps lists the fixes. Run applies them
-// on every boot and is idempotent.
+// Package boot prepares a node for systemd. systemd, the container runtime and the kubelet expect a
+// real machine, but a node is a container. Its cgroups are read-only, it shares its machine-id with
+// other nodes, and pods cannot reach its DNS server. The Steps variable lists the fixes. The Run
+// function applies them on every boot and is idempotent.
 package boot
 
 import (
@@ -80,7 +80,6 @@ func runStep(ctx context.Context, m *Machine, step Step) error {
 	return err
 }
 
-// path returns p under m.Root.
 func (m *Machine) path(p string) string { return filepath.Join("/", m.Root, p) }
 
 // readOrEmpty returns the content of a file, or "" if it cannot be read.

@@ -48,8 +48,8 @@ func (m *Machine) controllers() ([]*mountinfo.Info, error) {
 }
 
 // scopeCgroups fixes up a node that has no cgroup namespace. It unmounts controllers that expose
-// the host's root cgroup. In the remaining controllers, it bind-mounts the node's cgroup at the
-// path listed in /proc/PID/cgroup, where the cgroup would be on a real machine.
+// the host's root cgroup. In each remaining controller, it bind-mounts the node's cgroup at the
+// path listed in /proc/PID/cgroup, so that the layout matches a real machine.
 func scopeCgroups(_ context.Context, m *Machine) error {
 	m.Log.Warn("the node has no cgroup namespace; use cgroup v2, or cgroup v1 with private cgroup namespaces")
 	controllers, err := m.controllers()
@@ -89,8 +89,8 @@ func dropUnified(_ context.Context, m *Machine) error { return m.dropMount(cgrou
 // fakeCgroups is the path of a copy of /proc/cgroups that omits the misc controller.
 const fakeCgroups = "/etc/kluster/proc-cgroups"
 
-// dropMisc unmounts the misc controller. It also hides the controller in /proc/cgroups until
-// systemd has started (see FinishCgroups), or systemd would mount it again.
+// dropMisc unmounts the misc controller. To stop systemd from mounting it again, dropMisc also
+// hides it in /proc/cgroups. FinishCgroups unhides it once systemd has started.
 func dropMisc(_ context.Context, m *Machine) error {
 	misc := cgroupDir + "/misc"
 	if _, err := os.Stat(m.path(misc)); os.IsNotExist(err) {
@@ -154,8 +154,8 @@ func (m *Machine) createCgroup(controller, name string) error {
 	return m.bind(dir, dir, false)
 }
 
-// copyCgroupFile copies a cpuset file from a parent cgroup to its child. Adding a process to an
-// empty cpuset fails with "no space left on device".
+// copyCgroupFile copies a cpuset file from a parent cgroup to its child. Otherwise the child's
+// cpuset is empty, and adding a process to it fails with "no space left on device".
 func (m *Machine) copyCgroupFile(from, to string) error {
 	value, err := os.ReadFile(m.path(from))
 	if os.IsNotExist(err) {

@@ -10,9 +10,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// provideKmsg creates /dev/kmsg if the container engine did not provide it. That happens when
-// kluster could not check whether the device exists on the engine's host. If mknod is not
-// permitted, provideKmsg symlinks /dev/kmsg to the console.
+// provideKmsg creates /dev/kmsg if the container engine did not provide it. The device is missing
+// when kluster could not check that it exists on the engine's host. If mknod is not permitted,
+// provideKmsg symlinks /dev/kmsg to the console.
 func provideKmsg(_ context.Context, m *Machine) error {
 	if m.exists("/dev/kmsg") || !m.exists("/dev") {
 		return nil

@@ -20,9 +20,9 @@ const (
 )
 
 // exposeDNS makes the container engine's DNS server reachable from pods. It writes the node's
-// gateway address to resolv.conf and redirects DNS traffic for that address to the server. A node
-// without a gateway uses its own address instead. The server's ports are random and change on every
-// start.
+// gateway address to resolv.conf and redirects DNS queries sent to that address to the engine's
+// server. A node without a gateway uses its own address instead. The server's ports are random and
+// change on every start.
 func exposeDNS(ctx context.Context, m *Machine) error {
 	text, err := os.ReadFile(m.path(resolvConf))
 	if err != nil {
@@ -74,11 +74,11 @@ func (m *Machine) redirectDNS(ctx context.Context, server netip.Addr, ports host
 }
 
 // dnsRules returns iptables-restore input that redirects DNS queries to the container engine's DNS
-// server. The rules match queries that the node and its pods send to the server address. The now
-// argument is the current NAT table, which is used to avoid duplicate jumps.
+// server. The rules match queries that the node and its pods send to the given address. The "now"
+// argument holds the current NAT table, so that existing jump rules are not added again.
 //
-// The rules are not copied from the engine's rules, because such copies lose their port when the
-// host and the node have different iptables versions.
+// Copying the engine's own rules would not work: the copies lose their port number when the host
+// and the node have different iptables versions.
 func dnsRules(now string, server netip.Addr, ports hostnet.Ports) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "*nat\n:%s - [0:0]\n", dnsChain)
@@ -101,8 +101,8 @@ func dnsRules(now string, server netip.Addr, ports hostnet.Ports) string {
 }
 
 // rewriteResolvConf replaces the address of the container engine's DNS server with the given
-// address. Unless keepSearch is set, it also replaces the search list, or removes the list if
-// search is empty.
+// address. If keepSearch is false, it also replaces the search domains. An empty search argument
+// removes them.
 func rewriteResolvConf(text string, server netip.Addr, search []string, keepSearch bool) string {
 	var out strings.Builder
 	if !keepSearch && len(search) > 0 {

@@ -10,7 +10,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// Files that persist the node's generated identity across restarts.
+// These files preserve the node's generated identity across restarts.
 const (
 	stateDir        = "/etc/kluster"
 	machineIDFile   = stateDir + "/machine-id"
@@ -25,7 +25,7 @@ var ProductFiles = map[string]string{
 	"/sys/devices/virtual/dmi/id/product_uuid": productUUIDFile,
 }
 
-// once returns a file's content, generating it with create if the file is missing or empty.
+// once returns a file's content. If the file is missing or empty, the create function generates it.
 func (m *Machine) once(path string, create func() (string, error)) (string, error) {
 	text, err := os.ReadFile(m.path(path))
 	if err == nil && len(text) > 0 {
@@ -92,7 +92,6 @@ func (m *Machine) exists(path string) bool {
 	return err == nil
 }
 
-// removeBootMarker removes the previous boot's marker file.
 func removeBootMarker(_ context.Context, m *Machine) error {
 	return m.remove(nodespec.BootedFile)
 }

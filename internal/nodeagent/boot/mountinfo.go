@@ -25,8 +25,8 @@ var mountFlags = map[string]uintptr{
 	"noatime": unix.MS_NOATIME, "nodiratime": unix.MS_NODIRATIME, "relatime": unix.MS_RELATIME,
 }
 
-// flagsOf returns the per-mount options as mount(2) flags. A remount must repeat these flags: it
-// would clear any omitted flag, and a user namespace does not permit that.
+// flagsOf returns the per-mount options as mount(2) flags. A remount must repeat these flags.
+// Omitting a flag clears it, which is not permitted in a user namespace.
 func flagsOf(mp *mountinfo.Info) uintptr {
 	var flags uintptr
 	for option := range strings.SplitSeq(mp.Options, ",") {

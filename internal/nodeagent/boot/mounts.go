@@ -15,8 +15,8 @@ import (
 
 const cgroupDir = "/sys/fs/cgroup"
 
-// makeCgroupsWritable remounts /sys/fs/cgroup and its submounts read-write, making /sys writable
-// temporarily. It leaves /sys read-only, which signals to systemd that it must not manage devices.
+// makeCgroupsWritable remounts /sys/fs/cgroup and its submounts read-write. /sys is writable only
+// during the call, because a read-only /sys tells systemd not to manage devices.
 func makeCgroupsWritable(_ context.Context, m *Machine) error {
 	mounts, err := m.mounts()
 	if err != nil {
@@ -59,7 +59,7 @@ func (m *Machine) remountSys(mounts []*mountinfo.Info, readOnly bool) error {
 const aufsMagic = 0x61756673
 
 // fixMountBinaries changes the owner of mount and umount to root and clears their setuid bits. On
-// aufs, running a modified binary fails with "text file busy" until a sync.
+// aufs it then syncs, or running the binaries would fail with "text file busy".
 func fixMountBinaries(_ context.Context, m *Machine) error {
 	for _, binary := range []string{"/usr/bin/mount", "/usr/bin/umount"} {
 		path := m.path(binary)
@@ -83,10 +83,9 @@ func fixMountBinaries(_ context.Context, m *Machine) error {
 	return nil
 }
 
-// shareMounts makes all of the node's mounts shared. It first makes the node's volumes private.
-// This is needed because the container engine lets the volumes propagate to the host if any other
-// mount does. Pod mounts in the volumes would then leak to the host and block removal of the
-// volumes.
+// shareMounts sets shared propagation on all of the node's mounts. It first makes the node's
+// volumes private, because the container engine propagates them to the host if any other mount
+// propagates. Pod mounts would then leak to the host and prevent removal of the volumes.
 func shareMounts(_ context.Context, m *Machine) error {
 	mounts, err := m.mounts()
 	if err != nil {

@@ -29,7 +29,6 @@ func ReadNode(root string) (nodespec.Node, error) {
 	return node, nil
 }
 
-// recordNode saves the node's config.
 func (m *Machine) recordNode(node nodespec.Node) error {
 	return m.write(nodespec.NodeFile, string(encode.Indented(node)), 0o644)
 }

@@ -13,16 +13,16 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
 )
 
-// kubeletDefaults holds extra kubelet flags. It works with all Kubernetes versions and survives
-// "kubeadm upgrade".
+// kubeletDefaults is the file for extra kubelet flags. The file works with all Kubernetes versions
+// and survives "kubeadm upgrade".
 const kubeletDefaults = "/etc/default/kubelet"
 
 var cgroupDrivers = map[int]string{1: "cgroupfs", 2: "systemd"}
 
 func (m *Machine) inPod() bool { return m.exists(nodespec.PodFile) }
 
-// configureKubeletInPod sets the kubelet flags that depend on the host node, for a node that runs
-// as a pod. The host node is unknown until the pod is scheduled.
+// configureKubeletInPod applies to nodes that run as pods. It sets the kubelet flags that depend on
+// the host node, which is unknown until the pod is scheduled.
 func configureKubeletInPod(_ context.Context, m *Machine) error {
 	var pod nodespec.Pod
 	var all unix.Sysinfo_t

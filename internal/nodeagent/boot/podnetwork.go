@@ -21,8 +21,8 @@ const (
 )
 
 // configurePodNetwork writes the default pod network's CNI config before the kubelet starts. The
-// kluster-ipam plugin supplies the pod CIDRs later. With another CNI, it removes any config left by
-// an earlier boot.
+// kluster-ipam plugin supplies the pod CIDRs later. If the cluster uses another CNI, this step
+// removes any config left by an earlier boot.
 func configurePodNetwork(_ context.Context, m *Machine) error {
 	file := filepath.Join(conflistDir, cmp.Or(m.Node.CNIFile, conflistName))
 	if m.Node.CNI != nodespec.OwnNetwork {

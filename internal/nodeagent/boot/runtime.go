@@ -69,8 +69,8 @@ func (m *Machine) runtimeSettings(ctx context.Context, runtime cri.Runtime) (cri
 	return settings, err
 }
 
-// ociRuntimes returns the OCI runtimes installed on the node, with the default first. The default
-// is the node's configured runtime, unless that is a sandboxed one.
+// ociRuntimes returns the OCI runtimes installed on the node, with the default first. The node's
+// configured OCI runtime is the default, but a sandboxed runtime never is.
 func (m *Machine) ociRuntimes(runtime cri.Runtime) ([]cri.OCI, error) {
 	first, err := cri.GetOCI(m.Node.OCIRuntime)
 	if err != nil {
@@ -91,8 +91,8 @@ func (m *Machine) ociRuntimes(runtime cri.Runtime) ([]cri.OCI, error) {
 	return all, nil
 }
 
-// storeInPlace returns the directory of preloaded images if the runtime reads them in place, or ""
-// otherwise. Images on a FUSE file system are copied instead; see package store.
+// storeInPlace returns the directory from which the runtime reads preloaded images directly. It
+// returns "" if the runtime cannot do so, or if the images are on FUSE (see package store).
 func (m *Machine) storeInPlace(runtime cri.Runtime) (string, error) {
 	dir := store.Dir(runtime)
 	if !runtime.Store.InPlace || !m.exists(dir) {
@@ -105,8 +105,8 @@ func (m *Machine) storeInPlace(runtime cri.Runtime) (string, error) {
 	return dir, nil
 }
 
-// debianOverlay exists on kernels with Debian's unstable patch for mounting overlayfs in a user
-// namespace.
+// debianOverlay is a file that exists only if the kernel has Debian's patch for mounting overlayfs
+// in a user namespace. That patch is unreliable.
 const debianOverlay = "/sys/module/overlay/parameters/permit_mounts_in_userns"
 
 // tryOverlay checks that overlayfs can be mounted on dir's file system. It creates dir if

@@ -15,8 +15,8 @@ import (
 )
 
 // To swap the container runtime of a running node, stop the kubelet and call StopRuntime,
-// UseRuntime, StartRuntime and finally RecordRuntime. Until RecordRuntime, a reboot or
-// RestoreRuntime rolls the node back to the runtime in its config.
+// UseRuntime, StartRuntime and finally RecordRuntime. Before that last step, rebooting or calling
+// RestoreRuntime rolls the node back to the old runtime.
 
 const (
 	kubeletUnit = "kubelet.service"
@@ -58,8 +58,8 @@ func (m *Machine) removePods(ctx context.Context, runtime cri.Runtime) error {
 	return err
 }
 
-// UseRuntime configures the node and its kubelet for a runtime and links the preloaded images, as a
-// boot does. The runtime must be stopped. The node's saved config is not changed.
+// UseRuntime repeats the boot steps for a runtime: it configures the node and its kubelet, and
+// links the preloaded images. The runtime must be stopped. The saved node config is not changed.
 func UseRuntime(ctx context.Context, m *Machine, runtime cri.Runtime, oci string) error {
 	next := *m
 	next.Node.Runtime, next.Node.OCIRuntime = runtime.Name, oci
@@ -113,8 +113,8 @@ func RecordRuntime(m *Machine, runtime cri.Runtime, oci string) error {
 	return m.recordNode(node)
 }
 
-// RestoreRuntime rolls back an interrupted swap: it starts the runtime in the node's config and the
-// kubelet. It is idempotent and safe on a healthy node.
+// RestoreRuntime rolls back an interrupted swap. It starts the runtime named in the node's config,
+// and then the kubelet. It is idempotent and safe on a healthy node.
 func RestoreRuntime(ctx context.Context, m *Machine) error {
 	recorded, err := cri.Get(m.Node.Runtime)
 	if err != nil {

@@ -14,12 +14,12 @@ const (
 	wantsDir = "/etc/systemd/system/multi-user.target.wants/"
 )
 
-// needRuntime lists the systemd units that start after the container runtime, with the type of
-// their dependency on it. A node does not count as booted without a runtime.
+// needRuntime maps each systemd unit that needs the container runtime to its dependency type.
+// kluster-booted uses Requires, because a node without a runtime does not count as booted.
 var needRuntime = map[string]string{"kubelet.service": "Wants", "kluster-booted.service": "Requires"}
 
-// enableUnits enables a runtime's units, disables those of other runtimes, and orders dependent
-// units after the runtime.
+// enableUnits enables a runtime's units, disables those of other runtimes, and makes dependent
+// units start after the runtime.
 func (m *Machine) enableUnits(runtime cri.Runtime) error {
 	for _, other := range cri.All() {
 		for _, unit := range other.Units {

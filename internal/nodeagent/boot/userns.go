@@ -57,8 +57,8 @@ func setUpUserNamespace(_ context.Context, m *Machine) error {
 	return nil
 }
 
-// restricted reports whether processes are unable to lower oom_score_adj or raise rlimits. Both
-// require CAP_SYS_RESOURCE in the host's user namespace.
+// restricted reports whether the node lacks CAP_SYS_RESOURCE in the host's user namespace. Without
+// it, processes cannot lower oom_score_adj or raise rlimits.
 func (m *Machine) restricted() bool {
 	return m.inUserNamespace() || slices.Contains(m.Node.MissingCaps, "CAP_SYS_RESOURCE") || m.boundingSet()&(1<<unix.CAP_SYS_RESOURCE) == 0
 }

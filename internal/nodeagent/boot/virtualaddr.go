@@ -14,8 +14,8 @@ import (
 const keepalivedFile = "/etc/keepalived/keepalived.conf"
 
 // keepalivedText is the template for keepalived's config. All control planes have the same
-// priority, so the virtual address only moves if its holder's API server is unready and another one
-// is ready. Failover happens 1.8 seconds after the holder's last advertisement.
+// priority, so the virtual address stays on one node until that node's API server is unready and
+// another is ready. Failover happens 1.8 seconds after the node's last VRRP advertisement.
 const keepalivedText = `# Made by kluster. What is changed here stays: systemctl reload keepalived
 global_defs {
   script_user root
@@ -45,8 +45,8 @@ vrrp_instance api {
 }
 `
 
-// apiClient is kubeadm's client certificate for API server requests to kubelets. API servers accept
-// it too.
+// apiClient is the client certificate that the API server presents to kubelets. kubeadm creates it.
+// It is also valid for requests to the API server.
 const apiClient = "/etc/kubernetes/pki/apiserver-kubelet-client"
 
 func (m *Machine) sharesAddress() bool { return m.isControlPlane() && m.Node.VirtualAddr.IsValid() }

@@ -12,7 +12,7 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
 )
 
-// writtenDir holds a copy of each file that users may edit or mount, as kluster last wrote it.
+// writtenDir holds kluster's last written version of each file that users may edit or mount.
 const writtenDir = stateDir + "/written"
 
 // checkedDirs lists the directories that "kluster create" writes files to. That command rejects
@@ -41,8 +41,8 @@ func (m *Machine) write(path, text string, mode os.FileMode) error {
 	return nil
 }
 
-// writeChanged writes a file only if text differs from the last version that kluster wrote, so that
-// user edits survive a restart. An edited file that must be replaced is saved as PATH.bak.
+// writeChanged writes a file but preserves the user's edits, as long as text is the same as in the
+// previous write. If text has changed, the edited file is saved as PATH.bak and replaced.
 func (m *Machine) writeChanged(path, text string, mode os.FileMode) error {
 	if m.isMounted(path) {
 		return m.write(path, text, mode)

@@ -1,5 +1,5 @@
-// Package bootstrap runs the commands that set up a control plane, once, on the node's first boot.
-// The commands are stored on the node and run without round trips to the host, which only waits for
+// Package bootstrap runs the commands that set up a control plane on the node's first boot. The
+// commands are stored on the node, so they need no round trips to the host. The host only waits for
 // the result.
 package bootstrap
 
@@ -32,9 +32,9 @@ type Result struct {
 // not slow down cluster creation.
 const poll = 250 * time.Millisecond
 
-// Run runs the commands stored under root ("" on a node) in order, sends their output to out, and
-// records the result. It does nothing if there are no commands or a result already exists, as after
-// a restart.
+// Run executes the bootstrap commands in order, writes their output to out, and records the result.
+// It reads them from under root ("" on a node). It does nothing if there are no commands, or if an
+// earlier boot already recorded a result.
 func Run(ctx context.Context, root string, out io.Writer) error {
 	commands, err := read(root)
 	if err != nil || len(commands) == 0 {
@@ -110,7 +110,6 @@ func runAll(ctx context.Context, commands [][]string, out io.Writer) error {
 	return nil
 }
 
-// last returns the last limit bytes of text, trimmed of white space.
 func last(text []byte, limit int) []byte {
 	return bytes.TrimSpace(text[max(0, len(text)-limit):])
 }

@@ -20,11 +20,11 @@ import (
 
 const (
 	checkInterval = time.Second
-	// crashWindow is the longest run time that counts as a crash on startup. A component that times
-	// out while waiting for another component runs longer than this.
+	// A component that exits within crashWindow is considered to have crashed on startup. A
+	// component that times out waiting for another one runs for longer than this.
 	crashWindow = 3 * time.Second
-	// restarts is the number of kubelet restarts that indicates a crash loop. It is higher than the
-	// number of restarts that a slow container runtime causes.
+	// restarts is the number of kubelet restarts that indicates a crash loop. A slow container
+	// runtime also causes restarts, but fewer.
 	restarts = 10
 	// logLines is the number of log lines to include in the error.
 	logLines = 5

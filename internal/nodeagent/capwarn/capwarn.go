@@ -1,5 +1,5 @@
-// Package capwarn records a Warning event for each pod that requests a capability that its node
-// lacks. kluster-oci starts such containers without the capability.
+// Package capwarn records a Warning event when a pod requests a capability that the node lacks.
+// kluster-oci still starts the pod's containers, but without the capability.
 package capwarn
 
 import (
@@ -80,7 +80,7 @@ func (w Warner) summarize(object any) (any, error) {
 	return out, nil
 }
 
-// dropped lists the missing capabilities that a pod requests.
+// dropped returns the capabilities that the pod requests but the node lacks.
 func (w Warner) dropped(spec *corev1.PodSpec) []string {
 	ownKernel := func(o cri.OCI) bool { return o.Sandbox != nil && o.Class() == *spec.RuntimeClassName }
 	if spec.RuntimeClassName != nil && slices.ContainsFunc(cri.AllOCI(), ownKernel) {

@@ -23,8 +23,8 @@ const (
 	awaitLimit = 24 * time.Hour
 )
 
-// runBootstrap is the service that runs on a control plane's first boot, until the cluster is
-// created.
+// runBootstrap is the service that sets up a control plane on its first boot. It exits once the
+// cluster is created.
 func runBootstrap(ctx context.Context, _ *slog.Logger) error {
 	err := bootstrap.Run(ctx, "", os.Stdout)
 	if err == nil {

@@ -22,7 +22,7 @@ import (
 
 var errFaultUsage = errors.New("usage: kluster-node fault check | start | undo ID | work ID | list | addresses")
 
-// maxOrderSize limits the size of a faultspec.Order, in bytes. Real ones are far smaller.
+// maxOrderSize limits the size of a fault request, in bytes. Real requests are far smaller.
 const maxOrderSize = 1 << 20
 
 // runFault runs a fault subcommand. The "check" and "start" subcommands read a faultspec.Order from
@@ -52,7 +52,6 @@ func runFault(ctx context.Context, log *slog.Logger, args []string) error {
 	return errFaultUsage
 }
 
-// printJSON writes v to stdout, or returns err if it is not nil.
 func printJSON(v any, err error) error {
 	if err != nil {
 		return err
@@ -60,7 +59,6 @@ func printJSON(v any, err error) error {
 	return json.NewEncoder(os.Stdout).Encode(v)
 }
 
-// withOrder reads a faultspec.Order from stdin and passes it to the callback.
 func withOrder(ctx context.Context, do func(context.Context, faultspec.Order) error) error {
 	var o faultspec.Order
 	text, err := io.ReadAll(io.LimitReader(os.Stdin, maxOrderSize))

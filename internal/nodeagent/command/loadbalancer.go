@@ -24,8 +24,8 @@ const balancerTimeout = 15 * time.Second
 // systemd. Load balancers do not handle this signal.
 const engineStop = unix.Signal(37)
 
-// initPID is the PID of the process that health-checks the API servers in the load balancer
-// container. SIGHUP makes it reread the server list.
+// initPID is PID 1 of the load balancer container. That process health-checks the API servers, and
+// rereads the server list on SIGHUP.
 const initPID = 1
 
 // balancerSignals maps received signals to the signals sent to the load balancer. TERM stops it

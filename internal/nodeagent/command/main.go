@@ -1,7 +1,7 @@
-// Package command implements kluster-node, the binary that runs inside a node. It is the
-// container's init process, which prepares the node for systemd, and it provides the small services
-// and plugins that kluster adds to a Kubernetes node. The subcommand is selected by the name the
-// binary is invoked as, or else by the first argument.
+// Package command implements kluster-node, the binary that runs inside a node. As the container's
+// init process, the binary prepares the node for systemd. It also provides the small services and
+// plugins that kluster adds to a Kubernetes node. The binary's name (argv[0]) or its first argument
+// selects the subcommand.
 package command
 
 import (
@@ -21,7 +21,6 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/inject"
 )
 
-// command is a kluster-node subcommand.
 type command struct {
 	name, help string
 	run        func(ctx context.Context, log *slog.Logger, args []string) error
@@ -84,7 +83,7 @@ func codeOf(err error) int {
 	return 1
 }
 
-// report logs err. Multi-line errors, which quote another command's output, are printed verbatim.
+// report logs err. A multi-line error quotes another command's output, so it is printed verbatim.
 func report(log *slog.Logger, err error) {
 	if text := err.Error(); strings.Contains(text, "\n") {
 		fmt.Fprintln(os.Stderr, text)

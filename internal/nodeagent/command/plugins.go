@@ -80,7 +80,6 @@ func hostLocal(path string) string {
 	return "/opt/cni/bin/host-local"
 }
 
-// tryAgainLater is the CNI error code "try again later".
 const tryAgainLater = 11
 
 // cniError writes err to w in the CNI error format.

@@ -108,9 +108,9 @@ func warnAboutCapabilities(ctx context.Context, log *slog.Logger, node nodespec.
 // holdAPIClients delays connections to this node's API server until release is called. If the
 // connections cannot be delayed, the node still starts, but more slowly.
 //
-// Connections are only delayed on the first boot. On later boots they must be refused, because the
-// kubelet queries the API for the volumes of its existing pods before it starts any pod, including
-// the API server. The kubelet only skips that query if the connection is refused.
+// Connections are only delayed on the first boot. On later boots, the kubelet queries the API for
+// the volumes of its existing pods before it starts any pod, even the API server. A delayed
+// connection would block that query, whereas a refused one makes the kubelet skip it.
 func holdAPIClients(ctx context.Context, node nodespec.Node, log *slog.Logger) (release func(context.Context)) {
 	addr, err := netip.ParseAddrPort(ownServer(node))
 	if err != nil || node.KubeadmDefaults || !bootstrap.Pending("") {
@@ -138,8 +138,8 @@ func ownServer(node nodespec.Node) string {
 	return ""
 }
 
-// nearServer returns the node's own API server, or else one chosen by a hash of the node name. It
-// returns the zero value if there are no servers.
+// nearServer returns the node's own API server. If the node has none, it picks a server by hashing
+// the node name. It returns the zero value if there are no servers.
 func nearServer(node nodespec.Node) netip.AddrPort {
 	server := ownServer(node)
 	if n := len(node.APIServers); server == "" && n > 0 {
@@ -164,8 +164,8 @@ func runNetwork(ctx context.Context, log *slog.Logger, node nodespec.Node) error
 	if node.Role == nodespec.RoleControlPlane {
 		group.Go(func() error { return serviceBalancer(log, node).Run(ctx) })
 	}
-	// Report readiness now: the goroutines wait for the kubelet, which may be ordered after this
-	// service.
+	// Report readiness now to avoid a deadlock: the goroutines wait for the kubelet, and systemd
+	// may not start the kubelet until this service is ready.
 	notifyReady(ctx, log)
 	return group.Wait()
 }

@@ -1,6 +1,6 @@
 // Package delay delays packets from a netfilter queue, as a replacement for sch_netem. An NFQUEUE
-// rule with --queue-bypass feeds the queue, so packets pass undelayed whenever there is no
-// listener, including after this process is killed.
+// rule with --queue-bypass feeds the queue. Packets therefore pass without delay when no process
+// reads the queue, for example after this process is killed.
 //
 // Packets stay in the kernel and only their IDs are sent to user space. Their order is preserved.
 package delay
@@ -21,7 +21,8 @@ type Config struct {
 	Delay, Jitter time.Duration
 }
 
-// MaxDelay is the longest delay for which a fast connection's packets still fit in the queue.
+// MaxDelay is the longest supported delay. With a longer one, a fast connection overflows the
+// queue.
 const MaxDelay = 10 * time.Second
 
 // maxPackets is the queue length. Further packets are dropped, as on a slow link.
@@ -35,7 +36,6 @@ type kernelQueue interface {
 	accept(last uint32) error
 }
 
-// held is a queued packet.
 type held struct {
 	id  uint32
 	due time.Time
@@ -100,7 +100,6 @@ func receive(ctx context.Context, c Config, q kernelQueue, waiting chan<- held) 
 	}
 }
 
-// jitter returns a random duration between -limit and limit.
 func jitter(limit time.Duration) time.Duration {
 	return rand.N(2*limit+1) - limit
 }

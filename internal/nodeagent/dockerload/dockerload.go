@@ -9,9 +9,9 @@
 // For each image in the stream, this package sends Docker an archive of pipes with an extra top
 // layer. Docker blocks on that layer (see the session type). The blocked load creates no image, but
 // it protects its layers from garbage collection. Once all layers are unpacked, the rest of the
-// stream is loaded as is: Docker finds every layer and tags the images. The blocked loads are then
-// aborted. They also abort if this process dies, because its pipes close. Docker cleans up all
-// temporary files itself.
+// stream is loaded unchanged. Docker already has every layer by then, so it only creates and tags
+// the images. The blocked loads are then aborted. They also abort if this process dies, because its
+// pipes close. Docker cleans up all temporary files itself.
 package dockerload
 
 import (
@@ -52,35 +52,34 @@ func (e Engine) Load(ctx context.Context, stream *os.File) error {
 	return e.post(ctx, archive)
 }
 
-// load is the state of one Load call.
 type load struct {
 	engine Engine
 	in     *os.File
 	stream *imagestream.Receiver
-	// entries holds the stream's non-layer files in stream order. texts indexes them by name.
+	// The entries field holds the stream's non-layer files in order. The texts field indexes them.
 	entries []entry
 	texts   map[string][]byte
 
 	// places lists the layers of all images in the order in which Docker reads them.
 	places []place
 	// requests delivers Docker's layer requests. It is closed after the last request, or after an
-	// error is stored in failed.
+	// error is stored in the "failed" field.
 	requests     chan *layerRequest
 	failed       error
 	stopSessions func() // stops the goroutine that runs the sessions
 	now          *layerRequest
-	// saved maps layer names to the temporary files of layers that Docker has not requested yet.
+	// saved holds the layers that arrived before Docker requested them. It maps each layer name to
+	// a temporary file.
 	saved map[string]string
 }
 
 // place is one occurrence of a layer in an image.
 type place struct {
 	file string
-	// again is true if an earlier image has the same layer chain.
+	// again is true if an earlier image has this layer on top of the same parent layers.
 	again bool
 }
 
-// read consumes the whole stream.
 func (l *load) read(ctx context.Context) error {
 	for {
 		f, err := l.stream.Next()
@@ -104,7 +103,7 @@ func (l *load) read(ctx context.Context) error {
 	}
 }
 
-// text reads a file that is not a layer into memory.
+// The text method reads a non-layer file into memory.
 func (l *load) text(f imagestream.Received) error {
 	left := int64(maxMetadataSize) - f.Size
 	for _, t := range l.texts {
@@ -150,7 +149,7 @@ func (l *load) begin(ctx context.Context, f imagestream.Received) error {
 	return nil
 }
 
-// layer passes a layer from the stream to Docker, or saves it until Docker requests it.
+// The layer method passes a layer to Docker, or saves it until Docker requests it.
 func (l *load) layer(f imagestream.Received) error {
 	if l.stopSessions == nil {
 		return errors.New("reading the stream: found a layer before the load plan")
@@ -169,8 +168,8 @@ func (l *load) layer(f imagestream.Received) error {
 	return l.save(f)
 }
 
-// feed sends Docker the requested layers that were saved earlier. It returns the first request for
-// a layer that is not saved, or nil if there are no more requests.
+// feed answers Docker's layer requests from the saved layers. It stops at the first request for a
+// layer that is not saved, and returns that request. It returns nil if no requests remain.
 func (l *load) feed() (*layerRequest, error) {
 	for {
 		if l.now == nil {
@@ -189,8 +188,7 @@ func (l *load) feed() (*layerRequest, error) {
 	}
 }
 
-// needed reports whether Docker may still request a layer file, starting from the given index in
-// l.places.
+// needed reports whether Docker may still request a layer file. It checks only l.places[at:].
 func (l *load) needed(file string, at int) bool {
 	return slices.Contains(l.places[at:], place{file: file, again: false})
 }
@@ -252,7 +250,6 @@ func (l *load) complete() error {
 	return err
 }
 
-// entry is a file in a tar archive.
 type entry struct {
 	header tar.Header
 	data   []byte

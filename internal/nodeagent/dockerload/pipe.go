@@ -13,8 +13,8 @@ import (
 // pipeSize is the requested pipe capacity.
 const pipeSize = 1 << 20
 
-// pipePause is how long to sleep when a pipe is full or empty. A blocking write would instead wake
-// up each time Docker reads a page. Docker reads 100 to 500 kB during one pause.
+// pipePause is how long to sleep when a pipe is full or empty. Sleeping is cheaper than a blocking
+// write, which wakes up for every page that Docker reads. Docker reads 100 to 500 kB per pause.
 const pipePause = 2 * time.Millisecond
 
 // errReaderClosed is returned when the read end of a pipe is closed.

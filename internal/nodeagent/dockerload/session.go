@@ -22,14 +22,14 @@ import (
 )
 
 const (
-	// poll is how often to check whether Docker has opened the next pipe. allPolls is the number of
-	// polls between checks of all remaining pipes.
+	// poll is how often to check whether Docker has opened the next pipe. Once every allPolls
+	// polls, all remaining pipes are checked.
 	poll     = 4 * time.Millisecond
 	allPolls = 8
 	// abortTimeout is how long to wait for an aborted load to finish.
 	abortTimeout = 5 * time.Second
-	// markPrefix is the name prefix of a session's marker file. An unlocked marker older than
-	// orphanAge belongs to a killed process.
+	// markPrefix is the name prefix of a session's marker file. If a marker is unlocked and older
+	// than orphanAge, its process was killed.
 	markPrefix = "kluster-load-"
 	orphanAge  = time.Minute
 )
@@ -38,8 +38,8 @@ const (
 var badGzip = []byte{0x1f, 0x8b, 0x08}
 
 // session is one Docker load of an archive whose layers are named pipes. The archive holds one
-// image plus a dummy top layer. Docker blocks on the dummy's pipe until the session ends, and then
-// reads invalid data and fails.
+// image plus a dummy top layer. Docker blocks on the dummy layer's pipe until the session ends. It
+// then receives invalid data, so the load fails.
 type session struct {
 	temp, mark string
 	// dir is the directory where Docker extracted the archive, or "" until it is found.

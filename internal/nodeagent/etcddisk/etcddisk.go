@@ -2,9 +2,9 @@
 // filling the host's disk. The file system is an image file stored in etcd's volume and mounted
 // over it.
 //
-// An etcd member that restarts with stale data has forgotten its votes and acknowledged writes. So
-// exactly one copy of the data is authoritative at all times, even after a crash. The image's name
-// in Dir identifies that copy, and changes by atomic rename:
+// An etcd member that restarts with stale data loses its votes and the writes that it acknowledged.
+// Exactly one copy of the data must therefore be authoritative at all times, even after a crash.
+// The image file in Dir is renamed atomically, and its name shows which copy is authoritative:
 //
 //	new-image  the volume; the image is still being populated
 //	image      the image; any member directory in the volume is stale
@@ -40,8 +40,8 @@ const (
 	newImage, image, oldImage = "new-image", "image", "old-image"
 	newMember                 = "new-member"
 
-	// volume is a second mount point of etcd's volume, which stays accessible while the image
-	// covers DataDir. copyMount is where the image is mounted for copying.
+	// volume is a second mount point of etcd's volume. It stays accessible while the image is
+	// mounted over DataDir. copyMount is where the image is mounted for copying.
 	volume    = "/run/kluster/etcd-volume"
 	copyMount = "/run/kluster/etcd-image"
 	// Filler is the file that uses up the image's free space.
@@ -78,7 +78,7 @@ func (d Disk) volume() string {
 
 func (d Disk) in(name string) string { return filepath.Join(d.volume(), Dir, name) }
 
-// Moved reports whether MoveToImage has left anything for MoveBack to undo.
+// Moved reports whether MoveBack is needed, because MoveToImage has at least partly run.
 func (d Disk) Moved() bool {
 	return files.Exists(filepath.Join(d.volume(), Dir)) || isMountPoint(d.path(volume))
 }

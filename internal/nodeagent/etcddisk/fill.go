@@ -13,9 +13,9 @@ import (
 // block is the allocation unit of the image's file system.
 const block = 4 << 10
 
-// Fill uses up the image's free space, so that etcd's next write fails. It also takes away the
-// space that etcd preallocated for its WAL, because etcd could otherwise keep writing for a long
-// time. etcd must be paused with SIGSTOP, because Fill treats trailing zeros as unwritten.
+// Fill uses up the image's free space, so that etcd's next write fails. It also deallocates etcd's
+// preallocated WAL space, which would let etcd keep writing for a long time. Fill assumes that
+// trailing zeros are unused, so etcd must be paused with SIGSTOP during the call.
 func (d Disk) Fill() error {
 	if !d.covered() {
 		return errors.New("etcd's data is not on a temporary file system")

@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A node's /dev may lack loop devices, so they are created on demand. They are shared with the
-// host, and each is freed automatically when unused, even if the node is killed.
+// A node's /dev may lack loop devices, so they are created on demand. The devices are shared with
+// the host. The kernel frees each one when it is no longer used, even if the node is killed.
 
 const (
 	loopControl      = "/dev/loop-control"
@@ -21,7 +21,6 @@ const (
 	loopTries = 20
 )
 
-// checkLoop checks that loop devices are available.
 func checkLoop() error {
 	_, err := freeLoop()
 	return err

@@ -1,5 +1,5 @@
-// Package files holds the node agent's file helpers. Its writes are atomic, so that neither
-// concurrent readers nor a crash of this process can expose a partial change.
+// Package files holds the node agent's file helpers. Writes are atomic: readers never see a partial
+// file, even if this process crashes.
 package files
 
 import (

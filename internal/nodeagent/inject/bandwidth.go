@@ -20,8 +20,7 @@ const (
 	rateQueue, rateClass = "1f:", "1f:1"
 	// burst is the burst size in bytes. Packets between containers can be up to 64 KiB.
 	burst = 64 << 10
-	// The queue holds the traffic of one second divided by queueDivisor, but at least
-	// minQueueBytes.
+	// The queue holds 1/queueDivisor seconds of traffic, and at least minQueueBytes.
 	queueDivisor  = 4
 	minQueueBytes = 2 * burst
 )

@@ -29,7 +29,7 @@ const (
 	etcdStartTimeout = 40 * time.Second
 )
 
-// pidsOf returns the PIDs of a control plane component, by its name in faultspec.
+// pidsOf returns the PIDs of a control plane component. The name is one that faultspec defines.
 func (m *Machine) pidsOf(name string) ([]int, error) {
 	p, _ := faultspec.GetProcess(name)
 	return m.findProcesses(p)
@@ -84,9 +84,9 @@ func (m *Machine) withoutEtcd(ctx context.Context, do func() error) error {
 	return m.run(ctx, "systemctl", "start", kubelet)
 }
 
-// killAPIServer kills the node's API server, which is useless without the local etcd. If the API
-// server kept running, etcd would wait for its connections before shutting down. The restarted
-// kubelet would also hang on its Node request instead of starting etcd.
+// killAPIServer kills the node's API server, which is useless without the local etcd. A running API
+// server would cause two problems. etcd would wait for its connections before shutting down. The
+// restarted kubelet would hang on a request for its Node instead of starting etcd.
 func (m *Machine) killAPIServer() error {
 	pids, err := m.pidsOf("apiserver")
 	return errors.Join(err, m.killAll(pids))

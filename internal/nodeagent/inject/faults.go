@@ -1,6 +1,6 @@
-// Package inject injects and undoes faults inside a node. Before it changes anything, it schedules
-// the undo with a systemd timer, so recovery does not depend on the host. Active faults are
-// recorded under /run, so a node restart clears both the fault and its record.
+// Package inject injects and undoes faults inside a node. Before injecting a fault, it creates a
+// systemd timer that will revert the fault, so recovery does not depend on the host. Active faults
+// are recorded under /run, so a node restart clears both the fault and its record.
 package inject
 
 import (
@@ -30,7 +30,6 @@ type Machine struct {
 	Log   *slog.Logger
 }
 
-// run runs a command and discards its output.
 func (m *Machine) run(ctx context.Context, name string, args ...string) error {
 	_, err := m.Output(ctx, "", name, args...)
 	return err
@@ -105,10 +104,11 @@ func (m *Machine) Check(ctx context.Context, o faultspec.Order) error {
 	return k.check(ctx, m, o)
 }
 
-// Start schedules the undo of a fault and then injects the fault. On failure it rolls back
-// immediately.
+// Start creates the timer that reverts a fault, and then injects the fault. If the injection fails,
+// Start reverts it immediately.
 func (m *Machine) Start(ctx context.Context, o faultspec.Order) error {
-	// One-shot faults need no record, and the load balancer has nowhere to store one.
+	// A one-shot fault needs no record. On a load balancer, there is nowhere to store a record
+	// anyway.
 	if !o.Lasts() {
 		if err := m.Check(ctx, o); err != nil {
 			return err
@@ -126,7 +126,7 @@ func (m *Machine) Start(ctx context.Context, o faultspec.Order) error {
 	})
 }
 
-// do records a fault, schedules its undo, and then injects the fault.
+// The do method records a fault, creates the timer that reverts it, and then injects it.
 func (m *Machine) do(ctx context.Context, k kind, o faultspec.Order) error {
 	if err := m.record(o); err != nil {
 		return err

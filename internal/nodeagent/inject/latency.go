@@ -13,8 +13,8 @@ import (
 
 // Latency is added to incoming packets: an NFQUEUE rule passes them to a process that delays them
 // (see package delay). sch_netem is not used, because fewer kernels have it, it affects a whole
-// interface, and it only delays outgoing packets. Queueing outgoing packets would not work either:
-// TCP stops sending while about two of its packets have not left the machine.
+// interface, and it only delays outgoing packets. NFQUEUE cannot be used for outgoing packets,
+// because TCP stops sending once about two packets are queued on the sender.
 
 // delayQueue is the NFQUEUE number. A node has at most one latency fault at a time.
 const delayQueue = 27641
@@ -32,8 +32,8 @@ var families = []struct {
 	name, restore string
 }{{true, "iptables", "iptables-restore"}, {false, "ip6tables", "ip6tables-restore"}}
 
-// checkLatency adds and removes the rules, which is the only way to test kernel support. They have
-// no effect while the queue has no listener.
+// checkLatency tests kernel support in the only possible way: it adds the rules and removes them.
+// The rules do not affect traffic, because no process reads the queue yet.
 func checkLatency(ctx context.Context, m *Machine, o faultspec.Order) error {
 	if c, err := delayOf(o); err != nil {
 		return err
@@ -114,7 +114,6 @@ func delayOf(o faultspec.Order) (delay.Config, error) {
 	return c, nil
 }
 
-// delayPackets is the worker that delays packets.
 func delayPackets(ctx context.Context, m *Machine, o faultspec.Order) error {
 	c, err := delayOf(o)
 	if err != nil {

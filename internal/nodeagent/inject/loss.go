@@ -15,9 +15,9 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/nft"
 )
 
-// Packet loss must be invisible to the sender, but local senders notice a drop rule on egress: UDP
-// gets an error, and TCP does not count the packet as sent. Outgoing packets are therefore
-// discarded by forwarding them to the sink, which is a link that is down.
+// The sender must not notice that a packet was lost. An egress drop rule would be noticed: UDP gets
+// an error, and TCP does not count the packet as sent. Outgoing packets are therefore forwarded to
+// a "sink" link, which is down and discards them.
 const (
 	sink    = "kluster-sink"
 	sinkEnd = "kluster-sink-e" // the sink's veth peer

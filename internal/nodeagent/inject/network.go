@@ -78,7 +78,6 @@ var linksTo = func(peers []faultspec.Peer) ([]string, error) {
 	return slices.Compact(names), nil
 }
 
-// setRules applies nftables rules.
 func (m *Machine) setRules(ctx context.Context, text string) error {
 	_, err := m.Output(ctx, text, "nft", "--file", "-")
 	return err

@@ -17,8 +17,8 @@ import (
 func faultTable(id string) string { return "kluster_fault_" + id }
 
 const (
-	// Hook priorities. onArrival runs before conntrack and NAT, so it sees packets as the peer sent
-	// them. onLeaving runs after both.
+	// These are netfilter hook priorities. onArrival is before conntrack and NAT, so its rules see
+	// packets as the peer sent them. onLeaving is after both.
 	onArrival = -450
 	onLeaving = 450
 )
@@ -68,8 +68,8 @@ func partitionRules(o faultspec.Order) (string, error) {
 	return filterRules(o, "counter drop", "counter drop")
 }
 
-// filterRules returns nft input for two nftables statements. The arrival statement applies to
-// traffic from the peers and their pods, and the leaving statement applies to traffic to them.
+// filterRules returns nft input that applies two statements. The "arrival" statement handles
+// traffic from the peers and their pods. The "leaving" statement handles traffic to them.
 func filterRules(o faultspec.Order, arrival, leaving string) (string, error) {
 	from, to, err := peerPrefixes(o)
 	if err != nil {

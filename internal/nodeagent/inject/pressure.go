@@ -16,7 +16,6 @@ import (
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
 )
 
-// burnCPU keeps CPUs busy.
 func burnCPU(ctx context.Context, m *Machine, o faultspec.Order) error {
 	n := runtime.NumCPU()
 	if text := o.Params[faultspec.ParamCPUs]; text != "" {
@@ -83,8 +82,8 @@ var memoryFiles = [][2]string{
 	{"/sys/fs/cgroup/memory/memory.limit_in_bytes", "/sys/fs/cgroup/memory/memory.usage_in_bytes"},
 }
 
-// freeMemory returns how much memory the node can still allocate: the host's available memory minus
-// hostReserve, capped by the node's limit.
+// freeMemory returns how much memory the node can still allocate. This is the host's available
+// memory minus hostReserve, but no more than the node's memory limit allows.
 func (m *Machine) freeMemory() (free int64, limited bool, err error) {
 	host, err := m.available()
 	if err != nil {

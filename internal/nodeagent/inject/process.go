@@ -60,8 +60,8 @@ func killAgain(ctx context.Context, m *Machine, o faultspec.Order) error {
 	return nil
 }
 
-// restart immediately restarts a process that was killed repeatedly. Otherwise systemd would give
-// up on some units, and the kubelet would back off for up to five minutes.
+// restart starts a process again right after a repeated-kill fault. Without this, systemd would
+// leave some units failed, and the kubelet would back off for up to five minutes.
 func restart(ctx context.Context, m *Machine, o faultspec.Order) error {
 	p, _ := faultspec.GetProcess(o.Params[faultspec.ParamProcess])
 	units, err := m.unitsOf(p)
@@ -125,8 +125,8 @@ func (m *Machine) pidsToKill(ctx context.Context, o faultspec.Order) ([]int, err
 	return pids, nil
 }
 
-// findProcesses returns the PIDs whose comm matches p's executable. If p runs as a static pod, only
-// processes in static pods match.
+// findProcesses returns the PIDs whose name (/proc/PID/comm) matches p's executable. If p runs as a
+// static pod, processes outside static pods are ignored.
 func (m *Machine) findProcesses(p faultspec.Process) ([]int, error) {
 	entries, err := os.ReadDir(m.path("/proc"))
 	if err != nil {

@@ -45,7 +45,6 @@ func (m *Machine) record(o faultspec.Order) error {
 	return nil
 }
 
-// read returns a fault's record.
 func (m *Machine) read(id string) (o faultspec.Order, found bool, err error) {
 	err = files.ReadJSON(m.file(id), &o)
 	if errors.Is(err, os.ErrNotExist) {

@@ -22,8 +22,8 @@ const (
 	workerStartTimeout = "20s"
 )
 
-// arm creates a systemd timer that undoes the fault when it expires and retries until the undo
-// succeeds.
+// arm creates a systemd timer that reverts the fault when the fault expires. A failed attempt is
+// retried until it succeeds.
 func (m *Machine) arm(ctx context.Context, o faultspec.Order) error {
 	return m.run(ctx, "systemd-run", "--quiet", "--collect", "--unit="+faultspec.UndoUnit(o.ID),
 		"--on-active="+seconds(o), "--timer-property=AccuracySec=100ms",

@@ -21,7 +21,7 @@ import (
 // dataDir holds host-local's leases. It is on tmpfs because no pod survives a node restart.
 const dataDir = "/run/cni-ipam-state"
 
-// poll is how often ADD checks for the pod CIDRs.
+// poll is how often the CNI ADD command checks for the pod CIDRs.
 const poll = 50 * time.Millisecond
 
 // Request is one invocation of the plugin.
@@ -35,8 +35,8 @@ type Request struct {
 // ErrNoRanges is returned when the node did not get its pod CIDRs in time.
 var ErrNoRanges = errors.New("the node has no pod CIDR yet")
 
-// Delegate returns the config to pass to host-local. ok is false if host-local need not be called.
-// ADD waits for the pod CIDRs until ctx is done.
+// Delegate returns the config to pass to the host-local plugin. If ok is false, the caller should
+// skip host-local. For a CNI ADD command, Delegate waits for the pod CIDRs until ctx is done.
 func Delegate(ctx context.Context, r Request) (config []byte, ok bool, err error) {
 	if r.Command == "VERSION" {
 		return r.Config, true, nil
@@ -46,15 +46,15 @@ func Delegate(ctx context.Context, r Request) (config []byte, ok bool, err error
 		return nil, false, fmt.Errorf("%w: %w", ErrNoRanges, err)
 	}
 	if len(ranges) == 0 {
-		// A node restart clears both the CIDRs and the leases, so there is nothing to release.
+		// The node has no CIDRs, so it has no leases to release either: a restart clears both.
 		return nil, false, nil
 	}
 	config, err = rewrite(r.Config, ranges)
 	return config, true, err
 }
 
-// ranges reads the node's pod CIDRs. If they are not published yet, ADD waits, CHECK fails, and
-// other commands get nil.
+// ranges reads the node's pod CIDRs. If they are not published yet, the result depends on the CNI
+// command: ADD waits, CHECK fails, and other commands get nil.
 func ranges(ctx context.Context, r Request) ([]netip.Prefix, error) {
 	for {
 		var published nodespec.PodRanges

@@ -15,9 +15,9 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-// minBackoff and maxBackoff bound the delay between list attempts. A node's RBAC permissions are
-// granted seconds after a new cluster's API comes up, and client-go's default backoff would wait up
-// to 30 seconds.
+// minBackoff and maxBackoff bound the delay between list attempts. In a new cluster, lists fail for
+// a few seconds until the node gets its RBAC permissions. client-go's default backoff would then
+// wait up to 30 seconds.
 const (
 	minBackoff = 250 * time.Millisecond
 	maxBackoff = 2 * time.Second
@@ -35,9 +35,9 @@ type Objects[T runtime.Object] struct {
 	Stop func()
 }
 
-// Follow lists and watches objects until ctx is done or Stop is called. It transforms each object
-// with the keep function before caching it. It signals the wake channel after each list and
-// whenever a cached object changes.
+// Follow lists and watches objects until ctx is done or Stop is called. Each object is passed
+// through the "keep" function before it is cached. Follow signals the "wake" channel after each
+// list and whenever a cached object changes.
 func Follow[T runtime.Object](ctx context.Context, source cache.ListerWatcher, keep cache.TransformFunc, wake chan<- struct{}, log *slog.Logger) *Objects[T] {
 	ctx, cancel := context.WithCancel(ctx)
 	o := &Objects[T]{Store: cache.NewStore(cache.DeletionHandlingMetaNamespaceKeyFunc), keep: keep, wake: wake}

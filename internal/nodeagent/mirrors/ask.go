@@ -16,7 +16,7 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
-// target is the registry that a client addressed.
+// target is the registry that a client's request is meant for.
 type target struct {
 	scheme, host string // "https", "registry.example:5000"
 	of           string // the registry's name in image references
@@ -61,8 +61,8 @@ func (p *proxy) target(scheme, host string) (target, error) {
 // scheme.
 const api = "/v2/"
 
-// serveRegistry serves a registry request from the mirrors, and falls back to the registry. Write
-// requests go only to the registry. Ping requests go to the registry first.
+// serveRegistry answers a request from the mirrors, and falls back to the upstream registry. Writes
+// go only to the upstream registry. Pings try the upstream registry before the mirrors.
 func (p *proxy) serveRegistry(w http.ResponseWriter, r *http.Request, t target) {
 	var failures []string
 	try := func(ctx context.Context, e *cri.Endpoint, good func(code int) bool) bool {
@@ -136,7 +136,6 @@ func (p *proxy) send(ctx context.Context, r *http.Request, t target, e *cri.Endp
 // hopByHop lists the headers that a proxy must not forward.
 var hopByHop = []string{"Connection", "Proxy-Connection", "Proxy-Authorization", "Keep-Alive", "Te", "Trailer", "Transfer-Encoding", "Upgrade"}
 
-// copyResponse copies resp to w.
 func copyResponse(w http.ResponseWriter, resp *http.Response) {
 	for name, values := range resp.Header {
 		if !slices.Contains(hopByHop, name) {

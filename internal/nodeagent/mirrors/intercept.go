@@ -8,7 +8,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// targetConn is a client connection and the registry that the client addressed.
+// targetConn pairs a client connection with the registry that the client wants to reach.
 type targetConn struct {
 	net.Conn
 	target target

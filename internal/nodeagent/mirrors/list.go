@@ -3,8 +3,8 @@
 //
 // Docker sends all pulls through the proxy (HTTPS_PROXY). Traffic to registries without mirrors is
 // tunneled and stays encrypted end to end. For other registries, the proxy terminates TLS with
-// certificates from a per-node CA that only Docker trusts. Mirrors can therefore change while
-// Docker is running, without affecting the node's name resolution or pods.
+// certificates from a per-node CA that only Docker trusts. With this design, mirrors can change
+// while Docker is running. The node's DNS and its pods are not affected.
 package mirrors
 
 import (

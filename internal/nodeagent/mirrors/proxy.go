@@ -20,13 +20,13 @@ import (
 
 // Timing holds the proxy's timeouts.
 type Timing struct {
-	// Dial limits connection setup. Response limits the wait for response headers from a mirror,
-	// which may have to fetch the content first. Probe limits the wait for the registry to answer a
-	// ping. After that timeout, the ping is sent to the mirrors.
+	// Dial is the connection timeout. Response is the timeout for a mirror's response headers; the
+	// mirror may have to fetch the content first. Probe is how long the registry has to answer a
+	// ping before the ping is sent to the mirrors.
 	Dial, Response, Probe time.Duration
 }
 
-// DefaultTiming suits nearby mirrors and possibly distant registries.
+// DefaultTiming assumes that mirrors are nearby and that registries may be far away.
 var DefaultTiming = Timing{Dial: 5 * time.Second, Response: time.Minute, Probe: 4 * time.Second}
 
 // Config configures the proxy.
@@ -41,7 +41,6 @@ type Config struct {
 	Log    *slog.Logger
 }
 
-// proxy is an HTTP proxy.
 type proxy struct {
 	Config
 	dialer    *net.Dialer
@@ -62,10 +61,9 @@ func newProxy(c Config) *proxy {
 	}
 }
 
-// headerTimeout is the timeout for reading request headers.
 const headerTimeout = 30 * time.Second
 
-// Serve runs the proxy until ctx is done, which is not an error.
+// Serve runs the proxy until ctx is done. Cancellation is not reported as an error.
 func Serve(ctx context.Context, config Config, l net.Listener) error {
 	return newProxy(config).serve(ctx, l)
 }

@@ -64,7 +64,6 @@ func (p *proxy) dialVia(ctx context.Context, via *url.URL, host string) (net.Con
 	return conn, nil
 }
 
-// defaultPorts maps URL schemes to their default ports.
 var defaultPorts = map[string]string{"http": "80", "https": "443"}
 
 func (p *proxy) dialProxy(ctx context.Context, via *url.URL) (net.Conn, error) {
@@ -92,7 +91,8 @@ func sendConnect(conn net.Conn, user *url.Userinfo, host string, within time.Dur
 	if err := request.Write(conn); err != nil {
 		return err
 	}
-	// The client sends the first bytes in the tunnel, so this reader cannot buffer any tunnel data.
+	// No tunnel data can be lost in this reader's buffer, because the server sends nothing until
+	// the client does.
 	resp, err := http.ReadResponse(bufio.NewReader(conn), request)
 	if err != nil {
 		return err

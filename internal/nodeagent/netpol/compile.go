@@ -26,7 +26,8 @@ type State struct {
 
 // Plan describes the rules that enforce the policies of a node's pods.
 type Plan struct {
-	// Ingress and Egress map each address of the node's isolated pods to the name of its Group.
+	// Ingress and Egress map the IP of each isolated pod on this node to the name of the pod's
+	// Group.
 	Ingress, Egress map[netip.Addr]string
 	Groups          map[string]Group
 	// Peers holds named sets of pod addresses. Ports holds named sets of address and port pairs.
@@ -36,7 +37,7 @@ type Plan struct {
 	Problems []string
 }
 
-// Group represents the pods that are selected by the same policies in one direction.
+// Group is a set of pods that share the same ingress policies, or the same egress policies.
 type Group struct {
 	Direction networkingv1.PolicyType
 	Policies  []string // namespace/name
@@ -54,7 +55,7 @@ type Rule struct {
 	// Protocol and Ports match the packet's protocol and destination port.
 	Protocol corev1.Protocol
 	Ports    []PortRange
-	// Named is the name of a set of destination address and port pairs.
+	// Named is used for named ports. It identifies a set of (destination address, port) pairs.
 	Named string
 }
 
@@ -62,8 +63,8 @@ type Rule struct {
 type PortRange struct{ First, Last uint16 }
 
 // Compile computes the plan for the node's pods. It follows the networking.k8s.io/v1 semantics: a
-// pod selected by a policy is isolated in that policy's directions, and traffic is allowed if any
-// of the pod's policies allows it. Host-network pods are ignored, both as targets and as peers.
+// policy isolates the pods that it selects, for ingress, egress or both. Traffic is then allowed if
+// any of the pod's policies allows it. Host-network pods are ignored, both as targets and as peers.
 func Compile(w State) Plan {
 	c := &compiler{
 		plan: Plan{
@@ -195,8 +196,8 @@ func (c *compiler) group(by []policy, direction networkingv1.PolicyType) string 
 	return name
 }
 
-// name returns an nftables object name that consists of the kind and a short hash of the other
-// arguments. It uses a hash because nftables limits the length of names.
+// The name function returns an nftables object name: the kind plus a short hash of the other
+// arguments. A hash is needed because nftables limits the length of names.
 func name(kind string, of ...string) string {
 	sum := sha256.Sum256([]byte(strings.Join(of, "\n")))
 	return kind + "-" + hex.EncodeToString(sum[:6])
@@ -398,8 +399,8 @@ func (c *compiler) portSet(protocol corev1.Protocol, port string) string {
 	return set
 }
 
-// numbers resolves a named port in a pod. It includes init containers, because sidecars can have
-// ports.
+// numbers returns the port numbers that a port name refers to in a pod. It also searches init
+// containers, because sidecars can have ports.
 func numbers(p *corev1.Pod, protocol corev1.Protocol, port string) []uint16 {
 	var found []uint16
 	for _, c := range slices.Concat(p.Spec.Containers, p.Spec.InitContainers) {

@@ -41,8 +41,8 @@ func (e startingPods) waiting() bool {
 	return false
 }
 
-// join returns the given pods, with the IPs added that the API does not report yet. It stops
-// tracking a starting pod once the API reports its IPs or the pod is deleted.
+// join returns the given pods and fills in the IPs that the API does not report yet. It stops
+// tracking a starting pod once the API reports the pod's IPs or the pod is deleted.
 func (e startingPods) join(pods []*corev1.Pod) []*corev1.Pod {
 	if len(e) == 0 {
 		return pods
@@ -111,8 +111,8 @@ func (a *startingPod) missing(p *corev1.Pod) []corev1.PodIP {
 	return all
 }
 
-// settle releases the pods whose policies are now enforced. The none argument means that the
-// cluster has no policies, in which case all pods are released.
+// settle unblocks the pods whose policies are now enforced. If the "none" argument is true, the
+// cluster has no policies, so all pods are unblocked.
 func (e startingPods) settle(none bool) {
 	for _, a := range e {
 		if none || a.seen {
@@ -124,7 +124,6 @@ func (e startingPods) settle(none bool) {
 	}
 }
 
-// dueForLookup returns the pods that are due for a direct API lookup.
 func (e startingPods) dueForLookup() (all []*startingPod) {
 	for _, a := range e {
 		if !a.released && !a.seen && !a.lookingUp && time.Since(a.since) > lookupAfter {

@@ -22,10 +22,10 @@ import (
 
 // Gate blocks pod startup until the pod's policies are enforced. The API only reports a pod's IPs
 // after the pod is running, so the IPAM plugin sends them to the Gate earlier, over a Unix socket.
-// The socket only exists while the cluster has policies, so other clusters see no delay.
+// In a cluster without policies, the socket does not exist and pods start without delay.
 type Gate struct {
 	// Socket is the socket's path. Mark is the path of a marker file that exists while the gate is
-	// enabled. The marker survives a node restart, which matters because pods then start before the
+	// enabled. The marker keeps the gate enabled after a node restart, when pods start before the
 	// policies have been listed.
 	Socket, Mark string
 	Log          *slog.Logger
@@ -117,7 +117,6 @@ func (g *Gate) close() {
 	}
 }
 
-// requestTimeout is the timeout for reading a request.
 const requestTimeout = time.Second
 
 // serve accepts connections until the listener is closed.

@@ -2,8 +2,8 @@
 // watches the API, compiles a plan of rules, and applies each change to a dedicated nftables table
 // in one transaction.
 //
-// While the cluster has no policies, only policies are watched. The cluster-wide pod and namespace
-// watches start with the first policy.
+// NetworkPolicies are always watched. The cluster-wide watches on pods and namespaces start only
+// when the first policy appears.
 package netpol
 
 import (
@@ -47,14 +47,14 @@ type Service struct {
 
 	startingPods startingPods
 	lookupResult chan lookupResult
-	// set is the table's current content, or nil if unknown.
+	// The set field holds the rules that are currently in the nftables table, or nil if unknown.
 	set *Rules
 	// problems holds the policy errors that were last logged.
 	problems string
 }
 
-// Run enforces policies until ctx is done. It leaves the table in place for running pods, and the
-// next Run takes it over.
+// Run enforces policies until ctx is done. On exit it leaves the nftables table in place, so that
+// running pods stay protected. The next Run takes over that table.
 func (s *Service) Run(ctx context.Context) {
 	wake := make(chan struct{}, 1)
 	defer s.Gate.close()
@@ -89,11 +89,10 @@ func (s *Service) Run(ctx context.Context) {
 	}
 }
 
-// lookupTimeout is the timeout for a direct pod lookup.
 const lookupTimeout = 5 * time.Second
 
-// ask looks up a pod that has not appeared in the watch, which can lag after an API outage. The pod
-// may start without policies only if it does not exist in the API, like a new static pod.
+// ask fetches a pod directly from the API, because the watch can lag after an API outage. The pod
+// may start without policies only if the API does not have it, as with a new static pod.
 func (s *Service) ask(ctx context.Context, a *startingPod) {
 	lookups, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()

@@ -143,8 +143,8 @@ func (r Rules) matches(p Plan, rule Rule, direction networkingv1.PolicyType) []s
 
 func word(p corev1.Protocol) string { return strings.ToLower(string(p)) }
 
-// block returns the expressions for an ipBlock. A /0 becomes an explicit family match, because nft
-// would otherwise drop the family from the condition.
+// block returns the match expressions for an ipBlock. For a /0 CIDR it matches on the IP family
+// instead, because nft would optimize the address match away and match both families.
 func block(f family, other string, rule Rule) []string {
 	words := []string{fmt.Sprintf("%s %s %s", f.name, other, rule.Block)}
 	if rule.Block.Bits() == 0 {
@@ -178,7 +178,8 @@ func protocol(rule Rule) string {
 	return fmt.Sprintf("%s dport { %s }", word(rule.Protocol), strings.Join(ports, ", "))
 }
 
-// peers creates the set of a peer's addresses in one IP family and returns its name.
+// The peers method creates an nftables set of peer addresses for one IP family and returns its
+// name.
 func (r Rules) peers(f family, name string, p Plan) string {
 	elements := r.set(name+"-"+f.suffix, "set", f.typ)
 	for _, addr := range p.Peers[name] {
@@ -213,8 +214,8 @@ func (r Rules) Replace() string {
 }
 
 // Update returns "nft -f -" input that changes the table from the previous rules to r in one
-// transaction. It returns "" if nothing changed. Neither set of rules may be empty, since the table
-// must exist in both states.
+// transaction. It returns "" if nothing changed. Both the old and the new rules must be non-empty,
+// because Update cannot create or delete the table.
 func (r Rules) Update(before Rules) string {
 	var b strings.Builder
 	say := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
@@ -267,7 +268,8 @@ func onlyIn[K cmp.Ordered, V any](a, b map[K]V) []K {
 	})
 }
 
-// elementDiff returns the elements to remove and to add. An element whose value changed is in both.
+// elementDiff returns the elements to remove and to add. An element whose value changed appears in
+// both lists.
 func elementDiff(before, after map[string]string) (gone, come []string) {
 	for _, k := range slices.Sorted(maps.Keys(before)) {
 		if v, has := after[k]; !has || v != before[k] {

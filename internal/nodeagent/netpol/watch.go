@@ -6,8 +6,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// strip keeps only the fields that policies depend on. Every node caches all pods in the cluster,
-// and their status changes constantly.
+// strip keeps only the fields that policies depend on. This matters because every node caches all
+// pods in the cluster, and pod status changes constantly.
 func strip(o any) (any, error) {
 	switch o := o.(type) {
 	case *corev1.Pod:

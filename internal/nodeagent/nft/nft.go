@@ -26,7 +26,7 @@ func Without(table string) string {
 	return fmt.Sprintf("table %[1]s\ndelete table %[1]s\n", table)
 }
 
-// The nft names of the IP families.
+// These are nft's names for the IP families.
 const (
 	IPv4 = "ip"
 	IPv6 = "ip6"

@@ -19,9 +19,9 @@ func NodeLimits() Limits {
 	}
 }
 
-// mayLowerOOMScore reports whether this process can lower its oom_score_adj. It tries to do so,
-// which detects both a missing capability and a user namespace. The attempt has no lasting effect,
-// since runc sets the container's score itself.
+// mayLowerOOMScore reports whether this process can lower its oom_score_adj. It tests this by
+// trying. The attempt fails without the capability or in a user namespace. The attempt has no
+// lasting effect, since runc sets the container's score itself.
 func mayLowerOOMScore() bool {
 	const file = "/proc/self/oom_score_adj"
 	before, err := os.ReadFile(file)

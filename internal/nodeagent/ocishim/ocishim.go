@@ -1,7 +1,7 @@
-// Package ocishim implements kluster-oci, a wrapper around runc. The wrapper removes the settings
-// that the node cannot support from the OCI spec and then execs runc. Container runtimes use it
-// instead of runc when the node lacks a capability. Docker Engine and CRI-O also use it when a
-// cgroup controller is missing, since they cannot be configured to skip a controller.
+// Package ocishim implements kluster-oci, a wrapper around runc. The wrapper removes unsupported
+// settings from the OCI spec and then execs runc. Container runtimes use it instead of runc when
+// the node lacks a capability. Docker Engine and CRI-O also use it when a cgroup controller is
+// missing, since they cannot be configured to skip a controller.
 package ocishim
 
 import (
@@ -28,8 +28,8 @@ type Limits struct {
 	// Capability reports whether a container can have a capability, such as "CAP_SYS_TIME". If nil,
 	// all are allowed.
 	Capability func(name string) bool
-	// Rlimit returns this process's hard limit for an OCI name such as "RLIMIT_NOFILE", or false if
-	// the name is unknown.
+	// Rlimit returns this process's hard limit for a resource, such as "RLIMIT_NOFILE". The second
+	// result is false if the name is unknown.
 	Rlimit func(name string) (uint64, bool)
 }
 
@@ -116,11 +116,10 @@ func rewrite(path string, l Limits, adapt func([]byte, Limits) ([]byte, error)) 
 	return nil
 }
 
-// object is a JSON object.
 type object = map[string]any
 
-// changed applies a function to a JSON object and returns the modified JSON, or nil if nothing
-// changed.
+// changed passes a JSON object to the callback and returns the modified JSON. It returns nil if the
+// callback changed nothing.
 func changed(text []byte, change func(object) error) ([]byte, error) {
 	var all object
 	decoder := json.NewDecoder(bytes.NewReader(text))

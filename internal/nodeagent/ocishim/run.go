@@ -10,8 +10,8 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
-// Run adapts the OCI spec to the node and execs the runtime that args[0] wraps. It only returns on
-// error.
+// Run adapts the OCI spec to the node and execs the real runtime. args[0] is the wrapper's name,
+// which selects the runtime. Run only returns on error.
 func Run(args []string) error {
 	all := cri.AllOCI()
 	i := slices.IndexFunc(all, func(o cri.OCI) bool { return filepath.Base(o.Shim) == filepath.Base(args[0]) })

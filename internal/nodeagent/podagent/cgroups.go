@@ -22,7 +22,8 @@ import (
 const cgroupDir = "/sys/fs/cgroup"
 
 // ownCgroups creates a cgroup namespace, which privileged containers do not get by default. Without
-// it, the node's kubelet would mistake the cgroup of the node's own pod for an orphan and kill it.
+// the namespace, the node's kubelet would see the cgroup of the pod that it runs in, treat that pod
+// as an orphan, and kill it.
 func ownCgroups() error {
 	if err := unix.Unshare(unix.CLONE_NEWCGROUP); err != nil {
 		return err
@@ -40,9 +41,9 @@ func ownCgroups() error {
 }
 
 // leaveRootCgroup moves all processes to systemd's init.scope. It then enables a controller in the
-// root cgroup, which stops new processes from entering the root. Container runtimes then put exec
-// processes in PID 1's cgroup instead. An exec process in the root cgroup would stop systemd from
-// delegating controllers.
+// root cgroup, which stops new processes from entering the root. A process started by "kubectl
+// exec" then lands in PID 1's cgroup. In the root cgroup, it would stop systemd from delegating
+// controllers.
 func leaveRootCgroup() (err error) {
 	const scope, tries = cgroupDir + "/init.scope", 100
 	if err := os.MkdirAll(scope, 0o755); err != nil {
@@ -88,8 +89,8 @@ func usageOf(root string) nodespec.PodUse {
 	}
 }
 
-// number returns the integer after key in a file, or the first one if key is empty. It returns 0 if
-// there is none.
+// number returns the integer that follows key in a file. If key is empty, it returns the file's
+// first integer. It returns 0 if no integer is found.
 func number(file, key string) int64 {
 	all := append([]string{""}, words(file)...)
 	i := slices.Index(all[:len(all)-1], key)

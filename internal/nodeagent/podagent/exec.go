@@ -45,7 +45,8 @@ func execIn(id, dir string, args []string) error {
 	return execute(args[i+1:])
 }
 
-// execute execs a command, without the environment variables that point to the host cluster's API.
+// execute execs a command. It first removes the environment variables that point to the host
+// cluster's API server.
 func execute(args []string) error {
 	binary, err := exec.LookPath(args[0])
 	if err != nil {
@@ -57,8 +58,8 @@ func execute(args []string) error {
 	return fmt.Errorf("starting %s: %w", binary, syscall.Exec(binary, args, env))
 }
 
-// cancel kills a command and waits for it to exit. Kubernetes leaves an exec running when its
-// client disconnects.
+// cancel kills a command and waits for it to exit. This is needed because Kubernetes keeps the
+// command running after the exec client disconnects.
 func cancel(ctx context.Context, id string) error {
 	for killMarked(id) > 0 {
 		if !wait.For(ctx, pollInterval) {

@@ -23,8 +23,8 @@ import (
 // serialFile holds the highest nodespec.PodSerial that has been restored to the disk.
 const serialFile = "/.kluster/serial"
 
-// errDiskLost stops a control plane that has lost its disk from starting. If all control planes
-// lost their disks, they would otherwise form a new, empty cluster.
+// errDiskLost prevents a control plane from starting after it has lost its disk. Without this
+// check, the control planes would form a new, empty cluster if all of them lost their disks.
 var errDiskLost = errors.New("this control plane has lost its disk and cannot rejoin etcd; replace it with \"kluster node remove\" and \"kluster node add\"")
 
 // restore extracts files from the pod's Secret to the disk at root. It skips the files that were
@@ -51,7 +51,7 @@ func missing(path string) error {
 	return failure.New("no such file: "+path, failure.Exit(nodespec.PodNotFound))
 }
 
-// unpack extracts the wanted files of a tar stream into dir, or all files if wanted is nil.
+// unpack extracts a tar stream into dir. The optional "wanted" function selects the files.
 func unpack(stream io.Reader, dir string, wanted func(*tar.Header) bool) error {
 	if !files.Exists(dir) {
 		return missing(dir)

@@ -79,8 +79,8 @@ func fullName(service, resolver string) string {
 	return service
 }
 
-// followPeers keeps the overlay's broadcast destinations in sync with a Service's pods until ctx is
-// done. The kernel learns each node's location from broadcasts.
+// followPeers makes the overlay send its broadcasts to the current pods of a Service, until ctx is
+// done. The kernel learns each node's pod IP from these broadcasts.
 func followPeers(ctx context.Context, service string) error {
 	if service == "" {
 		wait.For(ctx, math.MaxInt64) // stay alive only to hold the disk lock
@@ -103,7 +103,8 @@ func followPeers(ctx context.Context, service string) error {
 	}
 }
 
-// floodMAC is the all-zeros MAC, whose FDB entries are the broadcast destinations.
+// floodMAC is the all-zeros MAC address. Its entries in the VXLAN forwarding database (FDB) list
+// the destinations for broadcasts.
 var floodMAC = make(net.HardwareAddr, 6)
 
 func setPeers(named []netip.Addr) error {
@@ -132,8 +133,8 @@ func setPeers(named []netip.Addr) error {
 	return errors.Join(append(errs, announce(link.Index))...)
 }
 
-// peerChanges returns the broadcast destinations to add (true) and remove (false). Learned FDB
-// entries count as peers too, since DNS answers may be stale.
+// peerChanges returns the changes to the broadcast destinations: true to add, false to remove.
+// Peers that the kernel has learned are included, since DNS answers may be stale.
 func peerChanges(table []netlink.Neigh, named, own []netip.Addr) map[netip.Addr]bool {
 	changes, have, want := map[netip.Addr]bool{}, map[netip.Addr]bool{}, map[netip.Addr]bool{}
 	for _, addr := range named {

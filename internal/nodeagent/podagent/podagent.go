@@ -62,5 +62,4 @@ func run(ctx context.Context, args []string) error {
 	return commands[args[0]].run(ctx, args[1:])
 }
 
-// pollInterval is the poll interval for short waits.
 const pollInterval = 20 * time.Millisecond

@@ -25,8 +25,8 @@ func (m *machine) mountRoot() error {
 	if err := errors.Join(os.MkdirAll(upper, 0o755), os.MkdirAll(work, 0o755)); err != nil {
 		return err
 	}
-	// Each pod gets a different copy of the image, so the upper layer must not reference lower
-	// inodes.
+	// A recreated pod gets a new copy of the image, so the upper layer must not refer to inodes in
+	// the lower layer.
 	options := "lowerdir=/,upperdir=" + upper + ",workdir=" + work + ",index=off,metacopy=off,xino=off"
 	if err := mount("overlay", "/", "overlay", 0, options); err != nil {
 		return fmt.Errorf("the node's volume must support overlayfs (ext4 and XFS do, NFS and FUSE do not): %w", err)
@@ -49,8 +49,8 @@ func (m *machine) mountDirs() error {
 	for _, dir := range []string{"/proc", "/sys", "/dev"} {
 		errs = append(errs, mount(dir, dir, "", unix.MS_BIND|unix.MS_REC, ""))
 	}
-	// The kernel allows only two levels of stacked file systems, and the new root already uses
-	// both.
+	// Bind-mount these directories from the image, bypassing the overlay. The kernel can stack only
+	// two levels of file systems, and the new root already uses both.
 	for _, dir := range m.FromImage {
 		errs = append(errs, mount(dir, dir, "", unix.MS_BIND, ""), mount("", dir, "", unix.MS_REMOUNT|unix.MS_BIND|unix.MS_RDONLY, ""))
 	}

@@ -19,7 +19,6 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
 )
 
-// machine is the state for booting a pod as a node.
 type machine struct {
 	nodespec.Pod
 	files    []byte // see nodespec.PodFilesKey
@@ -99,8 +98,8 @@ func (m *machine) setNames() error {
 }
 
 // startPeers starts the peer discovery process, which runs for the life of the container. That
-// process also holds the disk lock. PID 1 cannot, because systemd closes inherited file
-// descriptors.
+// process also holds the disk lock. PID 1 cannot hold the lock, because systemd closes inherited
+// file descriptors.
 func (m *machine) startPeers() error {
 	_, err := os.StartProcess(nodespec.NodeBinary, []string{nodespec.NodeBinary, "pod", "peers", fullName(m.Peers, m.resolver)},
 		&os.ProcAttr{Files: []*os.File{os.Stdin, os.Stdout, os.Stderr, m.lock}, Sys: &syscall.SysProcAttr{Setsid: true}})

@@ -1,5 +1,5 @@
-// Package podnet implements a node's default pod network. It watches the nodes' pod CIDRs and
-// maintains the node's routes, its nftables rules and the CIDR file that the CNI plugin waits for.
+// Package podnet implements a node's default pod network. It watches the nodes' pod CIDRs and keeps
+// three things up to date: routes, nftables rules and the CIDR file that the CNI plugin waits for.
 // It reacts to changes and resyncs periodically.
 package podnet
 
@@ -47,9 +47,8 @@ type Service struct {
 	Pods, Services []netip.Prefix
 	// API is an API server address, preferably the node's own; see Rules.
 	API netip.AddrPort
-	// Self lists and watches only this node, which kubelet credentials always permit. Nodes lists
-	// and watches all nodes. Its requests may be forbidden until the cluster's bootstrap grants
-	// access.
+	// Self watches only this Node object, which the kubelet's credentials always permit. The Nodes
+	// field watches all nodes. That may be forbidden until the cluster's bootstrap grants access.
 	Self, Nodes cache.ListerWatcher
 	Host        Host
 	Log         *slog.Logger
@@ -58,9 +57,9 @@ type Service struct {
 // retry is the delay before a failed update is retried.
 const retry = time.Second
 
-// Prepare applies the rules that do not depend on the API server, if the node has no rules yet.
-// Host-network pods need them early: they do not wait for a pod CIDR, and they start immediately
-// after a restart or restore.
+// Prepare applies the rules that do not depend on the API server, unless the node already has
+// rules. Host-network pods need these rules early, because such pods start right after a restart or
+// restore, without waiting for a pod CIDR.
 func (s *Service) Prepare(ctx context.Context) {
 	s.try("nftables rules", s.Host.Filter(ctx, Rules(nil, s.Pods, s.Services, s.API)))
 }

@@ -50,8 +50,8 @@ func Rules(own, pods, services []netip.Prefix, api netip.AddrPort) string {
 // a connection wins.
 const afterProxy = -99
 
-// apiServicePort is the port of the kubernetes Service, whose IP is the first address of the first
-// service subnet (kube-apiserver's --service-cluster-ip-range).
+// apiServicePort is the port of the "kubernetes" Service. That Service's IP is the first address of
+// the first service subnet (kube-apiserver's --service-cluster-ip-range).
 const apiServicePort = 443
 
 func apiRules(b *strings.Builder, services []netip.Prefix, api netip.AddrPort) {

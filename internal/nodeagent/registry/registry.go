@@ -1,9 +1,10 @@
 // Package registry is a minimal read-only registry that serves images to a cluster's nodes over
-// plain HTTP. It exists for the few images that pods always pull even when the node has them.
+// plain HTTP. It is needed for a few images that pods pull even if the node already has them.
 //
 // Push registries and pull-through caches (internal/registry/registryserver) run the distribution
-// registry instead. Distribution would need the images pushed or converted to its storage format,
-// whereas this package directly serves the OCI layout that is also used to load images into nodes.
+// registry instead. That registry is not used here, because images would have to be pushed to it or
+// converted to its storage format. This package directly serves the OCI layout from which nodes
+// also load images.
 package registry
 
 import (

@@ -36,7 +36,7 @@ type Kubectl struct {
 
 var _ Cluster = Kubectl{}
 
-// owned is the output format that prints an object's name and managed-by label.
+// owned is a kubectl output format that prints an object's name and managed-by label.
 const owned = `jsonpath={.metadata.name} {.metadata.labels.app\.kubernetes\.io/managed-by}`
 
 // markers are the objects that identify a MetalLB installation. The CRD detects installations in
@@ -90,8 +90,8 @@ func (k Kubectl) Apply(ctx context.Context, addrs []nodespec.AddrRange) error {
 	}
 }
 
-// createSecret creates the speakers' memberlist Secret. MetalLB's controller would create it later,
-// but kubelets take seconds to retry a missing Secret.
+// createSecret creates the speakers' memberlist Secret. MetalLB's controller would also create it,
+// but too late: kubelets wait seconds before they retry a missing Secret.
 func (k Kubectl) createSecret(ctx context.Context) error {
 	secret := encode.JSON(map[string]any{
 		"apiVersion": "v1", "kind": "Secret", "metadata": map[string]any{"name": "memberlist", "namespace": namespace},

@@ -1,9 +1,9 @@
 // Package servicelb installs MetalLB when the first LoadBalancer Service appears. The manifests and
-// images are preloaded on the node, and the address pool comes from the cluster's network. A
-// cluster without such a Service only pays for a watch on Services.
+// images are preloaded on the node, and the address pool comes from the cluster's network. Until
+// then, the only overhead is a watch on Services.
 //
-// It runs on every control plane. The first one installs MetalLB. The others check in turn and
-// finish the installation if it is incomplete.
+// The installer runs on every control plane. The first control plane installs MetalLB. The others
+// check one after another, and finish the installation if it is incomplete.
 package servicelb
 
 import (
@@ -25,8 +25,8 @@ import (
 )
 
 const (
-	// turn is how long a control plane waits for each control plane that precedes it. It is longer
-	// than an installation takes on a busy host.
+	// turn staggers the control planes: the one at index n waits n*turn before it acts. An
+	// installation takes less than one turn, even on a busy host.
 	turn = 10 * time.Second
 	// retry is the delay between installation attempts.
 	retry = 3 * time.Second
@@ -34,8 +34,8 @@ const (
 
 // Service installs MetalLB on demand.
 type Service struct {
-	// Made blocks until the control plane is bootstrapped. Until then, the admin credentials in
-	// Kubeconfig have no permissions.
+	// The Made function blocks until the control plane is bootstrapped. Until then, the admin
+	// credentials in Kubeconfig have no permissions.
 	Made       func(context.Context) error
 	Kubeconfig string
 	// Addrs is the address pool for LoadBalancer Services.
@@ -58,7 +58,6 @@ type Cluster interface {
 // State is the state of a cluster's MetalLB installation.
 type State int
 
-// The installation states.
 const (
 	// Incomplete means that MetalLB is absent or partially installed.
 	Incomplete State = iota

@@ -1,6 +1,6 @@
 // Package store makes the node image's preloaded container images available to a new node without
-// copying them. It copies the runtime's databases and symlinks the layers and blobs into the node
-// image, which is read-only and shared by all nodes on a host.
+// copying them. It copies the runtime's databases and creates symlinks to the layers and blobs in
+// the node image. The node image is read-only and shared by all nodes on a host.
 //
 // A symlinked layer works as a container's lower layer. The runtime deletes it by removing the
 // symlink, so garbage collection works as usual.
@@ -44,8 +44,8 @@ func OfSnapshot(root string, runtime cri.Runtime) string {
 	return dir
 }
 
-// Source returns the store to pass to Link. It prefers a snapshot's store, which has links to
-// everything in the node image's store.
+// Source returns the store to pass to Link. A snapshot's store takes precedence, because it also
+// links to everything in the node image's store.
 func Source(root string, runtime cri.Runtime) string {
 	if runtime.Store.InPlace {
 		return Dir(runtime)
@@ -54,8 +54,8 @@ func Source(root string, runtime cri.Runtime) string {
 }
 
 // Link populates the runtime state directory dst from the preloaded store src. It does nothing if
-// src does not exist or dst already has state. The entry that makes the images visible to the
-// runtime is renamed into place last, so an interrupted Link can be rerun.
+// src does not exist or dst already has state. An interrupted Link can be rerun, because the images
+// only become visible to the runtime with the final rename.
 //
 // The runtime must be stopped.
 func Link(ctx context.Context, form cri.Store, src, dst string, log *slog.Logger) error {
@@ -77,9 +77,9 @@ func Link(ctx context.Context, form cri.Store, src, dst string, log *slog.Logger
 // it may hold another runtime's state.
 const mark = ".kluster-store"
 
-// Reclaim prepares a state directory for Link if only other runtimes have used the directory. It
-// deletes their data from the paths that the store needs. Those runtimes must be stopped, and their
-// containers must no longer be needed.
+// Reclaim prepares a state directory for Link. It only acts if the directory was used solely by
+// other runtimes, and deletes their data from the paths that the store needs. Those runtimes must
+// be stopped, and their containers must no longer be needed.
 func Reclaim(form cri.Store, src, dst string) error {
 	for path, want := range map[string]bool{filepath.Join(dst, mark): false, src: true} {
 		if have, err := exists(path); err != nil || have != want {
@@ -94,7 +94,6 @@ func Reclaim(form cri.Store, src, dst string) error {
 	return nil
 }
 
-// filler populates a state directory.
 type filler struct {
 	form     cri.Store
 	src, dst string
@@ -138,7 +137,7 @@ func (s *filler) addLayers(ctx context.Context) error {
 	return s.linkEntries(s.form.Layers, linkEntry)
 }
 
-// linkEntries calls link for each entry of a directory, except those in form.Copied.
+// linkEntries calls the link function for each directory entry that is not in form.Copied.
 func (s *filler) linkEntries(dir string, link func(from, to string) error) error {
 	entries, err := os.ReadDir(filepath.Join(s.src, dir))
 	if dir == "" || errors.Is(err, os.ErrNotExist) {
@@ -170,8 +169,8 @@ func linkEntry(from, to string) error {
 	return nil
 }
 
-// linkInner creates a layer directory with copies of the layer's top-level files and a symlink to
-// its inner directory.
+// linkInner creates a layer directory. It copies the layer's top-level files and symlinks the
+// layer's inner directory.
 func (s *filler) linkInner(from, to string) error {
 	entries, err := os.ReadDir(from)
 	if err != nil {
@@ -255,8 +254,8 @@ func onFUSE(path string) (bool, error) {
 	return st.Type == unix.FUSE_SUPER_MAGIC, nil
 }
 
-// copySmall copies a file without syncing it. The file has no effect until the database is written
-// later.
+// copySmall copies a file without syncing it. That is safe because the runtime ignores the file
+// until the database is written.
 func copySmall(src, dst string) error {
 	text, err := os.ReadFile(src)
 	if err != nil {

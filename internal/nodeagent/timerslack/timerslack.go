@@ -1,9 +1,9 @@
 // Package timerslack lets the timers of Kubernetes components fire up to 10 ms late.
 //
 // The Go runtime's sysmon thread wakes every 20 µs while any other thread is busy. With dozens of
-// Go processes on few CPUs, these wakeups are a significant part of the CPU time of cluster
-// creation and of an idle cluster. Timer slack lets the kernel delay and coalesce them. Threads and
-// processes inherit their slack. Threads that set their own are left alone.
+// Go processes on few CPUs, these wakeups use significant CPU time, both during cluster creation
+// and when idle. Timer slack lets the kernel delay and coalesce them. Threads and processes inherit
+// their slack. This package does not change threads that set their own slack.
 package timerslack
 
 import (
@@ -28,8 +28,8 @@ const (
 	bootSlack      = "10000001" // distinct, so that Restore can find the threads that inherited it
 )
 
-// components lists the processes that keep the higher slack, by name truncated to 15 characters.
-// Container runtimes are excluded because pods would inherit their slack.
+// components lists the processes that keep the higher slack after boot. Names are truncated to 15
+// characters. Container runtimes are excluded because pods would inherit their slack.
 var components = []string{"etcd", "kube-apiserver", "kube-controller", "kube-scheduler", "kubelet"}
 
 // scanInterval is the interval between scans for new processes.

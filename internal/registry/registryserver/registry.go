@@ -71,8 +71,8 @@ func (m *Manager) ensure(ctx context.Context, s Spec, image func(context.Context
 	return true, errors.Join(err, m.rollBack(ctx, *node))
 }
 
-// rollBack removes a container that failed to start. After an interrupt, a running container is
-// kept, because it is probably still starting and other processes may have found it.
+// rollBack removes a container that failed to start. If the start was interrupted and the container
+// is running, it is kept: it is probably still starting, and other processes may use it.
 func (m *Manager) rollBack(ctx context.Context, node provider.Node) error {
 	clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
 	defer cancel()
@@ -163,7 +163,7 @@ func (m *Manager) containerSpec(ctx context.Context, s Spec, image string) (prov
 	return spec, nil
 }
 
-// Connect attaches a registry to a network under the host name in Endpoint.
+// Connect attaches a registry to a network. The registry's host name there is the one in Endpoint.
 func (m *Manager) Connect(ctx context.Context, s Spec, network string) error {
 	node, err := m.existing(ctx, s)
 	if err != nil {
@@ -301,9 +301,9 @@ func (m *Manager) usedNetworks(ctx context.Context) ([]usedNetwork, error) {
 	return used, nil
 }
 
-// Delete removes the named registries and their images, or all registries if names is empty, and
-// returns the names it removed. If any of them is used by a cluster and force is false, nothing is
-// removed.
+// Delete removes the named registries and their images, and returns the removed names. An empty
+// list selects all registries. If a cluster uses any of them, nothing is removed unless force is
+// true.
 func (m *Manager) Delete(ctx context.Context, names []string, force bool) ([]string, error) {
 	chosen, err := m.Choose(ctx, names)
 	if err != nil {
@@ -354,7 +354,6 @@ func (m *Manager) Choose(ctx context.Context, names []string) ([]Info, error) {
 	return slices.SortedFunc(maps.Values(chosen), func(a, b Info) int { return strings.Compare(a.Name, b.Name) }), nil
 }
 
-// notFound returns the error for an unknown registry.
 func notFound(name string, known ...string) error {
 	hint := "create one with: kluster registry create"
 	if len(known) > 0 {
