@@ -15,13 +15,12 @@ const dnsPods = "k8s-app=kube-dns"
 // awaitDNSPods closes c.dnsRuns when all cluster DNS pods are running or ctx is done.
 func (c *creation) awaitDNSPods(ctx context.Context) {
 	defer close(c.dnsRuns)
-	// Ignore the error: waitProbe fails in the same way and reports it.
+	// The error can be ignored, because waitProbe hits the same error and reports it.
 	_ = c.FollowPods(ctx, metav1.NamespaceSystem, metav1.ListOptions{LabelSelector: dnsPods}, func(pods map[string]*corev1.Pod) (bool, error) {
 		return len(pods) > 0 && !slices.ContainsFunc(slices.Collect(maps.Values(pods)), notRunning), nil
 	})
 }
 
-// notRunning reports whether any of a pod's containers is not running.
 func notRunning(pod *corev1.Pod) bool {
 	all := pod.Status.ContainerStatuses
 	return len(all) == 0 || slices.ContainsFunc(all, func(cs corev1.ContainerStatus) bool { return cs.State.Running == nil })

@@ -19,7 +19,7 @@ import (
 // logTimeout limits log collection, because an unhealthy node may not respond.
 const logTimeout = 30 * time.Second
 
-// logDirsKept is how many log directories of failed creations are kept.
+// logDirsKept is the number of log directories to keep from failed attempts to create a cluster.
 const logDirsKept = 10
 
 // withLogs exports the nodes' logs before the rollback, and attaches the log directory and the
@@ -56,8 +56,7 @@ func (c *creation) withLogs(ctx context.Context, err error) error {
 	return failure.With(err, options...)
 }
 
-// findings formats the first few problems found in the logs. It lists several because the root
-// cause is unknown.
+// findings formats the first few problems found in the logs. Any of them may be the root cause.
 func findings(causes []logdump.Cause) string {
 	text := "found in the logs:\n"
 	for _, c := range causes[:min(len(causes), 3)] {
@@ -69,7 +68,7 @@ func findings(causes []logdump.Cause) string {
 	return text
 }
 
-// pruneLogs removes the log directories of all but the most recent failed creates.
+// pruneLogs removes old log directories and keeps the newest logDirsKept.
 func pruneLogs(dir string) error {
 	oldest, err := cluster.FailuresIn(dir)
 	if err != nil {

@@ -42,15 +42,15 @@ func (c *creation) ensureImage(ctx context.Context, step status.Step) error {
 	if err := c.checkImages(ctx); err != nil || c.access.SeesFiles() {
 		return err
 	}
-	// If this process cannot see the container engine's files, the provider needs an image to find
-	// some host details. Query the host again now that an image exists.
+	// Query the host again now that an image exists. If this process cannot see the container
+	// engine's files, the provider needs an image to detect some host details.
 	var err error
 	c.host, err = c.Provider.Host(ctx)
 	return err
 }
 
 // findImage returns the node image for the cluster's Kubernetes version. If that version is
-// unavailable, it may switch the cluster to a substitute.
+// unavailable, findImage may switch the cluster to a substitute version.
 func (c *creation) findImage(ctx context.Context, step status.Step) (ref string, err error) {
 	balancer := loadbalancer.Get(c.Cfg.Networking.APIBalancer).Name
 	asked := c.Cfg.KubernetesVersion
@@ -108,7 +108,6 @@ func (c *creation) checkImages(ctx context.Context) error {
 	return nil
 }
 
-// findPreloaded looks up the preloaded images that this package uses.
 func (c *creation) findPreloaded(m nodespec.Manifest) error {
 	var errs [4]error
 	c.pauseImage, errs[0] = nodeimages.Preloaded(m, "pause")

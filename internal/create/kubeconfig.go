@@ -21,7 +21,7 @@ func (c *creation) writeKubeconfig(ctx context.Context, step status.Step) error 
 	if err != nil {
 		return err
 	}
-	// Set this first, because a failed Merge may still have written the entry.
+	// Set the flag before calling Merge, which may write the entry even if it fails.
 	c.merged = true
 	warning, err := kubeconfig.Merge(ctx, c.kubeconfig, conf)
 	if warning != "" {

@@ -18,9 +18,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// A worker with an older kubelet uses the same node image as the other nodes, so that it has the
-// container images of the cluster's version. Its kubelet binary is replaced with one from an older
-// node image before it first starts.
+// A worker with an older kubelet uses the same node image as the other nodes, so it has the
+// container images for the cluster's version. Before the kubelet first starts, its binary is
+// replaced with the binary from an older node image.
 
 // kubeletLayer is the node image layer that contains kubelet and kubectl.
 const kubeletLayer = "kubelet"
@@ -60,9 +60,9 @@ func (c *creation) settleKubelets(open func(version, runtime string) error) erro
 	return nil
 }
 
-// settleKubelet returns a node's kubelet version, or "" if it is the cluster's version. A
-// substitute may have replaced either version, so it ensures that the kubelet is not newer than the
-// cluster.
+// settleKubelet returns a node's kubelet version, or "" if that equals the cluster's version. The
+// result is never newer than the cluster, even if an unavailable kubelet or cluster version was
+// replaced by a substitute.
 func (c *creation) settleKubelet(n clusterconfig.Node, open func(version, runtime string) error) (string, error) {
 	own, asked, substitute := c.Cfg.KubernetesVersion, n.KubernetesVersion, c.Cfg.Substitutes[n.KubernetesVersion]
 	if semver.Compare(asked, own) > 0 {

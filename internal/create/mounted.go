@@ -52,8 +52,8 @@ func (c *creation) createCAs(context.Context) error {
 	return err
 }
 
-// readMounted returns the content of a file in a node if the file comes from a user's mount, and
-// nil otherwise.
+// readMounted returns the content of a file that the user mounts into a node. It returns nil if the
+// file is not mounted.
 func (c *creation) readMounted(n clusterconfig.Node, at string) ([]byte, error) {
 	m, host := mountOf(n, at)
 	if host == "" {
@@ -72,8 +72,8 @@ func (c *creation) readMounted(n clusterconfig.Node, at string) ([]byte, error) 
 	return text, nil
 }
 
-// mountOf finds the user's mount that contains a path in a node. It returns the mount and the
-// matching path on the host, which is "" if no mount contains the path.
+// mountOf finds the user's mount that contains the given node path. It returns the mount and the
+// corresponding host path. The host path is "" if there is no such mount.
 func mountOf(n clusterconfig.Node, at string) (m clusterconfig.Mount, host string) {
 	for _, other := range n.Mounts {
 		if cluster.Within(at, other.ContainerPath) && len(other.ContainerPath) > len(m.ContainerPath) {
@@ -104,8 +104,7 @@ func (c *creation) withoutMounted(n clusterconfig.Node, files []nodespec.File) (
 		_, err := os.Lstat(host)
 		switch {
 		case err == nil && slices.Contains(pki.Shared, strings.TrimPrefix(f.Path, pki.Dir+"/")):
-			// Skip the file: createCAs has already read the user's copy, and all nodes use that
-			// copy.
+			// Skip the file. createCAs has already read the user's copy, which all nodes use.
 		case errors.Is(err, fs.ErrNotExist) && !m.ReadOnly:
 			kept = append(kept, f)
 		case err != nil && !errors.Is(err, fs.ErrNotExist):
@@ -117,7 +116,7 @@ func (c *creation) withoutMounted(n clusterconfig.Node, files []nodespec.File) (
 	return kept, nil
 }
 
-// isIdentity reports whether a file ties a node to this cluster and so must not be replaced.
+// isIdentity reports whether a file ties a node to this cluster. Such files must not be replaced.
 func isIdentity(file string) bool {
 	return path.Dir(file) == path.Dir(nodespec.NodeFile) || file == nodespec.KubeletConf || file == pki.KubeletClientPEM
 }

@@ -48,10 +48,10 @@ func (c *creation) createLoadBalancer(ctx context.Context) error {
 		return err
 	}
 	maps.Copy(labels, holder)
-	if !c.publishesOnNode { // if a node publishes the API, omit kind's labels so that tools ignore the load balancer
+	if !c.publishesOnNode { // otherwise omit kind's labels, so that tools use the node that publishes the API
 		maps.Copy(labels, c.Cfg.Naming.Labels(c.Cfg.Name, nodespec.RoleLoadBalancer))
 	}
-	// Set this first, because an interrupted call may still create the container.
+	// Set the flag first, because the container may be created even if the call is interrupted.
 	c.created = true
 	lb, err := c.Provider.CreateNode(ctx, cluster.BalancerSpec(labels, c.Facts.NetworkOf(c.Cfg.Name), c.Image[c.Cfg.Nodes[0].Name], ports))
 	if err != nil {

@@ -92,8 +92,8 @@ func (c *creation) startLoadBalancer(ctx context.Context) error {
 	})
 }
 
-// balancerBackends returns the virtual address if the cluster has one, and the API servers
-// otherwise.
+// balancerBackends returns the load balancer's backends: the cluster's virtual address if it has
+// one, or else the API servers.
 func (c *creation) balancerBackends() []loadbalancer.Backend {
 	if addr := c.Facts.VirtualAddr(); addr.IsValid() {
 		return []loadbalancer.Backend{{Name: "virtual-address", Addr: netip.AddrPortFrom(addr, nodespec.APIServerPort)}}
@@ -126,9 +126,8 @@ func (c *creation) nodeConf(n clusterconfig.Node) nodespec.Node {
 	return conf
 }
 
-// selfSignedKubelets reports whether kubelets use self-signed serving certificates, which is
-// kubeadm's default. A hardened cluster never does, because its API servers verify the
-// certificates.
+// selfSignedKubelets reports whether kubelets use self-signed serving certificates, as they do by
+// default in kubeadm. Hardened clusters need signed certificates, which the API servers verify.
 func (c *creation) selfSignedKubelets() bool { return c.Cfg.KubeadmDefaults && !c.Cfg.Hardened }
 
 // balancerAddrs returns the address pool for LoadBalancer Services.

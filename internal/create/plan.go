@@ -67,13 +67,13 @@ func Steps() []string {
 	return steps.Names(slices.DeleteFunc(c.plan(), func(s steps.Step[*creation]) bool { return s.When != nil }))
 }
 
-// limit returns a function that provides the context shared by all waiting steps. The first call
-// starts a timeout of Options.Wait. The context is also canceled if the container engine's disk
-// fills up.
+// limit returns a function that returns the context shared by all steps that wait. The context
+// times out Options.Wait after the first call to that function. It is also canceled if the
+// container engine's disk fills up.
 func (c *creation) limit(ctx context.Context) func() context.Context {
 	return sync.OnceValue(func() context.Context {
 		late, cancel := context.WithTimeoutCause(ctx, c.opt.Wait, cluster.ReadyTimeoutError(c.opt.Wait))
-		context.AfterFunc(late, cancel) // wait until late is done, because an earlier cancel could hide the real cause
+		context.AfterFunc(late, cancel) // canceling before the context is done could hide the real cause
 		return c.cancelOnFullDisk(late)
 	})
 }

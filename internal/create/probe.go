@@ -23,10 +23,10 @@ const (
 	probeNamespace = metav1.NamespaceSystem
 )
 
-// probeScript loops until kubernetes.default resolves. It uses only bash builtins: opening a UDP
-// socket does the lookup, and reading from an empty pipe sleeps. The lookup asks for IPv4 and IPv6
-// addresses at once, so it never falls through to the host's search domains, whose servers may not
-// respond.
+// probeScript loops until kubernetes.default resolves. It uses only bash builtins: it opens a UDP
+// socket to trigger the lookup, and reads from an empty pipe to sleep. The lookup asks for both
+// IPv4 and IPv6 addresses. It therefore never falls back to the host's search domains, whose DNS
+// servers may not respond.
 const probeScript = `exec 3<> <(:); until : 2>/dev/null >/dev/udp/kubernetes.default/443; do read -t 0.1 -u 3; done; echo resolved`
 
 // verifyDNS runs a probe pod until it resolves kubernetes.default, and then deletes it.

@@ -25,7 +25,7 @@ func (c *creation) waitReady(ctx context.Context, step status.Step) error {
 		return c.eachNode(groupCtx, nodespec.RoleWorker, c.WaitBooted)
 	})
 	switch {
-	case c.restores(): // the restored pods serve as the probe; see waitWorkloads
+	case c.restores(): // no probe pod is needed, because waitWorkloads checks the restored pods
 	case c.expectsDNS():
 		group.Go(func() error { return c.verifyDNS(groupCtx, step) })
 	case c.reachesServices():
@@ -41,7 +41,7 @@ func (c *creation) waitReady(ctx context.Context, step status.Step) error {
 	return err
 }
 
-// errStoppedWaiting ends the wait for readiness after Options.ReadyLimit.
+// errStoppedWaiting is the cancellation cause when Options.ReadyLimit expires.
 var errStoppedWaiting = errors.New("not ready yet")
 
 // expectsDNS reports whether pods should be able to resolve names.
@@ -59,8 +59,8 @@ func (c *creation) reachesServices() bool {
 	return c.Cfg.Networking.CNI != nodespec.NoNetwork && c.Cfg.Networking.KubeProxyMode != "none"
 }
 
-// markCreated writes a marker file that tells later commands that the cluster was fully created.
-// Every control plane node gets a copy, so that removing a node does not lose the marker.
+// markCreated writes a marker file, so that later commands know that creation finished. Every
+// control plane node gets a copy, so the marker survives the removal of a node.
 func (c *creation) markCreated(ctx context.Context) error {
 	return c.eachNode(ctx, nodespec.RoleControlPlane, func(ctx context.Context, n provider.Node) error {
 		return c.PutFiles(ctx, n, nodespec.File{Path: nodespec.ReadyFile, Mode: 0o644, Data: []byte(c.ID + "\n")})

@@ -18,7 +18,6 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// renderNodes renders the configuration of all nodes.
 func (c *creation) renderNodes(context.Context) (err error) {
 	runtimes := map[string]kubeadm.Runtime{}
 	for _, n := range c.Cfg.Nodes {
@@ -33,7 +32,7 @@ func (c *creation) renderNodes(context.Context) (err error) {
 	}
 	seen := c.host
 	if c.HostCluster() != nil {
-		seen = provider.Host{} // each node measures the host that it is scheduled on
+		seen = provider.Host{} // each node detects the properties of its own host
 	}
 	c.Kubeadm, err = kubeadm.Render(kubeadm.Input{
 		Cluster: c.Cfg, Addrs: c.Addrs, APIHost: cluster.APIHost(c.Cfg.Name),

@@ -36,7 +36,7 @@ type restoration struct {
 	db      *etcddb.DB
 	etcd    []byte               // the etcd snapshot, rewritten for the new nodes
 	helpers []*nodeimages.Helper // containers that keep the image volumes in use until the nodes mount them
-	usable  bool                 // keep the cluster for debugging if its workloads do not recover
+	usable  bool                 // if true, the cluster is kept for debugging when its workloads do not recover
 	partial string               // name of an image volume that was only partly filled
 }
 

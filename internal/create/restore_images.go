@@ -24,9 +24,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// A snapshot's container images are unpacked once, into a volume with the same layout as a node
-// image's preloaded store. All clusters restored from the snapshot mount it read-only, so their
-// nodes have the images at boot.
+// A snapshot's container images are unpacked once, into a volume. The volume has the same layout as
+// the store of preloaded images in a node image. Every cluster restored from the snapshot mounts
+// the volume read-only, so its nodes have the images at boot.
 
 //go:embed restore_images.sh
 var unpackScript string

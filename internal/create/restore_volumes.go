@@ -22,8 +22,8 @@ func (c *creation) volumesOf(n clusterconfig.Node) []snapshotfmt.Volume {
 	return xslices.Filter(c.opt.From.Content.Volumes, func(v snapshotfmt.Volume) bool { return c.restored.move.Heirs[v.Node].Name == n.Name })
 }
 
-// checkVolumes rejects a snapshot that would write into a user mount or outside the volume
-// directories.
+// checkVolumes rejects a snapshot if restoring it would write to one of the user's mounts, or to a
+// path outside the volume directories.
 func (c *creation) checkVolumes() error {
 	for _, n := range c.Cfg.Nodes {
 		for _, v := range c.volumesOf(n) {

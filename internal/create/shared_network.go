@@ -13,10 +13,10 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// reserveSubnets allocates the cluster's subnets if the cluster uses a shared network. The reserve
-// function creates the container that claims the cluster name. A label on that container tells
-// other processes which subnets are in use. If two processes pick the same subnet at once, they see
-// each other's labels afterwards and pick again.
+// reserveSubnets allocates the cluster's subnets if the cluster uses a shared network. It calls
+// reserve to create the container that claims the cluster name. That container has a label that
+// lists the subnets. If two processes pick the same subnet at once, they detect the conflict from
+// the labels and pick again.
 func (c *creation) reserveSubnets(ctx context.Context, reserve func(context.Context) error) error {
 	if c.Cfg.SharedNetwork == "" {
 		return reserve(ctx)

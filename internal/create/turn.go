@@ -10,16 +10,16 @@ import (
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
-// Concurrent "kluster create" commands take turns: at most one runs per CPU of the container
-// engine. A starting cluster polls and retries until it is up, so starting too many at once wastes
-// CPU time.
+// Concurrent "kluster create" commands take turns, so that no more of them run than the container
+// engine has CPUs. A starting cluster polls and retries, so starting too many wastes CPU time.
 
 const (
 	turnTimeout      = time.Minute
 	turnPollInterval = 200 * time.Millisecond
 )
 
-// lacksTurn tries to acquire a turn without blocking. It returns true if all turns are in use.
+// lacksTurn tries to take a cluster creation slot without blocking. It returns true if none is
+// free.
 func (c *creation) lacksTurn() bool {
 	c.releaseTurn = cache.Turns{Dir: c.CacheDir, Of: c.host.Endpoint, AtOnce: c.host.CPUs, Patience: turnTimeout}.Take()
 	return c.releaseTurn == nil
@@ -35,7 +35,7 @@ func (c *creation) awaitTurn(ctx context.Context, step status.Step) error {
 	return nil
 }
 
-// endTurn releases the turn, if any. It is idempotent.
+// endTurn releases the slot for creating a cluster, if one is held. It is idempotent.
 func (c *creation) endTurn() {
 	if c.releaseTurn != nil {
 		c.releaseTurn()

@@ -39,8 +39,8 @@ func (c *creation) mirrorFiles() ([]nodespec.File, error) {
 	return files, nil
 }
 
-// shareRegistries ensures that the cluster's registries exist and connects them to its network.
-// They are not rolled back, because other clusters may be using them by then.
+// shareRegistries creates any missing registries and connects all of them to the cluster's network.
+// A rollback keeps the registries, because other clusters may already be using them.
 func (c *creation) shareRegistries(ctx context.Context, step status.Step) error {
 	return xslices.Parallel(ctx, registry.Specs(c.Cfg.Registries), func(ctx context.Context, s registryserver.Spec) error {
 		if err := registry.Servers(c.Env).Ensure(ctx, s, registry.ServerImage(c.Env, c.Image[c.Cfg.Nodes[0].Name], step)); err != nil {

@@ -33,7 +33,7 @@ type binary struct {
 	plan runner.Plan
 }
 
-// binaryEnv is the environment variable that points kluster's own specs to the binary under test.
+// binaryEnv is the environment variable that tells kluster's e2e specs which binary to test.
 const binaryEnv = "KLUSTER_BIN"
 
 // Names of the test suites' components in the catalog.
@@ -101,9 +101,8 @@ func (r *run) prepareKubernetes(ctx context.Context, opts build.Options) error {
 	return nil
 }
 
-// buildSuite returns the Kubernetes e2e suite for the host's platform. If the version is not in the
-// version table and cannot be downloaded, it falls back to the table's patch release of the same
-// minor version.
+// buildSuite returns the Kubernetes e2e suite for the host's platform. If the version is neither in
+// the version table nor downloadable, buildSuite uses another patch release from the table.
 func (r *run) buildSuite(ctx context.Context, opts build.Options) (build.Suite, error) {
 	suiteOf := func(version string) (build.Suite, error) {
 		return build.MakeSuite(ctx, build.SuiteSpec{Kubernetes: version, Source: r.opt.Source, OS: runtime.GOOS, Main: suite.SourceFor(version)}, opts)

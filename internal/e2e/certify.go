@@ -24,8 +24,8 @@ type Certification struct {
 	Product certify.Product
 }
 
-// checkCertification rejects options that rule out certification and selects upstream's e2e.test,
-// which certification requires.
+// checkCertification rejects options that are incompatible with certification. It also selects the
+// upstream e2e.test binary, which certification requires.
 func (r *run) checkCertification() error {
 	if r.opt.Certification == nil {
 		return nil
@@ -44,9 +44,9 @@ func (r *run) checkCertification() error {
 	return nil
 }
 
-// checkImagesVerifiable fails a certification run early if kluster will be unable to verify that
-// the test images match upstream's. A kluster cluster must be able to download the images. An
-// external cluster must list them with their published digests.
+// checkImagesVerifiable fails a certification run early if the test images cannot be verified
+// against upstream. A kluster cluster must be able to download the images. In an external cluster,
+// the nodes must list the images with their published digests.
 func (r *run) checkImagesVerifiable(ctx context.Context) error {
 	if r.opt.Certification == nil {
 		return nil
@@ -89,7 +89,7 @@ func (r *run) checkUpstreamImages() error {
 		return err
 	}
 	names := xslices.Filter(refsOf(images), func(ref string) bool {
-		return !slices.ContainsFunc(r.parts, func(p report.Part) bool { // placedPart checks the digest for kluster clusters
+		return !slices.ContainsFunc(r.parts, func(p report.Part) bool { // for kluster clusters, placedPart has checked the digest
 			return p.Name == ref && p.StandIn == "" && (r.opt.Kubeconfig == "" || p.Digest == certify.Published(ref))
 		})
 	})

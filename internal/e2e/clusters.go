@@ -16,7 +16,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// ClustersOf returns a Clusters that operates on env.
+// ClustersOf returns an implementation of the Clusters interface that uses env.
 func ClustersOf(env *cluster.Env) Clusters { return envClusters{env} }
 
 // Clusters is the set of cluster operations that a run needs. Tests replace it with a fake.
@@ -39,8 +39,8 @@ type Clusters interface {
 	BuildOptions(ctx context.Context, step status.Step) (build.Options, error)
 }
 
-// WithoutEngine returns a Clusters for testing an external cluster when no container engine is
-// available. Such a run calls only BuildOptions, which returns an error that wraps cause.
+// WithoutEngine returns a stub implementation of Clusters, for testing an external cluster without
+// a container engine. Only its BuildOptions method is called, and the error wraps cause.
 func WithoutEngine(cause error) Clusters { return noEngine{cause: cause} }
 
 type noEngine struct {

@@ -35,8 +35,8 @@ type Options struct {
 	// encrypted if Recipients is set.
 	KeepFailed bool
 	Recipients []snapshotfmt.Recipient
-	// Resume continues the run recorded in Dir. The other options must match the record, except
-	// that Seed may be 0.
+	// Resume continues the run recorded in Dir. The other options must match the recorded ones, but
+	// a Seed of 0 selects the recorded seed.
 	Resume bool
 	// Flags holds the command-line flags by name. They are saved in the run record.
 	Flags map[string][]string
@@ -48,20 +48,20 @@ type Options struct {
 	// Command is the base command line for rerunning a single spec, such as "kluster e2e run
 	// --cluster c".
 	Command []string
-	// Show, if set, creates the progress display. It receives the known spec durations.
+	// Show, if set, creates the progress display. Its argument holds the known spec durations.
 	Show func(seconds map[string]float64) Shown
-	// ImageFor lists other clusters that the run's node image must also support, so that all runs
-	// of a matrix share one image.
+	// ImageFor lists additional cluster configurations that the node image must support. This lets
+	// all runs of a matrix share one image.
 	ImageFor []*clusterconfig.Cluster
 	// Expectations, if set, lists the known failures to check the results against.
 	Expectations expect.Table
 	// Certification, if set, requests a certification bundle.
 	Certification *Certification
-	// Closing Kill stops the suite immediately.
+	// Kill is a channel that the caller closes to stop the suite immediately.
 	Kill <-chan struct{}
 }
 
-// Shown displays the progress of running specs.
+// Shown is a progress display for running specs.
 type Shown interface {
 	runner.Watch
 	Close()
@@ -89,7 +89,7 @@ type Runner struct {
 	LostAfter time.Duration
 }
 
-// Planned is the result of a dry run.
+// Planned is the result of a dry run (Runner.Plan).
 type Planned struct {
 	Suite plan.Suite
 	Specs []runner.Spec

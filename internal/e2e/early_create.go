@@ -20,9 +20,9 @@ type earlyCreate struct {
 	cancel context.CancelFunc
 }
 
-// createEarly starts creating the run's clusters in the background. It runs while the last test
-// binary is linked and the specs are listed, because those steps use only one CPU. Starting earlier
-// would slow the run down, because compiling and creating a cluster each use every CPU.
+// createEarly starts creating the run's clusters in the background. Creation overlaps with linking
+// the last test binary and listing the specs, which use only one CPU. Starting earlier would be
+// slower, because creation would compete with the compiler for CPUs.
 func (r *run) createEarly(ctx context.Context, _ status.Step) error {
 	if r.earlyCreate != nil || !r.starts || len(r.opt.Create) == 0 || r.mayFailPlanning() {
 		return nil
@@ -50,8 +50,8 @@ func (r *run) ensureClusters(ctx context.Context, _ status.Step) error {
 	return r.createClusters(ctx)
 }
 
-// buildStep wraps the progress step of a suite build. It calls nearlyDone once, when the remaining
-// build time drops to createTime.
+// buildStep wraps the progress step of a suite build. It calls nearlyDone once, when the rest of
+// the build should take no longer than creating a cluster (createTime).
 type buildStep struct {
 	status.Step
 	nearlyDone func()

@@ -66,8 +66,8 @@ func (r *run) loadImagesInto(ctx context.Context, cluster string) ([]testimages.
 // listTimeout is the timeout for listing the images on nodes.
 const listTimeout = 15 * time.Second
 
-// recordListedImages records the test images of external clusters in the report, based on the
-// images listed in node status.
+// recordListedImages adds the test images of external clusters to the report. It reads them from
+// each Node's status.
 func (r *run) recordListedImages(ctx context.Context) error {
 	if r.suite.Program == plan.Package {
 		return nil

@@ -71,8 +71,8 @@ func (r *run) keepOnFailure(ctx context.Context, part *runner.Options) error {
 	return err
 }
 
-// keepAfterRun saves the cluster after the run, for failures that were not reported while the
-// spec was running.
+// keepAfterRun saves a snapshot of the cluster after the run. This covers failures that were
+// reported only after the spec had ended.
 func (r *run) keepAfterRun(ctx context.Context) {
 	for _, s := range r.report.Specs {
 		if s.State == report.Failed && len(s.Attempts) > 0 {

@@ -2,8 +2,8 @@ package e2e
 
 import "sync"
 
-// warnIfKilled prints how to delete a temporary cluster if the run is killed, because the process
-// may exit before it can clean up. Call stop to cancel the notice.
+// warnIfKilled arranges for a notice to be printed if the run is killed. The notice explains how to
+// delete the temporary cluster, as the process may exit before cleanup. Call stop to cancel it.
 func (r *run) warnIfKilled(cluster string) (stop func()) {
 	done := make(chan struct{})
 	var group sync.WaitGroup

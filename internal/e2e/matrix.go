@@ -17,7 +17,7 @@ import (
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
-// Names of the files that compare a matrix's runs. They are written next to the report directories.
+// These files compare the runs of a matrix. They are written next to the report directories.
 const (
 	ComparisonFile     = "comparison.json"
 	ComparisonHTMLFile = "comparison.html"
@@ -44,8 +44,8 @@ type Combination struct {
 
 // MatrixOptions configures a matrix.
 type MatrixOptions struct {
-	// Options applies to every run, except that Target, Command, Resumed and Flags come from each
-	// Combination. Dir is the parent of the runs' report directories.
+	// Options holds the settings for every run. Each Combination overrides Target, Command, Resumed
+	// and Flags. Dir is the parent of the runs' report directories.
 	Options
 	Combinations []Combination
 	// AtOnce is the number of concurrent runs; 0 means 1. Options.Show is not used for concurrent

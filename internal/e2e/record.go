@@ -68,8 +68,8 @@ type recordedCluster struct {
 	// configuration. Both are set only for clusters that the run creates.
 	Nodes         string `json:"nodes,omitempty"`
 	Configuration string `json:"configuration,omitempty"`
-	// CA is a digest of the cluster's CA certificate. It identifies a cluster that a killed run
-	// left behind.
+	// CA is a digest of the cluster's CA certificate. If the run is killed, the digest identifies
+	// the leftover cluster.
 	CA string `json:"ca,omitempty"`
 }
 
@@ -132,7 +132,6 @@ func (x *Record) partsOf(name string) []recordedPart {
 	return xslices.Filter(x.Parts, func(p recordedPart) bool { return p.Program == name })
 }
 
-// setting is a run setting that must not change on resume.
 type setting struct{ name, value string }
 
 // facts returns the run's settings in human-readable form. Unknown values are empty.
@@ -154,7 +153,6 @@ func (x *Record) facts() []setting {
 	}
 }
 
-// short abbreviates a digest for display.
 func short(digest string) string { return digest[:min(len(digest), len("sha256:")+12)] }
 
 // quoteAll quotes and joins the non-empty strings, or returns "none".
@@ -229,7 +227,7 @@ func (r *run) checkSameRun(context.Context, status.Step) error {
 	if r.record != nil && r.opt.Seed == 0 {
 		r.opt.Seed = r.record.Seed
 	}
-	now, err := r.recorded() // new runs need this too: it hashes the configuration before Create modifies it
+	now, err := r.recorded() // call this for new runs too, to hash the configuration before Create modifies it
 	if err != nil || r.record == nil {
 		return err
 	}
@@ -243,8 +241,8 @@ func (r *run) checkSameRun(context.Context, status.Step) error {
 	return nil
 }
 
-// finishIfComplete handles a resumed run whose specs have all finished, which happens if kluster
-// was killed before writing the report. It rebuilds the report from the journals and ends the run.
+// finishIfComplete ends a resumed run early if all its specs have already finished, and rebuilds
+// the report from the journals. This case occurs if kluster was killed before writing the report.
 func (r *run) finishIfComplete(context.Context, status.Step) error {
 	if r.record == nil {
 		return nil
@@ -315,7 +313,7 @@ func (r *run) shards() []recordedPart {
 	return slices.DeleteFunc(parts, func(p recordedPart) bool { return len(p.Plan.Specs) == 0 })
 }
 
-// resumable adds a hint with the resume command to err if the run is unfinished.
+// resumable wraps err with a hint on how to resume the run, unless the run has finished.
 func (r *run) resumable(err error) error {
 	var incomplete *runner.IncompleteError
 	switch {

@@ -22,7 +22,6 @@ import (
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
-// run holds the state of a single run.
 type run struct {
 	*Runner
 	opt Options
@@ -39,7 +38,7 @@ type run struct {
 	ended       bool     // no specs are left to run
 	lock        *os.File // lock on the report directory
 	deadline    time.Time
-	// configurations caches the configuration digest of each cluster to create.
+	// configurations caches a digest of each cluster configuration in Options.Create.
 	configurations map[*clusterconfig.Cluster]string
 	list           []string // upstream's conformance spec list; nil for Go packages
 	timings        map[string]float64
@@ -59,15 +58,14 @@ type run struct {
 	cleanup []func()
 }
 
-// step is one stage of a run.
 type step struct {
 	name string // empty to hide the step from the user
 	run  func(*run, context.Context, status.Step) error
 }
 
-// The phases of a run, in order. A dry run executes only the "finding" and "planning" phases, which
-// read nothing from a cluster except its version. The "checking" phase comes before "planning", so
-// that an unsuitable cluster is rejected before the slow build.
+// These are the phases of a run, in order. A dry run executes only "finding" and "planning", which
+// read only the version from a cluster. "checking" precedes "planning" so that an unsuitable
+// cluster is rejected before the slow build.
 var (
 	finding = []step{
 		{"", (*run).findSuite},

@@ -62,7 +62,7 @@ func (r *run) findVersion(ctx context.Context, _ status.Step) error {
 	return err
 }
 
-// releaseOf matches a Kubernetes version without its distribution or vendor suffix.
+// releaseOf matches the upstream part of a Kubernetes version, excluding any vendor suffix.
 var releaseOf = regexp.MustCompile(`^v\d+\.\d+\.\d+(-(alpha|beta|rc)\.\d+(\.\d+\+[0-9a-f]+)?)?`)
 
 // suiteVersion returns the e2e suite version to use for an API server version.

@@ -11,8 +11,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/watch"
 )
 
-// watch monitors a shard's cluster until its specs have run and cleaned up, because cluster
-// problems often explain spec failures. It aborts the run if the API server stays unreachable.
+// watch monitors a shard's cluster, because cluster problems often explain spec failures. It stops
+// once the specs have cleaned up, and aborts the run if the API server stays unreachable.
 func (r *run) watch(part *runner.Options, t *target) {
 	part.Beside = func(ctx context.Context, tell func(report.Incident), lose func(error)) {
 		lost := func(err error) {

@@ -20,17 +20,16 @@ import (
 )
 
 const (
-	// execTimeout limits one "kluster-node fault" command.
+	// execTimeout is the timeout for one "kluster-node fault" command.
 	execTimeout = time.Minute
-	// listTimeout limits listing the faults of one node.
+	// listTimeout is the timeout for listing the faults of one node.
 	listTimeout = 20 * time.Second
-	// undoTimeout limits an undo that is normally instant.
+	// undoTimeout is the timeout for undoing a fault, which is normally instant.
 	undoTimeout = 30 * time.Second
 	// gracePeriod is how long Await keeps waiting after a fault has expired.
 	gracePeriod = time.Minute
 )
 
-// injection holds the state of an Inject call.
 type injection struct {
 	startGuard guardStarter
 	env        *cluster.Env
@@ -169,7 +168,7 @@ func List(ctx context.Context, env *cluster.Env, cluster string) ([]faultspec.Ac
 	return all, err
 }
 
-// listGuarded returns the cluster's faults that are undone by a guard process on the host.
+// listGuarded returns the cluster's faults that a background process on the host will undo.
 func listGuarded(ctx context.Context, env *cluster.Env, cluster string) ([]faultspec.Active, error) {
 	records, err := env.Guarded(ctx, cluster)
 	var all []faultspec.Active
@@ -189,8 +188,8 @@ func Clear(ctx context.Context, env *cluster.Env, cluster string, ids ...string)
 	if err := checkIDs(ctx, env, cluster, guarded, ids); err != nil {
 		return nil, err
 	}
-	// Clear the faults of guard processes first. They may have paused a node, and commands cannot
-	// run in a paused node.
+	// Clear host-managed faults first. They may have paused a node, and a paused node cannot run
+	// the commands that clear the other faults.
 	cleared, errs := clearAll(ctx, env, guarded, ids)
 	if onlyGuarded(guarded, ids) {
 		return cleared, errors.Join(errs...)
@@ -201,7 +200,7 @@ func Clear(ctx context.Context, env *cluster.Env, cluster string, ids ...string)
 }
 
 // checkIDs checks that all fault IDs exist, before any fault is undone. It queries the nodes only
-// if an ID is not in the guarded list.
+// for IDs that are not among the host-managed faults (the guarded argument).
 func checkIDs(ctx context.Context, env *cluster.Env, name string, guarded []faultspec.Active, ids []string) error {
 	if len(ids) == 0 || onlyGuarded(guarded, ids) {
 		return nil
@@ -223,7 +222,7 @@ func checkIDs(ctx context.Context, env *cluster.Env, name string, guarded []faul
 	return nil
 }
 
-// onlyGuarded reports whether ids is non-empty and every ID is in the guarded list.
+// onlyGuarded reports whether ids is non-empty and names only faults in the guarded slice.
 func onlyGuarded(guarded []faultspec.Active, ids []string) bool {
 	return len(ids) > 0 && !slices.ContainsFunc(ids, func(id string) bool {
 		return !slices.ContainsFunc(guarded, hasID(id))

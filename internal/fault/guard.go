@@ -18,8 +18,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// States that a guard process reports to its parent. After guardArmed, the guard undoes the fault
-// even if the parent exits. guardHolds means that the fault is in effect.
+// A guard is the background process that applies a fault and later undoes it. It reports these
+// states to its parent. guardArmed means that it will undo the fault even if the parent exits.
+// guardHolds means that the fault is in effect.
 const (
 	guardArmed = "armed"
 	guardHolds = "holds"
@@ -32,8 +33,8 @@ type guardAnswer struct {
 	Code  int    `json:"code,omitempty"` // exit status for Error
 }
 
-// guardRetryLimit is how long a guard process retries undoing an expired fault while the container
-// engine is unresponsive. After that, the next kluster command undoes the fault.
+// guardRetryLimit is how long the background process keeps trying to undo an expired fault if the
+// container engine does not respond. After that, the next kluster command undoes the fault.
 const guardRetryLimit = time.Hour
 
 // Intervals for polling the fault's record and for retrying the undo.
@@ -42,7 +43,7 @@ const (
 	guardRetry = time.Second
 )
 
-// underGuard injects a fault through a guard process, which also undoes it.
+// underGuard starts a background process (the guard) that applies the fault and later undoes it.
 func (h *injection) underGuard(ctx context.Context) error {
 	if err := checkDuplicate(ctx, h.env, h.Active); err != nil {
 		return err
@@ -107,10 +108,10 @@ func checkDuplicate(ctx context.Context, env *cluster.Env, a faultspec.Active) e
 	return nil
 }
 
-// Guard is the main function of a guard process. It reads a fault from the order stream, records
-// the fault and applies it. It writes its progress to the answers stream and then closes that
-// stream. Guard undoes the fault when the fault expires or ctx is canceled. It returns early if
-// another process undoes the fault.
+// Guard is the main function of the background process that applies a fault and later undoes it. It
+// reads the fault from the order argument, records it and applies it. It reports progress on the
+// answers argument, which it then closes. Guard undoes the fault when the fault expires or ctx is
+// canceled. It returns early if another process undoes the fault.
 func Guard(ctx context.Context, env *cluster.Env, order io.Reader, answers io.WriteCloser) error {
 	var g cluster.GuardedFault
 	err := json.NewDecoder(order).Decode(&g)
@@ -131,8 +132,8 @@ func Guard(ctx context.Context, env *cluster.Env, order io.Reader, answers io.Wr
 // may have exited.
 func reply(answers io.Writer, a guardAnswer) { _ = json.NewEncoder(answers).Encode(a) }
 
-// beginGuarded records a fault and then applies it. On failure it rolls back only the nodes that it
-// changed, because other nodes may be affected by another fault.
+// beginGuarded records a fault and then applies it. On failure, it rolls back only the nodes that
+// it changed, so that it does not undo another fault on the remaining nodes.
 func beginGuarded(ctx context.Context, env *cluster.Env, g cluster.GuardedFault, answers io.Writer) error {
 	remedy, ok := cluster.Remedies[g.Kind]
 	if !ok {

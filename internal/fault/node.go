@@ -20,8 +20,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// inNodes injects a fault that the nodes undo themselves. All nodes run a preflight check before
-// any of them applies it.
+// inNodes injects a fault that the nodes will undo themselves. No node applies the fault until all
+// nodes have passed a preflight check.
 func (h *injection) inNodes(ctx context.Context) error {
 	orders, err := h.orders(ctx)
 	if err != nil {
@@ -63,8 +63,7 @@ func (h *injection) node(name string) provider.Node {
 	return h.machines[slices.IndexFunc(h.machines, func(n provider.Node) bool { return n.Name == name })]
 }
 
-// agentUnknown is the exit status of a kluster-node binary that is too old to have the "fault"
-// command.
+// agentUnknown is the exit status if kluster-node is too old to have the "fault" command.
 const agentUnknown = 2
 
 var errFaultsUnsupported = errors.New("the node image is too old to support faults")
@@ -134,8 +133,8 @@ func (h *injection) orders(ctx context.Context) ([]faultspec.Order, error) {
 }
 
 // ordersBetween returns the per-node requests for a network fault. Normally the target nodes apply
-// the fault. The load balancer lacks permission to change its network settings, so its peers apply
-// the fault instead, with the directions reversed.
+// the fault. The load balancer is not allowed to change its network settings. If it is a target,
+// its peers apply the fault instead, with the directions reversed.
 func (h *injection) ordersBetween(ctx context.Context) ([]faultspec.Order, error) {
 	others, err := h.otherSide()
 	if err != nil {
@@ -241,7 +240,7 @@ func faultsIn(ctx context.Context, env *cluster.Env, nodes []provider.Node) ([]f
 	return all, err
 }
 
-// inEach runs a function in parallel for each running machine except load balancers.
+// inEach calls a function in parallel for each running node. It skips load balancers.
 func inEach(ctx context.Context, env *cluster.Env, machines []provider.Node, do func(i int, n provider.Node) error) error {
 	errs := make([]error, len(machines))
 	var group sync.WaitGroup

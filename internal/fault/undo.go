@@ -15,10 +15,9 @@ import (
 )
 
 const (
-	// slowUndoTimeout limits the wait for fault kinds that are slow to undo
-	// (faultspec.UndoesSlowly).
+	// slowUndoTimeout is how long to wait for a slow undo (see faultspec.UndoesSlowly).
 	slowUndoTimeout = 2 * time.Minute
-	// slowUndoPoll is the poll interval during that wait.
+	// slowUndoPoll is the interval between checks for whether a slow undo has finished.
 	slowUndoPoll = 500 * time.Millisecond
 )
 

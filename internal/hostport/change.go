@@ -91,7 +91,6 @@ func removePort(ctx context.Context, env *cluster.Env, name, machine string) err
 	return env.Provider.Remove(ctx, provider.Selector{nodespec.LabelCluster: name, cluster.PortLabel: "", nodespec.LabelNode: machine})
 }
 
-// portAddition adds ports to a cluster.
 type portAddition struct {
 	env      *cluster.Env
 	template provider.Node // a running control plane, used as a template
@@ -218,8 +217,8 @@ func awaitPort(ctx context.Context, env *cluster.Env, n provider.Node) error {
 }
 
 // Remove removes host ports from a cluster and returns their names. A port without an address
-// matches every address. Ports that were published when the cluster was created cannot be removed.
-// If the list includes such a port, Remove fails without removing anything.
+// matches every address. Ports published at cluster creation cannot be removed. If any such port is
+// requested, Remove fails without removing anything.
 func Remove(ctx context.Context, env *cluster.Env, name string, ports []netip.AddrPort) ([]string, error) {
 	machines, err := env.Existing(ctx, name)
 	if err != nil {

@@ -22,9 +22,9 @@ type Info struct {
 	Address  string `json:"address"` // listen address on the host
 	HostPort int    `json:"hostPort"`
 	Port     int    `json:"port"` // Service port
-	// Service is the NAMESPACE/NAME of the Service that currently receives the connections. It is
-	// empty if there is no such Service, or if the API server is unavailable and the user did not
-	// name a Service.
+	// Service is the NAMESPACE/NAME of the Service that currently receives the connections, or ""
+	// if there is none. If the API server is unavailable, the field is set only if the user named a
+	// Service.
 	Service string `json:"service,omitempty"`
 	// Removable is false for ports published at cluster creation.
 	Removable bool `json:"removable"`

@@ -132,8 +132,8 @@ func receiver(addrs []netip.Addr, services []service) string {
 	return ""
 }
 
-// warning describes the problem with a port, or returns "". The requested argument is the Service
-// that the user named, if any. The candidates are the Services that expose the port.
+// warning returns a description of a port's problem, or "" if there is none. The requested argument
+// is the Service that the user named, if any. The candidates all expose the port.
 func warning(p Info, requested string, candidates []service) string {
 	switch {
 	case requested != "" && requested != p.Service:

@@ -40,8 +40,7 @@ type NodeImage struct {
 	Refs []string `json:"repoTags"`
 }
 
-// conformance holds the images that conformance tests need and the images that a cluster's nodes
-// have.
+// conformance holds two sets of images: those the conformance tests need, and those on the nodes.
 type conformance struct {
 	nodes  []provider.Node
 	facts  cluster.Facts
@@ -118,7 +117,7 @@ func loadConformance(ctx context.Context, env *cluster.Env, cluster string) erro
 	return err
 }
 
-// Placed is a test image that is present on a cluster's nodes.
+// Placed describes a test image that is present on a cluster's nodes.
 type Placed struct {
 	Ref string
 	ID  string // config digest, "sha256:..."
@@ -207,8 +206,8 @@ func MissingImages(wanted []string, held map[string][]NodeImage) map[string][]st
 	return lacking
 }
 
-// is reports whether the image has the given name. It normalizes references, because Docker Engine
-// omits the docker.io prefix.
+// is(name) reports whether the image has that name. It compares normalized references, because
+// Docker Engine omits the docker.io prefix.
 func (img NodeImage) is(name string) bool {
 	return slices.ContainsFunc(img.Refs, func(ref string) bool {
 		whole, err := imagestream.QualifiedName(ref)

@@ -22,10 +22,10 @@ const (
 	criRegistryURL = "http://127.0.0.1:80"
 )
 
-// PrepareCRI starts a registry in every node that serves the cri-tools test images under their
-// original names, and returns the images. Each node resolves the upstream registry hosts to itself,
-// so pulls behave the same with or without internet access. Afterwards the nodes are not usable for
-// anything else.
+// PrepareCRI starts a registry in every node and returns the cri-tools test images. The registry
+// serves those images under their original names. Each node resolves the upstream registry
+// hostnames to itself, so pulls do not depend on internet access. Afterwards the nodes can run only
+// the cri-tools specs.
 func PrepareCRI(ctx context.Context, env *cluster.Env, name string) (placed []Placed, err error) {
 	step := env.Reporter.Step("loading cri-tools images", 0)
 	defer func() { step.End(err) }()

@@ -44,8 +44,8 @@ const (
 	ByGuard Undo = "guard"
 )
 
-// Fault durations. Info.Shortest overrides the minimum for some kinds. The maximum limits the
-// damage from a forgotten fault.
+// These constants bound a fault's duration. Info.Shortest raises the minimum for some kinds. The
+// maximum limits the damage from a forgotten fault.
 const (
 	DefaultFor = 30 * time.Second
 	Shortest   = time.Second
@@ -57,7 +57,7 @@ type Info struct {
 	Kind Kind
 	// Help is a short description of what happens to the target nodes.
 	Help string
-	// Undo is the undo mechanism. Undone describes its effect, for help text.
+	// Undo is the mechanism that undoes the fault. Undone is help text that describes the undo.
 	Undo   Undo
 	Undone string
 	// Takes lists the node roles that the fault can target.
@@ -65,33 +65,33 @@ type Info struct {
 	// Between is true for faults that affect the traffic between the target nodes and their peers.
 	// Either the targets or the peers can apply such a fault.
 	Between bool
-	// Once is true for one-shot faults, which need no undo unless a duration is requested.
+	// Once is true for one-shot faults. They need to be undone only if the user sets a duration.
 	Once bool
 	// Shortest raises the minimum duration for a fault that is slow to set up. The duration
 	// includes the setup, so a shorter fault would expire before it takes effect.
 	Shortest time.Duration
-	// SlowUndo is true if undoing the fault is slow and must finish even if the caller exits. The
-	// undo then always runs as a systemd unit on the node, just as it does on expiry.
+	// SlowUndo is true if undoing the fault is slow and must finish even if the caller exits. Such
+	// a fault is undone by a systemd unit on the node, whether it expires or is cleared early.
 	SlowUndo bool
 	Params   []Param
-	// Limits describes the fault's limitations, for help text.
+	// Limits is help text that describes the fault's limitations.
 	Limits string
 }
 
 // Param is a parameter of a fault kind.
 type Param struct {
 	Name string
-	// Word is the placeholder in help text, such as "SIZE". Words lists the allowed values, or is
-	// nil if they cannot be listed.
+	// Word is the value's placeholder in help text, such as "SIZE". The Words field lists the
+	// allowed values. It is nil if they cannot be enumerated.
 	Word  string
 	Words []string
-	// Default is the value to use if the parameter is omitted. If Default is empty, Help explains
-	// what omitting the parameter does.
+	// Default is used if the parameter is omitted. If Default is empty, the Help field explains
+	// what happens instead.
 	Default string
 	// Needed is true for a required parameter.
 	Needed bool
 	Help   string
-	// Check validates a value. If it is nil, only Words restricts the value.
+	// Check validates a value. If Check is nil, the value is checked only against the Words field.
 	Check func(value string) error
 }
 
@@ -111,13 +111,13 @@ const (
 // fromParam selects the peers of the target nodes.
 var fromParam = Param{Name: ParamFrom, Word: "NODE,...", Help: "peers whose traffic with the target nodes is affected (default: all other nodes)", Check: checkNames}
 
-// between holds the parameters that all network faults (Info.Between) accept.
+// between is the list of parameters that all network faults accept.
 var between = []Param{
 	fromParam,
 	{Name: ParamDirection, Words: []string{Both, In, Out}, Default: Both, Help: "direction of the affected traffic, as seen from the target nodes"},
 }
 
-// Role sets for Info.Takes.
+// These sets of node roles are used in Info.Takes.
 var (
 	nodes    = []nodespec.Role{nodespec.RoleControlPlane, nodespec.RoleWorker}
 	machines = append(slices.Clone(nodes), nodespec.RoleLoadBalancer)

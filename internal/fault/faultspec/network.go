@@ -46,8 +46,8 @@ var (
 	rateUnits = map[string]int64{"kbit": 1e3, "mbit": 1e6, "gbit": 1e9}
 )
 
-// Minimum and maximum rates, in bits per second. Far below the minimum, sending a single packet
-// takes minutes.
+// These are the bounds of a bandwidth limit, in bits per second. There is a minimum because one
+// packet would take minutes to send at a much lower rate.
 const (
 	minRate = 64e3
 	maxRate = 100e9

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Active is a fault that has been injected, or is about to be.
+// Active describes a fault that has been injected or is about to be injected.
 type Active struct {
 	ID      string            `json:"id"`
 	Cluster string            `json:"cluster"`
@@ -17,7 +17,7 @@ type Active struct {
 	Nodes   []string          `json:"nodes"`
 	Params  map[string]string `json:"params,omitempty"`
 	Since   time.Time         `json:"since"`
-	// Until is when the fault is undone. It equals Since if no undo is needed.
+	// Until is the time at which the fault expires. It equals Since if there is nothing to undo.
 	Until time.Time `json:"until"`
 	Undo  Undo      `json:"undo"`
 }
@@ -48,8 +48,8 @@ type Peer struct {
 	Out   bool         `json:"out"`
 }
 
-// OverdueTimeout limits the cleanup of overdue faults: faults that have expired but were never
-// undone. A process does this cleanup before its own work.
+// OverdueTimeout is the timeout for cleaning up faults that expired but were never undone. A
+// process runs this cleanup before it starts its own work.
 const OverdueTimeout = 30 * time.Second
 
 // UndoUnit returns the name, without suffix, of the systemd timer and service that undo a fault on

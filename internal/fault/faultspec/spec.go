@@ -20,7 +20,7 @@ type Spec struct {
 	Kind Kind
 	// Nodes are the names of the target nodes.
 	Nodes []string
-	// For is the duration. Zero selects the default for the kind.
+	// For is the fault's duration. Zero selects the default for the fault kind.
 	For time.Duration
 	// Params are the kind's parameters. Omitted parameters get their defaults.
 	Params map[string]string
@@ -114,8 +114,8 @@ func (p Param) check(value string) error {
 	return nil
 }
 
-// nodeName matches a valid node name. It rejects bad input early but is not a security check. A
-// name is used in packet filter rules and commands only if it belongs to a node of the cluster.
+// nodeName matches a valid node name. It only rejects bad input early. Security does not depend on
+// it, because only the names of existing nodes are used in packet filter rules and commands.
 var nodeName = regexp.MustCompile(`^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$`)
 
 func checkName(name string) error {
@@ -141,7 +141,7 @@ func checkNames(list string) error {
 	return errors.Join(errs...)
 }
 
-// maxCPUs is far more than any host has.
+// maxCPUs is an upper bound that is far above the CPU count of any host.
 const maxCPUs = 4096
 
 func checkCount(value string) error {

@@ -13,7 +13,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-// until polls a condition until it holds or limit expires. It checks at least once.
+// until is a polling loop that ends when a condition is true or the limit expires. It always checks
+// at least once.
 func (r *run) until(ctx context.Context, c Condition, limit time.Duration, progress status.Step) error {
 	end := time.Now().Add(limit)
 	for {
@@ -52,9 +53,9 @@ func (r *run) keepsHolding(ctx context.Context, c Condition, within, during time
 	return nil
 }
 
-// holds returns nil if a condition is true, and otherwise an error that explains why not. The
-// timeout is Timing.Ask. A command may itself wait for something, so it gets the step's remaining
-// time if that is longer.
+// holds evaluates a condition. It returns nil if the condition is true, or else an error that
+// explains why not. The check times out after Timing.Ask. A command condition gets the step's
+// remaining time if that is longer, because the command may itself be waiting for something.
 func (r *run) holds(ctx context.Context, c Condition, left time.Duration) error {
 	timeout := r.timing.Ask
 	if c.Command != nil {
@@ -83,7 +84,7 @@ func (r *run) holds(ctx context.Context, c Condition, left time.Duration) error 
 	return r.command(ctx, *c.Command)
 }
 
-// ready checks that the selected nodes are all Ready or, if want is false, that none is.
+// ready checks that all selected nodes are Ready. If want is false, it checks that none is Ready.
 func (r *run) ready(ctx context.Context, selectors []string, want bool) error {
 	machines, err := r.find(ctx, selectors)
 	if err != nil {
@@ -105,7 +106,7 @@ func (r *run) ready(ctx context.Context, selectors []string, want bool) error {
 	return errors.Join(errs...)
 }
 
-// each runs a check concurrently on all selected machines.
+// each is a helper that runs a check concurrently on all selected machines.
 func (r *run) each(ctx context.Context, selectors []string, ask func(context.Context, Machine) error) error {
 	machines, err := r.find(ctx, selectors)
 	if err != nil {
@@ -124,7 +125,7 @@ func (r *run) each(ctx context.Context, selectors []string, ask func(context.Con
 	return errors.Join(errs...)
 }
 
-// fails returns a check that succeeds only if the given check fails.
+// fails inverts a check: the returned check succeeds only if the given check fails.
 func fails(does string, ask func(context.Context, Machine) error) func(context.Context, Machine) error {
 	return func(ctx context.Context, m Machine) error {
 		if ask(ctx, m) == nil {
@@ -141,7 +142,7 @@ func (r *run) write(ctx context.Context, m Machine) error {
 	return r.cluster.Write(ctx, m)
 }
 
-// undone checks that none of the scenario's faults is still active.
+// undone returns nil if all of the scenario's faults have ended.
 func (r *run) undone(ctx context.Context) error {
 	have, err := r.cluster.Faults(ctx)
 	if err != nil {

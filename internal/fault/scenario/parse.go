@@ -24,7 +24,7 @@ const (
 )
 
 const (
-	// maxSteps and maxDepth are far more than any real scenario needs.
+	// maxSteps and maxDepth limit a scenario's size. Real scenarios stay far below both limits.
 	maxSteps = 1000
 	maxDepth = 8
 )
@@ -82,10 +82,9 @@ func Parse(name string, data []byte) (*Scenario, error) {
 	return clusterconfig.Decode(name, data, "start the file with name: and steps:", "put each scenario in its own file", check)
 }
 
-// checker validates a scenario.
 type checker struct {
 	wrong clusterconfig.ReportFunc
-	// names holds the "as" names defined by earlier fault steps.
+	// names lists the names that earlier fault steps defined in their "as" fields.
 	names []string
 	steps int
 }
@@ -193,7 +192,7 @@ func (c *checker) fault(path string, f *Fault) {
 	}
 }
 
-// selection pairs the node selectors of a Condition field with the format string for the step's
+// selection holds the node selectors from one Condition field, and a format string for the step's
 // title.
 type selection struct {
 	field, titleFormat string
@@ -247,7 +246,7 @@ func (c *checker) selectors(path string, all []string) {
 	}
 }
 
-// time checks that the text argument is empty or a valid duration.
+// time validates a duration string, which may be empty.
 func (c *checker) time(path, text string) bool {
 	if text == "" {
 		return true

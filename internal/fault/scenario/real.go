@@ -28,7 +28,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Real implements Cluster for a real cluster.
+// Real is the implementation of the Cluster interface that operates on an actual cluster.
 type Real struct {
 	env        *cluster.Env
 	name       string
@@ -189,8 +189,8 @@ func hasAPI(m Machine) error {
 	return nil
 }
 
-// To test that the API accepts writes, Real.Write updates this annotation on a namespace that
-// exists in every cluster.
+// Real.Write checks that the API accepts writes by updating this annotation. The annotated
+// namespace exists in every cluster.
 const (
 	writeAnnotation = "kluster.dev/scenario"
 	writeNamespace  = "default"

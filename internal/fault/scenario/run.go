@@ -30,9 +30,8 @@ type Cluster interface {
 
 	// Unready returns the Nodes that are not Ready, as a map from name to reason.
 	Unready(ctx context.Context) (map[string]string, error)
-	// Answers returns nil if a readiness request through the given machine succeeds. Write returns
-	// nil if an API write through the machine succeeds. The machine is a control plane node or the
-	// load balancer.
+	// Answers returns nil if the API's readiness endpoint responds successfully through the given
+	// control plane node or load balancer. The Write method does the same for a write request.
 	Answers(ctx context.Context, by Machine) error
 	Write(ctx context.Context, by Machine) error
 	// PodsReady returns nil if at least one pod matches and all matching pods are Ready.
@@ -44,7 +43,7 @@ type Cluster interface {
 }
 
 // Timing holds the poll interval (Poll), the timeout for one check (Ask) and the timeout for
-// cleanup (CleanUp). A command uses its step's timeout instead of Ask if that is longer.
+// cleanup (CleanUp). A check that runs a command gets the longer of Ask and its step's timeout.
 type Timing struct {
 	Poll, Ask, CleanUp time.Duration
 }
@@ -52,7 +51,6 @@ type Timing struct {
 // DefaultTiming is the Timing for real clusters.
 var DefaultTiming = Timing{Poll: 500 * time.Millisecond, Ask: 5 * time.Second, CleanUp: 2 * time.Minute}
 
-// run holds the state of a running scenario.
 type run struct {
 	cluster Cluster
 	timing  Timing

@@ -42,13 +42,13 @@ type Fault struct {
 	Kind string `json:"kind"`
 	// Nodes are node selectors, such as "leader" or "worker/any".
 	Nodes []string `json:"nodes"`
-	// As assigns a name to the selected nodes, so that later steps can refer to them as "$NAME".
+	// As is an alias for the selected nodes. Later steps can refer to them as "$NAME".
 	As string `json:"as"`
 	// For is the fault's duration. If empty, the default for the fault kind is used.
 	For string `json:"for"`
 	// From selects the peers for a network fault. The fault's target nodes are never peers.
 	From []string `json:"from"`
-	// Params are the other parameters of the kind.
+	// Params holds the remaining parameters, which depend on the fault kind.
 	Params map[string]string `json:"params"`
 }
 
@@ -63,30 +63,30 @@ type Wait struct {
 // Check fails the scenario if a condition does not hold.
 type Check struct {
 	That *Condition `json:"that"`
-	// Within is how long to wait for the condition. If empty, it must hold immediately.
+	// Within is how long to wait for the condition. If it is empty, the check does not wait.
 	Within string `json:"within"`
-	// During is how long the condition must keep holding, polled every half second. If empty, one
-	// successful check is enough.
+	// During is how long the condition must stay true. It is polled every half second. If During is
+	// empty, one successful check is enough.
 	During string `json:"during"`
 }
 
 // Condition is an assertion about the cluster. Exactly one field is set.
 type Condition struct {
-	// Ready selects nodes that must all be Ready. NotReady selects nodes of which none may be
+	// Ready selects nodes that must be Ready. The NotReady field selects nodes that must not be
 	// Ready.
 	Ready    []string `json:"ready"`
 	NotReady []string `json:"notReady"`
-	// Answers selects control plane nodes or the load balancer. A readiness request to the API must
-	// succeed through each of them. Silent selects machines through which it must fail.
+	// Answers selects control plane nodes or the load balancer. The API's readiness check must
+	// succeed through each of them. For the Silent field, the check must fail.
 	Answers []string `json:"answers"`
 	Silent  []string `json:"silent"`
-	// Writes selects the machines through which an API write must succeed. Refuses selects the
-	// machines through which it must fail.
+	// Writes selects machines through which an API write must succeed. For the Refuses field, the
+	// write must fail.
 	Writes  []string `json:"writes"`
 	Refuses []string `json:"refuses"`
 	// Pods selects pods that must all be Ready. At least one pod must match.
 	Pods *Pods `json:"pods"`
-	// Undone requires that none of the scenario's faults is still active.
+	// Undone, if true, means that all of the scenario's faults must have ended.
 	Undone bool `json:"undone"`
 	// Command runs on the host with KUBECONFIG set, and must exit with ExitCode.
 	Command *Command `json:"command"`

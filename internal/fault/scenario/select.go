@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// selLeader selects the node of the etcd leader, and selFollowers the other etcd members.
+	// selLeader selects the etcd leader's node. selFollowers selects the other etcd nodes.
 	selLeader    = "leader"
 	selFollowers = "followers"
 	selAll       = "all" // all nodes except the load balancer

@@ -92,7 +92,7 @@ func handlers(s Settings) tomlTree {
 			return o.Sandbox.handler()
 		}
 		options := tomlTree{"SystemdCgroup": s.CgroupVersion == 2}
-		if binary := o.binary(s.LacksCaps); binary != runc.Binary { // containerd has settings for the other restrictions
+		if binary := o.binary(s.LacksCaps); binary != runc.Binary { // only missing capabilities need the shim; containerd handles the other restrictions
 			options["BinaryName"] = binary
 		}
 		h := tomlTree{"runtime_type": "io.containerd.runc.v2", "options": options}
@@ -125,7 +125,7 @@ func containerdRuntime(s Settings) tomlTree {
 		"cni":                                 defaultCNI(),
 	}
 	if !s.Untuned {
-		t["stats_collect_period"] = "10s" // matches the kubelet; the default wakes every shim once a second
+		t["stats_collect_period"] = "10s" // the kubelet's interval; containerd's default wakes every shim once a second
 	}
 	return t
 }

@@ -5,9 +5,9 @@ import (
 	"reflect"
 )
 
-// asVersion2 converts a version 3 configuration to version 2, because scripts written for kind
-// append version 2 tables to the file. containerd migrates those tables at startup, but a version 3
-// table would shadow its version 2 counterpart.
+// asVersion2 converts a version 3 configuration to version 2. Scripts written for kind append
+// version 2 tables to the file, and a version 3 table would override them when containerd migrates
+// the file at startup.
 func asVersion2(conf tomlTree) tomlTree {
 	plugins := tableIn(conf, "plugins")
 	runtime, images := tableIn(plugins, pluginRuntime), tableIn(plugins, pluginImages)

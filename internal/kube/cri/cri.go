@@ -22,7 +22,7 @@ const Default = "containerd"
 type Runtime struct {
 	// Name identifies the runtime in configuration files and in node.json.
 	Name string
-	// Reports is the name that appears in a Node's status, such as "containerd" in
+	// Reports is the runtime's name in a Node's status, such as "containerd" in
 	// "containerd://2.4.2".
 	Reports string
 	// Socket is the CRI endpoint as a URL ("unix:///run/...").
@@ -35,8 +35,8 @@ type Runtime struct {
 	// TakesPatches is true if the user's containerd patches (Settings.Patches) apply to this
 	// runtime.
 	TakesPatches bool
-	// DefaultSpec is the command that prints the default OCI spec, from which Settings.BaseSpec is
-	// derived. It is nil if the runtime does not use a base spec.
+	// DefaultSpec is the command that prints the default OCI spec. Its output is the basis for
+	// Settings.BaseSpec. DefaultSpec is nil if the runtime does not use a base spec.
 	DefaultSpec []string
 	// Debug is the crictl command line for this runtime.
 	Debug []string
@@ -54,8 +54,8 @@ type Runtime struct {
 	Pin []string
 	// Read is a bash script that defines functions for locating image content. See ReadScript.
 	Read string
-	// TakesDigestNames is true if an imported image can be named REPOSITORY@DIGEST, even if its
-	// actual digest differs.
+	// TakesDigestNames is true if the runtime lets an imported image be named REPOSITORY@DIGEST
+	// even when DIGEST is not the image's actual digest.
 	TakesDigestNames bool
 	// Mirrors describes how to configure registry mirrors.
 	Mirrors Mirrors
@@ -63,23 +63,24 @@ type Runtime struct {
 	// must not be on the node's root file system. The first volume contains StateDir.
 	StateDir string
 	Volumes  []string
-	// StateAt returns a configuration file that points the runtime at dir, the real path of
-	// StateDir. Only runtimes that cannot follow a symlink to StateDir set this field.
+	// StateAt returns a configuration file that makes the runtime store its state in dir, the
+	// target of the StateDir symlink. StateAt is nil if the runtime can follow the symlink.
 	StateAt func(dir string) nodespec.File
 	// Store describes how preloaded images get into StateDir.
 	Store Store
 	// Gates are the kubelet feature gates that this runtime requires.
 	Gates []Gate
-	// Classes is true if pods can select an OCI runtime with a RuntimeClass whose handler is the
-	// OCI runtime's name. Otherwise all pods use the node's default.
+	// Classes is true if a pod can choose its OCI runtime through a RuntimeClass. The class's
+	// handler is the OCI runtime's name. If Classes is false, all pods use the node's default.
 	Classes bool
-	// Sandboxes is true if the runtime supports OCI runtimes that have a Sandbox.
+	// Sandboxes is true if the runtime supports sandboxed OCI runtimes (see OCI.Sandbox).
 	Sandboxes bool
 	// Limits lists the runtime's limitations, as text to show to users.
 	Limits []string
 	// KubeletArgs are the kubelet flags for a runtime whose CRI is built into the kubelet. For such
-	// a runtime, Socket works only while the kubelet runs. Last is the last Kubernetes minor
-	// version that supports the runtime ("v1.23"), or "".
+	// a runtime, Socket works only while the kubelet runs. The Last field is the last Kubernetes
+	// minor version that supports the runtime, such as "v1.23". It is empty if support has not
+	// ended.
 	KubeletArgs map[string]string
 	Last        string
 }
@@ -130,18 +131,17 @@ type Store struct {
 	// container that has the runtime's binaries. Its arguments are the images to protect from
 	// garbage collection.
 	Fill string
-	// Parts are the entries of StateDir that make up the store. All paths in Store are relative to
-	// StateDir.
+	// Parts lists the files and directories that make up the store. All paths in this struct are
+	// relative to StateDir.
 	Parts []string
-	// Layers is the directory of layers, and Blobs is a directory of other immutable files. A node
-	// creates a symlink for each entry in these two directories. Copied lists the files and
-	// directories that a node copies instead. The store is complete once the last entry of Copied
-	// exists.
+	// Layers is the directory of image layers, and Blobs is a directory of other immutable files. A
+	// node symlinks each entry of these two directories. The paths in the Copied field are copied
+	// instead. Once the last of those paths exists, the store is complete.
 	Layers, Blobs string
 	Copied        []string
-	// Inner is the subdirectory of a layer that contains the layer's files, or "" for the layer
-	// directory itself. A node symlinks only this subdirectory, because the runtime writes other
-	// files next to it.
+	// Inner is the subdirectory that holds a layer's files. A node symlinks only this subdirectory,
+	// because the runtime writes other files next to it. If Inner is empty, the files are directly
+	// in the layer's directory.
 	Inner string
 	// InPlace is true if the runtime reads the store directly from Settings.Store, so no links are
 	// needed.
@@ -157,7 +157,7 @@ var drivers = map[int]string{1: "cgroupfs", 2: "systemd"}
 
 var table = []Runtime{containerd, dockerd, crio}
 
-// legacy are the runtimes that only older Kubernetes versions support.
+// legacy lists the runtimes that only older Kubernetes versions support.
 var legacy = []Runtime{dockershim}
 
 func known() []Runtime { return slices.Concat(table, legacy) }
@@ -218,13 +218,13 @@ type Settings struct {
 	CgroupVersion int
 	// PauseImage is the sandbox image, or "" for the runtime's default.
 	PauseImage string
-	// OCI are the node's OCI runtimes, the default first.
+	// OCI lists the node's OCI runtimes. The first is the default.
 	OCI []OCI
-	// RestrictOOM is true if processes on the node cannot lower their oom_score_adj, so the runtime
-	// must not try. NoHugetlb is true if the hugetlb cgroup controller is missing.
+	// RestrictOOM is true if processes on the node cannot lower their oom_score_adj. The runtime
+	// must then not try to lower it. NoHugetlb is true if the hugetlb cgroup controller is missing.
 	RestrictOOM, NoHugetlb bool
-	// LacksCaps is true if the node lacks some Linux capabilities. Runtimes request every
-	// capability for privileged containers, so such a node needs the OCI shim.
+	// LacksCaps is true if the node lacks some Linux capabilities. Such a node needs OCI.Shim,
+	// because runtimes request every capability for privileged containers.
 	LacksCaps bool
 	// Untuned is true if the runtime keeps its default settings. Defaults that do not work inside a
 	// node are still overridden.
@@ -234,8 +234,8 @@ type Settings struct {
 	// BaseSpec or Hook, but not both.
 	BaseSpec string
 	Hook     []string
-	// Store is the directory from which the runtime reads preloaded images directly, or "" (see
-	// Store.InPlace). SnapshotStore is the equivalent directory for a snapshot's images.
+	// Store is the directory of preloaded images. It is set only if the runtime reads them in place
+	// (see Store.InPlace). SnapshotStore is the equivalent directory for a snapshot's images.
 	Store, SnapshotStore string
 	// Patches are merged into the configuration, and then JSONPatches (RFC 6902, as JSON or YAML)
 	// are applied.
@@ -249,8 +249,8 @@ func (s Settings) restricted() bool { return s.RestrictOOM || s.NoHugetlb || s.L
 //go:embed fill load read
 var scripts embed.FS
 
-// scriptText returns an embedded shell script. It panics on an unknown name, which happens during
-// package initialization.
+// scriptText returns an embedded shell script, and panics if the name is unknown. It is called
+// during package initialization, so a wrong name fails at startup.
 func scriptText(name string) string {
 	text, err := scripts.ReadFile(name)
 	if err != nil {

@@ -86,8 +86,8 @@ location = "127.0.0.1"
 insecure = true
 `
 
-// crioStateAt sets the real path of the storage directory, because runc rejects symlinks in a
-// container's rootfs path.
+// crioStateAt configures CRI-O with the resolved path of its storage directory, because runc
+// rejects symlinks in a container's rootfs path.
 func crioStateAt(dir string) nodespec.File {
 	return textFile("/etc/crio/crio.conf.d/10-state.conf", "[crio]\nroot = "+encode.TOML(dir)+"\n")
 }

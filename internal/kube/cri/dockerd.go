@@ -34,8 +34,8 @@ var dockerd = Runtime{
 		Inner:  "diff",
 		Copied: []string{"overlay2/l", "image/overlay2"},
 	},
-	// cri-dockerd returns streaming URLs without a scheme. That breaks exec, attach and
-	// port-forward if the kubelet connects with WebSockets.
+	// Disable WebSockets to the kubelet. cri-dockerd returns streaming URLs without a scheme, which
+	// breaks exec, attach and port-forward over WebSockets.
 	Gates: []Gate{{Name: "ExtendWebSocketsToKubelet", Value: false, Since: "v1.36"}},
 	Limits: []string{
 		"all pods on a node use the same OCI runtime, regardless of RuntimeClass",

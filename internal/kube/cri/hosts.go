@@ -13,8 +13,8 @@ import (
 )
 
 // takeHosts removes containerd 1.x registry settings from conf and returns them as hosts.toml
-// files. containerd 2 does not support the old TLS settings at all, and does not support the old
-// mirror settings when config_path is set.
+// files. This is needed because containerd 2 does not support the old TLS settings. It also does
+// not support the old mirror settings if config_path is set.
 func takeHosts(conf tomlTree) []nodespec.File {
 	registry := tableIn(conf, "plugins", pluginImages, "registry")
 	if at, _ := registry["config_path"].(string); at != "" && at != containerdHosts {

@@ -21,9 +21,9 @@ type Mirrors struct {
 	// Files returns the configuration files for the given mirrors. The list must have one entry per
 	// registry.
 	Files func([]nodespec.Mirror) ([]nodespec.File, error)
-	// Glob is a pattern for finding stale configuration files. A matching file is deleted if its
-	// first line is Mark and Files no longer returns it. Glob is empty if Files always returns the
-	// same paths.
+	// Glob matches configuration files that may be stale. kluster deletes a matching file if it
+	// starts with the Mark line and the Files function no longer returns it. Glob is empty if that
+	// function always returns the same paths.
 	Glob string
 }
 

@@ -11,25 +11,25 @@ type OCI struct {
 	// Name identifies the runtime in configuration files. Binary is the path of its executable on a
 	// node.
 	Name, Binary string
-	// Shim is the path of a wrapper around Binary that drops settings the node cannot apply. It is
-	// used with container runtimes that cannot be configured to omit those settings. Shim is empty
-	// if Sandbox is set.
+	// Shim is the path of a wrapper around Binary. The wrapper drops settings that the node cannot
+	// apply, for container runtimes that always pass them. Shim is empty if Sandbox is set.
 	Shim string
-	// Spec is the OCI runtime spec version to write into each container's configuration, or "" if
-	// the runtime accepts newer versions. If it is set, the runtime is always invoked through Shim.
+	// Spec is the OCI spec version to write into each container's configuration. If Spec is set,
+	// the runtime is always invoked through Shim. It is empty if the runtime accepts newer
+	// versions.
 	Spec string
 	// Sandbox is set if the runtime gives each pod its own kernel.
 	Sandbox *Sandbox
 }
 
-// Sandbox describes an OCI runtime that gives each pod its own kernel. System pods need the node's
-// kernel, so pods must opt in with the RuntimeClass.
+// Sandbox describes an OCI runtime that gives each pod its own kernel. Pods must opt in through a
+// RuntimeClass, because system pods need the node's kernel.
 type Sandbox struct {
 	// Class is the name of the RuntimeClass.
 	Class string
-	// Type is containerd's runtime_type for the shim ("io.containerd.runsc.v1"). File is the shim's
-	// configuration file. Config returns its content, and is nil if the node image already includes
-	// the file.
+	// Type is containerd's runtime_type, such as "io.containerd.runsc.v1". File is the path of the
+	// shim's configuration file, and Config returns the file's content. Config is nil if the node
+	// image already includes the file.
 	Type, File string
 	Config     func(Settings) tomlTree
 	// KVM is true if pods are virtual machines, which requires /dev/kvm on the nodes.
@@ -41,7 +41,8 @@ var runc = OCI{Name: "runc", Binary: "/usr/local/sbin/runc", Shim: "/usr/local/s
 // ociTable lists the OCI runtimes, the default first.
 var ociTable = []OCI{
 	runc,
-	// Debian 12's crun only accepts spec version 1.0. Newer versions only add fields.
+	// Debian 12's crun accepts only spec version 1.0. That is safe to claim, because newer spec
+	// versions only add fields.
 	{Name: "crun", Binary: "/usr/bin/crun", Shim: "/usr/local/sbin/kluster-oci-crun", Spec: "1.0.2"},
 	runsc,
 	// Kata uses Cloud Hypervisor, which unlike QEMU does not need the host's vhost devices.
@@ -112,9 +113,9 @@ func (s Settings) allOCI() []OCI {
 
 func (s Settings) defaultOCI() OCI { return s.allOCI()[0] }
 
-// binary returns the executable that a container runtime must call: o.Shim or o.Binary. Pass
-// restricted=true if the node has restrictions that the container runtime has no settings for. The
-// shim then applies those restrictions.
+// binary returns the executable that a container runtime must call: o.Shim or o.Binary. Pass true
+// if the container runtime cannot be configured for the node's restrictions. The shim then handles
+// them.
 func (o OCI) binary(restricted bool) string {
 	if restricted || o.Spec != "" {
 		return o.Shim

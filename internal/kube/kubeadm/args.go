@@ -104,7 +104,6 @@ func without(args []arg, names map[string]bool) []arg {
 	return slices.DeleteFunc(slices.Clone(args), func(a arg) bool { return names[a.name] })
 }
 
-// valueOf returns the last value of a flag.
 func valueOf(args []arg, name string) (string, bool) {
 	for _, a := range slices.Backward(args) {
 		if a.name == name {

@@ -8,7 +8,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// Paths that kube-apiserver uses on every control plane node, in addition to kubeadm's.
+// kube-apiserver uses these paths on every control plane node, in addition to kubeadm's paths.
 const (
 	// PolicyDir contains kube-apiserver's configuration files. "kubeadm reset" does not delete it,
 	// so a node can rejoin after a reset.
@@ -45,7 +45,7 @@ var auditPolicy = object{
 	},
 }
 
-// apiServerVolumes are the mounts for the node directories that kluster's kube-apiserver flags use.
+// apiServerVolumes are the mounts that kube-apiserver needs for the flags that kluster adds.
 var apiServerVolumes = []object{
 	{"name": "kluster-policies", "hostPath": PolicyDir, "mountPath": PolicyDir, "readOnly": true, "pathType": "Directory"},
 	{"name": "kluster-audit", "hostPath": AuditDir, "mountPath": AuditDir, "readOnly": false, "pathType": "DirectoryOrCreate"},

@@ -13,8 +13,7 @@ import (
 
 const etcdPeerPort = 2380
 
-// etcdLogs matches the log directory that the kubelet creates just before it starts etcd's static
-// pod.
+// etcdLogs matches etcd's pod log directory. The kubelet creates it just before starting etcd.
 const etcdLogs = "/var/log/pods/kube-system_etcd-*"
 
 // Phases of "kubeadm init" that are skipped, and why.
@@ -30,9 +29,9 @@ var (
 	// skip them.
 	skipOthers = []string{"upload-config", "bootstrap-token", "addon"}
 	// lastPhases lists the phases that run once per cluster, after the add-ons are installed. The
-	// bootstrap-token phase is slow because it waits for the API server to create a namespace, so
-	// it must not delay the add-ons. The add-on phase itself has to stay in the main "kubeadm
-	// init", because kubeadm records skipped add-ons as disabled.
+	// bootstrap-token phase waits for the API server to create a namespace, so running it earlier
+	// would delay the add-ons. Running the addon phase separately is not an option: if the main
+	// "kubeadm init" skips that phase, kubeadm records the add-ons as disabled.
 	lastPhases = [][]string{{"bootstrap-token", "--skip-token-print"}}
 	// dnsPhases are the phases that cluster DNS depends on.
 	dnsPhases = []string{"addon", "addon/all", "addon/coredns", "addon/kube-proxy"}
@@ -45,15 +44,15 @@ var dnsPatch = nodespec.File{
 	Data: []byte("spec: {template: {spec: {containers: [{name: coredns, readinessProbe: {periodSeconds: 1}}]}}}\n"),
 }
 
-// controlPlane adds kubeadm's configuration and commands to out. It also adds the kubelet's files,
-// unless kubeadm has to write them. With those files in place, the kubelet starts at boot and runs
-// each static pod as soon as its manifest exists.
+// controlPlane adds kubeadm's configuration and commands to the out argument. It also adds the
+// kubelet's files, unless kubeadm has to write them. These files let the kubelet start at boot and
+// run each static pod as soon as its manifest exists.
 func (r *renderer) controlPlane(out *Node, reg object, first bool) {
 	conf, skip := initFrom(reg, first), slices.Clone(skipAlways)
 	if !first {
 		skip = append(skip, skipOthers...)
 	}
-	// Only kubeadm can apply patches from a directory on the node.
+	// If there is a patch directory, kubeadm must write the kubelet's files to apply the patches.
 	kubelet := reg["patches"] == nil
 	if kubelet {
 		out.Files = append(out.Files, r.kubeletFiles(reg, true)...)
@@ -82,7 +81,7 @@ func (r *renderer) controlPlane(out *Node, reg object, first bool) {
 	out.WithoutDNS = first && slices.ContainsFunc(user, func(phase string) bool { return slices.Contains(dnsPhases, phase) })
 	var last [][]string
 	for _, phase := range phases {
-		// If the user skips any part of this phase, leave it to the main init command.
+		// If the user skips part of this phase, do not run it separately from "kubeadm init".
 		if inPart := func(s string) bool { return strings.HasPrefix(s, phase[0]) }; first && !slices.ContainsFunc(user, inPart) {
 			skip = append(skip, phase[0])
 			last = append(last, phaseCommand(ConfigFile, phase...))
@@ -112,9 +111,9 @@ func (r *renderer) controlPlane(out *Node, reg object, first bool) {
 }
 
 // startCommands returns the commands that run before the main "kubeadm init". If the kubelet is
-// already running, the commands start etcd first and kube-apiserver second, so that the components
-// do not compete for CPU. Starting everything at once would not help: the API server waits a second
-// to retry if etcd is not up, and the controller manager is idle until the API is up.
+// already running, they start etcd and then kube-apiserver, so that the two do not compete for CPU.
+// Starting all components at once would be no faster. The API server would wait a second to retry
+// etcd, and the controller manager would sit idle until the API is up.
 func (r *renderer) startCommands(endpoint object, etcdConfig string, kubelet bool) [][]string {
 	commands := [][]string{phaseCommand(ConfigFile, "certs", "all")}
 	if child(r.cluster, "etcd")["external"] == nil {
@@ -186,10 +185,10 @@ func (r *renderer) etcdPeer(node string) string {
 // scheduler.
 const LeaderElection = "leader-elect"
 
-// withoutElection returns the ClusterConfiguration for a single control plane node, with leader
-// election disabled. With leader election, the controller manager and the scheduler exit if a slow
-// host delays their lease renewal by ten seconds. After a restart, they also have to wait for the
-// old lease. Adding a control plane node enables leader election again.
+// withoutElection returns the ClusterConfiguration with leader election disabled, for a cluster
+// with one control plane node. Leader election makes the controller manager and the scheduler exit
+// if a slow host delays their lease renewal by ten seconds. After restarting, they must wait for
+// the old lease to expire. Adding a control plane node enables leader election again.
 func (r *renderer) withoutElection() object {
 	doc := clone(r.cluster)
 	for _, name := range []string{"controllerManager", "scheduler"} {

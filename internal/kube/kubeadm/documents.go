@@ -90,8 +90,8 @@ func (r *renderer) restoreRequired(doc object) {
 	}
 	addAPIServerVolumes(api)
 	if etcd := child(doc, "etcd"); r.in.Cluster.Ephemeral && etcd["external"] != nil {
-		// kubeadm rejects a configuration with both local and external etcd. The fsync flag applies
-		// only to local etcd.
+		// Remove the local etcd section, which kluster added for the fsync flag. kubeadm rejects a
+		// configuration with both local and external etcd.
 		delete(etcd, "local")
 	}
 	for _, name := range components {
@@ -138,7 +138,7 @@ func (r *renderer) kubeletConfiguration() object {
 		doc["failCgroupV1"] = false
 	}
 	if r.in.RestrictOOM {
-		doc["oomScoreAdj"] = 0 // the kubelet retries for 0.2 s if it cannot set the default, -999
+		doc["oomScoreAdj"] = 0 // setting the default (-999) would fail, and the kubelet would retry for 0.2 s
 	}
 	if r.in.Cluster.Ephemeral {
 		doc["containerLogMaxSize"], doc["containerLogMaxFiles"] = shortLogSize, shortLogFiles

@@ -11,8 +11,8 @@ const EncryptionKeySize = 32
 
 // Configuration files for kube-apiserver in a hardened cluster.
 const (
-	// EncryptionFile contains the key that encrypts Secrets. It exists only on control plane nodes,
-	// which cannot read Secrets without it.
+	// EncryptionFile contains the key that encrypts Secrets. Only control plane nodes have the
+	// file, and they need it to read Secrets.
 	EncryptionFile     = PolicyDir + "/encryption.yaml"
 	admissionFile      = PolicyDir + "/admission.yaml"
 	authenticationFile = PolicyDir + "/authentication.yaml"
@@ -109,10 +109,10 @@ func encryption(key []byte) object {
 	}
 }
 
-// resolveAuthentication resolves conflicts between the user's flags and kluster's authentication
-// file, because kube-apiserver refuses to start with both. If the user sets --anonymous-auth=false,
-// the file is used instead, so that healthPaths stay reachable. With the flag, the API server would
-// reject the kubelet's probes and be restarted endlessly.
+// resolveAuthentication removes conflicts between the user's flags and kluster's authentication
+// file, which would stop kube-apiserver from starting. The flag --anonymous-auth=false is replaced
+// by the file, which keeps healthPaths reachable. Otherwise the API server would reject the
+// kubelet's probes and be restarted endlessly.
 func resolveAuthentication(api object) {
 	args, ok := argsOf(api["extraArgs"])
 	if !ok {

@@ -34,8 +34,8 @@ type JoinInput struct {
 // Joining holds the files and commands for a node that joins a cluster.
 type Joining struct {
 	Node
-	// Join is the kubeadm configuration (nodespec.JoinFile) for a control plane node. Control plane
-	// nodes join one at a time, so the file is written only when it is this node's turn.
+	// Join is the kubeadm configuration file (nodespec.JoinFile) for a control plane node. Such
+	// nodes join one at a time, so the file is not written until this node may start joining.
 	Join nodespec.File
 }
 
@@ -46,8 +46,8 @@ var (
 		"kubelet-start",          // the kubelet is already configured and running
 		"kubelet-wait-bootstrap", // the kubelet already has its certificate
 	}
-	// joinSkipFirst lists the phases that the first "kubeadm join" skips. They run after etcd has
-	// joined, because an API server that cannot reach etcd backs off exponentially.
+	// joinSkipFirst lists the phases that the first "kubeadm join" skips. They are postponed until
+	// etcd has joined, because an API server that cannot reach etcd backs off exponentially.
 	joinSkipFirst = []string{"control-plane-prepare/control-plane", "control-plane-join/mark-control-plane", "wait-control-plane"}
 	// joinSkipThen lists the phases that the second "kubeadm join" skips, because the first run
 	// completed them.
@@ -124,8 +124,7 @@ func (r *renderer) joinCommands() [][]string {
 }
 
 // joinFile returns the kubeadm configuration for a joining control plane node. The node discovers
-// the cluster through a kubeconfig, so kluster does not have to create a bootstrap token that
-// someone else could use.
+// the cluster through a kubeconfig. This avoids a bootstrap token, which others could misuse.
 func (r *renderer) joinFile(reg object) nodespec.File {
 	doc := clone(reg)
 	doc["discovery"] = object{"file": object{"kubeConfigPath": nodespec.JoinConf}}

@@ -15,8 +15,8 @@ import (
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
-// Input is a cluster's configuration plus the values determined during creation. Its only secrets
-// are EncryptionKey and EtcdToken, and EtcdToken protects against accidents, not attacks.
+// Input holds a cluster's configuration and the values determined during creation. Its only secrets
+// are EncryptionKey and EtcdToken. EtcdToken only prevents accidents, not attacks.
 type Input struct {
 	Cluster *clusterconfig.Cluster
 	// Addrs maps each node name to its static IPs, primary family first.
@@ -35,8 +35,8 @@ type Input struct {
 	Rootless bool
 	// RestrictOOM is true if processes on the nodes cannot lower their oom_score_adj.
 	RestrictOOM bool
-	// HostCPUs and HostMemory (in bytes) are the host's capacity. Every kubelet detects these
-	// values, regardless of its node's resource limits.
+	// HostCPUs and HostMemory (in bytes) are the host's capacity. Every kubelet sees this full
+	// capacity, even if its node has resource limits.
 	HostCPUs   int
 	HostMemory int64
 	// CA is the PEM-encoded cluster CA certificate.
@@ -71,7 +71,7 @@ type Node struct {
 	// Labels are the labels that a kubelet cannot set on its own Node. They are set through the API
 	// after the node registers.
 	Labels map[string]string
-	// Annotations are set through the API too.
+	// Annotations are set on the Node through the API after the node registers.
 	Annotations map[string]string
 	// WithoutDNS is true if the user skipped a phase that cluster DNS depends on.
 	WithoutDNS bool

@@ -102,9 +102,8 @@ func difference(from, to object) (object, error) {
 	return out, json.Unmarshal(patch, &out)
 }
 
-// kubeletConf renders the kubelet's kubeconfig. On the first control plane node, the entries are
-// named as "kubeadm init" names them. On other nodes, they are named as the kubelet's TLS bootstrap
-// names them.
+// kubeletConf renders the kubelet's kubeconfig. The entry names match those from "kubeadm init" on
+// the first control plane node, and those from the kubelet's TLS bootstrap on other nodes.
 func (r *renderer) kubeletConf(n clusterconfig.Node, first bool) (nodespec.File, error) {
 	server := "https://" + str(r.cluster, "controlPlaneEndpoint")
 	if n.Role == nodespec.RoleControlPlane && gate(r.cluster, gateLocalKubelet, r.release.localKubelet) {

@@ -8,8 +8,8 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// object is an untyped JSON document. Typed structs would drop any patched field that belongs to a
-// Kubernetes version unknown to kluster.
+// object is an untyped JSON document. It is untyped so that patches can set fields from Kubernetes
+// versions that kluster does not know. Typed structs would drop those fields.
 type object = map[string]any
 
 type kind string
@@ -40,13 +40,11 @@ func headed(k kind, o object) object {
 	return o
 }
 
-// child returns the object at key, or nil.
 func child(o object, key string) object {
 	c, _ := o[key].(object)
 	return c
 }
 
-// ensure returns the object at key, creating it if necessary.
 func ensure(o object, key string) object {
 	c := child(o, key)
 	if c == nil {
@@ -56,7 +54,6 @@ func ensure(o object, key string) object {
 	return c
 }
 
-// str returns the string at key, or "".
 func str(o object, key string) string {
 	s, _ := o[key].(string)
 	return s

@@ -144,8 +144,8 @@ func applyJSON6902(p clusterconfig.JSON6902, doc object) (object, error) {
 	}), nil
 }
 
-// withRepeated restores repeated flags that were lost in the conversion to a map, unless the patch
-// changed or removed them.
+// withRepeated restores the repeated flags that were lost when a flag list was converted to a map.
+// It does not restore flags that the patch changed or removed.
 func withRepeated(patched, before []arg) []arg {
 	var all []arg
 	for _, a := range patched {

@@ -36,8 +36,8 @@ func (r *renderer) restoreEtcd(node string) [][]string {
 	if r.in.AwaitsVolumes {
 		commands = append(commands, []string{"kluster-node", "await", "file", VolumesRestoredFile})
 	}
-	// A restored etcd member compares its data with every peer before it serves requests. Members
-	// that start together would wait 7 s for each other, so start them one at a time.
+	// Start the etcd members one at a time. A restored member compares its data with every peer
+	// before serving requests, so members that start together wait 7 s for each other.
 	if i := slices.IndexFunc(r.controlPlanes, func(n clusterconfig.Node) bool { return n.Name == node }); i > 0 {
 		commands = append(commands, []string{"kluster-node", "await", "tls", strings.TrimPrefix(r.etcdPeer(r.controlPlanes[i-1].Name), "https://")})
 	}

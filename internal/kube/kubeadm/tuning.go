@@ -16,7 +16,7 @@ const (
 var (
 	clusterTuning = object{"encryptionAlgorithm": ecdsa}
 	kubeletTuning = object{"enableProfilingHandler": false}
-	// Cluster creation does not use the bootstrap token, and later joins create their own.
+	// A short lifetime suffices: creation does not use this token, and later joins create new ones.
 	initTuning         = object{"bootstrapTokens": []any{object{"ttl": "15m0s"}}}
 	registrationTuning = object{"timeouts": object{
 		"controlPlaneComponentHealthCheck": noTimeout, "kubeletHealthCheck": noTimeout,
@@ -24,8 +24,8 @@ var (
 	}}
 )
 
-// At startup the controller manager sends over 200 requests for service accounts and tokens.
-// At the default 20 QPS, it creates no pods for ten seconds.
+// speedArgs raises the controller manager's API rate limit. At the default of 20 QPS, its 200+
+// startup requests for service accounts and tokens delay pod creation by ten seconds.
 var speedArgs = map[string][]arg{"controllerManager": {{"kube-api-burst", "400"}, {"kube-api-qps", "200"}}}
 
 // securityArgs are flags that a hardened cluster gets even if tuning is off.

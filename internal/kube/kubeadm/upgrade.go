@@ -22,7 +22,7 @@ func UpgradeCommand(to string, first, downgrade bool, config []byte) ([]string, 
 	if downgrade {
 		command = append(command, "--force", "--ignore-preflight-errors=all")
 	} else {
-		// This check needs the kernel configuration, which nodes do not have.
+		// SystemVerification needs the kernel configuration, which nodes do not have.
 		command = append(command, "--ignore-preflight-errors=SystemVerification")
 	}
 	var doc object // the first document in the file

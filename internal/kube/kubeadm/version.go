@@ -13,8 +13,8 @@ import (
 type release struct {
 	// api is the configuration API version that kubeadm reads.
 	api string
-	// phases maps current phase names to their names in this release, or to "" if the phase does
-	// not exist.
+	// phases maps each current phase name to its name in this release. The value is "" if this
+	// release lacks the phase.
 	phases map[string]string
 	// kubeletArgs are additional flags that kubeadm passes to every kubelet.
 	kubeletArgs []arg
@@ -22,10 +22,10 @@ type release struct {
 	noDropIns bool
 	// gates are the kubeadm feature gates to set in every cluster.
 	gates object
-	// unknown lists the KubeletConfiguration fields that this release does not support.
+	// unknown is the list of KubeletConfiguration fields that this release does not support.
 	unknown []string
-	// instanceConfig is true if the CRI socket is stored in instance-config.yaml instead of a
-	// kubelet flag and a Node annotation (feature gate NodeLocalCRISocket).
+	// instanceConfig is true if kubeadm stores the CRI socket in instance-config.yaml (feature gate
+	// NodeLocalCRISocket). Otherwise kubeadm uses a kubelet flag and a Node annotation.
 	instanceConfig bool
 	// localKubelet is true if control plane kubelets connect to their local API server (feature
 	// gate ControlPlaneKubeletLocalMode).
@@ -39,7 +39,7 @@ type release struct {
 	pause string
 }
 
-// releases is keyed by minor version. Newer versions are treated like the last entry.
+// releases maps minor versions to their behavior. Newer versions use the last entry.
 var releases = map[string]release{
 	"v1.23": {
 		api: v1beta3, noDropIns: true, pause: "3.6", phases: phasesUpToV125, kubeletArgs: []arg{{"container-runtime", "remote"}}, unknown: unknownUpToV126,
@@ -121,7 +121,7 @@ func (r release) known(doc object) object {
 	return doc
 }
 
-// kubeadm feature gates that users can override in some versions.
+// These are the kubeadm feature gates that users can override in some versions.
 const (
 	gateInstanceConfig = "NodeLocalCRISocket"
 	gateLocalKubelet   = "ControlPlaneKubeletLocalMode"

@@ -20,8 +20,8 @@ const (
 	dnsIndex = 10
 )
 
-// kubeletFiles renders exact copies of the files that kubeadm would write to /var/lib/kubelet. On a
-// control plane node, the kubelet's flags omit the taints, because kubeadm sets them.
+// kubeletFiles renders exact copies of the files that kubeadm would write to /var/lib/kubelet. On
+// control plane nodes, the kubelet's flags omit the taints, because kubeadm taints the Node.
 func (r *renderer) kubeletFiles(reg object, controlPlane bool) []nodespec.File {
 	node, conf := child(reg, "nodeRegistration"), headed(kubeletKind, r.expanded)
 	var files []nodespec.File
