@@ -28,8 +28,8 @@ var (
 		failure.Hint("rebuild the image: kluster build node-image"))
 )
 
-// StoppedError returns the error for an attempt to read the systemd journal of a stopped node. The
-// journal is kept only in memory, so it is lost when the node stops.
+// StoppedError returns the error that a stopped node's systemd journal cannot be read. The journal
+// is kept only in memory, so it is lost when the node stops.
 func StoppedError(n provider.Node) error {
 	return failure.New(fmt.Sprintf("node %s is %s, so its journal is not available", n.Name, n.State),
 		failure.Hint("collect the remaining logs: kluster export logs"))

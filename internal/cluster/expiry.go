@@ -15,7 +15,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// ExpiryWarning is the remaining certificate lifetime at which kluster starts to warn.
+// ExpiryWarning is how long before a certificate expires kluster starts to warn.
 const ExpiryWarning = 30 * 24 * time.Hour
 
 // Expiry is the expiration time of a node's certificate. The zero value means that no certificate
@@ -28,8 +28,8 @@ type Expiry struct {
 // Soon reports whether the certificate has expired or expires within ExpiryWarning.
 func (e Expiry) Soon() bool { return !e.At.IsZero() && time.Until(e.At) < ExpiryWarning }
 
-// Fatal reports whether the certificate has expired and the node cannot work without it. The
-// kubelet's serving certificate is exempt because nothing verifies it by default.
+// Fatal reports whether an expired certificate prevents the node from working. An expired kubelet
+// serving certificate is not fatal, because nothing verifies it by default.
 func (e Expiry) Fatal() bool {
 	return !e.At.IsZero() && time.Now().After(e.At) && e.File != pki.KubeletServingCert
 }
@@ -45,9 +45,9 @@ func (e Expiry) String() string {
 // Advice returns a hint on how to renew the certificate.
 func (e Expiry) Advice() string { return "renew it: kluster certs renew --cluster " + e.Cluster }
 
-// FirstExpiry returns the most urgent certificate expiry among the nodes, which need not be
-// running. kubeadm renews all certificates of a control plane together, so the API server's
-// certificate is checked in place of the others.
+// FirstExpiry returns the most urgent certificate expiry among the nodes. The nodes need not be
+// running. Of the certificates that kubeadm manages, only the API server's is checked, because
+// kubeadm renews them all together.
 func (env *Env) FirstExpiry(ctx context.Context, nodes []provider.Node) Expiry {
 	ctx, cancel := context.WithTimeout(ctx, InspectTimeout)
 	defer cancel()

@@ -24,9 +24,9 @@ type Facts struct {
 	Privileged bool           `json:"privileged,omitempty"`
 	// CNI is the pod network that the cluster was created with; see nodespec.Node.
 	CNI string `json:"cni,omitempty"`
-	// Naming is the naming scheme of the cluster's machines and kubeconfig context. Network is the
-	// name of a network shared with other clusters. If Network is empty, the cluster has its own
-	// network with the same name as the cluster.
+	// Naming is the naming scheme of the cluster's machines and kubeconfig context. The Network
+	// field names a network shared with other clusters. If that field is empty, the cluster has its
+	// own network, named after the cluster.
 	Naming  naming.Scheme `json:"naming,omitempty"`
 	Network string        `json:"network,omitempty"`
 	// APIBalancer names the load balancer implementation (see internal/kube/loadbalancer). Empty

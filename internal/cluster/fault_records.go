@@ -17,9 +17,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Some faults must be undone from outside the node. A background process, the guard, normally does
-// this. Each such fault is also recorded as a container that is never started, so that any later
-// kluster process can undo the fault if the guard dies.
+// Some faults must be undone from outside the node. A background process (the guard) normally
+// undoes them. In case the guard dies, each such fault is also recorded in the labels of a
+// container that never starts. Any later kluster process can then undo the fault.
 
 // Labels of a fault record. FaultLabel holds the fault's ID, and FaultSpecLabel holds the
 // GuardedFault as JSON.
@@ -51,7 +51,7 @@ func (g GuardedFault) Later(other GuardedFault) bool {
 	return cmp.Or(g.record.Created.Compare(other.record.Created), cmp.Compare(g.ID, other.ID)) > 0
 }
 
-// RecordFault creates the record of a fault, and names this process as responsible for undoing it.
+// RecordFault creates the record of a fault. The record states that this process will undo it.
 func (env *Env) RecordFault(ctx context.Context, g GuardedFault) error {
 	labels, err := HolderLabels()
 	if err != nil {
@@ -76,7 +76,7 @@ func (env *Env) ForgetFault(ctx context.Context, cluster, id string) error {
 }
 
 // Guarded returns the recorded faults of a cluster, even if the process that should undo them has
-// died. It skips unreadable records, which UndoOverdue reports.
+// died. It skips unreadable records silently, because UndoOverdue reports them.
 func (env *Env) Guarded(ctx context.Context, cluster string) ([]GuardedFault, error) {
 	all, _, err := env.recorded(ctx, cluster)
 	return all, err
@@ -103,13 +103,13 @@ func guardedOf(n provider.Node) (g GuardedFault, err error) {
 	if err := json.Unmarshal([]byte(n.Labels[FaultSpecLabel]), &g); err != nil {
 		return g, fmt.Errorf("reading label %s of %s: %w", FaultSpecLabel, n.Name, err)
 	}
-	// The labels take precedence over the JSON, because labels determine which objects are changed.
+	// Prefer the labels to the JSON, because kluster selects the objects to change by label.
 	g.ID, g.Cluster, g.record = n.Labels[FaultLabel], n.Labels[nodespec.LabelCluster], n
 	return g, nil
 }
 
-// overdueAfter is how long a fault's background process has to undo the fault once it expires.
-// After that, any kluster process may undo it.
+// overdueAfter is a grace period after a fault expires. During this period, only the fault's
+// background process undoes the fault. Afterwards, any kluster process may undo it.
 const overdueAfter = 5 * time.Second
 
 // overdue reports whether the process that should undo a fault is late or has died.
@@ -144,8 +144,8 @@ func (env *Env) UndoOverdue(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// UndoGuarded undoes the fault with the given ID. The fault's background process needs no signal,
-// because it notices that the record is gone.
+// UndoGuarded undoes the fault with the given ID. It does not signal the fault's background
+// process, because that process notices by itself that the record is gone.
 func (env *Env) UndoGuarded(ctx context.Context, cluster, id string) error {
 	all, err := env.Guarded(ctx, cluster)
 	if err != nil {
@@ -157,8 +157,8 @@ func (env *Env) UndoGuarded(ctx context.Context, cluster, id string) error {
 	return nil
 }
 
-// remedy describes a fault that is injected from outside a node: how to inject it, the node's
-// resulting state, and how to undo it.
+// remedy implements a kind of fault that is injected from outside a node. It holds the functions
+// that inject and undo the fault, and the node's state during the fault.
 type remedy struct {
 	// Forbids returns an error if the fault cannot be injected into the node.
 	Forbids func(p provider.Provider, n provider.Node) error
@@ -187,8 +187,8 @@ func unpause(ctx context.Context, p provider.Provider, id string) error {
 	return p.Abilities().Pauser.UnpauseNode(ctx, id)
 }
 
-// UndoFault undoes a fault and removes its record. It skips nodes that have since been removed,
-// started, stopped or unpaused.
+// UndoFault undoes a fault and removes its record. It skips nodes that were removed, started,
+// stopped or unpaused after the fault was injected.
 func (env *Env) UndoFault(ctx context.Context, g GuardedFault) error {
 	remedy, ok := Remedies[g.Kind]
 	if !ok {

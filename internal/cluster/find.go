@@ -14,9 +14,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Only resolves a cluster name. If a name is given, that cluster must exist. If the name is empty,
-// Only returns the sole cluster, or the cluster of the current kubeconfig context if there are
-// several.
+// Only returns the name of the cluster to act on. If a name is given, that cluster must exist.
+// Otherwise, the result is the single existing cluster. If several clusters exist, the current
+// kubeconfig context selects one.
 func (env *Env) Only(ctx context.Context, name string) (string, error) {
 	names, err := env.Names(ctx)
 	if err != nil {

@@ -42,8 +42,8 @@ func (env *Env) Forward(ctx context.Context, name string) error {
 	return env.HostCluster().Forward(ctx, balancer.ID, listener)
 }
 
-// KeepForward starts the port forward to a cluster's API server if the cluster needs one and none
-// is running. This happens after a reboot, for example, or on another user's host.
+// KeepForward starts the port forward to a cluster's API server if it is needed but not running.
+// For example, no port forward is running after a reboot or on another user's host.
 func (env *Env) KeepForward(ctx context.Context, machines []provider.Node, from provider.Access) error {
 	balancer, port, err := apiOf(machines)
 	if err != nil || balancer.Service == "" || from.Inside {
@@ -57,8 +57,8 @@ func (env *Env) KeepForward(ctx context.Context, machines []provider.Node, from 
 	ended := make(chan error, 1)
 	go func() { ended <- env.runForward(context.WithoutCancel(ctx), name) }()
 	return PollUntil(ctx, PollEvery/2, func(ctx context.Context) (bool, error) {
-		// Our forwarder also exits if another command's forwarder bound the port first. That is not
-		// an error, so check the port even after an exit.
+		// Our forwarder exits if another command's forwarder bound the port first. The port works
+		// in that case, so check it even if our forwarder has exited.
 		if over, up := len(ended) > 0, listens(ctx, at); up || !over {
 			return up, nil
 		}

@@ -44,9 +44,8 @@ func CheckPort(ctx context.Context, what string, addr netip.Addr, port int) erro
 // chosen port before the node starts.
 const PortTries = 5
 
-// OnFreePorts calls the start function. If a host port that kluster chose turns out to be taken, it
-// calls undo and tries again, up to PortTries times in total. It does not retry if the user chose
-// the ports.
+// OnFreePorts calls start(). If a host port that kluster chose is already taken, OnFreePorts calls
+// undo() and retries, for at most PortTries attempts. Ports that the user chose are not retried.
 func OnFreePorts(ctx context.Context, chosen bool, undo, start func(context.Context) error) error {
 	for try := 1; ; try++ {
 		err := start(ctx)
@@ -97,8 +96,8 @@ func (env *Env) HostPorts(ctx context.Context, mappings []clusterconfig.PortMapp
 	return out, nil
 }
 
-// FreePort returns a host port that is free and not assigned to any cluster. The ports of stopped
-// clusters look free but are needed when they restart.
+// FreePort returns a host port that is free and not assigned to any cluster. It avoids the ports of
+// stopped clusters, because those clusters need their ports again when they restart.
 func (env *Env) FreePort(ctx context.Context, addr netip.Addr) (int, error) {
 	nodes, err := env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: ""})
 	if err != nil {
@@ -129,8 +128,7 @@ func ListenablePort(ctx context.Context, addr netip.Addr) (int, error) {
 }
 
 // Exposed returns a warning for each port that listens on a non-loopback address. Such ports are a
-// risk because nodes, and therefore cluster administrators, have root-equivalent access to the
-// host.
+// risk because a cluster administrator can use a node to gain root access to the host.
 func Exposed(net clusterconfig.Networking) []string {
 	var notes []string
 	warn := func(addr netip.Addr, what, risk string) {

@@ -24,7 +24,7 @@ func (env *Env) CheckIPVS(host provider.Host) error {
 }
 
 // hasModule reports whether a module is loaded, built in or loadable in the nodes' kernel. The root
-// parameter is the file system that kluster runs on.
+// parameter is the root file system as kluster sees it.
 func hasModule(host provider.Host, root fs.FS, module string) (has, known bool) {
 	if _, err := fs.Stat(root, "sys/module/"+module); err == nil && host.SharesKernel {
 		return true, true

@@ -59,7 +59,7 @@ func readyz(ctx context.Context, client *http.Client, server string) error {
 	return nil
 }
 
-// Ignore returns nil if kind(err) is true, and err otherwise.
+// Ignore returns nil if the predicate kind(err) is true. Otherwise, it returns err.
 func Ignore(err error, kind func(error) bool) error {
 	if kind(err) {
 		return nil
@@ -84,12 +84,12 @@ func PodState(pod *corev1.Pod) string {
 	return state
 }
 
-// PollEvery is the interval for polling the API server: short enough to add no noticeable delay,
-// long enough not to load a server that has just started.
+// PollEvery is the interval for polling the API server. It is short enough to add no noticeable
+// delay, but long enough not to overload a server that has just started.
 const PollEvery = 100 * time.Millisecond
 
-// NotReady returns the reason why a node cannot accept pods yet, or "" if it can. A node that has
-// just become Ready stays tainted until the controller manager notices.
+// NotReady returns the reason why a node cannot accept pods yet, or "" if it can. Even a Ready node
+// cannot accept pods until the controller manager removes its not-ready taint.
 func NotReady(n *corev1.Node) string {
 	for _, cond := range n.Status.Conditions {
 		if cond.Type != corev1.NodeReady {
@@ -108,12 +108,11 @@ func NotReady(n *corev1.Node) string {
 	return "no status yet"
 }
 
-// DeletedPollInterval is the interval between checks that a cluster still exists. The checks run
-// while polling the API server, which may be unresponsive because the cluster was deleted.
+// DeletedPollInterval is how often kluster checks that a cluster still exists while it polls the
+// API server. Without the check, a deleted cluster would look like an unresponsive server.
 const DeletedPollInterval = 2 * time.Second
 
-// RequestTimeout is the timeout for a single API request, since the server may go down while handling
-// it.
+// RequestTimeout limits each API request, so that a request cannot hang if the server goes down.
 const RequestTimeout = 5 * time.Second
 
 // rbacSyncTime is how long an API server may deny requests after starting, while it loads the RBAC
@@ -126,8 +125,7 @@ func deniedByRBAC(err error) bool {
 	return apierrors.IsForbidden(err) && strings.Contains(err.Error(), `" cannot `)
 }
 
-// Persist calls the do function until it succeeds or returns a permanent error, or until ctx is
-// done.
+// Persist retries do() until the call succeeds, the error is permanent, or ctx is done.
 func Persist(ctx context.Context, what string, do func(context.Context) error) error {
 	var firstDenied time.Time
 	for {
@@ -155,8 +153,8 @@ func Fetch[T any](ctx context.Context, what string, get func(context.Context) (T
 	return value, err
 }
 
-// Until polls cond until it returns true or ctx is done. If check is not nil, Until calls it every
-// DeletedPollInterval and stops if it returns an error.
+// Until polls cond until it returns true or ctx is done. The optional callback check() runs every
+// DeletedPollInterval, and polling stops if that callback returns an error.
 func Until(ctx context.Context, cond func(context.Context) bool, check func(context.Context) error) error {
 	for checked := time.Now(); ; {
 		bounded, cancel := context.WithTimeout(ctx, RequestTimeout)

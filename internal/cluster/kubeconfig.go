@@ -58,8 +58,8 @@ func (env *Env) Kubeconfig(ctx context.Context, cluster string, internal bool) (
 	return nil, fmt.Errorf("cluster %q has no control plane", cluster)
 }
 
-// ShareKubeconfig stores a cluster's kubeconfig in the host cluster, so that pods there can use it.
-// It does nothing if there is no host cluster.
+// ShareKubeconfig stores a nested cluster's kubeconfig in the host cluster that runs its nodes, so
+// that the host cluster's pods can use it. It does nothing if the cluster is not nested.
 func (env *Env) ShareKubeconfig(ctx context.Context, cluster string, machines []provider.Node) error {
 	i := slices.IndexFunc(machines, IsLoadBalancer)
 	if env.HostCluster() == nil || i < 0 {
@@ -72,8 +72,8 @@ func (env *Env) ShareKubeconfig(ctx context.Context, cluster string, machines []
 	return env.HostCluster().ShareKubeconfig(ctx, machines[i].ID, conf)
 }
 
-// server returns the API server URL for this process, joining the cluster's network or starting a
-// port forward if needed.
+// server returns the URL at which this process can reach the API server. If necessary, it first
+// joins the cluster's network or starts a port forward.
 func (env *Env) server(ctx context.Context, nodes []provider.Node) (string, error) {
 	access, err := env.Provider.Access(ctx)
 	if err != nil {
@@ -125,9 +125,9 @@ func (env *Env) entriesIn(path, cluster string) []string {
 	})
 }
 
-// CandidateKubeconfigs returns the files that may hold a cluster's entry. If a path is given, it is
-// the only candidate. Otherwise, all files that kubectl reads are candidates. An empty result is
-// not an error, so that the cluster can still be deleted.
+// CandidateKubeconfigs returns the files that may hold a cluster's entry: the given path or, by
+// default, all files that kubectl reads. Finding no files is not an error, because deleting a
+// cluster must work without a kubeconfig.
 func CandidateKubeconfigs(explicit string) []string {
 	if explicit != "" {
 		return []string{explicit}

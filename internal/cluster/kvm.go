@@ -37,8 +37,8 @@ func needsKVM(name string) bool {
 }
 
 // hasKVM reports whether KVM is available. The answer is known only if kluster runs on the same
-// kernel as the nodes. Like the nodes, hasKVM checks sysfs rather than /dev/kvm, because kluster
-// may run in a container that lacks the device even though nodes get it.
+// kernel as the nodes. It checks sysfs, as the nodes do. Checking /dev/kvm would be wrong if
+// kluster runs in a container without that device, because the nodes may still have it.
 func hasKVM(host provider.Host, root fs.FS) (has, known bool) {
 	if !host.SharesKernel {
 		return false, false

@@ -16,10 +16,10 @@ import (
 )
 
 // Some containers are valid only while the process that created them is alive: locks, fault
-// records, helpers, and the load balancer during cluster creation. A process on another host or in
-// another PID namespace cannot be checked by PID, so each process also holds a lease on its
-// container. A label holds the initial expiry time. Labels are immutable, so renewals are written
-// to a file in the container.
+// records, helpers, and the load balancer during cluster creation. A PID cannot show whether a
+// process on another host or in another PID namespace is alive. Each process therefore also holds a
+// lease on its container. The lease's first expiry time is stored in a label. Labels are immutable,
+// so later expiry times are written to a file in the container.
 const (
 	// HolderLabel identifies the process's user and host, as USER@HOST.
 	HolderLabel = "io.kluster.holder"
@@ -36,7 +36,7 @@ const (
 type Holder struct {
 	Name string // USER@HOST; empty if the holder is an older kluster release
 	PID  int
-	// Until is when the lease expires. It is zero for a process that can be checked by PID.
+	// Until is when the lease expires. It is zero if the process's PID shows that it is alive.
 	Until time.Time
 }
 
@@ -114,7 +114,7 @@ func (env *Env) leaseOf(ctx context.Context, n provider.Node) (time.Time, error)
 }
 
 // olderLeaseTime is the lease duration assumed for containers from older kluster releases, which
-// did not use leases. It is longer than cluster creation takes.
+// did not use leases. It is long enough for such a release to finish creating a cluster.
 const olderLeaseTime = 10 * time.Minute
 
 func olderLease(n provider.Node) time.Time {
@@ -124,9 +124,9 @@ func olderLease(n provider.Node) time.Time {
 	return n.Created.Add(olderLeaseTime)
 }
 
-// Hold renews the leases of the containers that match sel until release is called. It continues
-// after ctx is canceled, because a rollback also needs the leases. If no container matches, Hold
-// calls the optional lost callback.
+// Hold renews the leases of the containers that match sel until release is called. Renewal
+// continues after ctx is canceled, because a rollback also needs the leases. If no container
+// matches, Hold calls the optional callback lost().
 func (env *Env) Hold(ctx context.Context, sel provider.Selector, lost func()) (release func()) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var renewing sync.WaitGroup

@@ -24,7 +24,7 @@ func LockName(cluster string) string { return cluster + "-lock" }
 const (
 	// LockLabel holds a random ID, so that each process removes only its own lock.
 	LockLabel = "io.kluster.lock"
-	// LockWorkLabel holds the Name of the Work in progress.
+	// LockWorkLabel holds the name of the operation in progress (Work.Name).
 	LockWorkLabel = "io.kluster.lock.work"
 	// LockUntilLabel holds the lock's expiry time in RFC 3339 format. It is for older kluster
 	// releases, which do not understand leases.
@@ -32,8 +32,8 @@ const (
 	olderLockTime  = time.Hour
 )
 
-// The container engine reserves a container's name before the container appears in listings. A
-// process that loses the race for a name therefore polls for up to raceTime to identify the winner.
+// A process that fails to create the lock polls for up to raceTime to find the lock's holder. It
+// must poll because the container engine reserves a name before it lists the container.
 const raceTime, racePoll = 5 * time.Second, 50 * time.Millisecond
 
 // Work is an operation that requires the cluster's lock.
@@ -169,7 +169,7 @@ func (env *Env) RemoveLock(ctx context.Context, cluster, id string) {
 }
 
 // SweepLocks removes locks whose process has died. It checks the named cluster, or all clusters if
-// the name is empty. If a live process holds a lock, the first result describes that lock.
+// the name is empty. If a live process holds a lock, the returned LockedError describes it.
 func (env *Env) SweepLocks(ctx context.Context, cluster string) (held *LockedError, err error) {
 	locks, err := env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: cluster, nodespec.LabelRole: string(nodespec.RoleLock)})
 	if err != nil {
@@ -192,8 +192,8 @@ func (env *Env) SweepLocks(ctx context.Context, cluster string) (held *LockedErr
 	return held, nil
 }
 
-// Underway finds the lock among a cluster's containers and returns the operation that holds it, or
-// nil if there is none.
+// Underway returns a LockedError that describes the operation in progress on a cluster. It returns
+// nil if the given containers include no lock, or if the lock's holder has died.
 func (env *Env) Underway(ctx context.Context, nodes []provider.Node) (*LockedError, error) {
 	lock, ok := xslices.Find(nodes, isLock)
 	if !ok {

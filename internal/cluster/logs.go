@@ -40,7 +40,7 @@ func (i NodeInfo) LogRuntime() cri.Runtime {
 }
 
 // LogDirTimeLayout is the format of the timestamp at the end of a log directory's name. The
-// timestamp is the start time of the cluster creation that failed.
+// timestamp records when the failed attempt to create the cluster began.
 const LogDirTimeLayout = "20060102T150405"
 
 // FailedCreate is the log directory of a failed cluster creation.
@@ -49,7 +49,7 @@ type FailedCreate struct {
 	Began time.Time
 }
 
-// FailuresIn lists the log directories in dir that failed cluster creations left, oldest first.
+// FailuresIn lists the log directories of failed cluster creations in dir, oldest first.
 func FailuresIn(dir string) ([]FailedCreate, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {

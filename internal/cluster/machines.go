@@ -16,8 +16,8 @@ func (env *Env) Names(ctx context.Context) ([]string, error) {
 	return env.ValuesOf(ctx, provider.Selector{nodespec.LabelCluster: ""}, nodespec.LabelCluster)
 }
 
-// ValuesOf returns the values that a label has on the containers and networks selected by sel. The
-// values are sorted and have no duplicates.
+// ValuesOf returns the distinct values of a label, sorted. It looks at the containers and networks
+// that match sel.
 func (env *Env) ValuesOf(ctx context.Context, sel provider.Selector, label string) ([]string, error) {
 	nodes, err := env.Provider.Nodes(ctx, sel)
 	if err != nil {
@@ -62,7 +62,7 @@ func IsPort(n provider.Node) bool { return hasRole(n, nodespec.RolePort) }
 const PortLabel = "io.kluster.port"
 
 // PortMachines returns the containers that forward additional host ports to a cluster. It omits
-// containers that never ran, which are leftovers of a killed command.
+// containers that never ran, because those were left behind by a killed command.
 func (env *Env) PortMachines(ctx context.Context, cluster string) ([]provider.Node, error) {
 	nodes, err := env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: cluster, PortLabel: ""})
 	return slices.DeleteFunc(nodes, func(n provider.Node) bool { return n.State == provider.StateCreated }), err
@@ -98,8 +98,8 @@ func (env *Env) MachinesOf(ctx context.Context, cluster string) ([]provider.Node
 		return nil, Facts{}, env.NoSuchCluster(ctx, cluster)
 	}
 	f, err := FactsOf(nodes)
-	// Labels are immutable and so are stale after an upgrade. Read the version from the first
-	// control plane instead, because that node is upgraded first.
+	// Labels are immutable, so the version in the label is stale after an upgrade. Read the version
+	// from the first control plane instead, because that node is upgraded first.
 	if i := slices.IndexFunc(nodes, IsControlPlane); i >= 0 {
 		f.Kubernetes = cmp.Or(env.versionOf(ctx, nodes[i]), f.Kubernetes)
 	}
@@ -119,8 +119,8 @@ func Unpausable(p provider.Provider, _ provider.Node) error {
 	return provider.Lacks(p.Abilities().Pauser)
 }
 
-// ServiceError returns the error for an attempt to stop a load balancer that is a Service in the
-// host cluster.
+// ServiceError returns the error that a load balancer cannot be stopped. In a nested cluster, the
+// load balancer is a Service of the host cluster, so it has no process to stop.
 func ServiceError(n provider.Node) error {
 	return provider.Unable(n.Name + " is a Service in the host cluster and has no process to stop")
 }

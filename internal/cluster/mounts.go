@@ -16,7 +16,7 @@ const KubeadmCerts = `/etc/kubernetes/(admin|super-admin|controller-manager|sche
 	`/etc/kubernetes/pki/(apiserver[a-z-]*|front-proxy-client|etcd/(server|peer|healthcheck-client))\.(crt|key)`
 
 // MountedAt returns the first mount point in a running node that matches the regular expression, or
-// "" if none does. Commands use it to avoid overwriting a file that the user mounted.
+// "" if none matches. Commands call MountedAt to avoid overwriting a file that the user mounted.
 func (env *Env) MountedAt(ctx context.Context, n provider.Node, paths *regexp.Regexp) (string, error) {
 	out, err := env.OutputOf(ctx, n, "findmnt", "-rno", "TARGET")
 	if err != nil {

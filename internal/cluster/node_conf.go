@@ -17,8 +17,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// NodeConf reads a node's boot configuration. The node need not be running. Unlike the node's
-// labels, the configuration is updated by "kluster runtime swap".
+// NodeConf reads a node's boot configuration. The node need not be running. The configuration stays
+// current after "kluster runtime swap", but the node's labels do not.
 func (env *Env) NodeConf(ctx context.Context, n provider.Node) (nodespec.Node, error) {
 	return readJSON[nodespec.Node](ctx, env, n, nodespec.NodeFile, "the configuration of "+n.Name)
 }
@@ -35,15 +35,14 @@ func readJSON[T any](ctx context.Context, env *Env, n provider.Node, file, what 
 	return value, nil
 }
 
-// InstalledManifest returns the manifest that was written when components were installed in an
-// existing node. It returns provider.ErrNotFound if none were installed. The node need not be
-// running.
+// InstalledManifest returns the manifest of a node that had components installed after its
+// creation. For any other node, it returns provider.ErrNotFound. The node need not be running.
 func (env *Env) InstalledManifest(ctx context.Context, n provider.Node) (nodespec.Manifest, error) {
 	return readJSON[nodespec.Manifest](ctx, env, n, nodespec.ManifestFile, "the component manifest of node "+n.Name)
 }
 
-// versionOf returns a node's current kubelet version. It falls back to the version that the node
-// was created with, and then to "". On a control plane, the result is the cluster's version.
+// versionOf returns a node's current kubelet version. On a control plane, this is also the
+// cluster's version. The fallback is the version in the node's label, which may be empty.
 func (env *Env) versionOf(ctx context.Context, n provider.Node) string {
 	if now, err := env.InstalledManifest(ctx, n); err == nil {
 		return KubeletOf(now)
@@ -51,8 +50,8 @@ func (env *Env) versionOf(ctx context.Context, n provider.Node) string {
 	return n.Labels[nodespec.LabelKubernetes]
 }
 
-// KubeletOf returns the kubelet version in a node's manifest. On a worker, it may be older than the
-// version of the preloaded container images.
+// KubeletOf returns the kubelet version in a node's manifest. A worker's kubelet may be older than
+// the Kubernetes version of the preloaded container images.
 func KubeletOf(manifest nodespec.Manifest) string {
 	i := slices.IndexFunc(manifest.Components, func(c nodespec.ComponentRecord) bool { return c.Name == "kubelet" })
 	if i < 0 {
@@ -89,7 +88,7 @@ func FirstRuntimeOf(n provider.Node) (cri.Runtime, error) {
 }
 
 // LiveNodes is like Nodes but reads the current Kubernetes version and container runtime from each
-// node. For an unresponsive node, it reports the values at creation.
+// node. For an unresponsive node, it reports the values that the node was created with.
 func (env *Env) LiveNodes(ctx context.Context, name string) ([]NodeInfo, error) {
 	nodes, err := env.Existing(ctx, name)
 	if err != nil {
@@ -123,6 +122,6 @@ func RuntimesOf(machines []NodeInfo) string {
 }
 
 // PullSecrets is the path of the kubelet's registry credentials, in Docker's config.json format.
-// The kubelet passes them to any container runtime and rereads them every five minutes. The
-// directory is a volume, so an image committed from a node does not include them.
+// The kubelet rereads the file every five minutes and passes the credentials to the runtime. The
+// file is on a volume, so "docker commit" does not copy the credentials into an image.
 const PullSecrets = "/var/lib/kubelet/config.json"

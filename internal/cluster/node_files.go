@@ -51,7 +51,7 @@ func (env *Env) readTree(ctx context.Context, id, at string) ([]nodespec.File, e
 	}
 }
 
-// Shared holds the files that a cluster's nodes have in common, read from one control plane.
+// Shared holds the files that all nodes of a cluster share. They are read from one control plane.
 type Shared struct {
 	// AllNodes holds the files that every node needs. CAFiles and ControlPlanes hold the files that
 	// only control planes need.
@@ -84,8 +84,8 @@ func (env *Env) ReadKeys(ctx context.Context, from provider.Node) (map[string]no
 	return byName, err
 }
 
-// ReadShared reads the shared files from a control plane. The mounted parameter lists additional
-// paths that the control plane components read.
+// ReadShared reads the shared files from a control plane. It also reads the paths in the mounted
+// list, because the control plane components need them.
 func (env *Env) ReadShared(ctx context.Context, from provider.Node, mounted []string) (*Shared, error) {
 	read := func(at string) ([]nodespec.File, error) {
 		files, err := env.readTree(ctx, from.ID, at)

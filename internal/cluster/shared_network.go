@@ -16,8 +16,7 @@ var sharedPools = []netip.Prefix{
 }
 
 // SharedCandidates yields free subnets for a network that several clusters share. It yields /16
-// subnets first, because users' scripts expect a /16 and take load balancer addresses from its last
-// /24.
+// subnets first, because users' scripts often take load balancer addresses from the end of a /16.
 func SharedCandidates(pools, taken []netip.Prefix) iter.Seq[netip.Prefix] {
 	pools = append(slices.Clone(pools), sharedPools...)
 	return func(yield func(netip.Prefix) bool) {
@@ -44,9 +43,9 @@ func SharedDynamic(p netip.Prefix) netip.Prefix {
 // smallestPart is the longest prefix length that leaves room for a few nodes and Services.
 const smallestPart = 28
 
-// Parts yields the address ranges that a cluster may claim in a shared network. seed determines
-// their order. IPv4 ranges are in the network's third quarter, because container engines assign the
-// lowest addresses and users take the highest ones for load balancers.
+// Parts yields the address ranges that a cluster may claim in a shared network, in an order that
+// depends on the seed. IPv4 ranges lie in the network's third quarter. This avoids the lowest
+// addresses, which the container engine assigns, and the highest, which users give load balancers.
 func Parts(p netip.Prefix, seed string) iter.Seq[netip.Prefix] {
 	if p.Addr().Is6() {
 		return parts6(p, seed)

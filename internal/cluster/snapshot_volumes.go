@@ -18,8 +18,8 @@ const (
 	NotStored     = "-"
 )
 
-// Unpacked is a volume that holds a snapshot's container images for one combination of node image
-// and container runtime.
+// Unpacked is a volume that holds a snapshot's container images. There is one such volume for each
+// combination of node image and container runtime.
 type Unpacked struct {
 	Image   string          `json:"image"`
 	Runtime string          `json:"runtime"`

@@ -14,7 +14,7 @@ import (
 // State is a cluster's lifecycle state. Each command accepts only certain states.
 type State string
 
-// A cluster is in exactly one of these states, and may be Locked as well.
+// A cluster is in exactly one of these states. The exception is Locked, which adds to another.
 const (
 	Creating   State = "creating"
 	Incomplete State = "incomplete" // creation failed or was killed
@@ -114,7 +114,7 @@ func (env *Env) machineState(ctx context.Context, machines []provider.Node) Stat
 		return state
 	}
 	up := xslices.Filter(machines, isRunning)
-	// The load balancer stops first, because it has nothing to shut down.
+	// During a stop, the load balancer exits before the nodes, because it needs no clean shutdown.
 	if len(up) > 0 && !slices.ContainsFunc(up, IsLoadBalancer) && env.IsShuttingDown(ctx, up[0]) {
 		return Stopping
 	}

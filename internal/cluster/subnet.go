@@ -17,8 +17,8 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// SubnetPool is the fallback pool for node networks, used when the container engine's pools are
-// unset or exhausted. It is the top quarter of 172.16.0.0/12, which Docker allocates last.
+// SubnetPool is the fallback pool for node networks. It is used when the container engine's pools
+// are unset or exhausted. Docker allocates this part of 172.16.0.0/12 last.
 var SubnetPool = netip.MustParsePrefix("172.28.0.0/14")
 
 // subnetBits is the default prefix length of a node network.
@@ -79,9 +79,9 @@ func Subnet6(creation string) netip.Prefix {
 	return netip.PrefixFrom(netip.AddrFrom16(a), 64)
 }
 
-// dynamicBits is the prefix length of the container engine's allocation range in a large IPv6
-// network. Docker's IPAM uses signed 64-bit offsets and rejects a range that starts too far into
-// the network ("invalid bit range" in Docker 20.10).
+// dynamicBits is the prefix length of the range from which the container engine assigns addresses
+// in a large IPv6 network. The range is small because it must lie near the start of the network.
+// Otherwise, Docker's signed 64-bit offsets overflow ("invalid bit range" in Docker 20.10).
 const dynamicBits = 96
 
 // DynamicRange returns the part of a subnet from which the container engine assigns addresses. This
@@ -103,9 +103,9 @@ func DynamicRange(p netip.Prefix) netip.Prefix {
 // maxBalancerBits limits the range for LoadBalancer Services to 256 addresses.
 const maxBalancerBits = 8
 
-// BalancerRange returns the range of a subnet for LoadBalancer Services. It sits directly below
-// DynamicRange and has the same size, up to 256 addresses. In a small subnet it may overlap node
-// addresses; see BalancerAddrs.
+// BalancerRange returns the part of a subnet that is reserved for LoadBalancer Services. The range
+// ends just below DynamicRange and is equally large, but has at most 256 addresses. In a small
+// subnet it may overlap node addresses, which BalancerAddrs excludes.
 func BalancerRange(p netip.Prefix) netip.Prefix {
 	dynamic := DynamicRange(p)
 	bits := max(dynamic.Bits(), p.Addr().BitLen()-maxBalancerBits)
@@ -145,9 +145,9 @@ func NodeAddr(p netip.Prefix, i int) netip.Addr {
 	return a
 }
 
-// HostPrefixes returns the host's own networks and name server addresses, which a new network must
-// not overlap. It ignores routes, because a VPN often routes whole private ranges or all traffic,
-// and the new network's more specific route takes precedence.
+// HostPrefixes returns the host's own networks and name server addresses. A new network must not
+// overlap them. Routes are ignored, because a VPN often routes whole private ranges or all traffic.
+// Overlapping such a route is harmless, since the new network's route is more specific.
 func HostPrefixes() ([]netip.Prefix, error) {
 	addrs, err := net.InterfaceAddrs()
 	if err != nil {

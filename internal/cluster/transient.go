@@ -16,8 +16,8 @@ var transient = []func(error) bool{
 	apierrors.IsTimeout, apierrors.IsTooManyRequests,
 }
 
-// isCutShort reports whether the connection closed in the middle of a response. nginx drops all
-// connections when one server dies.
+// isCutShort reports whether the connection closed in the middle of a response. This happens with
+// the nginx load balancer, which drops all connections when one API server dies.
 func isCutShort(err error) bool { return errors.Is(err, io.ErrUnexpectedEOF) }
 
 // Permanent filters out transient errors. It returns nil if a retry may succeed, and err otherwise.

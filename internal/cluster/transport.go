@@ -7,7 +7,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/trace"
 )
 
-// TracedTransport wraps next to trace API requests whose context carries a trace recorder.
+// TracedTransport returns a transport that traces each request whose context has a trace recorder.
 func TracedTransport(next http.RoundTripper) http.RoundTripper { return transport{next} }
 
 type transport struct{ next http.RoundTripper }

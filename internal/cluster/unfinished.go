@@ -12,8 +12,8 @@ import (
 // only its own nodes.
 const AddedLabel = "io.kluster.added"
 
-// ChangingFile holds the name of the operation (a Work) that stopped the node's kubelet, or is
-// empty. The file is stored on the node because the API server may be down while the kubelet is
+// ChangingFile names the operation that stopped the node's kubelet. The file is empty if no
+// operation did. It is stored on the node because the API server may be down while the kubelet is
 // stopped.
 const ChangingFile = "/etc/kluster/changing"
 
@@ -23,8 +23,8 @@ func (env *Env) MarkChanging(ctx context.Context, n provider.Node, work string) 
 	return env.PutFiles(ctx, n, nodespec.File{Path: ChangingFile, Mode: 0o644, Data: []byte(work)})
 }
 
-// Unfinished returns the name of the operation that left a node partly changed, or "". The caller
-// must hold the cluster's lock.
+// Unfinished returns the name of the operation that left a node partly changed. It returns "" if
+// there is no such operation. The caller must hold the cluster's lock.
 func (env *Env) Unfinished(ctx context.Context, n provider.Node) (string, error) {
 	if IsLoadBalancer(n) {
 		return "", nil

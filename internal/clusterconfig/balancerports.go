@@ -35,8 +35,8 @@ func balancerPorts(w *rawConfig, balancer string, p *problems) []PortMapping {
 	if kind := loadbalancer.Get(w.Networking.APIBalancer); len(specs) > 0 && !kind.Services {
 		p.add(item(balancerPortsField, 0), "add them afterwards with kluster port add", "cannot publish Service ports during cluster creation when networking.apiBalancer is %s", kind.Name)
 	}
-	// Default to loopback even in a kind file. kind listens on all addresses by default, but it has
-	// no load balancer ports.
+	// These ports default to loopback even in a kind file. kind's default of all addresses does not
+	// apply, because kind has no load balancer ports.
 	native := *w
 	native.kind = false
 	out := ports(&native, specs, balancerPortsField, p)
@@ -59,8 +59,8 @@ func (w *rawConfig) portsFromFlags(flags []string, p *problems) {
 	}
 }
 
-// addPort parses a port and appends it to the load balancer's ports. Error messages name the given
-// field and quote the user's original text, which is passed in written.
+// addPort parses a port and appends it to the load balancer's ports. The "field" and "written"
+// arguments are for error messages: they hold the field's name and the user's original text.
 func (w *rawConfig) addPort(field, written, port string, p *problems) {
 	m, complaint := parsePort(port)
 	if complaint != "" {
@@ -82,9 +82,9 @@ type ServicePort struct {
 // serviceInPort matches the Service in "8080:svc/web:80".
 var serviceInPort = regexp.MustCompile(`(?:^|:)(?:svc|services?)/([^:]*)`)
 
-// CheckPorts parses ports of the form "[ADDRESS:]HOSTPORT:[svc/[NAMESPACE/]NAME:]PORT" for an
-// existing cluster. The namespace argument is the default for NAMESPACE. An omitted ADDRESS stays
-// empty, because its default depends on the cluster. The error is an *Invalid.
+// CheckPorts parses ports to add to an existing cluster. Each has the form
+// "[ADDRESS:]HOSTPORT:[svc/[NAMESPACE/]NAME:]PORT". NAMESPACE defaults to the namespace argument.
+// ADDRESS gets no default here, because that depends on the cluster. The error is an *Invalid.
 func CheckPorts(texts []string, namespace string) ([]ServicePort, error) {
 	p, c, w := &problems{}, Cluster{}, rawConfig{}
 	out := make([]ServicePort, len(texts))

@@ -25,8 +25,8 @@ type Cluster struct {
 	// both are set, they must agree.
 	KubernetesVersion string
 	Image             string
-	// Substitutes maps a requested version to the patch release to use if that version cannot be
-	// downloaded. Only versions taken from kindest/node tags have a substitute.
+	// Substitutes maps a requested version to a fallback patch release, which is used if the
+	// download fails. Only versions taken from kindest/node tags have a fallback.
 	Substitutes map[string]string `json:"-"`
 	// ImageFrom selects where the node image comes from. If empty, the fastest available source is
 	// used.
@@ -60,7 +60,7 @@ type Cluster struct {
 	// Notes are messages for the user about how the configuration was interpreted.
 	Notes []string `json:"-"`
 	// Asked is the configuration as the user requested it: the file merged with the flags, without
-	// defaults. Fields that need no further processing can be read from here.
+	// defaults. Use it to read fields that need no defaults or conversion.
 	Asked v1alpha1.Cluster `json:"-"`
 }
 
@@ -74,8 +74,8 @@ func (c *Cluster) OCIRuntimes() []string {
 	return c.defaultImageValues(c.OCIRuntime, func(n Node) string { return n.OCIRuntime })
 }
 
-// defaultImageValues calls get for each node that uses the default image, and returns the distinct
-// results. If no node uses that image, it returns fallback.
+// defaultImageValues returns the distinct values of get(node) over all nodes that use the default
+// image. If no node uses that image, it returns the fallback value.
 func (c *Cluster) defaultImageValues(fallback string, get func(Node) string) []string {
 	var names []string
 	for _, n := range c.Nodes {
@@ -165,11 +165,11 @@ type Patches struct {
 	// null value removes the argument), and certSANs is extended. JoinConfiguration applies to
 	// every node except the first control plane node.
 	Kubeadm []string
-	// KubeadmJSON6902 are RFC 6902 patches, applied after Kubeadm. A node's patches are applied
-	// after the cluster's.
+	// KubeadmJSON6902 holds RFC 6902 patches, which are applied after the merge patches. A node's
+	// patches are applied after the cluster's patches.
 	KubeadmJSON6902 []JSON6902
-	// Containerd are TOML documents merged into containerd's version 3 configuration.
-	// ContainerdJSON6902 are RFC 6902 patches in JSON, applied afterwards.
+	// Containerd holds TOML documents to merge into containerd's version 3 configuration.
+	// ContainerdJSON6902 holds RFC 6902 patches in JSON, which are applied afterwards.
 	Containerd         []string
 	ContainerdJSON6902 []string
 }

@@ -18,8 +18,8 @@ const (
 	criRuntime = "io.containerd.cri.v1.runtime"
 )
 
-// criMove maps a CRI setting from its version 2 path to its version 3 path. "*" matches any key.
-// Settings that have no criMove keep their name and move to the runtime plugin.
+// criMove maps a CRI setting from its path in containerd's version 2 configuration to its path in
+// version 3. "*" matches any key. Unlisted settings move to the runtime plugin under the same name.
 type criMove struct{ from, plugin, to string }
 
 var criMoves = []criMove{
@@ -74,9 +74,9 @@ type tomlPatch struct {
 	text    string
 }
 
-// containerdPatches validates TOML patches and converts them to version 3. Like kind, it drops the
-// patches for older versions if the list also has patches for a newer version. Patches without a
-// version are always kept.
+// containerdPatches validates TOML patches and converts them to configuration version 3. If the
+// patches are for several versions, it keeps only those for the newest, as kind does. Patches
+// without a version are always kept.
 func containerdPatches(texts []patchText, p *problems) []string {
 	var list []tomlPatch
 	newest := int64(0)
@@ -191,8 +191,8 @@ func eachLeaf(t table, path []string, f func([]string, any)) {
 	}
 }
 
-// put sets the value at path. It keeps an existing value, so that a version 3 setting takes
-// precedence over a converted version 2 setting.
+// put sets the value at path, unless a value already exists there. This way, a version 3 setting
+// takes precedence over a converted version 2 setting.
 func put(t table, path []string, value any) {
 	for _, key := range path[:len(path)-1] {
 		sub, ok := t[key].(table)

@@ -49,8 +49,8 @@ func givenCounts(f Flags) []string {
 	return given
 }
 
-// bounded returns *given, or fallback if given is nil. For an out-of-range value, it records a
-// problem and returns fallback, so that a huge count cannot cause a huge allocation.
+// bounded validates an optional count. It returns the fallback if the count is nil or out of range,
+// so a huge count cannot cause a huge allocation. An out-of-range count is also recorded in p.
 func bounded(field string, given *int, minimum, maximum, fallback int, p *problems) int {
 	switch {
 	case given == nil:

@@ -163,7 +163,6 @@ func wrongType(n *yaml.Node, want, path string, p *problems) {
 	p.broken[path] = true
 }
 
-// shorten truncates a long value for use in a message.
 func shorten(s string) string {
 	if r := []rune(s); len(r) > 60 {
 		return string(r[:57]) + "..."

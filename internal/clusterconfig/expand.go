@@ -60,8 +60,8 @@ func (s *budget) expand(n *yaml.Node, depth int) (*yaml.Node, error) {
 	return out, mergeKeys(out)
 }
 
-// checkTOMLText rejects TOML with too many keys, because parse time is quadratic in their number.
-// It counts every character that can introduce a key, so it overestimates.
+// checkTOMLText rejects TOML with too many keys, because parse time is quadratic in the number of
+// keys. It overestimates that number by counting every character that can introduce a key.
 func (s *budget) checkTOMLText(text string) error {
 	for _, mark := range []string{".", "=", "[", "{"} {
 		s.tomlKeys += strings.Count(text, mark)
@@ -72,8 +72,8 @@ func (s *budget) checkTOMLText(text string) error {
 	return nil
 }
 
-// checkTOML rejects a document whose fully qualified keys are too long in total. The encoder
-// repeats a table's full name for each subtable, so its output could be huge.
+// checkTOML limits the total length of a document's fully qualified keys. Without the limit, the
+// encoded TOML could be huge, because each subtable repeats its parent's full name.
 func (s *budget) checkTOML(value any, path int) error {
 	if s.tomlPaths += path; s.tomlPaths > maxTOMLPaths {
 		return fmt.Errorf("too large: the full names of the TOML keys exceed %d MiB", maxTOMLPaths>>20)

@@ -7,8 +7,7 @@ import (
 	yaml "go.yaml.in/yaml/v4"
 )
 
-// argLists are the fields that are string maps up to kubeadm v1beta3 and name/value lists since
-// v1beta4.
+// argLists are the kubeadm fields that changed from string maps to name/value lists in v1beta4.
 var argLists = map[string]bool{"extraArgs": true, "kubeletExtraArgs": true}
 
 // obsolete lists, by kind, the fields that were removed in v1beta4. They are safe to drop, since

@@ -23,8 +23,8 @@ type Flags struct {
 	// Ports (--port) forward host ports to LoadBalancer Services, each as
 	// "[ADDRESS:]HOSTPORT:PORT". They are added to the file's ports.
 	Ports []string
-	// Registry enables the local registry. Caches replaces the file's caches. Each entry has the
-	// form REGISTRY or REGISTRY=URL.
+	// Registry enables the local registry. The Caches field replaces the file's pull-through
+	// caches, and each of its entries has the form REGISTRY or REGISTRY=URL.
 	Registry bool
 	Caches   []string
 	// Mirrors holds REGISTRY=URL entries. They replace the file's mirrors for the same registry.
@@ -54,12 +54,12 @@ type Options struct {
 	Addons, PodNetworks []string
 	// AddonOCIRuntimes maps an add-on name to the OCI runtime that the add-on requires.
 	AddonOCIRuntimes map[string]string
-	// IsNodeImage reports whether the container engine has a kluster node image named ref. Such an
-	// image may be named kindest/node. If IsNodeImage is nil, no image is assumed to exist.
+	// IsNodeImage reports whether the container engine has a kluster node image named ref, even if
+	// that name is kindest/node. A nil function is treated as always returning false.
 	IsNodeImage func(ref string) bool
-	// PathExists reports whether a mount's host path exists. If it is nil, paths are not checked.
-	// Paths in a kind file are never checked, because the container engine creates missing paths,
-	// as it does for kind.
+	// PathExists reports whether a mount's host path exists. If the function is nil, paths are not
+	// checked. Paths in a kind file are never checked, because kind lets the container engine
+	// create missing paths, and kluster does the same.
 	PathExists func(path string) bool
 	// ReadFile reads a CA certificate file. If it is nil, the files are skipped.
 	ReadFile func(path string) ([]byte, error)

@@ -77,8 +77,8 @@ func Parse(name string, data []byte, f Flags, o Options) (*Cluster, error) {
 	return resolve(w, o, p)
 }
 
-// readRoot parses a file that must contain exactly one document. The begin hint is shown if the
-// file is empty, and the single hint if it has several documents.
+// readRoot parses a file that must contain exactly one document. The "begin" argument is the hint
+// for an empty file, and "single" is the hint for a file with several documents.
 func readRoot(data []byte, p *problems, begin, single string) (*yaml.Node, bool) {
 	data = PlainText(data)
 	switch {

@@ -53,8 +53,8 @@ func checkCounts(controlPlanes, workers int, p *problems) {
 	}
 }
 
-// schedule adds the default NoSchedule taint to control plane nodes, unless the open argument is
-// true. It does not change nodes that have an explicit taint list.
+// schedule adds the default NoSchedule taint to control plane nodes that have no explicit taint
+// list. If open is true, it adds no taint, so those nodes can run workloads.
 func schedule(nodes []Node, open bool) {
 	for i := range nodes {
 		n := &nodes[i]

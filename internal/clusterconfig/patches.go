@@ -69,8 +69,8 @@ func patchTarget(kind, apiVersion, field string, p *problems) (age int, ok bool)
 	return 0, false
 }
 
-// newestOnly drops a patch if the list has a patch of the same kind for a newer API version. Such
-// lists repeat the same change once per version.
+// newestOnly keeps, for each kind, only the patches for the newest API version in the list, and
+// those without a version. Users often repeat the same patch once per API version.
 func newestOnly[T any](list []T, of func(T) (kind string, age int)) []T {
 	newest := map[string]int{}
 	for _, x := range list {
@@ -140,7 +140,7 @@ func numbered[S ~string](list []S, field string) []patchText {
 	return out
 }
 
-// typedPatch returns the patch with its "kind" key set, if the key was missing. For an invalid
+// typedPatch adds a "kind" key to a patch that lacks one, and returns the patch. For an invalid
 // patch, it records a problem and returns "".
 func typedPatch(written, kind, field string, p *problems) string {
 	roots, err := p.budget.parseYAML([]byte(written))

@@ -15,8 +15,8 @@ import (
 // Record is the cluster configuration that is stored on control plane nodes and in snapshots. It is
 // a persistent format, so fields may be added but never changed.
 type Record struct {
-	// Cluster is the configuration without the data in the fields below. It also omits add-ons,
-	// because they already exist as API objects.
+	// Cluster is the configuration without patches, CAs and nodes, which have their own fields. It
+	// also omits add-ons, because they already exist as API objects.
 	Cluster     v1alpha1.Cluster `json:"cluster"`
 	Patches     Patches          `json:"patches"`
 	Authorities []CAFile         `json:"authorities,omitempty"`
@@ -30,8 +30,8 @@ type RecordedNode struct {
 	Patches Patches       `json:"patches"`
 }
 
-// Record returns the configuration to store. Defaults that the cluster's API objects depend on are
-// stored explicitly, so that a later release with different defaults can still restore the cluster.
+// Record returns the configuration to store. It includes the default values that the cluster's API
+// objects depend on. A later release can then restore the cluster even if its defaults differ.
 func (c *Cluster) Record() Record {
 	file, _ := c.File() // fails only for JSON patches, which are recorded separately
 	file.Nodes, file.Patches, file.CertificateAuthorities = nil, v1alpha1.Patches{}, nil

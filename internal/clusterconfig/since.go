@@ -11,7 +11,7 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
-// since lists the settings that some supported Kubernetes versions are too old for.
+// since lists the settings that require a minimum Kubernetes version.
 var since = []struct {
 	field, version, what string
 	asked                func(*Cluster) bool

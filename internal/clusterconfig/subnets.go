@@ -53,8 +53,8 @@ func resolveSubnets(spec v1alpha1.Networking, c *Cluster, p *problems) {
 	checkOverlaps(uses, p)
 }
 
-// startsWithIPv6 reports whether IPv6 is the primary IP family. It looks at the first setting that
-// lists both families or, if there is none, at the first setting that lists one subnet.
+// startsWithIPv6 reports whether IPv6 is the primary IP family. The first dual-stack subnet setting
+// decides. If no setting is dual-stack, the first non-empty setting decides.
 func startsWithIPv6(uses []subnetUse) bool {
 	var primary netip.Prefix
 	maximum := 0

@@ -13,8 +13,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/suggest"
 )
 
-// PlainText converts text with a byte-order mark to UTF-8, since PowerShell's ">" and some editors
-// write UTF-16. Other data is returned unchanged.
+// PlainText converts text that starts with a byte-order mark to UTF-8, and returns other data
+// unchanged. It is needed because PowerShell redirection and some editors write UTF-16.
 func PlainText(data []byte) []byte {
 	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), data)
 	if err != nil {
@@ -62,8 +62,8 @@ func nearestOrAll(written string, known []string) string {
 	return "known: " + strings.Join(known, ", ")
 }
 
-// nearest returns a hint for an unknown value: either `did you mean "x"?` or a workaround for a
-// value that kluster does not support. It returns "" if it has no hint.
+// nearest returns a hint for an unknown value, or "" if it has none. The hint is either `did you
+// mean "x"?` or, for a value that kluster does not support, a workaround.
 func nearest(written string, known []string) string {
 	if hint := unsupportedHints[written]; hint != "" {
 		return hint

@@ -84,9 +84,9 @@ func resolveVersion(w *rawConfig, c *Cluster, o Options, p *problems) {
 	}
 }
 
-// kindKubelet returns the kubelet version for a worker that has a kindest/node image. kind users
-// set such an image to get an older kubelet. The result is "" if the worker runs the cluster's
-// version.
+// kindKubelet returns the kubelet version that a worker's kindest/node image requests. In kind, a
+// per-node image is the way to get an older kubelet. The result is "" if the worker runs the
+// cluster's version.
 func (w *rawConfig) kindKubelet(v versionRequest, cluster string, c *Cluster, o Options) string {
 	if v.version == cluster || semver.Compare(v.version, cluster) > 0 && w.overridden(v, cluster) {
 		return ""
@@ -95,8 +95,8 @@ func (w *rawConfig) kindKubelet(v versionRequest, cluster string, c *Cluster, o 
 	return v.version
 }
 
-// overridden reports whether the cluster's version is used instead of the requested version v, and
-// warns if so. This lets a kind file mix patch releases of one minor version, as kind allows.
+// overridden reports whether the cluster's version replaces the requested version, and warns if so.
+// This applies to a kindest/node tag of the same minor version, because kind allows such a mix.
 func (w *rawConfig) overridden(v versionRequest, cluster string) bool {
 	if !v.fromKindImage || semver.MajorMinor(v.version) != semver.MajorMinor(cluster) {
 		return false
@@ -154,8 +154,8 @@ func (o Options) lookupVersion(label string) (string, error) {
 	return o.LookupVersion(label)
 }
 
-// versionOfImage returns the Kubernetes version in an image's name, if any. It clears a
-// kindest/node image name, unless the container engine has a kluster node image with that name.
+// versionOfImage returns the Kubernetes version in an image's name, if any. For a kindest/node
+// image, it also sets *image to "", unless a local kluster node image has that name.
 func (w *rawConfig) versionOfImage(image *string, field string, o Options, p *problems) versionRequest {
 	if m := klusterImage.FindStringSubmatch(*image); m != nil {
 		return versionRequest{version: kubeversion.Normalize(m[1]), field: field}
@@ -169,7 +169,7 @@ func (w *rawConfig) versionOfImage(image *string, field string, o Options, p *pr
 }
 
 func (w *rawConfig) versionOfKindTag(tag, field string, o Options, p *problems) string {
-	version := kubeversion.Normalize(tag) // accept a tag without "v": container engines ignore the tag if a digest follows it
+	version := kubeversion.Normalize(tag) // a tag may lack the "v", because container engines ignore tags in references with a digest
 	switch row := kubeversion.NewestOfMinor(version, o.KubernetesVersions); {
 	case !semver.IsValid(version):
 		p.add(field, "pass --kubernetes-version", "kindest/node images only select a Kubernetes version, and this one has no version tag")

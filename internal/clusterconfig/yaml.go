@@ -105,7 +105,6 @@ func remove(n *yaml.Node, key string) {
 	}
 }
 
-// text returns a YAML string node.
 func text(s string) *yaml.Node {
 	n := &yaml.Node{}
 	n.SetString(s)

@@ -26,7 +26,7 @@ func Check(ctx context.Context, env *cluster.Env, opt Options) error {
 		return err
 	}
 	dead, err := env.DeadCreations(ctx, cfg.Name)
-	if err == nil && len(dead) == 0 { // skip the check if a killed create left containers, because Run would remove them first
+	if err == nil && len(dead) == 0 { // leftovers of a killed create would fail this check, but Run removes them first
 		err = c.checkFree(ctx)
 	}
 	if err == nil {

@@ -17,7 +17,7 @@ func (c *creation) removeNode(name string) func(context.Context) error {
 }
 
 // moveLoadBalancer recreates the load balancer with new host ports. It fails if another process
-// takes the cluster name while the container is gone.
+// claims the cluster's name between removing the old container and creating the new one.
 func (c *creation) moveLoadBalancer(ctx context.Context) error {
 	if err := c.removeNode(c.Balancer())(ctx); err != nil {
 		return err
@@ -36,8 +36,8 @@ func hasChosenPort(mappings []clusterconfig.PortMapping) bool {
 	return slices.ContainsFunc(mappings, func(m clusterconfig.PortMapping) bool { return m.HostPort == 0 })
 }
 
-// choosePort maps the API to the requested host port, or to a free one. The port is always
-// explicit, because a port that the engine assigns changes on every restart.
+// choosePort maps the API to the requested host port, or to a free port. It never lets the
+// container engine assign the port, because such a port changes on every restart.
 func (c *creation) choosePort(ctx context.Context, at int) (provider.Port, error) {
 	p := provider.Port{
 		NodePort: at, Protocol: "tcp",

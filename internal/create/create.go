@@ -31,8 +31,8 @@ type Options struct {
 	Config *clusterconfig.Cluster
 	// Wait limits the time from starting the nodes until the cluster is ready.
 	Wait time.Duration
-	// ReadyLimit, if set, limits the wait for readiness. When it expires, Run warns and continues
-	// instead of failing.
+	// ReadyLimit, if set, is a soft timeout for the cluster to become ready. When it expires, Run
+	// warns and continues instead of failing.
 	ReadyLimit time.Duration
 	// Retain keeps the nodes of a failed create for debugging.
 	Retain bool
@@ -53,7 +53,7 @@ type Options struct {
 type creation struct {
 	*provision.Batch
 	opt Options
-	// waitCtx returns the context that enforces the timeout on waiting steps. See creation.limit.
+	// waitCtx returns a context with the timeout for the steps that wait. See creation.limit.
 	waitCtx     func() context.Context
 	diskWatcher sync.WaitGroup // the goroutine that polls free disk space
 	releaseTurn func()         // releases the concurrency slot (see turn.go); nil if none is held
@@ -88,8 +88,8 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) (*cluster.Summary, 
 	if err != nil {
 		return nil, err
 	}
-	// Lock the cache so that a concurrent prune cannot remove the node image. If locking fails,
-	// pruning would fail too, so the error is ignored.
+	// Lock the cache so that a concurrent prune cannot remove the node image. A locking error is
+	// harmless, because a prune would fail to get the lock too.
 	if release, err := cache.UseCache(ctx, env.CacheDir); err == nil {
 		defer release()
 	}
@@ -169,8 +169,9 @@ func (c *creation) summary(ctx context.Context) (*cluster.Summary, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Fail if the cluster was deleted concurrently. The deletion may have started before the
-	// kubeconfig entry was written, in which case the rollback must remove the entry.
+	// Fail if the cluster was deleted concurrently. Failing triggers the rollback, which removes
+	// the kubeconfig entry. The deletion misses that entry if it began before the entry was
+	// written.
 	if len(nodes) <= len(c.Cfg.Nodes) {
 		return nil, fmt.Errorf("only %d of the cluster's %d containers still exist", len(nodes), len(c.Cfg.Nodes)+1)
 	}

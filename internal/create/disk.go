@@ -26,7 +26,7 @@ func (c *creation) diskNeed() (need int64) {
 	return need
 }
 
-// checkDisk checks for enough free disk space, because nodes fail with obscure errors without it.
+// checkDisk checks for enough free disk space, because a full disk causes obscure node failures.
 func (c *creation) checkDisk(context.Context) error {
 	need, free := c.diskNeed(), c.host.DataFree
 	if free == 0 || free >= need { // 0 means unknown

@@ -46,8 +46,8 @@ func (d *Node) controlPlanes() []provider.Node {
 	return xslices.Filter(d.Cluster, cluster.IsControlPlane)
 }
 
-// checkQuorum checks that all other control planes are Ready, so that etcd keeps quorum without
-// this one.
+// checkQuorum checks that all other control planes are Ready, so that etcd keeps quorum while this
+// node is down.
 func (d *Node) checkQuorum(ctx context.Context) error {
 	if !cluster.IsControlPlane(d.Machine) {
 		return nil
@@ -116,8 +116,8 @@ func (d *Node) checkBudgets(ctx context.Context) error {
 	return nil
 }
 
-// strictBudget returns the name of a PodDisruptionBudget that can never allow p to be evicted, even
-// when all of its pods are healthy. It returns "" if there is no such budget.
+// strictBudget returns the name of a PodDisruptionBudget that blocks the eviction of p even when
+// all of the budget's pods are healthy. It returns "" if there is no such budget.
 func (d *Node) strictBudget(ctx context.Context, p corev1.Pod) (string, error) {
 	list, err := cluster.Fetch(ctx, "listing PodDisruptionBudgets", func(ctx context.Context) (*policyv1.PodDisruptionBudgetList, error) {
 		return d.Client.PolicyV1().PodDisruptionBudgets(p.Namespace).List(ctx, metav1.ListOptions{})
@@ -135,7 +135,6 @@ func (d *Node) strictBudget(ctx context.Context, p corev1.Pod) (string, error) {
 	return "", nil
 }
 
-// undrainable returns the error for pods that cannot be evicted.
 func (d *Node) undrainable(err error, pods []string) error {
 	return cluster.PreconditionError(fmt.Errorf("pods cannot be evicted: %s: %w", strings.Join(pods, ", "), err),
 		"add replicas or relax the budget; to list budgets, run: kluster kubectl -- get pdb --all-namespaces")

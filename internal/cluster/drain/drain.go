@@ -34,7 +34,7 @@ type Node struct {
 }
 
 // cordonedFor is the annotation that records which operation cordoned a node. If that operation is
-// killed, the annotation lets a later one recognize the leftover cordon.
+// killed, the next run reads the annotation to recognize the leftover cordon.
 const cordonedFor = "kluster.dev/cordoned-for"
 
 // Cordon marks the node unschedulable and remembers whether the user had already cordoned it.
@@ -94,8 +94,8 @@ func (d *Node) objectOf(ctx context.Context, name string) (*corev1.Node, error) 
 	})
 }
 
-// Patch applies a merge patch to the Node object. It retries transient errors, because the API
-// server in use may be on the node that is being changed.
+// Patch applies a merge patch to the Node object. It retries transient errors, because the request
+// may go to the API server on the node that is being changed.
 func (d *Node) Patch(ctx context.Context, change map[string]any) error {
 	text := encode.JSON(change)
 	return cluster.Persist(ctx, "patching the Node object", func(ctx context.Context) error {
@@ -109,9 +109,9 @@ func (d *Node) Do(ctx context.Context, args ...string) error {
 	return d.RunIn(ctx, d.Machine, args...)
 }
 
-// Await waits until the node is back in service. The kubelet must have reported Ready since the
-// given start time, and the differs function must return "" for the node's system info. On a
-// control plane, the local API server must also be ready.
+// Await waits until the node is back in service, which requires three things. The kubelet has
+// reported Ready since the start time. The callback differs(nodeInfo) returns "", meaning no
+// mismatch. If the node is a control plane, its API server is ready.
 func (d *Node) Await(ctx context.Context, step status.Step, started time.Time, differs func(corev1.NodeSystemInfo) string) error {
 	why := "no response from the API server yet"
 	err := cluster.Until(ctx, func(ctx context.Context) bool {

@@ -26,8 +26,8 @@ import (
 const pollEvery = 500 * time.Millisecond
 
 // Drain evicts the node's pods, respecting PodDisruptionBudgets, and waits until they are gone. It
-// ignores DaemonSet pods and pods scheduled after the drain began, because they tolerate the cordon
-// and would keep coming back. The deadline of ctx should be the operation's --timeout.
+// ignores DaemonSet pods and pods scheduled after the drain began. Such pods tolerate the cordon
+// and would keep coming back. The caller should set the deadline of ctx from --timeout.
 func (d *Node) Drain(ctx context.Context, step status.Step) error {
 	var left, refused []string
 	first, err := d.pods(ctx)
@@ -81,8 +81,8 @@ func (d *Node) evict(ctx context.Context, p corev1.Pod, options ...string) error
 	return cluster.Ignore(err, IsGone)
 }
 
-// IsGone reports whether err means that a pod was deleted or replaced. The error must come from a
-// request with a UID precondition.
+// IsGone reports whether err means that a pod was deleted or replaced. The result is valid only if
+// the failed request had a UID precondition.
 func IsGone(err error) bool { return apierrors.IsNotFound(err) || apierrors.IsConflict(err) }
 
 // forbidden reports whether a PodDisruptionBudget currently blocks the eviction of p.
@@ -153,8 +153,8 @@ func PodsOn(ctx context.Context, client kubernetes.Interface, node string) (pods
 	return pods, err
 }
 
-// evictable reports whether a drain evicts p. It skips static and DaemonSet pods, which belong to
-// the node, and pods that have finished.
+// evictable reports whether a drain evicts p. A drain skips finished pods. It also skips static and
+// DaemonSet pods, because they are tied to the node.
 func evictable(p *corev1.Pod) bool {
 	if _, static := p.Annotations[corev1.MirrorPodAnnotationKey]; static {
 		return false

@@ -13,7 +13,7 @@ import (
 // Scheme is a naming convention. Each cluster records its scheme.
 type Scheme string
 
-// Naming schemes. Kind uses kind's names, so that scripts written for kind keep working.
+// Naming schemes. The Kind scheme uses the same names as kind, so that kind scripts keep working.
 const (
 	Kluster Scheme = ""
 	Kind    Scheme = "kind"
@@ -25,8 +25,8 @@ type names struct {
 	node                                   func(cluster string, role nodespec.Role, number int) string
 	// apiPort is the load balancer's API port.
 	apiPort int
-	// publishesOnNode is true if a cluster with one control plane publishes the API port on that
-	// node instead of on the load balancer.
+	// publishesOnNode is true if the control plane node, not the load balancer, publishes the API
+	// port. It applies only to clusters with one control plane.
 	publishesOnNode bool
 	// labels and files return the machine labels and node files that third-party tools expect.
 	labels func(cluster string, role nodespec.Role) map[string]string
@@ -59,8 +59,8 @@ func (s Scheme) DefaultCluster() string { return schemes[s].cluster }
 // Context returns the name of a cluster's kubeconfig context.
 func (s Scheme) Context(cluster string) string { return schemes[s].contextPrefix + cluster }
 
-// Hosted returns the context name of a cluster that runs in a host cluster. It includes hostContext
-// because both clusters may have the same name.
+// Hosted returns the context name of a cluster that is nested in a host cluster. The name includes
+// hostContext, because the nested cluster and the host cluster may have the same name.
 func Hosted(cluster, hostContext string) string { return Kluster.Context(cluster) + "@" + hostContext }
 
 // HostOf extracts the host cluster's context name from a name that Hosted returned. It returns ""

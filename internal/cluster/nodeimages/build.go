@@ -48,8 +48,8 @@ func (r *request) buildImage(ctx context.Context) (*found, error) {
 // cacheNeed is the cache space needed to build all components.
 const cacheNeed = "5 GB"
 
-// isDiskFull reports whether err means that a disk on the host is full. It returns false if the
-// container engine's disk is full. It also checks any build tool output attached to err.
+// isDiskFull reports whether err, or any build output attached to it, says that a host disk is
+// full. The container engine's own disk does not count.
 func isDiskFull(err error) bool {
 	var inMachine *provider.ExecError
 	if err == nil || errors.Is(err, provider.ErrNoSpace) || errors.As(err, &inMachine) {

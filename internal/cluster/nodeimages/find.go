@@ -40,7 +40,7 @@ var (
 	exactSources = []imageSource{fromEngine, fromRegistry, fromBuild}
 )
 
-// buildSources maps the --image-from values that select a build method to nodeimage sources.
+// buildSources maps each --image-from value that builds an image to its nodeimage.Source constant.
 var buildSources = map[string]string{"release": nodeimage.SourceRelease, "source": nodeimage.SourceModules}
 
 // Sources returns the valid values of --image-from.
@@ -48,11 +48,11 @@ func Sources() []string {
 	return append([]string{fromEngine.name, fromRegistry.name}, slices.Sorted(maps.Keys(buildSources))...)
 }
 
-// Find returns a reference to a node image that matches spec. It tries the container engine, then
-// the repository of published images, and then builds the image from upstream releases or from
-// source. The from parameter, if not empty, restricts the search to one of the values in Sources.
-// The returned image is in the container engine, or in a registry that the host cluster can pull
-// from.
+// Find returns a reference to a node image that matches spec. It looks in the container engine and
+// then in the repository of published images. As a last resort, it builds the image from upstream
+// releases or from source. A non-empty "from" argument restricts the search to that source (see
+// Sources). The returned image is in the container engine, or in a registry that the host cluster
+// can pull from.
 func Find(ctx context.Context, env *cluster.Env, spec Options, from string, step status.Step) (string, error) {
 	sources := allSources
 	if source := buildSources[from]; source != "" {
@@ -102,9 +102,9 @@ func (r *request) hosted(ctx context.Context) (string, error) {
 	return "", nil
 }
 
-// find tries the sources in order, and calls the use function with the first image that it finds.
-// If the source or the use function fails, find prints a warning and tries the next source. A
-// checksum mismatch stops the search.
+// find tries the sources in order and passes the first image found to the callback use(). If a
+// source or the callback fails, find prints a warning and tries the next source. A checksum
+// mismatch stops the search.
 func (r *request) find(ctx context.Context, sources []imageSource, use func(context.Context, *found, status.Step) error) (*found, error) {
 	if _, err := r.refs(ctx, nil); err != nil {
 		if bad, ok := errors.AsType[*nodeimage.SpecError](err); ok && bad.Field == nodeimage.FieldKubernetes {
@@ -204,9 +204,9 @@ func (r *request) findPublished(ctx context.Context) (*found, error) {
 	return nil, nil
 }
 
-// findCompatible returns the newest image from another kluster release that has the requested
-// components. It is skipped for host clusters, because such an image may be too old to run as a
-// pod.
+// findCompatible returns the newest image that has the requested components but was built by
+// another kluster release. It returns nil if the nodes run as pods, because an older image may not
+// support running as a pod.
 func (r *request) findCompatible(ctx context.Context) (*found, error) {
 	spec := r.spec
 	if spec.Source != nodeimage.SourceAuto || spec.Checkout != "" || len(spec.Overrides) > 0 || r.HostCluster() != nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/kluster-project/kluster/node-image/build"
 )
 
-// found is a node image that is in the container engine or can be loaded into it. The caller must
-// close it, either directly or by calling loadImage.
+// found is the result of a search for a node image. The image may still need to be loaded into the
+// container engine. The caller must close the result, either directly or through loadImage.
 type found struct {
 	ref          string
 	otherRelease bool     // built by another kluster release

@@ -17,17 +17,17 @@ import (
 	"github.com/kluster-project/kluster/node-image/build"
 )
 
-// PinsVariable is the environment variable that names a file of checksums, which extend or override
-// the built-in ones.
+// PinsVariable is the environment variable that holds the path of a checksum file. The file's
+// checksums extend or override the built-in checksums.
 const PinsVariable = "KLUSTER_PINS"
 
 // Options describes the requested node image. Source defaults to nodeimage.SourceAuto, and Arch to
 // the container engine's architecture.
 type Options = nodeimage.Spec
 
-// BuildOptions returns the options that all builds share. With these options, a build compiles an
-// artifact only as a last resort. It first tries the cache, then the repository of published
-// images, and then upstream.
+// BuildOptions returns the options that all builds share. With these options, a build looks for
+// each artifact in the cache, then in the repository of published images, and then upstream. It
+// compiles the artifact only as a last resort.
 func BuildOptions(ctx context.Context, env *cluster.Env, step status.Step) (build.Options, error) {
 	opts := build.Options{CacheDir: env.CacheDir, Sandbox: Sandbox{env.Provider}, Progress: &buildLine{step: step}, Reporter: step, Source: nodeimage.SourceAuto}
 	host, err := env.Provider.Host(ctx)
@@ -99,9 +99,9 @@ func newRequest(ctx context.Context, env *cluster.Env, spec Options, step status
 	return &request{env, spec, opts, step}, err
 }
 
-// refs returns the references that this kluster release may give the requested image. The variant
-// with downloaded components comes before the compiled variant. The unavailable parameter lists the
-// artifacts that were compiled because they could not be downloaded.
+// refs returns the possible references of the requested image in this kluster release. The first is
+// for an image with downloaded components, and the second, if any, for a compiled image. The
+// "unavailable" argument lists artifacts that had to be compiled because their download failed.
 func (r *request) refs(ctx context.Context, unavailable []string) ([]string, error) {
 	spec := r.spec
 	spec.Unavailable = unavailable

@@ -117,8 +117,8 @@ func (p *Parts) describe(ctx context.Context) (img provider.Image, sizes map[str
 	return img, sizes, nil
 }
 
-// Read calls the put function for each layer whose diff ID is in the wanted set. The function
-// receives the layer's uncompressed tar stream.
+// Read passes the uncompressed tar stream of each requested layer to the callback put(). The map
+// selects the layers by diff ID.
 func (p *Parts) Read(ctx context.Context, wanted map[string]bool, put func(ctx context.Context, l Layer, r io.Reader) error) error {
 	if p.f.content == nil {
 		_, err := p.env.ImageStore().ReadImage(ctx, p.f.ref, wanted, func(l provider.ImageLayer, r io.Reader) error {

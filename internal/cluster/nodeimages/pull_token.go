@@ -10,8 +10,8 @@ import (
 )
 
 // onlyPulls reports whether a bearer token is safe to share. The token must be a JWT that only
-// allows pulls from the repository and does not contain the user's credentials. An opaque token is
-// not safe, because it may be the credentials: ghcr.io accepts a base64 personal access token.
+// allows pulls from the repository and does not contain the user's credentials. An opaque token
+// might itself be a credential. For example, ghcr.io accepts a base64 personal access token.
 func onlyPulls(token, repository string, login provider.Credentials) bool {
 	parts := strings.Split(token, ".")
 	if len(parts) != 3 {

@@ -53,15 +53,15 @@ func OpenHostRepository(ctx context.Context, env *cluster.Env, ref string) (*Hos
 	return r, err
 }
 
-// Offer pushes a local node image to the host cluster's registry. It does nothing if the image or
-// the registry does not exist, or the registry already has the image.
+// Offer pushes a local node image to the host cluster's registry, unless the registry already has
+// it. Offer does nothing if there is no such image or no such registry.
 func Offer(ctx context.Context, env *cluster.Env, ref string, to status.Reporter) error {
 	if env.HostCluster() == nil || provider.NamesRegistry(ref) || provider.Lacks(env.ImageStore()) != nil {
 		return nil
 	}
 	local, err := env.ImageStore().Image(ctx, ref)
 	if errors.Is(err, provider.ErrNotFound) || err == nil && local.Labels[nodespec.LabelProtocol] == "" {
-		return nil // not a local node image; a mistyped name must not publish an unrelated one
+		return nil // push only node images, so that a typo cannot publish an unrelated image
 	}
 	if err != nil {
 		return err
@@ -79,8 +79,8 @@ func Offer(ctx context.Context, env *cluster.Env, ref string, to status.Reporter
 	return nil
 }
 
-// has reports whether the repository already has the local image. kluster's own tags are derived
-// from the image's content, so any image with such a tag matches, even if another user pushed it.
+// has reports whether the repository already has the local image. For tags that kluster generates,
+// it is enough that the tag exists, because those tags are derived from the image's content.
 func (r *HostRepository) has(ref string, local provider.Image) bool {
 	img, err := remote.Image(r.ref, r.options...)
 	if err != nil {
@@ -94,8 +94,8 @@ var layerMedia = map[provider.Compression]types.MediaType{
 	provider.Plain: types.OCIUncompressedLayer, provider.Gzip: types.OCILayer, provider.Zstd: types.OCILayerZStd,
 }
 
-// push uploads an image's layers exactly as the container engine stores them. This way their
-// digests are known in advance, and push can skip layers that the registry already has.
+// push uploads an image's layers exactly as the container engine stores them. The digests are
+// therefore known in advance, so layers that the registry already has can be skipped.
 func (r *HostRepository) push(ctx context.Context, store provider.ImageStore, ref string, local provider.Image, step status.Step) error {
 	wanted := map[string]bool{}
 	for _, id := range local.DiffIDs {
@@ -155,8 +155,8 @@ func (b blob) MediaType() (types.MediaType, error) { return b.d.MediaType, nil }
 func (b blob) Compressed() (io.ReadCloser, error)  { return io.NopCloser(b.content), nil }
 
 // ForPods returns the URL and credentials that pods use to pull blobs. Pods get the user's token
-// only if kluster can verify that it allows nothing but pulls from this repository. Otherwise, pods
-// pull anonymously.
+// only if it verifiably allows nothing but pulls from this repository. Otherwise, pods pull
+// anonymously.
 func (r *HostRepository) ForPods() (imagestream.Pull, error) {
 	pull, err := r.pullAs(r.login.Authenticator())
 	if err != nil || onlyPulls(strings.TrimPrefix(pull.Authorization, "Bearer "), r.ref.Context().RepositoryStr(), r.login) {

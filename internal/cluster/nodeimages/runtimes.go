@@ -14,8 +14,8 @@ import (
 
 // Runs describes the container and OCI runtimes available on a node.
 type Runs struct {
-	// Runtime is the container runtime that the node uses. Held lists all container runtimes in the
-	// node's image.
+	// Runtime is the container runtime that the node uses. The Held field lists all container
+	// runtimes in the node's image.
 	Runtime cri.Runtime
 	Held    []string
 	// OCI names the OCI runtimes in the image.

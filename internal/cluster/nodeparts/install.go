@@ -1,7 +1,7 @@
-// Package nodeparts installs parts of a node image, such as a container runtime, in running nodes
-// that were created from a different image. It unpacks the layers next to the node's own files and
-// adds symlinks to them. Running processes are not affected, and the installed parts survive
-// restarts.
+// Package nodeparts copies parts of a node image, such as a container runtime, into running nodes
+// that were created from another image. It unpacks the image's layers next to the node's own files
+// and creates symlinks to the new files. Running processes are not affected, and the installed
+// parts survive restarts.
 package nodeparts
 
 import (
@@ -31,9 +31,9 @@ func Install(ctx context.Context, env *cluster.Env, title string, parts *nodeima
 	return send(ctx, env, title, parts, to, (*node).withoutOwn, (*node).activate)
 }
 
-// Unpack is like Install, but for parts that will replace a node's existing binaries. The parts are
-// not used until Replace is called. Unlike Install, Unpack also sends layers that are in the node's
-// own image, because an earlier Replace may have superseded them.
+// Unpack is like Install, but for parts that will replace a node's existing binaries. The node does
+// not use the parts until Replace is called. Unlike Install, Unpack also sends layers that the
+// node's image contains, because an earlier call to Replace may have replaced their binaries.
 func Unpack(ctx context.Context, env *cluster.Env, title string, parts *nodeimages.Parts, nodes ...provider.Node) error {
 	to := xslices.Map(nodes, func(n provider.Node) Target { return Target{Node: n} })
 	nothing := func(*node, context.Context) error { return nil }

@@ -26,8 +26,8 @@ func Manifest(ctx context.Context, env *cluster.Env, n provider.Node) (nodespec.
 	return now, err
 }
 
-// With returns a copy of the first manifest in which some components are replaced by their records
-// from the second manifest. The match function selects those components by name.
+// With merges two manifests. It copies the first manifest. For each component where match(name) is
+// true, it takes the record from the second manifest instead.
 func With(holds, from nodespec.Manifest, match func(component string) bool) nodespec.Manifest {
 	holds.Components = slices.Clone(holds.Components)
 	for i, own := range holds.Components {

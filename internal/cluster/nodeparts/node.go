@@ -51,7 +51,7 @@ func layerDir(l nodeimages.Layer) string {
 	return path.Join(layersDir, strings.TrimPrefix(l.DiffID, "sha256:"))
 }
 
-// withoutOwn removes from n.layers the layers that the node's own image already contains.
+// withoutOwn filters n.layers, dropping the layers that the node's image already contains.
 func (n *node) withoutOwn(context.Context) error {
 	own, err := nodeimages.LayersOf(provider.Image{Labels: n.Node.Labels})
 	n.layers = slices.DeleteFunc(slices.Clone(n.layers), func(l nodeimages.Layer) bool { return own[l.Dir] == l.DiffID })
@@ -66,7 +66,6 @@ func (n *node) listLayers(ctx context.Context) error {
 	return err
 }
 
-// lacks reports whether the node needs a layer.
 func (n *node) lacks(l nodeimages.Layer) bool {
 	return slices.Contains(n.layers, l) && !slices.Contains(n.has, path.Base(layerDir(l)))
 }
@@ -108,7 +107,7 @@ func (n *node) run(ctx context.Context, script string, args ...string) error {
 	return n.exec(ctx, provider.Command{}, script, args...)
 }
 
-// exec runs a script. If the script fails, the error contains its output but not its source.
+// exec runs a script. If the script fails, the error includes its output but not the script text.
 func (n *node) exec(ctx context.Context, cmd provider.Command, script string, args ...string) error {
 	cmd.Args = append([]string{"sh", "-c", script, "sh"}, args...)
 	err := n.env.Provider.Exec(ctx, n.Node.ID, cmd)

@@ -11,7 +11,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// beforeDir holds a backup of the symlinks that Replace overwrote, until Keep or Restore is called.
+// beforeDir holds a backup of the symlinks that Replace overwrote. Keep and Restore remove it.
 const beforeDir = partsDir + "/before"
 
 var (
@@ -32,7 +32,7 @@ func Restore(ctx context.Context, env *cluster.Env, n provider.Node) error {
 	return nodeOf(env, n).run(ctx, restoreScript, beforeDir)
 }
 
-// Keep makes Replace permanent and records the node's new manifest.
+// Keep commits the changes that Replace made, and records the node's new manifest.
 func Keep(ctx context.Context, env *cluster.Env, n provider.Node, holds nodespec.Manifest) error {
 	if err := nodeOf(env, n).run(ctx, `rm -rf "$1"`, beforeDir); err != nil {
 		return err

@@ -15,7 +15,6 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// chunkSize is the size of the copy buffer.
 const chunkSize = 1 << 20
 
 // stream sends layers to nodes, reading each layer only once.
@@ -36,7 +35,6 @@ func (s *stream) wanted(layers []nodeimages.Layer) map[string]bool {
 	return wanted
 }
 
-// lacking returns the nodes that need a layer.
 func (s *stream) lacking(l nodeimages.Layer) []*node {
 	return xslices.Filter(s.nodes, func(n *node) bool { return n.lacks(l) })
 }

@@ -28,9 +28,9 @@ const (
 	LabelManifest = "io.kluster.manifest"
 	// LabelProtocol, on images, holds the Protocol version of the image's kluster-node.
 	LabelProtocol = "io.kluster.protocol"
-	// LabelLayers, on images, holds a JSON object that maps directories to layer diff IDs, so that
-	// a container engine can mount those layers separately. It lists the directories that come from
-	// a single layer: the ones in StoreDir, and the ones that hold large binaries.
+	// LabelLayers, on images, holds a JSON object that maps directories to layer diff IDs. With it,
+	// a container engine can mount those layers separately. The object lists the subdirectories of
+	// StoreDir and the directories of large binaries. Each of them comes from a single layer.
 	LabelLayers = "io.kluster.layers"
 	// LabelKubernetes, on images, holds the Kubernetes version, such as "v1.36.3".
 	LabelKubernetes = "io.kluster.kubernetes"
@@ -67,16 +67,15 @@ const (
 
 // Ports.
 const (
-	// APIPort is the port of the node-local proxy and the load balancer. It cannot be 6443, which
-	// kubeadm's kube-apiserver binds on every address.
+	// APIPort is the port of the node-local proxy and the load balancer. It cannot be 6443, because
+	// kube-apiserver already listens on that port on every address.
 	APIPort = 16443
 	// APIServerPort is the port of kube-apiserver itself.
 	APIServerPort = 6443
-	// MirrorsPort is the port, on 127.0.0.1, of the registry mirror proxy for container runtimes
-	// that cannot be configured with mirrors.
+	// MirrorsPort is the port of the registry mirror proxy, which listens on 127.0.0.1. The proxy
+	// serves container runtimes that have no mirror setting of their own.
 	MirrorsPort = 16444
-	// FirstServicePort is the first of the consecutive load balancer ports that forward to Services
-	// of type LoadBalancer.
+	// FirstServicePort is the start of the load balancer's port range for LoadBalancer Services.
 	FirstServicePort = 20000
 )
 
@@ -88,7 +87,7 @@ const InternalDomain = ".kluster.internal"
 const (
 	// NodeFile holds the Node as JSON. It is copied in before the node first starts.
 	NodeFile = "/etc/kluster/node.json"
-	// ManifestFile holds the node's Manifest if the node has more components than its image.
+	// ManifestFile holds the node's Manifest. It exists only if components were added to the node.
 	ManifestFile = "/etc/kluster/manifest.json"
 	// RecordFile holds the configuration that the cluster was created with. It is stored on control
 	// plane nodes and used for snapshots.
@@ -99,16 +98,16 @@ const (
 	// cluster without it is incomplete.
 	ReadyFile = "/etc/kluster/created"
 	// BootedFile is written once systemd and the container runtime are up. It is a regular file on
-	// the root filesystem, so that kluster can check it without an exec. On cgroup v2, an exec
-	// would break the node's cgroup hierarchy if systemd had not yet moved to its own cgroup.
+	// the root filesystem, so kluster can read it without "docker exec". On cgroup v2, an exec
+	// breaks the node's cgroup hierarchy if it runs before systemd has moved to its own cgroup.
 	BootedFile = "/etc/kluster/booted"
 	// BootstrapFile holds the commands that bootstrap a control plane node, as a JSON array of
 	// argument lists. BootstrapResult holds their result.
 	BootstrapFile   = "/etc/kluster/bootstrap.json"
 	BootstrapResult = "/etc/kluster/bootstrapped.json"
-	// JoinFile is the kubeadm join configuration of a control plane node that is being added.
-	// JoinConf is its discovery kubeconfig. When it is the node's turn to join, kluster writes both
-	// files and then the empty marker file JoinTurn. All three are removed after the join.
+	// JoinFile is the "kubeadm join" configuration of a new control plane node, and JoinConf is its
+	// discovery kubeconfig. To start the join, kluster writes both files and then the empty marker
+	// file JoinTurn. All three files are removed after the join.
 	JoinFile = "/etc/kluster/join.yaml"
 	JoinConf = "/etc/kluster/join.conf"
 	JoinTurn = "/etc/kluster/join"
@@ -124,9 +123,9 @@ const (
 	// NetworkFile holds the node's pod CIDRs as PodRanges JSON. The pod network service writes it
 	// for the CNI plugin.
 	NetworkFile = "/run/kluster/pod-ranges.json"
-	// PolicySocket is the socket on which the IPAM plugin waits until a new pod's NetworkPolicies
-	// are enforced. The socket and the PolicyMark file exist while the cluster has NetworkPolicies.
-	// PolicyMark also survives a node restart.
+	// PolicySocket is a Unix socket. The IPAM plugin uses it to wait until a new pod's
+	// NetworkPolicies are enforced. The socket and the PolicyMark file exist only while the cluster
+	// has NetworkPolicies. Unlike the socket, PolicyMark survives a node restart.
 	PolicySocket = "/run/kluster/policy.sock"
 	PolicyMark   = "/var/lib/kluster/policies"
 	// BootRecord holds the timings of kluster-node's steps during the last boot, as one JSON object
@@ -147,9 +146,8 @@ const (
 	// MirrorsDir holds the node's registry mirrors: one NAME.json per source, containing a list of
 	// Mirror. Mirrors are tried in file name order.
 	MirrorsDir = "/etc/kluster/mirrors.d"
-	// MirrorsTrusted is a directory that contains only MirrorsAuthority, the CA certificate of the
-	// mirror proxy. Runtimes that cannot be configured with mirrors trust this CA in addition to
-	// the system CAs.
+	// MirrorsTrusted is a directory with one file, MirrorsAuthority, which is the mirror proxy's CA
+	// certificate. Runtimes that use the proxy trust this CA in addition to the system CAs.
 	MirrorsTrusted   = "/run/kluster/mirrors/trusted"
 	MirrorsAuthority = MirrorsTrusted + "/kluster-mirrors.pem"
 	// BalancerManifests is the kustomization directory for MetalLB, which implements Services of
@@ -162,9 +160,9 @@ const (
 )
 
 // Volumes lists the write-heavy directories of a node, which must not be on the container's root
-// filesystem. Container runtime directories also get volumes, because overlayfs cannot keep its
-// upper layers on overlayfs. The PVC directory is listed for the same reason, because a PVC may be
-// the disk of a node in a nested cluster.
+// filesystem. Container runtime directories also get volumes, because overlayfs cannot store its
+// upper layers on another overlayfs. The same limit applies to the PVC directory, because a nested
+// cluster may use a PVC as a node's disk.
 var Volumes = []string{"/var/lib/kubelet", "/var/lib/etcd", "/var/log", "/var/local-path-provisioner"}
 
 // Pod networks that are not provided by an add-on.
@@ -226,7 +224,7 @@ type Node struct {
 	BalancerAddrs []AddrRange `json:"balancerAddrs,omitempty"`
 	// DNSSearch, if not nil, replaces the search list of resolv.conf.
 	DNSSearch []string `json:"dnsSearch,omitempty"`
-	// KeepDNSSearch is true if the user did not set DNSSearch.
+	// KeepDNSSearch keeps resolv.conf's search list. It is true if the user did not set DNSSearch.
 	KeepDNSSearch bool `json:"keepDNSSearch"`
 	// MissingCaps are the capabilities that the container engine could not grant. The OCI shim and
 	// the runtime's configuration depend on them.
@@ -234,9 +232,9 @@ type Node struct {
 	// PauseImage is the sandbox image of every pod, as kubeadm names it
 	// ("registry.k8s.io/pause:3.10.2").
 	PauseImage string `json:"pauseImage,omitempty"`
-	// RuntimePatches are TOML documents merged into the container runtime's configuration, and
-	// RuntimeJSONPatches are RFC 6902 patches applied to it. If the runtime does not support
-	// patches, they are kept in case the node switches runtimes later.
+	// RuntimePatches are TOML documents to merge into the container runtime's configuration.
+	// RuntimeJSONPatches are RFC 6902 patches for that configuration. Both are stored even if the
+	// current runtime does not support patches, because the node may switch runtimes later.
 	RuntimePatches     []string `json:"runtimePatches,omitempty"`
 	RuntimeJSONPatches []string `json:"runtimeJSONPatches,omitempty"`
 	// KubeadmDefaults makes the node use kubeadm's default settings instead of kluster's tuned
@@ -258,12 +256,12 @@ const (
 
 // Mirror lists the mirrors of one registry.
 type Mirror struct {
-	// Of is the host of the mirrored registry, as it appears in image references. It includes the
-	// port unless that is 443. Examples are "docker.io" and "registry.example:5000".
+	// Of is the host of the mirrored registry as it appears in image references, such as
+	// "docker.io" or "registry.example:5000". The default port, 443, is omitted.
 	Of string `json:"of"`
 	// Endpoints are the mirror URLs, such as "http://cache.example:5000". They are tried in order
-	// before the registry itself. A URL path is a prefix for repository names:
-	// "https://mirror.example/hub" adds "hub/".
+	// before the registry itself. If a URL has a path, the path is prepended to repository names.
+	// For example, "https://mirror.example/hub" turns "library/nginx" into "hub/library/nginx".
 	Endpoints []string `json:"endpoints"`
 }
 
@@ -304,12 +302,12 @@ type ComponentRecord struct {
 	Version string `json:"version"`
 	Source  string `json:"source"` // "module example.com/x@v1", "release URL", "debian", "file"
 	Digest  string `json:"digest"` // "sha256:..." of the binary or its layer
-	// Differs describes how the binary differs from the upstream release. If Differs is set,
-	// Version ends in the suffix "+kluster" (the constant Modified).
+	// Differs describes how the binary differs from the upstream release. If this field is set,
+	// Version ends in "+kluster".
 	Differs string `json:"differs,omitempty"`
 }
 
-// Modified is the version suffix of a source build that differs from upstream's.
+// Modified is the version suffix of a binary that kluster built with changes from upstream.
 const Modified = "+kluster"
 
 // Release returns the upstream version that a component's version is based on.
@@ -326,8 +324,8 @@ type ImageRecord struct {
 	Ref    string `json:"ref"` // "registry.k8s.io/pause:3.10.2"
 	Digest string `json:"digest"`
 	Size   int64  `json:"size"` // bytes, unpacked
-	// Upstream and ID are set only for a pulled image. Upstream is the image's published digest. ID
-	// is the digest of its config.
+	// Upstream is the image's published digest, and ID is the digest of its config. Both are set
+	// only for pulled images.
 	Upstream string `json:"upstream,omitempty"`
 	ID       string `json:"id,omitempty"`
 	// Without lists the container runtimes for which the image is not preloaded. Nodes that use

@@ -12,8 +12,8 @@ type Pod struct {
 	// Command runs as PID 1.
 	Command []string              `json:"command"`
 	Hosts   map[string]netip.Addr `json:"hosts,omitempty"`
-	// Volumes, Tmpfs and FromImage list directories to mount. Volumes are stored on the pod's disk,
-	// Tmpfs directories are in memory, and FromImage directories come read-only from the image.
+	// These fields list directories to mount. Volumes directories are stored on the pod's disk.
+	// Tmpfs directories are in memory. FromImage directories are mounted read-only from the image.
 	Volumes   []string `json:"volumes,omitempty"`
 	Tmpfs     []string `json:"tmpfs,omitempty"`
 	FromImage []string `json:"fromImage,omitempty"`
@@ -42,8 +42,8 @@ const (
 	// increased since the pod last started.
 	PodFilesKey = "files.tar"
 	PodSerial   = "KLUSTER.serial"
-	// PodVotedKey is set once the pod has run as a member of a quorum. From then on, the pod must
-	// not start with an empty disk.
+	// PodVotedKey is set once the pod has been a voting member of a quorum. From then on, the pod
+	// must not start with an empty disk.
 	PodVotedKey = "voted"
 )
 

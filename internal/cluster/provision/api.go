@@ -60,7 +60,7 @@ func (b *Batch) WaitNodes(ctx context.Context, step status.Step, ready bool) err
 	return nil
 }
 
-// Persist calls the do function until it succeeds or returns a permanent error.
+// Persist retries do() until the call succeeds or the error is permanent.
 func (b *Batch) Persist(ctx context.Context, what string, do func(context.Context) error) error {
 	return b.Poll(ctx, func(ctx context.Context) (bool, error) {
 		err := do(ctx)
@@ -100,8 +100,8 @@ func (b *Batch) LabelNodes(ctx context.Context) error {
 	})
 }
 
-// metadataPatch returns the metadata field of a merge patch. It omits empty maps, because a null
-// value would remove the labels or annotations that others, such as the kubelet, have set.
+// metadataPatch returns the metadata field of a merge patch. It omits empty maps. In a merge patch,
+// a null map would remove all labels or annotations, including those that the kubelet set.
 func metadataPatch(labels map[string]any, annotations map[string]string) map[string]any {
 	patch := map[string]any{}
 	if len(labels) > 0 {
@@ -113,8 +113,8 @@ func metadataPatch(labels map[string]any, annotations map[string]string) map[str
 	return patch
 }
 
-// labelNode sets the labels and annotations that a kubelet may not set on its own node, and removes
-// ExcludeLabel from control planes that run workloads.
+// labelNode sets the labels and annotations that a kubelet is not allowed to set on its own node.
+// It also removes ExcludeLabel from control planes that run workloads.
 func (b *Batch) labelNode(ctx context.Context, n clusterconfig.Node) error {
 	labels := map[string]any{}
 	for k, v := range b.Kubeadm[n.Name].Labels {

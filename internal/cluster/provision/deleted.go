@@ -11,8 +11,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// IsDeleted reports whether the cluster has been deleted. It checks for the load balancer, because
-// that machine reserves the cluster's name.
+// IsDeleted reports whether the cluster has been deleted. A cluster counts as deleted when its load
+// balancer is gone, because the load balancer reserves the cluster's name.
 func (b *Batch) IsDeleted(ctx context.Context) bool {
 	if _, made := b.Nodes[b.Balancer()]; !made {
 		return false
@@ -40,7 +40,7 @@ func (b *Batch) IsDeleted(ctx context.Context) bool {
 }
 
 const (
-	// removalSettleTime is how long IsDeleted waits for further removals after the last change.
+	// removalSettleTime is how long IsDeleted waits for another machine to be removed.
 	removalSettleTime = 2 * time.Second
 	// removalPoll is the poll interval while machines are being removed.
 	removalPoll = 250 * time.Millisecond

@@ -13,8 +13,8 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 )
 
-// FollowNodes calls the done function whenever a Node changes, passing all Nodes keyed by name. It
-// stops when the function returns true or a permanent error.
+// FollowNodes calls done(nodes) whenever a Node changes. The map holds all Nodes, keyed by name.
+// FollowNodes stops when the callback returns true or a permanent error.
 func (b *Batch) FollowNodes(ctx context.Context, done func(map[string]*corev1.Node) (bool, error)) error {
 	return b.Poll(ctx, follow(b.Client.CoreV1().Nodes(), metav1.ListOptions{}, done))
 }
@@ -35,9 +35,9 @@ type watchable[L objectList] interface {
 	Watch(context.Context, metav1.ListOptions) (watch.Interface, error)
 }
 
-// follow returns a condition function for Poll. The function lists objects and then watches them
-// until the watch ends. Plain polling would lag by up to two seconds on a busy host, and an
-// informer would back off for even longer.
+// follow returns a condition function for Poll that lists objects and then watches them. It uses a
+// watch because polling lags by up to two seconds on a busy host. It does not use an informer,
+// because an informer's backoff causes even longer delays.
 func follow[O metav1.Object, L objectList](api watchable[L], which metav1.ListOptions, done func(map[string]O) (bool, error)) func(context.Context) (bool, error) {
 	return func(ctx context.Context) (bool, error) {
 		list, err := api.List(ctx, which)

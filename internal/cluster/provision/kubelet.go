@@ -10,12 +10,12 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// startsKubelet reports whether f is the kubelet's configuration file, without which the kubelet
-// does not start.
+// startsKubelet reports whether f is the kubelet's configuration file. The kubelet starts only if
+// this file exists.
 func startsKubelet(f nodespec.File) bool { return f.Path == "/var/lib/kubelet/config.yaml" }
 
-// WithoutKubelet returns the files without the kubelet's configuration, so that the node boots
-// without a kubelet. Use StartKubelet to start the kubelet later.
+// WithoutKubelet removes the kubelet's configuration from a list of files, so that the kubelet does
+// not start at boot. Use StartKubelet to start it later.
 func WithoutKubelet(files []nodespec.File) []nodespec.File {
 	return slices.DeleteFunc(files, startsKubelet)
 }

@@ -103,9 +103,9 @@ func (b *Batch) NodeSpec(ctx context.Context, n clusterconfig.Node, env map[stri
 	return spec, err
 }
 
-// layerMounts returns the directories of an image that a node may mount read-only. In a container
-// engine, it omits directories with binaries, so that users can replace a binary with "docker cp".
-// A host cluster has no such command, so nothing is omitted there.
+// layerMounts returns the directories of an image that a node may mount read-only. Directories with
+// binaries are omitted, so that users can replace a binary with "docker cp". Nodes that run as pods
+// get all directories, because "docker cp" does not apply to them.
 func (b *Batch) layerMounts(image string) map[string]string {
 	mounts := maps.Clone(b.Layers[image])
 	if b.HostCluster() == nil {
@@ -119,8 +119,7 @@ var propagations = map[string]string{
 	"": "", "None": "private", "HostToContainer": "rslave", "Bidirectional": "rshared",
 }
 
-// ownVolumes returns the node directories that get a volume, omitting any that the user mounts
-// over.
+// ownVolumes returns the node directories that get a volume. It omits those with a user mount.
 func ownVolumes(n clusterconfig.Node, runtimes []string) []string {
 	mounted := func(at string) bool {
 		return slices.ContainsFunc(n.Mounts, func(m clusterconfig.Mount) bool { return m.ContainerPath == at })

@@ -26,8 +26,8 @@ import (
 
 const (
 	workloadsPollInterval = 200 * time.Millisecond
-	// unschedulableTimeout is how long to wait for an unschedulable pod. The scheduler retries
-	// within ten seconds of a change.
+	// unschedulableTimeout is how long to wait for an unschedulable pod. It exceeds the ten seconds
+	// that the scheduler may take to retry after a change in the cluster.
 	unschedulableTimeout = 15 * time.Second
 )
 
@@ -37,8 +37,8 @@ type Workloads struct {
 	Expected func(*corev1.Pod) bool
 	// Serving holds the pods that must also be endpoints of a Service.
 	Serving sets.Set[types.UID]
-	// BootedAt maps the names of restarted nodes to their boot times. It is needed because the API
-	// server keeps showing the old status and endpoints of their pods for a while.
+	// BootedAt maps the names of restarted nodes to their boot times. The times help to detect
+	// stale data: after a restart, the API server briefly shows the old pod status and endpoints.
 	BootedAt map[string]time.Time
 }
 
@@ -76,8 +76,8 @@ type pendingPods struct {
 	notServing              map[types.UID]*corev1.Pod // Ready, but not yet seen in an EndpointSlice
 }
 
-// reasons returns a "name: reason" line for each pending pod. Pods that are Ready but not yet
-// Service endpoints are included only when no other pod is waiting to become Ready.
+// reasons returns a "name: reason" line for each pending pod. It omits pods that only lack a
+// Service endpoint, as long as any other pod is still waiting to become Ready.
 func (p pendingPods) reasons() []string {
 	if len(p.notReady) > 0 {
 		return slices.Concat(p.notReady, p.unschedulable)
@@ -116,7 +116,7 @@ func (w Workloads) isStale(p *corev1.Pod) bool {
 }
 
 // dropServing deletes from the map each pod that is already a Service endpoint. If the pod's node
-// was restarted, the endpoint must have the pod's current address.
+// was restarted, an endpoint counts only if it has the pod's current address.
 func (b *Batch) dropServing(ctx context.Context, w Workloads, pods map[types.UID]*corev1.Pod) {
 	endpoints, err := b.Client.DiscoveryV1().EndpointSlices(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {

@@ -31,9 +31,9 @@ type NodeUse struct {
 	// Pods is the number of pods on the node that have not terminated, or nil if the API server
 	// does not report it.
 	Pods *int `json:"pods"`
-	// Ready is the status of the node's Ready condition: "True", "False", "Unknown", or "" if the
-	// API server does not report it. Conditions lists the other true conditions, such as
-	// "MemoryPressure", and the reason why the node is not Ready.
+	// Ready is the status of the node's Ready condition: "True", "False" or "Unknown". It is empty
+	// if the API server does not report the condition. The Conditions field lists the node's other
+	// true conditions, such as "MemoryPressure", and the reason if the node is not Ready.
 	Ready      string   `json:"ready"`
 	Conditions []string `json:"conditions,omitempty"`
 	// Faults lists the kinds of the active faults. The caller fills it in.
@@ -83,8 +83,8 @@ func NewSampler(ctx context.Context, env *cluster.Env, cluster string) (*Sampler
 	return &Sampler{env: env, cluster: cluster, host: host, before: map[string]provider.Use{}}, err
 }
 
-// Sample takes a sample. Stopped machines and an unresponsive API server are reported in the
-// sample. The error is a provider error or a *cluster.NotFoundError.
+// Sample takes a sample. Stopped machines and an unresponsive API server are recorded in the sample
+// and are not errors. Sample fails only if the provider fails or the cluster is not found.
 func (s *Sampler) Sample(ctx context.Context) (*Use, error) {
 	machines, err := s.env.Machines(ctx, s.cluster)
 	if err != nil {
