@@ -9,8 +9,8 @@ import (
 	"slices"
 )
 
-// Components is the catalog that package nodeimage decodes: versions.yaml, components.yaml
-// and releases.yaml as one document.
+// Components is the component catalog that package nodeimage decodes. It concatenates
+// versions.yaml, components.yaml and releases.yaml into one YAML document.
 var Components = slices.Concat(versions, components, releases)
 
 var (
@@ -61,8 +61,8 @@ var dirs embed.FS
 // AddonManifests returns kluster's own manifest templates for each add-on, NAME/*.yaml.
 func AddonManifests() fs.FS { return subdir("addons") }
 
-// Expectations returns the lists of e2e specs that are known to fail on each container runtime,
-// RUNTIME-vMAJOR.MINOR.yaml and cri-RUNTIME-vMAJOR.MINOR.yaml. Package expect reads them.
+// Expectations returns the lists of e2e specs that are known to fail on each container runtime. The
+// files are named [cri-]RUNTIME-vMAJOR.MINOR.yaml. Package expect reads them.
 func Expectations() fs.FS { return subdir("expectations") }
 
 // Keys returns the armored OpenPGP public keys that verify the checksum files of upstream releases.

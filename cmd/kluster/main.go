@@ -32,8 +32,8 @@ func setHome() {
 	}
 }
 
-// setTempDir puts temporary files in the cache directory if /tmp does not exist, as in a container
-// that holds only kluster. If that fails, the first use of /tmp reports the error.
+// setTempDir uses the cache directory for temporary files if /tmp does not exist, as in a container
+// that holds only kluster. It ignores errors, because the first use of /tmp will then fail anyway.
 func setTempDir() {
 	if _, err := os.Stat(os.TempDir()); !errors.Is(err, fs.ErrNotExist) || os.Getenv("TMPDIR") != "" {
 		return

@@ -47,8 +47,8 @@ func cell(text string) string {
 	return strings.NewReplacer("|", `\|`, "\n", " ", "<", "&lt;").Replace(text)
 }
 
-// Write writes the bundle to dir, which must be new, empty or an earlier bundle. If the bundle
-// would be rejected, Write returns a *Refusal and writes nothing.
+// Write writes the bundle to dir, which must be new, be empty or hold an earlier bundle. If the run
+// does not qualify for certification, Write returns a *Refusal and writes nothing.
 func (b Bundle) Write(dir string) (Submission, error) {
 	s := b.submission()
 	var r reasons
@@ -83,7 +83,7 @@ func (b Bundle) Write(dir string) (Submission, error) {
 
 // unrelatedFiles returns the entries in dir that are not bundle files.
 func unrelatedFiles(dir string) []string {
-	entries, _ := os.ReadDir(dir) // any error recurs when the directory is created or written
+	entries, _ := os.ReadDir(dir) // creating or writing the directory later reports any error
 	return xslices.Filter(xslices.Map(entries, os.DirEntry.Name), func(name string) bool { return !slices.Contains(files, name) })
 }
 
@@ -97,7 +97,6 @@ func (b Bundle) submission() Submission {
 	return s
 }
 
-// content returns the contents of the bundle files, keyed by file name.
 func (b Bundle) content(s Submission) (map[string][]byte, error) {
 	log, err := os.ReadFile(b.Log)
 	if err != nil {
@@ -118,7 +117,6 @@ func (b Bundle) content(s Submission) (map[string][]byte, error) {
 	return map[string][]byte{ReadmeFile: text.Bytes(), ProductFile: product, LogFile: log, JUnitFile: junit}, nil
 }
 
-// readmeData is the input of the README template.
 type readmeData struct {
 	Bundle
 	Submission

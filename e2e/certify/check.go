@@ -13,7 +13,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
-// allowedSettings lists the allowed values of the Ginkgo settings recorded as JUnit properties.
+// allowedSettings maps Ginkgo settings to the values that certification allows. The JUnit file
+// records the settings as properties.
 var allowedSettings = map[string][]string{
 	"FocusStrings":  {"", conformanceFocus},
 	"LabelFilter":   {"", conformanceLabel},
@@ -64,8 +65,8 @@ var (
 	outcome = regexp.MustCompile(`(?m)^(SUCCESS|FAIL)! -- (\d+) Passed \| (\d+) Failed(?: \| (\d+) Flaked)?(?: \| (\d+) Repeated)? \| (\d+) Pending`)
 )
 
-// checkLog checks that the log contains exactly one run, which succeeded with at least the required
-// number of specs.
+// checkLog checks that the log contains exactly one run, that the run succeeded, and that it had at
+// least the required number of specs.
 func checkLog(r *reasons, log string, required int) {
 	ends := outcome.FindAllStringSubmatch(colors.ReplaceAllString(log, ""), -1)
 	if len(ends) != 1 {

@@ -1,6 +1,6 @@
-// Package certify turns a conformance run into a Certified Kubernetes submission: a directory of
-// exactly four files. It rejects runs that do not qualify, applying the checks of the CNCF bot
-// (kubernetes-sigs/verify-conformance) and the checks that reviewers make on the log.
+// Package certify turns a conformance run into a Certified Kubernetes submission, which is a
+// directory of exactly four files. It rejects runs that would fail the checks of the CNCF bot
+// (kubernetes-sigs/verify-conformance) or the CNCF's review of the log.
 package certify
 
 import (

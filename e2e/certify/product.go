@@ -19,7 +19,7 @@ import (
 
 // Product describes the product being certified, in the format of PRODUCT.yaml.
 type Product struct {
-	Vendor           string `yaml:"vendor"` // the legal entity that filed the participation form
+	Vendor           string `yaml:"vendor"` // the legal entity that filed the CNCF participation form
 	Name             string `yaml:"name"`
 	Version          string `yaml:"version"` // product version, not Kubernetes version
 	WebsiteURL       string `yaml:"website_url"`
@@ -55,7 +55,7 @@ func productHint() failure.Option {
 	return failure.Hint("provide a PRODUCT.yaml with the fields %s", strings.Join(names, ", "))
 }
 
-// field is a product field with the validation that the verify-conformance bot applies.
+// field pairs a PRODUCT.yaml field with the verify-conformance bot's rule for validating it.
 type field struct {
 	name, value string
 	required    bool
@@ -77,7 +77,7 @@ func (p Product) fields() []field {
 	}
 }
 
-// check adds a reason for each missing or invalid field.
+// check adds a refusal reason to r for each missing or invalid field.
 func (p Product) check(r *reasons) {
 	for _, f := range p.fields() {
 		switch {

@@ -17,8 +17,8 @@ const (
 	conformanceFocus = `\[Conformance\]`
 )
 
-// checkRun adds the reasons for refusal that follow from the report alone, without the log and
-// JUnit files.
+// checkRun adds the refusal reasons that the report reveals. It does not check the log or the JUnit
+// file.
 func checkRun(r *reasons, run *report.Report, required []string) {
 	checkSelection(r, run)
 	checkResults(r, run, required)

@@ -22,8 +22,8 @@ const (
 	// Failing is sent after a spec fails and before it cleans up. The suite waits up to a minute
 	// for Ack so that the runner can collect evidence.
 	Failing Kind = "failing"
-	// End is sent when a spec finishes. It sets State and Seconds and, if the spec did not pass,
-	// Message, Location and Output.
+	// End is sent when a spec finishes. The event has State and Seconds. If the spec did not pass, it
+	// also has Message, Location and Output.
 	End Kind = "end"
 )
 
@@ -45,10 +45,10 @@ type Event struct {
 	Location string `json:"location,omitempty"` // FILE:LINE of the failure
 	// Output is the last 256 KiB of the spec's output.
 	Output string `json:"output,omitempty"`
-	// RunID is the e2e-run label value on the namespaces that this process created. It is empty for
-	// suites other than the Kubernetes e2e suite.
+	// RunID is the value of the "e2e-run" label on the namespaces that this process created. Only the
+	// Kubernetes e2e suite sets it.
 	RunID string `json:"runID,omitempty"`
 }
 
-// Ack is the line that the runner sends in reply to Failing.
+// Ack is the line that the runner sends in reply to a Failing event.
 const Ack = "ok\n"

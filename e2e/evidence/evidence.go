@@ -25,13 +25,13 @@ import (
 	"github.com/kluster-project/kluster/internal/logs/inventory"
 )
 
-// Limits for collecting the evidence of one spec. A failed spec waits only a minute before it cleans
-// up, and other failed specs may be queued.
+// These limits keep evidence collection short, because a failed spec waits only a minute before it
+// cleans up, and other failed specs may be queued.
 const (
 	collectTimeout = 25 * time.Second
 	requestTimeout = 10 * time.Second
-	// maxConcurrent limits concurrent API requests per collection, and concurrent node commands
-	// across all collections.
+	// maxConcurrent limits concurrency. For API requests, it applies to each Collect call. For
+	// commands in nodes, it applies to all calls together.
 	maxConcurrent = 8
 )
 
@@ -72,9 +72,9 @@ func New(o Options) (*Collector, error) {
 }
 
 // Collect writes the evidence for a failed spec to a new directory and returns its path relative to
-// the report directory. start is the spec's start time, or zero if unknown. Items that could not be
-// collected are listed in summary.txt. Collect returns an error only if it cannot create the
-// directory.
+// the report directory. The start argument is the spec's start time, or zero if unknown. Collect
+// fails only if it cannot create the directory. It lists any items that it could not collect in
+// summary.txt.
 func (c *Collector) Collect(ctx context.Context, e event.Event, start time.Time) (string, error) {
 	dir, err := createDir(c.Dir, e.Spec)
 	if err != nil {
@@ -141,13 +141,13 @@ func (s *collection) gather(ctx context.Context) {
 	s.group.Wait()
 }
 
-// tryAPI is like try for a step that calls the API server.
+// tryAPI calls s.try with the semaphore that limits API requests.
 func (s *collection) tryAPI(ctx context.Context, what string, part func(context.Context) error) {
 	s.try(ctx, s.requests, what, part)
 }
 
-// try calls the part function in a goroutine once a slot is free. If the function fails, try
-// records the item as missing.
+// try runs one collection step in a goroutine once the semaphore has a free slot. If the step
+// fails, try records its evidence as missing.
 func (s *collection) try(ctx context.Context, slots chan struct{}, what string, part func(context.Context) error) {
 	s.group.Go(func() {
 		select {

@@ -49,9 +49,9 @@ func (s *collection) selector() string {
 	return runLabel + "=" + s.event.RunID
 }
 
-// specNamespaces returns the namespaces created since the spec started, which excludes terminating
-// namespaces of earlier specs. If there are none, because the start time is unknown or the clocks
-// differ, it returns the namespaces of the suite process that are not terminating.
+// specNamespaces returns the namespaces created since the spec started, and so omits those of
+// earlier specs. That list can be empty if the start time is unknown or the clocks differ. The
+// fallback is all of the suite process's namespaces that are not terminating.
 func (s *collection) specNamespaces(list []corev1.Namespace) []string {
 	var since, active []string
 	for _, ns := range list {

@@ -13,7 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/logs/collect"
 )
 
-// maxLogs is the maximum number of container logs saved per namespace. Unready pods come first.
+// maxLogs limits the container logs saved per namespace. Logs of unready pods take priority.
 const maxLogs = 60
 
 // pods saves the pod logs in a namespace. If since is nil, logs are not limited by time.

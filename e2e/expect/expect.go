@@ -26,7 +26,8 @@ type List struct {
 	Failures   []Failure `yaml:"failures"`
 	// Source names the list's file, for display.
 	Source string `yaml:"-"`
-	// chosen is true if the user supplied the list. Such a list must match the run.
+	// chosen is true if the user supplied the list. Such a list must apply to the run's suite, runtime
+	// and version.
 	chosen bool
 }
 
@@ -118,7 +119,7 @@ func (l *List) target() string {
 	return l.Runtime + " with Kubernetes " + l.Kubernetes
 }
 
-// fileName returns the file name required for a built-in list.
+// fileName returns the file name that l must have if it is a built-in list.
 func (l *List) fileName() string {
 	name := l.Runtime + "-" + l.Kubernetes + ".yaml"
 	if l.Suite != "" {

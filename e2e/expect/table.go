@@ -19,18 +19,18 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
-// Keywords that are accepted in place of a file name.
+// The user can pass these keywords instead of the name of an expectations file.
 const (
 	BuiltIn = "builtin" // kluster's built-in lists
 	None    = "none"
 )
 
-// Table is a set of lists for several runtimes. A nil Table expects no failures.
+// Table holds lists of known failures for several runtimes. A nil Table expects no failures.
 type Table []*List
 
-// Load returns the built-in lists together with the lists in the chosen files. Each file replaces
-// the built-in list for its runtime and version. Passing only [BuiltIn] selects just the built-in
-// lists. Passing [None] or no arguments yields a nil Table.
+// Load returns the built-in lists plus the lists in the given files. A file replaces the built-in
+// list for the same runtime and version. The argument [BuiltIn] alone selects just the built-in
+// lists. With [None] or no arguments, Load returns a nil Table.
 func Load(chosen ...string) (Table, error) {
 	if len(chosen) == 0 || slices.Equal(chosen, []string{None}) {
 		return nil, nil
@@ -107,7 +107,8 @@ func (t Table) ForSuite(suite string) (Table, error) {
 // Chosen returns only the user-supplied lists.
 func (t Table) Chosen() Table { return t.without(func(l *List) bool { return !l.chosen }) }
 
-// For narrows a single-suite table to one runtime and version. The result has at most one list.
+// For returns the list for the given runtime and version, as a Table with at most one entry. The
+// receiver must hold the lists of only one suite.
 func (t Table) For(runtime, version string) Table {
 	return t.without(func(l *List) bool { return l.Runtime != runtime || l.Kubernetes != semver.MajorMinor(version) })
 }
@@ -141,8 +142,7 @@ func (t Table) Check(version string, specs []string) error {
 		failure.Hint("use --dry-run to list the spec names"))
 }
 
-// CheckUse verifies that each user-supplied list matches one of the versions and one of the
-// runtimes.
+// CheckUse verifies that each user-supplied list applies to one of the given versions and runtimes.
 func (t Table) CheckUse(versions, runtimes []string) error {
 	minors := xslices.Map(versions, semver.MajorMinor)
 	for _, l := range t {
@@ -154,8 +154,8 @@ func (t Table) CheckUse(versions, runtimes []string) error {
 	return nil
 }
 
-// Apply marks expected failures and unexpected passes in r, using the list for the runtime and
-// version of its clusters. If no list matches, r is unchanged.
+// Apply marks expected failures and unexpected passes in r. It uses the list that matches the
+// runtime and version of r's clusters. If no list matches, r is unchanged.
 func (t Table) Apply(r *report.Report) {
 	runtimes, versions := Runtimes(r.Clusters), r.Versions()
 	if len(runtimes) != 1 || len(versions) != 1 {
@@ -170,8 +170,8 @@ func (t Table) Apply(r *report.Report) {
 	}
 }
 
-// Runtimes returns the distinct container runtimes of the clusters' nodes. A runtime that kluster
-// does not support keeps the name that the node reports.
+// Runtimes returns the distinct container runtimes of the clusters' nodes. For a runtime that
+// kluster does not support, it returns the name that the node reports.
 func Runtimes(clusters []report.Cluster) []string {
 	var names []string
 	for _, c := range clusters {

@@ -12,12 +12,12 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
-// Check verifies that planned, the specs selected by f, matches the suite's definition. f must come
-// from Suite.Filter. list is the Kubernetes conformance list for the suite's version, or nil for a
-// package suite.
+// Check verifies that the planned specs match the suite's definition. The filter f selected those
+// specs and must come from Suite.Filter. The list argument is the Kubernetes conformance list for
+// the suite's version, or nil for a suite of Go packages.
 func (s Suite) Check(f report.Filter, planned, list []string) error {
 	if len(planned) == 0 && len(s.Specs) > 0 {
-		f = report.Filter{Labels: f.Labels} // the focus comes from the suite, not the user
+		f = report.Filter{Labels: f.Labels} // omit the focus from the error, because the user did not set it
 	}
 	if len(planned) == 0 {
 		return s.noMatchError(f, list)
@@ -25,7 +25,8 @@ func (s Suite) Check(f report.Filter, planned, list []string) error {
 	if extra := without(planned, list); s.Complete && len(extra) > 0 {
 		return s.mismatchError("%s not in the Kubernetes conformance list: %s", specsAre(extra), firstFew(extra))
 	}
-	// The conformance list has no labels, so it cannot verify the result of a user's label filter.
+	// If the user added a label filter, skip the check for missing specs. The conformance list has no
+	// labels, so the expected specs are unknown.
 	if f.Labels != s.Labels {
 		return nil
 	}
@@ -67,8 +68,8 @@ func firstFew(specs []string) string {
 	return fmt.Sprintf("%s; and %d more", strings.Join(specs[:shown], "; "), len(specs)-shown)
 }
 
-// noMatchError returns the error for a filter that matches no specs. It draws suggestions from the
-// known spec names.
+// noMatchError returns the error for a filter that matches no specs. The error suggests corrections
+// based on the known spec names.
 func (s Suite) noMatchError(f report.Filter, known []string) error {
 	var filters []string
 	if f.Labels != "" {
@@ -95,7 +96,7 @@ func quoteAll(texts []string) string { return strings.Join(xslices.Map(texts, st
 
 var word = regexp.MustCompile(`[A-Za-z][A-Za-z0-9-]{2,}`)
 
-// suggestWords suggests corrections for focus words that appear in no known spec name.
+// suggestWords suggests corrections for words in the --focus values that no spec name contains.
 func suggestWords(focus, known []string) []string {
 	all := strings.Join(known, "\n")
 	words := word.FindAllString(all, -1)

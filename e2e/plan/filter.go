@@ -23,7 +23,8 @@ func (s Suite) Filter(flags report.Filter) (report.Filter, error) {
 	if len(s.Specs) == 0 {
 		return out, nil
 	}
-	// Ginkgo ORs focus expressions, so apply the user's filter to the suite's spec names here.
+	// Ginkgo runs the specs that match any focus expression, so a user's focus would add specs to the
+	// suite. Filter the suite's spec names here instead.
 	names := matching(s.Specs, flags)
 	if len(names) == 0 {
 		return report.Filter{}, s.noMatchError(flags, s.Specs)
@@ -47,7 +48,7 @@ func (s Suite) WhyLeftOut(spec string) string {
 	return ""
 }
 
-// Runnable returns a copy of f that also skips the specs in s.LeftOut.
+// Runnable returns a copy of f that also skips the specs that the suite excludes (s.LeftOut).
 func (s Suite) Runnable(f report.Filter) report.Filter {
 	f.Skip = slices.Concat(f.Skip, xslices.Map(s.LeftOut, func(l LeftOut) string { return l.Match }))
 	return f

@@ -2,8 +2,8 @@ package plan
 
 import "strings"
 
-// lastLabels lists the labels that Kubernetes v1.37 and later append to spec names, in order.
-// Earlier versions leave each label where it was declared.
+// lastLabels lists, in order, the labels that Kubernetes v1.37 and later move to the end of a spec
+// name. In earlier versions, a label appears where the spec declared it.
 var lastLabels = []string{"Alpha", "Beta", "Conformance", "Disruptive", "Feature:OffByDefault", "Flaky", "NodeConformance", "Serial", "Slow"}
 
 // Renamed converts a spec name from any Kubernetes version to the form used since v1.37.

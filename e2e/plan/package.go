@@ -8,7 +8,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// packageSuite returns a suite for the Ginkgo specs in dir.
 func packageSuite(dir string) (Suite, error) {
 	usage := func(format string, args ...any) (Suite, error) {
 		return Suite{}, failure.New(fmt.Sprintf("suite %s: ", dir)+fmt.Sprintf(format, args...), failure.Exit(failure.CodeUsage),

@@ -23,7 +23,7 @@ type Program string
 
 // Test binaries.
 const (
-	// Own is kluster's TestMain linked with the unmodified Kubernetes e2e packages.
+	// Own is the binary that links kluster's TestMain with the unmodified Kubernetes e2e packages.
 	Own Program = "own"
 	// Stock is upstream's e2e.test.
 	Stock Program = "stock"
@@ -43,8 +43,8 @@ type Suite struct {
 	// Specs lists exact spec names from any Kubernetes version (see Renamed). If it is empty, the
 	// suite includes every spec that matches Labels.
 	Specs []string `yaml:"specs"`
-	// Packages lists package directories: relative to the module root for kluster's suites, or as
-	// given on the command line for a user's suite.
+	// Packages lists the directories of the suite's Go packages. For kluster's own suites, they are
+	// relative to the module root. For a user's suite, they come from the command line.
 	Packages []string `yaml:"packages"`
 	// Environment holds extra environment variables for the test binary.
 	Environment map[string]string `yaml:"environment"`
@@ -52,15 +52,15 @@ type Suite struct {
 	MakesClusters bool `yaml:"makesClusters"`
 	// OneNode is true if the specs need a dedicated node in a cluster created for the run.
 	OneNode bool `yaml:"oneNode"`
-	// Cluster holds the default "kluster e2e run" flags for a temporary cluster, which is created
-	// unless the user names a cluster. If the map is empty, the suite uses an existing cluster.
+	// Cluster holds the default "kluster e2e run" flags for creating a temporary cluster. The run uses
+	// an existing cluster instead if the map is empty or the user names a cluster.
 	Cluster map[string]string `yaml:"cluster"`
 	// LeftOut lists the excluded specs and the reasons.
 	LeftOut []LeftOut `yaml:"leftOut"`
 	// Images lists the images that the specs use in addition to pause, without registry or tag.
 	// Empty means all conformance images.
 	Images []string `yaml:"images"`
-	// Nodes is the minimum number of nodes that must accept a pod without tolerations.
+	// Nodes is the minimum number of nodes that must be schedulable for pods with no tolerations.
 	Nodes int `yaml:"nodes"`
 	// Complete is true if a run must include every spec in the Kubernetes conformance list.
 	Complete bool `yaml:"complete"`
@@ -83,7 +83,7 @@ type Table struct {
 	SIGs []string `yaml:"sigs"`
 }
 
-// Load decodes the embedded suites.yaml. It panics if the file is invalid, which a test rules out.
+// Load decodes the embedded suites.yaml. It panics if the file is invalid; a test validates it.
 func Load() *Table {
 	t, err := parse(configs.Suites)
 	if err != nil {
@@ -99,7 +99,6 @@ func parse(data []byte) (*Table, error) {
 	return t, dec.Decode(t)
 }
 
-// forSIG replaces the "{sig}" placeholder with label.
 func (s Suite) forSIG(label string) Suite {
 	for _, text := range []*string{&s.Name, &s.Description, &s.Labels} {
 		*text = strings.ReplaceAll(*text, "{sig}", label)
@@ -119,8 +118,8 @@ func (s Suite) ForDrivers(names []string) Suite {
 	return s
 }
 
-// OfKluster reports whether the suite consists of the specs in the kluster source tree, which test
-// the running kluster binary.
+// OfKluster reports whether s is one of kluster's own suites. Their specs are in the kluster source
+// tree and test the running kluster binary.
 func (s Suite) OfKluster() bool { return s.Program == Package && s.Packages[0] != s.Name }
 
 // Names returns all suite names, with the SIG suites last.

@@ -17,7 +17,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
-// unreachable returns the problem for a failed initial API request.
+// unreachable converts the error of the first API request into a Problem.
 func unreachable(ctx context.Context, err error) Problem {
 	p := Problem{Level: Error, What: "the API server is not responding", Cause: oneLine(err)}
 	if apierrors.IsUnauthorized(err) || apierrors.IsForbidden(err) {
@@ -51,15 +51,15 @@ func (e *checker) permissions(ctx context.Context) []Problem {
 	}}
 }
 
-// A pod gets a limited time to become ready. In a new cluster, pods are not ready until the
+// Pods get some time to become ready, because in a new cluster they stay unready until the
 // kubelet's next probe.
 const (
 	podStartTimeout = 90 * time.Second
 	pollInterval    = 500 * time.Millisecond
 )
 
-// systemPods applies the Kubernetes suite's start condition: every kube-system pod is ready or has
-// succeeded. It waits for recently started pods unless another check has already failed.
+// systemPods checks that every kube-system pod is ready or has succeeded, as the Kubernetes suite
+// requires at startup. It waits for recently started pods unless another check has already failed.
 func (e *checker) systemPods(ctx context.Context) []Problem {
 	for {
 		pods, err := e.client.CoreV1().Pods(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{})
@@ -76,8 +76,9 @@ func (e *checker) systemPods(ctx context.Context) []Problem {
 	}
 }
 
-// isOverdue reports whether a pod has been unready for longer than podStartTimeout. It counts
-// from the last Ready transition, because a runtime swap or a reboot restarts old pods.
+// isOverdue reports whether a pod has been unready for longer than podStartTimeout. It measures
+// from the last change of the Ready condition, because old pods restart when a node reboots or
+// changes its container runtime.
 func isOverdue(pod corev1.Pod) bool {
 	since := pod.CreationTimestamp.Time
 	for _, c := range pod.Status.Conditions {
@@ -96,8 +97,8 @@ func (e *checker) notReadyPods(unready []corev1.Pod, all int) []Problem {
 	}}
 }
 
-// startupLevel returns the level of a problem that prevents the Kubernetes suite from starting. For
-// other suites, the problem is only a warning.
+// startupLevel returns the severity of a problem that would keep the Kubernetes suite from
+// starting. Such a problem is an error for upstream suites and a warning for others.
 func (e *checker) startupLevel() Level {
 	if e.upstream() {
 		return Error
@@ -112,7 +113,7 @@ func podProblem(pod *corev1.Pod) string {
 		return ""
 	case corev1.PodFailed:
 		if metav1.GetControllerOf(pod) != nil {
-			return "" // its controller replaces it
+			return "" // not a problem: the pod's controller will replace it
 		}
 		return "failed: " + pod.Status.Reason
 	}
@@ -134,8 +135,8 @@ func podProblem(pod *corev1.Pod) string {
 	return strings.ToLower(string(pod.Status.Phase))
 }
 
-// leftovers checks for namespaces from a run that did not clean up. Their pods use resources that
-// the scheduling specs need.
+// leftovers looks for namespaces that an earlier run left behind. Their pods use resources that the
+// scheduling specs need.
 func (e *checker) leftovers(ctx context.Context) []Problem {
 	list, err := e.client.CoreV1().Namespaces().List(ctx, metav1.ListOptions{LabelSelector: runLabel})
 	if err != nil {

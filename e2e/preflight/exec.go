@@ -88,8 +88,8 @@ func (e *checker) output(ctx context.Context, node string, argv ...string) ([]by
 	return out.Bytes(), nil
 }
 
-// images queries the container runtime directly, because the image list in the node status is
-// truncated.
+// images checks that a node has the required images. It queries the container runtime directly,
+// because the image list in the node status is truncated.
 func (e *checker) images(ctx context.Context, node string) ([]Problem, error) {
 	if len(e.Images) == 0 {
 		return nil, nil
@@ -136,7 +136,7 @@ func missingImages(wanted, held []string) []string {
 	return xslices.Filter(sets.List(sets.New(wanted...)), func(ref string) bool { return !present.Has(normalize(ref)) })
 }
 
-// normalize normalizes a reference to include the registry and tag.
+// normalize adds the default registry and tag to an image reference that omits them.
 func normalize(ref string) string {
 	named, err := reference.ParseNormalizedNamed(ref)
 	if err != nil {

@@ -16,8 +16,9 @@ import (
 // maxListed is the default limit on the number of images in a node's status.
 const maxListed = 50
 
-// listedImages checks the images in each node's status when the container runtime cannot be
-// queried. It only warns, because the list may be truncated and a missing image can be pulled.
+// listedImages looks for the required images in each node's status. It is the fallback if the
+// container runtime cannot be queried. A missing image is only a warning, because the status may be
+// truncated and the node can pull the image.
 func (e *checker) listedImages(context.Context) []Problem {
 	if e.Exec != nil || len(e.Images) == 0 {
 		return nil
@@ -40,8 +41,8 @@ func (e *checker) listedImages(context.Context) []Problem {
 	return problems
 }
 
-// Listed returns the names of each image in each node's status, both tags ("name:tag") and digests
-// ("name@sha256:...").
+// Listed returns the images that the nodes report in their status. Each image is a list of its tags
+// ("name:tag") and digests ("name@sha256:...").
 func Listed(ctx context.Context, client kubernetes.Interface) ([][]string, error) {
 	nodes, err := client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 	if err != nil {

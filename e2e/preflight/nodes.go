@@ -42,7 +42,7 @@ func notReady(n corev1.Node) string {
 	return why
 }
 
-// schedulable checks that enough nodes accept a pod without tolerations.
+// schedulable checks that enough nodes can run a pod that has no tolerations.
 func (e *checker) schedulable(context.Context) []Problem {
 	var others []string
 	for _, n := range e.nodes {
@@ -60,8 +60,8 @@ func (e *checker) schedulable(context.Context) []Problem {
 	}}
 }
 
-// whyUnschedulable returns the reason why a pod without tolerations cannot be scheduled on a node,
-// or "" if it can.
+// whyUnschedulable returns the reason why n rejects pods that have no tolerations, or "" if n
+// accepts them.
 func whyUnschedulable(n corev1.Node) string {
 	switch {
 	case n.Spec.Unschedulable:
@@ -80,7 +80,7 @@ func repelsPods(t corev1.Taint) bool {
 }
 
 // taints checks for taints that stop the Kubernetes suite from starting. It skips nodes that are
-// not Ready, whose taints are only a symptom.
+// not Ready, because their taints are only a symptom of that problem.
 func (e *checker) taints(context.Context) []Problem {
 	if !e.upstream() {
 		return nil
@@ -103,8 +103,8 @@ func (e *checker) taints(context.Context) []Problem {
 	return problems
 }
 
-// kubelets checks that the kubelets match the API server version. Specs that need a newer kubelet
-// are skipped, and a skipped spec does not count as passed.
+// kubelets checks that the kubelets have the API server's version. Otherwise the suite skips the
+// specs that need a newer kubelet, and skipped specs do not count as passed.
 func (e *checker) kubelets(context.Context) []Problem {
 	if !e.upstream() {
 		return nil

@@ -85,8 +85,8 @@ func Err(problems []Problem) error {
 	return failure.New(strings.Join(texts, "; "), append(hints, failure.Exit(failure.CodeHost))...)
 }
 
-// Check inspects a cluster. It returns the cluster's description for the report, and all problems
-// found, with errors first. Check itself fails only if ctx is done or t.Config is invalid.
+// Check inspects a cluster and returns its description for the report. It also returns the problems
+// that it found, errors before warnings. It fails only if ctx is done or t.Config is invalid.
 func Check(ctx context.Context, t Target) (report.Cluster, []Problem, error) {
 	cfg := rest.CopyConfig(t.Config)
 	cfg.QPS = -1
@@ -98,7 +98,6 @@ func Check(ctx context.Context, t Target) (report.Cluster, []Problem, error) {
 	return (&checker{Target: t, client: client}).run(ctx)
 }
 
-// checker holds the state of one Check call.
 type checker struct {
 	Target
 	client kubernetes.Interface
@@ -154,8 +153,8 @@ func Version(ctx context.Context, client kubernetes.Interface) (string, error) {
 	return info.GitVersion, nil
 }
 
-// checks lists the checks that run once the API server responds, in reporting order. systemPods
-// runs after them because it may have to wait.
+// checks lists, in reporting order, the checks that run once the API server responds. The
+// systemPods check is not listed: it runs last because it may have to wait.
 var checks = []func(e *checker, ctx context.Context) []Problem{
 	(*checker).permissions,
 	(*checker).simulatedNodes,
@@ -181,8 +180,8 @@ func (e *checker) all(ctx context.Context) []Problem {
 	return append(problems, e.systemPods(ctx)...)
 }
 
-// upstream reports whether the suite runs upstream specs. At startup, the Kubernetes suite waits up
-// to 30 minutes for unready nodes and pods.
+// upstream reports whether the suite runs upstream specs. This matters because the Kubernetes suite
+// waits up to 30 minutes at startup for unready nodes and pods.
 func (e *checker) upstream() bool { return e.Suite.Program != plan.Package }
 
 // cluster returns the cluster's description for the report.

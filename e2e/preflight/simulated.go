@@ -13,7 +13,7 @@ func isSimulated(n corev1.Node) bool {
 	return n.Labels[nodespec.SimulatedLabel] == nodespec.SimulatedValue
 }
 
-// simulatedNodes reports simulated nodes as a single problem. The other checks ignore them.
+// simulatedNodes reports one problem for all simulated nodes. Other checks ignore those nodes.
 func (e *checker) simulatedNodes(context.Context) []Problem {
 	if e.simulated == 0 || !e.upstream() {
 		return nil

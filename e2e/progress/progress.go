@@ -26,7 +26,8 @@ type Display struct {
 
 var _ runner.Watch = (*Display)(nil)
 
-// Refresh intervals. A terminal animates timers and spinners, while a log needs only a heartbeat.
+// Refresh intervals. A terminal refreshes often to animate timers and spinners. A log needs only an
+// occasional status line.
 const (
 	terminalTick = 200 * time.Millisecond
 	plainTick    = 30 * time.Second
@@ -46,7 +47,7 @@ func New(opt status.Options, seconds map[string]float64) *Display {
 	return d
 }
 
-// Close stops the display and clears the live area. Later calls to other methods print nothing.
+// Close stops the display and erases the status lines. Later calls to other methods print nothing.
 func (d *Display) Close() {
 	d.mu.Lock()
 	d.screen.Close()
@@ -99,7 +100,7 @@ func (d *Display) Incident(cluster, text string) {
 	d.line("%s %s", d.screen.Paint("!", "33"), encode.TerminalLine(text))
 }
 
-// Note prints a permanent line above the live area.
+// Note prints a permanent line above the status lines that are redrawn.
 func (d *Display) Note(text string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -111,7 +112,7 @@ func firstLine(text string) string {
 	return encode.TerminalLine(line)
 }
 
-// refresh redraws the live area, or prints a status line if the output is not a terminal.
+// refresh redraws the status lines on a terminal. For other output, it prints one summary line.
 func (d *Display) refresh() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -153,13 +154,13 @@ func (d *Display) summary(now time.Time) string {
 	return "e2e " + age + ": " + strings.Join(parts, ", ")
 }
 
-// line prints a line above the live area. The caller must hold d.mu.
+// line prints a permanent line above the status lines. The caller must hold d.mu.
 func (d *Display) line(format string, args ...any) {
 	d.screen.Print(fmt.Sprintf(format, args...))
 	d.draw()
 }
 
-// draw redraws the live area. The caller must hold d.mu.
+// draw redraws the status lines. The caller must hold d.mu.
 func (d *Display) draw() {
 	now := time.Now()
 	lines := []string{d.screen.Spinner(0) + " " + d.summary(now)}

@@ -14,7 +14,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
-// state tracks the progress of a run.
 type state struct {
 	started   time.Time
 	known     map[string]float64 // expected seconds, by spec name
@@ -22,11 +21,10 @@ type state struct {
 	procs     map[string]int // by cluster
 	hasEvents bool           // at least one event has arrived
 
-	// Total actual and expected seconds of the passed specs that have a known duration.
+	// These fields sum the actual and the expected seconds of passed specs that have an estimate.
 	took, expected float64
 }
 
-// spec tracks the progress of one spec.
 type spec struct {
 	name, cluster string
 	serial        bool

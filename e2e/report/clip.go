@@ -24,8 +24,8 @@ func plain(text string) string {
 	}, text)
 }
 
-// clip limits the size of text. It takes a quarter of the allowed bytes from the start and the rest
-// from the end, and inserts a line that says how much was omitted.
+// clip shortens text by replacing its middle with a line that says how much was omitted. A quarter
+// of the kept bytes come from the start, and the rest come from the end.
 func clip(text string, most int) string {
 	if len(text) <= most {
 		return text

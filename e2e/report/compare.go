@@ -13,11 +13,11 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
-// ComparisonKind is the kind field of a JSON comparison.
+// ComparisonKind is the value of the "kind" field in a comparison's JSON.
 const ComparisonKind = "E2EComparison"
 
-// Two durations count as different only if both their ratio and their difference in seconds reach
-// these thresholds.
+// Two durations count as different only if they reach both thresholds: a minimum ratio and a
+// minimum difference in seconds.
 const (
 	slowerRatio   = 2
 	slowerSeconds = 5
@@ -27,7 +27,7 @@ const (
 type Named struct {
 	Name   string
 	Report *Report
-	// Fields holds the matrix values that the report's clusters were created with.
+	// Fields holds the test matrix settings that were used to create the report's clusters.
 	Fields map[string]string
 }
 
@@ -43,7 +43,7 @@ type Difference string
 // Kinds of difference. If several apply, the first one listed wins.
 const (
 	StateDiffers Difference = "state" // passed in some reports but not in others
-	// DiffersAsExpected is like StateDiffers, but every failure is a known failure.
+	// DiffersAsExpected means that the results differ, but only because of known failures.
 	DiffersAsExpected Difference = "expected"
 	Absent            Difference = "absent" // not planned in some reports
 	TimeDiffers       Difference = "time"   // much slower in some report
@@ -94,7 +94,8 @@ type ComparedSpec struct {
 type Result struct {
 	State   State   `json:"state,omitempty"` // empty if the spec was not planned
 	Seconds float64 `json:"seconds"`
-	// Ratio is the duration relative to the first report, if the spec passed in both.
+	// Ratio is the duration divided by the spec's duration in the first report. It is set only if the
+	// spec passed in both reports.
 	Ratio float64 `json:"ratio,omitempty"`
 	// Message is a one-line reason why the spec did not pass.
 	Message string `json:"message,omitempty"`
@@ -161,7 +162,7 @@ type occurrence struct {
 	n    int
 }
 
-// specs joins the reports' specs by name.
+// specs fills c.Specs by matching the specs of all reports by name.
 func (c *Comparison) specs(reports []Named) {
 	results := map[occurrence][]Result{}
 	for i, n := range reports {
@@ -235,8 +236,8 @@ func extremes(all []Result) (least, most float64) {
 	return least, most
 }
 
-// spread is a sort key: the gap in seconds between the slowest and fastest result of a TimeDiffers
-// spec. It is 0 for other specs, which stay sorted by name.
+// spread returns the difference in seconds between a spec's slowest and fastest result, for use as
+// a sort key. It returns 0 unless the spec is marked TimeDiffers, so other specs sort by name.
 func (s ComparedSpec) spread() float64 {
 	if s.Difference != TimeDiffers {
 		return 0
@@ -266,12 +267,12 @@ func (c *Comparison) sums() {
 // round rounds to three decimals so that equal sums print identically.
 func round(f float64) float64 { return math.Round(f*1000) / 1000 }
 
-// remarks records differences in the run settings that could also explain different results.
+// remarks notes the settings that differ between the runs, because they can affect the results.
 func (c *Comparison) remarks(reports []Named) {
 	wanted := variedFields(reports)
 	for _, a := range []struct {
 		what  string
-		field string // matrix field that varies this setting on purpose
+		field string // no remark is needed if the test matrix varies this field
 		of    func(*Report) string
 	}{
 		{"suites", "", func(r *Report) string { return r.Suite }},

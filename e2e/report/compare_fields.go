@@ -18,9 +18,9 @@ func variedFields(reports []Named) []string {
 	})
 }
 
-// dependsOn returns the smallest set of fields that explains a spec's results. A set explains them
-// if reports with equal values for those fields agree on whether the spec passed. The result is nil
-// if no such set exists, as for a flaky spec.
+// dependsOn returns the smallest set of matrix fields whose values predict whether a spec passes.
+// That is, reports with the same values for those fields must agree on the outcome. It returns nil
+// if no such set exists, for example because the spec is flaky.
 func dependsOn(fields []string, reports []Named, results []Result) []string {
 	for size := 1; size <= len(fields); size++ {
 		for set := range 1 << len(fields) {

@@ -7,7 +7,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
-// comparePage is the input of the comparison template.
 type comparePage struct {
 	Title      string
 	Comparison *Comparison

@@ -43,7 +43,6 @@ func (c *Comparison) Text() string {
 
 func tableRow(t io.Writer, cells ...string) { fmt.Fprintln(t, strings.Join(cells, "\t")) }
 
-// column is a column in the table of reports.
 type column struct {
 	head string
 	of   func(Compared) string

@@ -34,7 +34,7 @@ type evidenceFile struct {
 	Open   bool // expanded by default
 }
 
-// fileRank gives the sort order of the files that are listed first.
+// fileRank moves these files to the top of the listing. Lower ranks come first.
 var fileRank = map[string]int{"again.sh": -2, "summary.txt": -1}
 
 // readEvidence lists an evidence directory and inlines its small files. It returns nil if the

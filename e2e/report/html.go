@@ -42,9 +42,9 @@ func asset(name string) (string, error) {
 
 func shortSeconds(s float64) string { return status.Short(time.Duration(s * float64(time.Second))) }
 
-// WriteHTML writes the report as a self-contained HTML page that needs no network access. The
-// evidence argument is the directory where the page will be stored, or nil. The page links to the
-// evidence files in that directory and inlines the small ones.
+// WriteHTML writes the report as a self-contained HTML page that needs no network access. The page
+// links to the evidence files and inlines the small ones. It finds them in the evidence argument,
+// which is the directory that will hold the page. That argument may be nil.
 func (r *Report) WriteHTML(w io.Writer, evidence fs.FS) error {
 	return writePage(w, "report.html.tmpl", newPage(r, evidence))
 }

@@ -41,8 +41,8 @@ type junitProperty struct {
 	Value string `xml:"value,attr"`
 }
 
-// junitCase is one planned spec. Reruns use the Maven Surefire format that CI systems understand:
-// rerunFailure if no attempt passed, flakyFailure if the last one did.
+// junitCase is one planned spec. Reruns use the Maven Surefire format that CI systems understand. A
+// failed attempt is a flakyFailure if the last attempt passed, and a rerunFailure if none passed.
 type junitCase struct {
 	Name      string        `xml:"name,attr"`
 	Class     string        `xml:"classname,attr"`
@@ -76,9 +76,9 @@ type junitRerun struct {
 	Output  string `xml:"system-out,omitempty"`
 }
 
-// JUnit returns the report as JUnit XML with one test case per planned spec. A missing spec is an
-// error. An expected failure counts as skipped, with the failure in its output. An unexpected pass
-// counts as failed.
+// JUnit returns the report as JUnit XML with one test case per planned spec. A spec that never
+// finished counts as an error, and an unexpected pass counts as a failure. An expected failure
+// counts as skipped, and its output shows the failure.
 func (r *Report) JUnit() string {
 	s := r.Summarize()
 	counts := junitCounts{r.Suite, s.Planned, s.Failed + s.UnexpectedPasses, s.Missing, s.Skipped + s.ExpectedFailures, seconds(s.Seconds)}
@@ -152,7 +152,7 @@ func (a Attempt) place() (file, line string) {
 	return a.Location[:at], a.Location[at+1:]
 }
 
-// junitReruns converts the attempts that did not pass.
+// junitReruns returns a junitRerun for each attempt that did not pass.
 func junitReruns(attempts []Attempt) []junitRerun {
 	failed := xslices.Filter(attempts, func(a Attempt) bool { return a.State != "passed" })
 	return xslices.Map(failed, func(a Attempt) junitRerun {

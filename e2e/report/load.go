@@ -19,8 +19,8 @@ import (
 // FileName is the name of the JSON file in a report directory.
 const FileName = "report.json"
 
-// Load reads a report from a JSON file or from the directory that contains it. It also returns that
-// directory, which evidence paths are relative to.
+// Load reads a report from a JSON file or from the directory that contains the file. It also
+// returns that directory, because the report's evidence paths are relative to it.
 func Load(path string) (r *Report, dir string, err error) {
 	file := path
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
@@ -71,7 +71,7 @@ func notAReport(message string) error {
 	return failure.New(message, failure.Hint("pass a report directory from \"kluster e2e run\", or its %s", FileName))
 }
 
-// check rejects values that no run could have produced.
+// check returns an error if the report has invalid values, such as a negative duration.
 func (r *Report) check() error {
 	for i, s := range r.Specs {
 		switch {

@@ -8,7 +8,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 )
 
-// Limits that keep the summary short. GitHub allows at most 1 MiB per step summary.
+// These limits keep the summary short. GitHub allows at most 1 MiB per step summary.
 const (
 	markdownSpecs   = 20
 	markdownMessage = 2 << 10

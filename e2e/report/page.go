@@ -63,7 +63,7 @@ type word struct {
 	Tag  bool
 }
 
-// card holds the details of a spec that did not pass cleanly.
+// card holds the details of a spec that failed, was flaky, passed unexpectedly or did not finish.
 type card struct {
 	row
 	Message  string // set for known failures, or if no attempt has a message
@@ -115,7 +115,7 @@ func newPage(r *Report, dir fs.FS) *page {
 	return p
 }
 
-// notices adds the caveats that a reader needs to interpret the counts.
+// notices adds to the page the caveats that explain the spec counts.
 func (p *page) notices() {
 	add := func(format string, args ...any) { p.Notices = append(p.Notices, fmt.Sprintf(format, args...)) }
 	if p.Report.Interrupted != "" {
@@ -259,8 +259,8 @@ func commonTags(specs []Spec) []string {
 	return common
 }
 
-// words splits a spec name into text and tags. It drops the SIG tag, which has its own column, and
-// the common tags.
+// words splits a spec name into text and tags. It drops the tags that all specs share. It also
+// drops the SIG tag, because the table has a SIG column.
 func words(name string, common []string) []word {
 	name = plain(name)
 	if g := sig(name); g != "" {

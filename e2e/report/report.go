@@ -22,8 +22,8 @@ const (
 	Skipped State = "skipped" // skipped by the suite itself
 	// Missing means that the spec was planned but never started or never finished.
 	Missing State = "missing"
-	// ExpectedFailure means that a spec on a list of known failures failed. UnexpectedPass means
-	// that such a spec passed.
+	// These states apply to specs on a list of known failures. ExpectedFailure means that the spec
+	// failed, and UnexpectedPass means that it passed.
 	ExpectedFailure State = "expected-failure"
 	UnexpectedPass  State = "unexpected-pass"
 )
@@ -82,8 +82,8 @@ type Part struct {
 	Name    string `json:"name"` // "e2e.test" or an image reference
 	Version string `json:"version,omitempty"`
 	Digest  string `json:"digest"`
-	// StandIn describes how the part differs from the upstream artifact. It is empty if the part is
-	// upstream's.
+	// StandIn describes how this binary or image differs from the upstream release. It is empty if the
+	// run used the upstream artifact.
 	StandIn string `json:"standIn,omitempty"`
 }
 

@@ -19,8 +19,8 @@ type Verdict string
 // Verdicts. If several apply, the first one listed wins.
 const (
 	VerdictFailed Verdict = "failed" // a spec failed or passed unexpectedly
-	// VerdictIncomplete means that nothing failed, but the run was interrupted, a planned spec did
-	// not finish, a conformance spec was skipped, or no spec ran.
+	// VerdictIncomplete means that no spec failed, but results are missing. The run was interrupted, a
+	// planned spec did not finish, a conformance spec was skipped, or no spec ran.
 	VerdictIncomplete Verdict = "incomplete"
 	VerdictFlaky      Verdict = "flaky" // all specs passed, some only on rerun
 	VerdictOK         Verdict = "ok"    // all specs passed or failed as expected
@@ -30,8 +30,8 @@ const (
 type Summary struct {
 	Verdict Verdict `json:"verdict"`
 	Planned int     `json:"planned"`
-	// Executed counts the specs that ran to completion: passed, failed or flaky, whether expected
-	// or not.
+	// Executed counts the specs that passed, failed or were flaky. It includes expected failures and
+	// unexpected passes.
 	Executed int `json:"executed"`
 	Passed   int `json:"passed"`
 	Failed   int `json:"failed"`
@@ -42,8 +42,8 @@ type Summary struct {
 	// specs.
 	ExpectedFailures int `json:"expectedFailures,omitempty"`
 	UnexpectedPasses int `json:"unexpectedPasses,omitempty"`
-	// Unproven counts the conformance specs that are skipped or missing, except those that the
-	// suite excludes.
+	// Unproven counts the skipped and missing conformance specs. It does not count specs that the
+	// suite excludes on purpose.
 	Unproven int `json:"unproven"`
 	// Seconds is the wall time of the run.
 	Seconds float64 `json:"seconds"`
@@ -163,13 +163,13 @@ func (r *Report) InState(state State) []Spec {
 	return xslices.Filter(r.Specs, func(s Spec) bool { return s.State == state })
 }
 
-// StandIns returns the parts that differ from the upstream artifacts.
+// StandIns returns the binaries and images that differ from the upstream artifacts.
 func (r *Report) StandIns() []Part {
 	return xslices.Filter(r.Parts, func(p Part) bool { return p.StandIn != "" })
 }
 
-// standIns returns a phrase such as "3 test artifacts are" for the number of stand-ins, or "" if
-// there are none.
+// standIns counts the artifacts that differ from upstream and returns a phrase such as "3 test
+// artifacts are". It returns "" if the count is zero.
 func (r *Report) standIns() string {
 	n := len(mergeParts(r.StandIns()))
 	if n == 0 {
@@ -178,8 +178,8 @@ func (r *Report) standIns() string {
 	return plural(n, "test artifact is", "test artifacts are")
 }
 
-// mergedPart is a part with all of its digests. Container runtimes report different digests for the
-// same image.
+// mergedPart is a binary or image with all of its digests. An image can have several, because
+// container runtimes report different digests for the same image.
 type mergedPart struct {
 	Part
 	Digests []string

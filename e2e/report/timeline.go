@@ -17,9 +17,9 @@ const (
 	axisHeight = 22
 )
 
-// timeline charts one cluster, with a lane per parallel process and a bar per attempt. An
-// unfinished attempt extends to the end of the run. All timelines in a report share one scale. X
-// positions and widths are percentages.
+// timeline is the chart for one cluster. It has a lane per parallel process and a bar per attempt.
+// The bar of an unfinished attempt extends to the end of the run. All timelines in a report share
+// one scale. X positions and widths are percentages.
 type timeline struct {
 	Cluster string
 	Height  int
@@ -172,8 +172,8 @@ var tickSteps = []time.Duration{
 	time.Hour, 2 * time.Hour, 6 * time.Hour, 12 * time.Hour, 24 * time.Hour,
 }
 
-// ticks returns the axis ticks for length. It uses at most ten steps if tickSteps has a large
-// enough interval.
+// ticks returns the ticks for a time axis of the given length. It divides the axis into at most ten
+// steps, unless every interval in tickSteps is too short.
 func ticks(length time.Duration) []tick {
 	step := tickSteps[len(tickSteps)-1]
 	if i := slices.IndexFunc(tickSteps, func(s time.Duration) bool { return length/s <= 10 }); i >= 0 {

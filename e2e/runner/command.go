@@ -56,9 +56,9 @@ func (r *run) command(dir string, rnd round) (*exec.Cmd, error) {
 	return cmd, nil
 }
 
-// ginkgoTarget returns the path to pass to the Ginkgo CLI. The CLI runs a binary in the binary's
-// own directory, so if WorkDir is set, the target is a wrapper script that changes to WorkDir
-// first.
+// ginkgoTarget returns the path to pass to the Ginkgo CLI. The CLI always runs a binary in the
+// binary's directory. If WorkDir is set, ginkgoTarget therefore returns a wrapper script that
+// changes to WorkDir first.
 func (p Program) ginkgoTarget(dir string) (string, error) {
 	if p.WorkDir == "" {
 		return p.Path, nil

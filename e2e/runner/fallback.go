@@ -18,9 +18,9 @@ const (
 	maxMessage = 64 << 10
 )
 
-// fill adds results from Ginkgo's report to the journal, except those that the suite already
-// streamed. The from argument is the journal index at which the round started. A suite without
-// kluster's TestMain streams nothing. The returned error includes failures outside the specs.
+// fill copies results from Ginkgo's report to the journal, skipping those that the suite already
+// streamed. Only suites with kluster's TestMain stream results. The current round starts at journal
+// index "from". Failures outside the specs are returned as an error.
 func (r *run) fill(file string, from int) error {
 	g, err := readGinkgo(file)
 	if err != nil {
@@ -70,8 +70,8 @@ func ended(s types.SpecReport) bool {
 	}
 }
 
-// endsOf returns the End events that the suite would have streamed for s. A spec that Ginkgo
-// retried until it passed has one event per attempt.
+// endsOf converts a Ginkgo spec report to End events. If Ginkgo retried the spec until it passed,
+// endsOf returns one event per attempt.
 func endsOf(s types.SpecReport) []event.Event {
 	last := endOf(s)
 	if s.State != types.SpecStatePassed || s.MaxFlakeAttempts == 0 {

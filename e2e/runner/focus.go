@@ -9,8 +9,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
-// Linux allows 128 KiB per argument, and 2 MiB (a quarter of the default stack size) for all
-// arguments plus the environment.
+// Linux limits each command-line argument to 128 KiB. It limits all arguments and the environment
+// together to 2 MiB, a quarter of the default stack size.
 const (
 	maxFocus = 100 << 10
 	maxArgs  = 1536 << 10
@@ -36,7 +36,7 @@ func (p Plan) filterFor(names []string) (report.Filter, error) {
 	return f, nil
 }
 
-// only returns a plan with the wanted specs and the other specs in their groups.
+// only narrows the plan to the wanted specs, plus any specs that share a Group with them.
 func (p Plan) only(wanted map[string]bool) Plan {
 	groups := map[string]bool{}
 	for _, s := range p.Specs {

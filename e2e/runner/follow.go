@@ -18,8 +18,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 )
 
-// follower parses the Ginkgo output of a suite that does not stream events, and reports progress to
-// the Watch. It is for display only; the results come from Ginkgo's final report.
+// follower parses Ginkgo's output and reports progress to Options.Watch, for suites that do not
+// stream events. It is for display only; the results come from Ginkgo's final report.
 type follower struct {
 	planned sets.Set[string]
 	serial  bool // with one process, Ginkgo prints each name when the spec starts
@@ -48,7 +48,7 @@ func (r *run) followLog(rnd round, from int64) (stop func()) {
 	}}
 	log, err := os.Open(filepath.Join(r.Dir, LogFile))
 	if err != nil {
-		return func() {} // only the progress display depends on the log
+		return func() {} // ignore the error: only the progress display needs the log
 	}
 	unread := io.NewSectionReader(log, from, math.MaxInt64-from)
 	stopPolling := status.Every(followTick, func() { _, _ = io.Copy(&f, unread) })
@@ -58,7 +58,7 @@ func (r *run) followLog(rnd round, from int64) (stop func()) {
 	}
 }
 
-// Write parses the complete lines in part and buffers the rest.
+// Write parses complete lines and buffers an incomplete last line.
 func (f *follower) Write(part []byte) (int, error) {
 	f.rest = append(f.rest, part...)
 	for {
@@ -99,8 +99,8 @@ func (f *follower) line(line string) {
 	}
 }
 
-// name returns the planned spec named by a line of the form "container [It] leaf [label, ...]", or
-// "".
+// name extracts a planned spec's name from a line of the form "container [It] leaf [label, ...]".
+// It returns "" if the line names no planned spec.
 func (f *follower) name(line string) string {
 	line = strings.Replace(line, " [It] ", " ", 1)
 	for line != "" && !f.planned.Has(line) {

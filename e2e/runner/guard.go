@@ -16,10 +16,10 @@ import (
 	"time"
 )
 
-// guardScript waits for EOF on stdin, which arrives no matter how the runner exits. It then
-// interrupts the suite so that specs clean up, and kills the process group after at most $1
-// seconds. It skips the interrupt if the suite detects the runner's exit by itself, because a
-// second interrupt would abort the cleanup.
+// guardScript stops the suite after the runner exits. It detects any exit as EOF on stdin. It sends
+// SIGINT so that specs clean up, and kills the process group after at most $1 seconds. If the suite
+// detects the runner's exit by itself, the script sends no SIGINT, because a second interrupt would
+// abort the cleanup.
 const guardScript = `
 trap '' INT TERM HUP
 watches= pid=
@@ -42,13 +42,13 @@ kill -KILL 0
 // guard is a watchdog shell that leads the suite's process group. It stops the suite when the
 // runner exits, even if the runner is killed.
 type guard struct {
-	cmd   *exec.Cmd // nil if the host has no shell; the suite then leads the group
+	cmd   *exec.Cmd // nil if the host has no shell; the suite is then the process group leader
 	in    io.Writer
-	group int // 0 until the group exists
+	group int // process group ID; 0 until the group exists
 }
 
-// newGuard starts the watchdog and waits until it is ready. The suite gets the grace period to
-// clean up. If lock is not nil, the watchdog keeps that file open.
+// newGuard starts the watchdog and waits until it is ready. The grace argument is how long the
+// suite may take to clean up. If lock is not nil, the watchdog keeps that file open.
 func newGuard(grace time.Duration, lock *os.File) (*guard, error) {
 	seconds := int(grace.Round(time.Second) / time.Second)
 	cmd := exec.Command("/bin/sh", "-c", guardScript, "guard", strconv.Itoa(seconds)) //nolint:noctx // killed with its process group
@@ -65,7 +65,8 @@ func newGuard(grace time.Duration, lock *os.File) (*guard, error) {
 		return nil, fmt.Errorf("starting the suite's watchdog: %w", err)
 	}
 	if err := cmd.Start(); errors.Is(err, fs.ErrNotExist) {
-		// The shell is missing only in a container, where all processes exit with kluster anyway.
+		// Run without a watchdog. Only containers lack a shell, and there the suite exits with kluster
+		// anyway.
 		return &guard{in: io.Discard}, nil
 	} else if err != nil {
 		return nil, fmt.Errorf("starting the suite's watchdog: %w", err)
@@ -78,7 +79,7 @@ func newGuard(grace time.Duration, lock *os.File) (*guard, error) {
 	return g, nil
 }
 
-// start starts cmd in the guard's process group.
+// start starts cmd in the watchdog's process group.
 func (g *guard) start(cmd *exec.Cmd) error {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: g.group}
 	if err := cmd.Start(); err != nil {

@@ -19,7 +19,6 @@ type history []entry
 // plan returns the run's full plan.
 func (h history) plan() Plan { return *h[0].Begin.Plan }
 
-// report builds a report from the history.
 func (h history) report() *report.Report {
 	first := h[0]
 	r := &report.Report{
@@ -55,7 +54,7 @@ func (h history) report() *report.Report {
 	return r
 }
 
-// errLost is the interruption reason for a journal that has no final entry.
+// errLost is reported as the cause of the interruption if the journal has no final entry.
 var errLost = errors.New("the runner was killed")
 
 // Recorded builds a report from the journal in dir. It returns nil if the run never started.

@@ -24,7 +24,7 @@ const JournalFile = "events.jsonl"
 const (
 	kindBegin    event.Kind = "begin"    // a round starts
 	kindIncident event.Kind = "incident" // Message is set
-	kindOver     event.Kind = "over"     // a round ended; Message is the reason if it ended early
+	kindOver     event.Kind = "over"     // a round ended; if it ended early, Message says why
 )
 
 // entry is one journal line: an event plus the fields that the runner adds.
@@ -47,11 +47,10 @@ type begin struct {
 	// Clusters and Parts list the clusters, binaries and images in use.
 	Clusters []report.Cluster `json:"clusters,omitempty"`
 	Parts    []report.Part    `json:"parts,omitempty"`
-	// Plan is the full plan. Only the first entry has it.
+	// Plan is the plan of the whole run. It is set only in the journal's first entry.
 	Plan *Plan `json:"plan,omitempty"`
 }
 
-// journal appends lines to a file.
 type journal struct {
 	mu   sync.Mutex
 	file *os.File
@@ -64,8 +63,8 @@ const maxLine = 8 << 20
 // errNotStarted means that the journal's first line is missing or truncated.
 var errNotStarted = errors.New("no specs ran")
 
-// openJournal opens the journal in dir for appending, and creates dir if necessary. Without resume,
-// the journal must not exist. With resume, a missing or empty journal starts from scratch.
+// openJournal opens the journal in dir for appending, and creates dir if necessary. If resume is
+// false, the journal must not exist yet. If resume is true, it may also be missing or empty.
 func openJournal(dir string, resume bool) (*journal, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, fmt.Errorf("creating report directory: %w", err)
@@ -100,7 +99,7 @@ func openJournal(dir string, resume bool) (*journal, error) {
 	return j, nil
 }
 
-// endLine terminates a truncated last line so that the next entry starts on a new line.
+// endLine appends a newline if the last line is truncated, so that the next entry has its own line.
 func (j *journal) endLine() error {
 	size, err := j.file.Seek(0, io.SeekEnd)
 	last := []byte{'\n'}
@@ -146,7 +145,6 @@ func (j *journal) close() error {
 	return j.file.Close()
 }
 
-// readJournal reads the journal in dir.
 func readJournal(dir string) (history, error) {
 	path := filepath.Join(dir, JournalFile)
 	file, err := os.Open(path)
@@ -195,7 +193,6 @@ func parseJournal(r io.Reader) (history, error) {
 	return log, nil
 }
 
-// isTruncated reports whether err indicates truncated JSON.
 func isTruncated(err error) bool {
 	syntax, ok := errors.AsType[*json.SyntaxError](err)
 	return ok && syntax.Error() == "unexpected end of JSON input"

@@ -16,7 +16,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 )
 
-// evidenceTimeout limits evidence collection. A failed spec waits one minute for the Ack.
+// evidenceTimeout must be shorter than the minute that a failed spec waits for event.Ack.
 const evidenceTimeout = 55 * time.Second
 
 // listener receives events from the suite's processes.
@@ -45,7 +45,7 @@ func (r *run) listen(ctx context.Context, path string) (*listener, error) {
 	return l, nil
 }
 
-// accept serves connections until the listener is closed or the sentinel connection arrives.
+// accept serves connections until the listener is closed or l.close dials the sentinel connection.
 func (l *listener) accept(ctx context.Context) {
 	defer close(l.accepted)
 	for {
@@ -67,8 +67,8 @@ func (l *listener) accept(ctx context.Context) {
 func (l *listener) last() string { return l.socket.Addr().String() + ".last" }
 
 // close shuts down the listener after the suite's processes have exited, and returns any errors. A
-// process may have connected just before it died, so close dials a sentinel connection and waits
-// for it. Connections are accepted in order, so no events are lost.
+// connection from a process that just died may still be queued. To keep its events, close dials a
+// final sentinel connection and waits until that is accepted, after all earlier connections.
 func (l *listener) close() error {
 	last, err := net.DialUnix("unix", &net.UnixAddr{Name: l.last(), Net: "unix"}, &net.UnixAddr{Name: l.socket.Addr().String(), Net: "unix"})
 	if err == nil {
@@ -138,7 +138,7 @@ func (l *listener) handle(ctx context.Context, e event.Event, began time.Time, w
 	if err := l.write(entry{Event: e, Evidence: dir}); err != nil {
 		return err
 	}
-	// The write fails only if the process has exited.
+	// Ignore the error: the write fails only if the suite process has exited.
 	_, _ = io.WriteString(w, event.Ack)
 	return nil
 }

@@ -48,8 +48,8 @@ func RunAll(ctx context.Context, dir string, parts []Options) (*report.Report, e
 	return r, incomplete(r, errors.Join(errs...))
 }
 
-// NotRun returns the report for a run that did not start, with every planned spec marked as
-// missing. cause is nil for a shard without specs.
+// NotRun returns the report for a run that did not start. It marks every planned spec as missing.
+// The cause is nil if the run is a shard that has no specs.
 func NotRun(o Options, cause error) *report.Report {
 	now := time.Now()
 	r := &report.Report{
@@ -66,7 +66,7 @@ func NotRun(o Options, cause error) *report.Report {
 type Part struct {
 	Report *report.Report
 	Dir    string // report directory, relative to the merged report's directory
-	// Cluster prefixes the part's incidents. It is empty for a single-cluster run.
+	// Cluster is the name to prepend to incidents. It is empty for a single-cluster run.
 	Cluster string
 }
 
@@ -122,8 +122,9 @@ func rebaseEvidence(attempts []report.Attempt, dir string) []report.Attempt {
 	return out
 }
 
-// addNew appends the elements that the first slice does not already contain. It compares whole
-// values, because a recreated cluster can differ in everything but its name.
+// addNew appends the elements of the second slice that the first does not contain. It compares
+// whole values instead of names, because a recreated cluster keeps its name but may differ
+// otherwise.
 func addNew[T any](to, more []T) []T {
 	for _, m := range more {
 		if !slices.ContainsFunc(to, func(t T) bool { return reflect.DeepEqual(t, m) }) {

@@ -9,9 +9,9 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 )
 
-// newMonitor returns functions that start and stop Options.Beside. The monitor runs from the first
-// start call until the stop call, even while an interrupted suite cleans up. The stop function
-// returns any errors from recording incidents.
+// newMonitor returns functions that start and stop the monitor in Options.Beside. After the first
+// call to start, the monitor runs until stop is called, even while an interrupted suite cleans up.
+// The stop function returns any errors from recording incidents.
 func (r *run) newMonitor(ctx context.Context, lose func(error)) (start func(), stop func() error) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var group sync.WaitGroup
@@ -28,8 +28,8 @@ func (r *run) newMonitor(ctx context.Context, lose func(error)) (start func(), s
 	}
 }
 
-// incident reports i to the Watch and records it in the journal. proc is the number of the suite
-// process that died, or 0 for other incidents.
+// incident reports i to Options.Watch and records it in the journal. If a suite process died, proc
+// is its number. Otherwise proc is 0.
 func (r *run) incident(proc int, i report.Incident) error {
 	r.Watch.Incident(r.Cluster, i.Text)
 	return r.write(entry{Event: event.Event{Time: i.Time, Kind: kindIncident, Proc: proc, Message: i.Text}})

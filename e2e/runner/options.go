@@ -46,16 +46,16 @@ type Options struct {
 	// Clusters and Parts are recorded in the report.
 	Clusters []report.Cluster
 	Parts    []report.Part
-	// Beside is an optional monitor that runs alongside the specs. Its context is canceled when
-	// they finish. The tell callback reports an incident. The lose callback aborts this run, but
-	// not other shards, when a dependency such as the cluster is lost.
+	// Beside is an optional monitor that runs alongside the specs. Its context is canceled when they
+	// finish. It calls tell() to report an incident. It calls lose() to abort the run if a dependency
+	// such as the cluster is lost. Other shards keep running.
 	Beside func(ctx context.Context, tell func(report.Incident), lose func(error))
 	// Watch receives progress updates. It may be nil.
 	Watch Watch
 	// Lock, if not nil, is a locked file that stays open until the suite exits, even if this
 	// process exits first.
 	Lock *os.File
-	// Closing Kill kills the suite immediately, without cleanup.
+	// Kill is a channel that the caller closes to kill the suite immediately, without cleanup.
 	Kill <-chan struct{}
 }
 
@@ -89,7 +89,6 @@ const (
 	defaultGrace   = 3 * time.Minute
 )
 
-// withDefaults returns o with defaults applied.
 func (o Options) withDefaults() Options {
 	if o.Deadline.IsZero() {
 		o.Deadline = time.Now().Add(defaultTimeout)

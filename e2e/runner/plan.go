@@ -48,8 +48,8 @@ type Spec struct {
 	Labels []string `json:"labels,omitempty"`
 	// Serial specs run one at a time, after all others.
 	Serial bool `json:"serial,omitempty"`
-	// Group identifies specs that must run together and in order. It is empty for most specs, and
-	// always with older Ginkgo versions, which do not report it.
+	// Group identifies specs that must run together and in order. Most specs have no group. Older
+	// Ginkgo versions do not report groups, so Group is always empty with those versions.
 	Group string `json:"group,omitempty"`
 }
 
@@ -108,11 +108,11 @@ func planOf(r types.Report) (Plan, error) {
 		if !s.State.Is(types.SpecStatePassed) {
 			continue
 		}
-		// Older Ginkgo versions do not report IsSerial, but Kubernetes also sets a label.
+		// Also check the "Serial" label that Kubernetes sets, because older Ginkgo omits IsSerial.
 		serial := s.IsSerial || slices.Contains(s.Labels(), "Serial")
 		spec := Spec{Name: s.FullText(), Labels: s.Labels(), Serial: serial}
 		if s.IsInOrderedContainer {
-			// Ginkgo does not report which container is ordered, so use the outermost one.
+			// Ginkgo does not report which container node is Ordered, so group by the outermost.
 			spec.Group = s.ContainerHierarchyLocations[0].String()
 		}
 		at := s.LeafNodeLocation.String()

@@ -16,9 +16,8 @@ var (
 	errTimedOut = errors.New("the run timed out")
 )
 
-// wait waits for the suite to exit, and stops the suite on cancellation, Options.Kill or timeout.
-// The first result is the error from cmd.Wait. The second is the reason for stopping the suite, or
-// nil.
+// wait waits for the suite to exit, and stops it on cancellation, Options.Kill or timeout. It
+// returns the error from cmd.Wait and, if it stopped the suite, the reason for doing so.
 func (r *run) wait(ctx context.Context, cmd *exec.Cmd) (exit, ended error) {
 	done := make(chan error, 1)
 	go func() { done <- cmd.Wait() }()
@@ -27,7 +26,7 @@ func (r *run) wait(ctx context.Context, cmd *exec.Cmd) (exit, ended error) {
 		r.guard.signal(syscall.SIGKILL)
 		return <-done, cause
 	}
-	// Ginkgo normally enforces the deadline itself.
+	// This timer is a fallback, because Ginkgo normally enforces the deadline itself.
 	overdue := time.NewTimer(time.Until(r.Deadline) + r.Grace)
 	defer overdue.Stop()
 	select {

@@ -64,7 +64,7 @@ func (r *run) round(ctx context.Context, rnd round) error {
 	return errors.Join(err, r.write(over))
 }
 
-// begin announces the round to the Watch and records it in the journal.
+// begin announces the round to Options.Watch and records it in the journal.
 func (r *run) begin(rnd round) error {
 	b := &begin{
 		Suite: r.Suite, Round: rnd.number, Procs: rnd.procs, Seed: r.Seed, Filter: r.Filter,
@@ -123,7 +123,7 @@ func (r *run) allEnded(p Plan, from int) bool {
 }
 
 // explain returns the reason why the test binary exited abnormally, or nil if the only problems
-// were failed specs. The from argument is the journal index at which the round started.
+// were failed specs. The current round starts at journal index "from".
 func (r *run) explain(exit, reportErr error, from int) error {
 	entries := r.journal.history()[from:]
 	deaths := len(xslices.Filter(entries, func(e entry) bool { return e.Kind == kindIncident && e.Proc > 0 }))

@@ -63,16 +63,15 @@ func incomplete(r *report.Report, cause error) error {
 	return e
 }
 
-// run holds the state of a run in progress.
 type run struct {
 	Options
 	journal      *journal
 	startMonitor func()
-	guard        *guard      // guard of the current round
+	guard        *guard      // watchdog of the current round
 	killed       atomic.Bool // the runner has killed the suite's processes
 	streaming    atomic.Bool // the suite streams events
-	// followed holds the specs whose End event was already parsed from the log and sent to
-	// Options.Watch.
+	// followed is the set of specs whose End event Options.Watch has already received from the log
+	// parser.
 	followed map[string]bool
 }
 
@@ -115,7 +114,8 @@ func (r *run) write(e entry) error {
 	return r.journal.add(e)
 }
 
-// tempDir creates a temporary directory whose socket path fits the 107-byte limit for Unix sockets.
+// tempDir creates a temporary directory with a short path, because the path of a Unix socket in it
+// must not exceed 107 bytes.
 func tempDir() (string, error) {
 	const most = 107 - len("/socket")
 	dir, err := os.MkdirTemp("", "kluster-e2e-")

@@ -15,9 +15,9 @@ type unit struct {
 	seconds float64
 }
 
-// Shards splits a plan across clusters. procs holds the number of parallel processes for each
-// cluster. The last cluster gets all Serial specs. The other specs are assigned
-// longest first to the least loaded cluster. A shard may be empty.
+// Shards splits a plan across clusters. The procs slice holds each cluster's number of parallel
+// processes. The last cluster gets all Serial specs. Each other spec, starting with the longest,
+// goes to the least loaded cluster. A shard may be empty.
 func (p Plan) Shards(procs []int, seconds map[string]float64) []Plan {
 	shards := slices.Repeat([]Plan{{Description: p.Description}}, len(procs))
 	load := make([]float64, len(procs))

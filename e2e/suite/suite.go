@@ -13,12 +13,11 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// TimingsEnv is the environment variable that holds the path of a JSON file mapping each selected
-// spec to its expected seconds. The suite starts the longest specs first and skips constructing
-// most unselected specs.
+// TimingsEnv is the environment variable that holds the path of a JSON file. The file maps each
+// selected spec to its expected duration in seconds. The suite uses it to start the longest specs
+// first, and to avoid constructing most of the specs that are not selected.
 const TimingsEnv = "KLUSTER_E2E_TIMINGS"
 
-// sourceDir is the embedded source directory.
 const sourceDir = "_kubernetes"
 
 //go:embed _kubernetes/*.go
@@ -36,8 +35,8 @@ var (
 	before = map[string]string{"specs136_test.go": "v1.37.0"}
 )
 
-// SourceFor returns the TestMain package for a Kubernetes version such as "v1.36.3", as test files
-// keyed by name.
+// SourceFor returns the test files of the TestMain package, keyed by file name. The argument is a
+// Kubernetes version such as "v1.36.3".
 func SourceFor(kubernetes string) map[string][]byte {
 	source := map[string][]byte{}
 	entries, _ := files.ReadDir(sourceDir) // reading embedded files cannot fail

@@ -24,7 +24,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
-// Table maps spec names to their durations in seconds in recent runs.
+// Table maps each spec name to the spec's most recent durations, in seconds.
 type Table map[string][]float64
 
 // keep is the number of durations stored per spec. It is large enough that outliers do not skew the
@@ -67,8 +67,8 @@ func Update(dir, kubernetes string, r *report.Report) error {
 	return nil
 }
 
-// Add records the durations of the passed attempts in r. Failed attempts do not predict future
-// durations.
+// Add records the durations of the passed attempts in r. It ignores failed attempts, because their
+// durations are not representative.
 func (t Table) Add(r *report.Report) {
 	for _, s := range r.Specs {
 		for _, a := range s.Attempts {
@@ -143,8 +143,8 @@ func parse(name string, data []byte) (Table, error) {
 	return t, nil
 }
 
-// builtin returns the built-in table for a version, falling back to the nearest older version and
-// then to the oldest one. Most specs are the same across versions.
+// builtin returns the built-in table for a version. If none exists, it uses the nearest older
+// version, or else the oldest one. This works because most specs are the same across versions.
 func builtin(files fs.FS, kubernetes string) (Table, error) {
 	names, _ := fs.Glob(files, "v*.json") // the pattern is valid
 	versions := xslices.Map(names, func(name string) string { return strings.TrimSuffix(name, ".json") })

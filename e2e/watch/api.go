@@ -28,8 +28,8 @@ type api struct {
 	droppedAt time.Time // when a connection dropped; zero if none did
 }
 
-// connectionDropped records that a connection to the API server dropped. A load balancer can hold a
-// request until the server has restarted, so polling alone may miss the outage.
+// connectionDropped records that a connection to the API server was lost. Polling alone can miss an
+// outage, because a load balancer may hold the request until the server has restarted.
 func (a *api) connectionDropped(at time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -68,13 +68,12 @@ func (a *api) follow(ctx context.Context, client kubernetes.Interface) {
 	}
 }
 
-// recordFailure records a failed readiness check.
 func (a *api) recordFailure(sent time.Time, err error) {
 	a.applyDroppedConnection()
 	if a.since.IsZero() {
 		a.since = sent
 	}
-	a.why = err // keep the latest error; the first may be only a dropped connection
+	a.why = err // keep the latest error, because the first may only say that a connection dropped
 	if gone := time.Since(a.since); gone >= a.LostAfter {
 		a.Lost(a.lostError(gone))
 	}
@@ -89,7 +88,7 @@ func (a *api) lostError(gone time.Duration) error {
 	return fmt.Errorf("the API server of cluster %s %s since %s (%s): %w", a.Cluster, how, clock(a.since), status.Short(gone), a.why)
 }
 
-// reportCurrent reports the current outage, if there is one and it lasted long enough.
+// reportCurrent reports the current outage, if any, unless it is shorter than minOutage.
 func (a *api) reportCurrent(until time.Time, over bool) {
 	if !a.since.IsZero() && until.Sub(a.since) >= minOutage {
 		a.reportOutage("the API server was not ready", a.why.Error(), a.since, until, over)

@@ -17,14 +17,14 @@ import (
 	"github.com/kluster-project/kluster/internal/logs/inventory"
 )
 
-// nodeTracker tracks the nodes that have been Ready. It ignores nodes without a kubelet, because
-// some specs create fake nodes, mark them Ready and delete them.
+// nodeTracker tracks each node from the time that it is first Ready. It ignores nodes without a
+// kubelet, because some specs create fake nodes, mark them Ready and delete them.
 type nodeTracker struct {
 	Options
 	*reporter
 	nodes map[string]*nodeState
-	// heartbeat returns a message suffix with the time of the node's last heartbeat, or "" if it is
-	// unknown.
+	// heartbeat describes the time of a node's last heartbeat, for appending to a message. It returns
+	// "" if the time is unknown.
 	heartbeat func(node string) string
 	// connectionDropped is called when a watch is closed.
 	connectionDropped func(at time.Time)
@@ -160,8 +160,8 @@ func (w *nodeTracker) over(name string, s *nodeState, now time.Time, over bool) 
 	w.reportOutage(what, s.why, s.since, now, over)
 }
 
-// lastHeartbeat formats the renewal time of a node's lease, which the kubelet renews every ten
-// seconds.
+// lastHeartbeat describes when the node's lease was last renewed. A running kubelet renews it every
+// ten seconds.
 func lastHeartbeat(ctx context.Context, client kubernetes.Interface, node string) string {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

@@ -17,16 +17,16 @@ import (
 )
 
 const (
-	// pollInterval is the readiness polling interval and the delay before a closed watch is
+	// pollInterval is the time between readiness checks. It is also the delay before a closed watch is
 	// restarted.
 	pollInterval = time.Second
 	// requestTimeout is long enough for a host that is busy running specs.
 	requestTimeout = 5 * time.Second
 	// minOutage is the shortest API server outage that is reported.
 	minOutage = 2 * time.Second
-	// lostAfter is the default time limit for an API server or node outage. A killed component
-	// recovers within two minutes, even on a slow host. Most waits in the Kubernetes specs time out
-	// after five minutes, so no running spec can survive a longer outage.
+	// lostAfter is the default outage duration after which the cluster counts as lost. It leaves time
+	// for a killed component to recover, which takes at most two minutes even on a slow host. A longer
+	// limit would not help, because most Kubernetes specs stop waiting after five minutes.
 	lostAfter = 5 * time.Minute
 )
 
@@ -34,18 +34,17 @@ const (
 type Options struct {
 	Cluster string // cluster name
 	Config  *rest.Config
-	// Tell is called for each incident when it ends, or when ctx is done if it is still ongoing.
-	// Calls are serialized.
+	// Tell is called when an incident ends. When ctx is done, Tell is also called for each ongoing
+	// incident. Calls are never concurrent.
 	Tell func(report.Incident)
-	// Lost is called at most once, when the API server has been down for LostAfter (five minutes if
-	// zero). If AllNodes is set, a node outage also triggers it, because each Kubernetes spec would
-	// wait seven minutes for that node and then fail.
+	// Lost is called at most once, when the API server has been down for LostAfter (default: five
+	// minutes). If AllNodes is set, Lost is also called when a node is down that long, because each
+	// Kubernetes spec would wait seven minutes for the node and then fail.
 	Lost      func(error)
 	LostAfter time.Duration
 	AllNodes  bool
 }
 
-// withDefaults returns o with defaults applied.
 func (o Options) withDefaults() Options {
 	lost := o.Lost
 	var once sync.Once

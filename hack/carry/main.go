@@ -68,7 +68,6 @@ func run(ctx context.Context, out string, archs, names []string) error {
 	return nodeimage.WriteFiles(out, map[string][]byte{"overlay.json": encode.JSON(overlay)})
 }
 
-// store writes an uncompressed and a compressed copy of a binary to dir.
 func store(file, dir, name string) error {
 	plain, err := os.ReadFile(file)
 	if err != nil {

@@ -31,7 +31,7 @@ func main() {
 		return err
 	})
 	flag.Usage = func() {
-		parts, _ := upstream.Parts() // the run function reports this error
+		parts, _ := upstream.Parts() // ignore the error here: run() reports it later
 		fmt.Fprintf(os.Stderr, "usage: testbed [flags] [PART...]\nThe default node image is always served. Other parts: %s\n", strings.Join(parts, ", "))
 		flag.PrintDefaults()
 	}

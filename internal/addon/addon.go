@@ -37,8 +37,8 @@ type Options struct {
 	Wait time.Duration
 }
 
-// List returns the available add-ons. If cluster is not empty, the result also has their state and
-// includes add-ons installed by other kluster versions.
+// List returns the available add-ons. If a cluster is named, List also reports each add-on's state
+// in that cluster, and includes add-ons that other kluster versions installed.
 func List(ctx context.Context, env *cluster.Env, cluster string) ([]Info, error) {
 	table, err := addonspec.Load()
 	if err != nil {
@@ -126,8 +126,8 @@ func Install(ctx context.Context, env *cluster.Env, opt Options) (done []string,
 	return done, nil
 }
 
-// connectJob sets the job's client, checks that the cluster supports its add-ons, and returns the
-// node configuration of a control plane.
+// connectJob sets the job's client and checks that the cluster supports the job's add-ons. It
+// returns the configuration of a control plane node.
 func connectJob(ctx context.Context, env *cluster.Env, j *Job, opt Options, nodes []provider.Node) (nodespec.Node, error) {
 	client, dynamic, err := env.ClientsOf(ctx, opt.Cluster)
 	if err != nil {
@@ -185,7 +185,7 @@ func Uninstall(ctx context.Context, env *cluster.Env, opt Options) (err error) {
 	return nil
 }
 
-// selectForUninstall returns the records of the named add-ons, dependents first.
+// selectForUninstall returns the records of the named add-ons, each before its dependencies.
 func selectForUninstall(have []record, names []string) ([]record, error) {
 	var installed []string
 	for _, r := range have {
@@ -211,7 +211,6 @@ func selectForUninstall(have []record, names []string) ([]record, error) {
 	return dependentsFirst(selected), nil
 }
 
-// dependentsFirst orders add-ons before their dependencies.
 func dependentsFirst(left []record) []record {
 	var out []record
 	for len(left) > 0 {

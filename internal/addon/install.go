@@ -24,8 +24,8 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 )
 
-// Install installs the add-ons in order. A failed add-on is rolled back unless it was already
-// installed or is the pod network. Add-ons installed before the failure are kept.
+// Install installs the add-ons in order. If one fails, Install rolls it back and keeps the earlier
+// ones. It does not roll back a pod network or an add-on that was already installed.
 func (j *Job) Install(ctx context.Context, v addonspec.Values, step status.Step) error {
 	for i, a := range j.All {
 		one := step.Step(a.Name, 0)
@@ -71,7 +71,7 @@ func (j *Job) installOne(ctx context.Context, i int, v addonspec.Values, step st
 		return r.write(ctx, j.Client)
 	}
 	err = steps.WithCause(ctx, err)
-	if before != nil || j.All[i].PodNetwork { // a pod network has already changed the nodes, so let the next install finish it
+	if before != nil || j.All[i].PodNetwork { // a pod network has already changed the nodes, so leave it for the next install to finish
 		return err
 	}
 	return errors.Join(err, j.rollBack(ctx, r, step))
@@ -195,8 +195,8 @@ func get(ctx context.Context, client dynamic.Interface, r objectReference) (*uns
 	return resource(client, r).Get(ctx, r.Name, metav1.GetOptions{})
 }
 
-// unreadyPods describes the unready pods of the add-on that owns o, on a best-effort basis. Their
-// status must be captured before the rollback deletes them.
+// unreadyPods returns a best-effort description of the unready pods in o's add-on. Call it before
+// the rollback, which deletes the pods.
 func unreadyPods(ctx context.Context, client dynamic.Interface, o *unstructured.Unstructured) []string {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RequestTimeout)
 	defer cancel()

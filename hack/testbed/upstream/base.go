@@ -17,8 +17,8 @@ import (
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
-// slim holds the mmdebstrap arguments for a root file system like Debian's slim image: it starts no
-// services, installs no documentation, keeps apt's lists compressed, and has no package cache.
+// slim holds the mmdebstrap arguments that imitate Debian's slim image. The resulting system starts
+// no services, installs no documentation, keeps apt's lists compressed, and has no package cache.
 var slim = []string{
 	"--format=tar", "--variant=minbase", "--include=debian-archive-keyring,tzdata",
 	"--hook-dir=/usr/share/mmdebstrap/hooks/merged-usr", "--skip=chroot/policy-rc.d",
@@ -31,7 +31,7 @@ var slim = []string{
 		echo 'Dir::Cache::pkgcache ""; Dir::Cache::srcpkgcache "";' >etc/apt/apt.conf.d/docker-clean`,
 }
 
-// addBase publishes a stand-in for the Debian image in which node images are assembled.
+// addBase publishes a substitute for the Debian base image that is used to assemble node images.
 func (b *Bed) addBase(ctx context.Context) error {
 	x, err := beginRelease(ctx)
 	if err != nil {
@@ -60,8 +60,8 @@ func (b *Bed) addBase(ctx context.Context) error {
 	return b.pinImage(base)
 }
 
-// bootstrap writes a root file system to the tar file out. Like the source build, it uses kluster's
-// copy of the Debian keys, because the host's may be too old.
+// bootstrap writes a Debian root file system to a tar file. Like the source build, it uses
+// kluster's copy of the Debian signing keys, because the host's keys may be too old.
 func bootstrap(ctx context.Context, env nodeimage.Env, suite, out string) error {
 	armored, err := fs.ReadFile(env.Keys, "debian.asc")
 	if err != nil {
@@ -71,7 +71,7 @@ func bootstrap(ctx context.Context, env nodeimage.Env, suite, out string) error 
 	if err != nil {
 		return err
 	}
-	keyring, err := os.CreateTemp("/var/tmp", "testbed-*.gpg") // apt reads it as another user
+	keyring, err := os.CreateTemp("/var/tmp", "testbed-*.gpg") // in /var/tmp because apt reads the file as another user
 	if err != nil {
 		return err
 	}

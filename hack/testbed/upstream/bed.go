@@ -1,5 +1,5 @@
-// Package upstream fills a test bed (a local stand-in for upstream's download servers) with the
-// files and images that the catalog lists. Their content comes from the source build.
+// Package upstream fills a test bed, which is a local substitute for the upstream download servers.
+// The test bed serves the files and images in the component catalog, built from source.
 package upstream
 
 import (
@@ -29,8 +29,8 @@ import (
 // Bed is a test bed server together with the content that it serves.
 type Bed struct {
 	*testbed.Server
-	// Patch is the Kubernetes patch release that is served when "patch" is passed to Open. This
-	// release is not in kluster's version table.
+	// Patch is an extra Kubernetes patch release that is not in kluster's version table. It is served
+	// only if "patch" is passed to Open.
 	Patch string
 
 	log     io.Writer
@@ -41,9 +41,9 @@ type Bed struct {
 	served  map[string]bool // URLs and image references
 }
 
-// Open returns a test bed that serves the default node image's downloads and the named optional
-// content (see Parts). It builds anything that is not cached, which requires a container engine,
-// and logs its progress.
+// Open returns a test bed that serves the downloads for the default node image. The names select
+// additional content; see Parts. Open builds any content that is not cached and logs its progress.
+// Building requires a container engine.
 func Open(ctx context.Context, log io.Writer, names ...string) (_ *Bed, err error) {
 	table, err := parts()
 	if err != nil {
@@ -101,8 +101,8 @@ func (b *Bed) Close() {
 	b.release()
 }
 
-// PinsFile returns the path for KLUSTER_PINS. The file overrides the pins and signatures of the
-// real upstream files.
+// PinsFile returns the path to set in KLUSTER_PINS. The file replaces the pinned checksums and the
+// signatures that kluster expects of the real upstream files.
 func (b *Bed) PinsFile() string { return filepath.Join(string(b.Store), "pins") }
 
 // Env returns the environment variables that point kluster at a bed listening on address.

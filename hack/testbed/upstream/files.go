@@ -26,7 +26,7 @@ type binary struct {
 	read   func() ([]byte, error)
 }
 
-// addBinaries publishes the files from which a node image recipe downloads its binaries.
+// addBinaries publishes the release files that hold the binaries of a node image.
 func (b *Bed) addBinaries(ctx context.Context, components []nodeimage.Program, binaries map[string]binary, version stamp) error {
 	for _, p := range components {
 		if p.Kind != nodeimage.KindRelease || b.served[p.URL] {
@@ -57,7 +57,8 @@ func (b *Bed) addBinaries(ctx context.Context, components []nodeimage.Program, b
 	return nil
 }
 
-// addFile publishes an archive of members, or the bare file if the only member has no name.
+// addFile publishes an archive that contains the given files. If there is only one file and its
+// name is empty, addFile publishes that file without an archive.
 func addFile(store testbed.Store, url string, members map[string]binary, version stamp) (err error) {
 	files := map[string][]byte{}
 	for member, built := range members {
@@ -75,8 +76,8 @@ func addFile(store testbed.Store, url string, members map[string]binary, version
 	return err
 }
 
-// addChecksum publishes the checksum that the catalog expects for a file. If the real upstream file
-// is pinned or signed, addChecksum pins the stand-in instead.
+// addChecksum publishes a file's checksum as the catalog expects it. If the real upstream file has
+// a pinned checksum or a signature, addChecksum instead pins the checksum of the substitute file.
 func (b *Bed) addChecksum(p nodeimage.Program) error {
 	pinned, algorithm := p.Sums == nil || p.Sums.Signature != "", digest.SHA256
 	if !pinned && strings.HasSuffix(p.Sums.URL, ".sha512") {

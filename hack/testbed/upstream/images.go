@@ -62,7 +62,8 @@ func (b *Bed) addImages(ctx context.Context, wanted []nodeimage.ContainerImage, 
 	return nil
 }
 
-// pinImage records a published image, and pins it if the catalog pins the upstream image.
+// pinImage marks an image as served. If the catalog pins the upstream image by digest, pinImage
+// overrides the pin with the digest of the served image.
 func (b *Bed) pinImage(image nodeimage.ContainerImage) (err error) {
 	b.served[image.Upstream] = true
 	if image.Digest != "" {
@@ -110,7 +111,6 @@ func (b *Bed) copyImages(store testbed.Store, archive *build.Archive, standIns m
 	return nil
 }
 
-// addImage publishes an image with the given config and layers.
 func addImage(store testbed.Store, ref string, config *v1.ConfigFile, layers ...v1.Layer) error {
 	config = config.DeepCopy()
 	config.RootFS, config.History = v1.RootFS{Type: "layers"}, nil

@@ -17,8 +17,8 @@ import (
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
-// addMirrors serves Debian's archives from the host's apt mirrors, and Go modules from its
-// module cache.
+// addMirrors serves Debian packages from the host's apt mirrors. It also serves Go modules from the
+// host's module cache.
 func (b *Bed) addMirrors(ctx context.Context) error {
 	mirrors, err := debianMirrors(ctx)
 	if err != nil {
@@ -70,7 +70,7 @@ func (b *Bed) serveDebian(w http.ResponseWriter, r *http.Request, url string) (e
 		return new(download.Client).File(r.Context(), url, "", filepath.Join(dir, name), nil)
 	}
 	var dir string
-	if strings.HasPrefix(r.URL.Path, "/pool/") || strings.Contains(r.URL.Path, "/by-hash/") { // these never change
+	if strings.HasPrefix(r.URL.Path, "/pool/") || strings.Contains(r.URL.Path, "/by-hash/") { // these files are immutable
 		dir, err = b.cache.Get(r.Context(), cache.OutputName("testbed-mirror", r.URL.Path), fetch)
 	} else if dir, err = b.tempDir(); err == nil {
 		defer os.RemoveAll(dir)

@@ -16,7 +16,7 @@ import (
 	"github.com/kluster-project/kluster/node-image/build"
 )
 
-// part adds a set of files or images to a bed.
+// part is a function that adds a set of files or images to a test bed.
 type part func(*Bed, context.Context) error
 
 // Parts lists the optional content that Open can serve besides the default node image: container
@@ -122,7 +122,7 @@ func (b *Bed) addSuite(ctx context.Context) error {
 	return b.addSelected(ctx, archive, refs)
 }
 
-// addSelected publishes the images in archive that are listed in refs.
+// addSelected publishes only those images from the archive that refs lists.
 func (b *Bed) addSelected(ctx context.Context, archive *build.Archive, refs []string) error {
 	x, err := beginRelease(ctx)
 	if err != nil {
@@ -157,8 +157,8 @@ func (b *Bed) addPatch(ctx context.Context) error {
 	return b.addNode(ctx, nodeimage.Spec{}, version)
 }
 
-// addMarkers publishes Kubernetes' version markers. They name the patch release if there is one,
-// and otherwise the default version.
+// addMarkers publishes the Kubernetes version marker files. They point to b.Patch if it is set, and
+// otherwise to the default version.
 func (b *Bed) addMarkers(context.Context) error {
 	catalog, err := nodeimage.LoadCatalog()
 	if err != nil {

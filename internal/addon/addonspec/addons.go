@@ -25,8 +25,8 @@ const OCILabel = "oci.kluster.dev/"
 
 // Values are the inputs to the manifest templates.
 type Values struct {
-	// Images maps the last element of an image repository to the full image reference. Templates
-	// look images up with {{image "NAME"}}.
+	// Images maps an image's short name (the last path element of its repository) to its full
+	// reference. Templates look images up with {{image "NAME"}}.
 	Images map[string]string
 	// PodNetwork is true if the cluster uses kluster's built-in pod network.
 	PodNetwork bool
@@ -34,8 +34,8 @@ type Values struct {
 	SelfSignedKubelets bool
 	// OCIRuntimes are the OCI runtimes available on at least one node.
 	OCIRuntimes []string
-	// Cluster is the cluster name, Kubernetes is its version ("v1.36.3"), and Subnets are the
-	// subnets of the node network.
+	// Cluster is the cluster name. Kubernetes is the cluster's version, such as "v1.36.3". Subnets
+	// lists the subnets of the node network.
 	Cluster, Kubernetes string
 	Subnets             []netip.Prefix
 	// PodSubnets and ServiceSubnets each hold one CIDR per IP family.
@@ -57,7 +57,6 @@ func (v Values) functions() template.FuncMap {
 	}
 }
 
-// expand executes a template with v.
 func (v Values) expand(name, text string) ([]byte, error) {
 	t, err := template.New(name).Option("missingkey=error").Funcs(v.functions()).Parse(text)
 	if err != nil {
@@ -89,8 +88,8 @@ func (t *Table) RuntimeClasses(names []string) ([]*unstructured.Unstructured, er
 	return t.find("runtime-classes").Render(Values{OCIRuntimes: names}, nil)
 }
 
-// Render returns an add-on's objects in apply order. files[i] holds the contents of the files that
-// a.Files[i] matches; a glob can match several.
+// Render returns an add-on's objects in the order in which to apply them. Each pattern a.Files[i]
+// can match several files, and files[i] holds their contents.
 func (a *Addon) Render(v Values, files [][][]byte) ([]*unstructured.Unstructured, error) {
 	if len(files) != len(a.Files) {
 		return nil, fmt.Errorf("add-on %s needs %d files, got %d", a.Name, len(a.Files), len(files))

@@ -28,8 +28,8 @@ func (v Values) SimulatedNode(number int) *corev1.Node {
 		ObjectMeta: metav1.ObjectMeta{
 			Name:        name,
 			Annotations: map[string]string{kwokKey: kwokValue},
-			// Omit kubernetes.io/os: DaemonSets like kube-proxy tolerate every taint but select on
-			// that label.
+			// Omit the kubernetes.io/os label to keep DaemonSets such as kube-proxy off the node. They
+			// tolerate every taint, but require that label.
 			Labels: map[string]string{
 				nodespec.SimulatedLabel:          nodespec.SimulatedValue,
 				corev1.LabelHostname:             name,
@@ -48,10 +48,10 @@ func (v Values) SimulatedNode(number int) *corev1.Node {
 	}
 }
 
-// upperHalves returns the upper half of each pod subnet. All simulated nodes share these as their
-// pod CIDRs. Otherwise the controller manager would allocate a CIDR to each simulated node and
-// leave none for real nodes. A CIDR outside the pod subnets would keep the controller manager from
-// restarting.
+// upperHalves returns the upper half of each pod subnet, which all simulated nodes share as their
+// pod CIDRs. Without preset CIDRs, the controller manager would allocate one to each simulated node
+// and leave none for real nodes. The CIDRs must be inside the pod subnets, or the controller
+// manager fails to restart.
 func upperHalves(subnets []netip.Prefix) []string {
 	var halves []string
 	for _, s := range subnets {

@@ -38,13 +38,13 @@ type Addon struct {
 	OCIRuntime string `yaml:"ociRuntime"`
 	// Requires lists add-ons that are installed before this one.
 	Requires []string `yaml:"requires"`
-	// Images lists container images by the last element of their repository.
+	// Images lists container images by short name (the last path element of the repository).
 	Images []string `yaml:"images"`
 	// Files lists manifests taken from Go modules.
 	Files   []File  `yaml:"files"`
 	Patches []Patch `yaml:"patches"`
-	// CSIDriver marks the add-on as a storage driver and holds its capabilities, in the format of
-	// e2e.test --storage.testdriver.
+	// CSIDriver is set if the add-on is a storage driver. It holds the driver's capabilities in the
+	// format of "e2e.test --storage.testdriver".
 	CSIDriver map[string]any `yaml:"csiDriver"`
 
 	own []manifest

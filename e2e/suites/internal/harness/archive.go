@@ -18,9 +18,9 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 )
 
-// ProgramImage compiles the source of a main package, which may import only the standard library,
-// into an image named ref. It writes the image to dir in "docker save" format and returns the
-// archive's path.
+// ProgramImage compiles a main package and builds an image named ref from it. The source may import
+// only the standard library. ProgramImage writes the image to dir in "docker save" format and
+// returns the archive's path.
 func ProgramImage(ctx context.Context, dir, ref, source string) (string, error) {
 	bin, err := compile(ctx, dir, source)
 	if err != nil {

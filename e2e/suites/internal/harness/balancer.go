@@ -10,8 +10,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// BalancerTimeout is how long a LoadBalancer Service may take to get an address and respond. The
-// first one in a cluster also waits for MetalLB to start.
+// BalancerTimeout is how long a LoadBalancer Service may take to get an address and respond. It
+// includes the startup of MetalLB, which the cluster's first such Service triggers.
 const BalancerTimeout = 2 * time.Minute
 
 // Expose creates a LoadBalancer Service and returns it once it has an address.

@@ -70,8 +70,8 @@ func Given() *Cluster {
 	return c
 }
 
-// connect is like Connect, with a kubeconfig context ("" for the current one) and an optional
-// dialer.
+// connect implements Connect. An empty kubeContext selects the current context. The dialer may be
+// nil.
 func connect(k *Kluster, name, kubeContext string, dial func(ctx context.Context, network, address string) (net.Conn, error)) (*Cluster, error) {
 	cfg, err := RESTConfig(k.Kubeconfig, kubeContext)
 	if err != nil {
@@ -130,9 +130,10 @@ func (k *Kluster) Delete(ctx context.Context, name string) {
 	k.Must(ctx, "delete", name)
 }
 
-// Shared declares a cluster for the whole suite. Ginkgo's first parallel process creates the
-// cluster before the first spec and deletes it after the last. Logs are collected when a spec
-// fails. Call Shared once, at package level; the result is filled in before the specs run.
+// Shared declares a cluster that all specs in the suite share. Ginkgo's first parallel process
+// creates it before the first spec and deletes it after the last. Logs are collected when a spec
+// fails. Call Shared once, at package level. The returned Cluster is filled in before the specs
+// run.
 func Shared(kind string, createArgs ...string) *Cluster {
 	type address struct {
 		Bin, Kubeconfig, Name string

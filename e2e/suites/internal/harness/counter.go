@@ -21,7 +21,7 @@ import (
 const (
 	counterName = "counter"
 	counterKey  = "n"
-	// countEvery is the interval between writes, and countTimeout the timeout of each request.
+	// countEvery is the interval between writes. countTimeout limits each request.
 	countEvery   = 100 * time.Millisecond
 	countTimeout = 2 * time.Second
 )
@@ -35,10 +35,10 @@ type Counter struct {
 	reader kubernetes.Interface // has a longer request timeout
 
 	mu sync.Mutex
-	// total counts all writes, and now the writes since the last Mark.
+	// The "total" field counts all writes. The "now" field counts those since Mark was last called.
 	total, now Writes
 	last       int       // the last acknowledged value
-	at         time.Time // time of the last acknowledgement or Mark
+	at         time.Time // when a write was last acknowledged or Mark was last called
 	lost       []error
 	errs       map[string]int
 }
@@ -58,7 +58,7 @@ func (w Writes) String() string {
 }
 
 // StartCounter starts a Counter in a new namespace and returns once writes succeed. The Counter
-// stops with the spec, or with the Ordered container if called from BeforeAll.
+// stops when the spec ends. If started in BeforeAll, it stops when the Ordered container ends.
 func (c *Cluster) StartCounter(ctx context.Context) *Counter {
 	ginkgo.GinkgoHelper()
 	cfg := rest.CopyConfig(c.Config)
@@ -80,7 +80,7 @@ func (w *Counter) create(ctx context.Context) error {
 	return err
 }
 
-// repeatInBackground calls do ten times a second until the spec or Ordered container ends.
+// repeatInBackground calls do() ten times a second until the spec or Ordered container ends.
 func repeatInBackground(ctx context.Context, do func(context.Context)) {
 	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
 	var running sync.WaitGroup
@@ -88,7 +88,7 @@ func repeatInBackground(ctx context.Context, do func(context.Context)) {
 	ginkgo.DeferCleanup(func() { stop(); running.Wait() })
 }
 
-// Repeat calls do at the given interval until ctx is done.
+// Repeat calls the function at the given interval until ctx is done.
 func Repeat(ctx context.Context, every time.Duration, do func(context.Context)) {
 	tick := time.NewTicker(every)
 	defer tick.Stop()
@@ -121,7 +121,7 @@ func (w *Counter) count(ctx context.Context) {
 	switch {
 	case err == nil:
 		w.acknowledged(n + 1)
-	case apierrors.IsConflict(err): // an earlier write was stored after the read
+	case apierrors.IsConflict(err): // an earlier write took effect after this call read the value
 		w.failed(err, 0)
 	default:
 		w.failed(err, 1)
@@ -136,7 +136,7 @@ func numberOf(cm *corev1.ConfigMap) (int, error) {
 	return n, nil
 }
 
-// holds checks the stored value n. If n is below the acknowledged value, it records a lost write.
+// holds records a lost write if the stored value n is less than the acknowledged value.
 func (w *Counter) holds(n, acknowledged int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -169,7 +169,7 @@ func (w *Counter) lastNumber() int {
 	return w.last
 }
 
-// Mark starts a new measurement.
+// Mark starts a new measurement period for the statistics that Verify returns.
 func (w *Counter) Mark() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -202,7 +202,7 @@ func (w *Counter) Verify(ctx context.Context, about string) Writes {
 	return writes
 }
 
-// verify checks the stored number. The next write may already be in flight.
+// verify checks the stored number. It allows for one more write that may still be in flight.
 func (w *Counter) verify(ctx context.Context) (Writes, error) {
 	acknowledged := w.lastNumber()
 	cm, err := w.reader.CoreV1().ConfigMaps(w.ns).Get(ctx, counterName, metav1.GetOptions{})

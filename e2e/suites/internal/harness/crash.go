@@ -13,7 +13,7 @@ import (
 	"github.com/onsi/gomega"
 )
 
-// crashable builds hack/crashable, because the shipped binary has no test hooks.
+// crashable builds hack/crashable, a variant of kluster with test hooks that the real binary lacks.
 var crashable = sync.OnceValues(func() (string, error) {
 	root, err := moduleRoot()
 	if err != nil {
@@ -34,8 +34,8 @@ func (k *Kluster) InterruptedAt(step string) *Kluster { return k.hooked("CRASH_I
 // KilledAt returns a Kluster that is killed before the named step.
 func (k *Kluster) KilledAt(step string) *Kluster { return k.hooked("CRASH_KILL_AT=" + step) }
 
-// HeldAt returns a Kluster that pauses before the named step: it creates file and waits until the
-// file is removed.
+// HeldAt returns a Kluster that pauses before the named step. The process creates the given file
+// and resumes when the file is removed.
 func (k *Kluster) HeldAt(step, file string) *Kluster {
 	return k.hooked("CRASH_HOLD_AT=" + step).hooked("CRASH_HOLD_FILE=" + file)
 }

@@ -114,8 +114,8 @@ func (e *Engine) Inspect(ctx context.Context, id string) (Container, error) {
 	return c, nil
 }
 
-// Leftovers returns the remaining resources of a cluster, each as "container x", "network y" or
-// "volume z". Containers and networks are also matched by name, in case they have no label.
+// Leftovers lists a cluster's remaining resources as "container x", "network y" or "volume z". It
+// finds them by label. It also finds containers and networks by name, in case they have no label.
 func (e *Engine) Leftovers(ctx context.Context, cluster string) ([]string, error) {
 	var left []string
 	list, err := e.API.ContainerList(ctx, container.ListOptions{All: true})

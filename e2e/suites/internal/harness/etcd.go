@@ -50,8 +50,8 @@ func (c *Cluster) EtcdVoters(ctx context.Context, node string) (int, error) {
 	return voters, nil
 }
 
-// etcdctl runs etcdctl in a node's etcd static pod. It uses localhost because etcd listens on the
-// loopback address of the cluster's IP family.
+// etcdctl runs etcdctl in a node's etcd static pod. It connects to "localhost" because etcd listens
+// on 127.0.0.1 or ::1, depending on the cluster's IP family.
 func (c *Cluster) etcdctl(ctx context.Context, node string, into any, args ...string) error {
 	cmd := append([]string{
 		"etcdctl", "--endpoints=https://localhost:2379", "--cacert=" + etcdPKI + "ca.crt",

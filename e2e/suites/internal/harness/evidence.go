@@ -38,8 +38,8 @@ func EvidenceDir(title string) (string, error) {
 	return os.MkdirTemp(base, unsafeChars.ReplaceAllString(title, "-")+"-")
 }
 
-// gather exports the logs of this process's clusters to a new directory and returns its path. It
-// skips, with a message, any cluster that was deleted or is on another engine.
+// gather exports the logs of this process's clusters to a new directory and returns its path. If a
+// cluster was deleted or runs on another container engine, gather prints a message and skips it.
 func gather(ctx context.Context, title string) (string, error) {
 	dir, err := EvidenceDir(title)
 	if err != nil {

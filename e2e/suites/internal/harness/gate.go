@@ -22,8 +22,8 @@ import (
 // Enabled reports whether the integration suites should run.
 func Enabled() bool { return os.Getenv("KLUSTER_INTEGRATION") == "1" }
 
-// RunSuite runs the specs of the calling package, or skips them unless Enabled. An enabled suite
-// fails if the engine or the binary is missing.
+// RunSuite runs the specs of the calling package. It skips them if [Enabled] returns false.
+// Otherwise it fails if the container engine or the kluster binary is missing.
 func RunSuite(t *testing.T, name string) {
 	t.Helper()
 	if !Enabled() {
@@ -95,7 +95,7 @@ func Name(kind string) string {
 	return remember("it-" + kind + "-" + os.Getenv("KLUSTER_TEST_RUN") + hex.EncodeToString(b))
 }
 
-// remember adds a cluster name to names, unless it is already listed.
+// remember registers a cluster so that its logs are exported when a spec fails.
 func remember(name string) string {
 	names.Lock()
 	defer names.Unlock()

@@ -26,8 +26,8 @@ type Kluster struct {
 	Env []string
 }
 
-// New returns a Kluster whose kubeconfig is a new path in the spec's temporary directory. The file
-// does not exist yet.
+// New returns a Kluster with its own kubeconfig path in the spec's temporary directory. New does
+// not create the file.
 func New() *Kluster {
 	ginkgo.GinkgoHelper()
 	bin, err := Binary()
@@ -35,8 +35,8 @@ func New() *Kluster {
 	return &Kluster{Bin: bin, Kubeconfig: filepath.Join(ginkgo.GinkgoT().TempDir(), "kubeconfig")}
 }
 
-// Config writes a config file, which is removed after the spec, and returns the arguments that pass
-// it to kluster create.
+// Config writes a temporary config file and returns the "kluster create" arguments that select it.
+// The file is removed after the spec.
 func Config(text string) []string {
 	ginkgo.GinkgoHelper()
 	file := filepath.Join(ginkgo.GinkgoT().TempDir(), "cluster.yaml")
@@ -114,7 +114,7 @@ type Process struct {
 	began          time.Time
 }
 
-// Start starts kluster; Wait must be called.
+// Start starts kluster in the background. The caller must call Wait on the result.
 func (k *Kluster) Start(ctx context.Context, stdin io.Reader, args ...string) (*Process, error) {
 	p := &Process{cmd: exec.CommandContext(ctx, k.Bin, args...), began: time.Now()}
 	p.cmd.Env = append(append(os.Environ(), "KUBECONFIG="+k.Kubeconfig), k.Env...)

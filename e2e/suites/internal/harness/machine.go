@@ -22,14 +22,14 @@ import (
 )
 
 // Room is an isolated environment that simulates a separate host. It runs its own Docker daemon in
-// new network, mount and PID namespaces. Its only interfaces are loopback and those that the daemon
-// creates. Ending a room kills all its processes.
+// new network, mount and PID namespaces. Its only network interfaces are loopback and those that
+// the daemon creates. Room.End kills all of its processes.
 type Room struct {
 	// Dir holds the room's files. Paths are the same inside and outside the room.
 	Dir string
 	// API is a client for the room's engine.
 	API *client.Client
-	// Flags are additional flags for the next start of the engine.
+	// Flags holds extra dockerd flags. They take effect the next time the engine starts.
 	Flags []string
 
 	first  *exec.Cmd // init; all other processes die with it
@@ -40,7 +40,7 @@ type Room struct {
 // daemon is a dockerd process.
 type daemon struct {
 	ended chan struct{}
-	err   error // set before ended is closed
+	err   error // set before the "ended" channel is closed
 }
 
 // roomBinaries lists the host binaries that a Room requires.
@@ -102,8 +102,8 @@ func (r *Room) Open(ctx context.Context) {
 // EndTime is how long End waits for a Room's processes to exit.
 const EndTime = 30 * time.Second
 
-// End stops the init process, which makes the kernel SIGKILL all other processes in the room, and
-// waits for them to exit.
+// End stops the Room's init process and waits until all of its processes have exited. The kernel
+// kills the other processes when init exits.
 func (r *Room) End() {
 	if r.first == nil || r.first.ProcessState != nil {
 		return // never opened, or already ended
@@ -193,8 +193,8 @@ func (r *Room) Log() string {
 // Engine returns an Engine for the room.
 func (r *Room) Engine() *Engine { return &Engine{API: r.API} }
 
-// Kluster returns a Kluster that uses the room's engine and network. It gets the variables in env
-// ("K=V") instead of the host's environment.
+// Kluster returns a Kluster that uses the Room's container engine and network. Its environment
+// comes from env ("K=V" entries) and is not inherited from the host.
 func (r *Room) Kluster(bin string, env ...string) *Kluster {
 	ginkgo.GinkgoHelper()
 	// kluster stays in the host's PID namespace so that it can be interrupted.
@@ -220,8 +220,8 @@ func (r *Room) Dial(ctx context.Context, network, address string) (conn net.Conn
 	return conn, err
 }
 
-// Serve serves HTTP on the room's loopback interface until the spec or container ends. The
-// handler itself uses the host's network.
+// Serve serves HTTP on the Room's loopback interface until the spec or Ordered container ends.
+// Connections that the handler opens use the host's network.
 func (r *Room) Serve(ctx context.Context, h http.Handler) net.Addr {
 	ginkgo.GinkgoHelper()
 	var listener net.Listener
@@ -276,7 +276,6 @@ func (r *Room) unmount(ctx context.Context) {
 	run(ctx, "umount", r.Path("data"))
 }
 
-// run runs a command on the host.
 func run(ctx context.Context, args ...string) {
 	ginkgo.GinkgoHelper()
 	out, err := exec.CommandContext(ctx, args[0], args[1:]...).CombinedOutput()

@@ -7,13 +7,13 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// grace is a short termination grace period, so that pods that ignore SIGTERM do not delay a spec.
+// grace is the pods' termination grace period. It is short because some pods ignore SIGTERM.
 var grace int64 = 1
 
 // WebPort is the HTTP port of the Web container.
 const WebPort = 8080
 
-// Web returns a web server container that answers /hostname with its pod name and /clientip with
+// Web returns a web server container. GET /hostname returns the pod name, and GET /clientip returns
 // the caller's address and port.
 func Web(agnhost string) corev1.Container {
 	return corev1.Container{
@@ -30,7 +30,7 @@ func Command(image string, cmd ...string) corev1.Container {
 	return corev1.Container{Name: "c", Image: image, ImagePullPolicy: corev1.PullNever, Command: cmd}
 }
 
-// Idle returns a container that sleeps, as a target for exec.
+// Idle returns a container that only sleeps, so that specs can run commands in it.
 func Idle(busybox string) corev1.Container { return Command(busybox, "sleep", "86400") }
 
 // Pod returns a single-container pod with restartPolicy Never. It is pinned to node unless node is

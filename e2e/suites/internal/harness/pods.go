@@ -164,8 +164,8 @@ func (c *Cluster) DeletePod(ctx context.Context, ns, name string) {
 	}).WithTimeout(PodTimeout).Should(gomega.BeTrue(), "pod %s/%s should be deleted", ns, name)
 }
 
-// Logs returns the logs of a pod's only container. It retries because requests can fail with status
-// 500 when the API server drops its kubelet connections after a certificate renewal.
+// Logs returns the logs of a pod's only container. It retries because the API server drops its
+// kubelet connections after a certificate renewal, which can fail a request with status 500.
 func (c *Cluster) Logs(ctx context.Context, ns, pod string) string {
 	ginkgo.GinkgoHelper()
 	var logs []byte

@@ -17,7 +17,7 @@ type Pulse struct {
 }
 
 // Follow runs the given probe repeatedly, with a one-second timeout for each call. It stops when
-// the spec ends, or when the Ordered container ends if called from BeforeAll.
+// the spec ends. If called from BeforeAll, it stops when the Ordered container ends.
 func Follow(ctx context.Context, ask func(context.Context) error) *Pulse {
 	p := &Pulse{at: time.Now(), failures: map[string]int{}}
 	repeatInBackground(ctx, func(ctx context.Context) { p.beat(ctx, ask) })

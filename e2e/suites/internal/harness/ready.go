@@ -30,9 +30,9 @@ func NodeReady(n corev1.Node) corev1.NodeCondition {
 	return corev1.NodeCondition{}
 }
 
-// unready returns "" if a node is Ready and has reported so after the given time. Otherwise it
-// returns the reason. It also checks the not-ready and unreachable taints, which are removed
-// slightly after the node becomes Ready.
+// unready returns the reason why a node is not ready, or "" if it is ready. The node must have
+// reported Ready after the given time. It must also be free of the not-ready and unreachable
+// taints, which Kubernetes removes shortly after the node becomes Ready.
 func unready(n corev1.Node, since time.Time) string {
 	r := NodeReady(n)
 	since = since.Truncate(time.Second) // heartbeats have one-second precision

@@ -52,15 +52,15 @@ func (k *Kluster) LocalRegistry(ctx context.Context) Registry {
 type Upstream struct {
 	engine *Engine
 	id     string
-	// URL is the registry's address for containers. Address is its address for the host, such as
+	// Containers reach the registry at URL. The host reaches it at Address, for example
 	// "localhost:40123".
 	URL, Address string
 }
 
-// registryConfig is the config of the distribution registry.
+// registryConfig is the configuration file for the CNCF Distribution registry server.
 const registryConfig = `{"version": "0.1", "storage": {"filesystem": {"rootdirectory": "/srv"}}, "http": {"addr": ":5000"}}`
 
-// StartUpstream starts a registry from a node image.
+// StartUpstream starts a registry container, using a node image as the container's image.
 func (e *Engine) StartUpstream(ctx context.Context, name, nodeImage string) *Upstream {
 	ginkgo.GinkgoHelper()
 	created, err := e.API.ContainerCreate(ctx, &container.Config{
@@ -91,8 +91,8 @@ func (u *Upstream) Remove(ctx context.Context) error {
 	return err
 }
 
-// PushProgram builds an image that prints text and pushes it through the engine to a registry on
-// the host, like "docker push".
+// PushProgram builds an image that prints the given text. It then has the container engine push the
+// image to a registry on the host, as "docker push" does.
 func (e *Engine) PushProgram(ctx context.Context, ref, text string) {
 	ginkgo.GinkgoHelper()
 	archive, err := ProgramImage(ctx, ginkgo.GinkgoT().TempDir(), ref, fmt.Sprintf("package main\n\nfunc main() { print(%q) }\n", text))

@@ -23,15 +23,16 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// Secret is a value that must not leak. A text leaks the secret if it contains one of the strings
-// in Forms or matches the pattern in Like.
+// Secret is a value that must not leak. A text leaks the secret if it contains a string from the
+// Forms field or matches the regular expression in the Like field.
 type Secret struct {
 	Name  string
 	Forms []string
 	Like  *regexp.Regexp
 }
 
-// Planted holds one fake secret per entry in secretPatterns, to check that the search finds them.
+// Planted holds a fake secret for each entry in secretPatterns. Specs use the fakes to check that
+// the leak search works.
 var Planted = []Place{
 	{"a service account token", "eyJhbGciOiJSUzI1NiIsImtpZCI6InBsYW50ZWQifQ.eyJpc3MiOiJwbGFudGVkIiwic3ViIjoicGxhbnRlZCJ9.cGxhbnRlZC1wbGFudGVkLXBsYW50ZWQ"},
 	{"registry credentials", `{"auths":{"planted.example":{"auth":"cGxhbnRlZDpwbGFudGVk"}}}`},
@@ -44,10 +45,10 @@ func (s Secret) in(text string) bool {
 		s.Like != nil && s.Like.MatchString(text)
 }
 
-// secretPatterns lists secrets that can only be matched by pattern, because the cluster creates
-// them at any time or the user supplies them.
+// secretPatterns matches secrets whose values are not known in advance, because the cluster can
+// create them at any time or the user supplies them.
 var secretPatterns = []Secret{
-	// A JWT: header, claims and signature. The first two are encoded JSON.
+	// A JWT consists of a header, claims and a signature. The first two are base64-encoded JSON.
 	{Name: "a service account token", Like: regexp.MustCompile(`\beyJ[A-Za-z0-9_-]{10,}\.eyJ[A-Za-z0-9_-]{10,}\.[A-Za-z0-9_-]{20,}`)},
 	// Match the format of Docker's config.json, even when it is escaped inside other JSON.
 	{Name: "registry credentials", Like: regexp.MustCompile(`\\?"(?:auth|identitytoken|registrytoken)\\?":\s*\\?"[A-Za-z0-9+/=_.-]{8,}\\?"`)},
@@ -57,7 +58,7 @@ var secretPatterns = []Secret{
 // Place is a named text to search for leaked secrets.
 type Place struct{ Name, Text string }
 
-// keyFiles prints every key file on a node, each preceded by a line with its name.
+// keyFiles is a shell command that prints the name and contents of every key file on a node.
 const keyFiles = `find /etc/kubernetes /etc/kluster/apiserver /var/lib/kubelet/pki -type f \
 	\( -name '*.key' -o -name '*.conf' -o -name '*.pem' -o -name encryption.yaml \) -printf '\n@@ %p\n' -exec cat {} \; 2>/dev/null; true`
 
@@ -86,7 +87,7 @@ func (c *Cluster) Secrets(ctx context.Context, e *Engine) []Secret {
 	return append(found, secretPatterns...)
 }
 
-// secretsIn returns the searchable forms of each secret in a file.
+// secretsIn finds the secrets in a file's text. For each, it returns the strings to search for.
 func secretsIn(text string) [][]string {
 	var all [][]string
 	for _, m := range keyData.FindAllStringSubmatch(text, -1) {
@@ -98,7 +99,7 @@ func secretsIn(text string) [][]string {
 		lines := strings.Fields(m[2])
 		line := lines[len(lines)/2]
 		if m[1] == "EC " {
-			line = lines[0] // the remaining lines hold the public key
+			line = lines[0] // in an EC key, only the first line is secret; the rest is the public key
 		}
 		// A kubeconfig holds the whole PEM block in base64. Skip the prefix that all keys share.
 		whole := base64.StdEncoding.EncodeToString([]byte(m[0]))
@@ -123,7 +124,7 @@ func (c *Cluster) machines(ctx context.Context, e *Engine) []string {
 	return names
 }
 
-// nodePlaces holds commands that print the data exposed on a node, to its processes or in its logs.
+// nodePlaces holds shell commands that print the places on a node where a secret could leak.
 var nodePlaces = map[string]string{
 	"arguments":    `for p in /proc/[0-9]*; do tr '\0' ' ' < $p/cmdline; echo; done 2>/dev/null; true`,
 	"environments": `for p in /proc/[0-9]*; do tr '\0' '\n' < $p/environ; done 2>/dev/null; true`,
