@@ -42,9 +42,9 @@ type Options struct {
 	CacheDir string
 	// Log, if not nil, receives progress messages for long operations, one line per step.
 	Log io.Writer
-	// Provider is "docker" or "kubernetes". The kubernetes provider runs nodes as pods in the
-	// cluster selected by the kubeconfig context HostContext. Both fields have the same defaults as
-	// the corresponding command-line flags.
+	// Provider is "docker" or "kubernetes". The kubernetes provider runs nodes as pods in an existing
+	// cluster, and HostContext is that cluster's kubeconfig context. Both fields have the same
+	// defaults as the corresponding command-line flags.
 	Provider, HostContext string
 }
 
@@ -82,9 +82,9 @@ func Connect(ctx context.Context, opt Options) (*Engine, error) {
 	return e, nil
 }
 
-// undoOverdue undoes expired faults, as every CLI command does. A background process normally
-// undoes a fault, but that process may have died. Errors and timeouts are only logged, because they
-// may be unrelated to the caller's work.
+// undoOverdue undoes expired faults, as every CLI command does, in case the background process that
+// normally undoes them has died. Errors and timeouts are only logged, because they may be unrelated
+// to the caller's work.
 func undoOverdue(ctx context.Context, undo func(context.Context) error, log io.Writer) {
 	ctx, cancel := context.WithTimeoutCause(ctx, faultspec.OverdueTimeout, fmt.Errorf("timed out after %v", faultspec.OverdueTimeout))
 	defer cancel()
@@ -109,8 +109,8 @@ type CreateOptions struct {
 	// Nodes is the total number of nodes; a cluster of three or more gets three control planes.
 	// Alternatively, set ControlPlanes and Workers to give the count per role.
 	Nodes, ControlPlanes, Workers int
-	// Image is a node image in the container engine. If it is empty, the image for
-	// KubernetesVersion is used, and built if necessary.
+	// Image is a node image in the container engine. If it is empty, Create uses the image for
+	// KubernetesVersion and builds that image if necessary.
 	Image, KubernetesVersion string
 	// Runtime and OCIRuntime select the container runtime and OCI runtime for all nodes.
 	Runtime, OCIRuntime string
@@ -121,10 +121,10 @@ type CreateOptions struct {
 	KubeadmDefaults bool
 	Addons          []string
 
-	// From is a snapshot to restore: a name, a file or REGISTRY/REPOSITORY:TAG. The snapshot's
-	// configuration is used unless Config or ConfigFile is set, and Create also waits for the
-	// restored pods. An encrypted file requires Identity (the path to an age identity file) or
-	// Passphrase. NewCA replaces the snapshot's CAs.
+	// From is a snapshot to restore: a name, a file or REGISTRY/REPOSITORY:TAG. Create uses the
+	// snapshot's configuration unless Config or ConfigFile is set, and waits for the restored pods. An
+	// encrypted file requires Identity (the path to an age identity file) or Passphrase. If NewCA is
+	// set, the cluster gets new CAs instead of the snapshot's.
 	From, Identity, Passphrase string
 	NewCA                      bool
 
@@ -207,7 +207,6 @@ func (o CreateOptions) resolve(ctx context.Context, from *snapshotfmt.Snapshot) 
 	return clusterconfig.Parse("Config", text, flags, options)
 }
 
-// ptrIfSet returns a pointer to v, or nil if v is the zero value.
 func ptrIfSet[T comparable](v T) *T {
 	var zero T
 	if v == zero {

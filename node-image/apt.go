@@ -13,9 +13,9 @@ import (
 // AptSource is a package source configured in apt.
 type AptSource struct{ URI, Suite, Component, Origin string }
 
-// Mirrors returns mmdebstrap source lines that fetch suite from the host's Debian mirrors, even if
-// the host runs another Debian release. The host's other sources are ignored. The result is empty
-// if the host has no Debian mirror.
+// Mirrors returns mmdebstrap source lines for the given Debian suite, using the host's Debian
+// mirrors. The host itself may run a different release. Non-Debian sources are ignored, so the
+// result is empty if the host has no Debian mirror.
 func (e Env) Mirrors(ctx context.Context, suite string) ([]string, error) {
 	list := e.Sources
 	if list == nil {
@@ -25,8 +25,8 @@ func (e Env) Mirrors(ctx context.Context, suite string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	// apt knows a source's origin only after "apt-get update". If the host runs Debian and no
-	// source has Debian as its origin yet, treat the sources without an origin as Debian mirrors.
+	// apt knows a source's origin only after "apt-get update". If no source is known to be from Debian
+	// but the host runs Debian, assume that sources of unknown origin are Debian mirrors.
 	origin := debian
 	if e.isDebian() && !slices.ContainsFunc(sources, func(s AptSource) bool { return s.Origin == debian }) {
 		origin = ""
@@ -66,8 +66,8 @@ const debian = "Debian"
 // debianReleases are the suite names that a Debian host's sources may use.
 var debianReleases = []string{"bookworm", "trixie", "forky", "sid", "stable", "oldstable", "testing", "unstable"}
 
-// configuredSources queries apt, which parses both source file formats. It returns nil if apt is
-// not installed.
+// configuredSources returns the host's package sources, or nil if apt is not installed. It asks
+// apt, because sources can be written in two file formats.
 func configuredSources(ctx context.Context) ([]AptSource, error) {
 	if _, err := exec.LookPath("apt-get"); err != nil {
 		return nil, nil

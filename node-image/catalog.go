@@ -26,8 +26,8 @@ func parseCatalog(data []byte) (*Catalog, error) {
 	return c, nil
 }
 
-// VersionOf returns the version of the named module graph or version table entry that goes with
-// Kubernetes version k.
+// VersionOf returns the version of a dependency to use with Kubernetes version k. name is a module
+// graph or an entry of the version table.
 func (c *Catalog) VersionOf(name string, k KubernetesVersion) string {
 	switch g := c.Graph(name); {
 	case g != nil && g.Staging:
@@ -61,7 +61,6 @@ func (c *Catalog) Release(name string) *Release {
 	return named(c.Releases, name, func(r Release) string { return r.Name })
 }
 
-// named returns the element with the given name, or nil.
 func named[T any](list []T, name string, of func(T) string) *T {
 	if i := slices.IndexFunc(list, func(x T) bool { return of(x) == name }); i >= 0 {
 		return &list[i]
@@ -73,7 +72,7 @@ func named[T any](list []T, name string, of func(T) string) *T {
 // store layer, because building that layer requires the runtimes.
 var RuntimeLayers = []string{"runc", "containerd", "docker", "cri-o"}
 
-// HelperLayers lists the layers whose runtime binaries are not needed to build an image store.
+// HelperLayers lists the layers of runtime helpers, which are not needed to build an image store.
 var HelperLayers = []string{"conmon", "crun", "runsc", "kata"}
 
 // ProgramLayers lists the layers stacked above the image store. The layers that change most often

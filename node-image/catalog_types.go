@@ -25,7 +25,7 @@ type Catalog struct {
 	ImageDigests map[string]string `yaml:"imageDigests"`
 }
 
-// Graph is a module graph: a go.mod and the packages that one "go build" run compiles with it.
+// Graph is a module graph: a go.mod and the packages that are compiled with it in one "go build".
 type Graph struct {
 	Name    string   `yaml:"name"`
 	Version string   `yaml:"version"` // "" to use the Kubernetes version table
@@ -40,8 +40,8 @@ type Graph struct {
 	Own []string `yaml:"own"`
 	// Kluster marks a graph that is based on kluster's own go.mod.
 	Kluster bool `yaml:"kluster"`
-	// Staging marks a graph whose version is the Kubernetes version. Where the graph requires a
-	// k8s.io staging module at v0.0.0, v0.MINOR.PATCH is used instead.
+	// Staging marks a graph that is versioned like Kubernetes. Its k8s.io staging modules are required
+	// at v0.0.0, so the build substitutes v0.MINOR.PATCH.
 	Staging bool `yaml:"staging"`
 	// Differs describes how the build differs from upstream's, if it does.
 	Differs string `yaml:"differs"`
@@ -72,8 +72,8 @@ type CRITable struct {
 	Release string `yaml:"release"`
 	// Registries are the registry hosts from which the tests pull their images.
 	Registries []string `yaml:"registries"`
-	// Images are the images that the tests pull. Each entry must set the StandIn field and leave
-	// the Conformance and Pulled fields unset.
+	// Images are the images that the tests pull. Each entry must set StandIn, and must not set
+	// Conformance or Pulled.
 	Images []ContainerImage `yaml:"images"`
 }
 
@@ -85,8 +85,8 @@ type SuiteTable struct {
 	// Specs is the path of the conformance spec list in the graph's first module.
 	Specs    string      `yaml:"specs"`
 	Programs []Component `yaml:"programs"`
-	// Downloads lists the files to use instead of the Test and Specs fields when the suite comes
-	// from an upstream release.
+	// Downloads lists the files to download if the suite comes from an upstream release. They replace
+	// the files named by the Test and Specs fields.
 	Downloads []Component   `yaml:"downloads"`
 	Estimate  time.Duration `yaml:"estimate"` // expected time to compile Test
 }
@@ -112,22 +112,23 @@ type Component struct {
 	// Runtimes lists the container runtimes that need the component. Empty means all nodes need it.
 	Runtimes []string `yaml:"runtimes"`
 	Release  string   `yaml:"release"` // Release.Name of the upstream download
-	// Version names an entry of the Kubernetes version table to use instead of the graph's version.
+	// Version, if set, names the entry of the Kubernetes version table that gives the component's
+	// version. By default, the component has the graph's version.
 	Version string `yaml:"version"`
 	Target  string `yaml:"target"` // path in the node; "" if only in container images
 	Layer   string `yaml:"layer"`  // node image layer that holds Target
 	// OnDemand marks a component that is included only if Spec.Extra lists its layer.
 	OnDemand bool `yaml:"onDemand"`
-	// Shared stores the binary in a per-layer directory that nodes can share. The Target path then
-	// becomes a symlink to the binary. Do not set Shared for files that other software overwrites.
+	// Shared, if true, stores the binary in a per-layer directory that nodes can share, and makes
+	// Target a symlink to it. Do not set Shared for files that other software overwrites.
 	Shared bool `yaml:"shared"`
 }
 
 // Release describes where upstream publishes binaries.
 type Release struct {
 	Name string `yaml:"name"`
-	// Version, if set, is downloaded instead of the components' own version. Set it as long as
-	// their own version has no pinned checksum.
+	// Version, if set, is the version to download, overriding the version of the components. Set it
+	// while no checksum is pinned for the components' version.
 	Version string `yaml:"version"`
 	// URL is the download URL; {name} expands to the component's name.
 	URL string `yaml:"url"`
@@ -149,8 +150,8 @@ type Release struct {
 	Fingerprints []string `yaml:"fingerprints"`
 	// Member is the binary's path inside the archive at URL (.tar.gz or .tar.zst).
 	Member string `yaml:"member"`
-	// Required makes the build fail if the download cannot be verified. By default, the component
-	// is compiled from source instead.
+	// Required, if true, fails the build when the download cannot be verified. By default, the
+	// component is compiled from source instead.
 	Required bool `yaml:"required"`
 }
 
@@ -179,8 +180,8 @@ type ContainerImage struct {
 	Ref string `yaml:"ref"`
 	// Own marks kluster's own images, which have no upstream.
 	Own bool `yaml:"own" json:"-"`
-	// Upstream is the image reference to pull. It is set in a recipe if the image is pulled instead
-	// of built. Digest is the pinned digest of that image, if any.
+	// Upstream is the image reference to pull. A recipe sets it only for images that are pulled
+	// instead of built. Digest is the pinned digest of that image, if any.
 	Upstream string `yaml:"-" json:",omitempty"`
 	Digest   string `yaml:"-" json:",omitempty"`
 	// OnDemand marks an image that is never preloaded. Instead, it is loaded into a cluster along
@@ -189,7 +190,7 @@ type ContainerImage struct {
 	// Conformance is UsedAlso or UsedOnly if the Kubernetes conformance tests use the image, and ""
 	// otherwise.
 	Conformance string `yaml:"conformance" json:"-"`
-	// StandIn describes how the source build of a test image differs from upstream's image.
+	// StandIn describes how a test image built from source differs from upstream's image.
 	StandIn string `yaml:"standIn" json:"-"`
 	// Pulled is set if a conformance test pulls the image even when the node already has it.
 	Pulled bool `yaml:"pulled" json:"-"`
@@ -201,9 +202,9 @@ type ContainerImage struct {
 	// From names the base image, which supplies layers and configuration. It must be listed earlier
 	// in the catalog.
 	From string `yaml:"from" json:",omitempty"`
-	// Root names the root file system that the image is based on. If Extract is set, the image
-	// copies files from that file system instead. If Root is empty, the image starts with a minimal
-	// skeleton.
+	// Root names the root file system that the image is based on. If Extract is set, the image only
+	// copies files from that file system. If Root is empty, the image starts with a few minimal system
+	// files.
 	Root       string            `yaml:"root"`
 	Extract    []ImageCopy       `yaml:"extract"`
 	Dirs       []string          `yaml:"dirs"`
@@ -279,8 +280,8 @@ func (c *ContainerImage) Bare() bool {
 	return len(c.Dirs)+len(c.Files)+len(c.Extract)+len(c.Append)+len(c.Links) == 0
 }
 
-// Content returns a copy of c with only the fields that determine the image's own layer. Images
-// with equal content share that layer.
+// Content returns a copy of c with only the fields that determine the image's own layer. Images for
+// which Content is equal share that layer.
 func (c *ContainerImage) Content() ContainerImage {
 	return ContainerImage{Root: c.Root, From: c.From, Dirs: c.Dirs, Files: c.Files, Extract: c.Extract, Append: c.Append, Links: c.Links}
 }

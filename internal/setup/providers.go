@@ -40,12 +40,12 @@ func (t Target) InHostCluster() (bool, error) {
 	return chosen == kubernetes.Name || t.HostContext != "", nil
 }
 
-// builderTimeout is the timeout for connecting to the local container engine when the target is a
-// host cluster. It is short because most commands do not need the engine.
+// builderTimeout limits the wait for the local container engine when nodes run in a host cluster.
+// The timeout is short because most commands do not need the engine in that case.
 const builderTimeout = 5 * time.Second
 
-// Connect returns the provider for the target. It calls engine to connect to the local container
-// engine.
+// Connect returns the provider for the target. The engine argument is the function that connects to
+// the local container engine.
 func (t Target) Connect(ctx context.Context, to status.Reporter, engine func(context.Context) (provider.Provider, error)) (provider.Provider, error) {
 	pods, err := t.InHostCluster()
 	if err != nil {
@@ -57,6 +57,6 @@ func (t Target) Connect(ctx context.Context, to status.Reporter, engine func(con
 	opt := kubernetes.Options{Context: t.HostContext, Credentials: docker.Credentials, Published: Images(), Reporter: to}
 	brief, cancel := context.WithTimeout(ctx, builderTimeout)
 	defer cancel()
-	opt.Builder, _ = engine(brief) // commands that need the builder report that it is missing
+	opt.Builder, _ = engine(brief) // on error, commands that need a builder report it later
 	return connect(ctx, func(ctx context.Context) (provider.Provider, error) { return kubernetes.New(ctx, opt) })
 }

@@ -67,8 +67,7 @@ const binaryName = "kluster"
 // images.
 const imagesVariable = "KLUSTER_IMAGES"
 
-// images is the default repository. Release builds set it with -ldflags -X; it is empty in other
-// builds.
+// images is the default repository of node images. Only release builds set it, with -ldflags -X.
 var images string
 
 // Images returns the repository of published node images, or "" if there is none.
@@ -79,8 +78,8 @@ func Images() string {
 	return images
 }
 
-// Binary returns the absolute path of the kluster binary in PATH, or "" if it is not found. The
-// current process may be another binary that uses the Go API.
+// Binary returns the absolute path of the kluster binary in PATH, or "" if it is not found. It
+// searches PATH because the current process may be another binary that uses the Go API.
 func Binary() (string, error) {
 	found, err := exec.LookPath(binaryName)
 	if err != nil {
@@ -116,10 +115,9 @@ func Config() (clusterconfig.Options, error) {
 	}, nil
 }
 
-// maxFileSize is far larger than any certificate bundle.
+// maxFileSize is the limit for readLimited. It is far larger than any certificate bundle.
 const maxFileSize = 4 << 20
 
-// readLimited reads a file of at most maxFileSize bytes.
 func readLimited(path string) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {

@@ -42,7 +42,6 @@ func (s *saver) capture(ctx context.Context, step status.Step) (err error) {
 	})
 }
 
-// parallelCopies limits the number of concurrent copies.
 const parallelCopies = 4
 
 // findEtcdMember returns a control plane whose etcd member has quorum.

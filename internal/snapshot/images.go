@@ -29,7 +29,7 @@ type imageOnNode struct {
 	runtime cri.Runtime
 }
 
-// saveImages saves the images that were added on top of the node image, reading each from one node.
+// saveImages saves the container images that were not preloaded. Each is read from a single node.
 func (s *saver) saveImages(ctx context.Context, step status.Step) error {
 	found := make([][]imageOnNode, len(s.running))
 	group, groupCtx := errgroup.WithContext(ctx)
@@ -82,9 +82,9 @@ func (s *saver) addedImages(ctx context.Context, n cluster.Member) ([]imageOnNod
 	return all, nil
 }
 
-// preloadedOn returns a function that reports whether an image is preloaded on new nodes under a
-// given tag. The function compares image IDs where possible, because users can load their own image
-// over a preloaded tag.
+// preloadedOn returns a function that reports whether new nodes already have a given image under a
+// given tag. The function compares image IDs where possible, because a user may have loaded a
+// different image under a preloaded tag.
 func (s *saver) preloadedOn(ctx context.Context, n cluster.Member, runtime cri.Runtime) (func(tag, id string) bool, error) {
 	manifest, err := nodeimages.ManifestOf(provider.Image{Labels: n.Labels})
 	if err != nil {
@@ -105,8 +105,8 @@ func (s *saver) preloadedOn(ctx context.Context, n cluster.Member, runtime cri.R
 	}, err
 }
 
-// distinct merges the images by ID and sorts them. If a name refers to different images on
-// different nodes, the first image keeps it.
+// distinct merges images with the same ID and sorts the result. If nodes use the same name for
+// different images, only the first image keeps the name.
 func distinct(all []imageOnNode, step status.Step) []imageOnNode {
 	owners, byID := map[string]imageOnNode{}, map[string]imageOnNode{}
 	for _, img := range all {
@@ -132,8 +132,8 @@ func distinct(all []imageOnNode, step status.Step) []imageOnNode {
 	})
 }
 
-// storedLayers returns the layers that are already in the store. Each layer has two keys: its chain
-// ID on the original node, and its chain ID after a restore.
+// storedLayers returns the layers that are already in the store. Each layer appears under two keys:
+// its chain ID on the original node, and its chain ID after a restore.
 func (s *saver) storedLayers() map[string]snapshotfmt.Layer {
 	known := map[string]snapshotfmt.Layer{}
 	if s.store == nil {

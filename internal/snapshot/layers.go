@@ -94,7 +94,7 @@ func toLayer(w io.Writer, r io.Reader) error {
 }
 
 // layerEntries converts an overlayfs file to OCI layer entries. overlayfs marks a deleted file with
-// a 0:0 device and an opaque directory with an xattr; OCI uses whiteout files for both.
+// a 0:0 device and an opaque directory with an xattr. OCI uses whiteout files for both.
 func layerEntries(h *tar.Header, whiteouts sets.Set[string]) []*tar.Header {
 	const attribute = "SCHILY.xattr."
 	if h.Name = path.Clean(h.Name); h.Typeflag == tar.TypeLink {

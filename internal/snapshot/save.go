@@ -20,20 +20,19 @@ import (
 // SaveOptions configures Save.
 type SaveOptions struct {
 	Cluster, Name string
-	// To is a file or REGISTRY/REPOSITORY:TAG. If it is empty, the snapshot is stored in the
-	// container engine.
+	// To is the destination: a file or REGISTRY/REPOSITORY:TAG. If it is empty, the snapshot is stored
+	// in the container engine.
 	To string
-	// Volumes includes the data of local volumes.
+	// Volumes specifies whether to save the data of local volumes.
 	Volumes bool
-	// Recipients are the keys to encrypt the file for.
+	// Recipients are the keys with which the file is encrypted.
 	Recipients []snapshotfmt.Recipient
-	// Broken makes Save save as much as possible, even if nodes are down or etcd has no quorum.
+	// Broken allows a partial snapshot if nodes are down or etcd has no quorum.
 	Broken bool
 	// Quiet suppresses progress output.
 	Quiet bool
 }
 
-// saver holds the state of a Save call.
 type saver struct {
 	*cluster.Env
 	opt     SaveOptions
@@ -56,8 +55,8 @@ var savePlan = []steps.Step[*saver]{
 	{Name: "cluster", Title: "Checking the cluster", Run: steps.Quiet((*saver).findCluster)},
 	{Name: "destination", Title: "Checking the destination", Run: steps.Quiet((*saver).openDestination)},
 	{Name: "keys and configuration", Title: "Reading keys and configuration", Run: steps.Quiet((*saver).readSetup)},
-	// This step runs alone and before the images are saved, so that the state is captured early and
-	// pods are frozen only briefly.
+	// Run this step alone and before saving the images. That captures the state early and keeps the
+	// pod freeze short.
 	{Name: "etcd and volumes", Title: "Copying etcd and volumes", Run: (*saver).capture},
 	{Name: "compressing", Title: "Compressing", Run: steps.Quiet((*saver).packCapture)},
 	{Name: "container images", Title: "Saving container images", After: []string{"etcd and volumes"}, Run: (*saver).saveImages},

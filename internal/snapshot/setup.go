@@ -55,8 +55,8 @@ func (s *saver) readKeys(ctx context.Context, from provider.Node) error {
 	return err
 }
 
-// recordNodes updates the recorded configuration for nodes that were added, removed, swapped or
-// upgraded since creation.
+// recordNodes updates the recorded configuration to match the current nodes. Nodes may have been
+// added, removed, swapped or upgraded since the cluster was created.
 func (s *saver) recordNodes(ctx context.Context) {
 	was, is := s.setup.Config, &s.setup.Config
 	upgraded := was.Cluster.KubernetesVersion != s.facts.Kubernetes

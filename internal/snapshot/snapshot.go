@@ -1,4 +1,5 @@
-// Package snapshot saves, lists, opens and deletes cluster snapshots. Package create restores them.
+// Package snapshot saves, lists, opens and deletes cluster snapshots. To restore one, see package
+// create.
 package snapshot
 
 import (
@@ -16,8 +17,8 @@ import (
 // Info describes a snapshot.
 type Info struct {
 	snapshotfmt.Content
-	// Bytes is the total size of the layers. AddedBytes is the size of the layers that the
-	// destination did not already have; only Save sets it.
+	// Bytes is the total size of the layers. AddedBytes, which only [Save] sets, is the size of the
+	// layers that were new to the destination.
 	Bytes      int64 `json:"bytes"`
 	AddedBytes int64 `json:"addedBytes,omitempty"`
 }

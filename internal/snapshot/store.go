@@ -60,12 +60,12 @@ func findStore(ctx context.Context, env *cluster.Env) (*store, error) {
 	return openStore(ctx, env, image)
 }
 
-// openStore opens the store, creating it if necessary. Any node image works for the helper.
+// openStore opens the store, creating it if necessary. The helper container can use any node image.
 func openStore(ctx context.Context, env *cluster.Env, image string) (*store, error) {
 	if err := provider.Lacks(env.Provider.Abilities().Volumes); err != nil {
 		return nil, err
 	}
-	// Ignore cancellation: cleanup needs an open store to decide whether the volume can be removed.
+	// Ignore cancellation, because cleanup must open the store to see if the volume can be removed.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
 	defer cancel()
 	helper, err := nodeimages.NewHelper(ctx, env, provider.NodeSpec{
@@ -97,7 +97,7 @@ func (s *store) update(ctx context.Context, args ...string) error {
 	s.snapshots = nil
 	for line := range bytes.Lines(out.Bytes()) {
 		var c snapshotfmt.Content
-		_ = json.Unmarshal(line, &c) // a snapshot in a newer format can still be listed and deleted
+		_ = json.Unmarshal(line, &c) // ignore errors, so that newer formats can be listed and deleted
 		s.snapshots = append(s.snapshots, c)
 	}
 	slices.SortFunc(s.snapshots, func(a, b snapshotfmt.Content) int { return strings.Compare(a.Name, b.Name) })

@@ -113,15 +113,14 @@ func (n *node) checkVersion(catalog *nodeimage.Catalog, clusterVersion string) e
 	return &cluster.InputError{Err: err}
 }
 
-// minor returns the minor number of a Kubernetes version.
 func minor(version string) (n int) {
 	_, _ = fmt.Sscanf(version, "v1.%d", &n)
 	return n
 }
 
-// checkDrainable returns an error if a node cannot be taken out of service. If a killed upgrade
-// left a node half-upgraded, that node and all later nodes are not checked: it may be in any state,
-// and the other nodes depend on it.
+// checkDrainable returns an error if a node cannot be drained. It stops checking at a node that a
+// killed upgrade left half-upgraded, because that node may be in any state and the remaining nodes
+// depend on it.
 func checkDrainable(ctx context.Context, nodes []*node) (err error) {
 	for _, n := range nodes {
 		if n.halfUpgraded, err = n.Left(ctx); err != nil {

@@ -22,12 +22,12 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// node is the state of upgrading one node.
+// node holds the state of one node's upgrade.
 type node struct {
 	*drain.Node
 	opt          Options
 	holds        nodespec.Manifest
-	from         string // the kubelet version, which on a worker may be older than the cluster's
+	from         string // current kubelet version; a worker's may be older than the cluster's
 	balancers    []provider.Node
 	first        bool // whether this node's kubeadm upgrades the cluster-wide configuration
 	halfUpgraded bool // left half-upgraded by a killed upgrade or a failed rollback
@@ -35,8 +35,8 @@ type node struct {
 	started      time.Time // when the kubelet was last restarted
 }
 
-// due reports whether the node still needs upgrading. It relies on the node's manifest, which an
-// upgrade writes last.
+// due reports whether the node still needs upgrading. The node's manifest is a reliable indicator,
+// because an upgrade writes it last.
 func (n *node) due() bool { return n.holds.Kubernetes != n.opt.To || n.from != n.opt.To }
 
 func plan() []steps.Step[*node] {
@@ -59,12 +59,12 @@ func plan() []steps.Step[*node] {
 	}
 }
 
-// rollbackTimeout is long because kubeadm waits for each static pod.
+// rollbackTimeout limits a rollback. It is long because kubeadm waits for each static pod.
 const rollbackTimeout = 10 * time.Minute
 
-// run upgrades the node. On failure, it rolls back only if the node is the first control plane of
-// an HA cluster. For later nodes, the cluster-wide configuration already has the new version. With
-// a single control plane, kubeadm has no working API server to use for a rollback.
+// run upgrades the node. After a failure, only the first control plane of an HA cluster is rolled
+// back. Later nodes are not, because the cluster-wide configuration already has the new version. A
+// single control plane is not, because kubeadm needs a working API server for a rollback.
 func (n *node) run(ctx context.Context) (err error) {
 	whole := n.Reporter.Step("Upgrading "+n.Machine.Name+" to "+n.opt.To, 0)
 	defer func() { whole.End(err) }()
@@ -106,8 +106,8 @@ func (n *node) isHAControlPlane() bool {
 	})
 }
 
-// leaveBalancer removes the node from the load balancer. While kubeadm restarts the node's etcd,
-// its API server accepts requests but does not answer them.
+// leaveBalancer removes the node from the load balancer, because the node's API server accepts
+// requests without answering them while kubeadm restarts the local etcd.
 func (n *node) leaveBalancer(ctx context.Context) error {
 	return n.balance(ctx, func(s loadbalancer.Backend) bool { return s.Name == n.Machine.Name })
 }
@@ -125,9 +125,9 @@ func (n *node) balance(ctx context.Context, leftOut func(loadbalancer.Backend) b
 	return n.SendClientsTo(ctx, n.balancers, slices.DeleteFunc(cluster.APIServersOf(members), leftOut))
 }
 
-// useAnyAPIServer points the kubelet at all API servers while kubeadm restarts the local etcd and
-// API server. Otherwise the kubelet would wait for the local server before starting any static pod.
-// kubeadm reverts this change.
+// useAnyAPIServer lets the kubelet use any API server while kubeadm restarts the local etcd and API
+// server. Otherwise the kubelet would not start any static pod until the local API server is back.
+// kubeadm later reverts this change.
 func (n *node) useAnyAPIServer(ctx context.Context) error {
 	nodeConf, err := n.NodeConf(ctx, n.Machine)
 	if err != nil {
@@ -190,7 +190,7 @@ func (n *node) setFeatureGates(ctx context.Context, version string) error {
 	if err := n.PutFiles(ctx, n.Machine, nodespec.File{Path: nodespec.RuntimeDropIn, Mode: 0o644, Data: text}); err != nil {
 		return err
 	}
-	// A node that had no drop-in files also lacks the --config-dir flag.
+	// Add the --config-dir flag, which is missing on nodes that had no drop-in files.
 	return n.Do(ctx, "sed", "-i", `/--config-dir=/! s|"$| --config-dir=`+nodespec.KubeletDropIns+`"|`, "/var/lib/kubelet/kubeadm-flags.env")
 }
 
@@ -214,8 +214,8 @@ func (n *node) rollBack(ctx context.Context) error {
 	if err := nodeparts.Restore(ctx, n.Env, n.Machine); err != nil {
 		return err
 	}
-	// kubeadm needs a running kubelet to start the static pods. It also rewrites the kubelet's
-	// configuration, hence the second restart.
+	// Restart the kubelet twice: first because kubeadm needs it to start the static pods, and again
+	// because kubeadm rewrites the kubelet's configuration.
 	if err := errors.Join(n.setFeatureGates(ctx, n.from), n.useAnyAPIServer(ctx)); err != nil {
 		return err
 	}
@@ -232,8 +232,8 @@ func (n *node) rollBack(ctx context.Context) error {
 	return nil
 }
 
-// undoCordon uncordons the node unless its rollback failed. The next upgrade recognizes a
-// half-upgraded node by its cordon.
+// undoCordon uncordons the node. If the rollback failed, the node stays cordoned, so that the next
+// upgrade can recognize it as half-upgraded.
 func (n *node) undoCordon(ctx context.Context) error {
 	if n.halfUpgraded {
 		return nil
@@ -241,7 +241,7 @@ func (n *node) undoCordon(ctx context.Context) error {
 	return n.Uncordon(ctx)
 }
 
-// pinImages protects the new version's images from "crictl rmi --prune", like the preloaded ones.
+// pinImages pins the new version's images, so that "crictl rmi --prune" does not remove them.
 func (n *node) pinImages(ctx context.Context) error {
 	runtime, err := n.RuntimeOf(ctx, n.Machine)
 	if err != nil || runtime.Pin == nil {

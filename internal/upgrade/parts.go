@@ -95,7 +95,6 @@ func (p *parts) addTo(holds nodespec.Manifest) nodespec.Manifest {
 	return holds
 }
 
-// includes reports whether the parts include the named component.
 func (p *parts) includes(name string) bool {
 	c := p.catalog.Component(name)
 	return c != nil && (c.Target == "" || slices.Contains(p.catalog.KubernetesFolders(), nodeimage.ProgramFolder(c.Layer)))

@@ -16,7 +16,7 @@ type Options struct {
 	To      string // the target version, such as "v1.37.3"
 	// Force allows deleting pods that have no controller.
 	Force bool
-	// Timeout limits the upgrade of each node.
+	// Timeout is the time limit for upgrading each node.
 	Timeout time.Duration
 
 	images archive // set by tests to avoid a build
@@ -44,7 +44,7 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Upgraded, error)
 		return nil, err
 	}
 	if slices.ContainsFunc(nodes, (*node).due) {
-		// Do this before locking, so that an image build does not block other commands.
+		// Collect the parts before locking, so that an image build does not block other commands.
 		parts, err := collectParts(ctx, env, opt, nodes[0])
 		if err != nil {
 			return nil, fmt.Errorf("getting Kubernetes %s: %w; nothing was changed", opt.To, err)

@@ -30,7 +30,7 @@ func OnDemandImages() (map[string]string, error) {
 	return refs, nil
 }
 
-// ModifiedTag is the tag suffix of a source-built image whose binary differs from upstream's.
+// ModifiedTag is appended to an image's tag if the image's binary differs from upstream's.
 const ModifiedTag = "-kluster"
 
 // OnDemand builds add-on images, using the cache if possible. refs are full references from
@@ -107,8 +107,8 @@ func mergeArchives(all []*Archive) (*Archive, error) {
 	return out, nil
 }
 
-// KeepAddons caches everything that add-ons need besides a node image: images and module files.
-// refs are full references from OnDemandImages. It returns the same errors as Resolve and Build.
+// KeepAddons caches the container images and module files that add-ons need. refs are full
+// references from OnDemandImages. It returns the same errors as Resolve and Build.
 func KeepAddons(ctx context.Context, refs []string, files []ModuleFile, opts Options) ([]Kept, error) {
 	var out []Kept
 	for _, ref := range refs {

@@ -25,8 +25,8 @@ type Archive struct {
 	cache   *cache.Store
 }
 
-// MakeArchive builds the conformance images named by refs (see ConformanceImages) for spec's
-// version, using the cache if possible. It returns the same errors as Resolve and Build.
+// MakeArchive builds the conformance images named by refs (see ConformanceImages) for the
+// Kubernetes version in spec. It uses the cache and returns the same errors as Resolve and Build.
 func MakeArchive(ctx context.Context, spec nodeimage.Spec, refs []string, opts Options) (*Archive, error) {
 	return withFallback(spec, opts, func(spec nodeimage.Spec, opts Options) (*Archive, error) {
 		all, err := conformanceSet(ctx, spec, nil, opts)
@@ -50,9 +50,9 @@ func Preloaded(ctx context.Context, spec nodeimage.Spec, opts Options) (*Archive
 	return PreloadedAs(ctx, spec, nil, opts)
 }
 
-// PreloadedAs is like Preloaded, but for an existing node image. refs are the image references in
-// that image's manifest. They override the catalog's references if the Kubernetes version is not in
-// the version table.
+// PreloadedAs is like Preloaded, but for an existing node image whose manifest lists the images in
+// refs. If the Kubernetes version is not in the version table, refs override the catalog's image
+// references.
 func PreloadedAs(ctx context.Context, spec nodeimage.Spec, refs []string, opts Options) (*Archive, error) {
 	return withFallback(spec, opts, func(spec nodeimage.Spec, opts Options) (*Archive, error) {
 		x, err := nodeimage.Begin(ctx, spec, opts.env)
@@ -105,8 +105,8 @@ func (s imageSet) build(ctx context.Context, opts Options) (*Archive, error) {
 // Images returns the images in the archive.
 func (a *Archive) Images() []nodespec.ImageRecord { return a.records }
 
-// Rename changes an image's reference to ref. It renames the image that has the same short name as
-// ref, and does nothing if the archive has no such image.
+// Rename finds the image that has the same short name as ref, and changes its reference to ref. It
+// does nothing if the archive has no such image.
 func (a *Archive) Rename(ref string) error {
 	index, err := v1.ParseIndexManifest(bytes.NewReader(a.layout.index))
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// assemble stacks the layers into an image, the least frequently changed first.
+// assemble stacks the layers into an image. The layers that change least often are at the bottom.
 func (b *builder) assemble(ctx context.Context, p *parts) (v1.Image, nodespec.Manifest, error) {
 	none := nodespec.Manifest{}
 	images, err := b.clusterImages(ctx, p)
@@ -124,7 +124,7 @@ func (b *builder) manifest(ctx context.Context, p *parts, images []clusterImage)
 	m.KubeadmDefaults = true
 	for _, prog := range b.r.Programs {
 		if prog.Kind == nodeimage.KindDebian {
-			continue // addPackages records its package
+			continue // addPackages records this component's Debian package
 		}
 		_, digest, err := b.binary(ctx, p, prog.Name)
 		if err != nil {
@@ -159,8 +159,8 @@ func records(runtimes []string, images []clusterImage) ([]nodespec.ImageRecord, 
 	return all, nil
 }
 
-// addPackages records Debian packages in the manifest: those installed in the node or a container
-// image, and those that files were extracted from.
+// addPackages records Debian packages in the manifest. It includes the packages installed in the
+// node or in a container image, and the packages from which files were extracted.
 func (b *builder) addPackages(p *parts, m *nodespec.Manifest) {
 	for _, r := range b.r.Roots {
 		root := p.roots[r.Name]

@@ -32,13 +32,13 @@ type Options struct {
 	// Sandbox runs the build commands that need a container.
 	Sandbox  Sandbox
 	Progress Progress // may be nil
-	// Published downloads the named prebuilt output into dir, and reports whether it was found. It
-	// may be nil. Outputs that it does not provide are built locally.
+	// Published, if not nil, downloads the named prebuilt output into dir and reports whether the
+	// output exists. Outputs that are not found are built locally.
 	Published func(ctx context.Context, name, dir string) (found bool, err error)
 	// Offline forbids all network access: only cached inputs are used.
 	Offline bool
-	// Downloads fetches upstream files and images. If it is nil, a source build downloads nothing
-	// from upstream, and other builds use the default settings.
+	// Downloads is the client for upstream files and images. If it is nil, a source build downloads
+	// nothing from upstream, and other builds use a default client.
 	Downloads *download.Client
 	// Reporter shows download progress and announces compilation. It may be nil.
 	Reporter status.Reporter
@@ -51,7 +51,6 @@ type Options struct {
 	carried fs.FS         // replaced in tests
 }
 
-// builder holds the state of one Build call.
 type builder struct {
 	r         *nodeimage.Recipe
 	opts      Options
@@ -60,13 +59,13 @@ type builder struct {
 	stepTimer *stepTimer
 	transfers *transfers
 	carried   map[string][]string // names of embedded binaries, by graph
-	// noToolchain is the error from looking for Go. It is reported only after a download succeeds.
-	// If upstream is unreachable, that error is reported instead, as the root cause.
+	// noToolchain is the error from looking for Go. Reporting it is delayed until a download has
+	// succeeded, because an unreachable upstream would be the more relevant error.
 	noToolchain error
 }
 
-// Make resolves spec and builds its image. With nodeimage.SourceAuto it compiles whatever
-// cannot be downloaded, so the recipe may differ from the one that Resolve returns.
+// Make resolves spec and builds its image. With nodeimage.SourceAuto, components that cannot be
+// downloaded are compiled, so the returned recipe may differ from the result of Resolve.
 func Make(ctx context.Context, spec nodeimage.Spec, opts Options) (*nodeimage.Recipe, v1.Image, error) {
 	var r *nodeimage.Recipe
 	img, err := withFallback(spec, opts, func(spec nodeimage.Spec, opts Options) (img v1.Image, err error) {
@@ -122,8 +121,8 @@ type parts struct {
 	mu sync.Mutex
 }
 
-// binaryKey returns the parts.outputs key of a separately built binary. The prefix avoids a
-// collision with a graph of the same name.
+// binaryKey returns the key in parts.outputs for a binary that is built on its own. The prefix
+// avoids a collision with a module graph of the same name.
 func binaryKey(prog *nodeimage.Program) string { return "binary " + prog.Name }
 
 // setPart sets an entry in one of p's maps while holding p.mu.
@@ -159,8 +158,8 @@ func (b *builder) parts(ctx context.Context) (*parts, error) {
 		if err := b.unpackEmbedded(ctx, p); err != nil {
 			return err
 		}
-		// Compiling is the slowest part of a build, so it does not share the job limit with other
-		// steps, which often wait for the network.
+		// Give compilation its own job slot. It is the slowest part of a build and should not queue
+		// behind steps that wait for the network.
 		compiler := *b
 		compiler.jobs = semaphore.NewWeighted(1)
 		return compiler.compileGraphs(ctx, p, nil)
@@ -168,9 +167,9 @@ func (b *builder) parts(ctx context.Context) (*parts, error) {
 	return p, g.Wait()
 }
 
-// compileGraphs compiles the module graphs that need cgo, in the builder image. If builder is nil,
-// it compiles the other graphs on the host instead. It works sequentially, because each build uses
-// all CPUs and reuses packages from earlier builds.
+// compileGraphs compiles module graphs. Given a builder image, it compiles the cgo graphs in that
+// image. Otherwise it compiles the non-cgo graphs on the host. Graphs are compiled one at a time,
+// because each build uses all CPUs and reuses packages from earlier builds.
 func (b *builder) compileGraphs(ctx context.Context, p *parts, builder v1.Image) error {
 	for i := range b.r.Graphs {
 		if graph := &b.r.Graphs[i]; graph.CGO == (builder != nil) && len(graph.Packages) > 0 {
@@ -184,8 +183,8 @@ func (b *builder) compileGraphs(ctx context.Context, p *parts, builder v1.Image)
 	return nil
 }
 
-// makeRoot builds a root file system. If that is the builder's root, makeRoot then waits for the
-// fetched channel to close and compiles the C and cgo components.
+// makeRoot builds a root file system. For nodeimage.BuilderRoot, it then waits until the downloads
+// have finished (fetched is closed) and compiles the C and cgo components.
 func (b *builder) makeRoot(ctx context.Context, p *parts, r nodeimage.Root, fetched <-chan struct{}) error {
 	made, err := b.debianRoot(ctx, r)
 	if err != nil {

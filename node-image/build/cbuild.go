@@ -96,8 +96,8 @@ func (b *builder) sandboxBuild(ctx context.Context, g *nodeimage.GraphInput, ima
 const sandboxGoroot = "/usr/local/go"
 
 // gorootMounts returns the mounts that provide a complete GOROOT in the sandbox. Linux
-// distributions replace parts of GOROOT with symlinks, so each symlink's target must be mounted
-// too, at the path that the symlink resolves to in the sandbox.
+// distributions replace parts of GOROOT with symlinks. The target of each symlink is therefore
+// mounted too, so that the symlink resolves in the sandbox.
 func gorootMounts(goroot string) (map[string]string, error) {
 	goroot, err := filepath.EvalSymlinks(goroot)
 	if err != nil {
@@ -126,7 +126,6 @@ func gorootMounts(goroot string) (map[string]string, error) {
 	})
 }
 
-// within reports whether name is dir or is below it.
 func within(dir, name string) bool {
 	rel, err := filepath.Rel(dir, name)
 	return err == nil && filepath.IsLocal(rel)

@@ -10,18 +10,18 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// manyPackages is the threshold for using the patched compiler (see package quickgo). With more
-// packages than this to compile, building that compiler first saves time overall. Building it takes
-// as long as compiling 100 Kubernetes packages.
+// manyPackages is the number of packages to compile above which it pays off to build the patched
+// compiler first (see package quickgo). Building that compiler takes as long as compiling 100
+// Kubernetes packages.
 const manyPackages = 500
 
 // patchedCompilerFlags returns the go flags that select the patched compiler. It returns nil if
-// that compiler would not pay off or cannot be built; the stock compiler is slower but equivalent.
+// that compiler would save no time or cannot be built. The stock compiler is slower but equivalent.
 func (b *builder) patchedCompilerFlags(ctx context.Context, packages int) []string {
 	if packages < manyPackages || quickgo.Disabled() || !b.r.Env.HugePages() {
 		return nil
 	}
-	// This is not a separate step, because it runs within the graph's step.
+	// Use the cache directly instead of starting a step, because the graph's step is already running.
 	dir, err := b.cache.Get(ctx, quickgo.Output(b.r.Toolchain), func(dir string) error {
 		dirs, err := b.goDirs(ctx)
 		if err != nil {

@@ -40,7 +40,7 @@ func (b *builder) binary(ctx context.Context, p *parts, name string) (file, dige
 	return file, digest, err
 }
 
-// extracted extracts a component from its Debian root and returns its host path.
+// extracted copies a component out of its Debian root file system and returns the copy's host path.
 func (b *builder) extracted(ctx context.Context, p *parts, prog *nodeimage.Program) (string, error) {
 	layer := p.roots[prog.Root].layer
 	inputs := []string{layer.meta.DiffID.String(), prog.File}
@@ -78,8 +78,8 @@ type placedFile struct {
 	from string
 }
 
-// place returns a component's location in its layer. A shared component gets a symlink at its
-// target path.
+// place returns a component's location in its layer. If the component is marked Shared, its target
+// path is a symlink to that location.
 func place(p nodeimage.Program, from, digest string) placedFile {
 	if p.Kind == nodeimage.KindText {
 		return placedFile{Path: p.Target, Digest: digest, Mode: 0o644, from: from}

@@ -11,19 +11,20 @@ type CRIImages struct {
 	*Archive
 	// Placed lists the images in Archive.
 	Placed []CRIImage
-	// Registries are the hosts from which the specs pull the images ("gcr.io").
+	// Registries are the hosts from which the tests pull the images ("gcr.io").
 	Registries []string
 }
 
 // CRIImage describes one image of CRIImages.
 type CRIImage struct {
-	Ref     string // reference that the specs use
+	Ref     string // reference that the tests use
 	StandIn string // how the image differs from upstream's
 	Digest  string // manifest digest, "sha256:..."
 }
 
-// MakeCRIImages builds the container images for cri-tools' specs, using the cache if possible. They
-// are the same for every Kubernetes version. It returns the same errors as Resolve and Build.
+// MakeCRIImages builds the container images for the cri-tools tests, using the cache if possible.
+// The images are the same for every Kubernetes version. It returns the same errors as Resolve and
+// Build.
 func MakeCRIImages(ctx context.Context, opts Options) (*CRIImages, error) {
 	return withFallback(nodeimage.Spec{}, opts, func(spec nodeimage.Spec, opts Options) (*CRIImages, error) {
 		x, err := nodeimage.Begin(ctx, spec, opts.env)

@@ -54,15 +54,15 @@ func (b *builder) debianRoot(ctx context.Context, r nodeimage.Root) (root, error
 // packagesFile lists a root's packages. It is stored next to the layer.
 const packagesFile = "packages.json"
 
-// install writes a root file system as a tar archive. It runs apt in a container or, if the Debian
-// image is not available, mmdebstrap on the host.
+// install writes a root file system as a tar archive by running apt in a container. If the Debian
+// image is not available, it runs mmdebstrap on the host instead.
 func (b *builder) install(ctx context.Context, r nodeimage.Root, packages []string, out string) error {
 	err := b.installInEngine(ctx, r, packages, out)
 	if !errors.Is(err, download.ErrUnavailable) {
 		return err
 	}
 	if b.opts.Downloads.Disabled() != "" {
-		err = nil // the user disabled downloads, so there is nothing to explain
+		err = nil // downloads were disabled on purpose, so do not report them as failed
 	}
 	return explainFallback(err, b.mmdebstrap(ctx, r, packages, out))
 }

@@ -44,7 +44,7 @@ func (b *builder) installInEngine(ctx context.Context, r nodeimage.Root, package
 	}
 	apt := func(mode, sources string, files map[string]string, stdout io.Writer) error {
 		return b.runOn(ctx, base.layers, SandboxRun{
-			// Pass the script in the environment, because error messages include the arguments.
+			// Pass the script in an environment variable. As an argument, it would clutter error messages.
 			Name: "root-" + r.Name, Args: append([]string{"sh", "-euc", `eval "$KLUSTER_SCRIPT"`, "sh", mode}, packages...),
 			Env: []string{"KLUSTER_SCRIPT=" + aptScript, "INPUT=" + inputDir, "SOURCES=" + sources}, Inputs: inputFiles(files), Stdout: stdout,
 		})
@@ -117,7 +117,7 @@ func indexOf(release, index string) (url string, sum digest.Digest, err error) {
 // plannedPackage matches a line of "apt-get --print-uris": URI, file name, size and sha256.
 var plannedPackage = regexp.MustCompile(`^'copy:` + inputDir + `/(\S+)' ([^/\s]+\.deb) \d+ SHA256:([0-9a-f]{64})$`)
 
-// downloadPackages downloads the packages of apt's plan, and returns their files by name.
+// downloadPackages downloads the packages that apt listed, and returns their paths keyed by name.
 func (b *builder) downloadPackages(ctx context.Context, plan string) (map[string]string, error) {
 	var planned [][]string
 	for line := range strings.SplitSeq(strings.TrimSpace(plan), "\n") {

@@ -18,12 +18,12 @@ import (
 //go:embed carried
 var embedded embed.FS
 
-// CarriedFile returns the path, relative to this package's directory, at which a release build
-// embeds a zstd-compressed binary.
+// CarriedFile returns the path of a zstd-compressed binary that release builds embed. The path is
+// relative to this package's directory.
 func CarriedFile(arch, name string) string { return path.Join("carried", name+"."+arch+".zst") }
 
-// Carries reports whether this kluster binary embeds the in-node binaries for arch, and so can
-// assemble a default node image without Go.
+// Carries reports whether this kluster binary embeds the in-node binaries for arch. If it does, it
+// can assemble a default node image without Go.
 func Carries(arch string) bool {
 	_, err := fs.Stat(embedded, CarriedFile(arch, nodeimage.NodeLayer))
 	return err == nil
@@ -36,8 +36,8 @@ func (o Options) embeddedFiles() fs.FS {
 	return embedded
 }
 
-// withoutEmbedded returns a copy of r that does not compile module graphs whose binaries are all
-// embedded. It also returns the names of those binaries, keyed by graph.
+// withoutEmbedded returns a copy of r that skips compiling a module graph if all of the graph's
+// binaries are embedded. It also returns the names of those binaries, keyed by graph.
 func withoutEmbedded(r *nodeimage.Recipe, files fs.FS) (*nodeimage.Recipe, map[string][]string) {
 	out, carried := *r, map[string][]string{}
 	out.Graphs = slices.Clone(r.Graphs)
@@ -56,7 +56,7 @@ func withoutEmbedded(r *nodeimage.Recipe, files fs.FS) (*nodeimage.Recipe, map[s
 	return &out, carried
 }
 
-// unpackEmbedded unpacks the embedded binaries as the outputs of their graphs.
+// unpackEmbedded unpacks the embedded binaries, which stand in for their graphs' compiled output.
 func (b *builder) unpackEmbedded(ctx context.Context, p *parts) error {
 	for graph, names := range b.carried {
 		dir, err := b.step(ctx, "carried-"+graph, goBuildInputs{Graph: *b.r.Graph(graph), Arch: b.r.Arch}, func(dir string) error {
@@ -76,8 +76,8 @@ func (b *builder) unpackEmbedded(ctx context.Context, p *parts) error {
 	return nil
 }
 
-// CompileOwn compiles the named in-node binaries for embedding in a release, or all of them if
-// names is empty. It returns their paths by name.
+// CompileOwn compiles the named in-node binaries, for embedding in a release, and returns their
+// paths keyed by name. If names is empty, it compiles all of them.
 func CompileOwn(ctx context.Context, names []string, opts Options) (map[string]string, error) {
 	x, err := nodeimage.Begin(ctx, nodeimage.Spec{Source: nodeimage.SourceRelease, Arch: opts.Arch}, opts.env)
 	if err != nil {

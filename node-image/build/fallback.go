@@ -19,7 +19,7 @@ import (
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
-// missingError lists the downloads of a recipe that upstream does not provide.
+// missingError lists the files and images that a recipe needs but upstream does not provide.
 type missingError struct {
 	refs  []string // URLs and image references
 	cause error    // error of the first ref
@@ -30,9 +30,8 @@ type missingError struct {
 func (e *missingError) Error() string { return e.cause.Error() }
 func (e *missingError) Unwrap() error { return e.cause }
 
-// withFallback calls the try function repeatedly, as long as it fails because of a missing
-// download. Each retry gets a spec that builds the missing files from source. It retries only with
-// nodeimage.SourceAuto.
+// withFallback calls try(). If a download is missing and the spec uses nodeimage.SourceAuto, it
+// retries with a spec that builds the missing files from source, as often as necessary.
 func withFallback[T any](spec nodeimage.Spec, opts Options, try func(nodeimage.Spec, Options) (T, error)) (T, error) {
 	spec = opts.complete(spec)
 	for {

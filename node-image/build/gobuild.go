@@ -52,8 +52,8 @@ func (b *builder) goBuild(ctx context.Context, g *nodeimage.GraphInput, builder 
 	})
 }
 
-// goCompile runs the go command in the work directory, with args followed by the graph's flags and
-// packages. It reports progress for the named step.
+// goCompile runs the go command in the work directory and reports progress for the named step. The
+// graph's flags and packages are appended to args.
 func (b *builder) goCompile(ctx context.Context, step string, g *nodeimage.GraphInput, work string, args ...string) error {
 	env, err := b.goEnv(ctx, b.r.Toolchain)
 	if err != nil {
@@ -67,7 +67,7 @@ func (b *builder) goCompile(ctx context.Context, step string, g *nodeimage.Graph
 	}
 	tools := b.patchedCompilerFlags(ctx, missing)
 	if err = compile(tools); err != nil && len(tools) > 0 && ctx.Err() == nil {
-		err = compile(nil) // the patched compiler may be the cause
+		err = compile(nil) // retry without the patched compiler, which may be the cause
 	}
 	if err != nil || g.Tree == nil {
 		return err
@@ -83,13 +83,13 @@ func (b *builder) goCommand(ctx context.Context, g *nodeimage.GraphInput, work s
 	if g.Tree != nil {
 		cmd.Env = append(cmd.Env, "GOWORK=") // a checkout's vendor directory requires its go.work
 	} else {
-		cmd.Env = append(cmd.Env, "GOTMPDIR="+work) // a killed go command leaves gigabytes; delete them with the work directory
+		cmd.Env = append(cmd.Env, "GOTMPDIR="+work) // a killed go command leaves gigabytes of files, which are then deleted with the work directory
 	}
 	return cmd
 }
 
-// workDir returns the directory to run go in, and a cleanup function. The directory is the
-// checkout, or a temporary one with the graph's main module.
+// workDir returns the directory in which to run go, and a cleanup function. The directory is the
+// user's checkout if there is one, or else a temporary directory with the graph's main module.
 func workDir(g *nodeimage.GraphInput, c *cache.Store) (string, func(), error) {
 	if g.Tree != nil {
 		return g.Tree.Dir, func() {}, nil
@@ -116,7 +116,7 @@ func (b *builder) moduleDir(ctx context.Context, g *nodeimage.GraphInput, module
 		return "", err
 	}
 	defer cleanup()
-	// The recipe's toolchain is unset if the recipe compiles nothing, so use the graph's.
+	// Use the graph's Go version, because a recipe that compiles nothing has no toolchain.
 	need, err := requiredGo(*g)
 	if err != nil {
 		return "", err
@@ -155,7 +155,6 @@ func (b *builder) runGo(ctx context.Context, cmd *exec.Cmd) error {
 	return err
 }
 
-// offlineHint is the hint for a build that failed because of offline mode.
 const offlineHint = "run again without --offline and KLUSTER_OFFLINE, or run 'kluster bundle load FILE'"
 
 // goDirs holds the paths of the Go toolchain, module cache and build cache.

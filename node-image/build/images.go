@@ -193,7 +193,7 @@ func fillImage(w *layerWriter, p *parts, spec nodeimage.ContainerImage, files []
 			w.hostFile(f.Path, tar.Header{Mode: f.Mode}, f.from)
 		}
 	}
-	for _, a := range spec.Append { // override the root's file with a modified copy in this layer
+	for _, a := range spec.Append { // shadow the base file with a modified copy in this layer
 		data, mode, err := readMember(p.roots[spec.Root].layer.path, a.Path)
 		w.fail(err)
 		w.text(a.Path, mode, string(data)+a.Text)

@@ -28,8 +28,8 @@ type Kept struct {
 
 func keptIn(dir string) Kept { return Kept{filepath.Base(dir), dir} }
 
-// KeepE2E caches everything that e2e runs need besides a node image: the suite for spec and the
-// conformance images of its version. It returns the same errors as MakeSuite and MakeArchive.
+// KeepE2E caches the e2e suite for spec and the conformance images for its Kubernetes version. It
+// returns the same errors as MakeSuite and MakeArchive.
 func KeepE2E(ctx context.Context, spec SuiteSpec, opts Options) ([]Kept, error) {
 	suite, err := MakeSuite(ctx, spec, opts)
 	if err != nil {
@@ -55,8 +55,8 @@ func NoteImage(dir, ref string) error {
 	return cache.DiskError(err)
 }
 
-// Brought reports whether an image in the container engine was imported, in which case the host may
-// be unable to rebuild it.
+// Brought reports whether an image in the container engine was imported rather than built. The host
+// may be unable to rebuild an imported image.
 func Brought(dir, ref string) (bool, error) {
 	note, err := importMarker(dir, ref)
 	if err == nil {
@@ -80,8 +80,8 @@ func ForgetImage(dir, ref string) error {
 	return nil
 }
 
-// importMarker returns the path of an image's import marker. The name cannot collide with an
-// output's.
+// importMarker returns the path of the file that marks an image as imported. Its name cannot
+// collide with the marker of a build output.
 func importMarker(dir, ref string) (string, error) {
 	c, err := cache.Open(dir)
 	if err != nil {
@@ -93,8 +93,8 @@ func importMarker(dir, ref string) (string, error) {
 // errUnpublished aborts cache.Store.Get when no prebuilt output is published.
 var errUnpublished = errors.New("artifact is not published")
 
-// publishedOutput pulls an output into the cache. It returns "" if the output must be built
-// instead; only a checksum mismatch is an error.
+// publishedOutput pulls a prebuilt output into the cache and returns its directory. It returns ""
+// if the output must be built instead. Only a checksum mismatch is reported as an error.
 func publishedOutput(ctx context.Context, c *cache.Store, step string, opts Options) (string, error) {
 	if opts.Published == nil {
 		return "", nil
@@ -148,7 +148,7 @@ func conformanceSet(ctx context.Context, spec nodeimage.Spec, refs []string, opt
 	return pick(x, refs, "conformance images", func(img nodeimage.ContainerImage) bool { return img.Conformance != "" && x.C.Uses(x.K, img) })
 }
 
-// output opens the cache and returns it with the name of the set's output.
+// output opens the cache. It returns the cache and the name of the image set's cache entry.
 func (s imageSet) output(opts Options) (*cache.Store, string, error) {
 	outputs, err := cache.Open(opts.CacheDir)
 	if err != nil {
@@ -180,8 +180,8 @@ func (s imageSet) keep(ctx context.Context, opts Options) (Kept, error) {
 	return keptIn(dir), err
 }
 
-// kept returns the images named by refs from a cache directory written by imageSet.keep. It returns
-// nil if no directory has all of them.
+// kept loads the images named by refs from a cache directory that imageSet.keep wrote. It returns
+// nil if no single directory has all of the images.
 func (s imageSet) kept(ctx context.Context, refs []string, opts Options) (*Archive, error) {
 	outputs, name, err := s.output(opts)
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// applyKubeadmImages replaces the etcd, CoreDNS and pause images with the defaults of the recipe's
-// kubeadm, if the version is not in the version table.
+// applyKubeadmImages handles Kubernetes versions that are not in the version table. It asks kubeadm
+// for its default etcd, CoreDNS and pause images, and puts them in the recipe.
 func (b *builder) applyKubeadmImages(ctx context.Context) error {
 	kubeadm := b.r.Program("kubeadm")
 	if !b.r.AskKubeadm || kubeadm.Kind != nodeimage.KindRelease {

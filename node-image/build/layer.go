@@ -113,7 +113,6 @@ type layerWriter struct {
 	err  error // first error; later writes are skipped
 }
 
-// fail records err if it is the first error.
 func (w *layerWriter) fail(err error) { w.err = cmp.Or(w.err, err) }
 
 // entry copies an entry of another archive under name, with its owner, mode
@@ -193,7 +192,7 @@ func (w *layerWriter) hostFile(name string, h tar.Header, from string) {
 	w.add(name, &h, f)
 }
 
-// member adds a file from another archive.
+// member copies one file from another archive into the layer.
 func (w *layerWriter) member(name, archive, from string) {
 	data, mode, err := readMember(archive, from)
 	w.fail(err)

@@ -42,7 +42,7 @@ func (l *ociLayout) add(blobs ...blob) {
 	}
 }
 
-// layoutOf returns a layout of images, annotated with the names that containerd imports them under.
+// layoutOf returns an OCI layout of the images. Each is annotated with its name for containerd.
 func layoutOf(images []clusterImage) (l ociLayout, err error) {
 	index := v1.IndexManifest{SchemaVersion: 2, MediaType: types.OCIImageIndex}
 	var entries []dockerEntry
@@ -87,7 +87,6 @@ func (l *ociLayout) image(img clusterImage) (desc v1.Descriptor, entry dockerEnt
 	return desc, entry, err
 }
 
-// blobName returns a blob's path in a layout.
 func blobName(digest string) string { return "blobs/" + strings.Replace(digest, ":", "/", 1) }
 
 // save writes the layout to dir. Layers are hard-linked from the cache instead of copied.

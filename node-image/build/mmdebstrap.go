@@ -41,7 +41,7 @@ func (b *builder) mmdebstrap(ctx context.Context, r nodeimage.Root, packages []s
 	args := []string{
 		"--format=tar", "--variant=" + r.Variant, "--architectures=" + b.r.Arch,
 		"--include=" + strings.Join(packages, ","),
-		"--keyring=" + env.Keyring, "--skip=check/signed-by", // the check runs gpg
+		"--keyring=" + env.Keyring, "--skip=check/signed-by", // skip this check because it needs gpg
 	}
 	if !r.Extracted() || r.Name == nodeimage.BuilderRoot { // these roots must be able to run binaries
 		args = append(args, "--hook-dir="+mergedUsr)
@@ -108,8 +108,8 @@ func writeDebianKeyring() (string, error) {
 	return f.Name(), err
 }
 
-// defaultMirrors returns the sources for a host without Debian mirrors. mmdebstrap has the same
-// defaults, but its older versions tie them to the host's keyring.
+// defaultMirrors returns the apt sources to use if the host has no Debian mirrors. They match
+// mmdebstrap's defaults, but older mmdebstrap versions would verify those with the host's keyring.
 func defaultMirrors(keyring, suite string) []string {
 	deb := "deb [signed-by=" + keyring + "] "
 	return []string{
@@ -127,6 +127,6 @@ func rootsDir(out string) string {
 	return filepath.Dir(out)
 }
 
-// mergedUsr holds mmdebstrap's hooks that create /bin and similar directories as symlinks into
-// /usr. Without them apt installs the usrmerge package, which pulls in all of perl (47 MB).
+// mergedUsr is the directory of the mmdebstrap hooks that make /bin and similar directories
+// symlinks into /usr. Without the hooks, apt installs usrmerge, which pulls in all of perl (47 MB).
 const mergedUsr = "/usr/share/mmdebstrap/hooks/merged-usr"

@@ -130,8 +130,8 @@ func (b *builder) earlierFiles(g nodeimage.GraphInput, module, pattern string) s
 	return ""
 }
 
-// copyFromModule copies files out of a module. Unless the module is compiled anyway, it is
-// downloaded without Go.
+// copyFromModule copies files out of a module. If the module is not being compiled, it first tries
+// to download the module without the go command.
 func (b *builder) copyFromModule(ctx context.Context, g *nodeimage.GraphInput, module, pattern, to string) error {
 	var missing error
 	if g.Tree == nil && len(g.Packages) == 0 {

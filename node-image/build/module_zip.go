@@ -19,7 +19,7 @@ import (
 
 const publicModuleProxy = "https://proxy.golang.org/"
 
-// copyFromZip copies files out of a module's zip file, which the graph's go.sum verifies.
+// copyFromZip verifies a module's zip file against the graph's go.sum and copies files out of it.
 func (b *builder) copyFromZip(ctx context.Context, g *nodeimage.GraphInput, path, pattern, to string) error {
 	mod, err := requiredVersion(g, path)
 	if err != nil {

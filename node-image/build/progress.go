@@ -33,7 +33,6 @@ type stepTimer struct {
 	parts     map[string]float64 // completed fraction, for steps that report one
 }
 
-// newStepTimer returns a stepTimer that tracks the steps in estimates.
 func newStepTimer(c *cache.Store, progress Progress, estimates map[string]time.Duration) *stepTimer {
 	if progress == nil {
 		progress = status.Discard
@@ -108,7 +107,7 @@ func (k *stepTimer) reportProgress() {
 	k.progress.Progress(done, total)
 }
 
-// saved returns the step durations of earlier builds. A missing or corrupt file counts as empty.
+// saved returns the step durations of earlier builds. It ignores a missing or corrupt file.
 func (k *stepTimer) saved() map[string]time.Duration {
 	var known map[string]time.Duration
 	if readJSON(k.file, &known) != nil || known == nil {

@@ -22,8 +22,8 @@ import (
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
-// pull returns upstream's image with its layers uncompressed, like every layer of a build. The
-// configuration is kept byte for byte, so the image has upstream's ID.
+// pull downloads an upstream image and decompresses its layers, because a build uses only
+// uncompressed layers. The configuration is kept byte for byte, so the image ID does not change.
 func (b *builder) pull(ctx context.Context, spec nodeimage.ContainerImage) (clusterImage, error) {
 	out := clusterImage{spec: spec}
 	remote, err := b.describe(ctx, spec)
@@ -101,8 +101,8 @@ func (b *builder) pullLayer(ctx context.Context, ref string, layer v1.Descriptor
 	return openLayer(dir)
 }
 
-// Blobs downloads blobs of the image ref into the cache in parallel, and returns their files.
-// The cache must be in use (cache.UseCache).
+// Blobs downloads the given blobs of image ref into the cache in parallel, and returns their paths.
+// The caller must hold the cache lock (see cache.UseCache).
 func Blobs(ctx context.Context, ref string, blobs []v1.Descriptor, opts Options) ([]string, error) {
 	b, err := newBuilder(ctx, &nodeimage.Recipe{}, opts)
 	if err != nil {

@@ -37,8 +37,8 @@ func (b *builder) published(ctx context.Context, prog *nodeimage.Program) (strin
 	})
 }
 
-// download returns the path of the cached copy of url, using inputs as the cache key. The function
-// that returns the expected digest is called only if the file must be downloaded.
+// download returns the path of the cached copy of url, using inputs as the cache key. It calls
+// expected() for the digest only if the file must be downloaded.
 func (b *builder) download(ctx context.Context, url string, inputs any, expected func() (digest.Digest, error)) (string, error) {
 	return b.downloadOnce(ctx, cache.OutputName("download-"+path.Base(url), inputs), 0, func(to string, progress download.Progress) error {
 		want, err := expected()
@@ -70,8 +70,8 @@ func (b *builder) downloadDigest(ctx context.Context, url string, want digest.Di
 // run, so that an interrupted download can resume. The output's lock protects the file.
 func (b *builder) resumable(output string) string { return filepath.Join(b.cache.Dir, "tmp", output) }
 
-// expectedDigest returns a released binary's pinned digest or, if there is no pin, its digest from
-// upstream's checksum file.
+// expectedDigest returns the pinned digest of a released binary. If no digest is pinned, it reads
+// the digest from upstream's checksum file.
 func (b *builder) expectedDigest(ctx context.Context, prog *nodeimage.Program) (digest.Digest, error) {
 	if prog.Digest != "" {
 		return digest.Parse(prog.Digest)
@@ -97,8 +97,8 @@ func (b *builder) expectedDigest(ctx context.Context, prog *nodeimage.Program) (
 }
 
 // findSum returns a file's sha256 or sha512 from a checksum file. An unsigned checksum file may
-// hold just the checksum. A signed one must also name the file, because otherwise its signature
-// would be valid for any release.
+// hold just the checksum. A signed checksum file must also contain the file's name; otherwise it
+// could be passed off as the checksum file of any release.
 func findSum(text, name string, signed bool) (digest.Digest, error) {
 	if f := strings.Fields(text); len(f) == 1 && !signed {
 		text = f[0] + " " + name

@@ -33,13 +33,13 @@ type SandboxRun struct {
 	Inputs map[string]func(io.Writer) error
 	// Stdout receives the command's standard output. It may be nil.
 	Stdout io.Writer
-	// Volumes are paths that need a real file system, because an overlayfs upper directory cannot
-	// be on another overlay. They can be used in Outputs.
+	// Volumes lists paths to mount as volumes. Use one for an overlayfs upper directory, which cannot
+	// be stored on another overlay. These paths may also appear in Outputs.
 	Volumes []string
-	// System allows the command to mount file systems and start containers.
+	// System, if true, allows the command to mount file systems and start containers.
 	System bool
-	// Outputs maps paths to writers that receive the file or directory as a tar stream if the
-	// command succeeds. Entry names start with the path's last element ("/out" -> "out/x").
+	// Outputs maps paths in the container to writers. If the command succeeds, each path is written as
+	// a tar stream. Entry names start with the path's last element ("/out" -> "out/x").
 	Outputs map[string]io.Writer
 }
 

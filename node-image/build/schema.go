@@ -19,9 +19,9 @@ const (
 	schemaMark    = "+k8s:openapi-gen=true"
 )
 
-// addSchema generates the OpenAPI schema for a graph whose module lacks one, and returns the go
-// flags that add the schema as an overlay. The module is replaced by a symlink in the work
-// directory, because go does not apply overlays to the module cache.
+// addSchema generates the OpenAPI schema if a graph's module lacks one. It returns the go flags
+// that add the schema as an overlay. Because go ignores overlays in the module cache, the module is
+// replaced by a symlink in the work directory.
 func (b *builder) addSchema(ctx context.Context, g *nodeimage.GraphInput, work string) ([]string, error) {
 	if g.Schema == "" {
 		return nil, nil

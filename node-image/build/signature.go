@@ -61,13 +61,12 @@ func signaturePackets(signature []byte) io.Reader {
 	return bytes.NewReader(signature)
 }
 
-// checkSignature accepts a signature by a pinned primary key or one of its subkeys. The key must
-// not be revoked, and must have been valid at the time of signing. It may have expired since,
-// because a released kluster binary cannot learn that an embedded key was renewed and must keep
-// working.
+// checkSignature verifies that text was signed by a pinned primary key or one of its subkeys. The
+// key must not be revoked, and must have been valid at the time of signing. A key that has expired
+// since is accepted, because old kluster releases must keep working and cannot update their keys.
 func checkSignature(keys openpgp.EntityList, pinned []string, text []byte, signature io.Reader) error {
 	sig, signer, err := openpgp.VerifyDetachedSignature(keys, bytes.NewReader(text), signature, nil)
-	// The library reports expiry only after every other check has passed.
+	// The library checks expiry last, so ErrKeyExpired means that all other checks have passed.
 	if errors.Is(err, pgperrors.ErrKeyExpired) && validWhenSigned(signer, sig) {
 		err = nil
 		if sig.SigExpired(time.Now()) {

@@ -3,7 +3,7 @@ package build
 // stack holds an image's layers, the lowest first.
 type stack struct {
 	layers []*fileLayer
-	// own maps each directory that comes from a single layer to that layer's diff ID.
+	// own maps a directory to the diff ID of the only layer that provides it.
 	own map[string]string
 }
 

@@ -34,7 +34,6 @@ func (b *builder) step(ctx context.Context, name string, inputs any, fill func(d
 	return dir, nil
 }
 
-// readJSON decodes a JSON file into v.
 func readJSON(file string, v any) error {
 	data, err := os.ReadFile(file)
 	if err != nil {

@@ -24,8 +24,8 @@ type SuiteSpec struct {
 	Checkout string
 	Arch     string // GOARCH; "" for the host's
 	OS       string // GOOS; "" for linux
-	// Main holds the source files of kluster's test binary, keyed by name. That binary wraps the
-	// Kubernetes test packages. It is omitted if Main is nil or the suite is downloaded.
+	// Main holds the source files, keyed by name, of kluster's wrapper around the Kubernetes test
+	// packages. The wrapper is not built if Main is nil or the suite is downloaded.
 	Main map[string][]byte
 }
 
@@ -35,8 +35,8 @@ type Suite struct {
 	Dir        string `json:"-"`
 	Kubernetes string // "v1.36.3"
 	Parts      []SuitePart
-	// OS and Arch are the platform of the binaries. OS is "" for linux. Arch is "" in suites from
-	// older releases, which record the architecture in the bundle instead.
+	// OS and Arch are the platform of the binaries. An empty OS means linux. Arch is empty in suites
+	// from older kluster releases, which recorded the architecture in the bundle.
 	OS, Arch string `json:",omitempty"`
 }
 
@@ -154,7 +154,7 @@ func resolveSuite(ctx context.Context, spec nodeimage.Spec, main map[string][]by
 	if !slices.ContainsFunc(x.C.Suite.Downloads, func(c nodeimage.Component) bool { return !x.Published(c) }) {
 		x.Components = slices.Concat(x.Components, x.C.Suite.Downloads)
 	} else {
-		x.Spec.Unavailable = append(slices.Clip(x.Spec.Unavailable), x.URLs(x.C.Suite.Downloads)...) // ginkgo must match the tests
+		x.Spec.Unavailable = append(slices.Clip(x.Spec.Unavailable), x.URLs(x.C.Suite.Downloads)...) // compile ginkgo too, because it must match the tests
 		x.R.Steps[testStep(PartTests)] = x.C.Suite.Estimate
 		if len(main) > 0 {
 			x.R.Steps[testStep(PartMain)] = mainEstimate
@@ -191,7 +191,6 @@ func setDependencyVersions(r *nodeimage.Recipe) error {
 	return nil
 }
 
-// suiteBuild holds the state of one MakeSuite call.
 type suiteBuild struct {
 	*builder
 	table nodeimage.SuiteTable
@@ -271,8 +270,8 @@ func (b *builder) components(ctx context.Context) ([]suiteFile, error) {
 
 func testStep(name string) string { return "test-" + name }
 
-// testBinary compiles a package's test binary. If the package is not part of the module graph, the
-// source map holds its files.
+// testBinary compiles a package's test binary. For a package outside the module graph, pass its
+// files in the source argument.
 func (s *suiteBuild) testBinary(ctx context.Context, name, pkg string, source map[string][]byte) (suiteFile, error) {
 	graph := *s.graph
 	graph.Packages = []string{pkg}

@@ -14,8 +14,8 @@ import (
 // graph's go.mod.
 const mainDir = "test/kluster-e2e"
 
-// compileTests compiles the test binary for the package of g. If source holds any files, a Go build
-// overlay makes them appear in mainDir.
+// compileTests compiles the test binary for g's package. Any files in the source argument are added
+// to mainDir through a Go build overlay.
 func (b *builder) compileTests(ctx context.Context, g *nodeimage.GraphInput, binary string, source map[string][]byte) error {
 	work, cleanup, err := workDir(g, b.cache)
 	if err != nil {

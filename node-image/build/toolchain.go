@@ -19,7 +19,7 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// ToolchainError reports that Go is missing, or too old and unable to switch to a newer toolchain.
+// ToolchainError reports that Go is missing, or that it is too old and cannot upgrade itself.
 type ToolchainError struct{ Reason string }
 
 func (e *ToolchainError) Error() string { return "compiling requires Go: " + e.Reason }
@@ -32,14 +32,13 @@ func (e *ToolchainError) Hint() string {
 	return "install the latest Go (https://go.dev/dl), or use prebuilt binaries: " + prebuiltHint
 }
 
-// prebuiltHint is the hint shown when the host cannot build a component that kluster normally
-// downloads.
+// prebuiltHint is shown when the host cannot build a component that kluster normally downloads.
 const prebuiltHint = "kluster normally downloads this, so check the network and KLUSTER_UPSTREAM, or run 'kluster bundle load FILE'"
 
 // hostOS is replaced in tests.
 var hostOS = runtime.GOOS
 
-// requireLinux returns an error for action unless the host runs Linux.
+// requireLinux returns an error that mentions the given action if the host does not run Linux.
 func requireLinux(action string) error {
 	if hostOS == "linux" {
 		return nil
@@ -85,9 +84,9 @@ func findToolchain(ctx context.Context, r *nodeimage.Recipe) error {
 	return err
 }
 
-// selectToolchain returns the installed Go toolchain if it is at least the needed version.
-// Otherwise it selects a version that is new enough for all module graphs, so that they share one
-// download and one build cache.
+// selectToolchain returns the installed Go toolchain if it is new enough. Otherwise it selects one
+// version that satisfies every module graph, so that all graphs share one toolchain download and
+// one build cache.
 func selectToolchain(ctx context.Context, goCmd, need string) (Toolchain, error) {
 	installed, err := goVersion(ctx, goCmd)
 	if err != nil || version.Compare(installed, need) >= 0 {
@@ -113,7 +112,7 @@ func selectToolchain(ctx context.Context, goCmd, need string) (Toolchain, error)
 func (t Toolchain) environ(ctx context.Context, goCmd string, offline bool) ([]string, error) {
 	env := nodeimage.GoEnv()
 	if offline {
-		env = append(env, "GOPROXY=off", "GONOPROXY=none") // private modules bypass GOPROXY
+		env = append(env, "GOPROXY=off", "GONOPROXY=none") // without GONOPROXY, private modules would bypass GOPROXY
 	}
 	if t.Selected == t.Installed {
 		return env, nil
@@ -152,7 +151,6 @@ func goVersion(ctx context.Context, goCmd string) (string, error) {
 	return v, nil
 }
 
-// goSetting runs "go env NAME".
 func goSetting(ctx context.Context, goCmd, name string, env []string) (string, error) {
 	var out nodeimage.Tail
 	cmd := exec.CommandContext(ctx, goCmd, "env", name)
@@ -170,7 +168,7 @@ func goSetting(ctx context.Context, goCmd, name string, env []string) (string, e
 	return out.String(), err
 }
 
-// requiredGo returns the oldest toolchain that accepts all the graphs.
+// requiredGo returns the oldest Go version that can build all the given graphs.
 func requiredGo(graphs ...nodeimage.GraphInput) (string, error) {
 	var need string
 	for _, g := range graphs {
@@ -188,7 +186,7 @@ func requiredGo(graphs ...nodeimage.GraphInput) (string, error) {
 	return need, nil
 }
 
-// newestGo returns the oldest toolchain that accepts all embedded module graphs.
+// newestGo returns the highest Go version that any embedded module graph requires.
 var newestGo = sync.OnceValues(func() (string, error) {
 	names, err := fs.Glob(configs.Modules, "modules/*/mod")
 	if err != nil {

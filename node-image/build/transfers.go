@@ -53,8 +53,8 @@ func (t *transfers) run(size int64, transfer func(download.Progress) error) erro
 	return err
 }
 
-// minProgressSize is the size in bytes below which the download step stays hidden, so that
-// manifests and other small files do not display a progress bar.
+// minProgressSize is the total download size, in bytes, at which the progress bar appears.
+// Manifests and other small files therefore do not show a progress bar.
 const minProgressSize = 16 << 10
 
 func (t *transfers) show() {

@@ -46,8 +46,8 @@ func unpackMember(archive, member, file string) error {
 	return fmt.Errorf("unpacking a release: too many links while resolving %s", member)
 }
 
-// copyMember extracts a regular file. If the member is a link, copyMember only returns the link's
-// target, because the stream may already have passed that file.
+// copyMember extracts a regular file from an archive. If the member is a link, it returns the
+// link's target instead, because the target may be earlier in the stream.
 func copyMember(archive, member, file string) (target string, err error) {
 	found := false
 	err = readDecompressed(os.Open, archive, func(r io.Reader) error {

@@ -22,10 +22,9 @@ const (
 	opaqueWhiteout = ".wh..wh..opq"
 )
 
-// applyDeletions returns an equivalent image whose layers delete no files. When a layer is
-// unpacked, each deletion becomes an overlayfs whiteout. If a node image contained such whiteouts,
-// the container engine's own overlayfs would consume them, and the deleted files would reappear in
-// pods.
+// applyDeletions returns an equivalent image in which no layer deletes a file. Deletions are
+// unpacked as overlayfs whiteouts, which do not survive inside a node image: the container engine's
+// own overlayfs would consume them, and the deleted files would reappear in pods.
 func (b *builder) applyDeletions(ctx context.Context, img clusterImage) (clusterImage, error) {
 	layers := slices.Clone(img.layers)
 	var above []string // the whiteouts of higher layers

@@ -53,8 +53,7 @@ func TempDir(dir string) (string, error) {
 // step takes.
 const abandonedAge = 24 * time.Hour
 
-// sweep removes the temporary files that killed builds left behind, if they are older than the
-// given time.
+// sweep removes the temporary files that killed builds left behind before the given time.
 func (c *Store) sweep(before time.Time) error {
 	tmp := filepath.Join(c.Dir, "tmp")
 	entries, err := os.ReadDir(tmp)
@@ -169,7 +168,7 @@ func tryLock(path string, how host.Lock) (unlock func(), err error) {
 }
 
 // Put atomically imports a build output into the cache in dir ("" for the default). It calls fill
-// to write the output's files. If the output already exists, Put keeps it.
+// to write the output's files. An existing output is left unchanged.
 func Put(ctx context.Context, dir, name string, fill func(dir string) error) error {
 	c, err := Open(dir)
 	if err != nil {
@@ -187,9 +186,9 @@ func Put(ctx context.Context, dir, name string, fill func(dir string) error) err
 func (c *Store) Brought(step string) string { return filepath.Join(c.Dir, "brought", step) }
 
 // Find returns the directory of an output, or "" if it is not cached. If there is no exact match,
-// Find accepts an imported output of the same kind, provided that the fits callback approves it.
-// Such an output comes from another kluster release, and rebuilding it on this host may be slow or
-// impossible.
+// Find falls back to an imported output of the same kind (see KindOf) for which fits() returns
+// true. This allows outputs from other kluster releases, which may be slow or impossible to rebuild
+// here.
 func (c *Store) Find(step string, fits func(dir string) bool) (string, error) {
 	if IsMade(c.Path(step)) {
 		return c.Path(step), nil

@@ -10,9 +10,9 @@ import (
 	"syscall"
 )
 
-// OwnMounts returns process attributes that give a command its own mount namespace, so that the
-// mounts disappear even if the command is killed. It returns nil if this process cannot create a
-// namespace. In that case, the command cannot mount anything either.
+// OwnMounts returns process attributes that give a command its own mount namespace, so that its
+// mounts disappear even if it is killed. OwnMounts returns nil if this process cannot create a
+// namespace. That is safe, because the command then cannot mount anything either.
 func OwnMounts(ctx context.Context) *syscall.SysProcAttr {
 	attr := &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS}
 	try := exec.CommandContext(ctx, "true")

@@ -15,9 +15,8 @@ import (
 
 // PruneOptions selects the outputs that Prune removes.
 type PruneOptions struct {
-	// Unused is the minimum time since an output's last use; 0 removes everything. Outputs loaded
-	// from bundles are removed only if the value is 0, because the host may be unable to rebuild
-	// them.
+	// Unused is how long an output must have gone unused to be removed. 0 removes everything. Any
+	// other value keeps outputs loaded from bundles, because the host may be unable to rebuild them.
 	Unused time.Duration
 	DryRun bool // report without removing
 }
@@ -39,8 +38,8 @@ type PrunedOutput struct {
 // errCacheInUse is the error that [Alone] returns while another process is using the cache.
 var errCacheInUse = errors.New("the cache is in use by another kluster command; try again when it has finished")
 
-// UseCache takes a shared lock on the cache in dir ("" for the default). [Alone] fails until the
-// lock is released. Callers of Build must hold this lock until they have read the image.
+// UseCache takes a shared lock on the cache in dir ("" for the default), which prevents pruning
+// (see [Alone]). Callers of Build must hold this lock until they have read the image.
 func UseCache(ctx context.Context, dir string) (release func(), err error) {
 	c, err := Open(dir)
 	if err != nil {

@@ -15,11 +15,11 @@ import (
 type Turns struct {
 	// Dir is the cache directory, or "" for the default.
 	Dir string
-	// Of is the name of the resource that the semaphore protects, such as a container engine.
+	// Of names the resource that the semaphore protects, such as a container engine.
 	Of     string
 	AtOnce int
-	// Patience is a timeout that guards against hung holders: if no slot has been acquired for this
-	// long, all waiters proceed.
+	// Patience guards against hung processes. If no process has acquired a slot for this long, all
+	// waiting processes proceed.
 	Patience time.Duration
 }
 

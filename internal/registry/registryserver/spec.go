@@ -13,8 +13,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// DefaultPort is the local registry's port on the host and on nodes. Port 5000 is often taken, for
-// example by AirPlay on macOS.
+// DefaultPort is the local registry's port on the host and on nodes. The usual registry port, 5000,
+// is often taken, for example by AirPlay on macOS.
 const DefaultPort = 5001
 
 // Component is the name of the registry binary in a node image's component list.
@@ -54,8 +54,8 @@ func Cache(upstream, url string) Spec {
 	return Spec{Upstream: upstream, URL: cmp.Or(url, upstreams[upstream], "https://"+upstream)}
 }
 
-// credentialsHost returns the registry whose credentials a cache uses: its upstream, or the host of
-// a custom URL.
+// credentialsHost returns the registry host for which a cache needs credentials. That is the host
+// of the custom URL if one is set, and the upstream otherwise.
 func (s Spec) credentialsHost() string {
 	if u, err := url.Parse(s.URL); err == nil && s != Cache(s.Upstream, "") {
 		return u.Host
@@ -63,7 +63,7 @@ func (s Spec) credentialsHost() string {
 	return s.Upstream
 }
 
-// IsCache reports whether s is a pull-through cache.
+// IsCache reports whether s describes a pull-through cache.
 func (s Spec) IsCache() bool { return s.Upstream != "" }
 
 // Name returns the name of the registry's container.

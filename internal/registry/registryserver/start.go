@@ -38,7 +38,7 @@ const (
 var loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 
 const (
-	// startTimeout is the startup timeout, and pollInterval the readiness poll interval.
+	// startTimeout limits the wait for a registry to respond. It is polled every pollInterval.
 	startTimeout = 30 * time.Second
 	pollInterval = 100 * time.Millisecond
 	// rollbackTimeout is the timeout for removing a registry that failed to start.
@@ -47,8 +47,8 @@ const (
 	upstreamTimeout = 5 * time.Second
 )
 
-// start starts a registry if it is not running, and gives a cache the user's current upstream
-// credentials.
+// start starts a registry if it is not running. If the registry is a cache, start also copies the
+// user's current upstream credentials into it.
 func (m *Manager) start(ctx context.Context, n provider.Node, s Spec) error {
 	files, err := m.files(ctx, s)
 	if err != nil {
@@ -92,8 +92,8 @@ func (m *Manager) leaveDeletedNetworks(ctx context.Context, n provider.Node) err
 	return nil
 }
 
-// isAttached reports whether a container is attached to network, and not to a deleted network with
-// the same name.
+// isAttached reports whether a container is attached to the given network. An attachment to a
+// deleted network with the same name does not count.
 func isAttached(n provider.Node, network provider.Network) bool {
 	id := n.NetworkIDs[network.Name]
 	return slices.Contains(n.Networks, network.Name) && (id == "" || id == network.ID)
@@ -176,10 +176,9 @@ func (m *Manager) files(ctx context.Context, s Spec) ([]file, error) {
 		file{helperFile, 0o700, helperOf(s, credentialsFile)}), nil
 }
 
-// helperOf returns the credential helper script. The script prints the upstream's credentials only
-// for hosts in the upstream's domain, which includes its token server. The check is needed because
-// an upstream can name any host as its token server, and the distribution registry sends the
-// helper's output to that host.
+// helperOf returns the credential helper script. The registry sends the script's output to the
+// token server, and an upstream can name any host as its token server. To avoid a leak, the script
+// prints the credentials only for hosts in the upstream's domain.
 func helperOf(s Spec, credentials string) []byte {
 	domain := s.URL
 	if u, err := url.Parse(s.URL); err == nil {
@@ -218,10 +217,10 @@ func (m *Manager) credentials(ctx context.Context, s Spec) ([]byte, error) {
 
 type tree = map[string]any
 
-// configOf returns the config file of the distribution registry. A cache never expires content. A
-// cache gets its credentials from a helper, so that they can be updated and the cache can start
-// offline. With credentials in the config file, the registry would contact the upstream at startup
-// to find its token server.
+// configOf returns the registry's config file. A cache never expires content. It reads its
+// credentials from a helper, which lets kluster update them and lets the cache start offline. (If
+// the credentials were in the config file, the registry would contact the upstream at startup to
+// find the token server.)
 func configOf(s Spec) ([]byte, error) {
 	config := tree{
 		"version": "0.1",
@@ -232,7 +231,7 @@ func configOf(s Spec) ([]byte, error) {
 	if s.IsCache() {
 		config["proxy"] = tree{
 			"remoteurl": s.URL, "ttl": "0s",
-			// Do not cache the helper's output, which would be reused for other hosts.
+			// Do not cache the helper's output, or the credentials would be sent to other hosts too.
 			"exec": tree{"command": helperFile, "lifetime": "0s"},
 		}
 	}

@@ -1,5 +1,5 @@
-// Package doctor checks whether the host can run clusters and suggests a fix for each problem. It
-// changes nothing on the host, except that RaiseInotify raises inotify limits.
+// Package doctor checks whether the host can run clusters and suggests a fix for each problem. Only
+// [RaiseInotify] changes the host.
 package doctor
 
 import (
@@ -47,7 +47,7 @@ type Host struct {
 	LookPath func(name string) (string, error)
 	// LookupEnv looks up the environment variables that configure downloads.
 	LookupEnv func(name string) (string, bool)
-	// Toolchain selects the Go toolchain as a build does.
+	// Toolchain returns the Go toolchain that a node image build would use.
 	Toolchain func(ctx context.Context, offline bool) (build.Toolchain, error)
 	// Carries reports whether this kluster binary embeds the in-node binaries for an architecture.
 	Carries func(arch string) bool
@@ -110,7 +110,7 @@ type examination struct {
 	downloadsErr error // error from parsing the download settings
 }
 
-// finding is a Check without its name.
+// finding is the result of a check. It has the fields of Check, except for the name.
 type finding struct {
 	level         Level
 	value, advice string

@@ -39,8 +39,8 @@ func (e *examination) proxy(context.Context) finding {
 	return ok("%s", cmp.Or(strings.Join(set, " "), "none"))
 }
 
-// buildsFromSource reports whether node images must be built from source: upstream downloads are
-// off, but the Go module proxy and apt mirrors are allowed.
+// buildsFromSource reports whether node images must be built from source. That is the case if
+// upstream downloads are disabled but the Go module proxy and apt mirrors are allowed.
 func (e *examination) buildsFromSource() bool {
 	return !e.downloads.Offline && e.downloads.Disabled() != ""
 }

@@ -14,7 +14,7 @@ import (
 // Thresholds below which a check fails or warns.
 const (
 	gib = 1 << 30
-	// Enough for a node image, its build cache and a cluster's data.
+	// The disk must hold a node image, its build cache and a cluster's data.
 	diskFail, diskWarn = 5 * gib, 20 * gib
 	// Three idle control plane nodes use 1.3 GiB, not counting workloads.
 	memoryFail, memoryWarn = 2 * gib, 4 * gib
@@ -119,7 +119,6 @@ func atLeast(got, fail, warn int64, advice string) finding {
 	return ok("%s", size(got))
 }
 
-// inParentheses returns " (command)", or "" if command is empty.
 func inParentheses(command string) string {
 	if command == "" {
 		return ""

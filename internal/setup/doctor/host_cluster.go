@@ -7,7 +7,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// ExamineHostCluster is like Examine, for a host cluster that runs nodes as pods.
+// ExamineHostCluster is like [Examine], but checks the cluster in which nodes run as pods.
 func ExamineHostCluster(ctx context.Context, host Host) ([]Check, error) {
 	e := examine(ctx, host)
 	if e.engine == nil { // ignore e.err: after a permission error, the other checks are still useful

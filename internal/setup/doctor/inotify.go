@@ -12,8 +12,8 @@ import (
 	"strings"
 )
 
-// limit is a host-wide inotify sysctl that all nodes share. Below minimum, the kubelet and systemd
-// fail with "too many open files" once a few nodes are running.
+// limit is an inotify sysctl that all nodes on the host share. If its value is below the minimum,
+// the kubelet and systemd fail with "too many open files" once a few nodes are running.
 type limit struct {
 	name        string // file name in proc/sys/fs/inotify
 	minimum     int64
@@ -56,9 +56,9 @@ func (l limit) run(e *examination, _ context.Context) finding { //nolint:revive 
 	return ok("%d", n)
 }
 
-// RaiseInotify raises the host's inotify limits if they are too low for a few nodes, and prints one
-// line per limit to w. Without permission it prints the command to run instead; this is not an
-// error, because small clusters still work.
+// RaiseInotify raises the host's inotify limits if they are too low for a few nodes. It prints one
+// line per limit to w. If permission is denied, it prints the command that the user can run. That
+// is not an error, because small clusters still work.
 func RaiseInotify(w io.Writer) error { return raiseInotify(w, "/") }
 
 func raiseInotify(w io.Writer, root string) error {

@@ -10,8 +10,8 @@ import (
 	"github.com/kluster-project/kluster/node-image/build"
 )
 
-// A missing build tool is a warning only if creating a cluster would need it, and never a
-// failure: existing node images still work.
+// A missing build tool never fails a check, because existing node images still work. It causes a
+// warning only if the tool is needed to create a cluster.
 
 const upstreamOff = "KLUSTER_UPSTREAM=off builds node images from source"
 

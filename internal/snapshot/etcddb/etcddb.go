@@ -42,7 +42,7 @@ type Entry struct {
 type DB struct {
 	// Revision is the revision of the last write.
 	Revision int64
-	// Entries are sorted by revision. Modify or remove entries, then call Encode.
+	// Entries is sorted by revision. Callers may modify or remove entries before calling Encode.
 	Entries []*Entry
 
 	others         map[string][]pair // all buckets except keyBucket
@@ -112,12 +112,12 @@ func (d *DB) takeEntries() error {
 	return nil
 }
 
-// Bump moves Revision past any revision that a client may have seen, so that the client's watch
-// gets 410 Gone instead of missing changes. The new revision is the current time in microseconds,
-// which does not repeat and fits in a JSON number exactly. A fixed increment would repeat revisions
-// when a snapshot is restored twice.
+// Bump raises Revision above any revision that a client may have seen. The client's watch then
+// fails with 410 Gone instead of missing changes. The new revision is the current time in
+// microseconds, which a JSON number can hold exactly. Unlike a fixed increment, the time gives
+// different revisions when a snapshot is restored twice.
 func (d *DB) Bump(now time.Time) {
-	const etcdAdvice = 1_000_000_000 // used if the host clock is behind the last restore
+	const etcdAdvice = 1_000_000_000 // increment to use if the clock is behind Revision
 	if now.UnixMicro() > d.Revision {
 		d.Revision = now.UnixMicro()
 	} else {

@@ -17,7 +17,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/limit"
 )
 
-// maxSize is the largest database size that etcd recommends as a quota.
+// maxSize is the largest database size that etcd recommends.
 const maxSize = 8 << 30
 
 // ErrDamaged is returned for a snapshot that is not a complete etcd database.
@@ -27,8 +27,8 @@ func damaged(format string, args ...any) error {
 	return fmt.Errorf("%w: "+format, append([]any{ErrDamaged}, args...)...)
 }
 
-// These types describe the parts of bbolt's file format that are validated before the file is
-// opened, because bbolt trusts its input.
+// These types describe parts of bbolt's file format. bbolt does not validate its input, so this
+// package checks these parts before opening a file.
 type (
 	pageHeader struct {
 		ID           uint64
@@ -48,7 +48,7 @@ type (
 
 const boltMagic, branchPage, leafPage = 0xED0CDAED, 0x01, 0x02
 
-// Open reads an etcd snapshot. It uses an unlinked temporary file on the file system of dir.
+// Open reads an etcd snapshot. It copies the data to a temporary file on the file system of dir.
 func Open(r io.Reader, dir string) (*DB, error) {
 	f, err := host.Scratch(dir)
 	if err != nil {
@@ -59,16 +59,16 @@ func Open(r io.Reader, dir string) (*DB, error) {
 	if err := d.copyChecked(f, r); err != nil {
 		return nil, err
 	}
-	// Open the database read-only. When opening for writes, bbolt walks all pages in its own
-	// goroutine, where a panic cannot be recovered.
+	// Open the database read-only. In read-write mode, bbolt walks all pages in a separate goroutine,
+	// and a panic in that goroutine cannot be recovered.
 	if err := recovering(func() error { return withBolt(f, true, func(db *bolt.DB) error { return db.View(d.reader(f)) }) }); err != nil {
 		return nil, damaged("%w", err)
 	}
 	return d, nil
 }
 
-// copyChecked copies the database, whose size is recorded in its first page, and verifies the
-// checksum that follows it.
+// copyChecked copies the database from r and verifies the checksum that follows it. The size of the
+// database is read from its first page.
 func (d *DB) copyChecked(to io.Writer, r io.Reader) error {
 	sum := sha256.New()
 	from := io.TeeReader(r, io.MultiWriter(to, sum))
@@ -102,7 +102,7 @@ func withBolt(f *os.File, readOnly bool, use func(*bolt.DB) error) error {
 	return use(db)
 }
 
-// recovering calls do, and converts bbolt's panics and memory-map faults into errors.
+// recovering calls do() and converts bbolt's panics and memory-map faults into errors.
 func recovering(do func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {

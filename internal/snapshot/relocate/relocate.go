@@ -46,10 +46,10 @@ type Move struct {
 	from, to Place
 	// Heirs maps the name of each old node to the node that replaces it.
 	Heirs map[string]Node
-	// gone holds the old nodes that have no one-to-one replacement. Only their volumes move, to the
-	// node given in Heirs.
+	// gone holds the old nodes that have no one-to-one replacement. Such a node is dropped, and its
+	// volumes move to the node given in Heirs.
 	gone sets.Set[string]
-	// shared holds the old node names that are also the names of unrelated objects.
+	// shared holds the names that are used both by an old node and by an unrelated object.
 	shared sets.Set[string]
 	// Ready holds the pods that were Ready and must start again. Serving holds the pods that were
 	// ready endpoints of a Service.
@@ -129,8 +129,7 @@ func (m *Move) entry(e *etcddb.Entry) (keep bool, err error) {
 	return true, nil
 }
 
-// isPerNode reports whether an object describes a node, because of its kind or because a Node owns
-// it.
+// isPerNode reports whether an object describes a node, judging by the object's kind and owners.
 func isPerNode(e *etcddb.Entry) bool {
 	if ruleOf(e.Key).perNode {
 		return true
@@ -141,9 +140,9 @@ func isPerNode(e *etcddb.Entry) bool {
 		slices.ContainsFunc(o.OwnerReferences, func(r metav1.OwnerReference) bool { return r.Kind == "Node" })
 }
 
-// findShared finds the node names that are also the names of unrelated objects, so that those
-// objects are not renamed. Custom resources are an exception, because one may describe a node
-// without having an owner reference. They are renamed if the node has a one-to-one replacement.
+// findShared records the node names that unrelated objects also use, so that those objects are not
+// renamed. A custom resource with a node's name may describe that node even without an owner
+// reference. It therefore counts as unrelated only if the node has no one-to-one replacement.
 func (m *Move) findShared(entries []*etcddb.Entry) {
 	m.shared = sets.New[string]()
 	for _, e := range entries {
@@ -173,8 +172,8 @@ func jsonOf(stored []byte) ([]byte, error) {
 	return json.Marshal(o)
 }
 
-// Nodes returns the Node objects by name. It returns an error if the entries cannot be relocated,
-// which a later restore requires.
+// Nodes returns the Node objects, keyed by name. It returns an error if an entry that a restore
+// needs cannot be decoded.
 func Nodes(entries []*etcddb.Entry) (map[string]*corev1.Node, error) {
 	nodes := map[string]*corev1.Node{}
 	for _, e := range entries {

@@ -28,7 +28,7 @@ const (
 type rule struct {
 	// key is an etcd key relative to root. A key with a trailing slash matches as a prefix.
 	key string
-	// drop removes objects that the new cluster recreates.
+	// drop marks objects that are removed because the new cluster recreates them.
 	drop bool
 	// data marks objects that hold user data or history. They are not translated.
 	data bool
@@ -36,7 +36,7 @@ type rule struct {
 	perNode bool
 	// needed marks objects that must be decodable for the restored cluster to work.
 	needed bool
-	// before edits an object before names are translated. A nil result drops the object.
+	// The before hook edits an object prior to name translation. A nil result drops the object.
 	before func(m *Move, text []byte) ([]byte, error)
 }
 
@@ -72,8 +72,8 @@ func ruleOf(key string) rule {
 	return rule{}
 }
 
-// edit adapts a typed function for use as rule.before. The change function reports whether to keep
-// the object.
+// edit wraps a typed callback as a rule.before hook. The callback reports whether to keep the
+// object.
 func edit[T any](change func(*Move, *T) bool) func(*Move, []byte) ([]byte, error) {
 	return func(m *Move, text []byte) ([]byte, error) {
 		o := new(T)
@@ -84,8 +84,8 @@ func edit[T any](change func(*Move, *T) bool) func(*Move, []byte) ([]byte, error
 	}
 }
 
-// node keeps a Node's labels, taints and pod CIDRs, and marks it NotReady. The kubelet reports
-// Ready immediately only if the Node is NotReady; otherwise it takes ten seconds.
+// node marks a Node NotReady and keeps its labels, taints and pod CIDRs. The kubelet reports Ready
+// immediately if it finds the Node NotReady, but takes ten seconds otherwise.
 func (m *Move) node(n *corev1.Node) bool {
 	replacement, ok := m.Heirs[n.Name]
 	if !ok {
@@ -107,8 +107,8 @@ func (m *Move) node(n *corev1.Node) bool {
 	return true
 }
 
-// pod resets a pod so that it starts on its node's replacement, or is rescheduled if there is none.
-// Completed pods do not run again.
+// pod resets a pod so that it starts on the replacement of its node. If the node has no
+// replacement, the pod is rescheduled. Completed pods do not run again.
 func (m *Move) pod(p *corev1.Pod) bool {
 	if _, ok := m.Heirs[p.Spec.NodeName]; !ok {
 		return true
@@ -127,7 +127,7 @@ func (m *Move) pod(p *corev1.Pod) bool {
 	}
 	p.Status = corev1.PodStatus{
 		Phase: corev1.PodPending, QOSClass: p.Status.QOSClass, ResourceClaimStatuses: p.Status.ResourceClaimStatuses,
-		// Keep readiness gate conditions, which their controller may not set again.
+		// Keep the conditions of readiness gates, because their controller may not set them again.
 		Conditions: slices.DeleteFunc(p.Status.Conditions, func(c corev1.PodCondition) bool {
 			return !slices.Contains(p.Spec.ReadinessGates, corev1.PodReadinessGate{ConditionType: c.Type})
 		}),
@@ -143,8 +143,8 @@ func (*Move) lease(l *coordinationv1.Lease) bool {
 
 func isPod(r *corev1.ObjectReference) bool { return r != nil && r.Kind == "Pod" }
 
-// endpointSlice removes pod endpoints until the pods are Ready again, because other pods may get
-// their IPs.
+// endpointSlice removes the endpoints of pods, because the old IPs may be assigned to other pods.
+// The endpoints return when the pods are Ready again.
 func (m *Move) endpointSlice(s *discoveryv1.EndpointSlice) bool {
 	if s.Labels[discoveryv1.LabelManagedBy] == "endpointslice-controller.k8s.io" {
 		m.Serving.Insert(ServingIn(s)...)
@@ -175,9 +175,9 @@ func (m *Move) proxyConfig(c *corev1.ConfigMap) bool {
 
 func (m *Move) newCA() bool { return !bytes.Equal(m.from.CA, m.to.CA) }
 
-// configMap updates kube-root-ca.crt to the new CA before pods start. It drops the
-// extension-apiserver-authentication ConfigMap, because the API server would add the new CA to it
-// and keep the old CA.
+// configMap writes the new CA to kube-root-ca.crt before pods start. It also drops the
+// extension-apiserver-authentication ConfigMap, in which the API server would otherwise keep the
+// old CA next to the new CA.
 func (m *Move) configMap(c *corev1.ConfigMap) bool {
 	if m.newCA() && c.Name == "kube-root-ca.crt" {
 		c.Data = map[string]string{"ca.crt": string(m.to.CA)}

@@ -10,10 +10,10 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 )
 
-// translate replaces old node names and node network addresses in a JSON document. It matches whole
-// strings, and prefixes that end at a slash ("NODE/volume", "ADDRESS/24"). This covers selectors
-// and affinities in both pod templates and pods, as well as custom resources. Names in the shared
-// set are replaced only in fields that refer to nodes.
+// translate replaces old node names and addresses in a JSON document. A match is either a whole
+// string or the part before a slash ("NODE/volume", "ADDRESS/24"). This covers selectors,
+// affinities and custom resources, including pod templates. A name in the shared set is replaced
+// only in fields that refer to nodes.
 func (m *Move) translate(text []byte, shared sets.Set[string]) []byte {
 	text = bytes.ReplaceAll(text, apiVariable(m.from), apiVariable(m.to))
 	parts := bytes.Split(text, []byte(`"`))
@@ -40,9 +40,10 @@ func (m *Move) translate(text []byte, shared sets.Set[string]) []byte {
 // values, and volumeHandle, which is "NODE/volume" for csi-local.
 var nodeField = regexp.MustCompile(`(?i)node|hostname|^values|^volumeHandle`)
 
-// apiVariable returns the JSON of the environment variable that pods such as Flannel's use to reach
-// the API server without a Service. The API host name is replaced only in this variable, because
-// other objects may have the same name: a cluster "shop" may have a Deployment "shop-api".
+// apiVariable returns, as JSON, the environment variable that holds the API server's host name.
+// Pods such as Flannel use it to reach the API server without a Service. The host name is replaced
+// only in this variable, because it may clash with other names: cluster "shop" may have a
+// Deployment "shop-api".
 func apiVariable(p Place) []byte {
 	return []byte(`"name":"KUBERNETES_SERVICE_HOST","value":"` + p.APIHost + `"`)
 }
@@ -70,8 +71,8 @@ func (m *Move) word(old string) (string, bool) {
 	return now.String(), now != addr
 }
 
-// address maps a node's address to that of its replacement, and any other address to the same
-// offset in the new subnet.
+// address maps an old node's IP to the IP of its replacement. Any other IP in an old node subnet
+// moves to the same offset in the new subnet.
 func (m *Move) address(old netip.Addr) netip.Addr {
 	for _, n := range m.from.Nodes {
 		if i, replacement := slices.Index(n.Addrs, old), m.Heirs[n.Name]; i >= 0 && i < len(replacement.Addrs) {

@@ -32,7 +32,7 @@ func NewDraft(dir string) *Draft {
 	return &Draft{dir: dir, blobs: sections{parts: map[v1.Hash]*io.SectionReader{}}}
 }
 
-// Add stores the output of the write function as a layer. It is safe for concurrent use.
+// Add calls the given function and stores its output as a layer. It is safe for concurrent use.
 func (d *Draft) Add(write func(io.Writer) error) (Blob, error) {
 	f, err := host.Scratch(d.dir)
 	if err != nil {
@@ -61,7 +61,7 @@ func writes(data []byte) func(io.Writer) error {
 func compress(f *os.File, write func(io.Writer) error) (Blob, error) {
 	sum := digest.Canonical.Digester()
 	buffered := bufio.NewWriterSize(io.MultiWriter(f, sum.Hash()), chunk)
-	packed, _ := gzip.NewWriterLevel(buffered, gzip.BestSpeed) // the level is valid
+	packed, _ := gzip.NewWriterLevel(buffered, gzip.BestSpeed) // cannot fail with a valid level
 	if err := cmp.Or(write(packed), packed.Close(), buffered.Flush()); err != nil {
 		return Blob{}, err
 	}

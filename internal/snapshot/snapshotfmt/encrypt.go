@@ -89,7 +89,7 @@ func (k Keys) decrypt(file *io.SectionReader) (*io.SectionReader, error) {
 		return nil, errNoKey
 	}
 	if err == nil {
-		_, err = plain.ReadAt(head, 0) // otherwise damage here would be reported as ErrForeign
+		_, err = plain.ReadAt(head, 0) // detect damage now; later it would look like ErrForeign
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrDamaged, err)
@@ -97,8 +97,8 @@ func (k Keys) decrypt(file *io.SectionReader) (*io.SectionReader, error) {
 	return io.NewSectionReader(plain, 0, size), nil
 }
 
-// maxWorkFactor is the highest scrypt work factor that a file header may request. It needs 1 GiB of
-// memory. kluster and age use a work factor of 18.
+// maxWorkFactor is the highest scrypt work factor that a file header may request. Decrypting at
+// this factor takes 1 GiB of memory. kluster and age encrypt with a factor of 18.
 const maxWorkFactor = 20
 
 // lineEnds matches line breaks and the whitespace around them. Pasted keys often contain such

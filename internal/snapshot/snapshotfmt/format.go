@@ -1,5 +1,5 @@
 // Package snapshotfmt defines the snapshot format, and reads and writes snapshots in files and
-// registries. A snapshot is an OCI artifact whose config is a Content, which describes each layer.
+// registries. A snapshot is an OCI artifact. Its config is a [Content] describing each layer.
 package snapshotfmt
 
 import (
@@ -30,7 +30,7 @@ const (
 	imageConfigType types.MediaType = "application/vnd.kluster.snapshot.image-config.v1.json+gzip"
 )
 
-// Content describes a snapshot. It holds no secrets; its layers do.
+// Content describes a snapshot. It holds no secrets, but the snapshot's layers do.
 type Content struct {
 	Version    int       `json:"version"`
 	Name       string    `json:"name"`
@@ -65,7 +65,7 @@ type Node struct {
 	Addrs []netip.Addr  `json:"addrs"`
 }
 
-// Image is a container image that was on the nodes but not in their node image.
+// Image is a container image that was added to the nodes, as opposed to preloaded.
 type Image struct {
 	Tags []string `json:"tags,omitempty"`
 	// Digests are references of the form REPOSITORY@DIGEST.
@@ -90,8 +90,8 @@ type Volume struct {
 	Path string `json:"path"`
 }
 
-// Provisioners lists the directories in which kluster's provisioners keep one subdirectory per
-// volume. The value is a glob that matches the pod data in such a subdirectory.
+// Provisioners maps the root directory of each of kluster's volume provisioners to a glob. The root
+// has one subdirectory per volume, and the glob matches the pod data in that subdirectory.
 var Provisioners = map[string]string{
 	"/var/local-path-provisioner":  "*",
 	"/var/lib/csi-local/volumes":   "data/*",
@@ -101,7 +101,7 @@ var Provisioners = map[string]string{
 // Setup is the layer with the configuration and keys needed to create the nodes.
 type Setup struct {
 	Config clusterconfig.Record `json:"config"`
-	// Keys are the files of pki.Shared, by name.
+	// Keys holds the contents of the files listed in pki.Shared, keyed by file name.
 	Keys map[string][]byte `json:"keys"`
 	// Encryption is the EncryptionConfiguration of a hardened cluster.
 	Encryption []byte `json:"encryption,omitempty"`

@@ -85,8 +85,7 @@ func (s *Snapshot) Close() error {
 	return s.source.Close()
 }
 
-// Copy writes a compressed blob to w. It returns an error after writing if the digest does not
-// match.
+// Copy writes a compressed blob to w. A digest mismatch is reported only after the blob is written.
 func (s *Snapshot) Copy(ctx context.Context, b Blob, w io.Writer) error {
 	return copyChecked(ctx, s.source, b, w)
 }
@@ -123,8 +122,8 @@ func (s *Snapshot) Read(ctx context.Context, b Blob) (data []byte, err error) {
 	return data, err
 }
 
-// Pipe streams the output of the write function to the read function, and returns the error of
-// whichever failed first.
+// Pipe connects the output of write() to the input of read(). It returns the error of the function
+// that failed first.
 func Pipe(write func(io.Writer) error, read func(io.Reader) error) error {
 	r, w := io.Pipe()
 	written := make(chan error)

@@ -32,8 +32,8 @@ import (
 // CRISocketAnnotation is set on every Node of a Cluster.
 const CRISocketAnnotation = "kubeadm.alpha.kubernetes.io/cri-socket"
 
-// Cluster is a fake cluster named "c". Its nodes handle the commands that swap container runtimes,
-// and report the new runtime to the API when their kubelet starts.
+// Cluster is a fake cluster named "c". Its nodes simulate the commands that swap container
+// runtimes. When a node's kubelet starts, the node reports its new runtime to the API.
 type Cluster struct {
 	*providertest.Provider
 	Env    *cluster.Env
@@ -42,13 +42,13 @@ type Cluster struct {
 	mu       sync.Mutex
 	Commands []string          // "NODE: COMMAND"; reads are not recorded
 	Uses     map[string]string // node name to configured runtime
-	// A command fails if it contains the string Broken. If it contains the string Hung, it blocks
-	// until it is canceled.
+	// Broken and Hung are substrings of commands. A command that contains Broken fails. A command that
+	// contains Hung blocks until it is canceled.
 	Broken, Hung string
 	// Budgets holds the names of the pods whose eviction is refused.
 	Budgets map[string]bool
 	Evicted []string
-	Returns string // pod that is recreated on c-2 under a new name when evicted
+	Returns string // name of a pod that, once evicted, reappears on c-2 under a new name
 	Applied []string
 }
 
@@ -257,7 +257,7 @@ func (s *Cluster) Locked(ctx context.Context, t *testing.T) bool {
 	return slices.ContainsFunc(nodes, func(n provider.Node) bool { return n.Name == cluster.LockName("c") })
 }
 
-// Unhang stops blocking future commands that contain the string Hung.
+// Unhang lets later commands run normally even if they match the Hung field.
 func (s *Cluster) Unhang() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

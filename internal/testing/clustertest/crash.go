@@ -34,16 +34,17 @@ type World struct {
 	// Manager is the environment that all commands use.
 	Manager *cluster.Env
 	Run     Command
-	// Done checks the cluster after Run has succeeded.
+	// Done checks the cluster after the Run command has succeeded.
 	Done func()
 	// Others holds other commands that change the cluster, keyed by name.
 	Others map[string]Command
 	Delete Command
 }
 
-// Crashes tests crash recovery. It interrupts or kills a command before each of its steps, and then
-// runs a follow-up: the same command, one of World.Others, or delete. The follow-up must succeed or
-// be refused with a hint, and must leave no locks or helper containers behind.
+// Crashes tests crash recovery. For each step of a command, it interrupts or kills the command
+// before that step. It then runs the same command again, a command from World.Others, or delete.
+// That second command must succeed or fail with a hint, and must leave no locks or helper
+// containers.
 func Crashes(t *testing.T, build func(*testing.T) World) {
 	t.Helper()
 	var all, nexts []string
@@ -98,8 +99,8 @@ func (d doomed) CreateNode(ctx context.Context, spec provider.NodeSpec) (provide
 	return d.Provider.CreateNode(ctx, spec)
 }
 
-// crash runs the command and cancels it at a step. To simulate a kill, the command keeps running
-// but all its provider and API calls fail.
+// crash runs the command and cancels it at the given step. If killed is true, all later provider
+// and API calls of the command fail, which simulates a killed process.
 func (w World) crash(t *testing.T, step string, nth int, killed bool) {
 	t.Helper()
 	var dead atomic.Bool
@@ -110,7 +111,7 @@ func (w World) crash(t *testing.T, step string, nth int, killed bool) {
 	ctx, cancel := context.WithCancelCause(t.Context())
 	defer cancel(nil)
 	var seen atomic.Int64
-	_ = w.Run(steps.OnStep(ctx, func(_ context.Context, name string) { // the command may still succeed if it is past its point of no return
+	_ = w.Run(steps.OnStep(ctx, func(_ context.Context, name string) { // the command may succeed if it is canceled too late
 		if name == step && seen.Add(1) == int64(nth) {
 			dead.Store(killed)
 			cancel(failure.ErrInterrupted)

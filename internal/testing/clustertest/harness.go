@@ -49,8 +49,8 @@ func Config(t *testing.T, name string, nodes int) *clusterconfig.Cluster {
 	return cfg
 }
 
-// Applying returns a fake dynamic client that supports server-side apply. APIServices become
-// Available immediately, except the one whose name is passed as broken.
+// Applying returns a fake dynamic client that supports server-side apply. Every APIService becomes
+// Available immediately, unless its name equals the broken argument.
 func Applying(t *testing.T, broken string) *dynamicfake.FakeDynamicClient {
 	t.Helper()
 	kinds := map[schema.GroupVersionResource]string{cluster.ConfigMaps: "ConfigMapList", cluster.Pods: "PodList"}
@@ -133,7 +133,7 @@ func Hold(t *testing.T, p *providertest.Provider, ref, file string, m nodespec.M
 	if err != nil {
 		t.Fatal(err)
 	}
-	// The file is part of the image so that a boot marker appears in every node.
+	// Put the file in the image so that every node has it, for example as its boot marker.
 	layer, err := providertest.Layer(providertest.File{Header: tar.Header{
 		Name: file, Mode: 0o644, Typeflag: tar.TypeReg,
 	}})
@@ -158,7 +158,7 @@ func Leftovers(t *testing.T, p provider.Provider, cluster string) []string {
 	return left
 }
 
-// Creators returns two Creators: one for this process, and one for a process that has exited.
+// Creators returns a cluster.Creator for this process and another for a process that has exited.
 func Creators(t *testing.T) (self, dead cluster.Creator) {
 	t.Helper()
 	self, err := cluster.ThisProcess()
@@ -248,7 +248,7 @@ func RefusedBy(t *testing.T, err error, words string) {
 	}
 }
 
-// InBubble is t.Run with a fake clock.
+// InBubble is like t.Run, but runs the subtest with a fake clock.
 func InBubble(t *testing.T, name string, f func(t *testing.T)) {
 	t.Helper()
 	t.Run(name, func(t *testing.T) { synctest.Test(t, f) })

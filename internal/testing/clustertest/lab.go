@@ -31,8 +31,8 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest"
 )
 
-// AtCall runs a callback once, just before the provider call with the given number. The next
-// provider call is number 1.
+// AtCall arranges for a callback to run once, just before the nth provider call from now. The call
+// argument is n, starting at 1.
 func (l *Lab) AtCall(call int, then func() error) {
 	var mu sync.Mutex
 	l.Fail = func(string, string) error {
@@ -77,7 +77,7 @@ func NewLab(t *testing.T) *Lab {
 	return l
 }
 
-// Env returns a new environment for provider p, as a separate kluster process would have.
+// Env returns a new environment for provider p, to simulate a separate kluster process.
 func (l *Lab) Env(t *testing.T, p provider.Provider) *cluster.Env {
 	t.Helper()
 	env := cluster.New(p, cluster.Options{Reporter: status.Discard, CacheDir: l.Cache})
@@ -125,8 +125,8 @@ func Machines(name string) []string {
 	return []string{name + "-control-plane-1", naming.Kluster.LoadBalancer(name), name + "-worker-1"}
 }
 
-// CheckComplete checks that a cluster is complete and running, and that its machines and kubeconfig
-// entry have the same creation ID.
+// CheckComplete checks that a cluster is fully created and running. It also checks that the
+// machines and the kubeconfig entry have the same creation ID.
 func (l *Lab) CheckComplete(t *testing.T, name string) {
 	t.Helper()
 	nodes, err := l.Nodes(t.Context(), provider.Selector{nodespec.LabelCluster: name})

@@ -12,14 +12,14 @@ import (
 // Kind is a way in which a server misbehaves.
 type Kind string
 
-// These are the kinds of fault. Stall, Truncate and Corrupt take effect in the middle of a file,
-// regardless of the request's start offset. A client therefore cannot avoid a persistent fault by
-// resuming the download.
+// Kinds of fault. Stall, Truncate and Corrupt take effect in the middle of the file, even if the
+// request starts at an offset. A client therefore cannot avoid a persistent fault by resuming the
+// download.
 const (
 	Stall       Kind = "stall"    // stops sending and keeps the connection open
 	Truncate    Kind = "truncate" // closes the connection
 	Corrupt     Kind = "corrupt"  // changes one byte
-	Redirect    Kind = "redirect" // redirects to the same URL, which is a loop if it persists
+	Redirect    Kind = "redirect" // redirects to the same URL; loops if the fault is persistent
 	RateLimit   Kind = "429"
 	Unavailable Kind = "503"
 	NotFound    Kind = "404"
@@ -30,7 +30,7 @@ var Kinds = []Kind{Stall, Truncate, Corrupt, Redirect, RateLimit, Unavailable, N
 
 func (k Kind) inBody() bool { return k == Stall || k == Truncate || k == Corrupt }
 
-// Always is the Count of a persistent fault.
+// Always is the value of Fault.Count for a fault that never expires.
 const Always = -1
 
 // Fault describes a failure to inject. It affects the next Count requests whose path matches Path.
@@ -66,7 +66,7 @@ func (s *Server) Inject(f Fault) {
 	s.faults = append(s.faults, &f)
 }
 
-// Heal removes all faults and returns those whose Count had not reached zero.
+// Heal removes all faults. It returns the faults that were still active.
 func (s *Server) Heal() (left []Fault) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -93,8 +93,8 @@ func (s *Server) take(r *http.Request, inBody bool) Kind {
 	return ""
 }
 
-// refuse sends an error or a redirect instead of the normal response if an injected fault matches
-// the request. It reports whether a fault matched.
+// refuse answers the request with an error or a redirect if an injected fault matches the request.
+// It reports whether a fault matched.
 func (s *Server) refuse(w http.ResponseWriter, r *http.Request) bool {
 	switch s.take(r, false) {
 	case Redirect:
@@ -156,7 +156,7 @@ func (r *response) Write(p []byte) (int, error) {
 }
 
 func (r *response) send(p []byte) (int, error) {
-	// Count first, so that the total is complete by the time the client has the bytes.
+	// Update the byte count before writing, so that it is correct when the client receives the data.
 	r.server.served.Add(int64(len(p)))
 	return r.ResponseWriter.Write(p)
 }

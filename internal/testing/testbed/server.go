@@ -16,7 +16,7 @@ type Server struct {
 	Store
 	// URL is the value for KLUSTER_UPSTREAM. Start sets it.
 	URL string
-	// Username and Password, if set, are required for a registry token.
+	// Username and Password, if set, are the credentials that clients need to get a registry token.
 	Username, Password string
 	// Storage is the URL of a second listener to which blob requests are redirected.
 	Storage string
@@ -82,7 +82,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// ServeFile serves a regular file with support for Range, or 404.
+// ServeFile serves a regular file and supports Range requests. It responds with 404 otherwise.
 func ServeFile(w http.ResponseWriter, r *http.Request, file string) {
 	f, err := os.Open(file)
 	if err != nil {

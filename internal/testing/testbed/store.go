@@ -1,6 +1,6 @@
 // Package testbed replaces the internet in tests. It serves files and container images and can
-// inject faults. It uses the URL layout that kluster expects when KLUSTER_UPSTREAM is a bare URL,
-// which preserves upstream's paths.
+// inject faults. Its URLs preserve upstream's paths, as kluster expects when KLUSTER_UPSTREAM is a
+// bare URL.
 package testbed
 
 import (
@@ -56,7 +56,8 @@ func (s Store) AddStream(address string, write func(io.Writer) error) (digest.Di
 	return sum.Digest(), err
 }
 
-// AddTarGz publishes an archive of executable files, given by name, and returns its digest.
+// AddTarGz publishes an archive and returns its digest. members maps file names to contents; all
+// files are executable.
 func (s Store) AddTarGz(address string, members map[string][]byte) (digest.Digest, error) {
 	return s.AddStream(address, func(w io.Writer) error {
 		zw, err := gzip.NewWriterLevel(w, gzip.BestSpeed)

@@ -71,8 +71,8 @@ func (c *controller) CreateVolume(ctx context.Context, req *csi.CreateVolumeRequ
 	}}, nil
 }
 
-// wanted returns the record for a new volume and the directory to copy its initial data from, or ""
-// for an empty volume.
+// wanted returns the record for a new volume, and the directory that holds the volume's initial
+// data. The directory is "" if the volume starts empty.
 func (c *controller) wanted(req *csi.CreateVolumeRequest) (r record, from string, err error) {
 	r = record{Bytes: cmp.Or(req.GetCapacityRange().GetRequiredBytes(), defaultBytes), Created: time.Now()}
 	if req.GetVolumeContentSource() != nil {
@@ -103,7 +103,6 @@ var multiNodeModes = []csi.VolumeCapability_AccessMode_Mode{
 	csi.VolumeCapability_AccessMode_MULTI_NODE_MULTI_WRITER,
 }
 
-// checkCapabilities returns an error if any of the capabilities is unsupported.
 func checkCapabilities(all ...*csi.VolumeCapability) error {
 	if len(all) == 0 {
 		return status.Error(codes.InvalidArgument, "volume capabilities are required")

@@ -94,7 +94,7 @@ func newServer(s *store, r registration) *grpc.Server {
 	return server
 }
 
-// listen listens on a Unix socket, replacing any that a killed driver has left.
+// listen listens on a Unix socket. It replaces any stale socket left by a killed driver.
 func listen(ctx context.Context, socket string) (net.Listener, error) {
 	if err := os.Remove(socket); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, err

@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// topologyKey is the node label that schedules pods onto the node that holds their volumes.
+// topologyKey is the node label used to schedule a pod onto the node that holds its volumes.
 const topologyKey = driverName + "/node"
 
 // node implements the CSI Node service, which mounts local volumes into pods.
@@ -54,8 +54,8 @@ func (s *store) mounts(id string) (at []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	// Match by suffix, because mountinfo paths are relative to the file system's root, which may be
-	// a parent directory of the store.
+	// Match by suffix. Paths in mountinfo are relative to the root of the file system, and the store
+	// may be a subdirectory of that root.
 	data := strings.TrimPrefix(entry{dir: dir}.data(), s.dir)
 	all, err := mountinfo.GetMounts(func(m *mountinfo.Info) (skip, stop bool) { return !strings.HasSuffix(m.Root, data), false })
 	for _, m := range all {

@@ -32,13 +32,12 @@ const (
 	selectedNode = "volume.kubernetes.io/selected-node"
 	// managedBy is the label that assigns a VolumeSnapshotContent to one node's snapshotter.
 	managedBy = "snapshot.storage.kubernetes.io/managed-by"
-	// resyncPeriod is the informer resync period, after which failed patches are retried.
+	// resyncPeriod is the informer's resync period. Each resync retries the failed patches.
 	resyncPeriod = 10 * time.Second
 )
 
-// placer assigns PVCs and snapshots to the node that holds their source data. Otherwise the
-// scheduler could put a pod and its cloned or restored volume on a node that does not have the
-// source.
+// placer assigns PVCs and snapshots to the node that holds their source data. Without it, a cloned
+// or restored volume could be scheduled onto a node that does not have the data to copy.
 type placer struct {
 	client    dynamic.Interface
 	informers dynamicinformer.DynamicSharedInformerFactory
@@ -119,8 +118,8 @@ func (p *placer) sourceOf(claim *unstructured.Unstructured) string {
 	return ""
 }
 
-// mark sets a label or annotation on o to the name of the node that id belongs to. If the scheduler
-// has selected a node in the meantime, the patch fails with a conflict and changes nothing.
+// mark records, in a label or annotation on o, which node holds the volume or snapshot with the
+// given ID. If the scheduler has selected a node in the meantime, the patch fails with a conflict.
 func (p *placer) mark(ctx context.Context, r schema.GroupVersionResource, o *unstructured.Unstructured, field, key, id string) {
 	node, _, ok := strings.Cut(id, "/")
 	if !ok {

@@ -77,8 +77,8 @@ func (s *store) idOf(name string) string {
 	return s.node + "/" + name
 }
 
-// dirOf returns the directory of an ID. It returns codes.ResourceExhausted for another node's ID,
-// which makes Kubernetes try other nodes, and codes.NotFound for a malformed ID.
+// dirOf returns the directory for an ID. A malformed ID yields codes.NotFound. Another node's ID
+// yields codes.ResourceExhausted, which makes Kubernetes try other nodes.
 func (s *store) dirOf(k kind, id string) (string, error) {
 	node, name, ok := strings.Cut(id, "/")
 	switch {
@@ -102,8 +102,8 @@ type entry struct {
 
 func (e entry) data() string { return filepath.Join(e.dir, "data") }
 
-// find returns the entry for an ID. It fails like store.dirOf, and with codes.NotFound if the
-// entry does not exist.
+// find returns the entry for an ID. It returns codes.NotFound if the entry does not exist, and
+// passes on errors from store.dirOf.
 func (s *store) find(k kind, id string) (e entry, err error) {
 	if e.dir, err = s.dirOf(k, id); err != nil {
 		return e, err

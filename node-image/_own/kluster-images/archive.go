@@ -89,7 +89,7 @@ func save(name string, r io.Reader) (err error) {
 	return err
 }
 
-// each calls the callback for every entry of a tar file, until the callback fails or returns false.
+// each iterates over the entries of a tar file. It stops when the callback fails or returns false.
 func each(file string, do func(h *tar.Header, r io.Reader) (more bool, err error)) error {
 	f, err := os.Open(file)
 	if err != nil {

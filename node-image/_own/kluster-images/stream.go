@@ -24,8 +24,7 @@ const (
 	maxPlan = 4 << 20
 )
 
-// planned is a layer in the stream's plan. The plan has one list per image, with the lowest layer
-// first.
+// planned describes one layer in planFile. That file lists each image's layers, lowest first.
 type planned struct {
 	File   string        `json:"file"`
 	DiffID digest.Digest `json:"diffID"`
@@ -86,8 +85,8 @@ func (s *stream) file(h *tar.Header, r io.Reader) error {
 	case name == planFile:
 		return s.plan(r)
 	case known && s.store.Exists(l.id):
-		// The store has this layer under a different compression, possibly in a read-only store.
-		// Save the file, so that the import can match it.
+		// The store (possibly a read-only one) already has this layer, compressed differently. Save the
+		// file anyway, so that the import can match it to the existing layer.
 	case h.Uname == layerMark && known && (l.parent == "" || s.store.Exists(l.parent)):
 		return s.put(l, digest.Digest("sha256:"+path.Base(name)), h.Size, r)
 	case h.Typeflag != tar.TypeReg:

@@ -1,6 +1,6 @@
-// Command kluster-oci is an OCI runtime wrapper that drops settings that the node cannot apply; see
-// internal/nodeagent/ocishim. It is a separate binary because it is called several times per
-// container, and it starts ten times as fast as kluster-node.
+// Command kluster-oci wraps an OCI runtime and drops the settings that the node cannot apply; see
+// internal/nodeagent/ocishim. It runs several times per container, so it is a separate binary,
+// which starts ten times as fast as kluster-node.
 package main
 
 import (
