@@ -84,7 +84,7 @@ func TestImportedOutputsNeedNoGo(t *testing.T) {
 	if fresh.Digest() != taken.Digest() || len(taken.Images()) != len(refs) {
 		t.Errorf("images %v with digest %s, not %s", taken.Images(), taken.Digest(), fresh.Digest())
 	}
-	if a, b := blobDigests(t, fresh), archiveText(t, taken); !slices.Equal(a, b) {
+	if a, b := blobDigests(t, fresh), blobDigests(t, taken); !slices.Equal(a, b) {
 		t.Errorf("the archives hold %q and %q", a, b)
 	}
 }
