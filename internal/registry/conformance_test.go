@@ -23,7 +23,7 @@ import (
 // has not been created yet.
 func withRegistry(t *testing.T, digest string) (*providertest.Provider, *registry) {
 	t.Helper()
-	p := clustertest.Connected(t, strings.TrimPrefix(Folder, "/")+"/none")
+	p := clustertest.Connected(t, strings.TrimPrefix(ImagesDir, "/")+"/none")
 	return p, registryOn(t, p, digest)
 }
 
@@ -56,7 +56,7 @@ func TestRegistryIsCreatedOnce(t *testing.T) {
 	if len(first) != 1 || first[0].Name != "c-registry" || first[0].State != provider.StateRunning {
 		t.Fatalf("there is %+v", first)
 	}
-	if text, err := p.ReadFile("c-registry", Folder+"/index.json"); err != nil || string(text) != "sha256:1" {
+	if text, err := p.ReadFile("c-registry", ImagesDir+"/index.json"); err != nil || string(text) != "sha256:1" {
 		t.Errorf("it holds %q, %v", text, err)
 	}
 	if diff := cmp.Diff([]netip.Addr{netip.MustParseAddr("172.28.0.127")}, first[0].Addrs, cmp.Comparer(func(a, b netip.Addr) bool { return a == b })); diff != "" {
