@@ -27,7 +27,7 @@ func life(env *cluster.Env, verb Verb, nodes ...string) clustertest.Command {
 	}
 }
 
-func deletion(env *cluster.Env, t *testing.T) clustertest.Command {
+func deletion(t *testing.T, env *cluster.Env) clustertest.Command {
 	t.Helper()
 	return func(ctx context.Context) error {
 		_, err := cleanup.Delete(ctx, env, "c", filepath.Join(t.TempDir(), "config"))
@@ -55,7 +55,7 @@ func TestCrashesOfSwap(t *testing.T) {
 			}
 		}
 		return clustertest.World{
-			Engine: l.Provider, Manager: l.Env, Run: to("cri-o"), Done: func() {}, Delete: deletion(l.Env, t),
+			Engine: l.Provider, Env: l.Env, Run: to("cri-o"), Done: func() {}, Delete: deletion(t, l.Env),
 			Others: map[string]clustertest.Command{"swap back": to("containerd"), "start": life(l.Env, Start)},
 		}
 	})
@@ -103,7 +103,7 @@ func TestCrashesOfStopAndStart(t *testing.T) {
 					t.Fatal(err)
 				}
 				return clustertest.World{
-					Engine: l.Provider, Manager: l.Env, Run: life(l.Env, verb, tt.nodes...), Delete: deletion(l.Env, t),
+					Engine: l.Provider, Env: l.Env, Run: life(l.Env, verb, tt.nodes...), Delete: deletion(t, l.Env),
 					Others: map[string]clustertest.Command{"stop": life(l.Env, Stop), "start": life(l.Env, Start)},
 					Done: func() {
 						if info, err := l.Env.Inspect(t.Context(), "c"); err != nil || info.Status != tt.want {

@@ -17,7 +17,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-func deletion(env *cluster.Env, t *testing.T) clustertest.Command {
+func deletion(t *testing.T, env *cluster.Env) clustertest.Command {
 	t.Helper()
 	return func(ctx context.Context) error {
 		_, err := cleanup.Delete(ctx, env, "c", filepath.Join(t.TempDir(), "config"))
@@ -40,7 +40,7 @@ func (g *growing) world(t *testing.T, run clustertest.Command, machines int) clu
 		return inner(ctx, n, cmd)
 	}
 	return clustertest.World{
-		Engine: g.Provider, Manager: g.env, Run: run, Delete: deletion(g.env, t),
+		Engine: g.Provider, Env: g.env, Run: run, Delete: deletion(t, g.env),
 		Others: map[string]clustertest.Command{"start": g.start, "add": g.addition(nodespec.RoleWorker)},
 		Done: func() {
 			if len(g.machinesNow(t)) != machines || len(g.members) != len(g.controlPlanes(t)) || strings.Contains(g.state(t), "without kubelet: true") {

@@ -63,7 +63,7 @@ func List(ctx context.Context, env *cluster.Env) ([]registryserver.Info, error) 
 	return Servers(env).List(ctx)
 }
 
-// Delete removes shared registries; see registryserver.Manager.Delete.
+// Delete removes shared registries; see registryserver.Servers.Delete.
 func Delete(ctx context.Context, env *cluster.Env, names []string, force bool) ([]string, error) {
 	return Servers(env).Delete(ctx, names, force)
 }
@@ -230,7 +230,7 @@ func configureCaches(ctx context.Context, env *cluster.Env, cluster string, node
 }
 
 // Servers returns the manager for the shared registries.
-func Servers(env *cluster.Env) *registryserver.Manager {
+func Servers(env *cluster.Env) *registryserver.Servers {
 	return registryserver.New(env.Provider, env.Reporter)
 }
 

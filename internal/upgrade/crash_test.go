@@ -16,7 +16,7 @@ func TestCrashesOfUpgrade(t *testing.T) {
 		t.Helper()
 		a := newAging(t)
 		return clustertest.World{
-			Engine: a.Provider, Manager: a.env,
+			Engine: a.Provider, Env: a.env,
 			Run: func(ctx context.Context) error {
 				_, err := Run(ctx, a.env, Options{Cluster: "c", To: to, Timeout: time.Minute, images: kept{}})
 				return err

@@ -170,6 +170,7 @@ func TestCommands(t *testing.T) {
 		{args: "get clusters", env: "KIND_EXPERIMENTAL_PROVIDER=podman", out: `a\nkind\n`, stderr: `WARNING: KIND_EXPERIMENTAL_PROVIDER=podman is ignored.*\n`},
 	} {
 		clustertest.InBubble(t, strings.TrimSpace(test.env+" "+test.args), func(t *testing.T) {
+			t.Helper()
 			k := newKind(t)
 			if !test.none {
 				k.create("a", "kind")

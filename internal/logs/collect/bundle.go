@@ -42,6 +42,7 @@ func Open(dir string, mode os.FileMode) (*Dir, error) {
 	return &Dir{root: root, mode: mode}, nil
 }
 
+// Close closes the directory.
 func (f *Dir) Close() error { return f.root.Close() }
 
 // Files returns the files written so far, sorted by name.

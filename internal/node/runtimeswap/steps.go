@@ -24,7 +24,7 @@ func (s *swap) act(ctx context.Context, name string, c choice) error {
 }
 
 func (s *swap) stopKubelet(ctx context.Context) error {
-	if err := s.Env.MarkChanging(ctx, s.Machine, cluster.SwapWork.Name); err != nil {
+	if err := s.MarkChanging(ctx, s.Machine, cluster.SwapWork.Name); err != nil {
 		return err
 	}
 	return s.Do(ctx, "systemctl", "stop", "kubelet")
@@ -36,7 +36,7 @@ func (s *swap) release(ctx context.Context) error {
 	if err := s.Release(ctx); err != nil {
 		return err
 	}
-	return s.Env.MarkChanging(ctx, s.Machine, "")
+	return s.MarkChanging(ctx, s.Machine, "")
 }
 
 func (s *swap) stopRuntime(ctx context.Context) error { return s.act(ctx, "stop", s.from) }
@@ -90,7 +90,7 @@ func (s *swap) restore(ctx context.Context) error {
 	if err := s.waitFor(ctx, s.from.runtime, status.Discard); err != nil {
 		return err
 	}
-	return s.Env.MarkChanging(ctx, s.Machine, "")
+	return s.MarkChanging(ctx, s.Machine, "")
 }
 
 func (s *swap) waitNew(ctx context.Context, step status.Step) error {

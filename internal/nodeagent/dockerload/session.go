@@ -224,7 +224,7 @@ func (s *session) end() {
 	}
 	for deadline := time.Now().Add(abortTimeout); time.Now().Before(deadline); {
 		select {
-		case <-s.result: // the load is expected to fail
+		case <-s.result: //nolint:errcheck // an aborted load is expected to fail
 			return
 		case <-time.After(poll):
 		}

@@ -51,7 +51,7 @@ func (n *notes) Note(format string, args ...any) {
 	n.output = append(n.output, fmt.Sprintf(format, args...))
 }
 
-func manager(p provider.Provider) (*Manager, *notes) {
+func manager(p provider.Provider) (*Servers, *notes) {
 	n := &notes{Reporter: status.Discard}
 	return New(p, n), n
 }
@@ -283,24 +283,24 @@ func TestEnsureWithConcurrentCreator(t *testing.T) {
 func TestEnsureFails(t *testing.T) {
 	for _, test := range []struct {
 		name, says, hint string
-		spoil            func(t *testing.T, p *providertest.Provider, m *Manager)
+		spoil            func(t *testing.T, p *providertest.Provider, m *Servers)
 		left             bool
 	}{
-		{"port", "host port is taken", "--port", func(t *testing.T, p *providertest.Provider, _ *Manager) {
+		{"port", "host port is taken", "--port", func(t *testing.T, p *providertest.Provider, _ *Servers) {
 			t.Helper()
 			p.Fail = failing("StartNode", provider.ErrPortTaken)
 		}, false},
-		{"files", "broken", "", func(t *testing.T, p *providertest.Provider, _ *Manager) {
+		{"files", "broken", "", func(t *testing.T, p *providertest.Provider, _ *Servers) {
 			t.Helper()
 			p.Fail = failing("CopyTo", errors.New("broken"))
 		}, false},
-		{"a stranger", "name is taken", "kluster did not create", func(t *testing.T, p *providertest.Provider, _ *Manager) {
+		{"a stranger", "name is taken", "kluster did not create", func(t *testing.T, p *providertest.Provider, _ *Servers) {
 			t.Helper()
 			if _, err := p.CreateNode(t.Context(), provider.NodeSpec{Name: LocalName, Image: image}); err != nil {
 				t.Fatal(err)
 			}
 		}, true},
-		{"another port", "already exists as the local registry at localhost:5009", "kluster registry delete kluster-registry", func(t *testing.T, _ *providertest.Provider, m *Manager) {
+		{"another port", "already exists as the local registry at localhost:5009", "kluster registry delete kluster-registry", func(t *testing.T, _ *providertest.Provider, m *Servers) {
 			t.Helper()
 			if err := m.Ensure(t.Context(), Local(5009), imageOf); err != nil {
 				t.Fatal(err)
@@ -441,7 +441,7 @@ func isNotFound(err error) bool {
 	return err != nil && strings.Contains(err.Error(), `registry "`) && strings.HasSuffix(err.Error(), `" not found`)
 }
 
-func wantClusters(t *testing.T, m *Manager, want ...string) {
+func wantClusters(t *testing.T, m *Servers, want ...string) {
 	t.Helper()
 	infos, err := m.List(t.Context())
 	if err != nil || len(infos) != 1 || !slices.Equal(infos[0].Clusters, want) {

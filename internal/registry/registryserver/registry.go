@@ -19,14 +19,14 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Manager manages the registries of one provider.
-type Manager struct {
+// Servers manages the registries of one provider.
+type Servers struct {
 	provider provider.Provider
 	reporter status.Reporter
 }
 
-// New returns a Manager.
-func New(p provider.Provider, r status.Reporter) *Manager { return &Manager{provider: p, reporter: r} }
+// New returns the registries of p.
+func New(p provider.Provider, r status.Reporter) *Servers { return &Servers{provider: p, reporter: r} }
 
 // ensureTries limits Ensure's attempts. It retries if another process creates the registry and then
 // removes it again.
@@ -35,7 +35,7 @@ const ensureTries = 3
 // Ensure creates and starts a registry if needed, and waits until it responds. The image function
 // returns the node image to use, and is called only if the registry must be created. On failure,
 // Ensure removes a registry that it created, unless other processes may already be using it.
-func (m *Manager) Ensure(ctx context.Context, s Spec, image func(context.Context) (string, error)) error {
+func (m *Servers) Ensure(ctx context.Context, s Spec, image func(context.Context) (string, error)) error {
 	for try := 1; ; try++ {
 		created, err := m.ensure(ctx, s, image)
 		// Another process was creating the registry, but removed it after a failure or an
@@ -48,7 +48,7 @@ func (m *Manager) Ensure(ctx context.Context, s Spec, image func(context.Context
 }
 
 // ensure makes one attempt, and reports whether it created the container.
-func (m *Manager) ensure(ctx context.Context, s Spec, image func(context.Context) (string, error)) (created bool, err error) {
+func (m *Servers) ensure(ctx context.Context, s Spec, image func(context.Context) (string, error)) (created bool, err error) {
 	node, err := m.find(ctx, s)
 	if err != nil {
 		return false, fmt.Errorf("%s: %w", s, err)
@@ -73,7 +73,7 @@ func (m *Manager) ensure(ctx context.Context, s Spec, image func(context.Context
 
 // rollBack removes a container that failed to start. If the start was interrupted and the container
 // is running, it is kept: it is probably still starting, and other processes may use it.
-func (m *Manager) rollBack(ctx context.Context, node provider.Node) error {
+func (m *Servers) rollBack(ctx context.Context, node provider.Node) error {
 	clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
 	defer cancel()
 	if ctx.Err() != nil {
@@ -95,7 +95,7 @@ func portHint(err error) error {
 
 // find returns a registry's container, or nil if it does not exist. It is an error if the container
 // has a different Spec.
-func (m *Manager) find(ctx context.Context, s Spec) (*provider.Node, error) {
+func (m *Servers) find(ctx context.Context, s Spec) (*provider.Node, error) {
 	nodes, err := m.provider.Nodes(ctx, provider.Selector{Label: ""})
 	if err != nil {
 		return nil, err
@@ -117,7 +117,7 @@ func (m *Manager) find(ctx context.Context, s Spec) (*provider.Node, error) {
 
 // create creates the registry's container. The container name acts as a lock: if another process
 // created the container first, that process owns it. Both processes may start it.
-func (m *Manager) create(ctx context.Context, s Spec, image func(context.Context) (string, error)) (node *provider.Node, created bool, err error) {
+func (m *Servers) create(ctx context.Context, s Spec, image func(context.Context) (string, error)) (node *provider.Node, created bool, err error) {
 	ref, err := image(ctx)
 	if err != nil {
 		return nil, false, err
@@ -142,7 +142,7 @@ func (m *Manager) create(ctx context.Context, s Spec, image func(context.Context
 // containerSpec returns the spec of a registry's container. The container reaches the upstream
 // through the container engine's default network, because cluster networks are deleted with their
 // clusters.
-func (m *Manager) containerSpec(ctx context.Context, s Spec, image string) (provider.NodeSpec, error) {
+func (m *Servers) containerSpec(ctx context.Context, s Spec, image string) (provider.NodeSpec, error) {
 	host, err := m.provider.Host(ctx)
 	if err != nil {
 		return provider.NodeSpec{}, err
@@ -164,7 +164,7 @@ func (m *Manager) containerSpec(ctx context.Context, s Spec, image string) (prov
 }
 
 // Connect attaches a registry to a network. The registry's host name there is the one in Endpoint.
-func (m *Manager) Connect(ctx context.Context, s Spec, network string) error {
+func (m *Servers) Connect(ctx context.Context, s Spec, network string) error {
 	node, err := m.existing(ctx, s)
 	if err != nil {
 		return err
@@ -173,7 +173,7 @@ func (m *Manager) Connect(ctx context.Context, s Spec, network string) error {
 }
 
 // existing is like find, but fails if the registry does not exist.
-func (m *Manager) existing(ctx context.Context, s Spec) (*provider.Node, error) {
+func (m *Servers) existing(ctx context.Context, s Spec) (*provider.Node, error) {
 	node, err := m.find(ctx, s)
 	if err == nil && node == nil {
 		err = notFound(s.Name())
@@ -182,7 +182,7 @@ func (m *Manager) existing(ctx context.Context, s Spec) (*provider.Node, error) 
 }
 
 // StartFor starts the stopped or paused registries on a network and returns their names.
-func (m *Manager) StartFor(ctx context.Context, network string) ([]string, error) {
+func (m *Servers) StartFor(ctx context.Context, network string) ([]string, error) {
 	nodes, err := m.provider.Nodes(ctx, provider.Selector{Label: ""})
 	if err != nil {
 		return nil, err
@@ -211,7 +211,7 @@ func (m *Manager) StartFor(ctx context.Context, network string) ([]string, error
 }
 
 // Disconnect detaches a registry from a network, if it is attached.
-func (m *Manager) Disconnect(ctx context.Context, s Spec, network string) error {
+func (m *Servers) Disconnect(ctx context.Context, s Spec, network string) error {
 	node, err := m.existing(ctx, s)
 	if err != nil {
 		return err
@@ -235,7 +235,7 @@ type Info struct {
 }
 
 // List returns all registries, sorted by name.
-func (m *Manager) List(ctx context.Context) ([]Info, error) {
+func (m *Servers) List(ctx context.Context) ([]Info, error) {
 	nodes, err := m.provider.Nodes(ctx, provider.Selector{Label: ""})
 	if err != nil {
 		return nil, err
@@ -277,7 +277,7 @@ type usedNetwork struct {
 
 // usedNetworks returns the dedicated and shared networks of all clusters. A shared network has no
 // cluster label, so it is found through the attached nodes.
-func (m *Manager) usedNetworks(ctx context.Context) ([]usedNetwork, error) {
+func (m *Servers) usedNetworks(ctx context.Context) ([]usedNetwork, error) {
 	networks, err := m.provider.Networks(ctx, nil)
 	if err != nil {
 		return nil, err
@@ -304,7 +304,7 @@ func (m *Manager) usedNetworks(ctx context.Context) ([]usedNetwork, error) {
 // Delete removes the named registries and their images, and returns the removed names. An empty
 // list selects all registries. If a cluster uses any of them, nothing is removed unless force is
 // true.
-func (m *Manager) Delete(ctx context.Context, names []string, force bool) ([]string, error) {
+func (m *Servers) Delete(ctx context.Context, names []string, force bool) ([]string, error) {
 	chosen, err := m.Choose(ctx, names)
 	if err != nil {
 		return nil, err
@@ -325,13 +325,13 @@ func (m *Manager) Delete(ctx context.Context, names []string, force bool) ([]str
 	return gone, nil
 }
 
-func (m *Manager) remove(ctx context.Context, n provider.Node) error {
+func (m *Servers) remove(ctx context.Context, n provider.Node) error {
 	return m.provider.Remove(ctx, provider.Selector{Label: "", nodespec.LabelNode: n.Name})
 }
 
 // Choose returns the named registries, or all of them if names is empty. A name is a container name
 // or a cache's upstream.
-func (m *Manager) Choose(ctx context.Context, names []string) ([]Info, error) {
+func (m *Servers) Choose(ctx context.Context, names []string) ([]Info, error) {
 	infos, err := m.List(ctx)
 	if err != nil || len(names) == 0 {
 		return infos, err

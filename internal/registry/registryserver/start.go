@@ -49,7 +49,7 @@ const (
 
 // start starts a registry if it is not running. If the registry is a cache, start also copies the
 // user's current upstream credentials into it.
-func (m *Manager) start(ctx context.Context, n provider.Node, s Spec) error {
+func (m *Servers) start(ctx context.Context, n provider.Node, s Spec) error {
 	files, err := m.files(ctx, s)
 	if err != nil {
 		return err
@@ -74,7 +74,7 @@ func (m *Manager) start(ctx context.Context, n provider.Node, s Spec) error {
 
 // leaveDeletedNetworks detaches a registry from networks that were deleted while the registry was
 // stopped. Otherwise the registry would fail to start.
-func (m *Manager) leaveDeletedNetworks(ctx context.Context, n provider.Node) error {
+func (m *Servers) leaveDeletedNetworks(ctx context.Context, n provider.Node) error {
 	if len(n.Networks) == 0 {
 		return nil
 	}
@@ -100,7 +100,7 @@ func isAttached(n provider.Node, network provider.Network) bool {
 }
 
 // waitReady waits until a registry responds, or its container is removed.
-func (m *Manager) waitReady(ctx context.Context, n provider.Node) error {
+func (m *Servers) waitReady(ctx context.Context, n provider.Node) error {
 	probe := []string{"curl", "--silent", "--show-error", "--fail", "--max-time", "2", "--noproxy", "*", fmt.Sprintf("http://127.0.0.1:%d/v2/", port)}
 	var last error
 	err := wait.PollUntilContextTimeout(ctx, pollInterval, startTimeout, true, func(ctx context.Context) (bool, error) {
@@ -125,7 +125,7 @@ func (m *Manager) waitReady(ctx context.Context, n provider.Node) error {
 
 // checkUpstream warns if a cache's upstream is unreachable. This is not an error, because a cache
 // can serve stored images without its upstream.
-func (m *Manager) checkUpstream(ctx context.Context, n provider.Node, s Spec) {
+func (m *Servers) checkUpstream(ctx context.Context, n provider.Node, s Spec) {
 	if !s.IsCache() {
 		return
 	}
@@ -138,7 +138,7 @@ func (m *Manager) checkUpstream(ctx context.Context, n provider.Node, s Spec) {
 }
 
 // size returns a registry's disk usage in bytes, or 0 if it is unknown.
-func (m *Manager) size(ctx context.Context, n provider.Node) int64 {
+func (m *Servers) size(ctx context.Context, n provider.Node) int64 {
 	if n.State != provider.StateRunning {
 		return 0
 	}
@@ -159,7 +159,7 @@ type file struct {
 }
 
 // files returns a registry's config file and, for a cache, its credentials and credential helper.
-func (m *Manager) files(ctx context.Context, s Spec) ([]file, error) {
+func (m *Servers) files(ctx context.Context, s Spec) ([]file, error) {
 	config, err := configOf(s)
 	if err != nil {
 		return nil, err
@@ -202,7 +202,7 @@ echo '{"ServerURL": "", "Username": "", "Secret": ""}'
 
 // credentials returns the helper's output: the user's upstream credentials, or an empty username
 // and password for anonymous pulls.
-func (m *Manager) credentials(ctx context.Context, s Spec) ([]byte, error) {
+func (m *Servers) credentials(ctx context.Context, s Spec) ([]byte, error) {
 	registry := s.credentialsHost()
 	c, err := m.provider.Abilities().Credentials(ctx, registry)
 	if err != nil {

@@ -31,8 +31,8 @@ type Command func(context.Context) error
 // World is the state of cluster "c" before the command under test crashes.
 type World struct {
 	Engine *providertest.Provider
-	// Manager is the environment that all commands use.
-	Manager *cluster.Env
+	// Env is the environment that all commands use.
+	Env *cluster.Env
 	Run     Command
 	// Done checks the cluster after the Run command has succeeded.
 	Done func()
@@ -128,8 +128,8 @@ func (w World) crash(t *testing.T, step string, nth int, killed bool) {
 func (w World) doom(t *testing.T, dead *atomic.Bool) (undo func()) {
 	t.Helper()
 	_, by := Creators(t)
-	engine, fail, clients := w.Manager.Provider, w.Engine.Fail, w.Manager.Clients
-	w.Manager.Provider = doomed{engine, by}
+	engine, fail, clients := w.Env.Provider, w.Engine.Fail, w.Env.Clients
+	w.Env.Provider = doomed{engine, by}
 	w.Engine.Fail = func(op, object string) error {
 		switch {
 		case dead.Load():
@@ -143,7 +143,7 @@ func (w World) doom(t *testing.T, dead *atomic.Bool) (undo func()) {
 		PrependReactor(verb, resource string, reaction ktesting.ReactionFunc)
 	}
 	unreachable := func(ktesting.Action) (bool, runtime.Object, error) { return dead.Load(), nil, errKilled }
-	w.Manager.Clients = func(conf []byte) (kubernetes.Interface, dynamic.Interface, error) {
+	w.Env.Clients = func(conf []byte) (kubernetes.Interface, dynamic.Interface, error) {
 		typed, untyped, err := clients(conf)
 		if err == nil {
 			typed.(fake).PrependReactor("*", "*", unreachable)
@@ -151,12 +151,12 @@ func (w World) doom(t *testing.T, dead *atomic.Bool) (undo func()) {
 		}
 		return typed, untyped, err
 	}
-	return func() { w.Manager.Provider, w.Engine.Fail, w.Manager.Clients = engine, fail, clients }
+	return func() { w.Env.Provider, w.Engine.Fail, w.Env.Clients = engine, fail, clients }
 }
 
 func (w World) follow(t *testing.T, next string) {
 	t.Helper()
-	if _, err := w.Manager.SweepLocks(t.Context(), ""); err != nil { // every kluster command does this too
+	if _, err := w.Env.SweepLocks(t.Context(), ""); err != nil { // every kluster command does this too
 		t.Fatal(err)
 	}
 	command := map[string]Command{"same": w.Run, "delete": w.Delete}[next]
