@@ -150,10 +150,11 @@ func TestBadTables(t *testing.T) {
 	for text, want := range map[string]string{
 		"addons: [{name: base, description: d, color: red}]":                   "color",
 		"addons: [{name: base, description: d}, {name: base, description: d}]": "twice",
-		"addons: [{name: base}]":                                               "needs a description",
-		"addons: [{name: Base, description: d}]":                               "not a name",
-		"addons: [{name: base, description: d, builtIn: soon}]":                "builtIn",
-		"addons: [{name: base, description: d, requires: [base]}]":             "requires",
+
+		"addons: [{name: base}]":                                   "needs a description",
+		"addons: [{name: Base, description: d}]":                   "not a name",
+		"addons: [{name: base, description: d, builtIn: soon}]":    "builtIn",
+		"addons: [{name: base, description: d, requires: [base]}]": "requires",
 		"addons: [{name: base, description: d, builtIn: late}, {name: b, description: d, requires: [base], files: [{graph: g, path: a}]}]": "requires",
 		"addons: [{name: base, description: d, builtIn: late, files: [{graph: g, path: a}]}]":                                              "excludes",
 		"addons: [{name: base, description: d, files: [{graph: g, path: /a}]}]":                                                            "path",

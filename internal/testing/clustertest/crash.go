@@ -33,7 +33,7 @@ type World struct {
 	Engine *providertest.Provider
 	// Env is the environment that all commands use.
 	Env *cluster.Env
-	Run     Command
+	Run Command
 	// Done checks the cluster after the Run command has succeeded.
 	Done func()
 	// Others holds other commands that change the cluster, keyed by name.
