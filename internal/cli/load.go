@@ -15,7 +15,7 @@ import (
 const loadLong = `Load container images into the nodes of a cluster, so that pods can use them without a registry.
 
 Images can come from the container engine, from an archive, or from an OCI image layout directory.
-An archive is the output of "docker save" or a tar file of an OCI image layout, optionally gzipped.
+An archive is an image saved by Docker, or a tar file of an OCI image layout, optionally gzipped.
 Nodes are loaded in parallel, and each receives only its missing layers.
 
 An argument is an archive or a layout if it starts with "./", "../" or "/", or names an existing

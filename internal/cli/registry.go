@@ -27,8 +27,7 @@ Use "kluster registry connect" and "kluster registry disconnect" to change an ex
 const registryExample = `  # Create a cluster with the local registry and a Docker Hub cache
   kluster create --registry --cache docker.io
 
-  # Push an image and run it
-  docker push localhost:5001/app:dev
+  # Run an image that you pushed to the local registry
   kluster kubectl -- run app --image localhost:5001/app:dev`
 
 func newRegistryCmd(a *app) *cobra.Command {
@@ -50,7 +49,7 @@ func newRegistryCreateCmd(a *app) *cobra.Command {
 existing registry with the same settings is reused: it is started if it is stopped, and its upstream
 credentials are refreshed.
 
-A cache authenticates to its upstream registry with your "docker login" credentials, if any. They
+A cache authenticates to its upstream registry with your Docker login credentials, if any. They
 are stored in a file that only root in the cache's container can read.`,
 		Example: "  kluster registry create\n  kluster registry create --cache docker.io --cache registry.k8s.io\n  kluster registry create --cache registry.example:5000=http://10.0.0.7:5000",
 		Args:    command.NoArgs,
@@ -147,7 +146,7 @@ func newRegistryCredentialsCmd(a *app) *cobra.Command {
 	return newRegistryUseCmd(a, &cobra.Command{
 		Use:   "credentials [REGISTRY...]",
 		Short: "Update the registry credentials of an existing cluster",
-		Long: `Copy your current "docker login" credentials for the given registries to all nodes of a cluster, and
+		Long: `Copy your current Docker login credentials for the given registries to all nodes of a cluster, and
 print the registries. Without arguments, refresh the credentials that the nodes already have. This
 is useful for registries whose tokens expire after a few hours.
 

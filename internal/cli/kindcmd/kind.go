@@ -168,7 +168,7 @@ func (a *app) clusterName(flag string) string {
 
 // fixedVariables lists kind's environment variables for which kluster supports only one value.
 var fixedVariables = []struct{ variable, value, why string }{
-	{"KIND_EXPERIMENTAL_PROVIDER", "docker", "only the docker provider is supported"},
+	{"KIND_EXPERIMENTAL_PROVIDER", "docker", "only Docker is supported"},
 	{"KIND_EXPERIMENTAL_CONTAINERD_SNAPSHOTTER", "overlayfs", "preloaded images are unpacked for overlayfs"},
 }
 
