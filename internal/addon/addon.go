@@ -96,7 +96,7 @@ func Install(ctx context.Context, env *cluster.Env, opt Options) (done []string,
 	if err != nil {
 		return nil, err
 	}
-	step := env.Reporter.Step("add-ons", 0)
+	step := env.Reporter.Step("Installing add-ons", 0)
 	defer func() { step.End(err) }()
 	held, err := testimages.ImagesOnNodes(ctx, env, nodes)
 	if err != nil {
@@ -170,7 +170,7 @@ func Uninstall(ctx context.Context, env *cluster.Env, opt Options) (err error) {
 	if err := checkNotNetwork(selected); err != nil {
 		return err
 	}
-	step := env.Reporter.Step("removing add-ons", 0)
+	step := env.Reporter.Step("Removing add-ons", 0)
 	defer func() { step.End(err) }()
 	ctx, cancel := context.WithTimeoutCause(ctx, opt.Wait, cluster.ReadyTimeoutError(opt.Wait))
 	defer cancel()

@@ -23,7 +23,7 @@ import (
 // Simulate adds simulated nodes to a cluster and waits until all of them are schedulable. The
 // cluster must have the kwok add-on.
 func Simulate(ctx context.Context, client kubernetes.Interface, v addonspec.Values, count int, reporter status.Reporter) (err error) {
-	step := reporter.Step("simulated nodes", 0)
+	step := reporter.Step("Creating simulated nodes", 0)
 	defer func() { step.End(err) }()
 	owner, err := ownerOfSimulated(ctx, client)
 	if err != nil {

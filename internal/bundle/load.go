@@ -42,9 +42,9 @@ func Load(ctx context.Context, env *cluster.Env, r io.ReaderAt, size int64) (*In
 		name string
 		run  func(context.Context, status.Step) error
 	}{
-		{"verifying the bundle", l.verify},
-		{"loading node images", l.images},
-		{"unpacking test binaries and images", l.outputs},
+		{"Verifying the bundle", l.verify},
+		{"Loading node images", l.images},
+		{"Unpacking test binaries and images", l.outputs},
 	} {
 		shown := env.Reporter.Step(step.name, 0)
 		err := step.run(ctx, shown)

@@ -22,13 +22,13 @@ func Push(ctx context.Context, env *cluster.Env, r io.ReaderAt, size int64, repo
 	if err != nil {
 		return nil, &cluster.InputError{Err: err}
 	}
-	step := env.Reporter.Step("verifying the bundle", 0)
+	step := env.Reporter.Step("Verifying the bundle", 0)
 	err = b.Verify(ctx, step.Progress)
 	step.End(err)
 	if err != nil {
 		return nil, err
 	}
-	step = env.Reporter.Step("pushing to "+registry.String(), 0)
+	step = env.Reporter.Step("Pushing to "+registry.String(), 0)
 	err = registry.Push(ctx, b, step.Progress)
 	step.End(err)
 	if err != nil {

@@ -77,7 +77,7 @@ func Save(ctx context.Context, env *cluster.Env, w io.Writer, opt SaveOptions) (
 	for _, k := range s.outputs {
 		s.contents.Outputs = append(s.contents.Outputs, k.Name)
 	}
-	step := env.Reporter.Step("writing the bundle", 0)
+	step := env.Reporter.Step("Writing the bundle", 0)
 	size, err := s.write(ctx, w, step)
 	step.End(err)
 	if err != nil {
@@ -93,7 +93,7 @@ func (s *bundleSave) buildOptions(ctx context.Context, step status.Step) (build.
 }
 
 func (s *bundleSave) ensureImages(ctx context.Context) (err error) {
-	step := s.env.Reporter.Step("preparing node images", 0)
+	step := s.env.Reporter.Step("Preparing node images", 0)
 	defer func() { step.End(err) }()
 	for _, spec := range s.req.images() {
 		spec.Arch = s.req.arch
@@ -114,7 +114,7 @@ func (s *bundleSave) ensureOutputs(ctx context.Context) (err error) {
 	if !s.req.e2e {
 		return nil
 	}
-	step := s.env.Reporter.Step("preparing test binaries and images", 0)
+	step := s.env.Reporter.Step("Preparing test binaries and images", 0)
 	defer func() { step.End(err) }()
 	opts, err := s.buildOptions(ctx, step)
 	if err != nil {
@@ -135,7 +135,7 @@ func (s *bundleSave) ensureAddons(ctx context.Context) (err error) {
 	if s.req.addons == nil {
 		return nil
 	}
-	step := s.env.Reporter.Step("preparing add-on images and manifests", 0)
+	step := s.env.Reporter.Step("Preparing add-on images and manifests", 0)
 	defer func() { step.End(err) }()
 	j := s.req.addons
 	opts, err := s.buildOptions(ctx, step)

@@ -56,7 +56,7 @@ func runDelete(ctx context.Context, a *app, opts *deleteOptions) error {
 		return err
 	}
 	if opts.all {
-		done := a.Reporter().Start("deleting all clusters", 0)
+		done := a.Reporter().Start("Deleting all clusters", 0)
 		names, err := cleanup.DeleteAll(ctx, env, opts.kubeconfig)
 		done(err)
 		return a.PrintNames(names, err)
@@ -86,7 +86,7 @@ func runDelete(ctx context.Context, a *app, opts *deleteOptions) error {
 	// A cluster that is not listed may still have leftover volumes or a kubeconfig context.
 	done := func(error) {}
 	if slices.Contains(names, name) {
-		done = a.Reporter().Start("deleting "+name, 0)
+		done = a.Reporter().Start("Deleting cluster "+name, 0)
 	}
 	existed, err := cleanup.Delete(ctx, env, name, opts.kubeconfig)
 	done(err)

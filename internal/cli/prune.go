@@ -70,7 +70,7 @@ func runPrune(ctx context.Context, a *app, opts *pruneOptions) error {
 		prune.Unused = 0
 	}
 	if !opts.yes || opts.dryRun {
-		done := a.Reporter().Start("finding unused data", 0)
+		done := a.Reporter().Start("Finding unused data", 0)
 		found, err := cleanup.Prune(ctx, env, prune)
 		done(err)
 		if err != nil || opts.dryRun || len(found.Items) == 0 {
@@ -83,7 +83,7 @@ func runPrune(ctx context.Context, a *app, opts *pruneOptions) error {
 		a.Begin(ctx)
 	}
 	prune.DryRun = false
-	done := a.Reporter().Start("pruning", 0)
+	done := a.Reporter().Start("Pruning", 0)
 	pruned, err := cleanup.Prune(ctx, env, prune)
 	done(err)
 	return a.printPruned(opts.output.Value, pruned, err)

@@ -69,7 +69,7 @@ func (r *run) prepareCRINode(ctx context.Context, _ status.Step) (err error) {
 	if r.suite.Program != plan.CRI {
 		return nil
 	}
-	display := r.Reporter.Step("preparing the node for critest", 0)
+	display := r.Reporter.Step("Preparing the node for critest", 0)
 	defer func() { display.End(err) }()
 	t := r.clusters[0]
 	node := t.facts.Nodes[0]

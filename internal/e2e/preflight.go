@@ -19,7 +19,7 @@ func (r *run) preflightFirst(ctx context.Context, _ status.Step) error {
 	if len(r.clusters) == 0 {
 		return nil // new clusters are checked after they are created
 	}
-	display := r.Reporter.Step("checking the cluster", 0)
+	display := r.Reporter.Step("Checking the cluster", 0)
 	err := errors.Join(r.checkClusters(ctx, nil), r.checkImagesVerifiable(ctx), r.checkDrivers(ctx))
 	display.End(err)
 	return err

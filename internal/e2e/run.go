@@ -77,15 +77,15 @@ var (
 	}
 	checking = []step{{"", (*run).preflightFirst}}
 	planning = []step{
-		{"preparing test binaries", (*run).prepareBinaries},
+		{"Preparing test binaries", (*run).prepareBinaries},
 		{"", (*run).createEarly},
-		{"listing specs", (*run).listSpecs},
+		{"Listing specs", (*run).listSpecs},
 		{"", (*run).expect},
 	}
 	running = []step{
 		{"", (*run).ensureClusters},
-		{"loading test images", (*run).loadImages},
-		{"checking nodes and images", (*run).preflight},
+		{"Loading test images", (*run).loadImages},
+		{"Checking nodes and images", (*run).preflight},
 		{"", (*run).prepareCRINode},
 		{"", (*run).assignSpecs},
 		{"", (*run).runSpecs},

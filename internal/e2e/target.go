@@ -192,7 +192,7 @@ func (r *run) removeLeftover(ctx context.Context, i int, kubeconfig string) erro
 	if err != nil || r.identity(t) != r.record.Clusters[i].CA {
 		return nil //nolint:nilerr // no leftover cluster, or Create reports the conflict
 	}
-	step := r.Reporter.Step("deleting leftover cluster "+name, 0)
+	step := r.Reporter.Step("Deleting leftover cluster "+name, 0)
 	_, err = r.Clusters.Delete(ctx, name, kubeconfig)
 	step.End(err)
 	return err
@@ -220,7 +220,7 @@ func (r *run) imageOf(ctx context.Context, cfg *clusterconfig.Cluster) (string, 
 		spec.Runtimes = append(spec.Runtimes, c.Runtimes()...)
 		spec.Extra = append(append(spec.Extra, c.OCIRuntimes()...), c.Networking.APIBalancer)
 	}
-	step := r.Reporter.Step("preparing the node image", 0)
+	step := r.Reporter.Step("Preparing the node image", 0)
 	ref, err := r.Clusters.FindImage(ctx, spec, cfg.ImageFrom, step)
 	step.End(err)
 	return ref, err
@@ -242,7 +242,7 @@ const removeTimeout = time.Minute
 func (r *run) remove(ctx context.Context, name, kubeconfig string) {
 	ctx, cancel := context.WithTimeout(ctx, removeTimeout)
 	defer cancel()
-	step := r.Reporter.Step("deleting cluster "+name, 0)
+	step := r.Reporter.Step("Deleting cluster "+name, 0)
 	_, err := r.Clusters.Delete(ctx, name, kubeconfig)
 	step.End(err)
 	if err != nil {

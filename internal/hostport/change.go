@@ -150,7 +150,7 @@ func (a *portAddition) add(ctx context.Context, p clusterconfig.ServicePort) (ad
 	if labels[nodespec.LabelNode], err = portName(ctx, a.env, name); err != nil {
 		return nil, err
 	}
-	step := a.env.Reporter.Step(fmt.Sprintf("port %d", p.ContainerPort), 0)
+	step := a.env.Reporter.Step(fmt.Sprintf("Forwarding to Service port %d", p.ContainerPort), 0)
 	defer func() { step.End(err) }()
 	addrs := cluster.FirstAddrs(a.nodeConf.BalancerAddrs)
 	if p.Service.Name != "" {

@@ -238,7 +238,7 @@ func (l *loader) inspectNodes(ctx context.Context, nodes []provider.Node) error 
 		return err
 	}
 	for _, t := range l.targets {
-		t.step = l.reporter.Step("loading into "+t.node.Name, 0)
+		t.step = l.reporter.Step("Loading images into "+t.node.Name, 0)
 	}
 	return nil
 }

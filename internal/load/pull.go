@@ -45,7 +45,7 @@ func (l *loader) sendByRegistry(ctx context.Context) []*target {
 }
 
 func (l *loader) upload(ctx context.Context, to *nodeimages.HostRepository, targets []*target) (imagestream.Pull, error) {
-	p := progress{step: l.reporter.Step("pushing to the host cluster's registry", 0)}
+	p := progress{step: l.reporter.Step("Pushing to the host cluster's registry", 0)}
 	p.total, _ = imagestream.Bytes(l.src.Images(), missing(targets))
 	err := l.src.Read(ctx, missing(targets), func(layer imagestream.Layer, r io.Reader) error {
 		return to.Put(v1.Descriptor{Digest: layer.Digest, Size: layer.Size, MediaType: layer.Media}, bundlefmt.WithProgress(r, p.add))

@@ -46,7 +46,7 @@ const (
 // existing registry is reused. EnsureRegistry does nothing if the cluster's Kubernetes version has
 // no such tests.
 func EnsureRegistry(ctx context.Context, env *cluster.Env, cluster string) (err error) {
-	step := env.Reporter.Step("registry", 0)
+	step := env.Reporter.Step("Starting the test image registry", 0)
 	defer func() { step.End(err) }()
 	nodes, f, err := env.MachinesOf(ctx, cluster)
 	if err != nil {

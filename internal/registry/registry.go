@@ -256,7 +256,7 @@ func ServerImage(env *cluster.Env, prefer string, to status.Reporter) func(conte
 		if len(held) > 0 && held[0].Ref == prefer {
 			spec.Kubernetes, spec.Runtimes = held[0].Manifest.Kubernetes, held[0].Manifest.Runtimes
 		}
-		step := to.Step("registry image", 0)
+		step := to.Step("Preparing the registry image", 0)
 		defer func() { step.End(err) }()
 		return nodeimages.Find(ctx, env, spec, "", step)
 	}

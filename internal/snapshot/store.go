@@ -51,7 +51,7 @@ func findStore(ctx context.Context, env *cluster.Env) (*store, error) {
 	if len(images) > 0 {
 		return openStore(ctx, env, images[0].ID)
 	}
-	step := env.Reporter.Step("preparing the node image", 0)
+	step := env.Reporter.Step("Preparing the node image", 0)
 	image, err := nodeimages.Find(ctx, env, nodeimages.Options{}, "", step)
 	step.End(err)
 	if err != nil {

@@ -29,7 +29,7 @@ var _ = Describe("kluster load", harness.Short, func() {
 			again := c.Must(ctx, "load", "--cluster", c.Name, "--archive", archive, "--verify")
 			ns := c.Namespace(ctx)
 			for i, n := range c.Nodes(ctx) {
-				Expect(again.Stderr).To(MatchRegexp("loading into " + n.Name + ".*already present"))
+				Expect(again.Stderr).To(MatchRegexp("Loading images into " + n.Name + ".*already present"))
 				pod := harness.Pod("again-"+string(rune('a'+i)), n.Name, harness.Command(ref))
 				Expect(c.FinishPod(ctx, ns, pod)).To(Equal(says), n.Name)
 			}

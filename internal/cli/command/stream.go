@@ -40,7 +40,7 @@ func (a *App) KeepStream(ctx context.Context, name, what string) (_ *os.File, ke
 	if err != nil {
 		return nil, false, fmt.Errorf("copying %s to a temporary file: %w", what, err)
 	}
-	done := a.Reporter().Start("reading "+what, 0)
+	done := a.Reporter().Start("Reading "+what, 0)
 	err = copyContext(ctx, f, in)
 	done(err)
 	if err != nil {

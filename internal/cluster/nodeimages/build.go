@@ -68,7 +68,7 @@ func fullCacheError(env *cluster.Env, err error) error {
 
 // Build calls Ensure in its own progress step and describes the resulting image.
 func Build(ctx context.Context, env *cluster.Env, spec Options) (Info, error) {
-	step := env.Reporter.Step("node image", 0)
+	step := env.Reporter.Step("Preparing the node image", 0)
 	ref, err := Ensure(ctx, env, spec, step)
 	step.End(err)
 	if err != nil {

@@ -111,7 +111,7 @@ func loadConformance(ctx context.Context, env *cluster.Env, cluster string) erro
 	if len(lacking) == 0 {
 		return nil
 	}
-	step := env.Reporter.Step("loading conformance images", 0)
+	step := env.Reporter.Step("Loading conformance images", 0)
 	err = provideImages(ctx, env, c.nodes, c.facts, lacking, step)
 	step.End(err)
 	return err

@@ -27,7 +27,7 @@ const (
 // hostnames to itself, so pulls do not depend on internet access. Afterwards the nodes can run only
 // the cri-tools specs.
 func PrepareCRI(ctx context.Context, env *cluster.Env, name string) (placed []Placed, err error) {
-	step := env.Reporter.Step("loading cri-tools images", 0)
+	step := env.Reporter.Step("Loading cri-tools images", 0)
 	defer func() { step.End(err) }()
 	nodes, _, err := env.MachinesOf(ctx, name)
 	if err != nil {

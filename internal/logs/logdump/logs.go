@@ -137,7 +137,7 @@ func (e *export) gather(ctx context.Context) {
 		}
 		e.nodes = append(e.nodes, n)
 		all.Go(func() {
-			done := e.Reporter.Start("logs from "+m.Name, 0)
+			done := e.Reporter.Start("Collecting logs from "+m.Name, 0)
 			n.gather(ctx)
 			done(nil)
 		})
