@@ -220,7 +220,7 @@ func (r *run) imageOf(ctx context.Context, cfg *clusterconfig.Cluster) (string, 
 		spec.Runtimes = append(spec.Runtimes, c.Runtimes()...)
 		spec.Extra = append(append(spec.Extra, c.OCIRuntimes()...), c.Networking.APIBalancer)
 	}
-	step := r.Reporter.Step("Preparing the node image", 0)
+	step := r.Reporter.Step("Preparing the suite's node image", 0)
 	ref, err := r.Clusters.FindImage(ctx, spec, cfg.ImageFrom, step)
 	step.End(err)
 	return ref, err
