@@ -17,7 +17,7 @@ func jq(t *testing.T, input string, args ...string) (string, error) {
 
 func TestCheck(t *testing.T) {
 	for change, fails := range map[string]bool{
-		".cpu *= 1.09": false, ".usable *= 5": false, ".starts = null": false, ".cpu *= 1.11": true, ".starts *= 1.11": true,
+		".cpu *= 1.09": false, ".usable *= 5": false, ".starts = null": false, ".cpu *= 1.11": true, "(.starts | numbers) *= 1.11": true,
 	} {
 		now, err := jq(t, "", "select(.shape) | "+change, "recorded.json")
 		if err != nil {
