@@ -44,7 +44,7 @@ func SharedDynamic(p netip.Prefix) netip.Prefix {
 const smallestPart = 28
 
 // Parts yields the address ranges that a cluster may claim in a shared network, in an order that
-// depends on the seed. IPv4 ranges lie in the network's third quarter. This avoids the lowest
+// depends on the seed. IPv4 ranges are in the network's third quarter. This avoids the lowest
 // addresses, which the container engine assigns, and the highest, which users give load balancers.
 func Parts(p netip.Prefix, seed string) iter.Seq[netip.Prefix] {
 	if p.Addr().Is6() {
