@@ -21,7 +21,7 @@ import (
 
 func newSnapshotCmd(a *app) *cobra.Command {
 	cmd := command.NewGroupCmd("snapshot", "Save and manage cluster snapshots",
-		newSnapshotSaveCmd(a), newSnapshotListCmd(a), newSnapshotInspectCmd(a), newSnapshotDeleteCmd(a))
+		newSnapshotSaveCmd(a), newSnapshotRestoreCmd(a), newSnapshotListCmd(a), newSnapshotInspectCmd(a), newSnapshotDeleteCmd(a))
 	cmd.Long = `Save and manage cluster snapshots.
 
 A snapshot contains a cluster's API objects, keys, configuration and container images, and

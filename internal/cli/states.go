@@ -44,6 +44,7 @@ var accepted = map[string][]cluster.State{
 	"build node-image": anyState,
 	"bundle load":      anyState, "bundle push": anyState, "bundle save": anyState,
 	"certs renew": repairs,
+	"checkpoint":  changes, "diff": usesAPI, "reset": repairs,
 	"create":      anyState, // create itself rejects a name that is in use
 	"delete":      anyState, // delete checks the lock itself, because it may preempt some operations
 	"doctor":      anyState,
@@ -72,10 +73,10 @@ var accepted = map[string][]cluster.State{
 	"registry create": anyState, "registry delete": anyState, "registry list": anyState,
 	"runtime list": filesOnly, "runtime swap": changes,
 	"snapshot delete": anyState, "snapshot inspect": anyState, "snapshot list": anyState,
-	"snapshot save": changes,
-	"top":           anyState,
-	"upgrade":       changes,
-	"version":       anyState,
+	"snapshot save": changes, "snapshot restore": repairs,
+	"top":     anyState,
+	"upgrade": changes,
+	"version": anyState,
 }
 
 // acceptedBy returns the cluster states in which cmd may run. It looks up cmd in the accepted map,

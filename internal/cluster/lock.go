@@ -49,14 +49,16 @@ type Work struct {
 
 // The operations that take the lock.
 var (
-	SwapWork     = Work{"swap", "the container runtimes of cluster %q are being swapped", "the node being swapped reverts to its old runtime", false}
-	AddWork      = Work{"add", "nodes are being added to cluster %q", "the new nodes are removed", false}
-	RemoveWork   = Work{"remove", "nodes are being removed from cluster %q", "rerunning the command resumes the removal", false}
-	UpgradeWork  = Work{"upgrade", "cluster %q is being upgraded", "rerunning the command resumes the upgrade", false}
-	PortWork     = Work{"port", "host ports of cluster %q are being changed", "the new ports are removed", false}
-	SnapshotWork = Work{"snapshot", "cluster %q is being saved", "nothing is saved", false}
-	CertsWork    = Work{"certs", "the certificates of cluster %q are being renewed", "rerunning the command renews the remaining certificates", false}
-	Works        = slices.AppendSeq([]Work{SwapWork, AddWork, RemoveWork, UpgradeWork, PortWork, SnapshotWork, CertsWork}, maps.Values(LifecycleWorks))
+	SwapWork       = Work{"swap", "the container runtimes of cluster %q are being swapped", "the node being swapped reverts to its old runtime", false}
+	AddWork        = Work{"add", "nodes are being added to cluster %q", "the new nodes are removed", false}
+	RemoveWork     = Work{"remove", "nodes are being removed from cluster %q", "rerunning the command resumes the removal", false}
+	UpgradeWork    = Work{"upgrade", "cluster %q is being upgraded", "rerunning the command resumes the upgrade", false}
+	PortWork       = Work{"port", "host ports of cluster %q are being changed", "the new ports are removed", false}
+	SnapshotWork   = Work{"snapshot", "cluster %q is being saved", "nothing is saved", false}
+	CertsWork      = Work{"certs", "the certificates of cluster %q are being renewed", "rerunning the command renews the remaining certificates", false}
+	CheckpointWork = Work{"checkpoint", "a checkpoint of cluster %q is being saved", "nothing is saved", false}
+	ResetWork      = Work{"reset", "cluster %q is being reset", "rerunning the command completes the reset", false}
+	Works          = slices.AppendSeq([]Work{SwapWork, AddWork, RemoveWork, UpgradeWork, PortWork, SnapshotWork, CertsWork, CheckpointWork, ResetWork}, maps.Values(LifecycleWorks))
 )
 
 // LifecycleWorks maps names such as "stop" and "start" to lifecycle operations. Deleting a cluster

@@ -11,6 +11,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/kubeadm"
+	"github.com/kluster-project/kluster/internal/snapshot"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -38,10 +39,7 @@ func (c *creation) checkVolumes() error {
 	return nil
 }
 
-// extractVolume is the tar command that extracts a volume inside a node. The container engine's
-// copy API is not used, because it does not preserve sparse files.
-const extractVolume = `tar --extract --numeric-owner --same-owner --preserve-permissions --delay-directory-restore ` +
-	`--xattrs --xattrs-include='*' --xattrs-exclude=security.selinux --warning=no-timestamp --no-unquote -C / -- "$1" && cat >/dev/null`
+const extractVolume = snapshot.ExtractCommand + ` -C / -- "$1" && cat >/dev/null`
 
 // restoreVolumes fills the volumes and then lets etcd start, so that no pod sees a partial volume.
 func (c *creation) restoreVolumes(ctx context.Context) error {

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"path"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -31,7 +32,13 @@ func (s *saver) capture(ctx context.Context, step status.Step) (err error) {
 	if len(s.volumes) > 0 && !s.opt.Volumes {
 		step.Note("%s will be empty after a restore; use --volumes to include the data", status.Count(len(s.volumes), "volume"))
 	}
-	return s.whileFrozen(ctx, func() error {
+	dirs := map[string][]string{}
+	for _, v := range s.volumes {
+		if s.opt.Volumes {
+			dirs[v.node.ID] = append(dirs[v.node.ID], path.Base(v.path))
+		}
+	}
+	return WhileFrozen(ctx, s.Env, dirs, func() error {
 		group, ctx := errgroup.WithContext(ctx)
 		group.SetLimit(parallelCopies)
 		group.Go(func() error { return s.copyEtcd(ctx, member) })
@@ -66,23 +73,30 @@ func (s *saver) syncMember(ctx context.Context, n cluster.Member) error {
 	return s.Provider.Exec(ctx, n.ID, provider.Command{Args: read})
 }
 
-func (s *saver) copyEtcd(ctx context.Context, n cluster.Member) error {
+func (s *saver) copyEtcd(ctx context.Context, n cluster.Member) (err error) {
 	if err := s.syncMember(ctx, n); err != nil && !s.opt.Broken { // include the writes that pods made before they were frozen
 		return err
 	}
+	s.etcd, err = ReadEtcd(ctx, s.Env, n)
+	return err
+}
+
+// ReadEtcd returns a snapshot of the etcd member on a control plane.
+func ReadEtcd(ctx context.Context, env *cluster.Env, n cluster.Member) (db []byte, err error) {
 	request := cluster.EtcdRequest(n.Addrs[0], "/v3/maintenance/snapshot", struct{}{}, etcdCopyTimeout)
-	return snapshotfmt.Pipe(func(w io.Writer) error {
-		return s.Provider.Exec(ctx, n.ID, provider.Command{Args: request, Stdout: w})
+	err = snapshotfmt.Pipe(func(w io.Writer) error {
+		return env.Provider.Exec(ctx, n.ID, provider.Command{Args: request, Stdout: w})
 	}, func(r io.Reader) error {
 		for responses := json.NewDecoder(r); responses.More(); {
 			var part struct{ Result struct{ Blob []byte } }
 			if err := responses.Decode(&part); err != nil {
 				return fmt.Errorf("reading the etcd snapshot: %w", err)
 			}
-			s.etcd = append(s.etcd, part.Result.Blob...)
+			db = append(db, part.Result.Blob...)
 		}
 		return nil
 	})
+	return db, err
 }
 
 // packCapture converts the data copied by saver.capture into layers.

@@ -6,7 +6,6 @@ import (
 	"context"
 	_ "embed"
 	"io"
-	"path"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -18,14 +17,9 @@ import (
 //go:embed freeze.sh
 var freezeScript string
 
-// whileFrozen calls the given function while the pods that use the saved volumes are frozen.
-func (s *saver) whileFrozen(ctx context.Context, do func() error) error {
-	dirs := map[string][]string{} // keyed by node ID
-	for _, v := range s.volumes {
-		if s.opt.Volumes {
-			dirs[v.node.ID] = append(dirs[v.node.ID], path.Base(v.path))
-		}
-	}
+// WhileFrozen calls the given function while the pods that use certain volumes are frozen. The dirs
+// map holds the base names of the volumes' directories, keyed by node ID.
+func WhileFrozen(ctx context.Context, env *cluster.Env, dirs map[string][]string, do func() error) error {
 	// Do not kill the script when ctx is canceled, because that would leave the pods frozen.
 	scriptCtx, killScripts := context.WithCancel(context.WithoutCancel(ctx))
 	defer killScripts()
@@ -34,7 +28,7 @@ func (s *saver) whileFrozen(ctx context.Context, do func() error) error {
 	scripts, early := errgroup.WithContext(ctx)
 	for id, names := range dirs {
 		scripts.Go(func() error {
-			return s.RunScript(scriptCtx, id, freezeScript, provider.Command{Args: names, Stdin: hold, Stdout: frozen})
+			return env.RunScript(scriptCtx, id, freezeScript, provider.Command{Args: names, Stdin: hold, Stdout: frozen})
 		})
 	}
 	for range dirs {

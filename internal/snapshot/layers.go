@@ -58,7 +58,7 @@ func (s *saver) saveImage(ctx context.Context, img imageOnNode, known map[string
 }
 
 func (s *saver) saveLayer(ctx context.Context, img imageOnNode, chain string, diffIDs []string) (snapshotfmt.Layer, error) {
-	script := img.runtime.ReadScript() + `dir=$(layer "$@"); ` + tarCommand + ` -C "${dir:?}" .`
+	script := img.runtime.ReadScript() + `dir=$(layer "$@"); ` + TarCommand + ` -C "${dir:?}" .`
 	pack := func(w io.Writer) error {
 		return s.RunScript(ctx, img.node.ID, script, provider.Command{Args: append([]string{digest.Digest(chain).Encoded()}, diffIDs...), Stdout: w})
 	}

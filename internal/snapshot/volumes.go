@@ -25,14 +25,15 @@ type volume struct {
 	archive *os.File
 }
 
-const listDirs = `for dir; do [ ! -d "$dir" ] || find "$dir" -mindepth 1 -maxdepth 1 -type d ! -name lost+found | sort; done`
+// ListDirs is a script that prints the volume directories under the given provisioner roots.
+const ListDirs = `for dir; do [ ! -d "$dir" ] || find "$dir" -mindepth 1 -maxdepth 1 -type d ! -name lost+found | sort; done`
 
 // findVolumes finds the local volumes. It skips volumes inside the user's host mounts, which a
 // restore must not overwrite.
 func (s *saver) findVolumes(ctx context.Context) error {
 	for _, n := range s.running {
 		var out strings.Builder
-		if err := s.RunScript(ctx, n.ID, listDirs, provider.Command{Args: slices.Sorted(maps.Keys(snapshotfmt.Provisioners)), Stdout: &out}); err != nil {
+		if err := s.RunScript(ctx, n.ID, ListDirs, provider.Command{Args: slices.Sorted(maps.Keys(snapshotfmt.Provisioners)), Stdout: &out}); err != nil {
 			return fmt.Errorf("listing volumes on %s: %w", n.Name, err)
 		}
 		recorded := s.setup.Config.Nodes
@@ -49,17 +50,22 @@ func (s *saver) findVolumes(ctx context.Context) error {
 	return nil
 }
 
-// tarCommand creates reproducible archives: the same files always yield the same bytes.
-const tarCommand = `tar --create --blocking-factor=128 --sort=name --numeric-owner --xattrs --format=posix ` +
+// TarCommand creates reproducible archives: the same files always yield the same bytes.
+const TarCommand = `tar --create --blocking-factor=128 --sort=name --numeric-owner --xattrs --format=posix ` +
 	`--sparse --sparse-version=0.0 ` + // later format versions put the PID in file names
 	`--pax-option=exthdr.name=%d/PaxHeaders/%f,delete=atime,delete=ctime`
+
+// ExtractCommand extracts an archive from TarCommand. The container engine's copy API is not used,
+// because it does not preserve sparse files.
+const ExtractCommand = `tar --extract --numeric-owner --same-owner --preserve-permissions --delay-directory-restore ` +
+	`--xattrs --xattrs-include='*' --xattrs-exclude=security.selinux --warning=no-timestamp --no-unquote`
 
 // copyVolume archives a volume without compression, to keep the freeze short.
 func (s *saver) copyVolume(ctx context.Context, v *volume) (err error) {
 	if v.archive, err = host.Scratch(s.CacheDir); err != nil {
 		return err
 	}
-	script, args := tarCommand+` -C / "$@"`, []string{v.path[1:]}
+	script, args := TarCommand+` -C / "$@"`, []string{v.path[1:]}
 	if !s.opt.Volumes {
 		script += ` || [ $? = 1 ]` // status 1 means that a directory changed while it was read
 		args = slices.Insert(args, 0, "--exclude="+path.Join(args[0], snapshotfmt.Provisioners[path.Dir(v.path)]))

@@ -25,6 +25,7 @@ const (
 	keyBucket, metaBucket = "key", "meta"
 	revisionSize          = 17
 	keyField, valueField  = 1, 5
+	modRevisionField      = 3
 )
 
 // compactedKeys are the keys in the "meta" bucket that hold the compaction revision.
@@ -125,6 +126,24 @@ func (d *DB) Bump(now time.Time) {
 	}
 }
 
+// Renumber gives every entry a new revision, above Revision. A client that lists again then sees each
+// object as updated, even if it cached another value under the entry's old revision.
+func (d *DB) Renumber() {
+	for _, e := range d.Entries {
+		d.Revision++
+		e.revision = revisionKey(d.Revision)
+		// The last occurrence of a field wins.
+		e.rest = protowire.AppendVarint(protowire.AppendTag(e.rest, modRevisionField, protowire.VarintType), uint64(d.Revision))
+	}
+}
+
+func revisionKey(revision int64) []byte {
+	key := make([]byte, revisionSize)
+	binary.BigEndian.PutUint64(key, uint64(revision))
+	key[8] = '_'
+	return key
+}
+
 func (d *DB) reach(revision []byte) {
 	if len(revision) >= revisionSize {
 		d.Revision = max(d.Revision, int64(binary.BigEndian.Uint64(revision)))
@@ -204,9 +223,7 @@ func (d *DB) write(tx *bolt.Tx) error {
 			return err
 		}
 	}
-	last := make([]byte, revisionSize)
-	binary.BigEndian.PutUint64(last, uint64(d.Revision))
-	last[8] = '_'
+	last := revisionKey(d.Revision)
 	for _, key := range compactedKeys {
 		if err := tx.Bucket([]byte(metaBucket)).Put([]byte(key), last); err != nil {
 			return err

@@ -100,7 +100,7 @@ func (m *Move) entry(e *etcddb.Entry) (keep bool, err error) {
 	if r.drop {
 		return false, nil
 	}
-	before, err := jsonOf(e.Value)
+	before, err := JSONOf(e.Value)
 	if err != nil && r.needed {
 		return false, err
 	}
@@ -135,7 +135,7 @@ func isPerNode(e *etcddb.Entry) bool {
 		return true
 	}
 	var o metav1.PartialObjectMetadata
-	text, err := jsonOf(e.Value)
+	text, err := JSONOf(e.Value)
 	return err == nil && json.Unmarshal(text, &o) == nil &&
 		slices.ContainsFunc(o.OwnerReferences, func(r metav1.OwnerReference) bool { return r.Kind == "Node" })
 }
@@ -157,7 +157,8 @@ func (m *Move) findShared(entries []*etcddb.Entry) {
 
 var errEncrypted = errors.New("the object is encrypted in etcd and cannot be adapted to new nodes")
 
-func jsonOf(stored []byte) ([]byte, error) {
+// JSONOf converts an object from the encoding in which etcd stores it to JSON.
+func JSONOf(stored []byte) ([]byte, error) {
 	switch {
 	case bytes.HasPrefix(stored, []byte("{")):
 		return stored, nil
@@ -180,7 +181,7 @@ func Nodes(entries []*etcddb.Entry) (map[string]*corev1.Node, error) {
 		if !ruleOf(e.Key).needed {
 			continue
 		}
-		text, err := jsonOf(e.Value)
+		text, err := JSONOf(e.Value)
 		if name, ok := strings.CutPrefix(e.Key, root+nodesPrefix); ok && err == nil {
 			nodes[name] = &corev1.Node{}
 			err = json.Unmarshal(text, nodes[name])

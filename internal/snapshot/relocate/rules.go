@@ -125,6 +125,12 @@ func (m *Move) pod(p *corev1.Pod) bool {
 	if IsReady(p) {
 		m.Ready.Insert(p.UID)
 	}
+	ClearStatus(p)
+	return true
+}
+
+// ClearStatus gives a pod the status of one that has not started yet.
+func ClearStatus(p *corev1.Pod) {
 	p.Status = corev1.PodStatus{
 		Phase: corev1.PodPending, QOSClass: p.Status.QOSClass, ResourceClaimStatuses: p.Status.ResourceClaimStatuses,
 		// Keep the conditions of readiness gates, because their controller may not set them again.
@@ -132,7 +138,6 @@ func (m *Move) pod(p *corev1.Pod) bool {
 			return !slices.Contains(p.Spec.ReadinessGates, corev1.PodReadinessGate{ConditionType: c.Type})
 		}),
 	}
-	return true
 }
 
 // lease releases a Lease, so that the next holder does not have to wait for it to expire.

@@ -75,7 +75,7 @@ var layers = []layer{
 	}},
 	{"cluster", []string{"internal/cluster"}},
 	{"operations", []string{
-		"internal/addon", "internal/bundle", "internal/cleanup", "internal/cluster/nodeparts", "internal/create", "internal/e2e",
+		"internal/addon", "internal/bundle", "internal/checkpoint", "internal/cleanup", "internal/cluster/nodeparts", "internal/create", "internal/e2e",
 		"internal/fault", "internal/hostport", "internal/lifecycle", "internal/load", "internal/logs", "internal/node",
 		"internal/registry", "internal/snapshot", "internal/testing", "internal/upgrade",
 	}},

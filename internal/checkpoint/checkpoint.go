@@ -1,0 +1,144 @@
+// Package checkpoint records the state of a running cluster, compares the cluster with that state,
+// and returns the cluster to it.
+//
+// A reset writes to etcd directly. Objects therefore keep their UIDs, finalizers and webhooks cannot
+// interfere, and API clients still receive a watch event for every change.
+package checkpoint
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
+	"github.com/kluster-project/kluster/provider"
+)
+
+const (
+	// Version is the format version that this package writes.
+	Version = 1
+	// Created is the name of the checkpoint that is saved at the end of every create.
+	Created = "created"
+	// Default is the name of a checkpoint that the user did not name.
+	Default = "default"
+)
+
+// Info describes a checkpoint. It is a stored format: fields may be added, but never changed.
+type Info struct {
+	Version    int       `json:"version"`
+	Name       string    `json:"name"`
+	ID         string    `json:"id"`
+	Created    time.Time `json:"created"`
+	Kubernetes string    `json:"kubernetesVersion"`
+	Objects    int       `json:"objects"`
+	Nodes      []Node    `json:"nodes"`
+	// Mounts are the node paths of the user's host mounts. A reset never touches them.
+	Mounts []string `json:"mounts,omitempty"`
+}
+
+// Node is a node at the time of a checkpoint.
+type Node struct {
+	Name    string       `json:"name"`
+	Addrs   []netip.Addr `json:"addrs"`
+	Runtime string       `json:"runtime"`
+	// Volumes are the directories of the node's local volumes.
+	Volumes []string `json:"volumes,omitempty"`
+}
+
+func (n Node) String() string { return fmt.Sprintf("%s %v %s", n.Name, n.Addrs, n.Runtime) }
+
+func (i Info) volumesOf(node string) []string {
+	n, _ := xslices.Find(i.Nodes, func(n Node) bool { return n.Name == node })
+	return n.Volumes
+}
+
+// isMounted reports whether a directory is inside a host mount, or contains one.
+func (i Info) isMounted(dir string) bool {
+	return slices.ContainsFunc(i.Mounts, func(at string) bool { return cluster.Within(dir, at) || cluster.Within(at, dir) })
+}
+
+func mountsOf(config clusterconfig.Record) (paths []string) {
+	for _, n := range config.Nodes {
+		for _, m := range n.Spec.ExtraMounts {
+			paths = append(paths, m.ContainerPath)
+		}
+	}
+	return xslices.Distinct(paths)
+}
+
+// source is the state to return to. It comes from a checkpoint or from a snapshot.
+type source struct {
+	Info
+	title string // such as `checkpoint "base"`
+	db    *etcddb.DB
+	// restoreVolume replaces a volume's directory with the saved one.
+	restoreVolume func(ctx context.Context, n cluster.Member, dir string) error
+}
+
+// target is a running cluster.
+type target struct {
+	*cluster.Env
+	name       string
+	kubernetes string
+	machines   []provider.Node
+	// nodes is sorted by name, with the control planes first.
+	nodes []cluster.Member
+}
+
+func open(ctx context.Context, env *cluster.Env, name string) (*target, error) {
+	if name == "" { // an empty name would select every cluster
+		return nil, env.NoSuchCluster(ctx, name)
+	}
+	machines, facts, err := env.MachinesOf(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	t := &target{Env: env, name: name, kubernetes: facts.Kubernetes, machines: machines}
+	if t.nodes, err = env.Members(ctx, machines); err != nil {
+		return nil, err
+	}
+	slices.SortStableFunc(t.nodes, func(a, b cluster.Member) int {
+		return strings.Compare(string(a.NodeConf.Role), string(b.NodeConf.Role))
+	})
+	if len(t.controlPlanes()) == 0 {
+		return nil, cluster.ErrNoAPI
+	}
+	return t, nil
+}
+
+func (t *target) controlPlanes() []cluster.Member {
+	return xslices.Filter(t.nodes, func(n cluster.Member) bool { return cluster.IsControlPlane(n.Node) })
+}
+
+func (t *target) lock(ctx context.Context, w cluster.Work) (context.Context, func(), error) {
+	return t.Lock(ctx, w, t.name, t.machines)
+}
+
+func nodeOf(n cluster.Member) Node {
+	return Node{Name: n.Name, Addrs: n.Addrs, Runtime: n.NodeConf.Runtime}
+}
+
+// fits returns an error if the cluster has changed in a way that a reset cannot undo.
+func (t *target) fits(s *source) error {
+	now := xslices.Map(t.nodes, func(n cluster.Member) string { return nodeOf(n).String() })
+	then := xslices.Map(s.Nodes, Node.String)
+	slices.Sort(now)
+	slices.Sort(then)
+	var why string
+	switch {
+	case s.Kubernetes != t.kubernetes:
+		why = fmt.Sprintf("it has Kubernetes %s, but the cluster runs %s", s.Kubernetes, t.kubernetes)
+	case !slices.Equal(now, then):
+		why = fmt.Sprintf("it has the nodes %s, but the cluster has %s", strings.Join(then, ", "), strings.Join(now, ", "))
+	default:
+		return nil
+	}
+	return cluster.PreconditionError(fmt.Errorf("cannot reset cluster %q to %s: %s", t.name, s.title, why),
+		"a reset cannot undo upgrades or changes to nodes; save a new checkpoint: kluster checkpoint --cluster %s", t.name)
+}

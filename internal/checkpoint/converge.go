@@ -1,0 +1,188 @@
+package checkpoint
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/snapshot/relocate"
+)
+
+const (
+	// maxPasses limits how often a reset undoes changes that controllers keep making.
+	maxPasses = 10
+	// reactionTime is how long controllers get to react to a pass before the next comparison.
+	reactionTime = 200 * time.Millisecond
+	// apiTimeout is how long etcd and the API servers get to recover, for example from a fault.
+	apiTimeout = 15 * time.Second
+)
+
+// observation is the state of a cluster at one moment.
+type observation struct {
+	live  state // nil if etcd is unreadable
+	nodes map[string]nodeState
+	// broken says why the API is unavailable, if it is.
+	broken string
+}
+
+func (r *reset) observe(ctx context.Context) (*observation, error) {
+	seen := &observation{}
+	var group errgroup.Group
+	group.Go(func() (err error) { seen.nodes, err = r.inspectNodes(ctx); return err })
+	live, unreadable := r.read(ctx)
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	for name, n := range seen.nodes {
+		if n.apiDown {
+			seen.broken = "the API server on " + name + " is not ready"
+		}
+	}
+	if seen.live = live; unreadable != nil {
+		seen.broken = "etcd does not respond"
+	} else if r.result.Changes == nil {
+		r.result.Changes = changesOf(r.compare(live))
+	}
+	return seen, context.Cause(ctx)
+}
+
+// converge undoes differences until the cluster equals the checkpoint and is ready. If it cannot get
+// there, it returns the reason.
+func (r *reset) converge(ctx context.Context, step status.Step) (whyNot string, err error) {
+	lastWorked, waitingFor := time.Now(), "etcd"
+	for passes := 0; ; {
+		seen, err := r.observe(ctx)
+		if err != nil {
+			return "", fmt.Errorf("waiting for %s: %w", waitingFor, err)
+		}
+		if seen.broken == "" {
+			lastWorked = time.Now()
+		}
+		differences := xslices.Filter(r.compare(seen.live), func(d difference) bool { return r.fresh || !d.minor })
+		if why := r.whyStop(seen, differences, passes, time.Since(lastWorked)); why != "" {
+			return why, nil
+		}
+		if waitingFor = seen.broken; seen.live != nil {
+			next := r.plan(seen.live, differences, r.toRestart(seen.live))
+			if work := r.cleanups(seen, next); len(next.edits)+len(work) > 0 {
+				passes++
+				slog.Debug("undoing changes", "pass", passes, "edits", len(next.edits), "nodes", work)
+				if why, err := r.pass(ctx, next, work); why != "" || err != nil {
+					return why, err
+				}
+				if len(changesOf(differences))+len(work) > 0 {
+					continue
+				}
+			}
+			if r.fresh = false; waitingFor == "" {
+				waitingFor = r.unready(seen.live)
+			}
+		}
+		if waitingFor == "" {
+			return "", nil
+		}
+		step.Detail(waitingFor)
+		wait.For(ctx, cluster.PollEvery)
+	}
+}
+
+// whyStop returns the reason why more passes would not help, or "".
+func (r *reset) whyStop(seen *observation, differences []difference, passes int, downFor time.Duration) string {
+	for _, n := range seen.nodes {
+		if n.halfRestored {
+			return "an earlier reset was interrupted"
+		}
+	}
+	switch {
+	case downFor > apiTimeout:
+		return seen.broken
+	case seen.live == nil:
+		return ""
+	case passes >= maxPasses && len(differences) > 0:
+		lines := xslices.Map(differences[:min(len(differences), 5)], func(d difference) string { return d.change().String() })
+		return "controllers keep making changes: " + strings.Join(lines, "; ")
+	}
+	return r.whyHard(differences)
+}
+
+// toRestart returns the keys of the pods that have to restart although they equal the checkpoint.
+func (r *reset) toRestart(live state) sets.Set[string] {
+	return r.podsWhere(live, func(saved, now *corev1.Pod) bool {
+		return r.staleVolumes && usesClaim(saved, now) || r.fresh && hasCrashed(saved, now)
+	})
+}
+
+// pass edits etcd, cleans up the nodes and lets the controllers react.
+func (r *reset) pass(ctx context.Context, next plan, work map[string]cleanup) (whyNot string, err error) {
+	if err := r.write(ctx, next.edits); err != nil && ctx.Err() == nil {
+		return "etcd rejected the changes: " + err.Error(), nil
+	}
+	written := time.Now()
+	if err := r.finishPass(ctx, next, work); err != nil {
+		return "", err
+	}
+	wait.For(ctx, reactionTime-time.Since(written))
+	return "", context.Cause(ctx)
+}
+
+func (r *reset) finishPass(ctx context.Context, done plan, work map[string]cleanup) error {
+	if err := r.clean(ctx, work); err != nil {
+		return err
+	}
+	for _, pod := range done.parked {
+		r.forgotten.Insert(pod.UID)
+	}
+	for _, e := range done.edits {
+		r.newEndpoints = r.newEndpoints || e.value != nil && (&object{key: e.key}).is(pods, services)
+	}
+	r.fresh, r.staleVolumes = false, false
+	return nil
+}
+
+// unready describes a node, pod or endpoint that was ready in the checkpoint and is not ready now. It
+// returns "" if there is none.
+func (b *baseline) unready(live state) string {
+	for _, o := range b.under(nodes) {
+		if why := cluster.NotReady(as[corev1.Node](live[o.key])); why != "" && cluster.NotReady(as[corev1.Node](o)) == "" {
+			return describe(o).name() + ": " + why
+		}
+	}
+	notReady := b.podsWhere(live, func(saved, now *corev1.Pod) bool { return relocate.IsReady(saved) && !relocate.IsReady(now) })
+	if len(notReady) > 0 {
+		o := live[sets.List(notReady)[0]]
+		return describe(o).name() + ": " + cluster.PodState(as[corev1.Pod](o))
+	}
+	missing := servingIn(b.state).Difference(servingIn(live))
+	for _, o := range b.under(pods) {
+		if missing.Has(o.fields().GetUID()) {
+			return describe(o).name() + ": not yet an endpoint of its Service"
+		}
+	}
+	return ""
+}
+
+func servingIn(s state) sets.Set[types.UID] {
+	return sets.New(xslices.FlatMap(s.under(endpointSlices), func(o *object) []types.UID { return relocate.ServingIn(as[discoveryv1.EndpointSlice](o)) })...)
+}
+
+func (r *reset) waitProxies(ctx context.Context) error {
+	batch := provision.New(r.Env, &clusterconfig.Cluster{Name: r.name})
+	for _, n := range r.nodes {
+		batch.Nodes[n.Name] = n.Node
+	}
+	return batch.WaitProxies(ctx)
+}

@@ -1,0 +1,186 @@
+package checkpoint
+
+import (
+	"bytes"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
+)
+
+// This file defines when a cluster equals a checkpoint. docs/reset.md states the same rules.
+
+var (
+	// heartbeats are the control plane's own liveness records. A reset leaves them alone.
+	heartbeats = []string{"masterleases/", "peerserverleases/", "leases/kube-node-lease/", "leases/kube-system/apiserver-", "leases/kube-system/kube-", "storageversions/"}
+	// chatter changes all the time. A reset removes new objects once, and never compares them.
+	chatter = []string{"events/", "leases/", "leasecandidates/"}
+	// liveStatus lists the kinds whose status Kubernetes derives from the running pods and nodes.
+	liveStatus = []string{
+		pods, nodes, "controllers/", "cronjobs/", "daemonsets/", "deployments/", "flowschemas/", "horizontalpodautoscalers/", "jobs/",
+		"poddisruptionbudgets/", "replicasets/", "resourcequotas/", "statefulsets/", "apiregistration.k8s.io/",
+	}
+)
+
+// baseline is the state of a checkpoint.
+type baseline struct {
+	state
+	// owners holds the UIDs that appear in owner references.
+	owners sets.Set[types.UID]
+	// expiring holds the UIDs of the pods and Jobs that disappear by themselves.
+	expiring sets.Set[types.UID]
+}
+
+// newBaseline omits the expiring objects: restoring them would only make a controller delete them
+// again.
+func newBaseline(saved state) *baseline {
+	expiring := sets.New[types.UID]()
+	for _, job := range saved.under("jobs/") {
+		_, hasTTL, _ := unstructured.NestedFieldNoCopy(job.fields().Object, "spec", "ttlSecondsAfterFinished")
+		if owner := metav1.GetControllerOf(job.fields()); hasTTL || owner != nil && owner.Kind == "CronJob" {
+			expiring.Insert(job.fields().GetUID())
+		}
+	}
+	for _, pod := range saved.under(pods) {
+		if owner := metav1.GetControllerOf(pod.fields()); pod.terminating() || owner != nil && expiring.Has(owner.UID) {
+			expiring.Insert(pod.fields().GetUID())
+		}
+	}
+	maps.DeleteFunc(saved, func(_ string, o *object) bool { return o.is(pods, "jobs/") && expiring.Has(o.fields().GetUID()) })
+	return &baseline{state: saved, expiring: expiring}
+}
+
+// isOwner reports whether any object of the checkpoint is owned by o.
+func (b *baseline) isOwner(o *object) bool {
+	if b.owners == nil {
+		b.owners = sets.New[types.UID]()
+		for _, saved := range b.state {
+			for _, ref := range saved.fields().GetOwnerReferences() {
+				b.owners.Insert(ref.UID)
+			}
+		}
+	}
+	return b.owners.Has(o.fields().GetUID())
+}
+
+// isDerived reports whether Kubernetes maintains an object by itself, from other objects of the
+// checkpoint or from files in the nodes.
+func (b *baseline) isDerived(o *object) bool {
+	switch meta := o.fields; {
+	case o.is(heartbeats...), o.is("secrets/kube-system/bootstrap-token-") && b.state[o.key] != nil: // tokens expire
+		return true
+	case o.is(pods, "jobs/"):
+		return b.expiring.Has(meta().GetUID()) || meta().GetAnnotations()[corev1.MirrorPodAnnotationKey] != ""
+	case o.is("services/endpoints/"):
+		return b.hasManagedEndpoints(meta().GetNamespace(), meta().GetName())
+	case o.is(endpointSlices):
+		labels := meta().GetLabels()
+		service := b.state[services+meta().GetNamespace()+"/"+labels[discoveryv1.LabelServiceName]]
+		return o.key == endpointSlices+"default/kubernetes" || service != nil && strings.HasSuffix(labels[discoveryv1.LabelManagedBy], "-controller.k8s.io")
+	}
+	return false
+}
+
+func (b *baseline) hasManagedEndpoints(namespace, name string) bool {
+	service := b.state[services+namespace+"/"+name]
+	return service != nil && (service.key == services+"default/kubernetes" || len(as[corev1.Service](service).Spec.Selector) > 0)
+}
+
+// difference is an object that differs between a checkpoint and the cluster. One side may be nil.
+type difference struct {
+	saved, live *object
+	// fields lists the paths of the changed fields, if both sides exist.
+	fields []string
+	// minor is true for differences that a reset undoes once, but that do not count for equality.
+	minor bool
+}
+
+func (d difference) object() *object {
+	if d.saved != nil {
+		return d.saved
+	}
+	return d.live
+}
+
+// compare returns the differences from the live state, sorted by key.
+func (b *baseline) compare(live state) (all []difference) {
+	for _, key := range sets.List(sets.KeySet(b.state).Union(sets.KeySet(live))) {
+		d := difference{saved: b.state[key], live: live[key]}
+		both := d.saved != nil && d.live != nil
+		if both && bytes.Equal(d.saved.stored, d.live.stored) || b.isDerived(d.object()) {
+			continue
+		}
+		switch {
+		case d.object().is(chatter...):
+			if d.minor = true; d.saved != nil {
+				continue
+			}
+		case both && d.saved.fields().Object == nil: // encrypted
+			d.fields = []string{"(encrypted)"}
+		case both:
+			d.fields = changedFields("", essence(d.saved), essence(d.live))
+			if d.minor = len(d.fields) == 0; d.minor && (d.saved.is(liveStatus...) || d.saved.key == clusterInfo) {
+				continue
+			}
+		}
+		all = append(all, d)
+	}
+	return all
+}
+
+const clusterInfo = "configmaps/kube-public/cluster-info"
+
+// essence returns the fields of an object that count for equality.
+func essence(o *object) map[string]any {
+	u := o.fields().DeepCopy()
+	delete(u.Object, "status")
+	u.SetManagedFields(nil)
+	u.SetResourceVersion("")
+	switch {
+	case o.is(nodes):
+		taints, _, _ := unstructured.NestedSlice(u.Object, "spec", "taints")
+		for i, taint := range slices.Backward(as[corev1.Node](o).Spec.Taints) {
+			if isConditionTaint(taint) {
+				taints = slices.Delete(taints, i, i+1)
+			}
+		}
+		_ = unstructured.SetNestedSlice(u.Object, append([]any{}, taints...), "spec", "taints") // spec is a map
+	case o.key == clusterInfo: // its signatures expire with the bootstrap tokens
+		data, _ := u.Object["data"].(map[string]any)
+		maps.DeleteFunc(data, func(key string, _ any) bool { return strings.HasPrefix(key, "jws-") })
+	}
+	return u.Object
+}
+
+// isConditionTaint reports whether the node controller sets a taint to reflect a node's condition.
+func isConditionTaint(t corev1.Taint) bool {
+	return slices.Contains([]string{
+		corev1.TaintNodeNotReady, corev1.TaintNodeUnreachable, corev1.TaintNodeMemoryPressure,
+		corev1.TaintNodeDiskPressure, corev1.TaintNodePIDPressure, corev1.TaintNodeNetworkUnavailable,
+	}, t.Key)
+}
+
+// changedFields returns the sorted paths at which two JSON objects differ. It does not descend into
+// lists.
+func changedFields(prefix string, a, b map[string]any) (paths []string) {
+	for _, key := range sets.List(sets.KeySet(a).Union(sets.KeySet(b))) {
+		if reflect.DeepEqual(a[key], b[key]) {
+			continue
+		}
+		left, _ := a[key].(map[string]any)
+		right, _ := b[key].(map[string]any)
+		if inner := changedFields(prefix+key+".", left, right); len(inner) > 0 {
+			paths = append(paths, inner...)
+		} else {
+			paths = append(paths, prefix+key)
+		}
+	}
+	return paths
+}

@@ -1,0 +1,103 @@
+package checkpoint
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
+	"github.com/kluster-project/kluster/provider"
+)
+
+const etcdPeerPort = 2380
+
+func peerOf(n cluster.Member) string { return netip.AddrPortFrom(n.Addrs[0], etcdPeerPort).String() }
+
+// stageEtcd unpacks the checkpoint's etcd data on every control plane, without using it yet.
+func (r *reset) stageEtcd(ctx context.Context) error {
+	seen, err := r.observe(ctx)
+	if err != nil {
+		return err
+	}
+	// If etcd is unreadable, every pod counts as deleted and is restarted.
+	r.forgotten.Clear()
+	r.staged = r.plan(seen.live, r.compare(seen.live), r.toRestart(seen.live))
+	r.staged.rearm = r.staged.rearm || seen.live == nil
+	r.stagedCleanups = r.cleanups(seen, r.staged)
+	data, err := r.database(r.image(seen.live, r.staged.edits))
+	if err != nil {
+		return err
+	}
+	members := xslices.Map(r.controlPlanes(), func(n cluster.Member) string { return n.Name + "=https://" + peerOf(n) })
+	// A new token keeps the new members from talking to the old ones.
+	args := []string{"stage_etcd", strings.Join(members, ","), rand.Text()}
+	return xslices.Parallel(ctx, r.controlPlanes(), func(ctx context.Context, n cluster.Member) error {
+		return r.onNode(ctx, n, provider.Command{Args: args, Stdin: bytes.NewReader(data)})
+	})
+}
+
+// database returns an etcd snapshot with the given values. Its revision is ahead of any that a
+// client has seen, so every watch ends with 410 Gone and the client lists again.
+func (r *reset) database(values map[string][]byte) ([]byte, error) {
+	db := r.from.db
+	db.Entries = slices.DeleteFunc(db.Entries, func(e *etcddb.Entry) bool {
+		key, isObject := strings.CutPrefix(e.Key, root)
+		if isObject {
+			e.Value = values[key]
+		}
+		return isObject && e.Value == nil
+	})
+	db.Bump(time.Now())
+	db.Renumber()
+	return db.Encode()
+}
+
+// swapEtcd restarts all control planes on the staged data. The members start one at a time, because
+// restored members that start together wait 7 s for each other.
+func (r *reset) swapEtcd(ctx context.Context) error {
+	// Killing the scripts could leave a kubelet stopped.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
+	defer cancel()
+	all := r.controlPlanes()
+	return xslices.Parallel(ctx, all, func(_ context.Context, n cluster.Member) error {
+		args := []string{"swap_etcd"}
+		if i := slices.IndexFunc(all, func(m cluster.Member) bool { return m.ID == n.ID }); i > 0 {
+			args = append(args, peerOf(all[i-1]))
+		}
+		return r.onNode(ctx, n, provider.Command{Args: args})
+	})
+}
+
+func (r *reset) waitControlPlanes(ctx context.Context, _ status.Step) error {
+	return xslices.Parallel(ctx, r.controlPlanes(), func(ctx context.Context, n cluster.Member) error {
+		var last error
+		isUp := func(ctx context.Context) bool {
+			last = r.onNode(ctx, n, provider.Command{Args: []string{"control_plane_up"}})
+			return last == nil
+		}
+		if err := cluster.Until(ctx, isUp, nil); err != nil {
+			return fmt.Errorf("%w: %w", err, last)
+		}
+		return nil
+	})
+}
+
+// finishHard does the work in the nodes, and then checks the result as the fast path does.
+func (r *reset) finishHard(ctx context.Context, step status.Step) error {
+	if err := r.finishPass(ctx, r.staged, r.stagedCleanups); err != nil {
+		return err
+	}
+	why, err := r.converge(ctx, step)
+	if why != "" {
+		return fmt.Errorf("the cluster still differs from %s: %s", r.from.title, why)
+	}
+	return err
+}

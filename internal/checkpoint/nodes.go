@@ -1,0 +1,142 @@
+package checkpoint
+
+import (
+	"context"
+	_ "embed"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/kubeadm"
+	"github.com/kluster-project/kluster/internal/snapshot"
+	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
+	"github.com/kluster-project/kluster/provider"
+)
+
+//go:embed nodes.sh
+var nodesScript string
+
+// onNode calls a function of nodes.sh.
+func (t *target) onNode(ctx context.Context, n cluster.Member, cmd provider.Command) error {
+	const functions = "list_dirs() { " + snapshot.ListDirs + "; }\netcdutl_restore() (" + kubeadm.RestoreScript + ")\n"
+	if err := t.RunScript(ctx, n.ID, functions+nodesScript, cmd); err != nil {
+		return fmt.Errorf("%s: %w", n.Name, err)
+	}
+	return nil
+}
+
+// nodeState is what a node has besides API objects.
+type nodeState struct {
+	pods    []types.UID // pods that have processes, except static pods
+	volumes []string
+	// apiDown is true if the node's API server is not ready. halfRestored is true if a hard reset was
+	// killed before it replaced the node's etcd data.
+	apiDown, halfRestored bool
+}
+
+// inspectNodes returns the state of each node, by name.
+func (t *target) inspectNodes(ctx context.Context) (map[string]nodeState, error) {
+	var mu sync.Mutex
+	all := map[string]nodeState{}
+	err := xslices.Parallel(ctx, t.nodes, func(ctx context.Context, n cluster.Member) error {
+		var out strings.Builder
+		err := t.onNode(ctx, n, provider.Command{Args: slices.AppendSeq([]string{"inspect"}, maps.Keys(snapshotfmt.Provisioners)), Stdout: &out})
+		mu.Lock()
+		defer mu.Unlock()
+		all[n.Name] = parseNodeState(out.String())
+		return err
+	})
+	return all, err
+}
+
+func parseNodeState(out string) (s nodeState) {
+	for line := range strings.Lines(out) {
+		switch line = strings.TrimSuffix(line, "\n"); {
+		case line == "api-down":
+			s.apiDown = true
+		case line == "half-restored":
+			s.halfRestored = true
+		case strings.HasPrefix(line, "pod"):
+			s.pods = append(s.pods, types.UID(line[len("pod"):]))
+		case snapshotfmt.Provisioners[path.Dir(line)] != "":
+			s.volumes = append(s.volumes, line)
+		}
+	}
+	return s
+}
+
+// cleanup is the work to do in one node.
+type cleanup struct {
+	stop, forget    []string // pod UIDs; the kubelet must also forget the second group
+	remove, restore []string // volume directories
+	rearm           bool
+}
+
+func (c cleanup) isEmpty() bool {
+	return len(c.stop)+len(c.forget)+len(c.remove)+len(c.restore) == 0 && !c.rearm
+}
+
+// cleanups returns the work for each node that has any, by name.
+func (r *reset) cleanups(seen *observation, p plan) map[string]cleanup {
+	all, keep := map[string]cleanup{}, r.podUIDs()
+	for _, n := range r.nodes {
+		has, saved := seen.nodes[n.Name], r.from.volumesOf(n.Name)
+		c := cleanup{
+			rearm:   p.rearm && cluster.IsControlPlane(n.Node),
+			remove:  xslices.Filter(has.volumes, func(dir string) bool { return !slices.Contains(saved, dir) && !r.from.isMounted(dir) }),
+			restore: xslices.Filter(saved, func(dir string) bool { return r.staleVolumes || !slices.Contains(has.volumes, dir) }),
+		}
+		// A new pod may have started since the node was inspected.
+		for _, uid := range xslices.Distinct(append(has.pods, r.podsOn(n.Name, seen.live)...)) {
+			if !keep.Has(uid) {
+				c.stop = append(c.stop, string(uid))
+			}
+		}
+		for _, pod := range p.parked {
+			if pod.Spec.NodeName == n.Name || pod.Spec.NodeName == "" {
+				c.forget = append(c.forget, string(pod.UID))
+			}
+		}
+		if !c.isEmpty() {
+			all[n.Name] = c
+		}
+	}
+	return all
+}
+
+func (r *reset) podsOn(node string, live state) (uids []types.UID) {
+	for _, o := range live.under(pods) {
+		if pod := as[corev1.Pod](o); pod.Spec.NodeName == node && !r.isDerived(o) {
+			uids = append(uids, pod.UID)
+		}
+	}
+	return uids
+}
+
+// clean stops pods, and then removes and restores volumes.
+func (r *reset) clean(ctx context.Context, work map[string]cleanup) error {
+	return xslices.Parallel(ctx, r.nodes, func(ctx context.Context, n cluster.Member) error {
+		c, ok := work[n.Name]
+		if !ok {
+			return nil
+		}
+		args := []string{"clean", strings.Join(c.stop, " "), strings.Join(c.forget, " "), fmt.Sprint(c.rearm)}
+		if err := r.onNode(ctx, n, provider.Command{Args: append(args, c.remove...)}); err != nil {
+			return err
+		}
+		for _, dir := range c.restore {
+			if err := r.from.restoreVolume(ctx, n, dir); err != nil {
+				return fmt.Errorf("restoring volume %s: %w", dir, err)
+			}
+		}
+		return nil
+	})
+}

@@ -1,0 +1,105 @@
+# The parts of a reset that run in a node. The first argument names the function to call. The caller
+# defines list_dirs and etcdutl_restore.
+manifests=/etc/kubernetes/manifests
+fail() { echo "$*" >&2 && exit 1; }
+etcd_flag() { grep -m 1 -oP -- "--$1=\K\S+" $manifests/etcd.yaml; }
+# Pod UIDs in cgroup names have underscores with the systemd driver. Static pods' UIDs have neither.
+cgroups() { grep -s -m 1 -oHP "^\d+:[^:]*:/kubelet.*?\Kpod$1" /proc/[0-9]*/cgroup | tr _ -; }
+pids() { cut -d / -f 3; }
+# The request has credentials, because anonymous access may be turned off.
+api_up() {
+	local client=/etc/kubernetes/pki/apiserver-kubelet-client
+	curl -sfk --noproxy '*' --max-time 5 -o /dev/null --cert $client.crt --key $client.key https://127.0.0.1:6443/readyz
+}
+
+# inspect ROOT... prints the running pods, the volume directories and any problems.
+inspect() {
+	cgroups '[0-9a-f]{8}[-_][-_0-9a-f]{27}' | cut -d : -f 2 | sort -u
+	list_dirs "$@"
+	[ -f $manifests/etcd.yaml ] || return 0
+	[ ! -d "$(etcd_flag data-dir)/restored" ] || echo half-restored
+	api_up || echo api-down
+}
+
+# kill_pods UID... skips the grace period. It succeeds if the pods had no processes. conmon is
+# spared, because it reports the exit to CRI-O.
+kill_pods() {
+	local pattern="$*" pid name found=0
+	pattern=${pattern//-/[-_]}
+	for pid in $(cgroups "(${pattern// /|})" | pids); do
+		read -r name <"/proc/$pid/comm" && [ "$name" != conmon ] && kill -KILL "$pid"
+		found=1
+	done 2>/dev/null
+	return $found
+}
+
+# has_cgroup UID... succeeds until the kubelet has released the pods' volumes, addresses and ports.
+has_cgroup() {
+	local uid root=/sys/fs/cgroup
+	[ ! -d $root/pids ] || root=$root/pids
+	for uid; do
+		compgen -G "$root/kubelet*/*/*pod${uid//-/[-_]}*" || compgen -G "$root/kubelet*/*/*/*pod${uid//-/[-_]}*" && return
+	done >/dev/null
+}
+
+has_dir() { for uid; do [ -d "/var/lib/kubelet/pods/$uid" ] && return; done; return 1; }
+
+# clean "STOP..." "FORGET..." REARM DIR... stops pods and removes volume directories.
+clean() {
+	local stop=$1 forget=$2
+	# The MetalLB installer is part of the network agent, and runs once per start.
+	[ "$3" = false ] || systemctl try-restart kluster-network || exit
+	if [ -n "$stop$forget" ]; then
+		# A kubelet never releases a pod whose CSI driver is gone, so that wait is limited.
+		until kill_pods $stop $forget && ! has_dir $forget && { ((SECONDS > 10)) || [ -z "$stop" ] || ! has_cgroup $stop; }; do
+			((SECONDS < 60)) || fail "the kubelet did not stop all pods within a minute"
+			sleep 0.1
+		done
+	fi
+	# The kubelet would count the old containers and their logs as restarts.
+	for uid in $forget; do
+		crictl pods -q --label "io.kubernetes.pod.uid=$uid" | xargs -r crictl rmp -f >/dev/null 2>&1
+		rm -rf /var/log/pods/*_"$uid"
+	done
+	rm -rf --one-file-system -- "${@:4}"
+}
+
+# lock makes a hard reset wait for the scripts of a killed one, which run to their end.
+lock() { exec 9>/run/kluster-reset.lock && flock 9; }
+
+# stage_etcd MEMBERS TOKEN unpacks the etcd snapshot on stdin next to the current data.
+stage_etcd() {
+	lock
+	local dir out
+	dir=$(etcd_flag data-dir) && rm -rf "$dir/restored" && umask 077 && cat >"$dir/snapshot.db" || exit
+	out=$(etcdutl_restore "$dir/snapshot.db" --data-dir "$dir/restored" --name "$(etcd_flag name)" \
+		--initial-advertise-peer-urls "$(etcd_flag initial-advertise-peer-urls)" --initial-cluster "$1" --initial-cluster-token "$2" 2>&1) ||
+		fail "$(tail -n 1 <<<"$out")"
+}
+
+# swap_etcd [PEER] restarts the control plane on the staged data, after the member at PEER is up.
+# Restarting the kubelet clears its back-off, so that it starts the containers at once.
+swap_etcd() {
+	lock
+	local dir pid
+	dir=$(etcd_flag data-dir) && [ -d "$dir/restored/member" ] || fail "no etcd data is staged"
+	trap 'systemctl start kubelet' EXIT
+	systemctl kill --signal KILL kubelet
+	systemctl stop kubelet
+	for pid in $(cgroups '[0-9a-f]{32}' | pids); do
+		if grep -sqxE 'etcd|kube-(apiserver|controller|scheduler)' "/proc/$pid/comm" && kill -KILL "$pid"; then
+			while [ -d "/proc/$pid" ] && ((SECONDS < 20)); do sleep 0.01; done
+		fi
+	done
+	rm -rf "$dir/member" && mv "$dir/restored/member" "$dir/member" && rm -rf "$dir/restored" || exit
+	[ -z "${1-}" ] || timeout 30 kluster-node await tls "$1" >/dev/null 2>&1 || true
+}
+
+control_plane_up() {
+	api_up || fail "kube-apiserver is not ready"
+	for at in kube-controller-manager:10257 kube-scheduler:10259; do
+		[ ! -f "$manifests/${at%:*}.yaml" ] || curl -sfk --noproxy '*' --max-time 2 -o /dev/null "https://127.0.0.1:${at#*:}/healthz" || fail "${at%:*} is not up"
+	done
+}
+
+"$@"

@@ -1,0 +1,161 @@
+package checkpoint
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/snapshot/relocate"
+)
+
+// parkedScheduler is the scheduler name of a parked pod. A kubelet cannot start a pod again while
+// it still remembers the pod's UID, so such a pod is first parked: stored without a node. Its
+// controller then creates no replacement while the kubelet cleans up.
+const parkedScheduler = "kluster-reset"
+
+// planner decides how to edit etcd. It is used for all passes of one reset.
+type planner struct {
+	*baseline
+	// forgotten holds the parked pods that their kubelets no longer know.
+	forgotten sets.Set[types.UID]
+}
+
+// plan is the work of one pass.
+type plan struct {
+	edits  []edit
+	parked []*corev1.Pod // as saved
+	// rearm is true if the MetalLB installer may have run, and must watch for Services again.
+	rearm bool
+}
+
+// plan undoes the differences, and restarts the pods with the given keys even if they do not differ.
+func (p *planner) plan(live state, differences []difference, restart sets.Set[string]) (next plan) {
+	restart = restart.Clone()
+	for _, d := range differences {
+		o := d.object()
+		next.rearm = next.rearm || o.key == namespaces+"metallb-system" || d.live != nil && o.is(services) && d.live.text("spec", "type") == string(corev1.ServiceTypeLoadBalancer)
+		switch {
+		case d.saved == nil:
+			next.edits = append(next.edits, edit{key: o.key})
+		case o.is(pods) && (restart.Has(o.key) || mustRestart(d)):
+			restart.Insert(o.key)
+		default:
+			next.edits = append(next.edits, edit{key: o.key, value: restored(d.saved, d.live), replace: isReplaced(d)})
+		}
+	}
+	for _, key := range sets.List(restart) {
+		pod := as[corev1.Pod](p.state[key])
+		relocate.ClearStatus(pod)
+		if p.forgotten.Has(pod.UID) {
+			p.forgotten.Delete(pod.UID)
+		} else {
+			next.parked = append(next.parked, pod.DeepCopy())
+			pod.Spec.NodeName, pod.Spec.SchedulerName = "", parkedScheduler
+		}
+		next.edits = append(next.edits, edit{key: key, value: toStored(pod), replace: live[key] != nil && live[key].text("spec", "schedulerName") != parkedScheduler})
+	}
+	return next
+}
+
+// mustRestart reports whether a pod of the checkpoint has to run again to become equal.
+func mustRestart(d difference) bool {
+	if hasFinished(as[corev1.Pod](d.saved)) {
+		return false
+	}
+	return isGone(d) || slices.ContainsFunc(d.fields, func(f string) bool { return strings.HasPrefix(f, "spec.") })
+}
+
+func hasFinished(p *corev1.Pod) bool {
+	return p.Status.Phase == corev1.PodSucceeded || p.Status.Phase == corev1.PodFailed
+}
+
+// isGone reports whether an object of the checkpoint was deleted or replaced, or is being deleted.
+func isGone(d difference) bool {
+	return d.saved != nil && (d.live == nil || d.live.terminating() && !d.saved.terminating() || isReplaced(d))
+}
+
+func isReplaced(d difference) bool {
+	return d.live != nil && d.live.fields().GetUID() != d.saved.fields().GetUID()
+}
+
+// restored returns the value to store for an object of the checkpoint. Pods and nodes keep the status
+// that the kubelet reported.
+func restored(saved, live *object) []byte {
+	if live == nil || !saved.is(pods, nodes) || live.fields().GetUID() != saved.fields().GetUID() {
+		return saved.stored
+	}
+	if bytes.Equal(saved.stored, live.stored) {
+		return live.stored
+	}
+	merged := saved.fields().DeepCopy()
+	merged.Object["status"] = live.fields().Object["status"]
+	return toStored(merged)
+}
+
+// whyHard returns the reason why the differences cannot be undone while the controllers run, or "".
+// The garbage collector remembers the UIDs of deleted owners and would delete their dependents
+// again. The controllers that empty namespaces and CRDs cannot be called off either.
+func (b *baseline) whyHard(differences []difference) string {
+	for _, d := range differences {
+		if isGone(d) && (d.saved.is(namespaces, crds) || b.isOwner(d.saved)) {
+			return describe(d.saved).name() + " was deleted, and controllers remember its UID"
+		}
+	}
+	return ""
+}
+
+// podsWhere returns the keys of the checkpoint's unfinished pods that match. The live pod is nil if it
+// does not exist.
+func (b *baseline) podsWhere(live state, match func(saved, live *corev1.Pod) bool) sets.Set[string] {
+	keys := sets.New[string]()
+	for _, o := range b.under(pods) {
+		saved := as[corev1.Pod](o)
+		var now *corev1.Pod
+		if live[o.key] != nil {
+			now = as[corev1.Pod](live[o.key])
+		}
+		if !b.isDerived(o) && !hasFinished(saved) && match(saved, now) {
+			keys.Insert(o.key)
+		}
+	}
+	return keys
+}
+
+// hasCrashed reports whether a pod that was Ready would not recover soon by itself.
+func hasCrashed(saved, live *corev1.Pod) bool {
+	backsOff := func(c corev1.ContainerStatus) bool {
+		return c.State.Waiting != nil && c.State.Waiting.Reason == "CrashLoopBackOff"
+	}
+	return relocate.IsReady(saved) && live != nil && (hasFinished(live) || slices.ContainsFunc(live.Status.ContainerStatuses, backsOff))
+}
+
+func usesClaim(saved, _ *corev1.Pod) bool {
+	return slices.ContainsFunc(saved.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil || v.Ephemeral != nil })
+}
+
+// podUIDs returns the UIDs of the checkpoint's pods.
+func (b *baseline) podUIDs() sets.Set[types.UID] {
+	return sets.New(xslices.Map(b.under(pods), func(o *object) types.UID { return o.fields().GetUID() })...).Union(b.expiring)
+}
+
+// image returns the objects that etcd has after a hard reset. It omits the control plane's leases, so
+// that the restarted components do not wait for them to expire.
+func (b *baseline) image(live state, edits []edit) map[string][]byte {
+	values := map[string][]byte{}
+	for key, saved := range b.state {
+		values[key] = restored(saved, live[key])
+	}
+	for _, e := range edits {
+		values[e.key] = e.value
+	}
+	maps.DeleteFunc(values, func(key string, value []byte) bool {
+		return value == nil || (&object{key: key}).is("masterleases/", "peerserverleases/", "leases/kube-system/", "events/")
+	})
+	return values
+}

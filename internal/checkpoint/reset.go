@@ -1,0 +1,150 @@
+package checkpoint
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/fault"
+	"github.com/kluster-project/kluster/internal/lifecycle"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// ResetOptions configures Reset and Restore.
+type ResetOptions struct {
+	// Name is the checkpoint. It defaults to the newest one.
+	Cluster, Name string
+	// Hard restores etcd even if the fast path would do.
+	Hard bool
+	// Volumes also resets the data in the checkpoint's own volumes.
+	Volumes bool
+	// Timeout limits the whole operation. It defaults to five minutes.
+	Timeout time.Duration
+}
+
+// Result is the outcome of a reset.
+type Result struct {
+	Cluster    string `json:"cluster"`
+	Checkpoint string `json:"checkpoint"`
+	// Hard is true if etcd was restored, and Reason says why.
+	Hard   bool   `json:"hard"`
+	Reason string `json:"reason,omitempty"`
+	// Changes lists what was undone. It is empty if etcd was unreadable.
+	Changes []Change `json:"changes"`
+	Seconds float64  `json:"seconds"`
+}
+
+// reset holds the state of one reset.
+type reset struct {
+	*target
+	planner
+	opt    ResetOptions
+	from   *source
+	result Result
+
+	// fresh is true until the first pass has edited etcd. staleVolumes is true while the checkpoint's
+	// volumes are yet to be restored.
+	fresh, staleVolumes bool
+	// newEndpoints is true if kube-proxy has to catch up with the reset.
+	newEndpoints bool
+
+	staged         plan // of a hard reset
+	stagedCleanups map[string]cleanup
+}
+
+var resetPlan = []steps.Step[*reset]{
+	{Name: "undo", Title: "Undoing changes", When: func(r *reset) bool { return !r.result.Hard }, Run: (*reset).undo},
+	{Name: "stage etcd", Title: "Restoring etcd", When: (*reset).isHard, Run: steps.Quiet((*reset).stageEtcd)},
+	{Name: "swap etcd", When: (*reset).isHard, Run: steps.Quiet((*reset).swapEtcd)},
+	{Name: "control plane", Title: "Restarting the control plane", When: (*reset).isHard, Run: (*reset).waitControlPlanes},
+	{Name: "compare", Title: "Comparing with the checkpoint", When: (*reset).isHard, Run: (*reset).finishHard},
+	{Name: "services", When: func(r *reset) bool { return r.newEndpoints }, Run: steps.Quiet((*reset).waitProxies)},
+}
+
+func (r *reset) isHard() bool { return r.result.Hard }
+
+// Reset returns a cluster to a checkpoint. It first clears faults and starts the nodes that are not
+// running. It succeeds only if the cluster then equals the checkpoint and its pods are Ready. A reset
+// that is interrupted or killed is completed by the next one.
+func Reset(ctx context.Context, env *cluster.Env, opt ResetOptions) (*Result, error) {
+	if err := CheckName(opt.Name); err != nil {
+		return nil, err
+	}
+	return run(ctx, env, opt, func(t *target, ctx context.Context) (*source, error) { return t.load(ctx, opt.Name) })
+}
+
+func run(ctx context.Context, env *cluster.Env, opt ResetOptions, load func(*target, context.Context) (*source, error)) (*Result, error) {
+	began, limit := time.Now(), cmp.Or(opt.Timeout, 5*time.Minute)
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, &steps.TimeoutError{
+		Goal: "reset", After: limit, Advice: "see what still differs with kluster diff, or increase --timeout",
+	})
+	defer cancel()
+	t, err := open(ctx, env, opt.Cluster)
+	if err == nil {
+		err = t.startMachines(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	ctx, unlock, err := t.lock(ctx, cluster.ResetWork)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	from, err := load(t, ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := t.fits(from); err != nil {
+		return nil, err
+	}
+	if _, err := fault.Clear(ctx, env, t.name); err != nil {
+		return nil, fmt.Errorf("clearing faults: %w", err)
+	}
+	r := &reset{target: t, opt: opt, from: from, fresh: true, staleVolumes: opt.Volumes}
+	r.planner = planner{newBaseline(stateOf(from.db)), sets.New[types.UID]()}
+	r.result = Result{Cluster: t.name, Checkpoint: from.Name, Hard: opt.Hard}
+	if opt.Hard {
+		r.result.Reason = "requested"
+	}
+	if err := steps.Run(ctx, r, env.Reporter, steps.Back{}, resetPlan); err != nil {
+		return nil, err
+	}
+	if r.result.Changes == nil {
+		r.result.Changes = []Change{}
+	}
+	r.result.Seconds = time.Since(began).Seconds()
+	return &r.result, nil
+}
+
+const startTimeout = time.Minute
+
+// startMachines starts or resumes the machines that are not running.
+func (t *target) startMachines(ctx context.Context) error {
+	if !slices.ContainsFunc(t.machines, func(n provider.Node) bool { return n.State != provider.StateRunning }) {
+		return nil
+	}
+	_, err := lifecycle.Run(ctx, t.Env, lifecycle.Options{Verb: lifecycle.Start, Cluster: t.name, Timeout: startTimeout})
+	if _, late := errors.AsType[*steps.TimeoutError](err); late && ctx.Err() == nil {
+		return nil // the changes that the reset undoes may be what keeps the nodes from being Ready
+	}
+	return err
+}
+
+// undo is the fast path. If it cannot make the cluster equal, the plan continues with a hard reset.
+func (r *reset) undo(ctx context.Context, step status.Step) (err error) {
+	if r.result.Reason, err = r.converge(ctx, step); r.result.Reason == "" {
+		return err
+	}
+	r.result.Hard = true
+	return status.Skip(r.result.Reason)
+}

@@ -1,0 +1,168 @@
+package checkpoint
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/snapshot"
+	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// SaveOptions configures Save.
+type SaveOptions struct {
+	// Name defaults to Default.
+	Cluster, Name string
+	// Force replaces an existing checkpoint. The checkpoint named Default is always replaced.
+	Force bool
+}
+
+// Save saves a checkpoint of a running cluster.
+func Save(ctx context.Context, env *cluster.Env, opt SaveOptions) (*Info, error) {
+	if err := CheckName(opt.Name); err != nil {
+		return nil, err
+	}
+	name := cmp.Or(opt.Name, Default)
+	t, err := open(ctx, env, opt.Cluster)
+	if err != nil {
+		return nil, err
+	}
+	if n, ok := xslices.Find(t.nodes, func(n cluster.Member) bool { return n.State != provider.StateRunning }); ok {
+		return nil, cluster.PreconditionError(fmt.Errorf("%s is %s; all nodes must be running to save a checkpoint", n.Name, n.State), "start it: kluster start %s", t.name)
+	}
+	ctx, unlock, err := t.lock(ctx, cluster.CheckpointWork)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	if exists, err := t.has(ctx, name); err != nil {
+		return nil, err
+	} else if exists && name != Default && !opt.Force {
+		return nil, failure.New(fmt.Sprintf("checkpoint %q already exists", name), failure.Exit(failure.CodeUsage), failure.Hint("choose another name, or replace it with --force"))
+	}
+	done := env.Reporter.Start("Saving checkpoint "+name, 0)
+	info, err := t.save(ctx, name)
+	done(err)
+	return info, cmp.Or(err, t.collectGarbage(ctx))
+}
+
+// SaveCreated saves the checkpoint named Created. It takes no lock, because no other operation
+// accepts a cluster that is being created.
+func SaveCreated(ctx context.Context, env *cluster.Env, name string) error {
+	t, err := open(ctx, env, name)
+	if err == nil {
+		_, err = t.save(ctx, Created)
+	}
+	return err
+}
+
+// settleTimeout limits the wait for controllers before a checkpoint is saved.
+const settleTimeout = 10 * time.Second
+
+func (t *target) save(ctx context.Context, name string) (*Info, error) {
+	info := Info{Version: Version, Name: name, ID: rand.Text(), Kubernetes: t.kubernetes}
+	var err error
+	if info.Mounts, err = t.mounts(ctx); err != nil {
+		return nil, err
+	}
+	// A reset could never restore a state that controllers are about to change.
+	var db *etcddb.DB
+	for began := time.Now(); ; {
+		if db, err = t.capture(ctx, &info); err != nil {
+			return nil, err
+		}
+		busy := stateOf(db).unsettled()
+		if busy == "" {
+			break
+		}
+		if time.Since(began) > settleTimeout {
+			t.Reporter.Note("warning: %s; a reset to checkpoint %q may fail", busy, name)
+			break
+		}
+		if !wait.For(ctx, 2*cluster.PollEvery) {
+			return nil, context.Cause(ctx)
+		}
+	}
+	info.Created, info.Objects = time.Now().UTC().Truncate(time.Second), len(db.Entries)
+	data, err := db.Encode()
+	if err != nil {
+		return nil, err
+	}
+	return &info, t.put(ctx, info, data)
+}
+
+func (t *target) mounts(ctx context.Context) ([]string, error) {
+	text, err := t.ReadFile(ctx, t.nodes[0].ID, nodespec.RecordFile)
+	if errors.Is(err, provider.ErrNotFound) {
+		return nil, cluster.PreconditionError(fmt.Errorf("cluster %q was created by an older kluster version that did not record its configuration", t.name), "recreate the cluster with this version of kluster")
+	}
+	var config clusterconfig.Record
+	if err == nil {
+		err = json.Unmarshal(text, &config)
+	}
+	return mountsOf(config), err
+}
+
+// capture copies etcd and the volumes while the pods that write to the volumes are frozen.
+func (t *target) capture(ctx context.Context, info *Info) (db *etcddb.DB, err error) {
+	seen, err := t.inspectNodes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	info.Nodes = nil
+	frozen := map[string][]string{}
+	for _, n := range t.nodes {
+		node := nodeOf(n)
+		if node.Volumes = slices.DeleteFunc(seen[n.Name].volumes, info.isMounted); len(node.Volumes) > 0 {
+			frozen[n.ID] = xslices.Map(node.Volumes, path.Base)
+		}
+		info.Nodes = append(info.Nodes, node)
+	}
+	err = snapshot.WhileFrozen(ctx, t.Env, frozen, func() error {
+		if db, err = t.copyEtcd(ctx); err != nil {
+			return err
+		}
+		return xslices.Parallel(ctx, t.nodes, func(ctx context.Context, n cluster.Member) (err error) {
+			if dirs := info.volumesOf(n.Name); len(dirs) > 0 {
+				_, err = t.store(ctx, n, nil, append([]string{"save_volumes", info.ID}, dirs...)...)
+			}
+			return err
+		})
+	})
+	return db, err
+}
+
+func (t *target) copyEtcd(ctx context.Context) (*etcddb.DB, error) {
+	// A snapshot is local to its member. A read first makes the member apply all acknowledged writes.
+	if len(t.controlPlanes()) > 1 {
+		if _, err := t.etcd(ctx, "range", encode.JSON(keyRange{Key: []byte("health")})); err != nil {
+			return nil, err
+		}
+	}
+	data, err := snapshot.ReadEtcd(ctx, t.Env, t.nodes[0])
+	if err != nil {
+		return nil, failure.With(fmt.Errorf("copying etcd: %w", err), failure.Hint("check the cluster's health with kluster top; an external etcd cannot be saved"))
+	}
+	db, err := etcddb.Open(bytes.NewReader(data), t.CacheDir)
+	if err != nil {
+		return nil, err
+	}
+	db.Entries = slices.DeleteFunc(db.Entries, func(e *etcddb.Entry) bool { return strings.HasPrefix(e.Key, root+"events/") })
+	return db, nil
+}

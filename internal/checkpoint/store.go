@@ -1,0 +1,162 @@
+package checkpoint
+
+import (
+	"bytes"
+	"context"
+	_ "embed"
+	"encoding/json"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/snapshot"
+	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
+	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
+	"github.com/kluster-project/kluster/provider"
+)
+
+//go:embed store.sh
+var storeScript string
+
+// store calls a function of store.sh in a node.
+func (t *target) store(ctx context.Context, n cluster.Member, stdin io.Reader, args ...string) ([]byte, error) {
+	const functions = `archive() { ` + snapshot.TarCommand + ` "$@"; }; extract() { ` + snapshot.ExtractCommand + ` "$@"; }` + "\n"
+	var out bytes.Buffer
+	if err := t.RunScript(ctx, n.ID, functions+storeScript, provider.Command{Args: args, Stdin: stdin, Stdout: &out}); err != nil {
+		return nil, fmt.Errorf("%s: %w", n.Name, err)
+	}
+	return out.Bytes(), nil
+}
+
+// CheckName returns an error if name is not a valid checkpoint name. The empty name is valid.
+func CheckName(name string) error {
+	if name == "" || snapshotfmt.CheckName(name) == nil {
+		return nil
+	}
+	return failure.New(fmt.Sprintf(`invalid checkpoint name %q: must be up to 100 letters, digits, "-" or "_", starting with a letter or digit`, name), failure.Exit(failure.CodeUsage))
+}
+
+// List returns a cluster's checkpoints, newest first.
+func List(ctx context.Context, env *cluster.Env, name string) ([]Info, error) {
+	t, err := open(ctx, env, name)
+	if err != nil {
+		return nil, err
+	}
+	return t.list(ctx)
+}
+
+func (t *target) list(ctx context.Context) ([]Info, error) {
+	out, err := t.store(ctx, t.nodes[0], nil, "list")
+	if err != nil {
+		return nil, fmt.Errorf("listing checkpoints: %w", err)
+	}
+	all := []Info{}
+	for line := range bytes.Lines(out) {
+		var i Info
+		if err := json.Unmarshal(line, &i); err != nil {
+			return nil, fmt.Errorf("listing checkpoints: %w", err)
+		}
+		all = append(all, i)
+	}
+	return all, nil
+}
+
+// load reads a checkpoint, or the newest one if name is empty.
+func (t *target) load(ctx context.Context, name string) (*source, error) {
+	out, err := t.store(ctx, t.nodes[0], nil, "get", name)
+	if err != nil {
+		return nil, fmt.Errorf("reading the checkpoint: %w", err)
+	}
+	if len(out) == 0 {
+		return nil, t.notFound(ctx, name)
+	}
+	s, err := decode(out, t.CacheDir)
+	if err != nil {
+		return nil, err
+	}
+	s.restoreVolume = func(ctx context.Context, n cluster.Member, dir string) error {
+		_, err := t.store(ctx, n, nil, "restore_volume", dir, s.ID)
+		return err
+	}
+	return s, nil
+}
+
+// decode parses a checkpoint file: one line of JSON, followed by an etcd snapshot.
+func decode(file []byte, scratch string) (s *source, err error) {
+	head, db, _ := bytes.Cut(file, []byte("\n"))
+	s = &source{}
+	if err := json.Unmarshal(head, &s.Info); err != nil {
+		return nil, fmt.Errorf("the checkpoint is damaged: %w", err)
+	}
+	s.title = fmt.Sprintf("checkpoint %q", s.Name)
+	if s.Version != Version {
+		return nil, cluster.PreconditionError(fmt.Errorf("%s has the unknown format version %d", s.title, s.Version), "upgrade kluster")
+	}
+	if s.db, err = etcddb.Open(bytes.NewReader(db), scratch); err != nil {
+		return nil, fmt.Errorf("%s: %w", s.title, err)
+	}
+	return s, nil
+}
+
+func (t *target) put(ctx context.Context, info Info, db []byte) error {
+	file := append(append(bytes.TrimSpace(encode.JSON(info)), '\n'), db...)
+	_, err := t.store(ctx, t.nodes[0], bytes.NewReader(file), "put", info.Name, fmt.Sprint(len(file)))
+	return err
+}
+
+func (t *target) notFound(ctx context.Context, name string) error {
+	all, err := t.list(ctx)
+	switch {
+	case err != nil:
+		return err
+	case len(all) == 0:
+		return cluster.PreconditionError(fmt.Errorf("cluster %q has no checkpoint", t.name), "save one: kluster checkpoint --cluster %s", t.name)
+	}
+	return &cluster.NotFoundError{Kind: "checkpoint", Name: name, Known: xslices.Map(all, func(i Info) string { return i.Name })}
+}
+
+// Delete deletes a checkpoint and its copies of the volumes.
+func Delete(ctx context.Context, env *cluster.Env, clusterName, name string) error {
+	t, err := open(ctx, env, clusterName)
+	if err != nil {
+		return err
+	}
+	ctx, unlock, err := t.lock(ctx, cluster.CheckpointWork)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	if exists, err := t.has(ctx, name); err != nil {
+		return err
+	} else if !exists {
+		return t.notFound(ctx, name)
+	}
+	if _, err := t.store(ctx, t.nodes[0], nil, "remove", name); err != nil {
+		return err
+	}
+	return t.collectGarbage(ctx)
+}
+
+func (t *target) has(ctx context.Context, name string) (bool, error) {
+	all, err := t.list(ctx)
+	_, found := xslices.Find(all, func(i Info) bool { return i.Name == name })
+	return found, err
+}
+
+// collectGarbage removes the volume copies of checkpoints that were replaced, deleted or never
+// finished.
+func (t *target) collectGarbage(ctx context.Context) error {
+	all, err := t.list(ctx)
+	if err != nil {
+		return err
+	}
+	ids := strings.Join(xslices.Map(all, func(i Info) string { return i.ID }), " ")
+	return xslices.Parallel(ctx, t.nodes, func(ctx context.Context, n cluster.Member) error {
+		_, err := t.store(ctx, n, nil, "keep_volumes", ids)
+		return err
+	})
+}

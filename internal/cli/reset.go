@@ -1,0 +1,100 @@
+package cli
+
+import (
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/checkpoint"
+	"github.com/kluster-project/kluster/internal/cli/command"
+)
+
+const resetLong = `Return a running cluster to a checkpoint. NAME is the name of the checkpoint. It defaults to the
+newest one or, if you have saved none, to the state at the end of "kluster create".
+
+New objects, pods and volumes are deleted, changed and deleted objects come back, and faults are
+cleared. Addresses, ports, the kubeconfig, loaded images and unchanged pods are kept.
+
+If the changes cannot be undone while the control plane runs, kluster restores etcd and restarts the
+control plane. The command succeeds only if the cluster equals the checkpoint (see docs/reset.md).
+If it is interrupted, run it again.`
+
+func newResetCmd(a *app) *cobra.Command {
+	var opt checkpoint.ResetOptions
+	var output command.Choice
+	cmd := &cobra.Command{
+		Use:     "reset [NAME]",
+		Short:   "Return a running cluster to a checkpoint",
+		Long:    resetLong,
+		Example: "  kluster reset\n\n  # Also reset the data in the checkpoint's volumes\n  kluster reset seeded --cluster dev --volumes",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			env, err := a.Existing(cmd.Context(), &opt.Cluster)
+			if err != nil {
+				return err
+			}
+			result, err := checkpoint.Reset(cmd.Context(), env, opt)
+			if err != nil {
+				return err
+			}
+			return a.printReset(result, output.Value)
+		},
+	}
+	a.addCheckpointArg(cmd, &opt.Cluster, &opt.Name)
+	addResetFlags(cmd, &opt, &output)
+	return cmd
+}
+
+const snapshotRestoreLong = `Return a running cluster to a snapshot that was saved from it, as "kluster reset" does for a
+checkpoint. To create a new cluster from a snapshot, use "kluster create --from".`
+
+func newSnapshotRestoreCmd(a *app) *cobra.Command {
+	var opt checkpoint.ResetOptions
+	var from command.From
+	var output command.Choice
+	cmd := &cobra.Command{
+		Use:               "restore NAME | FILE | REGISTRY/REPOSITORY:TAG",
+		Short:             "Return a running cluster to one of its snapshots",
+		Long:              snapshotRestoreLong,
+		Example:           "  kluster snapshot restore base --volumes",
+		Args:              oneSnapshot,
+		ValidArgsFunction: a.SnapshotsOrFiles,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			env, err := a.Existing(cmd.Context(), &opt.Cluster)
+			if err != nil {
+				return err
+			}
+			from.Ref = args[0]
+			s, err := a.OpenSnapshot(cmd.Context(), from)
+			if err != nil {
+				return err
+			}
+			defer s.Close()
+			result, err := checkpoint.Restore(cmd.Context(), env, s, opt)
+			if err != nil {
+				return err
+			}
+			return a.printReset(result, output.Value)
+		},
+	}
+	a.AddCluster(cmd, &opt.Cluster)
+	from.AddIdentity(cmd)
+	addResetFlags(cmd, &opt, &output)
+	return cmd
+}
+
+func addResetFlags(cmd *cobra.Command, opt *checkpoint.ResetOptions, output *command.Choice) {
+	cmd.Flags().BoolVar(&opt.Hard, "hard", false, "always restore etcd and restart the control plane")
+	cmd.Flags().BoolVar(&opt.Volumes, "volumes", false, "also reset the data in the saved volumes, and restart their pods")
+	addTimeout(cmd, &opt.Timeout, "timeout", "time limit for the whole command")
+	command.AddChoice(cmd, output, "output", "o", "output format", command.FormatName, command.FormatJSON)
+}
+
+func (a *app) printReset(r *checkpoint.Result, format string) error {
+	how := "undid " + status.Count(len(r.Changes), "change")
+	if r.Hard {
+		how = "restored etcd: " + r.Reason
+	}
+	a.Reporter().Note("cluster %q is reset to %q after %s (%s)", r.Cluster, r.Checkpoint, status.Short(time.Duration(r.Seconds*float64(time.Second))), how)
+	return a.Print(format, r, r.Cluster)
+}

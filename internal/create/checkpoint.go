@@ -1,0 +1,17 @@
+package create
+
+import (
+	"context"
+	"log/slog"
+
+	"github.com/kluster-project/kluster/internal/checkpoint"
+)
+
+// saveCheckpoint records the state that "kluster reset" returns to. A failure does not fail the
+// create, because some working clusters, such as those with an external etcd, cannot have one.
+func (c *creation) saveCheckpoint(ctx context.Context) error {
+	if err := checkpoint.SaveCreated(ctx, c.Env, c.Cfg.Name); err != nil {
+		slog.Debug("no checkpoint was saved", "error", err)
+	}
+	return context.Cause(ctx)
+}
