@@ -9,7 +9,7 @@ SHELL := /bin/bash
 # build cache.
 export GOFLAGS += -buildvcs=false -trimpath -gcflags=all=-dwarf=false
 # Tests never contact upstream servers. They build from source or download from a local test server.
-TESTS := test unit integration integration-all framework smoke conformance chaos crashes pods snapshots offline readme vm engine-restarts downloads versions ecosystem release-test bench
+TESTS := test unit integration integration-all framework smoke conformance chaos crashes pods snapshots offline readme vm engine-restarts downloads versions ecosystem release-test bench bench-reset resets
 $(TESTS): export KLUSTER_UPSTREAM ?= off
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo devel)
 COMMIT := $(shell git rev-parse HEAD 2>/dev/null)
@@ -35,6 +35,10 @@ E2E ?=
 CHAOS ?=
 # Flags for "make crashes". -every N runs every Nth case.
 CRASHES ?=
+# Flags for "make resets".
+RESETS ?=
+# If empty, "make bench" does not measure resets.
+BENCH_RESET ?= 1
 # For "make bench": cluster shapes, rounds, and optional older kluster and kind binaries to compare.
 SHAPES ?= 1 1+2 3 3+3
 ROUNDS ?= 3
@@ -196,6 +200,11 @@ snapshots: build engine ## test and time large snapshots on all runtimes and a s
 	$(KLUSTER) build node-image
 	$(call suite,restore)
 
+.PHONY: resets
+resets: build engine ## reset clusters after random changes (RESETS='-nodes 3 -rounds 20')
+	$(KLUSTER) build node-image
+	$(call suite,reset) -timeout 4h -ginkgo.timeout 4h -ginkgo.label-filter='!bench' $(RESETS)
+
 .PHONY: offline
 offline: build engine ## save a bundle and create a cluster from it on an offline Docker daemon (needs root)
 	$(call suite,offline)
@@ -232,10 +241,15 @@ engine-restarts: build engine ## test Docker restarts, crashes and a full disk o
 bench: build engine ## benchmark create and delete against bare etcd and kube-apiserver (SHAPES='1 3 10x1' ROUNDS=5 BEFORE=path KIND=path KIND_IMAGE=name)
 	hack/need.sh jq=jq curl=curl
 	KLUSTER=$(KLUSTER) SHAPES='$(SHAPES)' ROUNDS=$(ROUNDS) BEFORE='$(BEFORE)' KIND='$(KIND)' KIND_IMAGE='$(KIND_IMAGE)' hack/bench/bench.sh
+	$(if $(BENCH_RESET),$(MAKE) bench-reset)
+
+.PHONY: bench-reset
+bench-reset: build engine ## benchmark resets against delete and create --from
+	$(call suite,reset) -ginkgo.label-filter=bench
 
 .PHONY: bench-check
 bench-check: ## fail if create's CPU time or process count is over 10% above hack/bench/recorded.json
-	$(MAKE) bench SHAPES='1 3' IDLE=0
+	$(MAKE) bench SHAPES='1 3' IDLE=0 BENCH_RESET=
 	jq -rs -f hack/bench/check.jq --slurpfile recorded hack/bench/recorded.json bin/bench.json
 
 .PHONY: bench-record

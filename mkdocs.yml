@@ -50,6 +50,9 @@ nav:
   - Networking: networking.md
   - Images and registries: images.md
   - Add-ons: addons.md
+  - Prepared clusters: prepare.md
+  - Reset a cluster: reset.md
+  - Cluster pools: pool.md
   - Snapshots: snapshots.md
   - Fault injection: faults.md
   - Container runtimes: runtimes.md

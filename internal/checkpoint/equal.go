@@ -123,7 +123,7 @@ func (b *baseline) compare(live state) (all []difference) {
 				continue
 			}
 		case both && d.saved.fields().Object == nil: // encrypted
-			d.fields = []string{"(encrypted)"}
+			d.fields = []string{"encrypted content"}
 		case both:
 			d.fields = changedFields("", essence(d.saved), essence(d.live))
 			if d.minor = len(d.fields) == 0; d.minor && (d.saved.is(liveStatus...) || d.saved.key == clusterInfo) {

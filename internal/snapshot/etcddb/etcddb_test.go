@@ -49,6 +49,16 @@ func TestEdit(t *testing.T) {
 	}
 }
 
+func TestRenumber(t *testing.T) {
+	data, err := os.ReadFile("testdata/etcd.db")
+	db := open(t, data, err)
+	db.Renumber()
+	renumbered, err := db.Encode()
+	if got, want := show(open(t, renumbered, err)), "8 b=2@7 a=4@8"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 func TestEachRestoreGetsNewRevisions(t *testing.T) {
 	data, err := os.ReadFile("testdata/etcd.db")
 	restore := func(data []byte, at time.Time) (*DB, []byte) {

@@ -1,0 +1,85 @@
+package reset_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+)
+
+// change is something that a test might do to a cluster: kubectl arguments, and optionally a manifest.
+type change struct{ kubectl, manifest string }
+
+func applying(manifests ...string) change {
+	return change{"apply --server-side -f -", strings.Join(manifests, "\n---\n")}
+}
+
+func (s *subject) try(ctx context.Context, c change) bool {
+	return s.tryKubectl(ctx, c.manifest, c.kubectl).Code == 0
+}
+
+func namespace(name string) string {
+	return "{apiVersion: v1, kind: Namespace, metadata: {name: " + name + "}}"
+}
+
+// repeat formats a manifest with the numbers from 0 to n-1.
+func repeat(n int, format string) string {
+	var all []string
+	for i := range n {
+		all = append(all, strings.ReplaceAll(format, "#", fmt.Sprint(i)))
+	}
+	return strings.Join(all, "\n---\n")
+}
+
+const (
+	gadgetCRD = `{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: gadgets.example.com},
+  spec: {group: example.com, scope: Namespaced, names: {plural: gadgets, kind: Gadget},
+    versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]}}`
+	// rejectAll fails closed, because nothing listens on its port.
+	rejectAll = `{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingWebhookConfiguration, metadata: {name: reject-all},
+  webhooks: [{name: reject.example.com, admissionReviewVersions: [v1], sideEffects: None, clientConfig: {url: "https://127.0.0.1:1"},
+    rules: [{apiGroups: ["*"], apiVersions: ["*"], operations: ["*"], resources: ["*/*"]}]}]}`
+	stuck = `{apiVersion: v1, kind: ConfigMap, metadata: {name: stuck, namespace: default, finalizers: [example.com/never]}}`
+	// The pods of this Deployment ignore SIGTERM and share a claim.
+	sleepers = `{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: scratch, namespace: default},
+  spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}}}
+---
+{apiVersion: v1, kind: Service, metadata: {name: sleeper, namespace: default},
+  spec: {type: NodePort, selector: {app: sleeper}, ports: [{port: 80, nodePort: 30080}]}}
+---
+{apiVersion: apps/v1, kind: Deployment, metadata: {name: sleeper, namespace: default}, spec: {replicas: %d, selector: {matchLabels: {app: sleeper}},
+  template: {metadata: {labels: {app: sleeper}}, spec: {terminationGracePeriodSeconds: 3600,
+    volumes: [{name: data, persistentVolumeClaim: {claimName: scratch}}],
+    containers: [{name: c, image: BUSYBOX, command: [sleep, "1000000"], volumeMounts: [{name: data, mountPath: /data}]}]}}}}`
+)
+
+// changes holds what the property test chooses from.
+var changes = []change{
+	applying(namespace("extra"), repeat(20, "{apiVersion: v1, kind: ConfigMap, metadata: {name: c#, namespace: extra}}")),
+	applying(repeat(5, "{apiVersion: example.com/v1, kind: Widget, metadata: {name: w#, namespace: base, finalizers: [example.com/never]}}")),
+	applying(gadgetCRD),
+	applying(stuck),
+	applying(rejectAll),
+	applying(fmt.Sprintf(sleepers, 2)),
+	applying("{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: deny, namespace: base}, spec: {podSelector: {}}}"),
+	applying(`{apiVersion: v1, kind: ResourceQuota, metadata: {name: none, namespace: default}, spec: {hard: {pods: "0"}}}`),
+	{kubectl: `-n base patch widget first --type merge -p {"spec":{"size":2},"status":{"phase":"changed"}}`},
+	{kubectl: `-n base patch secret password -p {"stringData":{"value":"changed"}}`},
+	{kubectl: `-n base patch service web -p {"spec":{"selector":{"app":"none"}}}`},
+	{kubectl: "-n base delete configmap site"},
+	{kubectl: "-n base delete serviceaccount default"},
+	{kubectl: "-n base scale deployment web --replicas 3"},
+	{kubectl: "-n base scale deployment web --replicas 0"},
+	{kubectl: "-n base rollout restart deployment web"},
+	{kubectl: "-n base label pods -l app=web app=orphan --overwrite"},
+	{kubectl: "-n base delete pods -l app=store --force"},
+	{kubectl: "label nodes --all example.com/test=yes"},
+	{kubectl: "taint nodes --all example.com/test:NoSchedule"},
+	{kubectl: "taint nodes --all example.com/test:NoExecute"},
+	{kubectl: "cordon -l kubernetes.io/os=linux"},
+	{kubectl: "delete storageclass standard"},
+	{kubectl: "delete clusterrolebinding kubeadm:cluster-admins"},
+	{kubectl: "delete clusterrolebinding system:coredns system:kube-scheduler system:controller:replicaset-controller"},
+	{kubectl: "-n kube-system delete deployment coredns --wait=false"},
+	{kubectl: "delete namespace base --wait=false"},
+	{kubectl: "delete crd widgets.example.com --wait=false"},
+}

@@ -1,0 +1,161 @@
+package reset_test
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	. "github.com/onsi/ginkgo/v2"
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/fields"
+	"k8s.io/client-go/tools/cache"
+
+	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
+)
+
+// follow starts an informer, and returns a function that reads the ConfigMaps of namespace base from
+// its cache.
+func (s *subject) follow() func() map[string]string {
+	ctx, stop := context.WithCancel(context.Background())
+	DeferCleanup(stop)
+	informer := cache.NewSharedInformer(cache.NewListWatchFromClient(s.Client.CoreV1().RESTClient(), "configmaps", "base", fields.Everything()), &corev1.ConfigMap{}, 0)
+	go informer.RunWithContext(ctx)
+	return func() map[string]string {
+		cached := map[string]string{}
+		for _, o := range informer.GetStore().List() {
+			cached[o.(*corev1.ConfigMap).Name] = o.(*corev1.ConfigMap).Data["hello"]
+		}
+		return cached
+	}
+}
+
+func (s *subject) volumes(ctx context.Context) []string {
+	return strings.Fields(s.MustExec(ctx, s.firstNode(), "ls", "-A", "/var/local-path-provisioner"))
+}
+
+var _ = Describe("A cluster with a checkpoint", Ordered, func() {
+	var s *subject
+	BeforeAll(func(ctx SpecContext) {
+		s = create(ctx, "--nodes", *nodes)
+		s.want = s.objects(ctx)
+	}, inTime)
+
+	It("returns to the end of its create", func(ctx SpecContext) {
+		s.apply(ctx, stuck)
+		Expect(s.reset(ctx, "reset")).To(And(HaveField("Checkpoint", "created"), HaveField("Hard", false)))
+		s.prepare(ctx)
+		Expect(s.run(ctx, "checkpoint", "--list", "-o", "name").Lines()).To(Equal([]string{"default", "created"}))
+	}, inTime)
+
+	It("shows leaks, and nothing else", func(ctx SpecContext) {
+		Expect(s.run(ctx, "diff", "--exit-code").Stdout).To(BeEmpty())
+		s.apply(ctx, stuck)
+		s.kubectl(ctx, "-n base delete configmap site")
+		s.kubectl(ctx, `-n base patch secret password -p {"stringData":{"value":"changed"}}`)
+		r := s.Run(ctx, "diff", "--exit-code", "--cluster", s.Name)
+		Expect(r.Code).To(Equal(3))
+		Expect(r.Lines()).To(Equal([]string{"deleted ConfigMap base/site", "changed Secret base/password (data.value)", "added ConfigMap default/stuck"}))
+		s.reset(ctx, "reset")
+	}, inTime)
+
+	It("removes pods, volumes and faults behind a broken webhook, and keeps all other containers", func(ctx SpecContext) {
+		containers, volumes := s.containers(ctx), s.volumes(ctx)
+		s.apply(ctx, fmt.Sprintf(sleepers, 2))
+		s.kubectl(ctx, "rollout status deployment/sleeper --timeout 3m")
+		s.apply(ctx, stuck)
+		s.kubectl(ctx, "delete configmap stuck --wait=false")
+		s.run(ctx, "fault", "latency", "control-plane-1", "--delay", "1ms", "--for", "10m", "--detach")
+		s.apply(ctx, rejectAll)
+		Expect(s.reset(ctx, "reset").Hard).To(BeFalse())
+		Expect(s.containers(ctx)).To(Equal(containers))
+		Expect(s.volumes(ctx)).To(Equal(volumes))
+		Expect(s.run(ctx, "fault", "list", "-o", "name").Stdout).To(BeEmpty())
+		By("reusing the node port")
+		s.apply(ctx, fmt.Sprintf(sleepers, 0))
+		s.reset(ctx, "reset")
+	}, inTime)
+
+	It("brings back a deleted pod without disturbing the control plane", func(ctx SpecContext) {
+		others := func() map[string]string {
+			all := s.containers(ctx)
+			maps.DeleteFunc(all, func(pod, _ string) bool { return strings.HasPrefix(pod, "web-") })
+			return all
+		}
+		before := others()
+		s.kubectl(ctx, "-n base delete pods -l app=web --wait=false")
+		Expect(s.reset(ctx, "reset").Hard).To(BeFalse())
+		Expect(others()).To(Equal(before))
+		s.works(ctx)
+		s.reset(ctx, "reset")
+	}, inTime)
+
+	It("resets the data of its own volumes only with --volumes", func(ctx SpecContext) {
+		s.kubectl(ctx, "-n base exec deploy/store -- mv /data/saved /data/moved")
+		s.reset(ctx, "reset")
+		Expect(s.kubectl(ctx, "-n base exec deploy/store -- ls /data")).To(Equal("moved\n"))
+		s.reset(ctx, "reset", "--volumes")
+		Expect(s.kubectl(ctx, "-n base exec deploy/store -- ls /data")).To(Equal("saved\n"))
+	}, inTime)
+
+	DescribeTable("leaves an informer with the right cache", func(ctx SpecContext, args ...string) {
+		cached, containers := s.follow(), s.containers(ctx)
+		s.kubectl(ctx, "-n base create configmap extra")
+		s.kubectl(ctx, `-n base patch configmap site -p {"data":{"hello":"changed"}}`)
+		Eventually(ctx, cached).Should(And(HaveKey("extra"), HaveKeyWithValue("site", "changed")))
+		Expect(s.reset(ctx, args...).Hard).To(Equal(slices.Contains(args, "--hard")))
+		Eventually(ctx, cached).Should(Equal(map[string]string{"site": "hello", "kube-root-ca.crt": ""}))
+		for pod, id := range s.containers(ctx) {
+			if !strings.HasSuffix(pod, s.firstNode()) {
+				Expect(id).To(Equal(containers[pod]), "pod %s should not restart", pod)
+			}
+		}
+	}, Entry("on the fast path", "reset", inTime), Entry("with --hard", "reset", "--hard", inTime))
+
+	It("restores etcd after its namespace was deleted, even if the first reset is killed", func(ctx SpecContext) {
+		s.kubectl(ctx, "delete namespace base --wait=false")
+		s.kubectl(ctx, "-n base wait --for delete pvc/store --timeout 3m")
+		Expect(s.KilledAt("swap etcd").Run(ctx, "reset", "--cluster", s.Name).Code).To(Equal(-1))
+		Expect(s.reset(ctx, "reset")).To(And(HaveField("Hard", true), HaveField("Reason", ContainSubstring("interrupted"))))
+		Expect(s.kubectl(ctx, "-n base exec deploy/store -- ls /data")).To(Equal("saved\n"))
+		s.works(ctx)
+		s.reset(ctx, "reset")
+	}, inTime)
+
+	It("returns to a snapshot", func(ctx SpecContext) {
+		file := filepath.Join(GinkgoT().TempDir(), "base.kluster")
+		s.run(ctx, "snapshot", "save", "base", "--volumes", "--to", file)
+		s.apply(ctx, stuck)
+		s.kubectl(ctx, "-n base exec deploy/store -- mv /data/saved /data/moved")
+		s.reset(ctx, "snapshot", "restore", file, "--volumes")
+		Expect(s.kubectl(ctx, "-n base exec deploy/store -- ls /data")).To(Equal("saved\n"))
+	}, inTime)
+
+	It("rejects unknown and existing names without changing anything", func(ctx SpecContext) {
+		s.apply(ctx, stuck)
+		Expect(s.Run(ctx, "reset", "typo", "--cluster", s.Name)).To(And(HaveField("Code", 2), HaveField("Stderr", ContainSubstring("default, created"))))
+		Expect(s.Run(ctx, "checkpoint", "created", "--cluster", s.Name)).To(And(HaveField("Code", 2), HaveField("Stderr", ContainSubstring("--force"))))
+		Expect(s.run(ctx, "diff").Lines()).To(Equal([]string{"added ConfigMap default/stuck"}))
+		s.run(ctx, "checkpoint", "--delete", "created")
+		Expect(s.run(ctx, "checkpoint", "--list", "-o", "name").Lines()).To(Equal([]string{"default"}))
+	}, inTime)
+
+	It("completes a reset that was killed at any later step", harness.Long, func(ctx SpecContext) {
+		for _, step := range []string{"stage etcd", "control plane", "compare"} {
+			s.kubectl(ctx, "-n kube-system delete deployment coredns")
+			Expect(s.KilledAt(step).Run(ctx, "reset", "--cluster", s.Name).Code).To(Equal(-1))
+			s.reset(ctx, "reset")
+			s.works(ctx)
+		}
+	}, NodeTimeout(15*time.Minute))
+
+	It("replaces damaged etcd data", harness.Long, func(ctx SpecContext) {
+		s.MustExec(ctx, s.firstNode(), "sh", "-c", "echo damaged >/var/lib/etcd/member/snap/db; pkill -KILL -x etcd || true")
+		Expect(s.reset(ctx, "reset").Hard).To(BeTrue())
+		s.works(ctx)
+	}, inTime)
+})

@@ -1,0 +1,168 @@
+// Package reset_test saves checkpoints, changes clusters in hostile ways and resets them.
+package reset_test
+
+import (
+	"context"
+	_ "embed"
+	"flag"
+	"path"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	. "github.com/onsi/ginkgo/v2"
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/client-go/discovery"
+	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/rest"
+
+	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
+)
+
+var (
+	rounds = flag.Int("rounds", 200, "rounds of the property test")
+	nodes  = flag.String("nodes", "1", "nodes of the property test's cluster")
+)
+
+func TestReset(t *testing.T) { harness.RunSuite(t, "kluster: checkpoint and reset") }
+
+func init() { harness.GatherOnFailure() }
+
+var inTime = NodeTimeout(harness.CreateTimeout)
+
+//go:embed testdata/base.yaml
+var baseManifest string
+
+// subject is a cluster under test.
+type subject struct {
+	*harness.Cluster
+	busybox string
+	// want holds the objects at the time of the checkpoint.
+	want map[string]unstructured.Unstructured
+}
+
+// create creates a cluster that is deleted after the spec or Ordered container.
+func create(ctx context.Context, args ...string) *subject {
+	GinkgoHelper()
+	k, name := harness.New(), harness.Name("reset")
+	DeferCleanup(k.Delete, name)
+	s := &subject{Cluster: k.Create(ctx, name, args...)}
+	s.busybox = s.Image(ctx, "busybox")
+	return s
+}
+
+// prepare installs testdata/base.yaml and saves a checkpoint.
+func (s *subject) prepare(ctx context.Context) {
+	GinkgoHelper()
+	crd, rest, _ := strings.Cut(baseManifest, "---\n")
+	s.apply(ctx, crd)
+	s.kubectl(ctx, "wait --for condition=Established crd/widgets.example.com")
+	s.apply(ctx, rest)
+	s.kubectl(ctx, "wait --for condition=Available --timeout 5m --all --all-namespaces deployment")
+	s.kubectl(ctx, "-n base exec deploy/store -- touch /data/saved")
+	s.run(ctx, "checkpoint")
+	s.want = s.objects(ctx)
+}
+
+func (s *subject) run(ctx context.Context, args ...string) harness.Result {
+	GinkgoHelper()
+	return s.Must(ctx, append(args, "--cluster", s.Name)...)
+}
+
+func (s *subject) tryKubectl(ctx context.Context, stdin, line string) harness.Result {
+	args := append([]string{"kubectl", "--cluster", s.Name, "--"}, strings.Fields(line)...)
+	return s.RunIn(ctx, strings.NewReader(strings.ReplaceAll(stdin, "BUSYBOX", s.busybox)), args...)
+}
+
+func (s *subject) kubectl(ctx context.Context, line string) string {
+	GinkgoHelper()
+	r := s.tryKubectl(ctx, "", line)
+	Expect(r.Code).To(BeZero(), r.String())
+	return r.Stdout
+}
+
+func (s *subject) apply(ctx context.Context, manifest string) {
+	GinkgoHelper()
+	r := s.tryKubectl(ctx, manifest, "apply -f -")
+	Expect(r.Code).To(BeZero(), r.String())
+}
+
+// result is the output of "kluster reset -o json".
+type result struct {
+	Checkpoint, Reason string
+	Hard               bool
+	took               time.Duration
+}
+
+// reset runs a command that resets the cluster, and then checks the objects through the API.
+func (s *subject) reset(ctx context.Context, args ...string) (r result) {
+	GinkgoHelper()
+	out := s.run(ctx, append(args, "-o", "json")...)
+	out.Decode(&r)
+	r.took = out.Took
+	Expect(cmp.Diff(s.want, s.objects(ctx))).To(BeEmpty(), "after %s", out.Stderr)
+	return r
+}
+
+// noise matches the objects that docs/reset.md excludes from equality.
+var noise = regexp.MustCompile(`^(events|leases|componentstatuses|endpointslices)/|^secrets/kube-system/bootstrap-token-|^configmaps/kube-public/cluster-info$`)
+
+// objects lists all objects through the API. It shares no code with kluster's own comparison.
+func (s *subject) objects(ctx context.Context) map[string]unstructured.Unstructured {
+	GinkgoHelper()
+	conf := rest.CopyConfig(s.Config)
+	conf.WarningHandler, conf.QPS = rest.NoWarnings{}, -1
+	client, all := must(dynamic.NewForConfig(conf)), map[string]unstructured.Unstructured{}
+	listable := discovery.FilteredBy(discovery.SupportsAllVerbs{Verbs: []string{"list"}}, must(s.Client.Discovery().ServerPreferredResources()))
+	for resource := range must(discovery.GroupVersionResources(listable)) {
+		for _, o := range must(client.Resource(resource).List(ctx, metav1.ListOptions{})).Items {
+			key := path.Join(resource.Resource, o.GetNamespace(), o.GetName())
+			if noise.MatchString(key) || o.GetAnnotations()[corev1.MirrorPodAnnotationKey] != "" {
+				continue
+			}
+			o.SetResourceVersion("")
+			o.SetManagedFields(nil)
+			switch o.GetKind() {
+			case "Widget":
+			case "Endpoints":
+				o.Object = nil
+			default:
+				delete(o.Object, "status")
+			}
+			all[key] = o
+		}
+	}
+	return all
+}
+
+// works checks that a new pod is scheduled, resolves a Service's name and reaches the Service.
+func (s *subject) works(ctx context.Context) {
+	GinkgoHelper()
+	const script = "for i in $(seq 300); do wget -q -T 1 -O - http://web.base.svc.cluster.local/hello && exit; sleep 0.2; done; exit 1"
+	Expect(s.FinishPod(ctx, "default", harness.Pod("probe", "", harness.Command(s.busybox, "sh", "-c", script)))).To(ContainSubstring("hello"))
+}
+
+// containers returns the IDs of the running containers, by pod name.
+func (s *subject) containers(ctx context.Context) map[string]string {
+	GinkgoHelper()
+	const list = `crictl ps -o json | jq -r '.containers[] | .labels["io.kubernetes.pod.name"] + " " + .id'`
+	all := map[string]string{}
+	for line := range strings.Lines(s.MustExec(ctx, s.firstNode(), "sh", "-c", list)) {
+		pod, id, _ := strings.Cut(strings.TrimSpace(line), " ")
+		all[pod] = id
+	}
+	return all
+}
+
+func (s *subject) firstNode() string { return s.Name + "-control-plane-1" }
+
+func must[T any](value T, err error) T {
+	GinkgoHelper()
+	Expect(err).NotTo(HaveOccurred())
+	return value
+}

@@ -1,0 +1,206 @@
+package checkpoint
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"sigs.k8s.io/yaml"
+
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// objects maps keys to YAML. A value that starts with "k8s:enc:" is stored as it is.
+type objects map[string]string
+
+func (o objects) state(t *testing.T) state {
+	t.Helper()
+	s := state{}
+	for key, text := range o {
+		value, err := yaml.YAMLToJSON([]byte(text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if strings.HasPrefix(text, "k8s:enc:") {
+			value = []byte(text)
+		}
+		s.add(root+key, value)
+	}
+	return s
+}
+
+// manifest returns an object in namespace ns, with extra metadata and other fields.
+func manifest(kind, name, metadata, fields string) string {
+	return fmt.Sprintf("{kind: %s, metadata: {name: %s, namespace: ns, %s}, %s}", kind, name, metadata, fields)
+}
+
+const ownedByJob = "ownerReferences: [{kind: Job, uid: j, controller: true}]"
+
+func TestCompare(t *testing.T) {
+	service := manifest("Service", "s", "", "spec: {selector: {a: b}}")
+	slice := manifest("EndpointSlice", "s-1", "labels: {kubernetes.io/service-name: s, endpointslice.kubernetes.io/managed-by: endpointslice-controller.k8s.io}", "")
+	for name, c := range map[string]struct {
+		saved, live objects
+		changes     []string
+		edits       int
+	}{
+		"added, changed and deleted": {
+			objects{"configmaps/ns/a": manifest("ConfigMap", "a", "", "data: {k: x}"), "configmaps/ns/b": manifest("ConfigMap", "b", "", "")},
+			objects{"configmaps/ns/a": manifest("ConfigMap", "a", "labels: {l: v}", "data: {k: z}"), "configmaps/ns/c": manifest("ConfigMap", "c", "", "")},
+			[]string{"changed ConfigMap ns/a (data.k, metadata.labels.l)", "deleted ConfigMap ns/b", "added ConfigMap ns/c"}, 3,
+		},
+		"recreated": {
+			objects{"configmaps/ns/a": manifest("ConfigMap", "a", "uid: a", "")}, objects{"configmaps/ns/a": manifest("ConfigMap", "a", "uid: b", "")},
+			[]string{"changed ConfigMap ns/a (metadata.uid)"}, 1,
+		},
+		"encrypted": {objects{"secrets/ns/a": "k8s:enc:1"}, objects{"secrets/ns/a": "k8s:enc:2"}, []string{"changed Secret ns/a (encrypted content)"}, 1},
+		"the status of a custom resource is restored, but not reported": {
+			objects{"example.com/w/ns/a": manifest("W", "a", "", "status: {a: 1}")}, objects{"example.com/w/ns/a": manifest("W", "a", "", "status: {a: 2}")}, nil, 1,
+		},
+		"the status of a pod is left alone": {
+			objects{"pods/ns/a": manifest("Pod", "a", "", "status: {phase: Pending}")}, objects{"pods/ns/a": manifest("Pod", "a", "", "status: {phase: Running}")}, nil, 0,
+		},
+		"new events and leases are removed, but not reported": {
+			objects{"leases/ns/old": "{a: 1}"}, objects{"events/ns/a": "{}", "leases/ns/a": "{}", "leases/ns/old": "{a: 2}", "leases/kube-node-lease/a": "{}"}, nil, 2,
+		},
+		"condition taints": {
+			objects{"minions/a": manifest("Node", "a", "", "spec: {}")},
+			objects{"minions/a": manifest("Node", "a", "", "spec: {taints: [{key: node.kubernetes.io/not-ready}]}")}, nil, 0,
+		},
+		"other taints": {
+			objects{"minions/a": manifest("Node", "a", "", "spec: {}")}, objects{"minions/a": manifest("Node", "a", "", "spec: {taints: [{key: mine}]}")},
+			[]string{"changed Node ns/a (spec.taints)"}, 1,
+		},
+		"endpoints of a saved Service": {objects{"services/specs/ns/s": service}, objects{"services/specs/ns/s": service, "endpointslices/ns/s-1": slice}, nil, 0},
+		"endpoints of a new Service":   {nil, objects{"endpointslices/ns/s-1": slice}, []string{"added EndpointSlice ns/s-1"}, 1},
+		"expired Jobs and tokens": {
+			objects{
+				"jobs/ns/j": manifest("Job", "j", "uid: j", "spec: {ttlSecondsAfterFinished: 1}"), "pods/ns/p": manifest("Pod", "p", "uid: p, "+ownedByJob, ""),
+				"secrets/kube-system/bootstrap-token-a": "{}",
+			},
+			objects{"pods/ns/p": manifest("Pod", "p", "uid: p, "+ownedByJob, "")}, nil, 0,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p, live := planner{baseline: newBaseline(c.saved.state(t))}, c.live.state(t)
+			differences := p.compare(live)
+			if diff := cmp.Diff(c.changes, xslices.Map(changesOf(differences), Change.String)); diff != "" {
+				t.Error(diff)
+			}
+			if edits := p.plan(live, differences, nil).edits; len(edits) != c.edits {
+				t.Errorf("got %d edits, want %d", len(edits), c.edits)
+			}
+		})
+	}
+}
+
+func TestDeletedPodIsParkedUntilTheKubeletForgetsIt(t *testing.T) {
+	saved := objects{"pods/ns/p": manifest("Pod", "p", "uid: p", "spec: {nodeName: a, containers: []}, status: {phase: Running, podIP: 10.0.0.1}")}
+	live := objects{"pods/ns/p": manifest("Pod", "p", "uid: p, deletionTimestamp: '2026-01-01T00:00:00Z'", "spec: {nodeName: a}")}.state(t)
+	p := planner{newBaseline(saved.state(t)), sets.New[types.UID]()}
+	pass := func() (edit, *corev1.Pod) {
+		e := p.plan(live, p.compare(live), nil).edits[0]
+		live.add(root+e.key, e.value)
+		return e, as[corev1.Pod](live[e.key])
+	}
+	if e, pod := pass(); pod.Spec.NodeName != "" || pod.Spec.SchedulerName != parkedScheduler || !e.replace {
+		t.Fatalf("the first pass stored %s, replace=%v", e.value, e.replace)
+	}
+	if _, pod := pass(); pod.Spec.NodeName != "" {
+		t.Fatal("the pod was bound before the kubelet forgot it")
+	}
+	p.forgotten.Insert("p")
+	if e, pod := pass(); pod.Spec.NodeName != "a" || pod.UID != "p" || pod.Status.Phase != corev1.PodPending || pod.Status.PodIP != "" || e.replace {
+		t.Fatalf("the last pass stored %s, replace=%v", e.value, e.replace)
+	}
+	if left := changesOf(p.compare(live)); len(left) > 0 {
+		t.Errorf("still differs: %v", left)
+	}
+}
+
+func TestWhyHard(t *testing.T) {
+	saved := objects{
+		"namespaces/ns": manifest("Namespace", "ns", "uid: ns", ""), "jobs/ns/j": manifest("Job", "j", "uid: j", ""),
+		"pods/ns/p": manifest("Pod", "p", "uid: p, "+ownedByJob, ""),
+	}
+	for key, want := range map[string]bool{"namespaces/ns": true, "jobs/ns/j": true, "pods/ns/p": false} {
+		b, live := newBaseline(saved.state(t)), saved.state(t)
+		delete(live, key)
+		if why := b.whyHard(b.compare(live)); (why != "") != want {
+			t.Errorf("after deleting %s: %q", key, why)
+		}
+	}
+}
+
+func TestUnsettled(t *testing.T) {
+	for text, key := range map[string]string{
+		manifest("Deployment", "a", "generation: 2", "status: {observedGeneration: 1}"): "deployments/ns/a",
+		manifest("ReplicaSet", "a", "", "spec: {replicas: 2}, status: {replicas: 1}"):   "replicasets/ns/a",
+		manifest("Pod", "a", "", "spec: {schedulerName: default-scheduler}"):            "pods/ns/a",
+		manifest("Namespace", "a", "deletionTimestamp: '2026-01-01T00:00:00Z'", ""):     "namespaces/a",
+	} {
+		if (objects{key: text}).state(t).unsettled() == "" {
+			t.Errorf("%s counts as settled", text)
+		}
+	}
+	blocked := objects{
+		"pods/ns/a":        manifest("Pod", "a", "", "spec: {schedulerName: default-scheduler}, status: {conditions: [{type: PodScheduled}]}"),
+		"replicasets/ns/a": manifest("ReplicaSet", "a", "", "spec: {replicas: 2}, status: {conditions: [{type: ReplicaFailure}]}"),
+	}
+	if why := blocked.state(t).unsettled(); why != "" {
+		t.Errorf("waits for an object that cannot progress: %s", why)
+	}
+}
+
+func TestTransactions(t *testing.T) {
+	keys := func(txn transaction) (all []string) {
+		for _, outer := range txn.Success {
+			if n := len(txn.Success) + len(outer.Nested.Success); n > 128 {
+				t.Errorf("etcd would count %d operations", n)
+			}
+			for _, op := range outer.Nested.Success {
+				if op.Put != nil {
+					all = append(all, "put "+string(op.Put.Key))
+				} else {
+					all = append(all, "delete "+string(op.Delete.Key))
+				}
+			}
+		}
+		return all
+	}
+	got := xslices.Map(transactions([]edit{{key: crds + "w"}, {key: "w/a"}, {key: "pods/p", value: []byte("{}"), replace: true}}), keys)
+	want := [][]string{{"delete /registry/pods/p"}, {"delete /registry/w/a", "put /registry/pods/p"}, {"delete " + root + crds + "w"}}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Error(diff)
+	}
+	for size, want := range map[int][]int{1: {4096, 904}, 400 << 10: slices.Repeat([]int{2}, 2500), 1200 << 10: slices.Repeat([]int{1}, 5000)} {
+		edits := slices.Repeat([]edit{{key: "a", value: make([]byte, size)}}, 5000)
+		if got := xslices.Map(transactions(edits), func(txn transaction) int { return len(keys(txn)) }); !slices.Equal(got, want) {
+			t.Errorf("values of %d bytes: got %d requests, want %d", size, len(got), len(want))
+		}
+	}
+}
+
+func TestCleanupsSpareSavedPodsVolumesAndHostMounts(t *testing.T) {
+	const volumes = "/var/local-path-provisioner/"
+	r := &reset{
+		target:  &target{nodes: []cluster.Member{{Node: provider.Node{Name: "a"}}}},
+		planner: planner{baseline: newBaseline(objects{"pods/ns/p": manifest("Pod", "p", "uid: saved", "")}.state(t))},
+		from: &source{Info: Info{
+			Nodes: []Node{{Name: "a", Volumes: []string{volumes + "saved", volumes + "lost"}}}, Mounts: []string{volumes + "mine", volumes + "outer/inner"},
+		}},
+	}
+	has := parseNodeState("podsaved\npodnew\n/etc\n" + volumes + "saved\n" + volumes + "new\n" + volumes + "mine\n" + volumes + "outer\n")
+	got := r.cleanups(&observation{nodes: map[string]nodeState{"a": has}}, plan{})["a"]
+	want := cleanup{stop: []string{"new"}, remove: []string{volumes + "new"}, restore: []string{volumes + "lost"}}
+	if diff := cmp.Diff(want, got, cmp.AllowUnexported(cleanup{})); diff != "" {
+		t.Error(diff)
+	}
+}
