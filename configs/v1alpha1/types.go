@@ -68,6 +68,8 @@ type Cluster struct {
 	// Add-ons to install, along with their dependencies. "kluster addon list" shows the names.
 	// Default: none.
 	Addons []string `json:"addons,omitempty" jsonschema:"example=metrics-server"`
+	// Images, manifests and Helm charts to install after the add-ons. Default: none.
+	Prepare Prepare `json:"prepare,omitzero"`
 }
 
 // Node describes one node, or several identical nodes if count is set.

@@ -220,6 +220,15 @@ func readyOrSucceeded(pod *corev1.Pod) bool {
 	})
 }
 
+// NotReady returns why a CRD, APIService, Deployment, StatefulSet or DaemonSet is not ready. It
+// returns "" if the object is ready or has another kind.
+func NotReady(o *unstructured.Unstructured) string {
+	if check := readinessChecks[o.GetKind()]; check != nil {
+		return check(o)
+	}
+	return ""
+}
+
 // readinessChecks maps a kind to a function that returns why an object is not ready, or "" if it is
 // ready.
 var readinessChecks = map[string]func(*unstructured.Unstructured) string{

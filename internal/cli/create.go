@@ -53,6 +53,9 @@ clusters share (see "kluster registry").
 --addon installs add-ons (see "kluster addon list"). If one fails, the cluster is kept. --cni
 selects the pod network (see docs/networking.md).
 
+--load, --manifest and --chart install your own images, manifests and Helm charts, and wait until
+they are ready (see docs/prepare.md). If one fails, the cluster is kept.
+
 --ephemeral makes a cluster faster and lighter for CI: etcd skips fsync and container logs are kept
 small. The cluster may not survive a power failure. --kubeadm-defaults turns off kluster's tuning
 (see docs/differences.md).
@@ -73,6 +76,9 @@ const createExample = `  # Create a highly available cluster
   kluster create --runtime cri-o --oci-runtime crun
   kluster create --nodes 3 --cni flannel
   kluster create --addon metrics-server
+
+  # Load an image, install a chart and apply a kustomization
+  kluster create --load app:dev --chart db=./charts/postgres --manifest config/default
 
   # Forward host ports to LoadBalancer Services
   kluster create --nodes 3 --port 8080:80 --port 8443:443
@@ -127,6 +133,9 @@ func newCreateCmd(a *app, run func(context.Context, *app, *createOptions) error)
 	f.StringVar(&opts.flags.OCIRuntime, "oci-runtime", "", "OCI runtime: "+strings.Join(cri.OCINames(), ", ")+" (default: runc)")
 	f.StringArrayVar(&opts.flags.Mirrors, "registry-mirror", nil, "registry mirror, as `REGISTRY=URL` (repeatable)")
 	f.StringSliceVar(&opts.flags.Addons, "addon", nil, "add-on to install (repeatable)")
+	f.StringArrayVar(&opts.flags.Load, "load", nil, "`IMAGE` or image archive to load into the nodes (repeatable)")
+	f.StringArrayVar(&opts.flags.Manifests, "manifest", nil, "`PATH` of a manifest, directory or kustomization to apply (repeatable)")
+	f.StringArrayVar(&opts.flags.Charts, "chart", nil, "Helm chart to install, as `[RELEASE=]CHART` (repeatable)")
 	f.StringArrayVarP(&opts.flags.Ports, "port", "p", nil, "forward `[ADDRESS:]HOSTPORT:PORT` to a Service (repeatable)")
 	f.BoolVar(&opts.flags.Registry, "registry", false, "connect to the local registry at localhost:5001")
 	f.StringArrayVar(&opts.flags.Caches, "cache", nil, cacheUsage)

@@ -57,6 +57,9 @@ type Cluster struct {
 	SimulatedNodes int `json:",omitempty"`
 	// Addons are the names of the requested add-ons, without duplicates.
 	Addons []string `json:",omitempty"`
+	// Prepare is what to install after the add-ons. Its paths are absolute, so an image or chart is
+	// local exactly if filepath.IsAbs reports true. Every chart has a name and a namespace.
+	Prepare v1alpha1.Prepare `json:",omitzero"`
 	// Notes are messages for the user about how the configuration was interpreted.
 	Notes []string `json:"-"`
 	// Asked is the configuration as the user requested it: the file merged with the flags, without

@@ -19,7 +19,7 @@ func (c *Cluster) File() (v1alpha1.Cluster, error) {
 	file.Name, file.KubernetesVersion, file.Addons = c.Name, c.KubernetesVersion, c.Addons
 	file.Networking.APIServerPort = c.Networking.APIServerPort
 	file.Networking.LoadBalancerPorts = filePorts(c.Networking.LoadBalancerPorts)
-	file.Patches = c.Patches.file()
+	file.Patches, file.Prepare = c.Patches.file(), c.Prepare
 	file.Nodes = nil
 	jsonPatches := c.Patches.hasJSON()
 	for _, n := range c.Nodes {

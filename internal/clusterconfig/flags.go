@@ -20,6 +20,9 @@ type Flags struct {
 	Nodes, ControlPlanes, Workers *int
 	// Addons are added to the file's add-ons.
 	Addons []string
+	// Load, Manifests and Charts are added to the file's prepare section. Each chart has the form
+	// [RELEASE=]CHART.
+	Load, Manifests, Charts []string
 	// Ports (--port) forward host ports to LoadBalancer Services, each as
 	// "[ADDRESS:]HOSTPORT:PORT". They are added to the file's ports.
 	Ports []string
@@ -57,7 +60,7 @@ type Options struct {
 	// IsNodeImage reports whether the container engine has a kluster node image named ref, even if
 	// that name is kindest/node. A nil function is treated as always returning false.
 	IsNodeImage func(ref string) bool
-	// PathExists reports whether a mount's host path exists. If the function is nil, paths are not
+	// PathExists reports whether a path on the host exists. If the function is nil, paths are not
 	// checked. Paths in a kind file are never checked, because kind lets the container engine
 	// create missing paths, and kluster does the same.
 	PathExists func(path string) bool
@@ -65,6 +68,9 @@ type Options struct {
 	ReadFile func(path string) ([]byte, error)
 	// WorkDir is the base for relative host paths in a kind file, or "" for the current directory.
 	WorkDir string
+	// fileDir is the base for relative paths in the prepare section, or "" for the current
+	// directory. Load sets it.
+	fileDir string
 }
 
 // FromFlags resolves a cluster without a file. The error is an *Invalid.
@@ -109,6 +115,7 @@ func (w *rawConfig) applyFlags(f Flags, p *problems) {
 	}
 	w.Addons = slices.Concat(w.Addons, f.Addons)
 	w.portsFromFlags(f.Ports, p)
+	w.prepareFromFlags(f, p)
 	if f.Registry && w.Registries.Local == nil {
 		w.Registries.Local = &v1alpha1.LocalRegistry{}
 	}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"syscall"
 	"unicode/utf8"
@@ -24,6 +25,9 @@ func Load(path string, stdin io.Reader, f Flags, o Options) (*Cluster, error) {
 	name, data, err := ReadFile(path, stdin)
 	if err != nil {
 		return nil, err
+	}
+	if info, err := os.Stat(path); path != "-" && err == nil && info.Mode().IsRegular() { // a pipe has no directory
+		o.fileDir = filepath.Dir(path)
 	}
 	return Parse(name, data, f, o)
 }

@@ -16,7 +16,7 @@ import (
 // a persistent format, so fields may be added but never changed.
 type Record struct {
 	// Cluster is the configuration without patches, CAs and nodes, which have their own fields. It
-	// also omits add-ons, because they already exist as API objects.
+	// also omits add-ons and the prepare section, because the cluster already holds their results.
 	Cluster     v1alpha1.Cluster `json:"cluster"`
 	Patches     Patches          `json:"patches"`
 	Authorities []CAFile         `json:"authorities,omitempty"`
@@ -35,7 +35,7 @@ type RecordedNode struct {
 func (c *Cluster) Record() Record {
 	file, _ := c.File() // fails only for JSON patches, which are recorded separately
 	file.Nodes, file.Patches, file.CertificateAuthorities = nil, v1alpha1.Patches{}, nil
-	file.Addons, file.SimulatedNodes, file.ImageFrom = nil, nil, ""
+	file.Addons, file.SimulatedNodes, file.ImageFrom, file.Prepare = nil, nil, "", v1alpha1.Prepare{}
 	file.Image, file.Runtime, file.OCIRuntime, file.Hardened, file.Privileged = c.Image, c.Runtime, c.OCIRuntime, new(c.Hardened), new(c.Privileged)
 	to, is := &file.Networking, c.Networking
 	to.PodSubnet, to.ServiceSubnet, to.CNI, to.KubeProxyMode = written(is.PodSubnets), written(is.ServiceSubnets), is.CNI, is.KubeProxyMode

@@ -46,6 +46,7 @@ func resolve(w rawConfig, o Options, p *problems) (*Cluster, error) {
 	resolveAddons(&w, c, o, p)
 	resolveSimulated(&w, c, p)
 	resolveRegistries(&w, c, p)
+	c.Prepare = prepareResolver{o, p}.resolve(w.Prepare)
 	c.CertificateAuthorities = readCAs(&w, o, p)
 	checkProxy(w.Proxy, p)
 	checkName(c, p)

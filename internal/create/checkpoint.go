@@ -13,5 +13,8 @@ func (c *creation) saveCheckpoint(ctx context.Context) error {
 	if err := checkpoint.SaveCreated(ctx, c.Env, c.Cfg.Name); err != nil {
 		slog.Debug("no checkpoint was saved", "error", err)
 	}
+	if c.kept { // Ctrl-C keeps the cluster, and everything that the user asked for is done
+		return nil
+	}
 	return context.Cause(ctx)
 }

@@ -56,7 +56,7 @@ func (c *creation) checkFree(ctx context.Context) error {
 // the kubeconfig is writable.
 func (c *creation) checkRequirements(ctx context.Context) error {
 	err := steps.InOrder(ctx, c.checkKubeconfig, c.fitHostCluster, c.checkAccess, c.createCAs, c.checkEngine,
-		c.checkSnapshot, c.checkRuntimes, c.checkIPVS, c.checkDisk, c.readCredentials)
+		c.checkSnapshot, c.checkRuntimes, c.checkIPVS, c.checkDisk, c.readCredentials, c.checkPrepare)
 	if err != nil {
 		return err
 	}

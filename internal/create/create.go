@@ -20,6 +20,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/prepare"
 	"github.com/kluster-project/kluster/internal/registry"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 	"github.com/kluster-project/kluster/node-image/cache"
@@ -36,7 +37,8 @@ type Options struct {
 	ReadyLimit time.Duration
 	// Retain keeps the nodes of a failed create for debugging.
 	Retain bool
-	// KeepReady keeps a ready cluster if installing its add-ons fails or is interrupted.
+	// KeepReady keeps a ready cluster if installing its add-ons or preparing it fails or is
+	// interrupted.
 	KeepReady bool
 	// Kubeconfig is the file to merge the cluster's entry into. If empty, the default kubeconfig is
 	// used.
@@ -76,6 +78,9 @@ type creation struct {
 
 	addons  *addon.Job // the requested add-ons, or nil
 	network *addon.Job // the pod network add-on, or nil
+
+	preparation    *prepare.Job // the prepare section, or nil
+	keptUnprepared bool         // the prepare step failed, and the cluster is kept
 
 	kubelets map[string]*nodeimages.Parts // kubelets that are older than the cluster's version, keyed by version
 	restored restoration

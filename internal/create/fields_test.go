@@ -165,11 +165,16 @@ func effects(t *testing.T) map[string][2]string {
 	return all
 }
 
+const prepareSuite, helmTest = "e2e/suites/prepare/prepare_test.go", "internal/prepare/helm_test.go"
+
 // shownElsewhere lists the fields that trigger a build or download and cannot be tested here. It
 // maps each field to the file that tests it.
 var shownElsewhere = map[string]string{
 	"kubernetesVersion": "e2e/suites/versions/versions_test.go", "imageFrom": "e2e/suites/fetching/downloads_test.go",
 	"simulatedNodes": "e2e/suites/configs/simulated_test.go", "addons": "internal/create/addons_install_test.go",
+	"prepare.images": prepareSuite, "prepare.manifests": prepareSuite,
+	"prepare.charts.name": helmTest, "prepare.charts.chart": helmTest, "prepare.charts.repo": helmTest, "prepare.charts.version": helmTest,
+	"prepare.charts.namespace": helmTest, "prepare.charts.valuesFiles": helmTest, "prepare.charts.values": helmTest,
 	"nodes.kubernetesVersion":    "internal/create/kubelets_test.go",
 	"registries.local.hostPort":  "internal/create/use_registries_test.go",
 	"registries.caches.registry": "internal/create/use_registries_test.go", "registries.caches.url": "e2e/suites/runtimes/registry_test.go",

@@ -54,6 +54,7 @@ func (c *creation) plan() []steps.Step[*creation] {
 		// Write the kubeconfig as soon as the cluster is usable.
 		{Name: "kubeconfig", After: []string{"add-ons", "pod network", "readiness", "storage", "labels", "registries"}, Run: (*creation).publishCluster},
 		{Name: "chosen add-ons", Title: "Installing add-ons", After: []string{"kubeconfig", "artifacts of add-ons", "workloads"}, When: (*creation).wantsAddons, Optional: (*creation).keepsReady, Run: (*creation).installChosen},
+		{Name: "prepare", Title: "Preparing the cluster", After: []string{"kubeconfig", "chosen add-ons"}, When: (*creation).prepares, Run: (*creation).prepareCluster},
 		{Name: "checkpoint", Run: steps.Quiet((*creation).saveCheckpoint)},
 	}
 }

@@ -69,7 +69,7 @@ func TestLoadFindsCorruptLayers(t *testing.T) {
 				}
 				return ""
 			}
-			opened, err := loadSource(t.Context(), env, Options{Archive: l.archive(t, img)})
+			opened, err := Open(t.Context(), env, Options{Archive: l.archive(t, img)})
 			if err != nil {
 				t.Fatal(err)
 			}

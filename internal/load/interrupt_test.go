@@ -99,7 +99,7 @@ func (s interrupted) Read(ctx context.Context, wanted map[v1.Hash]bool, put func
 // An interrupted load from a sequential source creates no images, even if every layer was sent.
 func TestLoadInterruptedAfterLastLayer(t *testing.T) {
 	env, p, l := loading(t)
-	src, err := loadSource(t.Context(), env, Options{Archive: l.archive(t, l.image(t, "app:1", 2))})
+	src, err := Open(t.Context(), env, Options{Archive: l.archive(t, l.image(t, "app:1", 2))})
 	if err != nil {
 		t.Fatal(err)
 	}

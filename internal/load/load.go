@@ -47,20 +47,25 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) (err error) {
 	if err != nil {
 		return err
 	}
-	src, err := loadSource(ctx, env, opt)
+	src, err := Open(ctx, env, opt)
 	if err != nil {
 		return err
 	}
 	if err := Send(ctx, env, targets, src, opt.Verify, env.Reporter); err != nil {
 		return err
 	}
+	WarnOfLatest(env.Reporter, src)
+	return nil
+}
+
+// WarnOfLatest warns about loaded images that pods would still try to pull.
+func WarnOfLatest(reporter status.Reporter, src imagestream.Source) {
 	for _, img := range src.Images() {
 		// Warn about the "latest" tag only if the image has no other tag that pods could use.
 		if len(img.Names) > 0 && !slices.ContainsFunc(img.Names, func(name string) bool { return !strings.HasSuffix(name, ":latest") }) {
-			env.Reporter.Note(latestWarning, img.Names[0])
+			reporter.Note(latestWarning, img.Names[0])
 		}
 	}
-	return nil
 }
 
 const latestWarning = "WARNING: pods will try to pull %s from a registry, because imagePullPolicy defaults to Always " +
@@ -146,8 +151,8 @@ func Targets(ctx context.Context, env *cluster.Env, clusterName string, names []
 	return slices.DeleteFunc(nodes, cluster.IsLoadBalancer), nil
 }
 
-// loadSource opens the image source selected by opt.
-func loadSource(ctx context.Context, env *cluster.Env, opt Options) (imagestream.Source, error) {
+// Open opens the image source selected by opt.
+func Open(ctx context.Context, env *cluster.Env, opt Options) (imagestream.Source, error) {
 	host, err := env.Provider.Host(ctx)
 	if err != nil {
 		return nil, err

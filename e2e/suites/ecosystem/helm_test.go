@@ -3,6 +3,7 @@ package ecosystem_test
 import (
 	"context"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 
@@ -67,5 +68,14 @@ var _ = Describe("Helm", harness.Long, func() {
 
 		helm.Must(ctx, "uninstall", "web", "--wait")
 		Expect(c.kubectl(ctx, "get", "deployments", "-o", "name")).To(BeEmpty())
+	})
+
+	It("installs a chart during create", limit, func(ctx SpecContext) {
+		binary, chart := helmModule.build(ctx, "cmd/helm"), filepath.Join(GinkgoT().TempDir(), "web")
+		GinkgoT().Setenv("PATH", filepath.Dir(binary)+string(os.PathListSeparator)+os.Getenv("PATH"))
+		(&harness.Kluster{Bin: binary}).Must(ctx, "create", chart)
+		c := createCluster(ctx, harness.Config("apiVersion: kluster.dev/v1alpha1\nkind: Cluster\n"+
+			"prepare: {charts: [{chart: "+chart+", namespace: shop, values: {replicaCount: 0}}]}")...)
+		Expect(c.kubectl(ctx, "get", "deployment", "web", "-n", "shop", "-o", "jsonpath={.spec.replicas}")).To(Equal("0"))
 	})
 })

@@ -1,0 +1,143 @@
+package clusterconfig
+
+import (
+	"cmp"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/validation"
+	"sigs.k8s.io/yaml"
+
+	"github.com/kluster-project/kluster/configs/v1alpha1"
+)
+
+// maxReleaseName is Helm's limit for the length of a release name.
+const maxReleaseName = 53
+
+var (
+	relativePath = regexp.MustCompile(`^\.\.?([/\\]|$)`)
+	archiveName  = regexp.MustCompile(`\.(tar|tar\.gz|tgz)$`)
+	// chartSuffix matches what follows the chart's name in "web:1.0.0" or "web-1.0.0.tgz".
+	chartSuffix = regexp.MustCompile(`[:@].*|(-v?\d+\.\d+\.\d+.*)?\.tgz$`)
+)
+
+// prepareFromFlags appends --load, --manifest and --chart to the file's prepare section.
+func (w *rawConfig) prepareFromFlags(f Flags, p *problems) {
+	to := &w.Prepare
+	for _, image := range f.Load {
+		p.given(item("prepare.images", len(to.Images)), "--load")
+		to.Images = append(to.Images, image)
+	}
+	for _, manifest := range f.Manifests {
+		p.given(item("prepare.manifests", len(to.Manifests)), "--manifest")
+		to.Manifests = append(to.Manifests, manifest)
+	}
+	for _, text := range f.Charts {
+		p.given(item("prepare.charts", len(to.Charts)), "--chart")
+		name, chart, named := strings.Cut(text, "=")
+		if !named || strings.ContainsAny(name, `/\`) { // the "=" is part of a path or URL
+			name, chart = "", text
+		}
+		to.Charts = append(to.Charts, v1alpha1.Chart{Name: name, Chart: chart})
+	}
+}
+
+// prepareResolver validates the prepare section and makes its paths absolute.
+type prepareResolver struct {
+	o Options
+	p *problems
+}
+
+func (r prepareResolver) resolve(in v1alpha1.Prepare) (out v1alpha1.Prepare) {
+	for i, image := range in.Images {
+		if image == "" || isPath(image) {
+			image = r.path(image, item("prepare.images", i))
+		}
+		out.Images = append(out.Images, image)
+	}
+	out.Manifests = r.paths(in.Manifests, "prepare.manifests")
+	for i, chart := range in.Charts {
+		field := item("prepare.charts", i)
+		chart = r.chart(chart, field)
+		if slices.ContainsFunc(out.Charts, func(c v1alpha1.Chart) bool { return c.Name == chart.Name && c.Namespace == chart.Namespace }) {
+			r.p.add(field+".name", "give each release its own name", "duplicate release %s in namespace %s", quote(chart.Name), chart.Namespace)
+		}
+		out.Charts = append(out.Charts, chart)
+	}
+	return out
+}
+
+func (r prepareResolver) chart(c v1alpha1.Chart, field string) v1alpha1.Chart {
+	if c.Chart == "" {
+		r.p.add(field+".chart", "", "is required")
+		return c
+	}
+	switch {
+	case c.Repo != "" && isPath(c.Chart):
+		r.p.add(field+".repo", "omit repo, or set chart to a name in the repository", "cannot be combined with the path of a chart")
+	case c.Repo == "" && r.isLocalChart(c.Chart, field):
+		c.Chart = r.path(c.Chart, field+".chart")
+	}
+	c.Name = cmp.Or(c.Name, chartSuffix.ReplaceAllString(path.Base(filepath.ToSlash(c.Chart)), ""))
+	if len(c.Name) > maxReleaseName || len(validation.IsDNS1123Subdomain(c.Name)) > 0 {
+		r.p.add(field+".name", "set a name of at most 53 lowercase letters, digits and hyphens", "%s is not a valid release name", quote(c.Name))
+	}
+	if c.Namespace = cmp.Or(c.Namespace, "default"); len(validation.IsDNS1123Label(c.Namespace)) > 0 {
+		r.p.add(field+".namespace", "", "%s is not a valid namespace name", quote(c.Namespace))
+	}
+	c.ValuesFiles = r.paths(c.ValuesFiles, field+".valuesFiles")
+	if yaml.Unmarshal([]byte(c.Values), new(map[string]any)) != nil {
+		r.p.add(field+".values", "list files in valuesFiles", "must be a YAML mapping")
+	}
+	return c
+}
+
+// isLocalChart reports whether a chart is a path. Like Helm, it reads "a/b" as a path if that
+// exists, and as REPO/NAME otherwise.
+func (r prepareResolver) isLocalChart(chart, field string) bool {
+	if strings.Contains(chart, "://") {
+		return false
+	}
+	return isPath(chart) || strings.Count(chart, "/") != 1 || r.o.PathExists != nil && r.o.PathExists(r.absolute(chart, field))
+}
+
+// isPath reports whether text must be a path, rather than the name of an image or chart.
+func isPath(text string) bool {
+	return filepath.IsAbs(text) || relativePath.MatchString(text) || archiveName.MatchString(text)
+}
+
+func (r prepareResolver) paths(written []string, field string) (out []string) {
+	for i, one := range written {
+		out = append(out, r.path(one, item(field, i)))
+	}
+	return out
+}
+
+// path returns the absolute form of a path that must exist.
+func (r prepareResolver) path(written, field string) string {
+	absolute := r.absolute(written, field)
+	switch {
+	case written == "":
+		r.p.add(field, "", "must not be empty")
+	case strings.Contains(written, "://"):
+		r.p.add(field, "download it first", "must be a local path, not the URL %s", quote(written))
+	case r.o.PathExists != nil && !r.o.PathExists(absolute):
+		r.p.add(field, "", "%s does not exist", absolute)
+	}
+	return absolute
+}
+
+// absolute resolves a path against the file's directory or, for a flag, the working directory.
+func (r prepareResolver) absolute(written, field string) string {
+	if fromFlag := r.p.displayName(field) != field; !fromFlag && !filepath.IsAbs(written) {
+		written = filepath.Join(r.o.fileDir, written)
+	}
+	absolute, err := filepath.Abs(written)
+	if err != nil {
+		r.p.add(field, "use an absolute path", "%v", err)
+	}
+	return absolute
+}

@@ -1,0 +1,43 @@
+package create
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/testing/clustertest"
+)
+
+func TestMissingPrepareImageCreatesNothing(t *testing.T) {
+	l, opt := labFor(t, "prepare: {images: ['app:missing']}")
+	env := l.Env(t, l)
+	_, wet := Run(t.Context(), env, opt)
+	for _, err := range []error{wet, Check(t.Context(), env, opt)} {
+		if !strings.Contains(fmt.Sprint(err), "app:missing") || failure.Code(err) != failure.CodeUsage {
+			t.Errorf("err = %v", err)
+		}
+	}
+	l.CheckGone(t, opt.Config.Name)
+}
+
+func TestFailedPrepareKeepsTheCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		// No pod runs in the lab, so this one never becomes ready.
+		file := filepath.Join(t.TempDir(), "pod.yaml")
+		if err := os.WriteFile(file, []byte("apiVersion: v1\nkind: Pod\nmetadata: {name: web}"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		l := clustertest.NewLab(t)
+		opt := labCreate(t, l, "c")
+		opt.Config.Prepare.Manifests, opt.KeepReady = []string{file}, true
+		_, err := Run(t.Context(), l.Env(t, l), opt)
+		if text := fmt.Sprint(err); !strings.Contains(text, "Pod web") || !strings.Contains(text, "was kept") {
+			t.Errorf("err = %v", err)
+		}
+		l.CheckComplete(t, "c")
+	})
+}

@@ -1,0 +1,99 @@
+package prepare
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/provider"
+)
+
+const (
+	applyRetryInterval = time.Second
+	// settleTime is how long a ready workload may take to register its CRDs or serve its webhook.
+	settleTime = 30 * time.Second
+)
+
+// tooEarly matches the errors for an object that needs something which may still be starting.
+var tooEarly = regexp.MustCompile(`failed calling webhook|no matches for kind|could not find the requested resource|` +
+	`unable to handle the request|error looking up service account`)
+
+// apply applies objects in order. It retries those that came too early, until settleTime after the
+// other objects are ready.
+func (r *run) apply(ctx context.Context, objects []object) error {
+	rejected, err := r.kubectlApply(ctx, objects)
+	for deadline := time.Now().Add(settleTime); err != nil; {
+		accepted := xslices.Filter(objects, func(o object) bool { return !slices.Contains(rejected, o) })
+		if !tooEarly.MatchString(err.Error()) || time.Now().After(deadline) {
+			return err
+		}
+		r.step.Detail("retrying " + rejected[0].String())
+		pending := r.unready(ctx, accepted)
+		if len(pending) > 0 {
+			deadline = time.Now().Add(settleTime)
+		}
+		if slices.ContainsFunc(pending, state.hasFailed) || !wait.For(ctx, applyRetryInterval) {
+			return errors.Join(err, r.explain(ctx, accepted))
+		}
+		// If the timeout interrupts kubectl, the previous error is the useful one.
+		if still, again := r.kubectlApply(ctx, rejected); again == nil || ctx.Err() == nil {
+			rejected, err = still, again
+		}
+	}
+	return nil
+}
+
+// kubectlApply runs kubectl once. On failure, it returns at least one rejected object. Server-side
+// apply is needed because large CRDs exceed the size limit of client-side apply's annotation.
+func (r *run) kubectlApply(ctx context.Context, objects []object) (rejected []object, err error) {
+	var in, out, stderr bytes.Buffer
+	for _, o := range objects {
+		in.Write(encode.JSON(o.Object))
+	}
+	err = r.env.Provider.Exec(ctx, r.controlPlane().ID, provider.Command{
+		Args:  []string{"kubectl", "--kubeconfig", cluster.AdminConf, "apply", "--server-side", "--force-conflicts", "-o", "name", "-f", "-"},
+		Stdin: &in, Stdout: &out, Stderr: &stderr,
+	})
+	message := strings.TrimSpace(stderr.String())
+	if err == nil {
+		for warning := range strings.Lines(message) {
+			r.step.Note("%s", strings.TrimSpace(warning))
+		}
+		return nil, nil
+	}
+	if rejected = notListed(objects, out.String()); len(rejected) == 0 {
+		rejected = objects
+	}
+	what := rejected[0].String()
+	if len(rejected) > 1 {
+		what += fmt.Sprintf(" and %d more", len(rejected)-1)
+	}
+	if _, ran := errors.AsType[*provider.ExecError](err); ran {
+		err = errors.New(cmp.Or(message, err.Error()))
+	}
+	return rejected, fmt.Errorf("applying %s: %w", what, err)
+}
+
+// notListed returns the objects that are missing from the output of "kubectl apply -o name". The
+// output has no namespaces, so objects with the same kind and name are returned together.
+func notListed(objects []object, output string) []object {
+	name := func(o object) string { return strings.ToLower(o.groupKind()) + "/" + o.GetName() }
+	missing := map[string]int{}
+	for _, o := range objects {
+		missing[name(o)]++
+	}
+	for line := range strings.Lines(output) {
+		missing[strings.TrimSpace(line)]--
+	}
+	return xslices.Filter(objects, func(o object) bool { return missing[name(o)] > 0 })
+}

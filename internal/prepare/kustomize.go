@@ -1,0 +1,167 @@
+package prepare
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/apimachinery/pkg/util/yaml"
+
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+var (
+	kustomizationNames = []string{"kustomization.yaml", "kustomization.yml", "Kustomization"}
+	// notLocal matches the entries of a kustomization that are remote or inline.
+	notLocal = regexp.MustCompile(`://|^git@|^github\.com[/:]|\n|^\{`)
+)
+
+// kustomizationIn returns the kustomization file of a directory, or "" if it has none.
+func kustomizationIn(dir string) string {
+	for _, name := range kustomizationNames {
+		if file := filepath.Join(dir, name); isFile(file) {
+			return file
+		}
+	}
+	return ""
+}
+
+// readKustomization finds the files that a kustomization needs. Copying a common parent directory
+// instead could send a whole repository to the node.
+func readKustomization(dir string) (manifest, error) {
+	dir, err := filepath.EvalSymlinks(dir) // kustomize resolves ".." from the real directory
+	if err != nil {
+		return manifest{}, err
+	}
+	files := references{sets.New[string]()}
+	err = files.addKustomization(dir)
+	return manifest{kustomization: dir, files: sets.List(files.Set)}, err
+}
+
+// references collects the files that kustomizations refer to.
+type references struct{ sets.Set[string] }
+
+func (r references) addKustomization(dir string) error {
+	file := kustomizationIn(dir)
+	if file == "" {
+		return fmt.Errorf("%s has no kustomization.yaml", dir)
+	}
+	if r.Has(file) {
+		return nil
+	}
+	return r.addDocuments(dir, file, func(doc map[string]any) error {
+		for _, field := range []string{"resources", "bases", "components", "generators", "transformers", "validators"} {
+			entries, _ := doc[field].([]any)
+			for _, entry := range entries {
+				if err := r.addEntry(dir, field, fmt.Sprint(entry)); err != nil {
+					return fmt.Errorf("%s: %w", field, err)
+				}
+			}
+		}
+		return nil
+	})
+}
+
+// addEntry adds an entry of a field that can list both files and other kustomizations.
+func (r references) addEntry(dir, field, entry string) error {
+	switch path := filepath.Join(dir, entry); {
+	case notLocal.MatchString(entry):
+		return nil
+	case isDir(path):
+		return r.addKustomization(path)
+	case !isFile(path):
+		return fmt.Errorf("%s does not exist", path)
+	case field == "generators" || field == "transformers": // their configuration can name more files
+		return r.addDocuments(dir, path, func(map[string]any) error { return nil })
+	default:
+		r.Insert(path)
+		return nil
+	}
+}
+
+// addDocuments adds a YAML file and the files in dir that it names, and visits each document.
+func (r references) addDocuments(dir, file string, visit func(map[string]any) error) error {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	r.Insert(file)
+	for decoder := yaml.NewYAMLToJSONDecoder(bytes.NewReader(text)); ; {
+		var doc map[string]any
+		if err = decoder.Decode(&doc); errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err == nil {
+			r.addNamed(dir, doc)
+			err = visit(doc)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", file, err)
+		}
+	}
+}
+
+// addNamed adds each file below dir that a string in value names, as PATH or KEY=PATH. This covers
+// patches, generators and replacements without depending on the fields of one kustomize version.
+func (r references) addNamed(dir string, value any) {
+	switch value := value.(type) {
+	case map[string]any:
+		for _, v := range value {
+			r.addNamed(dir, v)
+		}
+	case []any:
+		for _, v := range value {
+			r.addNamed(dir, v)
+		}
+	case string:
+		for _, name := range []string{value, value[strings.Index(value, "=")+1:]} {
+			if path := filepath.Join(dir, name); filepath.IsLocal(name) && isFile(path) {
+				r.Insert(path)
+			}
+		}
+	}
+}
+
+// kustomizeScript unpacks an archive into a temporary directory, and builds the directory $1 of it.
+const kustomizeScript = `set -e; dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; tar -xf - -C "$dir"; kubectl kustomize "$dir$1"`
+
+// kustomize builds a kustomization with a node's kubectl. The files keep their paths below the
+// temporary directory, so that references such as ../base still work.
+func (r *run) kustomize(ctx context.Context, m manifest) ([]object, error) {
+	var files []nodespec.File
+	for _, file := range m.files {
+		data, err := os.ReadFile(file)
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, nodespec.File{Path: nodePath(file), Mode: 0o600, Data: data})
+	}
+	archive, err := cluster.TarOf(files, time.Unix(0, 0))
+	if err != nil {
+		return nil, err
+	}
+	var out bytes.Buffer
+	cmd := provider.Command{Args: []string{nodePath(m.kustomization)}, Stdin: archive, Stdout: &out}
+	if err := r.env.RunScript(ctx, r.controlPlane().ID, kustomizeScript, cmd); err != nil {
+		return nil, err
+	}
+	return parseObjects(out.Bytes(), m.kustomization)
+}
+
+// nodePath converts an absolute host path to a Linux path.
+func nodePath(path string) string { return filepath.ToSlash(path[len(filepath.VolumeName(path)):]) }
+
+func (r *run) controlPlane() provider.Node {
+	return r.Nodes[slices.IndexFunc(r.Nodes, cluster.IsControlPlane)]
+}

@@ -1,0 +1,163 @@
+package prepare
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	utiljson "k8s.io/apimachinery/pkg/util/json"
+	"k8s.io/apimachinery/pkg/util/yaml"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+)
+
+// manifest is one entry of prepare.manifests.
+type manifest struct {
+	files   []string // every file that the entry reads
+	objects []object // empty for a kustomization, which is built in a node
+	// kustomization is the directory to build, or "" for plain files.
+	kustomization string
+}
+
+// object is an API object and the file, kustomization or chart that it came from.
+type object struct {
+	*unstructured.Unstructured
+	source string
+}
+
+func (o object) String() string {
+	name := o.GetName()
+	if o.GetNamespace() != "" {
+		name = o.GetNamespace() + "/" + name
+	}
+	return fmt.Sprintf("%s %s (from %s)", o.GetKind(), name, o.source)
+}
+
+// groupKind returns the kind with its API group, such as "Job.batch".
+func (o object) groupKind() string { return o.GroupVersionKind().GroupKind().String() }
+
+// isDefinition reports whether other objects may need o before they can be created.
+func (o object) isDefinition() bool { return o.groupKind() == crdKind || o.groupKind() == "Namespace" }
+
+func readManifests(paths []string) ([]manifest, error) {
+	var all []manifest
+	for _, path := range paths {
+		m, err := readManifest(path)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, m)
+	}
+	return all, nil
+}
+
+func readManifest(path string) (m manifest, err error) {
+	if slices.Contains(kustomizationNames, filepath.Base(path)) {
+		path = filepath.Dir(path)
+	}
+	if kustomizationIn(path) != "" {
+		return readKustomization(path)
+	}
+	if m.files, err = manifestFiles(path); err != nil {
+		return m, err
+	}
+	for _, file := range m.files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			return m, err
+		}
+		objects, err := parseObjects(text, file)
+		if err != nil {
+			return m, err
+		}
+		m.objects = append(m.objects, objects...)
+	}
+	if len(m.objects) == 0 {
+		return m, failure.New(path+" contains no Kubernetes objects",
+			failure.Hint("list a manifest, a kustomization, or a directory of .yaml, .yml or .json files; subdirectories are not read"))
+	}
+	return m, nil
+}
+
+// manifestFiles returns the files that "kubectl apply -f path" would read.
+func manifestFiles(path string) (files []string, err error) {
+	if !isDir(path) {
+		return []string{path}, nil
+	}
+	entries, err := os.ReadDir(path)
+	for _, entry := range entries {
+		if !entry.IsDir() && slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(entry.Name())) {
+			files = append(files, filepath.Join(path, entry.Name()))
+		}
+	}
+	return files, err
+}
+
+func isDir(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir()
+}
+
+func isFile(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().IsRegular()
+}
+
+// parseObjects decodes a stream of YAML or JSON documents, and replaces Lists with their items.
+func parseObjects(text []byte, source string) (objects []object, err error) {
+	add := func(item runtime.Object) error {
+		o := object{item.(*unstructured.Unstructured), source}
+		if o.GetAPIVersion() == "" || o.GetKind() == "" || o.GetName() == "" {
+			return errors.New("apiVersion, kind and metadata.name are required")
+		}
+		objects = append(objects, o)
+		return nil
+	}
+	decoder := yaml.NewYAMLOrJSONDecoder(bytes.NewReader(text), 4096)
+	for n := 1; ; n++ {
+		u, err := decodeNext(decoder)
+		switch {
+		case errors.Is(err, io.EOF):
+			return objects, nil
+		case err != nil, u.Object == nil:
+		case u.IsList():
+			err = u.EachListItem(add)
+		default:
+			err = add(u)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("parsing %s: document %d: %w", source, n, err)
+		}
+	}
+}
+
+// decodeNext decodes in two steps, because the stream decoder would round large integers.
+func decodeNext(decoder *yaml.YAMLOrJSONDecoder) (*unstructured.Unstructured, error) {
+	var raw json.RawMessage
+	u := &unstructured.Unstructured{}
+	if err := decoder.Decode(&raw); err != nil || len(raw) == 0 {
+		return u, err
+	}
+	return u, utiljson.Unmarshal(raw, &u.Object)
+}
+
+// objects returns the objects of all manifests, in order.
+func (r *run) objects(ctx context.Context) (all []object, err error) {
+	for _, m := range r.manifests {
+		if m.kustomization != "" {
+			if m.objects, err = r.kustomize(ctx, m); err != nil {
+				return nil, fmt.Errorf("building kustomization %s: %w", m.kustomization, err)
+			}
+		}
+		all = append(all, m.objects...)
+	}
+	return all, nil
+}

@@ -1,0 +1,148 @@
+package prepare
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/kluster-project/kluster/internal/addon"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+)
+
+const (
+	crdKind           = "CustomResourceDefinition.apiextensions.k8s.io"
+	readyPollInterval = 200 * time.Millisecond
+)
+
+// awaited lists the kinds to wait for. A check returns why an object is not ready, or "" if it is
+// ready, and whether it has failed for good.
+var awaited = map[string]struct {
+	namespaced bool
+	check      func(*unstructured.Unstructured) (why string, failed bool)
+}{
+	crdKind:                             {false, checkStatus},
+	"APIService.apiregistration.k8s.io": {false, checkStatus},
+	"DaemonSet.apps":                    {true, checkStatus},
+	"StatefulSet.apps":                  {true, checkStatus},
+	"Deployment.apps":                   {true, checkDeployment},
+	"Job.batch":                         {true, checkJob},
+	"Pod":                               {true, checkPod},
+}
+
+func checkStatus(o *unstructured.Unstructured) (string, bool) { return addon.NotReady(o), false }
+
+func checkDeployment(o *unstructured.Unstructured) (string, bool) {
+	if paused, _, _ := unstructured.NestedBool(o.Object, "spec", "paused"); paused {
+		return "", false
+	}
+	count := func(field string) int64 {
+		n, _, _ := unstructured.NestedInt64(o.Object, "status", field)
+		return n
+	}
+	why := addon.NotReady(o)
+	if why == "" && count("replicas") > count("updatedReplicas") {
+		why = "old replicas are still running"
+	}
+	reason, _ := condition(o, "Progressing", "False")
+	if why != "" && count("observedGeneration") >= o.GetGeneration() && strings.HasPrefix(reason, "ProgressDeadlineExceeded") {
+		return reason, true
+	}
+	return why, false
+}
+
+func checkJob(o *unstructured.Unstructured) (string, bool) {
+	if reason, failed := condition(o, "Failed", "True"); failed {
+		return cmp.Or(reason, "Failed"), true
+	}
+	_, complete := condition(o, "Complete", "True")
+	if _, suspended := condition(o, "Suspended", "True"); complete || suspended {
+		return "", false
+	}
+	return "not complete yet", false
+}
+
+func checkPod(o *unstructured.Unstructured) (string, bool) {
+	phase, _, _ := unstructured.NestedString(o.Object, "status", "phase")
+	if _, ready := condition(o, "Ready", "True"); ready || phase == "Succeeded" {
+		return "", false
+	}
+	return "phase " + phase, phase == "Failed"
+}
+
+// condition reports whether a condition has the given status, and returns its reason and message.
+func condition(o *unstructured.Unstructured, kind, status string) (string, bool) {
+	list, _, _ := unstructured.NestedSlice(o.Object, "status", "conditions")
+	for _, one := range list {
+		if c, _ := one.(map[string]any); c["type"] == kind && c["status"] == status {
+			reason, _ := c["reason"].(string)
+			message, _ := c["message"].(string)
+			return strings.Trim(reason+": "+message, ": "), true
+		}
+	}
+	return "", false
+}
+
+// state is the readiness of an object.
+type state struct {
+	object
+	live   *unstructured.Unstructured // nil if the object could not be read
+	why    string                     // "" if the object is ready
+	failed bool
+}
+
+func (s state) hasFailed() bool { return s.failed }
+
+// unready returns the states of the objects that are not ready.
+func (r *run) unready(ctx context.Context, objects []object) []state {
+	states := xslices.Map(objects, func(o object) state { return r.stateOf(ctx, o) })
+	return slices.DeleteFunc(states, func(s state) bool { return s.why == "" })
+}
+
+func (r *run) stateOf(ctx context.Context, o object) state {
+	kind, ok := awaited[o.groupKind()]
+	if !ok {
+		return state{object: o}
+	}
+	namespace := ""
+	if kind.namespaced {
+		namespace = cmp.Or(o.GetNamespace(), metav1.NamespaceDefault)
+	}
+	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
+	defer cancel()
+	live, err := r.Dynamic.Resource(cluster.ResourceOf(o.GroupVersionKind())).Namespace(namespace).Get(ctx, o.GetName(), metav1.GetOptions{})
+	if _, expires, _ := unstructured.NestedInt64(o.Object, "spec", "ttlSecondsAfterFinished"); expires && apierrors.IsNotFound(err) {
+		return state{object: o} // the Job finished and was deleted
+	}
+	if err != nil {
+		return state{object: o, why: err.Error()}
+	}
+	why, failed := kind.check(live)
+	return state{o, live, why, failed}
+}
+
+// waitReady waits until all objects have been ready, one has failed, or ctx is done.
+func (r *run) waitReady(ctx context.Context, objects []object) error {
+	for pace := wait.Every(readyPollInterval); ; {
+		pending := r.unready(ctx, objects)
+		if len(pending) == 0 {
+			return nil
+		}
+		if failed := xslices.Filter(pending, state.hasFailed); len(failed) > 0 {
+			return r.describe(ctx, failed)
+		}
+		objects = xslices.Map(pending, func(s state) object { return s.object })
+		r.step.Detail(fmt.Sprintf("%s %s: %s", pending[0].GetKind(), pending[0].GetName(), pending[0].why))
+		if !pace.For(ctx) {
+			return cmp.Or(r.explain(ctx, objects), fmt.Errorf("waiting for %s: %w", objects[0], context.Cause(ctx)))
+		}
+	}
+}
