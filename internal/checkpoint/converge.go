@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -77,8 +78,7 @@ func (r *reset) converge(ctx context.Context, step status.Step) (whyNot string, 
 			return why, nil
 		}
 		if waitingFor = seen.broken; seen.live != nil {
-			next := r.plan(seen.live, differences, r.toRestart(seen.live))
-			if work := r.cleanups(seen, next); len(next.edits)+len(work) > 0 {
+			if next, work := r.nextPass(seen, differences); len(next.edits)+len(work) > 0 {
 				passes++
 				slog.Debug("undoing changes", "pass", passes, "edits", len(next.edits), "nodes", work)
 				if why, err := r.pass(ctx, next, work); why != "" || err != nil {
@@ -119,10 +119,24 @@ func (r *reset) whyStop(seen *observation, differences []difference, passes int,
 	return r.whyHard(differences)
 }
 
+// nextPass returns the edits of etcd and the work in the nodes. Volumes are restored in a pass of their
+// own, when no pod is left that could write to them.
+func (r *reset) nextPass(seen *observation, differences []difference) (plan, map[string]cleanup) {
+	restores := r.restores(seen)
+	r.holdsPods = len(restores) > 0
+	next := r.plan(seen.live, differences, r.toRestart(seen.live))
+	work := r.cleanups(seen, next)
+	if len(work) > 0 || slices.ContainsFunc(next.edits, func(e edit) bool { return strings.HasPrefix(e.key, pods) }) {
+		return next, work
+	}
+	r.staleVolumes = false
+	return next, restores
+}
+
 // toRestart returns the keys of the pods that have to restart although they equal the checkpoint.
 func (r *reset) toRestart(live state) sets.Set[string] {
 	return r.podsWhere(live, func(saved, now *corev1.Pod) bool {
-		return r.staleVolumes && usesClaim(saved, now) || r.fresh && hasCrashed(saved, now)
+		return r.staleVolumes && usesClaim(saved, now) || r.fresh && backsOff(saved, now) || hasExited(saved, now)
 	})
 }
 
@@ -149,7 +163,7 @@ func (r *reset) finishPass(ctx context.Context, done plan, work map[string]clean
 	for _, e := range done.edits {
 		r.newEndpoints = r.newEndpoints || e.value != nil && (&object{key: e.key}).is(pods, services)
 	}
-	r.fresh, r.staleVolumes = false, false
+	r.fresh = false
 	return nil
 }
 

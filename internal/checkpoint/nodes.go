@@ -81,18 +81,17 @@ type cleanup struct {
 }
 
 func (c cleanup) isEmpty() bool {
-	return len(c.stop)+len(c.forget)+len(c.remove)+len(c.restore) == 0 && !c.rearm
+	return len(c.stop)+len(c.forget)+len(c.remove) == 0 && !c.rearm
 }
 
-// cleanups returns the work for each node that has any, by name.
+// cleanups returns the pods and volumes to remove from each node that has any, by name.
 func (r *reset) cleanups(seen *observation, p plan) map[string]cleanup {
 	all, keep := map[string]cleanup{}, r.podUIDs()
 	for _, n := range r.nodes {
 		has, saved := seen.nodes[n.Name], r.from.volumesOf(n.Name)
 		c := cleanup{
-			rearm:   p.rearm && cluster.IsControlPlane(n.Node),
-			remove:  xslices.Filter(has.volumes, func(dir string) bool { return !slices.Contains(saved, dir) && !r.from.isMounted(dir) }),
-			restore: xslices.Filter(saved, func(dir string) bool { return r.staleVolumes || !slices.Contains(has.volumes, dir) }),
+			rearm:  p.rearm && cluster.IsControlPlane(n.Node),
+			remove: xslices.Filter(has.volumes, func(dir string) bool { return !slices.Contains(saved, dir) && !r.from.isMounted(dir) }),
 		}
 		// A new pod may have started since the node was inspected.
 		for _, uid := range xslices.Distinct(append(has.pods, r.podsOn(n.Name, seen.live)...)) {
@@ -107,6 +106,18 @@ func (r *reset) cleanups(seen *observation, p plan) map[string]cleanup {
 		}
 		if !c.isEmpty() {
 			all[n.Name] = c
+		}
+	}
+	return all
+}
+
+// restores returns the volumes to restore on each node that has any, by name.
+func (r *reset) restores(seen *observation) map[string]cleanup {
+	all := map[string]cleanup{}
+	for _, n := range r.from.Nodes {
+		needed := func(dir string) bool { return r.staleVolumes || !slices.Contains(seen.nodes[n.Name].volumes, dir) }
+		if dirs := xslices.Filter(n.Volumes, needed); len(dirs) > 0 {
+			all[n.Name] = cleanup{restore: dirs}
 		}
 	}
 	return all

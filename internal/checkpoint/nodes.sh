@@ -42,25 +42,35 @@ has_cgroup() {
 	done >/dev/null
 }
 
-has_dir() { for uid; do [ -d "/var/lib/kubelet/pods/$uid" ] && return; done; return 1; }
+await() {
+	until "$@"; do
+		((SECONDS < 60)) || fail "the kubelet did not clean up its pods within a minute"
+		sleep 0.1
+	done
+}
+
+# A kubelet never releases a pod whose CSI driver is gone, so that wait is limited.
+released() { kill_pods "$@" && { ((SECONDS > 10)) || ! has_cgroup "$@"; }; }
+no_dirs() { for uid; do [ ! -d "/var/lib/kubelet/pods/$uid" ] || return; done; }
+
+# forget UID... waits until the kubelet would treat these stopped pods as new. It drops their final
+# status during its next housekeeping, which also removes unknown pod directories.
+forget() {
+	for uid; do # old containers and logs would count as restarts
+		crictl pods -q --label "io.kubernetes.pod.uid=$uid" | xargs -r crictl rmp -f >/dev/null 2>&1
+		rm -rf /var/log/pods/*_"$uid"
+	done
+	mkdir -p /var/lib/kubelet/pods/kluster-reset
+	await no_dirs kluster-reset "$@"
+}
 
 # clean "STOP..." "FORGET..." REARM DIR... stops pods and removes volume directories.
 clean() {
 	local stop=$1 forget=$2
 	# The MetalLB installer is part of the network agent, and runs once per start.
 	[ "$3" = false ] || systemctl try-restart kluster-network || exit
-	if [ -n "$stop$forget" ]; then
-		# A kubelet never releases a pod whose CSI driver is gone, so that wait is limited.
-		until kill_pods $stop $forget && ! has_dir $forget && { ((SECONDS > 10)) || [ -z "$stop" ] || ! has_cgroup $stop; }; do
-			((SECONDS < 60)) || fail "the kubelet did not stop all pods within a minute"
-			sleep 0.1
-		done
-	fi
-	# The kubelet would count the old containers and their logs as restarts.
-	for uid in $forget; do
-		crictl pods -q --label "io.kubernetes.pod.uid=$uid" | xargs -r crictl rmp -f >/dev/null 2>&1
-		rm -rf /var/log/pods/*_"$uid"
-	done
+	[ -z "$stop$forget" ] || await released $stop $forget
+	[ -z "$forget" ] || forget $forget
 	rm -rf --one-file-system -- "${@:4}"
 }
 

@@ -24,6 +24,8 @@ type planner struct {
 	*baseline
 	// forgotten holds the parked pods that their kubelets no longer know.
 	forgotten sets.Set[types.UID]
+	// holdsPods keeps pods parked, because volumes are yet to be restored.
+	holdsPods bool
 }
 
 // plan is the work of one pass.
@@ -50,17 +52,26 @@ func (p *planner) plan(live state, differences []difference, restart sets.Set[st
 		}
 	}
 	for _, key := range sets.List(restart) {
-		pod := as[corev1.Pod](p.state[key])
-		relocate.ClearStatus(pod)
-		if p.forgotten.Has(pod.UID) {
-			p.forgotten.Delete(pod.UID)
-		} else {
-			next.parked = append(next.parked, pod.DeepCopy())
-			pod.Spec.NodeName, pod.Spec.SchedulerName = "", parkedScheduler
-		}
-		next.edits = append(next.edits, edit{key: key, value: toStored(pod), replace: live[key] != nil && live[key].text("spec", "schedulerName") != parkedScheduler})
+		p.restart(&next, p.state[key], live[key])
 	}
 	return next
+}
+
+// restart adds the next step of restarting a pod to the plan: parking it, or binding it to its node.
+func (p *planner) restart(next *plan, saved, live *object) {
+	pod := as[corev1.Pod](saved)
+	relocate.ClearStatus(pod)
+	isParked := live != nil && live.text("spec", "schedulerName") == parkedScheduler
+	switch forgotten := p.forgotten.Has(pod.UID); {
+	case forgotten && !p.holdsPods:
+		p.forgotten.Delete(pod.UID)
+	case forgotten && isParked:
+		return
+	default:
+		next.parked = append(next.parked, pod.DeepCopy())
+		pod.Spec.NodeName, pod.Spec.SchedulerName = "", parkedScheduler
+	}
+	next.edits = append(next.edits, edit{key: saved.key, value: toStored(pod), replace: live != nil && !isParked})
 }
 
 // mustRestart reports whether a pod of the checkpoint has to run again to become equal.
@@ -127,12 +138,16 @@ func (b *baseline) podsWhere(live state, match func(saved, live *corev1.Pod) boo
 	return keys
 }
 
-// hasCrashed reports whether a pod that was Ready would not recover soon by itself.
-func hasCrashed(saved, live *corev1.Pod) bool {
-	backsOff := func(c corev1.ContainerStatus) bool {
+// hasExited reports whether a pod that was Ready has reached a final phase.
+func hasExited(saved, live *corev1.Pod) bool {
+	return relocate.IsReady(saved) && live != nil && hasFinished(live)
+}
+
+// backsOff reports whether a pod that was Ready is in CrashLoopBackOff, which can last five minutes.
+func backsOff(saved, live *corev1.Pod) bool {
+	return relocate.IsReady(saved) && live != nil && slices.ContainsFunc(live.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool {
 		return c.State.Waiting != nil && c.State.Waiting.Reason == "CrashLoopBackOff"
-	}
-	return relocate.IsReady(saved) && live != nil && (hasFinished(live) || slices.ContainsFunc(live.Status.ContainerStatuses, backsOff))
+	})
 }
 
 func usesClaim(saved, _ *corev1.Pod) bool {

@@ -104,7 +104,7 @@ func TestCompare(t *testing.T) {
 func TestDeletedPodIsParkedUntilTheKubeletForgetsIt(t *testing.T) {
 	saved := objects{"pods/ns/p": manifest("Pod", "p", "uid: p", "spec: {nodeName: a, containers: []}, status: {phase: Running, podIP: 10.0.0.1}")}
 	live := objects{"pods/ns/p": manifest("Pod", "p", "uid: p, deletionTimestamp: '2026-01-01T00:00:00Z'", "spec: {nodeName: a}")}.state(t)
-	p := planner{newBaseline(saved.state(t)), sets.New[types.UID]()}
+	p := planner{baseline: newBaseline(saved.state(t)), forgotten: sets.New[types.UID]()}
 	pass := func() (edit, *corev1.Pod) {
 		e := p.plan(live, p.compare(live), nil).edits[0]
 		live.add(root+e.key, e.value)
@@ -117,6 +117,11 @@ func TestDeletedPodIsParkedUntilTheKubeletForgetsIt(t *testing.T) {
 		t.Fatal("the pod was bound before the kubelet forgot it")
 	}
 	p.forgotten.Insert("p")
+	p.holdsPods = true
+	if edits := p.plan(live, p.compare(live), nil).edits; len(edits) > 0 {
+		t.Fatal("the pod was bound before its volumes were restored")
+	}
+	p.holdsPods = false
 	if e, pod := pass(); pod.Spec.NodeName != "a" || pod.UID != "p" || pod.Status.Phase != corev1.PodPending || pod.Status.PodIP != "" || e.replace {
 		t.Fatalf("the last pass stored %s, replace=%v", e.value, e.replace)
 	}
@@ -198,9 +203,13 @@ func TestCleanupsSpareSavedPodsVolumesAndHostMounts(t *testing.T) {
 		}},
 	}
 	has := parseNodeState("podsaved\npodnew\n/etc\n" + volumes + "saved\n" + volumes + "new\n" + volumes + "mine\n" + volumes + "outer\n")
-	got := r.cleanups(&observation{nodes: map[string]nodeState{"a": has}}, plan{})["a"]
-	want := cleanup{stop: []string{"new"}, remove: []string{volumes + "new"}, restore: []string{volumes + "lost"}}
-	if diff := cmp.Diff(want, got, cmp.AllowUnexported(cleanup{})); diff != "" {
-		t.Error(diff)
+	seen := &observation{nodes: map[string]nodeState{"a": has}}
+	// A volume is restored only after the pass that stops the new pod.
+	for _, want := range []cleanup{{stop: []string{"new"}, remove: []string{volumes + "new"}}, {restore: []string{volumes + "lost"}}} {
+		_, work := r.nextPass(seen, nil)
+		if diff := cmp.Diff(want, work["a"], cmp.AllowUnexported(cleanup{})); diff != "" {
+			t.Error(diff)
+		}
+		seen.nodes["a"] = parseNodeState(volumes + "saved")
 	}
 }

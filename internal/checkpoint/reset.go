@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -47,7 +46,6 @@ type Result struct {
 type reset struct {
 	*target
 	planner
-	opt    ResetOptions
 	from   *source
 	result Result
 
@@ -82,7 +80,9 @@ func Reset(ctx context.Context, env *cluster.Env, opt ResetOptions) (*Result, er
 	return run(ctx, env, opt, func(t *target, ctx context.Context) (*source, error) { return t.load(ctx, opt.Name) })
 }
 
-func run(ctx context.Context, env *cluster.Env, opt ResetOptions, load func(*target, context.Context) (*source, error)) (*Result, error) {
+type loader func(*target, context.Context) (*source, error)
+
+func run(ctx context.Context, env *cluster.Env, opt ResetOptions, load loader) (*Result, error) {
 	began, limit := time.Now(), cmp.Or(opt.Timeout, 5*time.Minute)
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, &steps.TimeoutError{
 		Goal: "reset", After: limit, Advice: "see what still differs with kluster diff, or increase --timeout",
@@ -100,18 +100,13 @@ func run(ctx context.Context, env *cluster.Env, opt ResetOptions, load func(*tar
 		return nil, err
 	}
 	defer unlock()
-	from, err := load(t, ctx)
+	from, err := t.begin(ctx, load)
 	if err != nil {
 		return nil, err
 	}
-	if err := t.fits(from); err != nil {
-		return nil, err
-	}
-	if _, err := fault.Clear(ctx, env, t.name); err != nil {
-		return nil, fmt.Errorf("clearing faults: %w", err)
-	}
-	r := &reset{target: t, opt: opt, from: from, fresh: true, staleVolumes: opt.Volumes}
-	r.planner = planner{newBaseline(stateOf(from.db)), sets.New[types.UID]()}
+	r := &reset{target: t, from: from, fresh: true}
+	r.staleVolumes = opt.Volumes && slices.ContainsFunc(from.Nodes, func(n Node) bool { return len(n.Volumes) > 0 })
+	r.planner = planner{baseline: newBaseline(stateOf(from.db)), forgotten: sets.New[types.UID]()}
 	r.result = Result{Cluster: t.name, Checkpoint: from.Name, Hard: opt.Hard}
 	if opt.Hard {
 		r.result.Reason = "requested"
@@ -124,6 +119,23 @@ func run(ctx context.Context, env *cluster.Env, opt ResetOptions, load func(*tar
 	}
 	r.result.Seconds = time.Since(began).Seconds()
 	return &r.result, nil
+}
+
+// begin loads the state to return to. If the cluster can be reset to it, begin clears the faults.
+func (t *target) begin(ctx context.Context, load loader) (*source, error) {
+	hasFaults := make(chan bool, 1)
+	go func() {
+		active, err := fault.List(ctx, t.Env, t.name)
+		hasFaults <- err != nil || len(active) > 0
+	}()
+	from, err := load(t, ctx)
+	if err == nil {
+		err = t.fits(from)
+	}
+	if <-hasFaults && err == nil {
+		_, err = fault.Clear(ctx, t.Env, t.name)
+	}
+	return from, err
 }
 
 const startTimeout = time.Minute

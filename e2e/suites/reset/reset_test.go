@@ -38,7 +38,7 @@ func (s *subject) volumes(ctx context.Context) []string {
 	return strings.Fields(s.MustExec(ctx, s.firstNode(), "ls", "-A", "/var/local-path-provisioner"))
 }
 
-var _ = Describe("A cluster with a checkpoint", Ordered, func() {
+var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func() {
 	var s *subject
 	BeforeAll(func(ctx SpecContext) {
 		s = create(ctx, "--nodes", *nodes)
