@@ -22,7 +22,10 @@ type Creator struct {
 }
 
 // ThisProcess returns the Creator for the current process.
-func ThisProcess() (Creator, error) {
+func ThisProcess() (Creator, error) { return Process(os.Getpid()) }
+
+// Process returns the Creator for a running process in this PID namespace.
+func Process(pid int) (Creator, error) {
 	boot, err := host.Boot()
 	if err != nil {
 		return Creator{}, err
@@ -31,11 +34,11 @@ func ThisProcess() (Creator, error) {
 	if err != nil {
 		return Creator{}, err
 	}
-	started, err := host.Started(os.Getpid())
+	started, err := host.Started(pid)
 	if err != nil {
 		return Creator{}, err
 	}
-	return Creator{Boot: boot, PIDNamespace: ns, PID: os.Getpid(), Started: started}, nil
+	return Creator{Boot: boot, PIDNamespace: ns, PID: pid, Started: started}, nil
 }
 
 func (c Creator) String() string {

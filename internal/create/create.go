@@ -30,6 +30,8 @@ import (
 // Options configures Run and Check.
 type Options struct {
 	Config *clusterconfig.Cluster
+	// ID is the creation ID that labels the cluster's containers. If empty, a random ID is used.
+	ID string
 	// Wait limits the time from starting the nodes until the cluster is ready.
 	Wait time.Duration
 	// ReadyLimit, if set, is a soft timeout for the cluster to become ready. When it expires, Run
@@ -100,7 +102,7 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) (*cluster.Summary, 
 	}
 	cfg := *opt.Config
 	c := &creation{Batch: provision.New(traced(ctx, env), &cfg), opt: opt, dnsRuns: make(chan struct{})}
-	c.ID = rand.Text()
+	c.ID = cmp.Or(opt.ID, rand.Text())
 	c.mirrors = map[string][]nodespec.Mirror{nodespec.MirrorsOfCaches: registry.MirrorsOf(registry.Specs(cfg.Registries))}
 	c.Labels = map[string]string{
 		nodespec.LabelCluster:  opt.Config.Name,

@@ -12,9 +12,11 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/kubeversion"
 	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
+	"github.com/kluster-project/kluster/node-image/cache"
 )
 
 // ownImages holds the references of the preloaded images that this package uses.
@@ -47,6 +49,20 @@ func (c *creation) ensureImage(ctx context.Context, step status.Step) error {
 	var err error
 	c.host, err = c.Provider.Host(ctx)
 	return err
+}
+
+// DefaultImage returns the image that Run would use for the nodes that do not set their own. It pulls
+// or builds that image if necessary.
+func DefaultImage(ctx context.Context, env *cluster.Env, config *clusterconfig.Cluster) (string, error) {
+	if config.Image != "" {
+		return config.Image, nil
+	}
+	if release, err := cache.UseCache(ctx, env.CacheDir); err == nil { // see Run
+		defer release()
+	}
+	cfg := *config
+	c := &creation{Batch: provision.New(env, &cfg)}
+	return c.findImage(ctx, status.Hidden(env.Reporter))
 }
 
 // findImage returns the node image for the cluster's Kubernetes version. If that version is
