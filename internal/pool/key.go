@@ -1,0 +1,69 @@
+package pool
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/create"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// key identifies the pool for a configuration. Clusters with the same key are interchangeable.
+func (e *engine) key(ctx context.Context, cfg *clusterconfig.Cluster) (string, error) {
+	inputs, err := e.inputs(ctx, cfg)
+	if err != nil {
+		return "", err
+	}
+	return hash(e.scope, renamed(cfg, "pool"), inputs), nil
+}
+
+// inputs identifies the content of everything that cfg only refers to by name.
+func (e *engine) inputs(ctx context.Context, cfg *clusterconfig.Cluster) ([]string, error) {
+	fallback, err := create.DefaultImage(ctx, e.env, cfg)
+	if err != nil {
+		return nil, err
+	}
+	images := xslices.Map(cfg.Nodes, func(n clusterconfig.Node) string { return cmp.Or(n.Image, fallback) })
+	var ids []string
+	for _, ref := range xslices.Distinct(images) {
+		img, err := e.env.Provider.Image(ctx, ref)
+		if err != nil && !errors.Is(err, provider.ErrNotFound) { // the create reports a missing image
+			return nil, err
+		}
+		ids = append(ids, cmp.Or(img.ID, ref))
+	}
+	return ids, nil
+}
+
+// hash returns a digest of the values that is short enough for a cluster name.
+func hash(values ...any) string {
+	sum := sha256.Sum256(encode.JSON(values))
+	return hex.EncodeToString(sum[:5])
+}
+
+// renamed returns a copy of cfg with another name. Node names begin with the cluster's name.
+func renamed(cfg *clusterconfig.Cluster, name string) *clusterconfig.Cluster {
+	c := *cfg
+	c.Name, c.Asked.Name, c.Nodes = name, name, slices.Clone(cfg.Nodes)
+	for i, n := range c.Nodes {
+		c.Nodes[i].Name = name + strings.TrimPrefix(n.Name, cfg.Name)
+	}
+	return &c
+}
+
+// usesFixedAddresses reports whether cfg sets a host port or a node subnet, which only one cluster
+// can have.
+func usesFixedAddresses(cfg *clusterconfig.Cluster) bool {
+	net := cfg.Networking
+	ports := slices.Concat(net.LoadBalancerPorts, xslices.FlatMap(cfg.Nodes, func(n clusterconfig.Node) []clusterconfig.PortMapping { return n.Ports }))
+	return net.APIServerPort != 0 || len(net.NodeSubnets) > 0 ||
+		slices.ContainsFunc(ports, func(p clusterconfig.PortMapping) bool { return p.HostPort != 0 })
+}

@@ -1,0 +1,49 @@
+package pool
+
+import (
+	"testing"
+
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/testing/clustertest"
+)
+
+func keyOf(t *testing.T, env *cluster.Env, cfg *clusterconfig.Cluster) string {
+	t.Helper()
+	p, err := Open(t.Context(), env)
+	if err != nil {
+		t.Fatal(err)
+	}
+	key, err := p.clusters.key(t.Context(), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return key
+}
+
+func TestKey(t *testing.T) {
+	p := clustertest.Engine(t)
+	env, cfg := clustertest.Env(t, p), clustertest.Config(t, "a", 1)
+	key := keyOf(t, env, cfg)
+	if keyOf(t, env, clustertest.Config(t, "b", 1)) != key {
+		t.Error("the key depends on the name")
+	}
+	if keyOf(t, env, clustertest.Config(t, "a", 2)) == key {
+		t.Error("the key ignores the configuration")
+	}
+	if keyOf(t, clustertest.Env(t, p), cfg) == key {
+		t.Error("the key ignores the cache directory")
+	}
+	clustertest.Hold(t, p, clustertest.Image, "rebuilt", clustertest.Manifest("v1.36.3"))
+	if keyOf(t, env, cfg) == key {
+		t.Error("the key ignores the content of the node image")
+	}
+}
+
+func TestRenamedEqualsAConfigurationWithThatName(t *testing.T) {
+	got, want := encode.JSON(renamed(clustertest.Config(t, "a", 4), "b")), encode.JSON(clustertest.Config(t, "b", 4))
+	if string(got) != string(want) {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+}

@@ -1,0 +1,91 @@
+package pool
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/host"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+)
+
+// PauseVerb is the subcommand of "kluster pool" that runs [Pools.PauseIdle].
+const PauseVerb = "pause-idle"
+
+// pauserLock is held by the process that runs PauseIdle.
+const pauserLock = "pauser"
+
+// pauserInterval is how often that process checks the records.
+const pauserInterval = time.Second
+
+// startPauser starts a background process that runs PauseIdle, unless one is running. Failure is
+// only reported, because it leaves the clusters usable.
+func (p *Pools) startPauser() {
+	unlock, err := p.store.tryLock(pauserLock)
+	if err == nil {
+		unlock()
+		err = p.clusters.startPauser()
+	}
+	if err != nil && !errors.Is(err, host.ErrLocked) {
+		p.reporter.Note("idle clusters will not be paused: %v", err)
+	}
+}
+
+// PauseIdle pauses each cluster once it has been idle for PauseAfter. It returns when no running
+// cluster is idle, or immediately if another process is doing the same.
+func (p *Pools) PauseIdle(ctx context.Context) error {
+	unlock, err := p.store.tryLock(pauserLock)
+	if errors.Is(err, host.ErrLocked) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	unlock = sync.OnceFunc(unlock)
+	defer unlock()
+	for {
+		due, more, err := p.claimDue(ctx, unlock)
+		switch {
+		case err != nil || !more:
+			return err
+		case !due.free():
+			p.pause(ctx, due)
+		case !wait.For(ctx, pauserInterval):
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// claimDue claims a cluster that is due to be paused, if there is one. If no cluster is idle, it
+// calls quit under the records' lock, so that any later release starts a new process.
+func (p *Pools) claimDue(ctx context.Context, quit func()) (due record, more bool, err error) {
+	err = p.store.locked(ctx, func(all []record) error {
+		idle := xslices.Filter(all, func(r record) bool { return r.State == Idle && r.Complete })
+		if more = len(idle) > 0; !more {
+			quit()
+		}
+		i := slices.IndexFunc(idle, func(r record) bool { return time.Since(r.Since) >= PauseAfter })
+		if i < 0 {
+			return nil
+		}
+		due = idle[i].heldBy(p.store.self, Pausing)
+		return p.store.save(due)
+	})
+	return due, more, err
+}
+
+// pause pauses a claimed cluster. It records the cluster as paused even on failure, so that the
+// process does not retry forever. The next reset copes with any state.
+func (p *Pools) pause(ctx context.Context, r record) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	found, err := p.presenceOf(ctx, r)
+	if found == owned {
+		err = p.clusters.pause(ctx, r.Name)
+	}
+	if err := errors.Join(err, p.store.update(ctx, r, r.freed(Paused))); err != nil {
+		p.reporter.Note("could not pause cluster %q: %v", r.Name, err)
+	}
+}
