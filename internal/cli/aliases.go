@@ -29,6 +29,7 @@ var aliases = map[string][]string{
 	"bundle":   {"bundles"},
 	"fault":    {"faults"},
 	"node":     {"nodes"},
+	"pool":     {"pools"},
 	"port":     {"ports"},
 	"registry": {"registries"},
 	"runtime":  {"runtimes"},

@@ -67,6 +67,7 @@ var accepted = map[string][]cluster.State{
 	"node restart": power, "node start": power, "node stop": power,
 	"pause": power, "resume": powerUnlessStopped,
 	"restart": power, "start": power, "stop": power,
+	"pool *":   anyState, // a lease resets or replaces a cluster in any state
 	"port add": repairs, "port list": filesOnly, "port remove": power,
 	"prune":            anyState,
 	"registry connect": filesOnly, "registry credentials": filesOnly, "registry disconnect": filesOnly,

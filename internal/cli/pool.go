@@ -1,0 +1,146 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cli/command"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/pool"
+)
+
+const poolLong = `Lease clean clusters to tests. Clusters with the same configuration form a pool. The first lease
+creates a cluster, and later leases reset it, which is much faster.
+
+A cluster is paused after 30 idle seconds. After an idle hour, the next pool command deletes it.
+Go tests share the same pools through package klustertest (see docs/pool.md).`
+
+func newPoolCmd(a *app) *cobra.Command {
+	cmd := command.NewGroupCmd("pool", "Lease clean clusters to tests",
+		newPoolRunCmd(a), newPoolLeaseCmd(a), newPoolReleaseCmd(a), newPoolListCmd(a), newPoolDeleteCmd(a), newPoolPauseCmd(a))
+	cmd.Long = poolLong
+	return cmd
+}
+
+func (a *app) pools(ctx context.Context) (*pool.Pools, error) {
+	env, err := a.Env(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return pool.Open(ctx, env)
+}
+
+func newPoolListCmd(a *app) *cobra.Command {
+	return command.NewListCmd(a.App, &cobra.Command{Use: "list", Short: "List the clusters in all pools"}, listPools, poolTable)
+}
+
+func listPools(ctx context.Context, env *cluster.Env) ([]pool.Info, error) {
+	pools, err := pool.Open(ctx, env)
+	if err != nil {
+		return nil, err
+	}
+	return pools.List(ctx)
+}
+
+func poolTable(infos []pool.Info) command.Table {
+	t := command.Table{Head: []string{"NAME", "STATE", "SINCE", "PID"}}
+	for _, c := range infos {
+		pid := "-"
+		if c.PID != 0 {
+			pid = strconv.Itoa(c.PID)
+		}
+		t.Rows = append(t.Rows, []string{c.Name, string(c.State), status.Short(time.Since(c.Since)), pid})
+	}
+	return t
+}
+
+func newPoolReleaseCmd(a *app) *cobra.Command {
+	var force bool
+	var pid int
+	var output command.Choice
+	cmd := &cobra.Command{
+		Use:   "release [NAME...]",
+		Short: "Return leased clusters to their pools",
+		Long: `Return leased clusters to their pools, and print their names. Without NAME, release all clusters
+that the calling process holds.`,
+		Example: "  kluster pool release --pid $$\n  kluster pool release pool-3f9a1c07be-1 --force",
+		RunE: func(cmd *cobra.Command, names []string) error {
+			if force && len(names) == 0 {
+				return command.UsageError(cmd, "--force requires a cluster name")
+			}
+			holder, err := holderOf(cmd, pid)
+			if err != nil {
+				return err
+			}
+			pools, err := a.pools(cmd.Context())
+			if err != nil {
+				return err
+			}
+			released, err := pools.Release(cmd.Context(), pool.ReleaseOptions{Names: names, Holder: holder, Force: force})
+			return a.printPoolNames(output, released, err)
+		},
+	}
+	addHolder(cmd, &pid)
+	cmd.Flags().BoolVar(&force, "force", false, "release NAME even if another process holds it")
+	command.AddChoice(cmd, &output, "output", "o", "output format", command.FormatName, command.FormatJSON)
+	return cmd
+}
+
+func newPoolDeleteCmd(a *app) *cobra.Command {
+	var all, force bool
+	var output command.Choice
+	cmd := &cobra.Command{
+		Use:     "delete NAME... | --all",
+		Short:   "Delete clusters from their pools",
+		Example: "  kluster pool delete --all\n  kluster pool delete pool-3f9a1c07be-1 --force",
+		RunE: func(cmd *cobra.Command, names []string) error {
+			if all == (len(names) > 0) {
+				return command.UsageError(cmd, "specify either cluster names or --all")
+			}
+			pools, err := a.pools(cmd.Context())
+			if err != nil {
+				return err
+			}
+			deleted, err := pools.Delete(cmd.Context(), pool.DeleteOptions{Names: names, Force: force})
+			return a.printPoolNames(output, deleted, err)
+		},
+	}
+	cmd.Flags().BoolVar(&all, "all", false, "delete the clusters of all pools, except leased ones")
+	cmd.Flags().BoolVar(&force, "force", false, "also delete leased clusters")
+	command.AddChoice(cmd, &output, "output", "o", "output format", command.FormatName, command.FormatJSON)
+	return cmd
+}
+
+// printPoolNames prints the clusters that a command changed, even if it failed for others.
+func (a *app) printPoolNames(output command.Choice, names []string, err error) error {
+	if err != nil && len(names) == 0 {
+		return err
+	}
+	return errors.Join(err, a.Print(output.Value, command.ListOf(names), names...))
+}
+
+// newPoolPauseCmd returns the hidden command that a release starts in the background.
+func newPoolPauseCmd(a *app) *cobra.Command {
+	return &cobra.Command{
+		Use:    pool.PauseVerb,
+		Short:  "Pause idle clusters, then exit (internal)",
+		Args:   command.NoArgs,
+		Hidden: true,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			env, err := a.Reach(cmd.Context())
+			if err != nil {
+				return err
+			}
+			pools, err := pool.Open(cmd.Context(), env)
+			if err != nil {
+				return err
+			}
+			return pools.PauseIdle(cmd.Context())
+		},
+	}
+}
