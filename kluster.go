@@ -157,14 +157,8 @@ func (e *Engine) Create(ctx context.Context, opt CreateOptions) (*Cluster, error
 	if err != nil {
 		return nil, err
 	}
-	host, err := e.env.Provider.Host(ctx)
-	if err != nil {
+	if err := e.raiseInotify(ctx); err != nil {
 		return nil, err
-	}
-	if host.SharesKernel {
-		if err := doctor.RaiseInotify(e.log); err != nil {
-			return nil, err
-		}
 	}
 	_, err = create.Run(ctx, e.env, create.Options{
 		Config: cfg, Wait: cmp.Or(opt.Timeout, defaultTimeout), Retain: opt.Retain, Kubeconfig: opt.Kubeconfig, NoKubeconfig: opt.Kubeconfig == "",
@@ -174,6 +168,15 @@ func (e *Engine) Create(ctx context.Context, opt CreateOptions) (*Cluster, error
 		return nil, err
 	}
 	return &Cluster{engine: e, name: cfg.Name}, nil
+}
+
+// raiseInotify raises the host's inotify limits if the nodes share the host's kernel.
+func (e *Engine) raiseInotify(ctx context.Context) error {
+	host, err := e.env.Provider.Host(ctx)
+	if err != nil || !host.SharesKernel {
+		return err
+	}
+	return doctor.RaiseInotify(e.log)
 }
 
 // resolve returns the validated cluster configuration, or all validation errors together.

@@ -1,0 +1,115 @@
+// Package klustertest gives each test a clean Kubernetes cluster.
+//
+//	func TestOperator(t *testing.T) {
+//		c := klustertest.Cluster(t, klustertest.Options{ConfigFile: "testdata/cluster.yaml"})
+//		client := kubernetes.NewForConfigOrDie(c.Config)
+//		...
+//	}
+//
+// Clusters come from a pool that tests, packages and runs with the same configuration share. Only the
+// first lease creates a cluster; later ones reset it. See docs/pool.md.
+package klustertest
+
+import (
+	"context"
+	"io"
+	"strings"
+	"time"
+
+	"k8s.io/client-go/rest"
+
+	"github.com/kluster-project/kluster"
+	"github.com/kluster-project/kluster/configs/v1alpha1"
+	"github.com/kluster-project/kluster/internal/base/failure"
+)
+
+// T is the subset of *testing.T and Ginkgo's GinkgoT() that [Cluster] uses.
+type T interface {
+	Cleanup(func())
+	Context() context.Context
+	Errorf(format string, args ...any)
+	Failed() bool
+	Fatalf(format string, args ...any)
+	Helper()
+	Logf(format string, args ...any)
+	Name() string
+	Output() io.Writer
+}
+
+// Options selects a pool of clusters. The zero value selects single-node clusters.
+type Options struct {
+	// Config is a cluster configuration, and ConfigFile is the path to a configuration file. At most
+	// one may be set. The configuration's name is ignored.
+	Config     *v1alpha1.Cluster
+	ConfigFile string
+	// Nodes and KubernetesVersion override the configuration; see [kluster.CreateOptions].
+	Nodes             int
+	KubernetesVersion string
+
+	// Size is the maximum number of clusters in the pool. It defaults to 2. If all of them are in use,
+	// the test waits.
+	Size int
+	// Timeout limits a create or reset, and defaults to five minutes.
+	Timeout time.Duration
+	// ArtifactDir is where a failed test creates the directory for its diff and logs. It defaults to
+	// $KLUSTER_ARTIFACTS or, if that is unset, the system's temporary directory.
+	ArtifactDir string
+	// Engine configures the connection to the container engine. Its Log defaults to the test's output.
+	Engine kluster.Options
+}
+
+// Lease is a cluster that belongs to one test.
+type Lease struct {
+	*kluster.Cluster
+	// Config is an admin client configuration, with client-side rate limiting disabled.
+	Config *rest.Config
+	// KubeconfigPath is a kubeconfig file for the cluster, which is removed when the test ends.
+	KubeconfigPath string
+}
+
+// Cluster leases a cluster until the test ends, or fails the test. The cluster is in the state at the
+// end of its create. If the test fails, Cluster logs what the test changed, and saves that diff and the
+// cluster's logs.
+func Cluster(t T, opt Options) *Lease {
+	t.Helper()
+	l, err := lease(t, opt)
+	if err != nil {
+		var text strings.Builder
+		failure.Print(&text, err) // includes the hints and the path of the logs
+		t.Fatalf("leasing a cluster: %s", strings.TrimPrefix(text.String(), "error: "))
+	}
+	return l
+}
+
+func lease(t T, opt Options) (*Lease, error) {
+	t.Helper()
+	ctx := t.Context()
+	if opt.Engine.Log == nil {
+		opt.Engine.Log = t.Output()
+	}
+	engine, err := kluster.Connect(ctx, opt.Engine)
+	if err != nil {
+		return nil, err
+	}
+	l, err := engine.Lease(ctx, kluster.CreateOptions{
+		Config: opt.Config, ConfigFile: opt.ConfigFile, Nodes: opt.Nodes, KubernetesVersion: opt.KubernetesVersion, Timeout: opt.Timeout,
+	}, opt.Size)
+	if err != nil {
+		return nil, err
+	}
+	t.Cleanup(func() {
+		t.Helper()
+		ctx := context.WithoutCancel(ctx) // the test's context ends before its cleanup
+		if t.Failed() {
+			saveArtifacts(ctx, t, l.Cluster, opt.ArtifactDir)
+		}
+		if err := l.Release(ctx); err != nil {
+			t.Errorf("releasing cluster %s: %v", l.Name(), err)
+		}
+	})
+	config, err := l.RESTConfig(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return &Lease{Cluster: l.Cluster, Config: config, KubeconfigPath: l.KubeconfigPath}, nil
+}
