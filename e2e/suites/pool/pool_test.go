@@ -1,0 +1,168 @@
+package pool_test
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	. "github.com/onsi/ginkgo/v2"
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
+	"github.com/kluster-project/kluster/klustertest"
+)
+
+// entry is the JSON output of "kluster pool lease", and an item of "kluster pool list".
+type entry struct {
+	Name, State, Kubeconfig string
+	PID                     int
+}
+
+// failedTest is a test that has failed, without failing the spec.
+type failedTest struct {
+	klustertest.T
+	log      strings.Builder
+	cleanups []func()
+}
+
+func (t *failedTest) Failed() bool                    { return true }
+func (t *failedTest) Cleanup(f func())                { t.cleanups = append(t.cleanups, f) }
+func (t *failedTest) Logf(format string, args ...any) { fmt.Fprintf(&t.log, format+"\n", args...) }
+
+func (t *failedTest) end() {
+	for _, f := range slices.Backward(t.cleanups) {
+		f()
+	}
+}
+
+var _ = Describe("A pool", Ordered, func() {
+	var k *harness.Kluster
+	var options klustertest.Options
+	var name string
+	var identity types.UID // of the first cluster, which no lease may replace
+
+	BeforeAll(func() {
+		k = harness.New()
+		options = privatePool(k)
+		deleteAfterwards(k, &name)
+	})
+
+	poolArgs := func(verb string, args ...string) []string {
+		return append([]string{"pool", verb, "--config", options.ConfigFile, "--size", "1"}, args...)
+	}
+	lease := func(ctx context.Context, args ...string) (entry, *harness.Cluster) {
+		GinkgoHelper()
+		var e entry
+		r := k.Must(ctx, poolArgs("lease", append(args, "-o", "json")...)...)
+		AddReportEntry("kluster pool lease", r.Took.Round(10*time.Millisecond).String())
+		r.Decode(&e)
+		config, err := harness.RESTConfig(e.Kubeconfig, "")
+		Expect(err).NotTo(HaveOccurred())
+		return e, connect(k, e.Name, config)
+	}
+	list := func(ctx context.Context) (all []entry) {
+		k.Must(ctx, "pool", "list", "-o", "json").Decode(&all)
+		return slices.DeleteFunc(all, func(e entry) bool { return e.Name != name })
+	}
+	identityOf := func(ctx context.Context, c *harness.Cluster) types.UID {
+		GinkgoHelper()
+		ns, err := c.Client.CoreV1().Namespaces().Get(ctx, "kube-system", metav1.GetOptions{})
+		Expect(err).NotTo(HaveOccurred())
+		return ns.UID
+	}
+	dirty := func(ctx context.Context, c *harness.Cluster) {
+		GinkgoHelper()
+		_, err := c.Client.CoreV1().Namespaces().Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "dirty"}}, metav1.CreateOptions{})
+		Expect(err).NotTo(HaveOccurred())
+	}
+	expectSameAndClean := func(ctx context.Context, c *harness.Cluster) {
+		GinkgoHelper()
+		Expect(c.Name).To(Equal(name))
+		Expect(identityOf(ctx, c)).To(Equal(identity))
+		_, err := c.Client.CoreV1().Namespaces().Get(ctx, "dirty", metav1.GetOptions{})
+		Expect(err).To(Satisfy(apierrors.IsNotFound))
+	}
+
+	It("leases the same cluster again, clean", func(ctx SpecContext) {
+		e, c := lease(ctx)
+		name = e.Name
+		identity = identityOf(ctx, c)
+		Expect(e.PID).To(Equal(os.Getpid()))
+		dirty(ctx, c)
+		Expect(k.Must(ctx, "pool", "release", name).Lines()).To(ConsistOf(name))
+		Expect(e.Kubeconfig).NotTo(BeAnExistingFile())
+
+		_, c = lease(ctx)
+		expectSameAndClean(ctx, c)
+		k.Must(ctx, "pool", "release", name)
+	}, SpecTimeout(10*time.Minute))
+
+	It("frees the lease of a killed holder", func(ctx SpecContext) {
+		holder := exec.CommandContext(ctx, "sleep", "86400")
+		Expect(holder.Start()).To(Succeed())
+		_, c := lease(ctx, "--pid", strconv.Itoa(holder.Process.Pid))
+		dirty(ctx, c)
+		refused := k.Run(ctx, poolArgs("lease", "--timeout", "5s")...)
+		Expect(refused.Code).To(Equal(1), refused.String())
+		Expect(refused.Stderr).To(ContainSubstring("%s is held by process %d", name, holder.Process.Pid))
+
+		Expect(holder.Process.Kill()).To(Succeed())
+		Expect(holder.Wait()).NotTo(Succeed())
+		_, c = lease(ctx)
+		expectSameAndClean(ctx, c)
+		k.Must(ctx, "pool", "release", name)
+	}, SpecTimeout(5*time.Minute))
+
+	It("runs a command with KUBECONFIG set, and passes on its exit status", func(ctx SpecContext) {
+		r := k.Run(ctx, poolArgs("run", "--", "sh", "-c", `grep current-context "$KUBECONFIG"; exit 7`)...)
+		Expect(r.Code).To(Equal(7), r.String())
+		Expect(r.Stdout).To(ContainSubstring(name))
+		Expect(list(ctx)).To(ConsistOf(HaveField("PID", 0)))
+	}, SpecTimeout(5*time.Minute))
+
+	It("shares the cluster with Go tests, and keeps the diff and logs of a failed one", func(ctx SpecContext) {
+		t, opt := &failedTest{T: GinkgoT()}, options
+		opt.ArtifactDir = GinkgoT().TempDir()
+		l := klustertest.Cluster(t, opt)
+		c := connect(k, l.Name(), l.Config)
+		expectSameAndClean(ctx, c)
+		Expect(l.KubeconfigPath).To(BeARegularFile())
+		dirty(ctx, c)
+		t.end()
+
+		dirs, err := filepath.Glob(filepath.Join(opt.ArtifactDir, "*"))
+		Expect(err).NotTo(HaveOccurred())
+		Expect(dirs).To(HaveLen(1))
+		Expect(t.log.String()).To(And(MatchRegexp("added +Namespace +dirty"), ContainSubstring(dirs[0])))
+		Expect(os.ReadFile(filepath.Join(dirs[0], "diff.txt"))).To(MatchRegexp("added +Namespace +dirty"))
+		Expect(filepath.Join(dirs[0], "logs", "summary.txt")).To(BeARegularFile())
+		Expect(list(ctx)).To(ConsistOf(HaveField("PID", 0)))
+	}, SpecTimeout(5*time.Minute))
+
+	It("pauses the idle cluster, and resumes it for the next lease", Label("long"), func(ctx SpecContext) {
+		Eventually(ctx, list).WithPolling(time.Second).Should(ConsistOf(HaveField("State", "paused")))
+		Expect(k.Must(ctx, "status", name).Stdout).To(ContainSubstring("paused"))
+		l := klustertest.Cluster(GinkgoT(), options)
+		expectSameAndClean(ctx, connect(k, l.Name(), l.Config))
+	}, SpecTimeout(5*time.Minute))
+
+	It("leaves nothing behind", func(ctx SpecContext) {
+		deleted := name
+		Expect(k.Must(ctx, "pool", "delete", name).Lines()).To(ConsistOf(name))
+		Expect(list(ctx)).To(BeEmpty())
+		name = ""
+		Expect(harness.SpecEngine(ctx).Leftovers(ctx, deleted)).To(BeEmpty())
+		Expect(filepath.Glob(filepath.Join(harness.CacheDir(), "pool", "*", deleted+".*"))).To(BeEmpty())
+		Expect(k.Kubeconfig).NotTo(BeAnExistingFile(), "the user's kubeconfig must not be written")
+	}, SpecTimeout(5*time.Minute))
+})
