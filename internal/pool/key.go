@@ -11,8 +11,10 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/create"
+	"github.com/kluster-project/kluster/internal/prepare"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -31,9 +33,16 @@ func (e *engine) inputs(ctx context.Context, cfg *clusterconfig.Cluster) ([]stri
 	if err != nil {
 		return nil, err
 	}
+	prepared, err := prepare.InputsOf(cfg.Prepare)
+	if err != nil {
+		return nil, &cluster.InputError{Err: err}
+	}
+	ids, err := digestFiles(ctx, prepared.Paths)
+	if err != nil {
+		return nil, err
+	}
 	images := xslices.Map(cfg.Nodes, func(n clusterconfig.Node) string { return cmp.Or(n.Image, fallback) })
-	var ids []string
-	for _, ref := range xslices.Distinct(images) {
+	for _, ref := range xslices.Distinct(append(images, prepared.Images...)) {
 		img, err := e.env.Provider.Image(ctx, ref)
 		if err != nil && !errors.Is(err, provider.ErrNotFound) { // the create reports a missing image
 			return nil, err

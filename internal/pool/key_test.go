@@ -1,8 +1,11 @@
 package pool
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 
+	"github.com/kluster-project/kluster/configs/v1alpha1"
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
@@ -38,6 +41,39 @@ func TestKey(t *testing.T) {
 	clustertest.Hold(t, p, clustertest.Image, "rebuilt", clustertest.Manifest("v1.36.3"))
 	if keyOf(t, env, cfg) == key {
 		t.Error("the key ignores the content of the node image")
+	}
+}
+
+func TestKeyCoversThePrepareSection(t *testing.T) {
+	p, chart := clustertest.Engine(t), t.TempDir()
+	env, cfg := clustertest.Env(t, p), clustertest.Config(t, "a", 1)
+	manifest, values := filepath.Join(t.TempDir(), "app.yaml"), filepath.Join(chart, "values.yaml")
+	cfg.Prepare = v1alpha1.Prepare{Images: []string{"example.com/app:dev"}, Manifests: []string{manifest}, Charts: []v1alpha1.Chart{{Chart: chart}}}
+	write := func(file, name string) {
+		if err := os.WriteFile(file, []byte("apiVersion: v1\nkind: Namespace\nmetadata: {name: "+name+"}"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	build := func(content string) {
+		clustertest.Hold(t, p, cfg.Prepare.Images[0], content, clustertest.Manifest("v1.36.3"))
+	}
+	write(manifest, "a")
+	write(values, "a")
+	build("a")
+	key := keyOf(t, env, cfg)
+	if write(manifest, "a"); keyOf(t, env, cfg) != key {
+		t.Error("rewriting a manifest with the same content changed the key")
+	}
+	for what, change := range map[string]func(){
+		"manifest": func() { write(manifest, "b") },
+		"chart":    func() { write(values, "b") },
+		"image":    func() { build("b") },
+	} {
+		change()
+		before := key
+		if key = keyOf(t, env, cfg); key == before {
+			t.Errorf("the key ignores the content of the %s", what)
+		}
 	}
 }
 
