@@ -62,8 +62,7 @@ func Save(ctx context.Context, env *cluster.Env, opt SaveOptions) (*Info, error)
 	return info, cmp.Or(err, t.collectGarbage(ctx))
 }
 
-// SaveCreated saves the checkpoint named Created. It takes no lock, because no other operation
-// accepts a cluster that is being created.
+// SaveCreated saves the checkpoint named Created. Like the rest of a create, it takes no lock.
 func SaveCreated(ctx context.Context, env *cluster.Env, name string) error {
 	t, err := open(ctx, env, name)
 	if err == nil {
