@@ -75,7 +75,12 @@ func whyUnschedulable(n corev1.Node) string {
 	return ""
 }
 
+// repelsPods reports whether a taint of a Ready node keeps pods away. The not-ready taint does not
+// count: the node controller may add it just after a new node became Ready, and removes it seconds later.
 func repelsPods(t corev1.Taint) bool {
+	if t.Key == corev1.TaintNodeNotReady {
+		return false
+	}
 	return t.Effect == corev1.TaintEffectNoSchedule || t.Effect == corev1.TaintEffectNoExecute
 }
 

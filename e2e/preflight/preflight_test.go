@@ -245,6 +245,9 @@ func TestCheck(t *testing.T) {
 			},
 			[]string{"error 1 of 4 nodes are simulated: the Kubernetes suite expects every node to run containers"},
 		},
+		"a node that has just become Ready": {change: func(w *world) {
+			w.nodes[2].Spec.Taints = []corev1.Taint{{Key: corev1.TaintNodeNotReady, Effect: corev1.TaintEffectNoExecute}}
+		}},
 		"an unknown taint": {
 			func(w *world) {
 				w.target.Suite.Nodes = 1
