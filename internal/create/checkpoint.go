@@ -10,7 +10,9 @@ import (
 // saveCheckpoint records the state that "kluster reset" returns to. A failure does not fail the
 // create, because some working clusters, such as those with an external etcd, cannot have one.
 func (c *creation) saveCheckpoint(ctx context.Context) error {
-	if err := checkpoint.SaveCreated(ctx, c.Env, c.Cfg.Name); err != nil {
+	bounded, cancel := context.WithTimeout(ctx, c.opt.Wait)
+	defer cancel()
+	if err := checkpoint.SaveCreated(bounded, c.Env, c.Cfg.Name); err != nil {
 		slog.Debug("no checkpoint was saved", "error", err)
 	}
 	if c.kept { // Ctrl-C keeps the cluster, and everything that the user asked for is done

@@ -54,6 +54,9 @@ func newWorld(t *testing.T) *world {
 	w := &world{Lab: l, Env: l.Env(t, noVolumes{l}), create: labCreate(t, l, "c"), file: filepath.Join(t.TempDir(), "s.kluster")}
 	etcd, inner := etcdWithANode(t), l.Handle
 	l.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
+		if strings.Contains(strings.Join(cmd.Env, " "), "echo frozen") {
+			fmt.Fprintln(cmd.Stdout, "frozen")
+		}
 		_, _ = io.Copy(io.Discard, io.LimitReader(cmd.Stdin, 1<<20))
 		switch line := strings.Join(slices.Concat(cmd.Args, cmd.Env), " "); {
 		case strings.Contains(line, "/v3/maintenance/snapshot"):
