@@ -54,11 +54,14 @@ func TestCompare(t *testing.T) {
 		"added, changed and deleted": {
 			objects{"configmaps/ns/a": manifest("ConfigMap", "a", "", "data: {k: x}"), "configmaps/ns/b": manifest("ConfigMap", "b", "", "")},
 			objects{"configmaps/ns/a": manifest("ConfigMap", "a", "labels: {l: v}", "data: {k: z}"), "configmaps/ns/c": manifest("ConfigMap", "c", "", "")},
-			[]string{"changed ConfigMap ns/a (data.k, metadata.labels.l)", "deleted ConfigMap ns/b", "added ConfigMap ns/c"}, 3,
+			[]string{"changed ConfigMap ns/a (data.k, metadata.labels.l)", "deleted ConfigMap ns/b", "added ConfigMap ns/c"},
+			3,
 		},
 		"recreated": {
-			objects{"configmaps/ns/a": manifest("ConfigMap", "a", "uid: a", "")}, objects{"configmaps/ns/a": manifest("ConfigMap", "a", "uid: b", "")},
-			[]string{"changed ConfigMap ns/a (metadata.uid)"}, 1,
+			objects{"configmaps/ns/a": manifest("ConfigMap", "a", "uid: a", "")},
+			objects{"configmaps/ns/a": manifest("ConfigMap", "a", "uid: b", "")},
+			[]string{"changed ConfigMap ns/a (metadata.uid)"},
+			1,
 		},
 		"encrypted": {objects{"secrets/ns/a": "k8s:enc:1"}, objects{"secrets/ns/a": "k8s:enc:2"}, []string{"changed Secret ns/a (encrypted content)"}, 1},
 		"the status of a custom resource is restored, but not reported": {
@@ -72,11 +75,14 @@ func TestCompare(t *testing.T) {
 		},
 		"condition taints": {
 			objects{"minions/a": manifest("Node", "a", "", "spec: {}")},
-			objects{"minions/a": manifest("Node", "a", "", "spec: {taints: [{key: node.kubernetes.io/not-ready}]}")}, nil, 0,
+			objects{"minions/a": manifest("Node", "a", "", "spec: {taints: [{key: node.kubernetes.io/not-ready}]}")},
+			nil, 0,
 		},
 		"other taints": {
-			objects{"minions/a": manifest("Node", "a", "", "spec: {}")}, objects{"minions/a": manifest("Node", "a", "", "spec: {taints: [{key: mine}]}")},
-			[]string{"changed Node ns/a (spec.taints)"}, 1,
+			objects{"minions/a": manifest("Node", "a", "", "spec: {}")},
+			objects{"minions/a": manifest("Node", "a", "", "spec: {taints: [{key: mine}]}")},
+			[]string{"changed Node ns/a (spec.taints)"},
+			1,
 		},
 		"endpoints of a saved Service": {objects{"services/specs/ns/s": service}, objects{"services/specs/ns/s": service, "endpointslices/ns/s-1": slice}, nil, 0},
 		"endpoints of a new Service":   {nil, objects{"endpointslices/ns/s-1": slice}, []string{"added EndpointSlice ns/s-1"}, 1},
@@ -85,7 +91,8 @@ func TestCompare(t *testing.T) {
 				"jobs/ns/j": manifest("Job", "j", "uid: j", "spec: {ttlSecondsAfterFinished: 1}"), "pods/ns/p": manifest("Pod", "p", "uid: p, "+ownedByJob, ""),
 				"secrets/kube-system/bootstrap-token-a": "{}",
 			},
-			objects{"pods/ns/p": manifest("Pod", "p", "uid: p, "+ownedByJob, "")}, nil, 0,
+			objects{"pods/ns/p": manifest("Pod", "p", "uid: p, "+ownedByJob, "")},
+			nil, 0,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -98,13 +98,11 @@ type world struct {
 	t *testing.T
 }
 
-func inWorld(t *testing.T, test func(*testing.T, world)) {
+func newWorld(t *testing.T) world {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
-		self, _ := clustertest.Creators(t)
-		f := &fake{existing: map[string]string{}, hooks: map[string]func() error{}}
-		test(t, world{&Pools{store: store{dir: t.TempDir(), self: self}, clusters: f, reporter: status.Discard}, f, t})
-	})
+	self, _ := clustertest.Creators(t)
+	f := &fake{existing: map[string]string{}, hooks: map[string]func() error{}}
+	return world{&Pools{store: store{dir: t.TempDir(), self: self}, clusters: f, reporter: status.Discard}, f, t}
 }
 
 func (w world) tryLease(ctx context.Context, opt LeaseOptions) (*Lease, error) {

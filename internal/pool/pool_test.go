@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
@@ -17,7 +18,8 @@ import (
 )
 
 func TestLeaseResetsAnIdleCluster(t *testing.T) {
-	inWorld(t, func(_ *testing.T, w world) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
 		w.idle()
 		w.lease(LeaseOptions{})
 		w.wantCalls("reset " + first)
@@ -26,7 +28,8 @@ func TestLeaseResetsAnIdleCluster(t *testing.T) {
 }
 
 func TestPoolsAreSeparate(t *testing.T) {
-	inWorld(t, func(t *testing.T, w world) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
 		w.idle()
 		w.lease(LeaseOptions{Config: clustertest.Config(t, "ignored", 2), Size: 1})
 		w.wantCalls("create pool-2n-1")
@@ -34,7 +37,8 @@ func TestPoolsAreSeparate(t *testing.T) {
 }
 
 func TestKubeconfigIsPrivateAndEndsWithTheLease(t *testing.T) {
-	inWorld(t, func(t *testing.T, w world) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
 		l := w.lease(LeaseOptions{})
 		info, err := os.Stat(l.Kubeconfig)
 		w.must(err)
@@ -49,7 +53,8 @@ func TestKubeconfigIsPrivateAndEndsWithTheLease(t *testing.T) {
 }
 
 func TestLeaseWaitsForAFullPool(t *testing.T) {
-	inWorld(t, func(t *testing.T, w world) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
 		w.lease(LeaseOptions{})
 		held := w.lease(LeaseOptions{})
 		w.wantCalls("create "+first, "create "+second)
@@ -67,7 +72,8 @@ func TestLeaseWaitsForAFullPool(t *testing.T) {
 }
 
 func TestConcurrentLeasesAreExclusiveAndBounded(t *testing.T) {
-	inWorld(t, func(t *testing.T, w world) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
 		var inUse sync.Map
 		var tests sync.WaitGroup
 		for range 12 {
@@ -93,7 +99,8 @@ func TestConcurrentLeasesAreExclusiveAndBounded(t *testing.T) {
 }
 
 func TestFixedPortLimitsThePoolToOneCluster(t *testing.T) {
-	inWorld(t, func(t *testing.T, w world) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
 		cfg := clustertest.Config(t, "ignored", 1)
 		cfg.Networking.APIServerPort = 6443
 		held := w.lease(LeaseOptions{Config: cfg})
@@ -117,7 +124,8 @@ func TestHolders(t *testing.T) {
 		"another PID namespace": {elsewhere, "create " + second},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inWorld(t, func(_ *testing.T, w world) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t)
 				w.lease(LeaseOptions{Holder: test.holder})
 				w.lease(LeaseOptions{})
 				w.wantCalls("create "+first, test.want)
@@ -127,7 +135,8 @@ func TestHolders(t *testing.T) {
 }
 
 func TestClusterOfAKilledCreateIsReplaced(t *testing.T) {
-	inWorld(t, func(t *testing.T, w world) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
 		_, dead := clustertest.Creators(t)
 		w.existing[first] = "killed"
 		w.must(w.store.save(record{Version: recordVersion, Name: first, Pool: "pool-1n", Creation: "killed"}.heldBy(dead, Leased)))
@@ -137,7 +146,8 @@ func TestClusterOfAKilledCreateIsReplaced(t *testing.T) {
 }
 
 func TestClusterThatCannotBeResetIsReplaced(t *testing.T) {
-	inWorld(t, func(_ *testing.T, w world) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
 		w.idle()
 		w.hooks["reset "+first] = func() error { return errBroken }
 		w.lease(LeaseOptions{})
@@ -146,7 +156,8 @@ func TestClusterThatCannotBeResetIsReplaced(t *testing.T) {
 }
 
 func TestInterruptedResetKeepsTheCluster(t *testing.T) {
-	inWorld(t, func(t *testing.T, w world) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
 		w.idle()
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
@@ -160,7 +171,8 @@ func TestInterruptedResetKeepsTheCluster(t *testing.T) {
 }
 
 func TestFailedCreateLeavesNothing(t *testing.T) {
-	inWorld(t, func(t *testing.T, w world) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
 		w.hooks["create "+first] = func() error { return errBroken }
 		if _, err := w.tryLease(t.Context(), LeaseOptions{}); !errors.Is(err, errBroken) {
 			t.Errorf("error = %v", err)
@@ -171,7 +183,8 @@ func TestFailedCreateLeavesNothing(t *testing.T) {
 }
 
 func TestClusterDeletedByOtherMeans(t *testing.T) {
-	inWorld(t, func(_ *testing.T, w world) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
 		w.idle()
 		clear(w.existing)
 		w.idle() // a lease creates it again
@@ -194,7 +207,8 @@ func TestForeignClusterIsNeverTouched(t *testing.T) {
 		"pause":  {func(ctx context.Context, w world) error { return w.PauseIdle(ctx) }, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inWorld(t, func(t *testing.T, w world) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t)
 				w.idle()
 				w.existing[first] = "another cluster of the same name"
 				w.must(test.do(t.Context(), w))
@@ -206,7 +220,8 @@ func TestForeignClusterIsNeverTouched(t *testing.T) {
 
 func TestUnreadableRecordsAreLeftAlone(t *testing.T) {
 	for _, text := range []string{"{", `{"version": 2, "name": "pool-1n-1", "pool": "pool-1n", "creation": "x"}`} {
-		inWorld(t, func(t *testing.T, w world) {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t)
 			w.must(os.WriteFile(w.store.file(first), []byte(text), 0o600))
 			w.lease(LeaseOptions{})
 			w.wantStates(map[string]State{second: Leased})
@@ -218,7 +233,8 @@ func TestUnreadableRecordsAreLeftAlone(t *testing.T) {
 }
 
 func TestVersion1RecordIsReadable(t *testing.T) {
-	inWorld(t, func(_ *testing.T, w world) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
 		w.existing[first] = "ID"
 		w.must(os.WriteFile(w.store.file(first), []byte(`{"version": 1, "name": "pool-1n-1", "pool": "pool-1n", "creation": "ID",
 			"complete": true, "state": "leased", "since": "2000-01-01T00:00:00Z", "holder": "boot/pid:[1]/7/100", "claim": "C"}`), 0o600))
@@ -228,7 +244,8 @@ func TestVersion1RecordIsReadable(t *testing.T) {
 }
 
 func TestOnlyIdleClustersExpire(t *testing.T) {
-	inWorld(t, func(t *testing.T, w world) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
 		idle, held := w.lease(LeaseOptions{}), w.lease(LeaseOptions{})
 		w.must(idle.Release(t.Context()))
 		w.must(w.PauseIdle(t.Context()))
@@ -242,7 +259,8 @@ func TestOnlyIdleClustersExpire(t *testing.T) {
 }
 
 func TestSecondReleaseDoesNotEndTheNextLease(t *testing.T) {
-	inWorld(t, func(t *testing.T, w world) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
 		old := w.lease(LeaseOptions{})
 		w.must(old.Release(t.Context()))
 		w.lease(LeaseOptions{})
@@ -252,7 +270,8 @@ func TestSecondReleaseDoesNotEndTheNextLease(t *testing.T) {
 }
 
 func TestReleaseChecksTheHolder(t *testing.T) {
-	inWorld(t, func(t *testing.T, w world) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
 		self := w.store.self
 		other := self
 		other.PIDNamespace = "other"
@@ -273,7 +292,8 @@ func TestReleaseChecksTheHolder(t *testing.T) {
 }
 
 func TestDeleteKeepsLeasedClusters(t *testing.T) {
-	inWorld(t, func(t *testing.T, w world) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
 		held := w.lease(LeaseOptions{})
 		w.must(w.lease(LeaseOptions{}).Release(t.Context()))
 		for name, code := range map[string]int{first: failure.CodeHost, "unknown": failure.CodeUsage} {
@@ -293,7 +313,8 @@ func TestDeleteKeepsLeasedClusters(t *testing.T) {
 }
 
 func TestHalfDeletedClusterIsNotReset(t *testing.T) {
-	inWorld(t, func(t *testing.T, w world) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
 		w.idle()
 		w.hooks["delete "+first] = func() error { return errBroken }
 		if _, err := w.Delete(t.Context(), DeleteOptions{}); !errors.Is(err, errBroken) {
@@ -306,7 +327,8 @@ func TestHalfDeletedClusterIsNotReset(t *testing.T) {
 }
 
 func TestOnePauserPausesIdleClustersAndExits(t *testing.T) {
-	inWorld(t, func(t *testing.T, w world) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
 		early, late := w.lease(LeaseOptions{}), w.lease(LeaseOptions{})
 		w.must(early.Release(t.Context()))
 		exited := make(chan error)
@@ -331,7 +353,8 @@ func TestOnePauserPausesIdleClustersAndExits(t *testing.T) {
 }
 
 func TestLeaseWaitsForAPauseInsteadOfCreating(t *testing.T) {
-	inWorld(t, func(t *testing.T, w world) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
 		w.idle()
 		w.hooks["pause "+first] = func() error { <-time.After(time.Second); return nil }
 		exited := make(chan error)
