@@ -49,9 +49,10 @@ const renewed = cluster.LeaseTime + 10*time.Second
 var _ = Describe("Two hosts that share an engine", Ordered, harness.Long, func() {
 	var k *harness.Kluster
 	var name, holder string
-	BeforeAll(func() {
+	BeforeAll(func(ctx SpecContext) {
 		k, name, holder = harness.SuiteKluster(), harness.Name("hosts"), "@"+must(os.Hostname())
 		DeferCleanup(k.Delete, name)
+		k.Must(ctx, "build", "node-image", "--kubernetes-version", oldVersion) // this can take longer than hold waits
 	})
 	keepsRefusing := func(ctx context.Context, args ...string) {
 		GinkgoHelper()
