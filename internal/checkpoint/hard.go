@@ -13,13 +13,14 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/kubeadm"
 	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
 	"github.com/kluster-project/kluster/provider"
 )
 
-const etcdPeerPort = 2380
-
-func peerOf(n cluster.Member) string { return netip.AddrPortFrom(n.Addrs[0], etcdPeerPort).String() }
+func peerOf(n cluster.Member) string {
+	return netip.AddrPortFrom(n.Addrs[0], kubeadm.EtcdPeerPort).String()
+}
 
 // stageEtcd unpacks the checkpoint's etcd data on every control plane, without using it yet.
 func (r *reset) stageEtcd(ctx context.Context) error {

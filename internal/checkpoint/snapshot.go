@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"path"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/xslices"
@@ -62,8 +61,8 @@ func infoOf(from *snapshotfmt.Snapshot) (Info, error) {
 		recorded, _ := xslices.Find(from.Setup.Config.Nodes, func(r clusterconfig.RecordedNode) bool { return r.Name == n.Name })
 		node := Node{Name: n.Name, Addrs: n.Addrs, Runtime: recorded.Spec.Runtime}
 		for _, v := range from.Content.Volumes {
-			if snapshotfmt.Provisioners[path.Dir(v.Path)] == "" || path.Clean(v.Path) != v.Path {
-				return info, fmt.Errorf("%w: %q is not a volume directory", snapshotfmt.ErrDamaged, v.Path)
+			if err := v.Check(); err != nil {
+				return info, err
 			}
 			if v.Node == n.Name {
 				node.Volumes = append(node.Volumes, v.Path)

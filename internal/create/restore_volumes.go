@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"path"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
@@ -28,8 +27,8 @@ func (c *creation) volumesOf(n clusterconfig.Node) []snapshotfmt.Volume {
 func (c *creation) checkVolumes() error {
 	for _, n := range c.Cfg.Nodes {
 		for _, v := range c.volumesOf(n) {
-			if snapshotfmt.Provisioners[path.Dir(v.Path)] == "" || path.Clean(v.Path) != v.Path {
-				return fmt.Errorf("%w: %q is not a volume directory", snapshotfmt.ErrDamaged, v.Path)
+			if err := v.Check(); err != nil {
+				return err
 			}
 			if m, at := mountOf(n, v.Path); at != "" {
 				return &cluster.InputError{Err: fmt.Errorf("mount of %s conflicts with a volume that node %s restores from the snapshot: %s", m.HostPath, n.Name, v.Path)}

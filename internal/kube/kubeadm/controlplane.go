@@ -11,7 +11,8 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-const etcdPeerPort = 2380
+// EtcdPeerPort is the port on which etcd members talk to each other.
+const EtcdPeerPort = 2380
 
 // etcdLogs matches etcd's pod log directory. The kubelet creates it just before starting etcd.
 const etcdLogs = "/var/log/pods/kube-system_etcd-*"
@@ -178,7 +179,7 @@ func (r *renderer) etcdMembers() string {
 }
 
 func (r *renderer) etcdPeer(node string) string {
-	return "https://" + netip.AddrPortFrom(r.in.Addrs[node][0], etcdPeerPort).String()
+	return "https://" + netip.AddrPortFrom(r.in.Addrs[node][0], EtcdPeerPort).String()
 }
 
 // LeaderElection is the flag that controls leader election in the controller manager and the

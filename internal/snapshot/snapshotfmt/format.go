@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"fmt"
 	"net/netip"
+	"path"
 	"slices"
 	"time"
 
@@ -88,6 +89,14 @@ type Volume struct {
 	Blob
 	Node string `json:"node"`
 	Path string `json:"path"`
+}
+
+// Check returns ErrDamaged if restoring the volume would write outside the volume directories.
+func (v Volume) Check() error {
+	if Provisioners[path.Dir(v.Path)] == "" || path.Clean(v.Path) != v.Path {
+		return fmt.Errorf("%w: %q is not a volume directory", ErrDamaged, v.Path)
+	}
+	return nil
 }
 
 // Provisioners maps the root directory of each of kluster's volume provisioners to a glob. The root
