@@ -11,14 +11,12 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/kubeadm"
 	"github.com/kluster-project/kluster/provider"
 )
 
-const (
-	etcdPeerPort = 2380
-	// Timeouts for GET and POST requests to etcd.
-	etcdGetTimeout, etcdPostTimeout = 3 * time.Second, 15 * time.Second
-)
+// Timeouts for GET and POST requests to etcd.
+const etcdGetTimeout, etcdPostTimeout = 3 * time.Second, 15 * time.Second
 
 // etcdMember is an entry in etcd's member list. Name is empty until the member has started.
 type etcdMember struct {
@@ -117,7 +115,7 @@ func etcdError(response []byte, err error) error {
 func memberOf(members []etcdMember, n provider.Node) (etcdMember, bool) {
 	return xslices.Find(members, func(m etcdMember) bool {
 		return m.Name == n.Name || slices.ContainsFunc(n.Addrs, func(a netip.Addr) bool {
-			return slices.Contains(m.PeerURLs, "https://"+netip.AddrPortFrom(a, etcdPeerPort).String())
+			return slices.Contains(m.PeerURLs, "https://"+netip.AddrPortFrom(a, kubeadm.EtcdPeerPort).String())
 		})
 	})
 }

@@ -29,6 +29,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/create"
+	"github.com/kluster-project/kluster/internal/kube/kubeadm"
 	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
 	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
@@ -128,7 +129,7 @@ func (g *growing) controlPlanes(t *testing.T) []provider.Node {
 func (g *growing) join(n provider.Node) {
 	g.members = append(g.members, etcdMember{
 		ID: fmt.Sprint(100 + len(g.members)), Name: n.Name,
-		PeerURLs: []string{"https://" + netip.AddrPortFrom(n.Addrs[0], etcdPeerPort).String()},
+		PeerURLs: []string{"https://" + netip.AddrPortFrom(n.Addrs[0], kubeadm.EtcdPeerPort).String()},
 	})
 }
 

@@ -52,6 +52,7 @@ var plans = map[string]plan{
 	"reboot":                 {"node reboot C-worker-1", []string{two}, start},
 	"pause":                  {"pause C", []string{one}, start},
 	"resume":                 {"resume C", []string{one, "pause C"}, "stop C"},
+	"reset":                  {"reset --cluster C --hard", []string{two}, start},
 	"renew":                  {"certs renew --cluster C", []string{two}, start},
 }
 

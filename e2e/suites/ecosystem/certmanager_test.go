@@ -19,10 +19,10 @@ import (
 func certManagerChart(ctx context.Context) string {
 	GinkgoHelper()
 	chart := GinkgoT().TempDir()
-	Expect(os.CopyFS(chart, os.DirFS(certManagerModule.file(ctx, "deploy/charts/cert-manager")))).To(Succeed())
+	Expect(os.CopyFS(chart, os.DirFS(certManagerModule.File(ctx, "deploy/charts/cert-manager")))).To(Succeed())
 	Expect(os.Rename(filepath.Join(chart, "Chart.template.yaml"), filepath.Join(chart, "Chart.yaml"))).To(Succeed())
 	crds := filepath.Join(chart, "templates", "crds")
-	Expect(os.CopyFS(crds, os.DirFS(certManagerModule.file(ctx, "deploy/crds")))).To(Succeed())
+	Expect(os.CopyFS(crds, os.DirFS(certManagerModule.File(ctx, "deploy/crds")))).To(Succeed())
 	Expect(os.Remove(filepath.Join(crds, "README.md"))).To(Succeed())
 	return chart
 }
@@ -56,14 +56,14 @@ func (c cluster) issue(ctx context.Context, name string, ca *x509.Certificate) *
 
 var _ = Describe("cert-manager", harness.Long, func() {
 	It("issues a certificate, also after a snapshot restore", limit, func(ctx SpecContext) {
-		helm := helmModule.build(ctx, "cmd/helm")
+		helm := harness.Helm(ctx)
 		install := []string{
 			"install", "cert-manager", certManagerChart(ctx), "--namespace=cert-manager", "--create-namespace", "--wait",
 			"--set=startupapicheck.enabled=false", // cluster.apply waits for the webhook instead
 		}
 		var images []string
 		for component, key := range map[string]string{"controller": "image", "webhook": "webhook.image", "cainjector": "cainjector.image"} {
-			ref := binaryImage(certManagerModule.build(ctx, "cmd/"+component)).build(ctx, "cert-manager-"+component)
+			ref := binaryImage(certManagerModule.Build(ctx, "cmd/"+component)).build(ctx, "cert-manager-"+component)
 			images, install = append(images, ref), append(install, imageValues(key, ref))
 		}
 		c := newCluster(ctx)

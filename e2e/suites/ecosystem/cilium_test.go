@@ -16,7 +16,7 @@ import (
 // ciliumBase returns Debian with the tools of Cilium's runtime image, as a tar file.
 func ciliumBase(ctx context.Context) string {
 	GinkgoHelper()
-	base := cached("cilium-base.tar")
+	base := harness.Cached("cilium-base.tar")
 	if _, err := os.Stat(base); err != nil {
 		run(ctx, "mmdebstrap", "--variant=essential", "--format=tar", "--include=clang-19,iproute2,iptables,ipset,kmod,mount",
 			`--customize-hook=ln -s clang-19 "$1/usr/bin/clang"`, "trixie", base+".new")
@@ -31,16 +31,16 @@ func ciliumAgent(ctx context.Context) image {
 	GinkgoHelper()
 	m := ciliumModule
 	return image{base: ciliumBase(ctx), files: map[string]string{
-		"/usr/bin/cilium-agent":            m.build(ctx, "daemon"),
-		"/usr/bin/cilium-dbg":              m.build(ctx, "cilium-dbg"),
-		"/usr/bin/cilium-health-responder": m.build(ctx, "cilium-health/responder"),
-		"/usr/bin/cilium-mount":            m.build(ctx, "tools/mount"),
-		"/usr/bin/cilium-sysctlfix":        m.build(ctx, "tools/sysctlfix"),
-		"/opt/cni/bin/cilium-cni":          m.build(ctx, "plugins/cilium-cni"),
-		"/var/lib/cilium/bpf":              m.file(ctx, "bpf"),
-		"/init-container.sh":               m.file(ctx, "images/cilium/init-container.sh"),
-		"/install-plugin.sh":               m.file(ctx, "plugins/cilium-cni/install-plugin.sh"),
-		"/cni-uninstall.sh":                m.file(ctx, "plugins/cilium-cni/cni-uninstall.sh"),
+		"/usr/bin/cilium-agent":            m.Build(ctx, "daemon"),
+		"/usr/bin/cilium-dbg":              m.Build(ctx, "cilium-dbg"),
+		"/usr/bin/cilium-health-responder": m.Build(ctx, "cilium-health/responder"),
+		"/usr/bin/cilium-mount":            m.Build(ctx, "tools/mount"),
+		"/usr/bin/cilium-sysctlfix":        m.Build(ctx, "tools/sysctlfix"),
+		"/opt/cni/bin/cilium-cni":          m.Build(ctx, "plugins/cilium-cni"),
+		"/var/lib/cilium/bpf":              m.File(ctx, "bpf"),
+		"/init-container.sh":               m.File(ctx, "images/cilium/init-container.sh"),
+		"/install-plugin.sh":               m.File(ctx, "plugins/cilium-cni/install-plugin.sh"),
+		"/cni-uninstall.sh":                m.File(ctx, "plugins/cilium-cni/cni-uninstall.sh"),
 	}}
 }
 
@@ -60,9 +60,9 @@ spec:
 
 var _ = Describe("Cilium", harness.Long, func() {
 	It("connects pods and enforces a policy in a cluster with --cni none", limit, func(ctx SpecContext) {
-		helm := helmModule.build(ctx, "cmd/helm")
+		helm := harness.Helm(ctx)
 		agent := ciliumAgent(ctx).build(ctx, "cilium")
-		operator := image{files: map[string]string{"/usr/bin/cilium-operator-generic": ciliumModule.build(ctx, "operator")}}.build(ctx, "cilium-operator")
+		operator := image{files: map[string]string{"/usr/bin/cilium-operator-generic": ciliumModule.Build(ctx, "operator")}}.build(ctx, "cilium-operator")
 		c := newCluster(ctx, "--cni", "none")
 		c.load(ctx, agent, operator)
 		nodes := c.Nodes(ctx)
@@ -71,7 +71,7 @@ var _ = Describe("Cilium", harness.Long, func() {
 			c.MustExec(ctx, n.Name, "sh", "-ec", protectHost)
 		}
 
-		c.helm(helm).Must(ctx, "install", "cilium", ciliumModule.file(ctx, "install/kubernetes/cilium"),
+		c.helm(helm).Must(ctx, "install", "cilium", ciliumModule.File(ctx, "install/kubernetes/cilium"),
 			"--namespace=kube-system", "--wait", "--timeout=10m", "--set=ipam.mode=kubernetes",
 			"--set=image.override="+agent, "--set=operator.image.override="+operator,
 			"--set=envoy.enabled=false,l7Proxy=false") // Envoy is not written in Go

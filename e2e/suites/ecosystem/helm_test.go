@@ -3,7 +3,6 @@ package ecosystem_test
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -48,7 +47,7 @@ func (c cluster) loadServer(ctx context.Context, version string) string {
 
 var _ = Describe("Helm", harness.Long, func() {
 	It("installs, upgrades and rolls back a chart", limit, func(ctx SpecContext) {
-		binary := helmModule.build(ctx, "cmd/helm")
+		binary := harness.Helm(ctx)
 		c := newCluster(ctx)
 		helm, chart := c.helm(binary), filepath.Join(GinkgoT().TempDir(), "web")
 		helm.Must(ctx, "create", chart)
@@ -71,8 +70,7 @@ var _ = Describe("Helm", harness.Long, func() {
 	})
 
 	It("installs a chart during create", limit, func(ctx SpecContext) {
-		binary, chart := helmModule.build(ctx, "cmd/helm"), filepath.Join(GinkgoT().TempDir(), "web")
-		GinkgoT().Setenv("PATH", filepath.Dir(binary)+string(os.PathListSeparator)+os.Getenv("PATH"))
+		binary, chart := harness.Helm(ctx), filepath.Join(GinkgoT().TempDir(), "web")
 		(&harness.Kluster{Bin: binary}).Must(ctx, "create", chart)
 		c := createCluster(ctx, harness.Config("apiVersion: kluster.dev/v1alpha1\nkind: Cluster\n"+
 			"prepare: {charts: [{chart: "+chart+", namespace: shop, values: {replicaCount: 0}}]}")...)

@@ -35,7 +35,7 @@ spec: {policyName: curl}
 
 var _ = Describe("An operator scaffolded by Kubebuilder", harness.Long, func() {
 	It("passes its own e2e test through kind", limit, func(ctx SpecContext) {
-		kubebuilder := kubebuilderModule.build(ctx, ".")
+		kubebuilder := kubebuilderModule.Build(ctx, ".")
 		k, name, project, tools := harness.SuiteKluster(), harness.Name("operator"), GinkgoT().TempDir(), GinkgoT().TempDir()
 		containerTool, err := filepath.Abs(testdata("container-tool.sh"))
 		Expect(err).NotTo(HaveOccurred())

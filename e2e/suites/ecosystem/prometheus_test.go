@@ -57,12 +57,12 @@ func (c cluster) instances(ctx context.Context, pod, query string) ([]string, er
 
 var _ = Describe("Prometheus", harness.Long, func() {
 	It("scrapes the control plane and the kubelets", limit, func(ctx SpecContext) {
-		prometheus := binaryImage(prometheusModule.build(ctx, "cmd/prometheus"))
+		prometheus := binaryImage(prometheusModule.Build(ctx, "cmd/prometheus"))
 		prometheus.files["/etc/prometheus.yml"] = testdata("prometheus.yml")
 		ref := prometheus.build(ctx, "prometheus")
 		c := createCluster(ctx, "--config", testdata("metrics-cluster.yaml"))
 		c.load(ctx, ref)
-		c.apply(ctx, read(prometheusModule.file(ctx, "documentation/examples/rbac-setup.yml")))
+		c.apply(ctx, read(prometheusModule.File(ctx, "documentation/examples/rbac-setup.yml")))
 		c.Deploy(ctx, "default", prometheusDeployment(ref))
 		pod := c.Pods(ctx, "default", "prometheus")[0].Name
 

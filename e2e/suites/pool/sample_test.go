@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"time"
 
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kluster-project/kluster"
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
@@ -17,16 +19,35 @@ import (
 // compareVariable adds a second run of the sample suite, which creates a cluster for every test.
 const compareVariable = "KLUSTER_POOL_COMPARE"
 
-var _ = Describe("A sample operator suite", Label("long"), func() {
+const operatorSource = `package main
+
+import "net/http"
+
+func main() { panic(http.ListenAndServe(":80", nil)) }
+`
+
+// operatorPool returns the options for clusters that have the chart in testdata/operator.
+func operatorPool(ctx context.Context, k *harness.Kluster) klustertest.Options {
+	GinkgoHelper()
+	const image = "kluster.test/operator:v1"
+	harness.Helm(ctx)
+	archive := must(harness.ProgramImage(ctx, GinkgoT().TempDir(), image, operatorSource))
+	return privatePool(k, fmt.Sprintf("prepare: {images: [%q], charts: [{chart: %q, namespace: operator, values: {image: %q, replicas: 2}}]}",
+		archive, must(filepath.Abs("testdata/operator")), image))
+}
+
+var _ = Describe("A sample operator suite", harness.Long, func() {
+	var k *harness.Kluster
+	var options klustertest.Options
+	setUp := func(ctx SpecContext) {
+		k = harness.New()
+		options = operatorPool(ctx, k)
+	}
+
 	Context("with klustertest", Ordered, func() {
-		var k *harness.Kluster
-		var options klustertest.Options
 		var name string
-		BeforeAll(func() {
-			k = harness.New()
-			options = privatePool(k)
-			deleteAfterwards(k, &name)
-		})
+		BeforeAll(setUp)
+		BeforeAll(func() { deleteAfterwards(k, &name) })
 		timeSamples("with klustertest", func(context.Context) *harness.Cluster {
 			l := klustertest.Cluster(GinkgoT(), options)
 			name = l.Name()
@@ -38,17 +59,12 @@ var _ = Describe("A sample operator suite", Label("long"), func() {
 		return
 	}
 	Context("with a create per test", Ordered, func() {
+		BeforeAll(setUp)
 		timeSamples("with a create per test", func(ctx context.Context) *harness.Cluster {
-			k := harness.New()
-			options := privatePool(k)
-			engine, err := kluster.Connect(ctx, options.Engine)
-			Expect(err).NotTo(HaveOccurred())
-			c, err := engine.Create(ctx, kluster.CreateOptions{Name: harness.Name("sample"), ConfigFile: options.ConfigFile})
-			Expect(err).NotTo(HaveOccurred())
+			engine := must(kluster.Connect(ctx, options.Engine))
+			c := must(engine.Create(ctx, kluster.CreateOptions{Name: harness.Name("sample"), ConfigFile: options.ConfigFile}))
 			DeferCleanup(c.Delete)
-			config, err := c.RESTConfig(ctx)
-			Expect(err).NotTo(HaveOccurred())
-			return connect(k, c.Name(), config)
+			return connect(k, c.Name(), must(c.RESTConfig(ctx)))
 		})
 	})
 })
@@ -71,6 +87,7 @@ func timeSamples(how string, cluster func(context.Context) *harness.Cluster) {
 				c := cluster(ctx)
 				waited += time.Since(asked)
 				count++
+				Expect(c.Client.AppsV1().Deployments("operator").Get(ctx, "operator", metav1.GetOptions{})).To(HaveField("Status.ReadyReplicas", BeEquivalentTo(2)))
 				s.run(ctx, c)
 			}, SpecTimeout(10*time.Minute))
 		}

@@ -4,6 +4,7 @@ package pool_test
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 
 	. "github.com/onsi/ginkgo/v2"
@@ -19,14 +20,15 @@ import (
 func TestPool(t *testing.T) { harness.RunSuite(t, "kluster: pool") }
 
 // privatePool returns the options for a pool of one cluster. A unique node label separates it from
-// the host's other pools.
-func privatePool(k *harness.Kluster) klustertest.Options {
+// the host's other pools. The optional lines are added to the configuration.
+func privatePool(k *harness.Kluster, lines ...string) klustertest.Options {
 	config := harness.Config(fmt.Sprintf(`apiVersion: kluster.dev/v1alpha1
 kind: Cluster
 nodes:
 - role: control-plane
   labels: {pool: %s}
-`, harness.Name("pool")))
+%s
+`, harness.Name("pool"), strings.Join(lines, "\n")))
 	return klustertest.Options{ConfigFile: config[1], Size: 1, Engine: kluster.Options{Program: k.Bin}}
 }
 

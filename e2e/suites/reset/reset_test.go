@@ -7,11 +7,13 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/client-go/tools/cache"
 
@@ -90,6 +92,20 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 		s.kubectl(ctx, "-n base delete pods -l app=web --wait=false")
 		Expect(s.reset(ctx, "reset").Hard).To(BeFalse())
 		Expect(others()).To(Equal(before))
+		s.works(ctx)
+		s.reset(ctx, "reset")
+	}, inTime)
+
+	It("completes a reset that was killed on the fast path", func(ctx SpecContext) {
+		s.apply(ctx, stuck)
+		s.kubectl(ctx, "-n base delete pods -l app=web --wait=false")
+		parked := must(s.Client.CoreV1().Pods("base").Watch(ctx, metav1.ListOptions{FieldSelector: "spec.schedulerName=kluster-reset"}))
+		defer parked.Stop()
+		p := must(s.Start(ctx, nil, "reset", "--cluster", s.Name))
+		Eventually(ctx, parked.ResultChan()).WithPolling(time.Millisecond).Should(Receive())
+		Expect(p.Signal(syscall.SIGKILL)).To(Succeed())
+		Expect(p.Wait().Code).To(Equal(-1))
+		Expect(s.reset(ctx, "reset").Hard).To(BeFalse())
 		s.works(ctx)
 		s.reset(ctx, "reset")
 	}, inTime)
